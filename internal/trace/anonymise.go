@@ -1,0 +1,171 @@
+package trace
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Anonymise writes the lines that a trace has about one group with every name replaced, each by the same one wherever it stands. Names of a kind keep
+// their order, so assignors that do not look into names answer as before. Free text (reasons, errors, specifications), unknown fields and a last
+// line that is cut off are dropped; times, counts and measurements stay. Errors are those of [Read], which names the trace as file, and of out.
+func Anonymise(out io.Writer, file string, text []byte, group string) error {
+	p := pseudonyms{}
+	if err := p.rewrite(file, text, group, func(*Rebalance) error { return nil }); err != nil { // to learn all names
+		return err
+	}
+	p.number()
+	return p.rewrite(file, text, group, NewWriter(out).Write)
+}
+
+// pseudonyms has, by the kind of a name, what stands for each. Until they are numbered each stands for itself.
+type pseudonyms map[string]map[string]string
+
+// public are names that say nothing about who uses them, and that mean something to readers.
+var public = map[string][]string{
+	"assignor": {"range", "roundrobin", "sticky", "uniform"},
+	"signal":   {strategy.SignalLag, strategy.SignalRate, strategy.SignalActive, strategy.SignalUptime},
+}
+
+func (p pseudonyms) rewrite(file string, text []byte, group string, each func(*Rebalance) error) error {
+	for r, err := range Read(file, bytes.NewReader(text)) {
+		if err == nil && r.Group == group {
+			err = each(p.line(r))
+		}
+		if err != nil && !errors.Is(err, ErrCut) {
+			return err
+		}
+	}
+	return nil
+}
+
+// number pads with zeros, so that the order of texts is that of numbers.
+func (p pseudonyms) number() {
+	for kind, names := range p {
+		width := len(strconv.Itoa(len(names)))
+		for i, name := range slices.Sorted(maps.Keys(names)) {
+			names[name] = fmt.Sprintf("%s-%0*d", kind, width, i+1)
+		}
+	}
+}
+
+func (p pseudonyms) of(kind, name string) string {
+	if name == "" || slices.Contains(public[kind], name) {
+		return name
+	}
+	if p[kind] == nil {
+		p[kind] = map[string]string{}
+	}
+	if p[kind][name] == "" {
+		p[kind][name] = name
+	}
+	return p[kind][name]
+}
+
+// line builds a line field by field, as those below do: what is added to the format stays out until somebody has decided about it here.
+func (p pseudonyms) line(r *Rebalance) *Rebalance {
+	c := &Rebalance{
+		Source: r.Source, Time: r.Time.UTC(), Group: p.of("group", r.Group), Generation: r.Generation, Assignor: p.assignor(r.Assignor), Mode: r.Mode,
+		Member: p.of("member", r.Member), Instance: p.of("instance", r.Instance), Leader: r.Leader, LeaderID: p.of("member", r.LeaderID),
+		JoinedMS: r.JoinedMS, TookMS: r.TookMS, AssignMS: r.AssignMS,
+		Assigned: p.partitions(r.Assigned), Added: p.partitions(r.Added), Removed: p.partitions(r.Removed),
+	}
+	for _, call := range r.Callbacks {
+		hidden := Callback{Callback: call.Callback, Partitions: p.partitions(call.Partitions), MS: call.MS}
+		if call.Error != "" {
+			hidden.Error = "failed"
+		}
+		c.Callbacks = append(c.Callbacks, hidden)
+	}
+	for _, f := range r.Failures {
+		c.Failures = append(c.Failures, Failure{Assignor: p.assignor(f.Assignor), Cause: f.Cause})
+	}
+	if r.Asked != nil {
+		c.Asked = p.group(r.Asked)
+	}
+	if r.Answer != nil {
+		c.Answer = p.answer(r.Answer)
+	}
+	return c
+}
+
+// assignor keeps the prefix that tells the protocol.
+func (p pseudonyms) assignor(name string) string {
+	if rest, ok := strings.CutPrefix(name, "cooperative-"); ok {
+		return "cooperative-" + p.of("assignor", rest)
+	}
+	return p.of("assignor", name)
+}
+
+func (p pseudonyms) group(g *strategy.Group) *strategy.Group {
+	c := &strategy.Group{}
+	for i := range g.Topics {
+		t := &g.Topics[i]
+		hidden := strategy.Topic{
+			Name: p.of("topic", t.Name), Partitions: t.Partitions, Weights: t.Weights, LeaderRacks: p.list("rack", t.LeaderRacks), Signals: keys(p, "signal", t.Signals),
+		}
+		for _, racks := range t.Racks {
+			hidden.Racks = append(hidden.Racks, p.list("rack", racks))
+		}
+		c.Topics = append(c.Topics, hidden)
+	}
+	for i := range g.Members {
+		m := &g.Members[i]
+		labels := keys(p, "label", m.Labels)
+		for key, value := range labels {
+			labels[key] = p.of("value", value)
+		}
+		c.Members = append(c.Members, strategy.Member{
+			ID: p.of("member", m.ID), InstanceID: p.of("instance", m.InstanceID), Rack: p.of("rack", m.Rack), Topics: p.list("topic", m.Topics),
+			Owned: p.partitions(m.Owned), Generation: m.Generation, Capacity: m.Capacity, Draining: m.Draining, Uptime: m.Uptime,
+			Signals: keys(p, "signal", m.Signals), Labels: labels,
+		})
+	}
+	return c
+}
+
+func (p pseudonyms) answer(a *strategy.Assignment) *strategy.Assignment {
+	c := &strategy.Assignment{Members: keys(p, "member", a.Members), Stopped: p.of("objective", a.Stopped)}
+	for id, list := range c.Members {
+		c.Members[id] = p.partitions(list)
+	}
+	for _, u := range a.Unassigned {
+		c.Unassigned = append(c.Unassigned, strategy.Unassigned{Topic: p.of("topic", u.Topic), Partition: u.Partition, Reason: u.Reason})
+	}
+	return c
+}
+
+func (p pseudonyms) partitions(list []strategy.TopicPartitions) []strategy.TopicPartitions {
+	list = slices.Clone(list)
+	for i := range list {
+		list[i].Topic = p.of("topic", list[i].Topic)
+	}
+	return list
+}
+
+func (p pseudonyms) list(kind string, names []string) []string {
+	names = slices.Clone(names)
+	for i, name := range names {
+		names[i] = p.of(kind, name)
+	}
+	return names
+}
+
+// keys returns a copy of a map with pseudonyms for keys.
+func keys[V any](p pseudonyms, kind string, m map[string]V) map[string]V {
+	if m == nil {
+		return nil
+	}
+	c := make(map[string]V, len(m))
+	for key, value := range m {
+		c[p.of(kind, key)] = value
+	}
+	return c
+}
