@@ -145,15 +145,21 @@ func (c *Cluster) produce(topic string, partition int32, records int) error {
 	if err != nil {
 		return err
 	}
+	list := make([]*sarama.Record, records)
+	for i := range list {
+		name := fmt.Sprintf("%s-%d-%d", topic, partition, first+int64(i))
+		list[i] = &sarama.Record{Key: []byte(name), Value: []byte("record " + name), OffsetDelta: int64(i)}
+	}
+	return c.send(topic, partition, list)
+}
+
+// send appends records as one batch.
+func (c *Cluster) send(topic string, partition int32, records []*sarama.Record) error {
 	leader, err := c.client.Leader(topic, partition)
 	if err != nil {
 		return err
 	}
-	batch := &sarama.RecordBatch{Version: 2, ProducerID: -1, ProducerEpoch: -1, FirstTimestamp: epoch, MaxTimestamp: epoch, LastOffsetDelta: int32(records - 1)}
-	for i := range records {
-		name := fmt.Sprintf("%s-%d-%d", topic, partition, first+int64(i))
-		batch.Records = append(batch.Records, &sarama.Record{Key: []byte(name), Value: []byte("record " + name), OffsetDelta: int64(i)})
-	}
+	batch := &sarama.RecordBatch{Version: 2, ProducerID: -1, ProducerEpoch: -1, FirstTimestamp: epoch, MaxTimestamp: epoch, LastOffsetDelta: int32(len(records) - 1), Records: records}
 	req := &sarama.ProduceRequest{Version: 7, RequiredAcks: sarama.WaitForAll, Timeout: int32(requestTimeout / time.Millisecond)}
 	req.AddBatch(topic, partition, batch)
 	resp, err := leader.Produce(req)

@@ -2,6 +2,7 @@ package embedded
 
 import (
 	"context"
+	"time"
 
 	"github.com/IBM/sarama"
 	"golang.org/x/sync/errgroup"
@@ -12,7 +13,7 @@ var sampleTopics = []Topic{
 	{Name: "orders", Partitions: 12, Records: []int{40, 25, 30, 10}},
 	{Name: "payments", Partitions: 6, Records: []int{20, 15}},
 	{Name: "clicks", Partitions: 8, Records: []int{50}},
-	{Name: "__consumer_offsets", Partitions: 50}, // as brokers make it; says where groups are, but nothing is stored in it
+	{Name: "__consumer_offsets", Partitions: 50}, // as brokers make it; says where groups are, but only samplePast is stored in it
 }
 
 // sampleGroups read them, each with a strategy of its own, and lag behind in different ways.
@@ -22,8 +23,20 @@ var sampleGroups = []Group{
 	{Name: "audit", Strategy: sarama.NewBalanceStrategyRange, Members: 3, Topics: []string{"clicks", "orders"}, Lag: []int64{12, 0, 0, 0}},
 }
 
+// samplePast is a bad night: one member goes and comes again and again, and then the job ends.
+var samplePast = Past{Group: "nightly", Topic: sampleTopics[0], Generations: []Generation{
+	{41, 120 * time.Minute, []string{"job-1-7c", "job-2-e0", "job-3-51"}},
+	{42, 131 * time.Minute, []string{"job-1-7c", "job-2-e0", "job-3-51", "job-4-9a"}},
+	{43, 134 * time.Minute, []string{"job-1-7c", "job-2-e0", "job-3-51"}},
+	{44, 135 * time.Minute, []string{"job-1-7c", "job-2-e0", "job-3-51", "job-4-b3"}},
+	{45, 139 * time.Minute, []string{"job-1-7c", "job-2-e0", "job-3-51", "job-4-08"}},
+	{46, 142 * time.Minute, []string{"job-1-7c", "job-2-e0", "job-3-51"}},
+	{47, 144 * time.Minute, []string{"job-1-7c", "job-2-e0", "job-3-51", "job-4-d6"}},
+	{48, 180 * time.Minute, nil},
+}}
+
 // StartSample starts a cluster with topics, records, and consumer groups whose members are alive: billing (sticky), shipping
-// (cooperative-sticky) and audit (range). It returns when the groups are at rest. Names, counts, offsets and lags are the same in each
+// (cooperative-sticky) and audit (range); and with the stored past of a fourth, nightly. It returns when the groups are at rest. Names, counts, offsets and lags are the same in each
 // run; the ids of members begin with the same names but are random behind them. The caller closes it.
 func StartSample(ctx context.Context) (*Cluster, error) {
 	c, err := Start(ctx, Options{})
@@ -39,6 +52,9 @@ func StartSample(ctx context.Context) (*Cluster, error) {
 
 func (c *Cluster) fill(ctx context.Context) error {
 	if err := c.Create(ctx, sampleTopics...); err != nil {
+		return err
+	}
+	if err := c.Store(ctx, samplePast); err != nil {
 		return err
 	}
 	members, end := context.WithCancel(context.Background()) // they outlive ctx
