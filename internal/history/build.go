@@ -3,17 +3,19 @@ package history
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// New makes a history of snapshots, in the order in which they came about, and of notes in any order. When ctx ends, so does New, with its error.
+// New makes a history of snapshots, in the order in which they came about, and of notes, those of brokers first. When ctx ends, so does New, with its error.
 func New(ctx context.Context, group string, snapshots []*Snapshot, notes []*Note) (*History, error) {
 	h := &History{Group: group}
-	b := &builder{tracker: newTracker(), away: map[string]int{}, met: map[string]bool{}}
+	b := &builder{tracker: newTracker(), away: map[string]int{}}
 	for _, e := range together(snapshots, notes) {
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -36,7 +38,7 @@ func (e *entry) time() time.Time {
 	return e.note.Time
 }
 
-// together gives each snapshot its note. Notes on generations that are not there stand between those that are, by their times.
+// together gives each snapshot its note. Notes on generations that are not there stand by their times, unless the next snapshot shows what they tell.
 func together(snapshots []*Snapshot, notes []*Note) []*entry {
 	list := make([]*entry, len(snapshots))
 	byNumber := map[int32][]*entry{}
@@ -48,34 +50,57 @@ func together(snapshots []*Snapshot, notes []*Note) []*entry {
 	}
 	var more []*entry
 	for _, n := range notes {
-		if e := nearest(byNumber[n.Generation], n.Time); e != nil {
+		switch e := nearest(byNumber[n.Generation], n.Time); {
+		case e != nil && e.note == nil:
 			e.note = n
-		} else {
-			more = append(more, &entry{note: n})
+		case e != nil && !n.Logged: // another source has told of it
+			e.absorb(n)
+		default:
+			e = &entry{note: n}
+			more, byNumber[n.Generation] = append(more, e), append(byNumber[n.Generation], e)
 		}
 	}
 	slices.SortStableFunc(more, func(a, b *entry) int {
 		return cmp.Or(a.note.Time.Compare(b.note.Time), cmp.Compare(a.note.Generation, b.note.Generation))
 	})
 	out := make([]*entry, 0, len(list)+len(more))
-	for _, e := range list {
+	for i, e := range list {
 		for len(more) > 0 && more[0].time().Before(e.time()) {
-			out, more = append(out, more[0]), more[1:]
+			if n := more[0].note; i > 0 && list[i-1].snapshot.Generation < n.Generation && n.Generation < e.snapshot.Generation {
+				e.absorb(n)
+			} else {
+				out = append(out, more[0])
+			}
+			more = more[1:]
 		}
 		out = append(out, e)
 	}
 	return append(out, more...)
 }
 
-// nearest is the entry without a note that is nearest in time: a group that was made anew has each generation again.
+// absorb takes in a further note: on the same generation, or on one between this snapshot and the one before. Who came and went in that shows
+// in this one, and would otherwise be told twice.
+func (e *entry) absorb(n *Note) {
+	both := *cmp.Or(e.note, &Note{})
+	exits := map[string]Exit{}
+	maps.Copy(exits, n.Exits)
+	maps.Copy(exits, both.Exits)
+	both.Exits, both.Reason = exits, cmp.Or(both.Reason, n.Reason)
+	e.note = &both
+}
+
+// nearest is the entry that is nearest in time: a group that was made anew has each generation again.
 func nearest(list []*entry, at time.Time) (best *entry) {
 	for _, e := range list {
-		if e.note == nil && (best == nil || e.time().Sub(at).Abs() < best.time().Sub(at).Abs()) {
+		if e.time().Sub(at).Abs() < sameGeneration && (best == nil || e.time().Sub(at).Abs() < best.time().Sub(at).Abs()) {
 			best = e
 		}
 	}
 	return best
 }
+
+// sameGeneration is how far apart a note and a snapshot of one generation may be: a log's time zone may be taken for another.
+const sameGeneration = 15 * time.Hour
 
 // A builder goes from generation to generation.
 type builder struct {
@@ -83,7 +108,6 @@ type builder struct {
 	before  *Generation // the one before, with members
 	last    *Generation // the one before, of whatever kind
 	away    map[string]int
-	met     map[string]bool // keys of static members
 }
 
 func (b *builder) generation(group string, e *entry) *Generation {
@@ -133,13 +157,13 @@ func (b *builder) order(g *Generation) {
 // noted is a generation that only a note tells of.
 func (b *builder) noted(g *Generation, n *Note) {
 	g.Cause = Unknown
-	for _, id := range n.Joined {
-		g.Joined = append(g.Joined, Arrival{Member: &Member{ID: id}})
-	}
 	for id, exit := range n.Exits {
 		g.Gone = append(g.Gone, Departure{Member: &Member{ID: id}, Exit: exit})
 	}
-	slices.SortFunc(g.Gone, func(a, b Departure) int { return compareMembers(a.Member, b.Member) })
+	for _, id := range n.Joined {
+		g.Joined = append(g.Joined, Arrival{Member: &Member{ID: id}})
+	}
+	b.recognise(g)
 	switch {
 	case n.Count == 0:
 		g.Cause = Emptied
@@ -161,7 +185,7 @@ func (b *builder) compare(g *Generation, note *Note) {
 		delete(was, m.Key())
 		switch {
 		case old == nil:
-			b.arrive(g, m)
+			g.Joined = append(g.Joined, Arrival{Member: m})
 		case old.ID != m.ID:
 			g.Joined = append(g.Joined, Arrival{Member: m, Returned: true, Instead: old.ID})
 		case old != m:
@@ -176,23 +200,23 @@ func (b *builder) compare(g *Generation, note *Note) {
 			d.Exit = note.Exits[m.ID]
 		}
 		g.Gone = append(g.Gone, d)
-		b.away[m.Place()]++
 	}
-	slices.SortFunc(g.Gone, func(a, b Departure) int { return compareMembers(a.Member, b.Member) })
+	b.recognise(g)
 }
 
-// arrive takes in a new member: one from the place of one that has gone is that one again.
-func (b *builder) arrive(g *Generation, m *Member) {
-	a := Arrival{Member: m}
-	if b.away[m.Place()] > 0 {
-		b.away[m.Place()]--
-		a.Returned = true
+// recognise finds who has returned: a member from the place of one that has gone is that one again. Departures count first, as one that crashes and
+// is started again at once goes and comes in the same generation.
+func (b *builder) recognise(g *Generation) {
+	slices.SortFunc(g.Gone, func(a, b Departure) int { return compareMembers(a.Member, b.Member) })
+	for _, d := range g.Gone {
+		b.away[d.Place()]++
 	}
-	if m.InstanceID != "" {
-		a.Returned = a.Returned || b.met[m.Key()]
-		b.met[m.Key()] = true
+	for i := range g.Joined {
+		if a := &g.Joined[i]; !a.Returned && b.away[a.Place()] > 0 {
+			b.away[a.Place()]--
+			a.Returned = true
+		}
 	}
-	g.Joined = append(g.Joined, a)
 }
 
 // differences says what a member says of itself that is new. What it was assigned is not among that.
@@ -210,13 +234,23 @@ func differences(old, now *Member) string {
 	}
 	for _, of := range []struct{ what, old, now string }{
 		{"pattern", old.Pattern, now.Pattern}, {"rack", old.Rack, now.Rack}, {"client id", old.ClientID, now.ClientID}, {"host", old.Host, now.Host},
-		{"session", old.Session.String(), now.Session.String()},
+		{"session", old.Session.String(), now.Session.String()}, {"capacity", capacity(old), capacity(now)},
 	} {
 		if of.old != of.now {
 			words = append(words, of.what+" "+cmp.Or(of.now, "none"))
 		}
 	}
+	if !maps.Equal(old.Labels, now.Labels) {
+		words = append(words, "other labels")
+	}
 	return strings.Join(words, ", ")
+}
+
+func capacity(m *Member) string {
+	if m.Draining {
+		return "0: draining"
+	}
+	return strconv.Itoa(int(max(1, m.Capacity)))
 }
 
 // measure follows the partitions, and measures the assignment.

@@ -3,6 +3,7 @@ package history
 import (
 	"bytes"
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 type classic struct {
 	members map[string]*classicMember // of the last generation, by their ids
 	texts   map[string]string
+	since   time.Time // of the last record
 }
 
 // A classicMember is what a member was, with the bytes that this was read from: most are the same in the next generation.
@@ -30,9 +32,10 @@ func (c *classic) snapshot(g *grouplog.GroupValue, at time.Time, offset int64) *
 		Generation: g.Generation, Time: g.Since, Offset: offset, Protocol: Classic, Type: c.one(g.ProtocolType),
 		Assignor: c.one(g.Protocol), Leader: c.one(g.Leader), Members: make([]*Member, 0, len(g.Members)),
 	}
-	if s.Time.IsZero() {
+	if g.Since.IsZero() || g.Since.Equal(c.since) { // a static member that restarts changes no state
 		s.Time = at
 	}
+	c.since = g.Since
 	now := make(map[string]*classicMember, len(g.Members))
 	for i := range g.Members {
 		m := &g.Members[i]
@@ -74,6 +77,9 @@ func (c *classic) decode(n *Member, m *grouplog.GroupMember, was *classicMember)
 	if err != nil {
 		n.Problem = err.Error()
 	}
+	if data, ours, err := protocol.DecodeUserData(says.UserData); ours && err == nil {
+		n.Capacity, n.Draining, n.Labels = data.Capacity, data.Draining, data.Labels
+	}
 	n.Rack, n.Topics = c.one(says.Rack), says.Topics
 	for i := range n.Topics {
 		n.Topics[i] = c.one(n.Topics[i])
@@ -112,6 +118,7 @@ func (c *classic) one(text string) string {
 func same(a, b *Member) bool {
 	return a.ID == b.ID && a.InstanceID == b.InstanceID && a.ClientID == b.ClientID && a.Host == b.Host && a.Rack == b.Rack && a.Pattern == b.Pattern &&
 		a.Session == b.Session && a.Rebalance == b.Rebalance && a.Problem == b.Problem && slices.Equal(a.Topics, b.Topics) &&
+		a.Capacity == b.Capacity && a.Draining == b.Draining && maps.Equal(a.Labels, b.Labels) &&
 		slices.EqualFunc(a.Assigned, b.Assigned, strategy.TopicPartitions.Equal)
 }
 

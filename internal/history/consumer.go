@@ -2,7 +2,6 @@ package history
 
 import (
 	"cmp"
-	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -17,6 +16,7 @@ type consumer struct {
 	members map[string]*consumerMember
 	last    *Snapshot
 	ids     map[string]grouplog.TopicID // that were met, by their texts, which stand for names meanwhile
+	topics  map[string]bool             // that any member has named
 }
 
 type consumerMember struct {
@@ -28,7 +28,7 @@ type consumerMember struct {
 }
 
 func newConsumer() *consumer {
-	return &consumer{members: map[string]*consumerMember{}, ids: map[string]grouplog.TopicID{}}
+	return &consumer{members: map[string]*consumerMember{}, ids: map[string]grouplog.TopicID{}, topics: map[string]bool{}}
 }
 
 // forget is called when the group is no more.
@@ -46,6 +46,7 @@ func (c *consumer) add(rec *grouplog.Record, at time.Time, offset int64) *Snapsh
 			delete(c.members, rec.Member)
 		} else if m := c.member(rec.Member); m != nil {
 			m.says, m.current = v.Member, nil
+			c.subscribe(v.Member)
 		}
 	case grouplog.ConsumerTargetMember:
 		if m := c.members[rec.Member]; m != nil && v == nil {
@@ -157,17 +158,13 @@ func (c *consumer) unnamed(names map[grouplog.TopicID]string) bool {
 	return false
 }
 
-// subscribed are the topics that members name.
-func (c *consumer) subscribed() iter.Seq[string] {
-	all := map[string]bool{}
-	for _, m := range c.members {
-		if m.says != nil {
-			for _, topic := range m.says.Topics {
-				all[topic] = true
-			}
+// subscribe notes topics that a member names. They are needed when it has long been gone.
+func (c *consumer) subscribe(says *grouplog.ConsumerMetadata) {
+	for _, topic := range says.Topics {
+		if len(c.topics) < 1<<16 {
+			c.topics[topic] = true
 		}
 	}
-	return maps.Keys(all)
 }
 
 // rename puts names in the place of ids. The lists may be those of other members as well, who are not to see it.

@@ -39,41 +39,53 @@ const (
 	StormWindow = 5 * time.Minute
 )
 
-// Flags returns what is to be seen in the generations that the history tells of, in the order of kinds, then of their beginning.
+// Flags returns what is to be seen in the generations that the history tells of, in the order of kinds; of each, what matters most comes first.
 func (h *History) Flags() []Flag {
 	told := h.Told()
 	return slices.Concat(flapping(told), storms(told), idle(told), avoidable(told))
 }
 
-// flapping looks for members that come back again and again.
+// flapping looks for members that come back again and again, and tells the worst time of each.
 func flapping(told []*Generation) (flags []Flag) {
 	returns, most := map[string][]*Generation{}, map[string]int{}
 	for _, g := range told {
-		at := map[string]int{}
-		for _, m := range g.Members {
-			at[m.Place()]++
-		}
-		for place, n := range at {
-			most[place] = max(most[place], n)
-		}
+		var at map[string]int
 		for _, a := range g.Joined {
-			if a.Returned {
-				returns[a.Place()] = append(returns[a.Place()], g)
+			if !a.Returned {
+				continue
+			}
+			if at == nil {
+				at = places(g)
+			}
+			place := a.Place()
+			returns[place], most[place] = append(returns[place], g), max(most[place], at[place])
+			if g.Noted { // all its members may have this client id
+				most[place] = max(most[place], g.Count)
 			}
 		}
 	}
 	for _, place := range slices.Sorted(maps.Keys(returns)) {
-		list := returns[place]
-		if from, to := crowd(list, FlapTimes*max(1, most[place]), FlapWindow); to > 0 {
-			flags = append(flags, Flag{Kind: Flapping, Member: place, Times: to - from, From: list[from], To: list[to-1]})
+		if runs := crowds(Flapping, returns[place], FlapTimes*max(1, most[place]), FlapWindow); len(runs) > 0 {
+			f := slices.MaxFunc(runs, func(a, b Flag) int { return cmp.Compare(a.Times, b.Times) })
+			f.Member = place
+			flags = append(flags, f)
 		}
 	}
 	slices.SortStableFunc(flags, func(a, b Flag) int { return cmp.Compare(b.Times, a.Times) })
 	return flags
 }
 
-// crowd returns the longest run in which so many are always within a window; to is 0 if there is none. Times that go backwards count as no time.
-func crowd(list []*Generation, times int, window time.Duration) (from, to int) {
+// places counts the members at each.
+func places(g *Generation) map[string]int {
+	at := make(map[string]int, len(g.Members))
+	for _, m := range g.Members {
+		at[m.Place()]++
+	}
+	return at
+}
+
+// crowds flags the runs in which so many are always within a window. Times that go backwards count as no time.
+func crowds(kind FlagKind, list []*Generation, times int, window time.Duration) (flags []Flag) {
 	for i := 0; i+times <= len(list); {
 		if list[i+times-1].Time.Sub(list[i].Time) > window {
 			i++
@@ -83,32 +95,21 @@ func crowd(list []*Generation, times int, window time.Duration) (from, to int) {
 		for end < len(list) && list[end].Time.Sub(list[end-times+1].Time) <= window {
 			end++
 		}
-		if end-i > to-from {
-			from, to = i, end
-		}
+		flags = append(flags, Flag{Kind: kind, Times: end - i, From: list[i], To: list[end-1]})
 		i = end
 	}
-	return from, to
+	return flags
 }
 
-// storms looks for generations that follow each other too fast, one run after the other.
-func storms(told []*Generation) (flags []Flag) {
-	for i := 0; i+StormTimes <= len(told); {
-		if told[i+StormTimes-1].Time.Sub(told[i].Time) > StormWindow {
-			i++
-			continue
+// storms looks for generations that follow each other too fast, the latest first.
+func storms(told []*Generation) []Flag {
+	flags := crowds(Storm, told, StormTimes, StormWindow)
+	for i := range flags {
+		if f := &flags[i]; f.To.Time.After(f.From.Time) {
+			f.Rate = float64(f.Times-1) / f.To.Time.Sub(f.From.Time).Minutes()
 		}
-		end := i + StormTimes
-		for end < len(told) && told[end].Time.Sub(told[end-StormTimes+1].Time) <= StormWindow {
-			end++
-		}
-		f := Flag{Kind: Storm, Times: end - i, From: told[i], To: told[end-1]}
-		if took := f.To.Time.Sub(f.From.Time); took > 0 {
-			f.Rate = float64(f.Times-1) / took.Minutes()
-		}
-		flags = append(flags, f)
-		i = end
 	}
+	slices.Reverse(flags)
 	return flags
 }
 
@@ -121,7 +122,7 @@ func idle(told []*Generation) (flags []Flag) {
 		return nil
 	}
 	for _, m := range last.Members {
-		if len(m.Assigned) > 0 {
+		if len(m.Assigned) > 0 || m.Draining {
 			continue
 		}
 		f := Flag{Kind: Idle, Member: m.ID, From: last, To: last, Times: 1}

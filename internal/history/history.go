@@ -10,7 +10,6 @@ import (
 type History struct {
 	Group       string
 	Generations []*Generation // in the order in which they came about
-	Dropped     int           // older ones that there was no room for
 
 	from int // generations before it are known, and not told
 }
@@ -122,6 +121,8 @@ type Note struct {
 	Exits      map[string]Exit // by ids of members
 	// Held says that the generation came about; else there is only the beginning of it.
 	Held bool
+	// Logged says that a broker tells of it, which does so once; of members each does.
+	Logged bool
 }
 
 // A Move is a partition that another member has than before.

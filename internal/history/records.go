@@ -2,6 +2,7 @@ package history
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -82,12 +83,12 @@ func (r *Records) Name(id grouplog.TopicID, name string) {
 	}
 }
 
-// Topics are the names of all topics that members subscribe to, sorted, for who can find out their ids; there is none if no id lacks a name.
+// Topics are the names of all topics that members have subscribed to, sorted, for who can find out their ids; there is none if no id lacks a name.
 func (r *Records) Topics() []string {
 	if !r.consumer.unnamed(r.names) {
 		return nil
 	}
-	return slices.Sorted(r.consumer.subscribed())
+	return slices.Sorted(maps.Keys(r.consumer.topics))
 }
 
 // Snapshots returns what there is, in the order of the log, and how many older ones were dropped as there was no room for them. Nothing may be added
@@ -144,7 +145,7 @@ func (k *kept) add(s *Snapshot) {
 			for i := range m.Assigned {
 				cost += 8 + len(m.Assigned[i].Partitions)
 			}
-			cost += 4 * len(m.Topics)
+			cost += 4*len(m.Topics) + 32*len(m.Labels)
 		}
 	}
 	k.list, k.costs, k.seen, k.sum = append(k.list, s), append(k.costs, cost), seen, k.sum+cost

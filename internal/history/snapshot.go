@@ -1,6 +1,7 @@
 package history
 
 import (
+	"regexp"
 	"time"
 
 	"github.com/assignkit/assignkit/strategy"
@@ -36,6 +37,9 @@ type Member struct {
 	ID, InstanceID, ClientID, Host, Rack string
 	Topics                               []string // its subscription, sorted
 	Pattern                              string   // its subscription by a pattern, of the consumer protocol
+	Capacity                             int32    // as in [strategy.Member], like the next two; only this project's members say them
+	Draining                             bool
+	Labels                               map[string]string
 	Session, Rebalance                   time.Duration
 	Assigned                             []strategy.TopicPartitions // sorted
 	Problem                              string                     // what of it cannot be decoded
@@ -54,5 +58,11 @@ func (m *Member) Place() string {
 	if m.InstanceID != "" {
 		return m.InstanceID
 	}
+	if m.ClientID == "" && m.Host == "" { // logs and traces have ids only
+		return random.ReplaceAllString(m.ID, "")
+	}
 	return m.ClientID + m.Host // hosts begin with a slash
 }
+
+// random is what a coordinator appends to a client id to make a member id.
+var random = regexp.MustCompile(`\b-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)

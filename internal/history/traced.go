@@ -1,15 +1,16 @@
 package history
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/assignkit/assignkit/internal/trace"
+	"github.com/assignkit/assignkit/internal/trace/replay"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -17,10 +18,11 @@ import (
 var ErrNotTraced = errors.New("there is no line about the group")
 
 // ReadTrace reads what a trace tells of a group: a snapshot of each line of a leader, and notes of all. file is how errors name the trace; they are
-// [*trace.Error], or [ErrNotTraced] with the groups that are there. A last line that is cut off is left out.
+// [*trace.Error], [*replay.SizeError], or [ErrNotTraced] with the groups that are there. A last line that is cut off is left out.
 func ReadTrace(file string, in io.Reader, group string) ([]*Snapshot, []*Note, error) {
-	var snapshots []*Snapshot
-	notes := map[int32]*Note{}
+	var leaders replay.Generations
+	var notes []*Note
+	latest := map[int32]*Note{}
 	others := map[string]bool{}
 	for r, err := range trace.Read(file, in) {
 		if errors.Is(err, trace.ErrCut) {
@@ -34,12 +36,16 @@ func ReadTrace(file string, in io.Reader, group string) ([]*Snapshot, []*Note, e
 			continue
 		}
 		if r.Asked != nil {
-			snapshots = append(snapshots, traced(r))
-		}
-		if n := notes[r.Generation]; n == nil || r.Leader {
-			notes[r.Generation] = &Note{
-				Generation: r.Generation, Protocol: Classic, Time: r.Time, Reason: r.Reason, Assignor: r.Assignor, Leader: r.LeaderID, Count: -1, Held: true,
+			if err := leaders.Add(file, r); err != nil {
+				return nil, nil, err
 			}
+		}
+		note := Note{Generation: r.Generation, Protocol: Classic, Time: r.Time, Reason: r.Reason, Assignor: r.Assignor, Leader: r.LeaderID, Count: -1, Held: true}
+		switch n := latest[r.Generation]; {
+		case n == nil || r.Time.Sub(n.Time).Abs() > time.Hour: // the latter is of a group that began anew
+			notes, latest[r.Generation] = append(notes, &note), &note
+		case r.Leader:
+			*n = note
 		}
 	}
 	if len(notes) == 0 {
@@ -49,9 +55,11 @@ func ReadTrace(file string, in io.Reader, group string) ([]*Snapshot, []*Note, e
 		}
 		return nil, nil, fmt.Errorf("%s: %w %q; %s", file, ErrNotTraced, group, there)
 	}
-	list := slices.Collect(maps.Values(notes))
-	slices.SortFunc(list, func(a, b *Note) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.Generation, b.Generation)) })
-	return snapshots, list, nil
+	var snapshots []*Snapshot
+	for _, r := range leaders.List() {
+		snapshots = append(snapshots, traced(r))
+	}
+	return snapshots, notes, nil
 }
 
 // traced is the group as a leader's line has it.
@@ -60,6 +68,7 @@ func traced(r *trace.Rebalance) *Snapshot {
 	for i := range r.Asked.Members {
 		m := &r.Asked.Members[i]
 		n := &Member{ID: m.ID, InstanceID: m.InstanceID, Rack: m.Rack, Topics: slices.Compact(slices.Sorted(slices.Values(m.Topics)))}
+		n.Capacity, n.Draining, n.Labels = m.Capacity, m.Draining, m.Labels
 		if r.Answer != nil {
 			n.Assigned = tidy(r.Answer.Members[m.ID])
 		}
@@ -73,11 +82,11 @@ func traced(r *trace.Rebalance) *Snapshot {
 func Join(sources ...[]*Snapshot) []*Snapshot {
 	var all []*Snapshot
 	for _, source := range sources {
-		known := map[int32]bool{}
+		known := map[int32][]*entry{}
 		for _, s := range all {
-			known[s.Generation] = true
+			known[s.Generation] = append(known[s.Generation], &entry{snapshot: s})
 		}
-		added := slices.DeleteFunc(slices.Clone(source), func(s *Snapshot) bool { return known[s.Generation] })
+		added := slices.DeleteFunc(slices.Clone(source), func(s *Snapshot) bool { return nearest(known[s.Generation], s.Time) != nil })
 		if len(all) == 0 || len(added) == 0 {
 			all = append(all, added...)
 			continue
@@ -98,8 +107,11 @@ func (h *History) WriteTrace(out io.Writer) (lines int, err error) {
 		}
 		lines++
 		r := &trace.Rebalance{
-			Time: g.Time, Group: h.Group, Generation: g.Generation, Assignor: g.Assignor, Reason: cmp.Or(g.Reason, string(g.Cause)),
+			Time: g.Time, Group: h.Group, Generation: g.Generation, Assignor: g.Assignor, Reason: g.Reason,
 			Member: g.Leader, Leader: g.Leader != "", Asked: asked, Answer: given,
+		}
+		if g.Offset >= 0 {
+			r.Source = trace.SourceRecords
 		}
 		if strings.HasPrefix(g.Assignor, "cooperative-") {
 			r.Mode = "cooperative"

@@ -163,7 +163,10 @@ func (t *tracker) group(name string, s, before *Snapshot) *strategy.Group {
 	reads := map[string]bool{}
 	for i, m := range s.Members {
 		to := &g.Members[i]
-		*to = strategy.Member{ID: m.ID, InstanceID: m.InstanceID, Rack: m.Rack, Topics: m.Topics, Generation: strategy.NoGeneration}
+		*to = strategy.Member{
+			ID: m.ID, InstanceID: m.InstanceID, Rack: m.Rack, Topics: m.Topics, Generation: strategy.NoGeneration,
+			Capacity: m.Capacity, Draining: m.Draining, Labels: m.Labels,
+		}
 		if old := had[m.Key()]; old != nil && len(old.Assigned) > 0 {
 			to.Owned, to.Generation = old.Assigned, before.Generation
 		}

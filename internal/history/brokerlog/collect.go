@@ -24,6 +24,9 @@ func (c *collector) add(e *event) {
 	case preparing:
 		c.reason(e.reason)
 		c.exit(e.member, e.exit)
+		if e.member != "" && e.exit.How == history.NotTold {
+			c.pending.Joined = append(c.pending.Joined, e.member)
+		}
 		c.pending.Generation = e.generation + 1
 	case held, bumped:
 		c.pending.Generation, c.pending.Count, c.pending.Held = e.generation, e.count, true
@@ -39,7 +42,6 @@ func (c *collector) add(e *event) {
 		return
 	case joined:
 		c.pending.Joined = append(c.pending.Joined, e.member)
-		c.reason("member " + e.member + " joined")
 	case gone:
 		c.exit(e.member, e.exit)
 	case says:
@@ -52,7 +54,7 @@ func (c *collector) add(e *event) {
 }
 
 func (c *collector) reason(text string) {
-	if text != "" && !slices.Contains(c.reasons, text) {
+	if text != "" && len(c.reasons) <= maxReasons && !slices.Contains(c.reasons, text) {
 		c.reasons = append(c.reasons, text)
 	}
 }
@@ -72,7 +74,7 @@ func (c *collector) exit(member string, exit history.Exit) {
 // close ends the note of a generation.
 func (c *collector) close(e *event) {
 	n := c.pending
-	n.Protocol = cmp.Or(n.Protocol, history.Classic)
+	n.Protocol, n.Logged = cmp.Or(n.Protocol, history.Classic), true
 	if e != nil {
 		n.Time = e.at
 	}

@@ -37,6 +37,7 @@ type event struct {
 var (
 	number   = regexp.MustCompile(`^-?\d+`)
 	ofReason = regexp.MustCompile(`^[Rr]emoving member (\S+) on (LeaveGroup|heartbeat expiration)`)
+	adding   = regexp.MustCompile(`^Adding new member (\S+)`)
 	metadata = regexp.MustCompile(`^MemberMetadata\(memberId=([^,)]*)`)
 )
 
@@ -103,6 +104,9 @@ func prepared(rest string) *event {
 	e := &event{what: preparing, generation: n, count: -1}
 	if reason, ok := after(rest, "(reason: "); ok {
 		e.reason = strings.TrimSuffix(strings.TrimSuffix(strings.TrimSuffix(reason, "."), ")"), ".")
+	}
+	if m := adding.FindStringSubmatch(e.reason); m != nil {
+		e.member = m[1]
 	}
 	if m := ofReason.FindStringSubmatch(e.reason); m != nil {
 		e.member, e.exit = m[1], history.Exit{How: history.Left}

@@ -48,7 +48,7 @@ func TestVersions(t *testing.T) {
 [2020-01-02 10:01:00,000] INFO [GroupCoordinator 0]: Member[group.instance.id None, member.id c1-aa] in group billing has left, removing it from the group (kafka.coordinator.group.GroupCoordinator)
 [2020-01-02 10:01:00,001] INFO [GroupCoordinator 0]: Preparing to rebalance group billing in state PreparingRebalance with old generation 1 (__consumer_offsets-9) (reason: removing member c1-aa on LeaveGroup) (kafka.coordinator.group.GroupCoordinator)
 [2020-01-02 10:01:00,002] INFO [GroupCoordinator 0]: Group billing with generation 2 is now empty (__consumer_offsets-9) (kafka.coordinator.group.GroupCoordinator)
-`, `1 10:00:03.002 count -1 because Adding new member c1-aa with group instanceid None
+`, `1 10:00:03.002 count -1 because Adding new member c1-aa with group instanceid None +c1-aa
 2 10:01:00.002 count 0 because removing member c1-aa on LeaveGroup -c1-aa left ()
 `,
 		},
@@ -61,7 +61,7 @@ func TestVersions(t *testing.T) {
 [2023-01-02 10:01:02,000] INFO [GroupCoordinator 1]: Member c2-bb in group billing has failed, removing it from the group (kafka.coordinator.group.GroupCoordinator)
 [2023-01-02 10:01:02,001] INFO [GroupCoordinator 1]: Preparing to rebalance group billing in state PreparingRebalance with old generation 8 (__consumer_offsets-9) (reason: removing member c2-bb on heartbeat expiration) (kafka.coordinator.group.GroupCoordinator)
 [2023-01-02 10:01:02,001] INFO [GroupCoordinator 1]: Preparing to rebalance group billing-2 in state PreparingRebalance with old generation 50 (__consumer_offsets-8) (reason: no) (kafka.coordinator.group.GroupCoordinator)
-`, `8 10:00:03.002 count 2 because Adding new member c1-aa with group instance id None; client reason: rebalance failed due to MemberIdRequiredException
+`, `8 10:00:03.002 count 2 because Adding new member c1-aa with group instance id None; client reason: rebalance failed due to MemberIdRequiredException +c1-aa
 9 10:01:00.000 count -1 unfinished because removing member c2-bb on heartbeat expiration -c1-aa left (the consumer is being closed) -c2-bb lost (heartbeat expiration)
 `,
 		},
@@ -82,7 +82,7 @@ func TestVersions(t *testing.T) {
 [2026-01-02 10:05:00,000] INFO [GroupCoordinator id=0] [GroupId next] Member m1 updated its subscribed topics to: [a, b]. (org.apache.kafka.coordinator.group.GroupMetadataManager)
 [2026-01-02 10:05:00,000] INFO [GroupCoordinator id=0] [GroupId next] Member m2 fenced from the group because the member session expired. (org.apache.kafka.coordinator.group.GroupMetadataManager)
 [2026-01-02 10:05:00,001] INFO [GroupCoordinator id=0] [GroupId next] Bumped group epoch to 2. (org.apache.kafka.coordinator.group.GroupMetadataManager)
-`, `1 10:00:00.001 count -1 by uniform because member m1 joined +m1
+`, `1 10:00:00.001 count -1 by uniform +m1
 2 10:05:00.001 count -1 because member m1 updated its subscribed topics to: [a, b] -m2 lost (the member session expired)
 `,
 		},

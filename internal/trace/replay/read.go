@@ -112,10 +112,10 @@ func Read(file string, in io.Reader, group string) (*Past, error) {
 }
 
 // leaders reads the lines that have the group.
-func leaders(file string, in io.Reader, group string) (lines *generations, cut, err error) {
+func leaders(file string, in io.Reader, group string) (lines *Generations, cut, err error) {
 	groups := map[string]bool{}
 	wanted := group
-	lines = &generations{}
+	lines = &Generations{}
 	for r, err := range trace.Read(file, in) {
 		if errors.Is(err, trace.ErrCut) {
 			cut = err
@@ -134,8 +134,8 @@ func leaders(file string, in io.Reader, group string) (lines *generations, cut, 
 		if r.Group != wanted || len(groups) > 1 && group == "" {
 			continue
 		}
-		if what, most := lines.add(r); what != "" {
-			return nil, nil, &SizeError{File: file, Group: r.Group, Generation: r.Generation, What: what, Most: most}
+		if err := lines.Add(file, r); err != nil {
+			return nil, nil, err
 		}
 	}
 	lines.begin()
