@@ -15,7 +15,12 @@ const MaxMembers = 5_000
 
 // Play enacts the steps of a simulation, by the assignor that it was made with, and returns what each has cost. At the start everybody joins a group
 // that is new; where members come with claims, it first has them own that. crash has members that leave do so without a word.
+// Without an assignor, as of steps that were recorded, each leads to the assignment that it has.
 func Play(ctx context.Context, cfg Config, r *simulation.Result, a strategy.Assignor, crash bool) ([]Cost, error) {
+	past := &recorded{}
+	if a == nil {
+		a = past
+	}
 	g, err := New(cfg, r.Steps[0].Group.Topics, a)
 	if err != nil {
 		return nil, err
@@ -27,6 +32,7 @@ func Play(ctx context.Context, cfg Config, r *simulation.Result, a strategy.Assi
 		if len(after.Members) > MaxMembers {
 			return nil, fmt.Errorf("%w: %d members; up to %d are enacted", ErrConfig, len(after.Members), MaxMembers)
 		}
+		past.goal = &r.Steps[i].Assignment
 		c := difference(before, after, crash)
 		if costs[i], err = g.Apply(ctx, c); err != nil {
 			return nil, fmt.Errorf("step %d (%s), %s: %w", i, r.Steps[i].Event, cfg.Protocol, err)

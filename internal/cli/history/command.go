@@ -3,8 +3,8 @@
 package history
 
 import (
-	"context"
 	"fmt"
+	"slices"
 	"time"
 	"unicode/utf8"
 
@@ -29,6 +29,7 @@ type options struct {
 	since      since
 	last       int
 	save, html string
+	anonymise  bool
 	format     output.Format
 	now        func() time.Time
 }
@@ -45,31 +46,29 @@ protocols. Logs of brokers, which --broker-log names, tell beside that why
 generations came about, and how members went; traces tell it from the members'
 side. Both tell something without a cluster as well.
 
---save writes the history as a trace, for simulate --trace.
+--save writes the history as a trace, for replay; with --anonymise the trace has
+no names in it.
 
 It takes Describe and Read on Topic __consumer_offsets, by which all groups can
 be seen, and for names of topics of the consumer protocol Describe on them.`
 
-// NewCommand returns the command. runF is called in place of the command's work, if it is not nil.
-func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) error) *cobra.Command {
+// NewCommand returns the command.
+func NewCommand(io *iostreams.Streams) *cobra.Command {
 	o := &options{io: io, now: time.Now}
-	if runF == nil {
-		runF = run
-	}
 	cmd := &cobra.Command{
 		Use:   "history",
 		Short: "Show what happened to a group, generation by generation, and why",
 		Long:  long,
-		Example: `  assignctl history --group billing --brokers localhost:9092
-  assignctl history --group billing --brokers localhost:9092 --broker-log server.log --since 24h
-  assignctl history --group billing --broker-log server.log --last 5 -o wide
-  assignctl history --group billing --brokers localhost:9092 --save billing.jsonl --html billing.html`,
+		Example: `  assignctl history --group nightly --brokers embedded
+  assignctl history --group nightly --brokers embedded --last 5 -o wide
+  assignctl history --group nightly --brokers embedded \
+    --save nightly.jsonl --anonymise`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := o.check(cmd.Flags().Changed("last")); err != nil {
 				return err
 			}
-			return runF(cmd.Context(), o)
+			return run(cmd.Context(), o)
 		},
 	}
 	f := cmd.Flags()
@@ -81,6 +80,7 @@ func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) erro
 	f.Var(&o.since, "since", "only generations since a `TIME`: 24h ago, or 2026-12-01T03:00:00Z")
 	f.IntVar(&o.last, "last", 0, "only the newest `N` generations (default: all; of these, a table shows 20)")
 	f.StringVar(&o.save, "save", "", "write a trace to `FILE`")
+	f.BoolVar(&o.anonymise, "anonymise", false, "replace all names in the trace of --save")
 	f.StringVar(&o.html, "html", "", "write a page with charts to `FILE`")
 	f.Int32Var(&o.partitions, "partitions", 0, "how many `PARTITIONS` __consumer_offsets has, if it may not be described")
 	output.AddFlag(cmd, &o.format, output.Table, output.Wide, output.JSON, output.YAML)
@@ -101,15 +101,23 @@ func (o *options) check(last bool) error {
 		return fault.Usage("there is nothing to read from: give --brokers, --profile, --broker-log or --trace")
 	case last && o.last < 1:
 		return fault.Usage("--last %d: it is a number of generations, such as 5", o.last)
+	case o.anonymise && (o.save == "" || o.html != ""):
+		return fault.Usage("--anonymise is for the trace of --save alone; replay makes tables and pages of that")
+	case o.save == "-" || o.html == "-":
+		return fault.Usage("--save and --html take the name of a file; what is printed has the tables")
 	case o.partitions < 0:
 		return fault.Usage("--partitions %d is no number of partitions, such as 50", o.partitions)
 	}
-	if err := input.CheckFiles(append(append([]string{}, o.logs...), o.traces...)); err != nil {
+	read := slices.Concat(o.logs, o.traces)
+	if err := input.CheckFiles(read); err != nil {
 		return err
 	}
 	for _, of := range []struct{ flag, name string }{{"--save", o.save}, {"--html", o.html}} {
 		if of.name == "" {
 			continue
+		}
+		if input.Among(of.name, read...) {
+			return fault.Usage("%s %s would overwrite what is read; name another file", of.flag, of.name)
 		}
 		if err := output.Writable(of.name); err != nil {
 			return fmt.Errorf("%s: %w", of.flag, err)

@@ -117,6 +117,8 @@ type memberDoc struct {
 	Rack             string             `json:"rack,omitempty"`
 	Topics           []string           `json:"topics"`
 	Pattern          string             `json:"pattern,omitempty"`
+	Capacity         int32              `json:"capacity"`
+	Labels           map[string]string  `json:"labels,omitempty"`
 	SessionTimeout   int64              `json:"session_timeout_ms"`
 	RebalanceTimeout int64              `json:"rebalance_timeout_ms"`
 	Assignment       map[string][]int32 `json:"assignment"`
@@ -241,6 +243,9 @@ func member(m *history.Member) memberDoc {
 	d := memberDoc{
 		identity: identify(m), Rack: m.Rack, Topics: append([]string{}, m.Topics...), Pattern: m.Pattern, SessionTimeout: m.Session.Milliseconds(),
 		RebalanceTimeout: m.Rebalance.Milliseconds(), Assignment: make(map[string][]int32, len(m.Assigned)), Problem: m.Problem,
+	}
+	if d.Labels = m.Labels; !m.Draining {
+		d.Capacity = max(1, m.Capacity)
 	}
 	for _, tp := range m.Assigned {
 		d.Assignment[tp.Topic] = tp.Partitions

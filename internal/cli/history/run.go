@@ -1,6 +1,7 @@
 package history
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,7 @@ import (
 	"github.com/assignkit/assignkit/internal/history/brokerlog"
 	"github.com/assignkit/assignkit/internal/live"
 	"github.com/assignkit/assignkit/internal/suggest"
+	"github.com/assignkit/assignkit/internal/trace"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -282,7 +284,7 @@ func (o *options) write(a *answer) error {
 	if o.save != "" {
 		lines := 0
 		err := output.WriteFile(o.save, func(w io.Writer) (err error) {
-			lines, err = a.WriteTrace(w)
+			lines, err = o.writeTrace(w, a)
 			return err
 		})
 		if err != nil {
@@ -305,6 +307,17 @@ func (o *options) write(a *answer) error {
 	return nil
 }
 
+func (o *options) writeTrace(w io.Writer, a *answer) (lines int, err error) {
+	if !o.anonymise {
+		return a.WriteTrace(w)
+	}
+	var plain bytes.Buffer
+	if lines, err = a.WriteTrace(&plain); err != nil {
+		return 0, err
+	}
+	return lines, trace.Anonymise(w, o.save, plain.Bytes(), a.Group)
+}
+
 // page shows the history as the steps of a simulation are shown.
 func (o *options) page(a *answer) (*page.Data, error) {
 	r := &simulation.Result{Strategy: "recorded"}
@@ -320,9 +333,7 @@ func (o *options) page(a *answer) (*page.Data, error) {
 		return nil, err
 	}
 	d := &page.Data{Title: "History of " + a.Group, Command: o.io.Command(), Facts: append(sentences(a), a.remarks...)}
-	for _, f := range a.Flags() {
-		d.Facts = append(d.Facts, flagged(f))
-	}
+	d.Facts = append(d.Facts, flags(a, false)...)
 	if len(r.Steps) > 0 {
 		c, err := page.OfResults("", []*simulation.Result{r})
 		if err != nil {

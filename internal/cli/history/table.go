@@ -2,6 +2,7 @@ package history
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -50,8 +51,8 @@ func (r *report) append(dst []byte) []byte {
 		}
 		dst = r.say(dst, style, text)
 	}
-	for _, f := range r.Flags() {
-		dst = r.say(dst, output.Bad, flagged(f))
+	for _, text := range flags(r.answer, r.wide) {
+		dst = r.say(dst, output.Bad, text)
 	}
 	for _, text := range r.remarks {
 		dst = r.say(dst, output.Changed, "remark: "+output.Clean(text))
@@ -83,26 +84,12 @@ func (r *report) shorten() {
 	if r.wide {
 		return
 	}
-	seen := map[string]bool{}
 	var all []string
-	add := func(id string) {
-		if !seen[id] {
-			seen[id] = true
-			all = append(all, id)
-		}
-	}
 	for _, g := range r.list {
-		for _, m := range g.Members {
-			add(m.ID)
-		}
-		for _, a := range g.Joined {
-			add(a.ID)
-		}
-		for _, d := range g.Gone {
-			add(d.ID)
-		}
+		all = append(all, ids(g)...)
 	}
-	r.names = output.ShortNames(all, r.paper.Width)
+	slices.Sort(all)
+	r.names = output.ShortNames(slices.Compact(all), r.paper.Width)
 }
 
 // sentences sum up.
@@ -121,7 +108,7 @@ func sentences(a *answer) []string {
 	for _, c := range []struct {
 		n    int
 		what string
-	}{{s.Joined, "came"}, {s.Returned, "came back"}, {s.Left, "left"}, {s.Lost, "lost"}, {s.Gone, "gone, it is not known how"}} {
+	}{{s.Joined, "came"}, {s.Returned, "came back"}, {s.Left, "left"}, {s.Lost, "lost"}, {s.Gone, "gone (left or lost)"}} {
 		if c.n > 0 {
 			words = append(words, fmt.Sprintf("%d %s", c.n, c.what))
 		}
@@ -144,6 +131,25 @@ func protocols(told []*history.Generation) string {
 	return string(first)
 }
 
+// maxFlags is how many flags of a kind are told, unless all are wanted.
+const maxFlags = 5
+
+// flags says what is flagged.
+func flags(a *answer, all bool) (list []string) {
+	found := a.Flags()
+	seen := map[history.FlagKind]int{}
+	for i, f := range found {
+		seen[f.Kind]++
+		switch more := seen[f.Kind] - maxFlags; {
+		case all || more <= 0:
+			list = append(list, flagged(f))
+		case i == len(found)-1 || found[i+1].Kind != f.Kind:
+			list = append(list, fmt.Sprintf("%s: and %d more; -o wide shows all", f.Kind, more))
+		}
+	}
+	return list
+}
+
 // flagged says a flag in a sentence.
 func flagged(f history.Flag) string {
 	took := f.To.Time.Sub(f.From.Time).Round(time.Millisecond)
@@ -161,12 +167,12 @@ func flagged(f history.Flag) string {
 		return fmt.Sprintf("idle: %s has no partition, for %s, since %s", output.Clean(f.Member), output.Count(f.Times, "generation"), stamp(f.From.Time))
 	}
 	m := &f.From.Metrics
-	return fmt.Sprintf("avoidable: %s moved beyond need; in generation %d %d moved where %d would have done", output.Count(f.Times, "partition"), f.From.Generation, m.Voluntary, m.VoluntaryMinimum)
+	return fmt.Sprintf("avoidable: %s moved beyond need; at worst, in generation %d, %d moved where %d would have done", output.Count(f.Times, "partition"), f.From.Generation, m.Voluntary, m.VoluntaryMinimum)
 }
 
 // generations has a line for each.
 func (r *report) generations() *output.Grid {
-	g := &output.Grid{Columns: []output.Column{{Title: "GENERATION", Right: true}, {Title: "TIME"}, {Title: "MEMBERS", Right: true}, {Title: "MOVED", Right: true},
+	g := &output.Grid{Columns: []output.Column{{Title: "GEN", Right: true}, {Title: "TIME (UTC)"}, {Title: "MEMBERS", Right: true}, {Title: "MOVED", Right: true},
 		{Title: "EXCESS", Right: true}, {Title: "SKEW", Right: true}}}
 	if r.wide {
 		g.Columns = append(g.Columns, output.Column{Title: "FORCED", Right: true}, output.Column{Title: "WITHHELD", Right: true}, output.Column{Title: "IDLE", Right: true},
@@ -174,7 +180,7 @@ func (r *report) generations() *output.Grid {
 	}
 	g.Columns = append(g.Columns, output.Column{Title: "WHY", Fold: true})
 	for _, x := range r.list {
-		row := []output.Cell{{Text: strconv.Itoa(int(x.Generation))}, {Text: stamp(x.Time)}, number(x.Count, x.Count >= 0), number(x.Voluntary+x.Forced, !x.Noted),
+		row := []output.Cell{{Text: strconv.Itoa(int(x.Generation))}, {Text: r.when(x.Time)}, number(x.Count, x.Count >= 0), number(x.Voluntary+x.Forced, !x.Noted),
 			number(x.Metrics.Excess, x.Measured && !x.Metrics.Bound), dash("")}
 		if x.Deleted {
 			row[0] = dash("")
@@ -197,10 +203,18 @@ func (r *report) generations() *output.Grid {
 	return g
 }
 
+// when leaves room for why.
+func (r *report) when(t time.Time) string {
+	if r.wide {
+		return stamp(t)
+	}
+	return t.UTC().Format("01-02 15:04:05")
+}
+
 // causes are those that a sentence is needed for.
 var causes = map[history.Cause]string{
 	history.Deleted: "deleted", history.Made: "made, without members", history.Emptied: "the last members went", history.First: "the first that is known",
-	history.Switched: "another assignor", history.Round: "second round, for what the first one withheld", history.Unknown: "nothing visible has changed",
+	history.Switched: "another assignor", history.Round: "a further round, for what was withheld", history.Unknown: "nothing visible has changed",
 }
 
 // maxNames is how many members a line names.
@@ -221,7 +235,7 @@ func why(g *history.Generation, names *output.Names) string {
 		}
 	}
 	if g.Reason != "" {
-		words = append(words, "reason: "+output.Clean(g.Reason))
+		words = append(words, "reason: "+reason(g, names))
 	}
 	if g.Anew {
 		words = append(words, "made anew")
@@ -230,6 +244,29 @@ func why(g *history.Generation, names *output.Names) string {
 		words = append(words, fmt.Sprintf("%d before it are not known", g.Missing))
 	}
 	return strings.Join(words, "; ")
+}
+
+// reason has members in it as they are shown elsewhere.
+func reason(g *history.Generation, names *output.Names) string {
+	text := output.Clean(g.Reason)
+	for _, id := range ids(g) {
+		text = strings.ReplaceAll(text, id, names.Show(id))
+	}
+	return text
+}
+
+// ids are those of all members that a generation tells of, some twice.
+func ids(g *history.Generation) (list []string) {
+	for _, m := range g.Members {
+		list = append(list, m.ID)
+	}
+	for _, a := range g.Joined {
+		list = append(list, a.ID)
+	}
+	for _, d := range g.Gone {
+		list = append(list, d.ID)
+	}
+	return list
 }
 
 // members says who came, went and changed.

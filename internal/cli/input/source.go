@@ -111,3 +111,17 @@ func CheckFiles(names []string) error {
 	}
 	return nil
 }
+
+// Among says whether a file exists and is one of some others, by whatever name.
+func Among(name string, others ...string) bool {
+	file, err := os.Stat(name)
+	if err != nil {
+		return false
+	}
+	for _, name := range others {
+		if other, err := os.Stat(name); err == nil && os.SameFile(file, other) {
+			return true
+		}
+	}
+	return false
+}

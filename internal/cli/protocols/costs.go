@@ -16,10 +16,14 @@ type Costs struct {
 	Steps    []enact.Cost
 }
 
-// Enact returns what the steps of a result cost under each protocol.
+// Enact returns what the steps of a result cost under each protocol. What was recorded has no assignor, and no costs under protocols that
+// assign by themselves.
 func (o *Options) Enact(ctx context.Context, r *simulation.Result, a strategy.Assignor) ([]Costs, error) {
 	var all []Costs
 	for _, p := range o.Protocols {
+		if a == nil && (p == enact.ZooKeeper || p == enact.Consumer) {
+			continue
+		}
 		cfg := o.Config
 		cfg.Protocol = p
 		steps, err := enact.Play(ctx, cfg, r, a, o.Crash)

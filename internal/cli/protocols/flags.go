@@ -5,6 +5,7 @@ package protocols
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/assignkit/assignkit/internal/cli/output"
 	"github.com/assignkit/assignkit/internal/cli/subject"
 	"github.com/assignkit/assignkit/internal/enact"
+	"github.com/assignkit/assignkit/internal/fault"
 	"github.com/assignkit/assignkit/internal/suggest"
 )
 
@@ -48,15 +50,16 @@ func (o *Options) AddFlags(cmd *cobra.Command) {
 	})
 }
 
-// Idle returns the first flag that says how to enact, though nothing is enacted; "" if there is none.
-func (o *Options) Idle() string {
-	switch {
-	case len(o.set) > 0:
-		return o.set[0]
-	case o.Crash:
-		return "--crash"
+// Check refuses flags that say how to enact where nothing is enacted.
+func (o *Options) Check() error {
+	set := o.set
+	if o.Crash {
+		set = append(set, "--crash")
 	}
-	return ""
+	if len(o.Protocols) == 0 && len(set) > 0 {
+		return fault.Usage("%s says how to enact steps, and nothing is enacted: --protocol does that", set[0])
+	}
+	return nil
 }
 
 func names() (list []string) {
@@ -93,8 +96,8 @@ func unknown(what, name string, known []string) error {
 
 func (o *Options) seed(text string) error {
 	o.set = append(o.set, "--seed")
-	_, err := fmt.Sscan(text, &o.Config.Seed)
-	if err != nil {
+	var err error
+	if o.Config.Seed, err = strconv.ParseUint(text, 10, 64); err != nil {
 		return fmt.Errorf("%q is no number from 0 upwards", text)
 	}
 	return nil
@@ -126,7 +129,7 @@ func (o *Options) time(text string) error {
 			continue
 		}
 		if key == "retries" {
-			if _, err := fmt.Sscan(value, &c.Retries); err != nil || c.Retries < 1 || c.Retries > 1000 {
+			if c.Retries, err = strconv.Atoi(value); err != nil || c.Retries < 1 || c.Retries > 1000 {
 				return fmt.Errorf("retries=%s: a number from 1 to 1000 is wanted", value)
 			}
 			continue

@@ -3,12 +3,15 @@
 package replay
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/spf13/cobra"
 
+	"github.com/assignkit/assignkit/internal/cli/input"
 	"github.com/assignkit/assignkit/internal/cli/iostreams"
 	"github.com/assignkit/assignkit/internal/cli/output"
+	"github.com/assignkit/assignkit/internal/cli/protocols"
 	"github.com/assignkit/assignkit/internal/cli/strategies"
 	"github.com/assignkit/assignkit/internal/cli/subject"
 	"github.com/assignkit/assignkit/internal/fault"
@@ -25,6 +28,8 @@ type options struct {
 	assertions []*simulation.Assertion
 	junit      string // files, "" for none
 	html       string
+	save       string
+	protocols  protocols.Options
 
 	full   bool
 	format output.Format
@@ -33,11 +38,12 @@ type options struct {
 const long = `Have what happened to a group happen again under other strategies, and compare.
 
 A trace is what members of a group have recorded of its rebalances, with
-consume --trace or consumer.Config.Trace. Who left, joined or said something
-else about itself in each generation, and what became of topics, happens again
-under each strategy; "recorded" is what really happened, measured in the same
-way. There is a row for each generation in which something changed, and one for
-all together, in brackets against what was recorded.
+consume --trace or consumer.Config.Trace, or what history --save has written.
+Who left, joined or said something else about itself in each generation, and
+what became of topics, happens again under each strategy; "recorded" is what
+really happened, measured in the same way. There is a row for each generation in
+which something changed, and one for all together, in brackets against what was
+recorded.
 
 A generation in which nothing changed is a further round of the one before it.
 simulate --trace shows in addition who has what in the end, and can have
@@ -45,12 +51,17 @@ further things happen.
 
 --assert is as in simulate, about each strategy and not about what was recorded.
 
+--anonymise replaces the names in the trace before anything is made of it, and
+--save writes that trace, to be passed on.
+
+` + protocols.Help + `
 `
 
 const example = `  assignctl replay rebalances.jsonl --strategy sticky,range
   assignctl replay rebalances.jsonl --strategy 'sticky?cooperative' \
     --assert 'moved.excess == 0' --html replay.html
-  assignctl replay rebalances.jsonl -o json`
+  assignctl replay rebalances.jsonl --protocol eager,cooperative,handover
+  assignctl replay rebalances.jsonl --anonymise --save shared.jsonl -o json`
 
 // NewCommand returns the command.
 func NewCommand(io *iostreams.Streams) *cobra.Command {
@@ -81,6 +92,9 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	flags.FuncP("strategy", "s", "strategies to compare: `SPEC`,... (default sticky)", o.addStrategies)
 	flags.StringVar(&o.Group, "group", "", "the `NAME` of the group, if there are several in the trace")
 	flags.StringVar(&o.Weights, "weights", "", "partitions weigh their `lag|none`, where it is recorded (default lag)")
+	o.protocols.AddFlags(cmd)
+	flags.BoolVar(&o.Anonymise, "anonymise", false, "replace the names of the group, its members, topics, racks and labels")
+	flags.StringVar(&o.save, "save", "", "with --anonymise: write the trace without names to `FILE`")
 	flags.Func("assert", "what has to be so after each step: `EXPR`, such as 'moved.excess == 0'; else exit code 3", o.addAssertion)
 	flags.StringVar(&o.junit, "junit", "", "write what was asserted to `FILE`, as JUnit XML")
 	flags.StringVar(&o.html, "html", "", "write charts and tables of all steps to `FILE`, as a page for a browser")
@@ -115,8 +129,12 @@ func (o *options) check() error {
 		return o.Check()
 	case o.html == "-":
 		return fault.Usage("--html takes the name of a file; what is printed has the tables")
+	case o.save == "-" || o.save != "" && !o.Anonymise:
+		return fault.Usage("--save takes the name of a file for the trace that --anonymise makes")
+	case input.Among(o.Trace, o.save, o.html, o.junit):
+		return fault.Usage("%s is read, and would be overwritten; name another file to write", o.Trace)
 	case o.junit != "" && len(o.assertions) == 0:
 		return fault.Usage("--junit reports on assertions, and there are none: --assert adds one")
 	}
-	return o.Check()
+	return cmp.Or(o.protocols.Check(), o.Check())
 }

@@ -3,9 +3,11 @@ package replay
 import (
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/assignkit/assignkit/internal/cli/output"
 	"github.com/assignkit/assignkit/internal/cli/page"
+	"github.com/assignkit/assignkit/internal/cli/protocols"
 	"github.com/assignkit/assignkit/internal/cli/simulate"
 )
 
@@ -17,7 +19,13 @@ func (o *options) writeHTML(r *replayed) error {
 	}
 	c.Summary = simulate.SummaryTable(r.results)
 	d := &page.Data{Title: "Replay", Command: o.IO.Command(), Facts: []string{o.Note(r.subject.Past) + "."}}
+	if o.Anonymise {
+		d.Command = "" // it names files and the group
+	}
 	d.Add(c)
+	if costs := slices.Concat(r.costs...); len(costs) > 0 {
+		d.Tables = append(d.Tables, protocols.Table("What the steps after the start cost, by protocol", costs))
+	}
 	if err := output.WriteFile(o.html, func(w io.Writer) error { return page.Write(w, d) }); err != nil {
 		return fmt.Errorf("--html: %w", err)
 	}

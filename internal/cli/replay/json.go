@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/cli/protocols"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -40,6 +41,7 @@ type step struct {
 	Time       time.Time        `json:"time"`
 	Metrics    strategy.Metrics `json:"metrics"`
 	Rounds     int              `json:"rounds"`
+	Protocols  []protocols.Cost `json:"protocols,omitempty"`
 }
 
 type failure struct {
@@ -59,7 +61,7 @@ func (r *replayed) document() ([]byte, error) {
 		out := result{Strategy: of.Strategy, Steps: make([]step, len(of.Steps)), Total: sum(of), Failed: failures(r.failed[k])}
 		for i := range of.Steps {
 			s, moment := &of.Steps[i], p.Moments[i]
-			out.Steps[i] = step{Event: s.Event, Generation: moment.Generation, Time: moment.Time, Metrics: s.Metrics, Rounds: s.Rounds}
+			out.Steps[i] = step{Event: s.Event, Generation: moment.Generation, Time: moment.Time, Metrics: s.Metrics, Rounds: s.Rounds, Protocols: protocols.Documents(r.costs[k], i)}
 		}
 		d.Results = append(d.Results, out)
 	}

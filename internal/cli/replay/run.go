@@ -3,9 +3,12 @@ package replay
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/cli/output"
+	"github.com/assignkit/assignkit/internal/cli/protocols"
 	"github.com/assignkit/assignkit/internal/cli/simulate"
 	"github.com/assignkit/assignkit/internal/cli/strategies"
 	"github.com/assignkit/assignkit/internal/cli/subject"
@@ -19,6 +22,7 @@ type replayed struct {
 	subject  *subject.Subject
 	results  []*simulation.Result
 	failed   [][]simulation.Failure // of each result; nil where nothing was asserted
+	costs    [][]protocols.Costs    // of each result, under each protocol
 	verdicts verdict.Verdicts
 }
 
@@ -49,7 +53,9 @@ func run(ctx context.Context, o *options) (err error) {
 	}
 	strategies.Attend(o.IO, assignors...)
 	if r.subject.Recorded != nil {
-		r.add(r.subject.Recorded, nil, o.html != "")
+		if err := r.add(ctx, o, r.subject.Recorded, nil, nil); err != nil {
+			return err
+		}
 	}
 	for i, a := range assignors {
 		result, err := simulation.Run(ctx, &r.subject.Scenario, specs[i], a)
@@ -60,7 +66,9 @@ func run(ctx context.Context, o *options) (err error) {
 		if err != nil {
 			return err
 		}
-		r.add(result, failed, o.html != "")
+		if err := r.add(ctx, o, result, a, failed); err != nil {
+			return err
+		}
 	}
 	r.verdicts.Settle()
 	if err := o.print(r); err != nil {
@@ -70,11 +78,16 @@ func run(ctx context.Context, o *options) (err error) {
 }
 
 // add takes in a result. Of long histories what each step has in full would fill the memory, so it is dropped where it is not wanted any more.
-func (r *replayed) add(result *simulation.Result, failed []simulation.Failure, whole bool) {
-	if !whole {
+func (r *replayed) add(ctx context.Context, o *options, result *simulation.Result, a strategy.Assignor, failed []simulation.Failure) error {
+	costs, err := o.protocols.Enact(ctx, result, a)
+	if err != nil {
+		return fmt.Errorf("%s: %w", result.Strategy, err)
+	}
+	if o.html == "" {
 		strip(result)
 	}
-	r.results, r.failed = append(r.results, result), append(r.failed, failed)
+	r.results, r.failed, r.costs = append(r.results, result), append(r.failed, failed), append(r.costs, costs)
+	return nil
 }
 
 // strip leaves of steps what they cost: measures, topics, and who has what after the first and the last one.
@@ -87,8 +100,13 @@ func strip(r *simulation.Result) {
 	r.Steps = slices.Clip(r.Steps)
 }
 
-// print prints what came of it, behind the files of --junit and --html: if one cannot be written, nothing is printed.
+// print prints what came of it, behind the files of --save, --junit and --html: if one cannot be written, nothing is printed.
 func (o *options) print(r *replayed) error {
+	if o.save != "" {
+		if err := output.WriteFile(o.save, func(w io.Writer) error { _, err := w.Write(r.subject.Anonymous); return err }); err != nil {
+			return fmt.Errorf("--save: %w", err)
+		}
+	}
 	if o.junit != "" {
 		if err := r.verdicts.Write(o.junit, "assignctl replay"); err != nil {
 			return err
@@ -126,7 +144,7 @@ func (o *options) appendReport(dst []byte, r *replayed) []byte {
 	for _, result := range r.results {
 		dst = simulate.AppendSummary(dst, result, paper)
 	}
-	return dst
+	return simulate.AppendCosts(dst, r.results, r.costs, names, o.format == output.Wide, paper)
 }
 
 // members are the ids of all that are there at any time.

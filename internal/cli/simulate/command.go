@@ -174,8 +174,8 @@ func (o *options) check() error {
 		return fault.Usage("--failover tells of one rebalance; --what-if, --assert, --junit and --explain have no place in it")
 	case o.Empty == "" && o.failover && (slices.Contains(o.protocols.Protocols, enact.ZooKeeper) || slices.Contains(o.protocols.Protocols, enact.Consumer)):
 		return fault.Usage("--failover is about rebalances whose coordinator may die in between: those of eager, cooperative and handover")
-	case o.Empty == "" && len(o.protocols.Protocols) == 0 && !o.failover && o.protocols.Idle() != "":
-		return fault.Usage("%s says how to enact steps, and nothing is enacted: --protocol does that", o.protocols.Idle())
+	case o.Empty == "" && !o.failover && o.protocols.Check() != nil:
+		return o.protocols.Check()
 	case o.html == "-":
 		return fault.Usage("--html takes the name of a file; what is printed has the tables")
 	}

@@ -27,21 +27,21 @@ func (o *options) appendReport(dst []byte, c *outcomes) []byte {
 	for _, r := range c.results {
 		dst = AppendSummary(dst, r, paper)
 	}
-	dst = o.appendCosts(dst, c, names, paper)
+	dst = AppendCosts(dst, c.results, c.costs, names, o.format == output.Wide, paper)
 	return o.appendExplained(dst, c, paper)
 }
 
-// appendCosts writes what the steps cost under each protocol, if somebody asked.
-func (o *options) appendCosts(dst []byte, c *outcomes, names *output.Names, paper output.Paper) []byte {
-	all := slices.Concat(c.costs...)
+// AppendCosts writes what the steps of results cost under each protocol, if somebody asked.
+func AppendCosts(dst []byte, results []*simulation.Result, costs [][]protocols.Costs, names *output.Names, wide bool, paper output.Paper) []byte {
+	all := slices.Concat(costs...)
 	if len(all) == 0 {
 		return dst
 	}
-	events := make([]string, len(c.results[0].Steps))
+	events := make([]string, len(results[0].Steps))
 	for i := range events {
-		events[i] = eventText(c.results, i, names)
+		events[i] = eventText(results, i, names)
 	}
-	return protocols.Append(append(dst, '\n'), all, events, o.format == output.Wide, paper)
+	return protocols.Append(append(dst, '\n'), all, events, wide, paper)
 }
 
 // names decides how to show the members that there are at any time.

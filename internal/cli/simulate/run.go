@@ -100,7 +100,7 @@ type outcomes struct {
 	failed  [][]simulation.Failure // of each result; nil where nothing was asserted
 	// explained is what was asked with --explain, of each result; nil where nothing was asked.
 	explained []*why.Account
-	// costs are what the steps of each result cost under each protocol; empty where nobody asked, and of what was recorded.
+	// costs are what the steps of each result cost under each protocol; empty where nobody asked.
 	costs [][]protocols.Costs
 }
 
@@ -112,7 +112,11 @@ func (r *runner) run(ctx context.Context, s *subject.Subject) (*outcomes, error)
 		if err != nil {
 			return nil, fmt.Errorf("%s%w", subject.Prefix(s.Name), err)
 		}
-		out.results, out.explained, out.costs = append(out.results, s.Recorded), append(out.explained, account), append(out.costs, nil)
+		costs, err := r.protocols.Enact(ctx, s.Recorded, nil)
+		if err != nil {
+			return nil, fmt.Errorf("%s%w", subject.Prefix(s.Name), err)
+		}
+		out.results, out.explained, out.costs = append(out.results, s.Recorded), append(out.explained, account), append(out.costs, costs)
 	}
 	for _, c := range r.strategies {
 		result, err := simulation.Run(ctx, &s.Scenario, c.spec, c.assignor)

@@ -28,10 +28,11 @@ const maxTrace = 1 << 30
 
 // A Subject is one scenario to look at, and what to call it where there are several.
 type Subject struct {
-	Name     string
-	Scenario simulation.Scenario
-	Recorded *simulation.Result // what really happened in it, nil where that is not known
-	Past     *replay.Past       // what a trace tells, nil if it comes from elsewhere. Its scenario is Scenario before flags add events
+	Name      string
+	Scenario  simulation.Scenario
+	Recorded  *simulation.Result // what really happened in it, nil where that is not known
+	Past      *replay.Past       // what a trace tells, nil if it comes from elsewhere. Its scenario is Scenario before flags add events
+	Anonymous []byte             // the trace without its names, if that was asked for
 }
 
 // Load returns what the command line names, at least one, with the events of its flags. What people have to know about it, such as what

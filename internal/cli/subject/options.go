@@ -29,6 +29,7 @@ type Options struct {
 	Group         string // which of the groups in it, or of the cluster; "" for the only one
 	Subscriptions string // what its members are taken to subscribe to: all or owned
 	Weights       string // what its partitions weigh: lag or none
+	Anonymise     bool   // the names in Trace are replaced
 
 	Topics  []strategy.Topic
 	Members []strategy.Member // nil: not given

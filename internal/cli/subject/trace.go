@@ -3,6 +3,7 @@ package subject
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,7 +33,7 @@ func (o *Options) importTrace(file string, text io.Reader) ([]Subject, error) {
 	if o.Subscriptions != "" {
 		return nil, fault.Usage("--subscriptions says what to make of the text of kafka-consumer-groups; a trace tells what members read")
 	}
-	p, err := o.readPast(file, text)
+	p, err := o.readPast(file, text, o.Group)
 	if err != nil {
 		return nil, err
 	}
@@ -44,12 +45,24 @@ func (o *Options) importTrace(file string, text io.Reader) ([]Subject, error) {
 // replayTrace has what happened to a group happen again. Beside the strategies stands what was recorded, as long as nothing is to happen
 // after it.
 func (o *Options) replayTrace(ctx context.Context, file string, text io.Reader) ([]Subject, error) {
-	p, err := o.readPast(file, text)
+	var plain, anonymous bytes.Buffer
+	if o.Anonymise {
+		text = io.TeeReader(text, &plain)
+	}
+	p, err := o.readPast(file, text, o.Group)
 	if err != nil {
 		return nil, err
 	}
+	if o.Anonymise {
+		if err := trace.Anonymise(&anonymous, file, plain.Bytes(), p.Group); err != nil {
+			return nil, err
+		}
+		if p, err = o.readPast(file, bytes.NewReader(anonymous.Bytes()), ""); err != nil {
+			return nil, err
+		}
+	}
 	o.say(o.pastNote(p))
-	s := Subject{Scenario: p.Scenario, Past: p}
+	s := Subject{Scenario: p.Scenario, Past: p, Anonymous: anonymous.Bytes()}
 	switch {
 	case len(o.Events) > 0: // only strategies know what would happen next
 	case p.Answers == nil:
@@ -70,9 +83,9 @@ func (o *Options) replayTrace(ctx context.Context, file string, text io.Reader) 
 	return []Subject{s}, nil
 }
 
-// readPast reads what a trace tells of the group that is wanted.
-func (o *Options) readPast(file string, text io.Reader) (*replay.Past, error) {
-	p, err := replay.Read(file, text, o.Group)
+// readPast reads what a trace tells of a group, "" being the only one.
+func (o *Options) readPast(file string, text io.Reader, group string) (*replay.Past, error) {
+	p, err := replay.Read(file, text, group)
 	var other *replay.GroupError
 	if errors.As(err, &other) && other.Wanted == "" && len(other.Groups) > 0 {
 		return nil, fault.Usage("%s; choose one with --group", output.Clean(other.Error()))
@@ -98,7 +111,7 @@ func (o *Options) Note(p *replay.Past) string {
 func (o *Options) pastNote(p *replay.Past) string {
 	names := make([]string, len(p.Assignors))
 	for i, name := range p.Assignors {
-		names[i] = output.Clean(name)
+		names[i] = cmp.Or(output.Clean(name), "an assignor that is not named")
 	}
 	which := fmt.Sprintf("%d generations, %d to %d, from %s to %s", p.Generations, p.First, p.Last, p.From.Format(time.RFC3339), p.To.Format(time.RFC3339))
 	if p.Generations == 1 {
@@ -122,7 +135,7 @@ func (o *Options) pastNote(p *replay.Past) string {
 		note += fmt.Sprintf("; clocks go backwards in %s, so their order is that of their numbers", output.Count(p.Backwards, "generation"))
 	}
 	if p.Missing > 0 {
-		note += fmt.Sprintf("; %d between them are missing, as members led that do not record: what happened in them shows in the next one", p.Missing)
+		note += fmt.Sprintf("; %d between them are missing, as nothing was assigned or their leaders do not record: what happened in them shows in the next one", p.Missing)
 	}
 	return note
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -286,6 +287,30 @@ func TestAccessible(t *testing.T) {
 				examine(t, open(t, file, action), string(source))
 			})
 		}
+	}
+}
+
+// Pages of every command fit a telephone and a desk, and ask no network.
+func TestWidths(t *testing.T) {
+	saved := filepath.Join(t.TempDir(), "trace.jsonl")
+	for _, args := range [][]string{
+		{"history", "-g", "nightly", "--brokers", "embedded", "--save", saved},
+		{"replay", saved, "--protocol", "eager,handover"},
+		{"simulate", "--topics", "orders=12", "--members", "3", "--join", "1", "--failover"},
+		{"bench", "-w", "rolling", "--seeds", "1"},
+		{"demo", "--duration", "3s"},
+	} {
+		t.Run(args[0], func(t *testing.T) {
+			file, _ := page(t, args...)
+			b := open(t, file)
+			b.picture(args[0] + "-desk")
+			b.run(chromedp.EmulateViewport(390, 844))
+			if wide := eval[int](b, `document.documentElement.scrollWidth`); wide > 390 {
+				t.Errorf("on a telephone the page is %d wide", wide)
+			}
+			b.picture(args[0] + "-telephone")
+			b.quiet()
+		})
 	}
 }
 
