@@ -72,6 +72,7 @@ func TestKafka(t *testing.T) {
 
 	t.Run("states", s.testStates)
 	t.Run("consumer protocol", s.testConsumerProtocol)
+	t.Run("history", s.testHistory)
 	for i := range clientGroups {
 		s.settled(t, clientGroups[i].name, len(clientGroups[i].clients))
 	}
@@ -83,6 +84,7 @@ func TestKafka(t *testing.T) {
 			g.check(t, s, d)
 			s.checkTables(t, d)
 			s.checkSimulate(t, d, g.even)
+			s.checkHistory(t, d)
 		})
 	}
 	t.Run("tool", func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -75,6 +76,12 @@ func java(libs string, options []string, class string, args ...string) *exec.Cmd
 	return cmd
 }
 
+// groupLines has a broker log what happens to groups, with times.
+var groupLines = []string{
+	"-Dorg.slf4j.simpleLogger.log.org.apache.kafka.coordinator.group.GroupMetadataManager=info", "-Dorg.slf4j.simpleLogger.showThreadName=false",
+	"-Dorg.slf4j.simpleLogger.showDateTime=true", "-Dorg.slf4j.simpleLogger.dateTimeFormat=[yyyy-MM-dd HH:mm:ss,SSSXXX]",
+}
+
 // start starts the process. Its output is added to the log.
 func (b *broker) start(libs string) error {
 	log, err := os.OpenFile(b.path("log"), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
@@ -82,7 +89,7 @@ func (b *broker) start(libs string) error {
 		return err
 	}
 	defer func() { _ = log.Close() }() // the process has it
-	cmd := java(libs, append(share(), b.archives()...), "kafka.Kafka", b.path("server.properties"))
+	cmd := java(libs, slices.Concat(share(), b.archives(), groupLines), "kafka.Kafka", b.path("server.properties"))
 	cmd.Stdout, cmd.Stderr = log, log
 	return b.run(cmd)
 }

@@ -127,6 +127,9 @@ func (c *Cluster) addrs(port func(*broker) int) []string {
 	return addrs
 }
 
+// Log returns the file that a broker writes its warnings to, and what happens to groups.
+func (c *Cluster) Log(id int) string { return c.brokers[id].path("log") }
+
 // Kill kills a broker, as kill -9 does.
 func (c *Cluster) Kill(id int) {
 	c.t.Helper()
