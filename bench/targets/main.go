@@ -2,7 +2,7 @@
 // the script bench/report writes all of that page. It is run from the top of the module:
 //
 //	go run ./bench/targets
-//	go run ./bench/targets weights rules    # some parts of it: simulate, assign, leader, weights, rules, churn, plugin
+//	go run ./bench/targets weights rules    # some parts of it: simulate, history, protocols, assign, leader, weights, rules, churn, plugin
 //
 // It is the only place that times anything; a target that is missed is named in what it prints, and makes it exit with 1.
 package main

@@ -21,6 +21,8 @@ type part struct {
 
 var parts = []part{
 	{"simulate", "A long simulation, whole process", "", simulate}, // first, as long as this process is small
+	{"history", "A long history, whole process", "", readHistory},
+	{"protocols", "Protocols in virtual time, whole process", "", enactProtocols},
 	{"assign", "One assignment with sticky, from names to names", `
 A call of Assign as the leader of a group makes it: claims judged, solved, answer written with names. "exact" says that the answer was
 checked against the optimum: no regret, no move more than the fewest.
