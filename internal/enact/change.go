@@ -41,3 +41,15 @@ func (c *Change) check(has func(id string) bool) error {
 	}
 	return nil
 }
+
+// claims says whether members join that own something: those of a group that is running already.
+func (c *Change) claims() bool {
+	return slices.ContainsFunc(c.Join, func(m strategy.Member) bool { return len(m.Owned) > 0 })
+}
+
+// owners judges these claims.
+func (c *Change) owners(topics []strategy.Topic) (*strategy.Table, error) {
+	group := &strategy.Group{Name: groupName, Topics: topics, Members: slices.Clone(c.Join)}
+	slices.SortFunc(group.Members, func(a, b strategy.Member) int { return a.Compare(&b) })
+	return strategy.Tabulate(group)
+}

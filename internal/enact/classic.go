@@ -30,6 +30,7 @@ type classic struct {
 	members map[string]*process
 	order   []*process // in the order in which they came
 	ledger  *ledger
+	unread  map[string]bool // topics to which nobody subscribes who stays
 
 	requests int
 	tellings int             // of topics, that are under way
@@ -72,7 +73,7 @@ func (c *classic) apply(ctx context.Context, change *Change) (Cost, error) {
 		return Cost{}, err
 	}
 	c.ctx = ctx
-	if len(c.order) == 0 && slices.ContainsFunc(change.Join, func(m strategy.Member) bool { return len(m.Owned) > 0 }) {
+	if len(c.order) == 0 && change.claims() {
 		return c.found(change)
 	}
 	return c.enact(func() { c.happen(change) })
@@ -80,9 +81,7 @@ func (c *classic) apply(ctx context.Context, change *Change) (Cost, error) {
 
 // found has members join who come with claims: they get what they claim, and then rebalance.
 func (c *classic) found(change *Change) (Cost, error) {
-	group := &strategy.Group{Name: groupName, Topics: c.topics, Members: slices.Clone(change.Join)}
-	slices.SortFunc(group.Members, func(a, b strategy.Member) int { return a.Compare(&b) })
-	owners, err := strategy.Tabulate(group)
+	owners, err := change.owners(c.topics)
 	if err != nil {
 		return Cost{}, err
 	}
@@ -177,6 +176,23 @@ func (c *classic) happen(change *Change) {
 	for i := range change.Join {
 		c.launch(change.Join[i])
 	}
+	c.subscribed()
+}
+
+// subscribed tells the ledger which topics have no readers, and which have got some. Plans do not mention the former.
+func (c *classic) subscribed() {
+	unread := make(map[string]bool, len(c.topics))
+	for i := range c.topics {
+		unread[c.topics[i].Name] = true
+	}
+	for _, p := range c.members {
+		for _, topic := range p.facts.Topics {
+			delete(unread, topic)
+		}
+	}
+	affected := slices.DeleteFunc(slices.Clone(c.topics), func(t strategy.Topic) bool { return !unread[t.Name] && !c.unread[t.Name] })
+	c.ledger.read(affected, func(topic string) bool { return !unread[topic] }, c.now)
+	c.unread = unread
 }
 
 // settled says whether nobody has anything more to do.
@@ -204,7 +220,7 @@ func (c *classic) forget() {
 func (c *classic) describe() string {
 	for _, p := range c.order {
 		if !p.settled() {
-			return fmt.Sprintf("after %v member %q is %v: %s", c.now, p.facts.ID, p.machine.State(), p.machine.Describe())
+			return fmt.Sprintf("after %v member %q is %s", c.now.Round(time.Millisecond), p.facts.ID, p.machine.Describe())
 		}
 	}
 	return fmt.Sprintf("after %v the group is %s", c.now, c.broker.machine.Describe())

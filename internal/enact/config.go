@@ -21,6 +21,9 @@ const (
 // Protocols lists them all, in that order.
 func Protocols() []Protocol { return []Protocol{ZooKeeper, Eager, Cooperative, HandOver, Consumer} }
 
+// Classic says whether a member assigns, with the group's assignor. The other protocols assign by themselves.
+func (p Protocol) Classic() bool { return p == Eager || p == Cooperative || p == HandOver }
+
 // Config is how long things take. Its zero value stands for the defaults, which are Kafka's own where it has them.
 type Config struct {
 	Protocol Protocol
@@ -51,7 +54,7 @@ type Config struct {
 }
 
 // ErrConfig is that of a configuration which cannot be enacted.
-var ErrConfig = errors.New("enact: bad timings")
+var ErrConfig = errors.New("cannot be simulated")
 
 // withDefaults returns the configuration with what is not set.
 func (c Config) withDefaults() (Config, error) {

@@ -39,6 +39,7 @@ type server struct {
 	computed time.Duration
 	due      bool // a target is to be computed
 	holders  map[strategy.TopicPartition]*client
+	owners   *strategy.Table // of what members come with, while the group is made; nil else
 
 	requests int
 	events   int // that have to happen before the group is settled
@@ -88,6 +89,22 @@ func (s *server) apply(ctx context.Context, change *Change) (Cost, error) {
 	if err := change.check(func(id string) bool { return s.members[id] != nil }); err != nil {
 		return Cost{}, err
 	}
+	if len(s.order) > 0 || !change.claims() {
+		return s.enact(ctx, change)
+	}
+	// A group that is running: members get what they claim, and it is the next target that costs something.
+	var err error
+	if s.owners, err = change.owners(s.topics); err == nil {
+		_, err = s.enact(ctx, change)
+	}
+	if s.owners = nil; err != nil {
+		return Cost{}, err
+	}
+	return s.enact(ctx, &Change{Topics: s.topics})
+}
+
+// enact has a change happen and lets time pass until the group has settled.
+func (s *server) enact(ctx context.Context, change *Change) (Cost, error) {
 	s.ctx = ctx
 	s.now += rest
 	phase := s.part()
@@ -232,7 +249,7 @@ func (s *server) compute() {
 		return
 	}
 	g.Leader = g.Members[0].ID
-	answer, err := s.assignor.Assign(s.ctx, g)
+	answer, err := s.answer(g)
 	if err != nil {
 		s.err = err
 		return
@@ -249,6 +266,14 @@ func (s *server) compute() {
 			}
 		}
 	}
+}
+
+// answer is what the assignor says, or what members came with.
+func (s *server) answer(g *strategy.Group) (strategy.Assignment, error) {
+	if s.owners != nil {
+		return claimed(s.owners, g), nil
+	}
+	return s.assignor.Assign(s.ctx, g)
 }
 
 // settled says whether everybody has what the target says.

@@ -50,9 +50,7 @@ type Message struct {
 
 // Failover has members be a group, and a change happen to it during which the coordinator dies in a phase and another takes over.
 func Failover(ctx context.Context, cfg Config, topics []strategy.Topic, a strategy.Assignor, members []strategy.Member, change Change, phase Phase, takeover time.Duration) (*Story, error) {
-	switch cfg.Protocol {
-	case Eager, Cooperative, HandOver:
-	default:
+	if !cfg.Protocol.Classic() {
 		return nil, fmt.Errorf("%w: %s has no rebalance whose coordinator could die; %s, %s and %s have", ErrConfig, cfg.Protocol, Eager, Cooperative, HandOver)
 	}
 	if takeover < 0 {

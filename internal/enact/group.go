@@ -25,7 +25,7 @@ type life interface {
 var (
 	ErrChange    = errors.New("enact: a change that cannot be")
 	ErrNoPhase   = errors.New("enact: the change sets off no rebalance with a phase")
-	ErrUnsettled = errors.New("enact: the group does not settle")
+	ErrUnsettled = errors.New("the group does not settle within the work allowed (timings that do not fit each other, or an assignor that keeps moving partitions)")
 )
 
 // New returns a group in which nobody is. An assignor decides who gets what, asked as the group's leader would; [ZooKeeper] and [Consumer]

@@ -86,7 +86,7 @@ func (l *ledger) want(tp strategy.TopicPartition, wanted bool, now time.Duration
 	if e == nil || e.idle != wanted {
 		return
 	}
-	l.pass(now)
+	l.work(e, 0, now) // a gap that has counted so far ends here
 	l.count(e, -1)
 	e.idle = !wanted
 	l.count(e, 1)

@@ -44,7 +44,7 @@ func (c *classic) decide(join *protocol.Join, compute *membership.Compute) (*str
 			asked.Leader = name
 		}
 		m.ID, m.Capacity, m.Draining, m.Labels = name, p.facts.Capacity, m.Draining || p.facts.Draining, p.facts.Labels
-		m.Uptime, m.Signals, m.UserData = p.facts.Uptime, p.facts.Signals, p.facts.UserData
+		m.Rack, m.Uptime, m.Signals, m.UserData = p.facts.Rack, p.facts.Uptime, p.facts.Signals, p.facts.UserData
 	}
 	slices.SortFunc(asked.Members, func(a, b strategy.Member) int { return a.Compare(&b) })
 	answer, err := c.answer(&asked)
@@ -104,7 +104,7 @@ func (c *classic) withhold(a *strategy.Assignment) {
 	for _, list := range a.Members {
 		for _, tp := range list {
 			for _, n := range tp.Partitions {
-				c.ledger.want(strategy.TopicPartition{Topic: tp.Topic, Partition: n}, true, c.now)
+				c.ledger.want(strategy.TopicPartition{Topic: tp.Topic, Partition: n}, !c.unread[tp.Topic], c.now)
 			}
 		}
 	}

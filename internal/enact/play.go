@@ -21,25 +21,41 @@ func Play(ctx context.Context, cfg Config, r *simulation.Result, a strategy.Assi
 	if a == nil {
 		a = past
 	}
-	g, err := New(cfg, r.Steps[0].Group.Topics, a)
+	g, err := New(cfg, visible(cfg.Protocol, r.Steps[0].Group).Topics, a)
 	if err != nil {
 		return nil, err
 	}
 	costs := make([]Cost, len(r.Steps))
 	var before *strategy.Group
 	for i := range r.Steps {
-		after := r.Steps[i].Group
+		after := visible(cfg.Protocol, r.Steps[i].Group)
 		if len(after.Members) > MaxMembers {
 			return nil, fmt.Errorf("%w: %d members; up to %d are enacted", ErrConfig, len(after.Members), MaxMembers)
 		}
 		past.goal = &r.Steps[i].Assignment
 		c := difference(before, after, crash)
 		if costs[i], err = g.Apply(ctx, c); err != nil {
-			return nil, fmt.Errorf("step %d (%s), %s: %w", i, r.Steps[i].Event, cfg.Protocol, err)
+			return nil, fmt.Errorf("step %d (%s): %w", i, r.Steps[i].Event, err)
 		}
 		before = after
 	}
 	return costs, nil
+}
+
+// visible is what a protocol knows of a group. Capacities, draining, labels, weights and signals reach only an assignor that a member runs.
+func visible(p Protocol, g *strategy.Group) *strategy.Group {
+	if p.Classic() {
+		return g
+	}
+	bare := &strategy.Group{Topics: make([]strategy.Topic, len(g.Topics)), Members: make([]strategy.Member, len(g.Members))}
+	for i := range g.Topics {
+		bare.Topics[i] = strategy.Topic{Name: g.Topics[i].Name, Partitions: g.Topics[i].Partitions}
+	}
+	for i := range g.Members {
+		m := &g.Members[i]
+		bare.Members[i] = strategy.Member{ID: m.ID, InstanceID: m.InstanceID, Topics: m.Topics, Owned: m.Owned, Generation: m.Generation}
+	}
+	return bare
 }
 
 // ChangeOf returns what happens in a step of a simulation after the start.

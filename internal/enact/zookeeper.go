@@ -67,6 +67,18 @@ func (r *registry) apply(ctx context.Context, change *Change) (Cost, error) {
 	if err := change.check(func(id string) bool { return r.members[id] != nil }); err != nil {
 		return Cost{}, err
 	}
+	if len(r.order) > 0 || !change.claims() {
+		return r.enact(ctx, change)
+	}
+	// A group that is running: members have the only shares that they can have here, and it is a further rebalance that costs something.
+	if _, err := r.enact(ctx, change); err != nil {
+		return Cost{}, err
+	}
+	return r.enact(ctx, &Change{Topics: r.topics})
+}
+
+// enact has a change happen and lets time pass until the group has settled.
+func (r *registry) enact(ctx context.Context, change *Change) (Cost, error) {
 	r.now += rest
 	var cost Cost
 	r.ledger.account(&cost, r.now)

@@ -21,7 +21,7 @@ type Costs struct {
 func (o *Options) Enact(ctx context.Context, r *simulation.Result, a strategy.Assignor) ([]Costs, error) {
 	var all []Costs
 	for _, p := range o.Protocols {
-		if a == nil && (p == enact.ZooKeeper || p == enact.Consumer) {
+		if a == nil && !p.Classic() {
 			continue
 		}
 		cfg := o.Config

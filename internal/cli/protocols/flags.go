@@ -25,13 +25,14 @@ type Options struct {
 	Takeover  time.Duration    // until another coordinates
 	Crash     bool             // who leaves says no farewell
 	set       []string         // flags that were given
+	keys      []string         // of --timing, likewise
 }
 
 // Help explains --protocol and --timing, for a command's long text.
-const Help = `--protocol enacts each step in virtual time, and tells what it costs: under
-eager, cooperative and handover (this project's hand-over) by the machines that
-the consumer runs, under zookeeper (Kafka 0.8) and consumer (KIP-848) by models,
-which assign as they do themselves, whatever the strategy.
+const Help = `--protocol runs each step in virtual time and tells what it costs. eager,
+cooperative and handover run the consumer's own state machines. zookeeper
+(Kafka 0.8) and consumer (KIP-848) are models with assignors of their own:
+consumer uses Kafka's range if the strategy is a range, and else a uniform one.
 
 --timing says how long things take: heartbeat, session, rebalance, round-trip,
 revoke, assign, plan, start, poll, watch, stale, backoff, takeover; retries, a
@@ -43,23 +44,46 @@ func (o *Options) AddFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.Func("protocol", "tell what each step costs under protocols: `NAME`,... of zookeeper, eager, cooperative, handover, consumer", o.add)
 	flags.Func("timing", "how long things take: `KEY=VALUE`,... such as heartbeat=3s,round-trip=2ms", o.time)
-	flags.Func("seed", "at which moments of their heartbeats members are: `N`", o.seed)
-	flags.BoolVar(&o.Crash, "crash", false, "have members that leave say no farewell, for --protocol")
+	flags.Func("seed", "with --protocol: seed `N` of random moments, such as members' heartbeats", o.seed)
+	flags.BoolVar(&o.Crash, "crash", false, "with --protocol: members crash instead of leaving, so their sessions have to time out")
 	_ = cmd.RegisterFlagCompletionFunc("protocol", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 		return names(), cobra.ShellCompDirectiveNoFileComp
 	})
 }
 
-// Check refuses flags that say how to enact where nothing is enacted.
-func (o *Options) Check() error {
+// Check refuses flags that say how to enact where nothing is enacted, and timings that would have no effect. failover says that a coordinator is to die.
+func (o *Options) Check(failover bool) error {
 	set := o.set
 	if o.Crash {
 		set = append(set, "--crash")
 	}
-	if len(o.Protocols) == 0 && len(set) > 0 {
+	if len(o.Protocols) == 0 && !failover && len(set) > 0 {
 		return fault.Usage("%s says how to enact steps, and nothing is enacted: --protocol does that", set[0])
 	}
+	for _, key := range o.keys {
+		switch {
+		case key == "takeover" && !failover:
+			return fault.Usage("--timing takeover has no effect without simulate --failover")
+		case failover && heeds(enact.Cooperative, key):
+		case !slices.ContainsFunc(o.Protocols, func(p enact.Protocol) bool { return heeds(p, key) }):
+			others := slices.DeleteFunc(names(), func(name string) bool { return !heeds(enact.Protocol(name), key) })
+			return fault.Usage("--timing %s has no effect here; it is for --protocol %s", key, strings.Join(others, ","))
+		}
+	}
 	return nil
+}
+
+// heeds says whether a timing plays a part in a protocol.
+func heeds(p enact.Protocol, key string) bool {
+	switch key {
+	case "watch", "stale", "backoff", "retries":
+		return p == enact.ZooKeeper
+	case "heartbeat", "poll", "phases":
+		return p != enact.ZooKeeper
+	case "rebalance", "plan":
+		return p.Classic()
+	}
+	return true
 }
 
 func names() (list []string) {
@@ -103,8 +127,8 @@ func (o *Options) seed(text string) error {
 	return nil
 }
 
-// longest bounds a timing: beyond it sums would not be numbers any more.
-const longest = 24 * time.Hour
+// longest bounds a timing: coordinators refuse longer sessions.
+const longest = 30 * time.Minute
 
 func (o *Options) time(text string) error {
 	o.set = append(o.set, "--timing")
@@ -122,6 +146,7 @@ func (o *Options) time(text string) error {
 		if !ok {
 			return fmt.Errorf("%q is not KEY=VALUE, such as heartbeat=3s", item)
 		}
+		o.keys = append(o.keys, key)
 		if key == "phases" {
 			if c.Aligned = value == "aligned"; value != "aligned" && value != "own" {
 				return fmt.Errorf("phases=%s: aligned or own is wanted", value)
@@ -145,7 +170,7 @@ func (o *Options) time(text string) error {
 		}
 		d, err := time.ParseDuration(value)
 		if err != nil || d <= 0 || d > longest {
-			return fmt.Errorf("%s=%s: a time such as 3s or 200ms is wanted, of 24h at most", key, value)
+			return fmt.Errorf("%s=%s: a time such as 3s or 200ms is wanted, above 0 and 30m at most", key, value)
 		}
 		*target = d
 	}

@@ -136,5 +136,5 @@ func (o *options) check() error {
 	case o.junit != "" && len(o.assertions) == 0:
 		return fault.Usage("--junit reports on assertions, and there are none: --assert adds one")
 	}
-	return cmp.Or(o.protocols.Check(), o.Check())
+	return cmp.Or(o.protocols.Check(false), o.Check())
 }

@@ -172,10 +172,10 @@ func (o *options) check() error {
 		return fault.Usage("--protocol is about steps; --what-if has none")
 	case o.Empty == "" && o.failover && (o.whatIf.asked() || len(o.assertions) > 0 || o.junit != "" || o.question.of != nil):
 		return fault.Usage("--failover tells of one rebalance; --what-if, --assert, --junit and --explain have no place in it")
-	case o.Empty == "" && o.failover && (slices.Contains(o.protocols.Protocols, enact.ZooKeeper) || slices.Contains(o.protocols.Protocols, enact.Consumer)):
+	case o.Empty == "" && o.failover && slices.ContainsFunc(o.protocols.Protocols, func(p enact.Protocol) bool { return !p.Classic() }):
 		return fault.Usage("--failover is about rebalances whose coordinator may die in between: those of eager, cooperative and handover")
-	case o.Empty == "" && !o.failover && o.protocols.Check() != nil:
-		return o.protocols.Check()
+	case o.Empty == "" && o.protocols.Check(o.failover) != nil:
+		return o.protocols.Check(o.failover)
 	case o.html == "-":
 		return fault.Usage("--html takes the name of a file; what is printed has the tables")
 	}
