@@ -32,6 +32,13 @@ type pseudonyms map[string]map[string]string
 var public = map[string][]string{
 	"assignor": {"range", "roundrobin", "sticky", "uniform"},
 	"signal":   {strategy.SignalLag, strategy.SignalRate, strategy.SignalActive, strategy.SignalUptime},
+
+	// Other programs write traces too, and readers take any text in these fields.
+	"source":   {SourceRecords, SourceLog},
+	"mode":     {"eager", "cooperative"},
+	"callback": {"assign", "revoke", "lost"},
+	"cause":    {string(strategy.CausePanic), string(strategy.CauseError), string(strategy.CauseDeadline), string(strategy.CauseInvalid)},
+	"reason":   {string(strategy.ReasonWithheld), string(strategy.ReasonIneligible), string(strategy.ReasonLimit), string(strategy.ReasonDraining)},
 }
 
 func (p pseudonyms) rewrite(file string, text []byte, group string, each func(*Rebalance) error) error {
@@ -72,20 +79,20 @@ func (p pseudonyms) of(kind, name string) string {
 // line builds a line field by field, as those below do: what is added to the format stays out until somebody has decided about it here.
 func (p pseudonyms) line(r *Rebalance) *Rebalance {
 	c := &Rebalance{
-		Source: r.Source, Time: r.Time.UTC(), Group: p.of("group", r.Group), Generation: r.Generation, Assignor: p.assignor(r.Assignor), Mode: r.Mode,
-		Member: p.of("member", r.Member), Instance: p.of("instance", r.Instance), Leader: r.Leader, LeaderID: p.of("member", r.LeaderID),
+		Source: p.of("source", r.Source), Time: r.Time.UTC(), Group: p.of("group", r.Group), Generation: r.Generation, Assignor: p.assignor(r.Assignor),
+		Mode: p.of("mode", r.Mode), Member: p.of("member", r.Member), Instance: p.of("instance", r.Instance), Leader: r.Leader, LeaderID: p.of("member", r.LeaderID),
 		JoinedMS: r.JoinedMS, TookMS: r.TookMS, AssignMS: r.AssignMS,
 		Assigned: p.partitions(r.Assigned), Added: p.partitions(r.Added), Removed: p.partitions(r.Removed),
 	}
 	for _, call := range r.Callbacks {
-		hidden := Callback{Callback: call.Callback, Partitions: p.partitions(call.Partitions), MS: call.MS}
+		hidden := Callback{Callback: p.of("callback", call.Callback), Partitions: p.partitions(call.Partitions), MS: call.MS}
 		if call.Error != "" {
 			hidden.Error = "failed"
 		}
 		c.Callbacks = append(c.Callbacks, hidden)
 	}
 	for _, f := range r.Failures {
-		c.Failures = append(c.Failures, Failure{Assignor: p.assignor(f.Assignor), Cause: f.Cause})
+		c.Failures = append(c.Failures, Failure{Assignor: p.assignor(f.Assignor), Cause: p.of("cause", f.Cause)})
 	}
 	if r.Asked != nil {
 		c.Asked = p.group(r.Asked)
@@ -137,7 +144,8 @@ func (p pseudonyms) answer(a *strategy.Assignment) *strategy.Assignment {
 		c.Members[id] = p.partitions(list)
 	}
 	for _, u := range a.Unassigned {
-		c.Unassigned = append(c.Unassigned, strategy.Unassigned{Topic: p.of("topic", u.Topic), Partition: u.Partition, Reason: u.Reason})
+		reason := strategy.Reason(p.of("reason", string(u.Reason)))
+		c.Unassigned = append(c.Unassigned, strategy.Unassigned{Topic: p.of("topic", u.Topic), Partition: u.Partition, Reason: reason})
 	}
 	return c
 }

@@ -63,3 +63,15 @@ func TestAnonymiseKeepsOrder(t *testing.T) {
 		}
 	}
 }
+
+// Whichever text of a line is replaced, key or value: the line is refused, or the text does not come through.
+func TestAnonymiseAnyText(t *testing.T) {
+	parts := strings.Split(secret, `"`)
+	for i := 1; i < len(parts); i += 2 {
+		line := strings.Join(parts[:i], `"`) + `"Xnew"` + strings.Join(parts[i+1:], `"`)
+		var out bytes.Buffer
+		if err := trace.Anonymise(&out, "t", []byte(line), "X"); err == nil && strings.Contains(out.String(), "X") {
+			t.Errorf("what stands in place of %q is left: %s", parts[i], &out)
+		}
+	}
+}
