@@ -168,6 +168,13 @@ func TestReadBack(t *testing.T) {
 	}
 }
 
+func TestTraceIsCut(t *testing.T) {
+	const line = `{"kind":"rebalance","time":"2026-12-01T10:00:00Z","group":"g","generation":1,"member":"m"}` + "\n"
+	if _, notes, err := history.ReadTrace("t.jsonl", strings.NewReader(line+line[:40]), "g"); len(notes) != 1 || !errors.Is(err, trace.ErrCut) {
+		t.Errorf("%d notes, %v", len(notes), err)
+	}
+}
+
 func TestTraceOfOthers(t *testing.T) {
 	for text, says := range map[string]string{"": "it is empty", `{"v":1,"kind":"rebalance","time":"2026-12-01T10:00:00Z","group":"b","generation":1,"member":"m"}` + "\n": "there are b"} {
 		_, _, err := history.ReadTrace("t.jsonl", strings.NewReader(text), "a")

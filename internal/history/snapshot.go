@@ -26,6 +26,8 @@ type Snapshot struct {
 	Assignor   string // by its name on the wire, "" if it is not known
 	Leader     string // whose assignor decided; "" of the consumer protocol
 	Members    []*Member
+	// Topics are those that the leader saw. Only traces tell them; where this is nil, a topic has as many partitions as were ever assigned.
+	Topics []strategy.Topic
 	// Deleted says that the group was deleted, or its coordinator let go of it: it has no members and no generation.
 	Deleted bool
 	// Settled is when the last member had what it was to have, of the consumer protocol; zero if that never came.

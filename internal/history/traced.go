@@ -18,14 +18,17 @@ import (
 var ErrNotTraced = errors.New("there is no line about the group")
 
 // ReadTrace reads what a trace tells of a group: a snapshot of each line of a leader, and notes of all. file is how errors name the trace; they are
-// [*trace.Error], [*replay.SizeError], or [ErrNotTraced] with the groups that are there. A last line that is cut off is left out.
+// [*trace.Error], [*replay.SizeError], or [ErrNotTraced] with the groups that are there. A last line that is cut off is left out: then the
+// error is [trace.ErrCut], and all before that line is returned with it.
 func ReadTrace(file string, in io.Reader, group string) ([]*Snapshot, []*Note, error) {
 	var leaders replay.Generations
 	var notes []*Note
+	var cut error
 	latest := map[int32]*Note{}
 	others := map[string]bool{}
 	for r, err := range trace.Read(file, in) {
 		if errors.Is(err, trace.ErrCut) {
+			cut = err
 			break
 		}
 		if err != nil {
@@ -35,7 +38,7 @@ func ReadTrace(file string, in io.Reader, group string) ([]*Snapshot, []*Note, e
 			others[r.Group] = true
 			continue
 		}
-		if r.Asked != nil {
+		if r.Asked != nil && r.Answer != nil { // without an answer it is not known who had what
 			if err := leaders.Add(file, r); err != nil {
 				return nil, nil, err
 			}
@@ -59,19 +62,20 @@ func ReadTrace(file string, in io.Reader, group string) ([]*Snapshot, []*Note, e
 	for _, r := range leaders.List() {
 		snapshots = append(snapshots, traced(r))
 	}
-	return snapshots, notes, nil
+	return snapshots, notes, cut
 }
 
 // traced is the group as a leader's line has it.
 func traced(r *trace.Rebalance) *Snapshot {
 	s := &Snapshot{Generation: r.Generation, Time: r.Time, Offset: -1, Protocol: Classic, Type: "consumer", Assignor: r.Assignor, Leader: r.Asked.Leader}
+	if s.Topics = r.Asked.Topics; s.Topics == nil {
+		s.Topics = []strategy.Topic{}
+	}
 	for i := range r.Asked.Members {
 		m := &r.Asked.Members[i]
 		n := &Member{ID: m.ID, InstanceID: m.InstanceID, Rack: m.Rack, Topics: slices.Compact(slices.Sorted(slices.Values(m.Topics)))}
 		n.Capacity, n.Draining, n.Labels = m.Capacity, m.Draining, m.Labels
-		if r.Answer != nil {
-			n.Assigned = tidy(r.Answer.Members[m.ID])
-		}
+		n.Assigned = tidy(r.Answer.Members[m.ID])
 		s.Members = append(s.Members, n)
 	}
 	slices.SortFunc(s.Members, compareMembers)

@@ -49,6 +49,10 @@ func (t *tracker) follow(s *Snapshot) change {
 		}
 		return c
 	}
+	before := t.sizes()
+	if s.Topics != nil {
+		t.become(s.Topics)
+	}
 	for _, topic := range t.topics {
 		topic.reads = false
 	}
@@ -61,7 +65,6 @@ func (t *tracker) follow(s *Snapshot) change {
 			}
 		}
 	}
-	before := t.sizes()
 	for _, m := range s.Members {
 		to := t.number[m.Key()]
 		for i := range m.Assigned {
@@ -82,6 +85,38 @@ func (t *tracker) follow(s *Snapshot) change {
 	return c
 }
 
+// become takes the topics as a source tells them. One that was deleted and created again may be smaller.
+func (t *tracker) become(topics []strategy.Topic) {
+	gone := t.topics
+	t.topics = make(map[string]*tracked, len(topics))
+	for i := range topics {
+		name := topics[i].Name
+		if t.topics[name] = gone[name]; gone[name] == nil {
+			t.topics[name] = &tracked{}
+		}
+		delete(gone, name)
+		t.resize(t.topics[name], int(max(0, topics[i].Partitions)))
+	}
+	for _, topic := range gone {
+		t.resize(topic, 0)
+	}
+}
+
+// resize gives a topic n partitions, if there is room for them.
+func (t *tracker) resize(topic *tracked, n int) bool {
+	more := n - len(topic.owner)
+	if more > t.room {
+		return false
+	}
+	t.room -= more
+	if more > 0 {
+		topic.owner = append(topic.owner, slices.Repeat([]int32{-1}, more)...)
+		topic.held = append(topic.held, make([]int32, more)...)
+	}
+	topic.owner, topic.held = topic.owner[:n], topic.held[:n]
+	return true
+}
+
 // give has a member own partitions of a topic.
 func (t *tracker) give(c *change, tp *strategy.TopicPartitions, to int32, present map[int32]*Member) {
 	topic := t.topics[tp.Topic]
@@ -91,13 +126,8 @@ func (t *tracker) give(c *change, tp *strategy.TopicPartitions, to int32, presen
 	}
 	topic.reads = true
 	for _, p := range tp.Partitions {
-		if more := int(p) + 1 - len(topic.owner); more > 0 {
-			if more > t.room {
-				continue
-			}
-			t.room -= more
-			topic.owner = append(topic.owner, slices.Repeat([]int32{-1}, more)...)
-			topic.held = append(topic.held, make([]int32, more)...)
+		if int(p) >= len(topic.owner) && !t.resize(topic, int(p)+1) {
+			continue
 		}
 		switch from := topic.owner[p]; {
 		case from == to:
@@ -141,11 +171,11 @@ func (t *tracker) sizes() map[string]int32 {
 	return sizes
 }
 
-// growth lists topics that were known and have got partitions. Where partitions were withheld from the beginning that only shows now.
+// growth lists topics that were known and have another number of partitions. Where partitions were withheld from the beginning that only shows now.
 func (t *tracker) growth(before map[string]int32) (list []Growth) {
 	for _, name := range slices.Sorted(maps.Keys(before)) {
-		if now := int32(len(t.topics[name].owner)); now > before[name] {
-			list = append(list, Growth{Topic: name, From: before[name], To: now})
+		if topic := t.topics[name]; topic != nil && len(topic.owner) != int(before[name]) {
+			list = append(list, Growth{Topic: name, From: before[name], To: int32(len(topic.owner))})
 		}
 	}
 	return list

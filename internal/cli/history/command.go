@@ -74,10 +74,10 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	f := cmd.Flags()
 	f.SortFlags = false
 	f.StringVarP(&o.group, "group", "g", "", "the `NAME` of the group")
-	f.StringArrayVar(&o.logs, "broker-log", nil, "read also the log of a broker, or of its coordinator: `FILE`; may be given several times, - is standard input")
+	f.StringArrayVar(&o.logs, "broker-log", nil, "read a broker's log from `FILE`; may be given several times, - is standard input")
 	f.Var(&o.zone, "log-zone", "the time `ZONE` of logs whose times have none, such as UTC, Local or Europe/Berlin (default UTC)")
-	f.StringArrayVar(&o.traces, "trace", nil, "read also what members recorded: `FILE`; may be given several times, - is standard input")
-	f.Var(&o.since, "since", "only generations since a `TIME`: 24h ago, or 2026-12-01T03:00:00Z")
+	f.StringArrayVar(&o.traces, "trace", nil, "read what members recorded from `FILE`; may be given several times, - is standard input")
+	f.Var(&o.since, "since", "only generations since a `TIME`: an age such as 24h, or 2026-12-01T03:00:00Z")
 	f.IntVar(&o.last, "last", 0, "only the newest `N` generations (default: all; of these, a table shows 20)")
 	f.StringVar(&o.save, "save", "", "write a trace to `FILE`")
 	f.BoolVar(&o.anonymise, "anonymise", false, "replace all names in the trace of --save")
@@ -105,6 +105,10 @@ func (o *options) check(last bool) error {
 		return fault.Usage("--anonymise is for the trace of --save alone; replay makes tables and pages of that")
 	case o.save == "-" || o.html == "-":
 		return fault.Usage("--save and --html take the name of a file; what is printed has the tables")
+	case o.zone.Location != nil && len(o.logs) == 0:
+		return fault.Usage("--log-zone has no effect without --broker-log")
+	case o.partitions > 0 && !o.connect.Given():
+		return fault.Usage("--partitions has no effect without --brokers or --profile")
 	case o.partitions < 0:
 		return fault.Usage("--partitions %d is no number of partitions, such as 50", o.partitions)
 	}

@@ -169,7 +169,9 @@ func (o *options) readTraces(ctx context.Context, a *answer) error {
 			sources, a.notes = append(sources, snapshots), append(a.notes, notes...)
 			return err
 		})
-		if err != nil {
+		if errors.Is(err, trace.ErrCut) {
+			a.remark("%v: left out", err)
+		} else if err != nil {
 			return err
 		}
 	}

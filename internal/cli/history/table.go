@@ -231,7 +231,11 @@ func why(g *history.Generation, names *output.Names) string {
 	}
 	for _, t := range g.Grown {
 		if g.Cause != history.First && g.Cause != history.Round {
-			words = append(words, fmt.Sprintf("%s grew from %d to %d", output.Clean(t.Topic), t.From, t.To))
+			verb := "grew"
+			if t.To < t.From {
+				verb = "shrank"
+			}
+			words = append(words, fmt.Sprintf("%s %s from %d to %d", output.Clean(t.Topic), verb, t.From, t.To))
 		}
 	}
 	if g.Reason != "" {

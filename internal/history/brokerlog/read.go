@@ -130,12 +130,19 @@ func (l *Log) time(parts [][]byte) (time.Time, error) {
 	return time.ParseInLocation("2006-01-02 15:04:05.000", text, l.zone)
 }
 
-// Notes returns what was read, as notes on generations, in the order of time.
+// Notes returns what was read, as notes on generations, in the order of time. A line that is in several files counts once.
 func (l *Log) Notes() []*history.Note {
 	slices.SortStableFunc(l.events, func(a, b event) int { return a.at.Compare(b.at) })
 	c := collector{}
-	for i := range l.events {
-		c.add(&l.events[i])
+	var seen map[event]bool // in one millisecond
+	for i, e := range l.events {
+		if i == 0 || !e.at.Equal(l.events[i-1].at) {
+			seen = map[event]bool{}
+		}
+		if e.at = e.at.UTC(); !seen[e] {
+			seen[e] = true
+			c.add(&l.events[i])
+		}
 	}
 	return c.end()
 }
