@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/assignkit/assignkit/bench"
+	"github.com/assignkit/assignkit/internal/cli/input"
 	"github.com/assignkit/assignkit/internal/cli/iostreams"
 	"github.com/assignkit/assignkit/internal/cli/output"
 	"github.com/assignkit/assignkit/internal/cli/strategies"
@@ -187,7 +188,7 @@ func (o *options) check(cmd *cobra.Command) error {
 		return fault.Usage("--list prints a table, or JSON")
 	}
 	if !o.list {
-		return nil
+		return input.CheckOutputs(append([]string{o.compare}, o.workloads...), o.html, o.junit)
 	}
 	for _, name := range []string{"strategy", "seeds", "seed", "time", "assert", "junit", "html", "compare", "steps"} {
 		if cmd.Flags().Changed(name) {

@@ -3,6 +3,7 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -113,15 +114,12 @@ func (o *options) check(last bool) error {
 		return fault.Usage("--partitions %d is no number of partitions, such as 50", o.partitions)
 	}
 	read := slices.Concat(o.logs, o.traces)
-	if err := input.CheckFiles(read); err != nil {
+	if err := cmp.Or(input.CheckFiles(read), input.CheckOutputs(read, o.save, o.html)); err != nil {
 		return err
 	}
 	for _, of := range []struct{ flag, name string }{{"--save", o.save}, {"--html", o.html}} {
 		if of.name == "" {
 			continue
-		}
-		if input.Among(of.name, read...) {
-			return fault.Usage("%s %s would overwrite what is read; name another file", of.flag, of.name)
 		}
 		if err := output.Writable(of.name); err != nil {
 			return fmt.Errorf("%s: %w", of.flag, err)

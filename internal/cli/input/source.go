@@ -8,6 +8,8 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
+	"slices"
 
 	"github.com/assignkit/assignkit/internal/fault"
 )
@@ -112,16 +114,27 @@ func CheckFiles(names []string) error {
 	return nil
 }
 
-// Among says whether a file exists and is one of some others, by whatever name.
-func Among(name string, others ...string) bool {
-	file, err := os.Stat(name)
-	if err != nil {
-		return false
-	}
-	for _, name := range others {
-		if other, err := os.Stat(name); err == nil && os.SameFile(file, other) {
-			return true
+// CheckOutputs refuses files to be written that would overwrite one that is read, or each other. Empty names are none.
+func CheckOutputs(read []string, written ...string) error {
+	for i, name := range written {
+		same := func(other string) bool { return other != "" && other != Stdin && sameFile(name, other) }
+		switch {
+		case name == "":
+		case slices.ContainsFunc(read, same):
+			return fault.Usage("%s is read, and would be overwritten; name another file to write", name)
+		case slices.ContainsFunc(written[:i], same):
+			return fault.Usage("%s is named for two outputs; give each a file of its own", name)
 		}
 	}
-	return false
+	return nil
+}
+
+// sameFile says whether two names are of one file, which need not exist yet.
+func sameFile(a, b string) bool {
+	identical := func(a, b string) bool {
+		x, errA := os.Stat(a)
+		y, errB := os.Stat(b)
+		return errA == nil && errB == nil && os.SameFile(x, y)
+	}
+	return identical(a, b) || filepath.Base(a) == filepath.Base(b) && identical(filepath.Dir(a), filepath.Dir(b))
 }

@@ -131,10 +131,8 @@ func (o *options) check() error {
 		return fault.Usage("--html takes the name of a file; what is printed has the tables")
 	case o.save == "-" || o.save != "" && !o.Anonymise:
 		return fault.Usage("--save takes the name of a file for the trace that --anonymise makes")
-	case input.Among(o.Trace, o.save, o.html, o.junit):
-		return fault.Usage("%s is read, and would be overwritten; name another file to write", o.Trace)
 	case o.junit != "" && len(o.assertions) == 0:
 		return fault.Usage("--junit reports on assertions, and there are none: --assert adds one")
 	}
-	return cmp.Or(o.protocols.Check(false), o.Check())
+	return cmp.Or(o.protocols.Check(false), o.Check(), input.CheckOutputs([]string{o.Trace}, o.save, o.html, o.junit))
 }

@@ -3,11 +3,13 @@
 package simulate
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
 	"github.com/spf13/cobra"
 
+	"github.com/assignkit/assignkit/internal/cli/input"
 	"github.com/assignkit/assignkit/internal/cli/iostreams"
 	"github.com/assignkit/assignkit/internal/cli/output"
 	"github.com/assignkit/assignkit/internal/cli/protocols"
@@ -179,5 +181,5 @@ func (o *options) check() error {
 	case o.html == "-":
 		return fault.Usage("--html takes the name of a file; what is printed has the tables")
 	}
-	return o.Check()
+	return cmp.Or(o.Check(), input.CheckOutputs([]string{o.File, o.Import, o.Trace}, o.html, o.junit))
 }
