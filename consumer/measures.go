@@ -142,7 +142,7 @@ func (m *measures) names(scope *signals.Scope, looksAt []string) (unmeasured []s
 var errUnmeasured = errors.New("consumer: nobody measures it; put it into Config.Signals.Measure")
 
 // errNoUptime is why members have none.
-var errNoUptime = errors.New("consumer: they do not say since when they run; they are of an older version, or have assignors that do not look at it")
+var errNoUptime = errors.New("consumer: members do not report their uptime; they are of an older version, or have assignors that do not look at it")
 
 // forPlan shows a plan's assignor what is known of the signals that it looks at, after a measurement if need be, and tells what is not.
 func (m *measures) forPlan(ctx context.Context, a strategy.Assignor, p *plan) {

@@ -101,7 +101,7 @@ func (c *Config[K, V]) validate() error {
 		errs = append(errs, errors.New("table: Config.Value is nil: what decodes values, such as table.JSON"))
 	}
 	if c.MaxKeys < 0 {
-		errs = append(errs, fmt.Errorf("table: MaxKeys is %d, a number that is not negative", c.MaxKeys))
+		errs = append(errs, fmt.Errorf("table: MaxKeys is %d; it cannot be negative", c.MaxKeys))
 	}
 	c.Logger = cmp.Or(c.Logger, slog.Default())
 	return errors.Join(errs...)

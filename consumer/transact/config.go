@@ -101,7 +101,7 @@ func (c *Config) checkSarama() error {
 	if conf.Version == zero.Version {
 		conf.Version = sarama.MaxVersion
 	} else if !conf.Version.IsAtLeast(sarama.V2_5_0_0) {
-		errs = append(errs, fmt.Errorf("transact: Consumer.Sarama.Version is %v; the least is 2.5.0, as older brokers cannot keep out members that are none any more", conf.Version))
+		errs = append(errs, fmt.Errorf("transact: Consumer.Sarama.Version is %v; the least is 2.5.0, as older brokers cannot fence former members", conf.Version))
 	}
 	p := &conf.Producer
 	if p.Transaction.ID != "" {

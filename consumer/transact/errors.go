@@ -15,7 +15,7 @@ var (
 	// ErrUnauthorized ends Run when the user may not write in transactions.
 	ErrUnauthorized = errors.New("transact: not authorised for the transactional id; the user needs the WRITE right on TransactionalIds that begin with Config.Prefix")
 	// ErrOldBrokers ends Run when the brokers are older than Kafka 2.5, and could not tell a member from one that is none any more.
-	ErrOldBrokers = errors.New("transact: the brokers are older than Kafka 2.5, which transactions need to keep out members that are none any more")
+	ErrOldBrokers = errors.New("transact: the brokers are older than Kafka 2.5, which transactions need to fence former members")
 	// ErrEnded is returned to one who produces when the handler has returned.
 	ErrEnded = errors.New("the handler has returned")
 

@@ -139,7 +139,7 @@ func (o *options) check() error {
 	case o.capacity < 0:
 		return fault.Usage("--capacity %d: the least is 1", o.capacity)
 	case o.count < 0:
-		return fault.Usage("--count %d: a number of records is not negative", o.count)
+		return fault.Usage("--count %d: a number of records cannot be negative", o.count)
 	}
 	switch o.commit {
 	case commitAuto, commitSync, commitAsync, commitNone:

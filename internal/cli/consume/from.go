@@ -22,13 +22,13 @@ var errNoPoint = errors.New("no offset and no time")
 func parsePoint(text string, now time.Time) (point, error) {
 	if offset, err := strconv.ParseInt(text, 10, 64); err == nil {
 		if offset < 0 {
-			return point{}, errors.New("an offset is not negative")
+			return point{}, errors.New("an offset cannot be negative")
 		}
 		return point{offset: offset}, nil
 	}
 	if ago, err := time.ParseDuration(text); err == nil {
 		if ago < 0 {
-			return point{}, errors.New("how long ago is not negative")
+			return point{}, errors.New("how long ago cannot be negative")
 		}
 		return point{time: now.Add(-ago)}, nil
 	}

@@ -136,7 +136,7 @@ func TestNobodyAskedYet(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(got, "\nbilling  -109829509          9\n") || !strings.Contains(got, "has no topic __consumer_offsets") || !strings.Contains(got, "; 50 are supposed") {
+	if !strings.Contains(got, "\nbilling  -109829509          9\n") || !strings.Contains(got, "has no topic __consumer_offsets") || !strings.Contains(got, "; 50 are assumed") {
 		t.Errorf("got:\n%s", got)
 	}
 	got, err = execute("-g", "billing", "--brokers", c.Addrs()[0], "--partitions", "4,50", "-o", "json")
@@ -181,7 +181,7 @@ func TestDenied(t *testing.T) {
 		}
 	}
 	got, err := execute("-g", "billing", "--brokers", c.Addrs()[0], "--partitions", "50,100")
-	if err != nil || !strings.Contains(got, "billing  -109829509      9       9       -  -         -        ADDR (0)  -\n") || !strings.Contains(got, "50 are supposed") {
+	if err != nil || !strings.Contains(got, "billing  -109829509      9       9       -  -         -        ADDR (0)  -\n") || !strings.Contains(got, "50 are assumed") {
 		t.Errorf("%v\n%s", err, got)
 	}
 }

@@ -68,12 +68,12 @@ func (o *options) ask(ctx context.Context, client *connect.Client, a *answer) er
 	case cluster.Unknown != nil && (len(o.partitions) == 0 || o.records):
 		return fmt.Errorf("%w; without it, --partitions says how many there are", cluster.Unknown)
 	case cluster.Unknown != nil:
-		a.remark("the cluster's number of partitions is not known, %d are supposed: %v", a.counts[0], cluster.Unknown)
+		a.remark("the cluster's number of partitions is not known, %d are assumed: %v", a.counts[0], cluster.Unknown)
 	case n == 0:
 		if len(a.counts) == 0 {
 			a.counts = []int32{grouplog.DefaultPartitions}
 		}
-		a.remark("the cluster has no topic %s, as nobody has asked for a coordinator yet: brokers make it then, with offsets.topic.num.partitions partitions; %d are supposed",
+		a.remark("the cluster has no topic %s, as nobody has asked for a coordinator yet: brokers make it then, with offsets.topic.num.partitions partitions; %d are assumed",
 			grouplog.Topic, a.counts[0])
 		return nil
 	default:

@@ -144,7 +144,7 @@ func (o *options) check(hasDuration bool) error {
 	case o.pace < minPace:
 		return fault.Usage("--pace %v: the least is %v", o.pace, minPace)
 	case hasDuration && o.duration <= 0:
-		return fault.Usage("--duration %v: it has to be positive; without it the demo runs until it is interrupted", o.duration)
+		return fault.Usage("--duration %v: it has to be positive; without it the demo runs until it is interrupted on a terminal, and for 20s elsewhere", o.duration)
 	case !hasDuration && !o.live():
 		o.duration = unwatched
 	}

@@ -50,7 +50,7 @@ func (s *show) table() page.Table {
 	t := page.Table{Caption: "Strategies", Columns: []page.Column{
 		{Title: "Strategy"},
 		{Title: "Changes", Help: "Those after which the group was at rest, without the start."},
-		{Title: "Moves", Help: "Partitions that somebody else has than before, voluntary and forced."},
+		{Title: "Moves", Help: "Partitions that changed owner, voluntary and forced."},
 		{Title: "Voluntary", Help: "Partitions that move although their owner could keep them."},
 		{Title: "Excess", Help: "Voluntary moves above the minimum."},
 		{Title: "Forced", Help: "Partitions whose owner is gone or no longer wants them."},

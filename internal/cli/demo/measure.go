@@ -22,7 +22,7 @@ type outcome struct {
 	late bool          // it was not at rest when it was given up waiting for that
 }
 
-// moved counts partitions that somebody else has than before.
+// moved counts partitions that changed owner.
 func (o *outcome) moved() int { return o.step.Metrics.Voluntary + o.step.Metrics.Forced }
 
 // totals are what all changes after the start came to in one group, and how it is now.

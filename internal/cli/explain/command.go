@@ -82,6 +82,7 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	flags.Int32Var(&opts.partition, "partition", -1, "its `NUMBER`, from 0")
 	flags.StringVar(&opts.member, "member", "", "why `MEMBER` does not have it: an id, an instance id, or how only its id begins")
 	flags.IntVar(&opts.step, "step", -1, "explain step `N`, 0 for the start (default the last)")
+	flags.Lookup("partition").DefValue, flags.Lookup("step").DefValue = "0", "0" // or help would offer -1, which stands for "not given"
 	flags.StringVarP(&opts.strategy, "strategy", "s", "", "the strategy: a `SPEC` (default: the scenario's first, else sticky)")
 	opts.AddGroupFlags(cmd)
 	opts.AddEventFlags(cmd)

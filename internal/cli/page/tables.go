@@ -95,7 +95,7 @@ var stepColumns = []Column{
 	colSkew:       {Title: "Skew", Help: "The difference of the largest and the smallest load."},
 	colOptimum:    {Title: "Optimum", Help: "The skew of an assignment without regret; not known where partitions have weights."},
 	colRegret:     {Title: "Regret", Help: "How far the squares of the loads lie above the least possible: 0 is optimal. With ≤ it is measured against a bound."},
-	colMoves:      {Title: "Moves", Help: "Partitions that somebody else has than before, voluntary and forced."},
+	colMoves:      {Title: "Moves", Help: "Partitions that changed owner, voluntary and forced."},
 	colVoluntary:  {Title: "Voluntary", Help: "Partitions that move although their owner could keep them."},
 	colMinimum:    {Title: "Minimum", Help: "The fewest voluntary moves that make the loads as even as can be; not known where partitions have weights."},
 	colExcess:     {Title: "Excess", Help: "Voluntary moves above the minimum."},

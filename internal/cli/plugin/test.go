@@ -79,7 +79,7 @@ func (o *testOptions) byPath() bool {
 func runTest(ctx context.Context, o *testOptions) error {
 	linger(o.io)
 	if o.rules.Patience <= 0 {
-		return fault.Usage("--timeout %v: a call takes some time", o.rules.Patience)
+		return fault.Usage("--timeout %v: it has to be positive", o.rules.Patience)
 	}
 	first, err := o.start(ctx)
 	if ctx.Err() != nil {

@@ -54,9 +54,9 @@ type sumColumn struct {
 }
 
 var sumColumns = []sumColumn{
-	{"MOVED", "partitions that somebody else has than before", func(s *sums) float64 { return float64(s.Moved) }, true, false},
-	{"VOLUNTARY", "of these, as many whose owner could keep them", func(s *sums) float64 { return float64(s.Voluntary) }, false, false},
-	{"EXCESS", "of these, as many as were not needed to be even", func(s *sums) float64 { return float64(s.Excess) }, false, true},
+	{"MOVED", "partitions that changed owner", func(s *sums) float64 { return float64(s.Moved) }, true, false},
+	{"VOLUNTARY", "of these, those whose owner could have kept them", func(s *sums) float64 { return float64(s.Voluntary) }, false, false},
+	{"EXCESS", "of these, how many were not needed for balance", func(s *sums) float64 { return float64(s.Excess) }, false, true},
 	{"FORCED", "whose owner is gone or no longer wants them", func(s *sums) float64 { return float64(s.Forced) }, false, false},
 	{"PLACED", "that nobody had before", func(s *sums) float64 { return float64(s.Placed) }, false, false},
 	{"ROUNDS", "rebalances that it takes", func(s *sums) float64 { return float64(s.Rounds) }, true, false},

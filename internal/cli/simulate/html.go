@@ -55,7 +55,7 @@ func (o *options) writeHTML(b *book) error {
 func SummaryTable(results []*simulation.Result) page.Table {
 	t := page.Table{Caption: "Strategies", Columns: []page.Column{
 		{Title: "Strategy"},
-		{Title: "Moves", Help: "Partitions that somebody else has than before, voluntary and forced. In the summary: in all steps after the start."},
+		{Title: "Moves", Help: "Partitions that changed owner, voluntary and forced. In the summary: in all steps after the start."},
 		{Title: "Voluntary", Help: "Partitions that move although their owner could keep them."},
 		{Title: "Minimum", Help: "The fewest voluntary moves that make the loads as even as can be; not known where partitions have weights."},
 		{Title: "Excess", Help: "Voluntary moves above the minimum."},

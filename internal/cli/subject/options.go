@@ -47,7 +47,7 @@ func (o *Options) AddGroupFlags(cmd *cobra.Command) {
 	flags.Func("members", "the group's members: how many, or their `NAMES`", o.addMembers)
 	flags.BoolVar(&o.Static, "static", false, "the members of --members are static: they have instance ids")
 	flags.StringVar(&o.Import, "import", "", "read the group from the text of kafka-consumer-groups, or a trace, in `FILE`")
-	flags.StringVar(&o.Trace, "trace", "", "have happen again what the trace in `FILE` has recorded")
+	flags.StringVar(&o.Trace, "trace", "", "replay the trace in `FILE`")
 	flags.StringVar(&o.Group, "group", "", "the `NAME` of the group, with --brokers; with --import or --trace, if there are several")
 	flags.StringVar(&o.Subscriptions, "subscriptions", "", "with --import: members read `all|owned` topics (default all)")
 	flags.StringVar(&o.Weights, "weights", "", "with --brokers, --import and --trace: partitions weigh their `lag|none` (default lag, where any lags)")
@@ -129,7 +129,7 @@ func (o *Options) Check() error {
 	case o.Static && o.Members == nil:
 		return fault.Usage("--static says what the members of --members are, which is missing")
 	case o.Import == "" && o.Trace == "" && !cluster && (o.Group != "" || o.Weights != ""), o.Import == "" && !cluster && o.Subscriptions != "":
-		return fault.Usage("--group, --subscriptions and --weights are about the group of --brokers or --import, which is missing")
+		return fault.Usage("--group, --subscriptions and --weights are about the group of --brokers, --import or --trace, which is missing")
 	case o.Weights != "" && o.Weights != "lag" && o.Weights != "none":
 		return fault.Usage("--weights %s: there are lag, none", o.Weights)
 	case o.Subscriptions != "" && o.Subscriptions != "all" && o.Subscriptions != "owned":

@@ -17,7 +17,7 @@ import (
 )
 
 // ErrSilent means: nothing of a partition came for so long that reading was given up.
-var ErrSilent = errors.New("nothing comes of a partition")
+var ErrSilent = errors.New("no records arrive from a partition")
 
 // An Entry is one record as it was read.
 type Entry struct {
