@@ -3,7 +3,9 @@ package consumer
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
+	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/membership"
@@ -40,7 +42,9 @@ func (c *Consumer) CommitAsync(offsets map[strategy.TopicPartition]callbacks.Off
 		done(err)
 		return
 	}
+	returned := timeCommit(context.Background(), offsets, d.observe)
 	d.askCommit(offsets, d.host.erasOf(offsets), func(err error) {
+		returned(err)
 		if !d.events.add(func() { done(err) }) { // it has just ended
 			done(err)
 		}
@@ -57,7 +61,11 @@ func (d *driver) commitAsOf(ctx context.Context, offsets map[strategy.TopicParti
 		return context.Cause(ctx)
 	}
 	result := make(chan error, 1)
-	d.askCommit(offsets, eras, func(err error) { result <- err })
+	returned := timeCommit(ctx, offsets, d.observe)
+	d.askCommit(offsets, eras, func(err error) {
+		returned(err)
+		result <- err
+	})
 	select {
 	case err := <-result:
 		return err
@@ -211,6 +219,7 @@ func (d *driver) commitProcessed(workers []*worker, done func()) {
 		}
 		return
 	}
+	returned := timeAutoCommit(list, d.observe)
 	d.commit(list, back, func(codes []wire.Code) {
 		failed := map[strategy.TopicPartition]error{}
 		for i, code := range codes {
@@ -223,11 +232,36 @@ func (d *driver) commitProcessed(workers []*worker, done func()) {
 			}
 			failed[list[i].TopicPartition] = err
 		}
+		returned(commitFailure(failed))
 		d.commitFailed(failed)
 		if done != nil {
 			done()
 		}
 	})
+}
+
+// timeCommit starts the clock for a commit of the application's, and returns the function that reports its result.
+func timeCommit(ctx context.Context, offsets map[strategy.TopicPartition]callbacks.Offset, observe func(Event)) func(error) {
+	return CommitReturned{Context: ctx, Offsets: maps.Clone(offsets)}.timed(observe) // the caller may reuse its map
+}
+
+// timeAutoCommit is timeCommit for an automatic commit.
+func timeAutoCommit(list []wire.Offset, observe func(Event)) func(error) {
+	offsets := make(map[strategy.TopicPartition]callbacks.Offset, len(list))
+	for _, o := range list {
+		offsets[o.TopicPartition] = callbacks.Offset{Offset: o.Offset}
+	}
+	return CommitReturned{Context: context.Background(), Offsets: offsets, Automatic: true}.timed(observe)
+}
+
+func (e CommitReturned) timed(observe func(Event)) func(error) {
+	e.Began = time.Now()
+	return func(err error) {
+		if len(e.Offsets) > 0 {
+			e.Took, e.Err = time.Since(e.Began), err
+			observe(e)
+		}
+	}
 }
 
 // commitFailed reports an automatic commit, but for partitions that are lost, as that is told by OnLost.

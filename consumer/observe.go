@@ -47,6 +47,8 @@ func line(e Event) (level slog.Level, text string, attrs []slog.Attr) {
 		return level, "callback returned", append(failure(e.Err), slog.String("callback", e.Callback), slog.Int("partitions", strategy.Count(e.Partitions)), slog.Duration("took", e.Took))
 	case CallbackBlocked:
 		return slog.LevelWarn, "callback blocks the group", []slog.Attr{slog.String("callback", e.Callback), slog.Duration("for", e.For), slog.Duration("left", e.Left)}
+	case CommitReturned: // a failure is returned to the application, or logged as CommitFailed
+		return slog.LevelDebug, "commit returned", append(failure(e.Err), slog.Int("partitions", len(e.Offsets)), slog.Bool("automatic", e.Automatic), slog.Duration("took", e.Took))
 	case CommitFailed:
 		return slog.LevelError, "commit failed", failure(e.Err)
 	case HandlerFailed:

@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"context"
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
@@ -24,7 +25,7 @@ func (f ObserverFunc) Observe(e Event) { f(e) }
 //
 //   - Of the group: [RebalanceBegan], [RebalanceEnded], [CallbackReturned], [CallbackBlocked], [AssignorFailed], [CoordinatorLost],
 //     [CoordinatorFound], [SignalTrouble], [SignalMissing], [SentinelTrouble].
-//   - Of processing: [HandlerFailed], [HandlerStuck], [HandlerCancelled], [HandlerReturned], [PollerSlow], [CommitFailed].
+//   - Of processing: [HandlerFailed], [HandlerStuck], [HandlerCancelled], [HandlerReturned], [PollerSlow], [CommitReturned], [CommitFailed].
 //   - Of reading: [OffsetOutOfRange], [ReadTrouble], [BrokerTrouble], [LeaderMoved], [FetchRestarted], [TopicMissing], [TopicFound],
 //     [TopicRecreated], [TopicsMatched], [RangeEnded].
 type Event interface{ event() }
@@ -69,6 +70,18 @@ type CallbackBlocked struct {
 	Partitions []strategy.TopicPartitions
 	For        time.Duration
 	Left       time.Duration // until the group puts the member out; not positive if it may have already
+}
+
+// CommitReturned reports the result of a commit, automatic or not, and how long it took. Offsets that are committed in a transaction are not reported.
+type CommitReturned struct {
+	// Context is the one that the application committed with, for its values, such as a trace; it may have ended. It is context.Background()
+	// for automatic commits and for [Consumer.CommitAsync].
+	Context   context.Context
+	Offsets   map[strategy.TopicPartition]callbacks.Offset // never empty
+	Automatic bool                                         // made by the consumer, see [CommitAuto]
+	Began     time.Time
+	Took      time.Duration // including retries, and waiting for a rebalance or a coordinator
+	Err       error         // a [*callbacks.CommitError] if partitions were refused
 }
 
 // CommitFailed says that offsets were not committed and that this will not be tried again.
@@ -206,6 +219,7 @@ func (RebalanceBegan) event()   {}
 func (RebalanceEnded) event()   {}
 func (CallbackReturned) event() {}
 func (CallbackBlocked) event()  {}
+func (CommitReturned) event()   {}
 func (CommitFailed) event()     {}
 func (HandlerFailed) event()    {}
 func (HandlerStuck) event()     {}

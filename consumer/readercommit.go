@@ -32,10 +32,13 @@ func (r *readerRun) commit(ctx context.Context, offsets map[strategy.TopicPartit
 		}
 	}
 	slices.SortFunc(list, func(a, b wire.Offset) int { return a.Compare(b.TopicPartition) })
-	if err := r.send(ctx, list, failed); err != nil {
-		return err
+	returned := timeCommit(ctx, offsets, r.observe)
+	err := r.send(ctx, list, failed)
+	if err == nil {
+		err = commitFailure(failed)
 	}
-	return commitFailure(failed)
+	returned(err)
+	return err
 }
 
 // send commits offsets and adds those that were refused to failed.
@@ -106,9 +109,12 @@ func (r *readerRun) commitHandled(ctx context.Context) error {
 		}
 	}
 	failed := map[strategy.TopicPartition]error{}
+	returned := timeAutoCommit(list, r.observe)
 	if err := r.send(ctx, list, failed); err != nil {
+		returned(err)
 		return err // it is tried again, or Run ends
 	}
+	returned(commitFailure(failed))
 	if len(failed) == 0 {
 		return nil
 	}
