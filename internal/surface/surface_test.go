@@ -53,8 +53,8 @@ func packages(t *testing.T) (dirs []string) {
 		if path != root && (name[0] == '.' || slices.Contains([]string{"internal", "testdata", "examples", "cmd", "docs"}, name)) {
 			return filepath.SkipDir
 		}
-		if _, err := os.Stat(filepath.Join(path, "go.mod")); err == nil && path != root {
-			return filepath.SkipDir // another module
+		if _, err := os.Stat(filepath.Join(path, "go.mod")); err == nil && path != root && path != filepath.Join(root, "consumer", "tracing") {
+			return filepath.SkipDir // a module that is not published
 		}
 		if files, _ := filepath.Glob(filepath.Join(path, "*.go")); len(files) > 0 {
 			dir, err := filepath.Rel(root, path)

@@ -1,0 +1,41 @@
+package tracing
+
+import (
+	"context"
+
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Callbacks returns cb with a span "assign", "revoke" or "lost" around each call. Each span starts a trace and is in the callback's
+// context. With a nil cb the spans only mark when partitions came and went.
+func (t *Tracer) Callbacks(cb callbacks.Callbacks) callbacks.Callbacks {
+	if cb == nil {
+		cb = callbacks.Funcs{}
+	}
+	return callbacks.Funcs{
+		OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
+			return t.callback(ctx, "assign", change(a.Event, a.Added), func(ctx context.Context) error { return cb.Assigned(ctx, a) })
+		},
+		OnRevoke: func(ctx context.Context, r *callbacks.Revocation) error {
+			return t.callback(ctx, "revoke", change(r.Event, r.Removed), func(ctx context.Context) error { return cb.Revoked(ctx, r) })
+		},
+		OnLost: func(ctx context.Context, l *callbacks.Loss) error {
+			attrs := append(change(l.Event, l.Removed), reasonKey.String(string(l.Reason)))
+			return t.callback(ctx, "lost", attrs, func(ctx context.Context) error { return cb.Lost(ctx, l) })
+		},
+	}
+}
+
+func (t *Tracer) callback(ctx context.Context, name string, attrs []attribute.KeyValue, f func(context.Context) error) error {
+	ctx, links := detach(ctx)
+	return t.within(ctx, name, f, trace.WithAttributes(attrs...), trace.WithLinks(links...))
+}
+
+// change counts the partitions instead of listing them, as there may be many thousands.
+func change(e callbacks.Event, partitions []strategy.TopicPartitions) []attribute.KeyValue {
+	return []attribute.KeyValue{generationKey.Int(int(e.Generation)), memberKey.String(e.Member), partitionsKey.Int(strategy.Count(partitions))}
+}

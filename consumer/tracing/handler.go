@@ -1,0 +1,93 @@
+package tracing
+
+import (
+	"context"
+	"slices"
+	"strconv"
+
+	"github.com/IBM/sarama"
+	"go.opentelemetry.io/otel/attribute"
+	semconv "go.opentelemetry.io/otel/semconv/v1.44.0"
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Handler returns h with a span "process TOPIC" around each call, so each retry has its own. The span is a child of the producer's span
+// in the record's headers, and links to it; without one it starts a trace. The context of h has the span and the producer's baggage.
+func (t *Tracer) Handler(h consumer.Handler) consumer.Handler {
+	return func(ctx context.Context, m *consumer.Message) error {
+		attrs := append(processing(m.At()), semconv.MessagingKafkaOffset(int(m.Offset)), semconv.MessagingMessageBodySize(len(m.Value)))
+		if m.Value == nil {
+			attrs = append(attrs, semconv.MessagingKafkaMessageTombstone(true))
+		}
+		ctx, links := detach(ctx)
+		ctx = t.propagator.Extract(ctx, headers(m.Headers()))
+		if producer := trace.LinkFromContext(ctx); producer.SpanContext.IsValid() {
+			links = append(links, producer)
+		}
+		return t.within(ctx, "process "+m.Topic, func(ctx context.Context) error { return h(ctx, m) },
+			trace.WithSpanKind(trace.SpanKindConsumer), trace.WithAttributes(attrs...), trace.WithLinks(links...))
+	}
+}
+
+// BatchHandler returns h with a span "process TOPIC" around each call. As a span has only one parent, it starts a trace, and links to the
+// producer's span of each record that has one.
+func (t *Tracer) BatchHandler(h consumer.BatchHandler) consumer.BatchHandler {
+	return func(ctx context.Context, b *consumer.Batch) error {
+		attrs := append(processing(b.At()), semconv.MessagingBatchMessageCount(len(b.Messages)))
+		ctx, links := detach(ctx)
+		for i := range b.Messages {
+			m := &b.Messages[i]
+			if producer := t.propagator.Extract(ctx, headers(m.Headers())); trace.SpanContextFromContext(producer).IsValid() {
+				links = append(links, trace.LinkFromContext(producer, semconv.MessagingKafkaOffset(int(m.Offset))))
+			}
+		}
+		return t.within(ctx, "process "+b.Topic, func(ctx context.Context) error { return h(ctx, b) },
+			trace.WithSpanKind(trace.SpanKindConsumer), trace.WithAttributes(attrs...), trace.WithLinks(links...))
+	}
+}
+
+// detach turns the span of ctx, if any, into a link. As a parent, a span around Run would collect one trace for the life of the process.
+func detach(ctx context.Context) (context.Context, []trace.Link) {
+	ambient := trace.LinkFromContext(ctx)
+	if !ambient.SpanContext.IsValid() {
+		return ctx, nil
+	}
+	return trace.ContextWithSpanContext(ctx, trace.SpanContext{}), []trace.Link{ambient}
+}
+
+func processing(p strategy.TopicPartition) []attribute.KeyValue {
+	return []attribute.KeyValue{
+		semconv.MessagingOperationName("process"), semconv.MessagingOperationTypeProcess, semconv.MessagingDestinationName(p.Topic), partitionID(p),
+	}
+}
+
+func partitionID(p strategy.TopicPartition) attribute.KeyValue {
+	return semconv.MessagingDestinationPartitionID(strconv.Itoa(int(p.Partition)))
+}
+
+// headers is a record's headers as a read-only carrier for propagators.
+type headers []*sarama.RecordHeader
+
+// Get returns the last value of a key: a service that forwards a record may append its context to the one that is there.
+func (h headers) Get(key string) string {
+	for _, header := range slices.Backward(h) {
+		if string(header.Key) == key {
+			return string(header.Value)
+		}
+	}
+	return ""
+}
+
+func (h headers) Keys() []string {
+	keys := make([]string, len(h))
+	for i, header := range h {
+		keys[i] = string(header.Key)
+	}
+	return keys
+}
+
+// Set is required of a carrier, but only injecting calls it.
+func (headers) Set(string, string) {}

@@ -1,0 +1,102 @@
+// Package tracing records OpenTelemetry spans for a consumer's handlers, rebalance callbacks and commits:
+//
+//	t := tracing.New(tracing.Config{Group: cfg.Group})
+//	cfg.Callbacks = t.Callbacks(cfg.Callbacks)
+//	cfg.Observer = t.Observer(cfg.Observer) // commits
+//	c, err := consumer.New(cfg)
+//	...
+//	err = c.Run(ctx, t.Handler(handle))
+//
+// A record's span continues the trace in its headers. Names and attributes follow OpenTelemetry's semantic conventions for messaging,
+// version 1.44.0; docs/tracing.md lists them.
+//
+// The package is a module of its own, so that only programs that import it depend on OpenTelemetry. It is experimental: the conventions
+// still change.
+package tracing
+
+import (
+	"context"
+	"fmt"
+
+	"go.opentelemetry.io/otel"
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/codes"
+	"go.opentelemetry.io/otel/propagation"
+	semconv "go.opentelemetry.io/otel/semconv/v1.44.0"
+	"go.opentelemetry.io/otel/trace"
+)
+
+const scope = "github.com/assignkit/assignkit/consumer/tracing"
+
+// Attributes for which the conventions have no name.
+const (
+	generationKey = attribute.Key("assignkit.generation")
+	memberKey     = attribute.Key("assignkit.member.id")
+	partitionsKey = attribute.Key("assignkit.partition.count")
+	reasonKey     = attribute.Key("assignkit.loss.reason")
+	automaticKey  = attribute.Key("assignkit.commit.automatic")
+	committedKey  = attribute.Key("assignkit.commit.offset")
+)
+
+// Config says where spans go and what they are labelled with. The zero value uses OpenTelemetry's globals.
+type Config struct {
+	Group  string // messaging.consumer.group.name of every span. "": left out
+	Client string // messaging.client.id of every span. "": left out
+
+	// Provider makes the spans. Nil: otel.GetTracerProvider().
+	Provider trace.TracerProvider
+	// Propagator reads the producer's context from record headers. Nil: otel.GetTextMapPropagator(), which reads nothing unless the program sets one.
+	Propagator propagation.TextMapPropagator
+}
+
+// A Tracer wraps the handlers, callbacks and observers of consumers and readers. It is made by [New] and is safe for concurrent use.
+type Tracer struct {
+	tracer     trace.Tracer
+	propagator propagation.TextMapPropagator
+	common     trace.SpanStartOption // the attributes of every span
+}
+
+// New returns a tracer. It has nothing to close: the provider flushes the spans.
+func New(cfg Config) *Tracer {
+	if cfg.Provider == nil {
+		cfg.Provider = otel.GetTracerProvider()
+	}
+	if cfg.Propagator == nil {
+		cfg.Propagator = otel.GetTextMapPropagator()
+	}
+	common := []attribute.KeyValue{semconv.MessagingSystemKafka}
+	if cfg.Group != "" {
+		common = append(common, semconv.MessagingConsumerGroupName(cfg.Group))
+	}
+	if cfg.Client != "" {
+		common = append(common, semconv.MessagingClientID(cfg.Client))
+	}
+	return &Tracer{
+		tracer:     cfg.Provider.Tracer(scope, trace.WithSchemaURL(semconv.SchemaURL)),
+		propagator: cfg.Propagator,
+		common:     trace.WithAttributes(common...),
+	}
+}
+
+// within calls f in a new span. A panic fails the span and goes on, so that the consumer sees what it would see without tracing.
+func (t *Tracer) within(ctx context.Context, name string, f func(context.Context) error, options ...trace.SpanStartOption) error {
+	ctx, span := t.tracer.Start(ctx, name, append(options, t.common)...)
+	defer func() {
+		defer span.End()
+		if v := recover(); v != nil {
+			span.SetAttributes(semconv.ErrorTypeKey.String("panic"))
+			span.SetStatus(codes.Error, fmt.Sprint(v))
+			panic(v)
+		}
+	}()
+	err := f(ctx)
+	setError(span, err)
+	return err
+}
+
+func setError(span trace.Span, err error) {
+	if err != nil {
+		span.SetAttributes(semconv.ErrorType(err))
+		span.SetStatus(codes.Error, err.Error())
+	}
+}
