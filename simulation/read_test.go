@@ -119,6 +119,7 @@ func TestBadInput(t *testing.T) {
 		{two + "events: [{join: 0}]", "x:3:17: a number of members 0 is not within 1..100000"},
 		{two + "events: [{join: 100000}]", `x:3:10: more than 100000 members`},
 		{two + "events: [{join: []}]", "x:3:17: join names no members"},
+		{two + "events: [{leave: m}]", `x:3:18: no member "m"; did you mean "m-*"?`},
 		{two + "events: [{leave: m-3}]", `x:3:18: no member "m-3"; did you mean "m-1"?`},
 		{two + "events: [{leave: [m-1, 'k*']}]", `x:3:24: no member "k*"`},
 		{two + "events: [{leave: 2}]", "x:3:18: leave takes ids or patterns of members, not a number; an id such as this has to be quoted"},

@@ -190,6 +190,10 @@ func (t *state) nobody(pattern string) error {
 	if len(t.members) == 0 {
 		return fail(pattern, "no member %q: the group is empty", pattern)
 	}
+	// Brokers make a member's id of its client id or instance id, a dash and a UUID.
+	if slices.ContainsFunc(t.members, func(m strategy.Member) bool { return strings.HasPrefix(m.ID, pattern+"-") }) {
+		return fail(pattern, "no member %q; did you mean %q?", pattern, pattern+"-*")
+	}
 	return fail(pattern, "no member %q%s", pattern, nearest(pattern, ids(t.members)))
 }
 

@@ -82,7 +82,7 @@ func parseSpec(text string) (Spec, Definition, error) {
 	}
 	d, ok := Lookup(name)
 	if !ok {
-		return Spec{}, Definition{}, fail(ErrUnknownStrategy, "unknown strategy %q%s", name, hint(name, Names()))
+		return Spec{}, Definition{}, fail(ErrUnknownStrategy, "unknown strategy %q%s", name, strategyHint(name))
 	}
 	switch {
 	case hasArgument && d.Argument == "":
@@ -176,6 +176,14 @@ func (s Spec) Int(parameter string, otherwise int) int {
 
 // Bool returns a parameter of kind [KindBool], false without.
 func (s Spec) Bool(parameter string) bool { return s.values[parameter] == "true" }
+
+// strategyHint also knows the wire names of cooperative assignors, which are what Kafka's tools show.
+func strategyHint(name string) string {
+	if eager := strings.TrimPrefix(name, "cooperative-"); slices.Contains(Names(), eager) {
+		return fmt.Sprintf("; did you mean %q?", eager+"?cooperative")
+	}
+	return hint(name, Names())
+}
 
 // hint lists the names there are, or the one that was probably meant.
 func hint(name string, names []string) string {

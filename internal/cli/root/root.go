@@ -36,7 +36,7 @@ func Run(ctx context.Context, args []string, io *iostreams.Streams) error {
 	started := false
 	io.Args = args
 	plugin.Register(io)
-	cmd := newCommand(io)
+	cmd := NewCommand(io)
 	cmd.PersistentPreRun = func(*cobra.Command, []string) { started = true }
 	cmd.SetArgs(args)
 	found, err := cmd.ExecuteContextC(ctx)
@@ -62,7 +62,8 @@ func trimmed(err error) error {
 	return errors.New(text)
 }
 
-func newCommand(io *iostreams.Streams) *cobra.Command {
+// NewCommand returns the command tree, which [Run] executes and docs/reference is generated from.
+func NewCommand(io *iostreams.Streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   io.Name,
 		Short: "Shows what a partition assignor would do, before it does it",
@@ -130,6 +131,9 @@ func unknownFlag(cmd *cobra.Command, err error) error {
 	var missing *pflag.NotExistError
 	if !errors.As(err, &missing) || missing.GetSpecifiedName() == "" {
 		return err
+	}
+	if missing.GetSpecifiedName() == "bootstrap-server" && cmd.Flags().Lookup("brokers") != nil { // as Kafka's own tools call it
+		return fmt.Errorf("%w; did you mean --brokers?", err)
 	}
 	var names []string
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
