@@ -80,7 +80,7 @@ plugins upgraded that are locked anew. A plugin that fails to start stays as it
 was.`,
 		Example: `  assignctl consume --brokers embedded --group mine --topics orders --count 3
   assignctl consume --brokers localhost:9092 --group billing --topics orders \
-    --strategy sticky?cooperative --on-revoke 'jq .partitions' -o json
+    --strategy 'sticky?cooperative' --on-revoke 'jq .partitions' -o json
   assignctl consume --brokers embedded --group mine --topics orders --count 1 \
     --explain moved --explain orders:3
   assignctl consume --brokers embedded --partition orders:3 --from 5 --to 8

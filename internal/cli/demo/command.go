@@ -76,7 +76,7 @@ func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) erro
 		Short: "Watch groups at work, on a cluster in this process",
 		Long:  long,
 		Example: `  assignctl demo --duration 4s --pace 500ms
-  assignctl demo --strategy sticky?cooperative,range --topics orders=12 \
+  assignctl demo --strategy 'sticky?cooperative,range' --topics orders=12 \
     --members 3 --seed 7 --duration 4s --pace 500ms --html demo.html
   assignctl demo --duration 3s -o json`,
 		Args: cobra.NoArgs,
