@@ -8,8 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rogpeppe/go-internal/testscript"
-
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategies/rules"
 	_ "github.com/assignkit/assignkit/strategies/standard"
@@ -64,36 +62,6 @@ func TestScenariosInDocs(t *testing.T) {
 	}
 	if !asserted {
 		t.Error("no scenario asserts anything")
-	}
-}
-
-// documented runs the blocks with commands of the program, as they are written, but for lines that need brokers of one's own; a clone in the working
-// directory is this one. Blocks of the console have their output below each command.
-func documented(ts *testscript.TestScript, neg bool, args []string) {
-	if neg || len(args) == 0 {
-		ts.Fatalf("usage: documented PAGE...")
-	}
-	brokers := regexp.MustCompile("(?m)^assignctl consume --brokers localhost.*$")
-	for _, name := range args {
-		text := strings.NewReplacer("go run ./cmd/assignctl", "assignctl", "--replace .", `--replace "$PROJECT"`).
-			Replace(ts.ReadFile(filepath.Join(ts.Getenv("PROJECT"), name)))
-		ran := 0
-		for _, b := range regexp.MustCompile("(?ms)^```sh\n(.*?)^```").FindAllStringSubmatch(text, -1) {
-			if strings.Contains(b[1], "assignctl ") {
-				ran++
-				ts.Check(ts.Exec("sh", "-ec", brokers.ReplaceAllString(b[1], "")))
-			}
-		}
-		for _, b := range regexp.MustCompile("(?ms)^```console\n\\$ (.*?\n)((?:> .*?\n)*)(.*?)^```").FindAllStringSubmatch(text, -1) {
-			ran++
-			ts.Check(ts.Exec("sh", "-ec", b[1]+strings.ReplaceAll(b[2], "> ", "")))
-			if got := ts.ReadFile("stdout"); got != b[3] {
-				ts.Fatalf("%s: %sprints\n%s", name, b[1], got)
-			}
-		}
-		if ran == 0 {
-			ts.Fatalf("%s shows no commands", name)
-		}
 	}
 }
 
