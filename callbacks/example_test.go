@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"time"
@@ -125,4 +126,28 @@ func ExampleAssignment_SetStart() {
 	// Output:
 	// <nil>
 	// {orders 1} timestamp 11:00:00
+}
+
+// orders lists partitions of the topic orders.
+func orders(partitions ...int32) []strategy.TopicPartitions {
+	if len(partitions) == 0 {
+		return nil
+	}
+	return []strategy.TopicPartitions{{Topic: "orders", Partitions: partitions}}
+}
+
+// order is one partition of the topic orders.
+func order(p int32) strategy.TopicPartition {
+	return strategy.TopicPartition{Topic: "orders", Partition: p}
+}
+
+// plain is a logger without what differs from run to run.
+func plain(w io.Writer, level slog.Level) *slog.Logger {
+	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: level, ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+		switch a.Key {
+		case slog.TimeKey, "took", "stack":
+			return slog.Attr{}
+		}
+		return a
+	}}))
 }

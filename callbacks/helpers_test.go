@@ -6,21 +6,7 @@ import (
 	"sync"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/strategy"
 )
-
-// orders lists partitions of the topic orders.
-func orders(partitions ...int32) []strategy.TopicPartitions {
-	if len(partitions) == 0 {
-		return nil
-	}
-	return []strategy.TopicPartitions{{Topic: "orders", Partitions: partitions}}
-}
-
-// order is one partition of the topic orders.
-func order(p int32) strategy.TopicPartition {
-	return strategy.TopicPartition{Topic: "orders", Partition: p}
-}
 
 func billing(current ...int32) callbacks.Event {
 	return callbacks.Event{Group: "billing", Member: "billing-1", Generation: 7, Current: orders(current...)}

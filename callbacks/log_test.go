@@ -13,17 +13,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// plain is a logger without what differs from run to run.
-func plain(w io.Writer, level slog.Level) *slog.Logger {
-	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: level, ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
-		switch a.Key {
-		case slog.TimeKey, "took", "stack":
-			return slog.Attr{}
-		}
-		return a
-	}}))
-}
-
 func TestLog(t *testing.T) {
 	l := loss(1)
 	l.Err = io.ErrUnexpectedEOF

@@ -8,7 +8,7 @@ import (
 
 // A Start says where a partition's first record is. The zero Start is the committed offset.
 type Start struct {
-	From   From
+	From   From      // the kind of start
 	Offset int64     // of FromOffset: that of the first record, 0 or more
 	Time   time.Time // of FromTimestamp: the first record is the first with this time or a later one; the next to come if there is none
 }

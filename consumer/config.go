@@ -21,7 +21,7 @@ import (
 // value. It is copied by [New]; what its slices, maps and interfaces refer to must not be changed afterwards.
 type Config struct {
 	Brokers []string // addresses to begin with, host:port
-	Group   string
+	Group   string   // the group's name, Kafka's group.id
 	Topics  []string // one that does not exist yet is waited for
 	Pattern Pattern  // further topics, those that it picks; see [Consumer.Subscribe] for changing both
 
@@ -56,7 +56,7 @@ type Config struct {
 	// HandOver is how partitions move between members of a cooperative group. It is on by default.
 	HandOver HandOver
 
-	Commits        CommitMode
+	Commits        CommitMode    // who commits. 0: CommitAuto
 	CommitInterval time.Duration // between automatic commits. 0: 1 s
 
 	// Start is where a partition starts of which the group has committed no offset, from the earliest record if it is zero. Partitions
@@ -113,7 +113,7 @@ type Config struct {
 // they are not away meanwhile; see docs/hand-over.md. Close moves a member's partitions away in the same manner before it leaves. Members of
 // other libraries, and members that have it off, are in the group as ever.
 type HandOver struct {
-	Off bool
+	Off bool // move partitions by the plain cooperative protocol
 	// After is the time between the assignment that announces a move and the round that makes it, for the new owner to connect and read
 	// ahead; Grace is how much longer the old owner goes on while others join that round. They are those of the member that leads. 0: 400 ms
 	// and 60 ms.

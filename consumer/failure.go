@@ -20,7 +20,7 @@ type FailurePolicy struct {
 	// DeadLetter stores a record that could not be processed somewhere else. It runs on the partition's goroutine, with the handler's
 	// context. May be nil.
 	DeadLetter func(ctx context.Context, m *Message, err error) error
-	Then       Then
+	Then       Then // what happens to a record that still fails. 0: Run ends
 }
 
 // Then is what to do with a record that could not be processed, by a [FailurePolicy].

@@ -11,7 +11,7 @@ import (
 
 // A Range is partitions of a topic and what of them a [Reader] reads.
 type Range struct {
-	Topic      string
+	Topic      string  // required
 	Partitions []int32 // nil: all that the topic has, and if the range has no end, those that it gets later, from their beginning
 	// From is where to begin. The zero Start is the offset that [ReaderConfig.Group] has committed; where it has none, or there is no Group, the
 	// earliest record. An offset that is behind the end of the log is an error, of [ErrRange].
@@ -21,7 +21,7 @@ type Range struct {
 
 // An End says where a range ends: before which record.
 type End struct {
-	To     To
+	To     To        // the kind of end
 	Offset int64     // of ToOffset: that of the first record that is not read any more
 	Time   time.Time // of ToTimestamp: the first record with this time or a later one is not read any more
 }

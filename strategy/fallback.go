@@ -38,8 +38,8 @@ type Failure struct {
 // FallbackAssignor asks assignors in turn until one answers right; see [Fallback]. Its fields are set before it is first used and
 // not changed afterwards.
 type FallbackAssignor struct {
-	First Assignor
-	Then  []Assignor
+	First Assignor   // is asked first
+	Then  []Assignor // are asked in order if it fails
 
 	// Timeout bounds each assignor's time. 0: an even share of what is left until the context's deadline; without a deadline,
 	// 5 s.

@@ -15,7 +15,7 @@ import (
 
 // Config says where a [Store] keeps what it keeps. Dialect is needed.
 type Config struct {
-	Dialect Dialect
+	Dialect Dialect // the kind of database
 	// Table is the table of offsets, at most 55 bytes; a second one, with _version behind its name, has the version of its schema. The name is quoted, so any
 	// will do. "": assignkit_offsets.
 	Table string

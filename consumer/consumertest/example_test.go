@@ -2,19 +2,21 @@ package consumertest_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/consumertest"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // These callbacks open something for each partition, and forget that partitions can be lost. In a test one calls TestCallbacks, which makes
 // a subtest of each rule.
 func ExampleCheckCallbacks() {
 	err := consumertest.CheckCallbacks(func(*consumertest.Host) consumertest.Subject {
-		open := map[partition]bool{}
+		open := map[strategy.TopicPartition]bool{}
 		return consumertest.Subject{
 			Callbacks: callbacks.Funcs{
 				OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
@@ -30,10 +32,10 @@ func ExampleCheckCallbacks() {
 					return nil
 				},
 			},
-			State: func(p partition) (string, bool) { return "", open[p] },
+			State: func(p strategy.TopicPartition) (string, bool) { return "", open[p] },
 		}
 	})
-	for _, fault := range faults(err)[:1] {
+	if fault, ok := errors.AsType[*consumertest.Fault](err); ok { // the first one
 		fmt.Println(fault)
 	}
 	// Output:

@@ -4,43 +4,38 @@ import (
 	"bufio"
 	"context"
 	"fmt"
-	"log"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 
+	"github.com/IBM/sarama"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/metrics"
-	"github.com/assignkit/assignkit/internal/embedded"
 )
 
 // A consumer with metrics reads three records, and then Prometheus reads the metrics.
 func Example() {
-	cluster, err := embedded.Start(context.Background(), embedded.Options{})
-	if err != nil {
-		log.Fatal(err)
-	}
-	if err := cluster.Create(context.Background(), embedded.Topic{Name: "orders", Partitions: 1, Records: []int{3}}); err != nil {
-		log.Fatal(err)
-	}
+	cluster := exampleCluster("apple", "pear", "plum")
+	defer cluster.Close()
 
 	m := metrics.New(metrics.Config{Group: "billing", Client: "billing-1"})
 	c, err := consumer.New(consumer.Config{
-		Brokers: cluster.Addrs(), Group: "billing", Topics: []string{"orders"}, Observer: m, Logger: slog.New(slog.DiscardHandler),
+		Brokers: cluster.ListenAddrs(), Group: "billing", Topics: []string{"orders"}, Observer: m, Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	if err := m.Watch(c); err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	registry := prometheus.NewRegistry()
 	if err := registry.Register(m); err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	handler := promhttp.HandlerFor(registry, promhttp.HandlerOpts{}) // for http.Handle("/metrics", handler)
 
@@ -51,7 +46,7 @@ func Example() {
 		return nil
 	})
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 
 	page := httptest.NewRecorder()
@@ -61,9 +56,24 @@ func Example() {
 			fmt.Println(lines.Text())
 		}
 	}
-	cluster.Close()
 	// Output:
 	// assignkit_consumer_moved_partitions_total{change="assigned",client="billing-1",group="billing"} 1
 	// assignkit_consumer_moved_partitions_total{change="lost",client="billing-1",group="billing"} 0
 	// assignkit_consumer_moved_partitions_total{change="revoked",client="billing-1",group="billing"} 1
+}
+
+// exampleCluster stands in for Kafka: a cluster in this process, with records in the topic orders.
+func exampleCluster(records ...string) *kfake.Cluster {
+	cluster := kfake.MustCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"))
+	producer, err := sarama.NewSyncProducer(cluster.ListenAddrs(), nil)
+	if err != nil {
+		panic(err)
+	}
+	defer producer.Close()
+	for _, record := range records {
+		if _, _, err := producer.SendMessage(&sarama.ProducerMessage{Topic: "orders", Value: sarama.StringEncoder(record)}); err != nil {
+			panic(err)
+		}
+	}
+	return cluster
 }

@@ -17,14 +17,14 @@ import (
 // Config says which topic is kept, and how. Brokers, Topic, Key and Value are needed.
 type Config[K comparable, V any] struct {
 	Brokers    []string // addresses to begin with, host:port
-	Topic      string
-	Partitions []int32 // nil: all, also those that are added later
+	Topic      string   // required
+	Partitions []int32  // nil: all, also those that are added later
 
 	// Key and Value decode records: the value only of those that have one. They are called on the goroutines of partitions, concurrently. What is in
 	// the bytes must not be changed, and keeping them keeps other records in memory, so copy what is kept: [String] and [JSON] do. [ErrSkip] says that
 	// a record is not wanted; its key, if that is known, is not in the table then.
 	Key   func([]byte) (K, error)
-	Value func([]byte) (V, error)
+	Value func([]byte) (V, error) // see Key
 	// OnDecodeError is asked what to do about a record that cannot be decoded, or has no key: nil passes it over, so that its key keeps the value
 	// that it had; an error ends Run. It is called as Key and Value are. Nil: Run ends with a [*DecodeError].
 	OnDecodeError func(*DecodeError) error

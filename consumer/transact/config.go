@@ -33,7 +33,7 @@ type Config struct {
 	// Records and Bytes begin a transaction sooner: when results have been gathered of that many records read, or of that size. Handlers wait
 	// while twice as much is there. 0: 20,000 records and 32 MiB.
 	Records int
-	Bytes   int64
+	Bytes   int64 // see Records
 	// Timeout is after how long the brokers abort a transaction of a process that has died or stands still: until then, readers of results
 	// that are read_committed wait behind it, and so may the next owner of its partitions. Brokers look every 10 s (by default). From the
 	// first record written to the commit takes milliseconds; if it takes longer than Timeout, it is done again. 0: 10 s; the least is 1 s.

@@ -3,21 +3,31 @@ package metrics_test
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"log"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/assignkit/assignkit/plugin"
 	"github.com/assignkit/assignkit/plugin/metrics"
+	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // A plugin is asked once, and then Prometheus reads the metrics.
 func Example() {
+	if filepath.Base(os.Args[0]) == "assignor-sticky" { // this program is its own plugin
+		plugin.Serve(sticky.Assignor{})
+		return
+	}
 	catalog, remove, err := openCatalog() // plugin.Open, with a plugin that is made for the example
 	if err != nil {
 		log.Fatal(err)
@@ -64,4 +74,35 @@ func Example() {
 	// assignkit_plugin_info{plugin="sticky",version="0.0.0"} 1
 	// assignkit_plugin_running{plugin="sticky"} 1
 	// assignkit_plugin_starts_total{plugin="sticky"} 1
+}
+
+// openCatalog makes a catalog with a plugin called sticky in a folder of its own, which remove removes.
+func openCatalog() (c *plugin.Catalog, remove func(), err error) {
+	dir, err := os.MkdirTemp("", "plugins-")
+	if err != nil {
+		return nil, nil, err
+	}
+	remove = func() { _ = os.RemoveAll(dir) }
+	self, err := os.Executable()
+	if err != nil {
+		return nil, remove, err
+	}
+	program, err := os.ReadFile(self)
+	if err != nil {
+		return nil, remove, err
+	}
+	path := filepath.Join(dir, "assignor-sticky")
+	cfg := plugin.Config{Lock: filepath.Join(dir, plugin.DefaultLock), Logger: slog.New(slog.DiscardHandler)}
+	if err := os.WriteFile(path, program, 0o700); err != nil {
+		return nil, remove, err
+	}
+	locked, err := plugin.Describe(context.Background(), cfg, path)
+	if err != nil {
+		return nil, remove, err
+	}
+	lock := &plugin.Lock{}
+	lock.Add(locked)
+	err = lock.Write(cfg.Lock)
+	c, openErr := plugin.Open(cfg)
+	return c, remove, errors.Join(err, openErr)
 }

@@ -1,0 +1,22 @@
+package cli_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/assignkit/assignkit/cli"
+	_ "github.com/assignkit/assignkit/strategies/standard"
+)
+
+// A command runs on streams of the caller's choice. A main passes os.Args[1:] and cli.OS(), and exits with the result.
+func ExampleMain() {
+	group := `{"topics": {"orders": 3}, "members": [{"id": "a", "topics": ["orders"]}, {"id": "b", "topics": ["orders"]}]}`
+	streams := cli.Streams{In: strings.NewReader(group), Out: os.Stdout, Err: os.Stderr}
+	code := cli.Main(context.Background(), []string{"assign", "--strategy", "roundrobin"}, streams)
+	fmt.Println("exit code", code)
+	// Output:
+	// {"assignment":{"a":{"orders":[0,2]},"b":{"orders":[1]}},"unassigned":{}}
+	// exit code 0
+}

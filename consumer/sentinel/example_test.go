@@ -1,0 +1,55 @@
+//go:build unix
+
+package sentinel_test
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kfake"
+
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/sentinel"
+)
+
+// A member runs with a sentinel beside it. examples/takeover kills such a member, and shows how soon others have its partitions.
+func Example() {
+	sentinel.Main() // first in main: in the sentinel's process it does not return
+
+	cluster := exampleCluster("apple")
+	defer cluster.Close()
+
+	c, err := consumer.New(consumer.Config{
+		Brokers: cluster.ListenAddrs(), Group: "billing", Topics: []string{"orders"},
+		Sentinel: &sentinel.Sentinel{},
+	})
+	if err != nil {
+		panic(err)
+	}
+	err = c.Run(context.Background(), func(_ context.Context, m *consumer.Message) error {
+		fmt.Println(string(m.Value))
+		c.Stop() // ends the sentinel too
+		return nil
+	})
+	if err != nil {
+		panic(err)
+	}
+	// Output: apple
+}
+
+// exampleCluster stands in for Kafka: a cluster in this process, with records in the topic orders.
+func exampleCluster(records ...string) *kfake.Cluster {
+	cluster := kfake.MustCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"))
+	producer, err := sarama.NewSyncProducer(cluster.ListenAddrs(), nil)
+	if err != nil {
+		panic(err)
+	}
+	defer producer.Close()
+	for _, record := range records {
+		if _, _, err := producer.SendMessage(&sarama.ProducerMessage{Topic: "orders", Value: sarama.StringEncoder(record)}); err != nil {
+			panic(err)
+		}
+	}
+	return cluster
+}

@@ -1,0 +1,77 @@
+//go:build unix
+
+package plugin_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/assignkit/assignkit/plugin"
+	"github.com/assignkit/assignkit/strategies/sticky"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// This is all of a plugin's main.
+func ExampleServe() {
+	plugin.Serve(sticky.Assignor{})
+}
+
+// A host locks a plugin, loads it and asks it. To need no second program, this one is its own plugin.
+func Example() {
+	if filepath.Base(os.Args[0]) == "assignor-sticky" {
+		plugin.Serve(sticky.Assignor{})
+		return
+	}
+	dir, err := os.MkdirTemp("", "plugins")
+	if err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(dir)
+	cfg := plugin.Config{Lock: filepath.Join(dir, plugin.DefaultLock)}
+	if err := installSelf(cfg, filepath.Join(dir, "assignor-sticky")); err != nil {
+		panic(err)
+	}
+
+	catalog, err := plugin.Open(cfg)
+	if err != nil {
+		panic(err)
+	}
+	defer catalog.Close()
+	a, err := catalog.Load("sticky") // a strategy.Assignor, as consumer.Config takes them
+	if err != nil {
+		panic(err)
+	}
+	answer, err := a.Assign(context.Background(), &strategy.Group{
+		Topics:  []strategy.Topic{{Name: "orders", Partitions: 4}},
+		Members: []strategy.Member{{ID: "a", Topics: []string{"orders"}}, {ID: "b", Topics: []string{"orders"}}},
+	})
+	if err != nil {
+		panic(err)
+	}
+	fmt.Println(strategy.Count(answer.Members["a"]), strategy.Count(answer.Members["b"]))
+	// Output: 2 2
+}
+
+// installSelf copies this executable to path, and does what "assignctl plugin lock" does.
+func installSelf(cfg plugin.Config, path string) error {
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	program, err := os.ReadFile(self)
+	if err != nil {
+		return err
+	}
+	if err := os.WriteFile(path, program, 0o700); err != nil {
+		return err
+	}
+	locked, err := plugin.Describe(context.Background(), cfg, path)
+	if err != nil {
+		return err
+	}
+	var lock plugin.Lock
+	lock.Add(locked)
+	return lock.Write(cfg.Lock)
+}
