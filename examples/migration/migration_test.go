@@ -1,0 +1,83 @@
+package main
+
+import (
+	"io"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/rogpeppe/go-internal/diff"
+)
+
+func read(t *testing.T, file string) string {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func guide(t *testing.T, client string) string { return read(t, "../../docs/from-"+client+".md") }
+
+// A live group is rolled over as its guide shows.
+func TestRoll(t *testing.T) {
+	t.Parallel()
+	for client, versions := range migrations {
+		t.Run(client, func(t *testing.T) {
+			t.Parallel()
+			var out strings.Builder
+			if err := roll(t.Context(), versions, &out); err != nil {
+				t.Fatalf("%s%v", &out, err)
+			}
+			if want := "$ go run ./examples/migration " + client + "\n" + out.String() + "```"; !strings.Contains(guide(t, client), want) {
+				t.Errorf("the guide does not show\n%s", want)
+			}
+		})
+	}
+}
+
+// Each version resumes exactly where the one before has stopped, and so does the old client after a rollback.
+func TestOffsetsCarryOver(t *testing.T) {
+	t.Parallel()
+	for client, versions := range migrations {
+		t.Run(client, func(t *testing.T) {
+			g, err := newGroup(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer g.close()
+			for _, v := range slices.Concat(versions, versions[:1]) {
+				g.start(t.Context(), v)
+				if err := g.settle(t.Context(), io.Discard); err != nil {
+					t.Fatal(err)
+				}
+				if err := g.stopOldest(); err != nil {
+					t.Fatal(err)
+				}
+				if n := g.repeated.Load(); n > 0 {
+					t.Fatalf("version %s processed %d records again", v.name, n)
+				}
+			}
+		})
+	}
+}
+
+// The Go code of a guide is that of its programs, without their imports.
+func TestGuides(t *testing.T) {
+	for client, prefix := range map[string]string{"sarama": "sarama", "franz-go": "franz"} {
+		var shown, programs string
+		for _, block := range regexp.MustCompile("(?s)```go(\n.*?)```").FindAllStringSubmatch(guide(t, client), -1) {
+			shown += block[1]
+		}
+		for _, file := range []string{prefix + "_before.go", prefix + "_after.go"} {
+			_, code, _ := strings.Cut(read(t, file), "\n)\n")
+			programs += code
+		}
+		if d := diff.Diff("guide", []byte(shown), "programs", []byte(programs)); d != nil {
+			t.Errorf("docs/from-%s.md is out of step:\n%s", client, d)
+		}
+	}
+}

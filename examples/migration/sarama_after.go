@@ -1,0 +1,40 @@
+package main
+
+import (
+	"context"
+
+	"github.com/assignkit/assignkit/consumer"
+	rangeassign "github.com/assignkit/assignkit/strategies/range"
+	"github.com/assignkit/assignkit/strategies/sticky"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+func saramaBridge(ctx context.Context, brokers []string, process func([]byte) error) error {
+	c, err := consumer.New(consumer.Config{
+		Brokers: brokers, Group: "billing", Topics: []string{"orders"},
+		Sarama: saramaConfig(),
+		Assignors: []strategy.Assignor{
+			strategy.Cooperative(sticky.Assignor{}),
+			rangeassign.Assignor{Even: true}, // "range", which the old members offer
+		},
+	})
+	if err != nil {
+		return err
+	}
+	defer context.AfterFunc(ctx, c.Stop)()
+	return consumer.SaramaHandler(handler{process}).Run(context.WithoutCancel(ctx), c)
+}
+
+func saramaAfter(ctx context.Context, brokers []string, process func([]byte) error) error {
+	c, err := consumer.New(consumer.Config{
+		Brokers: brokers, Group: "billing", Topics: []string{"orders"},
+		Sarama: saramaConfig(),
+	})
+	if err != nil {
+		return err
+	}
+	defer context.AfterFunc(ctx, c.Stop)() // hands partitions over; cancelling Run would not
+	return c.Run(context.WithoutCancel(ctx), func(_ context.Context, m *consumer.Message) error {
+		return process(m.Value) // nil marks the record
+	})
+}

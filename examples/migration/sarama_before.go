@@ -1,0 +1,43 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/IBM/sarama"
+)
+
+func saramaBefore(ctx context.Context, brokers []string, process func([]byte) error) error {
+	group, err := sarama.NewConsumerGroup(brokers, "billing", saramaConfig())
+	if err != nil {
+		return err
+	}
+	for err == nil && ctx.Err() == nil { // Consume returns at every rebalance
+		err = group.Consume(ctx, []string{"orders"}, handler{process})
+	}
+	return errors.Join(err, group.Close())
+}
+
+func saramaConfig() *sarama.Config {
+	config := sarama.NewConfig()
+	config.Version = sarama.V3_6_0_0
+	config.Consumer.Offsets.Initial = sarama.OffsetOldest
+	config.Consumer.Group.Heartbeat.Interval = 500 * time.Millisecond
+	return config
+}
+
+type handler struct{ process func([]byte) error }
+
+func (handler) Setup(sarama.ConsumerGroupSession) error   { return nil }
+func (handler) Cleanup(sarama.ConsumerGroupSession) error { return nil }
+
+func (h handler) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
+	for m := range claim.Messages() {
+		if err := h.process(m.Value); err != nil {
+			return err
+		}
+		session.MarkMessage(m, "")
+	}
+	return nil
+}
