@@ -221,7 +221,8 @@ func (s *suite) testStoredMembers(t *testing.T) {
 			t.Errorf("nothing of %s: %v", kind, next.Stored.Records)
 		}
 	}
-	if text := s.ok(t, "coordinator", "-g", "classic", "-g", "next", "--records", "-o", "wide"); !strings.Contains(text, "2 members, assigned by sticky") {
+	if text := s.ok(t, "coordinator", "-g", "classic", "-g", "next", "--records", "-o", "wide"); !strings.Contains(text, "2 members, assigned by sticky") ||
+		!strings.Contains(text, "It is of the consumer protocol") {
 		t.Error(text)
 	}
 }

@@ -24,7 +24,10 @@ func (r *report) stored(dst []byte, name string, c *contents) []byte {
 		return r.say(dst, output.Bold, fmt.Sprintf("%s has none of the %s: it never existed, or all of it was deleted and compacted away", output.Clean(name), log))
 	}
 	dst = r.say(dst, output.Bold, fmt.Sprintf("%s has %d of the %s: %s", output.Clean(name), total(g.Records), log, kinds(g.Records)))
-	if h := g.State; h != nil {
+	switch h := g.State; {
+	case g.Records[grouplog.ConsumerGroup] > 0 && (h == nil || h.Record.Deleted): // converting a group deletes its classic record
+		dst = r.say(dst, output.Plain, "It is of the consumer protocol: the command history puts these records together to members and their targets.")
+	case h != nil:
 		dst = r.say(dst, output.Plain, state(h))
 		if h.Record.State != nil && len(h.Record.State.Members) > 0 {
 			dst = r.members(h.Record.State).Append(append(dst, '\n'), r.paper)
