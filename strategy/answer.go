@@ -43,16 +43,20 @@ func (t *Table) comparePlan(owner []int32) *difference {
 	for m, tidy := range t.tidy {
 		p.anew[m] = !tidy
 	}
-	const block = 32 // compared at once
-	was, most := t.owner[:len(owner)], len(owner)/4
-	if !t.claimed {
-		most = -1 // there is nothing to patch
-	} else {
-		p.changed = make([]int32, 0, min(most+1, 512))
+	if !t.claimed { // there is nothing to patch
+		for _, o := range owner {
+			if o >= 0 {
+				p.touched[o] = true
+			}
+		}
+		return p
 	}
+	const block = 32 // compared at once: arrays are compared as memory, slices number by number
+	was, most := t.owner[:len(owner)], len(owner)/4
+	p.changed = make([]int32, 0, min(most+1, 512))
 	for from := 0; from < len(owner); from += block {
 		to := min(from+block, len(owner))
-		if slices.Equal(owner[from:to], was[from:to]) {
+		if to-from == block && *(*[block]int32)(owner[from:]) == *(*[block]int32)(was[from:]) {
 			continue
 		}
 		for i := from; i < to; i++ {

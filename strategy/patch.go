@@ -71,6 +71,9 @@ func (w *patcher) list(owned []TopicPartitions) []TopicPartitions {
 
 // searchTopic finds a topic in a sorted list, or where it would stand. It mostly is near the beginning.
 func searchTopic(list []TopicPartitions, name string) (at int, found bool) {
+	if len(list) > 0 && list[0].Topic == name {
+		return 0, true
+	}
 	from, to := 0, 1
 	for to <= len(list) && list[to-1].Topic < name {
 		from, to = to, 2*to

@@ -188,24 +188,31 @@ func (t *Table) claim(member int32, disputes *disputes) {
 			mine, tidy = gone(member), false
 		}
 		base, count := t.base[n], t.base[n+1]-t.base[n]
-		last := int32(-1)
-		for _, p := range claim.Partitions {
-			if p <= last || p >= count {
-				tidy = false
-			}
+		for _, p := range claimFree(t.owner[base:base+count], claim.Partitions, mine) {
+			tidy = false
 			if p < 0 || p >= count {
 				continue
 			}
-			last = p
 			if o := &t.owner[base+p]; *o == NoOwner {
 				*o = mine
 			} else if *o != mine {
-				tidy = false
 				*o = t.compare(*o, mine, base+p, disputes)
 			}
 		}
 	}
 	t.tidy[member] = tidy
+}
+
+// claimFree enters claims on a topic for as long as they are what nearly all are: ascending, and on partitions that nobody has. It returns the rest.
+func claimFree(owner, claims []int32, member int32) []int32 {
+	last := int32(-1)
+	for k, p := range claims {
+		if p <= last || uint(p) >= uint(len(owner)) || owner[p] != NoOwner {
+			return claims[k:]
+		}
+		owner[p], last = member, p
+	}
+	return nil
 }
 
 // A dispute is between claims of one generation: of members that subscribe to the topic, or only of ones that did.

@@ -11,7 +11,6 @@ type withholder struct {
 	provider UnitProvider     // nil if no unit waits
 	units    map[unitOf]int32 // units that wait, each with a partition that is still owned elsewhere
 	held     []heldBack
-	lists    numberLists
 }
 
 // heldBack is a partition that waits.
@@ -92,7 +91,7 @@ func (w *withholder) filter(member int32, list []TopicPartitions) (left []TopicP
 			step, at = n-at, n
 			if partitions := w.partitions(member, n, tp.Partitions); len(partitions) < len(tp.Partitions) {
 				if !some {
-					left, some = append(make([]TopicPartitions, 0, len(list)), list[:k]...), true
+					left, some = list[:k:k], true
 				}
 				if tp.Partitions = partitions; len(partitions) == 0 {
 					continue
@@ -127,13 +126,14 @@ func passKept(mine []TopicPartitions, tp *TopicPartitions) ([]TopicPartitions, b
 // partitions is filter for one topic.
 func (w *withholder) partitions(member, topic int32, list []int32) []int32 {
 	base, count := w.table.base[topic], w.table.base[topic+1]-w.table.base[topic]
+	owner := w.table.owner[base : base+count]
 	left, copied := list, false
 	for k, p := range list {
-		if uint32(p) < uint32(count) {
+		if uint(p) < uint(len(owner)) && owner[p] != member && (owner[p] != NoOwner || w.provider != nil) {
 			if wait, with := w.waits(member, base+p); wait {
 				w.held = append(w.held, heldBack{base + p, member, with})
 				if !copied {
-					left, copied = append(w.lists.empty(len(list)), list[:k]...), true
+					left, copied = list[:k:k], true // without room, so that appending copies it: mostly nothing is appended
 				}
 				continue
 			}

@@ -21,7 +21,9 @@ func (s *placement) divide(members []int32, excess int) {
 			at += s.owned[m]
 		}
 	}
-	s.items = slices.Grow(s.items[:0], excess)[:excess]
+	if len(s.items) < excess {
+		s.items = s.problem.memory.items.take(excess)
+	}
 }
 
 // A run is what a member has of one topic.

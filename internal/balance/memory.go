@@ -16,6 +16,7 @@ type memory struct {
 	lanes       arena[lane]
 	arcs        arena[arc]
 	links       arena[link]
+	items       arena[item]
 }
 
 var memories = sync.Pool{New: func() any { return new(memory) }}
@@ -38,6 +39,7 @@ func (p *Problem) borrow() (own *Problem, giveBack func()) {
 		m.lanes.free()
 		m.arcs.free()
 		m.links.free()
+		m.items.free()
 		memories.Put(m)
 	}
 }
