@@ -68,15 +68,15 @@ func TestOffsetsCarryOver(t *testing.T) {
 // The Go code of a guide is that of its programs, without their imports.
 func TestGuides(t *testing.T) {
 	for client, prefix := range map[string]string{"sarama": "sarama", "franz-go": "franz"} {
-		var shown, programs string
+		var shown, programs []byte
 		for _, block := range regexp.MustCompile("(?s)```go(\n.*?)```").FindAllStringSubmatch(guide(t, client), -1) {
-			shown += block[1]
+			shown = append(shown, block[1]...)
 		}
 		for _, file := range []string{prefix + "_before.go", prefix + "_after.go"} {
 			_, code, _ := strings.Cut(read(t, file), "\n)\n")
-			programs += code
+			programs = append(programs, code...)
 		}
-		if d := diff.Diff("guide", []byte(shown), "programs", []byte(programs)); d != nil {
+		if d := diff.Diff("guide", shown, "programs", programs); d != nil {
 			t.Errorf("docs/from-%s.md is out of step:\n%s", client, d)
 		}
 	}
