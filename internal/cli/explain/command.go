@@ -169,10 +169,7 @@ func (o *options) assignor(s *simulation.Scenario) (string, strategy.Assignor, e
 		a, err := strategies.Parse(o.strategy)
 		return o.strategy, a, err
 	case len(s.Strategies) > 0:
-		a, err := strategy.Parse(s.Strategies[0])
-		if err != nil {
-			err = s.StrategyError(0, err)
-		}
+		a, err := strategies.OfScenario(s, 0)
 		return s.Strategies[0], a, err
 	}
 	a, err := strategies.Parse(defaultStrategy)

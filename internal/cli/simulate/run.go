@@ -45,10 +45,10 @@ func newRunner(flags []string, scenario *simulation.Scenario) (r *runner, err er
 	r = &runner{}
 	for i, spec := range specs {
 		var a strategy.Assignor
-		if len(flags) > 0 {
+		if len(flags) > 0 || len(scenario.Strategies) == 0 {
 			a, err = strategies.Parse(spec)
-		} else if a, err = strategy.Parse(spec); err != nil {
-			err = scenario.StrategyError(i, err)
+		} else {
+			a, err = strategies.OfScenario(scenario, i)
 		}
 		if err != nil {
 			return nil, errors.Join(err, r.close())

@@ -2,8 +2,10 @@ package strategies
 
 import (
 	"errors"
+	"strings"
 
 	"github.com/assignkit/assignkit/internal/fault"
+	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -15,4 +17,18 @@ func Parse(spec string) (strategy.Assignor, error) {
 		return nil, &fault.UsageError{Err: err}
 	}
 	return a, err
+}
+
+// OfScenario is [strategy.Parse] for one of a scenario's strategies. A scenario may come from anybody, so it may name a plugin that the user has
+// locked, but not a lock file of its own, by which it could have anything run.
+func OfScenario(s *simulation.Scenario, i int) (strategy.Assignor, error) {
+	head, parameters, _ := strings.Cut(s.Strategies[i], "?")
+	if strings.HasPrefix(head, "plugin:") && parameters != "" && parameters != "cooperative" {
+		return nil, s.StrategyError(i, errors.New("a scenario may name a plugin, but not its lock file or limits; if you trust them, give them with --strategy"))
+	}
+	a, err := strategy.Parse(s.Strategies[i])
+	if err != nil {
+		return nil, s.StrategyError(i, err)
+	}
+	return a, nil
 }
