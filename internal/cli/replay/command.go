@@ -90,7 +90,7 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.SortFlags = false
 	flags.FuncP("strategy", "s", "strategies to compare: `SPEC`,... (default sticky)", o.addStrategies)
-	flags.StringVar(&o.Group, "group", "", "the `NAME` of the group, if there are several in the trace")
+	flags.StringVarP(&o.Group, "group", "g", "", "the `NAME` of the group, if there are several in the trace")
 	flags.StringVar(&o.Weights, "weights", "", "partitions weigh their `lag|none`, where it is recorded (default lag)")
 	o.protocols.AddFlags(cmd)
 	flags.BoolVar(&o.Anonymise, "anonymise", false, "replace the names of the group, its members, topics, racks and labels")

@@ -48,7 +48,7 @@ func (o *Options) AddGroupFlags(cmd *cobra.Command) {
 	flags.BoolVar(&o.Static, "static", false, "the members of --members are static: they have instance ids")
 	flags.StringVar(&o.Import, "import", "", "read the group from the text of kafka-consumer-groups, or a trace, in `FILE`")
 	flags.StringVar(&o.Trace, "trace", "", "replay the trace in `FILE`")
-	flags.StringVar(&o.Group, "group", "", "the `NAME` of the group, with --brokers; with --import or --trace, if there are several")
+	flags.StringVarP(&o.Group, "group", "g", "", "the `NAME` of the group, with --brokers; with --import or --trace, if there are several")
 	flags.StringVar(&o.Subscriptions, "subscriptions", "", "with --import: members read `all|owned` topics (default all)")
 	flags.StringVar(&o.Weights, "weights", "", "with --brokers, --import and --trace: partitions weigh their `lag|none` (default lag, where any lags)")
 	_ = cmd.RegisterFlagCompletionFunc("weights", cobra.FixedCompletions([]string{"lag", "none"}, cobra.ShellCompDirectiveNoFileComp))
