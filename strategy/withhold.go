@@ -11,6 +11,7 @@ type withholder struct {
 	provider UnitProvider     // nil if no unit waits
 	units    map[unitOf]int32 // units that wait, each with a partition that is still owned elsewhere
 	held     []heldBack
+	lists    numberLists
 }
 
 // heldBack is a partition that waits.
@@ -91,7 +92,7 @@ func (w *withholder) filter(member int32, list []TopicPartitions) (left []TopicP
 			step, at = n-at, n
 			if partitions := w.partitions(member, n, tp.Partitions); len(partitions) < len(tp.Partitions) {
 				if !some {
-					left, some = list[:k:k], true
+					left, some = append(make([]TopicPartitions, 0, len(list)), list[:k]...), true
 				}
 				if tp.Partitions = partitions; len(partitions) == 0 {
 					continue
@@ -133,7 +134,7 @@ func (w *withholder) partitions(member, topic int32, list []int32) []int32 {
 			if wait, with := w.waits(member, base+p); wait {
 				w.held = append(w.held, heldBack{base + p, member, with})
 				if !copied {
-					left, copied = list[:k:k], true // without room, so that appending copies it: mostly nothing is appended
+					left, copied = append(w.lists.empty(len(list)), list[:k]...), true
 				}
 				continue
 			}
