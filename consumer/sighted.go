@@ -100,7 +100,7 @@ func (t *topics) take(s sight, whole bool) (again bool) {
 		_, was := t.former[is.id]
 		doubtful := false
 		switch {
-		case ok && was, odd[n]:
+		case ok && was, ok && t.outdated(is), odd[n]:
 			doubtful = true // that broker is behind, or says nothing
 		case ok:
 			t.appeared(is)
@@ -119,6 +119,12 @@ func (t *topics) take(s sight, whole bool) (again bool) {
 	}
 	t.forget(now)
 	return len(t.unsure) > 0
+}
+
+// outdated reports that a topic has fewer partitions than it is known to have. Under one id they only ever become more.
+func (t *topics) outdated(is topic) bool {
+	was := t.known[is.Name]
+	return is.id != (topicID{}) && is.id == was.id && is.Partitions < was.Partitions
 }
 
 // appeared takes over a topic that is there.

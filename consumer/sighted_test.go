@@ -226,3 +226,18 @@ func BenchmarkPatternOfMany(b *testing.B) {
 		})
 	}
 }
+
+// A broker that has not heard of new partitions yet does not delete them. Without ids, fewer partitions are the only sign of a new topic.
+func TestFewerPartitionsSeen(t *testing.T) {
+	for _, test := range []struct {
+		first, then topicID
+		want        int32
+	}{{topicID{1}, topicID{1}, 4}, {topicID{1}, topicID{2}, 2}, {topicID{}, topicID{}, 2}} {
+		l := newLooker(t, []string{"t"}, Pattern{})
+		l.sees(map[string]topic{"t": {Topic: strategy.Topic{Name: "t", Partitions: 4}, id: test.first}})
+		l.sees(map[string]topic{"t": {Topic: strategy.Topic{Name: "t", Partitions: 2}, id: test.then}})
+		if _, _, counts := l.toTell(); counts[0].Partitions != test.want {
+			t.Errorf("%+v: %d partitions", test, counts[0].Partitions)
+		}
+	}
+}

@@ -219,7 +219,8 @@ func (t *topics) confirm(ctx context.Context, parts []strategy.TopicPartition) (
 	for _, tp := range strategy.ByTopic(parts) {
 		names = append(names, tp.Topic)
 	}
-	for !t.fresh(names) || t.doubtful(names) {
+	// However recent the last look is, a partition that it lacks may be more recent.
+	for lacks := len(t.unknown(parts)) > 0; lacks || !t.fresh(names) || t.doubtful(names); lacks = false {
 		s, err := t.ask(ctx, names)
 		if err != nil {
 			t.driver.log.Debug("it is not known whether topics were deleted", "error", err)
@@ -231,14 +232,19 @@ func (t *topics) confirm(ctx context.Context, parts []strategy.TopicPartition) (
 		}
 	}
 	t.tellNow()
+	return t.unknown(parts)
+}
+
+// unknown returns those of the partitions that were not there at the last look.
+func (t *topics) unknown(parts []strategy.TopicPartition) (list []strategy.TopicPartition) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, p := range parts {
 		if p.Partition >= t.known[p.Topic].Partitions {
-			gone = append(gone, p)
+			list = append(list, p)
 		}
 	}
-	return gone
+	return list
 }
 
 // fresh says whether topics were looked at a moment ago.

@@ -65,7 +65,8 @@ func (m *Machine) announcement(userData []byte) protocol.UserData {
 // mayCome says whether a partition that a leader announces is one that the member reads and that there is, so that nobody is asked in vain for
 // what a leader says wrongly.
 func (m *Machine) mayCome(p strategy.TopicPartition) bool {
-	return m.subscribes(p.Topic) && p.Partition >= 0 && !m.gone(p)
+	n, _ := m.count(p.Topic)
+	return m.subscribes(p.Topic) && 0 <= p.Partition && p.Partition < n
 }
 
 // schedule notes when the next round is to be. A leader may be wrong: it must not keep the group waiting for long.

@@ -173,9 +173,17 @@ func TestHints(t *testing.T) {
 	}
 }
 
+// knows tells a new member how many partitions its topic has. Its first request is still to be answered.
+func (r *rig) knows(partitions int32) {
+	first := r.out
+	r.step(Metadata{Topics: []TopicCount{{Topic: "t", Partitions: partitions}}})
+	r.out = first
+}
+
 // A Revoke says which partitions are gone with their topic, and only of topics that the member reads.
 func TestGone(t *testing.T) {
 	r := newRig(t, Config{})
+	r.knows(2)
 	r.stable()
 	r.step(Metadata{Topics: []TopicCount{{Topic: "t", Partitions: 1}}}) // starts a round
 	r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
@@ -189,6 +197,21 @@ func TestGone(t *testing.T) {
 	r.step(Leave{})
 	if c := r.out.Callback; c == nil || len(c.Partitions) != 2 || len(c.Gone) > 0 {
 		t.Errorf("%+v", r.out.Callback)
+	}
+}
+
+// A partition that is assigned before the member has seen it is not gone, also in a topic that was once deleted.
+func TestUnseenIsNotGone(t *testing.T) {
+	for _, looks := range [][]int32{{}, {1}, {2, 0, 1}} {
+		r := newRig(t, Config{})
+		for _, n := range looks {
+			r.knows(n)
+		}
+		r.stable()
+		r.step(Leave{})
+		if c := r.out.Callback; c == nil || len(c.Partitions) != 2 || len(c.Gone) > 0 {
+			t.Errorf("after %v: %+v", looks, c)
+		}
 	}
 }
 

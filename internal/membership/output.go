@@ -104,7 +104,7 @@ type Callback struct {
 
 	// Gone are those of the partitions of a Revoke or Lost that do not exist any more, by the latest Metadata: a topic that was deleted.
 	// There is nothing to finish, and commits of them are refused with [wire.UnknownTopicOrPartition]. Topics that the member does
-	// not subscribe to are not judged.
+	// not subscribe to are not judged, nor are partitions that are newer than the latest Metadata.
 	Gone []strategy.TopicPartition
 }
 

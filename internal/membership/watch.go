@@ -46,9 +46,24 @@ func (m *Machine) forgetTopics(gone []string) {
 
 // learn takes over what is known of topics, and notices changes.
 func (m *Machine) learn(topics []TopicCount) {
+	before := m.subscribed()
 	m.known = sortedCounts(topics)
+	m.noticeShrunk(before)
 	m.noticeRecreated()
 	m.watch()
+}
+
+// noticeShrunk notes the topics that have fewer partitions than before, or none, until they have more again.
+func (m *Machine) noticeShrunk(before []TopicCount) {
+	maps.DeleteFunc(m.shrunk, func(topic string, left int32) bool {
+		n, _ := m.count(topic)
+		return n > left || !m.subscribes(topic)
+	})
+	for _, t := range before {
+		if n, _ := m.count(t.Topic); n < t.Partitions {
+			m.shrunk[t.Topic] = n
+		}
+	}
 }
 
 // noticeRecreated loses what the member had of topics whose like-named successors it has now. Offsets of the one say nothing about the
@@ -66,13 +81,14 @@ func (m *Machine) noticeRecreated() {
 	}
 }
 
-// gone says whether a partition of a topic that is subscribed to, or was, does not exist.
+// gone says whether a partition of a topic that is subscribed to, or was, has been seen to go. That the member does not know of it is not enough:
+// the leader assigns new partitions before the others have looked.
 func (m *Machine) gone(p strategy.TopicPartition) bool {
 	if m.ended[p.Topic] {
 		return true
 	}
-	n, ok := m.count(p.Topic)
-	return m.subscribes(p.Topic) && (!ok || p.Partition >= n)
+	left, ok := m.shrunk[p.Topic]
+	return ok && m.subscribes(p.Topic) && p.Partition >= left
 }
 
 func (m *Machine) subscribes(topic string) bool {

@@ -26,6 +26,7 @@ func Main(m *testing.M) {
 	ignored := slices.Concat(left, []goleak.Option{
 		goleak.IgnoreTopFunction("github.com/rcrowley/go-metrics.(*meterArbiter).tick"),             // one for all clients of a process
 		goleak.IgnoreAnyFunction("github.com/twmb/franz-go/pkg/kfake.(*Cluster).beginSleptControl"), // waits for ever where a cluster is closed just when a request is put to sleep
+		goleak.IgnoreAnyFunction("github.com/twmb/franz-go/pkg/kfake.(*Cluster).runControl.func1"),  // of two requests that sleep when a cluster is closed, one waits for ever for a lock
 	})
 	if err := goleak.Find(ignored...); err != nil && code == 0 {
 		fmt.Fprintln(os.Stderr, err)

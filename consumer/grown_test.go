@@ -1,0 +1,54 @@
+package consumer_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/embedded"
+	"github.com/assignkit/assignkit/internal/embedded/embeddedtest"
+	"github.com/assignkit/assignkit/strategies/roundrobin"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// TestNewPartitionIsNotDeleted has a member give up a new partition that only the leader has seen in the brokers' metadata. Reported as deleted,
+// it would not be committed, and applications would drop the offset that they have stored for it.
+func TestNewPartitionIsNotDeleted(t *testing.T) {
+	for _, how := range []string{"topic grows", "topic is created", "eager rebalance"} {
+		t.Run(how, func(t *testing.T) {
+			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
+			cfg := config(cluster.Addrs(), "g", "orders")
+			cfg.TopicInterval, cfg.HandOver.Off = 20*time.Millisecond, true
+			switch how {
+			case "topic is created":
+				cfg.Topics = append(cfg.Topics, "new")
+			case "eager rebalance":
+				cfg.Assignors = []strategy.Assignor{roundrobin.Assignor{}}
+			}
+			a := start(t, "a", cfg, nil)
+			a.waitOwned(2)
+			cfg.TopicInterval = time.Hour
+			b := start(t, "b", cfg, nil)
+			b.waitOwned(1)
+
+			var err error
+			if how == "topic is created" {
+				err = cluster.Create(t.Context(), embedded.Topic{Name: "new", Partitions: 2})
+			} else {
+				err = embeddedtest.Admin(t, cluster).CreatePartitions("orders", 4, nil, false)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			b.waitOwned(2)
+			if how == "eager rebalance" {
+				a.closes()
+				b.waitOwned(4)
+			}
+			b.closes()
+			if log := strings.Join(b.noted(), "; "); strings.Contains(log, "lost") {
+				t.Errorf("callbacks: %s", log)
+			}
+		})
+	}
+}
