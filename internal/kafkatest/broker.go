@@ -19,6 +19,7 @@ type broker struct {
 	id                               int
 	dir                              string
 	port, controllerPort, securePort int
+	otherRelease                     bool   // its classes must not go into the archive, which is that of Version
 	keystore                         string // "" without a secure listener
 	dump                             string // where the process writes the archive of classes when it ends, "" if it does not
 

@@ -20,6 +20,7 @@ func ClientConfig() *sarama.Config {
 	conf.Producer.Retry.Max, conf.Producer.Retry.Backoff = 300, 100*time.Millisecond
 	conf.Metadata.Retry.Max, conf.Metadata.Retry.Backoff = 300, 100*time.Millisecond
 	conf.Net.DialTimeout, conf.Net.ReadTimeout, conf.Net.WriteTimeout = 10*time.Second, 10*time.Second, 10*time.Second
+	conf.Admin.Timeout = conf.Net.ReadTimeout
 	return conf
 }
 

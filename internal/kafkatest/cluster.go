@@ -41,7 +41,7 @@ func Start(t testing.TB, config Config) *Cluster {
 		t.Fatalf("kafkatest: %d brokers; there can be 1 or 3", n)
 	}
 	var err error
-	if c.libs, err = jars(); err != nil {
+	if c.libs, err = config.jars(); err != nil {
 		t.Fatalf("kafkatest: %v", err)
 	}
 	if c.dir, err = os.MkdirTemp("", "kafkatest-*"); err != nil {
@@ -57,6 +57,7 @@ func Start(t testing.TB, config Config) *Cluster {
 	}
 	for i := range n {
 		b := &broker{id: i, dir: filepath.Join(c.dir, fmt.Sprintf("broker-%d", i)), port: ports[3*i], controllerPort: ports[3*i+1], securePort: ports[3*i+2]}
+		b.otherRelease = config.Release != ""
 		c.brokers = append(c.brokers, b)
 	}
 	if err := c.format(); err != nil {
@@ -85,6 +86,9 @@ func (c *Cluster) format() error {
 		if err := os.WriteFile(b.path("server.properties"), []byte(c.properties(b)), 0o600); err != nil {
 			return err
 		}
+	}
+	if c.config.zooKeeper() {
+		return c.startZooKeeper()
 	}
 	first := c.brokers[0]
 	args := append([]string{"format", "-t", "k" + uuid()[1:], "-c", first.path("server.properties")}, c.scram()...) // no dash to begin with: it is no option

@@ -12,6 +12,8 @@ import (
 type Config struct {
 	// Brokers is 1 or 3; 0 is 1. Each is a controller as well. Topics of Kafka's own are replicated to all.
 	Brokers int
+	// Release is the Kafka to run, such as "3.9.2"; "" is Version. A 2.x release runs with ZooKeeper, and cannot have Users.
+	Release string
 	// Properties are for server.properties of each broker. They go before those that Start sets.
 	Properties map[string]string
 	// Users have passwords by their names. If there are any, brokers also listen at SecureAddrs, with TLS and a login by PLAIN,
@@ -66,6 +68,9 @@ func (c *Cluster) properties(b *broker) string {
 	}
 	if c.Authority != nil {
 		c.secure(p, b)
+	}
+	if c.config.zooKeeper() {
+		c.useZooKeeper(p)
 	}
 	maps.Copy(p, c.config.Properties)
 	var text strings.Builder

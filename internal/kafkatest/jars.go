@@ -39,7 +39,7 @@ var jars = sync.OnceValues(func() (string, error) {
 	if _, err := os.Stat(server); err == nil {
 		return dir, nil
 	}
-	if err := install(dir); err != nil {
+	if err := install(dir, Version); err != nil {
 		return "", err
 	}
 	if _, err := os.Stat(server); err != nil {
@@ -49,10 +49,10 @@ var jars = sync.OnceValues(func() (string, error) {
 })
 
 // install has Maven copy the jars into a new folder, which becomes dir when it is complete.
-func install(dir string) error {
+func install(dir, version string) error {
 	mvn, err := exec.LookPath("mvn")
 	if err != nil {
-		return fmt.Errorf("real brokers need mvn (Apache Maven) on the path to fetch Kafka %s, or its jars in %s: %w", Version, dir, err)
+		return fmt.Errorf("real brokers need mvn (Apache Maven) on the path to fetch Kafka %s, or its jars in %s: %w", version, dir, err)
 	}
 	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 		return err
@@ -67,10 +67,10 @@ func install(dir string) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), installTimeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, mvn, "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=libs")
+	cmd := exec.CommandContext(ctx, mvn, "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=libs", "-Dkafka.version="+version)
 	cmd.Dir = work
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("fetching Kafka %s with mvn: %w\n%s", Version, err, strings.TrimSpace(string(out)))
+		return fmt.Errorf("fetching Kafka %s with mvn: %w\n%s", version, err, strings.TrimSpace(string(out)))
 	}
 	if err := os.Rename(filepath.Join(work, "libs"), dir); err != nil && !os.IsExist(err) {
 		if entries, _ := os.ReadDir(dir); len(entries) > 0 { // another process was faster

@@ -1,0 +1,234 @@
+//go:build kafka && compat
+
+package compat
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/kafkatest"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+var releases = flag.String("releases", "2.4.0,2.5.0,3.9.2,4.4.0", "Kafka releases to fetch with Maven and try, separated by commas")
+
+var checks = []struct {
+	name string
+	run  func(*trial)
+}{
+	{"cooperative", cooperative},
+	{"eager", eager},
+	{"resume", resume},
+	{"static", static},
+	{"pattern", pattern},
+	{"compression", compression},
+	{"reader", reader},
+	{"transactions", transactions},
+	{"group", groupCommands},
+	{"coordinator", coordinatorCommand},
+	{"history", historyCommand},
+}
+
+func TestCompatibility(t *testing.T) {
+	for release := range strings.SplitSeq(*releases, ",") {
+		t.Run(release, func(t *testing.T) {
+			version, err := sarama.ParseKafkaVersion(release)
+			if err != nil {
+				t.Fatal(err)
+			}
+			cluster := kafkatest.Start(t, kafkatest.Config{Release: release, Properties: map[string]string{"broker.session.timeout.ms": "60000"}})
+			client := cluster.Client()
+			for _, check := range checks {
+				t.Run(check.name, func(t *testing.T) {
+					client.Create(t, check.name, partitions)
+					check.run(&trial{
+						T: t, name: check.name, version: version, brokers: cluster.Addrs(), client: client,
+						handled: map[string]int{}, owners: map[strategy.TopicPartition]*member{},
+					})
+				})
+			}
+		})
+	}
+}
+
+const (
+	partitions = 4
+	patience   = 40 * time.Second // less than a session, so that an expiry cannot pass for a clean leave
+)
+
+// A trial is one check on one release.
+type trial struct {
+	*testing.T
+	name    string // of its topic and its group
+	version sarama.KafkaVersion
+	brokers []string
+	client  *kafkatest.Client
+	written []string
+
+	mu      sync.Mutex
+	handled map[string]int // by value
+	owners  map[strategy.TopicPartition]*member
+}
+
+func (t *trial) must(err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (t *trial) equal(what string, got, want any) {
+	t.Helper()
+	if fmt.Sprint(got) != fmt.Sprint(want) {
+		t.Errorf("%s: got %v, want %v", what, got, want)
+	}
+}
+
+// await polls done with the trial locked.
+func (t *trial) await(what string, done func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+		t.mu.Lock()
+		ok := done()
+		t.mu.Unlock()
+		if ok {
+			return
+		}
+	}
+	t.Fatalf("waited %v for %s", patience, what)
+}
+
+// value returns a new one, which has to be handled.
+func (t *trial) value() string {
+	v := fmt.Sprint("record-", len(t.written))
+	t.written = append(t.written, v)
+	return v
+}
+
+// write adds two records to each partition.
+func (t *trial) write() {
+	for p := range int32(partitions) {
+		t.client.Produce(t, t.name, p, t.value(), t.value())
+	}
+}
+
+func (t *trial) handle(_ context.Context, m *consumer.Message) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.handled[string(m.Value)]++
+	return nil
+}
+
+// handledOnce waits for all that was written, and wants no repeats and nothing else.
+func (t *trial) handledOnce() {
+	t.Helper()
+	t.await("all records", func() bool { return len(t.handled) >= len(t.written) })
+	want := map[string]int{}
+	for _, v := range t.written {
+		want[v] = 1
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.equal("times handled", t.handled, want)
+}
+
+// config leaves everything at its default that has one, but for the logger.
+func (t *trial) config() consumer.Config {
+	logger := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+	return consumer.Config{Brokers: t.brokers, Group: t.name, Topics: []string{t.name}, Logger: logger}
+}
+
+type member struct {
+	*consumer.Consumer
+	owned, revoked, generation atomic.Int32
+	causes                     sync.Map // of its rebalances
+}
+
+// join runs a member, which fails the trial if it loses a partition or is given one that has an owner.
+func (t *trial) join(cfg consumer.Config) *member {
+	m := &member{}
+	cfg.Callbacks = callbacks.Funcs{
+		OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
+			m.owned.Add(t.move(a.Added, nil, m))
+			return nil
+		},
+		OnRevoke: func(_ context.Context, r *callbacks.Revocation) error {
+			n := t.move(r.Removed, m, nil)
+			m.revoked.Add(n)
+			m.owned.Add(-n)
+			return nil
+		},
+		OnLost: func(_ context.Context, l *callbacks.Loss) error {
+			t.Errorf("%v lost: %s, %v", l.Removed, l.Reason, l.Err)
+			return nil
+		},
+	}
+	cfg.Observer = consumer.ObserverFunc(func(e consumer.Event) {
+		if e, ok := e.(consumer.RebalanceBegan); ok {
+			m.causes.Store(e.Cause, true)
+		}
+		if e, ok := e.(consumer.RebalanceEnded); ok {
+			m.generation.Store(e.Generation)
+		}
+	})
+	var err error
+	m.Consumer, err = consumer.New(cfg)
+	t.must(err)
+	var running sync.WaitGroup
+	running.Go(func() {
+		if err := m.Run(t.Context(), t.handle); err != nil {
+			t.Errorf("Run: %v", err)
+		}
+	})
+	t.Cleanup(running.Wait)
+	return m
+}
+
+func (t *trial) move(list []strategy.TopicPartitions, from, to *member) (n int32) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for p := range callbacks.Each(list) {
+		if t.owners[p] != from {
+			t.Errorf("%v has two owners", p)
+		}
+		t.owners[p] = to
+		n++
+	}
+	return n
+}
+
+// settle waits until the members have equal shares in one generation, and has them handle new records.
+func (t *trial) settle(members ...*member) {
+	t.Helper()
+	t.await("equal shares", func() bool {
+		for _, m := range members {
+			if g := m.generation.Load(); int(m.owned.Load()) != partitions/len(members) || g == 0 || g != members[0].generation.Load() {
+				return false
+			}
+		}
+		return true
+	})
+	t.write()
+	t.handledOnce()
+}
+
+// pair has one member join, which leads, and then another.
+func (t *trial) pair(first, second consumer.Config) (a, b *member) {
+	t.Helper()
+	a = t.join(first)
+	t.settle(a)
+	b = t.join(second)
+	t.settle(a, b)
+	return a, b
+}

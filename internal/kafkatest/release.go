@@ -1,0 +1,74 @@
+package kafkatest
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+)
+
+// jars returns the folder with the jars of the configured release, which it fetches the first time.
+func (c Config) jars() (string, error) {
+	if c.Release == "" {
+		return jars()
+	}
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", err
+	}
+	dir := filepath.Join(cache, "assignkit", "kafka-"+c.Release)
+	if _, err := os.Stat(filepath.Join(dir, "kafka_2.13-"+c.Release+".jar")); err != nil {
+		if err := install(dir, c.Release); err != nil {
+			return "", err
+		}
+	}
+	// Releases before 4.0 bring a binding to log4j, which would win over slf4j-simple and, having no configuration, log nothing.
+	bindings, err := filepath.Glob(filepath.Join(dir, "slf4j-*4j*.jar"))
+	for _, jar := range bindings {
+		err = errors.Join(err, os.RemoveAll(jar))
+	}
+	return dir, err
+}
+
+// zooKeeper reports whether the release is too old for KRaft.
+func (c Config) zooKeeper() bool { return strings.HasPrefix(c.Release, "2.") }
+
+// useZooKeeper turns the properties of a KRaft broker into those of one with ZooKeeper, which takes the first controller's port.
+func (c *Cluster) useZooKeeper(p map[string]string) {
+	p["broker.id"], p["listeners"] = p["node.id"], p["advertised.listeners"]
+	p["zookeeper.connect"] = fmt.Sprintf("127.0.0.1:%d", c.brokers[0].controllerPort)
+	p["zookeeper.connection.timeout.ms"] = strconv.FormatInt(patience.Milliseconds(), 10) // both start at once
+	p["zookeeper.session.timeout.ms"] = "30000"
+	for _, key := range []string{"node.id", "process.roles", "controller.quorum.voters", "controller.listener.names"} {
+		delete(p, key)
+	}
+}
+
+// startZooKeeper runs the server among the release's own jars until the test ends.
+func (c *Cluster) startZooKeeper() error {
+	if len(c.config.Users) > 0 {
+		return errors.New("a cluster with ZooKeeper cannot have users; leave Config.Users empty")
+	}
+	z := &broker{dir: c.dir}
+	settings := fmt.Appendf(nil, "dataDir=%s\nclientPortAddress=127.0.0.1\nclientPort=%d\nadmin.enableServer=false\nforceSync=no\n",
+		z.path("zookeeper"), c.brokers[0].controllerPort)
+	if err := os.WriteFile(z.path("zoo.cfg"), settings, 0o600); err != nil {
+		return err
+	}
+	log, err := os.Create(z.path("log"))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = log.Close() }() // the process has it
+	cmd := java(c.libs, []string{"-Dzookeeper.jmx.log4j.disable=true"}, "org.apache.zookeeper.server.ZooKeeperServerMain", z.path("zoo.cfg"))
+	cmd.Stdout, cmd.Stderr = log, log
+	c.t.Cleanup(func() {
+		if !z.running() {
+			c.t.Errorf("kafkatest: ZooKeeper is not running:\n%s", z.tail())
+		}
+		z.kill()
+	})
+	return z.run(cmd)
+}
