@@ -1,0 +1,87 @@
+package soak
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+)
+
+// An entry is one line of a journal. Times are readings of the machine's monotonic clock, which all processes share.
+type entry struct {
+	At     time.Duration `json:"at"`
+	Kind   string        `json:"kind"`
+	Member string        `json:"member,omitempty"` // names a process: a restarted member has a new name
+	Text   string        `json:"text,omitempty"`
+
+	Partition  int32         `json:"partition,omitempty"`
+	Offset     int64         `json:"offset,omitempty"`
+	Record     int64         `json:"record,omitempty"` // the serial number in the record's value
+	Began      time.Duration `json:"began,omitempty"`  // when the handler was called
+	Generation int32         `json:"generation,omitempty"`
+
+	Gauges map[string]int64 `json:"gauges,omitempty"`
+}
+
+// Kinds of entries.
+const (
+	produced   = "produced"   // the brokers acknowledged a record
+	handled    = "handled"    // a handler is about to return nil
+	cancelled  = "cancelled"  // a handler is about to return because its context ended
+	assigned   = "assigned"   // OnAssign, one entry per partition
+	revoked    = "revoked"    // OnRevoke
+	lost       = "lost"       // OnLost
+	killed     = "killed"     // a member's process is gone after SIGKILL
+	rebalanced = "rebalanced" // a member completed a generation
+	sampled    = "sampled"    // a resident measured itself
+	noted      = "noted"      // an event that the report counts, by Text
+	failed     = "failed"     // something that fails the run, in Text
+)
+
+// readJournals merges the journals of a directory in order of time.
+func readJournals(dir string) ([]entry, error) {
+	paths, err := filepath.Glob(filepath.Join(dir, "*.jsonl"))
+	if err != nil {
+		return nil, err
+	}
+	var all []entry
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			return nil, err
+		}
+		lines := bytes.Split(text, []byte("\n"))
+		for i, line := range lines[:len(lines)-1] { // SIGKILL may cut the last line short
+			var e entry
+			if err := json.Unmarshal(line, &e); err != nil {
+				return nil, fmt.Errorf("%s:%d: %w", path, i+1, err)
+			}
+			all = append(all, e)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b entry) int { return cmp.Compare(a.At, b.At) })
+	return all, nil
+}
+
+func TestReadJournals(t *testing.T) {
+	dir := t.TempDir()
+	write := func(name, text string) {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("a.jsonl", "{\"at\":2}\n{\"at\":")
+	write("b.jsonl", "{\"at\":1}\n")
+	if got, err := readJournals(dir); err != nil || len(got) != 2 || got[0].At != 1 {
+		t.Errorf("got %v, %v; want the two complete lines in order of time", got, err)
+	}
+	write("b.jsonl", "{\"at\":\n{\"at\":1}\n")
+	if _, err := readJournals(dir); err == nil {
+		t.Error("a damaged line in the middle of a journal was accepted")
+	}
+}

@@ -1,0 +1,201 @@
+package soak
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Gauges of a sample.
+const (
+	heap        = "live heap, KiB"
+	rss         = "resident set, KiB"
+	goroutines  = "goroutines"
+	descriptors = "file descriptors"
+	partitions  = "partitions owned"
+)
+
+// allowance is how far the median of a gauge may rise from the second quarter of a run to the last; the first is warm-up. It leaves room for
+// a member to own a partition or two more, on one more broker, as the topic grows.
+var allowance = map[string]int64{heap: 512, rss: 8 << 10, goroutines: 6, descriptors: 3}
+
+// A verdict is what the journals show.
+type verdict struct {
+	faults []string
+	counts map[string]int
+	trends []string // rows of a table
+}
+
+// judge checks entries that are in order of time.
+func judge(entries []entry) *verdict {
+	v := &verdict{counts: map[string]int{}}
+	generations := map[int32]bool{}
+	for _, e := range entries {
+		switch e.Kind {
+		case failed:
+			v.fault(e, "%s", e.Text)
+		case noted:
+			v.counts[e.Text]++
+		case rebalanced:
+			generations[e.Generation] = true
+		case assigned, revoked, lost:
+			v.counts["partitions "+e.Kind]++
+		case produced, handled, cancelled:
+			v.counts["records "+e.Kind]++
+		}
+		v.counts["seconds run"] = int((e.At - entries[0].At).Seconds())
+	}
+	v.counts["generations"] = len(generations)
+	v.checkDelivery(entries)
+	v.checkRepeats(entries)
+	v.checkOwners(entries)
+	v.checkGrowth(entries)
+	return v
+}
+
+func (v *verdict) fault(e entry, format string, args ...any) {
+	v.faults = append(v.faults, fmt.Sprintf("at %d %s: ", e.At, e.Member)+fmt.Sprintf(format, args...))
+}
+
+// checkDelivery wants every acknowledged record handled, with the value and at the position that the producer saw.
+func (v *verdict) checkDelivery(entries []entry) {
+	key := func(e entry) [3]int64 { return [3]int64{int64(e.Partition), e.Offset, e.Record} }
+	first := map[[3]int64]time.Duration{}
+	for _, e := range slices.Backward(entries) {
+		if e.Kind == handled {
+			first[key(e)] = e.At
+		}
+	}
+	var waits []time.Duration
+	for _, e := range entries {
+		if e.Kind != produced {
+			continue
+		}
+		if at, ok := first[key(e)]; ok {
+			waits = append(waits, at-e.At)
+		} else {
+			v.fault(e, "record %d, offset %d of partition %d, was never handled", e.Record, e.Offset, e.Partition)
+		}
+	}
+	if len(waits) == 0 {
+		v.faults = append(v.faults, "no record was produced and handled")
+		return
+	}
+	v.counts["seconds that a record waited at most"] = int(slices.Max(waits).Round(time.Second).Seconds())
+}
+
+// checkRepeats allows a record to be handled again only if its last handler had no chance to commit: it was killed or lost the partition.
+func (v *verdict) checkRepeats(entries []entry) {
+	type tenure struct {
+		member  string
+		unclean bool
+	}
+	current, last := map[int32]*tenure{}, map[[2]int64]*tenure{}
+	for _, e := range entries {
+		switch e.Kind {
+		case assigned:
+			current[e.Partition] = &tenure{member: e.Member}
+		case revoked:
+			delete(current, e.Partition)
+		case killed, lost:
+			for p, t := range current {
+				t.unclean = t.unclean || t.member == e.Member && (e.Kind == killed || p == e.Partition)
+			}
+		case handled:
+			key := [2]int64{int64(e.Partition), e.Offset}
+			if t := last[key]; t != nil && t.unclean {
+				v.counts["records repeated after a kill or loss"]++
+			} else if t != nil {
+				v.fault(e, "offset %d of partition %d is repeated, though %s could commit it", e.Offset, e.Partition, t.member)
+			}
+			last[key] = current[e.Partition]
+		}
+	}
+}
+
+// checkOwners wants at most one owner of a partition at any time, from OnAssign to OnRevoke, OnLost or death, and every call of a handler
+// within that time and in order of offsets.
+func (v *verdict) checkOwners(entries []entry) {
+	owners, next := map[int32]entry{}, map[int32]int64{}
+	for _, e := range entries {
+		owner, owned := owners[e.Partition]
+		switch e.Kind {
+		case assigned:
+			if owned {
+				v.fault(e, "partition %d is assigned while %s owns it", e.Partition, owner.Member)
+			}
+			owners[e.Partition] = e
+			delete(next, e.Partition)
+		case revoked, lost:
+			if owner.Member != e.Member {
+				v.fault(e, "partition %d is %s but was not owned", e.Partition, e.Kind)
+				continue
+			}
+			delete(owners, e.Partition)
+		case killed:
+			maps.DeleteFunc(owners, func(_ int32, o entry) bool { return o.Member == e.Member })
+		case handled, cancelled:
+			if owner.Member != e.Member || e.Began < owner.At {
+				v.fault(e, "a handler ran without owning partition %d", e.Partition)
+				continue
+			}
+			if want, ok := next[e.Partition]; ok && e.Offset != want {
+				v.fault(e, "partition %d is out of order: offset %d, want %d", e.Partition, e.Offset, want)
+			}
+			if e.Kind == handled {
+				next[e.Partition] = e.Offset + 1
+			}
+		}
+	}
+	for _, p := range slices.Sorted(maps.Keys(owners)) {
+		v.fault(owners[p], "partition %d was never given up", p)
+	}
+}
+
+// checkGrowth compares medians, which the spike of a rebalance does not move.
+func (v *verdict) checkGrowth(entries []entry) {
+	samples := map[string][]entry{}
+	for _, e := range entries {
+		if e.Kind == sampled {
+			samples[e.Member] = append(samples[e.Member], e)
+		}
+	}
+	if len(samples) == 0 {
+		v.faults = append(v.faults, "too few samples")
+	}
+	for _, member := range slices.Sorted(maps.Keys(samples)) {
+		list := samples[member]
+		n := len(list)
+		if n < 4 {
+			v.fault(list[0], "too few samples")
+			continue
+		}
+		for _, gauge := range []string{heap, rss, goroutines, descriptors, partitions} {
+			var values []int64
+			for _, e := range list {
+				values = append(values, e.Gauges[gauge])
+			}
+			var m [4]int64
+			for q := range m {
+				quarter := slices.Sorted(slices.Values(values[q*n/4 : (q+1)*n/4]))
+				m[q] = quarter[len(quarter)/2]
+			}
+			v.trends = append(v.trends, fmt.Sprintf("| %s | %s | %d | %d | %d | %d | %d |", member, gauge, m[0], m[1], m[2], m[3], slices.Max(values)))
+			if most, ok := allowance[gauge]; ok && m[3]-m[1] > most {
+				v.fault(list[n-1], "%s grew from %d to %d", gauge, m[1], m[3])
+			}
+		}
+	}
+}
+
+// report returns the figures as Markdown tables.
+func (v *verdict) report() string {
+	rows := []string{"| what | count |", "|---|--:|"}
+	for _, what := range slices.Sorted(maps.Keys(v.counts)) {
+		rows = append(rows, fmt.Sprintf("| %s | %d |", what, v.counts[what]))
+	}
+	rows = append(rows, "", "| member | median of | 1st quarter | 2nd | 3rd | 4th | peak |", "|---|---|--:|--:|--:|--:|--:|")
+	return strings.Join(append(rows, v.trends...), "\n") + "\n"
+}

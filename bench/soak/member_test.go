@@ -1,0 +1,215 @@
+//go:build kafka && soak && linux
+
+package soak
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"path/filepath"
+	"runtime"
+	"runtime/pprof"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+	"golang.org/x/sys/unix"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/plugin"
+	"github.com/assignkit/assignkit/strategies/sticky"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const (
+	topic, group = "soak", "soak"
+
+	roleVariable = "SOAK_ROLE" // a role as JSON
+	dirVariable  = "SOAK_DIR"
+	pidFile      = "plugin.pid"  // of the plugin process that was asked last
+	trapFile     = "plugin.trap" // the next Assign removes it and dies
+
+	revokeTimeout = 10 * time.Second
+)
+
+// TestMain lets the test binary serve as a member and as the plugin.
+func TestMain(m *testing.M) {
+	switch dir := os.Getenv(dirVariable); {
+	case os.Getenv("ASSIGNKIT_PLUGIN") != "":
+		plugin.Serve(mortal{dir})
+	case os.Getenv(roleVariable) != "":
+		runtime.MemProfileRate = 16 << 10 // the heap is too small for the default to show anything
+		var r role
+		must(json.Unmarshal([]byte(os.Getenv(roleVariable)), &r))
+		must(r.consume(dir))
+	default:
+		m.Run()
+	}
+}
+
+func must(err error) {
+	if err != nil {
+		log.Panic(err)
+	}
+}
+
+// now reads the clock that all processes of the machine share and that nobody can set.
+func now() time.Duration {
+	var t unix.Timespec
+	must(unix.ClockGettime(unix.CLOCK_MONOTONIC, &t))
+	return time.Duration(t.Nano())
+}
+
+// A journal is unbuffered, so that what was added survives SIGKILL. It is safe for concurrent use.
+type journal struct{ file *os.File }
+
+func newJournal(dir, name string) journal {
+	file, err := os.OpenFile(filepath.Join(dir, name+".jsonl"), os.O_CREATE|os.O_EXCL|os.O_WRONLY|os.O_APPEND, 0o600)
+	must(err)
+	return journal{file}
+}
+
+func (j journal) add(e entry) {
+	e.At = now()
+	must(json.NewEncoder(j.file).Encode(e))
+}
+
+// mortal is the sticky assignor in a plugin that can be made to die in the middle of a call.
+type mortal struct{ dir string }
+
+func (mortal) Name() string { return "mortal" }
+
+func (m mortal) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	must(os.WriteFile(filepath.Join(m.dir, pidFile), []byte(strconv.Itoa(os.Getpid())), 0o600))
+	if os.Remove(filepath.Join(m.dir, trapFile)) == nil {
+		must(unix.Kill(os.Getpid(), unix.SIGKILL))
+	}
+	return sticky.Assignor{}.Assign(ctx, g)
+}
+
+// A role is what a member's process is told.
+type role struct {
+	Name     string
+	Instance string // "" for a dynamic member
+	Resident bool   // it lives through the whole run and measures itself
+	Brokers  []string
+	Lock     string
+}
+
+// consume runs a member until standard input ends.
+func (r role) consume(dir string) error {
+	j := newJournal(dir, r.Name)
+	catalog, err := plugin.Open(plugin.Config{Lock: r.Lock})
+	if err != nil {
+		return err
+	}
+	defer catalog.Close()
+	assignor, err := catalog.Load("mortal")
+	if err != nil {
+		return err
+	}
+	conf := sarama.NewConfig()
+	conf.ClientID, conf.Consumer.MaxWaitTime = r.Name, 5*time.Second
+	c, err := consumer.New(consumer.Config{
+		Brokers: r.Brokers, Group: group, Topics: []string{topic}, InstanceID: r.Instance, Sarama: conf,
+		Assignors:      []strategy.Assignor{strategy.Fallback(strategy.Cooperative(assignor), sticky.Assignor{})},
+		CommitInterval: 5 * time.Second, RevokeTimeout: revokeTimeout,
+		Callbacks: r.callbacks(j), Observer: r.observer(j),
+	})
+	if err != nil {
+		return err
+	}
+	go func() {
+		io.Copy(io.Discard, os.Stdin)
+		c.Stop()
+	}()
+	if r.Resident {
+		go r.measure(j, c, dir)
+	}
+	return c.Run(context.Background(), r.handler(j))
+}
+
+// handler takes as long as the record tells it to.
+func (r role) handler(j journal) consumer.Handler {
+	return func(ctx context.Context, m *consumer.Message) (err error) {
+		e := entry{Kind: handled, Member: r.Name, Partition: m.Partition, Offset: m.Offset, Began: now()}
+		var work time.Duration
+		if _, err := fmt.Sscanf(string(m.Value), "%d %d", &e.Record, &work); err != nil {
+			return err
+		}
+		if work > 0 {
+			select {
+			case <-time.After(work):
+			case <-ctx.Done():
+				e.Kind, err = cancelled, ctx.Err()
+			}
+		}
+		j.add(e)
+		return err
+	}
+}
+
+func (r role) callbacks(j journal) callbacks.Funcs {
+	add := func(kind string, e callbacks.Event, list []strategy.TopicPartitions) error {
+		for p := range callbacks.Each(list) {
+			j.add(entry{Kind: kind, Member: r.Name, Partition: p.Partition, Generation: e.Generation})
+		}
+		return nil
+	}
+	return callbacks.Funcs{
+		OnAssign: func(_ context.Context, a *callbacks.Assignment) error { return add(assigned, a.Event, a.Added) },
+		OnRevoke: func(_ context.Context, v *callbacks.Revocation) error { return add(revoked, v.Event, v.Removed) },
+		OnLost:   func(_ context.Context, l *callbacks.Loss) error { return add(lost, l.Event, l.Removed) },
+	}
+}
+
+func (r role) observer(j journal) consumer.ObserverFunc {
+	return func(e consumer.Event) {
+		switch e := e.(type) {
+		case consumer.RebalanceEnded:
+			j.add(entry{Kind: rebalanced, Member: r.Name, Generation: e.Generation})
+		case consumer.AssignorFailed, consumer.CoordinatorLost, consumer.CommitFailed, consumer.FetchRestarted:
+			j.add(entry{Kind: noted, Member: r.Name, Text: fmt.Sprintf("%T", e)})
+		case consumer.OffsetOutOfRange, consumer.HandlerFailed, consumer.TopicRecreated: // nothing in the run gives cause for these
+			j.add(entry{Kind: failed, Member: r.Name, Text: fmt.Sprintf("%T%+v", e, e)})
+		}
+	}
+}
+
+// measure samples the process every ten seconds. Every five minutes it writes profiles, which locate a leak without a second run.
+func (r role) measure(j journal, c *consumer.Consumer, dir string) {
+	for i := 1; ; i++ {
+		time.Sleep(10 * time.Second)
+		runtime.GC()
+		var memory runtime.MemStats
+		runtime.ReadMemStats(&memory)
+		open, err := os.ReadDir("/proc/self/fd")
+		must(err)
+		statm, err := os.ReadFile("/proc/self/statm")
+		must(err)
+		var size, pages, owned int64
+		_, err = fmt.Sscan(string(statm), &size, &pages)
+		must(err)
+		for range callbacks.Each(c.Owned()) {
+			owned++
+		}
+		j.add(entry{Kind: sampled, Member: r.Name, Gauges: map[string]int64{
+			heap: int64(memory.HeapAlloc >> 10), rss: pages * int64(os.Getpagesize()) >> 10,
+			goroutines: int64(runtime.NumGoroutine()), descriptors: int64(len(open)), partitions: owned,
+		}})
+		if i%30 != 0 {
+			continue
+		}
+		for _, name := range []string{"heap", "goroutine"} {
+			file, err := os.Create(filepath.Join(dir, fmt.Sprintf("%s.%s.%03dm.prof", r.Name, name, i/6)))
+			must(err)
+			must(errors.Join(pprof.Lookup(name).WriteTo(file, 0), file.Close()))
+		}
+	}
+}

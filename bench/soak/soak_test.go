@@ -1,0 +1,168 @@
+//go:build kafka && soak && linux
+
+package soak
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+var (
+	duration = flag.Duration("duration", time.Hour, "how long the group is disturbed; a round takes about five minutes at least")
+	journals = flag.String("journals", "", "a new directory for journals, logs and profiles (default: a temporary one, which is kept)")
+	rejudge  = flag.Bool("rejudge", false, "run nothing, and judge what an earlier run left in -journals")
+)
+
+// roundTime is the time over which one round of disturbances is spread.
+const roundTime = 450 * time.Second
+
+var (
+	slots = []string{"resident-a", "resident-b", "dynamic-a", "dynamic-b", "static"} // the first leads the group, and so hosts the plugin
+	roles = map[string]role{"resident-a": {Resident: true}, "resident-b": {Resident: true}, "static": {Instance: "static"}}
+)
+
+func TestSoak(t *testing.T) {
+	dir, err := filepath.Abs(*journals)
+	switch {
+	case err != nil:
+	case *rejudge && *journals == "":
+		t.Fatal("-rejudge needs -journals")
+	case *journals == "":
+		dir, err = os.MkdirTemp("", "soak-")
+	case !*rejudge:
+		err = os.Mkdir(dir, 0o700)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Logf("journals are in %s", dir)
+	if !*rejudge {
+		newStage(t, dir).run(*duration)
+	}
+	entries, err := readJournals(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	v := judge(entries)
+	fmt.Print(v.report())
+	if n := len(v.faults); n > 0 {
+		t.Errorf("%d faults, beginning with:\n%s", n, strings.Join(v.faults[:min(n, 20)], "\n"))
+	}
+}
+
+func (s *stage) run(d time.Duration) {
+	stop := s.produce()
+	for _, slot := range slots {
+		s.start(slot)
+	}
+	steps := []func(round int){s.rollMembers, s.grow, s.killMember, s.slowHandlers, s.killPlugin, s.disturbBrokers}
+	n, began := len(steps)*max(1, int(d/roundTime)), time.Now()
+	for i := range n {
+		steps[i%len(steps)](i / len(steps))
+		time.Sleep(time.Until(began.Add(d * time.Duration(i+1) / time.Duration(n))))
+	}
+	stop()
+	client := s.cluster.Client() // without connections to brokers that have since been restarted
+	s.await("the group to commit the end of every partition", func() bool { return s.drained(client) })
+	for _, slot := range slots {
+		s.stop(slot)
+	}
+}
+
+func (s *stage) restart(slot string) {
+	s.note("member restarted")
+	s.stop(slot)
+	s.start(slot)
+}
+
+func (s *stage) rollMembers(int) {
+	for _, slot := range slots {
+		if !roles[slot].Resident {
+			s.restart(slot)
+		}
+	}
+}
+
+// grow adds a partition, which is written to before the group knows of it.
+func (s *stage) grow(int) {
+	s.note("partition added")
+	n := s.partitions.Load() + 1
+	if err := s.cluster.Client().Admin.CreatePartitions(topic, n, nil, false); err != nil {
+		s.fail("adding a partition: %v", err)
+		return
+	}
+	s.client.Await(s.t, topic, n)
+	s.partitions.Store(n)
+}
+
+// killMember kills the static member, whose successor takes its place, and a dynamic one, whose session has to expire.
+func (s *stage) killMember(int) {
+	for _, slot := range []string{"static", "dynamic-a"} {
+		s.note("member killed")
+		s.kill(slot)
+		s.start(slot)
+	}
+}
+
+// slowHandlers moves partitions while all handlers are busy: in turn for longer than a revocation waits, and for less.
+func (s *stage) slowHandlers(round int) {
+	work := []time.Duration{2 * revokeTimeout, revokeTimeout * 8 / 10}[round%2]
+	s.note(fmt.Sprintf("all handlers blocked for %v", work))
+	s.send(int64(s.partitions.Load()), work)
+	s.restart("dynamic-b")
+}
+
+// killPlugin kills the leader's plugin between two calls, and its successor during one.
+func (s *stage) killPlugin(int) {
+	text, _ := os.ReadFile(filepath.Join(s.dir, pidFile))
+	pid, _ := strconv.Atoi(string(text))
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	for _, p := range s.members { // the pid may have been reused: only a member's child is ours
+		if strings.Contains(string(status), fmt.Sprintf("\nPPid:\t%d\n", p.cmd.Process.Pid)) && syscall.Kill(pid, syscall.SIGKILL) == nil {
+			s.note("plugin killed while idle")
+		}
+	}
+	trap := filepath.Join(s.dir, trapFile)
+	must(os.WriteFile(trap, nil, 0o600))
+	s.restart("dynamic-a")
+	if os.Remove(trap) == nil {
+		s.fail("the plugin was not asked again after it had been killed")
+		return
+	}
+	s.note("plugin killed during Assign")
+}
+
+// disturbBrokers kills the group's coordinator in every second round, and restarts all brokers in every fourth.
+func (s *stage) disturbBrokers(round int) {
+	back := func(id int) {
+		s.cluster.Restart(id)
+		s.await("replicas to catch up", s.replicated)
+	}
+	if round%2 == 0 {
+		coordinator, err := s.cluster.Client().Coordinator(group)
+		if err != nil {
+			s.fail("finding the coordinator: %v", err)
+			return
+		}
+		s.note("coordinator's broker killed")
+		s.stop("dynamic-b") // its successor has to join a group that has no coordinator
+		s.cluster.Kill(int(coordinator.ID()))
+		s.start("dynamic-b")
+		s.note("member restarted")
+		back(int(coordinator.ID()))
+	}
+	if round%4 == 0 {
+		for id := range 3 {
+			s.note("broker restarted")
+			s.cluster.Stop(id)
+			back(id)
+		}
+	}
+}

@@ -1,0 +1,223 @@
+//go:build kafka && soak && linux
+
+package soak
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/kafkatest"
+	"github.com/assignkit/assignkit/plugin"
+)
+
+const (
+	firstPartitions = 15
+	perSecond       = 60 // records
+	patience        = 3 * time.Minute
+)
+
+// A stage is the cluster, the members' processes and the producer.
+type stage struct {
+	t         *testing.T
+	dir, lock string
+	journal   journal
+	cluster   *kafkatest.Cluster
+	client    *kafkatest.Client
+	members   map[string]*process // by slot, which a restart keeps
+	starts    int
+
+	partitions atomic.Int32
+	serial     atomic.Int64
+}
+
+type process struct {
+	name  string
+	cmd   *exec.Cmd
+	stdin io.Closer
+	asked atomic.Bool // to end
+	done  chan error
+}
+
+func newStage(t *testing.T, dir string) *stage {
+	t.Setenv(dirVariable, dir)
+	s := &stage{t: t, dir: dir, lock: lockPlugin(t), journal: newJournal(dir, "stage"), members: map[string]*process{}}
+	s.cluster = kafkatest.Start(t, kafkatest.Config{Brokers: 3, Properties: map[string]string{
+		"min.insync.replicas": "2",
+		// Idle brokers compute little with these, and a busy machine does not make them look dead.
+		"broker.heartbeat.interval.ms":       "2000",
+		"broker.session.timeout.ms":          "15000",
+		"controller.quorum.fetch.timeout.ms": "5000",
+		"metadata.max.idle.interval.ms":      "5000",
+		"replica.fetch.wait.max.ms":          "5000",
+	}})
+	s.client = s.cluster.Client()
+	s.client.Create(t, topic, firstPartitions)
+	s.partitions.Store(firstPartitions)
+	return s
+}
+
+// lockPlugin installs a copy of this binary as the plugin and returns its lock file.
+func lockPlugin(t *testing.T) string {
+	dir := t.TempDir()
+	binary, err := os.ReadFile("/proc/self/exe")
+	must(err)
+	path, file := filepath.Join(dir, "assignor-mortal"), filepath.Join(dir, plugin.DefaultLock)
+	must(os.WriteFile(path, binary, 0o700))
+	locked, err := plugin.Describe(t.Context(), plugin.Config{StartTimeout: patience, CallTimeout: patience}, path, dirVariable)
+	must(err)
+	lock := plugin.Lock{Version: plugin.LockVersion}
+	lock.Add(locked)
+	must(lock.Write(file))
+	return file
+}
+
+func (s *stage) note(what string) {
+	s.t.Logf("%s %s", time.Now().Format(time.TimeOnly), what)
+	s.journal.add(entry{Kind: noted, Text: what})
+}
+
+// fail records a failure for the verdict. The run goes on.
+func (s *stage) fail(format string, args ...any) {
+	s.journal.add(entry{Kind: failed, Text: fmt.Sprintf(format, args...)})
+}
+
+func (s *stage) await(what string, done func() bool) {
+	for deadline := time.Now().Add(patience); !done(); time.Sleep(time.Second) {
+		if time.Now().After(deadline) {
+			s.fail("waited %v for %s", patience, what)
+			return
+		}
+	}
+}
+
+// start starts a member and waits until it has been assigned partitions.
+func (s *stage) start(slot string) {
+	s.starts++
+	r := roles[slot]
+	r.Name, r.Brokers, r.Lock = fmt.Sprintf("%s.%d", slot, s.starts), s.cluster.Addrs(), s.lock
+	text, err := json.Marshal(r)
+	must(err)
+	log, err := os.Create(filepath.Join(s.dir, r.Name+".log"))
+	must(err)
+	defer log.Close()
+	p := &process{name: r.Name, cmd: exec.Command("/proc/self/exe"), done: make(chan error, 1)}
+	p.cmd.Env, p.cmd.Stderr = append(os.Environ(), roleVariable+"="+string(text)), log
+	p.stdin, err = p.cmd.StdinPipe()
+	must(err)
+	must(p.cmd.Start())
+	s.t.Cleanup(func() { p.cmd.Process.Kill() })
+	go func() {
+		err := p.cmd.Wait()
+		if !p.asked.Load() {
+			s.fail("%s ended by itself: %v; see its log", p.name, err)
+		}
+		p.done <- err
+	}()
+	s.members[slot] = p
+	s.await("partitions for "+p.name, func() bool {
+		text, _ := os.ReadFile(filepath.Join(s.dir, p.name+".jsonl"))
+		return bytes.Contains(text, []byte(assigned))
+	})
+}
+
+func (s *stage) stop(slot string) {
+	p := s.members[slot]
+	p.asked.Store(true)
+	p.stdin.Close()
+	select {
+	case err := <-p.done:
+		if err != nil {
+			s.fail("%s did not close cleanly: %v; see its log", p.name, err)
+		}
+	case <-time.After(patience):
+		s.fail("%s did not close within %v", p.name, patience)
+		s.kill(slot)
+	}
+}
+
+func (s *stage) kill(slot string) {
+	p := s.members[slot]
+	p.asked.Store(true)
+	p.cmd.Process.Kill()
+	<-p.done
+	s.journal.add(entry{Kind: killed, Member: p.name})
+}
+
+// produce writes records until stop is called: in bursts, as it is requests that cost the brokers time.
+func (s *stage) produce() (stop func()) {
+	var quit atomic.Bool
+	var running sync.WaitGroup
+	running.Go(func() {
+		for tick := time.Tick(3 * time.Second); !quit.Load(); <-tick {
+			s.send(3*perSecond, 0)
+		}
+	})
+	stop = func() {
+		quit.Store(true)
+		running.Wait()
+	}
+	s.t.Cleanup(stop)
+	return stop
+}
+
+// send spreads n records over the partitions. Each keeps its handler busy for the given time.
+func (s *stage) send(n int64, work time.Duration) {
+	var batch []*sarama.ProducerMessage
+	last := s.serial.Add(n)
+	for id := last - n + 1; id <= last; id++ {
+		batch = append(batch, &sarama.ProducerMessage{
+			Topic: topic, Partition: int32(id % int64(s.partitions.Load())), Offset: -1, Metadata: id,
+			Value: sarama.StringEncoder(fmt.Sprintf("%-80d %19d", id, work)),
+		})
+	}
+	s.client.Producer.SendMessages(batch) // those that fail keep their offset of -1
+	for _, m := range batch {
+		if m.Offset < 0 {
+			s.journal.add(entry{Kind: noted, Text: "record not acknowledged"})
+			continue
+		}
+		s.journal.add(entry{Kind: produced, Partition: m.Partition, Offset: m.Offset, Record: m.Metadata.(int64)})
+	}
+}
+
+// replicated reports whether all replicas are in sync, so that the next broker may go.
+func (s *stage) replicated() bool {
+	for _, name := range []string{topic, "__consumer_offsets"} {
+		if s.client.RefreshMetadata(name) != nil {
+			return false
+		}
+		list, _ := s.client.Partitions(name)
+		for _, p := range list {
+			if replicas, _ := s.client.InSyncReplicas(name, p); len(replicas) < 3 {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// drained reports whether the group has committed the end of every partition.
+func (s *stage) drained(client *kafkatest.Client) bool {
+	offsets, err := client.Admin.ListConsumerGroupOffsets(group, nil)
+	if err != nil {
+		return false
+	}
+	for p := range s.partitions.Load() {
+		end, err := client.GetOffset(topic, p, sarama.OffsetNewest)
+		if block := offsets.GetBlock(topic, p); err != nil || block == nil || block.Offset != end {
+			return false
+		}
+	}
+	return true
+}

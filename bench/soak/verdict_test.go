@@ -1,0 +1,89 @@
+package soak
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// cleanRun has a hand-over from a to b, the death of b, and c repeating b's record.
+func cleanRun() []entry {
+	run := []entry{
+		0:  {Kind: produced, Offset: 0, Record: 1},
+		1:  {Kind: produced, Offset: 1, Record: 2},
+		2:  {Kind: produced, Offset: 2, Record: 3},
+		3:  {Kind: assigned, Member: "a"},
+		4:  {Kind: handled, Member: "a", Offset: 0, Record: 1},
+		5:  {Kind: handled, Member: "a", Offset: 1, Record: 2},
+		6:  {Kind: revoked, Member: "a"},
+		7:  {Kind: assigned, Member: "b"},
+		8:  {Kind: handled, Member: "b", Offset: 2, Record: 3},
+		9:  {Kind: killed, Member: "b"},
+		10: {Kind: assigned, Member: "c"},
+		11: {Kind: handled, Member: "c", Offset: 2, Record: 3},
+		12: {Kind: revoked, Member: "c"},
+	}
+	for range 12 {
+		run = append(run, entry{Kind: sampled, Member: "a", Gauges: map[string]int64{}})
+	}
+	for i := range run {
+		run[i].At, run[i].Began = time.Duration(i), time.Duration(i)
+	}
+	return run
+}
+
+func TestJudge(t *testing.T) {
+	swap := func(i, j int) func([]entry) { return func(r []entry) { r[i], r[j] = r[j], r[i] } }
+	leak := func(gauge string, perSample int64) func([]entry) {
+		return func(r []entry) {
+			for i, e := range r[13:] {
+				e.Gauges[gauge] = int64(i) * perSample
+			}
+		}
+	}
+	for _, test := range []struct {
+		name   string
+		change func([]entry)
+		fault  string
+	}{
+		{"clean", func([]entry) {}, ""},
+		{"repeat after a loss", func(r []entry) { r[9].Kind = lost }, ""},
+		{"spike", func(r []entry) { r[24].Gauges[goroutines] = 1000 }, ""},
+		{"record skipped", func(r []entry) { r[5].Kind = cancelled }, "never handled"},
+		{"wrong value", func(r []entry) { r[5].Record = 9 }, "never handled"},
+		{"repeat after a revocation", func(r []entry) { r[9].Kind = revoked }, "is repeated"},
+		{"assigned before revoked", swap(6, 7), "while a owns it"},
+		{"assigned before death", swap(9, 10), "while b owns it"},
+		{"handler ends late", swap(5, 6), "without owning"},
+		{"handler begins early", func(r []entry) { r[8].Began = 6 }, "without owning"},
+		{"reordered", swap(4, 5), "out of order"},
+		{"no OnRevoke", func(r []entry) { r[12] = entry{} }, "never given up"},
+		{"stray OnRevoke", func(r []entry) { r[13] = r[12] }, "was not owned"},
+		{"failure", func(r []entry) { r[13] = entry{Kind: failed, Text: "crash"} }, "crash"},
+		{"heap leak", leak(heap, 100), heap + " grew"},
+		{"leak outside the heap", leak(rss, 2000), rss + " grew"},
+		{"goroutine leak", leak(goroutines, 2), goroutines + " grew"},
+		{"descriptor leak", leak(descriptors, 1), descriptors + " grew"},
+		{"no samples", func(r []entry) { clear(r[13:]) }, "too few samples"},
+		{"no records", func(r []entry) { clear(r[:13]) }, "no record"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			run := cleanRun()
+			test.change(run)
+			faults := judge(run).faults
+			if slices.ContainsFunc(faults, func(f string) bool { return strings.Contains(f, test.fault) }) != (test.fault != "") {
+				t.Errorf("got %q, want %q", faults, test.fault)
+			}
+		})
+	}
+}
+
+func TestReport(t *testing.T) {
+	report := judge(cleanRun()).report()
+	for _, row := range []string{"| records produced | 3 |", "| records handled | 4 |", "| records repeated after a kill or loss | 1 |"} {
+		if !strings.Contains(report, row) {
+			t.Errorf("%q is missing from\n%s", row, report)
+		}
+	}
+}
