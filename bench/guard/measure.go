@@ -31,7 +31,7 @@ func newMeasuring(ctx context.Context, c cell) (*measuring, error) {
 	}
 	m := &measuring{assignor: c.assignor, group: g, calls: 1, fastest: math.MaxInt64, reference: math.MaxInt64}
 	for {
-		took, err := m.call(ctx)
+		took, err := m.call(ctx, m.calls)
 		if err != nil || took >= sample {
 			return m, err
 		}
@@ -39,10 +39,10 @@ func newMeasuring(ctx context.Context, c cell) (*measuring, error) {
 	}
 }
 
-// call makes the calls of one sample.
-func (m *measuring) call(ctx context.Context) (time.Duration, error) {
+// call times n calls.
+func (m *measuring) call(ctx context.Context, n int) (time.Duration, error) {
 	began := time.Now()
-	for range m.calls {
+	for range n {
 		g := *m.group // a copy has not been looked at yet
 		if _, err := m.assignor.Assign(ctx, &g); err != nil {
 			return 0, err
@@ -54,7 +54,6 @@ func (m *measuring) call(ctx context.Context) (time.Duration, error) {
 // measure times the assignor and the reference in turns. Garbage is collected between rounds, not in them.
 func (m *measuring) measure(ctx context.Context, rounds int) error {
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
-	var before, after runtime.MemStats
 	for i := range rounds {
 		if i%16 == 0 {
 			runtime.GC()
@@ -63,22 +62,26 @@ func (m *measuring) measure(ctx context.Context, rounds int) error {
 			return err
 		}
 		m.reference = min(m.reference, timeReference())
-		if i == 0 {
-			runtime.GC() // memory that the calls before have left is gone after the second time
-			runtime.ReadMemStats(&before)
-		}
-		took, err := m.call(ctx)
+		took, err := m.call(ctx, m.calls)
 		if err != nil {
 			return err
 		}
-		if i == 0 {
-			runtime.ReadMemStats(&after)
-		}
 		m.fastest = min(m.fastest, took)
 	}
-	n := float64(m.calls)
-	m.allocs, m.allBytes = float64(after.Mallocs-before.Mallocs)/n, float64(after.TotalAlloc-before.TotalAlloc)/n
-	return nil
+	return m.countMemory(ctx)
+}
+
+// countMemory counts one call that finds all pools empty. An average over a sample would depend on how many calls fit into it.
+func (m *measuring) countMemory(ctx context.Context) error {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // a pool has a part for each processor
+	runtime.GC()
+	runtime.GC() // pools survive one collection
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	_, err := m.call(ctx, 1)
+	runtime.ReadMemStats(&after)
+	m.allocs, m.allBytes = float64(after.Mallocs-before.Mallocs), float64(after.TotalAlloc-before.TotalAlloc)
+	return err
 }
 
 func (m *measuring) figure() figure {
