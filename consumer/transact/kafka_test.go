@@ -33,10 +33,11 @@ const inPartitions, outPartitions = 6, 3
 // session is how long the group waits for a member that says nothing.
 const session = 3 * time.Second
 
-// brokerProperties have brokers wait less for those that died.
+// brokerProperties have brokers wait less for those that died. Expired transactions are not looked for while a broker is still starting: Kafka 4.3.1 has
+// been seen to record such an abort as complete without writing its marker, which blocks readers for good.
 var brokerProperties = map[string]string{
 	"group.min.session.timeout.ms":                                "1000",
-	"transaction.abort.timed.out.transaction.cleanup.interval.ms": "1000",
+	"transaction.abort.timed.out.transaction.cleanup.interval.ms": "5000",
 }
 
 // realConfig is one for members on real brokers that are killed.
