@@ -65,7 +65,7 @@ func publicPackages(t *testing.T) (list []*doc.Package) {
 	for _, dir := range slices.Compact(dirs) {
 		found, err := linux.ImportDir(path.Join(top, dir), 0)
 		must(t, err)
-		if found.IsCommand() {
+		if found.IsCommand() || slices.Equal(found.GoFiles, []string{"doc.go"}) { // nothing to import
 			continue
 		}
 		set := token.NewFileSet()
