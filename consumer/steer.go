@@ -63,8 +63,9 @@ func (c *Consumer) Seek(partition strategy.TopicPartition, to callbacks.Start) e
 }
 
 // Position returns the offset of the next record of a partition to be delivered: behind what a handler has in work, or Poll has returned. It is
-// -1 while that is not known, as the brokers have still to say what earliest, latest or the time is. [PartitionStats] has the offset behind what is
-// processed, too, by which [Consumer.Lag] counts. If the partition is not the member's, the error is a [*callbacks.PartitionError] with [ErrNotOwned].
+// -1 while that is not known: before reading has begun, or while the brokers have still to say what earliest, latest or the time is.
+// [PartitionStats] has the offset behind what is processed, too, by which [Consumer.Lag] counts. If the partition is not the member's, the error is
+// a [*callbacks.PartitionError] with [ErrNotOwned].
 func (c *Consumer) Position(partition strategy.TopicPartition) (int64, error) {
 	d, err := c.running()
 	if err != nil {

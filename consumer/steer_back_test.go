@@ -81,6 +81,7 @@ func TestSeekIsOverWhenItComesBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.comesBack()
+	a.polls("the position to be known", func() bool { p, _ := a.Position(at(0)); return p >= 0 })
 	if p, err := a.Position(at(0)); p != 10 || err != nil {
 		t.Errorf("the position is %d (%v)", p, err)
 	}

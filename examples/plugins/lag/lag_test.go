@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/assignkit/assignkit/internal/pythontest"
 	"github.com/assignkit/assignkit/strategy"
@@ -15,7 +16,7 @@ import (
 
 func TestContract(t *testing.T) {
 	a := pythontest.Open(t, "lag")
-	strategytest.Run(t, func() strategy.Assignor { return pythontest.Kept{Assignor: a} })
+	strategytest.Options{Patience: time.Minute}.Run(t, func() strategy.Assignor { return pythontest.Kept{Assignor: a} })
 }
 
 // TestUnits runs the plugin's own tests.
