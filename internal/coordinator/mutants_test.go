@@ -16,7 +16,7 @@ func TestHistoriesFindFaults(t *testing.T) {
 		t.Run(bug.name, func(t *testing.T) {
 			t.Parallel()
 			faulty := histories.Faulty{Coordinator: func(c *coordinator.Config) { coordinator.SetBug(c, bug.name) }}
-			bad := histories.FirstBad(12000, faulty) // of which few find the first
+			bad := histories.FirstBad(12000, faulty, 9765) // of which few find the first
 			if bad == nil {
 				t.Fatalf("not found: %s", bug.why)
 			}

@@ -15,8 +15,13 @@ type Faulty struct {
 }
 
 // FirstBad runs the histories of the seeds from 1 to n, on all cores, until one fails: the one with the lowest seed of those that were
-// under way. It returns nil if none does.
-func FirstBad(n int, faulty Faulty) *Plan {
+// under way. It returns nil if none does. Likely seeds, which have failed before, are tried first.
+func FirstBad(n int, faulty Faulty, likely ...uint64) *Plan {
+	for _, seed := range likely {
+		if p := NewPlan(seed); len(p.Run(faulty, false).Faults()) > 0 {
+			return p
+		}
+	}
 	var mu sync.Mutex
 	var last uint64
 	var bad *Plan

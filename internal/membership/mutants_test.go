@@ -37,14 +37,15 @@ func TestHistoriesFindFaults(t *testing.T) {
 	} {
 		t.Run(bug.name, func(t *testing.T) {
 			t.Parallel()
-			bad := histories.FirstBad(3000, histories.Faulty{Member: func(c *membership.Config) { membership.SetBug(c, bug.name) }})
+			faulty := histories.Faulty{Member: func(c *membership.Config) { membership.SetBug(c, bug.name) }}
+			bad := histories.FirstBad(3000, faulty, 363, 1124, 2950) // which find the rarest
 			if bad == nil {
 				t.Fatalf("not found: %s", bug.why)
 			}
 			if errs := bad.Run(histories.Faulty{}, false).Faults(); len(errs) > 0 {
 				t.Fatalf("seed %d fails without the fault, too: %v", bad.Seed, errs[0])
 			}
-			t.Logf("seed %d: %v", bad.Seed, bad.Run(histories.Faulty{Member: func(c *membership.Config) { membership.SetBug(c, bug.name) }}, false).Faults()[0])
+			t.Logf("seed %d: %v", bad.Seed, bad.Run(faulty, false).Faults()[0])
 		})
 	}
 }
