@@ -173,7 +173,7 @@ func shortTemp(env *testscript.Env) error {
 
 // goEnvironment lets scripts use the Go tool as this test could. Those that need it look for it first.
 func goEnvironment(env *testscript.Env) {
-	names := []string{"GOCACHE", "GOMODCACHE", "GOPROXY", "GOSUMDB", "GONOSUMDB", "GOTOOLCHAIN"}
+	names := []string{"GOFLAGS", "GOCACHE", "GOMODCACHE", "GOPROXY", "GOSUMDB", "GONOSUMDB", "GOTOOLCHAIN"}
 	out, err := exec.Command("go", append([]string{"env"}, names...)...).Output()
 	for i, value := range strings.Split(strings.TrimRight(string(out), "\r\n"), "\n") {
 		if err == nil {

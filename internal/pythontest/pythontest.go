@@ -11,7 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
+	"strings"
 	"testing"
 	"time"
 
@@ -35,16 +35,20 @@ func Use(t *testing.T) {
 	}
 }
 
-// SDK is the folder that has the package assignkit_plugin.
-func SDK() string {
-	_, file, _, _ := runtime.Caller(0)
-	return filepath.Join(filepath.Dir(file), "..", "..", "plugin", "python")
+// sdk is the folder that has the package assignkit_plugin.
+func sdk(t *testing.T) string {
+	t.Helper()
+	mod, err := exec.CommandContext(t.Context(), "go", "env", "GOMOD").Output()
+	if err != nil {
+		t.Fatalf("finding the module: %v", err)
+	}
+	return filepath.Join(filepath.Dir(strings.TrimSpace(string(mod))), "plugin", "python")
 }
 
 // Run runs python3 in a folder, with the package assignkit_plugin in reach, and returns what it prints.
 func Run(t *testing.T, folder string, args ...string) string {
 	t.Helper()
-	return run(t, folder, "PYTHONPATH="+SDK(), args)
+	return run(t, folder, "PYTHONPATH="+sdk(t), args)
 }
 
 // Alone runs python3 in a folder that has a package assignkit_plugin of its own.
