@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -240,8 +241,9 @@ func staticChanged(t *testing.T, c *realCluster) {
 	again := start(t, "b", cfg, nil)
 	again.waitOwned(6)
 	a.waitOwned(2)
-	if !slices.ContainsFunc(again.rounds(), func(r consumer.RebalanceEnded) bool { return r.Cause == "description" }) {
-		t.Error("nobody has noticed; it was chance")
+	// The member's events may not have the cause: this round can end before the first one's OnAssign has.
+	if log, err := os.ReadFile(c.Log(0)); !strings.Contains(string(log), "client reason: the group knows the member as it was") {
+		t.Errorf("nobody has noticed; it was chance (%v)", err)
 	}
 	again.closes()
 	a.closes()
