@@ -118,6 +118,8 @@ func readAhead(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config, tot
 	if err := m.Resume(all...); err != nil {
 		t.Fatal(err)
 	}
+	filled := slices.DeleteFunc(m.Stats().Partitions, func(s consumer.PartitionStats) bool { return s.End == 0 })
+	m.polls("workers to offer what was read", func() bool { return consumer.Offering(m.Consumer) == len(filled) })
 	return m
 }
 

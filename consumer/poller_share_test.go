@@ -60,3 +60,10 @@ func TestShares(t *testing.T) {
 		}
 	}
 }
+
+// Offering tells external tests of how many partitions the next Poll can take records.
+func Offering(c *Consumer) int {
+	c.poller.mu.Lock()
+	defer c.poller.mu.Unlock()
+	return len(c.poller.turn)
+}
