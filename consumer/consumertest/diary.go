@@ -24,7 +24,11 @@ type page struct {
 }
 
 // Write takes a line of a trace.
-func (p *page) Write(line []byte) (int, error) {
+func (p *page) Write(line []byte) (n int, err error) {
+	n = len(line)
+	if p.also != nil { // first, so that it has the line when Settle returns
+		n, err = p.also.Write(line)
+	}
 	for r, err := range trace.Read("trace", bytes.NewReader(line)) {
 		if err != nil {
 			return 0, err
@@ -33,10 +37,7 @@ func (p *page) Write(line []byte) (int, error) {
 		p.diary.entries = append(p.diary.entries, r)
 		p.diary.mu.Unlock()
 	}
-	if p.also != nil {
-		return p.also.Write(line)
-	}
-	return len(line), nil
+	return n, err
 }
 
 // of returns what was told of a generation of a group, in the order in which it was.
