@@ -58,9 +58,11 @@ func (n *Nudge) validate() error {
 type nudges struct {
 	listener *nudge.Listener
 	addr     netip.AddrPort // that others are told
+	calls    []*time.Timer  // to the round that this member waits in; the driver's goroutine has them
 
 	mu    sync.Mutex
 	keys  [2]nudge.Key     // the latest, and the one before, by which others may nudge still
+	early nudge.Key        // the last that was neither
 	peers []netip.AddrPort // without this member
 }
 
@@ -72,7 +74,7 @@ func listen(d *driver) *nudges {
 	}
 	n := &nudges{}
 	l, err := nudge.Listen(c.Listen, func(key nudge.Key) {
-		if n.knows(key) {
+		if n.accepts(key) {
 			d.post(func() { d.step(membership.Nudged{}) })
 		}
 	})
@@ -98,23 +100,29 @@ func (n *nudges) address() netip.AddrPort {
 	return n.addr
 }
 
-func (n *nudges) knows(key nudge.Key) bool {
+// accepts says whether a nudge has the group's key. One that has not may have the next, so it is kept for learn.
+func (n *nudges) accepts(key nudge.Key) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return nudge.Same(n.keys[0], key) || nudge.Same(n.keys[1], key)
+	if nudge.Same(n.keys[0], key) || nudge.Same(n.keys[1], key) {
+		return true
+	}
+	n.early = key
+	return false
 }
 
-// learn takes over what the leader said along with an assignment.
-func (n *nudges) learn(a *membership.Assigned) {
+// learn takes over what the leader said along with an assignment, and reports whether a member that was told sooner has nudged already.
+func (n *nudges) learn(a *membership.Assigned) (nudged bool) {
 	if n == nil {
-		return
+		return false
 	}
+	n.stopCalling()
 	u, _, err := protocol.DecodeUserData(a.UserData)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.peers = nil
 	if err != nil || u.Peers == nil {
-		return // what was known may be old, but its key is still good
+		return false // what was known may be old, but its key is still good
 	}
 	n.keys[0], n.keys[1] = u.Peers.Key, n.keys[0]
 	for _, p := range u.Peers.Addrs {
@@ -122,6 +130,7 @@ func (n *nudges) learn(a *membership.Assigned) {
 			n.peers = append(n.peers, p)
 		}
 	}
+	return nudge.Same(n.keys[0], n.early)
 }
 
 // others are whom to nudge, and by which key.
@@ -147,8 +156,9 @@ func (n *nudges) farewell(end *membership.End) {
 	}
 }
 
-// begun is how long a join takes, at most, to reach the coordinator and begin a round.
-const begun = 50 * time.Millisecond
+// callTimes are how long after its join a member calls the others, for as long as it waits. Nothing says when the join has reached the
+// coordinator, and whoever looks before that sees no round.
+var callTimes = [...]time.Duration{50 * time.Millisecond, 400 * time.Millisecond, 2 * time.Second}
 
 // joining tells the others of a round that this member begins by a join that is about to be sent, and not because it has heard of one.
 func (n *nudges) joining(why membership.Cause) {
@@ -157,12 +167,23 @@ func (n *nudges) joining(why membership.Cause) {
 	}
 	switch why {
 	case membership.Draining, membership.Parting, membership.TopicsChanged, membership.Subscribed, membership.SignalsChanged, membership.Asked:
-		time.AfterFunc(begun, n.send)
+		n.stopCalling()
+		for _, after := range callTimes {
+			n.calls = append(n.calls, time.AfterFunc(after, n.send))
+		}
 	}
+}
+
+func (n *nudges) stopCalling() {
+	for _, call := range n.calls {
+		call.Stop()
+	}
+	n.calls = nil
 }
 
 func (n *nudges) close() {
 	if n != nil {
+		n.stopCalling()
 		n.listener.Close()
 	}
 }

@@ -110,8 +110,8 @@ type Leave struct {
 	Prompt   bool
 }
 
-// Nudged says that somebody knows of a rebalance: the member looks for it by a heartbeat. It may be untrue and come at any time; what comes soon
-// after another is passed over.
+// Nudged says that somebody knows of a rebalance: the member looks for it by a heartbeat. It may be untrue and come at any time; those that come
+// soon after another share one heartbeat, after a pause.
 type Nudged struct{}
 
 // Tick says that time has passed.

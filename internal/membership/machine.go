@@ -77,7 +77,8 @@ type Machine struct {
 	contact     Time // when the last request was sent that the coordinator has answered: the session lasts at least from then
 	calm        Time // when one was sent whose answer told of no rebalance
 	heartbeatAt Time
-	nudgedAt    Time // before which no nudge counts
+	nudge       bool // one has come since the last heartbeat
+	nudgeAt     Time // before which it brings no heartbeat
 	retryAt     Time // for what the state sends
 	attempt     int
 	commitAt    Time

@@ -19,6 +19,9 @@ func (m *Machine) advanceStable() {
 	case m.again != (Reason{}) && m.now >= m.gatherBy && m.next.at == 0: // a round that is to come serves as well
 		m.becomeRevoking(m.again, Never)
 	default:
+		if m.nudge {
+			m.heartbeatAt = min(m.heartbeatAt, m.nudgeAt)
+		}
 		m.beat()
 	}
 }
@@ -33,19 +36,19 @@ func (m *Machine) beat() {
 		generation = m.round
 	}
 	m.heartbeatAt = m.now + m.pulse()
+	if m.nudge && m.state == Stable {
+		m.nudge, m.nudgeAt = false, m.now+nudgePause
+	}
 	m.send(slotGroup, Group, generation, min(m.cfg.Request, m.cfg.Session/2), wire.Heartbeat{Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID, Generation: generation})
 }
 
-// nudgePause is how long a nudge keeps others from being heard: so long as it takes a group to begin a round, and long enough for nudges
-// to be no burden to anybody.
+// nudgePause is the least time between two heartbeats that nudges ask for, so that nudges are no burden to anybody.
 const nudgePause = 200 * time.Millisecond
 
-// nudged has the next heartbeat sent now, or as soon as the one under way is answered. A member that is on its way into a round has no need for
-// it.
+// nudged owes the coordinator a heartbeat. A member that is joining has no need for one; one that syncs has, as the nudge may have overtaken
+// its assignment.
 func (m *Machine) nudged() {
-	if m.state == Stable && m.now >= m.nudgedAt {
-		m.heartbeatAt, m.nudgedAt = m.now, m.now+nudgePause
-	}
+	m.nudge = m.state == Stable || m.state == Syncing
 }
 
 // beaten is told how the group is. An answer that is about another generation than the present one says nothing.

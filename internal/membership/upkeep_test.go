@@ -487,7 +487,25 @@ func TestPartlyLost(t *testing.T) {
 	}
 }
 
-// A nudge brings the next heartbeat forward, and is passed over soon after another.
+// A nudge that overtakes the assignment, and one within the pause, each bring a heartbeat as soon as there can be one.
+func TestNudgesAreKept(t *testing.T) {
+	r := newRig(t, Config{Heartbeat: time.Minute, Session: 10 * time.Minute})
+	r.reply(wire.FindCoordinatorReply{Node: 1})
+	r.reply(wire.JoinReply{MemberID: "me", Generation: 1, Protocol: "c", Leader: "other"})
+	sync := r.out.Requests[0].ID
+	r.step(Nudged{})
+	if r.step(Replied{ID: sync, Body: wire.SyncReply{Assignment: assignment(t)}}); len(r.out.Requests) != 1 {
+		t.Fatal("no heartbeat follows the assignment")
+	}
+	first := r.now
+	r.reply(wire.HeartbeatReply{})
+	r.step(Nudged{})
+	if r.beat(); r.now != first+nudgePause {
+		t.Errorf("the next heartbeat is %v later, want %v", r.now-first, nudgePause)
+	}
+}
+
+// A nudge brings the next heartbeat forward, but not to right after that of another.
 func TestNudged(t *testing.T) {
 	r := newRig(t, Config{Heartbeat: time.Minute, Session: 10 * time.Minute})
 	r.stable()
