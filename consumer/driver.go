@@ -243,7 +243,9 @@ func (d *driver) step(in membership.Input) {
 	}
 	if out.Assigned != nil {
 		d.tell(out.Assigned, id)
-		d.nudges.learn(out.Assigned)
+		if d.nudges.learn(out.Assigned) {
+			defer d.step(membership.Nudged{})
+		}
 	}
 	if out.Callback != nil {
 		d.callBack(out.Callback)
@@ -350,6 +352,7 @@ func (d *driver) callBack(cb *membership.Callback) {
 		cancel(nil)
 		d.post(func() {
 			d.running = nil
+			d.endOvertaken()
 			if err != nil && cb.Kind == membership.Assign {
 				d.assignFailed(err)
 			}

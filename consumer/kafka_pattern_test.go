@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -241,10 +240,10 @@ func staticChanged(t *testing.T, c *realCluster) {
 	again := start(t, "b", cfg, nil)
 	again.waitOwned(6)
 	a.waitOwned(2)
-	// The member's events may not have the cause: this round can end before the first one's OnAssign has.
-	if log, err := os.ReadFile(c.Log(0)); !strings.Contains(string(log), "client reason: the group knows the member as it was") {
-		t.Errorf("nobody has noticed; it was chance (%v)", err)
-	}
+	again.sees("the round that its description asks for", func(e consumer.Event) bool {
+		r, ok := e.(consumer.RebalanceEnded)
+		return ok && r.Cause == "description"
+	})
 	again.closes()
 	a.closes()
 }

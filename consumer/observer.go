@@ -38,8 +38,7 @@ type RebalanceBegan struct {
 }
 
 // RebalanceEnded says that a rebalance is over for this member: the assignment was received, and the callbacks it asked for have
-// returned. There is one for each generation that the member was part of, also if nothing changed; but if the next generation is assigned
-// before the callbacks have returned, one event covers both, with the later generation and the earlier cause.
+// returned. There is one for each generation that the member was part of, also if nothing changed.
 type RebalanceEnded struct {
 	Generation int32
 	MemberID   string

@@ -14,7 +14,8 @@ import (
 // rebalances follows the member from one assignment to the next, for those who watch. It belongs to the driver's goroutine, but for what its
 // mutex guards.
 type rebalances struct {
-	now      *rebalance // under way
+	now      *rebalance   // under way
+	later    []*rebalance // begun while a callback of that one runs; all but the last have been assigned
 	plan     *plan
 	sequence []*membership.Callback
 
@@ -61,29 +62,64 @@ func (d *driver) noteRebalance(out *membership.Output) {
 	state := d.machine.State()
 	d.health.entered(state)
 	if r.now == nil && joins(state) {
-		_, generation := d.identity()
-		r.now = &rebalance{began: time.Now(), generation: generation, reason: d.machine.Reason()}
 		d.measures.joins()
-		d.observe(RebalanceBegan{Generation: generation, Cause: string(r.now.reason.Cause), Reason: r.now.reason.Text})
+		d.rebalanceBegan(d.newRebalance())
 	}
 	if out.Assigned != nil {
-		if r.now == nil {
-			r.now = &rebalance{began: time.Now()}
-		}
-		r.now.joined, r.now.assigned = time.Since(r.now.began), out.Assigned
-		if r.plan != nil && r.plan.group.Generation == out.Assigned.Generation {
-			r.now.plan = r.plan
-		}
-		r.plan = nil
-		if d.measures.assigned(r.now.plan); r.now.plan == nil {
-			d.measures.follow()
-		}
+		d.rebalanceAssigned(out.Assigned)
 	}
-	if r.now != nil && r.now.assigned != nil && d.running == nil {
+	switch {
+	case r.now == nil || r.now.assigned == nil:
+	case d.running == nil:
 		d.rebalanceEnded()
+		r.later = nil // a round that is still being joined counts from here, as no time is to count twice
 		if joins(state) {
 			d.noteRebalance(&membership.Output{})
 		}
+	case joins(state) && r.latest().assigned != nil:
+		r.later = append(r.later, d.newRebalance())
+	}
+}
+
+// latest is the rebalance that began last.
+func (r *rebalances) latest() *rebalance {
+	if n := len(r.later); n > 0 {
+		return r.later[n-1]
+	}
+	return r.now
+}
+
+func (d *driver) newRebalance() *rebalance {
+	_, generation := d.identity()
+	return &rebalance{began: time.Now(), generation: generation, reason: d.machine.Reason()}
+}
+
+func (d *driver) rebalanceBegan(r *rebalance) {
+	d.rebalances.now = r
+	d.observe(RebalanceBegan{Generation: r.generation, Cause: string(r.reason.Cause), Reason: r.reason.Text})
+}
+
+func (d *driver) rebalanceAssigned(a *membership.Assigned) {
+	all := &d.rebalances
+	if all.now == nil {
+		all.now = &rebalance{began: time.Now()}
+	}
+	r := all.latest()
+	r.joined, r.assigned = time.Since(r.began), a
+	if all.plan != nil && all.plan.group.Generation == a.Generation {
+		r.plan = all.plan
+	}
+	all.plan = nil
+	if d.measures.assigned(r.plan); r.plan == nil {
+		d.measures.follow()
+	}
+}
+
+// endOvertaken ends the rebalances that the group has left behind while a callback ran: the next callback is about the latest assignment.
+func (d *driver) endOvertaken() {
+	for r := &d.rebalances; len(r.later) > 0 && r.later[0].assigned != nil; r.later = r.later[1:] {
+		d.rebalanceEnded()
+		d.rebalanceBegan(r.later[0])
 	}
 }
 

@@ -2,11 +2,15 @@ package consumer_test
 
 import (
 	"context"
+	"fmt"
 	"reflect"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/embedded"
 	"github.com/assignkit/assignkit/internal/embedded/embeddedtest"
@@ -137,4 +141,46 @@ func (s *stuck) Assign(context.Context, *strategy.Group) (strategy.Assignment, e
 	s.asked.Add(1)
 	<-s.forever
 	return strategy.Assignment{}, nil
+}
+
+// Generations that go by while OnAssign runs are each reported, in order, with their own reason and partitions.
+func TestGenerationsDuringCallback(t *testing.T) {
+	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
+	var generation atomic.Int32
+	cluster.Fake().ControlKey(int16(kmsg.Heartbeat), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		generation.Store(r.(*kmsg.HeartbeatRequest).Generation)
+		return nil, nil, false
+	})
+	held, release := context.WithCancel(t.Context())
+	defer release()
+	cfg := config(cluster.Addrs(), "g", "orders")
+	cfg.Callbacks = callbacks.Funcs{OnAssign: func(context.Context, *callbacks.Assignment) error {
+		<-held.Done()
+		return nil
+	}}
+	a := start(t, "a", cfg, nil)
+	a.waitOwned(2)
+	for _, next := range []int32{2, 3} {
+		if err := a.Rejoin(fmt.Sprint("for ", next)); err != nil {
+			t.Fatal(err)
+		}
+		a.polls("the next generation", func() bool { return generation.Load() == next })
+	}
+	release()
+	var got []string
+	a.wait("three rebalances", func() bool {
+		got = nil
+		for _, e := range a.events {
+			switch e := e.(type) {
+			case consumer.RebalanceBegan:
+				got = append(got, e.Reason)
+			case consumer.RebalanceEnded:
+				got = append(got, fmt.Sprintf("%d adds %d", e.Generation, strategy.Count(e.Added)))
+			}
+		}
+		return len(got) >= 6
+	})
+	if want := []string{"1 adds 2", "for 2", "2 adds 0", "for 3", "3 adds 0"}; !reflect.DeepEqual(got[1:], want) {
+		t.Errorf("events %q, want %q", got[1:], want)
+	}
 }
