@@ -45,7 +45,7 @@ func TestExitCodes(t *testing.T) {
 
 // TestNoProgram has nothing to run.
 func TestNoProgram(t *testing.T) {
-	for _, args := range [][]string{nil, {"--"}, {"--", ""}} {
+	for _, args := range [][]string{{}, {"--"}, {"--", ""}} {
 		cmd := run.NewCommand(&iostreams.Streams{Err: io.Discard, Name: "assignctl"})
 		cmd.SetArgs(args)
 		cmd.SetErr(io.Discard)

@@ -105,13 +105,15 @@ func Silent(t testing.TB) string {
 	return l.Addr().String()
 }
 
-// Nobody returns an address at which connections are refused.
+// Nobody returns an address at which connections are refused. It is the near end of a connection that lasts as long as the test: a port that
+// was merely closed may be given to the next listener, of any process.
 func Nobody(t testing.TB) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}}
+	c, err := dialer.Dial("tcp", Silent(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = l.Close() }()
-	return l.Addr().String()
+	t.Cleanup(func() { _ = c.Close() })
+	return c.LocalAddr().String()
 }
