@@ -176,9 +176,11 @@ func (l *logged) Write(line []byte) (int, error) {
 	return l.text.Write(line)
 }
 
-// count counts the lines that say something.
-func (l *logged) count(what string) int {
+func (l *logged) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return strings.Count(l.text.String(), what)
+	return l.text.String()
 }
+
+// count counts the lines that say something.
+func (l *logged) count(what string) int { return strings.Count(l.String(), what) }

@@ -1,7 +1,6 @@
 package consumer_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -38,7 +37,7 @@ func TestCloseIsNoTrouble(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{1}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.RevokeTimeout = 50 * time.Millisecond
-	var logged bytes.Buffer // one record after another: the handler has a lock
+	var logged logged
 	cfg.Logger = slog.New(slog.NewTextHandler(&logged, nil))
 	entered, release := make(chan struct{}, 2), make(chan struct{})
 	a := start(t, "a", cfg, func(context.Context, *consumer.Message) error {

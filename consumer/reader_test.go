@@ -1,7 +1,6 @@
 package consumer_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -262,7 +261,7 @@ func TestReaderEndsInTheFuture(t *testing.T) {
 // Without an end it follows, and says when it has caught up.
 func TestReaderFollows(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5, 0}})
-	var logged bytes.Buffer // which one record at a time is written to
+	var logged logged
 	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders"})
 	cfg.Logger = slog.New(slog.NewTextHandler(&logged, nil))
 	r := read(t, cfg, nil)

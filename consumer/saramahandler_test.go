@@ -1,7 +1,6 @@
 package consumer_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -250,7 +249,7 @@ func TestSaramaHandlerMarks(t *testing.T) {
 	// A mark that was not committed can be taken back, also behind what another member has committed; one that was cannot.
 	slow := config(cluster.Addrs(), "g", "orders")
 	slow.CommitInterval = time.Hour
-	var logged bytes.Buffer
+	var logged logged
 	slow.Logger = slog.New(slog.NewTextHandler(&logged, nil))
 	b := saramaHandlerNew(t, "b", slow)
 	b.accept = func(s sarama.ConsumerGroupSession, _ sarama.ConsumerGroupClaim, r *sarama.ConsumerMessage) error {

@@ -31,7 +31,7 @@ func command(t *testing.T, streams *iostreams.Streams, args ...string) *options 
 		got = o
 		return nil
 	})
-	cmd.SetArgs(args)
+	cmd.SetArgs(append([]string{}, args...)) // given nil, cobra reads those of the test
 	if err := cmd.Execute(); err != nil {
 		t.Fatal(err)
 	}
