@@ -27,26 +27,30 @@ var jars = sync.OnceValues(func() (string, error) {
 	if _, err := exec.LookPath("java"); err != nil {
 		return "", fmt.Errorf("real brokers need Java 17 or newer on the path, such as OpenJDK: %w", err)
 	}
-	dir := os.Getenv("ASSIGNKIT_KAFKA_LIBS")
+	return installed(os.Getenv("ASSIGNKIT_KAFKA_LIBS"), Version)
+})
+
+// installed returns a folder that has the jars of a version: dir, or one in the system's cache if that is "".
+func installed(dir, version string) (string, error) {
 	if dir == "" {
 		cache, err := os.UserCacheDir()
 		if err != nil {
-			return "", fmt.Errorf("%w; name a folder for Kafka's jars in ASSIGNKIT_KAFKA_LIBS", err)
+			return "", fmt.Errorf("%w; name a folder for the jars of Kafka %s in ASSIGNKIT_KAFKA_LIBS", err, Version)
 		}
-		dir = filepath.Join(cache, "assignkit", "kafka-"+Version)
+		dir = filepath.Join(cache, "assignkit", "kafka-"+version)
 	}
-	server := filepath.Join(dir, "kafka_2.13-"+Version+".jar")
+	server := filepath.Join(dir, "kafka_2.13-"+version+".jar")
 	if _, err := os.Stat(server); err == nil {
 		return dir, nil
 	}
-	if err := install(dir, Version); err != nil {
+	if err := install(dir, version); err != nil {
 		return "", err
 	}
 	if _, err := os.Stat(server); err != nil {
 		return "", fmt.Errorf("kafka is not in %s, although it was installed there: %w", dir, err)
 	}
 	return dir, nil
-})
+}
 
 // install has Maven copy the jars into a new folder, which becomes dir when it is complete.
 func install(dir, version string) error {

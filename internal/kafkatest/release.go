@@ -14,15 +14,9 @@ func (c Config) jars() (string, error) {
 	if c.Release == "" {
 		return jars()
 	}
-	cache, err := os.UserCacheDir()
+	dir, err := installed("", c.Release)
 	if err != nil {
 		return "", err
-	}
-	dir := filepath.Join(cache, "assignkit", "kafka-"+c.Release)
-	if _, err := os.Stat(filepath.Join(dir, "kafka_2.13-"+c.Release+".jar")); err != nil {
-		if err := install(dir, c.Release); err != nil {
-			return "", err
-		}
 	}
 	// Releases before 4.0 bring a binding to log4j, which would win over slf4j-simple and, having no configuration, log nothing.
 	bindings, err := filepath.Glob(filepath.Join(dir, "slf4j-*4j*.jar"))
