@@ -154,11 +154,6 @@ func (c *Cluster) Produce(t testing.TB, records ...Record) {
 	conf.Producer.RequiredAcks = sarama.WaitForAll
 	conf.Producer.Partitioner = sarama.NewManualPartitioner
 	conf.Metadata.Retry.Max = 0 // what does not exist, is not waited for
-	producer, err := sarama.NewSyncProducer(c.Addrs(), conf)
-	if err != nil {
-		t.Fatalf("producing: %v", err)
-	}
-	defer func() { _ = producer.Close() }() // every record was answered
 	messages := make([]*sarama.ProducerMessage, len(records))
 	for i, r := range records {
 		messages[i] = &sarama.ProducerMessage{Topic: r.Topic, Partition: r.Partition, Value: sarama.StringEncoder(r.Value), Headers: r.Headers, Timestamp: r.Time}
@@ -166,7 +161,7 @@ func (c *Cluster) Produce(t testing.TB, records ...Record) {
 			messages[i].Key = sarama.StringEncoder(r.Key)
 		}
 	}
-	if err := producer.SendMessages(messages); err != nil {
+	if err := c.inside.Send(conf, messages); err != nil {
 		if errs, ok := err.(sarama.ProducerErrors); ok && len(errs) > 0 { //nolint:errorlint // Sarama returns it as it is
 			t.Fatalf("producing %d of %d records failed; to %s-%d: %v", len(errs), len(records), errs[0].Msg.Topic, errs[0].Msg.Partition, errs[0].Err)
 		}

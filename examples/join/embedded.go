@@ -131,12 +131,7 @@ func (s *stage) produce(list []*sarama.ProducerMessage) error {
 	conf := s.cluster.Config("shop")
 	conf.Producer.Return.Successes = true
 	conf.Producer.Partitioner = sarama.NewHashPartitioner
-	producer, err := sarama.NewSyncProducer(s.cluster.Addrs(), conf)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = producer.Close() }() // every record was answered
-	return producer.SendMessages(list)
+	return s.cluster.Send(conf, list)
 }
 
 // compare prints what was joined, and fails if that is not what a join of everything at once gives.

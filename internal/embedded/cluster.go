@@ -139,6 +139,25 @@ func (c *Cluster) Produce(ctx context.Context, topic string, partition int32, re
 	return ctx.Err()
 }
 
+// Send produces messages, each once, by a producer with that configuration. Its errors are those of [sarama.SyncProducer.SendMessages].
+func (c *Cluster) Send(conf *sarama.Config, messages []*sarama.ProducerMessage) error {
+	client, err := sarama.NewClient(c.Addrs(), conf)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = client.Close() }()
+	// Where two partitions open a connection at once, Sarama may take it for broken, close it, and send again what has arrived already.
+	for _, b := range client.Brokers() {
+		_ = b.Open(conf) // the producer says what is wrong
+	}
+	producer, err := sarama.NewSyncProducerFromClient(client)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = producer.Close() }() // every record was answered
+	return producer.SendMessages(messages)
+}
+
 // produce appends one batch.
 func (c *Cluster) produce(topic string, partition int32, records int) error {
 	first, err := c.client.GetOffset(topic, partition, sarama.OffsetNewest)

@@ -41,6 +41,9 @@ func (c *Cluster) Client() *Client {
 		c.t.Fatal(err)
 	}
 	c.t.Cleanup(func() { _ = client.Close() })
+	for _, b := range client.Brokers() {
+		_ = b.Open(client.Config()) // now, as Sarama may break a connection that two goroutines open at once, and then produce twice
+	}
 	admin, err := sarama.NewClusterAdminFromClient(client) // which closing would close
 	if err != nil {
 		c.t.Fatal(err)
