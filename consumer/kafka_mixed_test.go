@@ -66,9 +66,10 @@ func mixed(t *testing.T, c *realCluster, a common, leader string) {
 	}
 	var ours *member
 	var others []func()
+	var killJava func()
 	join := map[string]func(){
 		"ours":   func() { ours = start(t, "ours", configured("ours"), nil) },
-		"java":   func() { others = append(others, c.java(t, "java", group, topic, records, a.java)) },
+		"java":   func() { killJava = c.java(t, "java", group, topic, records, a.java) },
 		"franz":  func() { others = append(others, c.franz(t, "franz", group, topic, records, a.franz)) },
 		"sarama": func() { others = append(others, c.sarama(t, "sarama", group, topic, records, a.sarama)) },
 	}
@@ -103,6 +104,7 @@ func mixed(t *testing.T, c *realCluster, a common, leader string) {
 		leave()
 	}
 	ours.closes()
+	killJava() // last, or who leaves after it may wait in a join until its session is over
 	records.add("ours", ours.handled()...)
 	records.add("second", second.handled()...)
 	var repeats []string

@@ -41,12 +41,12 @@ func TestKafkaReader(t *testing.T) {
 	t.Run("transactions", func(t *testing.T) {
 		c.Create(t, "txn", 1)
 		cfg := readerConfig(k.Addrs(), consumer.Range{Topic: "txn", To: now})
-		kafkaTransact(t, k, c, "a", 2, sarama.SyncProducer.CommitTxn)
+		kafkaTransact(t, c, "a", 2, sarama.SyncProducer.CommitTxn)
 		ends(t, cfg, []int64{0, 1}, 3)
-		kafkaTransact(t, k, c, "b", 2, sarama.SyncProducer.AbortTxn)
+		kafkaTransact(t, c, "b", 2, sarama.SyncProducer.AbortTxn)
 		ends(t, cfg, []int64{0, 1, 3, 4}, 6)
 		ends(t, committed(cfg), []int64{0, 1}, 6)
-		kafkaTransact(t, k, c, "c", 2, nil)
+		kafkaTransact(t, c, "c", 2, nil)
 		c.Produce(t, "txn", 0, "behind it")
 		ends(t, cfg, []int64{0, 1, 3, 4, 6, 7, 8}, 9)
 		ends(t, committed(cfg), []int64{0, 1}, 6)
@@ -125,14 +125,9 @@ func TestKafkaReader(t *testing.T) {
 }
 
 // kafkaTransact writes records to the topic txn in a transaction, and ends it; a nil end leaves it open.
-func kafkaTransact(t *testing.T, k *kafkatest.Cluster, c *kafkatest.Client, id string, records int, end func(sarama.SyncProducer) error) {
+func kafkaTransact(t *testing.T, c *kafkatest.Client, id string, records int, end func(sarama.SyncProducer) error) {
 	t.Helper()
-	conf := kafkatest.ClientConfig()
-	conf.Producer.Transaction.ID, conf.Producer.Idempotent, conf.Net.MaxOpenRequests = id, true, 1
-	p, err := sarama.NewSyncProducer(k.Addrs(), conf)
-	if err != nil {
-		t.Fatal(err)
-	}
+	p := c.Transactional(t, id)
 	t.Cleanup(func() { _ = p.Close() })
 	if err := p.BeginTxn(); err != nil {
 		t.Fatal(err)

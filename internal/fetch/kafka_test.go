@@ -56,12 +56,7 @@ func (k *kafka) send(p sarama.SyncProducer, topic string, partition int32, value
 // transact appends records to partition 0 in a transaction.
 func (k *kafka) transact(id string, end func(sarama.SyncProducer) error, topic string, values ...[]byte) {
 	k.t.Helper()
-	conf := kafkatest.ClientConfig()
-	conf.Producer.Transaction.ID, conf.Producer.Idempotent, conf.Net.MaxOpenRequests = id, true, 1
-	p, err := sarama.NewSyncProducer(k.Addrs(), conf)
-	if err != nil {
-		k.t.Fatal(err)
-	}
+	p := k.Transactional(k.t, id)
 	defer p.Close()
 	if err := p.BeginTxn(); err != nil {
 		k.t.Fatal(err)

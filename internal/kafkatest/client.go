@@ -56,6 +56,23 @@ func (c *Cluster) Client() *Client {
 	return &Client{Client: client, Admin: admin, Producer: producer, replicas: int16(len(c.brokers))}
 }
 
+// Transactional returns a producer with a transactional id, which the caller closes.
+func (c *Client) Transactional(t testing.TB, id string) sarama.SyncProducer {
+	t.Helper()
+	// Until a group has been asked for there is no __consumer_offsets, on which Sarama spends all its retries when it looks for any coordinator.
+	coordinator, err := c.Coordinator(id)
+	if err != nil {
+		t.Fatal(err)
+	}
+	conf := ClientConfig()
+	conf.Producer.Transaction.ID, conf.Producer.Idempotent, conf.Net.MaxOpenRequests = id, true, 1
+	p, err := sarama.NewSyncProducer([]string{coordinator.Addr()}, conf)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
 // Create creates a topic that all brokers have, and waits until it can be written to. Settings are name=value.
 func (c *Client) Create(t testing.TB, topic string, partitions int32, settings ...string) {
 	t.Helper()
