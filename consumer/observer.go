@@ -38,7 +38,8 @@ type RebalanceBegan struct {
 }
 
 // RebalanceEnded says that a rebalance is over for this member: the assignment was received, and the callbacks it asked for have
-// returned. There is one for each generation that the member was part of, also if nothing changed.
+// returned. There is one for each generation that the member was part of, also if nothing changed. Generations that go by while one callback runs end
+// when it has returned, so their times overlap, and what they change is Added and Removed of the last one.
 type RebalanceEnded struct {
 	Generation int32
 	MemberID   string

@@ -44,6 +44,7 @@ type rebalance struct {
 	reason     membership.Reason
 	joined     time.Duration
 	assigned   *membership.Assigned // nil until it was received
+	member     string               // the id under which it was
 	plan       *plan                // nil: another member led
 	added      []strategy.TopicPartition
 	removed    []strategy.TopicPartition
@@ -72,7 +73,7 @@ func (d *driver) noteRebalance(out *membership.Output) {
 	case r.now == nil || r.now.assigned == nil:
 	case d.running == nil:
 		d.rebalanceEnded()
-		r.later = nil // a round that is still being joined counts from here, as no time is to count twice
+		r.later = nil // a round that is still being joined counts from here
 		if joins(state) {
 			d.noteRebalance(&membership.Output{})
 		}
@@ -106,6 +107,7 @@ func (d *driver) rebalanceAssigned(a *membership.Assigned) {
 	}
 	r := all.latest()
 	r.joined, r.assigned = time.Since(r.began), a
+	r.member, _ = d.identity()
 	if all.plan != nil && all.plan.group.Generation == a.Generation {
 		r.plan = all.plan
 	}
@@ -142,12 +144,11 @@ func (d *driver) rebalanceEnded() {
 		}
 	}
 	ended := RebalanceEnded{
-		Generation: r.assigned.Generation, Assignor: r.assigned.Protocol, Leader: r.plan != nil, LeaderID: r.assigned.Leader,
+		Generation: r.assigned.Generation, MemberID: r.member, Assignor: r.assigned.Protocol, Leader: r.plan != nil, LeaderID: r.assigned.Leader,
 		Cause: string(r.reason.Cause), Reason: r.reason.Text, Began: r.began, Joined: r.joined, Took: time.Since(r.began),
 		Assigned: strategy.ByTopic(r.assigned.Partitions), Added: strategy.ByTopic(r.added), Removed: strategy.ByTopic(r.removed),
 		Decision: r.plan.decision(),
 	}
-	ended.MemberID, _ = d.identity()
 	d.observe(ended)
 	d.recorder.record(&ended, d.rebalances.takeReturned(), r.plan)
 	d.rebalances.now, d.rebalances.sequence = nil, nil
