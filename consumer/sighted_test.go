@@ -241,3 +241,14 @@ func TestFewerPartitionsSeen(t *testing.T) {
 		}
 	}
 }
+
+// A partition that a broker does not tell of is deleted only if that cannot be because the broker is behind, or refuses.
+func TestUnknownIsNotDeleted(t *testing.T) {
+	l := newLooker(t, []string{"behind", "missing", "refused", "without-id"}, Pattern{})
+	l.sees(there(is("behind", 2, 1), is("without-id", 2, 0)), "refused")
+	for topic, want := range map[string]bool{"behind": false, "refused": false, "missing": true, "without-id": true} {
+		if got := len(l.deleted([]strategy.TopicPartition{{Topic: topic, Partition: 3}})) > 0; got != want {
+			t.Errorf("%s: deleted is %t", topic, got)
+		}
+	}
+}

@@ -220,19 +220,34 @@ func (t *topics) confirm(ctx context.Context, parts []strategy.TopicPartition) (
 		names = append(names, tp.Topic)
 	}
 	// However recent the last look is, a partition that it lacks may be more recent.
-	for lacks := len(t.unknown(parts)) > 0; lacks || !t.fresh(names) || t.doubtful(names); lacks = false {
+	ask := len(t.unknown(parts)) > 0 || !t.fresh(names) || t.doubtful(names)
+	for left := confirmLooks; ask && left > 0; left-- {
 		s, err := t.ask(ctx, names)
 		if err != nil {
 			t.driver.log.Debug("it is not known whether topics were deleted", "error", err)
 			return nil
 		}
 		t.take(s, false)
-		if t.doubtful(names) {
+		if ask = t.doubtful(names); ask {
 			t.lookup.hangUp() // so that another broker is asked, if there are several
 		}
 	}
 	t.tellNow()
-	return t.unknown(parts)
+	return t.deleted(parts)
+}
+
+// confirmLooks bounds how often confirm asks: brokers that refuse or are behind leave a doubt as it is.
+const confirmLooks = 4
+
+// deleted returns those of the partitions that are unknown for no other reason. A topic with an id loses none, so there a broker is behind; if
+// the id is a new one, the member has lost them by that.
+func (t *topics) deleted(parts []strategy.TopicPartition) []strategy.TopicPartition {
+	unknown := t.unknown(parts)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.DeleteFunc(unknown, func(p strategy.TopicPartition) bool {
+		return t.known[p.Topic].id != (topicID{}) || t.unseen[p.Topic]
+	})
 }
 
 // unknown returns those of the partitions that were not there at the last look.

@@ -145,5 +145,6 @@ func (m *Machine) callbackDone(in CallbackDone) {
 		for _, p := range c.Partitions {
 			delete(m.high, p)
 		}
+		m.forgetVanished()
 	}
 }

@@ -65,7 +65,7 @@ type Machine struct {
 	known     []TopicCount        // sorted
 	ids       map[string][16]byte // of subscribed topics, as last known
 	ended     map[string]bool     // topics that the member has something of, and does not subscribe to as they do not exist
-	shrunk    map[string]int32    // partitions left of subscribed topics whose last change took some away
+	vanished  set                 // of what it has or is assigned: seen to be deleted
 	baseline  []TopicCount        // of subscribed topics when the last join was sent
 	overdue   Time                // when the follow-up of the member's plan should have come, 0 for none to come
 	plan      []planned           // that the member made as the leader of round
@@ -100,7 +100,7 @@ func New(cfg Config) (*Machine, error) {
 		return nil, err
 	}
 	m := &Machine{cfg: cfg, generation: strategy.NoGeneration, seen: strategy.NoGeneration,
-		ids: map[string][16]byte{}, ended: map[string]bool{}, shrunk: map[string]int32{}, userData: map[string][]byte{}, high: map[strategy.TopicPartition]wire.Offset{}, doubtful: map[strategy.TopicPartition]int64{}}
+		ids: map[string][16]byte{}, ended: map[string]bool{}, userData: map[string][]byte{}, high: map[strategy.TopicPartition]wire.Offset{}, doubtful: map[strategy.TopicPartition]int64{}}
 	for _, o := range cfg.Offers {
 		m.userData[o.Name] = o.UserData
 	}

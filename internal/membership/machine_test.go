@@ -202,7 +202,7 @@ func TestGone(t *testing.T) {
 
 // A partition that is assigned before the member has seen it is not gone, also in a topic that was once deleted.
 func TestUnseenIsNotGone(t *testing.T) {
-	for _, looks := range [][]int32{{}, {1}, {2, 0, 1}} {
+	for _, looks := range [][]int32{{}, {1}, {2, 0, 1}, {2, 1}, {2, 0}} {
 		r := newRig(t, Config{})
 		for _, n := range looks {
 			r.knows(n)
@@ -212,6 +212,30 @@ func TestUnseenIsNotGone(t *testing.T) {
 		if c := r.out.Callback; c == nil || len(c.Partitions) != 2 || len(c.Gone) > 0 {
 			t.Errorf("after %v: %+v", looks, c)
 		}
+	}
+}
+
+// A member that is rid of a deleted topic keeps what it is given of its successor, also before it has seen that.
+func TestSuccessorIsNotLost(t *testing.T) {
+	r := newRig(t, Config{})
+	round := func(generation int32, partitions ...int32) {
+		r.reply(wire.JoinReply{MemberID: "me", Generation: generation, Protocol: "c", Leader: "other"})
+		r.reply(wire.SyncReply{Assignment: assignment(t, partitions...)})
+		if c := r.out.Callback; c != nil {
+			r.step(CallbackDone{ID: c.ID})
+		}
+	}
+	r.stable()
+	r.step(Metadata{Topics: []TopicCount{{Topic: "t", Partitions: 2, ID: [16]byte{1}}}})
+	round(2, 0, 1)
+	r.step(Metadata{})
+	round(3)
+	round(4, 0, 1)
+	if len(r.out.Start) != 2 {
+		t.Fatal(r.m.Describe())
+	}
+	if r.step(Metadata{Topics: []TopicCount{{Topic: "t", Partitions: 2, ID: [16]byte{2}}}}); r.out.Callback != nil {
+		t.Errorf("%+v", r.out.Callback)
 	}
 }
 

@@ -53,17 +53,29 @@ func (m *Machine) learn(topics []TopicCount) {
 	m.watch()
 }
 
-// noticeShrunk notes the topics that have fewer partitions than before, or none, until they have more again.
+// noticeShrunk notes which of the member's partitions topics have lost since the look before.
 func (m *Machine) noticeShrunk(before []TopicCount) {
-	maps.DeleteFunc(m.shrunk, func(topic string, left int32) bool {
-		n, _ := m.count(topic)
-		return n > left || !m.subscribes(topic)
-	})
 	for _, t := range before {
 		if n, _ := m.count(t.Topic); n < t.Partitions {
-			m.shrunk[t.Topic] = n
+			went := func(p strategy.TopicPartition) bool { return p.Topic == t.Topic && p.Partition >= n }
+			m.vanished = m.vanished.plus(m.announced.plus(m.assigned).filter(went))
 		}
 	}
+	m.forgetVanished()
+}
+
+// forgetVanished drops what is known of deleted partitions and topics once the member is rid of them. If it is given some of that name again,
+// they are a successor's, which it may not have seen yet.
+func (m *Machine) forgetVanished() {
+	m.vanished = m.vanished.filter(func(p strategy.TopicPartition) bool {
+		n, _ := m.count(p.Topic)
+		return p.Partition >= n && (m.announced.has(p) || m.assigned.has(p))
+	})
+	maps.DeleteFunc(m.ids, func(topic string, _ [16]byte) bool {
+		of := func(p strategy.TopicPartition) bool { return p.Topic == topic }
+		_, exists := m.count(topic)
+		return !exists && !slices.ContainsFunc(m.announced, of) && !slices.ContainsFunc(m.assigned, of)
+	})
 }
 
 // noticeRecreated loses what the member had of topics whose like-named successors it has now. Offsets of the one say nothing about the
@@ -84,11 +96,7 @@ func (m *Machine) noticeRecreated() {
 // gone says whether a partition of a topic that is subscribed to, or was, has been seen to go. That the member does not know of it is not enough:
 // the leader assigns new partitions before the others have looked.
 func (m *Machine) gone(p strategy.TopicPartition) bool {
-	if m.ended[p.Topic] {
-		return true
-	}
-	left, ok := m.shrunk[p.Topic]
-	return ok && m.subscribes(p.Topic) && p.Partition >= left
+	return m.ended[p.Topic] || m.subscribes(p.Topic) && m.vanished.has(p)
 }
 
 func (m *Machine) subscribes(topic string) bool {
