@@ -1,72 +1,89 @@
 package strategy
 
-// patch changes the claims of members that gain or lose a little into what they are to have: topics that nothing happens to are taken
+// A patcher changes the claims of members that gain or lose a little into what they are to have: topics that nothing happens to are taken
 // over. It is what makes an answer to a rebalance that moves little cheap.
-func (t *Table) patch(owner []int32, p *difference) [][]TopicPartitions {
-	if !p.few || len(p.changed) == 0 {
-		return nil
-	}
-	lists := make([][]TopicPartitions, len(p.touched))
-	w := patcher{table: t, owner: owner}
-	for m, changes := range t.byMember(owner, p) {
-		if len(changes) > 0 {
-			w.member, w.changes, w.topic = int32(m), changes, 0
-			lists[m] = w.list(t.Group.Members[m].Owned)
-		}
-	}
-	return lists
-}
-
-// byMember sorts the changed partitions by the members that are patched; those that change hands between two stand with both.
-func (t *Table) byMember(owner []int32, p *difference) [][]int32 {
-	concerns := func(i int32, f func(m int32)) {
-		if was := t.owner[i]; was >= 0 && !p.anew[was] {
-			f(was)
-		}
-		if now := owner[i]; now >= 0 && !p.anew[now] {
-			f(now)
-		}
-	}
-	counts, total := make([]int32, len(p.touched)), int32(0)
-	for _, i := range p.changed {
-		concerns(i, func(m int32) { counts[m]++; total++ })
-	}
-	all, lists := make([]int32, total), make([][]int32, len(p.touched))
-	for m, n := range counts {
-		lists[m], all = all[:0:n], all[n:]
-	}
-	for _, i := range p.changed {
-		concerns(i, func(m int32) { lists[m] = append(lists[m], i) })
-	}
-	return lists
-}
-
-// A patcher merges the claims of one member after the other with their changes, both in the order of topics and partitions.
 type patcher struct {
-	table *Table
-	owner []int32
-	lists numberLists
-
-	member  int32
-	changes []int32 // that are still to come
-	topic   int32   // of the next one
-	out     []TopicPartitions
+	topics  []Topic
+	changes []change          // of one member after the other, each in the order of topics and partitions
+	entries []TopicPartitions // room for the lists that are still to come
+	lists   numberLists
 }
 
-func (w *patcher) list(owned []TopicPartitions) []TopicPartitions {
-	w.out = make([]TopicPartitions, 0, min(len(owned)+len(w.changes), len(w.table.Group.Topics)))
-	for w.seek(); len(w.changes) > 0; w.seek() {
-		name := w.table.Group.Topics[w.topic].Name
+// A change is a partition that a member loses if it claims it, and gains if not.
+type change struct{ topic, partition int32 }
+
+// newPatcher sorts the changed partitions by the members that are patched; those that change hands between two stand with both.
+func (t *Table) newPatcher(owner []int32, drafts []draft, changed []int32) patcher {
+	w := patcher{topics: t.Group.Topics}
+	changes, entries := int32(0), 0
+	for m := range drafts {
+		if d := &drafts[m]; !d.anew && d.gains+d.losses > 0 {
+			d.change, changes = changes, changes+d.gains+d.losses
+			entries += min(len(t.Group.Members[m].Owned)+int(d.gains), len(w.topics))
+		}
+	}
+	w.changes, w.entries = make([]change, changes), make([]TopicPartitions, entries)
+	topic := int32(0)
+	for _, i := range changed {
+		for i >= t.base[topic+1] {
+			topic++
+		}
+		for _, m := range [2]int32{t.owner[i], owner[i]} {
+			if m >= 0 && !drafts[m].anew {
+				w.changes[drafts[m].change] = change{topic, i - t.base[topic]}
+				drafts[m].change++
+			}
+		}
+	}
+	return w
+}
+
+// next merges a member's claims with its changes.
+func (w *patcher) next(d *draft, owned []TopicPartitions) []TopicPartitions {
+	changes, out, n := w.changes[d.change-d.gains-d.losses:d.change], w.entries, 0
+	for len(changes) > 0 {
+		same := 1
+		for same < len(changes) && changes[same].topic == changes[0].topic {
+			same++
+		}
+		name := w.topics[changes[0].topic].Name
 		k, found := searchTopic(owned, name)
-		w.out = append(w.out, owned[:k]...)
-		owned = owned[k:]
+		if k > 0 {
+			n += copy(out[n:], owned[:k])
+		}
 		var had []int32
-		if found {
+		if owned = owned[k:]; found {
 			had, owned = owned[0].Partitions, owned[1:]
 		}
-		w.merge(w.topic, had)
+		if list := merge(w.lists.empty(len(had)+same), had, changes[:same]); len(list) > 0 {
+			out[n].Topic, out[n].Partitions = name, list
+			n++
+		}
+		changes = changes[same:]
 	}
-	return append(w.out, owned...)
+	n += copy(out[n:], owned)
+	w.entries = out[n:]
+	return out[:n:n]
+}
+
+// merge writes the partitions that a member had of one topic, with its changes in that topic, where there is room for both.
+func merge(room, had []int32, changes []change) []int32 {
+	list, n, k := room[:cap(room)], 0, 0
+	for _, c := range changes {
+		for ; k < len(had) && had[k] < c.partition; k, n = k+1, n+1 {
+			list[n] = had[k]
+		}
+		if k < len(had) && had[k] == c.partition {
+			k++
+		} else {
+			list[n] = c.partition
+			n++
+		}
+	}
+	if k < len(had) {
+		n += copy(list[n:], had[k:])
+	}
+	return list[:n:n]
 }
 
 // searchTopic finds a topic in a sorted list, or where it would stand. It mostly is near the beginning.
@@ -87,44 +104,6 @@ func searchTopic(list []TopicPartitions, name string) (at int, found bool) {
 		}
 	}
 	return from, from < len(list) && list[from].Topic == name
-}
-
-// seek finds the topic of the next change.
-func (w *patcher) seek() {
-	if len(w.changes) == 0 {
-		return
-	}
-	for w.changes[0] >= w.table.base[w.topic+1] {
-		w.topic++
-	}
-}
-
-// merge writes one topic: the partitions that the member had, with its changes in that topic.
-func (w *patcher) merge(topic int32, had []int32) {
-	base, end := w.table.base[topic], w.table.base[topic+1]
-	n := 0
-	for n < len(w.changes) && w.changes[n] < end {
-		n++
-	}
-	changes := w.changes[:n]
-	w.changes = w.changes[n:]
-	list := w.lists.empty(len(had) + n)
-	for _, i := range changes {
-		p := i - base
-		for len(had) > 0 && had[0] < p {
-			list = append(list, had[0])
-			had = had[1:]
-		}
-		if len(had) > 0 && had[0] == p {
-			had = had[1:] // it is lost
-		}
-		if w.owner[i] == w.member {
-			list = append(list, p)
-		}
-	}
-	if list = append(list, had...); len(list) > 0 {
-		w.out = append(w.out, TopicPartitions{Topic: w.table.Group.Topics[topic].Name, Partitions: list[:len(list):len(list)]})
-	}
 }
 
 // numberLists makes lists of numbers, several in one piece of memory where they are short: there are many.
