@@ -27,7 +27,7 @@ func (t *Table) promised() *Group {
 func (t *Table) expectations() map[int32]int32 {
 	var expects map[int32]int32
 	for m := range t.Group.Members {
-		if t.Group.Members[m].Draining {
+		if t.Group.Members[m].Draining || len(t.Group.Members[m].Expecting) == 0 {
 			continue
 		}
 		t.eachOf(t.Group.Members[m].Expecting, func(i int32) {
@@ -40,6 +40,9 @@ func (t *Table) expectations() map[int32]int32 {
 			}
 			expects[i] = int32(m)
 		})
+	}
+	if len(expects) == 0 {
+		return nil
 	}
 	releasing := map[int32]bool{} // by who owns them
 	for m := range t.Group.Members {

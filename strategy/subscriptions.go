@@ -38,11 +38,7 @@ func (t *Table) Readers(topic int) []int32 {
 	if t.reads.topics == nil {
 		return t.reads.ready
 	}
-	list := t.Subscribers(topic)
-	if !t.reads.draining {
-		return list
-	}
-	return t.notDraining(list)
+	return t.notDraining(t.Subscribers(topic))
 }
 
 // Subscriptions returns all of [Table.Subscribers] in one list: topic t has members[start[t]:start[t+1]]. Both are nil if every member
@@ -50,6 +46,9 @@ func (t *Table) Readers(topic int) []int32 {
 func (t *Table) Subscriptions() (start, members []int32) { return t.reads.start, t.reads.subscribers }
 
 func (t *Table) notDraining(list []int32) []int32 {
+	if !t.reads.draining {
+		return list
+	}
 	live := make([]int32, 0, len(list))
 	for _, m := range list {
 		if !t.Group.Members[m].Draining {
@@ -68,7 +67,7 @@ func (t *Table) subscribe() (sorted bool) {
 	members := t.Group.Members
 	numbers := make([][]int32, len(members))
 	search := nameSearch{names: &t.names}
-	var distinct []int // members whose lists are told apart from the others' at once
+	distinct := make([]int, 0, 8) // members whose lists are told apart from the others' at once
 	uniform, draining := true, false
 	for i := range members {
 		draining = draining || members[i].Draining
@@ -88,7 +87,7 @@ func (t *Table) subscribe() (sorted bool) {
 			}
 			numbers[i] = t.names.known(list)
 		}
-		if len(distinct) < 8 {
+		if len(distinct) < cap(distinct) {
 			distinct = append(distinct, i)
 		}
 		uniform = uniform && len(numbers[i]) == len(t.Group.Topics)
@@ -99,10 +98,7 @@ func (t *Table) subscribe() (sorted bool) {
 		t.invert()
 		return true
 	}
-	t.reads.everybody = make([]int32, len(members))
-	for i := range t.reads.everybody {
-		t.reads.everybody[i] = int32(i)
-	}
+	t.reads.everybody = upTo(len(members))
 	t.reads.ready = t.notDraining(t.reads.everybody)
 	return true
 }
@@ -154,49 +150,55 @@ func (t *Table) invert() {
 	t.reads.start, t.reads.subscribers = start, subscribers
 }
 
-// A reader tells which topics a member subscribes to, quickly if it is asked for them in ascending order.
+// A reader tells which topics a member subscribes to, quickly if they are in a row or it is asked for them in ascending order.
 type reader struct {
-	all    bool
-	topics []int32
-	at     int // in topics, where the last one asked for stands or would stand
+	first, row int32   // its first topic, and how many there are if they are in a row; otherwise 0
+	topics     []int32 // if they are not
+	at         int     // in topics, behind the last one asked for
 }
 
 func (t *Table) reader(member int32) reader {
 	if t.reads.topics == nil {
-		return reader{all: true}
+		return reader{row: int32(len(t.Group.Topics))}
 	}
-	return reader{topics: t.reads.topics[member]}
+	topics := t.reads.topics[member]
+	if len(topics) == 0 {
+		return reader{}
+	}
+	if n := int32(len(topics)); topics[n-1]-topics[0] == n-1 {
+		return reader{first: topics[0], row: n}
+	}
+	return reader{first: topics[0], topics: topics}
 }
 
 // next guesses which topic will be asked for, if the last one was topic and the one before step less.
 func (r *reader) next(topic, step int32) int32 {
-	switch {
-	case r.all:
-		return topic + step
-	case topic < 0 && len(r.topics) > 0:
-		return r.topics[0]
-	case r.at+1 < len(r.topics):
-		return r.topics[r.at+1]
+	if r.at < len(r.topics) {
+		return r.topics[r.at]
 	}
 	return topic + step
 }
 
-func (r *reader) topic(n int32) bool {
-	if r.all {
-		return true
+// reads says whether the member subscribes to a topic.
+func (r *reader) reads(topic int32) bool {
+	return uint32(topic-r.first) < uint32(r.row) || r.lists(topic)
+}
+
+func (r *reader) lists(topic int32) bool {
+	topics, at := r.topics, r.at
+	if at > 0 && topics[at-1] >= topic {
+		at = 0
 	}
-	if r.at > 0 && r.topics[r.at-1] >= n {
-		r.at = 0
+	for near := min(at+8, len(topics)); at < near && topics[at] < topic; {
+		at++
 	}
-	for range 8 {
-		if r.at == len(r.topics) || r.topics[r.at] >= n {
-			break
-		}
+	if at < len(topics) && topics[at] < topic {
+		ahead, _ := slices.BinarySearch(topics[at:], topic)
+		at += ahead
+	}
+	found := at < len(topics) && topics[at] == topic
+	if r.at = at; found {
 		r.at++
 	}
-	if r.at < len(r.topics) && r.topics[r.at] < n {
-		ahead, _ := slices.BinarySearch(r.topics[r.at:], n)
-		r.at += ahead
-	}
-	return r.at < len(r.topics) && r.topics[r.at] == n
+	return found
 }

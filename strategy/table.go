@@ -22,6 +22,7 @@ type Table struct {
 	// that who has a table hands this group on.
 	Group *Group
 
+	own   Group   // what Group points to
 	base  []int32 // of each topic, and the number of partitions at the end
 	owner []int32 // of each partition: a member, NoOwner, Disputed, or gone(member)
 
@@ -57,9 +58,8 @@ func Tabulate(g *Group) (*Table, error) {
 		t.subscribe()
 	}
 	t.resolve()
-	own := *t.Group
-	own.table = t
-	t.Group = &own
+	t.own = *t.Group
+	t.own.table, t.Group = t, &t.own
 	return t, nil
 }
 
@@ -170,37 +170,45 @@ func (t *Table) resolve() {
 
 // claim enters one member's claims.
 func (t *Table) claim(member int32, disputes *disputes) {
-	m := &t.Group.Members[member]
-	reads := t.reader(member)
+	owned, reader := t.Group.Members[member].Owned, t.reader(member)
 	tidy := true
-	topic, step := int32(NoOwner), int32(1)
-	for k := range m.Owned {
-		claim := &m.Owned[k]
-		n := t.names.guess(reads.next(topic, step), claim.Topic)
-		if n < 0 {
-			tidy = false
-			continue
-		}
-		tidy = tidy && n > topic && len(claim.Partitions) > 0
-		step, topic = n-topic, n
-		mine := member
-		if !reads.topic(n) {
-			mine, tidy = gone(member), false
-		}
-		base, count := t.base[n], t.base[n+1]-t.base[n]
-		for _, p := range claimFree(t.owner[base:base+count], claim.Partitions, mine) {
-			tidy = false
-			if p < 0 || p >= count {
+	topic, step := reader.first-1, int32(1)
+	for k := range owned {
+		claim := &owned[k]
+		n := reader.next(topic, step)
+		if !t.names.is(n, claim.Topic) {
+			if n = t.names.find(claim.Topic); n < 0 {
+				tidy = false
 				continue
 			}
-			if o := &t.owner[base+p]; *o == NoOwner {
-				*o = mine
-			} else if *o != mine {
-				*o = t.compare(*o, mine, base+p, disputes)
-			}
+		}
+		step, topic = n-topic, n
+		mine := member
+		if !reader.reads(n) {
+			mine = gone(member)
+		}
+		rest := claimFree(t.owner[t.base[n]:t.base[n+1]], claim.Partitions, mine)
+		if len(rest) > 0 || step <= 0 || mine < 0 || len(claim.Partitions) == 0 {
+			tidy = false
+			t.contest(n, rest, mine, disputes)
 		}
 	}
 	t.tidy[member] = tidy
+}
+
+// contest enters claims on a topic that may be anything.
+func (t *Table) contest(topic int32, claims []int32, mine int32, disputes *disputes) {
+	base, count := t.base[topic], t.base[topic+1]-t.base[topic]
+	for _, p := range claims {
+		if p < 0 || p >= count {
+			continue
+		}
+		if o := &t.owner[base+p]; *o == NoOwner {
+			*o = mine
+		} else if *o != mine {
+			*o = t.compare(*o, mine, base+p, disputes)
+		}
+	}
 }
 
 // claimFree enters claims on a topic for as long as they are what nearly all are: ascending, and on partitions that nobody has. It returns the rest.

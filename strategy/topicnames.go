@@ -59,9 +59,8 @@ func eight(s string) uint64 {
 func (n *topicNames) slot(mark uint64) int { return int(mark * 0x9E3779B97F4A7C15 >> n.shift) }
 
 // find returns the number of the topic with this name, or -1.
-func (n *topicNames) find(name string) int32 { return n.marked(mark(name), name) }
-
-func (n *topicNames) marked(m uint64, name string) int32 {
+func (n *topicNames) find(name string) int32 {
+	m := mark(name)
 	for at := n.slot(m); n.slots[at] != 0; at = (at + 1) & (len(n.slots) - 1) {
 		if i := n.slots[at] - 1; n.marks[i] == m && n.names[i] == name {
 			return i
@@ -72,10 +71,15 @@ func (n *topicNames) marked(m uint64, name string) int32 {
 
 // guess is find for a name that probably is that of the topic guessed.
 func (n *topicNames) guess(guess int32, name string) int32 {
-	if uint(guess) < uint(len(n.names)) && n.names[guess] == name {
+	if n.is(guess, name) {
 		return guess
 	}
-	return n.marked(mark(name), name)
+	return n.find(name)
+}
+
+// is says whether there is a topic with this number and this name. Loops over all claims call it and then find: guess is too long to be inlined.
+func (n *topicNames) is(number int32, name string) bool {
+	return uint(number) < uint(len(n.names)) && n.names[number] == name
 }
 
 // A nameSearch looks up one list of names after the other.
@@ -83,11 +87,41 @@ type nameSearch struct {
 	names *topicNames
 	marks []uint64 // memory to use
 	lists numberLists
+	every []int32 // 0, 1, 2 and so on
+}
+
+// run returns the numbers of names that are those of topics in a row, as all are, or all with one prefix; false if they are not.
+func (s *nameSearch) run(names []string) (numbers []int32, ok bool) {
+	if len(names) == 0 {
+		return nil, false
+	}
+	known := s.names.names
+	from := int(s.names.guess(0, names[0]))
+	to := from + len(names)
+	if from < 0 || to > len(known) || known[to-1] != names[len(names)-1] || !slices.Equal(known[from:to], names) {
+		return nil, false
+	}
+	if s.every == nil {
+		s.every = upTo(len(known))
+	}
+	return s.every[from:to:to], true
+}
+
+// upTo lists the numbers below n.
+func upTo(n int) []int32 {
+	list := make([]int32, n)
+	for i := range list {
+		list[i] = int32(i)
+	}
+	return list
 }
 
 // all returns the numbers of names that are sorted and all known, false if it cannot tell. Where most topics are named this takes a
 // third of the time of looking up each: one pass without a branch that depends on the names, then one that makes sure.
 func (s *nameSearch) all(names []string) (numbers []int32, ok bool) {
+	if numbers, ok = s.run(names); ok {
+		return numbers, true
+	}
 	n := s.names
 	if len(names) > len(n.names) || len(names)*8 < len(n.names) {
 		return nil, false

@@ -58,12 +58,9 @@ func (w *withholder) noteUnits(a *Assignment) {
 	}
 }
 
-// waits says whether partition number i must not go to member yet, and for the sake of which other partition, if any.
-func (w *withholder) waits(member, i int32) (wait bool, with int32) {
-	if w.elsewhere(member, i) {
-		return true, NoOwner
-	}
-	if w.provider == nil || w.table.Owner(int(i)) == int(member) {
+// waitsForUnit says whether partition number i, which nobody else owns, must not go to member yet, and for the sake of which other partition.
+func (w *withholder) waitsForUnit(member, i int32) (wait bool, with int32) {
+	if w.table.Owner(int(i)) == int(member) {
 		return false, NoOwner // what a member keeps need not wait for the rest of its unit
 	}
 	cause, ok := w.units[w.unit(member, i)]
@@ -75,71 +72,89 @@ func (w *withholder) waits(member, i int32) (wait bool, with int32) {
 
 // filter returns list without what has to wait, and whether anything has to. Topics of which nothing has to are taken over as they are.
 func (w *withholder) filter(member int32, list []TopicPartitions) (left []TopicPartitions, some bool) {
-	mine := w.table.Group.Members[member].Owned
-	if !w.table.tidy[member] {
+	t := w.table
+	mine := t.Group.Members[member].Owned
+	if !t.tidy[member] {
 		mine = nil
 	}
-	at, step := int32(NoOwner), int32(1)
-	for k, tp := range list {
-		var kept bool
-		if mine, kept = passKept(mine, &tp); kept {
-			if some {
-				left = append(left, tp)
-			}
+	taken, at, step := 0, int32(NoOwner), int32(1) // entries of list before taken are in left, or left out
+	for k := range list {
+		tp := &list[k]
+		if n := keptAt(mine, tp); n >= 0 {
+			mine = mine[n+1:]
 			continue
 		}
-		if n := w.table.names.guess(at+step, tp.Topic); n >= 0 {
-			step, at = n-at, n
-			if partitions := w.partitions(member, n, tp.Partitions); len(partitions) < len(tp.Partitions) {
-				if !some {
-					left, some = append(make([]TopicPartitions, 0, len(list)), list[:k]...), true
-				}
-				if tp.Partitions = partitions; len(partitions) == 0 {
-					continue
-				}
+		if len(mine) > 0 && mine[0].Topic == tp.Topic {
+			mine = mine[1:]
+		}
+		n := at + step
+		if !t.names.is(n, tp.Topic) {
+			if n = t.names.find(tp.Topic); n < 0 {
+				continue
 			}
 		}
-		if some {
-			left = append(left, tp)
+		step, at = n-at, n
+		if w.provider == nil && allFree(t.owner[t.base[n]:t.base[n+1]], tp.Partitions, member) {
+			continue
+		}
+		partitions := w.partitions(member, n, tp.Partitions)
+		if len(partitions) == len(tp.Partitions) {
+			continue
+		}
+		if left == nil && (taken < k || len(partitions) > 0) {
+			left = make([]TopicPartitions, 0, len(list)-taken)
+		}
+		left, taken = append(left, list[taken:k]...), k+1
+		if len(partitions) > 0 {
+			left = append(left, TopicPartitions{Topic: tp.Topic, Partitions: partitions})
 		}
 	}
-	if len(left) == 0 {
-		left = nil
+	if taken == 0 {
+		return nil, false
 	}
-	return left, some
+	return append(left, list[taken:]...), true
 }
 
-// passKept says whether tp is the next of a member's own claims, or soon after it: nothing in it is held elsewhere. It returns the claims behind
-// it.
-func passKept(mine []TopicPartitions, tp *TopicPartitions) ([]TopicPartitions, bool) {
+// keptAt finds tp itself among the next few of a member's own claims, or returns -1. Nothing in such a one is held elsewhere.
+func keptAt(mine []TopicPartitions, tp *TopicPartitions) int {
+	if len(tp.Partitions) == 0 {
+		return -1
+	}
 	for k := range min(len(mine), 3) {
-		own := &mine[k]
-		if len(own.Partitions) == len(tp.Partitions) && len(tp.Partitions) > 0 && &own.Partitions[0] == &tp.Partitions[0] && own.Topic == tp.Topic {
-			return mine[k+1:], true
+		if own := &mine[k]; len(own.Partitions) == len(tp.Partitions) && &own.Partitions[0] == &tp.Partitions[0] && own.Topic == tp.Topic {
+			return k
 		}
 	}
-	if len(mine) > 0 && mine[0].Topic == tp.Topic {
-		mine = mine[1:]
+	return -1
+}
+
+// allFree says whether all listed partitions of a topic are the member's or nobody's. Which of both cannot be foreseen, so there is no branch on it.
+func allFree(owner, list []int32, member int32) bool {
+	for _, p := range list {
+		if uint(p) >= uint(len(owner)) || int64(owner[p]-member)*int64(owner[p]-NoOwner) != 0 {
+			return false
+		}
 	}
-	return mine, false
+	return true
 }
 
 // partitions is filter for one topic.
 func (w *withholder) partitions(member, topic int32, list []int32) []int32 {
 	base, count := w.table.base[topic], w.table.base[topic+1]-w.table.base[topic]
-	owner := w.table.owner[base : base+count]
-	left, copied := list, false
-	for k, p := range list {
-		if uint(p) < uint(len(owner)) && owner[p] != member && (owner[p] != NoOwner || w.provider != nil) {
-			if wait, with := w.waits(member, base+p); wait {
-				w.held = append(w.held, heldBack{base + p, member, with})
-				if !copied {
-					left, copied = append(w.lists.empty(len(list)), list[:k]...), true
-				}
-				continue
+	left := w.lists.empty(len(list))
+	if cap(w.held)-len(w.held) < len(list) {
+		w.held = slices.Grow(w.held, max(len(list), len(w.held), 64))
+	}
+	for _, p := range list {
+		wait, with := false, int32(NoOwner)
+		if uint32(p) < uint32(count) {
+			if wait = w.elsewhere(member, base+p); !wait && w.provider != nil {
+				wait, with = w.waitsForUnit(member, base+p)
 			}
 		}
-		if copied {
+		if wait {
+			w.held = append(w.held, heldBack{base + p, member, with})
+		} else {
 			left = append(left, p)
 		}
 	}
