@@ -62,7 +62,7 @@ func (n *network) keepOwned(c int32, live []uint64, open bool) {
 // that crosses from the classes not reached to the members reached could travel on to a cheaper place. If
 // all is placed, low ≤ load ≤ high, and every choice of the tied units is equally good: a block.
 func (n *network) split(classes, members []int32) {
-	todo := []block{{classes: classes, members: members}}
+	todo := append(make([]block, 0, 8), block{classes: classes, members: members})
 	for len(todo) > 0 {
 		j := todo[len(todo)-1]
 		todo = todo[:len(todo)-1]

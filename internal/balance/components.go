@@ -303,7 +303,7 @@ func (w *walker) lists(j block) []block {
 		j.members[sm[k]] = m
 		sm[k]++
 	}
-	parts := make([]block, w.componentN)
+	parts := w.problem.memory.blocks.take(int(w.componentN))
 	a, b := int32(0), int32(0)
 	for i := range parts {
 		parts[i] = block{j.classes[a:sc[i]], j.members[b:sm[i]], int32(i) == w.sinkAt}

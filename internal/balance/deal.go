@@ -1,113 +1,158 @@
 package balance
 
-// deal gives the pooled partitions, topic by topic, to the members below their quota in turn.
+// A dealer gives pooled partitions to receivers, the members below their quota, in turn.
+type dealer struct {
+	*placement
+	before    int32 // the member whose turn was last
+	receivers int32 // in the ring
+
+	floor  int32 // no receiver has fewer of the topic at hand
+	looked int32 // at how many receivers, since the floor was found
+}
+
+// deal gives out the pooled partitions, topic by topic.
 func (s *placement) deal(topics, members []int32) {
 	if s.ring == nil {
 		s.ring, s.seen = s.problem.memory.int32s(s.problem.Members), s.problem.memory.int32s(s.problem.Members)
 	}
-	first, last := int32(-1), int32(-1)
+	d, first := dealer{placement: s}, int32(0)
 	for _, m := range members {
-		if s.owned[m] < s.quota[m] {
-			if last >= 0 {
-				s.ring[last] = m
-			} else {
-				first = m
-			}
-			last = m
-		}
-	}
-	if first < 0 {
-		return
-	}
-	s.ring[last] = first
-	for k, t := range topics {
-		if s.pooled[k] == 0 {
+		if s.owned[m] >= s.quota[m] {
 			continue
 		}
-		from, to := s.bases[t], s.bases[t+1]
-		if s.pooled[k] == to-from && !s.racks {
-			last = s.dealAll(from, to, last)
+		if d.receivers == 0 {
+			first = m
 		} else {
-			last = s.dealSome(from, to, s.pooled[k], last)
+			s.ring[d.before] = m
+		}
+		d.before = m
+		d.receivers++
+	}
+	if d.receivers == 0 {
+		return
+	}
+	s.ring[d.before] = first
+	for k, t := range topics {
+		from, to := s.bases[t], s.bases[t+1]
+		switch {
+		case s.pooled[k] == 0:
+		case d.receivers == 1:
+			d.dealAlone(s.owner[from:to], s.pooled[k])
+		case s.pooled[k] == to-from && !s.racks:
+			d.dealAll(d.dealRounds(s.owner[from:to]))
+		default:
+			d.dealSome(from, to, s.pooled[k])
 		}
 	}
 }
 
-// dealAll deals a topic of which nobody has anything. before is the member whose turn was last.
-func (s *placement) dealAll(from, to, before int32) int32 {
-	owner := s.owner[from:to]
+// dealAlone gives what is pooled of a topic to the only receiver.
+func (d *dealer) dealAlone(owner []int32, pooled int32) {
+	d.owned[d.before] += pooled
+	for i := len(owner) - 1; pooled > 0; i-- {
+		if owner[i] == None {
+			owner[i] = d.before
+			pooled--
+		}
+	}
+}
+
+// dealRounds deals whole rounds of a topic of which nobody has anything, as long as all receivers want more. It returns the rest.
+func (d *dealer) dealRounds(owner []int32) []int32 {
+	size := int(d.receivers)
+	if len(owner) < 3*size {
+		return owner
+	}
+	rounds, m := int32(len(owner)/size), d.before
+	for i := range size {
+		m = d.ring[m]
+		owner[i], rounds = m, min(rounds, d.quota[m]-d.owned[m]-1)
+	}
+	for _, m := range owner[:size] {
+		d.owned[m] += rounds
+	}
+	dealt := owner[:int(rounds)*size]
+	for n := size; n < len(dealt); n *= 2 {
+		copy(dealt[n:], dealt[:n])
+	}
+	return owner[len(dealt):]
+}
+
+// dealAll deals partitions of a topic one by one, without regard to what receivers have of it.
+func (d *dealer) dealAll(owner []int32) {
+	ring, before := d.ring, d.before
+	owned, quota := d.owned[:len(ring)], d.quota[:len(ring)]
 	for i := range owner {
-		m := s.ring[before]
+		m := ring[before]
 		owner[i] = m
-		if s.owned[m]++; s.owned[m] == s.quota[m] {
-			s.ring[before] = s.ring[m]
+		if owned[m]++; owned[m] == quota[m] {
+			ring[before] = ring[m]
+			d.receivers--
 		} else {
 			before = m
 		}
 	}
-	return before
+	d.before = before
 }
 
 // dealSome deals what is pooled of a topic. It looks a little ahead for a receiver in the right rack that has little of it.
-func (s *placement) dealSome(from, to, pooled, before int32) int32 {
-	owner := s.owner[from:to]
-	alone := s.ring[before] == before
-	if !alone {
-		for _, m := range owner {
-			if m >= 0 {
-				s.seen[m]++
-			}
-		}
-	}
-	for i, o := range owner {
-		if o != None {
+func (d *dealer) dealSome(from, to, pooled int32) {
+	owner, seen := d.owner[from:to], d.seen
+	tally(seen, owner)
+	d.floor, d.looked = 0, 0
+	for i := 0; pooled > 0; i++ {
+		if owner[i] != None {
 			continue
 		}
-		best := before
-		if !alone {
-			best = s.choose(from+int32(i), before)
-		}
-		m := s.ring[best]
-		owner[i] = m
-		s.seen[m]++
-		if s.owned[m]++; s.owned[m] == s.quota[m] {
-			s.ring[best] = s.ring[m]
-			before = best
-		} else {
-			before = m
-		}
-		if pooled--; pooled == 0 && alone {
-			s.seen[m] = 0
-			break
+		best := d.choose(from + int32(i))
+		m := d.ring[best]
+		owner[i], d.before = m, m
+		seen[m]++
+		pooled--
+		if d.owned[m]++; d.owned[m] == d.quota[m] {
+			d.ring[best], d.before = d.ring[m], best
+			d.receivers--
 		}
 	}
-	if !alone {
-		for _, m := range owner {
-			s.seen[m] = 0
-		}
-	}
-	return before
+	untally(seen, owner)
 }
 
 // choose returns the member before the one in the ring that should get the partition at i.
-func (s *placement) choose(i, before int32) int32 {
-	ahead := 16
-	if s.racks {
+func (d *dealer) choose(i int32) int32 {
+	ahead := int32(16)
+	if d.racks {
 		ahead = 64
 	}
-	best, value := before, int32(1<<30)
-	for b, n := before, 0; n < ahead && value > 0; n++ {
-		m := s.ring[b]
-		v := s.seen[m]
-		if s.racks && s.problem.misses(i, m) {
-			v += 1 << 28
-		}
-		if v < value {
-			best, value = b, v
-		}
-		if b = m; b == before {
-			break
-		}
+	if d.looked >= d.receivers { // looking at all costs no more than what was spent in vain
+		d.findFloor()
 	}
+	ring, seen := d.ring, d.seen
+	best, value := d.before, int32(1<<30)
+	for b, n := d.before, min(ahead, d.receivers); n > 0; n-- {
+		m := ring[b]
+		if v := seen[m]; v < value {
+			if d.racks && d.misses(i, m) {
+				v += 1 << 28
+			}
+			if v <= d.floor {
+				return b
+			}
+			if v < value {
+				best, value = b, v
+			}
+		}
+		b = m
+	}
+	d.looked += ahead
 	return best
+}
+
+// findFloor looks how few a receiver has of the topic at hand.
+func (d *dealer) findFloor() {
+	m, floor := d.before, int32(1<<30)
+	for range d.receivers {
+		m = d.ring[m]
+		floor = min(floor, d.seen[m])
+	}
+	d.floor, d.looked = floor, 0
 }

@@ -31,7 +31,7 @@
 // # Method
 //
 // Where all subscriptions are equal and all capacities one, loads follow from a formula (equal.go), and partitions are dealt
-// in time linear in their number (place.go).
+// in time linear in their number (place.go, deal.go).
 //
 // Otherwise partitions are units that flow from topics to members. Topics with equal subscribers are merged
 // (classes.go). Loads are an optimal semi-matching with capacities (Harvey, Ladner, Lovász, Tamir), which is a
@@ -42,15 +42,15 @@
 // optimal, and in each strong component of the residual network by itself (components.go). Searches
 // (search.go) treat sixty-four nodes at a time.
 //
-// Small groups are then put, partition by partition, into one network in which every objective is a convex cost of
-// arcs, and cycles of negative cost are cancelled until there is none (exchange.go, refine.go; queue.go
-// where that takes long); where nobody owns anything, groups of equal topics and members take their places (groups.go).
-// Parts of the group that have nothing to exchange and are as good as a simple bound allows are left out (parts.go). Large groups get
-// swaps (smooth.go, racks.go).
+// Small groups are then put, partition by partition, into one network in which every objective is a convex cost of arcs (exchange.go, refine.go).
+// Left out of it are parts of the group that have nothing to exchange and are as good as a simple bound allows (parts.go), and what the dual of the
+// fewest moves rules out (prices.go); where nobody owns anything, groups of equal topics and members take their places (groups.go). Where node labels
+// can be guessed well, the network is solved by shortest paths (paths.go); elsewhere cycles of negative cost are cancelled until there is none
+// (queue.go). Large groups get swaps (smooth.go, racks.go).
 //
 // # Budget
 //
 // Work is counted in steps of the algorithm, never in time. When the budget ends, the best assignment so far is completed
 // (greedy.go): it is never less balanced than one that gives each partition in turn to the subscriber with the cheapest
-// next unit. Placing partitions and that greedy assignment are not counted.
+// next unit. Placing partitions, that greedy assignment and making the network of a small group are not counted.
 package balance

@@ -1,9 +1,6 @@
 package balance
 
-import (
-	"math"
-	"slices"
-)
+import "math"
 
 // An exchange is the whole problem as a network small enough for exact work on the later objectives. Units flow from
 // lots (the partitions of a topic with the same racks) over lanes to members, where a topic has several lots over a
@@ -13,7 +10,6 @@ import (
 type exchange struct {
 	memory *memory
 	nodes  int
-	pairs  int // at most
 	sink   int32
 	arcs   []arc
 	sides
@@ -24,8 +20,7 @@ type exchange struct {
 	mark   []int32
 	queue
 	guesser
-	beside int64 // voluntary moves in topics that are no lots
-	loads  int32 // arc that leads from member 0; those of the others follow
+	loads int32 // arc that leads from member 0; those of the others follow
 }
 
 // A lot is a set of partitions of one topic that differ in their owners alone; lanes are its arcs.
@@ -33,7 +28,7 @@ type lot struct {
 	topic      int32
 	partitions []int32
 	lanes      []lane
-	takers     int32 // members that lanes lead to
+	takers     int32 // of its topic
 }
 
 type lane struct{ member, arc int32 }
@@ -79,87 +74,22 @@ func (x *exchange) update(i int32) {
 	}
 }
 
-// passes is how often settle lowers labels along all arcs before it leaves the rest to finish. Mostly that is enough, and quick.
-var passes = 64
-
-// settle cancels negative cycles until there are none (true) or the work is used up.
+// settle makes the flow optimal and returns true, unless the work is used up first.
 func (x *exchange) settle(work *meter) bool {
 	x.costs, x.tails = x.memory.int64s(2*len(x.arcs)), x.memory.int32s(2*len(x.arcs))
 	for i := range x.arcs {
 		x.tails[2*i], x.tails[2*i+1] = x.arcs[i].from, x.arcs[i].to
 		x.update(int32(i))
 	}
-	x.label, x.mark = x.memory.int64s(x.nodes), x.memory.int32s(x.nodes)
-	x.parent, x.up = x.memory.int32s(x.nodes), x.memory.int32s(x.nodes)
-	x.uproot()
-	few := 3 // the guess is good where labels are wrong along fewer than this part of the arcs
-	x.guess()
-	if x.pairs > 0 && !x.gives {
-		few = 16 // it knows nothing of racks, only of moves
-	}
-	if x.begin() <= len(x.arcs)/few {
-		return x.finish(work)
-	}
-	clear(x.label)
-	for range passes {
-		work.spend(4*len(x.arcs) + 2*x.nodes)
-		if work.empty() {
-			return false
-		}
-		if !x.relax() {
+	x.link()
+	x.label = x.memory.int64s(x.nodes)
+	if x.near && work.left > routeWork*int64(len(x.arcs)+x.nodes) { // what little work there is goes further with cycles, each of which is a gain
+		if x.guess(); x.route(work) {
 			return true
 		}
-		if x.cancel(work) {
-			x.uproot()
-			if slices.Min(x.label) < math.MinInt64/4 {
-				clear(x.label)
-			}
-		}
 	}
 	x.guess()
-	x.begin()
-	return x.finish(work)
-}
-
-// relax lowers labels along all arcs once and tells whether any changed.
-func (x *exchange) relax() (changed bool) {
-	label := x.label
-	for side := 0; side+1 < len(x.costs); side += 2 {
-		from, to := x.tails[side], x.tails[side+1]
-		if v := label[from] + x.costs[side]; v < label[to] {
-			label[to], x.parent[to], x.up[to], changed = v, int32(side), from, true
-		}
-		if v := label[to] + x.costs[side+1]; v < label[from] {
-			label[from], x.parent[from], x.up[from], changed = v, int32(side+1), to, true
-		}
-	}
-	return changed
-}
-
-// uproot forgets along which sides nodes were lowered.
-func (x *exchange) uproot() {
-	fill(x.parent, -1)
-	fill(x.up, -1)
-}
-
-// cancel finds the cycles among the parents, all of negative cost and without a common node, and sends along them.
-func (x *exchange) cancel(work *meter) (found bool) {
-	clear(x.mark)
-	for v := range int32(x.nodes) {
-		if x.mark[v] != 0 {
-			continue
-		}
-		u := v
-		for u >= 0 && x.mark[u] == 0 {
-			x.mark[u] = v + 1
-			u = x.up[u]
-		}
-		if u >= 0 && x.mark[u] == v+1 {
-			x.send(u, work)
-			found = true
-		}
-	}
-	return found
+	return x.cancelCycles(work)
 }
 
 // send moves as many units along the cycle through v as lower the cost: each unit more costs twice the squares on

@@ -13,6 +13,7 @@ func (s *placement) divide(members []int32, excess int) {
 	if s.end == nil {
 		s.end = s.problem.memory.int32s(s.problem.Members)
 		fill(s.end, -1)
+		s.runs, s.highest = s.problem.memory.runs.take(len(s.problem.Partitions)), s.problem.memory.int32s(len(s.problem.Partitions))
 	}
 	at := int32(0)
 	for _, m := range members {
@@ -60,14 +61,13 @@ func (s *placement) giveUp(members []int32, receivers int32) {
 		}
 		s.end[m] = -1
 	}
-	s.runs = runs
 }
 
 // dropMisses gives up partitions in the wrong rack first; it returns what the member still has.
 func (s *placement) dropMisses(mine []item, m int32, off *int32) []item {
 	kept := mine[:0]
 	for _, it := range mine {
-		if *off > 0 && s.problem.misses(it.at, m) {
+		if *off > 0 && s.misses(it.at, m) {
 			s.owner[it.at] = None
 			s.pooled[it.topic]++
 			*off--
@@ -127,12 +127,11 @@ func (s *placement) dropLevel(mine []item, runs []run, off int32) int32 {
 			off--
 		}
 		if r.to-r.from == b && b > 0 {
-			highest = append(highest, j)
+			highest = append(highest, int32(j))
 		}
 	}
-	s.highest = highest
 	if off > 8 {
-		slices.SortStableFunc(highest, func(x, y int) int {
+		slices.SortStableFunc(highest, func(x, y int32) int {
 			return cmp.Compare(s.pooled[runs[x].topic], s.pooled[runs[y].topic])
 		})
 		for _, j := range highest[:off] {

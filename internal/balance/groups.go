@@ -55,14 +55,7 @@ func (s *placement) fresh() bool {
 // group finds the groups: members in the order of their first ones, then topics.
 func (g *grouping) group() {
 	p := g.problem
-	reads := make([][]byte, p.Members)
-	for t, n := range p.Partitions {
-		if n > 0 {
-			for _, m := range p.subscribers(int32(t), nil) {
-				reads[m] = append32(reads[m], int32(t))
-			}
-		}
-	}
+	reads := g.topicsOfMembers()
 	place := make(map[string]int32)
 	g.groupOf = p.memory.int32s(p.Members)
 	for m, key := range reads {
@@ -101,6 +94,25 @@ func (g *grouping) group() {
 	}
 }
 
+// topicsOfMembers lists the topics with partitions that each member subscribes to, as keys with room for three more numbers.
+func (g *grouping) topicsOfMembers() [][]byte {
+	p := g.problem
+	counts := p.memory.int32s(p.Members)
+	tally(counts, p.Subscribers[p.Start[0]:p.Start[len(p.Partitions)]])
+	keys, room := make([][]byte, p.Members), make([]byte, 4*(len(p.Subscribers)+3*p.Members))
+	for m, n := range counts {
+		keys[m], room = room[:0:4*(n+3)], room[4*(n+3):]
+	}
+	for t, n := range p.Partitions {
+		if n > 0 {
+			for _, m := range p.subscribers(int32(t), nil) {
+				keys[m] = append32(keys[m], int32(t))
+			}
+		}
+	}
+	return keys
+}
+
 // takersOf lists the groups of members that may have partitions of a topic, ascending.
 func (g *grouping) takersOf(list []int32, t int32) []int32 {
 	block := g.bounds.block
@@ -124,10 +136,15 @@ func (g *grouping) build() {
 	x.lots = p.memory.lots.take(lots)
 	x.sizes = p.Partitions
 	x.tied = true
+	lanes := 0
+	for _, takers := range g.takers {
+		lanes += len(takers)
+	}
+	x.arcs = p.memory.arcs.take(lanes + groups)[:0]
 	have, load := p.memory.int32s(groups), p.memory.int32s(groups)
 	for i, topics := range g.topics {
 		l := &x.lots[i]
-		l.topic = topics[0]
+		l.topic, l.lanes = topics[0], p.memory.lanes.take(len(g.takers[i]))[:0]
 		for _, t := range topics {
 			for _, m := range g.owner[g.bases[t]:g.bases[t+1]] {
 				have[g.groupOf[m]]++
@@ -164,22 +181,28 @@ func (g *grouping) divideUp(r *Result) {
 			for _, lane := range g.x.lots[i].lanes {
 				after := before + g.x.arcs[lane.arc].flow
 				members := g.members[lane.member]
-				size := int32(len(members))
 				units := turn(after) - turn(before)
-				for i, m := range members {
-					n := units / size
-					if (int32(i)-next[lane.member]+size)%size < units%size { // one more, in turn
-						n++
-					}
-					for range n {
-						g.owner[at] = m
-						at++
-					}
-					r.Loads[m] += n
+				if before = after; units > 0 {
+					next[lane.member] = shareOut(g.owner[at:at+units], members, next[lane.member], r.Loads)
+					at += units
 				}
-				next[lane.member] = (next[lane.member] + units) % size
-				before = after
 			}
 		}
 	}
+}
+
+// shareOut gives partitions to members evenly, what is left over to those from the first on, and returns whose turn is next.
+func shareOut(owner, members []int32, first int32, loads []int32) (next int32) {
+	size := int32(len(members))
+	each, rest := int32(len(owner))/size, int32(len(owner))%size
+	for i, m := range members {
+		n := each
+		if turn := int32(i) - first; turn >= 0 && turn < rest || turn+size < rest {
+			n++
+		}
+		fill(owner[:n], m)
+		owner = owner[n:]
+		loads[m] += n
+	}
+	return (first + rest) % size
 }

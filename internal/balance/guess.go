@@ -5,10 +5,10 @@ type guesser struct {
 	sizes []int32 // partitions of each topic
 	moves int64   // weight
 	tied  bool    // loads are bounded, and nothing else is asked of them
-	gives bool    // found by guess: some member gives up partitions
+	near  bool    // the guess is likely to be near the optimum: racks and spread are the only costs, and the lots of a part have the same takers
 }
 
-// guess sets the labels that finish begins with. They leave little to do where topics are spread evenly and few partitions move: a unit less costs
+// guess sets the labels that a search begins with. They leave little to do where topics are spread evenly and few partitions move: a unit less costs
 // a lot as much as the next one would cost an even part, and a member that gives up some would save a move with each.
 func (x *exchange) guess() {
 	clear(x.label)
@@ -32,7 +32,6 @@ func (x *exchange) guessMembers() {
 	for i := range x.lots {
 		for _, lane := range x.lots[i].lanes {
 			if a := &x.arcs[lane.arc]; a.flow < a.owned {
-				x.gives = true
 				tail := &x.arcs[x.loads+lane.member]
 				x.label[tail.from] = -x.moves
 				pass = pass || tail.flow < tail.high

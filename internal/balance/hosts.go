@@ -19,7 +19,7 @@ type hostSearch struct {
 // evenHosts finds the least sum of the hosts' squares and tells whether it changed any load.
 func (n *network) evenHosts() (changed bool) {
 	h := &hostSearch{network: n, hostOf: make([]int32, n.memberN), blockAt: make([]int32, n.classN)}
-	for g, group := range hostGroups(numbers(n.problem.Members), n.problem.Host) {
+	for g, group := range hostGroups(n.problem.memory.numbers(n.problem.Members), n.problem.Host) {
 		sum, list := int64(0), make([]int32, len(group))
 		for i, caller := range group {
 			m := n.number[caller]
@@ -35,7 +35,7 @@ func (n *network) evenHosts() (changed bool) {
 	}
 	h.from = make([]int32, int(n.classN+n.memberN)+len(h.sum))
 	fill(h.from, unreached)
-	n.focus(numbers(int(n.classN)), numbers(int(n.memberN)))
+	n.focus(n.problem.memory.numbers(int(n.classN)), n.problem.memory.numbers(int(n.memberN)))
 	copy(n.newMembers, n.inMembers)
 	copy(n.newClasses, n.inClasses)
 	done := make([]bool, len(h.sum))

@@ -2,8 +2,15 @@ package balance
 
 import "sync"
 
-// A memory is what a call of Solve works in, and the next one works in again. Nothing of a result is in it. A nil one takes from the heap.
+// A memory is what a call of Solve works in, and the next one works in again. Nothing of a result is in it.
 type memory struct {
+	problem   Problem
+	placement placement
+	network   network
+
+	levels      arena[[]uint64]
+	blocks      arena[block]
+	runs        arena[run]
 	ints        arena[int32]
 	longs       arena[int64]
 	masks       arena[uint64]
@@ -17,31 +24,31 @@ type memory struct {
 	arcs        arena[arc]
 	links       arena[link]
 	items       arena[item]
+	holdings    arena[holding]
+	reached     arena[reached]
 }
 
 var memories = sync.Pool{New: func() any { return new(memory) }}
 
-// borrow returns a copy of the problem that has a memory, and what gives that back.
-func (p *Problem) borrow() (own *Problem, giveBack func()) {
+// borrow returns a copy of the problem that has a memory, which has to be given back.
+func (p *Problem) borrow() *Problem {
 	m := memories.Get().(*memory)
-	c := *p
-	c.memory = m
-	return &c, func() {
-		m.ints.free()
-		m.longs.free()
-		m.masks.free()
-		m.bools.free()
-		m.words.free()
-		m.classWords.free()
-		m.memberWords.free()
-		m.lists.free()
-		m.lots.free()
-		m.lanes.free()
-		m.arcs.free()
-		m.links.free()
-		m.items.free()
-		memories.Put(m)
+	m.problem = *p
+	m.problem.memory = m
+	return &m.problem
+}
+
+// giveBack frees the memory, which forgets the caller's lists.
+func (m *memory) giveBack() {
+	clear(m.lists.block)
+	m.problem, m.placement, m.network = Problem{}, placement{}, network{}
+	for _, a := range [...]interface{ free() }{
+		&m.ints, &m.longs, &m.masks, &m.bools, &m.words, &m.classWords, &m.memberWords, &m.lists, &m.levels, &m.blocks, &m.lots, &m.lanes, &m.arcs,
+		&m.links, &m.items, &m.runs, &m.holdings, &m.reached,
+	} {
+		a.free()
 	}
+	memories.Put(m)
 }
 
 // An arena gives out parts of a block, one after the other. The first call takes what it needs from the heap, as if there were none; the next one
@@ -58,7 +65,7 @@ const mostKept = 1 << 20
 
 // take returns a list of n zeros that does not grow into what is given out later.
 func (a *arena[T]) take(n int) []T {
-	const small, several = 64, 512
+	const small, several = 16, 64
 	if a.asked == 0 && len(a.block) < a.last {
 		a.block = make([]T, a.last)
 	}
@@ -84,44 +91,14 @@ func (a *arena[T]) free() {
 	a.used, a.asked = 0, 0
 }
 
-func (m *memory) int32s(n int) []int32 {
-	if m == nil {
-		return make([]int32, n)
-	}
-	return m.ints.take(n)
-}
+func (m *memory) int32s(n int) []int32 { return m.ints.take(n) }
 
-func (m *memory) int64s(n int) []int64 {
-	if m == nil {
-		return make([]int64, n)
-	}
-	return m.longs.take(n)
-}
+func (m *memory) int64s(n int) []int64 { return m.longs.take(n) }
 
-func (m *memory) uint64s(n int) []uint64 {
-	if m == nil {
-		return make([]uint64, n)
-	}
-	return m.masks.take(n)
-}
+func (m *memory) uint64s(n int) []uint64 { return m.masks.take(n) }
 
-func (m *memory) rowWords(n int) []rowWord {
-	if m == nil {
-		return make([]rowWord, n)
-	}
-	return m.words.take(n)
-}
+func (m *memory) rowWords(n int) []rowWord { return m.words.take(n) }
 
-func (m *memory) classRow(n int) []classWord {
-	if m == nil {
-		return make([]classWord, n)
-	}
-	return m.classWords.take(n)
-}
+func (m *memory) classRow(n int) []classWord { return m.classWords.take(n) }
 
-func (m *memory) memberRow(n int) []memberWord {
-	if m == nil {
-		return make([]memberWord, n)
-	}
-	return m.memberWords.take(n)
-}
+func (m *memory) memberRow(n int) []memberWord { return m.memberWords.take(n) }

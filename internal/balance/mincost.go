@@ -116,13 +116,8 @@ func (n *network) startFromOwned(classes, members []int32) (need, left int64) {
 }
 
 func (n *network) emptyPrice(p int) {
-	if p == len(n.membersAt) {
-		n.membersAt = append(n.membersAt, make([]uint64, n.memWords))
-		n.classesAt = append(n.classesAt, make([]uint64, n.claWords))
-		return
-	}
-	clear(n.membersAt[p])
-	clear(n.classesAt[p])
+	n.emptyLevel(&n.membersAt, p, n.memWords)
+	n.emptyLevel(&n.classesAt, p, n.claWords)
 }
 
 // ship places so many units by shortest paths, cost being moves; balance has shown that they fit. False: the
@@ -211,7 +206,7 @@ func (n *network) pairs(c int32) (from, to int32) {
 // save notes what is held of the classes.
 func (n *network) save(classes []int32) {
 	if n.saved == nil {
-		n.saved = make([]int32, len(n.held))
+		n.saved = n.problem.memory.int32s(len(n.held))
 	}
 	for _, c := range classes {
 		from, to := n.pairs(c)

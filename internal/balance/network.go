@@ -74,17 +74,18 @@ type block struct {
 }
 
 func newNetwork(p *Problem, k *classes, work *meter) *network {
-	n := &network{classes: k, problem: p, work: work, classN: int32(k.count), memberN: int32(p.Members)}
+	n := &p.memory.network
+	*n = network{classes: k, problem: p, work: work, classN: int32(k.count), memberN: int32(p.Members)}
 	C, M := k.count, p.Members
 	n.memWords, n.claWords = (M+63)/64, (C+63)/64
-	buffer := p.memory.int32s(7*C + 13*M + 3 + 3*(C+M+1))
+	buffer := p.memory.int32s(8*C + 13*M + 3 + 3*(C+M+1))
 	cut := func(size int) []int32 { part := buffer[:size:size]; buffer = buffer[size:]; return part }
 	n.units, n.left, n.nextRow, n.priceClass, n.rowStart = cut(C), cut(C), cut(C), cut(C), cut(C+1)
 	n.load, n.limit, n.low, n.high, n.nextColumn, n.priceMember = cut(M), cut(M), cut(M), cut(M), cut(M), cut(M)
 	n.capacity, n.ownedBy, n.number, n.caller, n.columnStart = cut(M), cut(M), cut(M), cut(M), cut(M+1)
 	n.blockOf = cut(M)
 	n.component, n.order, n.stack = cut(C+M+1), cut(C + M + 1)[:0], cut(C + M + 1)[:0]
-	n.classBuffer, n.queue = cut(C), cut(C)[:0]
+	n.classBuffer, n.queue, n.sources = cut(C), cut(C)[:0], cut(C)[:0]
 	n.memberBuffer = cut(M)
 
 	masks := p.memory.uint64s(4*n.memWords + 2*n.claWords + max(n.memWords, n.claWords))
@@ -92,6 +93,10 @@ func newNetwork(p *Problem, k *classes, work *meter) *network {
 	n.inMembers, n.room, n.newMembers, n.target = cutMask(n.memWords), cutMask(n.memWords), cutMask(n.memWords), cutMask(n.memWords)
 	n.inClasses, n.newClasses = cutMask(n.claWords), cutMask(n.claWords)
 	n.nothing = masks
+
+	const few = 8 // mostly there are no more; if there are, lists grow
+	levels := func() [][]uint64 { return p.memory.levels.take(few)[:0] }
+	n.memberLvl, n.classLvl, n.membersAt, n.classesAt, n.blocks = levels(), levels(), levels(), levels(), p.memory.blocks.take(few)[:0]
 
 	n.arrange()
 	n.setCapacities()
@@ -164,9 +169,9 @@ func (n *network) setCapacities() {
 			n.capacity[n.number[m]] = int32(j)
 		}
 	}
-	j := len(n.capacities)
-	n.members, n.level = make([]int64, j), make([]int64, j)
-	n.raised, n.cheapest = make([]bool, j), make([]bool, j)
+	j, mem := len(n.capacities), n.problem.memory
+	n.members, n.level = mem.int64s(j), mem.int64s(j)
+	n.raised, n.cheapest = mem.bools.take(j), mem.bools.take(j)
 }
 
 // own counts the owners. Those that do not subscribe are skipped.
@@ -184,11 +189,7 @@ func (n *network) own(bases []int32) {
 		counts := n.ownedBy // by the caller's numbers
 		clear(counts)
 		for _, t := range n.of(c) {
-			for _, m := range owner[bases[t]:bases[t+1]] {
-				if uint32(m) < uint32(len(counts)) {
-					counts[m]++
-				}
-			}
+			tally(counts, owner[bases[t]:bases[t+1]])
 		}
 		pair := from
 		for i := n.rowStart[c]; i < n.rowStart[c+1]; i++ {

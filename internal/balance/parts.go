@@ -124,7 +124,7 @@ func (d *division) least(t int32) bool {
 	from, to := d.bases[t], d.bases[t+1]
 	if d.racks {
 		for i := from; i < to; i++ {
-			if d.problem.misses(i, d.owner[i]) {
+			if d.misses(i, d.owner[i]) {
 				return false
 			}
 		}
@@ -134,22 +134,15 @@ func (d *division) least(t int32) bool {
 
 // evenly tells whether the numbers that takers have of a topic differ by one at most. seen is zero, and is left so.
 func evenly(owners, takers, seen []int32) bool {
-	for _, m := range owners {
-		seen[m]++
-	}
-	even, low := true, int32(len(owners)/len(takers))
+	tally(seen, owners)
+	low, look := int32(len(owners)/len(takers)), takers
 	if low == 0 {
-		for _, m := range owners {
-			even = even && seen[m] <= 1
-		}
-		for _, m := range owners {
-			seen[m] = 0
-		}
-		return even
+		look = owners
 	}
-	for _, m := range takers {
-		even = even && uint32(seen[m]-low) <= 1
-		seen[m] = 0
+	above := int32(0) // negative where one has less
+	for _, m := range look {
+		above |= seen[m] - low
 	}
-	return even
+	untally(seen, look)
+	return above == 0 || above == 1
 }

@@ -1,7 +1,6 @@
 package balance
 
 import (
-	"cmp"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -19,6 +18,9 @@ func (p *Problem) beside(other *Problem) *Problem {
 	}
 	return q
 }
+
+// numbers is 0 to n-1.
+func numbers(n int) []int32 { return new(memory).numbers(n) }
 
 // written is a group in which everybody subscribes to everything, with subscriptions written out.
 func written(topics, partitions, members int) *Problem {
@@ -80,29 +82,5 @@ func TestParts(t *testing.T) {
 	}
 	if compared < 300 || several < 20 {
 		t.Errorf("only %d compared, %d of them with different results", compared, several)
-	}
-}
-
-// Partitions come in the order of their racks, whether their lists fit single numbers or not.
-func TestByRacks(t *testing.T) {
-	r := rand.New(rand.NewPCG(77, 78))
-	for n := range 40 {
-		p := &Problem{Partitions: []int32{30}, Members: 1, RackStart: []int32{0}}
-		most, highest := 3+n%2, []int32{3, 1<<21 - 2, 1 << 21}[n%3]
-		for range 30 {
-			for range r.IntN(most + 1) {
-				p.PartitionRacks = append(p.PartitionRacks, r.Int32N(2)*highest+r.Int32N(2))
-			}
-			p.RackStart = append(p.RackStart, int32(len(p.PartitionRacks)))
-		}
-		b := &exchangeBuilder{division: &division{placement: &placement{problem: p, racks: true, owner: make([]int32, 30)}}}
-		order := b.byRacks()
-		for i := range int32(30) {
-			for j := range int32(30) {
-				if got, want := order(i, j), slices.Compare(b.racksOf(i), b.racksOf(j)); cmp.Compare(got, 0) != want {
-					t.Fatalf("%v and %v: %d", b.racksOf(i), b.racksOf(j), got)
-				}
-			}
-		}
 	}
 }

@@ -8,6 +8,7 @@ type placement struct {
 	problem *Problem
 	bases   []int32
 	racks   bool
+	homes           // if there are racks
 	owner   []int32 // result
 	quota   []int32 // per member: what it may still get in the class at hand; zero between classes
 	owned   []int32 // per member: what it has in the class at hand; zero between classes
@@ -19,17 +20,22 @@ type placement struct {
 	loads   []int32 // result
 	items   []item  // partitions of members with more than their quota
 	runs    []run   // memory for giveUp
-	highest []int   // memory for dropLevel
+	highest []int32 // memory for dropLevel
 	end     []int32 // per member: end of its items, -1: none; all -1 between classes
 
 	voluntary, placed int64
 }
 
 func newPlacement(p *Problem, bases []int32) *placement {
-	s := &placement{
+	s := &p.memory.placement
+	*s = placement{
 		problem: p, bases: bases, racks: p.MemberRack != nil && p.RackStart != nil,
 		owner: make([]int32, bases[len(bases)-1]),
 		quota: p.memory.int32s(p.Members), owned: p.memory.int32s(p.Members),
+		pooled: p.memory.int32s(len(p.Partitions)),
+	}
+	if s.racks {
+		s.homes = newHomes(p)
 	}
 	return s
 }
@@ -88,6 +94,9 @@ func (s *placement) ownerOf(i int32) int32 {
 
 // topic places the partitions of one topic: members are those with a quota, which add up to all its partitions.
 func (s *placement) topic(t int32, members []int32) {
+	if s.pool == nil {
+		s.pool = s.problem.memory.int32s(int(slices.Max(s.problem.Partitions)))
+	}
 	pool := s.pool[:0]
 	from, to := s.bases[t], s.bases[t+1]
 	var given []int32
@@ -110,7 +119,6 @@ func (s *placement) topic(t int32, members []int32) {
 		}
 		pool = append(pool, i)
 	}
-	s.pool = pool
 	next := 0
 	for _, m := range members {
 		for ; s.quota[m] > 0; s.quota[m]-- {
@@ -139,7 +147,7 @@ func (s *placement) class(topics, members []int32) {
 			receivers++
 		}
 	}
-	s.pooled = slices.Grow(s.pooled[:0], len(topics))[:len(topics)]
+	s.pooled = s.pooled[:len(topics)]
 	if excess > 0 {
 		s.divide(members, excess)
 	}
@@ -163,30 +171,60 @@ func (s *placement) takeOver(topic, from, to int32, list bool) (missing int32) {
 		fill(s.owner[from:to], None)
 		return to - from
 	}
-	owner, given := s.owner[from:to], s.problem.Owner[from:to]
-	everyone, members := s.problem.Start == nil, uint32(s.problem.Members)
+	owner := s.owner[from:to]
+	missing = s.problem.copyOwners(owner, s.problem.Owner[from:to], s.member)
 	if !list {
-		for i, o := range given[:len(owner)] {
-			if uint32(o) >= members || !everyone && !has(s.member, o) {
-				o = None
-				missing++
-			}
-			owner[i] = o
+		return missing
+	}
+	end, items := s.end, s.items
+	for i, o := range owner {
+		if uint(o) < uint(len(end)) && end[o] >= 0 {
+			items[end[o]] = item{from + int32(i), topic}
+			end[o]++
+		}
+	}
+	return missing
+}
+
+// copyOwners copies the owners of a topic, with None for those that are not among its subscribers, and returns how many those are.
+func (p *Problem) copyOwners(to, from []int32, subscribers []uint64) (missing int32) {
+	members := uint32(p.Members)
+	to = to[:len(from)]
+	if p.Start == nil {
+		for i, o := range from {
+			none := int32((int64(members) - 1 - int64(uint32(o))) >> 63) // -1 or 0, without a branch that cannot be foreseen
+			to[i], missing = o|none, missing-none
 		}
 		return missing
 	}
-	end := s.end
-	for i, o := range given[:len(owner)] {
-		if uint32(o) >= uint32(len(end)) || !everyone && !has(s.member, o) {
+	for i, o := range from {
+		if uint32(o) >= members || !has(subscribers, o) {
 			o = None
 			missing++
-		} else if at := end[o]; at >= 0 {
-			s.items[at] = item{from + int32(i), topic}
-			end[o]++
 		}
-		owner[i] = o
+		to[i] = o
 	}
 	return missing
+}
+
+// tally adds up how many partitions each member has. Owners that are none are passed over.
+func tally(counts, owners []int32) {
+	for _, m := range owners {
+		if uint(m) < uint(len(counts)) {
+			counts[m]++
+		}
+	}
+}
+
+// untally makes counts zero again that were so before the owners, all of them members, were tallied.
+func untally(counts, owners []int32) {
+	if len(counts) <= 8*len(owners) {
+		clear(counts)
+		return
+	}
+	for _, m := range owners {
+		counts[m] = 0
+	}
 }
 
 func fill(list []int32, value int32) {
@@ -200,11 +238,22 @@ func fill(list []int32, value int32) {
 	}
 }
 
+// keep leaves all partitions of these topics with their owners.
+func (s *placement) keep(topics []int32) {
+	for _, t := range topics {
+		copy(s.owner[s.bases[t]:s.bases[t+1]], s.problem.Owner[s.bases[t]:s.bases[t+1]])
+	}
+}
+
 // fromNetwork places what the network found, class by class.
 func (s *placement) fromNetwork(n *network) {
 	s.loads = make([]int32, n.memberN)
 	for m, load := range n.load {
 		s.loads[n.caller[m]] = load
+	}
+	if n.still() {
+		s.keep(n.topics)
+		return
 	}
 	members := n.problem.memory.int32s(int(n.memberN))
 	for c := range n.classN {

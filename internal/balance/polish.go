@@ -12,10 +12,16 @@ type polisher struct {
 	count  []int32   // per topic and member
 	topic  []int32   // of each partition
 	lists  [][]int32 // per member
+	done   []bool    // of a topic: all its partitions are settled
 }
 
 // missed is what a partition in the wrong rack costs, more than any spread.
 const missed = int64(1) << 32
+
+// worthPolishing tells whether so many partitions have found a new place that exact work on racks would be long.
+func (s *placement) worthPolishing(r *Result) bool {
+	return s.racks && (r.Placed+r.Voluntary)*int64(s.subscriptions()) > int64(refineArcs)*int64(len(s.problem.Partitions))
+}
 
 // polish takes steps until there are none that help, or the work is used up, and tells whether it has begun. Mixed parts it leaves alone: there it costs
 // more than it saves, as what helps are longer ways.
@@ -30,7 +36,7 @@ func (s *division) polish(bounds *limits, work *meter) (begun bool) {
 	if len(todo) == 0 || topics*members > 1<<16 {
 		return false
 	}
-	p := &polisher{division: s, bounds: bounds, share: &meter{left: min(work.left, polishWork)}}
+	p := &polisher{division: s, bounds: bounds, share: &meter{left: min(work.left, polishWork)}, done: s.problem.memory.bools.take(topics)}
 	allowed := p.share.left
 	p.count, p.topic, p.lists = s.problem.memory.int32s(topics*members), s.problem.memory.int32s(len(s.owner)), make([][]int32, members)
 	all := s.problem.memory.int32s(len(s.owner))
@@ -47,22 +53,30 @@ func (s *division) polish(bounds *limits, work *meter) (begun bool) {
 		}
 	}
 	p.share.spend(topics*members/4 + 4*len(s.owner))
-	for again := true; again; {
+	for again := true; again && !p.share.empty(); {
 		again = false
 		for _, t := range todo {
-			takers := s.takers[t]
-			least := p.fewest(t, takers)
-			for i := s.bases[t]; i < s.bases[t+1] && !p.share.empty(); i++ {
-				for s.owner[i] >= 0 && !p.kept(i) && !p.settled(i, least) && p.improve(i, takers) {
-					again = true
-					least = p.fewest(t, takers)
-				}
-			}
+			again = !p.done[t] && p.polishTopic(t) || again
 		}
-		again = again && !p.share.empty()
 	}
 	work.spend(int(allowed - p.share.left))
 	return true
+}
+
+// polishTopic takes the steps that help partitions of one topic, and tells whether there were any.
+func (p *polisher) polishTopic(t int32) (some bool) {
+	takers := p.takers[t]
+	least := p.fewest(t, takers)
+	p.done[t] = true
+	for i := p.bases[t]; i < p.bases[t+1] && !p.share.empty(); i++ {
+		for !p.kept(i) && !p.settled(i, least) {
+			if p.done[t] = false; !p.improve(i, takers) {
+				break
+			}
+			some, least = true, p.fewest(t, takers)
+		}
+	}
+	return some
 }
 
 // kept tells whether the partition at i is its owner's still.
@@ -84,27 +98,23 @@ func (p *polisher) fewest(t int32, takers []int32) int32 {
 // than the least at most.
 func (p *polisher) settled(i, least int32) bool {
 	m := p.owner[i]
-	return *p.at(p.topic[i], m) <= least+1 && (!p.racks || !p.problem.misses(i, m))
+	return *p.at(p.topic[i], m) <= least+1 && !p.misses(i, m)
 }
 
 // at is where the number of partitions is that m has of topic t.
 func (p *polisher) at(t, m int32) *int32 { return &p.count[int(t)*p.problem.Members+int(m)] }
 
 // gain is what it is worth that the partition at i goes from one member to another.
-func (p *polisher) gain(i, from, to int32) (gain int64) {
+func (p *polisher) gain(i, from, to int32) int64 {
 	t := p.topic[i]
-	gain = 2 * int64(*p.at(t, from)-*p.at(t, to)-1)
-	if p.racks {
-		gain += p.racksGain(i, from, to)
-	}
-	return gain
+	return 2*int64(*p.at(t, from)-*p.at(t, to)-1) + p.racksGain(i, from, to)
 }
 
 func (p *polisher) racksGain(i, from, to int32) (gain int64) {
-	if p.problem.misses(i, from) {
+	if p.misses(i, from) {
 		gain += missed
 	}
-	if p.problem.misses(i, to) {
+	if p.misses(i, to) {
 		gain -= missed
 	}
 	return gain
@@ -152,8 +162,6 @@ func (p *polisher) swap(i, other int32, gain int64) bool {
 			if sum += p.gain(j, other, mine); sum <= 0 || p.problem.Start != nil && !p.takes(u, mine) {
 				continue
 			}
-		} else if !p.racks {
-			continue
 		} else if sum = p.racksGain(i, mine, other) + p.racksGain(j, other, mine); sum <= 0 {
 			continue
 		}
@@ -169,7 +177,7 @@ func (p *polisher) pass(i, to int32) {
 	from, t := p.owner[i], p.topic[i]
 	*p.at(t, from)--
 	*p.at(t, to)++
-	p.owner[i] = to
+	p.owner[i], p.done[t] = to, false
 	list := p.lists[from]
 	for k, j := range list {
 		if j == i {

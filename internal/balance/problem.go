@@ -32,7 +32,7 @@ type Problem struct {
 	// Nil: hosts play no role.
 	Host []int32
 
-	memory *memory // to work in; nil: the heap
+	memory *memory // to work in, of a copy that was borrowed
 }
 
 // Base is the place of the first partition of topic t in Owner.
@@ -191,8 +191,6 @@ func (p *Problem) subscribers(t int32, all []int32) []int32 {
 }
 
 // numbers is 0 to n-1.
-func numbers(n int) []int32 { return (*memory)(nil).numbers(n) }
-
 func (m *memory) numbers(n int) []int32 {
 	list := m.int32s(n)
 	for i := range list {

@@ -2,7 +2,7 @@ package balance
 
 import "math"
 
-// A queue is what finish works with: nodes whose links are to be looked at, in a ring of count nodes from head on.
+// A queue is what cancelCycles works with: nodes whose links are to be looked at, in a ring of count nodes from head on.
 type queue struct {
 	ring        []int32
 	head, count int
@@ -16,19 +16,18 @@ type queue struct {
 // A link leads from a node along an arc, in its direction or against it: side is as in parent.
 type link struct{ side, to int32 }
 
-// finish does what is left of settle. Labels are lowered from a queue of nodes that were. The arcs along which they were last lowered are a forest,
-// and one that would close a cycle in it closes one of negative cost.
-func (x *exchange) finish(work *meter) bool {
-	x.lowest = 0
-	x.uproot()
-	x.link()
+// cancelCycles sends units along cycles of negative cost until there are none (true) or the work is used up. Labels are lowered from a queue of nodes
+// that were. The arcs along which they were last lowered are a forest, and one that would close a cycle in it closes one of negative cost.
+func (x *exchange) cancelCycles(work *meter) bool {
+	x.begin()
 	work.spend(12*len(x.arcs) + 2*x.nodes)
-	for scans := 1; x.count > 0; scans++ {
+	for scans := 0; x.count > 0; {
 		if work.empty() {
 			return false
 		}
 		x.scan(x.next(), work)
-		if scans%x.nodes == 0 {
+		if scans++; scans == x.nodes {
+			scans = 0
 			x.sweep(work)
 		}
 		if x.lowest < math.MinInt64/4 {
@@ -38,18 +37,22 @@ func (x *exchange) finish(work *meter) bool {
 	return true
 }
 
-// begin queues the nodes from which a label can be lowered, and returns along how many arcs.
-func (x *exchange) begin() (wrong int) {
+// begin queues the nodes from which a label can be lowered.
+func (x *exchange) begin() {
 	x.ring, x.queued = x.memory.int32s(x.nodes), x.memory.bools.take(x.nodes)
-	x.head, x.count = 0, 0
+	x.parent, x.up, x.mark = x.memory.int32s(x.nodes), x.memory.int32s(x.nodes), x.memory.int32s(x.nodes)
+	x.uproot()
 	for side, cost := range x.costs {
-		from, to := x.tails[side], x.tails[side^1]
-		if x.label[from]+cost < x.label[to] {
+		if from, to := x.tails[side], x.tails[side^1]; x.label[from]+cost < x.label[to] {
 			x.enqueue(from)
-			wrong++
 		}
 	}
-	return wrong
+}
+
+// uproot forgets along which sides nodes were lowered.
+func (x *exchange) uproot() {
+	fill(x.parent, -1)
+	fill(x.up, -1)
 }
 
 // restart forgets all labels.
@@ -110,22 +113,24 @@ func (x *exchange) link() {
 func (x *exchange) scan(u int32, work *meter) {
 	links := x.links[x.start[u]:x.start[u+1]]
 	work.spend(4*len(links) + 2)
-	at := x.label[u]
+	label, costs, at := x.label, x.costs, x.label[u]
 	for _, l := range links {
-		cost := x.costs[l.side]
-		if at+cost >= x.label[l.to] {
+		lower := at + costs[l.side]
+		if lower >= label[l.to] {
 			continue
 		}
-		if x.above(u, l.to, work) {
-			x.parent[l.to], x.up[l.to] = l.side, u
+		closes := x.busy(l.to) && x.above(u, l.to, work)
+		if x.parent[l.to], x.up[l.to] = l.side, u; closes {
 			x.undo(l.to, work)
 			return
 		}
-		x.label[l.to], x.parent[l.to], x.up[l.to] = at+cost, l.side, u
-		x.lowest = min(x.lowest, at+cost)
+		label[l.to], x.lowest = lower, min(x.lowest, lower)
 		x.enqueue(l.to)
 	}
 }
+
+// busy tells whether a node has many links. Nearly all cycles go through one that has, and are looked for when they come to it.
+func (x *exchange) busy(v int32) bool { return x.start[v+1]-x.start[v] > 8 }
 
 // hangs tells whether v is near a root, and not below u.
 func (x *exchange) hangs(v, u int32, work *meter) bool {

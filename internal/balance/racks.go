@@ -15,7 +15,7 @@ func (s *placement) swapRacks(work *meter, r *Result) {
 	for t := range s.problem.Partitions {
 		for i := s.bases[t]; i < s.bases[t+1] && !share.empty(); i++ {
 			share.spend(4)
-			if m := s.owner[i]; m >= 0 && s.problem.misses(i, m) {
+			if m := s.owner[i]; m >= 0 && s.misses(i, m) {
 				missed = !s.swapRack(int32(t), i, share, r) || missed
 			}
 		}
@@ -34,7 +34,7 @@ func (s *placement) swapRack(t, i int32, share *meter, r *Result) bool {
 	for j := s.bases[t]; j < s.bases[t+1] && !share.empty(); j++ {
 		b := s.owner[j]
 		share.spend(12)
-		if a == b || s.problem.misses(i, b) || s.problem.misses(j, a) && !s.problem.misses(j, b) {
+		if a == b || s.misses(i, b) || s.misses(j, a) && !s.misses(j, b) {
 			continue
 		}
 		moves := s.moved(t, i, b) + s.moved(t, j, a) - s.moved(t, i, a) - s.moved(t, j, b)
@@ -78,7 +78,7 @@ func (s *placement) replaceRacks(share *meter) {
 		if share.empty() {
 			return
 		}
-		if b < 0 || a < 0 || a == b || !s.problem.misses(i, b) || !s.takes(topic[i], a) || s.problem.misses(i, a) {
+		if b < 0 || a < 0 || a == b || !s.misses(i, b) || !s.takes(topic[i], a) || s.misses(i, a) {
 			continue
 		}
 		for _, j := range lists[b] {
@@ -87,7 +87,7 @@ func (s *placement) replaceRacks(share *meter) {
 		best := -1
 		for k, j := range lists[a] {
 			share.spend(12)
-			if s.problem.Owner[j] == a && s.takes(topic[j], b) && !s.problem.misses(j, b) &&
+			if s.problem.Owner[j] == a && s.takes(topic[j], b) && !s.misses(j, b) &&
 				(best < 0 || have[topic[j]] < have[topic[lists[a][best]]]) {
 				best = k
 			}

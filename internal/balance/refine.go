@@ -22,14 +22,14 @@ func (s *placement) refine(o Options, work *meter, bounds *limits, r *Result) {
 	d := s.findParts(bounds)
 	if undivided || o.Tolerance > 0 || s.problem.Host != nil { // loads are not settled yet, or parts have hosts in common
 		d.openAll()
-	} else if !d.look() || s.racks && d.polish(bounds, work) && !d.look() {
+	} else if !d.look() || s.worthPolishing(r) && d.polish(bounds, work) && !d.look() {
 		r.Proven = true
 		return
 	}
 	if s.grouped(o, work, bounds, r) {
 		return
 	}
-	b := &exchangeBuilder{division: d, bounds: bounds, tolerant: o.Tolerance > 0, still: r.Voluntary == 0 && s.problem.Owner != nil}
+	b := &exchangeBuilder{division: d, bounds: bounds, tolerant: o.Tolerance > 0}
 	if o.Budget >= 0 {
 		b.most = 4 * refineArcs
 	}
@@ -73,7 +73,6 @@ func (s *placement) subscriptions() int {
 func (s *placement) apply(x *exchange, r *Result) {
 	quota := s.quota
 	clear(quota)
-	r.Voluntary = x.beside
 	var pool []int32
 	for i := range x.lots {
 		l := &x.lots[i]
@@ -87,11 +86,13 @@ func (s *placement) apply(x *exchange, r *Result) {
 				o = s.problem.Owner[at]
 			}
 			if uint32(o) < uint32(len(quota)) && quota[o] > 0 {
-				quota[o]--
-				s.owner[at] = o
+				if quota[o]--; s.owner[at] != o {
+					s.owner[at] = o
+					r.Voluntary--
+				}
 				continue
 			}
-			if o >= 0 && s.takes(l.topic, o) {
+			if s.owner[at] == o {
 				r.Voluntary++
 			}
 			pool = append(pool, at)

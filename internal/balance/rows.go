@@ -52,15 +52,15 @@ func transpose(a rows, height, width int, m *memory) rows {
 	r.words = m.rowWords(int(r.start[width]))
 	fill := m.int32s(width)
 	copy(fill, r.start)
-	blocks := make([][64]uint64, across)
+	blocks := m.uint64s(64 * across)
 	for g := 0; g < height; g += 64 {
 		for i := g; i < min(g+64, height); i++ {
 			for _, w := range a.row(int32(i)) {
-				blocks[w.place][i-g] = w.bits
+				blocks[int(w.place)*64+i-g] = w.bits
 			}
 		}
-		for place := range blocks {
-			block := &blocks[place]
+		for place := range across {
+			block := (*[64]uint64)(blocks[place*64:])
 			transposeBlock(block)
 			for j, x := range block {
 				if x != 0 {

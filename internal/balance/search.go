@@ -20,9 +20,9 @@ type searchState struct {
 	classBuffer, memberBuffer []int32
 }
 
-func emptyLevel(levels *[][]uint64, k, words int) []uint64 {
+func (n *network) emptyLevel(levels *[][]uint64, k, words int) []uint64 {
 	if k == len(*levels) {
-		*levels = append(*levels, make([]uint64, words))
+		*levels = append(*levels, n.problem.memory.uint64s(words))
 	}
 	level := (*levels)[k]
 	clear(level)
@@ -71,7 +71,7 @@ func (n *network) search(classes []int32, need int64) bool {
 		if n.work.empty() {
 			return false
 		}
-		reached := emptyLevel(&n.memberLvl, k, n.memWords)
+		reached := n.emptyLevel(&n.memberLvl, k, n.memWords)
 		n.classesToMembers(queue, reached)
 		some := uint64(0)
 		for place, x := range reached {
@@ -92,7 +92,7 @@ func (n *network) search(classes []int32, need int64) bool {
 			n.queue = queue
 			return true
 		}
-		further := emptyLevel(&n.classLvl, k, n.claWords)
+		further := n.emptyLevel(&n.classLvl, k, n.claWords)
 		n.membersToClasses(reached, further)
 		queue = queue[:0]
 		for place, x := range further {

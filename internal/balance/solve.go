@@ -10,17 +10,17 @@ func Solve(p *Problem, o Options) (Result, error) {
 	}
 	o.Tolerance = min(o.Tolerance, int32(p.total()))
 	work := newMeter(o.Budget)
-	p, giveBack := p.borrow()
-	defer giveBack()
+	p = p.borrow()
+	defer p.memory.giveBack()
 	all := everyone(p)
 	s := newPlacement(p, p.offsets())
 	bounds := &limits{low: p.memory.int32s(p.Members), high: p.memory.int32s(p.Members)}
 	var stopped Stage
-	if members, topics, is := p.equal(all); is {
-		s.unassigned(all)
+	s.unassigned(all)
+	members, topics, equal := p.equal(all)
+	if equal {
 		s.equal(members, topics, o.Tolerance, bounds)
 	} else {
-		s.unassigned(all)
 		n := solveNetwork(p, o, work, s.bases)
 		stopped = n.stopped
 		n.limits(bounds)
@@ -35,7 +35,9 @@ func Solve(p *Problem, o Options) (Result, error) {
 		s.fromNetwork(n)
 	}
 	r := Result{Owner: s.owner, Loads: s.loads, Voluntary: s.voluntary, Placed: s.placed, Stopped: stopped}
-	if stopped == Complete {
+	// What is dealt in turn from the start is as even as can be in every topic.
+	r.Proven = equal && p.Owner == nil && !s.racks && p.Host == nil && o.Tolerance == 0
+	if stopped == Complete && !r.Proven {
 		s.refine(o, work, bounds, &r)
 	}
 	return r, nil
@@ -51,6 +53,8 @@ func Optimum(p *Problem, o Options) (Optimal, error) {
 		r, err := Solve(p, o) // the host's choice of loads is final only after the last step
 		return Optimal{Loads: r.Loads, Voluntary: r.Voluntary, Stopped: r.Stopped}, err
 	}
+	p = p.borrow()
+	defer p.memory.giveBack()
 	all := everyone(p)
 	if members, topics, is := p.equal(all); is {
 		s := &placement{problem: p, quota: make([]int32, p.Members), owned: make([]int32, p.Members)}
@@ -142,13 +146,13 @@ func (s *placement) quotas(members, topics, bases []int32, tolerance int32, boun
 	total := int64(0)
 	for _, t := range topics {
 		total += int64(p.Partitions[t])
-		if p.Owner == nil {
-			continue
+		if p.Owner != nil {
+			tally(s.owned, p.Owner[bases[t]:bases[t+1]])
 		}
-		for _, o := range p.Owner[bases[t]:bases[t+1]] {
-			if uint32(o) < uint32(p.Members) && (p.Start == nil || has(s.member, o)) {
-				s.owned[o]++
-			}
+	}
+	for m := range s.owned {
+		if p.Start != nil && !has(s.member, int32(m)) {
+			s.owned[m] = 0
 		}
 	}
 	if len(members) == 0 {
@@ -187,9 +191,7 @@ func (s *placement) equal(members, topics []int32, tolerance int32, bounds *limi
 	s.quotas(members, topics, s.bases, tolerance, bounds)
 	s.loads = slices.Clone(s.quota)
 	if s.keepsAll(topics, members) {
-		for _, t := range topics {
-			copy(s.owner[s.bases[t]:s.bases[t+1]], s.problem.Owner[s.bases[t]:s.bases[t+1]])
-		}
+		s.keep(topics)
 	} else if len(topics) > 0 {
 		s.class(topics, members)
 	}

@@ -10,12 +10,23 @@ import (
 
 // Of states the group of a table: sizes, capacities, owners, subscriptions and racks. It shares lists with the table, which must not be changed.
 func Of(t *strategy.Table) *balance.Problem {
-	p := &balance.Problem{
-		Partitions: t.Sizes(), Members: len(t.Group.Members), Capacity: t.Shares(), Owner: t.Keepers(),
+	p := &balance.Problem{Partitions: t.Sizes(), Members: len(t.Group.Members), Capacity: t.Shares()}
+	if claimed(t.Group.Members) {
+		p.Owner = t.Keepers()
 	}
 	p.Start, p.Subscribers = t.Subscriptions()
 	p.MemberRack, p.RackStart, p.PartitionRacks = racks(t)
 	return p
+}
+
+// claimed says whether anybody claims anything. If not, solvers need not look at owners.
+func claimed(members []strategy.Member) bool {
+	for i := range members {
+		if len(members[i].Owned) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // racks numbers the racks of members and partitions. It returns nil unless members and topics both have some, as racks then make
@@ -87,7 +98,7 @@ func (r *rackNames) add(rack string) int32 {
 func (r *rackNames) find(rack string) int32 {
 	if r.number == nil {
 		for i, name := range r.list {
-			if name == rack {
+			if len(name) == len(rack) && name[len(name)-1] == rack[len(name)-1] && name == rack { // mostly they differ in their last letters
 				return int32(i)
 			}
 		}

@@ -1,0 +1,215 @@
+package balance
+
+// A router solves an exchange by the primal-dual method (Ahuja, Magnanti and Orlin, Network Flows, 9.8 and 14.4). Every arc gets the flow that is best
+// at the guessed labels, which leaves some nodes with units too many and others with too few; those then travel along shortest paths, in each phase all
+// that can. Where the guess is near, that is a few looks at each arc, and cancelling cycles is one for each cycle.
+type router struct {
+	*exchange
+	work     *meter
+	excess   []int32 // of a node; negative: it lacks units
+	distance []int64
+	resume   []int32 // the link at which a node goes on looking for a way, or closed
+	near     []int32 // nodes that are as far as the one at hand
+	far      frontier
+}
+
+// closed is a node that is on the way at hand, or from which no way leads on.
+const closed = -1
+
+// mostPhases is how long a guess counts as near. It takes about one for each unit by which the flow on an arc is guessed wrong.
+var mostPhases = 8
+
+// routeWork is about what that many phases cost, for each arc and node.
+const routeWork = 100
+
+// route makes the flow optimal and returns true, or leaves it as it was if that takes too long.
+func (x *exchange) route(work *meter) bool {
+	r := &router{
+		exchange: x, work: work, excess: x.memory.int32s(x.nodes), distance: x.memory.int64s(x.nodes),
+		resume: x.memory.int32s(x.nodes), near: x.memory.int32s(x.nodes)[:0], far: x.memory.reached.take(2 * x.nodes)[:0],
+	}
+	was := x.memory.int32s(len(x.arcs))
+	for i := range x.arcs {
+		was[i] = x.arcs[i].flow
+	}
+	r.unbalance()
+	for phase := 0; !work.empty(); phase++ {
+		if !r.relabel() {
+			return true
+		}
+		if phase == mostPhases {
+			break
+		}
+		copy(r.resume, x.start)
+		for v := range int32(x.nodes) {
+			if r.excess[v] > 0 && r.resume[v] != closed {
+				r.excess[v] -= r.carry(v, r.excess[v])
+			}
+		}
+	}
+	for i, flow := range was {
+		x.arcs[i].flow = flow
+		x.update(int32(i))
+	}
+	return false
+}
+
+// unbalance gives each arc the flow that is best at the labels, the nearest if there are several.
+func (r *router) unbalance() {
+	label, costs, tails := r.label, r.costs, r.tails
+	for side := range costs {
+		from, to := tails[side], tails[side^1]
+		for label[from]+costs[side] < label[to] && !r.work.empty() {
+			units := r.span(int32(side))
+			r.pass(int32(side), units)
+			r.excess[from] -= units
+			r.excess[to] += units
+		}
+	}
+	r.work.spend(2 * len(costs))
+}
+
+// span is how many units can take a side at the cost of the first.
+func (r *router) span(side int32) int32 {
+	a := &r.arcs[side>>1]
+	switch {
+	case a.square != 0:
+		return 1
+	case side&1 != 0:
+		return a.flow - a.low
+	}
+	return a.high - a.flow
+}
+
+// pass sends units along a side.
+func (r *router) pass(side, units int32) {
+	if side&1 != 0 {
+		units = -units
+	}
+	r.arcs[side>>1].flow += units
+	r.update(side >> 1)
+	r.work.spend(12)
+}
+
+// relabel adds to each label the distance from the nearest node with an excess, by Dijkstra's method, so that a way without cost leads to every node that
+// lacks units. It returns false if none does.
+func (r *router) relabel() bool {
+	lacking := 0
+	r.near, r.far = r.near[:0], r.far[:0]
+	for v, excess := range r.excess {
+		if r.distance[v] = never / 2; excess > 0 {
+			r.distance[v], r.near = 0, append(r.near, int32(v))
+		} else if excess < 0 {
+			lacking++
+		}
+	}
+	if lacking == 0 {
+		return false
+	}
+	r.work.spend(8 * r.nodes)
+	var farthest int64
+	for lacking > 0 {
+		u := r.nearest()
+		if farthest = r.distance[u]; r.excess[u] < 0 {
+			lacking--
+		}
+		r.reach(u)
+	}
+	for v, distance := range r.distance {
+		r.label[v] += min(distance, farthest) - farthest
+	}
+	return true
+}
+
+// nearest takes the next node whose distance is final. There is one while some node lacks units, as the flow was balanced once.
+func (r *router) nearest() int32 {
+	if n := len(r.near) - 1; n >= 0 {
+		u := r.near[n]
+		r.near = r.near[:n]
+		return u
+	}
+	for {
+		r.work.spend(16)
+		if next := r.far.pop(); next.distance == r.distance[next.node] {
+			return next.node
+		}
+	}
+}
+
+// reach shortens the distances of the neighbours of u.
+func (r *router) reach(u int32) {
+	links, label, costs, distance := r.links[r.start[u]:r.start[u+1]], r.label, r.costs, r.distance
+	r.work.spend(2*len(links) + 4)
+	here := distance[u]
+	from := here + label[u]
+	for _, l := range links {
+		d := from + costs[l.side] - label[l.to]
+		if d >= distance[l.to] {
+			continue
+		}
+		if distance[l.to] = d; d == here {
+			r.near = append(r.near, l.to)
+		} else {
+			r.far.push(reached{d, l.to})
+		}
+	}
+}
+
+// carry takes up to so many units from u to nodes that lack them, along sides without cost, and returns how many.
+func (r *router) carry(u, units int32) (carried int32) {
+	if r.excess[u] < 0 {
+		carried = min(units, -r.excess[u])
+		r.excess[u] += carried
+	}
+	first, end, from := r.resume[u], r.start[u+1], r.label[u]
+	r.resume[u] = closed
+	k := first
+	for ; k < end && carried < units; k++ {
+		l := r.links[k]
+		if from+r.costs[l.side] != r.label[l.to] || r.resume[l.to] == closed {
+			continue
+		}
+		if n := r.carry(l.to, min(units-carried, r.span(l.side))); n > 0 {
+			r.pass(l.side, n)
+			carried += n
+		}
+	}
+	if r.work.spend(2*int(k-first) + 8); carried == units {
+		r.resume[u] = max(first, k-1)
+	}
+	return carried
+}
+
+// A frontier is a heap of nodes by the distances at which they were reached. container/heap would take an allocation for each.
+type frontier []reached
+
+type reached struct {
+	distance int64
+	node     int32
+}
+
+func (f *frontier) push(r reached) {
+	heap := append(*f, r)
+	i := len(heap) - 1
+	for ; i > 0 && heap[(i-1)/2].distance > r.distance; i = (i - 1) / 2 {
+		heap[i] = heap[(i-1)/2]
+	}
+	heap[i], *f = r, heap
+}
+
+func (f *frontier) pop() reached {
+	heap := *f
+	first, last, n := heap[0], heap[len(heap)-1], len(heap)-1
+	i := 0
+	for child := 1; child < n; child = 2*i + 1 {
+		if child+1 < n && heap[child+1].distance < heap[child].distance {
+			child++
+		}
+		if heap[child].distance >= last.distance {
+			break
+		}
+		heap[i], i = heap[child], child
+	}
+	heap[i], *f = last, heap[:n]
+	return first
+}
