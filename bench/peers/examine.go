@@ -17,6 +17,7 @@ type limits struct {
 	Time      time.Duration `json:"time_ns"` // of one call
 	Calls     int           `json:"calls"`
 	Least     time.Duration `json:"least_ns"` // of all calls together, for which more of them are made: short ones are easily disturbed
+	Most      time.Duration `json:"most_ns"`  // after which two calls are enough; 0: they never are
 	Megabytes int           `json:"megabytes"`
 	Warm      time.Duration `json:"warm_ns"` // of calls that are not counted, for peers that are compiled while they run
 }
@@ -156,6 +157,8 @@ func (e *examination) enough(ago time.Duration) bool {
 	case len(e.times) == 0:
 		return false
 	case ago >= e.limits.Time/2:
+		return true
+	case e.limits.Most > 0 && ago >= e.limits.Most && len(e.times) > 1:
 		return true
 	case len(e.times) < e.limits.Calls:
 		return false

@@ -18,6 +18,11 @@ var gridLibraries = []string{"franz-go", "java"}
 
 const gridAssignor = "cooperative-sticky"
 
+// judged says whether a target of the grid is about the peer's time, which is worth more calls then.
+func (p *Peer) judged() bool {
+	return p.Assignor == gridAssignor && (p.Library == ours || slices.Contains(gridLibraries, p.Library))
+}
+
 // warmUp lets the Java process see the first group of each kind of subscriptions for a second, so that no group is timed while its compiler
 // is busy. That is not done again where the process has to be replaced.
 func warmUp(ctx context.Context, cases []Case, peers []Peer, l limits) error {

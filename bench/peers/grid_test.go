@@ -160,3 +160,28 @@ func TestRunGrid(t *testing.T) {
 		t.Errorf("got %+v", r)
 	}
 }
+
+// Quick peers are asked for as long as it takes to tell their time, slow ones only until it can be seen whether they answer alike.
+func TestEnough(t *testing.T) {
+	const ms = time.Millisecond
+	l := limits{Time: 2000 * ms, Calls: 5, Least: 30 * ms, Most: 200 * ms}
+	for _, x := range []struct {
+		calls      int
+		spent, ago time.Duration
+		want       bool
+	}{
+		{0, 0, 5000 * ms, false},
+		{1, 900 * ms, 900 * ms, false},
+		{1, 1000 * ms, 1000 * ms, true},
+		{2, 200 * ms, 200 * ms, true},
+		{4, 100 * ms, 150 * ms, false},
+		{5, 30 * ms, 40 * ms, true},
+		{50, 10 * ms, 119 * ms, false},
+		{50, 10 * ms, 120 * ms, true},
+	} {
+		e := examination{limits: l, times: make([]time.Duration, x.calls), spent: x.spent}
+		if got := e.enough(x.ago); got != x.want {
+			t.Errorf("%d calls that took %v of %v are enough: %v", x.calls, x.spent, x.ago, got)
+		}
+	}
+}

@@ -35,7 +35,7 @@ func (p *gridPrinter) start(l limits) {
 	}
 	fmt.Fprintf(p.w, `# The grid through other libraries
 
-Made by `+"`%s`"+` on %d cores, %s %s/%s. Times are those of the fastest of %d calls or more, %v each at most; peers' are in
+Made by `+"`%s`"+` on %d cores, %s %s/%s. Times are those of the fastest of %d calls or more (fewer of slow peers), %v each at most; peers' are in
 relation to ours of the same kind, one measured after the other. In groups with racks only ours is told of them, and places partitions by them.
 `, command, runtime.NumCPU(), runtime.Version(), runtime.GOOS, runtime.GOARCH, l.Calls, l.Time)
 	if p.brief {

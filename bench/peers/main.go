@@ -78,7 +78,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	shapes := f.String("shapes", "", "measure the cases that match this `regex`, such as ^nested or step=join; default: all")
 	peers := f.String("peers", "", "ask the assignors that match this `regex`, such as franz-go or 'java/.*sticky'; ours is always asked")
 	f.BoolVar(&o.quick, "quick", false, "measure small groups only, with few calls")
-	f.BoolVar(&o.grid, "grid", false, "measure the grid of package bench: hundreds of groups, with at least 5 calls and a limit of 2s unless others are asked for")
+	f.BoolVar(&o.grid, "grid", false, "measure the grid of package bench: hundreds of groups, with 5 calls or more, fewer of slow peers, and a limit of 2s unless others are asked for")
 	f.BoolVar(&o.brief, "brief", false, "with -grid, print no line for each group, only how peers stand")
 	f.StringVar(&o.output, "o", "markdown", "print as `markdown` or json")
 	f.DurationVar(&o.limits.Time, "limit", 20*time.Second, "`time` for one call; a peer that takes longer is ended")
@@ -128,7 +128,7 @@ func (o *options) hasten(f *flag.FlagSet) {
 		o.limits.Warm = 20 * time.Millisecond // warmUp has done it
 		o.limits.Least = 30 * time.Millisecond
 		if !given["calls"] {
-			o.limits.Calls = 5
+			o.limits.Calls, o.limits.Most = 5, 200*time.Millisecond
 		}
 		if !given["limit"] {
 			o.limits.Time = 2 * time.Second
@@ -200,9 +200,13 @@ func (r *report) measure(ctx context.Context, c Case, peers []Peer) (table, erro
 			t.Results = append(t.Results, result)
 			continue
 		}
-		result, err := ask(ctx, &peers[i], c, r.Limits)
-		if err == nil && r.grid && result.Status == Late { // the machine may have been busy, and larger groups depend on it
-			result, err = ask(ctx, &peers[i], c, r.Limits)
+		l, judged := r.Limits, peers[i].judged()
+		if !judged {
+			l.Least /= 6
+		}
+		result, err := ask(ctx, &peers[i], c, l)
+		if err == nil && r.grid && judged && result.Status == Late { // the machine may have been busy, and larger groups depend on it
+			result, err = ask(ctx, &peers[i], c, l)
 		}
 		if err != nil {
 			return t, err
