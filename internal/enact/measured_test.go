@@ -37,7 +37,7 @@ func silences(t *testing.T, p Protocol, before int, change Change) []time.Durati
 }
 
 // TestMeasured holds medians against those that docs/benchmarks.md has of clients on a real broker: how long partitions that move are silent when a third
-// member joins, and when one of three leaves. What is processed there comes each 10 ms, and the reader outside the group waits 30 to 80 ms for it.
+// member joins, and when one of three leaves. What is processed there comes each 10 ms, and the reader outside the group waits 35 to 100 ms for it.
 func TestMeasured(t *testing.T) {
 	for _, m := range []struct {
 		protocol Protocol
@@ -45,11 +45,11 @@ func TestMeasured(t *testing.T) {
 		join     time.Duration // 0: not comparable
 		leave    time.Duration
 	}{
-		{Eager, "sarama/sticky", 0, 1206 * time.Millisecond}, // at a join 129 ms, nearly all of which is Sarama's own
-		{Cooperative, "sarama/cooperative-sticky", 3137 * time.Millisecond, 1334 * time.Millisecond},
-		{Cooperative, "java/cooperative-sticky", 3213 * time.Millisecond, 1258 * time.Millisecond},
+		{Eager, "sarama/sticky", 0, 1188 * time.Millisecond}, // at a join 133 ms, nearly all of which is Sarama's own
+		{Cooperative, "sarama/cooperative-sticky", 3141 * time.Millisecond, 1302 * time.Millisecond},
+		{Cooperative, "java/cooperative-sticky", 3206 * time.Millisecond, 1311 * time.Millisecond},
 		{Consumer, "java/consumer", 0, 4490 * time.Millisecond}, // of ten runs, the worst partition each; at a join 5.1 s, from 2.3 to 6.7
-		{HandOver, "assignkit", 0, 0},                           // 50 ms and 37 ms, beside 47 and 41 of the reader
+		{HandOver, "assignkit", 0, 0},                           // 42 ms and 47 ms, beside 41 and 47 of the reader
 	} {
 		join := silences(t, m.protocol, 2, Change{Join: members(2, 3)})
 		leave := silences(t, m.protocol, 3, Change{Leave: []string{members(2, 3)[0].ID}})
