@@ -23,6 +23,34 @@ func (p *Peer) judged() bool {
 	return p.Assignor == gridAssignor && (p.Library == ours || slices.Contains(gridLibraries, p.Library))
 }
 
+// Where a judged peer's time is within closeTimes of ours, either way, all that are so and ours are asked closeRounds times more, in turns.
+const closeTimes, closeRounds = 2, 3
+
+// repeatIfClose keeps the fastest calls of further rounds where it is close who is faster: for a moment, a machine may be slow by more than the difference.
+func (t *table) repeatIfClose(peers []Peer, ask func(*Peer) (Result, error)) error {
+	our := t.match(gridAssignor)
+	var near []int
+	for i := range peers {
+		r := &t.Results[i]
+		if peers[i].judged() && r.Status == Valid && max(r.Fastest, our.Fastest) < closeTimes*min(r.Fastest, our.Fastest) {
+			near = append(near, i)
+		}
+	}
+	if len(near) < 2 { // ours is close to itself
+		return nil
+	}
+	for _, i := range slices.Repeat(near, closeRounds) {
+		again, err := ask(&peers[i])
+		if err != nil {
+			return err
+		}
+		if again.Status == Valid {
+			t.Results[i].Fastest = min(t.Results[i].Fastest, again.Fastest)
+		}
+	}
+	return nil
+}
+
 // warmUp lets the Java process see the first group of each kind of subscriptions for a second, so that no group is timed while its compiler
 // is busy. That is not done again where the process has to be replaced.
 func warmUp(ctx context.Context, cases []Case, peers []Peer, l limits) error {

@@ -185,3 +185,24 @@ func TestEnough(t *testing.T) {
 		}
 	}
 }
+
+// Where it is close, both sides get the same further chances, and whoever is ahead; elsewhere nobody is asked again.
+func TestRepeatIfClose(t *testing.T) {
+	const us = time.Microsecond
+	peers := []Peer{{Library: ours, Assignor: gridAssignor}, {Library: "franz-go", Assignor: gridAssignor}}
+	for first, near := range map[time.Duration]bool{400 * us: false, 900 * us: true, 1900 * us: true, 2000 * us: false} {
+		r, _ := gridReport(Result{Status: Valid, Fastest: first})
+		table, asked := &r.Tables[0], ""
+		err := table.repeatIfClose(peers, func(p *Peer) (Result, error) {
+			asked += p.Library[:1]
+			return Result{Status: Valid, Fastest: 950 * us}, nil
+		})
+		want, our, peer := "", 1000*us, first
+		if near {
+			want, our, peer = "afafaf", 950*us, min(first, 950*us)
+		}
+		if err != nil || asked != want || table.Results[0].Fastest != our || table.Results[1].Fastest != peer {
+			t.Errorf("a peer at %v: asked %q, %v, results %+v", first, asked, err, table.Results)
+		}
+	}
+}

@@ -213,7 +213,10 @@ func (r *report) measure(ctx context.Context, c Case, peers []Peer) (table, erro
 		}
 		t.Results = append(t.Results, result)
 	}
-	return t, nil
+	if !r.grid {
+		return t, nil
+	}
+	return t, t.repeatIfClose(peers, func(p *Peer) (Result, error) { return ask(ctx, p, c, r.Limits) })
 }
 
 // ask has one peer examined: here if it runs in a process of its own anyway, else in a child.
