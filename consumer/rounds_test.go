@@ -28,7 +28,7 @@ func TestRoundsSeeTheSame(t *testing.T) {
 		n := calls.Add(1)
 		list := make([]float64, 6)
 		for p := range list {
-			list[p] = float64((int64(p)*7+n*13)%17 + 1)
+			list[p] = float64((int64(p)*7+n*13)%17+1) + float64(n)/1e6 // no two measurements are alike
 		}
 		return map[string][]float64{"orders": list}, nil
 	}}
