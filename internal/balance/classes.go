@@ -28,7 +28,7 @@ func newClasses(p *Problem) *classes {
 		return k
 	}
 	k.sets.start = p.memory.int32s(len(topics) + 1)[:1]
-	words := p.memory.rowWords(min(len(p.Subscribers), len(topics)*k.full))[:0]
+	words := p.memory.words.take(min(len(p.Subscribers), len(topics)*k.full))[:0]
 	class := p.memory.int32s(len(topics))
 	size := 2
 	for size < 2*len(topics) {

@@ -96,9 +96,3 @@ func (m *memory) int32s(n int) []int32 { return m.ints.take(n) }
 func (m *memory) int64s(n int) []int64 { return m.longs.take(n) }
 
 func (m *memory) uint64s(n int) []uint64 { return m.masks.take(n) }
-
-func (m *memory) rowWords(n int) []rowWord { return m.words.take(n) }
-
-func (m *memory) classRow(n int) []classWord { return m.classWords.take(n) }
-
-func (m *memory) memberRow(n int) []memberWord { return m.memberWords.take(n) }

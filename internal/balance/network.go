@@ -109,18 +109,18 @@ func (n *network) arrange() {
 	mem := n.problem.memory
 	given := transpose(n.sets, C, M, mem)
 	n.sortMembers(given)
-	columns := rows{start: n.columnStart, words: mem.rowWords(len(given.words))[:0]}
+	columns := rows{start: n.columnStart, words: mem.words.take(len(given.words))[:0]}
 	for i, m := range n.caller {
 		columns.words = append(columns.words, given.row(m)...)
 		n.columnStart[i+1] = int32(len(columns.words))
 	}
-	n.column = mem.memberRow(len(columns.words))
+	n.column = mem.memberWords.take(len(columns.words))
 	for i, w := range columns.words {
 		n.column[i] = memberWord{row: w.bits, place: w.place}
 	}
 	r := transpose(columns, M, C, mem)
 	copy(n.rowStart, r.start)
-	n.row = mem.classRow(len(r.words))
+	n.row = mem.classWords.take(len(r.words))
 	pairs := int32(0)
 	for i, w := range r.words {
 		n.row[i] = classWord{row: w.bits, place: w.place, first: pairs}

@@ -9,7 +9,7 @@ type router struct {
 	excess   []int32 // of a node; negative: it lacks units
 	distance []int64
 	resume   []int32 // the link at which a node goes on looking for a way, or closed
-	near     []int32 // nodes that are as far as the one at hand
+	asFar    []int32 // nodes that are as far as the one at hand
 	far      frontier
 }
 
@@ -26,7 +26,7 @@ const routeWork = 100
 func (x *exchange) route(work *meter) bool {
 	r := &router{
 		exchange: x, work: work, excess: x.memory.int32s(x.nodes), distance: x.memory.int64s(x.nodes),
-		resume: x.memory.int32s(x.nodes), near: x.memory.int32s(x.nodes)[:0], far: x.memory.reached.take(2 * x.nodes)[:0],
+		resume: x.memory.int32s(x.nodes), asFar: x.memory.int32s(x.nodes)[:0], far: x.memory.reached.take(2 * x.nodes)[:0],
 	}
 	was := x.memory.int32s(len(x.arcs))
 	for i := range x.arcs {
@@ -95,10 +95,10 @@ func (r *router) pass(side, units int32) {
 // lacks units. It returns false if none does.
 func (r *router) relabel() bool {
 	lacking := 0
-	r.near, r.far = r.near[:0], r.far[:0]
+	r.asFar, r.far = r.asFar[:0], r.far[:0]
 	for v, excess := range r.excess {
 		if r.distance[v] = never / 2; excess > 0 {
-			r.distance[v], r.near = 0, append(r.near, int32(v))
+			r.distance[v], r.asFar = 0, append(r.asFar, int32(v))
 		} else if excess < 0 {
 			lacking++
 		}
@@ -123,9 +123,9 @@ func (r *router) relabel() bool {
 
 // nearest takes the next node whose distance is final. There is one while some node lacks units, as the flow was balanced once.
 func (r *router) nearest() int32 {
-	if n := len(r.near) - 1; n >= 0 {
-		u := r.near[n]
-		r.near = r.near[:n]
+	if n := len(r.asFar) - 1; n >= 0 {
+		u := r.asFar[n]
+		r.asFar = r.asFar[:n]
 		return u
 	}
 	for {
@@ -148,7 +148,7 @@ func (r *router) reach(u int32) {
 			continue
 		}
 		if distance[l.to] = d; d == here {
-			r.near = append(r.near, l.to)
+			r.asFar = append(r.asFar, l.to)
 		} else {
 			r.far.push(reached{d, l.to})
 		}

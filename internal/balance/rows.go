@@ -49,7 +49,7 @@ func transpose(a rows, height, width int, m *memory) rows {
 	for i := range width {
 		r.start[i+1] += r.start[i]
 	}
-	r.words = m.rowWords(int(r.start[width]))
+	r.words = m.words.take(int(r.start[width]))
 	fill := m.int32s(width)
 	copy(fill, r.start)
 	blocks := m.uint64s(64 * across)
@@ -92,7 +92,7 @@ func transposeSparse(a rows, height, width int, m *memory) rows {
 	for i := range width {
 		r.start[i+1] += r.start[i]
 	}
-	r.words = m.rowWords(int(r.start[width]))
+	r.words = m.words.take(int(r.start[width]))
 	fill := m.int32s(width)
 	copy(fill, r.start)
 	clear(last)
