@@ -242,7 +242,11 @@ func sortMembers(members []Member) []Member {
 func sortSubscriptions(members []Member) []Member {
 	out := slices.Clone(members)
 	for i := range out {
-		if m := &out[i]; !isSubscription(m.Topics) {
+		switch m := &out[i]; {
+		case isSubscription(m.Topics):
+		case i > 0 && slices.Equal(m.Topics, members[i-1].Topics): // as members of one program do
+			m.Topics = out[i-1].Topics
+		default:
 			m.Topics = slices.Clone(m.Topics)
 			slices.Sort(m.Topics)
 			m.Topics = slices.Compact(m.Topics)
