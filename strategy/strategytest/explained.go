@@ -26,7 +26,7 @@ func checkExplained(c *checker) {
 		v := newAccount(table, &a)
 		most := explained
 		if g.large() {
-			most = explainedOfLarge
+			most, g.Group = explainedOfLarge, table.Group // or each call would spend its time on putting it in order
 		}
 		for i := 0; i < table.Len(); i += 1 + table.Len()/most {
 			if problem := v.explain(c, g, i); problem != "" {
@@ -42,12 +42,14 @@ func checkExplained(c *checker) {
 type account struct {
 	table  *strategy.Table
 	answer *strategy.Assignment
+	given  []int32 // the owners by the answer
 	owner  []int32 // with what is withheld at the member that it is for
 	count  []int
 }
 
 func newAccount(t *strategy.Table, a *strategy.Assignment) *account {
-	v := &account{table: t, answer: a, owner: t.Owners(a), count: make([]int, len(t.Group.Members))}
+	v := &account{table: t, answer: a, given: t.Owners(a), count: make([]int, len(t.Group.Members))}
+	v.owner = slices.Clone(v.given)
 	for _, u := range a.Unassigned {
 		m := slices.IndexFunc(t.Group.Members, func(m strategy.Member) bool { return m.ID == u.For })
 		if topic, ok := t.Topic(u.Topic); ok && m >= 0 && u.Reason == strategy.ReasonWithheld {
@@ -102,7 +104,7 @@ func (v *account) owners(e *strategy.Explanation, i int) string {
 		}
 		return v.table.Group.Members[m].ID
 	}
-	before, now := v.table.Owner(i), int(v.table.Owners(v.answer)[i])
+	before, now := v.table.Owner(i), int(v.given[i])
 	want := strategy.FatePlaced
 	switch keeper := v.table.Keeper(i); {
 	case now < 0 && slices.ContainsFunc(v.answer.Unassigned, func(u strategy.Unassigned) bool {
