@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 )
@@ -43,28 +42,6 @@ func (b *broker) writeKeystore(p Pair) error {
 	}
 	b.keystore = b.path("keystore.pem")
 	return os.WriteFile(b.keystore, append(key, cert...), 0o600)
-}
-
-// formatAs prepares the broker's folder like another's. Only the ids of broker and folder differ.
-func (b *broker) formatAs(other *broker) error {
-	if err := os.CopyFS(b.path("data"), os.DirFS(other.path("data"))); err != nil {
-		return err
-	}
-	meta := filepath.Join(b.path("data"), "meta.properties")
-	text, err := os.ReadFile(meta)
-	if err != nil {
-		return err
-	}
-	lines := strings.Split(string(text), "\n")
-	for i, line := range lines {
-		switch key, _, _ := strings.Cut(line, "="); key {
-		case "node.id":
-			lines[i] = fmt.Sprintf("node.id=%d", b.id)
-		case "directory.id":
-			lines[i] = "directory.id=" + uuid()
-		}
-	}
-	return os.WriteFile(meta, []byte(strings.Join(lines, "\n")), 0o600)
 }
 
 // java returns a command that runs a class, in a process group of its own, with options of the virtual machine's. Code is compiled quickly rather

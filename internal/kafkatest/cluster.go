@@ -1,8 +1,6 @@
 package kafkatest
 
 import (
-	"crypto/rand"
-	"encoding/base64"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -60,7 +58,7 @@ func Start(t testing.TB, config Config) *Cluster {
 		b.otherRelease = config.Release != ""
 		c.brokers = append(c.brokers, b)
 	}
-	if err := c.format(); err != nil {
+	if err := c.prepare(); err != nil {
 		t.Fatalf("kafkatest: %v", err)
 	}
 	for _, b := range c.brokers {
@@ -70,9 +68,8 @@ func Start(t testing.TB, config Config) *Cluster {
 	return c
 }
 
-// format writes the brokers' properties and has Kafka prepare the folder of the first. Those of the others are copies, as a second
-// Java process for each takes longer than all the rest.
-func (c *Cluster) format() error {
+// prepare writes what brokers need to start.
+func (c *Cluster) prepare() error {
 	for _, b := range c.brokers {
 		if err := os.MkdirAll(b.dir, 0o700); err != nil {
 			return err
@@ -90,24 +87,7 @@ func (c *Cluster) format() error {
 	if c.config.zooKeeper() {
 		return c.startZooKeeper()
 	}
-	first := c.brokers[0]
-	args := append([]string{"format", "-t", "k" + uuid()[1:], "-c", first.path("server.properties")}, c.scram()...) // no dash to begin with: it is no option
-	if _, err := c.Tool(c.t.Context(), "kafka.tools.StorageTool", args...); err != nil {
-		return err
-	}
-	for _, b := range c.brokers[1:] {
-		if err := b.formatAs(first); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// uuid returns a random one, as Kafka writes them.
-func uuid() string {
-	random := make([]byte, 16)
-	_, _ = rand.Read(random) // never fails
-	return base64.RawURLEncoding.EncodeToString(random)
+	return c.format()
 }
 
 // Addrs returns where the brokers take plain connections, by their ids, whether they run or not.
@@ -133,6 +113,14 @@ func (c *Cluster) addrs(port func(*broker) int) []string {
 
 // Log returns the file that a broker writes its warnings to, and what happens to groups.
 func (c *Cluster) Log(id int) string { return c.brokers[id].path("log") }
+
+// Turns is how many of three brokers a test kills one after the other: all, or with -short one, as each takes seconds to come back.
+func Turns() int {
+	if testing.Short() {
+		return 1
+	}
+	return 3
+}
 
 // Kill kills a broker, as kill -9 does.
 func (c *Cluster) Kill(id int) {

@@ -1,0 +1,73 @@
+package kafkatest
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// format prepares the brokers' data folders, as copies of one that Kafka has formatted. Only the ids of cluster, broker and folder differ.
+func (c *Cluster) format() error {
+	blank, err := c.blank()
+	if err != nil {
+		return err
+	}
+	cluster := uuid()
+	for _, b := range c.brokers {
+		if err := os.CopyFS(b.path("data"), os.DirFS(blank)); err != nil {
+			return err
+		}
+		meta := fmt.Appendf(nil, "version=1\ncluster.id=%s\nnode.id=%d\ndirectory.id=%s\n", cluster, b.id, uuid())
+		if err := os.WriteFile(filepath.Join(b.path("data"), "meta.properties"), meta, 0o600); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// blank returns a folder that Kafka has formatted for the cluster's release and users. That takes a Java process, so the folder is kept where
+// the system keeps caches. Several processes may ask at the same time.
+func (c *Cluster) blank() (string, error) {
+	cache, err := os.UserCacheDir()
+	if cache = filepath.Join(cache, "assignkit"); err != nil || os.MkdirAll(cache, 0o755) != nil {
+		cache = c.dir
+	}
+	key := sha256.Sum256(fmt.Append(nil, c.libs, c.scram()))
+	blank := filepath.Join(cache, fmt.Sprintf("kafka-blank-%x", key[:6]))
+	if _, err := os.Stat(blank); err == nil {
+		return blank, nil
+	}
+
+	work, err := os.MkdirTemp(cache, "kafka-*")
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = os.RemoveAll(work) }() // what counts was moved
+	b := *c.brokers[0]
+	b.dir = work
+	if err := os.WriteFile(b.path("server.properties"), []byte(c.properties(&b)), 0o600); err != nil {
+		return "", err
+	}
+	args := append([]string{"format", "-t", uuid(), "-c", b.path("server.properties")}, c.scram()...)
+	if _, err := c.Tool(c.t.Context(), "kafka.tools.StorageTool", args...); err != nil {
+		return "", err
+	}
+	if err := os.Rename(b.path("data"), blank); err != nil && !os.IsExist(err) { // another process may have been faster
+		return "", err
+	}
+	return blank, nil
+}
+
+// uuid returns a random one, as Kafka writes them. It does not begin with a dash, which would make it an option.
+func uuid() string {
+	for random := make([]byte, 16); ; {
+		_, _ = rand.Read(random) // never fails
+		if id := base64.RawURLEncoding.EncodeToString(random); !strings.HasPrefix(id, "-") {
+			return id
+		}
+	}
+}
