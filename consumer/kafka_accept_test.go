@@ -22,8 +22,7 @@ import (
 )
 
 // What every consumer of Kafka has to do, on a real broker.
-func TestKafkaAccept(t *testing.T) {
-	c := startKafka(t, kafkatest.Config{Properties: map[string]string{"log.cleaner.backoff.ms": "100"}})
+func kafkaAccept(t *testing.T, c *realCluster) {
 	t.Run("unicast and broadcast", func(t *testing.T) { unicastBroadcast(t, c) })
 	t.Run("range, eager", func(t *testing.T) {
 		rangeSteps(t, c, "range-eager", rangeassign.Assignor{}, map[string][]string{

@@ -22,14 +22,10 @@ import (
 func TestKafkaFailover(t *testing.T) {
 	// The dead are missed late, so that a busy machine has the time to show what goes on meanwhile.
 	c := startKafka(t, kafkatest.Config{Brokers: 3, Properties: map[string]string{"broker.session.timeout.ms": "12000"}})
-	for _, test := range []struct {
-		name string
-		f    func(*testing.T, *realCluster)
-	}{
-		{"coordinator", coordinatorKilled}, {"partition leader", leaderKilled}, {"coordinator in a rebalance", killedInRebalance},
-	} {
-		t.Run(test.name, func(t *testing.T) { test.f(t, c) })
-	}
+	c.try(t, []trial{
+		{"coordinator", coordinatorKilled}, {"partition leader", leaderKilled},
+		{"coordinator in a rebalance", killedInRebalance}, // the last: two brokers are left
+	})
 }
 
 // perPartition counts the records that a member has handled.
@@ -190,7 +186,7 @@ func coordinatorKilled(t *testing.T, c *realCluster) {
 	for p := range n {
 		partitions = append(partitions, fmt.Sprintf("%s-%d", topic, p))
 	}
-	w := c.write(t, topic, n, 10*time.Millisecond)
+	w := c.write(t, topic, n, 25*time.Millisecond)
 	var groups []*committing
 	for _, kind := range []string{"auto", "async", "sync"} {
 		groups = append(groups, startCommitting(t, c, kind, topic, victim))
@@ -304,7 +300,7 @@ func leaderKilled(t *testing.T, c *realCluster) {
 		replicas = append(replicas, []int32{p % 3, (p + 1) % 3, (p + 2) % 3})
 	}
 	c.place(t, topic, replicas...)
-	w := c.write(t, topic, n, 10*time.Millisecond)
+	w := c.write(t, topic, n, 25*time.Millisecond)
 	a := start(t, "a", config(c.Addrs(), topic, topic), nil)
 	a.waitOwned(n)
 	b := start(t, "b", config(c.Addrs(), topic, topic), nil)
@@ -393,5 +389,4 @@ func killedInRebalance(t *testing.T, c *realCluster) {
 		records.add("b", g.b.handled()...)
 		records.once(t, g.group, c.ends(t, g.group, n))
 	}
-	c.Restart(int(victim))
 }

@@ -34,16 +34,11 @@ func TestKafkaFaults(t *testing.T) {
 			"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS;User:alice",
 		},
 	})
-	for _, test := range []struct {
-		name string
-		f    func(*testing.T, *realCluster)
-	}{
+	c.try(t, []trial{
 		{"logins and listeners", logins}, {"rights", rights}, {"rights of a pattern", patternRights}, {"refused by the coordinator", refusals}, {"fenced", fenced},
 		{"static restart", staticRestart}, {"topic created late", createdLate}, {"topic deleted", deleted}, {"partitions added", grown},
 		{"assignors that fail", badAssignors},
-	} {
-		t.Run(test.name, func(t *testing.T) { test.f(t, c) })
-	}
+	})
 }
 
 // secure returns settings for the listener with TLS and SCRAM.

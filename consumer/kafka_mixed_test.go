@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/kafkatest"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -36,8 +35,7 @@ func commons() []common {
 
 // Groups of members of four clients, each leading once, share a topic; everything is read once while members come and go. Most of that is waiting
 // for heartbeats and for joins of other clients, so the groups do it at the same time.
-func TestKafkaMixed(t *testing.T) {
-	c := startKafka(t, kafkatest.Config{})
+func kafkaMixed(t *testing.T, c *realCluster) {
 	for i, a := range commons() {
 		for _, leader := range []string{"ours", "java", "franz", "sarama"} {
 			t.Run(a.name+", "+leader+" leads", func(t *testing.T) {
@@ -57,7 +55,7 @@ func mixed(t *testing.T, c *realCluster, a common, leader string) {
 	group := "mixed-" + a.name + "-" + leader
 	topic := group
 	c.Create(t, topic, partitions)
-	w := c.write(t, topic, partitions, 10*time.Millisecond)
+	w := c.write(t, topic, partitions, 40*time.Millisecond)
 	records := newTally()
 	configured := func(id string) consumer.Config {
 		cfg := named(c, id, group, topic)
@@ -129,7 +127,7 @@ func (m *member) shareOf(c *realCluster, group string) (list []string) {
 func upgrade(t *testing.T, c *realCluster) {
 	const topic, partitions = "upgrade", 6
 	c.Create(t, topic, partitions)
-	w := c.write(t, topic, partitions, 10*time.Millisecond)
+	w := c.write(t, topic, partitions, 40*time.Millisecond)
 	records, eager, cooperative := newTally(), commons()[0], commons()[1]
 	ours := map[string]*member{}
 	var franz func()

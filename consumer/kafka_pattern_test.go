@@ -15,21 +15,14 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/kafkatest"
 )
 
 // Topics come and go under a pattern, and members change what they read, on real brokers.
-func TestKafkaPattern(t *testing.T) {
-	c := startKafka(t, kafkatest.Config{})
-	for _, test := range []struct {
-		name string
-		f    func(*testing.T, *realCluster)
-	}{
+func kafkaPattern(t *testing.T, c *realCluster) {
+	c.try(t, []trial{
 		{"topics come, grow and go", patternFollows}, {"asked to look", patternRefreshed}, {"subscribe", subscribesAmongOthers},
 		{"capacity", capacityChanges}, {"static and changed", staticChanged},
-	} {
-		t.Run(test.name, func(t *testing.T) { test.f(t, c) })
-	}
+	})
 }
 
 func tenants(c *realCluster, id, group string) consumer.Config {

@@ -9,13 +9,11 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/kafkatest"
 )
 
-// TestKafkaPoll has two members poll on real brokers, one of which goes back: brokers have what was committed go back, and whoever comes next goes on from there.
-func TestKafkaPoll(t *testing.T) {
+// kafkaPoll has two members poll on real brokers, one of which goes back: brokers have what was committed go back, and whoever comes next goes on from there.
+func kafkaPoll(t *testing.T, c *realCluster) {
 	const topic, partitions, records = "orders", 4, 500
-	c := startKafka(t, kafkatest.Config{})
 	c.Create(t, topic, partitions)
 	c.fill(t, topic, partitions, records)
 	a, b := newMember(t, "a", named(c, "a", "g", topic)), newMember(t, "b", named(c, "b", "g", topic))

@@ -18,10 +18,8 @@ import (
 	"github.com/assignkit/assignkit/internal/kafkatest"
 )
 
-// TestKafkaReader reads ranges from a real broker: transactions, compaction, times, commits.
-func TestKafkaReader(t *testing.T) {
-	k := kafkatest.Start(t, kafkatest.Config{Properties: map[string]string{"log.cleaner.backoff.ms": "200", "group.initial.rebalance.delay.ms": "0"}})
-	c := k.Client()
+// kafkaReader reads ranges from a real broker: transactions, compaction, times, commits.
+func kafkaReader(t *testing.T, c *realCluster) {
 	ends := func(t *testing.T, cfg consumer.ReaderConfig, want []int64, next int64) {
 		t.Helper()
 		r := read(t, cfg, nil)
@@ -40,22 +38,22 @@ func TestKafkaReader(t *testing.T) {
 	}
 	t.Run("transactions", func(t *testing.T) {
 		c.Create(t, "txn", 1)
-		cfg := readerConfig(k.Addrs(), consumer.Range{Topic: "txn", To: now})
-		kafkaTransact(t, c, "a", 2, sarama.SyncProducer.CommitTxn)
+		cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "txn", To: now})
+		kafkaTransact(t, c.Client, "a", 2, sarama.SyncProducer.CommitTxn)
 		ends(t, cfg, []int64{0, 1}, 3)
-		kafkaTransact(t, c, "b", 2, sarama.SyncProducer.AbortTxn)
+		kafkaTransact(t, c.Client, "b", 2, sarama.SyncProducer.AbortTxn)
 		ends(t, cfg, []int64{0, 1, 3, 4}, 6)
 		ends(t, committed(cfg), []int64{0, 1}, 6)
-		kafkaTransact(t, c, "c", 2, nil)
+		kafkaTransact(t, c.Client, "c", 2, nil)
 		c.Produce(t, "txn", 0, "behind it")
 		ends(t, cfg, []int64{0, 1, 3, 4, 6, 7, 8}, 9)
 		ends(t, committed(cfg), []int64{0, 1}, 6)
 	})
 	t.Run("compaction", func(t *testing.T) {
-		c.Create(t, "compacted", 1, "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0.001", "delete.retention.ms=0", "max.compaction.lag.ms=100")
+		c.Create(t, "cleaned", 1, "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0.001", "delete.retention.ms=0", "max.compaction.lag.ms=100")
 		write := func(value sarama.Encoder) {
 			t.Helper()
-			if _, _, err := c.Producer.SendMessage(&sarama.ProducerMessage{Topic: "compacted", Key: sarama.StringEncoder("key"), Value: value}); err != nil {
+			if _, _, err := c.Producer.SendMessage(&sarama.ProducerMessage{Topic: "cleaned", Key: sarama.StringEncoder("key"), Value: value}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -66,17 +64,17 @@ func TestKafkaReader(t *testing.T) {
 		var left []int64
 		embeddedtest.Eventually(t, "most records are gone", func() bool {
 			write(nil) // which makes a new segment
-			r := read(t, readerConfig(k.Addrs(), consumer.Range{Topic: "compacted", To: now}), nil)
+			r := read(t, readerConfig(c.Addrs(), consumer.Range{Topic: "cleaned", To: now}), nil)
 			r.completes()
-			left = r.of("compacted-0")
+			left = r.of("cleaned-0")
 			return len(left) < 10
 		})
-		end, err := c.GetOffset("compacted", 0, sarama.OffsetNewest)
+		end, err := c.GetOffset("cleaned", 0, sarama.OffsetNewest)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for last := range end + 1 { // some of these ends are where nothing is
-			ends(t, readerConfig(k.Addrs(), consumer.Range{Topic: "compacted", To: toOffset(last)}), nil, last)
+			ends(t, readerConfig(c.Addrs(), consumer.Range{Topic: "cleaned", To: toOffset(last)}), nil, last)
 		}
 	})
 	t.Run("times", func(t *testing.T) {
@@ -87,18 +85,18 @@ func TestKafkaReader(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		ends(t, readerConfig(k.Addrs(), consumer.Range{Topic: "times", From: fromTime(from.Add(time.Minute)), To: toTime(from.Add(3 * time.Minute))}), []int64{1, 2}, 3)
-		ends(t, readerConfig(k.Addrs(), consumer.Range{Topic: "times", From: fromTime(from.Add(150 * time.Second)), To: toTime(time.Now())}), []int64{3, 4, 5}, 6)
+		ends(t, readerConfig(c.Addrs(), consumer.Range{Topic: "times", From: fromTime(from.Add(time.Minute)), To: toTime(from.Add(3 * time.Minute))}), []int64{1, 2}, 3)
+		ends(t, readerConfig(c.Addrs(), consumer.Range{Topic: "times", From: fromTime(from.Add(150 * time.Second)), To: toTime(time.Now())}), []int64{3, 4, 5}, 6)
 	})
 	t.Run("commits", func(t *testing.T) {
 		c.Create(t, "stored", 1)
 		c.Produce(t, "stored", 0, "a", "b", "c", "d")
-		cfg := readerConfig(k.Addrs(), consumer.Range{Topic: "stored", To: toOffset(3)})
+		cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "stored", To: toOffset(3)})
 		cfg.Group = "copy"
 		ends(t, cfg, []int64{0, 1, 2}, 3)
 		cfg.Ranges[0].To = now
 		ends(t, cfg, []int64{3}, 4)
-		member := start(t, "a", config(k.Addrs(), "copy", "stored"), nil)
+		member := start(t, "a", config(c.Addrs(), "copy", "stored"), nil)
 		embeddedtest.Eventually(t, "the group has a member", func() bool { return len(member.Owned()) > 0 })
 		cfg.Ranges[0].From = earliest
 		if err := read(t, cfg, nil).ends(); !errors.Is(err, consumer.ErrGroupHasMembers) {
@@ -108,7 +106,7 @@ func TestKafkaReader(t *testing.T) {
 	t.Run("made anew", func(t *testing.T) {
 		c.Create(t, "anew", 2)
 		c.Produce(t, "anew", 0, "a", "b")
-		cfg := readerConfig(k.Addrs(), consumer.Range{Topic: "anew"})
+		cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "anew"})
 		cfg.WaitMissing = true
 		r := read(t, cfg, nil)
 		r.awaits("it has caught up", func() bool { return len(r.noted()) == 2 })
@@ -153,14 +151,13 @@ func kafkaTransact(t *testing.T, c *kafkatest.Client, id string, records int, en
 	})
 }
 
-// TestKafkaReaderBrokers reads a range while the brokers are killed one after another. Each record is handled once, in order, and the reader
+// kafkaReaderBrokers reads a range while the brokers are killed one after another. Each record is handled once, in order, and the reader
 // ends by itself.
-func TestKafkaReaderBrokers(t *testing.T) {
-	const partitions, n = 4, 600
-	k := kafkatest.Start(t, kafkatest.Config{Brokers: 3, Properties: map[string]string{"min.insync.replicas": "2"}})
-	c := k.Client()
-	c.Create(t, "orders", partitions)
-	cfg := readerConfig(k.Addrs(), consumer.Range{Topic: "orders", To: toOffset(n)})
+func kafkaReaderBrokers(t *testing.T, c *realCluster) {
+	const partitions = 4
+	n := 200 * int64(kafkatest.Turns())
+	c.Create(t, "orders", partitions, "min.insync.replicas=2")
+	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: toOffset(n)})
 	cfg.Group = "copy"
 	var handled atomic.Int64
 	r := read(t, cfg, func(context.Context, *consumer.Message) error { handled.Add(1); return nil })
@@ -177,13 +174,13 @@ func TestKafkaReaderBrokers(t *testing.T) {
 		}
 		produced <- err
 	}()
-	for id := range 3 {
+	for id := range kafkatest.Turns() {
 		had := handled.Load()
 		r.awaits("it reads on", func() bool { return handled.Load() > had || handled.Load() >= partitions*n })
-		k.Kill(id)
+		c.Kill(id)
 		time.Sleep(time.Second)
-		k.Restart(id)
-		k.Wait()
+		c.Restart(id)
+		c.Wait()
 	}
 	if err := <-produced; err != nil {
 		t.Fatal(err) // records may be there twice

@@ -7,16 +7,13 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/assignkit/assignkit/internal/kafkatest"
 )
 
-// TestKafkaRolling restarts the members of a group one after another for as long as the soak takes, on three brokers, while records are written:
+// kafkaRolling restarts the members of a group one after another for as long as the soak takes, on three brokers, while records are written:
 // by turns the new one comes before the old one goes and after, dynamic members close and static ones drain first. Nothing is lost, nothing
 // processed twice.
-func TestKafkaRolling(t *testing.T) {
+func kafkaRolling(t *testing.T, c *realCluster) {
 	const topic, partitions, size = "rolling", 12, 4
-	c := startKafka(t, kafkatest.Config{Brokers: 3})
 	c.Create(t, topic, partitions)
 	begin := func(n, life int) *member {
 		cfg := named(c, fmt.Sprintf("m%d-%d", n, life), topic, topic)
@@ -33,7 +30,7 @@ func TestKafkaRolling(t *testing.T) {
 		all = append(all, running[n])
 	}
 	c.waitShared(t, topic, size, partitions)
-	w := c.write(t, topic, partitions, 10*time.Millisecond)
+	w := c.write(t, topic, partitions, 25*time.Millisecond)
 	lives := 1
 	for until := time.Now().Add(*soakTime); time.Now().Before(until); lives++ {
 		n := lives % size

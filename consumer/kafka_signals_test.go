@@ -10,15 +10,13 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/kafkatest"
 	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestKafkaSignals has a group that goes by lag, and by a label for capacity that only two of its members send, as the third is of a version
+// kafkaSignals has a group that goes by lag, and by a label for capacity that only two of its members send, as the third is of a version
 // that did not. One partition falls behind until the group rebalances by itself.
-func TestKafkaSignals(t *testing.T) {
-	c := startKafka(t, kafkatest.Config{})
+func kafkaSignals(t *testing.T, c *realCluster) {
 	const topic, n = "signals", 12
 	c.Create(t, topic, n)
 	var told logged

@@ -15,12 +15,11 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/internal/kafkatest"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 var (
-	soakTime = flag.Duration("soak", 20*time.Second, "how long members and brokers come and go in TestKafkaSoak")
+	soakTime = flag.Duration("soak", 20*time.Second, "how long members and brokers come and go in TestKafkaBrokers/soak and /rolling")
 	soakSeed = flag.Uint64("soak-seed", 0, "what they do; 0 for something new")
 )
 
@@ -53,13 +52,13 @@ type soaked struct {
 
 const soakTopic, soakPartitions = "soak", 6
 
-func TestKafkaSoak(t *testing.T) {
+func kafkaSoak(t *testing.T, c *realCluster) {
 	seed := *soakSeed
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
 	t.Logf("-soak %v -soak-seed %d", *soakTime, seed)
-	s := &soak{t: t, c: startKafka(t, kafkatest.Config{Brokers: 3}), rand: rand.New(rand.NewPCG(seed, 0)), dead: -1}
+	s := &soak{t: t, c: c, rand: rand.New(rand.NewPCG(seed, 0)), dead: -1}
 	s.c.Create(t, soakTopic, soakPartitions)
 	w := s.c.write(t, soakTopic, soakPartitions, 20*time.Millisecond)
 	watched := s.watchCommits()

@@ -9,16 +9,11 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/kafkatest"
 )
 
 // Orders of events that have broken other clients' groups, and for which a real broker is needed. Each says what was wrong there.
-func TestKafkaWild(t *testing.T) {
-	c := startKafka(t, kafkatest.Config{})
-	for _, test := range []struct {
-		name string
-		f    func(*testing.T, *realCluster)
-	}{
+func kafkaWild(t *testing.T, c *realCluster) {
+	c.try(t, []trial{
 		// Elsewhere: a commit that met the second join of a rebalance was refused, and everything was declared lost.
 		{"14 commits race rebalances", commitsRaceRebalances},
 		// Elsewhere: closing a static member made a rebalance, and there was no way to have it leave for good.
@@ -29,9 +24,7 @@ func TestKafkaWild(t *testing.T) {
 		{"20 partitions added", grown},
 		// Elsewhere: after several rebalances in quick succession some partitions were assigned and not read.
 		{"26 rebalances in quick succession", quickSuccession},
-	} {
-		t.Run(test.name, func(t *testing.T) { test.f(t, c) })
-	}
+	})
 }
 
 // commitsRaceRebalances commits all the time while members join and leave.

@@ -17,12 +17,18 @@ import (
 	"github.com/assignkit/assignkit/internal/kafkatest"
 )
 
-// TestKafkaBrokers kills brokers one after the other, while records are produced, and partitions are opened at random offsets, read for some
-// time and closed. Every reader must see every record from its offset on, once and in order.
 func TestKafkaBrokers(t *testing.T) {
-	const partitions, n = 4, 800
-	k := start(t, kafkatest.Config{Brokers: 3, Properties: map[string]string{"min.insync.replicas": "2"}})
-	k.Create(t, "orders", partitions)
+	k := start(t, kafkatest.Config{Brokers: 3, Properties: map[string]string{"replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector"}})
+	t.Run("killed", func(t *testing.T) { k.in(t).killed() })
+	t.Run("rack", func(t *testing.T) { k.in(t).rack() }) // the last: two brokers are left
+}
+
+// killed kills brokers one after the other, while records are produced, and partitions are opened at random offsets, read for some
+// time and closed. Every reader must see every record from its offset on, once and in order.
+func (k *kafka) killed() {
+	const partitions = 4
+	t, n := k.t, 270*int64(kafkatest.Turns())
+	k.Create(t, "orders", partitions, "min.insync.replicas=2")
 	s := k.fetcher(fetch.Config{MaxWait: 100 * time.Millisecond, Backoff: 50 * time.Millisecond})
 	var users sync.WaitGroup
 	users.Go(func() {
@@ -67,7 +73,7 @@ func TestKafkaBrokers(t *testing.T) {
 			}
 		})
 	}
-	for id := range 3 {
+	for id := range kafkatest.Turns() {
 		time.Sleep(time.Second) // of undisturbed reading
 		k.Kill(id)
 		time.Sleep(time.Second)
@@ -77,12 +83,12 @@ func TestKafkaBrokers(t *testing.T) {
 	users.Wait()
 }
 
-// TestKafkaRack reads from the replica in the fetcher's rack, and from the leader when that is gone.
-func TestKafkaRack(t *testing.T) {
+// rack reads from the replica in the fetcher's rack, and from the leader when that is gone.
+func (k *kafka) rack() {
 	const n = 500
-	k := start(t, kafkatest.Config{Brokers: 3, Properties: map[string]string{"replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector"}})
-	k.Create(t, "orders", 3)
-	leader, err := k.Leader("orders", 0)
+	t := k.t
+	k.Create(t, "near", 3)
+	leader, err := k.Leader("near", 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -92,21 +98,21 @@ func TestKafkaRack(t *testing.T) {
 	conf.Version = sarama.MaxVersion
 	d := embeddedtest.Through(conf)
 	s := fetcher(t, conf, k.Addrs(), fetch.Config{Rack: rack, MaxWait: 100 * time.Millisecond})
-	p := s.open("orders", 0, earliest)
+	p := s.open("near", 0, earliest)
 	value := bytes.Repeat([]byte("x"), 1000)
 	for i := range int64(3) {
 		var all [][]byte
 		for range n {
 			all = append(all, value)
 		}
-		k.produce(kafkatest.ClientConfig(), "orders", 0, all...)
+		k.produce(kafkatest.ClientConfig(), "near", 0, all...)
 		wantOffsets(t, offsets(t, p, n), i*n, (i+1)*n)
 	}
 	if there, here := d.Bytes(leader.Addr()), d.Bytes(k.Addrs()[near]); here < 2*n*len(value) || there > here/2 {
 		t.Errorf("%d bytes came from the leader and %d from the replica", there, here)
 	}
 	k.Kill(int(near))
-	k.produce(kafkatest.ClientConfig(), "orders", 0, values("v", 100)...)
+	k.produce(kafkatest.ClientConfig(), "near", 0, values("v", 100)...)
 	wantOffsets(t, offsets(t, p, 100), 3*n, 3*n+100)
 	if n := count(s, func(fetch.OutOfRangeReport) bool { return true }); n != 0 {
 		t.Errorf("%d reports that an offset is out of range", n)

@@ -31,6 +31,9 @@ func start(t *testing.T, config kafkatest.Config) *kafka {
 	return &kafka{cluster, cluster.Client(), t}
 }
 
+// in is the same for a subtest.
+func (k *kafka) in(t *testing.T) *kafka { return &kafka{k.Cluster, k.Client, t} }
+
 // produce appends records to a partition.
 func (k *kafka) produce(conf *sarama.Config, topic string, partition int32, values ...[]byte) {
 	k.t.Helper()
@@ -108,11 +111,7 @@ func TestKafka(t *testing.T) {
 		{"starts", (*kafka).starts},
 		{"old versions", (*kafka).oldVersion},
 	} {
-		t.Run(test.name, func(t *testing.T) {
-			own := *k
-			own.t = t
-			test.run(&own)
-		})
+		t.Run(test.name, func(t *testing.T) { test.run(k.in(t)) })
 	}
 }
 

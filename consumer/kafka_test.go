@@ -1,0 +1,34 @@
+//go:build kafka
+
+package consumer_test
+
+import (
+	"testing"
+
+	"github.com/assignkit/assignkit/internal/kafkatest"
+)
+
+// A trial is a test on a cluster that others use before and after it: a broker computes longer to start than most tests do.
+type trial struct {
+	name string
+	run  func(*testing.T, *realCluster)
+}
+
+func (c *realCluster) try(t *testing.T, trials []trial) {
+	for _, trial := range trials {
+		t.Run(trial.name, func(t *testing.T) { trial.run(t, c) })
+	}
+}
+
+// TestKafka has all that needs no more than one broker that stays.
+func TestKafka(t *testing.T) {
+	startKafka(t, kafkatest.Config{Properties: map[string]string{"log.cleaner.backoff.ms": "100"}}).try(t, []trial{
+		{"accept", kafkaAccept}, {"balance strategy", kafkaBalanceStrategy}, {"poll", kafkaPoll}, {"pattern", kafkaPattern},
+		{"signals", kafkaSignals}, {"reader", kafkaReader}, {"wild", kafkaWild}, {"mixed", kafkaMixed},
+	})
+}
+
+// TestKafkaBrokers has what goes on for a while on three. Each leaves all of them running.
+func TestKafkaBrokers(t *testing.T) {
+	startKafka(t, kafkatest.Config{Brokers: 3}).try(t, []trial{{"rolling", kafkaRolling}, {"reader", kafkaReaderBrokers}, {"soak", kafkaSoak}})
+}
