@@ -101,6 +101,7 @@ func (s *stage) play(ctx context.Context) error {
 func (s *stage) run(ctx context.Context, l *ledger, h consumer.BatchHandler, until func() error) error {
 	cfg := l.config(s.cluster.Addrs(), "payments")
 	cfg.HeartbeatInterval, cfg.CloseTimeout, cfg.Logger = 100*time.Millisecond, time.Second, slog.New(slog.DiscardHandler)
+	cfg.SessionTimeout = 6 * time.Second // for which the second member waits
 	member, err := consumer.New(cfg)
 	if err != nil {
 		return err
