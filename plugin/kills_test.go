@@ -34,8 +34,11 @@ func TestKills(t *testing.T) {
 	}
 	random := rand.New(rand.NewPCG(*killSeed, 0))
 	var killing sync.WaitGroup
-	kills := 0
-	for i := range *killRebalances {
+	kills, rebalances := 0, *killRebalances
+	if testing.Short() {
+		rebalances /= 5
+	}
+	for i := range rebalances {
 		if random.IntN(8) == 0 {
 			kills++
 			after := time.Duration(random.Int64N(int64(2 * time.Millisecond)))
@@ -68,9 +71,9 @@ func TestKills(t *testing.T) {
 	}
 	stats := a.Stats()
 	t.Logf("%d rebalances, %d kills, %d answered by the plugin, %d by the fallback; %d starts, %d failures",
-		*killRebalances, kills, *killRebalances-fallbacks, fallbacks, stats.Starts, stats.Failures)
-	if fallbacks > *killRebalances/2 {
-		t.Errorf("the plugin answered only %d of %d", *killRebalances-fallbacks, *killRebalances)
+		rebalances, kills, rebalances-fallbacks, fallbacks, stats.Starts, stats.Failures)
+	if fallbacks > rebalances/2 {
+		t.Errorf("the plugin answered only %d of %d", rebalances-fallbacks, rebalances)
 	}
 	s.gone(t)
 }

@@ -291,9 +291,11 @@ func TestEntries(t *testing.T) {
 	}
 }
 
+const loopOverLoops = `count(big, count(big, count(big, # > 1) > 1) > 1)`
+
 // A loop over loops ends with its context, long before it would by itself.
 func TestAbandon(t *testing.T) {
-	p, err := compile(`count(big, count(big, count(big, # > 1) > 1) > 1)`, expression.Number)
+	p, err := compile(loopOverLoops, expression.Number)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -309,6 +311,15 @@ func TestAbandon(t *testing.T) {
 	if _, err := run.Number(p, on); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("started after the end: %v", err)
 	}
+}
+
+// Where its context does not end it, the budget does.
+func TestEndless(t *testing.T) {
+	p, err := compile(loopOverLoops, expression.Number)
+	if err != nil {
+		t.Fatal(err)
+	}
+	on := sample()
 	endless := expression.NewEvaluator(t.Context(), 1<<60)
 	defer endless.Close()
 	endless.Attach(&on.Env)

@@ -31,7 +31,7 @@ type site struct {
 	processes []*os.Process // in the order in which they were started
 }
 
-// newSite builds the plugin, locks it and opens a catalog. When the test ends nothing may be left of it.
+// newSite installs the plugin, locks it and opens a catalog. When the test ends nothing may be left of it.
 func newSite(t *testing.T) *site {
 	t.Helper()
 	s := &site{t: t, dir: filepath.Join(t.TempDir(), "plugins"), private: filepath.Join(t.TempDir(), "private")}
@@ -52,13 +52,30 @@ func newSite(t *testing.T) *site {
 
 func (s *site) lock() string { return filepath.Join(s.dir, plugin.DefaultLock) }
 
-// install builds a version of the plugin, puts it into the folder in one step, and locks it.
+// builds has the executables of the plugin by their versions: each is built once.
+var builds = map[string][]byte{}
+
+func build(t *testing.T, version string) []byte {
+	t.Helper()
+	if builds[version] == nil {
+		path := filepath.Join(t.TempDir(), "built")
+		out, err := exec.Command("go", "build", "-ldflags", "-s -X main.version="+version, "-o", path, "../labels").CombinedOutput()
+		if err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		if builds[version], err = os.ReadFile(path); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return builds[version]
+}
+
+// install puts a version of the plugin into the folder in one step, and locks it.
 func (s *site) install(version string) {
 	s.t.Helper()
 	built, path := filepath.Join(s.dir, "new"), filepath.Join(s.dir, "assignor-labels")
-	build := exec.Command("go", "build", "-ldflags", "-X main.version="+version, "-o", built, "../labels")
-	if out, err := build.CombinedOutput(); err != nil {
-		s.t.Fatalf("%v: %s", err, out)
+	if err := os.WriteFile(built, build(s.t, version), 0o755); err != nil {
+		s.t.Fatal(err)
 	}
 	if err := os.Rename(built, path); err != nil {
 		s.t.Fatal(err)

@@ -271,21 +271,24 @@ func TestAccessible(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v: npm ci --ignore-scripts puts it there", err)
 	}
-	churn, _ := page(t, "bench", "-w", "rolling,herd,mixed", "--seeds", "2")
-	t.Run("bench", func(t *testing.T) { examine(t, open(t, churn), string(source)) })
-	dies, _ := page(t, "simulate", "--topics", "orders=12", "--members", "3", "--join", "1", "--failover")
-	costs, _ := page(t, "simulate", "--topics", "orders=12", "--members", "3", "--join", "1", "--protocol", "eager,cooperative")
-	for look, action := range map[string]step{"light": chromedp.Steps(), "dark": dark(""), "narrow": chromedp.EmulateViewport(390, 844)} {
-		t.Run("failover "+look, func(t *testing.T) { examine(t, open(t, dies, action), string(source)) })
-		t.Run("protocols "+look, func(t *testing.T) { examine(t, open(t, costs, action), string(source)) })
+	workloads := "rolling,herd,mixed"
+	if testing.Short() {
+		workloads = "mixed"
 	}
+	churn, _ := page(t, "bench", "-w", workloads, "--seeds", "2")
+	t.Run("bench", func(t *testing.T) { examine(t, open(t, churn), string(source)) })
+	files := map[string]string{}
+	files["failover"], _ = page(t, "simulate", "--topics", "orders=12", "--members", "3", "--join", "1", "--failover")
+	files["protocols"], _ = page(t, "simulate", "--topics", "orders=12", "--members", "3", "--join", "1", "--protocol", "eager,cooperative")
 	large := `{topics: {orders: 300}, members: 60, strategy: [sticky], events: [{join: 3}, {leave: member-2}]}`
 	for name, scenario := range map[string]string{"deploy": deploy, "weighted": weighted, "large": large} {
+		files[name], _ = simulate(t, scenario)
+	}
+	for name, file := range files {
 		for look, action := range map[string]step{"light": chromedp.Steps(), "dark": dark(""), "narrow": chromedp.EmulateViewport(390, 844)} {
-			t.Run(name+" "+look, func(t *testing.T) {
-				file, _ := simulate(t, scenario)
-				examine(t, open(t, file, action), string(source))
-			})
+			if !testing.Short() || look == "light" || name == "deploy" { // pages share their styles
+				t.Run(name+" "+look, func(t *testing.T) { examine(t, open(t, file, action), string(source)) })
+			}
 		}
 	}
 }
