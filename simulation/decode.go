@@ -123,3 +123,8 @@ func (d *decoder) topicList(n *node) ([]strategy.Topic, error) {
 	}
 	return out, nil
 }
+
+// later takes a field that can be decoded only when the others are.
+func later(kept **node) func(v *node) error {
+	return func(v *node) error { *kept = v; return nil }
+}

@@ -19,10 +19,10 @@ func (d *decoder) topic(name string, n *node) (strategy.Topic, error) {
 	var partitions, racks, weights, leaders, signals *node
 	err := d.fields(n, "a topic", map[string]func(v *node) error{
 		"partitions":   func(v *node) error { partitions = v; return count(v) },
-		"racks":        func(v *node) error { racks = v; return nil },
-		"weights":      func(v *node) error { weights = v; return nil },
-		"leader_racks": func(v *node) error { leaders = v; return nil },
-		"signals":      func(v *node) error { signals = v; return nil },
+		"racks":        later(&racks),
+		"weights":      later(&weights),
+		"leader_racks": later(&leaders),
+		"signals":      later(&signals),
 	})
 	if err != nil {
 		return t, err
