@@ -9,9 +9,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// silences are the longest gaps of partitions that change their owner, over many moments at which the change may come: 12 partitions, heartbeats each 3 s,
+// silence is the median of the longest gaps of partitions that change their owner, over many moments at which the change may come: 12 partitions, heartbeats each 3 s,
 // callbacks that take no time to speak of.
-func silences(t *testing.T, p Protocol, before int, change Change) []time.Duration {
+func silence(t *testing.T, p Protocol, before int, change Change) time.Duration {
 	t.Helper()
 	var all []time.Duration
 	for seed := range uint64(200) {
@@ -33,7 +33,8 @@ func silences(t *testing.T, p Protocol, before int, change Change) []time.Durati
 		all = append(all, cost.LongestGap)
 	}
 	slices.Sort(all)
-	return all
+	t.Logf("%-12s %d members before: %v (%v to %v)", p, before, all[100], all[0], all[199])
+	return all[100]
 }
 
 // TestMeasured holds medians against those that docs/benchmarks.md has of clients on a real broker: how long partitions that move are silent when a third
@@ -48,16 +49,14 @@ func TestMeasured(t *testing.T) {
 		{Eager, "sarama/sticky", 0, 1188 * time.Millisecond}, // at a join 133 ms, nearly all of which is Sarama's own
 		{Cooperative, "sarama/cooperative-sticky", 3141 * time.Millisecond, 1302 * time.Millisecond},
 		{Cooperative, "java/cooperative-sticky", 3206 * time.Millisecond, 1311 * time.Millisecond},
-		{Consumer, "java/consumer", 0, 4490 * time.Millisecond}, // of ten runs, the worst partition each; at a join 5.1 s, from 2.3 to 6.7
-		{HandOver, "assignkit", 0, 0},                           // 42 ms and 47 ms, beside 41 and 47 of the reader
+		{HandOver, "assignkit", 0, 0}, // 42 ms and 47 ms, beside 41 and 47 of the reader
 	} {
-		join := silences(t, m.protocol, 2, Change{Join: members(2, 3)})
-		leave := silences(t, m.protocol, 3, Change{Leave: []string{members(2, 3)[0].ID}})
-		t.Logf("%-12s join %v (%v to %v), leave %v (%v to %v)", m.protocol, join[100], join[0], join[199], leave[100], leave[0], leave[199])
+		join := silence(t, m.protocol, 2, Change{Join: members(2, 3)})
+		leave := silence(t, m.protocol, 3, Change{Leave: []string{members(2, 3)[0].ID}})
 		for _, c := range []struct {
 			what           string
 			got, want, max time.Duration
-		}{{"join", join[100], m.join, 5050 * time.Millisecond}, {"leave", leave[100], m.leave, 5 * time.Second}} {
+		}{{"join", join, m.join, 5050 * time.Millisecond}, {"leave", leave, m.leave, 5 * time.Second}} {
 			switch {
 			case c.want == 0 && c.got > c.max:
 				t.Errorf("%s: %s: simulated %v", m.client, c.what, c.got)
@@ -65,5 +64,16 @@ func TestMeasured(t *testing.T) {
 				t.Errorf("%s: %s: simulated %v, measured %v", m.client, c.what, c.got, c.want)
 			}
 		}
+	}
+}
+
+// TestMeasuredConsumer is the same for Java's client under KIP-848, where partitions wait each for their own next owner: the longest gap of a run lies between
+// the median and the maximum of all that were measured.
+func TestMeasuredConsumer(t *testing.T) {
+	if got := silence(t, Consumer, 2, Change{Join: members(2, 3)}); got < 3302*time.Millisecond || got > 5467*time.Millisecond {
+		t.Errorf("join: simulated %v", got)
+	}
+	if got := silence(t, Consumer, 3, Change{Leave: []string{members(2, 3)[0].ID}}); got < 2672*time.Millisecond || got > 4695*time.Millisecond {
+		t.Errorf("leave: simulated %v", got)
 	}
 }
