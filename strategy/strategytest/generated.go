@@ -20,7 +20,7 @@ func generated() []testGroup {
 	for k, s := range []shape{
 		{topics: 1, partitions: 3000, members: 40},
 		{topics: 50, partitions: 100, members: 60, mixed: true},
-		{topics: 1500, partitions: 2, members: 30, odd: true},
+		{topics: 1500, partitions: 2, members: 8, odd: true},
 		{topics: 100, partitions: 30, members: 300, mixed: true, odd: true},
 	} {
 		r := rand.New(rand.NewPCG(uint64(k), 2027))
