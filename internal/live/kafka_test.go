@@ -82,7 +82,7 @@ func consumed(g *live.Group) bool {
 }
 
 // Groups of several clients are read as they are, from the coordinator that there is.
-func TestKafka(t *testing.T) {
+func TestKafkaGroupsOfClients(t *testing.T) {
 	c := kafkatest.Start(t, kafkatest.Config{Brokers: 3})
 	populate(t, c, map[string]int32{"orders": 6, "orders.retry": 2})
 	c.Console(t, nil, "--topic", "orders", "--group", "classic", "--from-beginning", "--consumer-property", "group.protocol=classic", "--consumer-property", "client.rack=rack-2")
