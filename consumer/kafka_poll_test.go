@@ -16,7 +16,7 @@ func kafkaPoll(t *testing.T, c *realCluster) {
 	const topic, partitions, records = "orders", 4, 500
 	c.Create(t, topic, partitions)
 	c.fill(t, topic, partitions, records)
-	a, b := newMember(t, "a", named(c, "a", "g", topic)), newMember(t, "b", named(c, "b", "g", topic))
+	a, b := newMember(t, "a", named(c, "a", "poll", topic)), newMember(t, "b", named(c, "b", "poll", topic))
 	a.pollLoop(100)
 	a.waitRecords(1)
 	b.pollLoop(100)
@@ -34,7 +34,7 @@ func kafkaPoll(t *testing.T, c *realCluster) {
 		}
 	}
 	eventually(t, "the new places are committed", func() (string, bool) {
-		got, err := c.committed("g", topic, partitions)
+		got, err := c.committed("poll", topic, partitions)
 		if err != nil {
 			return err.Error(), false
 		}
@@ -58,7 +58,7 @@ func kafkaPoll(t *testing.T, c *realCluster) {
 		t.Error(err)
 	}
 	again := b.handled()[before:]
-	next := newMember(t, "next", named(c, "next", "g", topic))
+	next := newMember(t, "next", named(c, "next", "poll", topic))
 	for len(again)+len(next.handled()) < left {
 		next.pollOnce(1000)
 	}

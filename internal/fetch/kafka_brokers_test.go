@@ -27,11 +27,14 @@ func TestKafkaBrokers(t *testing.T) {
 // time and closed. Every reader must see every record from its offset on, once and in order.
 func (k *kafka) killed() {
 	const partitions = 4
-	t, n := k.t, 270*int64(kafkatest.Turns())
+	const turn = 270 // records, in the middle of which a broker is killed
+	t, n := k.t, turn*int64(kafkatest.Turns())
 	k.Create(t, "orders", partitions, "min.insync.replicas=2")
 	s := k.fetcher(fetch.Config{MaxWait: 100 * time.Millisecond, Backoff: 50 * time.Millisecond})
 	var users sync.WaitGroup
+	midway := make(chan struct{})
 	users.Go(func() {
+		defer close(midway)
 		p, err := sarama.NewSyncProducer(k.Addrs(), kafkatest.ClientConfig())
 		if err != nil {
 			t.Error(err)
@@ -39,6 +42,13 @@ func (k *kafka) killed() {
 		}
 		defer p.Close()
 		for i := range n {
+			if i%turn == turn/2 {
+				select {
+				case midway <- struct{}{}:
+				case <-t.Context().Done():
+					return
+				}
+			}
 			var messages []*sarama.ProducerMessage
 			for part := range int32(partitions) {
 				messages = append(messages, &sarama.ProducerMessage{Topic: "orders", Partition: part, Value: sarama.StringEncoder("value")})
@@ -74,7 +84,7 @@ func (k *kafka) killed() {
 		})
 	}
 	for id := range kafkatest.Turns() {
-		time.Sleep(time.Second) // of undisturbed reading
+		<-midway
 		k.Kill(id)
 		time.Sleep(time.Second)
 		k.Restart(id)
