@@ -13,7 +13,7 @@ import (
 // as long until it answers, and tools two thirds. The first broker that ends in an orderly way writes the file, which lies where the system keeps
 // caches; a Java that cannot use it does without. The result is "" where there can be none.
 var archive = sync.OnceValue(func() string {
-	cache, err := os.UserCacheDir()
+	dir, err := cache()
 	if err != nil {
 		return ""
 	}
@@ -26,10 +26,6 @@ var archive = sync.OnceValue(func() string {
 		return ""
 	}
 	key := sha256.Sum256(append(version, libs...))
-	dir := filepath.Join(cache, "assignkit")
-	if os.MkdirAll(dir, 0o755) != nil {
-		return ""
-	}
 	return filepath.Join(dir, fmt.Sprintf("kafka-%s-%x.jsa", Version, key[:6]))
 })
 

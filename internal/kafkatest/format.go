@@ -32,34 +32,25 @@ func (c *Cluster) format() error {
 // blank returns a folder that Kafka has formatted for the cluster's release and users. That takes a Java process, so the folder is kept where
 // the system keeps caches. Several processes may ask at the same time.
 func (c *Cluster) blank() (string, error) {
-	cache, err := os.UserCacheDir()
-	if cache = filepath.Join(cache, "assignkit"); err != nil || os.MkdirAll(cache, 0o755) != nil {
-		cache = c.dir
+	dir, err := cache()
+	if err != nil {
+		dir = c.dir
 	}
 	key := sha256.Sum256(fmt.Append(nil, c.libs, c.scram()))
-	blank := filepath.Join(cache, fmt.Sprintf("kafka-blank-%x", key[:6]))
+	blank := filepath.Join(dir, fmt.Sprintf("kafka-blank-%x", key[:6]))
 	if _, err := os.Stat(blank); err == nil {
 		return blank, nil
 	}
-
-	work, err := os.MkdirTemp(cache, "kafka-*")
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = os.RemoveAll(work) }() // what counts was moved
-	b := *c.brokers[0]
-	b.dir = work
-	if err := os.WriteFile(b.path("server.properties"), []byte(c.properties(&b)), 0o600); err != nil {
-		return "", err
-	}
-	args := append([]string{"format", "-t", uuid(), "-c", b.path("server.properties")}, c.scram()...)
-	if _, err := c.Tool(c.t.Context(), "kafka.tools.StorageTool", args...); err != nil {
-		return "", err
-	}
-	if err := os.Rename(b.path("data"), blank); err != nil && !os.IsExist(err) { // another process may have been faster
-		return "", err
-	}
-	return blank, nil
+	return blank, fill(blank, func(work string) (string, error) {
+		b := *c.brokers[0]
+		b.dir = work
+		if err := os.WriteFile(b.path("server.properties"), []byte(c.properties(&b)), 0o600); err != nil {
+			return "", err
+		}
+		args := append([]string{"format", "-t", uuid(), "-c", b.path("server.properties")}, c.scram()...)
+		_, err := c.Tool(c.t.Context(), "kafka.tools.StorageTool", args...)
+		return b.path("data"), err
+	})
 }
 
 // uuid returns a random one, as Kafka writes them. It does not begin with a dash, which would make it an option.

@@ -33,11 +33,11 @@ var jars = sync.OnceValues(func() (string, error) {
 // installed returns a folder that has the jars of a version: dir, or one in the system's cache if that is "".
 func installed(dir, version string) (string, error) {
 	if dir == "" {
-		cache, err := os.UserCacheDir()
+		parent, err := cache()
 		if err != nil {
 			return "", fmt.Errorf("%w; name a folder for the jars of Kafka %s in ASSIGNKIT_KAFKA_LIBS", err, Version)
 		}
-		dir = filepath.Join(cache, "assignkit", "kafka-"+version)
+		dir = filepath.Join(parent, "kafka-"+version)
 	}
 	server := filepath.Join(dir, "kafka_2.13-"+version+".jar")
 	if _, err := os.Stat(server); err == nil {
@@ -58,29 +58,17 @@ func install(dir, version string) error {
 	if err != nil {
 		return fmt.Errorf("real brokers need mvn (Apache Maven) on the path to fetch Kafka %s, or its jars in %s: %w", version, dir, err)
 	}
-	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
-		return err
-	}
-	work, err := os.MkdirTemp(filepath.Dir(dir), "kafka-*")
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.RemoveAll(work) }() // what counts was moved
-	if err := os.WriteFile(filepath.Join(work, "pom.xml"), pom, 0o600); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), installTimeout)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, mvn, "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=libs", "-Dkafka.version="+version)
-	cmd.Dir = work
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("fetching Kafka %s with mvn: %w\n%s", version, err, strings.TrimSpace(string(out)))
-	}
-	if err := os.Rename(filepath.Join(work, "libs"), dir); err != nil && !os.IsExist(err) {
-		if entries, _ := os.ReadDir(dir); len(entries) > 0 { // another process was faster
-			return nil
+	return fill(dir, func(work string) (string, error) {
+		if err := os.WriteFile(filepath.Join(work, "pom.xml"), pom, 0o600); err != nil {
+			return "", err
 		}
-		return err
-	}
-	return nil
+		ctx, cancel := context.WithTimeout(context.Background(), installTimeout)
+		defer cancel()
+		cmd := exec.CommandContext(ctx, mvn, "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=libs", "-Dkafka.version="+version)
+		cmd.Dir = work
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return "", fmt.Errorf("fetching Kafka %s with mvn: %w\n%s", version, err, strings.TrimSpace(string(out)))
+		}
+		return filepath.Join(work, "libs"), nil
+	})
 }
