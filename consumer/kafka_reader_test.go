@@ -180,7 +180,6 @@ func kafkaReaderBrokers(t *testing.T, c *realCluster) {
 		c.Kill(id)
 		time.Sleep(time.Second)
 		c.Restart(id)
-		c.Wait()
 	}
 	if err := <-produced; err != nil {
 		t.Fatal(err) // records may be there twice

@@ -88,7 +88,6 @@ func (k *kafka) killed() {
 		k.Kill(id)
 		time.Sleep(time.Second)
 		k.Restart(id)
-		k.Wait()
 	}
 	users.Wait()
 }
