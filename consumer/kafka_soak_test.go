@@ -7,6 +7,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -14,7 +15,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/embedded/embeddedtest"
+	"github.com/assignkit/assignkit/internal/kafkatest"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -61,7 +67,6 @@ func kafkaSoak(t *testing.T, c *realCluster) {
 	s := &soak{t: t, c: c, rand: rand.New(rand.NewPCG(seed, 0)), dead: -1}
 	s.c.Create(t, soakTopic, soakPartitions)
 	w := s.c.write(t, soakTopic, soakPartitions, 20*time.Millisecond)
-	watched := s.watchCommits()
 	s.start()
 	s.start()
 	for end := time.Now().Add(*soakTime); time.Now().Before(end); {
@@ -73,13 +78,13 @@ func kafkaSoak(t *testing.T, c *realCluster) {
 	}
 	w.stop()
 	s.c.waitCommitted(t, soakTopic, soakTopic, soakPartitions)
-	watched()
 	for _, m := range s.alive {
 		if err := m.close(); err != nil {
 			t.Errorf("%s: %v", m.name, err)
 		}
 	}
 	s.check()
+	s.checkCommits()
 }
 
 // act does one thing.
@@ -153,40 +158,55 @@ func (s *soak) end(member string, e callbacks.Event, removed []strategy.TopicPar
 	}
 }
 
-// watchCommits polls what is committed, until the result is called: it must not go back.
-func (s *soak) watchCommits() (stop func()) {
-	quit, done := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(done)
-		high := map[int32]int64{}
-		polls := 0
-		for {
-			offsets, err := s.c.committed(soakTopic, soakTopic, soakPartitions)
-			for p, offset := range offsets {
-				before, ok := high[p]
-				if ok && offset < before {
-					s.t.Errorf("partition %d: committed %d after %d", p, offset, before)
-				} else {
-					high[p] = offset
-				}
-			}
-			if err == nil {
-				polls++
-			}
-			select {
-			case <-quit:
-				s.t.Logf("%d looks at what is committed; at the end %v", polls, high)
-				return
-			case <-time.After(100 * time.Millisecond):
-			}
+// checkCommits reads every commit of the group in Kafka's own log: none goes back. Asking the coordinator would not do: one that has just taken over
+// answers with what it knows to be replicated, which may be less than its predecessor has told.
+func (s *soak) checkCommits() {
+	const log = "__consumer_offsets"
+	s.c.waitCommitted(s.t, soakTopic, soakTopic, soakPartitions) // still, now that all have left
+	partitions, err := s.c.Partitions(log)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	var hash int32 // Java's, by which Kafka places a group
+	for _, r := range soakTopic {
+		hash = 31*hash + r
+	}
+	reader, err := sarama.NewConsumer(s.c.Addrs(), kafkatest.ClientConfig())
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	defer func() { _ = reader.Close() }()
+	records, err := reader.ConsumePartition(log, max(hash, -hash)%int32(len(partitions)), sarama.OffsetOldest)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	defer func() { _ = records.Close() }()
+
+	ends, last, commits := s.c.ends(s.t, soakTopic, soakPartitions), map[int32]int64{}, 0
+	for !maps.Equal(last, ends) {
+		var record *sarama.ConsumerMessage
+		select {
+		case record = <-records.Messages():
+		case <-time.After(embeddedtest.Patience):
 		}
-	}()
-	stop = sync.OnceFunc(func() {
-		close(quit)
-		<-done
-	})
-	s.t.Cleanup(stop)
-	return stop
+		if record == nil {
+			s.t.Fatalf("%s has commits up to %v of %v", log, last, ends)
+		}
+		var key kmsg.OffsetCommitKey
+		if key.ReadFrom(record.Key) != nil || key.Version > 1 || key.Group != soakTopic { // later versions are keys of other things
+			continue
+		}
+		var value kmsg.OffsetCommitValue
+		if err := value.ReadFrom(record.Value); err != nil {
+			s.t.Fatalf("%s at %d: %v", log, record.Offset, err)
+		}
+		if value.Offset < last[key.Partition] {
+			s.t.Errorf("partition %d: committed %d after %d", key.Partition, value.Offset, last[key.Partition])
+		}
+		last[key.Partition] = value.Offset
+		commits++
+	}
+	s.t.Logf("%d commits, up to %v", commits, last)
 }
 
 // check looks at what has happened when all is over.
