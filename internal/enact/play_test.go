@@ -45,13 +45,13 @@ func TestPlayEndsAsSimulated(t *testing.T) {
 		if protocol != Eager {
 			a = strategy.Cooperative(a)
 		}
-		r, err := simulation.Run(t.Context(), s, "sticky", a)
+		simulated := a
+		if protocol == HandOver { // it keeps what its first round has promised, where a second round may break a tie anew
+			simulated = sticky.Assignor{}
+		}
+		r, err := simulation.Run(t.Context(), s, "sticky", simulated)
 		if err != nil {
 			t.Skip(err)
-		}
-		atOnce, err := simulation.Run(t.Context(), s, "sticky", sticky.Assignor{})
-		if err != nil {
-			t.Fatal(err)
 		}
 		cfg := Config{Protocol: protocol, Seed: rapid.Uint64().Draw(t, "seed")}
 		g, err := New(cfg, r.Steps[0].Group.Topics, a)
@@ -72,8 +72,8 @@ func TestPlayEndsAsSimulated(t *testing.T) {
 				got[m.ID] = m.Owned
 			}
 			want := r.Steps[i].Assignment.Members
-			if protocol == HandOver && !sameOwners(want, atOnce.Steps[i].Assignment.Members) {
-				return // the two rounds break a tie differently, and a hand-over keeps what the first has promised
+			if protocol == HandOver && !slices.ContainsFunc(r.Steps[i].Group.Members, func(m strategy.Member) bool { return !m.Draining }) {
+				return // all drain, and what is promised to one that does is not kept
 			}
 			if !sameOwners(got, want) {
 				t.Fatalf("step %d, %s: members own %v, and the simulation says %v", i, r.Steps[i].Event, got, want)
