@@ -5,10 +5,12 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/membership"
+	"github.com/assignkit/assignkit/internal/membership/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// callbackChecker checks that callbacks are serial, never empty, and paired: each Assign of a partition with one Revoke or Lost.
+// callbackChecker checks that callbacks are serial, never empty, and paired: each Assign of a partition with one Revoke or Lost. What was lost
+// does not come back in the same generation, by which applications fence.
 type callbackChecker struct {
 	procs map[*Process]*paired
 }
@@ -16,6 +18,13 @@ type callbackChecker struct {
 type paired struct {
 	running bool
 	state   map[strategy.TopicPartition]membership.Kind // Assign: had one; Revoke or Lost: in one that runs; none: not announced
+	lost    map[strategy.TopicPartition]tenure          // the last time
+}
+
+// A tenure is as whom a process has a partition.
+type tenure struct {
+	member     string
+	generation int32
 }
 
 func (c *callbackChecker) of(p *Process) *paired {
@@ -23,7 +32,7 @@ func (c *callbackChecker) of(p *Process) *paired {
 		c.procs = map[*Process]*paired{}
 	}
 	if c.procs[p] == nil {
-		c.procs[p] = &paired{state: map[strategy.TopicPartition]membership.Kind{}}
+		c.procs[p] = &paired{state: map[strategy.TopicPartition]membership.Kind{}, lost: map[strategy.TopicPartition]tenure{}}
 	}
 	return c.procs[p]
 }
@@ -48,7 +57,15 @@ func (c *callbackChecker) begun(p *Process, call *membership.Callback) error {
 	if len(call.Partitions) == 0 {
 		return fmt.Errorf("%s: %v of nothing", p.Name, call.Kind)
 	}
+	member, _, _ := p.Machine.Identity()
+	as := tenure{member, call.Generation}
 	for _, tp := range call.Partitions {
+		if call.Kind == membership.Assign && s.lost[tp] == as {
+			return fmt.Errorf("%s: has %s-%d again in generation %d, in which it has lost it", p.Name, tp.Topic, tp.Partition, call.Generation)
+		}
+		if call.Kind == membership.Lost && p.Machine.LossCode() != wire.UnknownTopicOrPartition { // the successor of a deleted partition is another one
+			s.lost[tp] = as
+		}
 		was := s.state[tp]
 		if call.Kind == membership.Assign && was != 0 || call.Kind != membership.Assign && was != membership.Assign {
 			return fmt.Errorf("%s: %v of %s-%d after %v", p.Name, call.Kind, tp.Topic, tp.Partition, was)

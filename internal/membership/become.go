@@ -82,6 +82,9 @@ func (m *Machine) becomeEnded() {
 // planned and announced ends with the join that follows.
 func (m *Machine) lose() {
 	last := m.generation
+	if last != strategy.NoGeneration {
+		m.quit = last
+	}
 	m.generation, m.round, m.seen = strategy.NoGeneration, strategy.NoGeneration, strategy.NoGeneration
 	m.missed, m.previous, m.coming, m.completing = false, nil, nil, false
 	clear(m.doubtful) // whatever is still under way is refused, as it names a generation or a member that is gone
@@ -128,7 +131,7 @@ func (m *Machine) loseCoordinator() {
 // forget is lose and a new beginning: the coordinator does not know the member.
 func (m *Machine) forget(reason Reason) {
 	m.lose()
-	m.memberID = ""
+	m.memberID, m.quit = "", strategy.NoGeneration
 	m.startOver(reason)
 }
 

@@ -83,16 +83,17 @@ func (m *Machine) joinedAfterRestart(r *wire.JoinReply) {
 
 // trouble deals with codes that mean the same to every request on the group's lane. It may change the state.
 func (m *Machine) trouble(code wire.Code, what string) {
-	m.lossCode = code
 	switch {
 	case code.Kind() == wire.Moved:
 		m.loseCoordinator()
 	case code.Kind() == wire.Passing:
 		m.retry()
 	case code == wire.UnknownMemberID:
+		m.lossCode = code
 		m.retry()
 		m.forget(Reason{UnknownMember, what + ": the group does not know the member"})
 	case code == wire.IllegalGeneration:
+		m.lossCode = code
 		m.lose()
 		m.startOver(Reason{OtherGeneration, what + ": the group is in another generation"})
 	default:

@@ -20,6 +20,7 @@ type Machine struct {
 	memberID   string
 	nameless   bool   // a static member's join without an id was not answered yet: the group may have the member, and know it by its instance
 	generation int32  // of the assignment that was applied last, the one to claim and commit with; NoGeneration without one
+	quit       int32  // the last generation that was given up under this member id; NoGeneration if none was
 	round      int32  // of the join that was answered last; above generation from that answer to the assignment
 	seen       int32  // the highest round of this member id: the next one is seen+1 unless one went by unnoticed
 	missed     bool   // one did: what the member does not get back now may have been somebody else's meanwhile
@@ -99,7 +100,7 @@ func New(cfg Config) (*Machine, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	m := &Machine{cfg: cfg, generation: strategy.NoGeneration, seen: strategy.NoGeneration,
+	m := &Machine{cfg: cfg, generation: strategy.NoGeneration, quit: strategy.NoGeneration, seen: strategy.NoGeneration,
 		ids: map[string][16]byte{}, ended: map[string]bool{}, userData: map[string][]byte{}, high: map[strategy.TopicPartition]wire.Offset{}, doubtful: map[strategy.TopicPartition]int64{}}
 	for _, o := range cfg.Offers {
 		m.userData[o.Name] = o.UserData

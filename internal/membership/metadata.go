@@ -11,7 +11,8 @@ import (
 
 // offers writes what the member says to each assignor. A cooperative member claims all that it has or has been given, also what it is
 // about to give up; an eager one has given everything up. The claim's generation is the one applied last, which also makes the metadata
-// differ from round to round, so that a follower's join starts one.
+// differ from round to round, so that a follower's join starts one. So it is named after a loss as well, when nothing is claimed: a member that said
+// the same as when it came would be let back into the generation that it has given up, and what is still under way of that would count.
 func (m *Machine) offers() ([]wire.Offer, error) {
 	m.claimed = nil
 	var releasing set
@@ -25,10 +26,13 @@ func (m *Machine) offers() ([]wire.Offer, error) {
 	case m.cfg.bug == "slow revoke not claimed" && m.now >= m.joinAt:
 		m.claimed = m.assigned
 	}
-	owned := m.claimed.lists()
+	owned, generation := m.claimed.lists(), m.generation
+	if generation == strategy.NoGeneration && m.cfg.bug != "lost generation comes back" {
+		generation = m.quit
+	}
 	out := make([]wire.Offer, len(m.cfg.Offers))
 	for i, o := range m.cfg.Offers {
-		s := protocol.Subscription{Version: protocol.Newest, Topics: m.topics, Owned: owned, Generation: m.generation, Rack: m.cfg.Rack}
+		s := protocol.Subscription{Version: protocol.Newest, Topics: m.topics, Owned: owned, Generation: generation, Rack: m.cfg.Rack}
 		var err error
 		if o.Name != protocol.StickyName {
 			s.UserData, err = m.userDataOf(&o, releasing)

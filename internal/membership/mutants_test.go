@@ -33,12 +33,13 @@ func TestHistoriesFindFaults(t *testing.T) {
 		{"promise forgotten", "what is announced to one goes to another"},
 		{"hands over for ever", "a member that leaves waits for a round that does not come"},
 		{"restart unnoticed", "what a static member says since its restart is not heard"},
+		{"lost generation comes back", "what is fenced by the generation of a loss is let through"},
 		{"recreated unnoticed", "offsets of a deleted topic count for its successor"},
 	} {
 		t.Run(bug.name, func(t *testing.T) {
 			t.Parallel()
 			faulty := histories.Faulty{Member: func(c *membership.Config) { membership.SetBug(c, bug.name) }}
-			bad := histories.FirstBad(3000, faulty, 363, 1124, 2950) // which find the rarest
+			bad := histories.FirstBad(3000, faulty, 162, 363, 1124, 2950) // which find the rarest
 			if bad == nil {
 				t.Fatalf("not found: %s", bug.why)
 			}
