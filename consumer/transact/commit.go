@@ -60,6 +60,10 @@ func (s *Session) settle(ctx context.Context, parts []*part) error {
 		if parts = s.gathered.living(parts); len(parts) == 0 || ctx.Err() != nil || s.gathered.failure() != nil {
 			return nil //nolint:nilerr // a context that ends is no failure of the session
 		}
+		if s.producer != nil && s.producer.gate.Cause() != nil { // cut off when its transaction had just ended
+			s.producer.close()
+			s.producer = nil
+		}
 		if s.producer == nil {
 			p, err := open(ctx, &s.cfg, s.id)
 			switch {
@@ -119,13 +123,14 @@ func (s *Session) try(ctx context.Context, parts []*part, mark string) (result, 
 		s.dropLost(err)
 		return refusedBy, err
 	}
-	if len(s.gathered.living(parts)) != len(parts) {
+	gate := s.producer.gate
+	if !s.gathered.attempt(parts, func() { gate.Shut(errGone) }) {
 		return refusedBy, errGone
 	}
 	if s.nameless {
 		group = sarama.NewConsumerGroupMetadata(group.GroupID)
 	}
-	defer context.AfterFunc(ctx, func() { s.producer.gate.Shut(errOver) })()
+	defer context.AfterFunc(ctx, func() { gate.Shut(errOver) })()
 	if err := s.producer.BeginTxn(); err != nil {
 		return broken, fmt.Errorf("transact: beginning a transaction: %w", advise(err))
 	}

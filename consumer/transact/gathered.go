@@ -46,6 +46,7 @@ type gathered struct {
 	held    int       // records that were read, of waiting
 	size    int64     // bytes of waiting
 	under   []*part   // in the transaction under way
+	cut     func()    // has nothing more of that transaction reach a broker; nil before its first try
 	hurry   int       // how many wait for parts to be committed
 }
 
@@ -147,6 +148,14 @@ func (g *gathered) living(parts []*part) []*part {
 	return slices.DeleteFunc(slices.Clone(parts), func(p *part) bool { return !g.lives(p) })
 }
 
+// attempt reports that all parts may still be committed, and notes how to cut off the attempt to do so.
+func (g *gathered) attempt(parts []*part, cut func()) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.cut = cut
+	return !slices.ContainsFunc(parts, func(p *part) bool { return !g.lives(p) })
+}
+
 // next waits until a transaction is due and returns what is to be in it, nil if ctx ends before.
 func (g *gathered) next(ctx context.Context) []*part {
 	g.mu.Lock()
@@ -171,7 +180,7 @@ func (g *gathered) next(ctx context.Context) []*part {
 func (g *gathered) settled() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.under = nil
+	g.under, g.cut = nil, nil
 	g.tell()
 }
 
@@ -214,7 +223,8 @@ func (g *gathered) drop(list []strategy.TopicPartition) {
 }
 
 // leave waits until all parts of partitions are committed, or ctx ends, and ends their terms. It returns those of which something was not. Unless
-// it is to wait for new transactions, only the one under way is waited for.
+// it is to wait for new transactions, only the one under way is waited for, and cut off if it does not end: by then the group's coordinator has its
+// offsets, for whose fate the next owner waits, or it is never committed. That may be this member, in a generation that the coordinator still takes.
 func (g *gathered) leave(ctx context.Context, list []strategy.TopicPartitions, begin bool) (failed map[strategy.TopicPartition]bool, err error) {
 	going := map[strategy.TopicPartition]bool{}
 	for p := range callbacks.Each(list) {
@@ -233,6 +243,9 @@ func (g *gathered) leave(ctx context.Context, list []strategy.TopicPartitions, b
 	})
 	if err == nil {
 		err = g.err
+	}
+	if !begin && g.cut != nil && slices.ContainsFunc(g.under, isGoing) {
+		g.cut()
 	}
 	failed = map[strategy.TopicPartition]bool{}
 	for _, p := range slices.Concat(g.under, g.waiting) {

@@ -9,7 +9,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// settling is how long a partition that is lost keeps the callback waiting for the transaction that it is in, which nobody can recall.
+// settling is how long a partition that is lost keeps the callback waiting for the transaction that it is in, before that is cut off.
 const settling = time.Second
 
 // A guard is the session's callbacks, around the application's.
