@@ -23,7 +23,7 @@ import (
 var (
 	onceTime     = flag.Duration("once", 0, "how long processes and brokers are killed in TestKafkaOnce, at least until each kind of thing has happened")
 	onceRecords  = flag.Int("once-records", 5_000, "how many records are read in TestKafkaOnce, at least")
-	onceBrokers  = flag.Int("once-brokers", 1, "how many brokers there are in TestKafkaOnce: 1, which is killed and comes back, or 3, so that coordinators move")
+	onceBrokers  = flag.Int("once-brokers", 3, "how many brokers there are in TestKafkaOnce: 3, so that coordinators move, or 1, with which Kafka 4.3.1 may lose a marker")
 	onceSeed     = flag.Uint64("once-seed", 0, "what happens in TestKafkaOnce; 0 for something new")
 	onceNameless = flag.Bool("once-nameless", false, "have members not say who they are in TestKafkaOnce, which it has to find")
 )
@@ -33,8 +33,7 @@ const inPartitions, outPartitions = 6, 3
 // session is how long the group waits for a member that says nothing.
 const session = 3 * time.Second
 
-// brokerProperties have brokers wait less for those that died. Expired transactions are not looked for while a broker is still starting: Kafka 4.3.1 has
-// been seen to record such an abort as complete without writing its marker, which blocks readers for good.
+// brokerProperties have brokers wait less for those that died.
 var brokerProperties = map[string]string{
 	"group.min.session.timeout.ms":                                "1000",
 	"transaction.abort.timed.out.transaction.cleanup.interval.ms": "5000",
@@ -179,7 +178,7 @@ func (x *chaos) killBroker() {
 
 func (x *chaos) restartBrokers() {
 	x.rest()
-	for i := range *onceBrokers {
+	for i := range min(*onceBrokers, kafkatest.Turns()) {
 		x.c.Stop(i)
 		x.c.Restart(i)
 	}
