@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/membership"
-	"github.com/assignkit/assignkit/internal/membership/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -63,7 +62,7 @@ func (c *callbackChecker) begun(p *Process, call *membership.Callback) error {
 		if call.Kind == membership.Assign && s.lost[tp] == as {
 			return fmt.Errorf("%s: has %s-%d again in generation %d, in which it has lost it", p.Name, tp.Topic, tp.Partition, call.Generation)
 		}
-		if call.Kind == membership.Lost && p.Machine.LossCode() != wire.UnknownTopicOrPartition { // the successor of a deleted partition is another one
+		if call.Kind == membership.Lost && !slices.Contains(call.Gone, tp) { // the successor of a deleted partition is another one
 			s.lost[tp] = as
 		}
 		was := s.state[tp]

@@ -50,7 +50,7 @@ func (c *promiseChecker) planned(w *World, g *strategy.Group, answer *strategy.A
 	}
 	for _, p := range w.living() {
 		id, _, _ := p.Machine.Identity()
-		if p.toldIn != last.generation {
+		if p.toldIn != last.generation || p.Machine.Generation() != last.generation { // who gives a generation up forgets its promises
 			continue
 		}
 		for _, tp := range p.told {

@@ -273,7 +273,7 @@ func TestTopicGoneAndBack(t *testing.T) {
 	r.step(Metadata{})
 	r.step(Subscribe{Topics: []string{"t"}})
 	r.step(topic(2))
-	if c := r.out.Callback; c == nil || c.Kind != Lost || len(c.Gone) > 0 {
+	if c := r.out.Callback; c == nil || c.Kind != Lost || len(c.Gone) != 2 {
 		t.Fatalf("%q", DescribeOutput(&r.out))
 	}
 }

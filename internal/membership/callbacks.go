@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"github.com/assignkit/assignkit/internal/membership/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -26,8 +25,8 @@ func (m *Machine) loseSome(s set, in int32) {
 	if m.running != nil {
 		touched := s.and(m.running.Partitions)
 		whole := len(touched) == len(m.running.Partitions) && m.running.Kind != Lost
-		others := m.running.Kind == Revoke && m.lossCode != wire.UnknownTopicOrPartition // may have them by now, and do not have what is deleted
-		if whole || len(touched) > 0 && others {
+		others := m.running.Kind == Revoke && len(touched.minus(m.replaced)) > 0 // may have them by now, and do not have what is deleted
+		if whole || others {
 			m.cancel()
 		}
 		if m.running.Kind == Revoke {
@@ -113,7 +112,7 @@ func (m *Machine) run(kind Kind, s set, deadline Time) {
 		m.running.Generation = m.lostIn
 	}
 	if kind != Assign {
-		m.running.Gone = s.filter(m.gone)
+		m.running.Gone = s.filter(m.gone).plus(s.and(m.replaced))
 	}
 	m.out.Callback = m.running
 }
@@ -136,6 +135,7 @@ func (m *Machine) callbackDone(in CallbackDone) {
 		}
 	case Revoke, Lost:
 		m.announced, m.aheadMoved = m.announced.minus(c.Partitions), true
+		m.replaced = m.replaced.minus(c.Partitions)
 		if c.Kind == Revoke {
 			m.revokeTook = m.now - m.runSince
 		}

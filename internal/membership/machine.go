@@ -34,6 +34,7 @@ type Machine struct {
 	announced  set // had an Assign put out, and no Revoke or Lost that has ended
 	started    set // records are delivered; within announced
 	lost       set // announced, no longer the member's, waiting for Lost to end
+	replaced   set // announced, and of a topic that has a successor by now
 	running    *Callback
 	runSince   Time
 	cancelled  bool // running was told to end
@@ -253,8 +254,14 @@ func (m *Machine) Protocol() strategy.Protocol { return m.cfg.protocol() }
 // Reason returns why the member is joining, none if it is not.
 func (m *Machine) Reason() Reason { return m.reason }
 
-// LossCode returns what the member learned its last loss from, [wire.None] if it had heard nothing for too long.
-func (m *Machine) LossCode() wire.Code { return m.lossCode }
+// LossCode returns what the member learned its last loss from, [wire.None] if it had heard nothing for too long. It is
+// [wire.UnknownTopicOrPartition] only while a callback runs all of whose partitions were deleted and made anew: their offsets are void then.
+func (m *Machine) LossCode() wire.Code {
+	if m.running != nil && len(m.replaced) > 0 && len(set(m.running.Partitions).minus(m.replaced)) == 0 {
+		return wire.UnknownTopicOrPartition
+	}
+	return m.lossCode
+}
 
 // Owned returns the partitions that are delivered.
 func (m *Machine) Owned() []strategy.TopicPartition { return m.started }

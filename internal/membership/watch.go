@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/assignkit/assignkit/internal/membership/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -86,8 +85,9 @@ func (m *Machine) noticeRecreated() {
 			continue
 		}
 		if before, ok := m.ids[t.Topic]; ok && before != t.ID && m.cfg.bug != "recreated unnoticed" {
-			m.lossCode = wire.UnknownTopicOrPartition
-			m.loseSome(m.announced.filter(func(p strategy.TopicPartition) bool { return p.Topic == t.Topic }), m.generation)
+			had := m.announced.filter(func(p strategy.TopicPartition) bool { return p.Topic == t.Topic })
+			m.replaced = m.replaced.plus(had)
+			m.loseSome(had, m.generation)
 		}
 		m.ids[t.Topic] = t.ID
 	}

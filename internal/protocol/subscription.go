@@ -26,7 +26,7 @@ type Subscription struct {
 
 	// Owned is what the member claims to own, written from version 1 on, as it is claimed: partitions may be negative or there twice.
 	Owned []strategy.TopicPartitions
-	// Generation is the one of Owned, written from version 2 on; [strategy.NoGeneration] if the member has none.
+	// Generation is that of the last assignment, and so of Owned, written from version 2 on; [strategy.NoGeneration] if the member has none.
 	Generation int32
 	// Rack is where the member runs, written from version 3 on; "" if it does not say.
 	Rack string
