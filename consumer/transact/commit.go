@@ -48,6 +48,10 @@ func (s *Session) commit(ctx context.Context) {
 			s.consumer.Stop()
 		}
 		s.gathered.settled()
+		if s.producer == nil && s.gathered.failure() == nil {
+			// Now, as that aborts what the last one has left open, and readers wait behind. What fails is tried again with the next transaction.
+			s.producer, _ = open(ctx, &s.cfg, s.id)
+		}
 	}
 }
 

@@ -19,8 +19,8 @@ type Config struct {
 	// have neither DeadLetter nor ThenSkip. Callbacks see a partition's results committed before OnRevoke, or else OnLost.
 	//
 	// Consumer.Sarama is also how results are written, with its Net, Metadata and Producer: compression, the largest message, partitioner,
-	// flush, interceptors, retries. The producer is idempotent, waits for all replicas, and has one request under way at a time for a broker; what says
-	// otherwise and is no default of Sarama's is refused.
+	// flush, interceptors, retries (up to 100; then the transaction is made anew). The producer is idempotent, waits for all replicas, and has one
+	// request under way at a time for a broker; what says otherwise and is no default of Sarama's is refused.
 	Consumer consumer.Config
 
 	// Prefix begins the transactional ids of the group's members; the rest is random, and new with each Run. Brokers want the WRITE right on
@@ -130,6 +130,9 @@ func (c *Config) checkSarama() error {
 // clientID is how brokers know a session that says nothing else.
 const clientID = "assignkit"
 
+// mostRetries bounds Sarama's, all of which a producer that was cut off goes through before it gives up.
+const mostRetries = 100
+
 // producerConfig is what a producer is made with.
 func (c *Config) producerConfig(id string) *sarama.Config {
 	conf := *c.Consumer.Sarama
@@ -139,5 +142,8 @@ func (c *Config) producerConfig(id string) *sarama.Config {
 	p.Idempotent, p.RequiredAcks = true, sarama.WaitForAll
 	p.Return.Successes, p.Return.Errors = true, true
 	p.Transaction.ID, p.Transaction.Timeout = id, c.Timeout
+	for _, retries := range []*int{&p.Retry.Max, &p.Transaction.Retry.Max, &conf.Metadata.Retry.Max} {
+		*retries = min(*retries, mostRetries)
+	}
 	return &conf
 }

@@ -223,8 +223,10 @@ func (g *gathered) drop(list []strategy.TopicPartition) {
 }
 
 // leave waits until all parts of partitions are committed, or ctx ends, and ends their terms. It returns those of which something was not. Unless
-// it is to wait for new transactions, only the one under way is waited for, and cut off if it does not end: by then the group's coordinator has its
-// offsets, for whose fate the next owner waits, or it is never committed. That may be this member, in a generation that the coordinator still takes.
+// it is to wait for new transactions, only the one under way is waited for.
+//
+// A transaction that has not ended by then is cut off: either the group's coordinator has its offsets, for whose fate the next owner waits, or it is never
+// committed. For the next owner may be this member, in the very generation that the transaction names.
 func (g *gathered) leave(ctx context.Context, list []strategy.TopicPartitions, begin bool) (failed map[strategy.TopicPartition]bool, err error) {
 	going := map[strategy.TopicPartition]bool{}
 	for p := range callbacks.Each(list) {
@@ -244,7 +246,7 @@ func (g *gathered) leave(ctx context.Context, list []strategy.TopicPartitions, b
 	if err == nil {
 		err = g.err
 	}
-	if !begin && g.cut != nil && slices.ContainsFunc(g.under, isGoing) {
+	if g.cut != nil && slices.ContainsFunc(g.under, isGoing) {
 		g.cut()
 	}
 	failed = map[strategy.TopicPartition]bool{}

@@ -30,11 +30,15 @@ func TestTerms(t *testing.T) {
 	if len(parts) != 1 || len(g.living(parts)) != 1 {
 		t.Fatalf("%v are due", parts)
 	}
+	cut := false
+	if !g.attempt(parts, func() { cut = true }) {
+		t.Fatal("it may not be committed")
+	}
 	soon, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
 	failed, err := g.leave(soon, list, true)
-	if !errors.Is(err, context.DeadlineExceeded) || !failed[at] {
-		t.Errorf("leaving while it is in a transaction: %v, %v", failed, err)
+	if !errors.Is(err, context.DeadlineExceeded) || !failed[at] || !cut {
+		t.Errorf("leaving while it is in a transaction: %v, %v, cut off: %v", failed, err, cut)
 	}
 	g.enter(list)
 	if n := len(g.living(parts)); n != 0 {
