@@ -162,7 +162,6 @@ func (s *soak) end(member string, e callbacks.Event, removed []strategy.TopicPar
 // answers with what it knows to be replicated, which may be less than its predecessor has told.
 func (s *soak) checkCommits() {
 	const log = "__consumer_offsets"
-	s.c.waitCommitted(s.t, soakTopic, soakTopic, soakPartitions) // still, now that all have left
 	partitions, err := s.c.Partitions(log)
 	if err != nil {
 		s.t.Fatal(err)
@@ -176,22 +175,28 @@ func (s *soak) checkCommits() {
 		s.t.Fatal(err)
 	}
 	defer func() { _ = reader.Close() }()
-	records, err := reader.ConsumePartition(log, max(hash, -hash)%int32(len(partitions)), sarama.OffsetOldest)
+	at := max(hash, -hash) % int32(len(partitions))
+	end, err := s.c.GetOffset(log, at, sarama.OffsetNewest)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	records, err := reader.ConsumePartition(log, at, sarama.OffsetOldest)
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	defer func() { _ = records.Close() }()
 
-	ends, last, commits := s.c.ends(s.t, soakTopic, soakPartitions), map[int32]int64{}, 0
-	for !maps.Equal(last, ends) {
+	last, commits := map[int32]int64{}, 0
+	for next := int64(0); next < end; {
 		var record *sarama.ConsumerMessage
 		select {
 		case record = <-records.Messages():
 		case <-time.After(embeddedtest.Patience):
 		}
 		if record == nil {
-			s.t.Fatalf("%s has commits up to %v of %v", log, last, ends)
+			s.t.Fatalf("%s is read up to %d of %d", log, next, end)
 		}
+		next = record.Offset + 1
 		var key kmsg.OffsetCommitKey
 		if key.ReadFrom(record.Key) != nil || key.Version > 1 || key.Group != soakTopic { // later versions are keys of other things
 			continue
@@ -206,7 +211,10 @@ func (s *soak) checkCommits() {
 		last[key.Partition] = value.Offset
 		commits++
 	}
-	s.t.Logf("%d commits, up to %v", commits, last)
+	if ends := s.c.ends(s.t, soakTopic, soakPartitions); !maps.Equal(last, ends) {
+		s.t.Errorf("the last commits are %v, of %v", last, ends)
+	}
+	s.t.Logf("%d commits", commits)
 }
 
 // check looks at what has happened when all is over.
