@@ -1,8 +1,6 @@
 package membership
 
-import (
-	"github.com/assignkit/assignkit/strategy"
-)
+import "github.com/assignkit/assignkit/strategy"
 
 // assign sets what the group says is the member's. Callbacks follow when they can.
 func (m *Machine) assign(s set) {
