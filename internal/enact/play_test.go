@@ -51,7 +51,7 @@ func TestPlayEndsAsSimulated(t *testing.T) {
 		}
 		r, err := simulation.Run(t.Context(), s, "sticky", simulated)
 		if err != nil {
-			t.Skip(err)
+			t.Fatal(err)
 		}
 		cfg := Config{Protocol: protocol, Seed: rapid.Uint64().Draw(t, "seed")}
 		g, err := New(cfg, r.Steps[0].Group.Topics, a)
