@@ -2,6 +2,7 @@ package callbacks
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"sync"
 
@@ -37,6 +38,7 @@ type Assignment struct {
 	mu     sync.Mutex
 	added  map[strategy.TopicPartition]bool // Added, once it has been asked for
 	starts map[strategy.TopicPartition]Start
+	resets []ResetFunc
 	ended  bool
 }
 
@@ -64,6 +66,49 @@ func (a *Assignment) SetStart(p strategy.TopicPartition, s Start) error {
 	return nil
 }
 
+// A ResetFunc is told that a partition goes on at offset next, which is lower
+// than its position, because the log has become shorter. The records from next
+// on are new ones, although their offsets were delivered before.
+type ResetFunc func(ctx context.Context, p strategy.TopicPartition, next int64) error
+
+// OnReset registers f for the added partitions, for as long as the member owns
+// them. Code that stores offsets or skips repeated ones needs it. The host calls
+// f on the partition's goroutine, after the last old record and before the first
+// new one. An error is retried as a handler's is, and then ends the consumer.
+//
+// OnReset fails with [ErrEnded] once the callback has returned. It may be called
+// concurrently.
+func (a *Assignment) OnReset(f ResetFunc) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.ended {
+		return fmt.Errorf("registering OnReset: %w", ErrEnded)
+	}
+	if f != nil {
+		a.resets = append(a.resets, f)
+	}
+	return nil
+}
+
+// Resets is for hosts and tests. It returns a function that calls those of
+// [Assignment.OnReset] in order until one fails, or nil if there are none.
+func (a *Assignment) Resets() ResetFunc {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	resets := a.resets
+	if len(resets) == 0 {
+		return nil
+	}
+	return func(ctx context.Context, p strategy.TopicPartition, next int64) error {
+		for _, f := range resets {
+			if err := f(ctx, p, next); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
 // isAdded is called with a.mu held.
 func (a *Assignment) isAdded(p strategy.TopicPartition) bool {
 	if a.added == nil {
@@ -85,8 +130,11 @@ func (a *Assignment) child() *Assignment {
 	return &Assignment{Event: a.Event, Added: a.Added, Committed: a.Committed}
 }
 
-// adopt takes the starts of a child over, unless a has ended.
-func (a *Assignment) adopt(starts map[strategy.TopicPartition]Start) {
+// adopt takes over what was set in a child, unless a has ended.
+func (a *Assignment) adopt(starts map[strategy.TopicPartition]Start, reset ResetFunc) {
+	if a.OnReset(reset) != nil {
+		return
+	}
 	for p, s := range starts {
 		if a.SetStart(p, s) != nil {
 			return

@@ -34,7 +34,7 @@ func (t *timeout) Assigned(ctx context.Context, a *Assignment) error {
 	inTime, err := t.run(ctx, func(ctx context.Context, _ bool) error { return t.inner.Assigned(ctx, own) })
 	starts := own.End()
 	if inTime {
-		a.adopt(starts)
+		a.adopt(starts, own.Resets())
 	}
 	return err
 }

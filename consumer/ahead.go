@@ -23,7 +23,9 @@ type ahead struct {
 // A readAhead is a partition that is read ahead.
 type readAhead struct {
 	*fetch.Partition
-	start callbacks.Start
+	start   callbacks.Start
+	epoch   int32 // of the record before start
+	topicID topicID
 }
 
 func newAhead(d *driver) *ahead {
@@ -81,14 +83,18 @@ func (a *ahead) begin(list []strategy.TopicPartition) {
 		if refused[p] != nil || !a.wanted[p] || a.readers[p].Partition != nil || start.From == callbacks.FromLatest {
 			continue
 		}
-		if r, err := a.driver.fetcher.Open(p, start); err == nil {
-			a.readers[p] = readAhead{r, start}
+		r := readAhead{start: start, epoch: none, topicID: a.driver.topics.id(p.Topic)}
+		if ok {
+			r.epoch = o.LeaderEpoch
+		}
+		if r.Partition, err = a.driver.fetcher.Open(p, start, r.epoch); err == nil {
+			a.readers[p] = r
 		}
 	}
 }
 
 // take hands out what was read ahead of a partition that starts, nil if that is of no use. Records before the start may come first.
-func (a *ahead) take(p strategy.TopicPartition, start callbacks.Start) *fetch.Partition {
+func (a *ahead) take(p strategy.TopicPartition, start callbacks.Start, epoch int32) *fetch.Partition {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	delete(a.wanted, p) // begin may be on its way still
@@ -97,10 +103,9 @@ func (a *ahead) take(p strategy.TopicPartition, start callbacks.Start) *fetch.Pa
 		return nil
 	}
 	delete(a.readers, p)
-	s := r.State()
-	later := start.From == callbacks.FromOffset && r.start.From == callbacks.FromOffset && r.start.Offset <= start.Offset && start.Offset <= s.Next &&
-		s.Whole <= start.Offset // or what was out of range for the one may be there for the other
-	if s.Err != nil || start != r.start && !later {
+	fits := start == r.start && epoch == r.epoch ||
+		start.From == callbacks.FromOffset && r.Covers(fetch.Position{Offset: start.Offset, Epoch: epoch})
+	if !fits || r.State().Err != nil || r.topicID != a.driver.topics.id(p.Topic) {
 		r.Close()
 		return nil
 	}

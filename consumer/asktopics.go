@@ -32,7 +32,7 @@ func (t *topics) see(ctx context.Context) (sight, error) {
 		return s, nil
 	}
 	if t.missed(rest) {
-		t.lookup.hangUp()
+		t.lookup.rotate()
 	}
 	byName, err := t.ask(ctx, rest)
 	if err != nil {
@@ -41,7 +41,7 @@ func (t *topics) see(ctx context.Context) (sight, error) {
 		return s, nil
 	}
 	maps.Copy(s.found, byName.found)
-	s.refused = byName.refused
+	s.refused, s.sole = byName.refused, byName.sole
 	return s, nil
 }
 

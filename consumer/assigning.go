@@ -3,6 +3,8 @@ package consumer
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
@@ -14,8 +16,9 @@ import (
 // begin is where a partition begins.
 type begin struct {
 	callbacks.Start
-	resumed  bool  // that is what the group has committed
-	withheld error // it is what the group has committed, and why the coordinator does not tell what that is
+	resumed  bool                // that is what the group has committed
+	withheld error               // it is what the group has committed, and why the coordinator does not tell what that is
+	onReset  callbacks.ResetFunc // may be nil
 }
 
 // assign finds out where partitions begin and calls OnAssign. Committed offsets are asked for until they are had or the partitions are lost,
@@ -26,19 +29,23 @@ func (h *host) assign(ctx context.Context, cb *membership.Callback, deadline tim
 	if err != nil {
 		return fmt.Errorf("consumer: asking for committed offsets: %w", err)
 	}
-	first, free := h.atLeastHalf(ctx, deadline)
-	defer free()
-	h.outdate(stored)
-	if len(stored)+len(refused) < len(cb.Partitions) && h.driver.cfg.Start.From != callbacks.FromEarliest {
-		h.driver.topics.confirm(first, cb.Partitions) // what is new is read from its beginning
+	h.outdate(ctx, stored)
+	if len(stored)+len(refused) < len(cb.Partitions) {
+		if err := h.driver.topics.findAdded(ctx, cb.Partitions); err != nil {
+			return fmt.Errorf("consumer: asking for committed offsets: %w", err)
+		}
 	}
-	if first.Err() != nil {
-		return context.Cause(first)
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
 	}
 	committed := make(map[strategy.TopicPartition]callbacks.Offset, len(stored))
-	for p, o := range stored {
-		committed[p] = callbacks.Offset{Offset: o.Offset, Metadata: o.Metadata}
-		h.driver.epochs.begin(p, o.Offset, o.LeaderEpoch) // now, as OnAssign may commit
+	for _, p := range cb.Partitions { // now, as OnAssign may commit
+		if o, ok := stored[p]; ok {
+			committed[p] = callbacks.Offset{Offset: o.Offset, Metadata: o.Metadata}
+			h.driver.positions.begin(p, o.Offset, o.LeaderEpoch)
+		} else {
+			h.driver.positions.begin(p, none, none)
+		}
 	}
 	for attempt := 1; ; attempt++ {
 		a := &callbacks.Assignment{Event: h.event(cb.Generation, cb.Partitions), Added: strategy.ByTopic(cb.Partitions), Committed: committed}
@@ -47,7 +54,7 @@ func (h *host) assign(ctx context.Context, cb *membership.Callback, deadline tim
 		free()
 		starts := a.End()
 		if err == nil {
-			h.begin(cb.Partitions, starts, stored, refused)
+			h.begin(cb.Partitions, starts, a.Resets(), stored, refused)
 			return nil
 		}
 		if !h.driver.cfg.RetryAssign || ctx.Err() != nil {
@@ -84,19 +91,30 @@ func (h *host) committed(ctx context.Context, parts []strategy.TopicPartition, d
 	return h.driver.lanes.Committed(ctx, parts)
 }
 
-// outdate drops what is committed of partitions that were deleted and made anew since the last assignment: it may be of the ones before, as it
-// was committed before anybody knew.
-func (h *host) outdate(stored map[strategy.TopicPartition]lanes.Offset) {
+// outdate drops the committed offsets of partitions that were lost as deleted
+// since the last assignment: a commit for the old topic may have been stored for
+// the new one. A topic that is back with the same id was never deleted.
+func (h *host) outdate(ctx context.Context, stored map[strategy.TopicPartition]lanes.Offset) {
 	h.mu.Lock()
-	defer h.mu.Unlock()
-	for p := range h.deleted {
-		delete(stored, p)
-	}
+	deleted := h.deleted
 	h.deleted = nil
+	h.mu.Unlock()
+	maps.DeleteFunc(deleted, func(p strategy.TopicPartition, _ topicID) bool { _, ok := stored[p]; return !ok })
+	if len(deleted) == 0 {
+		return
+	}
+	h.driver.topics.confirm(ctx, slices.SortedFunc(maps.Keys(deleted), strategy.TopicPartition.Compare))
+	for p, id := range deleted {
+		if id == (topicID{}) || id != h.driver.topics.id(p.Topic) {
+			delete(stored, p)
+		}
+	}
 }
 
 // begin notes where partitions will start. Those whose committed offsets are refused begin when they are told, unless the application has said where.
-func (h *host) begin(parts []strategy.TopicPartition, starts map[strategy.TopicPartition]callbacks.Start, stored map[strategy.TopicPartition]lanes.Offset, refused map[strategy.TopicPartition]error) {
+func (h *host) begin(parts []strategy.TopicPartition, starts map[strategy.TopicPartition]callbacks.Start, onReset callbacks.ResetFunc,
+	stored map[strategy.TopicPartition]lanes.Offset, refused map[strategy.TopicPartition]error,
+) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, p := range parts {
@@ -105,8 +123,12 @@ func (h *host) begin(parts []strategy.TopicPartition, starts map[strategy.TopicP
 		if why := refused[p]; why != nil && starts[p].From == callbacks.FromCommitted {
 			b = begin{withheld: why}
 		}
-		if h.starts[p] = b; !b.resumed {
-			h.driver.epochs.begin(p, none, none)
+		b.onReset = onReset
+		h.starts[p] = b
+		if b.resumed {
+			h.driver.positions.setFloor(p, o.Offset)
+		} else if !ok || b.From != callbacks.FromOffset || b.Offset != o.Offset { // else the committed epoch applies
+			h.driver.positions.begin(p, none, none)
 		}
 	}
 }

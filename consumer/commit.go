@@ -2,7 +2,6 @@ package consumer
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -19,7 +18,13 @@ import (
 //
 // A commit that meets a rebalance or a coordinator that is away waits for its end. An offset that is not higher than one committed since
 // the member has the partition is answered with success and changes nothing, unless it is the first since a [Consumer.Seek]. One that was asked for
-// before a seek, and has not been sent by then, is refused with [ErrSought].
+// before a seek, and has not been sent by then, is refused with [ErrSought]. A
+// reset to a lower offset counts as a seek. An offset below the committed one at
+// which the member resumed is left over from an earlier ownership, and is refused
+// with [ErrNotOwned].
+//
+// An offset is moved past any offsets without records that follow it, such as a
+// transaction's marker, so that the group's lag reaches 0.
 //
 // It returns at once if there is nothing to commit. In a callback it commits as in a handler; OnRevoke has a Commit of its own.
 func (c *Consumer) Commit(ctx context.Context, offsets map[strategy.TopicPartition]callbacks.Offset) error {
@@ -81,14 +86,12 @@ func (d *driver) askCommit(offsets map[strategy.TopicPartition]callbacks.Offset,
 	failed := map[strategy.TopicPartition]error{}
 	var list []wire.Offset
 	for p, o := range offsets {
-		switch {
-		case o.Offset < 0:
-			failed[p] = fmt.Errorf("offset %d is negative", o.Offset)
-		case d.host.gaveUp(p):
-			failed[p] = ErrNotOwned
-		default:
-			list = append(list, wire.Offset{TopicPartition: p, Offset: o.Offset, Metadata: o.Metadata})
+		next, err := d.admit(p, o)
+		if err != nil {
+			failed[p] = err
+			continue
 		}
+		list = append(list, next)
 	}
 	if len(list) == 0 {
 		answer(commitFailure(failed))
@@ -120,6 +123,14 @@ func (d *driver) askCommit(offsets map[strategy.TopicPartition]callbacks.Offset,
 			answer(commitFailure(failed))
 		})
 	})
+}
+
+// admit checks an offset that the application commits, and returns the one to send.
+func (d *driver) admit(p strategy.TopicPartition, o callbacks.Offset) (wire.Offset, error) {
+	if d.host.gaveUp(p) {
+		return wire.Offset{}, ErrNotOwned
+	}
+	return d.positions.admit(p, o)
 }
 
 func commitFailure(failed map[strategy.TopicPartition]error) error {
@@ -171,9 +182,6 @@ func (d *driver) commitAs(list []wire.Offset, rewind bool, done func([]wire.Code
 		d.stored(list, codes, rewind)
 		done(codes)
 	}
-	for i, o := range list {
-		list[i].LeaderEpoch = d.epochs.before(o.TopicPartition, o.Offset)
-	}
 	d.step(membership.Commit{ID: d.commitID, Offsets: list, Rewind: rewind})
 }
 
@@ -185,8 +193,9 @@ func (d *driver) stored(list []wire.Offset, codes []wire.Code, rewind bool) {
 		if rewind && code != wire.None {
 			d.host.turned[list[i].TopicPartition] = true
 		}
-		if w := d.host.workers[list[i].TopicPartition]; w != nil && code == wire.None && (rewind || list[i].Offset > w.stored.Load()) {
+		if w := d.host.workers[list[i].TopicPartition]; w != nil && code == wire.None && (rewind || list[i].Offset >= w.stored.Load()) {
 			w.stored.Store(list[i].Offset)
+			d.positions.store(list[i])
 		}
 	}
 }
@@ -205,9 +214,9 @@ func (d *driver) commitProcessed(workers []*worker, done func()) {
 	var from []*worker
 	d.host.mu.Lock() // so that what is due and whether that may go back are of the same seek
 	for _, w := range workers {
-		if next, fresh := w.due(); fresh || done != nil && next != none {
-			w.asked = next
-			list = append(list, wire.Offset{TopicPartition: w.at, Offset: next})
+		if o, ok := w.due(); ok && (o.Offset != w.asked || done != nil) {
+			w.asked = o.Offset
+			list = append(list, o)
 			from = append(from, w)
 		}
 	}

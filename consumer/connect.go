@@ -13,45 +13,74 @@ import (
 	"github.com/assignkit/assignkit/internal/lanes"
 )
 
-// connect makes the client, the lanes and the fetcher. It ends when ctx does.
-func (d *driver) connect(ctx context.Context) error {
-	conf := d.cfg.saramaConfig()
-	d.gate = gated(conf)
-	defer context.AfterFunc(ctx, func() { d.gate.Shut(context.Cause(ctx)) })()
-	var err error
-	if d.client, err = sarama.NewClient(d.cfg.Brokers, conf); err != nil {
+// A network is what all connections of one Run share.
+type network struct {
+	conf     *sarama.Config // dials through gate, and counts in registry
+	gate     *conn.Gate
+	registry *conn.Registry
+	brokers  *conn.Directory
+}
+
+// open sets the network up. It connects to nothing.
+func (n *network) open(ctx context.Context, cfg *Config) error {
+	n.conf = cfg.saramaConfig()
+	n.gate, n.registry = conn.NewGate(conn.DialerOf(n.conf)), &conn.Registry{Registry: n.conf.MetricRegistry}
+	n.conf.Net.Proxy.Enable, n.conf.Net.Proxy.Dialer, n.conf.MetricRegistry = true, n.gate, n.registry
+	seeds, err := conn.Canonical(ctx, n.conf, cfg.Brokers)
+	if err != nil {
 		return fmt.Errorf("consumer: %w", err)
 	}
-	if err = d.topics.begin(ctx); err != nil {
+	n.brokers = conn.NewDirectory(seeds)
+	return nil
+}
+
+// unusable explains why the first metadata request failed.
+func (n *network) unusable(cfg *Config, err error) error {
+	return fmt.Errorf("consumer: none of the brokers %s can be used: %w", strings.Join(cfg.Brokers, ", "), conn.ExplainOpen(err, n.conf))
+}
+
+// fetchConfig says how to read.
+func (n *network) fetchConfig(cfg *Config) fetch.Config {
+	conf := n.conf
+	c := fetch.Config{
+		Sarama: conf, Brokers: n.brokers, Rack: conf.RackID, ReadCommitted: conf.Consumer.IsolationLevel == sarama.ReadCommitted,
+		MinBytes: conf.Consumer.Fetch.Min, MaxBytes: conf.Consumer.Fetch.MaxBytes, PartitionBytes: conf.Consumer.Fetch.Default,
+		MaxWait: conf.Consumer.MaxWaitTime, PartitionBuffer: cfg.PartitionBuffer, Buffer: cfg.Buffer,
+		OutOfRange: fetch.OutOfRange(cfg.OutOfRange), Refresh: cfg.TopicInterval,
+		// Replace a silent connection well before the partition counts as stalled.
+		Timeout: min(max(cfg.StalledAfter/3, time.Second), 5*time.Second),
+	}
+	if every := conf.Metadata.RefreshFrequency; every > 0 {
+		c.Refresh = min(c.Refresh, every)
+	}
+	if backoff := conf.Consumer.Retry.Backoff; backoff != saramaDefaults().Consumer.Retry.Backoff {
+		c.Backoff = backoff
+	}
+	return c
+}
+
+// connect looks at the topics, and makes the lanes and the fetcher. It ends when ctx does.
+func (d *driver) connect(ctx context.Context) error {
+	if err := d.open(ctx, d.cfg); err != nil {
+		return err
+	}
+	defer context.AfterFunc(ctx, func() { d.gate.Shut(context.Cause(ctx)) })()
+	if err := d.topics.begin(ctx); err != nil {
 		d.disconnect()
-		return fmt.Errorf("consumer: none of the brokers %s can be used: %w", strings.Join(d.cfg.Brokers, ", "), conn.ExplainOpen(err, conf))
+		return d.unusable(d.cfg, err)
 	}
 	d.lanes = lanes.New(lanes.Config{
-		Client: d.client, Seeds: d.cfg.Brokers, Group: d.cfg.Group, Rebalance: d.cfg.RebalanceTimeout, Request: conf.Net.ReadTimeout, Logger: d.log,
+		Sarama: d.conf, Brokers: d.brokers, Group: d.cfg.Group, Rebalance: d.cfg.RebalanceTimeout, Request: d.conf.Net.ReadTimeout, Logger: d.log,
 	}, d.deliver)
-	if d.fetcher, err = fetch.New(d.fetchConfig(conf)); err != nil {
+	c := d.fetchConfig(d.cfg)
+	c.TopicID, c.Report, c.Logger = d.topics.id, d.reading, d.log
+	var err error
+	if d.fetcher, err = fetch.New(c); err != nil {
 		d.disconnect()
 		return err
 	}
 	d.plans = newPlanner(d)
 	return nil
-}
-
-// gated has all connections of a client go through a gate. Once that is shut, the client gives up at once.
-func gated(conf *sarama.Config) *conn.Gate {
-	gate := conn.NewGate(conn.DialerOf(conf))
-	conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, gate
-	backoff, own := conf.Metadata.Retry.Backoff, conf.Metadata.Retry.BackoffFunc
-	conf.Metadata.Retry.BackoffFunc = func(retries, most int) time.Duration {
-		switch {
-		case gate.Cause() != nil:
-			return 0
-		case own != nil:
-			return own(retries, most)
-		}
-		return backoff
-	}
-	return gate
 }
 
 // deliver takes what comes from a lane.
@@ -61,21 +90,6 @@ func (d *driver) deliver(in lanes.Delivery) {
 			d.step(in.Input)
 		}
 	})
-}
-
-func (d *driver) fetchConfig(conf *sarama.Config) fetch.Config {
-	c := d.cfg.fetchConfig(d.client, conf)
-	c.Report, c.Logger = d.reading, d.log
-	return c
-}
-
-// fetchConfig says how to read by a client that was made with conf.
-func (c *Config) fetchConfig(client sarama.Client, conf *sarama.Config) fetch.Config {
-	return fetch.Config{
-		Client: client, Rack: conf.RackID, ReadCommitted: conf.Consumer.IsolationLevel == sarama.ReadCommitted,
-		MinBytes: conf.Consumer.Fetch.Min, PartitionBytes: conf.Consumer.Fetch.Default, MaxWait: conf.Consumer.MaxWaitTime,
-		PartitionBuffer: c.PartitionBuffer, Buffer: c.Buffer, OutOfRange: fetch.OutOfRange(c.OutOfRange),
-	}
 }
 
 // hangUp ends reading, and all connections: in that order, or the fetcher would say that brokers cannot be read from.
@@ -93,5 +107,5 @@ func (d *driver) disconnect() {
 	if d.lanes != nil {
 		d.lanes.Close()
 	}
-	_ = d.client.Close() // nothing is asked of it any more
+	d.registry.Release()
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/internal/conn"
 	"github.com/assignkit/assignkit/internal/fetch"
 	"github.com/assignkit/assignkit/internal/lanes"
 	"github.com/assignkit/assignkit/internal/membership"
@@ -30,8 +29,7 @@ type driver struct {
 	interceptors []sarama.ConsumerInterceptor
 	began        time.Time
 
-	gate     *conn.Gate
-	client   sarama.Client
+	network
 	fetcher  *fetch.Fetcher
 	lanes    *lanes.Lanes
 	topics   *topics
@@ -56,10 +54,10 @@ type driver struct {
 	working sync.WaitGroup
 	owed    owed
 
-	member  atomic.Pointer[identity]
-	loss    atomic.Int32 // the code that the last loss was learned from
-	leaving atomic.Bool
-	epochs  epochs
+	member    atomic.Pointer[identity]
+	loss      atomic.Int32 // the code that the last loss was learned from
+	leaving   atomic.Bool
+	positions positions
 
 	// The loop's own:
 	machine    *membership.Machine
@@ -187,9 +185,7 @@ func (d *driver) loop(ctx context.Context) error {
 		case <-wake.C:
 			d.step(membership.Tick{})
 		case <-commit.C:
-			if d.cfg.Commits == CommitAuto {
-				d.commitProcessed(d.host.active(), nil)
-			}
+			d.commitProcessed(d.host.active(), nil)
 		case <-ended:
 			ended = nil
 			d.leaveNow("its context ended", true)
@@ -200,10 +196,10 @@ func (d *driver) loop(ctx context.Context) error {
 
 func (d *driver) machineConfig() membership.Config {
 	c := membership.Config{
-		Group: d.cfg.Group, ClientID: d.client.Config().ClientID, InstanceID: d.cfg.InstanceID, Rack: d.client.Config().RackID,
+		Group: d.cfg.Group, ClientID: d.conf.ClientID, InstanceID: d.cfg.InstanceID, Rack: d.conf.RackID,
 		Labels: d.cfg.Labels, Capacity: d.cfg.Capacity, Started: d.began,
 		Session: d.cfg.SessionTimeout, Rebalance: d.cfg.RebalanceTimeout, Heartbeat: d.cfg.HeartbeatInterval, Leave: d.cfg.CloseTimeout,
-		Request: min(d.client.Config().Net.ReadTimeout, d.cfg.RebalanceTimeout/3), Seed: rand.Uint64(),
+		Request: min(d.conf.Net.ReadTimeout, d.cfg.RebalanceTimeout/3), Seed: rand.Uint64(),
 		HandOver: !d.cfg.HandOver.Off, Nudge: d.nudges.address(), Gather: gatherTime, Look: min(firstTime, d.cfg.SessionTimeout/4, d.cfg.RebalanceTimeout/4), UserData: min(asideTime, d.cfg.SessionTimeout/4, d.cfg.RebalanceTimeout/4),
 	}
 	for _, a := range d.cfg.Assignors {
@@ -242,6 +238,7 @@ func (d *driver) step(in membership.Input) {
 		d.answered(a)
 	}
 	if out.Assigned != nil {
+		d.topics.adopt(out.Assigned.UserData)
 		d.tell(out.Assigned, id)
 		if d.nudges.learn(out.Assigned) {
 			defer d.step(membership.Nudged{})

@@ -37,9 +37,9 @@ func (g *guardian) tell(member string) {
 		return
 	}
 	w.Brokers = slices.Clone(g.driver.cfg.Brokers)
-	for _, b := range g.driver.client.Brokers() {
-		if !slices.Contains(w.Brokers, b.Addr()) {
-			w.Brokers = append(w.Brokers, b.Addr())
+	for _, addr := range g.driver.brokers.Brokers() {
+		if !slices.Contains(w.Brokers, addr) {
+			w.Brokers = append(w.Brokers, addr)
 		}
 	}
 	g.told = w

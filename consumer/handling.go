@@ -22,6 +22,7 @@ type handling struct {
 	observe      func(Event)
 	fail         func(error) // ends Run
 	log          *slog.Logger
+	positions    *positions
 
 	ctx      context.Context // the handlers'
 	reading  context.Context // ends when the record in work is to be the last one

@@ -190,6 +190,7 @@ func (d *driver) reading(r fetch.Report) {
 		return // Run ends, and has broken the connections itself
 	}
 	if troubled && errors.Is(trouble.Err, fetch.ErrMissing) {
+		d.topics.lookup.rotate() // the broker that it asks may not know yet
 		d.topics.hurry()
 	}
 	switch e, logged := readEvent(r); {
@@ -206,6 +207,10 @@ func readEvent(r fetch.Report) (e Event, logged bool) {
 	switch r := r.(type) {
 	case fetch.OutOfRangeReport:
 		return OffsetOutOfRange{Partition: r.Partition, Wanted: r.Wanted, Start: r.Start, End: r.End, Next: r.Next}, false
+	case fetch.Truncated:
+		return LogTruncated(r), false
+	case fetch.Throttled:
+		return Throttled(r), false
 	case fetch.Trouble:
 		if errors.Is(r.Err, fetch.ErrUnauthorized) {
 			r.Err = ErrTopicUnauthorized

@@ -42,7 +42,7 @@ type host struct {
 	eras      map[strategy.TopicPartition]uint64          // how often they were sought
 	workers   map[strategy.TopicPartition]*worker         // that may work
 	undrained map[strategy.TopicPartition]*worker         // that were given up while their handler was working
-	deleted   map[strategy.TopicPartition]bool            // that were lost so, since the last assignment
+	deleted   map[strategy.TopicPartition]topicID         // lost with that topic, since the last assignment
 }
 
 func newHost(d *driver) *host {
@@ -105,10 +105,12 @@ func (h *host) start(parts []strategy.TopicPartition) {
 		from := h.starts[p]
 		delete(h.starts, p)
 		if to, ok := h.sought[p]; ok {
-			from = begin{Start: to}
+			from = begin{Start: to, onReset: from.onReset}
+			h.driver.positions.begin(p, none, none)
 		}
 		delete(h.sought, p)
 		w := newWorker(h.driver, p, from.Start, from.resumed)
+		w.onReset, w.topicID = from.onReset, h.driver.topics.id(p.Topic)
 		if from.withheld != nil {
 			w.withheld.Store(&from.withheld)
 		}
@@ -125,20 +127,23 @@ func (h *host) start(parts []strategy.TopicPartition) {
 
 // call runs a callback of the member's and says how it ended. A loss has no deadline.
 func (h *host) call(ctx context.Context, cb *membership.Callback, deadline time.Time) error {
-	switch cb.Kind {
-	case membership.Assign:
+	if cb.Kind == membership.Assign {
 		return h.assign(ctx, cb, deadline)
-	case membership.Revoke:
+	}
+	workers := h.of(cb.Partitions)
+	if cb.Kind == membership.Revoke {
 		ctx, free := context.WithDeadline(ctx, deadline)
 		defer free()
 		h.revoke(ctx, cb)
-		h.driver.epochs.forget(cb.Partitions)
-	case membership.Lost:
+	} else {
 		gone, rest := parted(cb.Partitions, cb.Gone)
 		h.lost(ctx, cb.Generation, rest, h.driver.lossReason(), nil)
 		h.lost(ctx, cb.Generation, gone, callbacks.LossDeleted, nil)
-		h.driver.epochs.forget(cb.Partitions)
 	}
+	for _, w := range workers {
+		w.released.Store(true)
+	}
+	h.driver.positions.forget(cb.Partitions)
 	return nil
 }
 

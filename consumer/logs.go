@@ -36,7 +36,7 @@ func (l *logs) close() {
 // asker returns the one for a broker. It is for one goroutine at a time.
 func (l *logs) asker(node int32) *conn.Asker {
 	if l.askers[node] == nil {
-		l.askers[node] = conn.NewAsker(l.driver.client.Config(), l.driver.cfg.Signals.patience())
+		l.askers[node] = conn.NewAsker(l.driver.conf, l.driver.cfg.Signals.patience())
 	}
 	return l.askers[node]
 }
@@ -192,7 +192,7 @@ func (s *survey) lags(ctx context.Context, a *conn.Asker, addr string, ends map[
 
 // offsets asks a leader for one offset of each partition. Those for which there is none are left out, and counted.
 func (s *survey) offsets(ctx context.Context, a *conn.Asker, addr string, parts []strategy.TopicPartition, at func(strategy.TopicPartition) int64) (map[strategy.TopicPartition]int64, error) {
-	conf := s.measures.driver.client.Config()
+	conf := s.measures.driver.conf
 	request := listoffsets.Request{Version: conf.Version, Committed: conf.Consumer.IsolationLevel == sarama.ReadCommitted}
 	for _, p := range parts {
 		request.Ask(p, at(p))

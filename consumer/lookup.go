@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
+	"maps"
 	"slices"
 	"time"
 
@@ -13,20 +13,36 @@ import (
 	"github.com/assignkit/assignkit/internal/conn"
 )
 
-// A lookup asks brokers what topics there are, one broker after another until one answers. It is safe for concurrent use.
-type lookup struct {
-	client sarama.Client
-	seeds  []string
+const (
+	lookupBackoff = 100 * time.Millisecond
+	// A broker that reports a topic as gone or replaced is checked against this
+	// many brokers, which have opinionTime to respond.
+	opinions    = 5
+	opinionTime = time.Second / 2
+	// soleGrace is how long a topic must stay missing to count as deleted, if no
+	// second broker confirms it. A broker that has restarted knows no topics at
+	// first.
+	soleGrace = 5 * time.Second
+)
 
-	asking chan struct{} // has one in it while somebody uses what follows
+// A lookup asks brokers what topics there are. It is safe for concurrent use.
+type lookup struct {
+	conf    *sarama.Config
+	brokers *conn.Directory
+	known   func() map[string]topicID // the topics that the caller believes exist
+
+	asking chan struct{} // held while asker is used
 	asker  *conn.Asker
-	turn   int // which address was asked last
 }
 
-func newLookup(client sarama.Client, seeds []string) *lookup {
-	conf := *client.Config()
-	conf.Version = sarama.MaxVersion // so that brokers that have IDs tell them, whatever else is to be spoken
-	return &lookup{client: client, seeds: seeds, asking: make(chan struct{}, 1), asker: conn.NewAsker(&conf, lookTime/3), turn: rand.IntN(len(seeds))}
+func newLookup(conf *sarama.Config, brokers *conn.Directory, known func() map[string]topicID) *lookup {
+	own := *conf
+	own.Version = sarama.MaxVersion // so that brokers that have IDs tell them, whatever else is to be spoken
+	return &lookup{conf: &own, brokers: brokers, known: known, asking: make(chan struct{}, 1), asker: newLookupAsker(&own)}
+}
+
+func newLookupAsker(conf *sarama.Config) *conn.Asker {
+	return conn.NewAsker(conf, min(lookTime/3, conf.Net.ReadTimeout))
 }
 
 // A sight is what brokers say of topics.
@@ -36,34 +52,56 @@ type sight struct {
 	refused []string         // that the user may not see
 	odd     []string         // of which a list says nothing that helps
 	nodes   map[int32]string // addresses of brokers, by node id
+	sole    bool             // only one broker says that known topics are missing
 }
 
 // ask asks for topics by their names until a broker answers, or for all if there is a function that says which to keep. Topics that do not exist
 // are neither found nor refused.
+//
+// It starts no attempt after lookTime, but waits for a dial that is under way.
 func (l *lookup) ask(ctx context.Context, names []string, keep func(name string, internal bool) bool) (sight, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookTime)
-	defer cancel()
+	limit := lookTime
+	if timeout := l.conf.Metadata.Timeout; timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, timeout)
+		defer cancel()
+		limit = timeout
+	}
+	deadline := time.Now().Add(limit)
 	var err error
-	for {
+	for retries := 0; ; retries++ {
 		s, failed := l.askOne(ctx, names, keep)
 		if failed == nil {
+			l.verify(ctx, &s)
 			return s, nil
 		}
-		if err == nil || ctx.Err() == nil && !errors.Is(failed, context.DeadlineExceeded) { // what was cut short says less than what came before
+		if err == nil || ctx.Err() == nil { // what was cut short says less than what came before
 			err = failed
 		}
 		if errors.Is(err, sarama.ErrSASLAuthenticationFailed) {
 			return sight{}, err // the same login is refused again, and too many lock a user out
 		}
-		select {
-		case <-ctx.Done():
+		if !pause(ctx, min(l.backoff(retries), time.Until(deadline))) {
 			return sight{}, errors.Join(context.Cause(ctx), err)
-		case <-time.After(100 * time.Millisecond):
+		}
+		if !time.Now().Before(deadline) {
+			return sight{}, errors.Join(context.DeadlineExceeded, err)
 		}
 	}
 }
 
-// askOne asks the broker that was asked last, or if that fails the next one.
+// backoff returns the wait before the next attempt.
+func (l *lookup) backoff(retries int) time.Duration {
+	switch retry := l.conf.Metadata.Retry; {
+	case retry.BackoffFunc != nil:
+		return retry.BackoffFunc(retries, retry.Max)
+	case retry.Backoff != saramaDefaults().Metadata.Retry.Backoff:
+		return retry.Backoff
+	}
+	return lookupBackoff
+}
+
+// askOne returns the first response of any broker.
 func (l *lookup) askOne(ctx context.Context, names []string, keep func(name string, internal bool) bool) (sight, error) {
 	select {
 	case l.asking <- struct{}{}:
@@ -71,12 +109,26 @@ func (l *lookup) askOne(ctx context.Context, names []string, keep func(name stri
 	case <-ctx.Done():
 		return sight{}, context.Cause(ctx)
 	}
-	addrs := l.brokers()
-	l.turn++
-	return conn.Ask(ctx, l.asker, []string{addrs[l.turn%len(addrs)]}, func(b *sarama.Broker) (s sight, err error) {
+	s, err := conn.Ask(ctx, l.asker, l.brokers.Addrs(), metadataOf(names, keep))
+	if err != nil {
+		return s, err
+	}
+	l.brokers.Replace(s.nodes)
+	if len(s.found) < len(names) {
+		l.asker.Rotate(soleGrace / 2) // another broker may know more
+	}
+	return s, nil
+}
+
+// metadataOf returns a function that asks one broker.
+func metadataOf(names []string, keep func(name string, internal bool) bool) func(*sarama.Broker) (sight, error) {
+	return func(b *sarama.Broker) (s sight, err error) {
 		request := sarama.NewMetadataRequest(sarama.MaxVersion, names)
 		request.AllowAutoTopicCreation = false
 		resp, err := b.GetMetadata(request)
+		if err == nil && len(resp.Brokers) == 0 {
+			err = errors.New("it knows no brokers yet")
+		}
 		if err == nil {
 			s, err = read(resp, keep)
 		}
@@ -85,18 +137,63 @@ func (l *lookup) askOne(ctx context.Context, names []string, keep func(name stri
 		}
 		s.names, s.nodes = names, nodes(resp)
 		return s, nil
-	})
+	}
 }
 
-// brokers returns the addresses to ask.
-func (l *lookup) brokers() []string {
-	addrs := slices.Clone(l.seeds)
-	for _, b := range l.client.Brokers() {
-		if !slices.Contains(addrs, b.Addr()) {
-			addrs = append(addrs, b.Addr())
+// verify asks other brokers about known topics that s lacks, or has with another
+// id. Believing that costs the consumer its positions, and one broker's metadata
+// may be stale. So a topic stays as known while any broker has it.
+func (l *lookup) verify(ctx context.Context, s *sight) {
+	known := l.known()
+	has := func(s *sight, name string) bool {
+		is, ok := s.found[name]
+		return ok && (is.id == known[name] || is.id == topicID{} || known[name] == topicID{})
+	}
+	var disputed []string
+	for _, name := range sortedNames(slices.AppendSeq(slices.Clone(s.names), maps.Keys(s.found))) {
+		if _, ok := known[name]; ok && !has(s, name) && !slices.Contains(s.refused, name) {
+			disputed = append(disputed, name)
 		}
 	}
-	return addrs
+	if s.sole = len(disputed) > 0; !s.sole || len(s.nodes) < 2 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, opinionTime)
+	defer cancel()
+	addrs := slices.Collect(maps.Values(s.nodes))[:min(opinions, len(s.nodes))] // any of them
+	answers := make(chan sight)
+	for _, addr := range addrs {
+		go func() {
+			asker := newLookupAsker(l.conf)
+			other, _ := conn.Ask(ctx, asker, []string{addr}, metadataOf(disputed, nil)) // a failure is no opinion
+			asker.Close()
+			answers <- other
+		}()
+	}
+	answered := 0
+	for range addrs {
+		other := <-answers
+		if other.found != nil {
+			answered++
+		}
+		for _, name := range disputed {
+			if has(&other, name) {
+				s.found[name] = other.found[name]
+				l.rotate()
+			}
+		}
+	}
+	s.sole = answered < 2
+}
+
+// rotate has another broker asked next, unless a request is under way.
+func (l *lookup) rotate() {
+	select {
+	case l.asking <- struct{}{}:
+		l.asker.Close()
+		<-l.asking
+	default:
+	}
 }
 
 // hangUp closes the connection to the broker that was asked last.
@@ -104,4 +201,27 @@ func (l *lookup) hangUp() {
 	l.asking <- struct{}{}
 	defer func() { <-l.asking }()
 	l.asker.Close()
+}
+
+// A doubt counts how often in a row a known topic was missing.
+type doubt struct {
+	count int
+	since time.Time
+}
+
+// add counts once more, and reports whether the topic now counts as deleted.
+func (d *doubt) add(s *sight, interval time.Duration) (deleted bool) {
+	if d.count++; d.count == 1 {
+		d.since = time.Now()
+	}
+	return d.count >= 2 && (!s.sole || time.Since(d.since) >= min(soleGrace, interval))
+}
+
+// topicIDs returns the ids of topics.
+func topicIDs(known map[string]topic) map[string]topicID {
+	ids := make(map[string]topicID, len(known))
+	for name, is := range known {
+		ids[name] = is.id
+	}
+	return ids
 }

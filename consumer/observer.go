@@ -26,8 +26,8 @@ func (f ObserverFunc) Observe(e Event) { f(e) }
 //   - Of the group: [RebalanceBegan], [RebalanceEnded], [CallbackReturned], [CallbackBlocked], [AssignorFailed], [CoordinatorLost],
 //     [CoordinatorFound], [SignalTrouble], [SignalMissing], [SentinelTrouble].
 //   - Of processing: [HandlerFailed], [HandlerStuck], [HandlerCancelled], [HandlerReturned], [PollerSlow], [CommitReturned], [CommitFailed].
-//   - Of reading: [OffsetOutOfRange], [ReadTrouble], [BrokerTrouble], [LeaderMoved], [FetchRestarted], [TopicMissing], [TopicFound],
-//     [TopicRecreated], [TopicsMatched], [RangeEnded].
+//   - Of reading: [OffsetOutOfRange], [LogTruncated], [ReadTrouble], [BrokerTrouble], [Throttled], [LeaderMoved], [FetchRestarted],
+//     [TopicMissing], [TopicFound], [TopicRecreated], [TopicsMatched], [RangeEnded].
 type Event interface{ event() }
 
 // RebalanceBegan says that the member is about to join a new generation of its group.
@@ -132,6 +132,24 @@ type OffsetOutOfRange struct {
 	Next      int64 // where reading goes on, -1 if it does not
 }
 
+// LogTruncated says that a new leader's log lacks records that were read or
+// committed, as after an unclean election. Their offsets now belong to other
+// records.
+type LogTruncated struct {
+	Partition strategy.TopicPartition
+	Wanted    int64 // the offset that would have been read next
+	Diverged  int64 // the first offset at which the logs differ
+	Next      int64 // where reading goes on: Diverged, or -1 with [OutOfRangeFail]
+}
+
+// Throttled says that a broker delays the next fetch to enforce a quota. The
+// member stays ready.
+type Throttled struct {
+	Broker int32  // its node id
+	Addr   string // host:port
+	For    time.Duration
+}
+
 // ReadTrouble says that a partition cannot be read for now, or, with a nil Err, that it can again.
 type ReadTrouble struct {
 	Partition strategy.TopicPartition
@@ -228,6 +246,8 @@ func (HandlerCancelled) event() {}
 func (HandlerReturned) event()  {}
 func (PollerSlow) event()       {}
 func (OffsetOutOfRange) event() {}
+func (LogTruncated) event()     {}
+func (Throttled) event()        {}
 func (ReadTrouble) event()      {}
 func (LeaderMoved) event()      {}
 func (BrokerTrouble) event()    {}

@@ -160,6 +160,9 @@ func (p *planner) make(ctx context.Context, c *membership.Compute) (computed mem
 		p.driver.log.Warn("a member's metadata is odd", "remark", r.String())
 	}
 	topics := p.driver.topics.forPlan(ctx, join.Topics)
+	judging, stop := context.WithTimeout(ctx, judgeTime)
+	_ = p.driver.topics.judge(judging, join.Topics) // then each member asks for itself
+	stop()
 	computed.Topics = planned(join.Topics, topics)
 	made = &plan{group: join.Group(p.driver.cfg.Group, c.Generation, c.Leader, topics), assignor: assignor, started: join.Started}
 	p.driver.measures.forPlan(ctx, assignor, made)
@@ -193,5 +196,5 @@ func (p *planner) announce(join *protocol.Join, made *plan) (hints map[string]pr
 	if h := &p.driver.cfg.HandOver; !h.Off {
 		hints = handover.Announce(join, made.group, &made.assignment, handover.Timing{After: h.After, Grace: h.Grace})
 	}
-	return introduce(join, &made.assignment, hints)
+	return introduce(join, &made.assignment, p.driver.topics.share(&made.assignment, hints))
 }

@@ -10,6 +10,7 @@ import (
 // newShare is one with records in hand and others that were given back, of a worker that nobody runs.
 func newShare(p *poller) *share {
 	w := &worker{}
+	w.positions = &positions{}
 	w.init(strategy.TopicPartition{Topic: "orders"}, nil, nil, nil)
 	s := &share{worker: w, held: []Message{{Offset: 3}, {Offset: 4}}, again: []Message{{Offset: 5}, {Offset: 6}}, done: make(chan struct{}, 1)}
 	p.hand = append(p.hand, s)

@@ -223,11 +223,6 @@ func (r *Reader) Commit(ctx context.Context, offsets map[strategy.TopicPartition
 	return run.commit(ctx, offsets)
 }
 
-// commit is [Message.Commit], for a message of the partition's.
-func (p *readerPart) commit(ctx context.Context, offsets map[strategy.TopicPartition]callbacks.Offset) error {
-	return p.run.reader.Commit(ctx, offsets)
-}
-
 // rangeWork is what a reader does with records that were fetched. It returns false if the partition's goroutine is to end.
 type rangeWork interface {
 	process(p *handling, b *fetch.Batch) bool

@@ -110,7 +110,7 @@ func (f *finder) round(ctx context.Context) bool {
 	var mu sync.Mutex
 	for _, node := range slices.Sorted(maps.Keys(led)) {
 		if f.askers[node] == nil {
-			conf := f.run.client.Config()
+			conf := f.run.conf
 			f.askers[node] = conn.NewAsker(conf, conf.Net.ReadTimeout)
 		}
 		a := &bounding{finder: f, asker: f.askers[node], addr: nodes[node], lives: led[node], failed: map[*life]error{}}
@@ -172,7 +172,7 @@ func (f *finder) found(l *life, b bounds) {
 	delete(f.open, l)
 	f.mu.Unlock()
 	l.bounds = b
-	f.run.epochs.begin(l.part.at, b.begin, -1)
+	f.run.positions.begin(l.part.at, b.begin, b.epoch)
 	l.part.troubled(nil)
 	close(l.ready)
 }
@@ -191,7 +191,7 @@ type question func(l *life) (at int64, ok bool)
 
 func (s *bounding) ask(ctx context.Context, committed map[strategy.TopicPartition]lanes.Offset) {
 	all := func(at int64) question { return func(*life) (int64, bool) { return at, true } }
-	level := s.finder.run.client.Config().Consumer.IsolationLevel
+	level := s.finder.run.conf.Consumer.IsolationLevel
 	low := s.offsets(ctx, sarama.ReadUncommitted, all(sarama.OffsetOldest))
 	high := s.offsets(ctx, sarama.ReadUncommitted, all(sarama.OffsetNewest))
 	readable := high
@@ -209,7 +209,7 @@ func (s *bounding) ask(ctx context.Context, committed map[strategy.TopicPartitio
 		if s.failed[l] != nil {
 			continue
 		}
-		b := bounds{now: readable[l], end: none}
+		b := bounds{now: readable[l], end: none, epoch: none}
 		switch at, asked := to[l]; {
 		case l.part.to.To == ToNow:
 			b.end = b.now
@@ -224,7 +224,11 @@ func (s *bounding) ask(ctx context.Context, committed map[strategy.TopicPartitio
 			s.finder.ended(l, b.end)
 			continue
 		}
-		if b.begin = from[l]; l.from.From != callbacks.FromTimestamp || b.begin < 0 {
+		if o, ok := committed[l.part.at]; ok && l.from.From == callbacks.FromCommitted && o.LeaderEpoch != none {
+			// The fetcher checks it, as it can tell where a truncated log diverges.
+			b.begin, b.epoch = o.Offset, o.LeaderEpoch
+			l.part.stored.Store(o.Offset)
+		} else if b.begin = from[l]; l.from.From != callbacks.FromTimestamp || b.begin < 0 {
 			var err error
 			if b.begin, err = s.begin(l, committed, low[l], high[l], readable[l]); err != nil {
 				s.finder.run.fail(err)
@@ -287,7 +291,7 @@ func (s *bounding) begin(l *life, committed map[strategy.TopicPartition]lanes.Of
 // offsets asks the leader for one offset of each life about which there is a question. It is -1 where there is none. Lives that have failed before
 // are left out, and those that fail are noted.
 func (s *bounding) offsets(ctx context.Context, level sarama.IsolationLevel, ask question) map[*life]int64 {
-	request := listoffsets.Request{Version: s.finder.run.client.Config().Version, Committed: level == sarama.ReadCommitted}
+	request := listoffsets.Request{Version: s.finder.run.conf.Version, Committed: level == sarama.ReadCommitted}
 	var asked []*life
 	for _, l := range s.lives {
 		if at, ok := ask(l); ok && s.failed[l] == nil {

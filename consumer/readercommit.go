@@ -19,21 +19,19 @@ func (r *readerRun) commit(ctx context.Context, offsets map[strategy.TopicPartit
 	failed := map[strategy.TopicPartition]error{}
 	var list []wire.Offset
 	for at, o := range offsets {
-		r.mu.Lock()
-		read := r.parts[at] != nil
-		r.mu.Unlock()
+		next, err := r.positions.admit(at, o)
 		switch {
-		case !read:
+		case r.part(at) == nil:
 			failed[at] = ErrNotOwned
-		case o.Offset < 0:
-			failed[at] = fmt.Errorf("offset %d is negative", o.Offset)
+		case err != nil && !errors.Is(err, ErrNotOwned): // which only says that reading has not begun
+			failed[at] = err
 		default:
-			list = append(list, wire.Offset{TopicPartition: at, Offset: o.Offset, Metadata: o.Metadata})
+			list = append(list, next)
 		}
 	}
 	slices.SortFunc(list, func(a, b wire.Offset) int { return a.Compare(b.TopicPartition) })
 	returned := timeCommit(ctx, offsets, r.observe)
-	err := r.send(ctx, list, failed)
+	err := r.inTurn(ctx, func() error { return r.send(ctx, list, failed) })
 	if err == nil {
 		err = commitFailure(failed)
 	}
@@ -41,13 +39,21 @@ func (r *readerRun) commit(ctx context.Context, offsets map[strategy.TopicPartit
 	return err
 }
 
+// inTurn calls commit while no other commit is being decided or sent.
+func (r *readerRun) inTurn(ctx context.Context, commit func() error) error {
+	select {
+	case r.committing <- struct{}{}:
+		defer func() { <-r.committing }()
+		return commit()
+	case <-ctx.Done():
+		return fmt.Errorf("consumer: waiting for the previous commit: %w", context.Cause(ctx))
+	}
+}
+
 // send commits offsets and adds those that were refused to failed.
 func (r *readerRun) send(ctx context.Context, list []wire.Offset, failed map[strategy.TopicPartition]error) error {
 	if len(list) == 0 {
 		return nil
-	}
-	for i, o := range list {
-		list[i].LeaderEpoch = r.epochs.before(o.TopicPartition, o.Offset)
 	}
 	codes, err := r.lanes.CommitOutside(ctx, list)
 	if err != nil {
@@ -58,11 +64,10 @@ func (r *readerRun) send(ctx context.Context, list []wire.Offset, failed map[str
 			failed[list[i].TopicPartition] = outsideError(code)
 			continue
 		}
-		r.mu.Lock()
-		if p := r.parts[list[i].TopicPartition]; p != nil {
+		r.positions.store(list[i])
+		if p := r.part(list[i].TopicPartition); p != nil {
 			p.stored.Store(list[i].Offset)
 		}
-		r.mu.Unlock()
 	}
 	return nil
 }
@@ -81,7 +86,7 @@ func outsideError(code wire.Code) error {
 // commitOften commits what was handled, again and again until ctx ends.
 func (r *readerRun) commitOften(ctx context.Context) {
 	for pause(ctx, r.base.CommitInterval) {
-		_ = r.commitHandled(ctx) // what failed was told, and is tried again
+		_ = r.inTurn(ctx, func() error { return r.commitHandled(ctx) }) // what failed was told, and is tried again
 	}
 }
 
@@ -89,7 +94,7 @@ func (r *readerRun) commitOften(ctx context.Context) {
 func (r *readerRun) commitLast(ctx context.Context, deadline time.Time) {
 	ctx, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline)
 	defer cancel()
-	if err := r.commitHandled(ctx); err != nil {
+	if err := r.inTurn(ctx, func() error { return r.commitHandled(ctx) }); err != nil {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if r.failure == nil {
@@ -100,12 +105,10 @@ func (r *readerRun) commitLast(ctx context.Context, deadline time.Time) {
 
 // commitHandled commits what was handled. That nobody but the group's members may commit ends Run, as does a missing right.
 func (r *readerRun) commitHandled(ctx context.Context) error {
-	r.committing.Lock()
-	defer r.committing.Unlock()
 	var list []wire.Offset
 	for _, p := range r.list() {
-		if next := p.due(); next != none {
-			list = append(list, wire.Offset{TopicPartition: p.at, Offset: next})
+		if o, ok := p.due(); ok {
+			list = append(list, o)
 		}
 	}
 	failed := map[strategy.TopicPartition]error{}
@@ -122,6 +125,47 @@ func (r *readerRun) commitHandled(ctx context.Context) error {
 	r.observe(CommitFailed{Err: err})
 	if errors.Is(err, ErrGroupHasMembers) || errors.Is(err, ErrGroupUnauthorized) {
 		r.fail(err)
+	}
+	return err
+}
+
+// keepOffsets commits the group's offsets again at intervals, until ctx ends.
+// Kafka expires each offset of a group without members offsets.retention.minutes
+// after its last commit. The shortest retention is one minute.
+func (r *readerRun) keepOffsets(ctx context.Context) {
+	interval := min(max(10*r.base.CommitInterval, time.Second/2), 20*time.Second)
+	for pause(ctx, interval) {
+		if err := r.inTurn(ctx, func() error { return r.recommit(ctx) }); err != nil && ctx.Err() == nil {
+			r.log.Warn("renewing committed offsets failed; retrying", "error", err)
+		}
+	}
+}
+
+// recommit commits what the coordinator has, so that nothing changes but the time.
+func (r *readerRun) recommit(ctx context.Context) error {
+	parts := r.list()
+	list := make([]strategy.TopicPartition, len(parts))
+	for i, p := range parts {
+		list[i] = p.at
+	}
+	stored, err := r.lanes.CommittedSoFar(ctx, list)
+	if err != nil {
+		return err
+	}
+	var offsets []wire.Offset
+	for _, p := range parts {
+		if o, ok := stored[p.at]; ok {
+			offsets = append(offsets, wire.Offset{TopicPartition: p.at, Offset: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: o.Metadata})
+		} else {
+			p.stored.Store(none) // if it has expired during an outage, it is due again
+		}
+	}
+	codes, err := r.lanes.CommitOutside(ctx, offsets)
+	for _, code := range codes {
+		// The offsets of a group with members do not expire.
+		if refusal := outsideError(code); code != wire.None && !errors.Is(refusal, ErrGroupHasMembers) {
+			return refusal
+		}
 	}
 	return err
 }

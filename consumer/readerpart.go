@@ -9,6 +9,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/fetch"
+	"github.com/assignkit/assignkit/internal/membership/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -55,12 +56,33 @@ type bounds struct {
 	begin int64
 	end   int64 // none if there is no end, or it is not known yet
 	now   int64 // of the log when reading began
+	epoch int32 // committed with begin, or none
+}
+
+// A readerEra owns the messages that a partition delivers until its log is
+// truncated or deleted.
+type readerEra struct {
+	part *readerPart
+	over atomic.Bool
+}
+
+func (e *readerEra) commit(ctx context.Context, offsets map[strategy.TopicPartition]callbacks.Offset) error {
+	if e.over.Load() {
+		return &callbacks.CommitError{Failed: map[strategy.TopicPartition]error{e.part.at: ErrSought}}
+	}
+	return e.part.run.reader.Commit(ctx, offsets)
+}
+
+// newEra keeps the messages delivered so far from being committed.
+func (p *readerPart) newEra() {
+	p.place.owner.(*readerEra).over.Store(true)
+	p.place = &Place{Topic: p.at.Topic, Partition: p.at.Partition, owner: &readerEra{part: p}}
 }
 
 func newReaderPart(r *readerRun, at strategy.TopicPartition, from callbacks.Start, to End) *readerPart {
 	p := &readerPart{run: r, to: to, work: r.work, position: none}
-	p.init(at, p, &r.base.Failure, r.interceptors)
-	p.observe, p.fail, p.log = r.observe, r.fail, r.log
+	p.init(at, &readerEra{part: p}, &r.base.Failure, r.interceptors)
+	p.observe, p.fail, p.log, p.positions = r.observe, r.fail, r.log, &r.positions
 	p.ctx = r.handlers
 	p.reading, p.retire = context.WithCancel(r.reading)
 	p.stored.Store(none)
@@ -146,6 +168,7 @@ func (p *readerPart) goOn() {
 		if reader := p.reader.Swap(nil); reader != nil { // of the life before
 			reader.Close()
 		}
+		p.newEra()
 	}
 }
 
@@ -158,15 +181,17 @@ func (p *readerPart) read(l *life) bool {
 	if b.end == none && p.to.To == ToTimestamp {
 		p.limit.time = max(0, p.to.Time.UnixMilli())
 	}
-	for {
+	checked := b.epoch == none // else a truncation may still move the beginning back
+	for rewound := false; ; {
 		p.passOver()
-		if !l.caught.Load() && (p.handled.Load() >= b.now || l.hollow.Load() && l.last.Load() >= b.now) {
+		checked = checked || l.hollow.Load()
+		if checked && !l.caught.Load() && (p.handled.Load() >= b.now || l.hollow.Load() && l.last.Load() >= b.now) {
 			l.caught.Store(true)
 			if p.run.cfg.OnCaughtUp != nil && !p.guarded(func() { p.run.cfg.OnCaughtUp(p.at) }) {
 				return false
 			}
 		}
-		if p.finished(l) {
+		if checked && p.finished(l) {
 			p.done.Store(true)
 			p.run.observe(RangeEnded{Partition: p.at, Next: p.handled.Load()})
 			return false
@@ -183,6 +208,10 @@ func (p *readerPart) read(l *life) bool {
 			p.unreadable(err)
 			return false
 		}
+		if rewound && !batch.Rewind { // the log may end sooner now
+			b.now = min(b.now, batch.HighWatermark)
+		}
+		checked, rewound = true, batch.Rewind
 		for batch.Len() > 0 {
 			if !p.work.process(&p.handling, batch) {
 				return false
@@ -246,8 +275,9 @@ func (p *readerPart) next(l *life) (*fetch.Batch, error) {
 		}
 		reader := p.reader.Load()
 		if reader == nil {
+			from := callbacks.Start{From: callbacks.FromOffset, Offset: p.position}
 			var err error
-			if reader, err = p.run.fetcher.Open(p.at, callbacks.Start{From: callbacks.FromOffset, Offset: p.position}); err != nil {
+			if reader, err = p.run.fetcher.Open(p.at, from, p.positions.before(p.at, p.position)); err != nil {
 				return nil, err
 			}
 			p.reader.Store(reader)
@@ -259,7 +289,11 @@ func (p *readerPart) next(l *life) (*fetch.Batch, error) {
 		case err == nil:
 			p.position = b.Next
 			l.hollow.Store(false)
-			p.run.epochs.read(p.at, b.Next, b.LeaderEpoch)
+			if b.Rewind { // first, so that the old position is not committed without its epoch
+				p.newEra()
+				p.handled.Store(b.Next)
+			}
+			p.positions.read(p.at, b)
 			return b, nil
 		case errors.Is(err, fetch.ErrClosed) && p.reading.Err() == nil:
 			p.reader.Store(nil)
@@ -287,7 +321,21 @@ func (l *life) untilDue(ctx context.Context) (context.Context, context.CancelFun
 // restart has reading begin anew.
 func (p *readerPart) restart() {
 	if reader := p.reader.Load(); reader != nil {
-		reader.Close()
+		reader.Abandon()
+	}
+}
+
+// cutOff notes that the log now differs from an offset on. That ends Run if the
+// range has an end beyond it, unless it happened before the range began.
+func (p *readerPart) cutOff(wanted, from int64, err error) {
+	l := p.now()
+	if p.to.To == ToNever || !l.isReady() || l.bounds.epoch != none && wanted == l.bounds.begin {
+		return
+	}
+	if end := p.progress().Last; end == none || from < end {
+		p.stopping.Store(true)
+		p.cut.Store(&ReadError{Partition: p.at, Offset: wanted, Err: err})
+		l.poke()
 	}
 }
 
@@ -348,12 +396,15 @@ func (p *readerPart) troubled(err error) {
 	}
 }
 
-// due returns the offset to commit, none if there is none.
-func (p *readerPart) due() int64 {
-	if next := p.handled.Load(); next != p.stored.Load() {
-		return next
+// due returns what to commit automatically, if anything. With manual commits it
+// only moves the application's commit past a gap.
+func (p *readerPart) due() (wire.Offset, bool) {
+	if p.run.base.Commits == CommitManual {
+		return p.positions.gap(p.at)
 	}
-	return none
+	next := p.handled.Load()
+	o := wire.Offset{TopicPartition: p.at, Offset: next, LeaderEpoch: p.positions.before(p.at, next)}
+	return o, next != none && next != p.stored.Load()
 }
 
 // progress returns how the partition is doing.

@@ -6,14 +6,12 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/internal/conn"
 	"github.com/assignkit/assignkit/internal/fetch"
 	"github.com/assignkit/assignkit/internal/lanes"
 	"github.com/assignkit/assignkit/strategy"
@@ -28,10 +26,9 @@ type readerRun struct {
 	log          *slog.Logger
 	interceptors []sarama.ConsumerInterceptor
 	events       *queue
-	epochs       epochs
+	positions    positions
 
-	gate    *conn.Gate
-	client  sarama.Client
+	network
 	fetcher *fetch.Fetcher
 	lanes   *lanes.Lanes // nil without a group
 	topics  *readerTopics
@@ -43,8 +40,8 @@ type readerRun struct {
 	stop     context.CancelFunc
 	complete chan struct{} // closed when all is read
 
-	expanded   []bool     // by range: its partitions are known; guarded by topics.mu
-	committing sync.Mutex // held while automatic commits are made
+	expanded   []bool        // by range: its partitions are known; guarded by topics.mu
+	committing chan struct{} // held while a commit is made
 
 	mu      sync.Mutex
 	parts   map[strategy.TopicPartition]*readerPart
@@ -58,7 +55,8 @@ type readerRun struct {
 func newReaderRun(ctx context.Context, r *Reader, w rangeWork) *readerRun {
 	run := &readerRun{
 		reader: r, cfg: &r.cfg, base: r.base, work: w, log: r.base.Logger, events: newQueue(), complete: make(chan struct{}),
-		expanded: make([]bool, len(r.cfg.Ranges)), parts: map[strategy.TopicPartition]*readerPart{},
+		committing: make(chan struct{}, 1),
+		expanded:   make([]bool, len(r.cfg.Ranges)), parts: map[strategy.TopicPartition]*readerPart{},
 	}
 	for i := range r.cfg.Ranges {
 		if r.cfg.Ranges[i].Partitions == nil {
@@ -92,8 +90,9 @@ func (r *readerRun) do(ctx context.Context) error {
 	helpers.Go(func() { r.topics.watch(helping) })
 	helpers.Go(func() { r.bounds.find(helping) })
 	helpers.Go(func() { r.watch(helping) })
-	if r.lanes != nil && r.base.Commits == CommitAuto {
+	if r.lanes != nil {
 		helpers.Go(func() { r.commitOften(helping) })
+		helpers.Go(func() { r.keepOffsets(helping) })
 	}
 	r.begin()
 	select {
@@ -104,7 +103,7 @@ func (r *readerRun) do(ctx context.Context) error {
 	deadline := time.Now().Add(r.base.CloseTimeout)
 	unclean := r.awaitHandlers(deadline)
 	unhelp()
-	if r.lanes != nil && r.base.Commits == CommitAuto {
+	if r.lanes != nil {
 		r.commitLast(ctx, deadline)
 	}
 	r.hangUp()
@@ -112,26 +111,24 @@ func (r *readerRun) do(ctx context.Context) error {
 	return errors.Join(r.result(ctx, nil), unclean)
 }
 
-// connect makes the client and what works with it, and looks at the topics. It ends when ctx does.
+// connect makes the fetcher and the lanes, and looks at the topics. It ends when ctx does.
 func (r *readerRun) connect(ctx context.Context) error {
-	conf := r.base.saramaConfig()
-	r.gate = gated(conf)
-	defer context.AfterFunc(ctx, func() { r.gate.Shut(context.Cause(ctx)) })()
-	var err error
-	if r.client, err = sarama.NewClient(r.base.Brokers, conf); err != nil {
-		return fmt.Errorf("consumer: %w", err)
+	err := r.open(ctx, r.base)
+	if err != nil {
+		return err
 	}
-	c := r.base.fetchConfig(r.client, conf)
-	c.Report, c.Logger = r.reported, r.log
+	defer context.AfterFunc(ctx, func() { r.gate.Shut(context.Cause(ctx)) })()
+	r.topics, r.bounds = newReaderTopics(r), newFinder(r)
+	c := r.fetchConfig(r.base)
+	c.TopicID, c.Report, c.Logger = r.topics.id, r.reported, r.log
 	if r.fetcher, err = fetch.New(c); err != nil {
 		return err
 	}
 	if r.cfg.Group != "" {
 		r.lanes = lanes.New(lanes.Config{
-			Client: r.client, Seeds: r.base.Brokers, Group: r.cfg.Group, Rebalance: conf.Net.ReadTimeout, Request: conf.Net.ReadTimeout, Logger: r.log,
+			Sarama: r.conf, Brokers: r.brokers, Group: r.cfg.Group, Rebalance: r.conf.Net.ReadTimeout, Request: r.conf.Net.ReadTimeout, Logger: r.log,
 		}, func(lanes.Delivery) {})
 	}
-	r.topics, r.bounds = newReaderTopics(r), newFinder(r)
 	for i := range r.cfg.Ranges {
 		ranged := &r.cfg.Ranges[i]
 		for _, p := range ranged.Partitions {
@@ -140,7 +137,7 @@ func (r *readerRun) connect(ctx context.Context) error {
 	}
 	if err = r.topics.begin(ctx); err != nil {
 		r.topics.lookup.hangUp()
-		return fmt.Errorf("consumer: none of the brokers %s can be used: %w", strings.Join(r.base.Brokers, ", "), conn.ExplainOpen(err, conf))
+		return r.unusable(r.base, err)
 	}
 	return nil
 }
@@ -159,9 +156,7 @@ func (r *readerRun) disconnect() {
 	if r.lanes != nil {
 		r.lanes.Close()
 	}
-	if r.client != nil {
-		_ = r.client.Close() // nothing is asked of it any more
-	}
+	r.registry.Release()
 }
 
 // add has a partition read that is not read yet. One that is new to its topic is read from its beginning.
@@ -258,6 +253,7 @@ func (r *readerRun) reported(report fetch.Report) {
 	switch is := report.(type) {
 	case fetch.Trouble:
 		if errors.Is(is.Err, fetch.ErrMissing) {
+			r.topics.lookup.rotate() // the broker that it asks may not know yet
 			r.topics.hurry()
 		}
 		if errors.Is(is.Err, fetch.ErrNoRecords) {
@@ -269,14 +265,16 @@ func (r *readerRun) reported(report fetch.Report) {
 			}
 		}
 	case fetch.OutOfRangeReport:
-		if p := r.part(is.Partition); p != nil {
-			if p.to.To != ToNever && is.Wanted > is.End {
-				p.stopping.Store(true)
-				p.cut.Store(&ReadError{Partition: is.Partition, Offset: is.Wanted, Err: fmt.Errorf("%w: the log was cut off before the end of the range, and is now from %d to %d", fetch.ErrOutOfRange, is.Start, is.End)})
-			}
-			p.now().poke() // perhaps nothing is left to be read
+		if p := r.part(is.Partition); p != nil && is.Wanted > is.End {
+			p.cutOff(is.Wanted, is.End, fmt.Errorf("%w: the log was cut off before the end of the range, and is now from %d to %d",
+				fetch.ErrOutOfRange, is.Start, is.End))
 		}
 		r.topics.hurry() // perhaps the topic is another one, which is told rather than that
+	case fetch.Truncated:
+		if p := r.part(is.Partition); p != nil {
+			p.cutOff(is.Wanted, is.Diverged, fmt.Errorf("%w to offset %d, before the end of the range", ErrLogTruncated, is.Diverged))
+		}
+		r.topics.hurry()
 	}
 	switch e, logged := readEvent(report); {
 	case e == nil:

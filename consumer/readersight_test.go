@@ -17,7 +17,7 @@ func newReaderLooker(t *testing.T, wait bool, ranges ...Range) *readerTopics {
 	t.Cleanup(func() { run.events.close(nil) })
 	run.bounds = newFinder(run)
 	run.topics = &readerTopics{
-		run: run, names: []string{"orders"}, known: map[string]topic{}, former: map[topicID]bool{}, missing: map[string]bool{}, doubts: map[string]int{},
+		run: run, names: []string{"orders"}, known: map[string]topic{}, missing: map[string]bool{}, doubts: map[string]doubt{},
 	}
 	return run.topics
 }
@@ -43,13 +43,12 @@ func TestReaderSights(t *testing.T) {
 		{"there", []topic{one}, false, 3, false},
 		{"by a broker that does not know it", nil, true, 3, false},
 		{"another one", []topic{two}, false, 2, true},
-		{"by a broker that is behind", []topic{one}, true, 2, false},
 		{"by a broker that does not know it", nil, true, 2, false},
 		{"another one", []topic{two}, false, 2, false},
 		{"not there", nil, true, 2, false},
 		{"gone", nil, true, 2, true},
-		{"by a broker that is behind", []topic{two}, true, 2, false},
-		{"a third", []topic{is("orders", 1, 3)}, false, 1, false},
+		{"back with the same id", []topic{two}, false, 2, false},
+		{"a third", []topic{is("orders", 1, 3)}, false, 1, true},
 	} {
 		var before *life
 		if parts := l.run.list(); len(parts) > 0 {

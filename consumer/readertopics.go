@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -24,17 +23,17 @@ type readerTopics struct {
 
 	mu      sync.Mutex
 	known   map[string]topic
-	former  map[topicID]bool // of topics that are gone: brokers that are behind name them for a while
 	missing map[string]bool  // reported as missing
-	doubts  map[string]int   // how often a topic, or a partition of it, was not there in a row
+	doubts  map[string]doubt // how often a topic, or a partition of it, was not there in a row
 	nodes   map[int32]string // addresses of brokers, by node id
 }
 
 func newReaderTopics(r *readerRun) *readerTopics {
 	t := &readerTopics{
-		run: r, lookup: newLookup(r.client, r.base.Brokers), early: make(chan struct{}, 1),
-		known: map[string]topic{}, former: map[topicID]bool{}, missing: map[string]bool{}, doubts: map[string]int{},
+		run: r, early: make(chan struct{}, 1),
+		known: map[string]topic{}, missing: map[string]bool{}, doubts: map[string]doubt{},
 	}
+	t.lookup = newLookup(r.conf, r.brokers, t.ids)
 	for _, list := range r.cfg.Ranges {
 		t.names = append(t.names, list.Topic)
 	}
@@ -43,7 +42,7 @@ func newReaderTopics(r *readerRun) *readerTopics {
 	return t
 }
 
-// begin looks for the first time, and has Sarama's client know the brokers.
+// begin looks for the first time.
 func (t *readerTopics) begin(ctx context.Context) error {
 	seen, err := t.lookup.ask(ctx, t.names, nil)
 	if err != nil {
@@ -52,14 +51,21 @@ func (t *readerTopics) begin(ctx context.Context) error {
 	if t.take(seen) {
 		t.hurry()
 	}
-	names := slices.Sorted(maps.Keys(seen.found))
-	if len(names) == 0 {
-		names = t.names[:1] // the answer tells of brokers all the same
-	}
-	if err := t.run.client.RefreshMetadata(names...); err != nil && len(t.run.client.Brokers()) == 0 {
-		return err
-	}
 	return nil
+}
+
+// ids returns the ids of the known topics.
+func (t *readerTopics) ids() map[string]topicID {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return topicIDs(t.known)
+}
+
+// id returns a topic's id, or zero if it is unknown.
+func (t *readerTopics) id(name string) topicID {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.known[name].id
 }
 
 // watch looks again and again until ctx ends.
@@ -113,13 +119,11 @@ func (t *readerTopics) take(seen sight) (unsure bool) {
 		switch {
 		case slices.Contains(seen.refused, n):
 			t.run.fail(&RangeError{Topic: n, Partition: -1, Err: ErrTopicUnauthorized})
-		case ok && t.former[is.id]:
-			unsure = true // that broker is behind
 		case ok:
 			unsure = t.appeared(is) || unsure
 		default:
 			unsure = true
-			t.vanished(n)
+			t.vanished(n, &seen)
 		}
 	}
 	return unsure
@@ -136,7 +140,6 @@ func (t *readerTopics) appeared(is topic) (unsure bool) {
 		return true // that broker is behind
 	}
 	if anew {
-		t.former[was.id] = true
 		t.run.observe(TopicRecreated{Topic: is.Name, Partitions: is.Partitions})
 		t.run.lapse(is.Name)
 	}
@@ -155,7 +158,8 @@ func (t *readerTopics) appeared(is topic) (unsure bool) {
 		delete(t.doubts, is.Name)
 		return false
 	}
-	if t.doubts[is.Name]++; t.doubts[is.Name] == 2 && !t.run.cfg.WaitMissing {
+	t.doubts[is.Name] = doubt{t.doubts[is.Name].count + 1, time.Now()}
+	if t.doubts[is.Name].count == 2 && !t.run.cfg.WaitMissing {
 		t.run.fail(lackingError(is, lacking))
 	}
 	return true
@@ -180,17 +184,14 @@ func lackingError(is topic, lacking []int32) error {
 }
 
 // vanished takes it that a topic is not there.
-func (t *readerTopics) vanished(name string) {
-	if t.doubts[name]++; t.doubts[name] < 2 {
+func (t *readerTopics) vanished(name string, seen *sight) {
+	d := t.doubts[name]
+	deleted := d.add(seen, t.run.base.TopicInterval)
+	if t.doubts[name] = d; !deleted {
 		return
 	}
-	was, known := t.known[name]
-	if known {
-		delete(t.known, name)
-		if was.id != (topicID{}) {
-			t.former[was.id] = true
-		}
-	}
+	_, known := t.known[name]
+	delete(t.known, name)
 	if !t.missing[name] {
 		t.missing[name] = true
 		if t.run.cfg.WaitMissing {

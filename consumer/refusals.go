@@ -66,14 +66,14 @@ func (r *refusals) round(list []*worker) error {
 	}
 	stored, err := r.driver.lanes.Committed(ctx, parts)
 	refused, err := refusedOf(err)
+	if err == nil && len(stored)+len(refused) < len(parts) {
+		err = r.driver.topics.findAdded(ctx, parts)
+	}
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil
 		}
 		return err
-	}
-	if len(stored)+len(refused) < len(parts) && r.driver.cfg.Start.From != callbacks.FromEarliest {
-		r.driver.topics.confirm(ctx, parts) // what is new is read from its beginning
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -139,7 +139,8 @@ func (w *worker) begun(r revealed) {
 	w.turning.Unlock()
 	if r.resumed {
 		w.stored.Store(r.Start.Offset)
-		w.driver.epochs.begin(w.at, r.Offset.Offset, r.LeaderEpoch)
+		w.driver.positions.begin(w.at, r.Offset.Offset, r.LeaderEpoch)
+		w.driver.positions.setFloor(w.at, r.Offset.Offset)
 	}
 	w.free()
 }

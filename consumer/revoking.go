@@ -36,9 +36,7 @@ func (h *host) revoke(ctx context.Context, cb *membership.Callback) {
 		h.lost(ctx, cb.Generation, gone, callbacks.LossDeleted, nil)
 	}
 	workers := h.of(kept)
-	if h.driver.cfg.Commits == CommitAuto {
-		h.commit(ctx, workers)
-	}
+	h.commit(ctx, workers)
 	h.revoked(ctx, cb.Generation, kept, workers)
 }
 
@@ -88,7 +86,7 @@ func (h *host) lost(ctx context.Context, generation int32, parts []strategy.Topi
 		return
 	}
 	if reason == callbacks.LossDeleted {
-		h.noteDeleted(parts)
+		h.noteDeleted(parts, workers)
 	}
 	// What the context of a callback that was cancelled is good for, a loss cannot use.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), h.driver.cfg.RebalanceTimeout)
@@ -98,13 +96,16 @@ func (h *host) lost(ctx context.Context, generation int32, parts []strategy.Topi
 	_ = h.timed("lost", l.Removed, func() error { return h.user.Lost(ctx, l) }) // was reported, and changes nothing
 }
 
-func (h *host) noteDeleted(parts []strategy.TopicPartition) {
+func (h *host) noteDeleted(parts []strategy.TopicPartition, workers []*worker) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.deleted == nil {
-		h.deleted = map[strategy.TopicPartition]bool{}
+		h.deleted = map[strategy.TopicPartition]topicID{}
 	}
 	for _, p := range parts {
-		h.deleted[p] = true
+		h.deleted[p] = topicID{}
+	}
+	for _, w := range workers {
+		h.deleted[w.at] = w.topicID
 	}
 }

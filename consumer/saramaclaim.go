@@ -29,6 +29,8 @@ type saramaClaim struct {
 	gone     atomic.Bool   // the partition is not the claim's any more
 
 	taken     atomic.Int64 // offset of the last record that was taken; initial before
+	offered   atomic.Int64 // offset of the last record that ConsumeClaim could take
+	first     int64        // lowest offset that was offered; for the worker's goroutine
 	highWater atomic.Int64
 	attempt   atomic.Pointer[saramaAttempt]
 	handing   sync.Mutex // held while a record is handed to ConsumeClaim, until it is noted as taken
@@ -154,7 +156,7 @@ func (c *saramaClaim) pump(w *worker, b *fetch.Batch) {
 		<-c.returned
 	}()
 	messages := w.messages(b)
-	first := messages[0].Offset
+	c.first = messages[0].Offset
 	for {
 		a := c.attempt.Load()
 		if !c.feed(w, a, messages, b) || !c.awaitNext(w, a) {
@@ -163,7 +165,7 @@ func (c *saramaClaim) pump(w *worker, b *fetch.Batch) {
 		w.attempts.Add(1)
 		from, ok := c.run.marked(c.at)
 		if !ok {
-			from = first
+			from = c.first
 		}
 		if err := w.rewind(from); err != nil {
 			w.unreadable(err)
@@ -206,7 +208,7 @@ func (c *saramaClaim) feed(w *worker, a *saramaAttempt, messages []Message, b *f
 				return false
 			}
 		}
-		c.highWater.Store(b.HighWatermark)
+		c.highWater.Store(max(0, b.HighWatermark))
 		messages = w.messages(b)
 	}
 }
@@ -215,6 +217,7 @@ func (c *saramaClaim) feed(w *worker, a *saramaAttempt, messages []Message, b *f
 func (c *saramaClaim) hand(ctx context.Context, m *Message) bool {
 	c.handing.Lock()
 	defer c.handing.Unlock()
+	c.offered.Store(m.Offset)
 	select {
 	case c.messages <- m.Sarama():
 		c.taken.Store(m.Offset)

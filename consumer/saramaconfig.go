@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -16,14 +17,19 @@ import (
 // clientID is how brokers know a consumer that says nothing else, in their logs and quotas.
 const clientID = "assignkit"
 
+// saramaDefaults must not be changed.
+var saramaDefaults = sync.OnceValue(sarama.NewConfig)
+
 // A SaramaError names fields of [Config.Sarama] that differ from Sarama's default and cannot be honoured.
 //
-// Honoured are ClientID, RackID, Version, all of Net but MaxOpenRequests, all of Metadata but Full and AllowAutoTopicCreation (topics are
-// never created), MetricRegistry, and of Consumer: Fetch.Min, Fetch.Default, Fetch.MaxBytes, MaxWaitTime, IsolationLevel, Retry.Backoff,
-// Interceptors; and, where Config has no value of its own, Group.InstanceId, Group.Session.Timeout, Group.Heartbeat.Interval,
-// Group.Rebalance.Timeout, Group.ResetInvalidOffsets, Offsets.AutoCommit and Offsets.Initial. What equals Sarama's default cannot be told from
+// Honoured are ClientID, RackID, Version, all of Net but MaxOpenRequests, MetricRegistry; of Metadata: RefreshFrequency (if
+// shorter than [Config.TopicInterval]), Timeout, Retry.Backoff and Retry.BackoffFunc; of Consumer: Fetch.Min, Fetch.Default,
+// Fetch.MaxBytes, MaxWaitTime, IsolationLevel, Retry.Backoff, Interceptors; and, where Config has no value of its own,
+// Group.InstanceId, Group.Session.Timeout, Group.Heartbeat.Interval, Group.Rebalance.Timeout, Group.ResetInvalidOffsets,
+// Offsets.AutoCommit and Offsets.Initial. What equals Sarama's default cannot be told from
 // what was not set: so records are read from the earliest unless [Config.Start] says otherwise, and the version is the newest one that the
-// brokers and Sarama know. Producer and Admin are not looked at, so that one configuration can serve a whole program.
+// brokers and Sarama know. Producer, Admin and the rest of Metadata are not looked at, so that one configuration can serve a
+// whole program: topics are never created, and metadata requests are retried until they succeed.
 type SaramaError struct{ Fields []SaramaField }
 
 // A SaramaField is one such field.
@@ -47,7 +53,7 @@ func (c *Config) fromSarama() error {
 	}
 	own := *c.Sarama
 	c.Sarama = &own
-	s, zero := c.Sarama, sarama.NewConfig()
+	s, zero := c.Sarama, saramaDefaults()
 	from := func(to *time.Duration, value, zero time.Duration) {
 		if *to == 0 && value != zero {
 			*to = value

@@ -45,7 +45,7 @@ type SaramaGroup struct{ handler sarama.ConsumerGroupHandler }
 // Only what was marked. Marks are committed every CommitInterval, before their partitions go, and by Commit of the session, which waits for the
 // answer; with [CommitManual], or Sarama's AutoCommit turned off, only by Commit. ResetOffset takes a mark back that was not committed yet; an
 // offset below one committed since the partition was claimed is refused, with an error in the log. Offsets of partitions that are not claimed are
-// ignored. Revocation.Positions is empty: what was handled, only marks tell.
+// ignored. When a log is truncated, the mark goes back with it. Revocation.Positions is empty: what was handled, only marks tell.
 //
 // # Failures
 //
@@ -113,6 +113,7 @@ func (k startsKept) Assigned(ctx context.Context, a *callbacks.Assignment) error
 	own := &callbacks.Assignment{Event: a.Event, Added: a.Added, Committed: a.Committed}
 	err := k.Callbacks.Assigned(ctx, own)
 	starts := own.End()
+	err = errors.Join(err, a.OnReset(own.Resets()))
 	for p, s := range starts {
 		err = errors.Join(err, a.SetStart(p, s))
 	}
@@ -143,7 +144,7 @@ func (r *saramaRun) Assigned(ctx context.Context, a *callbacks.Assignment) error
 	for p := range callbacks.Each(a.Added) {
 		r.start(s, p, a)
 	}
-	return nil
+	return a.OnReset(r.rewound)
 }
 
 func (r *saramaRun) begin(d *driver, a *callbacks.Assignment) (*saramaSession, error) {

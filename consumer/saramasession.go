@@ -98,12 +98,33 @@ type saramaMark struct {
 	marked   bool  // since the partition was claimed
 	dirty    bool  // and not committed
 	asked    int64 // highest offset handed to the member to commit
+
+	offered *atomic.Int64 // the claim's, once the log was truncated; else nil
+}
+
+// rewound takes a partition's mark back, after its log was truncated. It is
+// called on the worker's goroutine.
+func (r *saramaRun) rewound(_ context.Context, p strategy.TopicPartition, next int64) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	c, m := r.claims[p], r.marks[p]
+	if c == nil || m == nil {
+		return nil
+	}
+	c.first = min(c.first, next)
+	c.offered.Store(next - 1)
+	m.offered, m.asked = &c.offered, min(m.asked, next)
+	if m.offset > next {
+		m.offset, m.marked, m.dirty = next, true, true
+	}
+	return nil
 }
 
 func (r *saramaRun) mark(p strategy.TopicPartition, offset int64, metadata string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if m := r.marks[p]; m != nil && offset > m.offset {
+	// A mark beyond what was offered is of a record from before a truncation.
+	if m := r.marks[p]; m != nil && offset > m.offset && (m.offered == nil || offset <= m.offered.Load()+1) {
 		m.offset, m.metadata, m.marked, m.dirty = offset, metadata, true, true
 	}
 }

@@ -28,7 +28,7 @@ func (t *topics) want(s *subscription) {
 		if !s.named[n] && s.pattern.picks(n, is.internal) {
 			t.matched[n] = true
 			if _, ok := t.starts[n]; !ok {
-				t.starts[n] = is.Partitions
+				t.starts[n] = baseline{first: is.Partitions}
 			}
 		}
 	}
@@ -86,8 +86,7 @@ func (t *topics) toTell() (names, gone []string, counts []membership.TopicCount)
 	return t.readsLocked(), gone, counts
 }
 
-// take takes over what was seen, and returns whether it is to be looked at again soon. A topic that was known and is not there is
-// believed to be deleted at the second look, as brokers that have just started do not know all yet. Whole says that all topics of the
+// take takes over what was seen, and returns whether it is to be looked at again soon. Whole says that all topics of the
 // pattern were asked for.
 func (t *topics) take(s sight, whole bool) (again bool) {
 	t.mu.Lock()
@@ -97,17 +96,16 @@ func (t *topics) take(s sight, whole bool) (again bool) {
 	for _, n := range s.names {
 		t.looked[n] = now
 		is, ok := s.found[n]
-		_, was := t.former[is.id]
 		doubtful := false
 		switch {
-		case ok && was, ok && t.outdated(is), odd[n]:
+		case ok && t.outdated(is), odd[n]:
 			doubtful = true // that broker is behind, or says nothing
 		case ok:
 			t.appeared(is)
 		case refused[n]:
 			doubtful = t.hidden(n)
 		default:
-			doubtful = t.vanished(n)
+			doubtful = t.vanished(n, &s)
 		}
 		if delete(t.unsure, n); doubtful {
 			t.unsure[n] = true
@@ -145,19 +143,18 @@ func (t *topics) appeared(is topic) {
 		delete(t.gone, is.Name)
 	}
 	if _, ok := t.starts[is.Name]; !ok {
-		t.starts[is.Name] = is.Partitions
+		t.starts[is.Name] = baseline{first: is.Partitions}
 		if !named && t.settled {
-			t.starts[is.Name] = 0 // all of it is new
+			t.starts[is.Name] = baseline{} // all of it is new
 		}
 	}
 	switch {
 	case t.missing[is.Name]:
 		delete(t.missing, is.Name)
-		t.starts[is.Name] = 0
+		t.starts[is.Name] = baseline{}
 		t.driver.observe(TopicFound{Topic: is.Name, Partitions: is.Partitions})
 	case known && was.id != is.id && was.id != (topicID{}):
-		t.former[was.id] = time.Now()
-		t.starts[is.Name] = 0
+		t.starts[is.Name] = baseline{}
 		t.driver.observe(TopicRecreated{Topic: is.Name, Partitions: is.Partitions})
 	}
 }
@@ -179,16 +176,15 @@ func (t *topics) hidden(name string) (unsure bool) {
 }
 
 // vanished deals with a topic that is not there.
-func (t *topics) vanished(name string) (unsure bool) {
-	if was, known := t.known[name]; known {
-		if t.doubts[name]++; t.doubts[name] < 2 {
+func (t *topics) vanished(name string, s *sight) (unsure bool) {
+	if _, known := t.known[name]; known {
+		d := t.doubts[name]
+		if !d.add(s, t.driver.cfg.TopicInterval) {
+			t.doubts[name] = d
 			return true
 		}
 		delete(t.known, name)
 		delete(t.doubts, name)
-		if was.id != (topicID{}) {
-			t.former[was.id] = time.Now()
-		}
 	}
 	if t.matched[name] {
 		t.drop(name)
@@ -221,7 +217,6 @@ func (t *topics) forget(now time.Time) {
 			delete(t.unsure, n)
 		}
 	}
-	maps.DeleteFunc(t.former, func(_ topicID, since time.Time) bool { return now.Sub(since) > formerTime })
 }
 
 // report tells observers which topics the pattern has, if that is news.

@@ -108,12 +108,10 @@ func TestSights(t *testing.T) {
 	l.expect(false, []string{"a1", "named"}, []string{"a2"}, "TopicsMatched{[a1] [] [a2]}")
 	l.expect(false, []string{"a1", "named"}, nil)
 
-	// A broker that is behind still has it. Made anew, it is another.
+	// It is read again as soon as it is back, even with the same id.
 	l.sees(there(is("a1", 3, 1), is("a2", 1, 2), is("named", 1, 9)))
-	l.expect(true, []string{"a1", "named"}, nil)
-	l.sees(there(is("a1", 3, 1), is("a2", 1, 3), is("named", 1, 9)))
 	l.expect(false, []string{"a1", "a2", "named"}, nil, "TopicsMatched{[a1 a2] [a2] []}")
-	l.sees(there(is("a1", 3, 4), is("a2", 1, 3), is("named", 1, 9)))
+	l.sees(there(is("a1", 3, 4), is("a2", 1, 2), is("named", 1, 9)))
 	l.expect(false, []string{"a1", "a2", "named"}, nil, "TopicRecreated{a1 3}")
 
 	// What the user may not see any more is given up, if it is the pattern's, and is not gone; what is named is told once.
@@ -172,7 +170,7 @@ func TestForgets(t *testing.T) {
 	}
 	l.toTell()
 	l.mu.Lock()
-	l.forget(time.Now().Add(2 * formerTime))
+	l.forget(time.Now().Add(2 * keepTime))
 	l.mu.Unlock()
 	v := reflect.ValueOf(l.topics).Elem()
 	for i := range v.NumField() {

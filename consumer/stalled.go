@@ -50,7 +50,7 @@ func (r *reading) look(now time.Time, reader *fetch.Partition, patience time.Dur
 	case errors.Is(s.Err, fetch.ErrClosed): // and will be begun anew when the handler returns
 		r.since = now
 		return 0, false
-	case s.Full, s.Err != nil: // it waits for the handler, or for what is told by ReadTrouble
+	case s.Full, s.Throttled, s.Err != nil: // it waits for the handler, for a quota, or for what is told by ReadTrouble
 		r.since, r.restarted = now, time.Time{}
 		return 0, false
 	case s.Answered.After(r.since):

@@ -98,10 +98,10 @@ func (w *worker) stats() PartitionStats {
 	case state.Bytes == 0 && state.Next != none && !closed:
 		s.Position = state.Next // nothing waits or is in work: this is behind gaps, and behind what was out of range
 	case s.Position != none:
-	case w.start.From == callbacks.FromOffset && first < w.start.Offset:
+	case w.start.From == callbacks.FromOffset && first.Offset < w.start.Offset:
 		s.Position = w.start.Offset // what was read ahead begins before it
 	case known:
-		s.Position = first
+		s.Position = first.Offset
 	}
 	return s
 }

@@ -137,6 +137,7 @@ func (h *host) seek(p strategy.TopicPartition, to callbacks.Start) error {
 	}
 	h.turned[p] = true
 	h.eras[p]++
+	h.driver.positions.setFloor(p, none)
 	if w != nil {
 		w.seek(to, h.eras[p])
 	} else {

@@ -107,7 +107,7 @@ func (w *worker) begins(number uint64) {
 }
 
 func (e era) commit(ctx context.Context, offsets map[strategy.TopicPartition]callbacks.Offset) error {
-	if e.isLost() {
+	if e.isLost() || e.released.Load() {
 		return &callbacks.CommitError{Failed: map[strategy.TopicPartition]error{e.at: ErrNotOwned}}
 	}
 	d, err := e.consumer.running()
@@ -173,7 +173,7 @@ func (w *worker) turn() error {
 		w.handled.Store(to.Offset)
 	}
 	w.begins(w.era)
-	w.driver.epochs.begin(w.at, none, none)
+	w.driver.positions.begin(w.at, none, none)
 	return w.open(to)
 }
 

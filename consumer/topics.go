@@ -3,7 +3,6 @@ package consumer
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -21,7 +20,6 @@ const (
 	confirmTime = time.Second      // for a look that a revocation waits for
 	freshTime   = time.Second      // in which nothing is looked at again that a round waits for
 	firstTime   = time.Second / 2  // that a join waits for a look at most
-	formerTime  = time.Hour        // for which a topic that is gone is told from a new one
 	keepTime    = time.Minute      // for which a topic is remembered that nobody looks for any more
 
 	oftenLooks = 4 // soon after somebody has asked for one
@@ -50,15 +48,14 @@ type topics struct {
 	reported []string        // topics of the pattern that observers know of; nil if they were not told
 
 	known   map[string]topic
-	starts  map[string]int32      // partitions of a subscribed topic when it was seen first: later ones are new
-	former  map[topicID]time.Time // of topics that are gone, and since when: brokers that are behind name them for a while
-	planned []string              // topics of others, in this member's plan
-	missing map[string]bool       // subscribed to by name, and not there
-	unseen  map[string]bool       // subscribed to by name, and the user may not see them
-	unsure  map[string]bool       // to be looked for again soon
-	doubts  map[string]int        // how often a known topic was not there in a row
-	looked  map[string]time.Time  // when a topic was looked at last
-	nodes   map[int32]string      // addresses of brokers, by node id, as the last answer had them
+	starts  map[string]baseline  // of subscribed topics
+	planned []string             // topics of others, in this member's plan
+	missing map[string]bool      // subscribed to by name, and not there
+	unseen  map[string]bool      // subscribed to by name, and the user may not see them
+	unsure  map[string]bool      // to be looked for again soon
+	doubts  map[string]doubt     // of known topics that were missing
+	looked  map[string]time.Time // when a topic was looked at last
+	nodes   map[int32]string     // addresses of brokers, by node id, as the last answer had them
 }
 
 // A topic is one that exists.
@@ -77,14 +74,14 @@ func newTopics(d *driver) *topics {
 	return &topics{
 		driver: d, early: make(chan struct{}, 1), first: make(chan struct{}, 1), ready: make(chan struct{}),
 		wanted: wanted, matched: map[string]bool{}, gone: map[string]bool{},
-		known: map[string]topic{}, starts: map[string]int32{}, former: map[topicID]time.Time{}, missing: map[string]bool{}, unseen: map[string]bool{}, unsure: map[string]bool{}, doubts: map[string]int{}, looked: map[string]time.Time{},
+		known: map[string]topic{}, starts: map[string]baseline{}, missing: map[string]bool{}, unseen: map[string]bool{}, unsure: map[string]bool{}, doubts: map[string]doubt{}, looked: map[string]time.Time{},
 	}
 }
 
-// begin looks for the first time, and has Sarama's client know the brokers. Topics that are not there are waited for; that the user may
+// begin looks for the first time. Topics that are not there are waited for; that the user may
 // see none of those that are named is an error, unless there is a pattern.
 func (t *topics) begin(ctx context.Context) error {
-	t.lookup = newLookup(t.driver.client, t.driver.cfg.Brokers)
+	t.lookup = newLookup(t.driver.conf, t.driver.brokers, t.ids)
 	close(t.ready)
 	wanted := t.wants()
 	s, err := t.see(ctx)
@@ -95,17 +92,21 @@ func (t *topics) begin(ctx context.Context) error {
 		return fmt.Errorf("topic %s: %w", s.refused[0], ErrTopicUnauthorized)
 	}
 	t.take(s, wanted.pattern != nil)
-	names := slices.Sorted(maps.Keys(s.found))
-	if len(names) == 0 {
-		names = wanted.topics // the answer tells of brokers all the same
-	}
-	if len(names) == 0 {
-		return nil // t knows the brokers
-	}
-	if err := t.driver.client.RefreshMetadata(names[0]); err != nil && len(t.driver.client.Brokers()) == 0 {
-		return err
-	}
 	return nil
+}
+
+// ids returns the ids of the known topics.
+func (t *topics) ids() map[string]topicID {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return topicIDs(t.known)
+}
+
+// id returns a topic's id, or zero if it is unknown.
+func (t *topics) id(name string) topicID {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.known[name].id
 }
 
 // watch looks again and again until ctx ends: at everything every [Config.TopicInterval] and when it is asked to, and in between for what is
@@ -215,10 +216,7 @@ func (t *topics) tellNow() {
 func (t *topics) confirm(ctx context.Context, parts []strategy.TopicPartition) (gone []strategy.TopicPartition) {
 	ctx, cancel := context.WithTimeout(ctx, confirmTime)
 	defer cancel()
-	var names []string
-	for _, tp := range strategy.ByTopic(parts) {
-		names = append(names, tp.Topic)
-	}
+	names := topicsOf(parts)
 	// However recent the last look is, a partition that it lacks may be more recent.
 	ask := len(t.unknown(parts)) > 0 || !t.fresh(names) || t.doubtful(names)
 	for left := confirmLooks; ask && left > 0; left-- {
@@ -227,9 +225,10 @@ func (t *topics) confirm(ctx context.Context, parts []strategy.TopicPartition) (
 			t.driver.log.Debug("it is not known whether topics were deleted", "error", err)
 			return nil
 		}
+		s.sole = false // the leader has seen it too
 		t.take(s, false)
 		if ask = t.doubtful(names); ask {
-			t.lookup.hangUp() // so that another broker is asked, if there are several
+			t.lookup.rotate() // so that another broker is asked, if there are several
 		}
 	}
 	t.tellNow()
@@ -273,21 +272,14 @@ func (t *topics) fresh(names []string) bool {
 func (t *topics) doubtful(names []string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return slices.ContainsFunc(names, func(n string) bool { return t.doubts[n] > 0 })
-}
-
-// grown reports that a partition was added to a topic that was there when the member began, or came with the topic later. One that the
-// group has of a topic of which this member does not know yet is as new.
-func (t *topics) grown(p strategy.TopicPartition) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	first, ok := t.starts[p.Topic]
-	return t.missing[p.Topic] || ok && p.Partition >= first
+	return slices.ContainsFunc(names, func(n string) bool { return t.doubts[n].count > 0 })
 }
 
 // forPlan returns the topics that a plan needs, as they are now, or as they were known last where nobody can be asked.
 func (t *topics) forPlan(ctx context.Context, names []string) []strategy.Topic {
 	if !t.fresh(names) || t.doubtful(names) {
+		ctx, cancel := context.WithTimeout(ctx, lookTime)
+		defer cancel()
 		s, err := t.ask(ctx, names)
 		if err != nil {
 			t.driver.log.Warn("topics could not be looked at for the plan; what was known last is used", "error", err)

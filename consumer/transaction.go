@@ -56,16 +56,17 @@ func (d *driver) claim(offsets map[strategy.TopicPartition]callbacks.Offset) (*c
 	failed := map[strategy.TopicPartition]error{}
 	byTopic := map[string][]*sarama.PartitionOffsetMetadata{}
 	for p, o := range offsets {
-		switch {
-		case o.Offset < 0:
-			failed[p] = fmt.Errorf("offset %d is negative", o.Offset)
-		case !d.machine.Owns(p) || d.host.gaveUp(p):
-			failed[p] = ErrNotOwned
-		default:
-			byTopic[p.Topic] = append(byTopic[p.Topic], &sarama.PartitionOffsetMetadata{
-				Partition: p.Partition, Offset: o.Offset, LeaderEpoch: d.epochs.before(p, o.Offset), Metadata: &o.Metadata,
-			})
+		next, err := d.admit(p, o)
+		if err == nil && !d.machine.Owns(p) {
+			err = ErrNotOwned
 		}
+		if err != nil {
+			failed[p] = err
+			continue
+		}
+		byTopic[p.Topic] = append(byTopic[p.Topic], &sarama.PartitionOffsetMetadata{
+			Partition: p.Partition, Offset: next.Offset, LeaderEpoch: next.LeaderEpoch, Metadata: &next.Metadata,
+		})
 	}
 	if len(failed) > 0 {
 		return nil, commitFailure(failed)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/fetch"
+	"github.com/assignkit/assignkit/internal/membership/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -26,6 +27,9 @@ type worker struct {
 	share    *share // the poller's
 	start    callbacks.Start
 	resumed  bool // start is what the group has committed
+	topicID  topicID
+	onReset  callbacks.ResetFunc // may be nil
+	released atomic.Bool         // OnRevoke or OnLost has returned
 
 	cancel  context.CancelCauseFunc // of the handlers' context
 	stopped context.CancelFunc      // of the one for reading
@@ -48,7 +52,7 @@ type worker struct {
 func newWorker(d *driver, at strategy.TopicPartition, start callbacks.Start, resumed bool) *worker {
 	w := &worker{consumer: d.consumer, driver: d, start: start, resumed: resumed, done: make(chan struct{}), reveals: make(chan revealed, 1), position: none, asked: none}
 	w.init(at, era{worker: w}, &d.cfg.Failure, d.interceptors)
-	w.observe, w.fail, w.log = d.observe, d.fail, d.log
+	w.observe, w.fail, w.log, w.positions = d.observe, d.fail, d.log, &d.positions
 	w.ctx, w.cancel = context.WithCancelCause(d.handlers)
 	w.reading, w.stopped = context.WithCancel(d.handlers)
 	w.stored.Store(none)
@@ -131,7 +135,7 @@ func (w *worker) begin() error {
 	if w.start.From == callbacks.FromCommitted { // which was not known when it was sought elsewhere
 		return w.turn()
 	}
-	reader := w.driver.ahead.take(w.at, w.start)
+	reader := w.driver.ahead.take(w.at, w.start, w.epochAt(w.start))
 	if reader == nil {
 		return w.open(w.start)
 	}
@@ -141,9 +145,17 @@ func (w *worker) begin() error {
 	return nil
 }
 
+// epochAt returns the leader epoch of the record before a start, or -1.
+func (w *worker) epochAt(from callbacks.Start) int32 {
+	if from.From != callbacks.FromOffset {
+		return none
+	}
+	return w.positions.before(w.at, from.Offset)
+}
+
 // open begins to read, in place of the reader there was.
 func (w *worker) open(from callbacks.Start) error {
-	reader, err := w.driver.fetcher.Open(w.at, from)
+	reader, err := w.driver.fetcher.Open(w.at, from, w.epochAt(from))
 	if err != nil {
 		return err
 	}
@@ -164,8 +176,16 @@ func (w *worker) next(ctx context.Context) (*fetch.Batch, error) {
 		reader := w.reader.Load()
 		b, err := w.readBy(ctx, reader)
 		if err == nil {
+			if !b.Rewind {
+				w.positions.read(w.at, b)
+			} else if !w.rewound(b) {
+				w.stop()
+				return nil, fetch.ErrClosed
+			}
+			if w.atStart(reader, b) {
+				continue
+			}
 			w.position = b.Next
-			w.driver.epochs.read(w.at, b.Next, b.LeaderEpoch)
 			return b, nil
 		}
 		if !errors.Is(err, fetch.ErrClosed) || !w.anew.Swap(false) {
@@ -175,12 +195,22 @@ func (w *worker) next(ctx context.Context) (*fetch.Batch, error) {
 		if at, known := reader.Start(); w.position != none {
 			from = callbacks.Start{From: callbacks.FromOffset, Offset: w.position}
 		} else if known {
-			from = callbacks.Start{From: callbacks.FromOffset, Offset: at}
+			from = callbacks.Start{From: callbacks.FromOffset, Offset: at.Offset}
 		}
 		if err := w.open(from); err != nil {
 			return nil, err
 		}
 	}
+}
+
+// atStart reports whether a batch only confirms where reading began. Nothing is
+// processed by that.
+func (w *worker) atStart(reader *fetch.Partition, b *fetch.Batch) bool {
+	if b.Len() > 0 || b.Rewind || w.position != none {
+		return false
+	}
+	start, _ := reader.Start()
+	return b.Next == start.Offset
 }
 
 // readBy returns the next records of a reader. The poller is told if that may take long.
@@ -198,7 +228,7 @@ func (w *worker) readBy(ctx context.Context, reader *fetch.Partition) (*fetch.Ba
 func (w *worker) restart() {
 	reader := w.reader.Load() // before: one that is opened meanwhile is not to be closed, as nobody would know why
 	w.anew.Store(true)
-	reader.Close()
+	reader.Abandon()
 }
 
 // rewind has it begin anew at an offset. It is for the worker's goroutine.
@@ -213,25 +243,26 @@ func (w *worker) unreadable(err error) {
 	if w.reading.Err() != nil {
 		return
 	}
-	failed := &ReadError{Partition: w.at, Offset: none, Err: err}
-	if p, ok := errors.AsType[*fetch.PartitionError](err); ok {
-		failed.Offset, failed.Err = p.Offset, p.Err
-	}
-	w.driver.fail(failed)
+	w.driver.fail(readError(w.at, err))
 }
 
-// due returns the offset to commit, none if there is none: behind what is processed, or where it started if nobody has committed that. It is
-// fresh if it was not asked for yet.
-func (w *worker) due() (next int64, fresh bool) {
+// due returns what to commit automatically, if anything: the offset after what
+// is processed, or the start if nobody has committed that. With manual commits
+// it only moves the application's commit past a gap.
+func (w *worker) due() (o wire.Offset, ok bool) {
 	w.turning.Lock()
 	defer w.turning.Unlock()
-	next = w.processed()
+	if w.driver.cfg.Commits == CommitManual {
+		o, ok = w.positions.gap(w.at)
+		return o, ok && w.target == nil
+	}
+	next := w.processed()
 	if r := w.first.Load(); next == none && w.target == nil && r != nil && !w.resumed {
 		if first, known := r.Start(); known {
-			next = max(first, w.skip)
+			next = max(first.Offset, w.skip)
 		}
 	}
-	return next, next != none && next != w.asked
+	return wire.Offset{TopicPartition: w.at, Offset: next, LeaderEpoch: w.positions.before(w.at, next)}, next != none
 }
 
 // work is what a worker does with records that were fetched. It returns false if the worker is to end.
@@ -299,11 +330,12 @@ func (w *handling) messages(b *fetch.Batch) []Message {
 func (w *handling) read(b *fetch.Batch, n int) []Message {
 	messages := make([]Message, n)
 	var r fetch.Record
+	through := b.Next
 	for i := range messages {
 		b.Read(&r)
 		if w.limit != nil && w.limit.passed(&r) {
 			b.Drop()
-			messages = messages[:i]
+			messages, through = messages[:i], none
 			break
 		}
 		messages[i] = Message{Place: w.place, Offset: r.Offset, Key: r.Key, Value: r.Value, timestamp: r.Timestamp}
@@ -311,6 +343,13 @@ func (w *handling) read(b *fetch.Batch, n int) []Message {
 			headers := r.Headers
 			messages[i].headers = &headers
 		}
+	}
+	if len(messages) > 0 {
+		next := messages[len(messages)-1].Offset + 1
+		if b.Len() > 0 || through == none {
+			through = next
+		}
+		w.positions.deliver(w.at, next, through)
 	}
 	return messages
 }

@@ -44,6 +44,9 @@ func (m *Member) Assigned(ctx context.Context, a *callbacks.Assignment) error {
 			return fmt.Errorf("sqlstate: %w", err)
 		}
 	}
+	if err := a.OnReset(m.reset); err != nil {
+		return fmt.Errorf("sqlstate: %w", err)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.group = a.Group
@@ -54,6 +57,27 @@ func (m *Member) Assigned(ctx context.Context, a *callbacks.Assignment) error {
 		m.claims[p] = c
 	}
 	return nil
+}
+
+// reset lowers a stored offset after the log was truncated. Otherwise the new
+// records would count as stored already.
+func (m *Member) reset(ctx context.Context, p strategy.TopicPartition, next int64) error {
+	if !m.store.keeps(p.Topic) {
+		return nil
+	}
+	group, c, err := m.held(p)
+	if err != nil {
+		return err
+	}
+	var epoch int64
+	var stored sql.NullInt64
+	if err := m.store.db.QueryRowContext(ctx, m.store.sql.current, group, p.Topic, p.Partition).Scan(&epoch, &stored); err != nil {
+		return fmt.Errorf("sqlstate: reading the offset of %s: %w", name(p), err)
+	}
+	if epoch == c.Epoch && stored.Int64 <= next {
+		return nil
+	}
+	return m.Rewind(ctx, p, next)
 }
 
 // start returns where a partition starts whose stored offset is next, -1 if there is none.

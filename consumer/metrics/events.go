@@ -44,6 +44,7 @@ type events struct {
 
 	readFailures, fetchRestarts, brokerFailures, leaderMoves prometheus.Counter
 	outOfRange, topicsRecreated                              prometheus.Counter
+	truncations, throttleSeconds                             prometheus.Counter
 	assignorFailures, coordinatorLosses                      prometheus.Counter
 	signalFailures, signalsMissing, sentinelFailures         prometheus.Counter
 }
@@ -80,6 +81,8 @@ func newEvents(labels prometheus.Labels) events {
 		brokerFailures:    one("broker_failures_total", "Times that a broker could no longer be read from."),
 		leaderMoves:       one("leader_moves_total", "Times that another broker came to lead a partition."),
 		outOfRange:        one("offset_out_of_range_total", "Times that the offset to read was not in the log."),
+		truncations:       one("log_truncations_total", "Times that a log had lost records that were read or committed."),
+		throttleSeconds:   one("throttle_seconds_total", "Time for which brokers delayed fetches to enforce a quota, summed over brokers."),
 		topicsRecreated:   one("topics_recreated_total", "Times that a topic was found deleted and made anew."),
 		assignorFailures:  one("assignor_failures_total", "Answers of assignors that were not used, while this member led the group."),
 		signalFailures:    one("signal_failures_total", "Times that a signal could no longer be measured, wholly or in part."),
@@ -97,7 +100,7 @@ func (e *events) all() []prometheus.Collector {
 	return []prometheus.Collector{
 		e.rebalances, e.rebalanceSeconds, e.moved, e.callbackSeconds, e.callbackFailures, e.callbackBlocked, e.commitFailures, e.handlerFailures,
 		e.handlerStuck, e.drainTimeouts, e.readFailures, e.fetchRestarts, e.brokerFailures, e.leaderMoves, e.outOfRange, e.topicsRecreated,
-		e.assignorFailures, e.coordinatorLosses, e.signalFailures, e.signalsMissing, e.sentinelFailures,
+		e.assignorFailures, e.coordinatorLosses, e.signalFailures, e.signalsMissing, e.sentinelFailures, e.truncations, e.throttleSeconds,
 	}
 }
 
@@ -173,6 +176,10 @@ func (e *events) countReading(event consumer.Event) {
 		e.leaderMoves.Inc()
 	case consumer.OffsetOutOfRange:
 		e.outOfRange.Inc()
+	case consumer.LogTruncated:
+		e.truncations.Inc()
+	case consumer.Throttled:
+		e.throttleSeconds.Add(positive(v.For))
 	case consumer.TopicRecreated:
 		e.topicsRecreated.Inc()
 	}

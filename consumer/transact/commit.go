@@ -210,7 +210,7 @@ func (s *Session) wasCommitted(ctx context.Context, parts []*part, mark string) 
 		return false, err
 	}
 	for p, o := range want {
-		if stored[p] == o {
+		if stored[p].Metadata == o.Metadata {
 			return true, nil
 		}
 	}

@@ -17,6 +17,9 @@ type guard struct{ *Session }
 
 func (g guard) Assigned(ctx context.Context, a *callbacks.Assignment) error {
 	g.gathered.enter(a.Added)
+	if err := a.OnReset(g.gathered.flush); err != nil {
+		return err
+	}
 	return g.user.Assigned(ctx, a)
 }
 

@@ -3,6 +3,7 @@
 package conn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,28 +24,44 @@ type Conn struct {
 	socket *socket
 }
 
-// Open connects and logs in, as conf says, and waits until it has or ctx ends. Nothing ends the wait for an answer sooner than
-// readTimeout but [Conn.Cut].
-func Open(ctx context.Context, conf *sarama.Config, addr string, readTimeout time.Duration) (*Conn, error) {
+// Open connects and logs in, as conf says, and waits until it has or ctx ends.
+// The broker has firstByte to send something after the dial, and readTimeout
+// for each response.
+func Open(ctx context.Context, conf *sarama.Config, addr string, firstByte, readTimeout time.Duration) (*Conn, error) {
+	c, err := open(ctx, conf, addr, firstByte, readTimeout)
+	if err != nil {
+		return nil, fmt.Errorf("connecting to broker %s: %w", addr, cmp.Or(context.Cause(ctx), err))
+	}
+	return c, nil
+}
+
+func open(ctx context.Context, conf *sarama.Config, addr string, firstByte, readTimeout time.Duration) (*Conn, error) {
+	raw, err := DialBroker(ctx, conf, addr)
+	if err != nil {
+		return nil, err
+	}
+	s := &socket{Conn: raw, heard: make(chan struct{}), gone: make(chan struct{})}
+	defer context.AfterFunc(ctx, s.cut)()
 	own := *conf
 	own.Net.ReadTimeout = readTimeout
-	s := &socket{ctx: ctx, dialer: DialerOf(conf), gone: make(chan struct{})}
 	own.Net.Proxy.Enable, own.Net.Proxy.Dialer = true, s
-	stop := context.AfterFunc(ctx, s.cut)
-	defer stop()
 	c := &Conn{broker: sarama.NewBroker(addr), socket: s}
 	if err := c.broker.Open(&own); err != nil {
-		return nil, fmt.Errorf("connecting to broker %s: %w", addr, err)
+		s.cut()
+		return nil, err
 	}
-	if ok, err := Do(c, (*sarama.Broker).Connected); err != nil || !ok {
-		if err == nil {
+	if conf.ApiVersionsRequest { // else the broker may have nothing to send
+		err = s.await(firstByte)
+	}
+	if err == nil {
+		var ok bool
+		if ok, err = Do(c, (*sarama.Broker).Connected); err == nil && !ok {
 			err = sarama.ErrNotConnected
 		}
-		if cause := context.Cause(ctx); cause != nil {
-			err = cause
-		}
+	}
+	if err != nil {
 		c.Close()
-		return nil, fmt.Errorf("connecting to broker %s: %w", addr, err)
+		return nil, err
 	}
 	return c, nil
 }
@@ -96,41 +113,44 @@ func Within[T any](gone <-chan struct{}, send func() (T, error)) (answer T, err 
 	}
 }
 
-// A socket dials for one connection and can break it.
+// A socket is a dialled connection that Sarama is given in place of dialling.
 type socket struct {
-	ctx    context.Context
-	dialer Dialer
-
-	mu     sync.Mutex
-	conn   net.Conn
-	broken bool
-	gone   chan struct{} // closed when it is broken
+	net.Conn
+	heard, gone         chan struct{} // closed by the first read or error, and by cut
+	heardOnce, goneOnce sync.Once
 }
 
-// Dial makes golang.org/x/net/proxy.Dialer of it.
-func (s *socket) Dial(network, addr string) (net.Conn, error) {
-	conn, err := Dial(s.ctx, s.dialer, network, addr)
-	if err != nil {
-		return nil, err
+// Dial implements golang.org/x/net/proxy.Dialer.
+func (s *socket) Dial(_, _ string) (net.Conn, error) { return s, nil }
+
+func (s *socket) Read(b []byte) (int, error) {
+	defer s.hear()
+	return s.Conn.Read(b)
+}
+
+// Close is how Sarama gives up after a failed write.
+func (s *socket) Close() error {
+	s.hear()
+	return s.Conn.Close()
+}
+
+func (s *socket) hear() { s.heardOnce.Do(func() { close(s.heard) }) }
+
+// await waits for the broker's first bytes, or for the connection to fail.
+func (s *socket) await(timeout time.Duration) error {
+	timer := time.NewTimer(timeout)
+	defer timer.Stop()
+	select {
+	case <-s.heard:
+		return nil
+	case <-timer.C:
+		return Silence(timeout)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.broken {
-		_ = conn.Close()
-		return nil, ErrCut
-	}
-	s.conn = conn
-	return conn, nil
 }
 
 func (s *socket) cut() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.broken {
-		s.broken = true
+	s.goneOnce.Do(func() {
 		close(s.gone)
-	}
-	if s.conn != nil {
-		_ = s.conn.Close()
-	}
+		_ = s.Close()
+	})
 }

@@ -24,7 +24,7 @@ func config() *sarama.Config {
 
 func TestCutEndsARequest(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1})
-	c, err := conn.Open(t.Context(), config(), cluster.Addrs()[0], time.Minute)
+	c, err := conn.Open(t.Context(), config(), cluster.Addrs()[0], time.Minute, time.Minute)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,13 +48,13 @@ func TestOpenEndsWithItsContext(t *testing.T) {
 	why := errors.New("enough")
 	ctx, cancel := context.WithCancelCause(t.Context())
 	time.AfterFunc(20*time.Millisecond, func() { cancel(why) })
-	if _, err := conn.Open(ctx, config(), embeddedtest.Silent(t), time.Minute); !errors.Is(err, why) {
+	if _, err := conn.Open(ctx, config(), embeddedtest.Silent(t), time.Minute, time.Minute); !errors.Is(err, why) {
 		t.Errorf("opening ends with %v", err)
 	}
 }
 
 func TestOpenRefused(t *testing.T) {
-	if _, err := conn.Open(t.Context(), config(), embeddedtest.Nobody(t), time.Minute); err == nil {
+	if _, err := conn.Open(t.Context(), config(), embeddedtest.Nobody(t), time.Minute, time.Minute); err == nil {
 		t.Error("a connection to nobody")
 	}
 }
@@ -72,7 +72,7 @@ func TestThrottled(t *testing.T) {
 	look := func(b *sarama.Broker) (*sarama.MetadataResponse, error) {
 		return b.GetMetadata(sarama.NewMetadataRequest(sarama.MaxVersion, nil))
 	}
-	link, err := conn.Open(t.Context(), config(), c.Addrs()[0], time.Minute)
+	link, err := conn.Open(t.Context(), config(), c.Addrs()[0], time.Minute, time.Minute)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -34,7 +34,7 @@ func (g *Gate) DialContext(ctx context.Context, network, addr string) (net.Conn,
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(g.ctx, func() { cancel(context.Cause(g.ctx)) })()
-	raw, err := Dial(ctx, g.dialer, network, addr)
+	raw, err := dial(ctx, g.dialer, network, addr)
 	if err != nil {
 		if cause := context.Cause(g.ctx); cause != nil {
 			err = cause

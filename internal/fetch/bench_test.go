@@ -16,7 +16,7 @@ func readAll(b *testing.B, f *fetch.Fetcher, topic string, partitions int32, n i
 	var all sync.WaitGroup
 	bytes := make([]int64, partitions)
 	for i := range partitions {
-		p, err := f.Open(at(topic, i), earliest)
+		p, err := f.Open(at(topic, i), earliest, -1)
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -45,7 +45,7 @@ func readAll(b *testing.B, f *fetch.Fetcher, topic string, partitions int32, n i
 
 // readRaw does the same with nothing but Sarama's Broker.Fetch, on one connection.
 func readRaw(b *testing.B, conf *sarama.Config, addr, topic string, partitions int32, n int) int64 {
-	c, err := conn.Open(b.Context(), conf, addr, conf.Net.ReadTimeout)
+	c, err := conn.Open(b.Context(), conf, addr, conf.Net.ReadTimeout, conf.Net.ReadTimeout)
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -1,95 +1,60 @@
 package fetch
 
-import "time"
+import (
+	"time"
 
-const (
-	maxLanes = 4 // connections to a broker
-	maxAsked = 2000
-	gather   = 500 * time.Microsecond // for what a request may wait, so that it is about more than one partition
-	idle     = 10 * time.Second       // after which a lane that has nothing to do is given up
-	overdue  = 3 * time.Second        // beyond its wait, after which an answer is doubted
-	little   = 64 << 10               // bytes to read although the buffer is used up
-
-	parking  = 20 * time.Millisecond // that partitions without anything to read wait at most for another lane to take them
-	handOver = 5 * time.Millisecond  // before the first lane's answer is due, the others' are
+	"github.com/assignkit/assignkit/internal/conn"
 )
 
-// A broker is where some partitions are read from. It is guarded by the fetcher's mutex.
+// A broker has the lanes to one Kafka broker.
 type broker struct {
-	fetcher *Fetcher
-	node    int32
-	addr    string // "" if it is not known
-	down    bool   // it was reported
-	muted   time.Time
+	fetcher                        *Fetcher
+	node                           int32
+	offsets, backlog, poll, bridge *lane
 
-	ready []*Partition // eligible ones, in the order in which they became so
-	lanes []*lane
-	quiet bool // what becomes ready is taken by the lane that is at work right now
-
-	unplaced []*Partition // whose positions it is to be asked for
-	placing  bool         // locator runs
+	down        bool      // reported as unreachable
+	mutedUntil  time.Time // it throttles fetches
+	noRackUntil time.Time // a replica that it chose has failed, so it is not asked to choose
 }
 
-// broker returns a broker. It is called with f.mu held, as are all methods here.
 func (f *Fetcher) broker(node int32) *broker {
 	b := f.brokers[node]
 	if b == nil {
 		b = &broker{fetcher: f, node: node}
+		b.offsets = newLane(b, (*lane).findOffsets)
+		b.backlog, b.poll, b.bridge = newLane(b, (*lane).fetch), newLane(b, (*lane).fetch), newLane(b, (*lane).fetch)
+		b.poll.session = newSession()
 		f.brokers[node] = b
 	}
 	return b
 }
 
-// add has a partition be part of the next request. A lane that is free sends it, or a new one: it does not wait for the answer to another
-// request.
-func (b *broker) add(p *Partition) {
-	b.ready = append(b.ready, p)
-	if !b.quiet {
-		b.rouse(false)
-	}
-}
+func (b *broker) addr() string { return b.fetcher.cfg.Brokers.Addr(b.node) }
 
-// rouse has a lane look at what is ready, at once or after gathering more. There is none only when all are at work, of which the last does
-// not wait for long.
-func (b *broker) rouse(now bool) {
-	f := b.fetcher
-	for _, l := range b.lanes {
-		if l.free {
-			l.free, l.urgent = false, now
-			signal(l.wake)
-			return
+// cut breaks the idle connections, and if busy is set the others too.
+func (b *broker) cut(busy bool) {
+	for _, l := range []*lane{b.offsets, b.backlog, b.poll, b.bridge} {
+		if l.cut != nil && (busy || !l.inFlight) {
+			l.cut(conn.ErrCut)
 		}
 	}
-	if len(b.lanes) < maxLanes && !f.closed {
-		l := &lane{broker: b, wake: make(chan struct{}, 1), urgent: now}
-		b.lanes = append(b.lanes, l)
-		f.lanes++
-		signal(l.wake)
-		f.goes(l.run)
+}
+
+// reached notes how a request ended, and reports a change.
+func (b *broker) reached(err error) {
+	if down := err != nil; down != b.down {
+		b.down = down
+		b.fetcher.report(BrokerTrouble{Broker: b.node, Addr: b.addr(), Err: err})
 	}
 }
 
-// cut breaks all connections.
-func (b *broker) cut() {
-	for _, l := range b.lanes {
-		l.cut()
+// throttle pauses fetching, as the broker asks (KIP-219).
+func (b *broker) throttle(d time.Duration) {
+	now := time.Now()
+	until := now.Add(d)
+	// Lanes are throttled at the same time; count that time once.
+	if extra := min(d, until.Sub(b.mutedUntil)); extra > 0 {
+		b.mutedUntil = until
+		b.fetcher.report(Throttled{Broker: b.node, Addr: b.addr(), For: extra})
 	}
-}
-
-// unreachable notes that the broker is away.
-func (b *broker) unreachable(err error) {
-	if b.down {
-		return
-	}
-	b.down = true
-	b.fetcher.report(BrokerTrouble{Broker: b.node, Addr: b.addr, Err: err})
-}
-
-// reached notes that it is there.
-func (b *broker) reached() {
-	if !b.down {
-		return
-	}
-	b.down = false
-	b.fetcher.report(BrokerTrouble{Broker: b.node, Addr: b.addr})
 }

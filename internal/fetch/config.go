@@ -7,14 +7,19 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/conn"
 )
 
 // Config says how to read. What is 0 is the default; nothing may be negative.
 type Config struct {
-	// Client knows the brokers to begin with, and its Config says how to connect. No request for records, leaders or offsets goes through
-	// it: only when none of the known brokers answers is it asked to find them again.
-	Client        sarama.Client
-	Rack          string // where to read from a closer replica, if brokers choose one; "" always reads from leaders
+	Sarama  *sarama.Config // how to connect
+	Brokers *conn.Directory
+	// TopicID returns the id of the topic to read, or zero if it is unknown.
+	// Open calls it. A partition never reads a topic with another id. May be nil.
+	TopicID func(topic string) [16]byte
+
+	Rack          string // where to read from a closer replica, if brokers choose one
 	ReadCommitted bool   // leaves records of aborted transactions out, and waits for the end of open ones
 
 	MinBytes       int32         // that a broker waits for. 1
@@ -22,12 +27,15 @@ type Config struct {
 	PartitionBytes int32         // of one partition in an answer; a batch of records that is larger comes alone. 1 MiB
 	MaxWait        time.Duration // that a broker waits for MinBytes. 500 ms
 
-	// PartitionBuffer is how many bytes of a partition may be read ahead or in work, about, as they are in memory: what is beyond it is
-	// one answer at most. 4 MiB.
+	// PartitionBuffer bounds the bytes of one partition that are prefetched or
+	// handed out, give or take one record batch. 4 MiB.
 	PartitionBuffer int64
-	// Buffer is the same for all partitions. When it is used up, only partitions that have nothing at all are read, in small pieces.
-	// 256 MiB.
+	// Buffer bounds those of all partitions, give or take one record batch for
+	// each. 256 MiB.
 	Buffer int64
+
+	Refresh time.Duration // between metadata refreshes. 10 s
+	Timeout time.Duration // of silence beyond MaxWait, before a connection is first replaced. 5 s
 
 	Backoff    time.Duration // after an error, doubled each time. 100 ms
 	MaxBackoff time.Duration // 1 s
@@ -50,8 +58,8 @@ const (
 )
 
 func (c *Config) validate() error {
-	if c.Client == nil {
-		return errors.New("fetch: no client")
+	if c.Sarama == nil || c.Brokers == nil {
+		return errors.New("fetch: Sarama and Brokers are required")
 	}
 	if c.OutOfRange > Fail {
 		return fmt.Errorf("fetch: %d is no way to go on", c.OutOfRange)
@@ -63,10 +71,16 @@ func (c *Config) validate() error {
 		orDefault("MaxWait", &c.MaxWait, 500*time.Millisecond),
 		orDefault("PartitionBuffer", &c.PartitionBuffer, 4<<20),
 		orDefault("Buffer", &c.Buffer, 256<<20),
+		orDefault("Refresh", &c.Refresh, 10*time.Second),
+		orDefault("Timeout", &c.Timeout, 5*time.Second),
 		orDefault("Backoff", &c.Backoff, 100*time.Millisecond),
 		orDefault("MaxBackoff", &c.MaxBackoff, time.Second),
 	)
 	c.MaxWait = max(c.MaxWait, time.Millisecond) // which is how brokers count
+	// The rest of a response needs room too.
+	c.MaxBytes = min(c.MaxBytes, sarama.MaxResponseSize/10*9)
+	// Half a buffer can be fetched while the other half is handled.
+	c.PartitionBytes = int32(min(int64(c.PartitionBytes), max(1, c.PartitionBuffer/2)))
 	c.MaxBackoff = max(c.MaxBackoff, c.Backoff)
 	if c.Logger == nil {
 		c.Logger = slog.Default()
@@ -82,29 +96,4 @@ func orDefault[N int32 | int64 | time.Duration](name string, n *N, zero N) error
 		*n = zero
 	}
 	return nil
-}
-
-// fetchVersion is the newest version of fetch requests that Sarama and Kafka of version v have. A connection lowers it to what its broker
-// takes.
-func fetchVersion(v sarama.KafkaVersion) int16 {
-	for _, n := range []struct {
-		since   sarama.KafkaVersion
-		version int16
-	}{
-		{sarama.V2_7_0_0, 12},
-		{sarama.V2_3_0_0, 11},
-		{sarama.V2_1_0_0, 10},
-		{sarama.V2_0_0_0, 8},
-		{sarama.V1_1_0_0, 7},
-		{sarama.V1_0_0_0, 6},
-		{sarama.V0_11_0_0, 5},
-		{sarama.V0_10_1_0, 3},
-		{sarama.V0_10_0_0, 2},
-		{sarama.V0_9_0_0, 1},
-	} {
-		if v.IsAtLeast(n.since) {
-			return n.version
-		}
-	}
-	return 0
 }

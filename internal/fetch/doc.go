@@ -1,11 +1,21 @@
-// Package fetch reads records of partitions ahead, over connections of its own, and hands them out in batches.
+// Package fetch prefetches the records of partitions and hands them out in
+// batches. It knows leaders, positions, errors and buffers, and nothing of
+// groups, handlers or commits.
 //
-// A partition is in one place at a time: on its way to a leader and a position, ready to be asked for, in a request that is under way,
-// waiting after an error, or full. For each broker there are a few lanes, connections with one request under way each; whichever is free
-// takes all that is ready. So a partition that is full, slow or in trouble is left out of requests and keeps nobody else waiting, and one
-// that was just opened goes out at once, whatever else is under way. Lanes whose partitions have nothing to read return a little before
-// the first lane does, and hand them over to it; the other lanes are given up when they are idle.
+// Each broker has up to four lanes. A lane is a connection with one request in
+// flight, opened when there is work and closed when idle:
 //
-// What belongs here: leaders, positions, errors and buffers of partitions, and what is in a broker's answer. What does not: groups, handlers
-// and commits.
+//   - The offsets lane finds start offsets and detects truncated logs.
+//   - The backlog lane fetches partitions that are new or behind. The broker
+//     responds at once.
+//   - The poll lane waits for records of partitions that have caught up, in an
+//     incremental fetch session.
+//   - The bridge lane polls briefly for partitions that caught up while a poll
+//     was in flight, until the next poll includes them.
+//
+// So a partition that is full or failing is in no request, and a new one never
+// waits for a long poll. Fetcher.route picks a partition's lane.
+//
+// One mutex guards the fetcher, its brokers, lanes and partitions. Unexported
+// methods expect it to be held, unless they lock it or say otherwise.
 package fetch

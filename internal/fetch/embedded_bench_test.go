@@ -8,6 +8,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/internal/conn"
 	"github.com/assignkit/assignkit/internal/embedded"
 	"github.com/assignkit/assignkit/internal/embedded/embeddedtest"
 	"github.com/assignkit/assignkit/internal/fetch"
@@ -58,13 +59,8 @@ func BenchmarkEmbedded(b *testing.B) {
 		perRecord(b)
 	})
 	b.Run("fetcher", func(b *testing.B) {
-		client, err := sarama.NewClient(c.Addrs(), c.Config("fetcher"))
-		if err != nil {
-			b.Fatal(err)
-		}
-		defer client.Close()
 		for b.Loop() {
-			f, err := fetch.New(fetch.Config{Client: client, Logger: slog.New(slog.DiscardHandler)})
+			f, err := fetch.New(fetch.Config{Sarama: c.Config("fetcher"), Brokers: conn.NewDirectory(c.Addrs()), Logger: slog.New(slog.DiscardHandler)})
 			if err != nil {
 				b.Fatal(err)
 			}

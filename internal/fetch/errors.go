@@ -3,6 +3,8 @@ package fetch
 import (
 	"errors"
 	"fmt"
+
+	"github.com/assignkit/assignkit/internal/records"
 )
 
 var (
@@ -21,10 +23,12 @@ var (
 
 	// ErrOutOfRange ends a partition whose offset is not in the log, with [Fail].
 	ErrOutOfRange = errors.New("the offset is not in the log")
+	// ErrTruncated ends a partition whose log lost records that were read, with [Fail].
+	ErrTruncated = errors.New("the log was truncated")
 	// ErrCorrupt ends a partition whose next records cannot be decoded.
-	ErrCorrupt = errors.New("the records are corrupt")
-	// ErrTooLarge ends a partition whose next record is larger than any answer may be, or is its trouble with brokers before Kafka 0.10.1.
-	ErrTooLarge = errors.New("the record is too large to be fetched")
+	ErrCorrupt = records.ErrCorrupt
+	// ErrTooLarge ends a partition whose next record batch exceeds a limit.
+	ErrTooLarge = records.ErrTooLarge
 	// ErrUnauthorized is the trouble of a partition that the user may not read, for now.
 	ErrUnauthorized = errors.New("not authorised to read the topic")
 )

@@ -13,24 +13,22 @@ import (
 // A Fetcher reads partitions. Its methods are safe for concurrent use.
 type Fetcher struct {
 	cfg     Config
-	version int16 // of fetch requests
 	ended   context.Context
 	end     context.CancelFunc
 	running sync.WaitGroup // grows only while closed is false
 
-	mu       sync.Mutex // of everything below, and of partitions, brokers and lanes
+	mu       sync.Mutex
 	closed   bool
 	parts    map[strategy.TopicPartition]*Partition
 	brokers  map[int32]*broker
-	leaders  map[strategy.TopicPartition]leader // as far as they are believed
-	lost     map[*Partition]bool                // whose leader has to be found
-	doubted  map[*lane]bool                     // whose broker does not answer, and may not lead any more
-	find     chan struct{}                      // has room for one: there is something lost or doubted
-	lanes    int                                // of all brokers
-	buffered int64                              // bytes of all partitions
-	starved  []*Partition                       // that wait for the others' bytes
+	topics   map[string]*topic   // the latest metadata
+	lost     map[*Partition]bool // waiting for metadata
+	find     chan struct{}       // signals that a partition is lost
+	lanes    int                 // running, of all brokers
+	buffered int64               // bytes of all partitions
+	starved  []*Partition        // waiting for other partitions to free Buffer
 	reports  []Report
-	reported chan struct{} // has room for one
+	reported chan struct{} // signals new reports
 }
 
 // New returns a fetcher that reads nothing yet.
@@ -39,24 +37,31 @@ func New(cfg Config) (*Fetcher, error) {
 		return nil, err
 	}
 	f := &Fetcher{
-		cfg: cfg, version: fetchVersion(cfg.Client.Config().Version),
-		parts: map[strategy.TopicPartition]*Partition{}, brokers: map[int32]*broker{}, leaders: map[strategy.TopicPartition]leader{},
-		lost: map[*Partition]bool{}, doubted: map[*lane]bool{}, find: make(chan struct{}, 1), reported: make(chan struct{}, 1),
+		cfg: cfg, parts: map[strategy.TopicPartition]*Partition{}, brokers: map[int32]*broker{}, topics: map[string]*topic{},
+		lost: map[*Partition]bool{}, find: make(chan struct{}, 1), reported: make(chan struct{}, 1),
 	}
 	f.ended, f.end = context.WithCancel(context.Background())
-	f.running.Go(f.finder)
+	f.running.Go(f.refreshMetadata)
 	f.running.Go(f.reporter)
 	return f, nil
 }
 
-// Open begins to read a partition ahead. It does not wait for anything: that the partition is not there, or not to be reached, is
-// reported, and tried again. A start at the committed offset is refused, as only groups have that.
-func (f *Fetcher) Open(at strategy.TopicPartition, start callbacks.Start) (*Partition, error) {
+// Open starts to prefetch a partition and returns at once. A partition that is
+// missing or unreachable is reported and retried.
+//
+// With a start at an offset, epoch is the leader epoch of the record before it.
+// It reveals a log that was truncated since. It is -1 if unknown.
+func (f *Fetcher) Open(at strategy.TopicPartition, start callbacks.Start, epoch int32) (*Partition, error) {
 	if err := start.Check(); err != nil {
 		return nil, fmt.Errorf("fetch: %s-%d: %w", at.Topic, at.Partition, err)
 	}
 	if start.From == callbacks.FromCommitted {
 		return nil, fmt.Errorf("fetch: %s-%d: the committed offset is the group's to find", at.Topic, at.Partition)
+	}
+	p := newPartition(f, at, start, epoch)
+	if f.cfg.TopicID != nil {
+		p.topicID = f.cfg.TopicID(at.Topic)
+		p.pinned = p.topicID != topicID{}
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -66,8 +71,10 @@ func (f *Fetcher) Open(at strategy.TopicPartition, start callbacks.Start) (*Part
 	case f.parts[at] != nil:
 		return nil, fmt.Errorf("%w: %s-%d", ErrOpen, at.Topic, at.Partition)
 	}
-	p := newPartition(f, at, start)
 	f.parts[at] = p
+	if t := f.topics[at.Topic]; t != nil && (p.pinned || t.id == topicID{}) {
+		_ = f.follow(p, t) // if that fails, route asks for new metadata
+	}
 	f.route(p)
 	return p, nil
 }
@@ -85,14 +92,8 @@ func (f *Fetcher) Close() {
 	f.running.Wait()
 }
 
-// goes runs do, unless the fetcher is closed. It is called with f.mu held.
-func (f *Fetcher) goes(do func()) {
-	if !f.closed {
-		f.running.Go(do)
-	}
-}
-
-// sleep waits, and returns false if the fetcher is closed meanwhile.
+// sleep waits, and returns false if the fetcher is closed meanwhile. It is
+// called without the mutex.
 func (f *Fetcher) sleep(d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

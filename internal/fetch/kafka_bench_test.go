@@ -10,6 +10,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/internal/conn"
 	"github.com/assignkit/assignkit/internal/fetch"
 	"github.com/assignkit/assignkit/internal/kafkatest"
 )
@@ -28,11 +29,6 @@ func BenchmarkKafka(b *testing.B) {
 	c := kafkatest.Start(b, kafkatest.Config{})
 	conf := sarama.NewConfig()
 	conf.Version = sarama.MaxVersion
-	client, err := sarama.NewClient(c.Addrs(), conf)
-	if err != nil {
-		b.Fatal(err)
-	}
-	defer client.Close()
 	c.Client().Create(b, "load", partitions)
 	fill(b, sarama.NewConfig(), c.Addrs(), "load", partitions, n)
 	measure := func(name string, read func(b *testing.B)) {
@@ -48,7 +44,7 @@ func BenchmarkKafka(b *testing.B) {
 	}
 	measure("raw", func(b *testing.B) { readRaw(b, conf, c.Addrs()[0], "load", partitions, n) })
 	measure("fetcher", func(b *testing.B) {
-		f, err := fetch.New(fetch.Config{Client: client, Logger: slog.New(slog.DiscardHandler)})
+		f, err := fetch.New(fetch.Config{Sarama: conf, Brokers: conn.NewDirectory(c.Addrs()), Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			b.Fatal(err)
 		}

@@ -71,7 +71,7 @@ func (k *kafka) killed() {
 				pick := picks[0]
 				picks = picks[1:]
 				first := pick % (end + 1)
-				p, err := s.Open(at("orders", i), from(first))
+				p, err := s.Open(at("orders", i), from(first), -1)
 				if err != nil {
 					t.Error(err)
 					return

@@ -305,7 +305,7 @@ func (k *kafka) starts() {
 	} {
 		p := k.fetcher(fetch.Config{ReadCommitted: test.want == 0}).open("starts", 0, test.start)
 		embeddedtest.Eventually(t, "the start is known", func() bool { _, known := p.Start(); return known })
-		if first, _ := p.Start(); first != test.want {
+		if first, _ := p.Start(); first.Offset != test.want {
 			t.Errorf("a start from %s is %d, wanted %d", test.start.From, first, test.want)
 		}
 	}

@@ -2,193 +2,143 @@ package fetch
 
 import (
 	"context"
-	"errors"
-	"slices"
+	"fmt"
 	"time"
 
-	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/internal/conn"
+	"github.com/assignkit/assignkit/internal/transport"
 )
 
-// A lane is a connection to a broker, with one request under way at a time, and a goroutine that deals with the answers.
+const (
+	gather = 500 * time.Microsecond // lets partitions that arrive together share a request
+	idle   = 10 * time.Second       // after which an unused connection is closed
+)
+
+// A lane is a connection to a broker, and a goroutine that sends one request at
+// a time on it.
 type lane struct {
 	broker *broker
-	wake   chan struct{} // has room for one: it was roused
+	// send does one round of work, and returns false if there was none. It is
+	// called without the mutex.
+	send func(*lane) bool
+	wake chan struct{}
 
-	// Guarded by the fetcher's mutex:
-	free   bool // it rests, and was not roused
-	urgent bool // it was roused and need not gather
-	asked  []ask
-	until  time.Time          // when a broker that has nothing answers
-	busy   bool               // the last answer brought records
-	cancel context.CancelFunc // breaks the connection
+	queue    []ticket
+	session  *session // of the poll lane, else nil
+	running  bool
+	inFlight bool
+	cut      context.CancelCauseFunc // breaks the connection; nil without one
 
-	// For its goroutine:
-	link   link
-	barren bool // the last answer brought nothing at all
-	parked bool // it left its partitions for another lane to take
+	// For the lane's goroutine:
+	conn    *transport.Conn
+	ctx     context.Context // ends with the connection
+	timeout conn.Timeout
+	early   int // responses in a row that came early and empty
 }
 
-func (l *lane) flying() bool { return len(l.asked) > 0 }
+// A ticket is a partition's place in a lane, for one turn.
+type ticket struct {
+	*Partition
+	issued uint64
+}
 
-// cut breaks the connection, if there is one or about to be. It is called with the mutex held.
-func (l *lane) cut() {
-	if l.cancel != nil {
-		l.cancel()
+func (t ticket) valid() bool { return t.issued == t.turn }
+
+func newLane(b *broker, send func(*lane) bool) *lane {
+	cfg := &b.fetcher.cfg
+	return &lane{
+		broker: b, send: send, wake: make(chan struct{}, 1),
+		timeout: conn.Timeout{Min: cfg.Timeout, Max: cfg.Sarama.Net.ReadTimeout},
 	}
 }
 
+// add queues a partition for the next request.
+func (l *lane) add(p *Partition) {
+	b := l.broker
+	f := b.fetcher
+	l.queue = append(l.queue, ticket{p, p.turn})
+	signal(l.wake)
+	if !l.running && !f.closed {
+		l.running = true
+		f.lanes++
+		f.running.Go(l.run)
+	}
+	// A larger MinBytes says that waiting is acceptable.
+	if l == b.poll && l.inFlight && f.cfg.MinBytes == 1 {
+		b.bridge.add(p)
+	}
+}
+
+// run works until the lane has been idle for a while, or the fetcher is closed.
 func (l *lane) run() {
 	f := l.broker.fetcher
-	defer l.hangUp()
-	alarm := time.AfterFunc(time.Hour, l.doubt)
-	defer alarm.Stop()
-	for l.rest() {
-		for l.once(alarm) && f.ended.Err() == nil {
-		}
-	}
-}
-
-// rest waits for something to do, and returns false if the lane is to end.
-func (l *lane) rest() bool {
-	f := l.broker.fetcher
-	d := idle
-	if l.parked {
-		d = parking
-	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
 	for {
 		select {
-		case <-f.ended.Done():
-			return false
 		case <-l.wake:
-			f.mu.Lock()
-			urgent := l.urgent
-			f.mu.Unlock()
-			l.barren, l.parked = false, false
-			return urgent || f.sleep(gather)
-		case <-timer.C:
+			for ok := f.sleep(gather); ok; {
+				ok = l.send(l) && f.ended.Err() == nil
+			}
+			continue
+		case <-time.After(idle):
+		case <-f.ended.Done():
 		}
+		l.disconnect()
 		f.mu.Lock()
-		again := l.parked && l.free
-		switch {
-		case again:
-			l.free = false
-		case l.free:
-			l.retire()
-			f.mu.Unlock()
-			return false
+		done := len(l.queue) == 0 || f.closed
+		if done {
+			l.running = false
+			f.lanes--
 		}
 		f.mu.Unlock()
-		if again {
-			l.barren, l.parked = false, false
-			return true
-		} // else it was just roused
-	}
-}
-
-// retire takes a lane out of use. It is called with the mutex held.
-func (l *lane) retire() {
-	b := l.broker
-	b.lanes = slices.DeleteFunc(b.lanes, func(x *lane) bool { return x == l })
-	b.fetcher.lanes--
-}
-
-func (l *lane) hangUp() {
-	l.link.close()
-	f := l.broker.fetcher
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	l.cut()
-	l.cancel = nil
-}
-
-// once sends a request for what is ready, and deals with the answer. It returns false if there was nothing.
-func (l *lane) once(alarm *time.Timer) bool {
-	f := l.broker.fetcher
-	request, pause := l.collect(time.Now())
-	if pause > 0 {
-		return f.sleep(pause)
-	}
-	if request == nil {
-		return false
-	}
-	alarm.Reset(time.Duration(request.MaxWaitTime)*time.Millisecond + overdue)
-	resp, err := l.fetch(request)
-	alarm.Stop()
-	switch {
-	case f.ended.Err() != nil:
-		return false
-	case err == nil:
-		l.answered(resp)
-	case l.undecoded(err):
-		l.suspect(err)
-	default:
-		l.hangUp()
-		l.failed(err)
-	}
-	return true
-}
-
-// fetch asks, over a connection that it may have to make.
-func (l *lane) fetch(request *sarama.FetchRequest) (*sarama.FetchResponse, error) {
-	f := l.broker.fetcher
-	if l.link.conn == nil {
-		f.mu.Lock()
-		addr := l.broker.addr
-		ctx, cancel := context.WithCancel(f.ended)
-		l.cancel = cancel
-		f.mu.Unlock()
-		if addr == "" {
-			return nil, errors.New("nobody says where the broker is")
-		}
-		conf := f.cfg.Client.Config()
-		if err := l.link.open(ctx, conf, addr, f.cfg.MaxWait+conf.Net.ReadTimeout); err != nil {
-			return nil, err
-		}
-	}
-	return conn.Do(l.link.conn, func(b *sarama.Broker) (*sarama.FetchResponse, error) { return b.Fetch(request) })
-}
-
-// doubt is called when the answer to a request is overdue: it may be that the broker is gone and others lead its partitions by now.
-func (l *lane) doubt() {
-	f := l.broker.fetcher
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if l.flying() {
-		f.doubted[l] = true
-		signal(f.find)
-	}
-}
-
-// judge breaks the connection if the broker is not the right one any more for what it was asked, and else waits on. It is called with the
-// mutex held.
-func (l *lane) judge() {
-	f := l.broker.fetcher
-	for _, a := range l.asked {
-		if now, known := f.leaders[a.at]; a.place == flying && known && now.node != l.broker.node {
-			l.cut()
+		if done {
 			return
 		}
 	}
-	if l.flying() {
-		time.AfterFunc(overdue, l.doubt)
-	}
 }
 
-// failed has the partitions of a request without an answer look for their leaders anew, as these may be others by now.
-func (l *lane) failed(err error) {
+// connect makes sure that there is a connection to the broker's present address.
+// It is called without the mutex.
+func (l *lane) connect() error {
+	f := l.broker.fetcher
+	addr := l.broker.addr()
+	if l.conn != nil && l.ctx.Err() == nil && (addr == "" || addr == l.conn.Addr()) {
+		return nil
+	}
+	l.disconnect()
+	if addr == "" {
+		return fmt.Errorf("metadata has no address for broker %d", l.broker.node)
+	}
+	c, err := transport.Dial(f.ended, f.cfg.Sarama, addr, l.timeout.Get())
+	if err != nil {
+		l.timeout.Observe(0, err)
+		return err
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	l.conn = c
+	l.ctx, l.cut = context.WithCancelCause(f.ended)
+	return nil
+}
+
+func (l *lane) disconnect() {
+	if l.conn == nil {
+		return
+	}
+	l.conn.Close()
 	f := l.broker.fetcher
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	asked := l.landed()
-	l.broker.unreachable(err)
-	for _, a := range asked {
-		if a.place == flying {
-			a.spurn(l.broker.node)
-			f.relead(a.Partition, err)
-		}
-	}
+	l.cut(nil)
+	l.conn, l.cut = nil, nil
+}
+
+// do sends a request that the broker may hold for wait. It is called without
+// the mutex.
+func do[R kmsg.Response](l *lane, request kmsg.Request, wait time.Duration) (R, error) {
+	began := time.Now()
+	response, err := transport.Do[R](l.ctx, l.conn, request, wait+l.timeout.Get())
+	l.timeout.Observe(time.Since(began)-wait, err)
+	return response, err
 }

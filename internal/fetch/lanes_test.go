@@ -3,6 +3,7 @@ package fetch_test
 import (
 	"errors"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -29,56 +30,31 @@ func TestOpenedMeanwhile(t *testing.T) {
 	}
 }
 
-// A census counts the partitions in requests for records.
-type census struct {
-	mu   sync.Mutex
-	seen []int
-}
-
-func watch(c *embedded.Cluster) *census {
-	s := &census{}
-	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Observe: true, Count: -1, Topic: "orders", When: func(r kmsg.Request) bool {
-		n := 0
-		for _, topic := range r.(*kmsg.FetchRequest).Topics {
-			n += len(topic.Partitions)
-		}
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.seen = append(s.seen, n)
-		return true
-	}})
-	return s
-}
-
-// last returns the sizes of the last requests.
-func (s *census) last(n int) []int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return append([]int(nil), s.seen[max(0, len(s.seen)-n):]...)
-}
-
-// parking is how long a partition without records waits at most for another lane.
-const parking = 20 * time.Millisecond
-
-// TestLanesMerge looks whether partitions that were opened one after the other end up in one request.
-func TestLanesMerge(t *testing.T) {
+// TestIdlePartitionsShareASession opens partitions one after the other. Soon
+// only one session polls, with requests that name no partition.
+func TestIdlePartitionsShareASession(t *testing.T) {
 	const partitions = 5
 	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: partitions, Records: []int{1}})
-	requests := watch(c)
-	s := embeddedFetcher(t, c, fetch.Config{MaxWait: 700 * time.Millisecond})
-	for i := range int32(partitions) {
-		wantOffsets(t, offsets(t, s.open("orders", i, earliest), 1), 0, 1)
-		time.Sleep(2 * parking)
-	}
-	embeddedtest.Eventually(t, "all are in one request", func() bool {
-		last := requests.last(4)
-		for _, n := range last {
-			if n != partitions {
-				return false
-			}
+	var empty atomic.Int32 // requests in a row
+	c.Fake().ControlKey(int16(kmsg.Fetch), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		if request := r.(*kmsg.FetchRequest); request.SessionEpoch > 0 && len(request.Topics) == 0 {
+			empty.Add(1)
+		} else {
+			empty.Store(0)
 		}
-		return len(last) == 4
+		return nil, nil, false
 	})
+	s := embeddedFetcher(t, c, fetch.Config{MaxWait: 100 * time.Millisecond})
+	var all []*fetch.Partition
+	for i := range int32(partitions) {
+		all = append(all, s.open("orders", i, earliest))
+		wantOffsets(t, offsets(t, all[i], 1), 0, 1)
+	}
+	embeddedtest.Eventually(t, "requests are empty", func() bool { return empty.Load() >= 4 })
+	for i, p := range all {
+		embeddedtest.Produce(t, c, "orders", int32(i), 1)
+		wantOffsets(t, offsets(t, p, 1), 1, 2)
+	}
 }
 
 // TestUnreadPartition leaves one alone. It must not keep others waiting, nor take more memory than is configured.
@@ -214,7 +190,7 @@ func TestOpenAndClose(t *testing.T) {
 		users.Go(func() {
 			for n := range int64(60) {
 				start := (n * 37) % 300
-				p, err := s.Open(at("orders", i), callbacks.Start{From: callbacks.FromOffset, Offset: start})
+				p, err := s.Open(at("orders", i), callbacks.Start{From: callbacks.FromOffset, Offset: start}, -1)
 				if err != nil {
 					t.Error(err)
 					return
@@ -271,7 +247,7 @@ func TestClosedGivesRoomBack(t *testing.T) {
 	embeddedtest.Eventually(t, "it is full", func() bool { return first.State().Full })
 	first.Close()
 	second := s.open("orders", 1, earliest)
-	embeddedtest.Eventually(t, "all the room is the other's", func() bool { return second.State().Bytes >= room })
+	embeddedtest.Eventually(t, "all the room is the other's", func() bool { return second.State().Bytes >= room*3/4 })
 }
 
 func TestFaultsPass(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/conn"
 	"github.com/assignkit/assignkit/internal/embedded"
 	"github.com/assignkit/assignkit/internal/embedded/embeddedtest"
 	"github.com/assignkit/assignkit/internal/fetch"
@@ -38,13 +39,8 @@ type setup struct {
 // fetcher starts one for brokers, with defaults that let tests wait for less.
 func fetcher(t testing.TB, conf *sarama.Config, addrs []string, cfg fetch.Config) *setup {
 	t.Helper()
-	client, err := sarama.NewClient(addrs, conf)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { client.Close() })
 	s := &setup{t: t, news: make(chan struct{})}
-	cfg.Client, cfg.Report = client, s.note
+	cfg.Sarama, cfg.Brokers, cfg.Report = conf, conn.NewDirectory(addrs), s.note
 	if cfg.Backoff == 0 {
 		cfg.Backoff = 5 * time.Millisecond
 	}
@@ -52,6 +48,7 @@ func fetcher(t testing.TB, conf *sarama.Config, addrs []string, cfg fetch.Config
 		cfg.MaxBackoff = 50 * time.Millisecond
 	}
 	cfg.Logger = slog.New(slog.DiscardHandler)
+	var err error
 	if s.Fetcher, err = fetch.New(cfg); err != nil {
 		t.Fatal(err)
 	}
@@ -119,23 +116,27 @@ var earliest = callbacks.Start{From: callbacks.FromEarliest}
 
 func (s *setup) open(topic string, partition int32, start callbacks.Start) *fetch.Partition {
 	s.t.Helper()
-	p, err := s.Open(at(topic, partition), start)
+	p, err := s.Open(at(topic, partition), start, -1)
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	return p
 }
 
-// next returns the next batch.
+// next returns the next batch, but for those that only report the start.
 func next(t testing.TB, p *fetch.Partition) *fetch.Batch {
 	t.Helper()
 	ctx, cancel := context.WithTimeoutCause(t.Context(), embeddedtest.Patience, errors.New("nothing comes"))
 	defer cancel()
-	b, err := p.Next(ctx)
-	if err != nil {
-		t.Fatalf("%v; the partition: %+v", err, p.State())
+	for {
+		b, err := p.Next(ctx)
+		if err != nil {
+			t.Fatalf("%v; the partition: %+v", err, p.State())
+		}
+		if start, _ := p.Start(); b.Len() > 0 || b.Next != start.Offset {
+			return b
+		}
 	}
-	return b
 }
 
 // offsets returns those of the next records, at least n.

@@ -45,7 +45,7 @@ func TestMoves(t *testing.T) {
 		for i := range int32(partitions) {
 			users.Go(func() {
 				for _, v := range visits[i] {
-					p, err := s.Open(at("orders", i), from(int64(v.from)))
+					p, err := s.Open(at("orders", i), from(int64(v.from)), -1)
 					if err != nil {
 						t.Error(err)
 						return

@@ -9,80 +9,89 @@ import (
 )
 
 const (
-	unknown = -1 // an offset that has to be found
-	nobody  = -1 // a broker that has to be found
+	unknown = -1 // an offset or a leader epoch
+	nobody  = -1 // a broker
 )
 
-// A Partition is read ahead. Next and TryNext are for one goroutine; everything else is safe for concurrent use.
+// A Position is the offset of the next record to read, with the leader epoch of
+// the record before it. Either is -1 if unknown.
+type Position struct {
+	Offset int64
+	Epoch  int32
+}
+
+// A Partition is being prefetched. Next and TryNext are for one goroutine; the
+// other methods are safe for concurrent use.
 type Partition struct {
 	fetcher *Fetcher
 	at      strategy.TopicPartition
-	wake    chan struct{} // has room for one: there is a batch, or an error
+	wake    chan struct{} // signals a chunk or an error
 
-	// All below is guarded by the fetcher's mutex.
+	// turn counts the partition's moves. A queued request, a response or a timer
+	// of an earlier turn is void.
+	turn    uint64
+	session *session // that includes the partition, or nil
 
-	place place
-	start callbacks.Start // to resolve
-	first int64           // where it began, once that is known
-	next  int64           // to ask for
-	begun bool            // something has been read
+	start      callbacks.Start
+	first      Position     // where reading began
+	next       Position     // to fetch
+	epochs     []epochStart // of the records fetched, ascending
+	checked    int32        // leader epoch in which next is known to be in the log
+	confirmed  bool         // a fetch has succeeded since the start or the last reset
+	outOfRange bool         // the leader refused next
+	recreated  bool         // next is an offset of a deleted topic
+	wasReset   bool         // next has jumped
 
-	leader  int32
-	last    int32     // leader there was
-	epoch   int32     // of the last leader
-	replica int32     // to read from instead
-	until   time.Time // when to ask the leader again whether that replica is the best
-	shy     time.Time // until when no replica is taken
+	topicID      topicID
+	pinned       bool // the caller chose topicID
+	leader, last int32
+	leaderEpoch  int32     // the highest seen
+	doubts       int       // metadata responses in a row that contradicted topicID or leaderEpoch
+	replica      int32     // to read from instead of the leader
+	replicaUntil time.Time // when to ask the leader for a replica again
 
-	failures int // in a row
-	trouble  error
-	backoff  *time.Timer // the wait after the last failure
+	caughtUp bool  // the next fetch may wait for records
+	missed   int   // responses in a row that withheld records
+	alone    bool  // it may be what makes responses too large
+	needs    int32 // bytes, for a batch that came incomplete
+	failures int   // in a row
+	trouble  error // transient
+	err      error // final
 
-	wanted     int64 // what was out of range
-	outOfRange bool
-	whole      int64 // from here on nothing was passed over for being out of range
-
-	hot    bool  // the last answer brought records
-	missed int   // answers in a row that brought none although there were some
-	limit  int   // how many partitions there may be in a request with this one; 0 if any number
-	single bool  // it is asked for one batch of records at a time
-	passed int64 // bytes read so
-	size   int32 // to ask for, if PartitionBytes was too little
-
-	queue   []*Batch
-	starved bool  // it is among the fetcher's starved
-	bytes   int64 // in the queue, and handed out and not given back
-	held    int64 // handed out
-	err     error // final
+	queue   []*chunk
+	bytes   int64 // queued or held
+	held    int64 // of the batch handed out last
+	full    bool
+	starved bool // it is in the fetcher's list
 
 	highWatermark, logStart int64
-	readable                int64 // behind the last record that may be read
+	readable                int64 // the high watermark, or the last stable offset
 	answered                time.Time
-	taken                   time.Time // when a batch was taken last
 }
 
-func newPartition(f *Fetcher, at strategy.TopicPartition, start callbacks.Start) *Partition {
+func newPartition(f *Fetcher, at strategy.TopicPartition, start callbacks.Start, epoch int32) *Partition {
 	p := &Partition{
-		fetcher: f, at: at, start: start, next: unknown, first: unknown, leader: nobody, last: nobody, epoch: -1, replica: nobody,
-		highWatermark: unknown, logStart: unknown, readable: unknown, wake: make(chan struct{}, 1),
+		fetcher: f, at: at, wake: make(chan struct{}, 1), start: start, next: Position{unknown, unknown}, checked: unknown,
+		leader: nobody, last: nobody, replica: nobody, highWatermark: unknown, logStart: unknown, readable: unknown,
 	}
 	if start.From == callbacks.FromOffset {
-		p.next, p.first = start.Offset, start.Offset
+		p.next = Position{start.Offset, max(epoch, unknown)}
 	}
+	p.first, p.leaderEpoch = p.next, p.next.Epoch
 	return p
 }
 
-// Start returns the offset at which the partition began to be read, and whether that is known yet. It is known at once when an offset was
-// asked for, and else when a broker has said what earliest, latest or the time is. If it turns out not to be in the log, it becomes the
-// offset at which reading goes on.
-func (p *Partition) Start() (offset int64, known bool) {
+// Start returns where reading began, and whether that is known yet. A start at
+// the earliest, the latest or a time is known once a broker has resolved it.
+func (p *Partition) Start() (at Position, known bool) {
 	p.fetcher.mu.Lock()
 	defer p.fetcher.mu.Unlock()
-	return p.first, p.first != unknown
+	return p.first, p.first.Offset != unknown
 }
 
-// Next returns the next batch, when there is one. It gives back the room that the one before it has taken. An error is the context's cause,
-// [ErrClosed], or a [*PartitionError], after which nothing more comes.
+// Next waits for the next batch, and frees the buffer space of the previous
+// one. An error is the context's cause, [ErrClosed], or a [*PartitionError],
+// after which nothing more comes.
 func (p *Partition) Next(ctx context.Context) (*Batch, error) {
 	for {
 		if ctx.Err() != nil {
@@ -99,59 +108,61 @@ func (p *Partition) Next(ctx context.Context) (*Batch, error) {
 	}
 }
 
-// TryNext is Next without waiting. It returns false if there is nothing, also when nothing can come any more.
+// TryNext is Next without waiting. It returns false if there is no batch, also
+// after an error.
 func (p *Partition) TryNext() (*Batch, bool) {
 	b, _ := p.take()
 	return b, b != nil
 }
 
-func (p *Partition) take() (*Batch, error) {
-	f := p.fetcher
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if p.held > 0 {
-		held := p.held
-		p.held = 0
-		f.release(p, held)
-	}
-	if len(p.queue) == 0 {
-		return nil, p.err
-	}
-	b := p.queue[0]
-	p.queue[0] = nil
-	p.queue = p.queue[1:]
-	p.held = b.Bytes
-	p.taken = time.Now()
-	return b, nil
-}
-
-// Close ends reading, and drops what was read ahead. It may be called more than once, and while Next waits, which then returns [ErrClosed].
+// Close ends reading and drops the prefetched records. It may be called more
+// than once, and while Next waits, which then returns [ErrClosed].
 func (p *Partition) Close() {
 	p.fetcher.mu.Lock()
 	defer p.fetcher.mu.Unlock()
 	p.close()
 }
 
+// Abandon is Close for a partition that has stalled. It also breaks the
+// connections to its broker, so that the next fetch uses a new one.
+func (p *Partition) Abandon() {
+	p.fetcher.mu.Lock()
+	defer p.fetcher.mu.Unlock()
+	if b := p.fetcher.brokers[p.source()]; b != nil && p.err == nil {
+		b.cut(true)
+	}
+	p.close()
+}
+
 // A State is how a partition is doing.
 type State struct {
-	Next          int64     // to be asked for; -1 while it is being found
-	Whole         int64     // what is read from there on has no gap that is due to an offset out of range; 0 if none was
-	HighWatermark int64     // -1 before the first answer
-	End           int64     // HighWatermark, or where only committed records are read, the end of those before the first open transaction
-	LogStart      int64     // -1 before the first answer, and always with brokers before Kafka 0.11
-	Answered      time.Time // when a broker answered last without an error
-	Full          bool      // it waits for room
-	Bytes         int64     // read ahead, and handed out last
+	Next          int64     // offset to fetch; -1 while it is being found
+	HighWatermark int64     // -1 before the first response
+	End           int64     // HighWatermark, or with ReadCommitted the last stable offset
+	LogStart      int64     // -1 before the first response
+	Answered      time.Time // of the last response without an error
+	Full          bool      // it waits for buffer space
+	Throttled     bool      // it waits for a quota
+	Bytes         int64     // prefetched, or handed out last
 	Err           error     // why it cannot be read for now, or ever
 }
 
-// State returns it.
+// State returns the partition's state.
 func (p *Partition) State() State {
 	p.fetcher.mu.Lock()
 	defer p.fetcher.mu.Unlock()
-	err := p.trouble
-	if p.err != nil {
-		err = p.err
+	s := State{
+		Next: p.next.Offset, HighWatermark: p.highWatermark, End: p.readable, LogStart: p.logStart, Answered: p.answered,
+		Full: p.full, Bytes: p.bytes, Err: p.trouble,
 	}
-	return State{Next: p.next, Whole: p.whole, HighWatermark: p.highWatermark, End: p.readable, LogStart: p.logStart, Answered: p.answered, Full: p.place == full, Bytes: p.bytes, Err: err}
+	if p.err != nil {
+		s.Err = p.err
+	}
+	if p.session != nil && p.session.answered.After(s.Answered) { // its responses omit unchanged partitions
+		s.Answered = p.session.answered
+	}
+	if b := p.fetcher.brokers[p.source()]; b != nil {
+		s.Throttled = time.Now().Before(b.mutedUntil)
+	}
+	return s
 }

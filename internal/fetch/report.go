@@ -2,6 +2,7 @@ package fetch
 
 import (
 	"log/slog"
+	"time"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -16,6 +17,21 @@ type OutOfRangeReport struct {
 	Wanted     int64
 	Start, End int64 // of the log
 	Next       int64 // where reading goes on; -1 if it does not
+}
+
+// A Truncated says that the log no longer has the records from Diverged up to
+// Wanted, the offset to read.
+type Truncated struct {
+	Partition        strategy.TopicPartition
+	Wanted, Diverged int64
+	Next             int64 // where reading goes on; -1 if it does not
+}
+
+// A Throttled says that a broker delays the next fetch to enforce a quota.
+type Throttled struct {
+	Broker int32
+	Addr   string
+	For    time.Duration
 }
 
 // A Trouble says that a partition cannot be read for now, or with a nil Err that it can again. The first error is reported, and what ends a
@@ -40,6 +56,8 @@ type BrokerTrouble struct {
 }
 
 func (OutOfRangeReport) report() {}
+func (Truncated) report()        {}
+func (Throttled) report()        {}
 func (Trouble) report()          {}
 func (LeaderMoved) report()      {}
 func (BrokerTrouble) report()    {}
@@ -74,20 +92,13 @@ func (f *Fetcher) reporter() {
 	}
 }
 
-// log writes a report down. What is about partitions is for those to say aloud who know whose they are.
+// log logs a broker's failures. The caller logs the other reports.
 func log(l *slog.Logger, r Report) {
-	switch r := r.(type) {
-	case BrokerTrouble:
-		if r.Err == nil {
-			l.Info("broker can be read from again", "broker", r.Broker, "addr", r.Addr)
-		} else {
-			l.Warn("broker cannot be read from", "broker", r.Broker, "addr", r.Addr, "error", r.Err)
-		}
-	case LeaderMoved:
-		l.Debug("leader moved", "topic", r.Partition.Topic, "partition", r.Partition.Partition, "from", r.From, "to", r.To, "epoch", r.Epoch)
-	case Trouble:
-		l.Debug("partition can or cannot be read", "topic", r.Partition.Topic, "partition", r.Partition.Partition, "error", r.Err)
-	case OutOfRangeReport:
-		l.Debug("offset out of range", "topic", r.Partition.Topic, "partition", r.Partition.Partition, "wanted", r.Wanted, "start", r.Start, "end", r.End, "next", r.Next)
+	switch r, ok := r.(BrokerTrouble); {
+	case !ok:
+	case r.Err == nil:
+		l.Info("broker can be read from again", "broker", r.Broker, "addr", r.Addr)
+	default:
+		l.Warn("broker cannot be read from", "broker", r.Broker, "addr", r.Addr, "error", r.Err)
 	}
 }

@@ -1,178 +1,187 @@
 package fetch
 
 import (
+	"slices"
 	"time"
 
-	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// An ask is a partition in a request, as it was when that was made.
-type ask struct {
-	*Partition
-	offset int64
-	bytes  int32 // the most to bring
-	slow   bool  // what is read ahead is not taken
+const (
+	firstWithTopicIDs = 13 // version of Fetch
+	// bridgeRounds is how many of the bridge's polls take as long as MaxWait.
+	bridgeRounds = 25
+	// expected is how many bytes a partition with a backlog is taken to bring at
+	// least. It keeps requests from naming far more partitions than fit.
+	expected = 16 << 10
+)
+
+// A round is a fetch request and the partitions in it.
+type round struct {
+	request *kmsg.FetchRequest
+	wait    time.Duration
+	asks    []*ask       // named in the request, in order
+	index   map[key]*ask // all that the response may name
 }
 
-// slowness is how long batches wait for somebody to take them before the partition counts as slow.
-const slowness = time.Second
+// fetch sends one fetch request and handles the response.
+func (l *lane) fetch() bool {
+	f := l.broker.fetcher
+	f.mu.Lock()
+	l.queue = slices.DeleteFunc(l.queue, func(t ticket) bool { return !t.valid() })
+	work := len(l.queue) > 0 || l.session != nil && len(l.session.asks) > 0
+	muted := time.Until(l.broker.mutedUntil)
+	f.mu.Unlock()
+	switch {
+	case !work:
+		return false
+	case muted > 0:
+		return f.sleep(muted)
+	}
+	if err := l.connect(); err != nil {
+		l.failed(l.drain(), err)
+		return true
+	}
+	r := l.collect()
+	if r == nil {
+		return true
+	}
+	began := time.Now()
+	response, err := do[*kmsg.FetchResponse](l, r.request, r.wait)
+	if err != nil {
+		l.failed(ticketsOf(r.asks), err)
+		return true
+	}
+	news := l.answered(r, response)
+	l.conn.Release()
+	// A broker that ignores the wait, or keeps refusing the session, must not
+	// make the lane spin.
+	if left := r.wait - time.Since(began); news || left < r.wait/2 {
+		l.early = 0
+	} else if l.early++; l.early > 2 {
+		return f.sleep(min(left, f.cfg.Backoff))
+	}
+	return true
+}
 
-// steady is how many bytes an answer brings of a partition that is worth a lane.
-const steady = 64 << 10
+// drain empties the queue.
+func (l *lane) drain() []ticket {
+	l.broker.fetcher.mu.Lock()
+	defer l.broker.fetcher.mu.Unlock()
+	queue := l.queue
+	l.queue = nil
+	return queue
+}
 
-// collect makes a request for what is ready. It is nil if there is nothing, or if it is left for another lane to take. A pause has to be
-// waited for first.
-func (l *lane) collect(now time.Time) (request *sarama.FetchRequest, pause time.Duration) {
-	b := l.broker
-	f := b.fetcher
+func ticketsOf(asks []*ask) []ticket {
+	list := make([]ticket, len(asks))
+	for i, a := range asks {
+		list[i] = a.ticket
+	}
+	return list
+}
+
+// collect builds the next request, or returns nil if it would be empty.
+func (l *lane) collect() *round {
+	f := l.broker.fetcher
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if pause := b.muted.Sub(now); pause > 0 {
-		return nil, pause
+	r := &round{request: l.newRequest()}
+	list := l.take(r.request.MaxBytes)
+	if s := l.session; s != nil {
+		list = s.prepare(list, r.request.Version)
 	}
-	if l.parked = l.barren && l.another(now); l.parked {
-		l.free = true
-		return nil, 0
+	if slices.ContainsFunc(list, lacksID) || l.session != nil && !l.session.byID {
+		r.request.Version = min(r.request.Version, firstWithTopicIDs-1)
 	}
-	l.barren = false
-	l.asked = l.take(now)
-	if !l.flying() {
-		l.free = true
-		return nil, 0
+	for _, t := range list {
+		l.addTo(r, t.Partition)
 	}
-	wait := l.wait(now)
-	l.until = now.Add(wait)
-	if len(b.ready) > 0 {
-		b.rouse(true)
+	if s := l.session; s != nil {
+		s.update(r.request, r.asks)
+		r.index = s.asks
+	} else {
+		r.index = make(map[key]*ask, len(r.asks))
+		for _, a := range r.asks {
+			r.index[a.key] = a
+		}
 	}
-	return l.request(now, wait), 0
+	if l.inFlight = len(r.index) > 0; !l.inFlight {
+		return nil
+	}
+	// Only the bridge shortens the wait. A partition with a backlog may be in
+	// tiered storage, and Kafka 3.6 and 3.7 cancel a remote read when it is over.
+	if r.wait = f.cfg.MaxWait; l == l.broker.bridge {
+		r.wait = min(r.wait, max(r.wait/bridgeRounds, time.Duration(1+len(list)/10)*time.Millisecond))
+	}
+	r.request.MaxWaitMillis = int32(r.wait.Milliseconds())
+	return r
 }
 
-// another says whether one of the lanes before this one will soon be there.
-func (l *lane) another(now time.Time) bool {
-	for _, o := range l.broker.lanes {
-		if o == l {
-			break
-		}
-		if in := o.until.Sub(now); o.flying() && in > -parking && (o.busy || in < parking) {
-			return true
-		}
-	}
-	return false
-}
+func lacksID(t ticket) bool { return t.topicID == topicID{} }
 
-// take takes what is ready. If records flow from several partitions and no other lane is at work, it leaves half of them for another
-// one, so that the broker has something to do while answers are decoded.
-func (l *lane) take(now time.Time) []ask {
-	b := l.broker
-	leave := l.half()
-	room, rich := maxAsked, max(1, int(b.fetcher.cfg.MaxBytes/b.fetcher.cfg.PartitionBytes))
-	var asked []ask
-	var rest, strays []*Partition
-	for _, p := range b.ready {
-		switch {
-		case p.place != eligible: // closed meanwhile
-		case p.source(now) != b.node:
-			strays = append(strays, p)
-		case len(asked) >= room, len(asked) > 0 && (p.limit > 0) != (asked[0].limit > 0), p.limit > 0 && len(asked) >= p.limit:
-			rest = append(rest, p)
-		case p.hot && leave > 0:
-			leave--
-			rest = append(rest, p)
-		case p.hot && rich == 0: // those before it may use MaxBytes up
-			rest = append(rest, p)
-		default:
-			if p.limit > 0 {
-				room = min(room, p.limit)
-			}
-			if p.hot {
-				rich--
-			}
-			p.place = flying
-			asked = append(asked, ask{Partition: p, offset: p.next, slow: len(p.queue) > 0 && now.Sub(p.taken) > slowness})
-		}
-	}
-	b.ready = rest
-	for _, p := range strays {
-		b.fetcher.route(p)
-	}
-	return asked
-}
-
-// half is how many partitions to leave for another lane.
-func (l *lane) half() int {
-	b := l.broker
-	for _, o := range b.lanes {
-		if o != l && !o.free {
-			return 0
-		}
-	}
-	hot := 0
-	for _, p := range b.ready {
-		if p.place == eligible && p.hot && p.limit == 0 {
-			hot++
-		}
-	}
-	return hot / 2
-}
-
-// wait is how long the broker is to wait for records: until a little before the first lane's answer is due, so that this can take all
-// partitions that have none; and not for long if there is no other lane for what becomes ready meanwhile.
-func (l *lane) wait(now time.Time) time.Duration {
-	b := l.broker
-	if l.asked[0].limit > 0 {
-		return 0 // it is asked alone, and others may have to be
-	}
-	wait := b.fetcher.cfg.MaxWait
-	spare := maxLanes - len(b.lanes)
-	before := true
-	for _, o := range b.lanes {
-		switch {
-		case o == l:
-			before = false
-		case o.free:
-			spare++
-		case before && o.flying() && o.until.After(now):
-			wait = min(wait, max(o.until.Sub(now)-handOver, handOver))
-		}
-	}
-	if spare == 0 {
-		wait = min(wait, parking)
-	}
-	return wait
-}
-
-// request asks for records, and does not ask for more than there is room for. There are no fetch sessions, as partitions come and go with
-// each request. Sarama keeps the partitions in a map, so their order is another one each time.
-func (l *lane) request(now time.Time, wait time.Duration) *sarama.FetchRequest {
-	b := l.broker
-	f := b.fetcher
-	free := f.cfg.Buffer - f.buffered
-	r := &sarama.FetchRequest{
-		Version: f.version, MaxWaitTime: int32(wait.Milliseconds()), MinBytes: f.cfg.MinBytes, SessionEpoch: -1, RackID: f.cfg.Rack,
-		MaxBytes: int32(min(int64(f.cfg.MaxBytes), max(free/int64(max(1, f.lanes)), little))),
+// newRequest returns a request without partitions and without a session.
+func (l *lane) newRequest() *kmsg.FetchRequest {
+	f := l.broker.fetcher
+	r := kmsg.NewPtrFetchRequest()
+	r.Version, r.MinBytes, r.MaxBytes, r.SessionEpoch = l.conn.Version(kmsg.Fetch), f.cfg.MinBytes, f.maxBytes(), -1
+	if l == l.broker.backlog && r.MinBytes == 1 {
+		r.MinBytes = 0 // respond at once, except for a remote read
 	}
 	if f.cfg.ReadCommitted {
-		r.Isolation = sarama.ReadCommitted
+		r.IsolationLevel = 1
 	}
-	for i := range l.asked {
-		a := &l.asked[i]
-		a.bytes = max(f.cfg.PartitionBytes, a.size)
-		if free <= 0 {
-			a.bytes = max(min(a.bytes, little), a.size)
-		}
-		if a.single {
-			a.bytes = 1
-		}
-		r.MaxBytes = max(r.MaxBytes, a.size)
-		epoch := a.epoch
-		if b.node != a.leader {
-			epoch = -1 // a replica may know another one
-		}
-		if now.Before(a.shy) {
-			r.RackID = ""
-		}
-		r.AddBlock(a.at.Topic, a.at.Partition, a.offset, a.bytes, epoch)
+	if !time.Now().Before(l.broker.noRackUntil) {
+		r.Rack = f.cfg.Rack
 	}
 	return r
+}
+
+// take takes the partitions for the next request from the queue, in order. Only
+// the first one that has records is sure to get some.
+func (l *lane) take(maxBytes int32) []ticket {
+	f := l.broker.fetcher
+	most := len(l.queue)
+	if l == l.broker.backlog {
+		most = max(8, int(maxBytes/expected))
+	}
+	var list []ticket
+	for len(l.queue) > 0 && len(list) < most {
+		switch t := l.queue[0]; {
+		case !t.valid():
+		case !f.hasRoom(t.Partition):
+			f.route(t.Partition)
+		case len(list) > 0 && (t.alone || list[0].alone):
+			return list
+		default:
+			list = append(list, t)
+		}
+		l.queue = l.queue[1:]
+	}
+	return list
+}
+
+// addTo appends a partition to a request.
+func (l *lane) addTo(r *round, p *Partition) {
+	if l.session != nil {
+		p.turn++ // takes it over from the bridge
+	}
+	a := &ask{
+		ticket: ticket{p, p.turn}, key: key{topic: p.at.Topic, partition: p.at.Partition},
+		offset: p.next.Offset, epoch: p.leaderEpoch, limit: max(p.fetcher.cfg.PartitionBytes, p.needs),
+	}
+	if r.request.Version >= firstWithTopicIDs {
+		a.key.topic, a.key.id = "", p.topicID
+	}
+	r.asks = append(r.asks, a)
+	r.request.MaxBytes = max(r.request.MaxBytes, p.needs)
+	topics := r.request.Topics
+	if n := len(topics); n == 0 || topics[n-1].Topic != p.at.Topic || topics[n-1].TopicID != p.topicID {
+		topics = append(topics, kmsg.FetchRequestTopic{Topic: p.at.Topic, TopicID: p.topicID})
+		l.conn.CountFetch(p.at.Topic)
+	}
+	wire := kmsg.NewFetchRequestTopicPartition()
+	wire.Partition, wire.FetchOffset, wire.CurrentLeaderEpoch, wire.PartitionMaxBytes = p.at.Partition, a.offset, a.epoch, a.limit
+	topics[len(topics)-1].Partitions = append(topics[len(topics)-1].Partitions, wire)
+	r.request.Topics = topics
 }

@@ -1,148 +1,135 @@
 package fetch
 
-import "time"
+import (
+	"errors"
+	"time"
 
-// A place is where a partition is.
-type place uint8
-
-const (
-	finding  place = iota // its leader or position is being found
-	eligible              // to be part of the next request to its broker
-	flying                // in a request
-	waiting               // for some time after an error
-	full                  // for room
-	ended
+	"github.com/IBM/sarama"
 )
 
-// replicaLease is how long a closer replica is read from before the leader is asked for one again.
-const replicaLease = 5 * time.Minute
+// patience is how many failures in a row make a doubtful response credible.
+const patience = 8
 
-// All methods here are called with the fetcher's mutex held.
-
-// route sends a partition to where it has to go next: to have its leader found, or its position, or into a request, if there is room for
-// what comes.
+// route starts the partition's next turn: it waits for metadata or buffer
+// space, or joins a lane.
 func (f *Fetcher) route(p *Partition) {
 	if p.err != nil {
 		return
 	}
-	now := time.Now()
-	if p.leader == nobody {
-		l, known := f.leaders[p.at]
-		if !known || now.Sub(l.since) > leaderAge {
-			p.place = finding
-			f.lost[p] = true
-			signal(f.find)
-			return
-		}
-		f.lead(p, l)
+	var to *lane
+	switch {
+	case p.leader == nobody:
+	case p.next.Offset == unknown || p.outOfRange || p.unchecked():
+		to = f.broker(p.leader).offsets
+	case !f.hasRoom(p):
+	case p.caughtUp:
+		to = f.broker(p.source()).poll
+	default:
+		to = f.broker(p.source()).backlog
 	}
-	if p.next == unknown {
-		p.place = finding
-		f.broker(p.leader).locate(p)
-		return
+	p.move(to)
+	switch {
+	case to != nil:
+		to.add(p)
+	case p.leader == nobody:
+		f.lost[p] = true
+		signal(f.find)
+	default:
+		f.awaitRoom(p)
 	}
-	if p.bytes > 0 && (p.bytes >= f.cfg.PartitionBuffer || f.buffered >= f.cfg.Buffer) {
-		if p.bytes < f.cfg.PartitionBuffer && !p.starved {
-			p.starved = true
-			f.starved = append(f.starved, p)
-		}
-		p.place = full
-		return
-	}
-	p.place = eligible
-	f.broker(p.source(now)).add(p)
 }
 
-// lead gives a partition its leader.
-func (f *Fetcher) lead(p *Partition, l leader) {
-	if p.last != nobody && p.last != l.node {
-		f.report(LeaderMoved{Partition: p.at, From: p.last, To: l.node, Epoch: l.epoch})
+// move ends the partition's turn. It leaves its session, unless it stays in
+// that lane.
+func (p *Partition) move(to *lane) {
+	p.turn++
+	p.full = false
+	if to == nil || to.session == nil {
+		p.caughtUp = false
 	}
-	p.leader, p.last, p.epoch = l.node, l.node, l.epoch
+	if p.session != nil && (to == nil || to.session != p.session) {
+		p.session.remove(p)
+	}
 }
 
-// source is the broker to ask.
-func (p *Partition) source(now time.Time) int32 {
-	if p.replica != nobody && now.Before(p.until) {
+// source returns the broker to fetch from.
+func (p *Partition) source() int32 {
+	if p.replica != nobody {
 		return p.replica
 	}
-	p.replica = nobody
 	return p.leader
 }
 
-// release gives buffer space back, and has those go on who waited for it.
-func (f *Fetcher) release(p *Partition, bytes int64) {
-	p.bytes -= bytes
-	f.buffered -= bytes
-	if p.place == full {
-		f.route(p)
-	}
-	if f.buffered < f.cfg.Buffer && len(f.starved) > 0 {
-		starved := f.starved
-		f.starved = nil
-		for _, q := range starved {
-			q.starved = false
-			if q.place == full {
-				f.route(q)
-			}
-		}
-	}
+// setback reports a transient error, and routes the partition after a backoff.
+func (f *Fetcher) setback(p *Partition, err error) {
+	p.troubled(err)
+	f.retry(p)
 }
 
-// retry has a partition go on when its backoff is over.
+// retry counts a failure, and routes the partition after a backoff.
 func (f *Fetcher) retry(p *Partition) {
-	if p.err != nil {
-		return
-	}
-	d := f.cfg.Backoff
-	for i := 2; i < p.failures && d < f.cfg.MaxBackoff; i++ {
-		d *= 2
-	}
-	p.place = waiting
-	p.backoff = time.AfterFunc(min(d, f.cfg.MaxBackoff), func() {
+	p.failures++
+	p.move(nil)
+	turn := p.turn
+	time.AfterFunc(min(f.cfg.Backoff<<min(max(p.failures-2, 0), 10), f.cfg.MaxBackoff), func() {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		if p.place == waiting {
+		if p.turn == turn {
 			f.route(p)
 		}
 	})
 }
 
-// troubled notes an error that time may mend, and has it reported if it is news.
+// again routes the partition after an error. The first failure is retried at
+// once and not reported, because leaders move routinely.
+func (f *Fetcher) again(p *Partition, err error) {
+	if p.failures > 0 {
+		f.setback(p, err)
+		return
+	}
+	p.failures = 1
+	f.route(p)
+}
+
+// relead looks up the partition's leader after an error.
+func (f *Fetcher) relead(p *Partition, err error) {
+	p.leader, p.replica = nobody, nobody
+	if errors.Is(err, sarama.ErrTopicAuthorizationFailed) {
+		f.setback(p, ErrUnauthorized)
+		return
+	}
+	f.again(p, err)
+}
+
+// troubled notes a transient error, and reports the first one.
 func (p *Partition) troubled(err error) {
-	if p.trouble == nil {
+	// A missing topic is always news, because the caller then checks whether it
+	// was deleted.
+	if p.trouble == nil || errors.Is(err, ErrMissing) && !errors.Is(p.trouble, ErrMissing) {
 		p.fetcher.report(Trouble{Partition: p.at, Err: err})
 	}
 	p.trouble = err
 }
 
-// mended notes that the partition was read.
-func (p *Partition) mended() {
-	p.failures = 0
+// recovered notes a successful fetch.
+func (p *Partition) recovered() {
+	p.failures, p.missed, p.needs, p.alone = 0, 0, 0, false
 	if p.trouble != nil {
 		p.trouble = nil
 		p.fetcher.report(Trouble{Partition: p.at})
 	}
 }
 
-// fail ends a partition for a reason. What was read can still be taken.
+// fail ends the partition. Its queued records can still be taken.
 func (p *Partition) fail(offset int64, reason error) {
-	if p.err != nil {
-		return
-	}
 	err := &PartitionError{Offset: offset, Err: reason}
 	p.fetcher.report(Trouble{Partition: p.at, Err: err})
 	p.end(err)
 }
 
-// close ends a partition and drops what was read.
 func (p *Partition) close() {
-	f := p.fetcher
 	p.end(ErrClosed)
-	p.err = ErrClosed
-	p.queue = nil
-	p.held = 0
-	f.release(p, p.bytes)
+	p.drop()
 }
 
 func (p *Partition) end(err error) {
@@ -151,35 +138,7 @@ func (p *Partition) end(err error) {
 		delete(f.parts, p.at)
 	}
 	delete(f.lost, p)
-	if p.backoff != nil {
-		p.backoff.Stop()
-	}
-	p.place, p.err = ended, err
+	p.move(nil)
+	p.err = err
 	signal(p.wake)
-}
-
-// forget has a partition's leader found anew. What was believed about it is wrong, unless somebody else has found out better already.
-func (f *Fetcher) forget(p *Partition) {
-	if l, known := f.leaders[p.at]; known && l.node == p.leader && l.epoch == p.epoch {
-		delete(f.leaders, p.at)
-	}
-	p.leader = nobody
-}
-
-// relead has a partition's leader found anew, at once if this is the first failure: it may have moved.
-func (f *Fetcher) relead(p *Partition, err error) {
-	f.forget(p)
-	if p.failures == 0 && p.err == nil {
-		p.failures = 1
-		f.route(p)
-		return
-	}
-	f.setback(p, err)
-}
-
-// setback has a partition go on after a while.
-func (f *Fetcher) setback(p *Partition, err error) {
-	p.failures++
-	p.troubled(err)
-	f.retry(p)
 }

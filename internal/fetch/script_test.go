@@ -41,7 +41,7 @@ func (s *script) control(r kmsg.Request) (kmsg.Response, error, bool) {
 	quiet := true
 	for _, topic := range request.Topics {
 		rt := kmsg.NewFetchResponseTopic()
-		rt.Topic = topic.Topic
+		rt.Topic, rt.TopicID = topic.Topic, topic.TopicID
 		for _, p := range topic.Partitions {
 			rp := kmsg.NewFetchResponseTopicPartition()
 			rp.Partition, rp.HighWatermark, rp.LastStableOffset, rp.LogStartOffset, rp.RecordBatches = p.Partition, 1000, 1000, 0, []byte{}

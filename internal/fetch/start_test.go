@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/conn"
 	"github.com/assignkit/assignkit/internal/embedded"
 	"github.com/assignkit/assignkit/internal/embedded/embeddedtest"
 	"github.com/assignkit/assignkit/internal/fetch"
@@ -36,7 +37,7 @@ func TestStarts(t *testing.T) {
 			s := embeddedFetcher(t, c, fetch.Config{})
 			p := s.open("orders", 0, test.start)
 			embeddedtest.Eventually(t, "the start is known", func() bool { _, known := p.Start(); return known })
-			if first, _ := p.Start(); first != test.first {
+			if first, _ := p.Start(); first.Offset != test.first {
 				t.Errorf("it starts at %d, wanted %d", first, test.first)
 			}
 			embeddedtest.Produce(t, c, "orders", 0, 1)
@@ -49,12 +50,12 @@ func TestOpenRefuses(t *testing.T) {
 	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 2})
 	s := embeddedFetcher(t, c, fetch.Config{})
 	for _, start := range []callbacks.Start{{}, {From: callbacks.FromOffset, Offset: -1}, {From: callbacks.FromTimestamp}, {From: 99}} {
-		if _, err := s.Open(at("orders", 0), start); err == nil {
+		if _, err := s.Open(at("orders", 0), start, -1); err == nil {
 			t.Errorf("a start from %+v", start)
 		}
 	}
 	p := s.open("orders", 0, earliest)
-	if _, err := s.Open(at("orders", 0), earliest); !errors.Is(err, fetch.ErrOpen) {
+	if _, err := s.Open(at("orders", 0), earliest, -1); !errors.Is(err, fetch.ErrOpen) {
 		t.Errorf("opened twice: %v", err)
 	}
 	p.Close()
@@ -67,20 +68,17 @@ func TestOpenRefuses(t *testing.T) {
 	if _, err := again.Next(t.Context()); !errors.Is(err, fetch.ErrClosed) {
 		t.Errorf("reading when the fetcher is closed: %v", err)
 	}
-	if _, err := s.Open(at("orders", 1), earliest); !errors.Is(err, fetch.ErrClosed) {
+	if _, err := s.Open(at("orders", 1), earliest, -1); !errors.Is(err, fetch.ErrClosed) {
 		t.Errorf("opening when the fetcher is closed: %v", err)
 	}
 	s.Close()
 }
 
 func TestNewRefuses(t *testing.T) {
-	client, err := sarama.NewClient(cluster(t, 1).Addrs(), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
+	conf, brokers := sarama.NewConfig(), conn.NewDirectory(nil)
 	for _, cfg := range []fetch.Config{
-		{}, {Client: client, OutOfRange: 7}, {Client: client, MinBytes: -1}, {Client: client, MaxWait: -1}, {Client: client, Buffer: -1},
+		{}, {Sarama: conf, Brokers: brokers, OutOfRange: 7}, {Sarama: conf, Brokers: brokers, MinBytes: -1},
+		{Sarama: conf, Brokers: brokers, MaxWait: -1}, {Sarama: conf, Brokers: brokers, Buffer: -1},
 	} {
 		if _, err := fetch.New(cfg); err == nil {
 			t.Errorf("a fetcher with %+v", cfg)
@@ -136,11 +134,11 @@ func TestOutOfRange(t *testing.T) {
 				}
 				return
 			}
+			if b := next(t, p); b.Len() != 0 || b.Next != test.next || b.Rewind != (test.next < test.wanted) {
+				t.Errorf("the reset comes as %+v", b)
+			}
 			embeddedtest.Produce(t, c, "orders", 0, 1)
 			wantOffsets(t, offsets(t, p, int(11-test.next)), test.next, 11)
-			if first, known := p.Start(); !known || first != test.next {
-				t.Errorf("it starts at %d", first)
-			}
 		})
 	}
 }

@@ -36,13 +36,13 @@ type Offset struct {
 // some partitions for their topics' sake, the error is a [*Refusal], and what is committed of the others is returned as well. Offsets in
 // transactions that are not finished are waited for. One call asks at a time; others wait.
 func (l *Lanes) Committed(ctx context.Context, parts []strategy.TopicPartition) (map[strategy.TopicPartition]Offset, error) {
-	return l.committed(ctx, &l.offsets, parts)
+	return l.committed(ctx, l.offsets, parts)
 }
 
 // CommittedSoFar is Committed for who only wants to know how far the group is: transactions that are not finished do not count yet and are not
 // waited for. It has a connection of its own, so that nobody who is to begin reading waits for it.
 func (l *Lanes) CommittedSoFar(ctx context.Context, parts []strategy.TopicPartition) (map[strategy.TopicPartition]Offset, error) {
-	return l.committed(ctx, &l.lags, parts)
+	return l.committed(ctx, l.lags, parts)
 }
 
 func (l *Lanes) committed(ctx context.Context, f *fetcher, parts []strategy.TopicPartition) (map[strategy.TopicPartition]Offset, error) {
@@ -103,10 +103,15 @@ func advise(err error, group string) error {
 
 // A fetcher has the connection over which committed offsets come.
 type fetcher struct {
-	lanes  *Lanes
-	stable bool          // transactions that are not finished are waited for
-	turn   chan struct{} // has one in it while somebody uses what follows
-	conn   *conn.Conn    // to the coordinator, or nil
+	lanes   *Lanes
+	stable  bool          // transactions that are not finished are waited for
+	turn    chan struct{} // has one in it while somebody uses what follows
+	conn    *conn.Conn    // to the coordinator, or nil
+	timeout *conn.Timeout
+}
+
+func newFetcher(l *Lanes, stable bool) *fetcher {
+	return &fetcher{lanes: l, stable: stable, turn: make(chan struct{}, 1), timeout: l.newTimeout()}
 }
 
 // ask asks once; twice if the connection was closed since the last time, as idle ones are, or says nothing for a while, as it does when what
@@ -140,6 +145,9 @@ func (f *fetcher) ask(ctx context.Context, parts []strategy.TopicPartition) (map
 	return found, err
 }
 
+// patience is how long a connection that was idle may take to answer.
+const patience = time.Second
+
 // errSilent is why a connection that was there already is given up.
 var errSilent = errors.New("no answer")
 
@@ -162,10 +170,9 @@ func (f *fetcher) request(ctx context.Context, parts []strategy.TopicPartition) 
 	for _, p := range parts {
 		byTopic[p.Topic] = append(byTopic[p.Topic], p.Partition)
 	}
-	request := sarama.NewOffsetFetchRequest(f.lanes.cfg.Client.Config().Version, f.lanes.cfg.Group, byTopic)
+	request := sarama.NewOffsetFetchRequest(f.lanes.cfg.Sarama.Version, f.lanes.cfg.Group, byTopic)
 	request.RequireStable = f.stable && request.Version >= 7
-	stop := context.AfterFunc(ctx, f.conn.Cut)
-	resp, err := conn.Do(f.conn, func(b *sarama.Broker) (*sarama.OffsetFetchResponse, error) {
+	resp, err := call(ctx, f.conn, f.timeout, func(b *sarama.Broker) (*sarama.OffsetFetchResponse, error) {
 		resp, err := b.FetchOffset(request)
 		if err != nil && request.RequireStable && request.Version < 7 {
 			// Sarama has lowered the version to what the broker knows, and has not sent it, as that lacks the flag.
@@ -174,9 +181,6 @@ func (f *fetcher) request(ctx context.Context, parts []strategy.TopicPartition) 
 		}
 		return resp, err
 	})
-	if !stop() {
-		err = context.Cause(ctx)
-	}
 	if err != nil {
 		err = fmt.Errorf("broker %s: %w", f.conn.Addr(), conn.Explain(err))
 		f.drop()
@@ -197,7 +201,7 @@ func (f *fetcher) connect(ctx context.Context) error {
 	if who.Code != wire.None {
 		return fmt.Errorf("finding the coordinator: %w", sarama.KError(who.Code))
 	}
-	f.conn, err = f.lanes.dial(ctx, who.Node, f.lanes.cfg.Request)
+	f.conn, err = f.lanes.dial(ctx, who.Node, f.timeout, f.lanes.cfg.Request)
 	return err
 }
 

@@ -25,7 +25,7 @@ func exchange(b *sarama.Broker, cfg *Config, request wire.Request) (wire.Reply, 
 }
 
 func dispatch(b *sarama.Broker, cfg *Config, request wire.Request) (wire.Reply, error) {
-	version := cfg.Client.Config().Version
+	version := cfg.Sarama.Version
 	switch r := request.(type) {
 	case wire.Join:
 		return join(b, version, &r)

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"sync"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -14,129 +12,76 @@ import (
 	"github.com/assignkit/assignkit/internal/membership/wire"
 )
 
-// patience is how long a broker may say nothing before another one is asked as well: one whose machine is gone does not even refuse.
-const patience = time.Second
+func (l *Lanes) newTimeout() *conn.Timeout {
+	return &conn.Timeout{Min: firstTimeout, Max: l.cfg.Request}
+}
 
-// dial connects to a node that an answer or the client has named.
-func (l *Lanes) dial(ctx context.Context, node int32, readTimeout time.Duration) (*conn.Conn, error) {
-	l.mu.Lock()
-	addr := l.addrs[node]
-	l.mu.Unlock()
-	if addr == "" {
-		for _, b := range l.cfg.Client.Brokers() {
-			if b.ID() == node {
-				addr = b.Addr()
-			}
-		}
-	}
+// dial connects to a coordinator.
+func (l *Lanes) dial(ctx context.Context, node int32, timeout *conn.Timeout, readTimeout time.Duration) (*conn.Conn, error) {
+	addr := l.Addr(node)
 	if addr == "" {
 		return nil, fmt.Errorf("lanes: the address of broker %d is not known", node)
 	}
-	return l.open(ctx, addr, readTimeout)
+	c, err := l.open(ctx, addr, timeout.Get(), readTimeout)
+	if err != nil {
+		timeout.Observe(0, err)
+	}
+	return c, err
 }
 
-// open connects to an address. That takes no longer than a request, however long answers may take later.
-func (l *Lanes) open(ctx context.Context, addr string, readTimeout time.Duration) (*conn.Conn, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, l.cfg.Request, fmt.Errorf("no answer within %v", l.cfg.Request))
+// open connects to an address. The login takes no longer than a request,
+// however long responses may take later.
+func (l *Lanes) open(ctx context.Context, addr string, firstByte, readTimeout time.Duration) (*conn.Conn, error) {
+	limit := l.cfg.Sarama.Net.DialTimeout + l.cfg.Request
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, conn.Silence(limit))
 	defer cancel()
-	c, err := conn.Open(ctx, l.cfg.Client.Config(), addr, readTimeout)
+	c, err := conn.Open(ctx, l.cfg.Sarama, addr, firstByte, readTimeout)
 	if err != nil {
-		return nil, conn.ExplainOpen(err, l.cfg.Client.Config())
+		return nil, conn.ExplainOpen(err, l.cfg.Sarama)
 	}
 	return c, nil
 }
 
-// find asks brokers who coordinates the group until one answers: the next one when one fails, or has nothing to say for a while. Each time
-// another one is asked first.
-func (l *Lanes) find(ctx context.Context) (wire.FindCoordinatorReply, error) {
-	type answer struct {
-		reply wire.FindCoordinatorReply
-		err   error
-	}
-	addrs := l.brokers()
-	answers := make(chan answer, len(addrs))
-	ctx, cancel := context.WithCancel(ctx)
-	var asking sync.WaitGroup
-	defer asking.Wait()
-	defer cancel()
-	errs := []error{errNobody}
-	for asked := 0; len(errs) <= len(addrs); {
-		var impatient <-chan time.Time
-		if asked < len(addrs) {
-			addr := addrs[asked]
-			asking.Go(func() {
-				reply, err := l.findAt(ctx, addr)
-				answers <- answer{reply, err}
-			})
-			asked++
-			impatient = time.After(patience)
-		}
-		select {
-		case a := <-answers:
-			if a.err == nil {
-				return a.reply, nil
-			}
-			errs = append(errs, a.err)
-		case <-impatient:
-		}
-	}
-	return wire.FindCoordinatorReply{}, errors.Join(errs...)
+// call sends a request that the coordinator answers without waiting for members.
+func call[T any](ctx context.Context, c *conn.Conn, timeout *conn.Timeout, send func(*sarama.Broker) (T, error)) (T, error) {
+	began := time.Now()
+	answer, err := conn.Call(ctx, c, timeout.Get(), send)
+	timeout.Observe(time.Since(began), err)
+	return answer, err
 }
 
 // errNobody heads the list of what each broker did instead of answering.
 var errNobody = fmt.Errorf("nobody says who coordinates the group: %w", sarama.ErrOutOfBrokers)
 
-func (l *Lanes) findAt(ctx context.Context, addr string) (wire.FindCoordinatorReply, error) {
-	none := wire.FindCoordinatorReply{Node: -1}
-	c, err := l.open(ctx, addr, l.cfg.Request)
-	if err != nil {
-		return none, err
-	}
-	defer c.Close()
-	defer context.AfterFunc(ctx, c.Cut)()
-	resp, err := conn.Do(c, func(b *sarama.Broker) (*sarama.FindCoordinatorResponse, error) {
-		return b.FindCoordinator(&sarama.FindCoordinatorRequest{Version: 3, CoordinatorKey: l.cfg.Group, CoordinatorType: sarama.CoordinatorGroup})
-	})
-	if err != nil {
-		return none, fmt.Errorf("asking broker %s for the coordinator: %w", addr, conn.Explain(err))
-	}
-	if resp.Err != sarama.ErrNoError {
+// find asks brokers who coordinates the group, until one answers.
+func (l *Lanes) find(ctx context.Context) (wire.FindCoordinatorReply, error) {
+	hedger := &conn.Hedger[*conn.Conn]{Open: func(ctx context.Context, addr string) (*conn.Conn, error) {
+		return l.open(ctx, addr, l.cfg.Request, l.cfg.Request)
+	}}
+	defer hedger.Close()
+	resp, err := conn.Hedge(ctx, hedger, l.cfg.Brokers.Addrs(), l.findAt)
+	switch {
+	case err != nil:
+		return wire.FindCoordinatorReply{}, errors.Join(errNobody, err)
+	case resp.Err != sarama.ErrNoError:
 		return wire.FindCoordinatorReply{Code: wire.Code(resp.Err), Node: -1}, nil
-	}
-	if resp.Coordinator == nil || resp.Coordinator.ID() < 0 {
+	case resp.Coordinator == nil || resp.Coordinator.ID() < 0:
 		return wire.FindCoordinatorReply{Code: wire.CoordinatorNotAvailable, Node: -1}, nil
 	}
-	node := resp.Coordinator.ID()
+	node, addr := resp.Coordinator.ID(), resp.Coordinator.Addr()
+	l.cfg.Brokers.Set(node, addr)
 	l.mu.Lock()
-	l.addrs[node] = resp.Coordinator.Addr()
-	l.mu.Unlock()
+	defer l.mu.Unlock()
+	l.addrs[node] = addr
 	return wire.FindCoordinatorReply{Node: node}, nil
 }
 
-// brokers returns all addresses at which a broker may be, in the order in which to ask them. The client forgets brokers that do not
-// answer it; they may be back.
-func (l *Lanes) brokers() []string {
-	var addrs []string
-	for _, b := range l.cfg.Client.Brokers() {
-		addrs = append(addrs, b.Addr())
+func (l *Lanes) findAt(ctx context.Context, c *conn.Conn) (*sarama.FindCoordinatorResponse, error) {
+	resp, err := conn.Call(ctx, c, l.cfg.Request, func(b *sarama.Broker) (*sarama.FindCoordinatorResponse, error) {
+		return b.FindCoordinator(&sarama.FindCoordinatorRequest{Version: 3, CoordinatorKey: l.cfg.Group, CoordinatorType: sarama.CoordinatorGroup})
+	})
+	if err != nil {
+		return nil, fmt.Errorf("asking broker %s for the coordinator: %w", c.Addr(), conn.Explain(err))
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if len(addrs) > 0 {
-		l.known = slices.Clone(addrs)
-	} else {
-		addrs = append(addrs, l.known...)
-	}
-	for _, addr := range l.addrs {
-		addrs = append(addrs, addr)
-	}
-	addrs = append(addrs, l.cfg.Seeds...)
-	slices.Sort(addrs)
-	addrs = slices.Compact(addrs)
-	if len(addrs) == 0 {
-		return nil
-	}
-	first := l.turn % len(addrs)
-	l.turn++
-	return slices.Concat(addrs[first:], addrs[:first])
+	return resp, nil
 }

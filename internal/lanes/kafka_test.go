@@ -14,6 +14,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/internal/conn"
 	"github.com/assignkit/assignkit/internal/embedded/embeddedtest"
 	"github.com/assignkit/assignkit/internal/kafkatest"
 	"github.com/assignkit/assignkit/internal/lanes"
@@ -72,7 +73,7 @@ func TestKafka(t *testing.T) {
 	t.Run("TLS on plaintext", func(t *testing.T) {
 		conf := kafkaConfig()
 		conf.Net.TLS.Enable, conf.Net.TLS.Config = true, &tls.Config{ServerName: "localhost", MinVersion: tls.VersionTLS12}
-		if got := refused(t, client, conf, c.Addrs()[0]); !strings.Contains(got, "is that the port for TLS") {
+		if got := refused(t, conf, c.Addrs()[0]); !strings.Contains(got, "is that the port for TLS") {
 			t.Error(got)
 		}
 	})
@@ -137,10 +138,10 @@ func kafkaBreak(t *testing.T, client sarama.Client) {
 }
 
 // refused returns what is said of an address that cannot be used as configured.
-func refused(t *testing.T, client sarama.Client, conf *sarama.Config, addr string) string {
+func refused(t *testing.T, conf *sarama.Config, addr string) string {
 	t.Helper()
 	arrived := make(chan lanes.Delivery, 10)
-	l := lanes.New(lanes.Config{Client: other{client, conf}, Group: "billing", Seeds: []string{addr}, Rebalance: time.Minute, Request: 10 * time.Second},
+	l := lanes.New(lanes.Config{Sarama: conf, Brokers: conn.NewDirectory([]string{addr}), Group: "billing", Rebalance: time.Minute, Request: 10 * time.Second},
 		func(d lanes.Delivery) { arrived <- d })
 	defer l.Close()
 	l.Send(membership.Request{ID: 1, Lane: membership.Any, Node: -1, Body: wire.FindCoordinator{Group: "billing"}})
@@ -176,7 +177,7 @@ func TestKafkaSecure(t *testing.T) {
 	} {
 		conf := secure()
 		test.change(conf)
-		if got := refused(t, client, conf, c.SecureAddrs()[0]); !strings.Contains(got, test.want) || strings.Contains(got, "right-pw") {
+		if got := refused(t, conf, c.SecureAddrs()[0]); !strings.Contains(got, test.want) || strings.Contains(got, "right-pw") {
 			t.Errorf("instead of %q: %s", test.want, got)
 		}
 	}

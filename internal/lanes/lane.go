@@ -17,20 +17,20 @@ import (
 
 // A lane sends requests one after another, on its goroutine. Everybody may add to it and cut it.
 type lane struct {
-	lanes *Lanes
-	id    membership.Lane
-	wake  chan struct{} // has room for one
+	lanes   *Lanes
+	id      membership.Lane
+	wake    chan struct{} // has room for one
+	timeout *conn.Timeout
 
 	mu    sync.Mutex
 	queue []membership.Request
 	epoch uint64     // counts how often it was cut
 	conn  *conn.Conn // only its goroutine sets one
-	node  int32      // to which conn leads
 	stop  context.CancelFunc
 }
 
 func newLane(l *Lanes, id membership.Lane) *lane {
-	return &lane{lanes: l, id: id, wake: make(chan struct{}, 1), stop: func() {}}
+	return &lane{lanes: l, id: id, wake: make(chan struct{}, 1), timeout: l.newTimeout(), stop: func() {}}
 }
 
 func (a *lane) add(r membership.Request) {
@@ -142,16 +142,31 @@ func (a *lane) send(ctx context.Context, r *membership.Request, epoch uint64) (w
 		}
 		return a.lanes.find(ctx)
 	}
+	joinTimeout := firstJoinTimeout
 	for again := false; ; again = true {
 		c, used, err := a.connection(ctx, r.Node, epoch)
 		if err != nil || r.Body == nil {
 			return nil, err
 		}
-		reply, err := conn.Do(c, func(b *sarama.Broker) (wire.Reply, error) { return exchange(b, &a.lanes.cfg, r.Body) })
+		send := func(b *sarama.Broker) (wire.Reply, error) { return exchange(b, &a.lanes.cfg, r.Body) }
+		var reply wire.Reply
+		var resend bool
+		switch waits, repeatable := waitsForMembers(r.Body); {
+		case !waits:
+			reply, err = call(ctx, c, a.timeout, send)
+			resend = !again && used && a.id == membership.Offsets && hungUp(err)
+		case !repeatable:
+			reply, err = conn.Do(c, send)
+		default:
+			// A dead connection looks like a slow rebalance. The coordinator takes
+			// the repeated request in place of the first.
+			reply, err = conn.Call(ctx, c, joinTimeout, send)
+			resend, joinTimeout = errors.Is(err, conn.ErrSilent), 2*joinTimeout
+		}
 		if err == nil {
 			return reply, nil
 		}
-		if again || !used || a.id != membership.Offsets || !hungUp(err) || ctx.Err() != nil {
+		if !resend || ctx.Err() != nil {
 			return nil, conn.Explain(err)
 		}
 		a.mu.Lock()
@@ -160,10 +175,24 @@ func (a *lane) send(ctx context.Context, r *membership.Request, epoch uint64) (w
 	}
 }
 
+// waitsForMembers reports whether the response to a request waits for other
+// members. A join without a member id must not be repeated, because each one
+// makes a new member.
+func waitsForMembers(r wire.Request) (waits, repeatable bool) {
+	switch r := r.(type) {
+	case wire.Join:
+		return true, r.MemberID != ""
+	case wire.Sync:
+		return true, true
+	}
+	return false, false
+}
+
 // connection returns the one to a node, and whether it was there already.
 func (a *lane) connection(ctx context.Context, node int32, epoch uint64) (c *conn.Conn, used bool, err error) {
+	addr := a.lanes.Addr(node)
 	a.mu.Lock()
-	if a.conn != nil && a.node == node && a.epoch == epoch {
+	if a.conn != nil && a.conn.Addr() == addr && a.epoch == epoch {
 		defer a.mu.Unlock()
 		return a.conn, true, nil
 	}
@@ -173,7 +202,7 @@ func (a *lane) connection(ctx context.Context, node int32, epoch uint64) (c *con
 	if a.id == membership.Group {
 		timeout = max(timeout, a.lanes.cfg.Rebalance+slack)
 	}
-	if c, err = a.lanes.dial(ctx, node, timeout); err != nil {
+	if c, err = a.lanes.dial(ctx, node, a.timeout, timeout); err != nil {
 		return nil, false, err
 	}
 	a.mu.Lock()
@@ -182,7 +211,7 @@ func (a *lane) connection(ctx context.Context, node int32, epoch uint64) (c *con
 		a.lanes.running.Go(c.Close)
 		return nil, false, conn.ErrCut
 	}
-	a.conn, a.node = c, node
+	a.conn = c
 	return c, false, nil
 }
 

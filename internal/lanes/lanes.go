@@ -1,6 +1,7 @@
 package lanes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/internal/conn"
 	"github.com/assignkit/assignkit/internal/membership"
 )
 
@@ -16,17 +18,20 @@ import (
 // that the machine is who decides.
 const slack = 10 * time.Second
 
+// After these times without a response, a request is tried on a new connection.
+const (
+	firstTimeout     = 5 * time.Second
+	firstJoinTimeout = 15 * time.Second // a join or sync waits for other members
+)
+
 // errClosed is why requests end that are under way when lanes are closed.
 var errClosed = errors.New("lanes: closed")
 
-// Config says where the lanes lead. All fields but Seeds and Logger are needed.
+// Config says where the lanes lead. All fields but Logger are needed.
 type Config struct {
-	// Client knows the brokers, and its Config how to connect: Version, which is 2.4 or newer, Net and ClientID. It is not asked to
-	// connect, and not closed.
-	Client sarama.Client
-	Group  string
-	// Seeds are addresses at which brokers may be, beside those that the client knows.
-	Seeds     []string
+	Sarama    *sarama.Config // how to connect; Version is 2.4 or newer
+	Brokers   *conn.Directory
+	Group     string
 	Rebalance time.Duration // an answer to a join or a sync may take that long
 	Request   time.Duration // any other answer, and making a connection
 	Logger    *slog.Logger  // nil: none
@@ -37,17 +42,15 @@ type Lanes struct {
 	cfg     Config
 	deliver func(Delivery)
 	lanes   [3]*lane
-	offsets fetcher // for who is to read on there
-	lags    fetcher // for who only wants to know
-	outside fetcher // for who commits and is no member
+	offsets *fetcher // for who is to read on there
+	lags    *fetcher // for who only wants to know
+	outside *fetcher // for who commits and is no member
 	ended   context.Context
 	end     context.CancelCauseFunc
 	running sync.WaitGroup
 
 	mu     sync.Mutex
-	addrs  map[int32]string // of coordinators, as answers told
-	known  []string         // the client's brokers, when it knew any
-	turn   int              // whose turn it is to be asked first
+	addrs  map[int32]string // of coordinators, in case stale metadata lacks one
 	errs   [3]error         // what broke each lane, nil when it works again
 	latest membership.Lane  // the last that broke
 }
@@ -67,9 +70,7 @@ func New(cfg Config, deliver func(Delivery)) *Lanes {
 	}
 	l := &Lanes{cfg: cfg, deliver: deliver, addrs: map[int32]string{}}
 	l.ended, l.end = context.WithCancelCause(context.Background())
-	l.offsets = fetcher{lanes: l, stable: true, turn: make(chan struct{}, 1)}
-	l.lags = fetcher{lanes: l, turn: make(chan struct{}, 1)}
-	l.outside = fetcher{lanes: l, turn: make(chan struct{}, 1)}
+	l.offsets, l.lags, l.outside = newFetcher(l, true), newFetcher(l, false), newFetcher(l, false)
 	for i := range l.lanes {
 		l.lanes[i] = newLane(l, membership.Lane(i))
 		l.running.Go(l.lanes[i].run)
@@ -104,7 +105,7 @@ func (l *Lanes) LastError() error {
 func (l *Lanes) Addr(node int32) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.addrs[node]
+	return cmp.Or(l.cfg.Brokers.Addr(node), l.addrs[node])
 }
 
 // Close breaks all connections and waits until nothing is under way any more, not even a call of deliver.

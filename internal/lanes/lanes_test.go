@@ -13,6 +13,7 @@ import (
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/assignkit/assignkit/internal/conn"
 	"github.com/assignkit/assignkit/internal/embedded"
 	"github.com/assignkit/assignkit/internal/embedded/embeddedtest"
 	"github.com/assignkit/assignkit/internal/lanes"
@@ -298,7 +299,7 @@ func TestFindPassesOver(t *testing.T) {
 	c := start(t, 1)
 	seeds := []string{embeddedtest.Silent(t), embeddedtest.Nobody(t)}
 	arrived := make(chan lanes.Delivery, 10)
-	l := lanes.New(lanes.Config{Client: connect(t, c.Addrs(), c.Config("test")), Group: "billing", Seeds: seeds, Rebalance: time.Hour, Request: time.Hour},
+	l := lanes.New(lanes.Config{Sarama: c.Config("test"), Brokers: conn.NewDirectory(append(seeds, c.Addrs()...)), Group: "billing", Rebalance: time.Hour, Request: time.Hour},
 		func(d lanes.Delivery) { arrived <- d })
 	defer l.Close()
 	for range 3 { // each is first once
@@ -311,7 +312,7 @@ func TestCoordinatorUnknownToClient(t *testing.T) {
 	c := start(t, 1)
 	client := connect(t, c.Addrs(), c.Config("test"))
 	arrived := make(chan lanes.Delivery, 10)
-	l := lanes.New(lanes.Config{Client: other{client, client.Config()}, Group: "billing", Seeds: c.Addrs(), Rebalance: time.Minute, Request: 10 * time.Second},
+	l := lanes.New(lanes.Config{Sarama: client.Config(), Brokers: conn.NewDirectory(c.Addrs()), Group: "billing", Rebalance: time.Minute, Request: 10 * time.Second},
 		func(d lanes.Delivery) { arrived <- d })
 	defer l.Close()
 	node := locate(t, l, arrived)
@@ -357,7 +358,7 @@ func TestErrorsExplain(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			arrived := make(chan lanes.Delivery, 10)
-			l := lanes.New(lanes.Config{Client: other{client, test.conf}, Group: "billing", Seeds: []string{answering(t, test.says)}, Rebalance: time.Minute, Request: 10 * time.Second},
+			l := lanes.New(lanes.Config{Sarama: test.conf, Brokers: conn.NewDirectory([]string{answering(t, test.says)}), Group: "billing", Rebalance: time.Minute, Request: 10 * time.Second},
 				func(d lanes.Delivery) { arrived <- d })
 			defer l.Close()
 			l.Send(membership.Request{ID: 1, Lane: membership.Any, Node: -1, Body: wire.FindCoordinator{Group: "billing"}})
@@ -376,13 +377,3 @@ func TestErrorsExplain(t *testing.T) {
 		}
 	})
 }
-
-// other is a client that has another configuration, and knows no brokers.
-type other struct {
-	sarama.Client
-	conf *sarama.Config
-}
-
-func (other) Brokers() []*sarama.Broker { return nil }
-
-func (o other) Config() *sarama.Config { return o.conf }

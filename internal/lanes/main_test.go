@@ -7,6 +7,7 @@ import (
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"github.com/assignkit/assignkit/internal/conn"
 	"github.com/assignkit/assignkit/internal/embedded"
 	"github.com/assignkit/assignkit/internal/embedded/embeddedtest"
 	"github.com/assignkit/assignkit/internal/lanes"
@@ -37,7 +38,7 @@ func connect(t *testing.T, addrs []string, conf *sarama.Config) sarama.Client {
 func open(t *testing.T, client sarama.Client) (*lanes.Lanes, <-chan lanes.Delivery) {
 	t.Helper()
 	arrived := make(chan lanes.Delivery, 100)
-	l := lanes.New(lanes.Config{Client: client, Group: "billing", Rebalance: time.Minute, Request: 10 * time.Second}, func(d lanes.Delivery) { arrived <- d })
+	l := lanes.New(lanes.Config{Sarama: client.Config(), Brokers: directory(client), Group: "billing", Rebalance: time.Minute, Request: 10 * time.Second}, func(d lanes.Delivery) { arrived <- d })
 	t.Cleanup(l.Close)
 	return l, arrived
 }
@@ -86,4 +87,13 @@ func broke(t *testing.T, arrived <-chan lanes.Delivery, lane membership.Lane) {
 	if d := next(t, arrived); d.Input != (membership.Disconnected{Lane: lane}) {
 		t.Fatalf("delivered: %+v", d.Input)
 	}
+}
+
+// directory has the brokers that a client knows.
+func directory(client sarama.Client) *conn.Directory {
+	d := conn.NewDirectory(nil)
+	for _, b := range client.Brokers() {
+		d.Set(b.ID(), b.Addr())
+	}
+	return d
 }

@@ -1,7 +1,7 @@
 // User data: what members and leaders of this project add to subscriptions and assignments.
 //
 //	version 1  labels, capacity, draining, follow-up, coming, releasing, previous, expecting, follows, started, heard,
-//	           nudge, peers; the assignor's own part
+//	           nudge, peers, first added; the assignor's own part
 
 package protocol
 
@@ -57,6 +57,7 @@ const (
 //	11   heard      int64, a checksum, see [Checksum]
 //	12   nudge      address: uint8 4 or 16 | so many bytes | uint16 port
 //	13   peers      8 bytes of a key | addresses
+//	14   first added  as coming, with one partition for each topic
 //
 // Readers pass over items with other tags, bytes behind what they know of a value (but labels and peers take all of theirs), and bytes behind the
 // assignor's part, so all three may grow within version 1. What another version contains is not known.
@@ -78,6 +79,8 @@ type UserData struct {
 	Coming   []strategy.TopicPartitions // what the member is to get in it
 	Heard    uint64                     // [Checksum] of what the leader has heard of the member; 0 is not written
 	Peers    *Peers                     // whom to nudge and by which key, nil if nobody
+	// FirstAdded has the lowest partition of each topic that was added after the group began to read it. It need not exist yet.
+	FirstAdded []strategy.TopicPartitions
 
 	// Assignor is what the assignor sends, nil for nothing.
 	Assignor []byte
@@ -103,19 +106,20 @@ const (
 )
 
 const (
-	tagLabels    = 1
-	tagCapacity  = 2
-	tagDraining  = 3
-	tagFollowUp  = 4
-	tagComing    = 5
-	tagReleasing = 6
-	tagPrevious  = 7
-	tagExpecting = 8
-	tagFollows   = 9
-	tagStarted   = 10
-	tagHeard     = 11
-	tagNudge     = 12
-	tagPeers     = 13
+	tagLabels     = 1
+	tagCapacity   = 2
+	tagDraining   = 3
+	tagFollowUp   = 4
+	tagComing     = 5
+	tagReleasing  = 6
+	tagPrevious   = 7
+	tagExpecting  = 8
+	tagFollows    = 9
+	tagStarted    = 10
+	tagHeard      = 11
+	tagNudge      = 12
+	tagPeers      = 13
+	tagFirstAdded = 14
 )
 
 // AppendBinary appends u to b, always in the same way for the same content. What is beyond the limits is refused with an error that
@@ -130,10 +134,10 @@ func (u *UserData) AppendBinary(b []byte) ([]byte, error) {
 
 // userDataSizes are those of the parts that take work to measure.
 type userDataSizes struct {
-	keys                                   []string // of the labels, sorted
-	labels                                 int
-	coming, releasing, previous, expecting listSize
-	framework, assignor                    int
+	keys                                               []string // of the labels, sorted
+	labels                                             int
+	coming, releasing, previous, expecting, firstAdded listSize
+	framework, assignor                                int
 }
 
 func (s userDataSizes) all() int { return len(userDataHead) + 1 + 4 + s.framework + 4 + s.assignor }
@@ -206,7 +210,7 @@ func (u *UserData) measureLists(s *userDataSizes) (err error) {
 	for _, l := range []struct {
 		list []strategy.TopicPartitions
 		size *listSize
-	}{{u.Coming, &s.coming}, {u.Releasing, &s.releasing}, {u.Expecting, &s.expecting}} {
+	}{{u.Coming, &s.coming}, {u.Releasing, &s.releasing}, {u.Expecting, &s.expecting}, {u.FirstAdded, &s.firstAdded}} {
 		if len(l.list) > 0 {
 			if l.size.bytes, l.size.topics, err = sizePartitions(l.list); err != nil {
 				return err
@@ -313,6 +317,7 @@ func (u *UserData) append(b []byte, s userDataSizes) []byte {
 		item(tagPeers, u.Peers.size())
 		b = u.Peers.append(b)
 	}
+	list(tagFirstAdded, u.FirstAdded, s.firstAdded)
 	return appendBytes(b, u.Assignor)
 }
 
@@ -420,6 +425,8 @@ func (u *UserData) item(tag uint8, r *reader, p *pool) {
 		u.Nudge = r.addr("nudge")
 	case tagPeers:
 		u.Peers = r.peers()
+	case tagFirstAdded:
+		u.FirstAdded = r.partitions("first added", p)
 	}
 }
 

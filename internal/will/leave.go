@@ -50,7 +50,7 @@ func (k *keeper) attempt(ctx context.Context, coordinator string) (done bool, er
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	c, err := conn.Open(ctx, k.conf, coordinator, patience)
+	c, err := conn.Open(ctx, k.conf, coordinator, patience, patience)
 	if err != nil {
 		return false, err
 	}

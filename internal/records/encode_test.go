@@ -1,4 +1,4 @@
-package tap_test
+package records_test
 
 import (
 	"bytes"
@@ -57,6 +57,10 @@ func encode(b kmsg.RecordBatch, records ...kmsg.Record) []byte {
 }
 
 func seal(raw []byte) {
+	if raw[16] < 2 {
+		binary.BigEndian.PutUint32(raw[12:], crc32.ChecksumIEEE(raw[16:]))
+		return
+	}
 	binary.BigEndian.PutUint32(raw[17:], crc32.Checksum(raw[21:], crc32.MakeTable(crc32.Castagnoli)))
 }
 
@@ -97,26 +101,28 @@ func pack(codec int16, raw []byte) []byte {
 	return packed.Bytes()
 }
 
-// old makes a message of the formats before.
-func old(offset int64) []byte {
-	body := []byte{1, 0}
-	body = binary.BigEndian.AppendUint64(body, 1_000_000)
-	body = binary.BigEndian.AppendUint32(body, 1)
-	body = append(body, 'k')
-	body = binary.BigEndian.AppendUint32(body, 1)
-	body = append(body, 'v')
-	raw := binary.BigEndian.AppendUint64(nil, uint64(offset))
-	raw = binary.BigEndian.AppendUint32(raw, uint32(len(body)+4))
-	raw = binary.BigEndian.AppendUint32(raw, crc32.ChecksumIEEE(body))
-	return append(raw, body...)
+// old makes a message of format 1.
+func old(offset int64) []byte { return message(0, offset, []byte("v")) }
+
+// wrapper makes a message of format 1 with others compressed in it.
+func wrapper(codec int16, offset int64, inner ...[]byte) []byte {
+	return message(codec, offset, pack(codec, bytes.Join(inner, nil)))
+}
+
+func message(codec int16, offset int64, value []byte) []byte {
+	m := kmsg.MessageV1{Offset: offset, Magic: 1, Attributes: int8(codec), Timestamp: 1_000_000, Key: []byte("k"), Value: value}
+	raw := m.AppendTo(nil)
+	binary.BigEndian.PutUint32(raw[8:], uint32(len(raw)-12))
+	seal(raw)
+	return raw
 }
 
 // mend gives batches the lengths and checksums that they should have, so that more is looked at than those.
 func mend(set []byte) []byte {
 	set = bytes.Clone(set)
-	for rest := set; len(rest) >= 61; {
+	for rest := set; len(rest) >= 26; {
 		size := int64(int32(binary.BigEndian.Uint32(rest[8:]))) + 12
-		if size < 61 || size > int64(len(rest)) {
+		if size < 26 || size > int64(len(rest)) {
 			size = int64(len(rest))
 			binary.BigEndian.PutUint32(rest[8:], uint32(size-12))
 		}

@@ -1,21 +1,10 @@
-package tap
+package records
 
 import (
-	"bytes"
 	"encoding/binary"
-	"hash/crc32"
 
 	"github.com/IBM/sarama"
 )
-
-// A Batch is one of the present format, as producers write them.
-type Batch struct {
-	FirstOffset, LastOffset int64 // whose records may be gone
-	LeaderEpoch             int32
-	ProducerID              int64
-	Control, Transactional  bool
-	Records
-}
 
 // Records are those of a batch that were not read yet. They are for one goroutine.
 type Records struct {
@@ -33,95 +22,6 @@ type Record struct {
 	Headers    []*sarama.RecordHeader
 	Offset     int64
 	Timestamp  int64 // in milliseconds since 1970; -1 if there is none
-}
-
-// Where the fields of a batch are.
-const (
-	lengthAt     = 8
-	epochAt      = 12
-	magicAt      = 16
-	crcAt        = 17
-	attributesAt = 21
-	lastDeltaAt  = 23
-	firstTimeAt  = 27
-	maxTimeAt    = 35
-	producerAt   = 43
-	countAt      = 57
-	recordsAt    = 61
-)
-
-// Bits of a batch's attributes.
-const (
-	codecBits        = 0x07
-	appendTimeBit    = 0x08
-	transactionalBit = 0x10
-	controlBit       = 0x20
-)
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-// present tells by the beginning of a batch, which has lastDeltaAt bytes, that it is of the present format.
-func present(raw []byte) bool { return raw[magicAt] == 2 }
-
-// packed tells by the beginning of a batch of the present format that it is compressed.
-func packed(raw []byte) bool { return raw[attributesAt+1]&codecBits != 0 }
-
-// parse takes records apart as a broker sends them. It returns false unless all of them are right and of the present format, but for the last batch,
-// which brokers cut off where it suits them, and which is left out. There is at least one batch. If raw is borrowed, nothing of it is kept.
-func parse(raw []byte, borrowed bool) (batches []Batch, ok bool) {
-	for len(raw) >= recordsAt {
-		size := int64(int32(binary.BigEndian.Uint32(raw[lengthAt:]))) + epochAt
-		if size > int64(len(raw)) && present(raw) && int32(binary.BigEndian.Uint32(raw[countAt:])) >= 0 {
-			break
-		}
-		if size < recordsAt || size > int64(len(raw)) || !present(raw) {
-			return nil, false
-		}
-		b, ok := parseBatch(raw[:size:size], borrowed)
-		if !ok {
-			return nil, false
-		}
-		batches = append(batches, b)
-		raw = raw[size:]
-	}
-	if len(raw) > magicAt && !present(raw) {
-		return nil, false
-	}
-	return batches, len(batches) > 0
-}
-
-func parseBatch(raw []byte, borrowed bool) (b Batch, ok bool) {
-	if crc32.Checksum(raw[attributesAt:], castagnoli) != binary.BigEndian.Uint32(raw[crcAt:]) {
-		return b, false
-	}
-	records := raw[recordsAt:]
-	switch {
-	case packed(raw):
-		if records, ok = decompress(sarama.CompressionCodec(raw[attributesAt+1]&codecBits), records); !ok {
-			return b, false
-		}
-	case borrowed:
-		records = bytes.Clone(records)
-	}
-	attributes := raw[attributesAt+1]
-	first := int64(binary.BigEndian.Uint64(raw))
-	b = Batch{
-		FirstOffset:   first,
-		LastOffset:    first + int64(int32(binary.BigEndian.Uint32(raw[lastDeltaAt:]))),
-		LeaderEpoch:   int32(binary.BigEndian.Uint32(raw[epochAt:])),
-		ProducerID:    int64(binary.BigEndian.Uint64(raw[producerAt:])),
-		Control:       attributes&controlBit != 0,
-		Transactional: attributes&transactionalBit != 0,
-		Records: Records{
-			raw: records, left: int(int32(binary.BigEndian.Uint32(raw[countAt:]))), offset: first,
-			appended: attributes&appendTimeBit != 0, time: int64(binary.BigEndian.Uint64(raw[firstTimeAt:])),
-		},
-	}
-	if b.appended {
-		b.time = int64(binary.BigEndian.Uint64(raw[maxTimeAt:]))
-	}
-	b.time = max(b.time, -1)
-	return b, b.right()
 }
 
 // right says whether the records are as many as the batch says, and end where they should, so that Next can read them.
@@ -196,9 +96,6 @@ func longVarint(raw []byte, at int) (int64, int) {
 
 // Len returns how many records there are.
 func (r *Records) Len() int { return r.left }
-
-// Size returns how many bytes they have.
-func (r *Records) Size() int { return len(r.raw) }
 
 // Next makes record the next record, of which there has to be one.
 func (r *Records) Next(record *Record) {

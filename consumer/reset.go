@@ -1,0 +1,61 @@
+package consumer
+
+import (
+	"fmt"
+
+	"github.com/assignkit/assignkit/internal/fetch"
+)
+
+// rewound follows the fetcher back to an offset, after the log has become
+// shorter. It acts as a seek: the next commit may go back, and messages from
+// before cannot be committed. It returns false if the worker is to end. It is
+// for the worker's goroutine.
+func (w *worker) rewound(b *fetch.Batch) bool {
+	if !w.callReset(b.Next) {
+		return false
+	}
+	h := w.driver.host
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	w.turning.Lock()
+	defer w.turning.Unlock()
+	if w.target != nil || h.workers[w.at] != w { // a seek has overtaken it, or the partition is gone
+		return true
+	}
+	w.positions.read(w.at, b)
+	h.turned[w.at] = true
+	h.eras[w.at]++
+	w.begins(h.eras[w.at])
+	w.skip = 0
+	w.reach.Store(none)
+	w.handled.Store(b.Next)
+	return true
+}
+
+// callReset calls the functions of [callbacks.Assignment.OnReset]. It retries
+// them as often as a handler, and then ends Run.
+func (w *worker) callReset(next int64) bool {
+	if w.onReset == nil {
+		return true
+	}
+	w.working.Store(next)
+	defer w.working.Store(none)
+	for attempt := 1; ; attempt++ {
+		err := enterCode(func() error { return w.onReset(w.ctx, w.at, next) })
+		if err == nil || w.ctx.Err() != nil {
+			return err == nil
+		}
+		err = fmt.Errorf("OnReset: %w", err)
+		if w.policy.Retries >= 0 && attempt > w.policy.Retries {
+			w.failed(err, next, attempt, "stop")
+			w.fail(&HandlerError{Partition: w.at, Offset: next, Err: err})
+			return false
+		}
+		if w.failed(err, next, attempt, "retry"); !w.await(w.policy.wait(attempt)) {
+			return false
+		}
+		if w.sought() {
+			return true
+		}
+	}
+}

@@ -1,0 +1,112 @@
+package conn
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/IBM/sarama"
+)
+
+// A Directory holds the bootstrap addresses and the last known address of each
+// broker. All parts of a consumer share one, so what one learns helps the
+// others. It is safe for concurrent use.
+type Directory struct {
+	mu    sync.Mutex
+	seeds []string
+	nodes map[int32]string
+	turn  int
+}
+
+// NewDirectory returns a directory that knows only the bootstrap addresses.
+func NewDirectory(seeds []string) *Directory {
+	// Members start at different brokers, to spread their requests.
+	return &Directory{seeds: slices.Clone(seeds), nodes: map[int32]string{}, turn: rand.IntN(1 << 16)}
+}
+
+// Replace takes over the brokers of a metadata response.
+func (d *Directory) Replace(nodes map[int32]string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	clear(d.nodes)
+	maps.Copy(d.nodes, nodes)
+}
+
+// Set notes the address of one broker.
+func (d *Directory) Set(node int32, addr string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.nodes[node] = addr
+}
+
+// Addr returns a broker's address, or "" if it is unknown.
+func (d *Directory) Addr(node int32) string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.nodes[node]
+}
+
+// Brokers returns the addresses of the known brokers, sorted.
+func (d *Directory) Brokers() []string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Sorted(maps.Values(d.nodes))
+}
+
+// Addrs returns all addresses in the order in which to try them. Each call
+// starts at the next broker. Bootstrap addresses alternate with brokers, so
+// one is tried early even if every broker has moved.
+func (d *Directory) Addrs() []string {
+	brokers := d.Brokers()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.turn++
+	seeds := slices.DeleteFunc(slices.Clone(d.seeds), func(s string) bool { return slices.Contains(brokers, s) })
+	var addrs []string
+	for i := range max(len(brokers), len(seeds)) {
+		for _, list := range [][]string{brokers, seeds} {
+			if i < len(list) {
+				addrs = append(addrs, list[(d.turn+i)%len(list)])
+			}
+		}
+	}
+	return addrs
+}
+
+// Canonical replaces each bootstrap address by the canonical names of its
+// hosts, if conf asks for that. Kerberos needs it behind a DNS alias.
+func Canonical(ctx context.Context, conf *sarama.Config, seeds []string) ([]string, error) {
+	if !conf.Net.ResolveCanonicalBootstrapServers {
+		return seeds, nil
+	}
+	resolver := net.Resolver{Dial: func(ctx context.Context, network, addr string) (net.Conn, error) {
+		return dial(ctx, DialerOf(conf), network, addr)
+	}}
+	var addrs []string
+	for _, seed := range seeds {
+		host, port, err := net.SplitHostPort(seed)
+		if err != nil {
+			return nil, err
+		}
+		ips, err := resolver.LookupHost(ctx, host)
+		if err != nil {
+			return nil, fmt.Errorf("resolving bootstrap address %s: %w", seed, err)
+		}
+		for _, ip := range ips {
+			names, err := resolver.LookupAddr(ctx, ip)
+			if err != nil {
+				return nil, fmt.Errorf("resolving bootstrap address %s: %w", seed, err)
+			}
+			for _, name := range names[:min(1, len(names))] {
+				addrs = append(addrs, net.JoinHostPort(strings.TrimSuffix(name, "."), port))
+			}
+		}
+	}
+	slices.Sort(addrs)
+	return slices.Compact(addrs), nil
+}

@@ -1,0 +1,136 @@
+package conn
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/IBM/sarama"
+)
+
+const (
+	// hedgeDelay is how long one broker is awaited before another is asked too.
+	hedgeDelay = time.Second
+	// maxAge bounds how long one broker is asked, because a broker that is cut
+	// off from the controller keeps answering with old metadata.
+	maxAge = time.Minute
+)
+
+// A Closer is a connection of any kind.
+type Closer interface {
+	comparable
+	Close()
+}
+
+// A Hedger sends requests that any broker can answer. It keeps the connection
+// that answered last. It is for one goroutine at a time.
+type Hedger[C Closer] struct {
+	Open func(ctx context.Context, addr string) (C, error)
+
+	kept   C
+	opened time.Time
+}
+
+// Hedge returns the first result of send that is no error. It starts with the
+// kept connection, and adds the next of addrs whenever an attempt fails or
+// takes long. So send may run concurrently, and must return when its context
+// ends. A refused login stops further attempts, which could lock the user out.
+//
+// The error leaves out that of the kept connection, which may only have been
+// old.
+func Hedge[C Closer, T any](
+	ctx context.Context, h *Hedger[C], addrs []string, send func(context.Context, C) (T, error),
+) (T, error) {
+	type result struct {
+		value T
+		conn  C
+		kept  bool
+		err   error
+	}
+	var none C
+	if len(addrs) > 1 {
+		h.Rotate(maxAge)
+	}
+	attempts, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results, running := make(chan result), 0
+	start := func(c C, addr string) {
+		running++
+		go func() {
+			r := result{conn: c, kept: c != none}
+			if !r.kept {
+				r.conn, r.err = h.Open(attempts, addr)
+			}
+			if r.err == nil {
+				r.value, r.err = send(attempts, r.conn)
+			}
+			results <- r
+		}()
+	}
+	timer := time.NewTimer(hedgeDelay)
+	defer timer.Stop()
+	next := func() {
+		if len(addrs) > 0 && attempts.Err() == nil {
+			start(none, addrs[0])
+			addrs = addrs[1:]
+			timer.Reset(hedgeDelay)
+		}
+	}
+	if h.kept != none {
+		start(h.kept, "")
+		h.kept = none
+	} else {
+		next()
+	}
+	var value T
+	var errs []error
+	for running > 0 {
+		select {
+		case <-timer.C:
+			next()
+		case r := <-results:
+			running--
+			if r.err == nil && h.kept == none {
+				if value, h.kept = r.value, r.conn; !r.kept {
+					h.opened = time.Now()
+				}
+				cancel()
+				continue
+			}
+			if r.conn != none {
+				r.conn.Close()
+			}
+			if !r.kept && attempts.Err() == nil {
+				errs = append(errs, r.err)
+			}
+			if errors.Is(r.err, sarama.ErrSASLAuthenticationFailed) {
+				addrs = nil
+			}
+			next()
+		}
+	}
+	if h.kept != none {
+		return value, nil
+	}
+	if err := errors.Join(append(errs, context.Cause(ctx))...); err != nil {
+		return value, err
+	}
+	return value, sarama.ErrOutOfBrokers // there were no addresses
+}
+
+// Rotate closes the kept connection if it is older than age, so that another
+// broker is asked next. The age bounds how often connections are opened.
+func (h *Hedger[C]) Rotate(age time.Duration) {
+	if time.Since(h.opened) >= age {
+		h.Close()
+	}
+}
+
+// Close closes the kept connection.
+func (h *Hedger[C]) Close() {
+	var none C
+	if h.kept != none {
+		h.kept.Close()
+		h.kept = none
+	}
+}

@@ -1,0 +1,33 @@
+package conn
+
+import (
+	"sync"
+
+	"github.com/rcrowley/go-metrics"
+)
+
+// A Registry keeps Sarama's metrics registered until Release. Each
+// sarama.Broker unregisters them when it closes, although all connections
+// share them.
+type Registry struct {
+	metrics.Registry
+	names sync.Map
+}
+
+// GetOrRegister notes the name for Release.
+func (r *Registry) GetOrRegister(name string, metric any) any {
+	if _, known := r.names.Load(name); !known {
+		r.names.Store(name, true)
+	}
+	return r.Registry.GetOrRegister(name, metric)
+}
+
+// Unregister does nothing before Release.
+func (r *Registry) Unregister(string) {}
+
+// Release unregisters all metrics that were registered through r.
+func (r *Registry) Release() {
+	for name := range r.names.Range {
+		r.Registry.Unregister(name.(string))
+	}
+}

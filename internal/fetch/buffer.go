@@ -1,0 +1,100 @@
+package fetch
+
+import "errors"
+
+// Three quarters of Config.Buffer go to whichever partitions prefetch first.
+// The rest is divided among all partitions, so that blocked ones cannot starve
+// the others: each has one share to fetch into and one to decompress into.
+
+func (f *Fetcher) free() int64 { return f.cfg.Buffer - f.cfg.Buffer/4 - f.buffered }
+
+func (f *Fetcher) share() int64 { return max(1, f.cfg.Buffer/8/int64(max(1, len(f.parts)))) }
+
+// maxBytes returns the size limit for the next response.
+func (f *Fetcher) maxBytes() int32 {
+	// A response is in memory twice while it is split, and lanes may still start.
+	return int32(min(int64(f.cfg.MaxBytes), max(f.free()/int64(max(4, f.lanes)), f.share())))
+}
+
+// hasRoom reports whether the partition may be fetched. An empty one always may.
+func (f *Fetcher) hasRoom(p *Partition) bool { return p.bytes == 0 || p.hasOwnRoom() && f.free() > 0 }
+
+func (p *Partition) hasOwnRoom() bool {
+	return p.bytes+int64(p.fetcher.cfg.PartitionBytes) <= p.fetcher.cfg.PartitionBuffer
+}
+
+func (f *Fetcher) awaitRoom(p *Partition) {
+	p.full = true
+	if p.hasOwnRoom() && !p.starved {
+		p.starved = true
+		f.starved = append(f.starved, p)
+	}
+}
+
+// charge adds to a partition's bytes. If that frees space, it routes the
+// partitions that waited for it.
+func (f *Fetcher) charge(p *Partition, bytes int64) {
+	p.bytes += bytes
+	f.buffered += bytes
+	if bytes >= 0 {
+		return
+	}
+	if p.full {
+		f.route(p)
+	}
+	if f.free() <= 0 {
+		return
+	}
+	starved := f.starved
+	f.starved = nil
+	for _, q := range starved {
+		if q.starved = false; q.full {
+			f.route(q)
+		}
+	}
+}
+
+func (p *Partition) push(c *chunk) {
+	p.queue = append(p.queue, c)
+	p.fetcher.charge(p, c.size)
+	signal(p.wake)
+}
+
+// drop frees all of the partition's records.
+func (p *Partition) drop() {
+	p.queue, p.held = nil, 0
+	p.fetcher.charge(p, -p.bytes)
+}
+
+// take returns the next batch, or nil if there is none. It decompresses on the
+// caller's goroutine, without the mutex.
+func (p *Partition) take() (*Batch, error) {
+	f := p.fetcher
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	held := p.held
+	p.held = 0
+	f.charge(p, -held)
+	if len(p.queue) == 0 {
+		return nil, p.err
+	}
+	c, budget := p.queue[0], min(f.share(), f.cfg.PartitionBuffer-p.bytes)
+	f.mu.Unlock()
+	b, err := c.decode(budget)
+	f.mu.Lock()
+	switch {
+	case errors.Is(p.err, ErrClosed):
+		return nil, p.err
+	case err != nil:
+		p.fail(c.next.Offset, err)
+		p.drop()
+		return nil, p.err
+	}
+	f.charge(p, b.Bytes)
+	if len(c.raw) == 0 {
+		p.queue[0], p.queue = nil, p.queue[1:]
+		b.Bytes += c.size
+	}
+	p.held = b.Bytes
+	return b, nil
+}

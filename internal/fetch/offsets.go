@@ -1,0 +1,213 @@
+package fetch
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A query is a partition in the offsets lane, as it was when the round began.
+type query struct {
+	ticket
+	leaderEpoch, positionEpoch int32
+	timestamp                  int64      // of its start
+	found                      []Position // one for each request
+	err                        error
+}
+
+// findOffsets does one round of the offsets lane: it checks positions for
+// truncation, resolves starts, and resets positions that are out of range.
+func (l *lane) findOffsets() bool {
+	f := l.broker.fetcher
+	all := l.drain()
+	var unchecked, starting, outside []*query
+	f.mu.Lock()
+	all = slices.DeleteFunc(all, func(t ticket) bool { return !t.valid() })
+	slices.SortFunc(all, func(a, b ticket) int { return a.at.Compare(b.at) })
+	for _, t := range all {
+		q := &query{ticket: t, leaderEpoch: t.leaderEpoch, positionEpoch: t.next.Epoch, timestamp: timestamp(t.start)}
+		switch {
+		case t.next.Offset == unknown:
+			starting = append(starting, q)
+		case t.unchecked():
+			unchecked = append(unchecked, q)
+		default:
+			outside = append(outside, q)
+		}
+	}
+	f.mu.Unlock()
+	if len(all) == 0 {
+		return false
+	}
+	err := l.connect()
+	if err == nil {
+		err = l.epochEnds(unchecked)
+	}
+	for _, list := range []struct {
+		queries   []*query
+		timestamp int64 // 0: each partition's start
+		committed bool
+	}{
+		{starting, 0, f.cfg.ReadCommitted},
+		{outside, sarama.OffsetOldest, false}, {outside, sarama.OffsetNewest, false}, {outside, sarama.OffsetNewest, f.cfg.ReadCommitted},
+	} {
+		if err == nil {
+			err = l.listOffsets(list.queries, list.timestamp, list.committed)
+		}
+	}
+	if err != nil {
+		l.failed(all, err)
+		return true
+	}
+	l.conn.Release()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	l.broker.reached(nil)
+	l.apply(unchecked, func(q *query) { q.check(q.found[0]); f.route(q.Partition) })
+	l.apply(starting, func(q *query) { q.begin(q.found[0]); f.route(q.Partition) })
+	l.apply(outside, func(q *query) { q.resume(q.found[0], q.found[1], q.found[2]) })
+	return true
+}
+
+// apply calls then for each query that succeeded, and retries the others.
+func (l *lane) apply(queries []*query, then func(*query)) {
+	for _, q := range queries {
+		switch {
+		case !q.valid():
+		case q.err != nil:
+			l.broker.fetcher.relead(q.Partition, fmt.Errorf("finding the position at broker %d: %w", l.broker.node, q.err))
+		default:
+			then(q)
+		}
+	}
+}
+
+// begin starts at a resolved position. If no record has the start's time yet,
+// the partition starts at the end.
+func (p *Partition) begin(at Position) {
+	if at.Offset < 0 {
+		p.start = callbacks.Start{From: callbacks.FromLatest}
+		return
+	}
+	p.first, p.next, p.checked = at, at, p.leaderEpoch
+	p.announce(false)
+}
+
+// timestamp returns a start as ListOffsets takes it.
+func timestamp(s callbacks.Start) int64 {
+	switch s.From {
+	case callbacks.FromLatest:
+		return sarama.OffsetNewest
+	case callbacks.FromTimestamp:
+		return max(0, s.Time.UnixMilli()) // negative ones have other meanings
+	default:
+		return sarama.OffsetOldest
+	}
+}
+
+// A result is a response's entry for one partition.
+type result struct {
+	Position
+	code sarama.KError
+}
+
+// record adds each query's result, or notes its first error.
+func record(queries []*query, results map[strategy.TopicPartition]result) {
+	for _, q := range queries {
+		r, ok := results[q.at]
+		switch {
+		case q.err != nil:
+		case !ok:
+			q.err = sarama.ErrIncompleteResponse
+		case r.code != sarama.ErrNoError:
+			q.err = r.code
+		}
+		q.found = append(q.found, r.Position)
+	}
+}
+
+// epochEnds asks where the epoch of each position ends in the leader's log. It
+// is called without the mutex.
+func (l *lane) epochEnds(queries []*query) error {
+	r := kmsg.NewPtrOffsetForLeaderEpochRequest()
+	r.Version, r.ReplicaID = l.conn.Version(kmsg.OffsetForLeaderEpoch), -1
+	if len(queries) == 0 || r.Version < 0 {
+		for _, q := range queries { // the broker cannot tell
+			q.found = []Position{{unknown, unknown}}
+		}
+		return nil
+	}
+	for i, q := range queries {
+		if i == 0 || q.at.Topic != queries[i-1].at.Topic {
+			r.Topics = append(r.Topics, kmsg.OffsetForLeaderEpochRequestTopic{Topic: q.at.Topic})
+		}
+		t := &r.Topics[len(r.Topics)-1]
+		t.Partitions = append(t.Partitions, kmsg.OffsetForLeaderEpochRequestTopicPartition{
+			Partition: q.at.Partition, CurrentLeaderEpoch: q.leaderEpoch, LeaderEpoch: q.positionEpoch,
+		})
+	}
+	response, err := do[*kmsg.OffsetForLeaderEpochResponse](l, r, 0)
+	if err != nil {
+		return err
+	}
+	results := map[strategy.TopicPartition]result{}
+	for _, t := range response.Topics {
+		for _, p := range t.Partitions {
+			at := strategy.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+			results[at] = result{Position{p.EndOffset, p.LeaderEpoch}, sarama.KError(p.ErrorCode)}
+		}
+	}
+	record(queries, results)
+	return nil
+}
+
+// listOffsets asks for one offset of each partition. It is called without the
+// mutex.
+func (l *lane) listOffsets(queries []*query, timestamp int64, committed bool) error {
+	if len(queries) == 0 {
+		return nil
+	}
+	r := kmsg.NewPtrListOffsetsRequest()
+	r.Version = l.conn.Version(kmsg.ListOffsets)
+	if committed {
+		r.IsolationLevel = 1
+	}
+	for i, q := range queries {
+		if i == 0 || q.at.Topic != queries[i-1].at.Topic {
+			r.Topics = append(r.Topics, kmsg.ListOffsetsRequestTopic{Topic: q.at.Topic})
+		}
+		t := &r.Topics[len(r.Topics)-1]
+		t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{
+			Partition: q.at.Partition, CurrentLeaderEpoch: q.leaderEpoch, Timestamp: cmp.Or(timestamp, q.timestamp),
+		})
+	}
+	response, err := do[*kmsg.ListOffsetsResponse](l, r, 0)
+	if err != nil {
+		return err
+	}
+	results := map[strategy.TopicPartition]result{}
+	for _, t := range response.Topics {
+		for _, p := range t.Partitions {
+			at := strategy.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+			results[at] = result{Position{p.Offset, p.LeaderEpoch}, sarama.KError(p.ErrorCode)}
+		}
+	}
+	for _, q := range queries {
+		r, ok := results[q.at]
+		byTime := cmp.Or(timestamp, q.timestamp) >= 0
+		switch {
+		case ok && byTime && r.code == sarama.ErrUnsupportedForMessageFormat: // its records have no times
+			results[q.at] = result{Position: Position{unknown, unknown}}
+		case ok && !byTime && r.code == sarama.ErrNoError && r.Offset < 0: // every log has ends
+			results[q.at] = result{code: sarama.ErrOffsetNotAvailable}
+		}
+	}
+	record(queries, results)
+	return nil
+}

@@ -1,0 +1,139 @@
+package fetch
+
+import (
+	"fmt"
+	"slices"
+)
+
+// An epochStart is the first offset that was fetched of a leader epoch.
+type epochStart struct {
+	epoch  int32
+	offset int64
+}
+
+// maxEpochs bounds the history. A truncation reaches back only a few epochs.
+const maxEpochs = 16
+
+func appendEpoch(list []epochStart, e epochStart) []epochStart {
+	if n := len(list); n > 0 && list[n-1].epoch == e.epoch {
+		return list
+	}
+	return append(list[max(0, len(list)+1-maxEpochs):], e)
+}
+
+// advance queues a chunk and moves the position past it.
+func (p *Partition) advance(c *chunk) {
+	for _, e := range c.epochs {
+		p.epochs = appendEpoch(p.epochs, e)
+	}
+	p.next, p.checked, p.confirmed = c.end, p.leaderEpoch, true
+	p.recovered()
+	p.push(c)
+}
+
+// confirm notes that a fetch found the position at the end of the log. One
+// without an epoch gets the leader's, so that a later truncation shows.
+func (p *Partition) confirm() {
+	p.checked = p.leaderEpoch
+	p.recovered()
+	if p.confirmed {
+		return
+	}
+	if p.confirmed = true; p.next.Epoch == unknown {
+		p.next.Epoch = p.leaderEpoch
+	}
+	p.announce(false)
+}
+
+// announce tells the reader the position, after the records that are queued.
+func (p *Partition) announce(rewind bool) {
+	p.push(&chunk{next: p.next, highWatermark: p.highWatermark, rewind: rewind})
+}
+
+// unchecked reports whether a leader was elected since the position was last
+// known to be in the log. Fetches carry the leader epoch, so none gets past an
+// election unnoticed.
+func (p *Partition) unchecked() bool {
+	return p.next.Epoch != unknown && p.next.Epoch < p.leaderEpoch && p.checked != p.leaderEpoch
+}
+
+// check compares the position with the leader's log (KIP-320). End is the
+// leader's latest epoch up to the position's, and the offset where that ends.
+func (p *Partition) check(end Position) {
+	f := p.fetcher
+	p.checked = p.leaderEpoch
+	if end.Offset < 0 || end.Epoch < 0 {
+		return // the log has no epochs, as with old message formats
+	}
+	// If the leader never had our later epochs, the logs part where those begin.
+	if i := slices.IndexFunc(p.epochs, func(e epochStart) bool { return e.epoch > end.Epoch }); i >= 0 {
+		end.Offset = min(end.Offset, p.epochs[i].offset)
+	}
+	if end.Offset >= p.next.Offset {
+		return
+	}
+	report := Truncated{Partition: p.at, Wanted: p.next.Offset, Diverged: end.Offset, Next: end.Offset}
+	if f.cfg.OutOfRange == Fail {
+		report.Next = unknown
+		f.report(report)
+		p.fail(report.Wanted, fmt.Errorf("%w to offset %d", ErrTruncated, end.Offset))
+		return
+	}
+	f.report(report)
+	p.reset(end)
+}
+
+// resume handles an offset that the leader refused, given the ends of its log.
+func (p *Partition) resume(start, end, latest Position) {
+	f := p.fetcher
+	report := OutOfRangeReport{Partition: p.at, Wanted: p.next.Offset, Start: start.Offset, End: end.Offset}
+	to := start
+	switch {
+	case p.recreated:
+	case start.Offset <= report.Wanted && report.Wanted <= end.Offset: // a new leader was catching up
+		p.outOfRange = false
+		if p.failures >= maxMissed {
+			p.troubled(fmt.Errorf("broker %d refuses offset %d, although its log has it", p.leader, report.Wanted))
+		}
+		f.retry(p)
+		return
+	case f.cfg.OutOfRange == Latest:
+		to = latest
+	case f.cfg.OutOfRange == Fail:
+		report.Next = unknown
+		f.report(report)
+		p.fail(report.Wanted, fmt.Errorf("%w: %d to %d", ErrOutOfRange, start.Offset, end.Offset))
+		return
+	}
+	report.Next = to.Offset
+	f.report(report)
+	p.reset(to)
+	f.route(p)
+}
+
+// reset moves the position, which was not in the log.
+func (p *Partition) reset(to Position) {
+	rewind := to.Offset < p.next.Offset || p.recreated
+	p.epochs = slices.DeleteFunc(p.epochs, func(e epochStart) bool { return e.offset >= to.Offset || p.outOfRange })
+	p.next, p.checked, p.wasReset = to, p.leaderEpoch, true
+	p.confirmed, p.outOfRange, p.recreated = false, false, false
+	p.announce(rewind)
+}
+
+// Covers reports whether reading this partition from a later position gives
+// what opening it there would: the position has been fetched, from the same
+// log, without a reset.
+func (p *Partition) Covers(at Position) bool {
+	p.fetcher.mu.Lock()
+	defer p.fetcher.mu.Unlock()
+	if p.wasReset || p.first.Offset == unknown || at.Offset < p.first.Offset || at.Offset > p.next.Offset {
+		return false
+	}
+	epoch := p.first.Epoch
+	for _, e := range p.epochs {
+		if e.offset < at.Offset {
+			epoch = e.epoch
+		}
+	}
+	return at.Epoch == unknown || at.Epoch == epoch
+}

@@ -1,0 +1,114 @@
+package fetch
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// A key names a partition as requests do: by topic id from Fetch version 13 on,
+// else by topic name.
+type key struct {
+	topic     string
+	id        topicID
+	partition int32
+}
+
+// An ask is a partition in a fetch request, as it was when that was built.
+type ask struct {
+	ticket
+	key    key
+	offset int64
+	epoch  int32 // of the leader
+	limit  int32 // bytes
+
+	response *kmsg.FetchResponseTopicPartition // while one is being handled
+	chunk    *chunk
+	corrupt  error
+}
+
+// A session mirrors the partitions that a broker remembers for an incremental
+// fetch session (KIP-227), so that requests name only what has changed.
+type session struct {
+	id, epoch int32 // with epoch 0 the next request is a full one
+	byID      bool
+	asks      map[key]*ask
+	keys      map[*Partition]key
+	forgotten map[key]bool
+	answered  time.Time
+}
+
+func newSession() *session {
+	return &session{asks: map[key]*ask{}, keys: map[*Partition]key{}, forgotten: map[key]bool{}}
+}
+
+func (s *session) remove(p *Partition) {
+	k := s.keys[p]
+	delete(s.keys, p)
+	delete(s.asks, k)
+	s.forgotten[k], p.session = true, nil
+}
+
+// tickets returns the partitions that have not moved since they were added.
+func (s *session) tickets() []ticket {
+	var list []ticket
+	for _, a := range s.asks {
+		if a.valid() {
+			list = append(list, a.ticket)
+		}
+	}
+	return list
+}
+
+// prepare returns the partitions that the next request must name: the changed
+// ones, or all of them if it starts a new session.
+func (s *session) prepare(changed []ticket, version int16) []ticket {
+	hasIDs := version >= firstWithTopicIDs
+	if s.byID && (!hasIDs || slices.ContainsFunc(changed, lacksID)) {
+		s.epoch = 0 // a session cannot mix ids and names
+	}
+	if s.epoch != 0 {
+		return changed
+	}
+	all := append(s.tickets(), changed...)
+	// Sorting by topic keeps the request small. It starves no partition, because
+	// one that gets no records moves to the backlog lane.
+	slices.SortFunc(all, func(a, b ticket) int { return a.at.Compare(b.at) })
+	s.byID = hasIDs && !slices.ContainsFunc(all, lacksID)
+	return all
+}
+
+// update adds the asks, and puts the session's part into the request.
+func (s *session) update(r *kmsg.FetchRequest, asks []*ask) {
+	for _, a := range asks {
+		if a.session == s {
+			s.remove(a.Partition)
+		}
+		s.asks[a.key], s.keys[a.Partition], a.session = a, a.key, s
+		delete(s.forgotten, a.key)
+	}
+	r.SessionID, r.SessionEpoch = s.id, s.epoch
+	if s.epoch != 0 {
+		topics := map[key][]int32{}
+		for k := range s.forgotten {
+			topic := key{topic: k.topic, id: k.id}
+			topics[topic] = append(topics[topic], k.partition)
+		}
+		for k, partitions := range topics {
+			r.ForgottenTopics = append(r.ForgottenTopics,
+				kmsg.FetchRequestForgottenTopic{Topic: k.topic, TopicID: k.id, Partitions: partitions})
+		}
+	}
+	clear(s.forgotten)
+}
+
+// advance follows a response without an error. A broker whose cache is full, or
+// that throttles a full request, grants no session.
+func (s *session) advance(id int32) {
+	s.id, s.answered = id, time.Now()
+	if s.epoch = s.epoch%math.MaxInt32 + 1; id == 0 {
+		s.epoch = 0
+	}
+}

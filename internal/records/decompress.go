@@ -1,0 +1,117 @@
+package records
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"sync"
+
+	"github.com/IBM/sarama"
+	"github.com/klauspost/compress/gzip"
+	snappy "github.com/klauspost/compress/snappy/xerial"
+	"github.com/klauspost/compress/zstd"
+	"github.com/pierrec/lz4/v4"
+)
+
+// DefaultLimit bounds the size of a decompressed batch, unless
+// sarama.MaxDecompressedBatchSize is set.
+const DefaultLimit = 128 << 20
+
+var (
+	buffers     = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+	lz4Readers  = sync.Pool{New: func() any { return lz4.NewReader(nil) }}
+	gzipReaders = sync.Pool{New: func() any { return new(gzip.Reader) }}
+
+	// A zstd decoder's limit is fixed, and also bounds the window. So lower
+	// limits are checked afterwards. The decoders are not made lazily, because
+	// their channels must not belong to a testing/synctest bubble.
+	zstdDefault, zstdLarge = newZstd(DefaultLimit), newZstd(math.MaxInt32)
+)
+
+func newZstd(limit uint64) *zstd.Decoder {
+	decoder, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(0), zstd.WithDecoderMaxMemory(limit)) // both are valid
+	return decoder
+}
+
+// decompress returns a batch's records in memory of their own.
+func decompress(codec sarama.CompressionCodec, raw []byte) ([]byte, error) {
+	limit := int(cmp.Or(max(0, sarama.MaxDecompressedBatchSize), DefaultLimit))
+	all, err := inflate(codec, raw, limit)
+	switch {
+	case len(all) > limit, errors.Is(err, ErrTooLarge), errors.Is(err, zstd.ErrDecoderSizeExceeded):
+		return nil, fmt.Errorf("%w: it decompresses to more than %d bytes; sarama.MaxDecompressedBatchSize sets the limit",
+			ErrTooLarge, limit)
+	case err != nil:
+		return nil, fmt.Errorf("%w: decompressing with codec %d: %w", ErrCorrupt, codec, err)
+	}
+	return all, nil
+}
+
+// inflate decompresses into a pooled buffer where the size is not known
+// beforehand, and returns a copy of the exact size.
+func inflate(codec sarama.CompressionCodec, raw []byte, limit int) ([]byte, error) {
+	buffer := buffers.Get().(*bytes.Buffer)
+	defer buffers.Put(buffer)
+	buffer.Reset()
+	var all []byte
+	var err error
+	switch codec {
+	case sarama.CompressionGZIP:
+		reader := gzipReaders.Get().(*gzip.Reader)
+		defer gzipReaders.Put(reader)
+		if err = reader.Reset(bytes.NewReader(raw)); err == nil {
+			all, err = readAll(buffer, reader, limit)
+		}
+	case sarama.CompressionLZ4:
+		reader := lz4Readers.Get().(*lz4.Reader)
+		defer lz4Readers.Put(reader)
+		reader.Reset(bytes.NewReader(raw))
+		all, err = readAll(buffer, reader, limit)
+	case sarama.CompressionSnappy:
+		const ratio = 22 // the best that snappy achieves: 3 bytes for 64
+		buffer.Grow(min(limit, ratio*len(raw)))
+		all, err = snappy.DecodeCapped(buffer.AvailableBuffer(), raw)
+		if errors.Is(err, snappy.ErrDstTooSmall) && limit < ratio*len(raw) {
+			err = ErrTooLarge
+		}
+	case sarama.CompressionZSTD:
+		decoder := zstdDefault
+		if limit > DefaultLimit {
+			decoder = zstdLarge
+		}
+		if size := declaredSize(raw); size > 0 {
+			return decoder.DecodeAll(raw, make([]byte, 0, size))
+		}
+		if all, err = decoder.DecodeAll(raw, buffer.AvailableBuffer()); err == nil {
+			*buffer = *bytes.NewBuffer(all)
+		}
+	default:
+		err = errors.New("unknown codec")
+	}
+	if err != nil {
+		return nil, err
+	}
+	return bytes.Clone(all), nil
+}
+
+func readAll(to *bytes.Buffer, from io.Reader, limit int) ([]byte, error) {
+	n, err := to.ReadFrom(io.LimitReader(from, int64(limit)+1))
+	if n > int64(limit) {
+		return nil, ErrTooLarge
+	}
+	return to.Bytes(), err
+}
+
+// declaredSize returns the memory that a zstd frame needs, or 0 if its header
+// has no size or an implausible one.
+func declaredSize(raw []byte) int {
+	const most, spare = 8 << 20, 16 // the decoder is faster with spare bytes
+	var h zstd.Header
+	if err := h.Decode(raw); err != nil || !h.HasFCS || h.FrameContentSize > min(most, 256*uint64(len(raw))) {
+		return 0
+	}
+	return int(h.FrameContentSize) + spare
+}

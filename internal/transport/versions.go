@@ -1,0 +1,88 @@
+package transport
+
+import (
+	"encoding/binary"
+	"fmt"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+type versionRange struct{ min, max int16 }
+
+// A release says which version of a request came with a Kafka release.
+type release struct {
+	kafka   sarama.KafkaVersion
+	version int16
+}
+
+// releases lists the request versions that callers are written for, oldest
+// first. It makes sarama.Config.Version an upper bound.
+var releases = map[kmsg.Key][]release{
+	kmsg.ApiVersions: {{sarama.V0_10_0_0, 0}, {sarama.V2_4_0_0, 3}},
+	kmsg.Fetch: {
+		{sarama.V0_11_0_0, 4}, {sarama.V2_1_0_0, 10}, {sarama.V2_3_0_0, 11}, {sarama.V2_7_0_0, 12},
+		{sarama.V3_1_0_0, 13}, {sarama.V3_5_0_0, 15}, {sarama.V3_7_0_0, 16}, {sarama.V3_9_0_0, 17}, {sarama.V4_1_0_0, 18},
+	},
+	kmsg.ListOffsets: {
+		{sarama.V0_11_0_0, 2}, {sarama.V2_1_0_0, 4}, {sarama.V2_2_0_0, 5}, {sarama.V2_8_0_0, 6}, {sarama.V3_0_0_0, 7},
+		{sarama.V3_5_0_0, 8}, {sarama.V3_9_0_0, 9}, {sarama.V4_0_0_0, 10}, {sarama.V4_2_0_0, 11},
+	},
+	kmsg.Metadata: {
+		{sarama.V0_11_0_0, 4}, {sarama.V2_1_0_0, 7}, {sarama.V2_3_0_0, 8}, {sarama.V2_4_0_0, 9}, {sarama.V2_8_0_0, 11},
+		{sarama.V3_1_0_0, 12}, {sarama.V4_0_0_0, 13},
+	},
+	// Before version 3 it needs a cluster ACL, which consumers lack.
+	kmsg.OffsetForLeaderEpoch: {{sarama.V2_3_0_0, 3}, {sarama.V2_8_0_0, 4}},
+}
+
+// allowed returns the versions of a request that the configuration allows.
+func allowed(conf *sarama.Config, key kmsg.Key) versionRange {
+	r := versionRange{releases[key][0].version, -1}
+	for _, release := range releases[key] {
+		if conf.Version.IsAtLeast(release.kafka) {
+			r.max = release.version
+		}
+	}
+	return r
+}
+
+// Version returns the newest version of a request that the broker and the
+// configuration allow, or -1 if there is none.
+func (c *Conn) Version(key kmsg.Key) int16 {
+	ours := allowed(c.conf, key)
+	theirs, ok := c.versions[key.Int16()]
+	if version := min(ours.max, theirs.max); ok && version >= max(ours.min, theirs.min) {
+		return version
+	}
+	return -1
+}
+
+// negotiate asks the broker which request versions it supports.
+func (c *Conn) negotiate(timeout time.Duration) error {
+	request := kmsg.NewPtrApiVersionsRequest()
+	request.Version = max(0, allowed(c.conf, kmsg.ApiVersions).max)
+	request.ClientSoftwareName, request.ClientSoftwareVersion = "assignkit", "1"
+	body, err := c.roundTrip(request, timeout)
+	if len(body) >= 2 && sarama.KError(binary.BigEndian.Uint16(body)) == sarama.ErrUnsupportedVersion {
+		request.Version = 0 // which every broker knows
+		body, err = c.roundTrip(request, timeout)
+	}
+	if err != nil {
+		return err
+	}
+	defer c.Release()
+	response := kmsg.ApiVersionsResponse{Version: request.Version}
+	if err := response.ReadFrom(body); err != nil {
+		return fmt.Errorf("malformed ApiVersions response: %w", err)
+	}
+	if response.ErrorCode != 0 {
+		return sarama.KError(response.ErrorCode)
+	}
+	c.versions = make(map[int16]versionRange, len(response.ApiKeys))
+	for _, k := range response.ApiKeys {
+		c.versions[k.ApiKey] = versionRange{k.MinVersion, k.MaxVersion}
+	}
+	return nil
+}
