@@ -1,0 +1,232 @@
+package brokerfaults_test
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// An action is one step of a schedule.
+type action struct {
+	do     func(*run)
+	rarity int // the higher, the fewer seeds use it
+}
+
+var actions = []action{
+	{(*run).truncate, 0},
+	{(*run).elect, 0},
+	{(*run).stopReplication, 1},
+	{(*run).readdress, 1},
+	{(*run).isolate, 4},
+	{(*run).silence, 1},
+	{(*run).throttle, 1},
+	{(*run).evictSessions, 1},
+	{(*run).freezeMetadata, 0},
+	{(*run).forgetTopics, 1},
+	{(*run).addPartitions, 0},
+	{(*run).recreate, 2},
+	{(*run).scaleOut, 0},
+	{(*run).scaleIn, 0},
+	{(*run).restart, 0},
+	{(*run).restartAll, 1},
+}
+
+// An ending takes a temporary fault back.
+type ending struct {
+	at time.Time
+	do func()
+}
+
+// endWithin schedules the end of a fault. It replaces an ending of that name.
+func (r *run) endWithin(most time.Duration, name string, do func()) {
+	r.endings[name] = ending{time.Now().Add(time.Duration(r.random.Int64N(int64(most)))), do}
+}
+
+func (r *run) endFaults(due time.Time) {
+	for _, name := range slices.Sorted(maps.Keys(r.endings)) {
+		if e := r.endings[name]; !e.at.After(due) {
+			r.note("end of %s", name)
+			e.do()
+			delete(r.endings, name)
+		}
+	}
+}
+
+func (r *run) anyBroker() int32 { return r.random.Int32N(brokers) }
+
+func (r *run) truncate() {
+	p, leader := pick(r, r.partitions()...), r.anyBroker()
+	end := r.Log(p).End()
+	ids := r.ElectUnclean(p, leader, r.random.Int64N(end+1), pick(r, 0, 3, int(end)/2, int(end)+10))
+	now := r.Log(p).End()
+	r.note("unclean election of broker %d cuts %s from %d to %d; it grows to %d",
+		leader, name(p), end, now-int64(len(ids)), now)
+}
+
+func (r *run) elect() {
+	p, leader := pick(r, r.partitions()...), r.anyBroker()
+	r.note("broker %d leads %s", leader, name(p))
+	r.Elect(p, leader)
+}
+
+func (r *run) stopReplication() {
+	p := pick(r, r.partitions()...)
+	r.note("the follower of %s leaves the in-sync set", name(p))
+	r.StopReplication(p)
+}
+
+func (r *run) readdress() {
+	for _, b := range pick(r, []int32{r.anyBroker()}, []int32{0, 1, 2}) {
+		r.note("broker %d gets a new address", b)
+		r.Readdress(b)
+	}
+}
+
+// isolate lasts long enough for the check of readiness to apply.
+func (r *run) isolate() {
+	b := r.anyBroker()
+	r.note("broker %d goes silent", b)
+	r.Isolate(b, true)
+	r.produceSome()
+	r.pass(maxReadyStall + 10*time.Second)
+	r.note("broker %d accepts connections again", b)
+	r.Isolate(b, false)
+}
+
+func (r *run) silence() {
+	m := pick(r, r.members...)
+	keys := pick(r, nil, []kmsg.Key{kmsg.Fetch}, []kmsg.Key{kmsg.OffsetCommit}, []kmsg.Key{kmsg.Heartbeat},
+		[]kmsg.Key{kmsg.Metadata}, []kmsg.Key{kmsg.ListOffsets, kmsg.OffsetForLeaderEpoch})
+	r.note("connections of %s go silent; request keys %d", m.name, keys)
+	m.network.Silence(keys...)
+}
+
+func (r *run) throttle() {
+	quota := pick(r, 100, 300)
+	r.note("quota of %d bytes a second", quota)
+	r.SetQuota(quota)
+	r.endWithin(30*time.Second, "the quota", func() { r.SetQuota(0) })
+}
+
+func (r *run) evictSessions() {
+	b := r.anyBroker()
+	r.note("broker %d evicts its fetch sessions", b)
+	r.EvictSessions(b)
+}
+
+func (r *run) freezeMetadata() {
+	b := r.anyBroker()
+	r.note("broker %d gets no more metadata", b)
+	r.FreezeMetadata(b)
+	r.endWithin(20*time.Second, fmt.Sprintf("stale metadata on broker %d", b), func() { r.Refresh(b) })
+}
+
+// forgetTopics affects one broker at a time. If all of them denied a topic, a
+// client could rightly take it for deleted.
+func (r *run) forgetTopics() {
+	r.endFaults(time.Now().Add(time.Hour))
+	b := r.anyBroker()
+	r.note("broker %d knows no topics", b)
+	r.ForgetTopics(b)
+	r.endWithin(8*time.Second, fmt.Sprintf("stale metadata on broker %d", b), func() { r.Refresh(b) })
+}
+
+func (r *run) addPartitions() {
+	topic, n, before := pick(r, topics...), 1+r.random.IntN(2), r.partitions()
+	if len(before) >= 10 {
+		return
+	}
+	r.note("%s gets %d more partitions", topic, n)
+	r.AddPartitions(topic, n)
+	for _, p := range r.partitions() {
+		if !slices.Contains(before, p) {
+			r.Produce(p, 10)
+		}
+	}
+	if r.oneIn(2) {
+		r.scaleOut()
+	}
+}
+
+// recreate deletes a topic and creates it again, while the group is quiet.
+// Commits name a topic and not its id, so Kafka would store a commit that was
+// under way for the new topic. No client can prevent that.
+func (r *run) recreate() {
+	r.settle()
+	topic, gap := pick(r, topics...), pick(r, 0, time.Second, 3*topicInterval)
+	if r.Kafka24 {
+		// Without ids, clients must see that the topic is gone. That can take a
+		// request timeout if a connection went silent earlier.
+		gap = 45 * time.Second
+	}
+	r.oracle.stop() // franz-go does not follow a topic to its next id
+	r.note("%s is deleted", topic)
+	r.DeleteTopic(topic)
+	r.pass(gap)
+	n := 1 + r.random.IntN(3)
+	r.note("%s is created with %d partitions", topic, n)
+	r.CreateTopic(topic, n)
+	for _, p := range r.partitions() {
+		if p.Topic == topic {
+			r.Produce(p, pick(r, 3, 100))
+		}
+	}
+	r.startOracle()
+	if r.Latest {
+		// If all members ended now, the next would be right to start at latest.
+		r.settle()
+	}
+}
+
+func (r *run) scaleOut() {
+	if len(r.members) == maxMembers {
+		r.leave()
+	}
+	r.join()
+}
+
+func (r *run) scaleIn() {
+	if len(r.members) == 1 {
+		r.join()
+		return
+	}
+	r.leave()
+}
+
+func (r *run) restart() {
+	r.leave()
+	r.pass(pick(r, 0, time.Second))
+	r.join()
+}
+
+// restartAll changes the cluster while the whole group is down.
+func (r *run) restartAll() {
+	for len(r.members) > 0 {
+		r.leave()
+	}
+	r.pass(5 * time.Second)
+	pick(r, (*run).truncate, (*run).addPartitions, (*run).elect)(r)
+	r.join()
+}
+
+// leave ends a member in one of three ways. It does not wait for it.
+func (r *run) leave() {
+	i := r.random.IntN(len(r.members))
+	m := r.members[i]
+	r.members = slices.Delete(r.members, i, i+1)
+	switch r.random.IntN(4) {
+	case 0:
+		r.note("%s crashes", m.name)
+		m.crash()
+	case 1:
+		r.note("the context of %s is cancelled", m.name)
+		m.cancel()
+	default:
+		r.note("%s is closed", m.name)
+		go m.close()
+	}
+	r.leaving.Go(func() { r.checkShutdown(m) })
+}

@@ -1,0 +1,269 @@
+package brokerfaults
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Options describe a cluster. The zero value is three brokers of the newest
+// Kafka version.
+type Options struct {
+	Brokers int // 0: 3
+
+	// Kafka24 limits request versions to those of Kafka 2.4. There are no topic
+	// ids then, and fetch responses have no diverging epoch and no leader hint.
+	Kafka24 bool
+
+	// RefuseSilent makes a dial fail if the address would never respond.
+	RefuseSilent bool
+
+	// RecordBytes is the length of a record's value. 0: 20.
+	RecordBytes int
+
+	// OnCommit is called for each offset that the coordinator stores. It must
+	// not call the cluster's methods.
+	OnCommit func(Commit)
+}
+
+// A Reporter is told when a client breaks the protocol. A *testing.T is one.
+type Reporter interface {
+	Errorf(format string, args ...any)
+}
+
+// A Cluster is a set of simulated brokers, numbered from 0. Create it inside a
+// synctest bubble. Its methods are safe for concurrent use. They panic if a
+// topic or partition does not exist.
+type Cluster struct {
+	t       Reporter
+	options Options
+	servers sync.WaitGroup
+
+	mu          sync.Mutex
+	state       *state
+	changed     chan struct{} // closed and replaced to wake delayed fetches
+	brokers     []*broker
+	groups      groups
+	connections map[*connection]bool
+	quota       int // bytes a second for each client and broker; 0 is none
+	closed      bool
+
+	// Counters for unique names.
+	records, topics, addrs, bootstraps int
+}
+
+// A state is the cluster's metadata at one time, with the logs.
+type state struct {
+	addrs  []string // by broker id
+	topics map[string]*topic
+}
+
+type topic struct {
+	id         [16]byte
+	partitions []*partition
+}
+
+// A partition is a log under one leader epoch. An election makes a new one, so
+// a broker with stale metadata keeps serving the log as it was.
+type partition struct {
+	Log
+	leader   int32
+	replicas []int32
+	lagging  map[int32]int64 // log ends of the followers that are out of sync
+
+	localStart    int64 // earlier offsets are in remote storage
+	remoteLatency time.Duration
+}
+
+type broker struct {
+	cluster     *Cluster
+	id          int32
+	stale       *state // nil if the broker's metadata is current
+	silent      bool
+	sessions    map[int32]*session
+	lastSession int32
+	usage       map[*Client][]sample
+}
+
+// New starts a cluster without topics. The caller closes it.
+func New(t Reporter, o Options) *Cluster {
+	if o.Brokers == 0 {
+		o.Brokers = 3
+	}
+	if o.RecordBytes == 0 {
+		o.RecordBytes = 20
+	}
+	c := &Cluster{
+		t: t, options: o, state: &state{topics: map[string]*topic{}},
+		changed: make(chan struct{}), connections: map[*connection]bool{},
+	}
+	for id := range int32(o.Brokers) {
+		c.brokers = append(c.brokers, &broker{
+			cluster: c, id: id, sessions: map[int32]*session{}, usage: map[*Client][]sample{},
+		})
+		c.state.addrs = append(c.state.addrs, c.newAddr())
+	}
+	c.startCoordinator()
+	return c
+}
+
+// Close closes all connections and waits for the brokers' goroutines.
+func (c *Cluster) Close() {
+	c.mu.Lock()
+	c.closed = true
+	c.groups.timer.Stop()
+	for conn := range c.connections {
+		conn.close()
+	}
+	c.mu.Unlock()
+	c.servers.Wait()
+}
+
+// lock takes the mutex and returns the function that releases it.
+func (c *Cluster) lock() func() {
+	c.mu.Lock()
+	return c.mu.Unlock
+}
+
+// change is lock for callers that change what a delayed fetch would return.
+func (c *Cluster) change() func() {
+	c.mu.Lock()
+	return func() {
+		close(c.changed)
+		c.changed = make(chan struct{})
+		c.mu.Unlock()
+	}
+}
+
+// unlocked runs a function that waits, with the mutex released.
+func (c *Cluster) unlocked(wait func()) {
+	c.mu.Unlock()
+	defer c.mu.Lock()
+	wait()
+}
+
+func (c *Cluster) newAddr() string {
+	c.addrs++
+	return fmt.Sprintf("host-%d.invalid:%d", c.addrs, port)
+}
+
+// Rack returns the rack of a broker. Each broker has its own.
+func Rack(broker int32) string { return fmt.Sprintf("rack-%d", broker) }
+
+// view returns the state as the broker knows it.
+func (b *broker) view() *state {
+	if b.stale != nil {
+		return b.stale
+	}
+	return b.cluster.state
+}
+
+// partition returns nil if there is no such partition.
+func (s *state) partition(name string, index int32) *partition {
+	t := s.topics[name]
+	if t == nil || index < 0 || int(index) >= len(t.partitions) {
+		return nil
+	}
+	return t.partitions[index]
+}
+
+// name returns the name of the topic with an id, or "".
+func (s *state) name(id [16]byte) string {
+	for name, t := range s.topics {
+		if t.id == id {
+			return name
+		}
+	}
+	return ""
+}
+
+func (s *state) clone() *state {
+	clone := &state{addrs: slices.Clone(s.addrs), topics: map[string]*topic{}}
+	for name, t := range s.topics {
+		clone.topics[name] = &topic{id: t.id, partitions: slices.Clone(t.partitions)}
+	}
+	return clone
+}
+
+func (c *Cluster) partition(at strategy.TopicPartition) *partition {
+	return c.state.topics[at.Topic].partitions[at.Partition]
+}
+
+// replicas returns a leader and its one follower, the next broker.
+func (c *Cluster) replicas(leader int32) []int32 {
+	return slices.Compact([]int32{leader, (leader + 1) % int32(len(c.brokers))})
+}
+
+// CreateTopic creates a topic with a new id. Partition n is led by broker n,
+// modulo the number of brokers, and followed by the next broker.
+func (c *Cluster) CreateTopic(name string, partitions int) {
+	defer c.change()()
+	c.topics++
+	t := &topic{}
+	binary.BigEndian.PutUint64(t.id[:], uint64(c.topics))
+	c.state.topics[name] = t
+	c.grow(t, partitions)
+}
+
+// AddPartitions adds n empty partitions to a topic.
+func (c *Cluster) AddPartitions(name string, n int) {
+	defer c.change()()
+	c.grow(c.state.topics[name], n)
+}
+
+func (c *Cluster) grow(t *topic, n int) {
+	for range n {
+		p := &partition{leader: int32(len(t.partitions) % len(c.brokers))}
+		p.replicas = c.replicas(p.leader)
+		p.beginEpoch(0)
+		t.partitions = append(t.partitions, p)
+	}
+	c.announceTopics()
+}
+
+// DeleteTopic deletes a topic and, as Kafka does, its committed offsets.
+func (c *Cluster) DeleteTopic(name string) {
+	defer c.change()()
+	delete(c.state.topics, name)
+	c.announceTopics()
+}
+
+// Produce appends n records and returns their ids.
+func (c *Cluster) Produce(at strategy.TopicPartition, n int) []RecordID {
+	defer c.change()()
+	return c.produce(c.partition(at), n)
+}
+
+func (c *Cluster) produce(p *partition, n int) []RecordID {
+	ids := make([]RecordID, n)
+	for i := range ids {
+		c.records++
+		ids[i] = RecordID(c.records)
+	}
+	for chunk := range slices.Chunk(ids, BatchRecords) {
+		p.appendBatch(chunk, c.options.RecordBytes)
+	}
+	return ids
+}
+
+// Log returns a snapshot of a partition's log.
+func (c *Cluster) Log(at strategy.TopicPartition) Log {
+	defer c.lock()()
+	return c.partition(at).Log
+}
+
+// Logs returns snapshots of all logs.
+func (c *Cluster) Logs() map[strategy.TopicPartition]Log {
+	defer c.lock()()
+	logs := map[strategy.TopicPartition]Log{}
+	for name, t := range c.state.topics {
+		for i, p := range t.partitions {
+			logs[strategy.TopicPartition{Topic: name, Partition: int32(i)}] = p.Log
+		}
+	}
+	return logs
+}

@@ -1,0 +1,110 @@
+package brokerfaults
+
+import (
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Elect makes a broker the leader of a partition, under a new leader epoch. No
+// record is lost.
+func (c *Cluster) Elect(at strategy.TopicPartition, leader int32) {
+	defer c.change()()
+	c.elect(at, leader, c.partition(at).End())
+}
+
+// ElectUnclean elects a leader whose log ends at an offset, rounded down to the
+// start of a batch. The leader appends n records before it serves any request.
+// ElectUnclean returns their ids.
+func (c *Cluster) ElectUnclean(at strategy.TopicPartition, leader int32, end int64, n int) []RecordID {
+	defer c.change()()
+	return c.produce(c.elect(at, leader, end), n)
+}
+
+func (c *Cluster) elect(at strategy.TopicPartition, leader int32, end int64) *partition {
+	old := c.partition(at)
+	p := &partition{Log: old.prefix(end), leader: leader, replicas: c.replicas(leader)}
+	p.beginEpoch(old.epoch() + 1)
+	c.state.topics[at.Topic].partitions[at.Partition] = p
+	return p
+}
+
+// StopReplication takes a partition's follower out of the in-sync set until the
+// next election. The follower keeps serving the records that it has. The leader
+// epoch stays, as it does in Kafka.
+func (c *Cluster) StopReplication(at strategy.TopicPartition) {
+	defer c.change()()
+	if p := c.partition(at); p.lagging == nil && len(p.replicas) > 1 {
+		p.lagging = map[int32]int64{p.replicas[1]: p.End()}
+	}
+}
+
+// Offload moves a partition's present records to remote storage, where a read
+// takes the given time.
+func (c *Cluster) Offload(at strategy.TopicPartition, latency time.Duration) {
+	defer c.change()()
+	p := c.partition(at)
+	p.localStart, p.remoteLatency = p.End(), latency
+}
+
+// FreezeMetadata stops metadata updates to a broker until [Cluster.Refresh]. It
+// keeps serving the partitions that it believes it has, under their old epochs.
+func (c *Cluster) FreezeMetadata(broker int32) {
+	defer c.change()()
+	b := c.brokers[broker]
+	b.stale = b.view().clone()
+}
+
+// ForgetTopics makes a broker report every topic as unknown until
+// [Cluster.Refresh], like one that has restarted and has no metadata yet.
+func (c *Cluster) ForgetTopics(broker int32) {
+	defer c.change()()
+	b := c.brokers[broker]
+	b.stale = &state{addrs: slices.Clone(c.state.addrs)}
+	clear(b.sessions)
+}
+
+// Refresh brings a broker's metadata up to date.
+func (c *Cluster) Refresh(broker int32) {
+	defer c.change()()
+	c.brokers[broker].stale = nil
+}
+
+// EvictSessions drops a broker's fetch sessions.
+func (c *Cluster) EvictSessions(broker int32) {
+	defer c.lock()()
+	clear(c.brokers[broker].sessions)
+}
+
+// SetQuota limits the bytes a second that each client fetches from each broker.
+// Zero lifts the limit.
+func (c *Cluster) SetQuota(bytesPerSecond int) {
+	defer c.lock()()
+	c.quota = bytesPerSecond
+}
+
+// Readdress gives a broker a new address. Connections to the old one, open or
+// new, stay silent for ever. Connections to [Bootstrap] keep working.
+func (c *Cluster) Readdress(broker int32) {
+	defer c.lock()()
+	for conn := range c.connections {
+		if string(conn.addr) == c.state.addrs[broker] {
+			conn.silent = true
+		}
+	}
+	c.state.addrs[broker] = c.newAddr()
+}
+
+// Isolate makes a broker silent to clients, or ends that. The broker stays the
+// leader of its partitions. Connections that went silent do not recover.
+func (c *Cluster) Isolate(broker int32, isolated bool) {
+	defer c.lock()()
+	b := c.brokers[broker]
+	b.silent = isolated
+	for conn := range c.connections {
+		if isolated && conn.broker == b {
+			conn.silent = true
+		}
+	}
+}

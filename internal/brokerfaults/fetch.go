@@ -1,0 +1,159 @@
+package brokerfaults
+
+import (
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// fetchLatency is the time that a fetch request takes to reach the broker.
+// Other requests take none, because Sarama holds a mutex while it waits.
+const fetchLatency = time.Millisecond
+
+// leaderHintVersion is the first version of Fetch whose errors name the leader.
+const leaderHintVersion = 16
+
+func (b *broker) fetch(conn *connection, r *kmsg.FetchRequest) kmsg.Response {
+	b.cluster.unlocked(func() { conn.sleep(fetchLatency) })
+	response := kmsg.NewPtrFetchResponse()
+	response.Version = r.Version
+	s, code := b.session(r)
+	if code != 0 {
+		response.ErrorCode = code
+		return response
+	}
+	incremental, epoch := s.id != 0, s.epoch
+	b.limitToQuota(r)
+
+	// Partitions that the broker has never heard of are reported, but they do
+	// not end the wait for the others.
+	known, unknown := b.resolve(s)
+	results := b.await(conn, r, known)
+	results = append(results, unknown...)
+	response.SessionID = s.id
+	if s.epoch != epoch { // another request used the session meanwhile
+		response.ErrorCode = kerr.InvalidFetchSessionEpoch.Code
+		return response
+	}
+	if incremental {
+		results = slices.DeleteFunc(results, func(r result) bool { return !r.isNews() })
+	}
+	b.fill(response, results)
+
+	// A throttled response is empty. It opens no session, but it uses up the
+	// epoch of an existing one.
+	if response.ThrottleMillis = b.throttle(conn.client, response); response.ThrottleMillis > 0 {
+		response.Topics, response.Brokers = nil, nil
+		return response
+	}
+	s.sent(results, incremental)
+	if r.SessionEpoch == openSession {
+		b.keep(s)
+		response.SessionID = s.id
+	}
+	return response
+}
+
+// resolve separates the partitions that are in the broker's metadata from the
+// errors for those that are not.
+func (b *broker) resolve(s *session) (known []*entry, unknown []result) {
+	view := b.view()
+	known = make([]*entry, 0, len(s.entries))
+	for _, e := range s.entries {
+		if e.topic == "" {
+			e.topic = view.name(e.key.id)
+		}
+		switch {
+		case e.topic == "":
+			unknown = append(unknown, newResult(e, kerr.UnknownTopicID.Code))
+		case view.partition(e.topic, e.key.partition) == nil:
+			unknown = append(unknown, newResult(e, kerr.UnknownTopicOrPartition.Code))
+		default:
+			known = append(known, e)
+		}
+	}
+	return known, unknown
+}
+
+// await reads the partitions until there are MinBytes, a result is urgent, or
+// MaxWait has passed.
+func (b *broker) await(conn *connection, r *kmsg.FetchRequest, entries []*entry) []result {
+	c := b.cluster
+	maxWait := time.Duration(r.MaxWaitMillis) * time.Millisecond
+	expired := maxWait <= 0 || len(entries) == 0
+	timer := time.NewTimer(maxWait)
+	defer timer.Stop()
+	results := make([]result, len(entries))
+	for {
+		size, urgent, remote := 0, false, -1
+		for i, e := range entries {
+			results[i] = b.read(r, e, int(r.MaxBytes)-size, size == 0)
+			size += len(results[i].RecordBatches)
+			urgent = urgent || results[i].urgent()
+			if remote < 0 && results[i].remote != nil {
+				remote = i
+			}
+		}
+		if remote >= 0 {
+			b.readRemote(conn, &results[remote], maxWait)
+			return results
+		}
+		if expired || urgent || size >= int(r.MinBytes) {
+			return results
+		}
+		changed := c.changed
+		c.unlocked(func() {
+			select {
+			case <-changed:
+			case <-timer.C:
+				expired = true
+			case <-conn.closed:
+				expired = true
+			}
+		})
+	}
+}
+
+// readRemote reads from remote storage as Kafka 3.6 does: one partition for
+// each request, and a read that outlasts MaxWait is cancelled.
+func (b *broker) readRemote(conn *connection, r *result, maxWait time.Duration) {
+	b.cluster.unlocked(func() { conn.sleep(min(r.remote.latency, maxWait)) })
+	if r.remote.latency <= maxWait {
+		r.RecordBatches = r.remote.data
+	}
+}
+
+// fill adds the results to a response.
+func (b *broker) fill(response *kmsg.FetchResponse, results []result) {
+	for i := range results {
+		r := &results[i]
+		moved := r.ErrorCode == kerr.NotLeaderForPartition.Code || r.ErrorCode == kerr.FencedLeaderEpoch.Code
+		if moved && response.Version >= leaderHintVersion {
+			b.hintLeader(response, r)
+		}
+		// Only neighbours share a topic's entry, so a topic may appear twice.
+		key, last := r.entry.key, len(response.Topics)-1
+		if last < 0 || response.Topics[last].Topic != key.name || response.Topics[last].TopicID != key.id {
+			response.Topics = append(response.Topics, kmsg.FetchResponseTopic{Topic: key.name, TopicID: key.id})
+			last++
+		}
+		response.Topics[last].Partitions = append(response.Topics[last].Partitions, r.FetchResponseTopicPartition)
+	}
+}
+
+// hintLeader names a partition's leader, and adds its address to the response.
+func (b *broker) hintLeader(response *kmsg.FetchResponse, r *result) {
+	view := b.view()
+	p := view.partition(r.entry.topic, r.Partition)
+	if p == nil {
+		return
+	}
+	r.CurrentLeader.LeaderID, r.CurrentLeader.LeaderEpoch = p.leader, p.epoch()
+	if !slices.ContainsFunc(response.Brokers, func(n kmsg.FetchResponseBroker) bool { return n.NodeID == p.leader }) {
+		response.Brokers = append(response.Brokers, kmsg.FetchResponseBroker{
+			NodeID: p.leader, Host: view.host(p.leader), Port: port, Rack: new(Rack(p.leader)),
+		})
+	}
+}

@@ -1,0 +1,149 @@
+package brokerfaults
+
+import (
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"sort"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// BatchRecords is the number of records in a full batch.
+const BatchRecords = 5
+
+// A RecordID identifies a record in the whole cluster. Offsets do not, because
+// a truncated log uses them again.
+type RecordID int
+
+// ID returns the id of the record with this value, or 0 if it has none.
+func ID(value []byte) RecordID {
+	id, _ := strconv.Atoi(string(value))
+	return RecordID(id)
+}
+
+// A Log is a partition's records and leader epochs. It starts at offset 0. A
+// copy is a snapshot: elements of its slices are never overwritten.
+type Log struct {
+	Records []RecordID // by offset
+
+	batches []batch
+	epochs  []epochStart // ascending in both fields; the last is the leader's
+}
+
+type batch struct {
+	first, end int64
+	timestamp  int64
+	epoch      int32
+	encoded    []byte
+}
+
+type epochStart struct {
+	epoch  int32
+	offset int64
+}
+
+// End returns the offset of the next record to be written.
+func (l Log) End() int64 { return int64(len(l.Records)) }
+
+// Resume returns where a client that follows KIP-320 continues from a committed
+// offset: there, or earlier if the log has diverged since the offset's epoch.
+func (l Log) Resume(o Offset) int64 {
+	if _, end := l.epochEnd(o.Epoch); end >= 0 {
+		return min(o.Offset, end)
+	}
+	return o.Offset
+}
+
+func (l Log) epoch() int32 { return l.epochs[len(l.epochs)-1].epoch }
+
+// epochEnd returns the highest epoch of the log that is not above the requested
+// one, and the offset at which it ends. If all epochs are higher, it returns
+// the requested one. Both results are -1 for no epoch or a future one.
+func (l Log) epochEnd(requested int32) (epoch int32, end int64) {
+	if requested == l.epoch() {
+		return requested, l.End()
+	}
+	next := slices.IndexFunc(l.epochs, func(e epochStart) bool { return e.epoch > requested })
+	switch {
+	case requested < 0 || next < 0:
+		return -1, -1
+	case next == 0:
+		return requested, l.epochs[0].offset
+	}
+	return l.epochs[next-1].epoch, l.epochs[next].offset
+}
+
+// beginEpoch starts an epoch at the log's end. Epochs without records vanish.
+func (l *Log) beginEpoch(epoch int32) {
+	kept := slices.DeleteFunc(slices.Clone(l.epochs), func(e epochStart) bool { return e.offset >= l.End() })
+	l.epochs = slices.Concat(kept, []epochStart{{epoch, l.End()}})
+}
+
+// from returns the batch that contains an offset, and all later ones.
+func (l Log) from(offset int64) []batch {
+	return l.batches[sort.Search(len(l.batches), func(i int) bool { return l.batches[i].end > offset }):]
+}
+
+// prefix returns the log without the batches that reach past an offset.
+func (l Log) prefix(end int64) Log {
+	lost := l.from(end)
+	if end = l.End(); len(lost) > 0 {
+		end = lost[0].first
+	}
+	l.Records, l.batches = slices.Clip(l.Records[:end]), slices.Clip(l.batches[:len(l.batches)-len(lost)])
+	return l
+}
+
+// read returns up to limit bytes of the batches between two offsets. Like
+// Kafka, it cuts the last batch short. A first batch that exceeds the limit is
+// returned whole if atLeastOne is set, and otherwise not at all.
+func (l Log) read(offset, end int64, limit int, atLeastOne bool) []byte {
+	data := []byte{}
+	for _, b := range l.from(offset) {
+		room := limit - len(data)
+		switch {
+		case b.end > end:
+			return data
+		case len(b.encoded) <= room:
+			data = append(data, b.encoded...)
+		case len(data) > 0:
+			return append(data, b.encoded[:room]...)
+		case atLeastOne:
+			return b.encoded
+		default:
+			return data
+		}
+	}
+	return data
+}
+
+// Positions in an encoded batch.
+const (
+	lengthAt   = 8
+	checksumAt = 17
+)
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+func (l *Log) appendBatch(ids []RecordID, valueBytes int) {
+	now := time.Now().UnixMilli()
+	header := kmsg.RecordBatch{
+		FirstOffset: l.End(), PartitionLeaderEpoch: l.epoch(), Magic: 2,
+		LastOffsetDelta: int32(len(ids) - 1), FirstTimestamp: now, MaxTimestamp: now,
+		ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1, NumRecords: int32(len(ids)),
+	}
+	for i, id := range ids {
+		record := kmsg.Record{OffsetDelta: int32(i), Value: fmt.Appendf(nil, "%0*d", valueBytes, id)}
+		record.Length = int32(len(record.AppendTo(nil)) - 1) // a length of 0 takes one byte
+		header.Records = record.AppendTo(header.Records)
+	}
+	encoded := header.AppendTo(nil)
+	binary.BigEndian.PutUint32(encoded[lengthAt:], uint32(len(encoded)-lengthAt-4))
+	binary.BigEndian.PutUint32(encoded[checksumAt:], crc32.Checksum(encoded[checksumAt+4:], castagnoli))
+	l.Records = append(l.Records, ids...)
+	l.batches = append(l.batches, batch{header.FirstOffset, l.End(), now, l.epoch(), encoded})
+}

@@ -1,0 +1,174 @@
+package brokerfaults
+
+import (
+	"context"
+	"net"
+	"os"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Bootstrap is an address that always works. Like a load balancer, it leads to
+// each responsive broker in turn.
+const Bootstrap = "bootstrap.invalid:9092"
+
+// A Client is the network of one process. It is a proxy dialer for Sarama.
+type Client struct {
+	cluster *Cluster
+	name    string
+
+	// Guarded by the cluster's mutex.
+	cut      bool
+	traffic  Traffic
+	instant  time.Time // of the last request
+	requests int       // received at that instant
+}
+
+// Traffic counts what a client has sent to the brokers.
+type Traffic struct {
+	Bytes     int
+	Fetches   int
+	Throttled int // fetches that exceeded the quota
+}
+
+// NewClient returns a network for one more process. Quotas apply to each client
+// separately.
+func (c *Cluster) NewClient(name string) *Client { return &Client{cluster: c, name: name} }
+
+// DialContext connects to a broker.
+func (cl *Client) DialContext(_ context.Context, network, addr string) (net.Conn, error) {
+	return cl.Dial(network, addr)
+}
+
+// Dial connects to a broker. An address that no broker has any more accepts the
+// connection and never responds.
+func (cl *Client) Dial(network, addr string) (net.Conn, error) {
+	c := cl.cluster
+	defer c.lock()()
+	if cl.cut || c.closed {
+		return nil, &net.OpError{Op: "dial", Net: network, Err: syscall.ECONNREFUSED}
+	}
+	b := c.route(addr)
+	silent := b == nil || b.silent
+	if silent && c.options.RefuseSilent {
+		return nil, &net.OpError{Op: "dial", Net: network, Err: os.ErrDeadlineExceeded}
+	}
+	conn := &connection{
+		client: cl, broker: b, addr: address(addr), silent: silent,
+		requests: newPipe(), responses: newPipe(), closed: make(chan struct{}),
+	}
+	c.connections[conn] = true
+	c.servers.Go(func() { c.serve(conn) })
+	return conn, nil
+}
+
+// route returns the broker at an address, or nil.
+func (c *Cluster) route(addr string) *broker {
+	if addr == Bootstrap {
+		for range c.brokers {
+			c.bootstraps++
+			if b := c.brokers[c.bootstraps%len(c.brokers)]; !b.silent {
+				return b
+			}
+		}
+	}
+	if id := slices.Index(c.state.addrs, addr); id >= 0 {
+		return c.brokers[id]
+	}
+	return nil
+}
+
+// Traffic returns what the client has sent so far.
+func (cl *Client) Traffic() Traffic {
+	defer cl.cluster.lock()()
+	return cl.traffic
+}
+
+// Silence drops all further traffic on the client's open connections that have
+// carried a request with one of the keys. Without keys it silences all of them.
+// New connections work. It returns the number of connections affected.
+func (cl *Client) Silence(keys ...kmsg.Key) (n int) {
+	defer cl.cluster.lock()()
+	for conn := range cl.cluster.connections {
+		if conn.client == cl && (len(keys) == 0 || slices.ContainsFunc(keys, conn.carried)) {
+			conn.silent = true
+			n++
+		}
+	}
+	return n
+}
+
+// Cut closes the client's connections and refuses new ones. To the brokers, the
+// process has crashed.
+func (cl *Client) Cut() {
+	defer cl.cluster.lock()()
+	cl.cut = true
+	for conn := range cl.cluster.connections {
+		if conn.client == cl {
+			conn.close()
+		}
+	}
+}
+
+// A connection is the client's end of a connection to a broker.
+type connection struct {
+	client              *Client
+	broker              *broker // nil if no broker has the address
+	addr                address
+	requests, responses *pipe
+	once                sync.Once
+	closed              chan struct{}
+
+	// Guarded by the cluster's mutex.
+	silent bool
+	keys   []kmsg.Key // of the requests so far
+}
+
+func (c *connection) carried(key kmsg.Key) bool { return slices.Contains(c.keys, key) }
+
+func (c *connection) close() {
+	c.once.Do(func() {
+		close(c.closed)
+		c.requests.close()
+		c.responses.close()
+	})
+}
+
+// sleep waits for a duration, or until the connection is closed.
+func (c *connection) sleep(d time.Duration) {
+	if d <= 0 {
+		return
+	}
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-c.closed:
+	}
+}
+
+func (c *connection) Read(b []byte) (int, error)       { return c.responses.Read(b) }
+func (c *connection) Write(b []byte) (int, error)      { return c.requests.Write(b) }
+func (c *connection) LocalAddr() net.Addr              { return address(c.client.name) }
+func (c *connection) RemoteAddr() net.Addr             { return c.addr }
+func (c *connection) SetDeadline(t time.Time) error    { return c.SetReadDeadline(t) }
+func (c *connection) SetWriteDeadline(time.Time) error { return nil }
+
+func (c *connection) SetReadDeadline(t time.Time) error {
+	c.responses.setDeadline(t)
+	return nil
+}
+
+func (c *connection) Close() error {
+	c.close()
+	return nil
+}
+
+type address string
+
+func (address) Network() string  { return "tcp" }
+func (a address) String() string { return string(a) }

@@ -1,0 +1,182 @@
+package brokerfaults
+
+import (
+	"encoding/binary"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// maxVersions lists the requests that brokers serve, with their highest
+// versions.
+var maxVersions = map[kmsg.Key]struct{ newest, kafka24 int16 }{
+	kmsg.Fetch:                {18, 11},
+	kmsg.ListOffsets:          {10, 5},
+	kmsg.Metadata:             {13, 9},
+	kmsg.OffsetCommit:         {9, 8},
+	kmsg.OffsetFetch:          {9, 6},
+	kmsg.FindCoordinator:      {6, 3},
+	kmsg.JoinGroup:            {9, 6},
+	kmsg.Heartbeat:            {4, 4},
+	kmsg.LeaveGroup:           {5, 4},
+	kmsg.SyncGroup:            {5, 4},
+	kmsg.ApiVersions:          {4, 3},
+	kmsg.OffsetForLeaderEpoch: {4, 3},
+}
+
+// spinLimit is how many requests a client may send while no time passes. Only
+// fetches take time here, so a retry loop without a backoff would never end.
+const spinLimit = 20_000
+
+// maxVersion returns the highest version of a request, or -1 if it is unknown.
+func (c *Cluster) maxVersion(key kmsg.Key) int16 {
+	v, ok := maxVersions[key]
+	switch {
+	case !ok:
+		return -1
+	case c.options.Kafka24:
+		return v.kafka24
+	}
+	return v.newest
+}
+
+// serve handles a connection's requests one at a time, until it is closed.
+func (c *Cluster) serve(conn *connection) {
+	defer func() {
+		defer c.lock()()
+		conn.close()
+		delete(c.connections, conn)
+	}()
+	for {
+		var size [4]byte
+		if _, err := io.ReadFull(conn.requests, size[:]); err != nil {
+			return
+		}
+		frame := make([]byte, binary.BigEndian.Uint32(size[:]))
+		if _, err := io.ReadFull(conn.requests, frame); err != nil {
+			return
+		}
+		r := kbin.Reader{Src: frame}
+		key, version, correlation := kmsg.Key(r.Int16()), r.Int16(), r.Int32()
+		r.NullableString() // the client id
+		if !c.admit(conn, key, len(size)+len(frame)) {
+			continue
+		}
+		response := c.respond(conn, key, version, &r)
+		if response == nil {
+			return
+		}
+		c.send(conn, correlation, response)
+		if fetch, ok := response.(*kmsg.FetchResponse); ok {
+			// Kafka reads nothing from a throttled connection.
+			conn.sleep(time.Duration(fetch.ThrottleMillis) * time.Millisecond)
+		}
+	}
+}
+
+// admit counts a request and reports whether it reaches the broker.
+func (c *Cluster) admit(conn *connection, key kmsg.Key, size int) bool {
+	defer c.lock()()
+	cl := conn.client
+	cl.traffic.Bytes += size
+	if key == kmsg.Fetch {
+		cl.traffic.Fetches++
+	}
+	if !conn.carried(key) {
+		conn.keys = append(conn.keys, key)
+	}
+	if now := time.Now(); !now.Equal(cl.instant) {
+		cl.instant, cl.requests = now, 0
+	}
+	if cl.requests++; cl.requests == spinLimit {
+		c.t.Errorf("%s sent %d requests without a pause, the last one %s", cl.name, spinLimit, key.Name())
+	}
+	return !conn.silent && !cl.cut && cl.requests < spinLimit
+}
+
+// respond decodes and handles a request. Nil means to close the connection.
+func (c *Cluster) respond(conn *connection, key kmsg.Key, version int16, r *kbin.Reader) kmsg.Response {
+	if version > c.maxVersion(key) {
+		if key == kmsg.ApiVersions {
+			response := c.apiVersions(0)
+			response.ErrorCode = kerr.UnsupportedVersion.Code
+			return response
+		}
+		c.t.Errorf("%s sent %s v%d, which the broker does not offer", conn.client.name, key.Name(), version)
+		return nil
+	}
+	request := key.Request()
+	request.SetVersion(version)
+	if request.IsFlexible() {
+		kmsg.SkipTags(r)
+	}
+	if err := request.ReadFrom(r.Src); err != nil {
+		c.t.Errorf("%s sent a malformed %s v%d: %v", conn.client.name, key.Name(), version, err)
+		return nil
+	}
+	defer c.lock()()
+	response := c.handle(conn, request)
+	if response != nil {
+		response.SetVersion(version)
+	}
+	return response
+}
+
+// handle runs under the cluster's mutex. Handlers release it while they wait.
+func (c *Cluster) handle(conn *connection, request kmsg.Request) kmsg.Response {
+	switch r := request.(type) {
+	case *kmsg.ApiVersionsRequest:
+		return c.apiVersions(r.Version)
+	case *kmsg.MetadataRequest:
+		return conn.broker.metadata(r)
+	case *kmsg.FindCoordinatorRequest:
+		return conn.broker.findCoordinator(r)
+	case *kmsg.ListOffsetsRequest:
+		return conn.broker.listOffsets(r)
+	case *kmsg.OffsetForLeaderEpochRequest:
+		return conn.broker.offsetForLeaderEpoch(r)
+	case *kmsg.FetchRequest:
+		return conn.broker.fetch(conn, r)
+	case *kmsg.JoinGroupRequest:
+		return c.joinGroup(conn, r)
+	case *kmsg.SyncGroupRequest:
+		return c.syncGroup(conn, r)
+	case *kmsg.HeartbeatRequest:
+		return c.heartbeat(conn, r)
+	case *kmsg.LeaveGroupRequest:
+		return c.leaveGroup(conn, r)
+	case *kmsg.OffsetCommitRequest:
+		return c.offsetCommit(conn, r)
+	case *kmsg.OffsetFetchRequest:
+		return c.offsetFetch(r)
+	}
+	return nil
+}
+
+func (c *Cluster) send(conn *connection, correlation int32, response kmsg.Response) {
+	frame := kbin.AppendInt32(make([]byte, 4, 256), correlation)
+	if response.IsFlexible() && response.Key() != kmsg.ApiVersions.Int16() {
+		frame = append(frame, 0) // no tagged fields
+	}
+	frame = response.AppendTo(frame)
+	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
+	defer c.lock()()
+	if !conn.silent {
+		_, _ = conn.responses.Write(frame) // the next read notices a closed connection
+	}
+}
+
+func (c *Cluster) apiVersions(version int16) *kmsg.ApiVersionsResponse {
+	response := kmsg.NewPtrApiVersionsResponse()
+	response.Version = version
+	for _, key := range slices.Sorted(maps.Keys(maxVersions)) {
+		api := kmsg.ApiVersionsResponseApiKey{ApiKey: key.Int16(), MaxVersion: c.maxVersion(key)}
+		response.ApiKeys = append(response.ApiKeys, api)
+	}
+	return response
+}
