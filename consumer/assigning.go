@@ -126,7 +126,7 @@ func (h *host) begin(parts []strategy.TopicPartition, starts map[strategy.TopicP
 		b.onReset = onReset
 		h.starts[p] = b
 		if b.resumed {
-			h.driver.positions.setFloor(p, o.Offset)
+			h.driver.resumeAt(p, o.Offset)
 		} else if !ok || b.From != callbacks.FromOffset || b.Offset != o.Offset { // else the committed epoch applies
 			h.driver.positions.begin(p, none, none)
 		}

@@ -83,23 +83,23 @@ func (d *driver) commitAsOf(ctx context.Context, offsets map[strategy.TopicParti
 // [ErrNotRunning] if the loop ends before. What was sought elsewhere since
 // the eras that are given is refused when its turn comes: behind the commit of the new place it would undo that.
 func (d *driver) askCommit(offsets map[strategy.TopicPartition]callbacks.Offset, eras map[strategy.TopicPartition]uint64, answer func(error)) {
-	failed := map[strategy.TopicPartition]error{}
-	var list []wire.Offset
-	for p, o := range offsets {
-		next, err := d.admit(p, o)
-		if err != nil {
-			failed[p] = err
-			continue
-		}
-		list = append(list, next)
-	}
-	if len(list) == 0 {
-		answer(commitFailure(failed))
+	if len(offsets) == 0 {
+		answer(nil)
 		return
 	}
-	slices.SortFunc(list, func(a, b wire.Offset) int { return a.Compare(b.TopicPartition) })
+	offsets = maps.Clone(offsets) // the caller may reuse its map
 	answer = d.owed.owe(answer)
 	d.post(func() {
+		failed := map[strategy.TopicPartition]error{}
+		var list []wire.Offset
+		for p, o := range offsets {
+			if next, err := d.admit(p, o); err != nil {
+				failed[p] = err
+			} else {
+				list = append(list, next)
+			}
+		}
+		slices.SortFunc(list, func(a, b wire.Offset) int { return a.Compare(b.TopicPartition) })
 		d.host.mu.Lock()
 		list = slices.DeleteFunc(list, func(o wire.Offset) bool {
 			past := d.host.eras[o.TopicPartition] != eras[o.TopicPartition]
@@ -123,6 +123,14 @@ func (d *driver) askCommit(offsets map[strategy.TopicPartition]callbacks.Offset,
 			answer(commitFailure(failed))
 		})
 	})
+}
+
+// resumeAt refuses commits below the offset at which a partition resumes. A
+// Sarama session has no stale marks, and its ResetOffset may go back.
+func (d *driver) resumeAt(p strategy.TopicPartition, offset int64) {
+	if _, marks := d.work.(saramaWork); !marks {
+		d.positions.setFloor(p, offset)
+	}
 }
 
 // admit checks an offset that the application commits, and returns the one to send.

@@ -46,12 +46,12 @@ func (n *network) fetchConfig(cfg *Config) fetch.Config {
 		Sarama: conf, Brokers: n.brokers, Rack: conf.RackID, ReadCommitted: conf.Consumer.IsolationLevel == sarama.ReadCommitted,
 		MinBytes: conf.Consumer.Fetch.Min, MaxBytes: conf.Consumer.Fetch.MaxBytes, PartitionBytes: conf.Consumer.Fetch.Default,
 		MaxWait: conf.Consumer.MaxWaitTime, PartitionBuffer: cfg.PartitionBuffer, Buffer: cfg.Buffer,
-		OutOfRange: fetch.OutOfRange(cfg.OutOfRange), Refresh: cfg.TopicInterval,
+		OutOfRange: fetch.OutOfRange(cfg.OutOfRange), ReplicaRefresh: cfg.TopicInterval,
 		// Replace a silent connection well before the partition counts as stalled.
 		Timeout: min(max(cfg.StalledAfter/3, time.Second), 5*time.Second),
 	}
 	if every := conf.Metadata.RefreshFrequency; every > 0 {
-		c.Refresh = min(c.Refresh, every)
+		c.Refresh = min(every, 10*time.Second)
 	}
 	if backoff := conf.Consumer.Retry.Backoff; backoff != saramaDefaults().Consumer.Retry.Backoff {
 		c.Backoff = backoff

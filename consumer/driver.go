@@ -349,6 +349,9 @@ func (d *driver) callBack(cb *membership.Callback) {
 		cancel(nil)
 		d.post(func() {
 			d.running = nil
+			if cb.Kind != membership.Assign { // only now, after the commits that the callback did not wait for
+				d.positions.forget(cb.Partitions)
+			}
 			d.endOvertaken()
 			if err != nil && cb.Kind == membership.Assign {
 				d.assignFailed(err)

@@ -21,6 +21,7 @@ type health struct {
 	mu       sync.Mutex
 	state    membership.State
 	joined   bool // once
+	away     bool // the coordinator was lost, and has not responded since
 	readings map[*worker]*reading
 	calls    map[*worker]*handlerCall
 }
@@ -114,10 +115,10 @@ func (w *worker) stuck(offset int64, since time.Duration) *StuckError {
 }
 
 // entered notes the member's state.
-func (h *health) entered(s membership.State) {
+func (h *health) entered(s membership.State, away bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.state = s
+	h.state, h.away = s, away
 	h.joined = h.joined || s == membership.Stable
 }
 
@@ -131,7 +132,7 @@ func (h *health) check() error {
 		errs = append(errs, errors.New("consumer: is about to end"))
 	case !h.joined:
 		errs = append(errs, errors.New("consumer: has not joined the group yet"))
-	case h.state == membership.Rediscovering || h.state == membership.Discovering:
+	case h.away || h.state == membership.Rediscovering || h.state == membership.Discovering:
 		errs = append(errs, errors.New("consumer: the group's coordinator cannot be reached"))
 	case generation == strategy.NoGeneration:
 		errs = append(errs, errors.New("consumer: has been put out of the group, and has not joined it again yet"))

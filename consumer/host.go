@@ -143,7 +143,6 @@ func (h *host) call(ctx context.Context, cb *membership.Callback, deadline time.
 	for _, w := range workers {
 		w.released.Store(true)
 	}
-	h.driver.positions.forget(cb.Partitions)
 	return nil
 }
 

@@ -149,9 +149,9 @@ func (s *positions) admit(p strategy.TopicPartition, asked callbacks.Offset) (wi
 	return o, err
 }
 
-// store notes a commit that succeeded.
+// store notes a commit that succeeded. From then on the member ignores lower ones.
 func (s *positions) store(o wire.Offset) {
-	s.with(o.TopicPartition, func(at *position) { at.stored = o })
+	s.with(o.TopicPartition, func(at *position) { at.stored, at.floor = o, none })
 }
 
 // gap returns the last commit again, moved past a gap that was read since.

@@ -61,7 +61,7 @@ func (r *rebalances) planned(p *plan) {
 func (d *driver) noteRebalance(out *membership.Output) {
 	r := &d.rebalances
 	state := d.machine.State()
-	d.health.entered(state)
+	d.health.entered(state, !d.away.IsZero())
 	if r.now == nil && joins(state) {
 		d.measures.joins()
 		d.rebalanceBegan(d.newRebalance())

@@ -140,7 +140,7 @@ func (w *worker) begun(r revealed) {
 	if r.resumed {
 		w.stored.Store(r.Start.Offset)
 		w.driver.positions.begin(w.at, r.Offset.Offset, r.LeaderEpoch)
-		w.driver.positions.setFloor(w.at, r.Offset.Offset)
+		w.driver.resumeAt(w.at, r.Offset.Offset)
 	}
 	w.free()
 }

@@ -23,7 +23,7 @@ var saramaDefaults = sync.OnceValue(sarama.NewConfig)
 // A SaramaError names fields of [Config.Sarama] that differ from Sarama's default and cannot be honoured.
 //
 // Honoured are ClientID, RackID, Version, all of Net but MaxOpenRequests, MetricRegistry; of Metadata: RefreshFrequency (if
-// shorter than [Config.TopicInterval]), Timeout, Retry.Backoff and Retry.BackoffFunc; of Consumer: Fetch.Min, Fetch.Default,
+// below 10 s), Timeout, Retry.Backoff and Retry.BackoffFunc; of Consumer: Fetch.Min, Fetch.Default,
 // Fetch.MaxBytes, MaxWaitTime, IsolationLevel, Retry.Backoff, Interceptors; and, where Config has no value of its own,
 // Group.InstanceId, Group.Session.Timeout, Group.Heartbeat.Interval, Group.Rebalance.Timeout, Group.ResetInvalidOffsets,
 // Offsets.AutoCommit and Offsets.Initial. What equals Sarama's default cannot be told from

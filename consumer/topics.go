@@ -285,6 +285,7 @@ func (t *topics) forPlan(ctx context.Context, names []string) []strategy.Topic {
 			t.driver.log.Warn("topics could not be looked at for the plan; what was known last is used", "error", err)
 		} else {
 			t.take(s, false)
+			t.tellNow() // or the member takes the plan for outdated, and rebalances until its next look
 		}
 	}
 	t.mu.Lock()

@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -34,8 +35,9 @@ type Config struct {
 	// each. 256 MiB.
 	Buffer int64
 
-	Refresh time.Duration // between metadata refreshes. 10 s
-	Timeout time.Duration // of silence beyond MaxWait, before a connection is first replaced. 5 s
+	Refresh        time.Duration // between metadata refreshes. 10 s
+	ReplicaRefresh time.Duration // the same, for topics that are read from a follower. At most Refresh
+	Timeout        time.Duration // of silence beyond MaxWait, before a connection is first replaced. 5 s
 
 	Backoff    time.Duration // after an error, doubled each time. 100 ms
 	MaxBackoff time.Duration // 1 s
@@ -81,6 +83,7 @@ func (c *Config) validate() error {
 	c.MaxBytes = min(c.MaxBytes, sarama.MaxResponseSize/10*9)
 	// Half a buffer can be fetched while the other half is handled.
 	c.PartitionBytes = int32(min(int64(c.PartitionBytes), max(1, c.PartitionBuffer/2)))
+	c.ReplicaRefresh = min(cmp.Or(c.ReplicaRefresh, c.Refresh), c.Refresh)
 	c.MaxBackoff = max(c.MaxBackoff, c.Backoff)
 	if c.Logger == nil {
 		c.Logger = slog.Default()

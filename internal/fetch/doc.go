@@ -2,8 +2,8 @@
 // batches. It knows leaders, positions, errors and buffers, and nothing of
 // groups, handlers or commits.
 //
-// Each broker has up to four lanes. A lane is a connection with one request in
-// flight, opened when there is work and closed when idle:
+// Each broker has up to four lanes. A lane has one request in flight, on a
+// connection that it borrows for that time:
 //
 //   - The offsets lane finds start offsets and detects truncated logs.
 //   - The backlog lane fetches partitions that are new or behind. The broker

@@ -88,20 +88,20 @@ func (f *Fetcher) Close() {
 	for _, p := range f.parts {
 		p.close()
 	}
+	for _, b := range f.brokers {
+		b.closeSpare()
+	}
 	f.mu.Unlock()
 	f.running.Wait()
 }
 
-// sleep waits, and returns false if the fetcher is closed meanwhile. It is
-// called without the mutex.
-func (f *Fetcher) sleep(d time.Duration) bool {
+// sleep waits, unless the fetcher is closed. It is called without the mutex.
+func (f *Fetcher) sleep(d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
-		return true
 	case <-f.ended.Done():
-		return false
 	}
 }
 

@@ -1,8 +1,7 @@
 package fetch
 
 import (
-	"context"
-	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -11,31 +10,25 @@ import (
 	"github.com/assignkit/assignkit/internal/transport"
 )
 
-const (
-	gather = 500 * time.Microsecond // lets partitions that arrive together share a request
-	idle   = 10 * time.Second       // after which an unused connection is closed
-)
+// gather lets partitions that arrive together share a request.
+const gather = 500 * time.Microsecond
 
-// A lane is a connection to a broker, and a goroutine that sends one request at
-// a time on it.
+// A lane sends one kind of request to a broker, one at a time. It has a
+// goroutine while it has work.
 type lane struct {
 	broker *broker
-	// send does one round of work, and returns false if there was none. It is
-	// called without the mutex.
-	send func(*lane) bool
-	wake chan struct{}
+	// send does one round of work. It is called without the mutex.
+	send func(*lane)
 
 	queue    []ticket
 	session  *session // of the poll lane, else nil
 	running  bool
 	inFlight bool
-	cut      context.CancelCauseFunc // breaks the connection; nil without one
+	link     *link // during a round; only the lane's goroutine changes it
 
-	// For the lane's goroutine:
-	conn    *transport.Conn
-	ctx     context.Context // ends with the connection
-	timeout conn.Timeout
-	early   int // responses in a row that came early and empty
+	timeout   conn.Timeout
+	allowance allowance
+	early     int // responses in a row that came early and empty; for the lane's goroutine
 }
 
 // A ticket is a partition's place in a lane, for one turn.
@@ -46,12 +39,9 @@ type ticket struct {
 
 func (t ticket) valid() bool { return t.issued == t.turn }
 
-func newLane(b *broker, send func(*lane) bool) *lane {
+func newLane(b *broker, send func(*lane)) *lane {
 	cfg := &b.fetcher.cfg
-	return &lane{
-		broker: b, send: send, wake: make(chan struct{}, 1),
-		timeout: conn.Timeout{Min: cfg.Timeout, Max: cfg.Sarama.Net.ReadTimeout},
-	}
+	return &lane{broker: b, send: send, timeout: conn.Timeout{Min: cfg.Timeout, Max: cfg.Sarama.Net.ReadTimeout}}
 }
 
 // add queues a partition for the next request.
@@ -59,7 +49,6 @@ func (l *lane) add(p *Partition) {
 	b := l.broker
 	f := b.fetcher
 	l.queue = append(l.queue, ticket{p, p.turn})
-	signal(l.wake)
 	if !l.running && !f.closed {
 		l.running = true
 		f.lanes++
@@ -71,74 +60,40 @@ func (l *lane) add(p *Partition) {
 	}
 }
 
-// run works until the lane has been idle for a while, or the fetcher is closed.
 func (l *lane) run() {
-	f := l.broker.fetcher
-	for {
-		select {
-		case <-l.wake:
-			for ok := f.sleep(gather); ok; {
-				ok = l.send(l) && f.ended.Err() == nil
-			}
-			continue
-		case <-time.After(idle):
-		case <-f.ended.Done():
-		}
-		l.disconnect()
-		f.mu.Lock()
-		done := len(l.queue) == 0 || f.closed
-		if done {
-			l.running = false
-			f.lanes--
-		}
-		f.mu.Unlock()
-		if done {
-			return
-		}
+	l.broker.fetcher.sleep(gather)
+	for l.hasWork() {
+		l.send(l)
 	}
 }
 
-// connect makes sure that there is a connection to the broker's present address.
-// It is called without the mutex.
-func (l *lane) connect() error {
+// hasWork reports whether there is a partition to ask for. If not, the lane's
+// goroutine must end.
+func (l *lane) hasWork() bool {
 	f := l.broker.fetcher
-	addr := l.broker.addr()
-	if l.conn != nil && l.ctx.Err() == nil && (addr == "" || addr == l.conn.Addr()) {
-		return nil
-	}
-	l.disconnect()
-	if addr == "" {
-		return fmt.Errorf("metadata has no address for broker %d", l.broker.node)
-	}
-	c, err := transport.Dial(f.ended, f.cfg.Sarama, addr, l.timeout.Get())
-	if err != nil {
-		l.timeout.Observe(0, err)
-		return err
-	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	l.conn = c
-	l.ctx, l.cut = context.WithCancelCause(f.ended)
-	return nil
+	l.queue = slices.DeleteFunc(l.queue, func(t ticket) bool { return !t.valid() })
+	if l.running = len(l.queue) > 0 || l.session != nil && len(l.session.asks) > 0; !l.running {
+		f.lanes--
+	}
+	return l.running
 }
 
-func (l *lane) disconnect() {
-	if l.conn == nil {
-		return
-	}
-	l.conn.Close()
-	f := l.broker.fetcher
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	l.cut(nil)
-	l.conn, l.cut = nil, nil
+// drain empties the queue.
+func (l *lane) drain() []ticket {
+	l.broker.fetcher.mu.Lock()
+	defer l.broker.fetcher.mu.Unlock()
+	queue := l.queue
+	l.queue = nil
+	return queue
 }
 
 // do sends a request that the broker may hold for wait. It is called without
 // the mutex.
 func do[R kmsg.Response](l *lane, request kmsg.Request, wait time.Duration) (R, error) {
 	began := time.Now()
-	response, err := transport.Do[R](l.ctx, l.conn, request, wait+l.timeout.Get())
+	response, err := transport.Do[R](l.link.ctx, l.link.Conn, request, wait+l.timeout.Get())
 	l.timeout.Observe(time.Since(began)-wait, err)
 	return response, err
 }

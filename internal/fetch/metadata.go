@@ -46,19 +46,22 @@ func (f *Fetcher) refreshMetadata() {
 		return transport.Dial(ctx, conf, addr, timeout.Get())
 	}}
 	defer hedger.Close()
-	ticker := time.NewTicker(f.cfg.Refresh)
-	defer ticker.Stop()
+	all, replicas := time.NewTicker(f.cfg.Refresh), time.NewTicker(f.cfg.ReplicaRefresh)
+	defer all.Stop()
+	defer replicas.Stop()
 	for {
-		all := false
+		var also func(*Partition) bool
 		select {
 		case <-f.ended.Done():
 			return
-		case <-ticker.C:
-			all = true
+		case <-all.C:
+			also = func(*Partition) bool { return true }
+		case <-replicas.C:
+			also = func(p *Partition) bool { return p.replica != nobody }
 		case <-f.find:
 			f.sleep(gather)
 		}
-		names, failures := f.wanted(all)
+		names, failures := f.wanted(also)
 		if len(names) == 0 {
 			continue
 		}
@@ -78,20 +81,23 @@ func (f *Fetcher) refreshMetadata() {
 	}
 }
 
-// wanted returns the topics of lost partitions, or of all, and the most failures
-// in a row of a lost one.
-func (f *Fetcher) wanted(all bool) (names []string, failures int) {
+// wanted returns the topics of lost partitions, and of those that also picks if
+// it is not nil. It also returns the most failures in a row of a lost one.
+func (f *Fetcher) wanted(also func(*Partition) bool) (names []string, failures int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	topics := map[string]bool{}
 	for p := range f.lost {
 		topics[p.at.Topic], failures = true, max(failures, p.failures)
 	}
-	if all {
-		for at := range f.parts {
-			topics[at.Topic] = true
+	if also != nil {
+		open := map[string]bool{}
+		for at, p := range f.parts {
+			if open[at.Topic] = true; also(p) {
+				topics[at.Topic] = true
+			}
 		}
-		maps.DeleteFunc(f.topics, func(name string, _ *topic) bool { return !topics[name] })
+		maps.DeleteFunc(f.topics, func(name string, _ *topic) bool { return !open[name] })
 	}
 	return slices.Sorted(maps.Keys(topics)), failures
 }

@@ -23,7 +23,7 @@ type query struct {
 
 // findOffsets does one round of the offsets lane: it checks positions for
 // truncation, resolves starts, and resets positions that are out of range.
-func (l *lane) findOffsets() bool {
+func (l *lane) findOffsets() {
 	f := l.broker.fetcher
 	all := l.drain()
 	var unchecked, starting, outside []*query
@@ -43,7 +43,7 @@ func (l *lane) findOffsets() bool {
 	}
 	f.mu.Unlock()
 	if len(all) == 0 {
-		return false
+		return
 	}
 	err := l.connect()
 	if err == nil {
@@ -63,16 +63,15 @@ func (l *lane) findOffsets() bool {
 	}
 	if err != nil {
 		l.failed(all, err)
-		return true
+		return
 	}
-	l.conn.Release()
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	l.release(false)
 	l.broker.reached(nil)
 	l.apply(unchecked, func(q *query) { q.check(q.found[0]); f.route(q.Partition) })
 	l.apply(starting, func(q *query) { q.begin(q.found[0]); f.route(q.Partition) })
 	l.apply(outside, func(q *query) { q.resume(q.found[0], q.found[1], q.found[2]) })
-	return true
 }
 
 // apply calls then for each query that succeeded, and retries the others.
@@ -136,7 +135,7 @@ func record(queries []*query, results map[strategy.TopicPartition]result) {
 // is called without the mutex.
 func (l *lane) epochEnds(queries []*query) error {
 	r := kmsg.NewPtrOffsetForLeaderEpochRequest()
-	r.Version, r.ReplicaID = l.conn.Version(kmsg.OffsetForLeaderEpoch), -1
+	r.Version, r.ReplicaID = l.link.Version(kmsg.OffsetForLeaderEpoch), -1
 	if len(queries) == 0 || r.Version < 0 {
 		for _, q := range queries { // the broker cannot tell
 			q.found = []Position{{unknown, unknown}}
@@ -174,7 +173,7 @@ func (l *lane) listOffsets(queries []*query, timestamp int64, committed bool) er
 		return nil
 	}
 	r := kmsg.NewPtrListOffsetsRequest()
-	r.Version = l.conn.Version(kmsg.ListOffsets)
+	r.Version = l.link.Version(kmsg.ListOffsets)
 	if committed {
 		r.IsolationLevel = 1
 	}

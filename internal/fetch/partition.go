@@ -129,7 +129,7 @@ func (p *Partition) Abandon() {
 	p.fetcher.mu.Lock()
 	defer p.fetcher.mu.Unlock()
 	if b := p.fetcher.brokers[p.source()]; b != nil && p.err == nil {
-		b.cut(true)
+		b.cut()
 	}
 	p.close()
 }

@@ -25,52 +25,37 @@ type round struct {
 }
 
 // fetch sends one fetch request and handles the response.
-func (l *lane) fetch() bool {
+func (l *lane) fetch() {
 	f := l.broker.fetcher
 	f.mu.Lock()
-	l.queue = slices.DeleteFunc(l.queue, func(t ticket) bool { return !t.valid() })
-	work := len(l.queue) > 0 || l.session != nil && len(l.session.asks) > 0
 	muted := time.Until(l.broker.mutedUntil)
 	f.mu.Unlock()
-	switch {
-	case !work:
-		return false
-	case muted > 0:
-		return f.sleep(muted)
+	if muted > 0 {
+		f.sleep(muted)
+		return
 	}
 	if err := l.connect(); err != nil {
 		l.failed(l.drain(), err)
-		return true
+		return
 	}
 	r := l.collect()
 	if r == nil {
-		return true
+		return
 	}
 	began := time.Now()
 	response, err := do[*kmsg.FetchResponse](l, r.request, r.wait)
 	if err != nil {
 		l.failed(ticketsOf(r.asks), err)
-		return true
+		return
 	}
 	news := l.answered(r, response)
-	l.conn.Release()
 	// A broker that ignores the wait, or keeps refusing the session, must not
 	// make the lane spin.
 	if left := r.wait - time.Since(began); news || left < r.wait/2 {
 		l.early = 0
 	} else if l.early++; l.early > 2 {
-		return f.sleep(min(left, f.cfg.Backoff))
+		f.sleep(min(left, f.cfg.Backoff))
 	}
-	return true
-}
-
-// drain empties the queue.
-func (l *lane) drain() []ticket {
-	l.broker.fetcher.mu.Lock()
-	defer l.broker.fetcher.mu.Unlock()
-	queue := l.queue
-	l.queue = nil
-	return queue
 }
 
 func ticketsOf(asks []*ask) []ticket {
@@ -107,6 +92,7 @@ func (l *lane) collect() *round {
 		}
 	}
 	if l.inFlight = len(r.index) > 0; !l.inFlight {
+		l.release(false)
 		return nil
 	}
 	// Only the bridge shortens the wait. A partition with a backlog may be in
@@ -124,7 +110,8 @@ func lacksID(t ticket) bool { return t.topicID == topicID{} }
 func (l *lane) newRequest() *kmsg.FetchRequest {
 	f := l.broker.fetcher
 	r := kmsg.NewPtrFetchRequest()
-	r.Version, r.MinBytes, r.MaxBytes, r.SessionEpoch = l.conn.Version(kmsg.Fetch), f.cfg.MinBytes, f.maxBytes(), -1
+	r.Version, r.MinBytes, r.MaxBytes, r.SessionEpoch = l.link.Version(kmsg.Fetch), f.cfg.MinBytes, f.maxBytes(), -1
+	r.MaxBytes = l.allowance.apply(r.MaxBytes)
 	if l == l.broker.backlog && r.MinBytes == 1 {
 		r.MinBytes = 0 // respond at once, except for a remote read
 	}
@@ -178,7 +165,7 @@ func (l *lane) addTo(r *round, p *Partition) {
 	topics := r.request.Topics
 	if n := len(topics); n == 0 || topics[n-1].Topic != p.at.Topic || topics[n-1].TopicID != p.topicID {
 		topics = append(topics, kmsg.FetchRequestTopic{Topic: p.at.Topic, TopicID: p.topicID})
-		l.conn.CountFetch(p.at.Topic)
+		l.link.CountFetch(p.at.Topic)
 	}
 	wire := kmsg.NewFetchRequestTopicPartition()
 	wire.Partition, wire.FetchOffset, wire.CurrentLeaderEpoch, wire.PartitionMaxBytes = p.at.Partition, a.offset, a.epoch, a.limit

@@ -8,7 +8,6 @@ import (
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/assignkit/assignkit/internal/conn"
 	"github.com/assignkit/assignkit/internal/records"
 	"github.com/assignkit/assignkit/internal/transport"
 )
@@ -27,11 +26,11 @@ const (
 
 // failed handles a request that got no response.
 func (l *lane) failed(list []ticket, err error) {
-	l.disconnect()
 	f := l.broker.fetcher
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	l.inFlight = false
+	l.release(true)
 	if l.session != nil {
 		l.session.epoch = 0
 		list = append(list, l.session.tickets()...)
@@ -39,9 +38,7 @@ func (l *lane) failed(list []ticket, err error) {
 	tooLarge := errors.Is(err, transport.ErrTooLarge)
 	if !tooLarge {
 		l.broker.reached(err)
-	}
-	if errors.Is(err, conn.ErrSilent) {
-		l.broker.cut(false) // the idle connections may be as dead
+		l.broker.closeSpare() // they may be as dead
 	}
 	for _, t := range list {
 		switch {
@@ -62,14 +59,19 @@ func (l *lane) failed(list []ticket, err error) {
 func (l *lane) answered(r *round, response *kmsg.FetchResponse) (news bool) {
 	f := l.broker.fetcher
 	named := l.match(r, response)
+	var size int64
 	for _, a := range named { // without the mutex: checksums and copying take time
 		if a.response.ErrorCode == 0 {
 			a.chunk, a.corrupt = newChunk(a.response, a.offset, f.cfg.ReadCommitted)
-			news = news || a.chunk != nil
+		}
+		if a.chunk != nil {
+			size += a.chunk.size
 		}
 	}
+	l.allowance.observe(r.request.MaxBytes, size, response.ThrottleMillis > 0)
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	defer l.release(false)
 	l.inFlight = false
 	l.broker.reached(nil)
 	l.broker.throttle(time.Duration(response.ThrottleMillis) * time.Millisecond)
@@ -80,7 +82,7 @@ func (l *lane) answered(r *round, response *kmsg.FetchResponse) (news bool) {
 		l.rejected(r, sarama.KError(response.ErrorCode))
 		return false
 	}
-	asks, excused := r.asks, news || response.ThrottleMillis > 0
+	asks, excused := r.asks, size > 0 || response.ThrottleMillis > 0
 	if l.session != nil {
 		l.session.advance(response.SessionID)
 		if r.request.SessionEpoch != 0 {

@@ -1,0 +1,47 @@
+package fetch
+
+import (
+	"math"
+	"time"
+)
+
+// throttle pauses fetching, as the broker asks (KIP-219).
+func (b *broker) throttle(d time.Duration) {
+	until := time.Now().Add(d)
+	// Lanes are throttled at the same time; count that time once.
+	if extra := min(d, until.Sub(b.mutedUntil)); extra > 0 {
+		b.mutedUntil = until
+		b.fetcher.report(Throttled{Broker: b.node, Addr: b.addr(), For: extra})
+	}
+}
+
+// An allowance shrinks a lane's responses until they fit a quota. A broker
+// withholds a response that would exceed the quota. The largest one takes
+// nearly all of it, so other traffic of the same client can block it for ever.
+type allowance struct {
+	limit     int64 // bytes; 0 for none
+	last      int64 // size of the last response with records
+	throttled bool  // the previous response was
+}
+
+// observe notes a response, and the limit that its request had.
+func (a *allowance) observe(asked int32, size int64, throttled bool) {
+	switch {
+	case size > 0:
+		a.last, a.throttled, a.limit = size, false, min(2*a.limit, math.MaxInt32)
+	case !throttled:
+	case !a.throttled: // one wait is usually enough
+		a.throttled = true
+	case a.last > 0:
+		a.limit = max(1, min(int64(asked), a.last)/2)
+	default:
+		a.limit = max(1, int64(asked)/2)
+	}
+}
+
+func (a *allowance) apply(maxBytes int32) int32 {
+	if a.limit == 0 {
+		return maxBytes
+	}
+	return min(maxBytes, int32(a.limit))
+}
