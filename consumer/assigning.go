@@ -111,6 +111,17 @@ func (h *host) outdate(ctx context.Context, stored map[strategy.TopicPartition]l
 	}
 }
 
+// forgetDeleted trusts the committed offsets of lost partitions again, once
+// their recreated topic has gone to other members.
+func (h *host) forgetDeleted(assigned []strategy.TopicPartition) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	maps.DeleteFunc(h.deleted, func(p strategy.TopicPartition, _ topicID) bool {
+		_, own := slices.BinarySearchFunc(assigned, p, strategy.TopicPartition.Compare)
+		return !own && len(h.driver.topics.unknown([]strategy.TopicPartition{p})) == 0
+	})
+}
+
 // begin notes where partitions will start. Those whose committed offsets are refused begin when they are told, unless the application has said where.
 func (h *host) begin(parts []strategy.TopicPartition, starts map[strategy.TopicPartition]callbacks.Start, onReset callbacks.ResetFunc,
 	stored map[strategy.TopicPartition]lanes.Offset, refused map[strategy.TopicPartition]error,

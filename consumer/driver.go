@@ -328,6 +328,7 @@ func (d *driver) received(a *membership.Assigned) {
 	if had := d.host.current(); len(had) > len(strategy.ByTopic(a.Partitions)) {
 		d.topics.hurry() // perhaps a topic is gone, which is better known before it is given up
 	}
+	d.host.forgetDeleted(a.Partitions)
 	d.ask()
 }
 

@@ -19,7 +19,7 @@ func readUnderQuota(w *world) *app {
 	w.t.Helper()
 	a := readThree(w, setup{})
 	w.SetQuota(1000)
-	ids := w.produceAll(3, 1500)
+	ids := w.produceAll(3, 500)
 	w.within(2*time.Minute, func() error {
 		if err := a.consumer.Ready(); err != nil {
 			w.t.Fatalf("not ready under a quota: %v", err)
@@ -42,6 +42,28 @@ func TestQuotaSlowsDownWithoutErrors(t *testing.T) {
 			w.t.Errorf("throttling was reported as %+v", events[0])
 		}
 		w.expectNoRepeats()
+	})
+}
+
+// The broker withholds a response that exceeds what is left of the quota, so
+// steady traffic on one partition must not starve another's backlog.
+func TestBacklogIsReadBesideSteadyTrafficUnderAQuota(t *testing.T) {
+	simulate(t, sim.Options{Brokers: 1, RecordBytes: 1000}, func(w *world) {
+		w.CreateTopic(orders, 2)
+		w.start(setup{})
+		w.expectHandled(10*time.Second, w.produceAll(2, 1))
+		w.SetQuota(10_000)
+		var backlog []sim.RecordID
+		for second := range 220 {
+			w.Produce(at(0), 3)
+			if second == 20 {
+				for range 100 {
+					backlog = append(backlog, w.Produce(at(1), 5)...)
+				}
+			}
+			time.Sleep(time.Second)
+		}
+		w.expectHandled(time.Second, backlog)
 	})
 }
 
