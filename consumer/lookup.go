@@ -217,9 +217,15 @@ func (d *doubt) add(s *sight, interval time.Duration) (deleted bool) {
 	return d.count >= 2 && (!s.sole || time.Since(d.since) >= min(soleGrace, interval))
 }
 
-// topicIDs returns the ids of topics.
-func topicIDs(known map[string]topic) map[string]topicID {
+// expectedTopics returns the ids of the known topics, and a zero id for named
+// ones that were not reported as missing yet.
+func expectedTopics(known map[string]topic, named []string, missing map[string]bool) map[string]topicID {
 	ids := make(map[string]topicID, len(known))
+	for _, name := range named {
+		if !missing[name] {
+			ids[name] = topicID{}
+		}
+	}
 	for name, is := range known {
 		ids[name] = is.id
 	}

@@ -33,7 +33,7 @@ func newReaderTopics(r *readerRun) *readerTopics {
 		run: r, early: make(chan struct{}, 1),
 		known: map[string]topic{}, missing: map[string]bool{}, doubts: map[string]doubt{},
 	}
-	t.lookup = newLookup(r.conf, r.brokers, t.ids)
+	t.lookup = newLookup(r.conf, r.brokers, t.expected)
 	for _, list := range r.cfg.Ranges {
 		t.names = append(t.names, list.Topic)
 	}
@@ -54,11 +54,11 @@ func (t *readerTopics) begin(ctx context.Context) error {
 	return nil
 }
 
-// ids returns the ids of the known topics.
-func (t *readerTopics) ids() map[string]topicID {
+// expected returns the topics that should exist, with their ids if known.
+func (t *readerTopics) expected() map[string]topicID {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return topicIDs(t.known)
+	return expectedTopics(t.known, t.names, t.missing)
 }
 
 // id returns a topic's id, or zero if it is unknown.

@@ -81,7 +81,7 @@ func newTopics(d *driver) *topics {
 // begin looks for the first time. Topics that are not there are waited for; that the user may
 // see none of those that are named is an error, unless there is a pattern.
 func (t *topics) begin(ctx context.Context) error {
-	t.lookup = newLookup(t.driver.conf, t.driver.brokers, t.ids)
+	t.lookup = newLookup(t.driver.conf, t.driver.brokers, t.expected)
 	close(t.ready)
 	wanted := t.wants()
 	s, err := t.see(ctx)
@@ -95,11 +95,16 @@ func (t *topics) begin(ctx context.Context) error {
 	return nil
 }
 
-// ids returns the ids of the known topics.
-func (t *topics) ids() map[string]topicID {
+// expected returns the topics that should exist, with their ids if known.
+func (t *topics) expected() map[string]topicID {
+	owned := t.driver.host.current()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return topicIDs(t.known)
+	ids := expectedTopics(t.known, t.wanted.topics, t.missing)
+	for _, tp := range owned {
+		ids[tp.Topic] = t.known[tp.Topic].id
+	}
+	return ids
 }
 
 // id returns a topic's id, or zero if it is unknown.

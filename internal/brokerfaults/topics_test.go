@@ -125,3 +125,22 @@ func TestOnlyBrokerDeniesTopic(t *testing.T) {
 		})
 	})
 }
+
+func TestStartWhileOneBrokerKnowsNoTopics(t *testing.T) {
+	forEach(t, []api{viaRun, viaReader}, func(t *testing.T, via api) {
+		for broker := range int32(3) {
+			onBothVersions(t, sim.Options{}, func(w *world) {
+				w.CreateTopic(orders, 3)
+				ids := w.produceAll(3, 10)
+				w.ForgetTopics(broker)
+				a := w.start(setup{api: via})
+				time.Sleep(10 * time.Second)
+				w.Refresh(broker)
+				w.expectHandled(5*time.Second, ids)
+				if events := eventsOf[consumer.TopicMissing](a); len(events) > 0 {
+					w.t.Errorf("got %+v", events[0])
+				}
+			})
+		}
+	})
+}
