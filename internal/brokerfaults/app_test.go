@@ -40,6 +40,8 @@ type setup struct {
 	maxWait time.Duration   // of a fetch
 	handle  func(*consumer.Message)
 
+	noCommits bool // with CommitManual, the test commits
+
 	// outside receives the records of a Reader that has no part in the group.
 	outside *tally
 }
@@ -160,7 +162,7 @@ func (a *app) count(m *consumer.Message) {
 
 func (a *app) process(ctx context.Context, m *consumer.Message) error {
 	a.count(m)
-	if a.config.Commits == consumer.CommitManual {
+	if a.config.Commits == consumer.CommitManual && !a.noCommits {
 		m.Commit(ctx) // a later record makes up for a commit that fails
 	}
 	return nil

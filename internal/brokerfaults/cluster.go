@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/klauspost/compress/zstd"
+
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -24,6 +26,9 @@ type Options struct {
 
 	// RecordBytes is the length of a record's value. 0: 20.
 	RecordBytes int
+
+	// Zstd, if set, compresses the batches.
+	Zstd *zstd.Encoder
 
 	// OnCommit is called for each offset that the coordinator stores. It must
 	// not call the cluster's methods.
@@ -238,6 +243,12 @@ func (c *Cluster) Produce(at strategy.TopicPartition, n int) []RecordID {
 	return c.produce(c.partition(at), n)
 }
 
+// ProduceMarker appends a transaction marker, which takes up one offset.
+func (c *Cluster) ProduceMarker(at strategy.TopicPartition) {
+	defer c.change()()
+	c.partition(at).appendMarker()
+}
+
 func (c *Cluster) produce(p *partition, n int) []RecordID {
 	ids := make([]RecordID, n)
 	for i := range ids {
@@ -245,7 +256,7 @@ func (c *Cluster) produce(p *partition, n int) []RecordID {
 		ids[i] = RecordID(c.records)
 	}
 	for chunk := range slices.Chunk(ids, BatchRecords) {
-		p.appendBatch(chunk, c.options.RecordBytes)
+		p.appendRecords(chunk, c.options)
 	}
 	return ids
 }

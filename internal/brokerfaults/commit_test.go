@@ -84,3 +84,60 @@ func TestCommitFromBeforeTruncationIsRefused(t *testing.T) {
 		w.expectCommitted(at(0), 70)
 	})
 }
+
+func TestManualCommitsPassATrailingMarker(t *testing.T) {
+	forEach(t, allAPIs, func(t *testing.T, via api) {
+		simulate(t, sim.Options{}, func(w *world) {
+			w.CreateTopic(orders, 1)
+			w.Produce(at(0), 10)
+			w.ProduceMarker(at(0))
+			w.start(setup{api: via, config: consumer.Config{Commits: consumer.CommitManual}})
+			w.expectCommitted(at(0), 11)
+
+			// Usually the marker arrives after the application has committed.
+			w.Produce(at(0), 10)
+			w.expectCommitted(at(0), 21)
+			w.ProduceMarker(at(0))
+			w.expectCommitted(at(0), 22)
+		})
+	})
+}
+
+func TestMarkerDoesNotCommitUncommittedRecords(t *testing.T) {
+	simulate(t, sim.Options{}, func(w *world) {
+		w.CreateTopic(orders, 1)
+		ids := w.Produce(at(0), 10)
+		w.ProduceMarker(at(0))
+		a := w.start(setup{config: consumer.Config{Commits: consumer.CommitManual}, noCommits: true})
+		w.expectHandled(10*time.Second, ids)
+		offsets := map[strategy.TopicPartition]callbacks.Offset{at(0): {Offset: 9}}
+		if err := a.consumer.Commit(context.Background(), offsets); err != nil {
+			w.t.Fatal(err)
+		}
+		w.ProduceMarker(at(0))
+		time.Sleep(time.Minute)
+		a.stop()
+		w.expectCommitted(at(0), 9)
+	})
+}
+
+// A group without members loses each offset that was not committed for
+// offsets.retention.minutes, which is at least one minute.
+func TestReaderKeepsIdleOffsetsAlive(t *testing.T) {
+	for _, mode := range []consumer.CommitMode{consumer.CommitAuto, consumer.CommitManual} {
+		var last atomic.Pointer[time.Time]
+		options := sim.Options{OnCommit: func(sim.Commit) { last.Store(new(time.Now())) }}
+		simulate(t, options, func(w *world) {
+			readHundred(w, setup{api: viaReader, config: consumer.Config{Commits: mode}})
+			for range 600 {
+				time.Sleep(time.Second)
+				if age := time.Since(*last.Load()); age > time.Minute/2 {
+					w.t.Fatalf("mode %v: the last commit is %v old", mode, age)
+				}
+			}
+			if got, want := w.Committed(group, at(0)), (sim.Offset{Offset: 100}); got != want {
+				w.t.Errorf("mode %v: the group has %+v, want %+v", mode, got, want)
+			}
+		})
+	}
+}

@@ -5,8 +5,8 @@
 // minutes of timeouts take milliseconds. Its brokers serve Metadata, Fetch,
 // ListOffsets and OffsetForLeaderEpoch by the rules of Kafka's broker. Broker 0
 // coordinates all groups, with the state machine of package coordinator. Tests
-// write records with [Cluster.Produce]; there is no Produce request, no
-// transaction and no compression.
+// write records with [Cluster.Produce]; there is no Produce request and no
+// transaction coordinator.
 //
 // # Running the seeded test
 //

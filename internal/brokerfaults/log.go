@@ -129,21 +129,45 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-func (l *Log) appendBatch(ids []RecordID, valueBytes int) {
-	now := time.Now().UnixMilli()
-	header := kmsg.RecordBatch{
-		FirstOffset: l.End(), PartitionLeaderEpoch: l.epoch(), Magic: 2,
-		LastOffsetDelta: int32(len(ids) - 1), FirstTimestamp: now, MaxTimestamp: now,
-		ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1, NumRecords: int32(len(ids)),
-	}
+// Attributes of a batch.
+const (
+	zstdCodec     = 4
+	transactional = 0x10
+	control       = 0x20
+)
+
+func (l *Log) appendRecords(ids []RecordID, o Options) {
+	var records []byte
 	for i, id := range ids {
-		record := kmsg.Record{OffsetDelta: int32(i), Value: fmt.Appendf(nil, "%0*d", valueBytes, id)}
-		record.Length = int32(len(record.AppendTo(nil)) - 1) // a length of 0 takes one byte
-		header.Records = record.AppendTo(header.Records)
+		value := fmt.Appendf(nil, "%0*d", o.RecordBytes, id)
+		records = appendRecord(records, kmsg.Record{OffsetDelta: int32(i), Value: value})
 	}
-	encoded := header.AppendTo(nil)
+	header := kmsg.RecordBatch{ProducerID: -1, ProducerEpoch: -1, Records: records}
+	if o.Zstd != nil {
+		header.Attributes, header.Records = zstdCodec, o.Zstd.EncodeAll(records, nil)
+	}
+	l.appendBatch(header, ids)
+}
+
+// appendMarker appends the marker of a committed transaction. Its id is 0.
+func (l *Log) appendMarker() {
+	marker := appendRecord(nil, kmsg.Record{Key: []byte{0, 0, 0, 1}, Value: make([]byte, 6)})
+	l.appendBatch(kmsg.RecordBatch{Attributes: transactional | control, ProducerID: 1, Records: marker}, []RecordID{0})
+}
+
+func appendRecord(b []byte, r kmsg.Record) []byte {
+	r.Length = int32(len(r.AppendTo(nil)) - 1) // a length of 0 takes one byte
+	return r.AppendTo(b)
+}
+
+// appendBatch completes a batch that has its attributes, producer and records.
+func (l *Log) appendBatch(b kmsg.RecordBatch, ids []RecordID) {
+	now := time.Now().UnixMilli()
+	b.FirstOffset, b.PartitionLeaderEpoch, b.Magic, b.FirstSequence = l.End(), l.epoch(), 2, -1
+	b.LastOffsetDelta, b.NumRecords, b.FirstTimestamp, b.MaxTimestamp = int32(len(ids)-1), int32(len(ids)), now, now
+	encoded := b.AppendTo(nil)
 	binary.BigEndian.PutUint32(encoded[lengthAt:], uint32(len(encoded)-lengthAt-4))
 	binary.BigEndian.PutUint32(encoded[checksumAt:], crc32.Checksum(encoded[checksumAt+4:], castagnoli))
 	l.Records = append(l.Records, ids...)
-	l.batches = append(l.batches, batch{header.FirstOffset, l.End(), now, l.epoch(), encoded})
+	l.batches = append(l.batches, batch{b.FirstOffset, l.End(), now, l.epoch(), encoded})
 }

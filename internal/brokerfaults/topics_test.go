@@ -144,3 +144,18 @@ func TestStartWhileOneBrokerKnowsNoTopics(t *testing.T) {
 		}
 	})
 }
+
+// The leader plans with partitions that its periodic look has not seen yet.
+func TestJoinAfterGrowthSettles(t *testing.T) {
+	simulate(t, sim.Options{}, func(w *world) {
+		a := readThree(w, setup{config: consumer.Config{TopicInterval: time.Hour}})
+		time.Sleep(5 * time.Second)
+		w.AddPartitions(orders, 3)
+		w.start(setup{})
+		w.expectHandled(20*time.Second, w.produceAll(6, 1))
+		time.Sleep(time.Minute)
+		if n := len(eventsOf[consumer.RebalanceEnded](a)); n > 4 {
+			w.t.Errorf("the leader took part in %d rebalances", n)
+		}
+	})
+}

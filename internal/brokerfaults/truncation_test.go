@@ -1,11 +1,18 @@
 package brokerfaults_test
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/internal/brokerfaults"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 var allAPIs = []api{viaRun, viaPoll, viaSarama, viaReader}
@@ -108,5 +115,42 @@ func TestCommitsFollowShorterLog(t *testing.T) {
 				})
 			})
 		}
+	})
+}
+
+func TestOnResetComesBetweenOldAndNewRecords(t *testing.T) {
+	forEach(t, []api{viaRun, viaPoll, viaSarama}, func(t *testing.T, via api) {
+		simulate(t, sim.Options{}, func(w *world) {
+			var mu sync.Mutex
+			var seen []string
+			see := func(format string, args ...any) {
+				mu.Lock()
+				defer mu.Unlock()
+				seen = append(seen, fmt.Sprintf(format, args...))
+			}
+			failures := 1
+			onAssign := func(_ context.Context, a *callbacks.Assignment) error {
+				return a.OnReset(func(_ context.Context, p strategy.TopicPartition, next int64) error {
+					see("reset %s to %d", name(p), next)
+					if failures--; failures >= 0 {
+						return errors.New("the store is busy")
+					}
+					return nil
+				})
+			}
+			readHundred(w, setup{
+				api: via, handle: func(m *consumer.Message) { see("%d", m.Offset) },
+				config: consumer.Config{
+					Callbacks: callbacks.Funcs{OnAssign: onAssign}, Failure: consumer.FailurePolicy{Retries: 1},
+				},
+			})
+			w.expectHandled(10*time.Second, w.ElectUnclean(at(0), 1, 60, 2))
+			mu.Lock()
+			defer mu.Unlock()
+			want := []string{"99", "reset orders-0 to 60", "reset orders-0 to 60", "60", "61"}
+			if got := seen[99:]; !slices.Equal(got, want) {
+				w.t.Errorf("got %q, want %q", got, want)
+			}
+		})
 	})
 }
