@@ -59,8 +59,9 @@ type Config struct {
 	Commits        CommitMode    // who commits. 0: CommitAuto
 	CommitInterval time.Duration // between automatic commits. 0: 1 s
 
-	// Start is where a partition starts of which the group has committed no offset, from the earliest record if it is zero. Partitions
-	// that were added to a topic while it was consumed start at the earliest in any case.
+	// Start is where a partition without a committed offset starts; the zero
+	// value is the earliest record. Partitions that were added after the group
+	// began to read their topic always start at the earliest.
 	Start callbacks.Start
 	// OutOfRange says where to go on when the offset to read does not exist (any more). It is always reported.
 	OutOfRange OutOfRange
@@ -92,10 +93,12 @@ type Config struct {
 	// offsets of topics that it has refused to tell. 0: 10 s.
 	TopicInterval time.Duration
 
-	// A batch is counted when it has been decompressed, which Sarama does whole: for that moment it takes what it takes, however well it was
-	// compressed. Topics to which strangers write want the brokers' max.message.bytes small.
-	PartitionBuffer int64 // bytes of records of one partition read ahead. 0: 4 MiB
-	Buffer          int64 // of all partitions together. 0: 256 MiB
+	// PartitionBuffer bounds the bytes that are prefetched for one partition,
+	// give or take one record batch. 0: 4 MiB.
+	PartitionBuffer int64
+	// Buffer bounds those of all partitions, give or take one record batch for
+	// each. See also [ErrBatchTooLarge]. 0: 256 MiB.
+	Buffer int64
 
 	Observer Observer     // is told what happens; may be nil
 	Logger   *slog.Logger // nil: slog.Default()
@@ -145,8 +148,9 @@ const (
 	CommitManual                   // the application
 )
 
-// OutOfRange says where to go on when the offset to read is not in the log: because the records were deleted before they were
-// read, or because the log was truncated or made anew.
+// OutOfRange says where to resume when the offset to read is not in the log, as
+// after retention. A truncated log resumes where it diverges from what was read,
+// except with OutOfRangeFail; see [LogTruncated].
 type OutOfRange uint8
 
 // The ways there are.

@@ -36,7 +36,7 @@ func New(cfg Config) (*Consumer, error) {
 // [ErrUnclean]. When it returns, no handler or callback runs, but those that [ErrUnclean] is about.
 //
 // It does not return because brokers cannot be reached, once one of them was: it goes on when they are back. If none answers in the first ten
-// seconds, Run returns why.
+// seconds, Run returns why; a dial that is under way then may use all of Net.DialTimeout.
 func (c *Consumer) Run(ctx context.Context, h Handler) error {
 	if h == nil {
 		return errors.New("consumer: Run needs a handler")

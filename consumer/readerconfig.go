@@ -31,8 +31,9 @@ type ReaderConfig struct {
 	Commits        CommitMode    // who commits, if there is a Group
 	CommitInterval time.Duration // between automatic commits. 0: 1 s
 
-	// OutOfRange says where to go on when the offset to read is not in the log any more: as the records were deleted, or the log was cut off. It is
-	// always reported. A range with an end that the log was cut off before ends Run instead.
+	// OutOfRange says where to resume when the offset to read is not in the log.
+	// It is always reported. If a log is truncated before the end of a range, Run
+	// ends instead.
 	OutOfRange OutOfRange
 
 	Failure FailurePolicy // of a handler
