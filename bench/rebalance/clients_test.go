@@ -115,15 +115,15 @@ func TestJavaIsMissing(t *testing.T) {
 
 func TestReaders(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{})
-	l := load{Brokers: cluster.Addrs(), Topic: "load", Partitions: 4, Each: 500}
+	l := load{Brokers: cluster.Addrs(), Topic: "load", Partitions: 4, Each: 500, Size: loadSize}
 	if err := fill(t.Context(), l); err != nil {
 		t.Fatal(err)
 	}
 	for _, r := range readers {
 		t.Run(r.name, func(t *testing.T) {
 			l.Reader, l.Group = r.name, r.name
-			if cpu, rate, err := isolate(t.Context(), l); err != nil || cpu <= 0 || rate <= 0 {
-				t.Errorf("%v, %v, %v", cpu, rate, err)
+			if c, err := isolate(t.Context(), l); err != nil || c.cpu <= 0 || c.rate <= 0 {
+				t.Errorf("%+v, %v", c, err)
 			}
 		})
 	}

@@ -37,6 +37,7 @@ func judge(r *Report) []Verdict {
 	list = append(list,
 		r.judgeLoad("batch handler", "assignkit batches", "franz-go group", mostOfFranz),
 		r.judgeLoad("record handler", "assignkit records", "sarama ConsumerGroup", mostOfSaramas))
+	list = append(list, r.judgeShapes()...)
 	for _, how := range []commits{commitAuto, commitAsync, commitSync} {
 		list = append(list, r.judgeFailover(how))
 	}
@@ -59,30 +60,33 @@ func (r *Report) row(target, scenario string, brokers int, how commits) (*Row, *
 
 func (r *Report) judgeLoad(what, of, against string, most float64) Verdict {
 	target := fmt.Sprintf("%s: processor time of at most %.1f × %s", what, most, against)
-	i := slices.IndexFunc(r.Loads, func(l Load) bool { return l.Client == of })
-	if i >= 0 && r.Loads[i].Problem != "" {
-		return Verdict{target, missed, r.Loads[i].Problem}
+	return judgeRatio(target, r.Loads, of, against, ofCPU, most)
+}
+
+// judgeRatio judges a figure of one reader relative to that of another.
+func judgeRatio(target string, loads []Load, of, against string, figure func(*Load) []float64, most float64) Verdict {
+	i := slices.IndexFunc(loads, func(l Load) bool { return l.Client == of })
+	if i >= 0 && loads[i].Problem != "" {
+		return Verdict{target, missed, loads[i].Problem}
 	}
-	ratio, ok := r.ratio(of, against)
+	ratio, ok := medianRatio(loads, of, against, figure)
 	if !ok {
 		return Verdict{target, notMeasured, "not in this run"}
 	}
-	return verdict(target, ratio <= most, "%.2f ×, median of %d", ratio, len(r.Loads[i].CPU))
+	return verdict(target, ratio <= most, "%.2f ×, median of %d", ratio, len(loads[i].CPU))
 }
 
-// ratio is the median of the ratios of two readers' processor times, each in the same round.
-func (r *Report) ratio(of, against string) (float64, bool) {
+// medianRatio is the median of the ratios of two readers' figures, each in the
+// same round.
+func medianRatio(loads []Load, of, against string, figure func(*Load) []float64) (float64, bool) {
 	var a, b []float64
-	for _, l := range r.Loads {
-		switch l.Client {
-		case of:
-			a = l.CPU
-		case against:
-			b = l.CPU
+	for i := range loads {
+		if loads[i].Client == of {
+			a = figure(&loads[i])
 		}
-	}
-	if of == against {
-		b = a
+		if loads[i].Client == against {
+			b = figure(&loads[i])
+		}
 	}
 	if len(a) == 0 || len(a) != len(b) {
 		return 0, false

@@ -11,11 +11,13 @@ import (
 	"os"
 	"os/exec"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 )
 
@@ -27,6 +29,15 @@ type load struct {
 	Group      string   `json:"group"`
 	Partitions int32    `json:"partitions"`
 	Each       int64    `json:"each"` // records of a partition
+	Size       int      `json:"size"` // bytes of a value
+	Zstd       bool     `json:"zstd"`
+	Run        int64    `json:"run"` // records that are produced to one partition in a row
+
+	// With a Rate there is no backlog. The reader starts at the end of the log
+	// and is measured for Window, from WarmUp after its first record.
+	Rate   int           `json:"rate"` // records a second
+	WarmUp time.Duration `json:"warm_up"`
+	Window time.Duration `json:"window"`
 }
 
 const (
@@ -44,12 +55,12 @@ type reader struct {
 
 // readers lists them. Those that others are compared with come first.
 var readers = []reader{
-	{"franz-go group", readFranz},
+	{franzReader, readFranz},
 	{"sarama ConsumerGroup", readSaramaGroup},
 	{"sarama Consumer", readSaramaPlain},
 	{"sarama Broker.Fetch", readBroker},
-	{"assignkit batches", readAssignkitBatches},
-	{"assignkit records", readAssignkitRecords},
+	{batchReader, readAssignkitBatches},
+	{recordReader, readAssignkitRecords},
 }
 
 // A tally counts records. Its partitions do not share cache lines, so that it costs all readers alike, and little.
@@ -57,6 +68,10 @@ type tally struct {
 	partitions []count
 	each       int64
 	complete   sync.WaitGroup // of partitions
+
+	// A load with a rate is counted while it is read, with these two alone.
+	dialer  *countingDialer // nil for a backlog
+	arrived atomic.Int64
 }
 
 type count struct {
@@ -67,10 +82,17 @@ type count struct {
 func newTally(l load) *tally {
 	t := &tally{partitions: make([]count, l.Partitions), each: l.Each}
 	t.complete.Add(int(l.Partitions))
+	if l.Rate > 0 {
+		t.dialer = &countingDialer{}
+	}
 	return t
 }
 
 func (t *tally) add(partition int32, value []byte) {
+	if t.dialer != nil {
+		t.arrived.Add(1)
+		return
+	}
 	c := &t.partitions[partition]
 	c.records++
 	c.bytes += int64(len(value))
@@ -80,7 +102,7 @@ func (t *tally) add(partition int32, value []byte) {
 }
 
 func readAssignkitRecords(ctx context.Context, l load, t *tally) error {
-	c, err := newAssignkitReader(l)
+	c, err := newAssignkitReader(l, t)
 	if err != nil {
 		return err
 	}
@@ -91,7 +113,7 @@ func readAssignkitRecords(ctx context.Context, l load, t *tally) error {
 }
 
 func readAssignkitBatches(ctx context.Context, l load, t *tally) error {
-	c, err := newAssignkitReader(l)
+	c, err := newAssignkitReader(l, t)
 	if err != nil {
 		return err
 	}
@@ -103,13 +125,26 @@ func readAssignkitBatches(ctx context.Context, l load, t *tally) error {
 	})
 }
 
-func newAssignkitReader(l load) (*consumer.Consumer, error) {
-	return consumer.New(consumer.Config{Brokers: l.Brokers, Group: l.Group, Topics: []string{l.Topic}, Logger: slog.New(slog.DiscardHandler)})
+func newAssignkitReader(l load, t *tally) (*consumer.Consumer, error) {
+	conf := consumer.Config{
+		Brokers: l.Brokers, Group: l.Group, Topics: []string{l.Topic}, Logger: slog.New(slog.DiscardHandler),
+	}
+	if l.Rate > 0 {
+		conf.Start.From = callbacks.FromLatest
+		conf.Sarama = sarama.NewConfig()
+		conf.Sarama.ClientID = ours
+		conf.Sarama.Net.Proxy.Enable, conf.Sarama.Net.Proxy.Dialer = true, t.dialer
+	}
+	return consumer.New(conf)
 }
 
 func readFranz(ctx context.Context, l load, t *tally) error {
-	c, err := kgo.NewClient(kgo.SeedBrokers(l.Brokers...), kgo.ConsumerGroup(l.Group), kgo.ConsumeTopics(l.Topic),
-		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	opts := []kgo.Opt{kgo.SeedBrokers(l.Brokers...), kgo.ConsumerGroup(l.Group), kgo.ConsumeTopics(l.Topic)}
+	start := kgo.NewOffset().AtStart()
+	if l.Rate > 0 {
+		start, opts = kgo.NewOffset().AtEnd(), append(opts, kgo.Dialer(t.dialer.DialContext))
+	}
+	c, err := kgo.NewClient(append(opts, kgo.ConsumeResetOffset(start))...)
 	if err != nil {
 		return err
 	}
@@ -186,8 +221,8 @@ func readBroker(ctx context.Context, l load, t *tally) error {
 // childVariable in the environment makes this program a child that reads the load in it.
 const childVariable = "ASSIGNKIT_REBALANCE_LOAD"
 
-// child reads one load, and prints how long that took. It does not close what it has opened: the process's time ends with the last
-// record.
+// child reads one load, and prints its usage. It does not close what it has
+// opened: the process's time ends with the last record.
 func child(text string, out, complaints io.Writer) int {
 	var l load
 	if err := json.Unmarshal([]byte(text), &l); err != nil {
@@ -202,87 +237,85 @@ func child(text string, out, complaints io.Writer) int {
 			go func() { failed <- r.read(context.Background(), l, t) }()
 		}
 	}
-	done := make(chan struct{})
+	done := make(chan usage, 1)
 	go func() {
-		t.complete.Wait()
-		close(done)
-	}()
-	select {
-	case <-done:
-	case err := <-failed:
-		fmt.Fprintln(complaints, err)
-		return exitFailed
-	case <-time.After(loadPatience):
-		fmt.Fprintf(complaints, "not all records have come in %v\n", loadPatience)
-		return exitFailed
-	}
-	took := time.Since(started)
-	for p := range t.partitions {
-		if got := &t.partitions[p]; got.records != l.Each || got.bytes != l.Each*loadSize {
-			fmt.Fprintf(complaints, "partition %d: %d records of %d bytes in all, there are %d of %d each\n", p, got.records, got.bytes, l.Each, loadSize)
-			return exitFailed
+		wait := func() (usage, error) { return backlog(l, t, started) }
+		if l.Rate > 0 {
+			wait = func() (usage, error) { return steadyState(l, t) }
 		}
+		if u, err := wait(); err != nil {
+			failed <- err
+		} else {
+			done <- u
+		}
+	}()
+	var err error
+	select {
+	case u := <-done:
+		if err = json.NewEncoder(out).Encode(u); err == nil {
+			return exitOK
+		}
+	case err = <-failed:
+	case <-time.After(loadPatience):
+		err = fmt.Errorf("not all records have come in %v", loadPatience)
 	}
-	fmt.Fprintln(out, took.Nanoseconds())
-	return exitOK
+	fmt.Fprintln(complaints, err)
+	return exitFailed
 }
 
-// isolate reads a load in a child process, and returns what that has cost: processor time of the whole process, as its system has
-// counted it, a record, and records a second from its beginning to the last.
-func isolate(ctx context.Context, l load) (cpu, rate float64, err error) {
+// backlog waits for all records of a load and checks their number and size.
+func backlog(l load, t *tally, started time.Time) (usage, error) {
+	t.complete.Wait()
+	took := time.Since(started)
+	for p := range t.partitions {
+		if got := &t.partitions[p]; got.records != l.Each || got.bytes != l.Each*int64(l.Size) {
+			return usage{}, fmt.Errorf("partition %d: %d records of %d bytes in all, there are %d of %d each",
+				p, got.records, got.bytes, l.Each, l.Size)
+		}
+	}
+	return usage{Took: took, Records: l.Each * int64(l.Partitions)}, nil
+}
+
+// A cost is the result of one reader in one round.
+type cost struct {
+	cpu  float64 // nanoseconds a record
+	rate float64 // records a second
+	sent float64 // bytes a second; 0 for a backlog
+}
+
+// isolate reads a load in a child process. For a backlog, processor time is
+// that of the whole process, and the rate is from its start to the last record.
+// For a load with a rate, isolate produces meanwhile.
+func isolate(ctx context.Context, l load) (_ cost, err error) {
 	text, err := json.Marshal(l)
 	if err != nil {
-		return 0, 0, err
+		return cost{}, err
 	}
 	program, err := os.Executable()
 	if err != nil {
-		return 0, 0, err
+		return cost{}, err
+	}
+	if l.Rate > 0 {
+		var stop func() error
+		if stop, err = startTrickle(ctx, l); err != nil {
+			return cost{}, err
+		}
+		defer func() { err = errors.Join(err, stop()) }()
 	}
 	cmd := exec.CommandContext(ctx, program)
 	cmd.Env = append(os.Environ(), childVariable+"="+string(text))
 	var out, complaints bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &complaints
 	if err := cmd.Run(); err != nil {
-		return 0, 0, errors.Join(ctx.Err(), fmt.Errorf("%w: %s", err, bytes.TrimSpace(complaints.Bytes())))
+		return cost{}, errors.Join(ctx.Err(), fmt.Errorf("%w: %s", err, bytes.TrimSpace(complaints.Bytes())))
 	}
-	var nanoseconds int64
-	if _, err := fmt.Sscan(out.String(), &nanoseconds); err != nil {
-		return 0, 0, fmt.Errorf("the child said %q: %w", &out, err)
+	var u usage
+	if err := json.Unmarshal(out.Bytes(), &u); err != nil {
+		return cost{}, fmt.Errorf("the child said %q: %w", &out, err)
 	}
-	records := float64(l.Each) * float64(l.Partitions)
-	used := cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
-	return float64(used.Nanoseconds()) / records, records / (float64(nanoseconds) / 1e9), nil
-}
-
-// fill creates a load's topic and produces its records, uncompressed.
-func fill(ctx context.Context, l load) error {
-	admin, err := sarama.NewClusterAdmin(l.Brokers, saramaConfig())
-	if err != nil {
-		return err
+	if l.Rate == 0 {
+		u.CPU = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 	}
-	defer func() { _ = admin.Close() }() // it was only asked
-	if err := admin.CreateTopic(l.Topic, &sarama.TopicDetail{NumPartitions: l.Partitions, ReplicationFactor: 1}, false); err != nil {
-		return fmt.Errorf("creating topic %s: %w", l.Topic, err)
-	}
-	client, err := kgo.NewClient(kgo.SeedBrokers(l.Brokers...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.UnknownTopicRetries(100))
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	var mu sync.Mutex
-	var failed error
-	value := bytes.Repeat([]byte("0123456789"), loadSize/10)
-	for range l.Each {
-		for p := range l.Partitions {
-			client.Produce(ctx, &kgo.Record{Topic: l.Topic, Partition: p, Value: value}, func(_ *kgo.Record, err error) {
-				if err != nil {
-					mu.Lock()
-					defer mu.Unlock()
-					failed = err
-				}
-			})
-		}
-	}
-	return errors.Join(client.Flush(ctx), failed)
+	records, seconds := float64(u.Records), u.Took.Seconds()
+	return cost{float64(u.CPU.Nanoseconds()) / records, records / seconds, float64(u.Sent) / seconds}, nil
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafkatest"
 )
 
-// throughputName is the scenario of many records.
+// throughputName is the first shape, and the prefix of the other shapes' names.
 const throughputName = "throughput"
 
 // measure runs everything that was asked for. Its errors are ours; what a client does wrong is in the report.
@@ -172,36 +172,5 @@ func (m *measuring) once(ctx context.Context, row *Row, run int, do func() (Run,
 	m.say("%s: stay %s ms, move %s ms, apart %s ms, control %s ms, worst that stays %.0f ms above it; %.1f partition-seconds, %d rounds; "+
 		"%d twice, %d lost, %d not committed (%v)", what, spread(r.Kept), spread(r.Moved), spread(r.Apart), spread(r.Control), r.Excess,
 		r.Ownerless, r.Rounds, r.Repeated, r.Lost, r.Uncommitted, time.Since(started).Round(time.Second/10))
-	return nil
-}
-
-// throughput has all readers read the same records, in turns.
-func (m *measuring) throughput(ctx context.Context, brokers []string, rounds int) error {
-	l := load{Brokers: brokers, Topic: "load", Partitions: loadPartitions, Each: int64(m.options.records) / loadPartitions}
-	if err := fill(ctx, l); err != nil {
-		return err
-	}
-	m.say("%d records are there", m.options.records)
-	loads := make([]Load, len(readers))
-	for round := range rounds {
-		for i, r := range readers {
-			if loads[i].Client = r.name; loads[i].Problem != "" {
-				continue
-			}
-			l.Reader, l.Group = r.name, fmt.Sprintf("load-%d-%d", round, i)
-			cpu, rate, err := isolate(ctx, l)
-			if ctx.Err() != nil {
-				return ctx.Err()
-			}
-			if err != nil {
-				loads[i].Problem = err.Error()
-				m.say("%s: %v", r.name, err)
-				continue
-			}
-			loads[i].CPU, loads[i].Rate = append(loads[i].CPU, cpu), append(loads[i].Rate, rate)
-			m.say("%s, %d of %d: %.0f ns a record, %.1f M records/s", r.name, round+1, rounds, cpu, rate/1e6)
-		}
-	}
-	m.report.Loads = loads
 	return nil
 }

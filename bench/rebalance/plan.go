@@ -25,11 +25,11 @@ func (l *leg) String() string { return l.name + " on " + brokersText(l.brokers) 
 // How long things take about, beside the scenarios themselves.
 const (
 	startTakes     = 15 * time.Second // three brokers
-	roundTakes     = 7 * time.Second  // all readers of a load
+	fillTakes      = 10 * time.Second // the topic of a shape
 	failoverTakes  = 28 * time.Second // a run
 	failoverRuns   = 2                // of ours, and of others:
 	failoverOthers = 1
-	loadRounds     = 3
+	loadRounds     = 5
 )
 
 // tooLong lists what -quick leaves out.
@@ -69,10 +69,13 @@ func (o *options) on(brokers int, client string) bool {
 func (m *measuring) plan() ([]leg, error) {
 	var legs []leg
 	o := m.options
-	if o.wants(throughputName) && o.brokers != "3" {
-		rounds := o.repeats(loadRounds)
-		legs = append(legs, leg{throughputName, 1, startTakes + time.Duration(rounds)*roundTakes, false, func(ctx context.Context, c *kafkatest.Cluster) error {
-			return m.throughput(ctx, c.Addrs(), rounds)
+	if list := o.wantedShapes(); len(list) > 0 && o.brokers != "3" {
+		rounds, takes := o.repeats(loadRounds), startTakes
+		for _, s := range list {
+			takes += fillTakes + time.Duration(rounds)*s.round
+		}
+		legs = append(legs, leg{throughputName, 1, takes, false, func(ctx context.Context, c *kafkatest.Cluster) error {
+			return m.throughput(ctx, c.Addrs(), list, rounds)
 		}})
 	}
 	if n := len(m.followers()); n > 0 && o.wants(patternName) && o.brokers != "3" {
@@ -145,6 +148,9 @@ func scenarioNames() string {
 	names := []string{throughputName, failoverName, patternName}
 	for _, sc := range scenarios {
 		names = append(names, sc.name)
+	}
+	for _, s := range shapes[1:] {
+		names = append(names, s.name)
 	}
 	return strings.Join(names, ", ")
 }

@@ -34,7 +34,8 @@ func (r *Report) tables() []table {
 		}
 		all = append(all, r.crashTable(brokers))
 	}
-	all = append(all, r.failoverTable(), r.patternTable(), r.loadTable(), r.verdictTable())
+	all = append(all, r.failoverTable(), r.patternTable(), r.loadTable())
+	all = append(append(all, r.shapeTables()...), r.verdictTable())
 	return slices.DeleteFunc(all, func(t table) bool { return len(t.rows) == 0 })
 }
 
@@ -191,7 +192,7 @@ func (r *Report) loadTable() table {
 			cells[6] = fmt.Sprintf("%.1f M", median(l.Rate)/1e6)
 		}
 		for i, against := range []string{"franz-go group", "sarama ConsumerGroup"} {
-			if ratio, ok := r.ratio(l.Client, against); ok {
+			if ratio, ok := medianRatio(r.Loads, l.Client, against, ofCPU); ok {
 				cells[4+i] = fmt.Sprintf("%.2f ×", ratio)
 			}
 		}
@@ -212,6 +213,11 @@ func (r *Report) verdictTable() table {
 
 // about says how the tables came to be.
 func (r *Report) about() string {
+	if len(r.Rows)+len(r.Patterns) == 0 {
+		return fmt.Sprintf(`Made by bench/rebalance on %d cores, %s %s/%s, with one real broker on the same machine.
+Readers take turns, each in a process of its own. Targets that name a shape are for "%s".`,
+			runtime.NumCPU(), runtime.Version(), runtime.GOOS, runtime.GOARCH, recordReader)
+	}
 	s := r.Settings
 	return fmt.Sprintf(`Made by bench/rebalance on %d cores, %s %s/%s, with real brokers on the same machine: where nothing else is said one broker,
 %d partitions, a record each %v, heartbeats each %v. Times are the longest without a delivery, of each partition, median / maximum. "Stay"

@@ -132,10 +132,15 @@ func (r *Row) sum(of func(*Run) int) int {
 // A Load is one way to read many records.
 type Load struct {
 	Client  string    `json:"client"`
-	CPU     []float64 `json:"cpu"`  // nanoseconds a record, a number for each repeat
-	Rate    []float64 `json:"rate"` // records a second
+	CPU     []float64 `json:"cpu"`            // nanoseconds a record, a number for each repeat
+	Rate    []float64 `json:"rate"`           // records a second
+	Sent    []float64 `json:"sent,omitempty"` // bytes a second, in the steady state
 	Problem string    `json:"problem,omitempty"`
 }
+
+// Figures of a load to compare.
+func ofCPU(l *Load) []float64  { return l.CPU }
+func ofSent(l *Load) []float64 { return l.Sent }
 
 // A Report is all that was measured.
 type Report struct {
@@ -143,7 +148,8 @@ type Report struct {
 	Deploys  settings  `json:"deploys"` // those of deploys
 	Records  int       `json:"records"` // of a load
 	Rows     []Row     `json:"rows"`
-	Loads    []Load    `json:"loads"`
+	Loads    []Load    `json:"loads"` // of the first shape
+	Shapes   []Shape   `json:"shapes,omitempty"`
 	Patterns []Pattern `json:"patterns,omitempty"`
 	Verdicts []Verdict `json:"verdicts"`
 }

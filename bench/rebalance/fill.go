@@ -1,0 +1,131 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync/atomic"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// fill creates a load's topic, unless it exists, and produces its backlog.
+func fill(ctx context.Context, l load) error {
+	conf := saramaConfig()
+	conf.Admin.Timeout, conf.Net.ReadTimeout = loadPatience, loadPatience
+	admin, err := sarama.NewClusterAdmin(l.Brokers, conf)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = admin.Close() }() // it was only asked
+	err = admin.CreateTopic(l.Topic, &sarama.TopicDetail{NumPartitions: l.Partitions, ReplicationFactor: 1}, false)
+	if err != nil && !errors.Is(err, sarama.ErrTopicAlreadyExists) {
+		return fmt.Errorf("creating topic %s: %w", l.Topic, err)
+	}
+	w, err := newLoadWriter(l)
+	if err != nil {
+		return err
+	}
+	defer w.client.Close()
+	// Without a backlog, one record each still waits until all logs exist.
+	each, run := max(l.Each, 1), max(l.Run, 1)
+	for done := int64(0); done < each; done += run {
+		for p := range l.Partitions {
+			for range min(run, each-done) {
+				w.write(ctx, p)
+			}
+		}
+	}
+	return w.flush(ctx)
+}
+
+// A loadWriter produces the records of a load. It is for one goroutine.
+type loadWriter struct {
+	client *kgo.Client
+	topic  string
+	value  func() []byte
+	failed atomic.Pointer[error]
+}
+
+func newLoadWriter(l load, more ...kgo.Opt) (*loadWriter, error) {
+	digits := bytes.Repeat([]byte("0123456789"), l.Size/10+1)[:l.Size]
+	w, codec := &loadWriter{topic: l.Topic, value: func() []byte { return digits }}, kgo.NoCompression()
+	if l.Zstd {
+		random := rand.New(rand.NewPCG(1, 2))
+		w.value, codec = func() []byte { return jsonValue(random, l.Size) }, kgo.ZstdCompression()
+	}
+	var err error
+	w.client, err = kgo.NewClient(append(more, kgo.SeedBrokers(l.Brokers...), kgo.ProducerBatchCompression(codec),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(100))...)
+	return w, err
+}
+
+func (w *loadWriter) write(ctx context.Context, partition int32) {
+	record := &kgo.Record{Topic: w.topic, Partition: partition, Value: w.value()}
+	w.client.Produce(ctx, record, func(_ *kgo.Record, err error) {
+		if err != nil {
+			failure := err // so that only a failure allocates
+			w.failed.CompareAndSwap(nil, &failure)
+		}
+	})
+}
+
+// flush waits for all records and returns the first failure.
+func (w *loadWriter) flush(ctx context.Context) error {
+	err := w.client.Flush(ctx)
+	if failed := w.failed.Load(); failed != nil {
+		return fmt.Errorf("producing to %s: %w", w.topic, *failed)
+	}
+	return err
+}
+
+// startTrickle produces at the load's rate, to one partition after the other,
+// until stop is called.
+func startTrickle(ctx context.Context, l load) (stop func() error, err error) {
+	w, err := newLoadWriter(l, kgo.ProducerLinger(0))
+	if err != nil {
+		return nil, err
+	}
+	quit, done := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(done)
+		next := time.Now()
+		for p := int32(0); ; p = (p + 1) % l.Partitions {
+			next = next.Add(time.Second / time.Duration(l.Rate))
+			select {
+			case <-quit:
+				return
+			case <-time.After(time.Until(next)):
+				w.write(ctx, p)
+			}
+		}
+	}()
+	return func() error {
+		close(quit)
+		<-done
+		defer w.client.Close()
+		return w.flush(ctx)
+	}, nil
+}
+
+// jsonValue returns size bytes that look like an order: field names repeat,
+// some fields have few values, and ids and amounts are random.
+func jsonValue(r *rand.Rand, size int) []byte {
+	pick := func(words ...string) string { return words[r.IntN(len(words))] }
+	b := fmt.Appendf(make([]byte, 0, size+200),
+		`{"order_id":"%016x%016x","customer_id":%d,`+
+			`"created_at":"2025-03-14T09:%02d:%02d.%03dZ","country":"%s","items":[`,
+		r.Uint64(), r.Uint64(), r.IntN(1e7), r.IntN(60), r.IntN(60), r.IntN(1000), pick("DE", "FR", "US", "JP", "BR"))
+	for len(b) < size {
+		b = fmt.Appendf(b, `{"line_id":"%016x","sku":"SKU-%06d","category":"%s","quantity":%d,"unit_price":%d.%02d,`+
+			`"currency":"EUR","warehouse":"%s-%d","status":"%s"},`, r.Uint64(),
+			r.IntN(1e6), pick("books", "garden", "kitchen", "toys", "clothing", "electronics"), 1+r.IntN(5),
+			r.IntN(300), r.IntN(100), pick("north", "south", "east", "west"), r.IntN(8),
+			pick("reserved", "picked", "shipped"))
+	}
+	return b[:size]
+}

@@ -1,0 +1,254 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+)
+
+// A shape is a kind of traffic for which the cost of reading is measured.
+type shape struct {
+	name, title string
+	partitions  int32
+	size        int     // bytes of a value
+	zstd        bool    // values are JSON, and batches are compressed
+	share       float64 // number of records in the backlog, relative to the first shape
+	run         int64   // records that are produced to one partition in a row
+	rate        int     // records a second that arrive during the measurement; 0 for a backlog
+
+	mostCPU  float64       // target for processor time, relative to franz-go
+	mostSent float64       // target for bytes sent, relative to franz-go; 0 for none
+	round    time.Duration // estimate for one round of all readers
+}
+
+// shapes lists them in the order in which they are measured. The last two
+// share a topic, because creating 2,000 partitions takes long.
+var shapes = []shape{
+	{
+		name: throughputName, title: "100 B, 8 partitions",
+		partitions: loadPartitions, size: loadSize, share: 1, run: 1, mostCPU: 0.6, round: 7 * time.Second,
+	},
+	{
+		name: throughputName + "-1k", title: "1 KiB, 8 partitions",
+		partitions: loadPartitions, size: 1024, share: 1.0 / 3, run: 1, mostCPU: 0.95, round: 6 * time.Second,
+	},
+	{
+		name: throughputName + "-zstd", title: "1 KiB, zstd, 8 partitions",
+		partitions: loadPartitions, size: 1024, zstd: true, share: 1.0 / 6, run: 1, mostCPU: 1, round: 5 * time.Second,
+	},
+	{
+		name: throughputName + "-wide", title: "200 B, 2,000 partitions",
+		partitions: 2000, size: 200, share: 2.0 / 3, run: 100, mostCPU: 0.9, round: 8 * time.Second,
+	},
+	{
+		name: throughputName + "-trickle", title: "100 records/s, 2,000 partitions",
+		partitions: 2000, size: 200, rate: 100, mostCPU: 1, mostSent: 1.5, round: 28 * time.Second,
+	},
+}
+
+// Readers that targets refer to.
+const (
+	franzReader  = "franz-go group"
+	batchReader  = "assignkit batches"
+	recordReader = "assignkit records"
+)
+
+// quickPartitions is the most partitions that a shape has with -quick.
+const quickPartitions = 50
+
+// A Shape holds the results of one shape.
+type Shape struct {
+	Name       string        `json:"name"`
+	Partitions int32         `json:"partitions"`
+	Size       int           `json:"size"`              // bytes of a value
+	Records    int64         `json:"records,omitempty"` // in the backlog
+	Window     time.Duration `json:"window,omitempty"`  // of the steady state, if there is no backlog
+	Loads      []Load        `json:"loads"`
+}
+
+// readers returns the readers that are measured in this shape.
+func (s *shape) readers() []string {
+	switch {
+	case s.rate > 0:
+		return []string{franzReader, recordReader}
+	case s.name != throughputName:
+		return []string{franzReader, batchReader, recordReader}
+	}
+	var all []string
+	for _, r := range readers {
+		all = append(all, r.name)
+	}
+	return all
+}
+
+// load returns the shape's load, without a reader and a group.
+func (s *shape) load(o *options, brokers []string) load {
+	l := load{Brokers: brokers, Partitions: s.partitions, Size: s.size, Zstd: s.zstd, Run: s.run, Rate: s.rate}
+	if o.quick {
+		l.Partitions = min(l.Partitions, quickPartitions)
+	}
+	l.Topic = fmt.Sprintf("load-%d-%d-%t", l.Partitions, l.Size, l.Zstd)
+	l.Each = int64(float64(o.records)*s.share+0.5) / int64(l.Partitions)
+	switch {
+	case s.rate > 0 && o.quick:
+		l.WarmUp, l.Window = 500*time.Millisecond, time.Second
+	case s.rate > 0:
+		// The window is a multiple of both clients' commit intervals and of
+		// assignkit's TopicInterval.
+		l.WarmUp, l.Window = 3*time.Second, 10*time.Second
+	}
+	return l
+}
+
+// wantedShapes returns the shapes that the command line selects.
+func (o *options) wantedShapes() []shape {
+	return slices.DeleteFunc(slices.Clone(shapes), func(s shape) bool { return !o.wants(s.name) })
+}
+
+// throughput measures shapes one after the other.
+func (m *measuring) throughput(ctx context.Context, brokers []string, list []shape, rounds int) error {
+	for i := range list {
+		s := &list[i]
+		l := s.load(m.options, brokers)
+		if err := fill(ctx, l); err != nil {
+			return err
+		}
+		result := Shape{
+			Name: s.name, Partitions: l.Partitions, Size: l.Size,
+			Records: l.Each * int64(l.Partitions), Window: l.Window,
+		}
+		m.say("%s: %d records are there", s.name, result.Records)
+		var err error
+		if result.Loads, err = m.takeTurns(ctx, s, l, rounds); err != nil {
+			return err
+		}
+		m.report.Shapes = append(m.report.Shapes, result)
+		if s.name == throughputName {
+			m.report.Loads = result.Loads
+		}
+	}
+	return nil
+}
+
+// takeTurns runs each reader of a shape once per round.
+func (m *measuring) takeTurns(ctx context.Context, s *shape, l load, rounds int) ([]Load, error) {
+	names := s.readers()
+	loads := make([]Load, len(names))
+	for round := range rounds {
+		for i, name := range names {
+			to := &loads[i]
+			if to.Client = name; to.Problem != "" {
+				continue
+			}
+			l.Reader, l.Group = name, fmt.Sprintf("%s-%d-%d", s.name, round, i)
+			c, err := isolate(ctx, l)
+			if ctx.Err() != nil {
+				return nil, ctx.Err()
+			}
+			if err != nil {
+				to.Problem = err.Error()
+				m.say("%s, %s: %v", s.name, name, err)
+				continue
+			}
+			to.CPU, to.Rate = append(to.CPU, c.cpu), append(to.Rate, c.rate)
+			more := ""
+			if s.rate > 0 {
+				to.Sent, more = append(to.Sent, c.sent), fmt.Sprintf(", %.0f bytes/s sent", c.sent)
+			}
+			m.say("%s, %s, %d of %d: %.0f ns a record, %.0f records/s%s",
+				s.name, name, round+1, rounds, c.cpu, c.rate, more)
+		}
+	}
+	return loads, nil
+}
+
+// shape returns the results of a shape, which are empty if it was not measured.
+func (r *Report) shape(name string) Shape {
+	if i := slices.IndexFunc(r.Shapes, func(s Shape) bool { return s.Name == name }); i >= 0 {
+		return r.Shapes[i]
+	}
+	return Shape{}
+}
+
+// judgeShapes compares the record handler with franz-go in every shape.
+func (r *Report) judgeShapes() []Verdict {
+	var list []Verdict
+	for _, s := range shapes {
+		loads := r.shape(s.name).Loads
+		target := fmt.Sprintf("%s: processor time of at most %g × %s", s.title, s.mostCPU, franzReader)
+		list = append(list, judgeRatio(target, loads, recordReader, franzReader, ofCPU, s.mostCPU))
+		if s.mostSent > 0 {
+			target = fmt.Sprintf("%s: bytes sent of at most %g × %s", s.title, s.mostSent, franzReader)
+			list = append(list, judgeRatio(target, loads, recordReader, franzReader, ofSent, s.mostSent))
+		}
+	}
+	return list
+}
+
+// shapeTables returns a table for each shape but the first, which loadTable
+// prints with Sarama's readers.
+func (r *Report) shapeTables() []table {
+	var all []table
+	for _, s := range shapes[1:] {
+		if s.rate > 0 {
+			all = append(all, trickleTable(&s, r.shape(s.name)))
+		} else {
+			all = append(all, backlogTable(&s, r.shape(s.name)))
+		}
+	}
+	return all
+}
+
+func backlogTable(s *shape, result Shape) table {
+	t := table{
+		title: fmt.Sprintf("One process reads %d records of %d bytes from %d partitions",
+			result.Records, result.Size, result.Partitions),
+		head: []string{"reader", "rounds", "µs a record", "fastest", "to franz-go", "records/s"},
+	}
+	if s.zstd {
+		t.title += ", compressed with zstd"
+		t.note = "Values are JSON that zstd compresses to about a fifth."
+	}
+	for _, l := range result.Loads {
+		cells := []string{
+			l.Client, strconv.Itoa(len(l.CPU)), none, none, ratioCell(result.Loads, l.Client, ofCPU), none,
+		}
+		if len(l.CPU) > 0 {
+			cells[2], cells[3] = fmt.Sprintf("%.3f", median(l.CPU)/1e3), fmt.Sprintf("%.3f", slices.Min(l.CPU)/1e3)
+			cells[5] = fmt.Sprintf("%.2f M", median(l.Rate)/1e6)
+		}
+		t.add(cells, l.Client, l.Problem)
+	}
+	return t
+}
+
+func trickleTable(s *shape, result Shape) table {
+	t := table{
+		title: fmt.Sprintf("One process reads %d records a second from %d partitions", s.rate, result.Partitions),
+		note: fmt.Sprintf("Measured for %v in the steady state. Bytes are those written to all connections, "+
+			"commits and heartbeats included.", result.Window),
+		head: []string{"reader", "rounds", "% of a core", "to franz-go", "KB/s sent", "to franz-go"},
+	}
+	for _, l := range result.Loads {
+		cells := []string{
+			l.Client, strconv.Itoa(len(l.CPU)),
+			none, ratioCell(result.Loads, l.Client, ofCPU), none, ratioCell(result.Loads, l.Client, ofSent),
+		}
+		if len(l.CPU) > 0 {
+			cells[2] = fmt.Sprintf("%.1f", median(l.CPU)*median(l.Rate)/1e7)
+			cells[4] = fmt.Sprintf("%.1f", median(l.Sent)/1e3)
+		}
+		t.add(cells, l.Client, l.Problem)
+	}
+	return t
+}
+
+// ratioCell formats a reader's ratio to franz-go.
+func ratioCell(loads []Load, reader string, figure func(*Load) []float64) string {
+	if ratio, ok := medianRatio(loads, reader, franzReader, figure); ok {
+		return fmt.Sprintf("%.2f ×", ratio)
+	}
+	return none
+}

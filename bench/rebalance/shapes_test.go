@@ -1,0 +1,105 @@
+package main
+
+import (
+	"bytes"
+	"io"
+	"math/rand/v2"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/assignkit/assignkit/internal/embedded"
+	"github.com/assignkit/assignkit/internal/embedded/embeddedtest"
+)
+
+// Every shape runs on a cluster in this process. Speed is not checked.
+func TestShapes(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the steady state is measured on Unix only")
+	}
+	cluster := embeddedtest.Start(t, embedded.Options{})
+	m := &measuring{options: &options{quick: true, records: 2400}, report: &Report{}, progress: io.Discard}
+	if err := m.throughput(t.Context(), cluster.Addrs(), shapes[1:], 1); err != nil {
+		t.Fatal(err)
+	}
+	for _, s := range shapes[1:] {
+		loads := m.report.shape(s.name).Loads
+		if len(loads) != len(s.readers()) {
+			t.Errorf("%s: results of %d readers, want %d", s.name, len(loads), len(s.readers()))
+		}
+		for _, l := range loads {
+			if l.Problem != "" || l.CPU[0] <= 0 || l.Rate[0] <= 0 || s.rate > 0 && l.Sent[0] <= 0 {
+				t.Errorf("%s: %+v", s.name, l)
+			}
+		}
+	}
+}
+
+func TestShapeSelection(t *testing.T) {
+	for scenario, want := range map[string]int{"throughput": 5, "throughput$": 1, "throughput-wide": 1, "join": 0} {
+		o, err := parse([]string{"-scenario", scenario}, io.Discard)
+		if got := len(o.wantedShapes()); err != nil || got != want {
+			t.Errorf("%s selects %d shapes, want %d: %v", scenario, got, want, err)
+		}
+	}
+}
+
+// The page says that values compress to about a fifth.
+func TestValuesCompress(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	var batch []byte
+	for range 500 {
+		batch = append(batch, jsonValue(random, 1024)...)
+	}
+	compressor, err := kgo.DefaultCompressor(kgo.ZstdCompression())
+	if err != nil {
+		t.Fatal(err)
+	}
+	packed, _ := compressor.Compress(new(bytes.Buffer), batch)
+	if ratio := float64(len(batch)) / float64(len(packed)); ratio < 4 || ratio > 6.5 {
+		t.Errorf("values compress %.1f to 1", ratio)
+	}
+}
+
+func TestShapeVerdictsAndTables(t *testing.T) {
+	rate := []float64{100, 100, 100}
+	r := &Report{Shapes: []Shape{
+		{Name: "throughput-zstd", Loads: []Load{{Client: recordReader, Problem: "it hangs"}}},
+		{Name: "throughput-wide", Records: 9, Size: 200, Partitions: 3, Loads: []Load{
+			{Client: franzReader, CPU: []float64{100, 200, 400}, Rate: rate},
+			{Client: recordReader, CPU: []float64{90, 100, 800}, Rate: rate},
+		}},
+		{Name: "throughput-trickle", Window: time.Second, Loads: []Load{
+			{Client: franzReader, CPU: []float64{2e6, 2e6, 2e6}, Rate: rate, Sent: []float64{1e4, 1e4, 1e4}},
+			{Client: recordReader, CPU: []float64{1e6, 1e6, 1e6}, Rate: rate, Sent: []float64{16e3, 16e3, 1e3}},
+		}},
+	}}
+	r.Verdicts = judge(r)
+	for _, want := range []Verdict{
+		{"100 B, 8 partitions", notMeasured, ""},
+		{"1 KiB, zstd", missed, "it hangs"},
+		{"200 B, 2,000 partitions", reached, "0.90 ×, median of 3"},
+		{"100 records/s, 2,000 partitions: processor time", reached, "0.50 ×"},
+		{"100 records/s, 2,000 partitions: bytes sent", missed, "1.60 ×"},
+	} {
+		v := about(t, r.Verdicts, want.Target)
+		if v.Outcome != want.Outcome || !strings.Contains(v.Measured, want.Measured) {
+			t.Errorf("got %+v, want %+v", v, want)
+		}
+	}
+	var page bytes.Buffer
+	if err := r.writeMarkdown(&page, ""); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{
+		"reads 9 records of 200 bytes from 3 partitions\n", "| assignkit records | 3 | 0.100 | 0.090 | 0.90 × |",
+		"| assignkit records | 3 | 10.0 | 0.50 × | 16.0 | 1.60 × |",
+	} {
+		if !strings.Contains(page.String(), want) {
+			t.Errorf("%q is not in the page:\n%s", want, &page)
+		}
+	}
+}

@@ -1,0 +1,70 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"sync/atomic"
+	"time"
+)
+
+// A countingDialer counts the bytes that are written to its connections.
+type countingDialer struct{ sent atomic.Int64 }
+
+// Dial is for Sarama.
+func (d *countingDialer) Dial(network, addr string) (net.Conn, error) {
+	return d.DialContext(context.Background(), network, addr)
+}
+
+// DialContext is for franz-go.
+func (d *countingDialer) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+	c, err := (&net.Dialer{Timeout: 10 * time.Second}).DialContext(ctx, network, addr)
+	if err != nil {
+		return nil, err
+	}
+	return countingConn{c, &d.sent}, nil
+}
+
+type countingConn struct {
+	net.Conn
+	sent *atomic.Int64
+}
+
+func (c countingConn) Write(b []byte) (int, error) {
+	n, err := c.Conn.Write(b)
+	c.sent.Add(int64(n))
+	return n, err
+}
+
+// A usage is what a child process reports.
+type usage struct {
+	Took    time.Duration `json:"took"`
+	Records int64         `json:"records"`
+	CPU     time.Duration `json:"cpu"`  // 0: the parent takes that of the whole process
+	Sent    int64         `json:"sent"` // bytes
+}
+
+// steadyState waits for the first record and the warm-up, and then measures
+// one window. It fails if the reader does not keep up with the producer.
+func steadyState(l load, t *tally) (usage, error) {
+	for t.arrived.Load() == 0 {
+		time.Sleep(10 * time.Millisecond)
+	}
+	time.Sleep(l.WarmUp)
+	cpu, err := processorTime()
+	if err != nil {
+		return usage{}, err
+	}
+	began, records, sent := time.Now(), t.arrived.Load(), t.dialer.sent.Load()
+	time.Sleep(l.Window)
+	u := usage{Took: time.Since(began), Records: t.arrived.Load() - records, Sent: t.dialer.sent.Load() - sent}
+	if u.CPU, err = processorTime(); err != nil {
+		return usage{}, err
+	}
+	u.CPU -= cpu
+	// Records of up to a second may be on their way at the window's end.
+	if least := max(1, int64(float64(l.Rate)*(l.Window-time.Second).Seconds())); u.Records < least {
+		return usage{}, fmt.Errorf("read %d records in %v, want at least %d", u.Records, l.Window, least)
+	}
+	return u, nil
+}
