@@ -1,0 +1,257 @@
+package responses
+
+import (
+	"context"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"math/big"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"github.com/assignkit/assignkit/consumer"
+)
+
+// Net.Proxy needs no test of its own: only its dialer reaches the cluster.
+
+// firstTrouble waits for a BrokerTrouble, and returns how long that took.
+func (s *stage) firstTrouble() time.Duration {
+	s.t.Helper()
+	began := time.Now()
+	s.await(func() error {
+		if len(events[consumer.BrokerTrouble](s)) == 0 {
+			return errors.New("no BrokerTrouble")
+		}
+		return nil
+	})
+	return time.Since(began)
+}
+
+// A deafDialer's connections take no bytes while it is deaf.
+type deafDialer struct {
+	*proxy
+	deaf atomic.Bool
+}
+
+type deafConn struct {
+	net.Conn
+	dialer  *deafDialer
+	blocked net.Conn // a pipe that nobody reads
+}
+
+func (d *deafDialer) Dial(network, addr string) (net.Conn, error) {
+	c, err := d.proxy.Dial(network, addr)
+	if err != nil {
+		return nil, err
+	}
+	blocked, _ := net.Pipe()
+	return &deafConn{c, d, blocked}, nil
+}
+
+func (c *deafConn) Write(b []byte) (int, error) {
+	if c.dialer.deaf.Load() {
+		return c.blocked.Write(b)
+	}
+	return c.Conn.Write(b)
+}
+
+func (c *deafConn) SetDeadline(t time.Time) error {
+	return errors.Join(c.blocked.SetDeadline(t), c.Conn.SetDeadline(t))
+}
+
+func (c *deafConn) SetWriteDeadline(t time.Time) error {
+	return errors.Join(c.blocked.SetWriteDeadline(t), c.Conn.SetWriteDeadline(t))
+}
+
+func (c *deafConn) Close() error { return errors.Join(c.blocked.Close(), c.Conn.Close()) }
+
+func TestTimeoutSettings(t *testing.T) {
+	slowDial := func(d time.Duration) func(string) error {
+		return func(string) error { time.Sleep(d); return nil }
+	}
+	for _, takes := range []time.Duration{4 * time.Second, 20 * time.Second} {
+		setting(t, fmt.Sprint("DialTimeout allows ", takes), func(_ *testing.T, s *stage, _ *sarama.Config) {
+			s.setOnDial(slowDial(takes)) // the default is 30 s
+			s.start()
+			s.await(s.settled)
+			s.checkRecords(false)
+		})
+	}
+	setting(t, "DialTimeout bounds the first dials", func(t *testing.T, s *stage, c *sarama.Config) {
+		c.Net.DialTimeout = time.Second
+		s.setOnDial(slowDial(2 * time.Second))
+		s.start()
+		time.Sleep(time.Minute)
+		if s.running() || s.result == nil || len(s.sent(always)) > 0 {
+			t.Errorf("%d requests were sent; Ready: %v", len(s.sent(always)), s.Ready())
+		}
+	})
+	setting(t, "DialTimeout bounds later dials", func(t *testing.T, s *stage, c *sarama.Config) {
+		c.Net.DialTimeout = time.Second
+		s.read()
+		s.setOnDial(slowDial(2 * time.Second))
+		s.disconnect()
+		time.Sleep(time.Millisecond)
+		began := time.Now()
+		if time.Sleep(20 * time.Second); len(s.sent(began)) > 0 {
+			t.Errorf("%d requests were sent", len(s.sent(began)))
+		}
+		s.setOnDial(nil)
+		s.produce()
+		s.await(s.settled)
+	})
+	slow := func(d time.Duration) fault {
+		return fault{edit: func(_ *stage, x *exchange) { x.forward(); x.wait(d) }}
+	}
+	for _, key := range []kmsg.Key{
+		kmsg.Fetch, kmsg.ListOffsets, kmsg.OffsetFetch, kmsg.OffsetCommit, kmsg.FindCoordinator,
+	} {
+		setting(t, "ReadTimeout allows a slow "+key.Name(), func(_ *testing.T, s *stage, _ *sarama.Config) {
+			s.inject(key, slow(12*time.Second), 0) // the default is 30 s
+			s.start()
+			s.await(s.settled)
+			s.checkRecords(false)
+		})
+	}
+	setting(t, "ReadTimeout bounds a fetch", func(t *testing.T, s *stage, c *sarama.Config) {
+		c.Net.ReadTimeout = time.Second
+		s.read()
+		s.inject(kmsg.Fetch, slow(2*time.Second), 0)
+		if took := s.firstTrouble(); took > 5*time.Second {
+			t.Errorf("reported after %v", took)
+		}
+		time.Sleep(5 * time.Second)
+		before := s.position(victim)
+		if s.produceFor(time.Minute); s.position(victim) != before {
+			t.Error("a response was taken after the timeout")
+		}
+	})
+	setting(t, "WriteTimeout", func(t *testing.T, s *stage, c *sarama.Config) {
+		dialer := &deafDialer{proxy: s.proxy}
+		c.Net.WriteTimeout, c.Net.Proxy.Dialer = 200*time.Millisecond, dialer
+		s.read()
+		dialer.deaf.Store(true)
+		if took := s.firstTrouble(); took > 1500*time.Millisecond {
+			t.Errorf("reported after %v", took)
+		}
+		dialer.deaf.Store(false)
+		s.produce()
+		s.await(s.settled)
+	})
+}
+
+// certificate returns a server's TLS settings, and the pool that trusts them.
+func certificate(s *stage) (*tls.Config, *x509.CertPool) {
+	public, private, err := ed25519.GenerateKey(rand.Reader)
+	s.must(err)
+	template := &x509.Certificate{
+		SerialNumber: big.NewInt(1), NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour),
+		DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+	s.must(err)
+	leaf, err := x509.ParseCertificate(der)
+	s.must(err)
+	roots := x509.NewCertPool()
+	roots.AddCert(leaf)
+	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: private}}}, roots
+}
+
+func TestSecuritySettings(t *testing.T) {
+	setting(t, "TLS", func(_ *testing.T, s *stage, c *sarama.Config) {
+		server, roots := certificate(s)
+		server.ClientAuth = tls.RequireAnyClientCert
+		s.tls = server
+		c.Net.TLS.Enable, c.Net.TLS.Config = true, &tls.Config{RootCAs: roots, Certificates: server.Certificates}
+		s.read()
+		s.checkRecords(false)
+	})
+	setting(t, "TLS verifies the broker", func(t *testing.T, s *stage, c *sarama.Config) {
+		s.tls, _ = certificate(s)
+		c.Net.TLS.Enable, c.Net.TLS.Config = true, &tls.Config{RootCAs: x509.NewCertPool()}
+		s.start()
+		time.Sleep(time.Minute)
+		s.checkFatal(row{says: "certificate"})
+		if n := len(s.sent(always)); n > 0 {
+			t.Errorf("%d requests were sent", n)
+		}
+	})
+	for _, secure := range []bool{false, true} {
+		bubble(t, fmt.Sprintf("SASL re-authentication, TLS %t", secure), func(t *testing.T) {
+			const lifetime = 10 * time.Second
+			s := newSecureStage(t, []kgo.Opt{kgo.SASL(plain.Auth{User: "alice", Pass: "pw"}.AsMechanism())},
+				kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "pw"),
+				kfake.BrokerConfigs(map[string]string{
+					"connections.max.reauth.ms": strconv.FormatInt(lifetime.Milliseconds(), 10),
+				}))
+			c := s.config.Sarama
+			c.Net.SASL.Enable, c.Net.SASL.User, c.Net.SASL.Password = true, "alice", "pw"
+			if secure {
+				c.Net.TLS.Enable, c.Net.TLS.Config = true, &tls.Config{}
+				s.tls, c.Net.TLS.Config.RootCAs = certificate(s)
+			}
+			s.read()
+			s.produceFor(time.Minute)
+			s.await(s.settled)
+			s.checkRecords(false)
+			s.checkLogins(lifetime)
+		})
+	}
+}
+
+// checkLogins checks that no request was sent on an expired login, and that a
+// fetch connection has renewed its login several times.
+func (s *stage) checkLogins(lifetime time.Duration) {
+	logins, renewed := map[int][]time.Time{}, false
+	for _, r := range s.sent(always) {
+		key, times := kmsg.Key(r.Key()), logins[r.link]
+		switch {
+		case key == kmsg.SASLAuthenticate:
+			logins[r.link] = append(times, r.at)
+		case key == kmsg.ApiVersions, key == kmsg.SASLHandshake:
+		case len(times) == 0 || r.at.Sub(times[len(times)-1]) >= lifetime:
+			s.t.Fatalf("%s was sent at %v, after logins at %v", key.Name(), r.at, times)
+		case key == kmsg.Fetch && len(times) > 3:
+			renewed = true
+		}
+	}
+	if got := events[consumer.BrokerTrouble](s); !renewed || len(got) > 0 {
+		s.t.Errorf("a fetch connection has renewed its login: %t; BrokerTrouble: %v", renewed, got)
+	}
+}
+
+// This one runs in real time, because the resolver reads the hosts file. Any
+// DNS query would go to the proxy, which reaches nothing but the fake cluster.
+func TestResolveCanonicalBootstrapServers(t *testing.T) {
+	offline := net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
+		return nil, errors.New("no DNS in this test")
+	}}
+	names, err := offline.LookupAddr(t.Context(), "127.0.0.1")
+	if err != nil || strings.TrimSuffix(names[0], ".") != "localhost" {
+		t.Skipf("127.0.0.1 is not localhost in the hosts file: %v, %v", names, err)
+	}
+	s := newStage(t)
+	s.config.Brokers = []string{"127.0.0.1:9092"}
+	s.config.Sarama.Net.ResolveCanonicalBootstrapServers = true
+	s.start()
+	s.await(s.caughtUp)
+	// The brokers advertise localhost, so only a bootstrap dial can differ.
+	dials := s.dialled(always)
+	if i := slices.IndexFunc(dials, func(d dial) bool { return d.addr == s.config.Brokers[0] }); i >= 0 {
+		t.Errorf("dial %d of %d went to %s, and not to its canonical name", i+1, len(dials), dials[i].addr)
+	}
+}

@@ -1,0 +1,305 @@
+package responses
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/rcrowley/go-metrics"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+func TestMain(m *testing.M) {
+	// The first meter starts a goroutine that waits for a ticker for ever. It
+	// must not be in a bubble.
+	metrics.NewMeter().Stop()
+	os.Exit(m.Run())
+}
+
+const (
+	group    = "g"
+	patience = 5 * time.Minute // of virtual time
+)
+
+// Faults of one partition hit the victim. Broker 1 leads the last partition and
+// broker 0 the others, so the victim shares its topic and its requests.
+var (
+	victim     = strategy.TopicPartition{Topic: "a", Partition: 0}
+	partitions = []strategy.TopicPartition{
+		victim, {Topic: "a", Partition: 1}, {Topic: "b", Partition: 0}, {Topic: "b", Partition: 1},
+	}
+)
+
+func name(p strategy.TopicPartition) string { return fmt.Sprintf("%s-%d", p.Topic, p.Partition) }
+
+// A stage is a cluster of two brokers, a producer, and one consumer behind a
+// proxy. Its methods are for the test's goroutine.
+type stage struct {
+	*proxy
+	*consumer.Consumer
+	t        *testing.T
+	cluster  *kfake.Cluster
+	producer *kgo.Client
+	config   consumer.Config // may be changed until start
+	victimID [16]byte
+	first    int64       // the offset at which each partition must start
+	end      int64       // of each partition
+	damaged  atomic.Bool // a fault that hits once has hit
+
+	ended  chan struct{}
+	result error // of Run, once ended is closed
+
+	mu      sync.Mutex
+	handled map[strategy.TopicPartition][]int64
+	events  []consumer.Event
+	log     []string
+}
+
+// newStage starts a cluster with five records in each partition.
+func newStage(t *testing.T, opts ...kfake.Opt) *stage { return newSecureStage(t, nil, opts...) }
+
+// newSecureStage is newStage with options for the producer.
+func newSecureStage(t *testing.T, login []kgo.Opt, opts ...kfake.Opt) *stage {
+	t.Helper()
+	s := &stage{
+		t: t, proxy: &proxy{network: &kfake.VirtualNetwork{}},
+		ended: make(chan struct{}), handled: map[strategy.TopicPartition][]int64{},
+	}
+	var err error
+	s.cluster, err = kfake.NewCluster(append(opts,
+		kfake.Ports(9092, 9093), kfake.ListenFn(s.network.Listen), kfake.SeedTopics(2, "a", "b"))...)
+	s.must(err)
+	for i, p := range partitions {
+		s.must(s.cluster.MoveTopicPartition(p.Topic, p.Partition, int32(i/3)))
+	}
+	s.victimID = s.cluster.TopicInfo(victim.Topic).TopicID
+	s.producer, err = kgo.NewClient(append(login, kgo.SeedBrokers(s.cluster.ListenAddrs()...),
+		kgo.Dialer(s.network.DialContext), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(10*time.Millisecond),
+		kgo.DisableClientMetrics())...)
+	s.must(err)
+	t.Cleanup(s.close)
+	conf := sarama.NewConfig()
+	conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, s.proxy
+	s.config = consumer.Config{
+		Brokers: s.cluster.ListenAddrs(), Group: group, Topics: []string{"a", "b"}, Sarama: conf,
+		Logger: slog.New(slog.NewTextHandler(s, nil)), Observer: s,
+	}
+	for range 5 {
+		s.produce()
+	}
+	return s
+}
+
+func (s *stage) must(err error) {
+	if s.t.Helper(); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *stage) close() {
+	if s.t.Failed() {
+		s.mu.Lock()
+		s.t.Logf("the consumer's last lines:\n%s", strings.Join(s.log[max(0, len(s.log)-12):], ""))
+		s.mu.Unlock()
+	}
+	s.setEdit(nil)
+	s.setOnDial(nil)
+	if s.Consumer != nil {
+		_ = s.Close()
+		<-s.ended
+	}
+	s.disconnect()
+	s.producer.Close()
+	s.cluster.Close()
+}
+
+// Write takes a line of the consumer's log.
+func (s *stage) Write(line []byte) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.log = append(s.log, strings.TrimPrefix(string(line), "time=2000-01-01T"))
+	return len(line), nil
+}
+
+// Observe implements consumer.Observer.
+func (s *stage) Observe(e consumer.Event) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.events = append(s.events, e)
+}
+
+// events returns the events of one type.
+func events[E consumer.Event](s *stage) []E {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var list []E
+	for _, e := range s.events {
+		if e, ok := e.(E); ok {
+			list = append(list, e)
+		}
+	}
+	return list
+}
+
+// start runs the consumer until the end of the test.
+func (s *stage) start() {
+	s.t.Helper()
+	c, err := consumer.New(s.config)
+	s.must(err)
+	s.Consumer = c
+	go func() {
+		defer close(s.ended)
+		s.result = c.Run(context.Background(), func(_ context.Context, m *consumer.Message) error {
+			if want := fmt.Sprintf("%s@%d", name(m.At()), m.Offset); string(m.Value) != want {
+				s.t.Errorf("record %s has the value %q", want, m.Value)
+			}
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			s.handled[m.At()] = append(s.handled[m.At()], m.Offset)
+			return nil
+		})
+	}()
+}
+
+func (s *stage) running() bool {
+	select {
+	case <-s.ended:
+		return false
+	default:
+		return true
+	}
+}
+
+// produce appends a batch of one record to each partition.
+func (s *stage) produce() {
+	s.t.Helper()
+	var records []*kgo.Record
+	for _, p := range partitions {
+		value := fmt.Appendf(nil, "%s@%d", name(p), s.end)
+		records = append(records, &kgo.Record{Topic: p.Topic, Partition: p.Partition, Value: value})
+	}
+	s.must(s.producer.ProduceSync(context.Background(), records...).FirstErr())
+	s.end++
+}
+
+// produceFor produces every two seconds, for a time or until Run returns.
+func (s *stage) produceFor(d time.Duration) {
+	s.t.Helper()
+	for until := time.Now().Add(d); time.Now().Before(until) && s.running(); time.Sleep(2 * time.Second) {
+		s.produce()
+	}
+}
+
+// commit commits an offset of all partitions before the consumer starts.
+func (s *stage) commit(offset int64) {
+	s.t.Helper()
+	req := kmsg.NewPtrOffsetCommitRequest()
+	req.Group = group
+	for _, topic := range s.config.Topics {
+		req.Topics = append(req.Topics, kmsg.OffsetCommitRequestTopic{
+			Topic: topic, TopicID: s.cluster.TopicInfo(topic).TopicID,
+			Partitions: []kmsg.OffsetCommitRequestTopicPartition{
+				{Partition: 0, Offset: offset, LeaderEpoch: -1}, {Partition: 1, Offset: offset, LeaderEpoch: -1},
+			},
+		})
+	}
+	_, err := req.RequestWith(context.Background(), s.producer)
+	s.must(err)
+	if s.first = offset; s.committed(victim) != offset {
+		s.t.Fatalf("offset %d was not committed", offset)
+	}
+}
+
+// committed returns the group's offset of a partition, or -1.
+func (s *stage) committed(p strategy.TopicPartition) int64 {
+	if g := s.cluster.GroupInfo(group); g != nil {
+		if c, ok := g.Commits[p.Topic][p.Partition]; ok {
+			return c.Offset
+		}
+	}
+	return -1
+}
+
+func (s *stage) offsets(p strategy.TopicPartition) []int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.handled[p])
+}
+
+// position returns the offset after the last handled record of a partition.
+func (s *stage) position(p strategy.TopicPartition) int64 {
+	if list := s.offsets(p); len(list) > 0 {
+		return list[len(list)-1] + 1
+	}
+	return s.first
+}
+
+// await waits until check returns nil. Run must not return meanwhile.
+func (s *stage) await(check func() error) {
+	s.t.Helper()
+	for deadline := time.Now().Add(patience); ; time.Sleep(250 * time.Millisecond) {
+		err := check()
+		switch {
+		case !s.running():
+			s.t.Fatalf("Run returned: %v", s.result)
+		case err == nil:
+			return
+		case time.Now().After(deadline):
+			s.t.Fatalf("after %v: %v", patience, err)
+		}
+	}
+}
+
+// caughtUp returns nil if all records are handled and the member is ready.
+func (s *stage) caughtUp() error {
+	for _, p := range partitions {
+		if got := s.position(p); got != s.end {
+			return errors.Join(fmt.Errorf("%s is handled up to offset %d of %d", name(p), got, s.end), s.Ready())
+		}
+	}
+	return s.Ready()
+}
+
+// settled is caughtUp, with all records committed.
+func (s *stage) settled() error {
+	if err := s.caughtUp(); err != nil {
+		return err
+	}
+	for _, p := range partitions {
+		if got := s.committed(p); got != s.end {
+			return fmt.Errorf("%s is committed up to offset %d of %d", name(p), got, s.end)
+		}
+	}
+	return nil
+}
+
+// checkRecords checks that every record was handled, in order. Unless repeats
+// are allowed, each must have been handled once.
+func (s *stage) checkRecords(repeats bool) {
+	s.t.Helper()
+	for _, p := range partitions {
+		got, next := s.offsets(p), s.first
+		for _, offset := range got {
+			if offset != next && (!repeats || offset > next || offset < s.first) {
+				s.t.Errorf("%s: offset %d was handled in place of %d: %v", name(p), offset, next, got)
+				break
+			}
+			next = offset + 1
+		}
+	}
+}
