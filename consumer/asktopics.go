@@ -23,7 +23,7 @@ func (t *topics) see(ctx context.Context) (sight, error) {
 	}
 	var rest []string
 	for _, n := range names {
-		if _, ok := s.found[n]; !ok && !slices.Contains(s.odd, n) {
+		if _, ok := s.found[n]; !ok && s.odd[n] == nil {
 			rest = append(rest, n)
 		}
 	}
@@ -37,10 +37,13 @@ func (t *topics) see(ctx context.Context) (sight, error) {
 	byName, err := t.ask(ctx, rest)
 	if err != nil {
 		t.driver.log.Warn("topics that the list of all lacks could not be looked at", "topics", len(rest), "error", err)
-		s.odd = append(s.odd, rest...)
+		for _, n := range rest {
+			s.odd[n] = err
+		}
 		return s, nil
 	}
 	maps.Copy(s.found, byName.found)
+	maps.Copy(s.odd, byName.odd)
 	s.refused, s.sole = byName.refused, byName.sole
 	return s, nil
 }

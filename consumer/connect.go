@@ -54,7 +54,7 @@ func (n *network) fetchConfig(cfg *Config) fetch.Config {
 		c.Refresh = min(every, 10*time.Second)
 	}
 	if backoff := conf.Consumer.Retry.Backoff; backoff != saramaDefaults().Consumer.Retry.Backoff {
-		c.Backoff = backoff
+		c.Backoff, c.MaxBackoff = backoff, backoff
 	}
 	return c
 }

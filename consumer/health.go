@@ -140,6 +140,7 @@ func (h *health) check() error {
 	if late := h.driver.host.late.Load(); late != nil && time.Now().After(*late) {
 		errs = append(errs, errors.New("consumer: the group's committed offsets cannot be had"))
 	}
+	errs = append(errs, h.driver.topics.check()...)
 	var stuck []*worker
 	for w, c := range h.calls {
 		if c.told {

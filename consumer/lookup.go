@@ -50,7 +50,7 @@ type sight struct {
 	names   []string // that were looked for
 	found   map[string]topic
 	refused []string         // that the user may not see
-	odd     []string         // of which a list says nothing that helps
+	odd     map[string]error // with an error that does not say whether they exist
 	nodes   map[int32]string // addresses of brokers, by node id
 	sole    bool             // only one broker says that known topics are missing
 }
@@ -130,7 +130,7 @@ func metadataOf(names []string, keep func(name string, internal bool) bool) func
 			err = errors.New("it knows no brokers yet")
 		}
 		if err == nil {
-			s, err = read(resp, keep)
+			s = read(resp, keep)
 		}
 		if err != nil {
 			return sight{}, fmt.Errorf("broker %s: %w", b.Addr(), err)
@@ -179,6 +179,7 @@ func (l *lookup) verify(ctx context.Context, s *sight) {
 		for _, name := range disputed {
 			if has(&other, name) {
 				s.found[name] = other.found[name]
+				delete(s.odd, name)
 				l.rotate()
 			}
 		}

@@ -9,14 +9,13 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// read takes an answer apart, of topics that were asked for by their names, or of all if there is a function that says which to keep. An error is
-// one after which another broker is to be asked.
-func read(resp *sarama.MetadataResponse, keep func(name string, internal bool) bool) (s sight, err error) {
+// read takes an answer apart, of topics that were asked for by their names, or of all if there is a function that says which to keep.
+func read(resp *sarama.MetadataResponse, keep func(name string, internal bool) bool) (s sight) {
 	racks := map[int32]string{}
 	for _, b := range resp.Brokers {
 		racks[b.ID()] = b.Rack()
 	}
-	s.found = map[string]topic{}
+	s.found, s.odd = map[string]topic{}, map[string]error{}
 	for _, m := range resp.Topics {
 		if keep != nil && !keep(m.Name, m.IsInternal) {
 			continue
@@ -30,14 +29,11 @@ func read(resp *sarama.MetadataResponse, keep func(name string, internal bool) b
 		case sarama.ErrTopicAuthorizationFailed:
 			s.refused = append(s.refused, m.Name)
 		default:
-			if keep == nil {
-				return sight{}, fmt.Errorf("topic %s: %w", m.Name, m.Err)
-			}
-			s.odd = append(s.odd, m.Name) // which is no reason to know nothing of the others
+			s.odd[m.Name] = fmt.Errorf("metadata: %w", m.Err)
 		}
 	}
 	slices.Sort(s.refused)
-	return s, nil
+	return s
 }
 
 // nodes has the addresses of all brokers that an answer names.

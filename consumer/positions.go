@@ -93,7 +93,8 @@ func (s *positions) read(p strategy.TopicPartition, b *fetch.Batch) {
 		if n := len(list); n > 0 && list[n-1].epoch == b.LeaderEpoch {
 			list = list[:n-1]
 		}
-		at.spans = append(list[max(0, len(list)+1-maxSpans):], epochSpan{b.Next, b.LeaderEpoch})
+		at.spans = list[max(0, len(list)+1-maxSpans):]
+		at.spans = append(at.spans, epochSpan{b.Next, b.LeaderEpoch})
 	})
 }
 

@@ -149,6 +149,7 @@ func (r *readerRun) recommit(ctx context.Context) error {
 		list[i] = p.at
 	}
 	stored, err := r.lanes.CommittedSoFar(ctx, list)
+	refused, err := refusedOf(err)
 	if err != nil {
 		return err
 	}
@@ -156,7 +157,7 @@ func (r *readerRun) recommit(ctx context.Context) error {
 	for _, p := range parts {
 		if o, ok := stored[p.at]; ok {
 			offsets = append(offsets, wire.Offset{TopicPartition: p.at, Offset: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: o.Metadata})
-		} else {
+		} else if refused[p.at] == nil {
 			p.stored.Store(none) // if it has expired during an outage, it is due again
 		}
 	}

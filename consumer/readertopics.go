@@ -25,6 +25,7 @@ type readerTopics struct {
 	known   map[string]topic
 	missing map[string]bool  // reported as missing
 	doubts  map[string]doubt // how often a topic, or a partition of it, was not there in a row
+	odd     map[string]error // of the last refresh
 	nodes   map[int32]string // addresses of brokers, by node id
 }
 
@@ -121,11 +122,17 @@ func (t *readerTopics) take(seen sight) (unsure bool) {
 			t.run.fail(&RangeError{Topic: n, Partition: -1, Err: ErrTopicUnauthorized})
 		case ok:
 			unsure = t.appeared(is) || unsure
+		case seen.odd[n] != nil:
+			unsure = true
+			if _, known := t.known[n]; !known && t.odd[n] == nil {
+				t.run.observe(ReadTrouble{Partition: strategy.TopicPartition{Topic: n, Partition: -1}, Err: seen.odd[n]})
+			}
 		default:
 			unsure = true
 			t.vanished(n, &seen)
 		}
 	}
+	t.odd = seen.odd
 	return unsure
 }
 

@@ -5,6 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/IBM/sarama"
+
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/membership"
 	"github.com/assignkit/assignkit/internal/membership/wire"
@@ -62,6 +64,9 @@ func (d *driver) noteRebalance(out *membership.Output) {
 	r := &d.rebalances
 	state := d.machine.State()
 	d.health.entered(state, !d.away.IsZero())
+	if out.Unexpected != wire.None {
+		d.log.Warn("the coordinator returned an unexpected error; retrying", "error", sarama.KError(out.Unexpected))
+	}
 	if r.now == nil && joins(state) {
 		d.measures.joins()
 		d.rebalanceBegan(d.newRebalance())

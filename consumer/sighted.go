@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -92,14 +93,19 @@ func (t *topics) take(s sight, whole bool) (again bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now := time.Now()
-	refused, odd := nameSet(s.refused), nameSet(s.odd)
+	refused := nameSet(s.refused)
 	for _, n := range s.names {
 		t.looked[n] = now
 		is, ok := s.found[n]
 		doubtful := false
 		switch {
-		case ok && t.outdated(is), odd[n]:
-			doubtful = true // that broker is behind, or says nothing
+		case ok && t.outdated(is):
+			doubtful = true // that broker is behind
+		case s.odd[n] != nil:
+			doubtful = true
+			if _, known := t.known[n]; !known && t.wanted.named[n] {
+				t.unreadable(n, s.odd[n])
+			}
 		case ok:
 			t.appeared(is)
 		case refused[n]:
@@ -164,19 +170,38 @@ func (t *topics) hidden(name string) (unsure bool) {
 	if !t.wanted.named[name] && !t.matched[name] {
 		return true
 	}
-	if !t.unseen[name] {
-		t.driver.observe(ReadTrouble{Partition: strategy.TopicPartition{Topic: name, Partition: -1}, Err: ErrTopicUnauthorized})
-	}
+	t.unreadable(name, ErrTopicUnauthorized)
 	if t.matched[name] {
 		t.drop(name)
 		return false
 	}
-	t.unseen[name] = true
 	return true
+}
+
+// unreadable notes why a topic's metadata is unavailable, and reports it once.
+func (t *topics) unreadable(name string, err error) {
+	if t.unseen[name] == nil {
+		t.driver.observe(ReadTrouble{Partition: strategy.TopicPartition{Topic: name, Partition: -1}, Err: err})
+	}
+	t.unseen[name] = err
+}
+
+// check returns an error for each subscribed topic whose partitions are unknown
+// because its metadata is unavailable.
+func (t *topics) check() (errs []error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(t.unseen)) {
+		if _, known := t.known[name]; !known && t.wanted.named[name] {
+			errs = append(errs, fmt.Errorf("consumer: topic %s cannot be read: %w", name, t.unseen[name]))
+		}
+	}
+	return errs
 }
 
 // vanished deals with a topic that is not there.
 func (t *topics) vanished(name string, s *sight) (unsure bool) {
+	delete(t.unseen, name)
 	if _, known := t.known[name]; known {
 		d := t.doubts[name]
 		if !d.add(s, t.driver.cfg.TopicInterval) {
@@ -205,6 +230,7 @@ func (t *topics) drop(name string) {
 	delete(t.matched, name)
 	delete(t.starts, name)
 	delete(t.doubts, name)
+	delete(t.unseen, name)
 }
 
 // forget drops what nobody has looked for of late, so that what is remembered does not grow with every topic that there ever was.

@@ -191,12 +191,12 @@ func TestReadOfAll(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := read(resp, p.picks)
-	if err != nil || len(s.found) != 1 || s.found["a1"].Partitions != 1 || !slices.Equal(s.odd, []string{"a2"}) || !slices.Equal(s.refused, []string{"a3"}) {
-		t.Errorf("%+v, %v", s, err)
+	s := read(resp, p.picks)
+	if len(s.found) != 1 || s.found["a1"].Partitions != 1 || len(s.odd) != 1 || !slices.Equal(s.refused, []string{"a3"}) {
+		t.Errorf("%+v", s)
 	}
-	if _, err := read(resp, nil); !errors.Is(err, sarama.ErrUnknown) {
-		t.Errorf("by name: %v", err)
+	if s := read(resp, nil); !errors.Is(s.odd["a2"], sarama.ErrUnknown) {
+		t.Errorf("by name: %+v", s)
 	}
 }
 
@@ -217,8 +217,8 @@ func BenchmarkPatternOfMany(b *testing.B) {
 				b.Fatal(err)
 			}
 			for b.Loop() {
-				if s, err := read(resp, p.picks); err != nil || len(s.found) != n/100-1 {
-					b.Fatal(len(s.found), err)
+				if s := read(resp, p.picks); len(s.found) != n/100-1 {
+					b.Fatal(len(s.found))
 				}
 			}
 		})

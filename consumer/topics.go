@@ -51,7 +51,7 @@ type topics struct {
 	starts  map[string]baseline  // of subscribed topics
 	planned []string             // topics of others, in this member's plan
 	missing map[string]bool      // subscribed to by name, and not there
-	unseen  map[string]bool      // subscribed to by name, and the user may not see them
+	unseen  map[string]error     // subscribed to by name, and why their metadata is unavailable
 	unsure  map[string]bool      // to be looked for again soon
 	doubts  map[string]doubt     // of known topics that were missing
 	looked  map[string]time.Time // when a topic was looked at last
@@ -74,7 +74,7 @@ func newTopics(d *driver) *topics {
 	return &topics{
 		driver: d, early: make(chan struct{}, 1), first: make(chan struct{}, 1), ready: make(chan struct{}),
 		wanted: wanted, matched: map[string]bool{}, gone: map[string]bool{},
-		known: map[string]topic{}, starts: map[string]baseline{}, missing: map[string]bool{}, unseen: map[string]bool{}, unsure: map[string]bool{}, doubts: map[string]doubt{}, looked: map[string]time.Time{},
+		known: map[string]topic{}, starts: map[string]baseline{}, missing: map[string]bool{}, unseen: map[string]error{}, unsure: map[string]bool{}, doubts: map[string]doubt{}, looked: map[string]time.Time{},
 	}
 }
 
@@ -250,7 +250,7 @@ func (t *topics) deleted(parts []strategy.TopicPartition) []strategy.TopicPartit
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return slices.DeleteFunc(unknown, func(p strategy.TopicPartition) bool {
-		return t.known[p.Topic].id != (topicID{}) || t.unseen[p.Topic]
+		return t.known[p.Topic].id != (topicID{}) || t.unseen[p.Topic] != nil
 	})
 }
 

@@ -10,7 +10,8 @@ type broker struct {
 	spare                          []*link
 
 	down        bool      // reported as unreachable
-	mutedUntil  time.Time // it throttles fetches
+	brokeAt     time.Time // when a connection last failed
+	mutedUntil  time.Time // no fetch is sent before then
 	noRackUntil time.Time // a replica that it chose has failed, so it is not asked to choose
 }
 
@@ -34,4 +35,15 @@ func (b *broker) reached(err error) {
 		b.down = down
 		b.fetcher.report(BrokerTrouble{Broker: b.node, Addr: b.addr(), Err: err})
 	}
+}
+
+// broke notes a failed connection. Fetching pauses if that keeps happening,
+// even if each new connection brings a response first.
+func (b *broker) broke() {
+	b.closeSpare() // they may be as dead
+	cfg, now := &b.fetcher.cfg, time.Now()
+	if until := now.Add(cfg.Backoff); now.Sub(b.brokeAt) < cfg.MaxBackoff && until.After(b.mutedUntil) {
+		b.mutedUntil = until
+	}
+	b.brokeAt = now
 }

@@ -35,10 +35,10 @@ func (l *lane) failed(list []ticket, err error) {
 		l.session.epoch = 0
 		list = append(list, l.session.tickets()...)
 	}
-	tooLarge := errors.Is(err, transport.ErrTooLarge)
+	tooLarge := l != l.broker.offsets && errors.Is(err, transport.ErrTooLarge)
 	if !tooLarge {
 		l.broker.reached(err)
-		l.broker.closeSpare() // they may be as dead
+		l.broker.broke()
 	}
 	for _, t := range list {
 		switch {

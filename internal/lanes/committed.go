@@ -29,8 +29,8 @@ type Offset struct {
 	Metadata    string
 }
 
-// Committed returns the group's committed offsets of partitions; those without one, or of which the coordinator says that they do not
-// exist, are left out. It goes over a connection of its own, so that neither heartbeats nor commits wait for it, and finds the
+// Committed returns the group's committed offsets of partitions; those without one
+// are left out. It goes over a connection of its own, so that neither heartbeats nor commits wait for it, and finds the
 // coordinator itself. It tries again until the coordinator has answered for all partitions, or ctx or the lanes end, and fails sooner
 // only where that is no use: errors.Is finds [sarama.ErrGroupAuthorizationFailed] then, or what else it is. Where the coordinator refuses
 // some partitions for their topics' sake, the error is a [*Refusal], and what is committed of the others is returned as well. Offsets in
@@ -243,8 +243,6 @@ func read(resp *sarama.OffsetFetchResponse, group string, parts []strategy.Topic
 		switch {
 		case b == nil:
 			return nil, fmt.Errorf("the answer lacks %s-%d", p.Topic, p.Partition)
-		case b.Err == sarama.ErrUnknownTopicOrPartition:
-			continue // it is deleted, or not everywhere yet: nobody has committed there
 		case ofTopic(b.Err):
 			refused[p] = advise(b.Err, group)
 		case b.Err != sarama.ErrNoError:

@@ -143,13 +143,14 @@ func TestCommittedSoFar(t *testing.T) {
 	}
 }
 
-// A partition that the coordinator does not know does not keep the others'.
+// A partition that the coordinator does not know is refused alone. It must not
+// count as one without a commit.
 func TestCommittedUnknownPartition(t *testing.T) {
 	c := start(t, 1)
 	l := stored(t, c)
 	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "orders", Partitions: []int32{1}, Err: kerr.UnknownTopicOrPartition})
 	found, err := l.Committed(t.Context(), parts("orders", 3))
-	if err != nil || len(found) != 1 {
+	if r, ok := errors.AsType[*lanes.Refusal](err); !ok || len(r.Partitions) != 1 || len(found) != 1 {
 		t.Errorf("committed: %v, %v", found, err)
 	}
 	if found, err := l.Committed(t.Context(), nil); err != nil || len(found) != 0 {

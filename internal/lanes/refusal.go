@@ -7,6 +7,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/internal/membership/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -36,7 +37,8 @@ func (r *Refusal) list() []strategy.TopicPartition {
 	return slices.SortedFunc(maps.Keys(r.Partitions), strategy.TopicPartition.Compare)
 }
 
-// ofTopic says whether a code is about a topic, and will be the same soon.
+// ofTopic reports whether a code is an error about one partition or its topic.
+// None of those means that nothing is committed.
 func ofTopic(code sarama.KError) bool {
-	return code == sarama.ErrTopicAuthorizationFailed || code == sarama.ErrInvalidTopic
+	return code != sarama.ErrNoError && code != sarama.ErrUnstableOffsetCommit && wire.Code(code).Kind() == wire.OfRequest
 }

@@ -38,7 +38,7 @@ func (r *rig) follows(beats bool) string {
 }
 
 // Whichever request it answers, a code that passes or tells of another coordinator costs nothing and is followed up soon, and one that is
-// final ends the member. So does one that nobody knows, where no offset or farewell is refused.
+// final ends the member. After an unknown code it looks for the coordinator again, unless an offset or a LeaveGroup is refused.
 func TestKindsOfCodes(t *testing.T) {
 	const find = "FindCoordinator"
 	join := func(r *rig) { r.reply(wire.FindCoordinatorReply{Node: 1}) }
@@ -51,14 +51,14 @@ func TestKindsOfCodes(t *testing.T) {
 		ofRequest             string
 	}{
 		{"find", func(*rig) {}, func(c wire.Code) wire.Reply { return wire.FindCoordinatorReply{Code: c, Node: -1} }, find, find, "ends: ", find},
-		{"join", join, func(c wire.Code) wire.Reply { return wire.JoinReply{Code: c} }, "JoinGroup", find, "ends: ", "ends: "},
-		{"join again", again, func(c wire.Code) wire.Reply { return wire.JoinReply{Code: c} }, "JoinGroup", find, "ends: ", "ends: "},
+		{"join", join, func(c wire.Code) wire.Reply { return wire.JoinReply{Code: c} }, "JoinGroup", find, "ends: ", find},
+		{"join again", again, func(c wire.Code) wire.Reply { return wire.JoinReply{Code: c} }, "JoinGroup", find, "ends: ", find},
 		{"sync", func(r *rig) {
 			again(r)
 			r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
-		}, func(c wire.Code) wire.Reply { return wire.SyncReply{Code: c} }, "JoinGroup", find, "ends: ", "ends: "},
-		{"sync while leaving", func(r *rig) { *r = *leavesInRound(r.t, 2) }, func(c wire.Code) wire.Reply { return wire.SyncReply{Code: c} }, "LeaveGroup", find, "ends: ", "ends: "},
-		{"heartbeat", func(r *rig) { r.stable(); r.beat() }, func(c wire.Code) wire.Reply { return wire.HeartbeatReply{Code: c} }, "Heartbeat", find, "ends: ", "ends: "},
+		}, func(c wire.Code) wire.Reply { return wire.SyncReply{Code: c} }, "JoinGroup", find, "ends: ", find},
+		{"sync while leaving", func(r *rig) { *r = *leavesInRound(r.t, 2) }, func(c wire.Code) wire.Reply { return wire.SyncReply{Code: c} }, "LeaveGroup", find, "ends: ", find},
+		{"heartbeat", func(r *rig) { r.stable(); r.beat() }, func(c wire.Code) wire.Reply { return wire.HeartbeatReply{Code: c} }, "Heartbeat", find, "ends: ", find},
 		{"commit", func(r *rig) {
 			r.stable()
 			r.step(Commit{ID: 1, Offsets: []wire.Offset{{TopicPartition: strategy.TopicPartition{Topic: "t"}, Offset: 1}}})

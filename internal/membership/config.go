@@ -37,6 +37,7 @@ type Config struct {
 	Rebalance time.Duration // for leaving one assignment and joining the next; 60 s
 	Heartbeat time.Duration // between heartbeats; 3 s
 	Request   time.Duration // for the answer to a request that does not wait for other members; 30 s
+	Dial      time.Duration // more, for such a request that may have to connect first
 	Leave     time.Duration // for the end of callbacks, last commits and the farewell once the member is to leave; 30 s
 
 	// Steady has heartbeats follow an assignment by a whole interval, as those of other clients do. By default the first comes up to half of that

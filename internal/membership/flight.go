@@ -118,7 +118,18 @@ func (m *Machine) retry() {
 	m.retryAt = m.now + m.cfg.backoff(m.attempt, m.requests)
 }
 
-func (m *Machine) resetRetries() { m.attempt, m.retryAt = 0, 0 }
+// freeBounces is how often in a row a member joins again at once. Members that
+// arrive together interrupt a few rounds; more than that would be a busy loop.
+const freeBounces = 8
+
+// bounce notes a response that asks for another join at once.
+func (m *Machine) bounce() {
+	if m.bounces++; m.bounces > freeBounces {
+		m.retry()
+	}
+}
+
+func (m *Machine) resetRetries() { m.attempt, m.bounces, m.retryAt = 0, 0, 0 }
 
 // expire notices that requests are not answered.
 func (m *Machine) expire() {

@@ -45,6 +45,7 @@ func (m *Machine) joined(r wire.JoinReply) {
 	case wire.None:
 	case wire.MemberIDRequired:
 		m.memberID = r.MemberID
+		m.bounce()
 		return
 	case wire.RebalanceInProgress, wire.IllegalGeneration:
 		m.retry()
@@ -96,7 +97,10 @@ func (m *Machine) trouble(code wire.Code, what string) {
 		m.lossCode = code
 		m.lose()
 		m.startOver(Reason{OtherGeneration, what + ": the group is in another generation"})
-	default:
+	case code.Kind() == wire.Final:
 		m.fail(code)
+	default: // such as UNKNOWN_SERVER_ERROR, which another coordinator may not have
+		m.out.Unexpected = code
+		m.loseCoordinator()
 	}
 }

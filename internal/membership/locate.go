@@ -7,7 +7,7 @@ import (
 // locate asks for the coordinator, while none is known. It serves Discovering, Rediscovering and Leaving.
 func (m *Machine) locate() {
 	if m.flights[slotFind] == nil && m.now >= m.retryAt {
-		m.send(slotFind, Any, m.generation, m.cfg.Request, wire.FindCoordinator{Group: m.cfg.Group})
+		m.send(slotFind, Any, m.generation, m.cfg.Request+m.cfg.Dial, wire.FindCoordinator{Group: m.cfg.Group})
 	}
 }
 

@@ -83,6 +83,7 @@ type Machine struct {
 	nudgeAt     Time // before which it brings no heartbeat
 	retryAt     Time // for what the state sends
 	attempt     int
+	bounces     int
 	commitAt    Time
 	commitTries int
 	commits     []*commit

@@ -310,7 +310,8 @@ func TestHeartbeatCodes(t *testing.T) {
 		{wire.UnknownMemberID, Joining, true},
 		{wire.FencedInstanceID, Leaving, true},
 		{wire.GroupAuthorizationFailed, Leaving, true},
-		{wire.Code(99), Leaving, true},
+		{wire.UnsupportedVersion, Leaving, true},
+		{wire.Code(99), Rediscovering, false},
 	} {
 		t.Run(test.code.String(), func(t *testing.T) {
 			r := newRig(t, Config{})

@@ -52,6 +52,10 @@ type Output struct {
 	// Refused says why the input was passed over: a [Drain], [Capacity] or [Labels] that the assignors cannot be told of. nil else.
 	Refused error
 
+	// Unexpected is an error code for which there is no rule. The member looks
+	// for its coordinator again.
+	Unexpected wire.Code
+
 	// Drained is set in each step in which a draining member has nothing left and expects nothing.
 	Drained bool
 

@@ -19,6 +19,7 @@ func (m *Machine) synced(f *flight, r wire.SyncReply) {
 	case r.Code == wire.None:
 	case r.Code == wire.RebalanceInProgress:
 		m.contact = max(m.contact, f.sent)
+		m.bounce()
 		m.becomeRevoking(Reason{Interrupted, "another rebalance began"}, m.now)
 		return
 	case r.Code == wire.IllegalGeneration:

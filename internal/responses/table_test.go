@@ -313,6 +313,7 @@ func (s *stage) checkProgress(r row, early int64) {
 	ready := s.Ready()
 	for _, p := range partitions {
 		at := s.position(p)
+		wholeTopic := strategy.TopicPartition{Topic: p.Topic, Partition: -1}
 		hit := p == victim || r.wholeTopic && p.Topic == victim.Topic
 		switch {
 		case at >= s.end-1:
@@ -322,6 +323,7 @@ func (s *stage) checkProgress(r row, early int64) {
 		case slices.Contains(events[consumer.TopicMissing](s), consumer.TopicMissing{Topic: p.Topic}):
 		case ready == nil:
 			s.t.Errorf("ready, although %s has stalled at offset %d of %d", name(p), at, s.end)
+		case strings.Contains(ready.Error(), "topic "+p.Topic) && s.named(wholeTopic): // its partitions are unknown
 		case r.want == isolated && (!strings.Contains(ready.Error(), name(p)) || !s.named(p)):
 			s.t.Errorf("%s has stalled and is not named; ReadTrouble: %v; Ready: %v",
 				name(p), events[consumer.ReadTrouble](s), ready)

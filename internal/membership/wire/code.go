@@ -22,6 +22,7 @@ const (
 	RebalanceInProgress       Code = 27
 	TopicAuthorizationFailed  Code = 29
 	GroupAuthorizationFailed  Code = 30
+	UnsupportedVersion        Code = 35
 	MemberIDRequired          Code = 79
 	GroupMaxSizeReached       Code = 81
 	FencedInstanceID          Code = 82
@@ -59,6 +60,7 @@ var codes = map[Code]struct {
 	RebalanceInProgress:       {"REBALANCE_IN_PROGRESS", OfMember},
 	TopicAuthorizationFailed:  {"TOPIC_AUTHORIZATION_FAILED", OfRequest},
 	GroupAuthorizationFailed:  {"GROUP_AUTHORIZATION_FAILED", Final},
+	UnsupportedVersion:        {"UNSUPPORTED_VERSION", Final},
 	MemberIDRequired:          {"MEMBER_ID_REQUIRED", OfMember},
 	GroupMaxSizeReached:       {"GROUP_MAX_SIZE_REACHED", Final},
 	FencedInstanceID:          {"FENCED_INSTANCE_ID", Final},
