@@ -84,7 +84,8 @@ func (t *topics) share(a *strategy.Assignment, hints map[string]protocol.UserDat
 		u := hints[id]
 		for _, tp := range assigned {
 			if b, ok := t.starts[tp.Topic]; ok && (b.judged || b.first == 0 || start != callbacks.FromLatest) {
-				u.FirstAdded = append(u.FirstAdded, strategy.TopicPartitions{Topic: tp.Topic, Partitions: []int32{b.first}})
+				u.FirstAdded = append(u.FirstAdded,
+					strategy.TopicPartitions{Topic: tp.Topic, Partitions: []int32{b.first}})
 			}
 		}
 		if len(u.FirstAdded) > 0 && u.Fits(a.UserData[id]) {

@@ -17,7 +17,7 @@ import (
 type begin struct {
 	callbacks.Start
 	resumed  bool                // that is what the group has committed
-	withheld error               // it is what the group has committed, and why the coordinator does not tell what that is
+	withheld error               // why the committed offset, at which it starts, is not known yet
 	onReset  callbacks.ResetFunc // may be nil
 }
 
@@ -123,7 +123,8 @@ func (h *host) forgetDeleted(assigned []strategy.TopicPartition) {
 }
 
 // begin notes where partitions will start. Those whose committed offsets are refused begin when they are told, unless the application has said where.
-func (h *host) begin(parts []strategy.TopicPartition, starts map[strategy.TopicPartition]callbacks.Start, onReset callbacks.ResetFunc,
+func (h *host) begin(
+	parts []strategy.TopicPartition, starts map[strategy.TopicPartition]callbacks.Start, onReset callbacks.ResetFunc,
 	stored map[strategy.TopicPartition]lanes.Offset, refused map[strategy.TopicPartition]error,
 ) {
 	h.mu.Lock()

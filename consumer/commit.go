@@ -201,7 +201,8 @@ func (d *driver) stored(list []wire.Offset, codes []wire.Code, rewind bool) {
 		if rewind && code != wire.None {
 			d.host.turned[list[i].TopicPartition] = true
 		}
-		if w := d.host.workers[list[i].TopicPartition]; w != nil && code == wire.None && (rewind || list[i].Offset >= w.stored.Load()) {
+		if w := d.host.workers[list[i].TopicPartition]; w != nil && code == wire.None &&
+			(rewind || list[i].Offset >= w.stored.Load()) {
 			w.stored.Store(list[i].Offset)
 			d.positions.store(list[i])
 		}

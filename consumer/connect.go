@@ -36,17 +36,26 @@ func (n *network) open(ctx context.Context, cfg *Config) error {
 
 // unusable explains why the first metadata request failed.
 func (n *network) unusable(cfg *Config, err error) error {
-	return fmt.Errorf("consumer: none of the brokers %s can be used: %w", strings.Join(cfg.Brokers, ", "), conn.ExplainOpen(err, n.conf))
+	return fmt.Errorf("consumer: none of the brokers %s can be used: %w",
+		strings.Join(cfg.Brokers, ", "), conn.ExplainOpen(err, n.conf))
 }
 
 // fetchConfig says how to read.
 func (n *network) fetchConfig(cfg *Config) fetch.Config {
 	conf := n.conf
 	c := fetch.Config{
-		Sarama: conf, Brokers: n.brokers, Rack: conf.RackID, ReadCommitted: conf.Consumer.IsolationLevel == sarama.ReadCommitted,
-		MinBytes: conf.Consumer.Fetch.Min, MaxBytes: conf.Consumer.Fetch.MaxBytes, PartitionBytes: conf.Consumer.Fetch.Default,
-		MaxWait: conf.Consumer.MaxWaitTime, PartitionBuffer: cfg.PartitionBuffer, Buffer: cfg.Buffer,
-		OutOfRange: fetch.OutOfRange(cfg.OutOfRange), ReplicaRefresh: cfg.TopicInterval,
+		Sarama:          conf,
+		Brokers:         n.brokers,
+		Rack:            conf.RackID,
+		ReadCommitted:   conf.Consumer.IsolationLevel == sarama.ReadCommitted,
+		MinBytes:        conf.Consumer.Fetch.Min,
+		MaxBytes:        conf.Consumer.Fetch.MaxBytes,
+		PartitionBytes:  conf.Consumer.Fetch.Default,
+		MaxWait:         conf.Consumer.MaxWaitTime,
+		PartitionBuffer: cfg.PartitionBuffer,
+		Buffer:          cfg.Buffer,
+		OutOfRange:      fetch.OutOfRange(cfg.OutOfRange),
+		ReplicaRefresh:  cfg.TopicInterval,
 		// Replace a silent connection well before the partition counts as stalled.
 		Timeout: min(max(cfg.StalledAfter/3, time.Second), 5*time.Second),
 	}
@@ -70,7 +79,8 @@ func (d *driver) connect(ctx context.Context) error {
 		return d.unusable(d.cfg, err)
 	}
 	d.lanes = lanes.New(lanes.Config{
-		Sarama: d.conf, Brokers: d.brokers, Group: d.cfg.Group, Rebalance: d.cfg.RebalanceTimeout, Request: d.conf.Net.ReadTimeout, Logger: d.log,
+		Sarama: d.conf, Brokers: d.brokers, Group: d.cfg.Group, Logger: d.log,
+		Rebalance: d.cfg.RebalanceTimeout, Request: d.conf.Net.ReadTimeout,
 	}, d.deliver)
 	c := d.fetchConfig(d.cfg)
 	c.TopicID, c.Report, c.Logger = d.topics.id, d.reading, d.log

@@ -197,9 +197,9 @@ func (d *driver) loop(ctx context.Context) error {
 func (d *driver) machineConfig() membership.Config {
 	c := membership.Config{
 		Group: d.cfg.Group, ClientID: d.conf.ClientID, InstanceID: d.cfg.InstanceID, Rack: d.conf.RackID,
-		Labels: d.cfg.Labels, Capacity: d.cfg.Capacity, Started: d.began,
+		Labels: d.cfg.Labels, Capacity: d.cfg.Capacity, Started: d.began, Dial: d.conf.Net.DialTimeout,
 		Session: d.cfg.SessionTimeout, Rebalance: d.cfg.RebalanceTimeout, Heartbeat: d.cfg.HeartbeatInterval, Leave: d.cfg.CloseTimeout,
-		Request: min(d.conf.Net.ReadTimeout, d.cfg.RebalanceTimeout/3), Dial: d.conf.Net.DialTimeout, Seed: rand.Uint64(),
+		Request: min(d.conf.Net.ReadTimeout, d.cfg.RebalanceTimeout/3), Seed: rand.Uint64(),
 		HandOver: !d.cfg.HandOver.Off, Nudge: d.nudges.address(), Gather: gatherTime, Look: min(firstTime, d.cfg.SessionTimeout/4, d.cfg.RebalanceTimeout/4), UserData: min(asideTime, d.cfg.SessionTimeout/4, d.cfg.RebalanceTimeout/4),
 	}
 	for _, a := range d.cfg.Assignors {

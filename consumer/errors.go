@@ -39,8 +39,8 @@ var (
 	ErrSticky = errors.New("consumer: Labels, Capacity and draining cannot be had beside an assignor whose name on the wire is \"sticky\": its format is Kafka's own, and has no room for them; offer an assignor of another name, such as sticky?cooperative")
 	// ErrNotOwned is the error of a commit for a partition that the member does not have, or has lost.
 	ErrNotOwned = callbacks.ErrNotOwned
-	// ErrSought is the error of committing a message that was delivered before its partition was sought elsewhere, or reset to a
-	// lower offset: that would undo the seek.
+	// ErrSought is the error of committing a message that was delivered before a
+	// Seek, or before a reset to a lower offset. The commit would undo that.
 	ErrSought = errors.New("the partition was sought elsewhere since the message was delivered")
 	// ErrLogTruncated ends Run with [OutOfRangeFail], in a [*ReadError]; see [LogTruncated].
 	ErrLogTruncated = fetch.ErrTruncated

@@ -38,7 +38,8 @@ type lookup struct {
 func newLookup(conf *sarama.Config, brokers *conn.Directory, known func() map[string]topicID) *lookup {
 	own := *conf
 	own.Version = sarama.MaxVersion // so that brokers that have IDs tell them, whatever else is to be spoken
-	return &lookup{conf: &own, brokers: brokers, known: known, asking: make(chan struct{}, 1), asker: newLookupAsker(&own)}
+	return &lookup{conf: &own, brokers: brokers, known: known, asking: make(chan struct{}, 1),
+		asker: newLookupAsker(&own)}
 }
 
 func newLookupAsker(conf *sarama.Config) *conn.Asker {

@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// read takes an answer apart, of topics that were asked for by their names, or of all if there is a function that says which to keep.
+// read decodes a metadata response. If keep is set, the response lists all
+// topics, and keep selects among them.
 func read(resp *sarama.MetadataResponse, keep func(name string, internal bool) bool) (s sight) {
 	racks := map[int32]string{}
 	for _, b := range resp.Brokers {

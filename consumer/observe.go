@@ -74,10 +74,14 @@ func otherLine(e Event) (level slog.Level, text string, attrs []slog.Attr) {
 		return slog.LevelError, "offset out of range", []slog.Attr{slog.String("partition", name(e.Partition)), slog.Int64("wanted", e.Wanted),
 			slog.Int64("start", e.Start), slog.Int64("end", e.End), slog.Int64("next", e.Next)}
 	case LogTruncated:
-		return slog.LevelWarn, "log truncated", []slog.Attr{slog.String("partition", name(e.Partition)), slog.Int64("wanted", e.Wanted),
-			slog.Int64("diverged", e.Diverged), slog.Int64("next", e.Next)}
+		return slog.LevelWarn, "log truncated", []slog.Attr{
+			slog.String("partition", name(e.Partition)), slog.Int64("wanted", e.Wanted),
+			slog.Int64("diverged", e.Diverged), slog.Int64("next", e.Next),
+		}
 	case Throttled:
-		return slog.LevelDebug, "fetch throttled", []slog.Attr{slog.Int("broker", int(e.Broker)), slog.Duration("for", e.For)}
+		return slog.LevelDebug, "fetch throttled", []slog.Attr{
+			slog.Int("broker", int(e.Broker)), slog.Duration("for", e.For),
+		}
 	case ReadTrouble:
 		if e.Err == nil {
 			return slog.LevelInfo, "partition can be read again", []slog.Attr{slog.String("partition", name(e.Partition))}

@@ -26,8 +26,9 @@ func (f ObserverFunc) Observe(e Event) { f(e) }
 //   - Of the group: [RebalanceBegan], [RebalanceEnded], [CallbackReturned], [CallbackBlocked], [AssignorFailed], [CoordinatorLost],
 //     [CoordinatorFound], [SignalTrouble], [SignalMissing], [SentinelTrouble].
 //   - Of processing: [HandlerFailed], [HandlerStuck], [HandlerCancelled], [HandlerReturned], [PollerSlow], [CommitReturned], [CommitFailed].
-//   - Of reading: [OffsetOutOfRange], [LogTruncated], [ReadTrouble], [BrokerTrouble], [Throttled], [LeaderMoved], [FetchRestarted],
-//     [TopicMissing], [TopicFound], [TopicRecreated], [TopicsMatched], [RangeEnded].
+//   - Of reading: [OffsetOutOfRange], [LogTruncated], [ReadTrouble], [BrokerTrouble],
+//     [Throttled], [LeaderMoved], [FetchRestarted], [TopicMissing], [TopicFound],
+//     [TopicRecreated], [TopicsMatched], [RangeEnded].
 type Event interface{ event() }
 
 // RebalanceBegan says that the member is about to join a new generation of its group.

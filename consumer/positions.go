@@ -139,7 +139,8 @@ func (s *positions) admit(p strategy.TopicPartition, asked callbacks.Offset) (wi
 	s.with(p, func(at *position) {
 		switch {
 		case offset < at.floor:
-			err = fmt.Errorf("%w when offset %d was read; the group has committed %d since", ErrNotOwned, offset, at.floor)
+			err = fmt.Errorf("%w when offset %d was read; the group has committed %d since", ErrNotOwned, offset,
+				at.floor)
 		case offset > at.through && offset <= at.rewoundFrom:
 			err = ErrSought
 		default:

@@ -156,7 +156,8 @@ func (r *readerRun) recommit(ctx context.Context) error {
 	var offsets []wire.Offset
 	for _, p := range parts {
 		if o, ok := stored[p.at]; ok {
-			offsets = append(offsets, wire.Offset{TopicPartition: p.at, Offset: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: o.Metadata})
+			offsets = append(offsets, wire.Offset{TopicPartition: p.at, Offset: o.Offset, LeaderEpoch: o.LeaderEpoch,
+				Metadata: o.Metadata})
 		} else if refused[p.at] == nil {
 			p.stored.Store(none) // if it has expired during an outage, it is due again
 		}

@@ -126,7 +126,8 @@ func (r *readerRun) connect(ctx context.Context) error {
 	}
 	if r.cfg.Group != "" {
 		r.lanes = lanes.New(lanes.Config{
-			Sarama: r.conf, Brokers: r.brokers, Group: r.cfg.Group, Rebalance: r.conf.Net.ReadTimeout, Request: r.conf.Net.ReadTimeout, Logger: r.log,
+			Sarama: r.conf, Brokers: r.brokers, Group: r.cfg.Group, Rebalance: r.conf.Net.ReadTimeout,
+			Request: r.conf.Net.ReadTimeout, Logger: r.log,
 		}, func(lanes.Delivery) {})
 	}
 	for i := range r.cfg.Ranges {
@@ -266,13 +267,15 @@ func (r *readerRun) reported(report fetch.Report) {
 		}
 	case fetch.OutOfRangeReport:
 		if p := r.part(is.Partition); p != nil && is.Wanted > is.End {
-			p.cutOff(is.Wanted, is.End, fmt.Errorf("%w: the log was cut off before the end of the range, and is now from %d to %d",
+			p.cutOff(is.Wanted, is.End, fmt.Errorf(
+				"%w: the log was cut off before the end of the range, and is now from %d to %d",
 				fetch.ErrOutOfRange, is.Start, is.End))
 		}
 		r.topics.hurry() // perhaps the topic is another one, which is told rather than that
 	case fetch.Truncated:
 		if p := r.part(is.Partition); p != nil {
-			p.cutOff(is.Wanted, is.Diverged, fmt.Errorf("%w to offset %d, before the end of the range", ErrLogTruncated, is.Diverged))
+			p.cutOff(is.Wanted, is.Diverged, fmt.Errorf("%w to offset %d, before the end of the range", ErrLogTruncated,
+				is.Diverged))
 		}
 		r.topics.hurry()
 	}

@@ -17,7 +17,8 @@ func newReaderLooker(t *testing.T, wait bool, ranges ...Range) *readerTopics {
 	t.Cleanup(func() { run.events.close(nil) })
 	run.bounds = newFinder(run)
 	run.topics = &readerTopics{
-		run: run, names: []string{"orders"}, known: map[string]topic{}, missing: map[string]bool{}, doubts: map[string]doubt{},
+		run: run, names: []string{"orders"}, known: map[string]topic{}, missing: map[string]bool{},
+		doubts: map[string]doubt{},
 	}
 	return run.topics
 }

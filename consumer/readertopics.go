@@ -125,7 +125,8 @@ func (t *readerTopics) take(seen sight) (unsure bool) {
 		case seen.odd[n] != nil:
 			unsure = true
 			if _, known := t.known[n]; !known && t.odd[n] == nil {
-				t.run.observe(ReadTrouble{Partition: strategy.TopicPartition{Topic: n, Partition: -1}, Err: seen.odd[n]})
+				t.run.observe(ReadTrouble{Partition: strategy.TopicPartition{Topic: n, Partition: -1},
+					Err: seen.odd[n]})
 			}
 		default:
 			unsure = true

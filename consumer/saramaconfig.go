@@ -22,14 +22,22 @@ var saramaDefaults = sync.OnceValue(sarama.NewConfig)
 
 // A SaramaError names fields of [Config.Sarama] that differ from Sarama's default and cannot be honoured.
 //
-// Honoured are ClientID, RackID, Version, all of Net but MaxOpenRequests, MetricRegistry; of Metadata: RefreshFrequency (if
-// below 10 s), Timeout, Retry.Backoff and Retry.BackoffFunc; of Consumer: Fetch.Min, Fetch.Default,
-// Fetch.MaxBytes, MaxWaitTime, IsolationLevel, Retry.Backoff, Interceptors; and, where Config has no value of its own,
-// Group.InstanceId, Group.Session.Timeout, Group.Heartbeat.Interval, Group.Rebalance.Timeout, Group.ResetInvalidOffsets,
-// Offsets.AutoCommit and Offsets.Initial. What equals Sarama's default cannot be told from
-// what was not set: so records are read from the earliest unless [Config.Start] says otherwise, and the version is the newest one that the
-// brokers and Sarama know. Producer, Admin and the rest of Metadata are not looked at, so that one configuration can serve a
-// whole program: topics are never created, and metadata requests are retried until they succeed.
+// These fields are honoured:
+//
+//   - ClientID, RackID, Version, MetricRegistry, and Net except MaxOpenRequests.
+//   - Of Metadata: RefreshFrequency (if below 10 s), Timeout, Retry.Backoff and
+//     Retry.BackoffFunc.
+//   - Of Consumer: Fetch.Min, Fetch.Default, Fetch.MaxBytes, MaxWaitTime,
+//     IsolationLevel, Retry.Backoff and Interceptors.
+//   - Of Consumer, where Config has no value of its own: Group.InstanceId,
+//     Group.Session.Timeout, Group.Heartbeat.Interval, Group.Rebalance.Timeout,
+//     Group.ResetInvalidOffsets, Offsets.AutoCommit and Offsets.Initial.
+//
+// A field that equals Sarama's default counts as unset. So reading starts at the
+// earliest record unless [Config.Start] says otherwise, and the version is the
+// newest that the brokers support. Producer, Admin and the rest of Metadata are
+// ignored, so that one configuration can serve a whole program. Topics are never
+// created, and metadata requests are retried until they succeed.
 type SaramaError struct{ Fields []SaramaField }
 
 // A SaramaField is one such field.

@@ -45,7 +45,8 @@ type SaramaGroup struct{ handler sarama.ConsumerGroupHandler }
 // Only what was marked. Marks are committed every CommitInterval, before their partitions go, and by Commit of the session, which waits for the
 // answer; with [CommitManual], or Sarama's AutoCommit turned off, only by Commit. ResetOffset takes a mark back that was not committed yet; an
 // offset below one committed since the partition was claimed is refused, with an error in the log. Offsets of partitions that are not claimed are
-// ignored. When a log is truncated, the mark goes back with it. Revocation.Positions is empty: what was handled, only marks tell.
+// ignored. When a log is truncated, the mark goes back with it.
+// Revocation.Positions is empty: what was handled, only marks tell.
 //
 // # Failures
 //

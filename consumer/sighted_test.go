@@ -192,7 +192,8 @@ func TestReadOfAll(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := read(resp, p.picks)
-	if len(s.found) != 1 || s.found["a1"].Partitions != 1 || len(s.odd) != 1 || !slices.Equal(s.refused, []string{"a3"}) {
+	if len(s.found) != 1 || s.found["a1"].Partitions != 1 || len(s.odd) != 1 ||
+		!slices.Equal(s.refused, []string{"a3"}) {
 		t.Errorf("%+v", s)
 	}
 	if s := read(resp, nil); !errors.Is(s.odd["a2"], sarama.ErrUnknown) {

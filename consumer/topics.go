@@ -74,7 +74,9 @@ func newTopics(d *driver) *topics {
 	return &topics{
 		driver: d, early: make(chan struct{}, 1), first: make(chan struct{}, 1), ready: make(chan struct{}),
 		wanted: wanted, matched: map[string]bool{}, gone: map[string]bool{},
-		known: map[string]topic{}, starts: map[string]baseline{}, missing: map[string]bool{}, unseen: map[string]error{}, unsure: map[string]bool{}, doubts: map[string]doubt{}, looked: map[string]time.Time{},
+		known: map[string]topic{}, starts: map[string]baseline{}, missing: map[string]bool{},
+		unseen: map[string]error{}, unsure: map[string]bool{}, doubts: map[string]doubt{},
+		looked: map[string]time.Time{},
 	}
 }
 

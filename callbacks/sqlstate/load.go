@@ -71,7 +71,8 @@ func (m *Member) reset(ctx context.Context, p strategy.TopicPartition, next int6
 	}
 	var epoch int64
 	var stored sql.NullInt64
-	if err := m.store.db.QueryRowContext(ctx, m.store.sql.current, group, p.Topic, p.Partition).Scan(&epoch, &stored); err != nil {
+	row := m.store.db.QueryRowContext(ctx, m.store.sql.current, group, p.Topic, p.Partition)
+	if err := row.Scan(&epoch, &stored); err != nil {
 		return fmt.Errorf("sqlstate: reading the offset of %s: %w", name(p), err)
 	}
 	if epoch == c.Epoch && stored.Int64 <= next {

@@ -81,8 +81,8 @@ func newEvents(labels prometheus.Labels) events {
 		brokerFailures:    one("broker_failures_total", "Times that a broker could no longer be read from."),
 		leaderMoves:       one("leader_moves_total", "Times that another broker came to lead a partition."),
 		outOfRange:        one("offset_out_of_range_total", "Times that the offset to read was not in the log."),
-		truncations:       one("log_truncations_total", "Times that a log had lost records that were read or committed."),
-		throttleSeconds:   one("throttle_seconds_total", "Time for which brokers delayed fetches to enforce a quota, summed over brokers."),
+		truncations:       one("log_truncations_total", "Times that a log had lost records already read."),
+		throttleSeconds:   one("throttle_seconds_total", "Time that quotas delayed fetches, summed over brokers."),
 		topicsRecreated:   one("topics_recreated_total", "Times that a topic was found deleted and made anew."),
 		assignorFailures:  one("assignor_failures_total", "Answers of assignors that were not used, while this member led the group."),
 		signalFailures:    one("signal_failures_total", "Times that a signal could no longer be measured, wholly or in part."),
@@ -100,7 +100,8 @@ func (e *events) all() []prometheus.Collector {
 	return []prometheus.Collector{
 		e.rebalances, e.rebalanceSeconds, e.moved, e.callbackSeconds, e.callbackFailures, e.callbackBlocked, e.commitFailures, e.handlerFailures,
 		e.handlerStuck, e.drainTimeouts, e.readFailures, e.fetchRestarts, e.brokerFailures, e.leaderMoves, e.outOfRange, e.topicsRecreated,
-		e.assignorFailures, e.coordinatorLosses, e.signalFailures, e.signalsMissing, e.sentinelFailures, e.truncations, e.throttleSeconds,
+		e.assignorFailures, e.coordinatorLosses, e.signalFailures, e.signalsMissing, e.sentinelFailures,
+		e.truncations, e.throttleSeconds,
 	}
 }
 

@@ -24,7 +24,8 @@ func DialerOf(conf *sarama.Config) Dialer {
 // DialBroker dials addr with conf's dialer, for at most Net.DialTimeout.
 func DialBroker(ctx context.Context, conf *sarama.Config, addr string) (net.Conn, error) {
 	timeout := conf.Net.DialTimeout
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("dialling took longer than Net.DialTimeout, %v", timeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout,
+		fmt.Errorf("dialling took longer than Net.DialTimeout, %v", timeout))
 	defer cancel()
 	c, err := dial(ctx, DialerOf(conf), "tcp", addr)
 	if err != nil && ctx.Err() != nil {

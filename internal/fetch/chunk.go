@@ -103,7 +103,8 @@ func (c *chunk) add(out *Batch, b records.Batch) error {
 		c.aborted = c.aborted[1:]
 	}
 	producer, transactional := b.Producer()
-	if aborted := transactional && c.aborting[producer]; b.Control() == aborted { // plain records, or a marker that may end an abort
+	// Plain records, or a marker that may end an abort.
+	if aborted := transactional && c.aborting[producer]; b.Control() == aborted {
 		part, allocated, err := b.Decode()
 		if err != nil {
 			return err

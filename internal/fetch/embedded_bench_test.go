@@ -60,7 +60,8 @@ func BenchmarkEmbedded(b *testing.B) {
 	})
 	b.Run("fetcher", func(b *testing.B) {
 		for b.Loop() {
-			f, err := fetch.New(fetch.Config{Sarama: c.Config("fetcher"), Brokers: conn.NewDirectory(c.Addrs()), Logger: slog.New(slog.DiscardHandler)})
+			f, err := fetch.New(fetch.Config{Sarama: c.Config("fetcher"), Brokers: conn.NewDirectory(c.Addrs()),
+				Logger: slog.New(slog.DiscardHandler)})
 			if err != nil {
 				b.Fatal(err)
 			}

@@ -37,8 +37,9 @@ func New(cfg Config) (*Fetcher, error) {
 		return nil, err
 	}
 	f := &Fetcher{
-		cfg: cfg, parts: map[strategy.TopicPartition]*Partition{}, brokers: map[int32]*broker{}, topics: map[string]*topic{},
-		lost: map[*Partition]bool{}, find: make(chan struct{}, 1), reported: make(chan struct{}, 1),
+		cfg: cfg, parts: map[strategy.TopicPartition]*Partition{}, brokers: map[int32]*broker{},
+		topics: map[string]*topic{}, lost: map[*Partition]bool{},
+		find: make(chan struct{}, 1), reported: make(chan struct{}, 1),
 	}
 	f.ended, f.end = context.WithCancel(context.Background())
 	f.running.Go(f.refreshMetadata)

@@ -44,7 +44,8 @@ func BenchmarkKafka(b *testing.B) {
 	}
 	measure("raw", func(b *testing.B) { readRaw(b, conf, c.Addrs()[0], "load", partitions, n) })
 	measure("fetcher", func(b *testing.B) {
-		f, err := fetch.New(fetch.Config{Sarama: conf, Brokers: conn.NewDirectory(c.Addrs()), Logger: slog.New(slog.DiscardHandler)})
+		f, err := fetch.New(fetch.Config{Sarama: conf, Brokers: conn.NewDirectory(c.Addrs()),
+			Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			b.Fatal(err)
 		}

@@ -55,7 +55,8 @@ func (l *lane) findOffsets() {
 		committed bool
 	}{
 		{starting, 0, f.cfg.ReadCommitted},
-		{outside, sarama.OffsetOldest, false}, {outside, sarama.OffsetNewest, false}, {outside, sarama.OffsetNewest, f.cfg.ReadCommitted},
+		{outside, sarama.OffsetOldest, false}, {outside, sarama.OffsetNewest, false},
+		{outside, sarama.OffsetNewest, f.cfg.ReadCommitted},
 	} {
 		if err == nil {
 			err = l.listOffsets(list.queries, list.timestamp, list.committed)
@@ -80,7 +81,8 @@ func (l *lane) apply(queries []*query, then func(*query)) {
 		switch {
 		case !q.valid():
 		case q.err != nil:
-			l.broker.fetcher.relead(q.Partition, fmt.Errorf("finding the position at broker %d: %w", l.broker.node, q.err))
+			l.broker.fetcher.relead(q.Partition,
+				fmt.Errorf("finding the position at broker %d: %w", l.broker.node, q.err))
 		default:
 			then(q)
 		}

@@ -71,7 +71,8 @@ type Partition struct {
 
 func newPartition(f *Fetcher, at strategy.TopicPartition, start callbacks.Start, epoch int32) *Partition {
 	p := &Partition{
-		fetcher: f, at: at, wake: make(chan struct{}, 1), start: start, next: Position{unknown, unknown}, checked: unknown,
+		fetcher: f, at: at, wake: make(chan struct{}, 1), start: start,
+		next: Position{unknown, unknown}, checked: unknown,
 		leader: nobody, last: nobody, replica: nobody, highWatermark: unknown, logStart: unknown, readable: unknown,
 	}
 	if start.From == callbacks.FromOffset {
@@ -152,8 +153,8 @@ func (p *Partition) State() State {
 	p.fetcher.mu.Lock()
 	defer p.fetcher.mu.Unlock()
 	s := State{
-		Next: p.next.Offset, HighWatermark: p.highWatermark, End: p.readable, LogStart: p.logStart, Answered: p.answered,
-		Full: p.full, Bytes: p.bytes, Err: p.trouble,
+		Next: p.next.Offset, HighWatermark: p.highWatermark, End: p.readable, LogStart: p.logStart,
+		Answered: p.answered, Full: p.full, Bytes: p.bytes, Err: p.trouble,
 	}
 	if p.err != nil {
 		s.Err = p.err

@@ -168,7 +168,8 @@ func (l *lane) addTo(r *round, p *Partition) {
 		l.link.CountFetch(p.at.Topic)
 	}
 	wire := kmsg.NewFetchRequestTopicPartition()
-	wire.Partition, wire.FetchOffset, wire.CurrentLeaderEpoch, wire.PartitionMaxBytes = p.at.Partition, a.offset, a.epoch, a.limit
+	wire.Partition, wire.FetchOffset = p.at.Partition, a.offset
+	wire.CurrentLeaderEpoch, wire.PartitionMaxBytes = a.epoch, a.limit
 	topics[len(topics)-1].Partitions = append(topics[len(topics)-1].Partitions, wire)
 	r.request.Topics = topics
 }

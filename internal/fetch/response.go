@@ -119,7 +119,8 @@ func (l *lane) rejected(r *round, code sarama.KError) {
 	list := ticketsOf(r.asks)
 	if s := l.session; s != nil {
 		s.epoch = 0
-		lost := code == sarama.ErrFetchSessionIDNotFound || code == sarama.ErrInvalidFetchSessionEpoch || code == errFetchSessionTopicID
+		lost := code == sarama.ErrFetchSessionIDNotFound || code == sarama.ErrInvalidFetchSessionEpoch ||
+			code == errFetchSessionTopicID
 		if lost && r.request.SessionEpoch != 0 {
 			return // the next request starts a new one
 		}
@@ -220,7 +221,8 @@ func (l *lane) withheld(a *ask, cutOff bool) {
 	case p.replica != nobody:
 		l.refused(p, ErrNoRecords)
 	case cutOff:
-		f.setback(p, fmt.Errorf("%w: broker %d sends only part of the batch at offset %d", ErrTooLarge, l.broker.node, a.offset))
+		f.setback(p, fmt.Errorf("%w: broker %d sends only part of the batch at offset %d", ErrTooLarge, l.broker.node,
+			a.offset))
 	default:
 		f.setback(p, fmt.Errorf("%w: broker %d returns none from offset %d, although there are some before %d",
 			ErrNoRecords, l.broker.node, a.offset, p.readable))

@@ -17,7 +17,9 @@ func (l *Lanes) newTimeout() *conn.Timeout {
 }
 
 // dial connects to a coordinator.
-func (l *Lanes) dial(ctx context.Context, node int32, timeout *conn.Timeout, readTimeout time.Duration) (*conn.Conn, error) {
+func (l *Lanes) dial(
+	ctx context.Context, node int32, timeout *conn.Timeout, readTimeout time.Duration,
+) (*conn.Conn, error) {
 	addr := l.Addr(node)
 	if addr == "" {
 		return nil, fmt.Errorf("lanes: the address of broker %d is not known", node)
@@ -43,7 +45,9 @@ func (l *Lanes) open(ctx context.Context, addr string, firstByte, readTimeout ti
 }
 
 // call sends a request that the coordinator answers without waiting for members.
-func call[T any](ctx context.Context, c *conn.Conn, timeout *conn.Timeout, send func(*sarama.Broker) (T, error)) (T, error) {
+func call[T any](
+	ctx context.Context, c *conn.Conn, timeout *conn.Timeout, send func(*sarama.Broker) (T, error),
+) (T, error) {
 	began := time.Now()
 	answer, err := conn.Call(ctx, c, timeout.Get(), send)
 	timeout.Observe(time.Since(began), err)
@@ -78,7 +82,9 @@ func (l *Lanes) find(ctx context.Context) (wire.FindCoordinatorReply, error) {
 
 func (l *Lanes) findAt(ctx context.Context, c *conn.Conn) (*sarama.FindCoordinatorResponse, error) {
 	resp, err := conn.Call(ctx, c, l.cfg.Request, func(b *sarama.Broker) (*sarama.FindCoordinatorResponse, error) {
-		return b.FindCoordinator(&sarama.FindCoordinatorRequest{Version: 3, CoordinatorKey: l.cfg.Group, CoordinatorType: sarama.CoordinatorGroup})
+		return b.FindCoordinator(&sarama.FindCoordinatorRequest{
+			Version: 3, CoordinatorKey: l.cfg.Group, CoordinatorType: sarama.CoordinatorGroup,
+		})
 	})
 	if err != nil {
 		return nil, fmt.Errorf("asking broker %s for the coordinator: %w", c.Addr(), conn.Explain(err))

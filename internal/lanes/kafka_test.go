@@ -141,7 +141,8 @@ func kafkaBreak(t *testing.T, client sarama.Client) {
 func refused(t *testing.T, conf *sarama.Config, addr string) string {
 	t.Helper()
 	arrived := make(chan lanes.Delivery, 10)
-	l := lanes.New(lanes.Config{Sarama: conf, Brokers: conn.NewDirectory([]string{addr}), Group: "billing", Rebalance: time.Minute, Request: 10 * time.Second},
+	l := lanes.New(lanes.Config{Sarama: conf, Brokers: conn.NewDirectory([]string{addr}), Group: "billing",
+		Rebalance: time.Minute, Request: 10 * time.Second},
 		func(d lanes.Delivery) { arrived <- d })
 	defer l.Close()
 	l.Send(membership.Request{ID: 1, Lane: membership.Any, Node: -1, Body: wire.FindCoordinator{Group: "billing"}})
@@ -177,7 +178,8 @@ func TestKafkaSecure(t *testing.T) {
 	} {
 		conf := secure()
 		test.change(conf)
-		if got := refused(t, conf, c.SecureAddrs()[0]); !strings.Contains(got, test.want) || strings.Contains(got, "right-pw") {
+		if got := refused(t, conf, c.SecureAddrs()[0]); !strings.Contains(got, test.want) ||
+			strings.Contains(got, "right-pw") {
 			t.Errorf("instead of %q: %s", test.want, got)
 		}
 	}

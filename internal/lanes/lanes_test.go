@@ -299,7 +299,8 @@ func TestFindPassesOver(t *testing.T) {
 	c := start(t, 1)
 	seeds := []string{embeddedtest.Silent(t), embeddedtest.Nobody(t)}
 	arrived := make(chan lanes.Delivery, 10)
-	l := lanes.New(lanes.Config{Sarama: c.Config("test"), Brokers: conn.NewDirectory(append(seeds, c.Addrs()...)), Group: "billing", Rebalance: time.Hour, Request: time.Hour},
+	l := lanes.New(lanes.Config{Sarama: c.Config("test"), Brokers: conn.NewDirectory(append(seeds, c.Addrs()...)),
+		Group: "billing", Rebalance: time.Hour, Request: time.Hour},
 		func(d lanes.Delivery) { arrived <- d })
 	defer l.Close()
 	for range 3 { // each is first once
@@ -312,7 +313,8 @@ func TestCoordinatorUnknownToClient(t *testing.T) {
 	c := start(t, 1)
 	client := connect(t, c.Addrs(), c.Config("test"))
 	arrived := make(chan lanes.Delivery, 10)
-	l := lanes.New(lanes.Config{Sarama: client.Config(), Brokers: conn.NewDirectory(c.Addrs()), Group: "billing", Rebalance: time.Minute, Request: 10 * time.Second},
+	l := lanes.New(lanes.Config{Sarama: client.Config(), Brokers: conn.NewDirectory(c.Addrs()), Group: "billing",
+		Rebalance: time.Minute, Request: 10 * time.Second},
 		func(d lanes.Delivery) { arrived <- d })
 	defer l.Close()
 	node := locate(t, l, arrived)
@@ -358,7 +360,9 @@ func TestErrorsExplain(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			arrived := make(chan lanes.Delivery, 10)
-			l := lanes.New(lanes.Config{Sarama: test.conf, Brokers: conn.NewDirectory([]string{answering(t, test.says)}), Group: "billing", Rebalance: time.Minute, Request: 10 * time.Second},
+			l := lanes.New(lanes.Config{Sarama: test.conf,
+				Brokers: conn.NewDirectory([]string{answering(t, test.says)}), Group: "billing", Rebalance: time.Minute,
+				Request: 10 * time.Second},
 				func(d lanes.Delivery) { arrived <- d })
 			defer l.Close()
 			l.Send(membership.Request{ID: 1, Lane: membership.Any, Node: -1, Body: wire.FindCoordinator{Group: "billing"}})

@@ -38,7 +38,8 @@ func connect(t *testing.T, addrs []string, conf *sarama.Config) sarama.Client {
 func open(t *testing.T, client sarama.Client) (*lanes.Lanes, <-chan lanes.Delivery) {
 	t.Helper()
 	arrived := make(chan lanes.Delivery, 100)
-	l := lanes.New(lanes.Config{Sarama: client.Config(), Brokers: directory(client), Group: "billing", Rebalance: time.Minute, Request: 10 * time.Second}, func(d lanes.Delivery) { arrived <- d })
+	l := lanes.New(lanes.Config{Sarama: client.Config(), Brokers: directory(client), Group: "billing",
+		Rebalance: time.Minute, Request: 10 * time.Second}, func(d lanes.Delivery) { arrived <- d })
 	t.Cleanup(l.Close)
 	return l, arrived
 }

@@ -53,7 +53,8 @@ func join(t *testing.T, client sarama.Client, change func(*membership.Config)) *
 	if m.machine, err = membership.New(cfg); err != nil {
 		t.Fatal(err)
 	}
-	m.lanes = lanes.New(lanes.Config{Sarama: client.Config(), Brokers: directory(client), Group: "billing", Rebalance: cfg.Rebalance, Request: cfg.Request}, func(d lanes.Delivery) {
+	m.lanes = lanes.New(lanes.Config{Sarama: client.Config(), Brokers: directory(client), Group: "billing",
+		Rebalance: cfg.Rebalance, Request: cfg.Request}, func(d lanes.Delivery) {
 		m.post(func() {
 			if m.lanes.Current(d) {
 				m.step(d.Input)

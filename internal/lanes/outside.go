@@ -68,7 +68,8 @@ func (f *fetcher) commit(ctx context.Context, offsets []wire.Offset, left []int,
 	for _, i := range left {
 		request.Offsets = append(request.Offsets, offsets[i])
 	}
-	reply, err := call(ctx, f.conn, f.timeout, func(b *sarama.Broker) (wire.Reply, error) { return commit(b, &request) })
+	reply, err := call(ctx, f.conn, f.timeout,
+		func(b *sarama.Broker) (wire.Reply, error) { return commit(b, &request) })
 	if err != nil {
 		err = fmt.Errorf("broker %s: %w", f.conn.Addr(), conn.Explain(err))
 		f.drop()

@@ -40,5 +40,6 @@ func (r *Refusal) list() []strategy.TopicPartition {
 // ofTopic reports whether a code is an error about one partition or its topic.
 // None of those means that nothing is committed.
 func ofTopic(code sarama.KError) bool {
-	return code != sarama.ErrNoError && code != sarama.ErrUnstableOffsetCommit && wire.Code(code).Kind() == wire.OfRequest
+	return code != sarama.ErrNoError && code != sarama.ErrUnstableOffsetCommit &&
+		wire.Code(code).Kind() == wire.OfRequest
 }

@@ -38,7 +38,8 @@ func (r *rig) follows(beats bool) string {
 }
 
 // Whichever request it answers, a code that passes or tells of another coordinator costs nothing and is followed up soon, and one that is
-// final ends the member. After an unknown code it looks for the coordinator again, unless an offset or a LeaveGroup is refused.
+// final ends the member. After an unknown code it looks for the coordinator again,
+// unless an offset or a LeaveGroup is refused.
 func TestKindsOfCodes(t *testing.T) {
 	const find = "FindCoordinator"
 	join := func(r *rig) { r.reply(wire.FindCoordinatorReply{Node: 1}) }

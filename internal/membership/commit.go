@@ -107,8 +107,9 @@ func (m *Machine) pumpCommits() {
 		}
 	}
 	slices.SortFunc(list, func(a, b wire.Offset) int { return a.Compare(b.TopicPartition) })
-	m.send(slotCommit, Offsets, m.generation, m.cfg.Request+m.cfg.Dial, wire.Commit{Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID,
-		Generation: m.generation, Offsets: list})
+	m.send(slotCommit, Offsets, m.generation, m.cfg.Request+m.cfg.Dial,
+		wire.Commit{Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID,
+			Generation: m.generation, Offsets: list})
 	f := m.flights[slotCommit]
 	f.upTo, f.rewinds = m.asked, rewinds
 }

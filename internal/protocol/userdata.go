@@ -79,7 +79,8 @@ type UserData struct {
 	Coming   []strategy.TopicPartitions // what the member is to get in it
 	Heard    uint64                     // [Checksum] of what the leader has heard of the member; 0 is not written
 	Peers    *Peers                     // whom to nudge and by which key, nil if nobody
-	// FirstAdded has the lowest partition of each topic that was added after the group began to read it. It need not exist yet.
+	// FirstAdded has the lowest partition of each topic that was added after
+	// the group began to read it. It need not exist yet.
 	FirstAdded []strategy.TopicPartitions
 
 	// Assignor is what the assignor sends, nil for nothing.

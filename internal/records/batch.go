@@ -138,7 +138,8 @@ func (b Batch) Decode() (r Records, allocated int, err error) {
 		allocated = cap(r.raw)
 	}
 	if r.left != 0 && !r.right() {
-		return Records{}, 0, fmt.Errorf("%w: the batch does not hold the %d records that it declares", ErrCorrupt, r.left)
+		return Records{}, 0, fmt.Errorf("%w: the batch does not hold the %d records that it declares", ErrCorrupt,
+			r.left)
 	}
 	return r, allocated, nil
 }

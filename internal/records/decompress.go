@@ -32,7 +32,8 @@ var (
 )
 
 func newZstd(limit uint64) *zstd.Decoder {
-	decoder, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(0), zstd.WithDecoderMaxMemory(limit)) // both are valid
+	// Both options are valid.
+	decoder, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(0), zstd.WithDecoderMaxMemory(limit))
 	return decoder
 }
 
@@ -42,7 +43,8 @@ func decompress(codec sarama.CompressionCodec, raw []byte) ([]byte, error) {
 	all, err := inflate(codec, raw, limit)
 	switch {
 	case len(all) > limit, errors.Is(err, ErrTooLarge), errors.Is(err, zstd.ErrDecoderSizeExceeded):
-		return nil, fmt.Errorf("%w: it decompresses to more than %d bytes; sarama.MaxDecompressedBatchSize sets the limit",
+		return nil, fmt.Errorf(
+			"%w: it decompresses to more than %d bytes; sarama.MaxDecompressedBatchSize sets the limit",
 			ErrTooLarge, limit)
 	case err != nil:
 		return nil, fmt.Errorf("%w: decompressing with codec %d: %w", ErrCorrupt, codec, err)

@@ -110,7 +110,8 @@ func wrapper(codec int16, offset int64, inner ...[]byte) []byte {
 }
 
 func message(codec int16, offset int64, value []byte) []byte {
-	m := kmsg.MessageV1{Offset: offset, Magic: 1, Attributes: int8(codec), Timestamp: 1_000_000, Key: []byte("k"), Value: value}
+	m := kmsg.MessageV1{Offset: offset, Magic: 1, Attributes: int8(codec), Timestamp: 1_000_000, Key: []byte("k"),
+		Value: value}
 	raw := m.AppendTo(nil)
 	binary.BigEndian.PutUint32(raw[8:], uint32(len(raw)-12))
 	seal(raw)

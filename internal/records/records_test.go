@@ -18,7 +18,8 @@ import (
 )
 
 func line(offset, time int64, key, value []byte, headers ...string) string {
-	return fmt.Sprintf("%d @%d %q %t %q %t %s", offset, time, key, key == nil, value, value == nil, strings.Join(headers, " "))
+	return fmt.Sprintf("%d @%d %q %t %q %t %s", offset, time, key, key == nil, value, value == nil,
+		strings.Join(headers, " "))
 }
 
 // decode returns a line for each record of the whole batches in a set.
@@ -87,17 +88,18 @@ func TestCorrupt(t *testing.T) {
 	change := func(b []byte, do func([]byte)) []byte { do(b); return b }
 	sealed := func(do func([]byte)) []byte { return change(batch(r, 0, 3), func(b []byte) { do(b); seal(b) }) }
 	for name, set := range map[string][]byte{
-		"a wrong checksum":            change(batch(r, 0, 3), func(b []byte) { b[len(b)-1] ^= 1 }),
-		"an old format's checksum":    change(old(0), func(b []byte) { b[len(b)-1] ^= 1 }),
-		"an unknown format":           change(batch(r, 0, 3), func(b []byte) { b[16] = 3 }),
-		"an unknown codec":            batch(r, 5, 3),
-		"what does not decompress":    sealed(func(b []byte) { b[22] = 3 }),
-		"too few records":             sealed(func(b []byte) { binary.BigEndian.PutUint32(b[57:], 4) }),
-		"too many records":            sealed(func(b []byte) { binary.BigEndian.PutUint32(b[57:], 2) }),
-		"a negative count":            sealed(func(b []byte) { binary.BigEndian.PutUint32(b[57:], 1<<31) }),
-		"a wrong record length":       sealed(func(b []byte) { b[61] += 2 }),
-		"shorter than a header":       change(batch(r, 0, 3), func(b []byte) { binary.BigEndian.PutUint32(b[8:], 30) }),
-		"a negative length":           change(batch(r, 0, 3), func(b []byte) { binary.BigEndian.PutUint32(b[8:], 1<<31) }),
+		"a wrong checksum":         change(batch(r, 0, 3), func(b []byte) { b[len(b)-1] ^= 1 }),
+		"an old format's checksum": change(old(0), func(b []byte) { b[len(b)-1] ^= 1 }),
+		"an unknown format":        change(batch(r, 0, 3), func(b []byte) { b[16] = 3 }),
+		"an unknown codec":         batch(r, 5, 3),
+		"what does not decompress": sealed(func(b []byte) { b[22] = 3 }),
+		"too few records":          sealed(func(b []byte) { binary.BigEndian.PutUint32(b[57:], 4) }),
+		"too many records":         sealed(func(b []byte) { binary.BigEndian.PutUint32(b[57:], 2) }),
+		"a negative count":         sealed(func(b []byte) { binary.BigEndian.PutUint32(b[57:], 1<<31) }),
+		"a wrong record length":    sealed(func(b []byte) { b[61] += 2 }),
+		"shorter than a header":    change(batch(r, 0, 3), func(b []byte) { binary.BigEndian.PutUint32(b[8:], 30) }),
+		"a negative length": change(batch(r, 0, 3),
+			func(b []byte) { binary.BigEndian.PutUint32(b[8:], 1<<31) }),
 		"a message set that ends mid": wrapper(1, 1, old(0), old(1)[:20]),
 	} {
 		if got, err := decode(set); !errors.Is(err, records.ErrCorrupt) || len(got) > 0 {
@@ -123,13 +125,15 @@ func TestLimit(t *testing.T) {
 		if _, err := decode(batchOf(codec, kmsg.Record{Value: make([]byte, 100_000)})); err != nil {
 			t.Errorf("codec %d, below the limit: %v", codec, err)
 		}
-		if _, err := decode(batchOf(codec, kmsg.Record{Value: make([]byte, 100_500)})); !errors.Is(err, records.ErrTooLarge) {
+		if _, err := decode(batchOf(codec, kmsg.Record{Value: make([]byte, 100_500)})); !errors.Is(err,
+			records.ErrTooLarge) {
 			t.Errorf("codec %d, above the limit: %v", codec, err)
 		}
 	}
 	sarama.MaxDecompressedBatchSize = 0
 	b, _ := records.Split(batchOf(4, kmsg.Record{Value: make([]byte, records.DefaultLimit)}))
-	if _, _, err := b.Decode(); !errors.Is(err, records.ErrTooLarge) || !strings.Contains(err.Error(), "MaxDecompressedBatchSize") {
+	if _, _, err := b.Decode(); !errors.Is(err, records.ErrTooLarge) ||
+		!strings.Contains(err.Error(), "MaxDecompressedBatchSize") {
 		t.Errorf("above the default limit: %v", err)
 	}
 }
@@ -176,7 +180,8 @@ func FuzzDecode(f *testing.F) {
 		if mended {
 			set = mend(set)
 		}
-		if _, err := decode(set); err != nil && !errors.Is(err, records.ErrCorrupt) && !errors.Is(err, records.ErrTooLarge) {
+		if _, err := decode(set); err != nil && !errors.Is(err, records.ErrCorrupt) &&
+			!errors.Is(err, records.ErrTooLarge) {
 			t.Error(err)
 		}
 	})

@@ -124,7 +124,8 @@ func Do[R kmsg.Response](ctx context.Context, c *Conn, request kmsg.Request, tim
 
 func (c *Conn) do(ctx context.Context, request kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
 	if request.GetVersion() < 0 {
-		return nil, fmt.Errorf("%w: none fits both the broker and Version %v", sarama.ErrUnsupportedVersion, c.conf.Version)
+		return nil, fmt.Errorf("%w: none fits both the broker and Version %v", sarama.ErrUnsupportedVersion,
+			c.conf.Version)
 	}
 	if wait := time.Until(c.mutedUntil); wait > 0 {
 		select {
@@ -163,7 +164,8 @@ func (c *Conn) roundTrip(request kmsg.Request, timeout time.Duration) ([]byte, e
 	received := c.meters.sent(request.Key(), len(c.request))
 	now := time.Now()
 	// The first write also reads, for the TLS handshake.
-	err := errors.Join(c.socket.SetWriteDeadline(now.Add(c.conf.Net.WriteTimeout)), c.socket.SetReadDeadline(now.Add(timeout)))
+	err := errors.Join(c.socket.SetWriteDeadline(now.Add(c.conf.Net.WriteTimeout)),
+		c.socket.SetReadDeadline(now.Add(timeout)))
 	if err == nil {
 		_, err = c.socket.Write(c.request)
 	}
@@ -209,7 +211,8 @@ func (c *Conn) read(timeout time.Duration) ([]byte, error) {
 	size, correlation := int32(binary.BigEndian.Uint32(head[:])), int32(binary.BigEndian.Uint32(head[4:]))
 	switch {
 	case correlation != c.correlation || size < 4:
-		return nil, fmt.Errorf("malformed response: size %d, correlation id %d instead of %d", size, correlation, c.correlation)
+		return nil, fmt.Errorf("malformed response: size %d, correlation id %d instead of %d", size, correlation,
+			c.correlation)
 	case size > sarama.MaxResponseSize:
 		return nil, fmt.Errorf("%w: %d bytes", ErrTooLarge, size)
 	}

@@ -38,7 +38,8 @@ func (c *Conn) authenticate(ctx context.Context) error {
 	c.reauthAt = time.Time{}
 	const header = 8
 	response := kmsg.SASLAuthenticateResponse{Version: 1}
-	if conf.Net.SASL.Version == sarama.SASLHandshakeV1 && len(last) > header && response.ReadFrom(last[header:]) == nil &&
+	if conf.Net.SASL.Version == sarama.SASLHandshakeV1 && len(last) > header &&
+		response.ReadFrom(last[header:]) == nil &&
 		response.SessionLifetimeMillis > 0 {
 		// Renew early, as Java's client does. The cap keeps a lifetime of
 		// centuries from overflowing.
