@@ -1,0 +1,89 @@
+package databases
+
+import (
+	"database/sql"
+	"errors"
+	"testing"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/callbacks/sqlstate"
+)
+
+// assignWithReset assigns orders-0 to a member, and returns the function that
+// the consumer calls after a log truncation.
+func assignWithReset(t *testing.T, m *sqlstate.Member) callbacks.ResetFunc {
+	t.Helper()
+	a := assignment(orders(0))
+	if err := m.Assigned(t.Context(), a); err != nil {
+		t.Fatal(err)
+	}
+	a.End()
+	reset := a.Resets()
+	if reset == nil {
+		t.Fatal("the member did not call OnReset")
+	}
+	return reset
+}
+
+func TestResetLowersStoredOffset(t *testing.T) {
+	each(t, func(t *testing.T, db *database) {
+		db.results(t)
+		store := db.store(t, sqlstate.Config{})
+		m := store.Member()
+		reset := assignWithReset(t, m)
+		if err := m.Do(t.Context(), span(0, 0, 10), nothing); err != nil {
+			t.Fatal(err)
+		}
+		if err := reset(t.Context(), orders(0), 4); err != nil {
+			t.Fatal(err)
+		}
+		if err := m.Do(t.Context(), span(0, 4, 6), func(tx *sql.Tx) error { return insert(tx, "new", 4) }); err != nil {
+			t.Fatalf("new records at stored offsets: %v", err)
+		}
+		if n := db.number(t, "SELECT count(*) FROM results"); n != 1 {
+			t.Errorf("the new records left %d results, want 1", n)
+		}
+		if got := assign(t, store.Member(), orders(0))[orders(0)]; got != fromOffset(6) {
+			t.Errorf("the next owner starts at %+v, want offset 6", got)
+		}
+	})
+}
+
+func TestResetSetsStartOfNextOwner(t *testing.T) {
+	each(t, func(t *testing.T, db *database) {
+		store := db.store(t, sqlstate.Config{})
+		m := store.Member()
+		reset := assignWithReset(t, m)
+		if err := m.Do(t.Context(), span(0, 0, 10), nothing); err != nil {
+			t.Fatal(err)
+		}
+		for _, next := range []int64{4, 7} { // a reset never raises the stored offset
+			if err := reset(t.Context(), orders(0), next); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := assign(t, store.Member(), orders(0))[orders(0)]; got != fromOffset(4) {
+			t.Errorf("the next owner starts at %+v, want offset 4", got)
+		}
+	})
+}
+
+func TestResetOfFencedMemberFails(t *testing.T) {
+	each(t, func(t *testing.T, db *database) {
+		store := db.store(t, sqlstate.Config{})
+		reset := assignWithReset(t, store.Member())
+		owner := store.Member()
+		assign(t, owner, orders(0))
+		if err := owner.Do(t.Context(), span(0, 0, 10), nothing); err != nil {
+			t.Fatal(err)
+		}
+		for _, next := range []int64{4, 12} {
+			if err := reset(t.Context(), orders(0), next); !errors.Is(err, sqlstate.ErrFenced) {
+				t.Errorf("reset to %d: got %v, want ErrFenced", next, err)
+			}
+		}
+		if got := assign(t, store.Member(), orders(0))[orders(0)]; got != fromOffset(10) {
+			t.Errorf("the next owner starts at %+v, want offset 10", got)
+		}
+	})
+}

@@ -1,0 +1,125 @@
+package transact
+
+import (
+	"context"
+	"errors"
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A resetFixture is a session that owns two partitions. Its transactions are
+// due only after an hour.
+type resetFixture struct {
+	*gathered
+	t     *testing.T
+	reset callbacks.ResetFunc
+}
+
+func newResetFixture(t *testing.T) *resetFixture {
+	t.Helper()
+	g := newGathered(&Config{Interval: time.Hour, Records: 100, Bytes: 1 << 20})
+	a := &callbacks.Assignment{Added: []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{0, 1}}}}
+	if err := (guard{&Session{gathered: g, user: callbacks.Funcs{}}}).Assigned(t.Context(), a); err != nil {
+		t.Fatal(err)
+	}
+	if a.Resets() == nil {
+		t.Fatal("the session did not call OnReset")
+	}
+	return &resetFixture{gathered: g, t: t, reset: a.Resets()}
+}
+
+// addPart adds the result of one record of a partition.
+func (f *resetFixture) addPart(partition int32) {
+	f.t.Helper()
+	at := strategy.TopicPartition{Topic: "t", Partition: partition}
+	term, err := f.admit(f.t.Context(), at)
+	if err == nil {
+		err = f.add(&part{at: at, term: term, next: 5, records: 1})
+	}
+	if err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+// startReset resets partition 0, and returns once that has ended or blocks.
+func (f *resetFixture) startReset(ctx context.Context) <-chan error {
+	done := make(chan error, 1)
+	go func() { done <- f.reset(ctx, strategy.TopicPartition{Topic: "t"}, 2) }()
+	synctest.Wait()
+	return done
+}
+
+// nextAfter checks how long it takes until the next transaction begins.
+func (f *resetFixture) nextAfter(want time.Duration) {
+	f.t.Helper()
+	began := time.Now()
+	f.next(f.t.Context())
+	if took := time.Since(began); took != want {
+		f.t.Errorf("the transaction began after %v, want %v", took, want)
+	}
+}
+
+func TestFlushWaitsForCommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newResetFixture(t)
+		f.addPart(0)
+		done := f.startReset(t.Context())
+		if len(done) != 0 {
+			t.Fatal("flush returned before the transaction began")
+		}
+		f.nextAfter(0)
+		if synctest.Wait(); len(done) != 0 {
+			t.Fatal("flush returned during the transaction")
+		}
+		f.addPart(1) // flush does not wait for other partitions
+		f.settled()
+		if err := <-done; err != nil {
+			t.Error(err)
+		}
+		f.nextAfter(time.Hour)
+	})
+}
+
+func TestFlushWakesCommitter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newResetFixture(t)
+		f.addPart(0)
+		go func() {
+			f.nextAfter(0)
+			f.settled()
+		}()
+		synctest.Wait()
+		if err := <-f.startReset(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestFlushEndsWithContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newResetFixture(t)
+		f.addPart(0)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := <-f.startReset(ctx); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("got %v, want the context's error", err)
+		}
+	})
+}
+
+func TestFlushEndsWhenSessionFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newResetFixture(t)
+		f.addPart(0)
+		done := f.startReset(t.Context())
+		f.fail(io.EOF)
+		if synctest.Wait(); len(done) == 0 {
+			t.Error("flush still waits, although nothing will be committed")
+		}
+	})
+}
