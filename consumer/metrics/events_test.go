@@ -70,6 +70,14 @@ func TestEvents(t *testing.T) {
 		{"drain_timeouts_total", []consumer.Event{consumer.HandlerStuck{Lost: true}, consumer.HandlerCancelled{}, consumer.PollerSlow{}}, map[string]float64{"": 2}},
 		{"read_failures_total", []consumer.Event{consumer.ReadTrouble{Err: errors.New("no")}, consumer.ReadTrouble{}}, map[string]float64{"": 1}},
 		{"offset_out_of_range_total", []consumer.Event{consumer.OffsetOutOfRange{}}, map[string]float64{"": 1}},
+		{"log_truncations_total", []consumer.Event{
+			consumer.LogTruncated{Wanted: 9, Diverged: 4, Next: 4}, consumer.LogTruncated{Next: -1},
+			consumer.OffsetOutOfRange{},
+		}, map[string]float64{"": 2}},
+		{"throttle_seconds_total", []consumer.Event{
+			consumer.Throttled{Broker: 1, For: 2 * time.Second}, consumer.Throttled{Broker: 2, For: time.Second / 2},
+			consumer.Throttled{For: -time.Second},
+		}, map[string]float64{"": 2.5}},
 		{"fetch_restarts_total", []consumer.Event{consumer.FetchRestarted{}}, map[string]float64{"": 1}},
 		{"broker_failures_total", []consumer.Event{consumer.BrokerTrouble{Err: errors.New("no")}, consumer.BrokerTrouble{}}, map[string]float64{"": 1}},
 		{"leader_moves_total", []consumer.Event{consumer.LeaderMoved{}}, map[string]float64{"": 1}},
@@ -142,6 +150,7 @@ func drawEvent(t *rapid.T) consumer.Event {
 		consumer.CommitFailed{}, consumer.CommitFailed{Err: &callbacks.CommitError{}}, consumer.CommitFailed{Err: failed(2)},
 		consumer.HandlerFailed{Next: name}, consumer.HandlerStuck{}, consumer.HandlerStuck{Lost: true}, consumer.HandlerReturned{},
 		consumer.HandlerCancelled{After: took}, consumer.PollerSlow{After: took}, consumer.OffsetOutOfRange{Wanted: -1}, consumer.ReadTrouble{Err: err}, consumer.BrokerTrouble{Addr: name, Err: err},
+		consumer.LogTruncated{}, consumer.Throttled{For: took},
 		consumer.LeaderMoved{}, consumer.FetchRestarted{For: took}, consumer.TopicRecreated{Topic: name}, consumer.TopicMissing{Topic: name}, consumer.TopicFound{Topic: name},
 		consumer.AssignorFailed{}, consumer.CoordinatorLost{Err: err}, consumer.CoordinatorFound{Away: took},
 	}).Draw(t, "event")

@@ -46,6 +46,15 @@ func TestUserData(t *testing.T) {
 			Key: [8]byte{1, 2, 3, 4, 5, 6, 7, 8}, Addrs: []netip.AddrPort{netip.MustParseAddrPort("127.0.0.1:1"), netip.MustParseAddrPort("127.0.0.1:2"), netip.MustParseAddrPort("10.0.0.7:9777")},
 		}}},
 		{"nobody's peers", head + "0000000d 0d 00000008 0102030405060708 ffffffff", UserData{Peers: &Peers{Key: [8]byte{1, 2, 3, 4, 5, 6, 7, 8}}}},
+		{"first added", head + "0000001f 0e 0000001a 00000002 0001 74 00000001 00000002" +
+			"0001 75 00000001 00000000 ffffffff",
+			UserData{FirstAdded: []strategy.TopicPartitions{tp("t", 2), tp("u", 0)}}},
+		{"first added after peers", head + "00000021 0d 00000008 0102030405060708" +
+			"0e 0000000f 00000001 0001 74 00000001 00000002 ffffffff",
+			UserData{
+				Peers:      &Peers{Key: [8]byte{1, 2, 3, 4, 5, 6, 7, 8}},
+				FirstAdded: []strategy.TopicPartitions{tp("t", 2)},
+			}},
 		{"several", head + "0000000e 02 00000004 00000005 03 00000000 00000001 21", UserData{Capacity: 5, Draining: true, Assignor: []byte("!")}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -122,6 +131,7 @@ func TestUserDataErrors(t *testing.T) {
 		{"a label cut off", head + "00000008 01 00000003 0001 61 ffffffff", "label's value", 21, ErrTruncated},
 		{"too many labels", head + fmt.Sprintf("%08x 01 %08x", 5+5*(MaxLabels+1), 5*(MaxLabels+1)) + labels.String() + "ffffffff", "labels", 18 + 5*MaxLabels, ErrLimit},
 		{"2^31-1 coming topics", head + "0000000a 05 00000005 7fffffff 00 ffffffff", "coming", 18, ErrTruncated},
+		{"first added, cut off", head + "00000009 0e 00000004 00000001 ffffffff", "first added", 18, ErrTruncated},
 		{"previous without a generation", head + "00000007 07 00000002 0000 ffffffff", "previous", 18, ErrTruncated},
 		{"nudge of five bytes", head + "0000000d 0c 00000008 05 0a00000700 2631 ffffffff", "nudge", 18, ErrLength},
 		{"nudge, cut off", head + "0000000b 0c 00000006 04 0a000007 26 ffffffff", "nudge", 18, ErrLength},
@@ -170,6 +180,9 @@ func TestUserDataRefusedToWrite(t *testing.T) {
 		"releasing":         {UserData{Releasing: []strategy.TopicPartitions{tp("x", make([]int32, MaxUserData/4)...)}}, ErrLimit},
 		"peers":             {UserData{Peers: &Peers{Addrs: make([]netip.AddrPort, MaxPeers+1)}}, ErrLimit},
 		"assignor":          {UserData{Assignor: make([]byte, MaxUserData-16)}, ErrLimit},
+		"first added": {
+			UserData{FirstAdded: []strategy.TopicPartitions{tp(strings.Repeat("x", 1<<15), 1)}}, ErrLimit,
+		},
 	} {
 		if got, err := test.data.AppendBinary([]byte("x")); !errors.Is(err, test.want) || string(got) != "x" {
 			t.Errorf("%s: %v", name, err)
