@@ -23,6 +23,8 @@ func TestKafkaSecure(t *testing.T) {
 	const user, password, wrong = "alice", "right-pw", "wr0ng-pw"
 	s := startSuite(t, kafkatest.Config{Users: map[string]string{user: password}})
 	s.outside.Create(t, "orders", 3)
+	s.outside.Create(t, "payments", 1)
+	s.outside.Produce(t, "payments", 0, "one")
 	pem, err := os.ReadFile(s.Authority.File)
 	if err != nil {
 		t.Fatal(err)
@@ -49,6 +51,16 @@ func TestKafkaSecure(t *testing.T) {
 		{"simulate", "--group", "billing", "--join", "1"},
 	}
 	for _, mechanism := range []string{"SCRAM-SHA-256", "SCRAM-SHA-512"} {
+		t.Run(mechanism+" consume", func(t *testing.T) {
+			secure := &suite{flags: []string{
+				"--brokers", s.SecureAddrs()[0], "--tls-ca", s.Authority.File,
+				"--sasl", mechanism, "--sasl-user", user, "--sasl-password-file", right,
+			}}
+			a := secure.run(t, "consume", "--group", mechanism, "--topics", "payments", "--count", "1", "-o", "json")
+			if a.code != exitOK || !strings.Contains(a.out, `"event":"record"`) {
+				t.Errorf("exit code %d: %s%s", a.code, a.errs, a.out)
+			}
+		})
 		for _, command := range commands {
 			t.Run(strings.Join(append([]string{mechanism}, command...), " "), func(t *testing.T) {
 				secure := &suite{flags: []string{

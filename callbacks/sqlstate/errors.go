@@ -36,8 +36,8 @@ func (e *FencedError) Is(target error) bool { return target == ErrFenced }
 // A StoredError refuses records that are behind the stored offset, which the transaction's results would count twice. The transaction was rolled back.
 //
 // If Stored is Next, a commit that seemed to have failed has taken place, and there is nothing left to do; [Member.Do] notices that by itself. Otherwise the
-// partition is read again: because the application went back, for which there is [Member.Rewind], or because its log was cut off or made anew, when
-// somebody has to decide what the results are worth.
+// partition is read again: because the application went back, for which there is [Member.Rewind], or because its topic was
+// recreated. After a truncated log the stored offset is lowered automatically; results stay.
 type StoredError struct {
 	Partition   strategy.TopicPartition
 	First, Next int64 // of the records
