@@ -6,13 +6,15 @@ import "errors"
 // The rest is divided among all partitions, so that blocked ones cannot starve
 // the others: each has one share to fetch into and one to decompress into.
 
-func (f *Fetcher) free() int64 { return f.cfg.Buffer - f.cfg.Buffer/4 - f.buffered }
+func (f *Fetcher) free() int64 {
+	return f.cfg.Buffer - f.cfg.Buffer/4 - f.buffered - int64(len(f.ballast.block))
+}
 
 func (f *Fetcher) share() int64 { return max(1, f.cfg.Buffer/8/int64(max(1, len(f.parts)))) }
 
 // maxBytes returns the size limit for the next response.
 func (f *Fetcher) maxBytes() int32 {
-	// A response is in memory twice while it is split, and lanes may still start.
+	// Other lanes may have requests in flight, or start some.
 	return int32(min(int64(f.cfg.MaxBytes), max(f.free()/int64(max(4, f.lanes)), f.share())))
 }
 
@@ -75,6 +77,7 @@ func (p *Partition) take() (*Batch, error) {
 	held := p.held
 	p.held = 0
 	f.charge(p, -held)
+	f.handled(held)
 	if len(p.queue) == 0 {
 		return nil, p.err
 	}

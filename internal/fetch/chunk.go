@@ -1,7 +1,6 @@
 package fetch
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/binary"
 	"slices"
@@ -35,30 +34,42 @@ type chunk struct {
 	aborting map[int64]bool                                       // producers in an aborted transaction
 }
 
-// newChunk copies the batches from an offset on out of a response, so that a
-// slow partition does not keep the whole response in memory. It stops at a
-// corrupt batch, which is an error only if it is the first. It returns nil if
-// there is no batch. It needs no mutex.
-func newChunk(r *kmsg.FetchResponseTopicPartition, from int64, readCommitted bool) (*chunk, error) {
-	var epochs []epochStart
-	end, size := Position{from, unknown}, 0
-	for {
-		b, err := records.Split(r.RecordBatches[size:])
+// A recordSet is the record batches of one partition in a response.
+type recordSet struct {
+	raw     []byte
+	valid   int   // bytes of whole batches with valid checksums
+	corrupt error // of the batch after them
+}
+
+// checkRecords runs while the records are still in the processor's cache.
+func checkRecords(raw []byte) recordSet {
+	for valid := 0; ; {
+		b, err := records.Split(raw[valid:])
 		if b == nil {
-			if end.Offset == from {
-				return nil, err
-			}
-			break
+			return recordSet{raw, valid, err}
 		}
-		size += len(b)
-		if last := b.LastOffset(); last >= end.Offset {
+		valid += len(b)
+	}
+}
+
+// newChunk takes the valid batches from the requested offset on. It returns nil
+// if there are none. It needs no mutex.
+func newChunk(a *ask, readCommitted bool) *chunk {
+	r, raw, start := a.response, a.set.raw[:a.set.valid], Position{a.offset, unknown}
+	var epochs []epochStart
+	end := start
+	for rest := raw; len(rest) > 0; rest = rest[records.Size(rest):] {
+		if b := records.Batch(rest); b.LastOffset() >= end.Offset {
 			epochs = appendEpoch(epochs, epochStart{b.LeaderEpoch(), end.Offset})
-			end = Position{last + 1, b.LeaderEpoch()}
+			end = Position{b.LastOffset() + 1, b.LeaderEpoch()}
 		}
 	}
+	if end.Offset == start.Offset {
+		return nil
+	}
 	c := &chunk{
-		raw: bytes.Clone(r.RecordBatches[:size]), size: int64(size) + chunkOverhead, next: Position{from, unknown},
-		highWatermark: r.HighWatermark, end: end, epochs: epochs,
+		raw: raw, size: int64(cap(raw)) + chunkOverhead, next: start, highWatermark: r.HighWatermark,
+		end: end, epochs: epochs,
 	}
 	if readCommitted && len(r.AbortedTransactions) > 0 {
 		c.aborted, c.aborting = r.AbortedTransactions, map[int64]bool{}
@@ -66,7 +77,7 @@ func newChunk(r *kmsg.FetchResponseTopicPartition, from int64, readCommitted boo
 			return cmp.Compare(a.FirstOffset, b.FirstOffset)
 		})
 	}
-	return c, nil
+	return c
 }
 
 // decode turns the next record batches into a Batch: at least one, and more

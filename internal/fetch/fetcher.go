@@ -27,6 +27,7 @@ type Fetcher struct {
 	lanes    int                 // running, of all brokers
 	buffered int64               // bytes of all partitions
 	starved  []*Partition        // waiting for other partitions to free Buffer
+	ballast  ballast
 	reports  []Report
 	reported chan struct{} // signals new reports
 }

@@ -64,8 +64,7 @@ func (l *lane) connect() error {
 	return nil
 }
 
-// release gives the lane's link back, or closes it after a failure. The memory
-// of its last response must not be used afterwards.
+// release gives the lane's link back, or closes it after a failure.
 func (l *lane) release(failed bool) {
 	k := l.link
 	switch l.link = nil; {
@@ -73,7 +72,7 @@ func (l *lane) release(failed bool) {
 	case failed || k.ctx.Err() != nil:
 		k.close()
 	default:
-		k.Release()
+		k.OnRecords = nil
 		k.expiry.Reset(idle)
 		l.broker.spare = append(l.broker.spare, k)
 	}

@@ -112,7 +112,6 @@ func (f *Fetcher) askMetadata(
 		r.Topics = append(r.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
 	response, err := transport.Do[*kmsg.MetadataResponse](ctx, c, r, timeout)
-	c.Release()
 	switch {
 	case err != nil:
 		return nil, err

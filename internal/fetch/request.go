@@ -22,6 +22,7 @@ type round struct {
 	wait    time.Duration
 	asks    []*ask       // named in the request, in order
 	index   map[key]*ask // all that the response may name
+	sets    []recordSet  // of the response's partitions, in order
 }
 
 // fetch sends one fetch request and handles the response.
@@ -42,6 +43,7 @@ func (l *lane) fetch() {
 	if r == nil {
 		return
 	}
+	l.link.OnRecords = func(raw []byte) { r.sets = append(r.sets, checkRecords(raw)) }
 	began := time.Now()
 	response, err := do[*kmsg.FetchResponse](l, r.request, r.wait)
 	if err != nil {

@@ -60,9 +60,9 @@ func (l *lane) answered(r *round, response *kmsg.FetchResponse) (news bool) {
 	f := l.broker.fetcher
 	named := l.match(r, response)
 	var size int64
-	for _, a := range named { // without the mutex: checksums and copying take time
+	for _, a := range named {
 		if a.response.ErrorCode == 0 {
-			a.chunk, a.corrupt = newChunk(a.response, a.offset, f.cfg.ReadCommitted)
+			a.chunk = newChunk(a, f.cfg.ReadCommitted)
 		}
 		if a.chunk != nil {
 			size += a.chunk.size
@@ -91,7 +91,7 @@ func (l *lane) answered(r *round, response *kmsg.FetchResponse) (news bool) {
 	}
 	l.settle(asks, excused)
 	for _, a := range named {
-		a.response, a.chunk, a.corrupt = nil, nil, nil
+		a.response, a.set, a.chunk = nil, recordSet{}, nil
 	}
 	return excused || len(named) > 0 && l == l.broker.backlog
 }
@@ -101,12 +101,13 @@ func (l *lane) answered(r *round, response *kmsg.FetchResponse) (news bool) {
 func (l *lane) match(r *round, response *kmsg.FetchResponse) (named []*ask) {
 	l.broker.fetcher.mu.Lock()
 	defer l.broker.fetcher.mu.Unlock()
+	sets := r.sets
 	for i := range response.Topics {
 		t := &response.Topics[i]
-		for j := range t.Partitions {
+		for j := 0; j < len(t.Partitions) && len(sets) > 0; j, sets = j+1, sets[1:] {
 			a := r.index[key{t.Topic, t.TopicID, t.Partitions[j].Partition}]
 			if a != nil && a.valid() && a.response == nil && response.ErrorCode == 0 {
-				a.response = &t.Partitions[j]
+				a.response, a.set = &t.Partitions[j], sets[0]
 				named = append(named, a)
 			}
 		}
@@ -149,8 +150,8 @@ func (l *lane) settle(asks []*ask, excused bool) {
 			l.keep(a.Partition)
 		case a.response.ErrorCode != 0:
 			l.partitionError(a)
-		case a.corrupt != nil:
-			l.damaged(a.Partition, a.corrupt)
+		case a.chunk == nil && a.set.corrupt != nil:
+			l.damaged(a.Partition, a.set.corrupt)
 		case a.chunk == nil:
 			l.note(a, now)
 			l.empty(a, len(served) == 0 && !now.Before(l.broker.mutedUntil))
@@ -191,7 +192,7 @@ func (l *lane) empty(a *ask, owed bool) {
 	f, p := l.broker.fetcher, a.Partition
 	was := p.caughtUp
 	p.caughtUp = a.offset >= p.readable && p.source() == l.broker.node
-	partial := records.Size(a.response.RecordBatches)
+	partial := records.Size(a.set.raw)
 	switch {
 	case p.source() != l.broker.node:
 		f.route(p)
@@ -208,7 +209,7 @@ func (l *lane) empty(a *ask, owed bool) {
 	case !owed || l != l.broker.backlog:
 		f.route(p)
 	default:
-		l.withheld(a, partial > int64(len(a.response.RecordBatches)))
+		l.withheld(a, partial > int64(len(a.set.raw)))
 	}
 }
 

@@ -25,8 +25,8 @@ type ask struct {
 	limit  int32 // bytes
 
 	response *kmsg.FetchResponseTopicPartition // while one is being handled
+	set      recordSet
 	chunk    *chunk
-	corrupt  error
 }
 
 // A session mirrors the partitions that a broker remembers for an incremental

@@ -1,10 +1,11 @@
 package records
 
 import (
-	"encoding/binary"
-
 	"github.com/IBM/sarama"
 )
+
+// smallRecord is the average size up to which preloading a batch pays.
+const smallRecord = 512
 
 // Records are those of a batch that were not read yet. They are for one goroutine.
 type Records struct {
@@ -27,6 +28,9 @@ type Record struct {
 // right says whether the records are as many as the batch says, and end where they should, so that Next can read them.
 func (r *Records) right() bool {
 	rest := r.raw
+	if len(rest) < r.left*smallRecord {
+		preload(rest)
+	}
 	for range r.left {
 		length, at := varint(rest, 0)
 		if at < 0 || length < 0 || length > int64(len(rest)-at) || at > 1 && rest[at-1] == 0 {
@@ -70,28 +74,18 @@ func skip(raw []byte, at int) int {
 	return at + int(n)
 }
 
-// varint returns a number and the index behind it, which is below 0 if there is no number, or if the index was below 0 already.
+// varint returns a number and the index after it. That index is negative if
+// there is no number, or if at is negative. It is small enough to be inlined.
 func varint(raw []byte, at int) (int64, int) {
-	if uint(at) < uint(len(raw)) && raw[at] < 0x80 {
-		return int64(raw[at]>>1) ^ -int64(raw[at]&1), at + 1
+	var v uint64
+	for shift := uint(0); uint(at) < uint(len(raw)) && shift < 64; shift += 7 {
+		b := raw[at]
+		at++
+		if v |= uint64(b&0x7f) << shift; b < 0x80 {
+			return int64(v>>1) ^ -int64(v&1), at
+		}
 	}
-	return longVarint(raw, at)
-}
-
-// longVarint is for numbers of more than one byte, of which most have two.
-func longVarint(raw []byte, at int) (int64, int) {
-	if at < 0 || at >= len(raw) {
-		return 0, -1
-	}
-	if raw = raw[at:]; len(raw) > 1 && raw[1] < 0x80 {
-		v := uint64(raw[0]&0x7f) | uint64(raw[1])<<7
-		return int64(v>>1) ^ -int64(v&1), at + 2
-	}
-	v, n := binary.Varint(raw)
-	if n <= 0 {
-		return 0, -1
-	}
-	return v, at + n
+	return 0, -1
 }
 
 // Len returns how many records there are.
@@ -149,4 +143,15 @@ func field(raw []byte, at int) ([]byte, int) {
 	}
 	end := at + int(n)
 	return raw[at:end:end], end
+}
+
+// preload reads one byte of each cache line. These loads overlap, whereas going
+// from record to record waits for each in turn.
+//
+//go:noinline
+func preload(raw []byte) (sum byte) {
+	for i := 0; i < len(raw); i += 64 {
+		sum += raw[i]
+	}
+	return sum
 }

@@ -5,16 +5,14 @@
 package transport
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"crypto/tls"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
-	"sync"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -28,6 +26,11 @@ var ErrTooLarge = errors.New("response exceeds sarama.MaxResponseSize")
 
 // A Conn carries one request at a time. After an error it must be closed.
 type Conn struct {
+	// OnRecords receives the record batches of each partition of a fetch response,
+	// in order, as soon as they have arrived. The decoded response lacks them.
+	// Each has memory of its own, so a slow partition keeps no other's alive.
+	OnRecords func([]byte)
+
 	conf      *sarama.Config
 	addr      string
 	raw       net.Conn
@@ -37,14 +40,11 @@ type Conn struct {
 	versions  map[int16]versionRange // that the broker supports, by request key
 
 	correlation int32
-	request     []byte    // reused for each request
-	response    *[]byte   // from buffers, until Release
+	request     []byte // reused for each request
+	buffered    bufio.Reader
 	reauthAt    time.Time // zero if the SASL session does not expire
 	mutedUntil  time.Time // the broker throttles this connection
 }
-
-// buffers are shared, so idle connections hold none.
-var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // Dial connects, negotiates request versions and authenticates. The broker may
 // be silent for at most timeout before its first response.
@@ -57,7 +57,7 @@ func Dial(ctx context.Context, conf *sarama.Config, addr string, timeout time.Du
 		conf: conf, addr: addr, raw: raw, socket: secure(raw, conf, addr), meters: newMeters(conf.MetricRegistry),
 		formatter: kmsg.NewRequestFormatter(kmsg.FormatterClientID(conf.ClientID)),
 	}
-	stop := context.AfterFunc(ctx, c.cut)
+	stop := context.AfterFunc(ctx, c.Close)
 	if err = c.negotiate(timeout); err == nil && conf.Net.SASL.Enable {
 		err = c.authenticate(ctx)
 	}
@@ -87,30 +87,15 @@ func secure(raw net.Conn, conf *sarama.Config, addr string) net.Conn {
 // Addr returns the broker's address.
 func (c *Conn) Addr() string { return c.addr }
 
-// cut skips TLS's closing message, which could block.
-func (c *Conn) cut() { _ = c.raw.Close() }
-
-// Close closes the connection.
-func (c *Conn) Close() {
-	c.cut()
-	c.Release()
-}
-
-// Release frees the memory of the last response. Its byte slices are invalid
-// after Release, Close or the next request.
-func (c *Conn) Release() {
-	if c.response != nil {
-		buffers.Put(c.response)
-		c.response = nil
-	}
-}
+// Close closes the connection. It skips TLS's closing message, which could block.
+func (c *Conn) Close() { _ = c.raw.Close() }
 
 // Do sends a request, whose version the caller has set from [Conn.Version], and
 // returns the response. The broker may be silent for at most timeout, before
 // and within the response. If the broker throttled the previous request, Do
 // waits for that first. It breaks the connection when ctx ends.
 func Do[R kmsg.Response](ctx context.Context, c *Conn, request kmsg.Request, timeout time.Duration) (R, error) {
-	stop := context.AfterFunc(ctx, c.cut)
+	stop := context.AfterFunc(ctx, c.Close)
 	response, err := c.do(ctx, request, timeout)
 	if !stop() {
 		err = context.Cause(ctx)
@@ -144,7 +129,7 @@ func (c *Conn) do(ctx context.Context, request kmsg.Request, timeout time.Durati
 		return nil, err
 	}
 	response := request.ResponseKind()
-	if err := response.ReadFrom(body); err != nil {
+	if err := response.ReadFrom(body.fields); err != nil {
 		return nil, fmt.Errorf("malformed response: %w", err)
 	}
 	if r, ok := response.(kmsg.ThrottleResponse); ok {
@@ -152,13 +137,10 @@ func (c *Conn) do(ctx context.Context, request kmsg.Request, timeout time.Durati
 			c.mutedUntil = time.Now().Add(time.Duration(millis) * time.Millisecond)
 		}
 	}
-	c.meters.decoded(response)
 	return response, nil
 }
 
-// roundTrip returns the response without its header.
-func (c *Conn) roundTrip(request kmsg.Request, timeout time.Duration) ([]byte, error) {
-	c.Release()
+func (c *Conn) roundTrip(request kmsg.Request, timeout time.Duration) (*body, error) {
 	c.correlation++
 	c.request = c.formatter.AppendRequest(c.request[:0], request, c.correlation)
 	received := c.meters.sent(request.Key(), len(c.request))
@@ -169,71 +151,13 @@ func (c *Conn) roundTrip(request kmsg.Request, timeout time.Duration) ([]byte, e
 	if err == nil {
 		_, err = c.socket.Write(c.request)
 	}
-	var body []byte
+	b := &body{err: err}
 	if err == nil {
-		body, err = c.read(timeout)
+		b = c.read(request, timeout)
 	}
-	received(len(body))
-	if errors.Is(err, os.ErrDeadlineExceeded) {
-		return nil, conn.Silence(time.Since(now).Round(time.Millisecond))
+	received(b.size)
+	if errors.Is(b.err, os.ErrDeadlineExceeded) {
+		return b, conn.Silence(time.Since(now).Round(time.Millisecond))
 	}
-	if err == nil && request.IsFlexible() && request.Key() != kmsg.ApiVersions.Int16() { // whose header never has tags
-		body = skipTags(body)
-	}
-	return body, err
-}
-
-// skipTags returns what follows a list of tagged fields, or nil if the list is
-// malformed.
-func skipTags(b []byte) []byte {
-	next := func() uint64 {
-		v, n := binary.Uvarint(b)
-		if n <= 0 {
-			b = nil
-			return 0
-		}
-		b = b[n:]
-		return v
-	}
-	for count := next(); count > 0 && b != nil; count-- {
-		next() // the tag
-		size := next()
-		b = b[min(size, uint64(len(b))):]
-	}
-	return b
-}
-
-func (c *Conn) read(timeout time.Duration) ([]byte, error) {
-	var head [8]byte
-	if err := c.fill(head[:], timeout); err != nil {
-		return nil, err
-	}
-	size, correlation := int32(binary.BigEndian.Uint32(head[:])), int32(binary.BigEndian.Uint32(head[4:]))
-	switch {
-	case correlation != c.correlation || size < 4:
-		return nil, fmt.Errorf("malformed response: size %d, correlation id %d instead of %d", size, correlation,
-			c.correlation)
-	case size > sarama.MaxResponseSize:
-		return nil, fmt.Errorf("%w: %d bytes", ErrTooLarge, size)
-	}
-	c.response = buffers.Get().(*[]byte)
-	if cap(*c.response) < int(size) {
-		*c.response = make([]byte, size+size/8) // the next one may be a little larger
-	}
-	body := (*c.response)[:size-4]
-	return body, c.fill(body, timeout)
-}
-
-// fill renews the deadline with each read, so a slow link is not a silent one.
-func (c *Conn) fill(b []byte, timeout time.Duration) error {
-	for len(b) > 0 {
-		// Only a closed connection refuses the deadline, and Read reports that.
-		_ = c.socket.SetReadDeadline(time.Now().Add(timeout))
-		n, err := io.ReadAtLeast(c.socket, b, 1)
-		if err != nil {
-			return err
-		}
-		b = b[n:]
-	}
-	return nil
+	return b, b.err
 }

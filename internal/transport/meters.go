@@ -59,17 +59,6 @@ func (m *meters) sent(key int16, size int) (received func(bodySize int)) {
 	}
 }
 
-// decoded counts the bytes of each partition in a fetch response.
-func (m *meters) decoded(response kmsg.Response) {
-	if r, ok := response.(*kmsg.FetchResponse); ok {
-		for i := range r.Topics {
-			for j := range r.Topics[i].Partitions {
-				m.fetchSize.Update(int64(len(r.Topics[i].Partitions[j].RecordBatches)))
-			}
-		}
-	}
-}
-
 // CountFetch counts a fetch request for a topic. The caller does this, because
 // a request may name its topics by id, or leave them to its session.
 func (c *Conn) CountFetch(topic string) {

@@ -66,16 +66,15 @@ func (c *Conn) negotiate(timeout time.Duration) error {
 	request.Version = max(0, allowed(c.conf, kmsg.ApiVersions).max)
 	request.ClientSoftwareName, request.ClientSoftwareVersion = "assignkit", "1"
 	body, err := c.roundTrip(request, timeout)
-	if len(body) >= 2 && sarama.KError(binary.BigEndian.Uint16(body)) == sarama.ErrUnsupportedVersion {
+	if len(body.fields) >= 2 && sarama.KError(binary.BigEndian.Uint16(body.fields)) == sarama.ErrUnsupportedVersion {
 		request.Version = 0 // which every broker knows
 		body, err = c.roundTrip(request, timeout)
 	}
 	if err != nil {
 		return err
 	}
-	defer c.Release()
 	response := kmsg.ApiVersionsResponse{Version: request.Version}
-	if err := response.ReadFrom(body); err != nil {
+	if err := response.ReadFrom(body.fields); err != nil {
 		return fmt.Errorf("malformed ApiVersions response: %w", err)
 	}
 	if response.ErrorCode != 0 {

@@ -1,0 +1,43 @@
+package fetch
+
+import "time"
+
+// maxBallast is where a larger ballast stops saving processor time.
+const maxBallast = 32 << 20
+
+// A ballast is an unused block of memory that is held while records flow fast.
+//
+// Go collects garbage whenever the heap has doubled. Handlers that keep up leave
+// the buffers empty, so a small program would collect every few megabytes, and
+// return pages to the system only to fault them in again.
+type ballast struct {
+	block    []byte // counts towards Config.Buffer
+	turnover int64  // bytes handled since the last review
+	watched  bool   // a review is due
+}
+
+func (f *Fetcher) ballastSize() int64 { return min(f.cfg.Buffer/8, maxBallast) }
+
+// handled notes bytes that a reader has finished with.
+func (f *Fetcher) handled(bytes int64) {
+	b := &f.ballast
+	if b.turnover += bytes; b.block == nil && b.turnover >= f.ballastSize() {
+		b.block = make([]byte, f.ballastSize())
+	}
+	if !b.watched && bytes > 0 {
+		b.watched = true
+		time.AfterFunc(time.Second, f.reviewBallast)
+	}
+}
+
+// reviewBallast frees the ballast unless its size was handled in the last second.
+func (f *Fetcher) reviewBallast() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.ballast.turnover < f.ballastSize() || f.closed {
+		f.ballast = ballast{}
+		return
+	}
+	f.ballast.turnover = 0
+	time.AfterFunc(time.Second, f.reviewBallast)
+}

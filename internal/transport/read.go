@@ -1,0 +1,168 @@
+package transport
+
+import (
+	"bufio"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// firstFetchWithIDs is the first version of Fetch that names topics by id.
+const firstFetchWithIDs = 13
+
+var errMalformed = errors.New("malformed response: a length exceeds its size")
+
+// A body is a response without its header, as it is being read. After an error
+// its methods read nothing.
+type body struct {
+	fields []byte // what kmsg decodes: all but the records of a fetch response
+	size   int
+
+	from     *bufio.Reader
+	left     int
+	flexible bool
+	err      error
+}
+
+// read reads the response to a request.
+func (c *Conn) read(request kmsg.Request, timeout time.Duration) *body {
+	var head [8]byte
+	socket := patientReader{c, timeout}
+	_, err := io.ReadFull(socket, head[:])
+	size, correlation := int32(binary.BigEndian.Uint32(head[:])), int32(binary.BigEndian.Uint32(head[4:]))
+	switch {
+	case err != nil:
+		return &body{err: err}
+	case correlation != c.correlation || size < 4:
+		const format = "malformed response: size %d, correlation id %d instead of %d"
+		return &body{err: fmt.Errorf(format, size, correlation, c.correlation)}
+	case size > sarama.MaxResponseSize:
+		return &body{err: fmt.Errorf("%w: %d bytes", ErrTooLarge, size)}
+	}
+	b := &body{size: int(size - 4), left: int(size - 4), from: &c.buffered, flexible: request.IsFlexible()}
+	b.from.Reset(io.LimitReader(socket, int64(b.size)))
+	if request.Key() != kmsg.ApiVersions.Int16() { // whose header never has tags
+		b.tags()
+		b.fields = nil
+	}
+	if request.Key() == kmsg.Fetch.Int16() {
+		b.fetchTopics(request.GetVersion(), func(records []byte) {
+			c.meters.fetchSize.Update(int64(len(records)))
+			c.OnRecords(records)
+		})
+	}
+	b.take(b.left)
+	return b
+}
+
+// fetchTopics reads a fetch response of version 4 or later up to the end of its
+// topics.
+func (b *body) fetchTopics(version int16, onRecords func([]byte)) {
+	since := func(first int16, size int) int {
+		if version < first {
+			return 0
+		}
+		return size
+	}
+	b.take(4 + since(7, 2+4)) // throttle time, error code, session id
+	b.array(func() {
+		if version >= firstFetchWithIDs {
+			b.take(16)
+		} else {
+			b.take(b.length(2))
+		}
+		b.array(func() {
+			b.take(4 + 2 + 8 + 8 + since(5, 8)) // partition, error code, three offsets
+			b.array(func() { b.take(8 + 8) })   // aborted transactions
+			b.take(since(11, 4))                // preferred replica
+			at := len(b.fields)
+			if records := b.appendTo(nil, b.length(4)); b.err == nil {
+				onRecords(records)
+			}
+			if b.fields = b.fields[:at]; b.flexible {
+				b.fields = append(b.fields, 0) // null
+			} else {
+				b.fields = append(b.fields, 0, 0, 0, 0)
+			}
+		})
+	})
+}
+
+func (b *body) appendTo(to []byte, n int) []byte {
+	if b.err == nil && n > b.left {
+		b.err = errMalformed
+	}
+	if b.err != nil {
+		return to
+	}
+	at := len(to)
+	to = slices.Grow(to, n)[:at+n]
+	_, b.err = io.ReadFull(b.from, to[at:])
+	b.left -= n
+	return to
+}
+
+// take adds n bytes to the fields, and reports whether there were that many.
+func (b *body) take(n int) bool {
+	b.fields = b.appendTo(b.fields, n)
+	return b.err == nil
+}
+
+func (b *body) uvarint() int {
+	at := len(b.fields)
+	for b.take(1) && b.fields[len(b.fields)-1] >= 0x80 && len(b.fields)-at < binary.MaxVarintLen32 {
+	}
+	n, _ := binary.Uvarint(b.fields[at:]) // kmsg reports a bad one
+	return int(min(n, uint64(b.size)+2))
+}
+
+// length reads the length of a string or an array, which has width bytes in old
+// versions. That of null is 0.
+func (b *body) length(width int) int {
+	switch at := len(b.fields); {
+	case b.flexible:
+		return max(0, b.uvarint()-1)
+	case !b.take(width):
+		return 0
+	case width == 2:
+		return max(0, int(int16(binary.BigEndian.Uint16(b.fields[at:]))))
+	default:
+		return max(0, int(int32(binary.BigEndian.Uint32(b.fields[at:]))))
+	}
+}
+
+func (b *body) array(element func()) {
+	for n := b.length(4); n > 0 && b.err == nil; n-- {
+		element()
+		b.tags()
+	}
+}
+
+func (b *body) tags() {
+	if !b.flexible {
+		return
+	}
+	for n := b.uvarint(); n > 0 && b.err == nil; n-- {
+		b.uvarint() // the tag
+		b.take(b.uvarint())
+	}
+}
+
+// A patientReader renews the deadline with each read, so that a slow link does
+// not count as a silent one.
+type patientReader struct {
+	conn    *Conn
+	timeout time.Duration
+}
+
+func (r patientReader) Read(b []byte) (int, error) {
+	// Only a closed connection refuses the deadline, and Read reports that.
+	_ = r.conn.socket.SetReadDeadline(time.Now().Add(r.timeout))
+	return r.conn.socket.Read(b)
+}
