@@ -66,10 +66,19 @@ func (a *Assignment) SetStart(p strategy.TopicPartition, s Start) error {
 	return nil
 }
 
-// A ResetFunc is told that a partition goes on at offset next, which is lower
-// than its position, because the log has become shorter. The records from next
-// on are new ones, although their offsets were delivered before.
-type ResetFunc func(ctx context.Context, p strategy.TopicPartition, next int64) error
+// A Reset says that a partition goes back to a lower offset, because its log has
+// become shorter than the position.
+type Reset struct {
+	Partition strategy.TopicPartition
+	Next      int64 // the offset at which reading resumes
+	// Diverged says that the log is known to differ from Next on, so all records
+	// to come are new. Otherwise the offset was out of range, the consumer's
+	// policy chose Next, and records that were delivered may come again.
+	Diverged bool
+}
+
+// A ResetFunc is told of a [Reset].
+type ResetFunc func(ctx context.Context, r Reset) error
 
 // OnReset registers f for the added partitions, for as long as the member owns
 // them. Code that stores offsets or skips repeated ones needs it. The host calls
@@ -99,9 +108,9 @@ func (a *Assignment) Resets() ResetFunc {
 	if len(resets) == 0 {
 		return nil
 	}
-	return func(ctx context.Context, p strategy.TopicPartition, next int64) error {
+	return func(ctx context.Context, r Reset) error {
 		for _, f := range resets {
-			if err := f(ctx, p, next); err != nil {
+			if err := f(ctx, r); err != nil {
 				return err
 			}
 		}

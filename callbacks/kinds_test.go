@@ -99,6 +99,14 @@ func joined(ctx context.Context, cfg consumer.Config, own callbacks.Callbacks, t
 	}
 }
 
+func truncated(cfg *consumer.Config, saveOffset func(context.Context, strategy.TopicPartition, int64) error) {
+	cfg.Callbacks = callbacks.Funcs{OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
+		return a.OnReset(func(ctx context.Context, r callbacks.Reset) error {
+			return saveOffset(ctx, r.Partition, r.Next)
+		})
+	}}
+}
+
 // TestKinds compares the code of docs/callbacks.md with what compiles here.
 func TestKinds(t *testing.T) {
 	doc, err := os.ReadFile(filepath.Join("..", "docs", "callbacks.md"))
@@ -126,7 +134,7 @@ func TestKinds(t *testing.T) {
 			t.Errorf("this is not in kinds_test.go:\n%s", code)
 		}
 	}
-	for _, f := range []any{stateless, batches, stateful, exactlyOnce, counted, joined} {
+	for _, f := range []any{stateless, batches, stateful, exactlyOnce, counted, joined, truncated} {
 		_ = f // is for the compiler
 	}
 }

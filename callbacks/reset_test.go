@@ -16,8 +16,8 @@ import (
 // reset returns a function that writes "NAME:PARTITION@NEXT" into the journal
 // and returns err.
 func (j *journal) reset(name string, err error) callbacks.ResetFunc {
-	return func(_ context.Context, p strategy.TopicPartition, next int64) error {
-		j.add(fmt.Sprintf("%s:%d@%d", name, p.Partition, next))
+	return func(_ context.Context, r callbacks.Reset) error {
+		j.add(fmt.Sprintf("%s:%d@%d", name, r.Partition.Partition, r.Next))
 		return err
 	}
 }
@@ -45,7 +45,7 @@ func TestResetsRunInOrderUntilOneFails(t *testing.T) {
 				}
 			}
 			a.End()
-			if err := a.Resets()(t.Context(), order(1), 7); !errors.Is(err, test.err) {
+			if err := a.Resets()(t.Context(), callbacks.Reset{Partition: order(1), Next: 7}); !errors.Is(err, test.err) {
 				t.Errorf("got error %v, want %v", err, test.err)
 			}
 			if got := j.String(); got != test.want {
@@ -105,7 +105,7 @@ func TestWrappersKeepResets(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.End()
-	if err := a.Resets()(t.Context(), order(1), 7); !errors.Is(err, io.EOF) {
+	if err := a.Resets()(t.Context(), callbacks.Reset{Partition: order(1), Next: 7}); !errors.Is(err, io.EOF) {
 		t.Errorf("got %v, want the last function's error", err)
 	}
 	if got, want := j.String(), "first:1@7 timeout:1@7 log:1@7 state:1@7 nested:1@7 last:1@7"; got != want {

@@ -113,7 +113,7 @@ func (t *topics) findAdded(ctx context.Context, parts []strategy.TopicPartition)
 	if t.driver.cfg.Start.From == callbacks.FromEarliest {
 		return nil
 	}
-	t.confirm(ctx, parts)
+	t.confirm(ctx, parts, false)
 	return t.judge(ctx, topicsOf(parts))
 }
 

@@ -103,7 +103,7 @@ func (h *host) outdate(ctx context.Context, stored map[strategy.TopicPartition]l
 	if len(deleted) == 0 {
 		return
 	}
-	h.driver.topics.confirm(ctx, slices.SortedFunc(maps.Keys(deleted), strategy.TopicPartition.Compare))
+	h.driver.topics.confirm(ctx, slices.SortedFunc(maps.Keys(deleted), strategy.TopicPartition.Compare), false)
 	for p, id := range deleted {
 		if id == (topicID{}) || id != h.driver.topics.id(p.Topic) {
 			delete(stored, p)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -16,7 +17,7 @@ import (
 const (
 	lookupBackoff = 100 * time.Millisecond
 	// A broker that reports a topic as gone or replaced is checked against this
-	// many brokers, which have opinionTime to respond.
+	// many brokers, which have opinionTime to respond, beyond the time to connect.
 	opinions    = 5
 	opinionTime = time.Second / 2
 	// soleGrace is how long a topic must stay missing to count as deleted, if no
@@ -30,6 +31,8 @@ type lookup struct {
 	conf    *sarama.Config
 	brokers *conn.Directory
 	known   func() map[string]topicID // the topics that the caller believes exist
+
+	connecting atomic.Int64 // nanoseconds that the first request took, with its dial
 
 	asking chan struct{} // held while asker is used
 	asker  *conn.Asker
@@ -110,10 +113,12 @@ func (l *lookup) askOne(ctx context.Context, names []string, keep func(name stri
 	case <-ctx.Done():
 		return sight{}, context.Cause(ctx)
 	}
+	began := time.Now()
 	s, err := conn.Ask(ctx, l.asker, l.brokers.Addrs(), metadataOf(names, keep))
 	if err != nil {
 		return s, err
 	}
+	l.connecting.CompareAndSwap(0, max(1, int64(time.Since(began))))
 	l.brokers.Replace(s.nodes)
 	if len(s.found) < len(names) {
 		l.asker.Rotate(soleGrace / 2) // another broker may know more
@@ -159,7 +164,7 @@ func (l *lookup) verify(ctx context.Context, s *sight) {
 	if s.sole = len(disputed) > 0; !s.sole || len(s.nodes) < 2 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, opinionTime)
+	ctx, cancel := context.WithTimeout(ctx, opinionTime+2*time.Duration(l.connecting.Load()))
 	defer cancel()
 	addrs := slices.Collect(maps.Values(s.nodes))[:min(opinions, len(s.nodes))] // any of them
 	answers := make(chan sight)

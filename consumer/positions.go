@@ -141,7 +141,7 @@ func (s *positions) admit(p strategy.TopicPartition, asked callbacks.Offset) (wi
 		case offset < at.floor:
 			err = fmt.Errorf("%w when offset %d was read; the group has committed %d since", ErrNotOwned, offset,
 				at.floor)
-		case offset > at.through && offset <= at.rewoundFrom:
+		case at.truncated(offset):
 			err = ErrSought
 		default:
 			o.Offset, err = at.skipGap(offset), nil
@@ -153,7 +153,16 @@ func (s *positions) admit(p strategy.TopicPartition, asked callbacks.Offset) (wi
 
 // store notes a commit that succeeded. From then on the member ignores lower ones.
 func (s *positions) store(o wire.Offset) {
-	s.with(o.TopicPartition, func(at *position) { at.stored, at.floor = o, none })
+	s.with(o.TopicPartition, func(at *position) {
+		if !at.truncated(o.Offset) { // else the response came late
+			at.stored, at.floor = o, none
+		}
+	})
+}
+
+// truncated reports whether an offset was reached only before a truncation.
+func (at *position) truncated(offset int64) bool {
+	return offset > at.through && offset <= at.rewoundFrom
 }
 
 // gap returns the last commit again, moved past a gap that was read since.

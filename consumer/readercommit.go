@@ -135,7 +135,9 @@ func (r *readerRun) commitHandled(ctx context.Context) error {
 func (r *readerRun) keepOffsets(ctx context.Context) {
 	interval := min(max(10*r.base.CommitInterval, time.Second/2), 20*time.Second)
 	for pause(ctx, interval) {
-		if err := r.inTurn(ctx, func() error { return r.recommit(ctx) }); err != nil && ctx.Err() == nil {
+		bounded, cancel := context.WithTimeout(ctx, interval+r.conf.Net.DialTimeout)
+		err := r.inTurn(bounded, func() error { return r.recommit(bounded) })
+		if cancel(); err != nil && ctx.Err() == nil {
 			r.log.Warn("renewing committed offsets failed; retrying", "error", err)
 		}
 	}
@@ -148,7 +150,7 @@ func (r *readerRun) recommit(ctx context.Context) error {
 	for i, p := range parts {
 		list[i] = p.at
 	}
-	stored, err := r.lanes.CommittedSoFar(ctx, list)
+	stored, err := r.lanes.Committed(ctx, list) // waits for open transactions
 	refused, err := refusedOf(err)
 	if err != nil {
 		return err

@@ -183,7 +183,6 @@ func (p *readerPart) read(l *life) bool {
 	}
 	checked := b.epoch == none // else a truncation may still move the beginning back
 	for rewound := false; ; {
-		p.passOver()
 		checked = checked || l.hollow.Load()
 		if checked && !l.caught.Load() && (p.handled.Load() >= b.now || l.hollow.Load() && l.last.Load() >= b.now) {
 			l.caught.Store(true)
@@ -218,18 +217,6 @@ func (p *readerPart) read(l *life) bool {
 			}
 		}
 		p.handled.Store(p.behind(batch.Next))
-	}
-}
-
-// passOver goes on behind what the log does not have any more, so that no record of it comes: where nothing waits or is in work, reading is behind
-// that.
-func (p *readerPart) passOver() {
-	reader := p.reader.Load()
-	if reader == nil {
-		return
-	}
-	if s := reader.State(); s.Bytes == 0 && s.Next > p.handled.Load() && !errors.Is(s.Err, fetch.ErrClosed) {
-		p.handled.Store(p.behind(s.Next))
 	}
 }
 
@@ -300,7 +287,7 @@ func (p *readerPart) next(l *life) (*fetch.Batch, error) {
 		case errors.Is(err, errDue):
 			p.run.bounds.wantEnd(l)
 			l.retimed = true
-		case ctx.Err() != nil:
+		case errors.Is(err, context.Cause(ctx)):
 			return nil, errPoked
 		default:
 			return nil, err

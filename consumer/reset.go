@@ -3,6 +3,7 @@ package consumer
 import (
 	"fmt"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/fetch"
 )
 
@@ -11,7 +12,7 @@ import (
 // before cannot be committed. It returns false if the worker is to end. It is
 // for the worker's goroutine.
 func (w *worker) rewound(b *fetch.Batch) bool {
-	if !w.callReset(b.Next) {
+	if !w.callReset(callbacks.Reset{Partition: w.at, Next: b.Next, Diverged: b.Diverged}) {
 		return false
 	}
 	h := w.driver.host
@@ -34,14 +35,23 @@ func (w *worker) rewound(b *fetch.Batch) bool {
 
 // callReset calls the functions of [callbacks.Assignment.OnReset]. It retries
 // them as often as a handler, and then ends Run.
-func (w *worker) callReset(next int64) bool {
+func (w *worker) callReset(r callbacks.Reset) bool {
 	if w.onReset == nil {
 		return true
 	}
+	if p := w.driver.poll; p != nil {
+		p.idle(w) // Poll must not wait for the application's code
+	}
+	// The functions may commit the lower offset.
+	h, next := w.driver.host, r.Next
+	h.mu.Lock()
+	h.turned[w.at] = true
+	h.mu.Unlock()
+	w.positions.setFloor(w.at, none)
 	w.working.Store(next)
 	defer w.working.Store(none)
 	for attempt := 1; ; attempt++ {
-		err := enterCode(func() error { return w.onReset(w.ctx, w.at, next) })
+		err := enterCode(func() error { return w.onReset(w.ctx, r) })
 		if err == nil || w.ctx.Err() != nil {
 			return err == nil
 		}

@@ -19,7 +19,7 @@ func (h *host) revoke(ctx context.Context, cb *membership.Callback) {
 	if len(suspects) == 0 || h.driver.leaving.Load() { // then nobody is asked who may not answer
 		deleted <- nil
 	} else {
-		go func() { deleted <- h.driver.topics.confirm(ctx, suspects) }()
+		go func() { deleted <- h.driver.topics.confirm(ctx, suspects, true) }()
 	}
 	drained, undrained := h.drain(ctx, cb.Partitions)
 	gone := slices.Concat(cb.Gone, <-deleted)

@@ -104,7 +104,8 @@ type saramaMark struct {
 
 // rewound takes a partition's mark back, after its log was truncated. It is
 // called on the worker's goroutine.
-func (r *saramaRun) rewound(_ context.Context, p strategy.TopicPartition, next int64) error {
+func (r *saramaRun) rewound(_ context.Context, reset callbacks.Reset) error {
+	p, next := reset.Partition, reset.Next
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	c, m := r.claims[p], r.marks[p]

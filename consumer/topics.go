@@ -220,7 +220,9 @@ func (t *topics) tellNow() {
 // confirm looks whether partitions exist, and returns those that do not, once the member has been told. Their topics may have been deleted, or
 // made anew, since the last look, and another member may have seen that: what the group takes from this one then is not for anybody else, and
 // what it gives is new. A broker that does not answer is not waited for.
-func (t *topics) confirm(ctx context.Context, parts []strategy.TopicPartition) (gone []strategy.TopicPartition) {
+func (t *topics) confirm(
+	ctx context.Context, parts []strategy.TopicPartition, revoked bool,
+) (gone []strategy.TopicPartition) {
 	ctx, cancel := context.WithTimeout(ctx, confirmTime)
 	defer cancel()
 	names := topicsOf(parts)
@@ -232,7 +234,7 @@ func (t *topics) confirm(ctx context.Context, parts []strategy.TopicPartition) (
 			t.driver.log.Debug("it is not known whether topics were deleted", "error", err)
 			return nil
 		}
-		s.sole = false // the leader has seen it too
+		s.sole = s.sole && !revoked // then the leader has seen it too
 		t.take(s, false)
 		if ask = t.doubtful(names); ask {
 			t.lookup.rotate() // so that another broker is asked, if there are several

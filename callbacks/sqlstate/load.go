@@ -60,9 +60,11 @@ func (m *Member) Assigned(ctx context.Context, a *callbacks.Assignment) error {
 }
 
 // reset lowers a stored offset after the log was truncated. Otherwise the new
-// records would count as stored already.
-func (m *Member) reset(ctx context.Context, p strategy.TopicPartition, next int64) error {
-	if !m.store.keeps(p.Topic) {
+// records would count as stored already. After any other reset, stored records
+// may come again, and a [StoredError] keeps them from counting twice.
+func (m *Member) reset(ctx context.Context, r callbacks.Reset) error {
+	p, next := r.Partition, r.Next
+	if !r.Diverged || !m.store.keeps(p.Topic) {
 		return nil
 	}
 	group, c, err := m.held(p)

@@ -49,7 +49,7 @@ func (f *resetFixture) addPart(partition int32) {
 // startReset resets partition 0, and returns once that has ended or blocks.
 func (f *resetFixture) startReset(ctx context.Context) <-chan error {
 	done := make(chan error, 1)
-	go func() { done <- f.reset(ctx, strategy.TopicPartition{Topic: "t"}, 2) }()
+	go func() { done <- f.reset(ctx, callbacks.Reset{Partition: strategy.TopicPartition{Topic: "t"}, Next: 2}) }()
 	synctest.Wait()
 	return done
 }

@@ -213,13 +213,13 @@ func (g *gathered) enter(list []strategy.TopicPartitions) {
 // flush waits until a partition's parts are committed. It runs before the
 // consumer follows a truncated log, so that their offsets are committed with
 // their own leader epoch, and the next owner detects the truncation too.
-func (g *gathered) flush(ctx context.Context, at strategy.TopicPartition, _ int64) error {
+func (g *gathered) flush(ctx context.Context, r callbacks.Reset) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.hurry++
 	defer func() { g.hurry-- }()
 	g.tell()
-	is := func(p *part) bool { return p.at == at }
+	is := func(p *part) bool { return p.at == r.Partition }
 	return g.await(ctx, func() (bool, time.Duration) {
 		return g.err != nil || !slices.ContainsFunc(g.under, is) && !slices.ContainsFunc(g.waiting, is), 0
 	})

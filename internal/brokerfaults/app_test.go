@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,7 +41,8 @@ type setup struct {
 	maxWait time.Duration   // of a fetch
 	handle  func(*consumer.Message)
 
-	noCommits bool // with CommitManual, the test commits
+	to        consumer.End // of a Reader
+	noCommits bool         // with CommitManual, the test commits
 
 	// outside receives the records of a Reader that has no part in the group.
 	outside *tally
@@ -56,7 +58,8 @@ type app struct {
 	close    func() error
 	cancel   context.CancelFunc
 	done     chan struct{}
-	err      error // of Run; read it after done
+	err      error       // of Run; read it after done
+	polled   atomic.Bool // the last Poll has returned
 
 	mu     sync.Mutex
 	events []consumer.Event
@@ -143,7 +146,7 @@ func (a *app) buildReader(cfg *consumer.Config) (run func(context.Context) error
 		own.Group = ""
 	}
 	for _, topic := range cfg.Topics {
-		own.Ranges = append(own.Ranges, consumer.Range{Topic: topic, From: cfg.Start})
+		own.Ranges = append(own.Ranges, consumer.Range{Topic: topic, From: cfg.Start, To: a.to})
 	}
 	reader, err := consumer.NewReader(own)
 	if err != nil {
@@ -170,6 +173,7 @@ func (a *app) process(ctx context.Context, m *consumer.Message) error {
 
 func (a *app) poll(ctx context.Context) error {
 	defer a.consumer.Close()
+	defer a.polled.Store(true)
 	for {
 		batches, err := a.consumer.Poll(ctx, 100)
 		if err != nil {

@@ -73,17 +73,27 @@ func TestBatchPastTheLimitEndsRun(t *testing.T) {
 	old := sarama.MaxDecompressedBatchSize
 	t.Cleanup(func() { sarama.MaxDecompressedBatchSize = old })
 	sarama.MaxDecompressedBatchSize = batchBytes / 2
-	compressed(t, func(w *world) {
-		w.CreateTopic(orders, 1)
-		small := w.Produce(at(0), 2)
-		w.Produce(at(0), sim.BatchRecords)
-		a := w.start(setup{})
-		<-a.done
-		if !errors.Is(a.err, consumer.ErrBatchTooLarge) || !strings.Contains(a.err.Error(), "orders-0") {
-			w.t.Errorf("Run returned %v, want ErrBatchTooLarge with the partition", a.err)
-		}
-		w.t.Log(a.err)
-		w.expectHandled(0, small)
-		w.expectCommitted(at(0), 2)
-	})
+	for name, s := range map[string]setup{
+		"member": {},
+		"reader": {api: viaReader},
+		"reader with a future end": {
+			api: viaReader, to: consumer.End{To: consumer.ToTimestamp, Time: time.Now().Add(time.Hour)},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			compressed(t, func(w *world) {
+				w.CreateTopic(orders, 1)
+				small := w.Produce(at(0), 2)
+				w.Produce(at(0), sim.BatchRecords)
+				w.Produce(at(0), 1)
+				a := w.start(s)
+				<-a.done
+				if !errors.Is(a.err, consumer.ErrBatchTooLarge) || !strings.Contains(a.err.Error(), "orders-0") {
+					w.t.Errorf("Run returned %v, want ErrBatchTooLarge with the partition", a.err)
+				}
+				w.expectHandled(0, small)
+				w.expectCommitted(at(0), 2)
+			})
+		})
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -130,8 +131,8 @@ func TestOnResetComesBetweenOldAndNewRecords(t *testing.T) {
 			}
 			failures := 1
 			onAssign := func(_ context.Context, a *callbacks.Assignment) error {
-				return a.OnReset(func(_ context.Context, p strategy.TopicPartition, next int64) error {
-					see("reset %s to %d", name(p), next)
+				return a.OnReset(func(_ context.Context, r callbacks.Reset) error {
+					see("%s %d %t", name(r.Partition), r.Next, r.Diverged)
 					if failures--; failures >= 0 {
 						return errors.New("the store is busy")
 					}
@@ -147,10 +148,80 @@ func TestOnResetComesBetweenOldAndNewRecords(t *testing.T) {
 			w.expectHandled(10*time.Second, w.ElectUnclean(at(0), 1, 60, 2))
 			mu.Lock()
 			defer mu.Unlock()
-			want := []string{"99", "reset orders-0 to 60", "reset orders-0 to 60", "60", "61"}
+			want := []string{"99", "orders-0 60 true", "orders-0 60 true", "60", "61"}
 			if got := seen[99:]; !slices.Equal(got, want) {
 				w.t.Errorf("got %q, want %q", got, want)
 			}
 		})
+	})
+}
+
+// onReset returns a manual-commit setup that registers f.
+func onReset(via api, f callbacks.ResetFunc) setup {
+	onAssign := func(_ context.Context, a *callbacks.Assignment) error { return a.OnReset(f) }
+	funcs := callbacks.Funcs{OnAssign: onAssign}
+	return setup{api: via, config: consumer.Config{Callbacks: funcs, Commits: consumer.CommitManual}}
+}
+
+func TestCommitInOnResetGoesBack(t *testing.T) {
+	for _, restart := range []bool{false, true} {
+		simulate(t, sim.Options{}, func(w *world) {
+			var current atomic.Pointer[app]
+			s := onReset(viaRun, func(ctx context.Context, r callbacks.Reset) error {
+				offsets := map[strategy.TopicPartition]callbacks.Offset{r.Partition: {Offset: r.Next}}
+				return current.Load().consumer.Commit(ctx, offsets)
+			})
+			current.Store(readHundred(w, s))
+			if restart {
+				current.Load().stop()
+			}
+			w.ElectUnclean(at(0), 1, 60, 0)
+			if restart {
+				current.Store(w.start(s))
+			}
+			w.expectCommitted(at(0), 60)
+		})
+	}
+}
+
+func TestResetOutOfRangeIsNoDivergence(t *testing.T) {
+	simulate(t, sim.Options{}, func(w *world) {
+		w.CreateTopic(orders, 1)
+		w.Produce(at(0), 95)
+		resets := make(chan callbacks.Reset, 1)
+		onAssign := func(_ context.Context, a *callbacks.Assignment) error {
+			return errors.Join(
+				a.SetStart(at(0), callbacks.Start{From: callbacks.FromOffset, Offset: 100}),
+				a.OnReset(func(_ context.Context, r callbacks.Reset) error { resets <- r; return nil }),
+			)
+		}
+		w.start(setup{config: consumer.Config{Callbacks: callbacks.Funcs{OnAssign: onAssign}}})
+		w.expectCommitted(at(0), 95)
+		if got, want := <-resets, (callbacks.Reset{Partition: at(0)}); got != want {
+			w.t.Errorf("got %+v, want %+v", got, want)
+		}
+	})
+}
+
+// The reset is queued behind old records, which the application polls late.
+func TestPollReturnsWhileOnResetRuns(t *testing.T) {
+	simulate(t, sim.Options{}, func(w *world) {
+		w.CreateTopic(orders, 1)
+		w.Produce(at(0), 100)
+		handle, reset := make(chan struct{}), make(chan struct{})
+		defer close(reset)
+		s := onReset(viaPoll, func(context.Context, callbacks.Reset) error { <-reset; return nil })
+		s.handle, s.noCommits = func(*consumer.Message) { <-handle }, true
+		a := w.start(s)
+		time.Sleep(10 * time.Second)
+		w.ElectUnclean(at(0), 1, 60, 10)
+		time.Sleep(10 * time.Second)
+		close(handle)
+		time.Sleep(time.Second)
+		a.cancel()
+		time.Sleep(time.Second)
+		if !a.polled.Load() {
+			w.t.Error("Poll ignores its context")
+		}
 	})
 }

@@ -14,6 +14,8 @@ type Batch struct {
 	// Rewind marks an empty batch at which the position goes back to Next,
 	// because the log has become shorter.
 	Rewind bool
+	// Diverged says that the log is known to differ from Next on.
+	Diverged bool
 
 	parts []records.Records
 	left  int

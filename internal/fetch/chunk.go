@@ -21,11 +21,11 @@ const (
 // A chunk is one partition's record batches from one response, still
 // compressed. Once it is queued, only the partition's reader uses it.
 type chunk struct {
-	raw           []byte   // whole batches with valid checksums
-	size          int64    // charged to the buffer
-	next          Position // after what has been decoded
-	highWatermark int64
-	rewind        bool // see Batch.Rewind
+	raw              []byte   // whole batches with valid checksums
+	size             int64    // charged to the buffer
+	next             Position // after what has been decoded
+	highWatermark    int64
+	rewind, diverged bool // see Batch
 
 	end    Position     // after all batches
 	epochs []epochStart // of the batches
@@ -84,7 +84,7 @@ func newChunk(a *ask, readCommitted bool) *chunk {
 // while it has allocated less than budget. An error is returned only after the
 // records before it. It needs no mutex.
 func (c *chunk) decode(budget int64) (*Batch, error) {
-	out := &Batch{HighWatermark: c.highWatermark, Rewind: c.rewind}
+	out := &Batch{HighWatermark: c.highWatermark, Rewind: c.rewind, Diverged: c.diverged}
 	for from := c.next.Offset; len(c.raw) > 0; {
 		b := records.Batch(c.raw[:records.Size(c.raw)])
 		begun := c.next.Offset > from

@@ -97,7 +97,7 @@ func (p *Partition) begin(at Position) {
 		return
 	}
 	p.first, p.next, p.checked = at, at, p.leaderEpoch
-	p.announce(false)
+	p.announce(&chunk{})
 }
 
 // timestamp returns a start as ListOffsets takes it.

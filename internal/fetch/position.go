@@ -42,12 +42,13 @@ func (p *Partition) confirm() {
 	if p.confirmed = true; p.next.Epoch == unknown {
 		p.next.Epoch = p.leaderEpoch
 	}
-	p.announce(false)
+	p.announce(&chunk{})
 }
 
 // announce tells the reader the position, after the records that are queued.
-func (p *Partition) announce(rewind bool) {
-	p.push(&chunk{next: p.next, highWatermark: p.highWatermark, rewind: rewind})
+func (p *Partition) announce(empty *chunk) {
+	empty.next, empty.highWatermark = p.next, p.highWatermark
+	p.push(empty)
 }
 
 // unchecked reports whether a leader was elected since the position was last
@@ -113,11 +114,11 @@ func (p *Partition) resume(start, end, latest Position) {
 
 // reset moves the position, which was not in the log.
 func (p *Partition) reset(to Position) {
-	rewind := to.Offset < p.next.Offset || p.recreated
+	news := &chunk{rewind: to.Offset < p.next.Offset || p.recreated, diverged: !p.outOfRange}
 	p.epochs = slices.DeleteFunc(p.epochs, func(e epochStart) bool { return e.offset >= to.Offset || p.outOfRange })
 	p.next, p.checked, p.wasReset = to, p.leaderEpoch, true
 	p.confirmed, p.outOfRange, p.recreated = false, false, false
-	p.announce(rewind)
+	p.announce(news)
 }
 
 // Covers reports whether reading this partition from a later position gives

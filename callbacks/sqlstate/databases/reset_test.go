@@ -25,6 +25,28 @@ func assignWithReset(t *testing.T, m *sqlstate.Member) callbacks.ResetFunc {
 	return reset
 }
 
+func divergedAt(next int64) callbacks.Reset {
+	return callbacks.Reset{Partition: orders(0), Next: next, Diverged: true}
+}
+
+func TestResetToEarliestAppliesNothingTwice(t *testing.T) {
+	each(t, func(t *testing.T, db *database) {
+		m := db.store(t, sqlstate.Config{}).Member()
+		reset := assignWithReset(t, m)
+		err := errors.Join(
+			m.Do(t.Context(), span(0, 0, 10), nothing),
+			reset(t.Context(), callbacks.Reset{Partition: orders(0)}),
+		)
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = m.Do(t.Context(), span(0, 0, 8), nothing)
+		if _, ok := errors.AsType[*sqlstate.StoredError](err); !ok {
+			t.Errorf("got %v, want a StoredError", err)
+		}
+	})
+}
+
 func TestResetLowersStoredOffset(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		db.results(t)
@@ -34,7 +56,7 @@ func TestResetLowersStoredOffset(t *testing.T) {
 		if err := m.Do(t.Context(), span(0, 0, 10), nothing); err != nil {
 			t.Fatal(err)
 		}
-		if err := reset(t.Context(), orders(0), 4); err != nil {
+		if err := reset(t.Context(), divergedAt(4)); err != nil {
 			t.Fatal(err)
 		}
 		if err := m.Do(t.Context(), span(0, 4, 6), func(tx *sql.Tx) error { return insert(tx, "new", 4) }); err != nil {
@@ -58,7 +80,7 @@ func TestResetSetsStartOfNextOwner(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, next := range []int64{4, 7} { // a reset never raises the stored offset
-			if err := reset(t.Context(), orders(0), next); err != nil {
+			if err := reset(t.Context(), divergedAt(next)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -78,7 +100,7 @@ func TestResetOfFencedMemberFails(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, next := range []int64{4, 12} {
-			if err := reset(t.Context(), orders(0), next); !errors.Is(err, sqlstate.ErrFenced) {
+			if err := reset(t.Context(), divergedAt(next)); !errors.Is(err, sqlstate.ErrFenced) {
 				t.Errorf("reset to %d: got %v, want ErrFenced", next, err)
 			}
 		}
