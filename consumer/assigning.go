@@ -29,7 +29,7 @@ func (h *host) assign(ctx context.Context, cb *membership.Callback, deadline tim
 	if err != nil {
 		return fmt.Errorf("consumer: asking for committed offsets: %w", err)
 	}
-	h.outdate(ctx, stored)
+	outdated := h.outdate(ctx, stored)
 	if len(stored)+len(refused) < len(cb.Partitions) {
 		if err := h.driver.topics.findAdded(ctx, cb.Partitions); err != nil {
 			return fmt.Errorf("consumer: asking for committed offsets: %w", err)
@@ -47,6 +47,12 @@ func (h *host) assign(ctx context.Context, cb *membership.Callback, deadline tim
 			h.driver.positions.begin(p, none, none)
 		}
 	}
+	// Overwrite the outdated ones, or the next owner would resume there.
+	h.driver.askCommit(outdated, h.erasOf(outdated), func(err error) {
+		if err != nil {
+			h.driver.log.Warn("resetting the offsets of a recreated topic failed", "error", err)
+		}
+	})
 	for attempt := 1; ; attempt++ {
 		a := &callbacks.Assignment{Event: h.event(cb.Generation, cb.Partitions), Added: strategy.ByTopic(cb.Partitions), Committed: committed}
 		bounded, free := h.atLeastHalf(ctx, deadline)
@@ -93,22 +99,28 @@ func (h *host) committed(ctx context.Context, parts []strategy.TopicPartition, d
 
 // outdate drops the committed offsets of partitions that were lost as deleted
 // since the last assignment: a commit for the old topic may have been stored for
-// the new one. A topic that is back with the same id was never deleted.
-func (h *host) outdate(ctx context.Context, stored map[strategy.TopicPartition]lanes.Offset) {
+// the new one. A topic that is back with the same id was never deleted. It returns
+// offset 0 for each that it drops.
+func (h *host) outdate(
+	ctx context.Context, stored map[strategy.TopicPartition]lanes.Offset,
+) map[strategy.TopicPartition]callbacks.Offset {
 	h.mu.Lock()
 	deleted := h.deleted
 	h.deleted = nil
 	h.mu.Unlock()
 	maps.DeleteFunc(deleted, func(p strategy.TopicPartition, _ topicID) bool { _, ok := stored[p]; return !ok })
 	if len(deleted) == 0 {
-		return
+		return nil
 	}
+	dropped := map[strategy.TopicPartition]callbacks.Offset{}
 	h.driver.topics.confirm(ctx, slices.SortedFunc(maps.Keys(deleted), strategy.TopicPartition.Compare), false)
 	for p, id := range deleted {
 		if id == (topicID{}) || id != h.driver.topics.id(p.Topic) {
 			delete(stored, p)
+			dropped[p] = callbacks.Offset{}
 		}
 	}
+	return dropped
 }
 
 // forgetDeleted trusts the committed offsets of lost partitions again, once

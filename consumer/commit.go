@@ -223,7 +223,7 @@ func (d *driver) commitProcessed(workers []*worker, done func()) {
 	var from []*worker
 	d.host.mu.Lock() // so that what is due and whether that may go back are of the same seek
 	for _, w := range workers {
-		if o, ok := w.due(); ok && (o.Offset != w.asked || done != nil) {
+		if o, ok := w.due(); ok && (o.Offset != w.asked || done != nil || d.host.turned[w.at]) {
 			w.asked = o.Offset
 			list = append(list, o)
 			from = append(from, w)

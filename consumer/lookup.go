@@ -30,7 +30,7 @@ const (
 type lookup struct {
 	conf    *sarama.Config
 	brokers *conn.Directory
-	known   func() map[string]topicID // the topics that the caller believes exist
+	known   func() map[string]topic // the topics that the caller believes exist
 
 	connecting atomic.Int64 // nanoseconds that the first request took, with its dial
 
@@ -38,7 +38,7 @@ type lookup struct {
 	asker  *conn.Asker
 }
 
-func newLookup(conf *sarama.Config, brokers *conn.Directory, known func() map[string]topicID) *lookup {
+func newLookup(conf *sarama.Config, brokers *conn.Directory, known func() map[string]topic) *lookup {
 	own := *conf
 	own.Version = sarama.MaxVersion // so that brokers that have IDs tell them, whatever else is to be spoken
 	return &lookup{conf: &own, brokers: brokers, known: known, asking: make(chan struct{}, 1),
@@ -147,13 +147,17 @@ func metadataOf(names []string, keep func(name string, internal bool) bool) func
 }
 
 // verify asks other brokers about known topics that s lacks, or has with another
-// id. Believing that costs the consumer its positions, and one broker's metadata
-// may be stale. So a topic stays as known while any broker has it.
+// id or, without ids, fewer partitions. Believing that costs the consumer its
+// positions, and one broker's metadata may be stale. So a topic stays as known
+// while any broker has it.
 func (l *lookup) verify(ctx context.Context, s *sight) {
 	known := l.known()
 	has := func(s *sight, name string) bool {
 		is, ok := s.found[name]
-		return ok && (is.id == known[name] || is.id == topicID{} || known[name] == topicID{})
+		if was := known[name]; is.id == (topicID{}) || was.id == (topicID{}) {
+			return ok && is.Partitions >= was.Partitions
+		}
+		return is.id == known[name].id
 	}
 	var disputed []string
 	for _, name := range sortedNames(slices.AppendSeq(slices.Clone(s.names), maps.Keys(s.found))) {
@@ -224,17 +228,15 @@ func (d *doubt) add(s *sight, interval time.Duration) (deleted bool) {
 	return d.count >= 2 && (!s.sole || time.Since(d.since) >= min(soleGrace, interval))
 }
 
-// expectedTopics returns the ids of the known topics, and a zero id for named
-// ones that were not reported as missing yet.
-func expectedTopics(known map[string]topic, named []string, missing map[string]bool) map[string]topicID {
-	ids := make(map[string]topicID, len(known))
+// expectedTopics returns the known topics, and a zero one for each named topic
+// that was not reported as missing yet.
+func expectedTopics(known map[string]topic, named []string, missing map[string]bool) map[string]topic {
+	expected := make(map[string]topic, len(known))
 	for _, name := range named {
 		if !missing[name] {
-			ids[name] = topicID{}
+			expected[name] = topic{}
 		}
 	}
-	for name, is := range known {
-		ids[name] = is.id
-	}
-	return ids
+	maps.Copy(expected, known)
+	return expected
 }

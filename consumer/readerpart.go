@@ -34,8 +34,9 @@ type readerPart struct {
 
 // A life of a partition is as long as that of its topic.
 type life struct {
-	part *readerPart
-	from callbacks.Start
+	part      *readerPart
+	from      callbacks.Start
+	recreated bool // the reader has read an earlier topic of this name
 
 	ready  chan struct{} // closed when its bounds are known
 	bounds bounds
@@ -108,6 +109,7 @@ func (p *readerPart) now() *life {
 // lapse begins a new life, of a topic that was made anew.
 func (p *readerPart) lapse() {
 	next := newLife(p, callbacks.Start{From: callbacks.FromEarliest})
+	next.recreated = true
 	p.mu.Lock()
 	was := p.life
 	p.life = next
@@ -180,6 +182,13 @@ func (p *readerPart) read(l *life) bool {
 	p.limit = &limit{offset: b.end, time: none, at: none}
 	if b.end == none && p.to.To == ToTimestamp {
 		p.limit.time = max(0, p.to.Time.UnixMilli())
+	}
+	if l.recreated && p.run.base.Commits == CommitManual && p.stored.Load() != none {
+		// A late commit for the old topic may have been stored for the new one.
+		start := map[strategy.TopicPartition]callbacks.Offset{p.at: {Offset: b.begin}}
+		if err := p.run.commit(p.reading, start); err != nil {
+			p.log.Warn("resetting the offset of a recreated topic failed", "partition", name(p.at), "error", err)
+		}
 	}
 	checked := b.epoch == none // else a truncation may still move the beginning back
 	for rewound := false; ; {
@@ -279,6 +288,9 @@ func (p *readerPart) next(l *life) (*fetch.Batch, error) {
 			if b.Rewind { // first, so that the old position is not committed without its epoch
 				p.newEra()
 				p.handled.Store(b.Next)
+				if p.run.base.Commits == CommitAuto {
+					p.stored.Store(none) // the same offset is due again, with its new epoch
+				}
 			}
 			p.positions.read(p.at, b)
 			return b, nil

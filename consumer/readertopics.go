@@ -55,8 +55,8 @@ func (t *readerTopics) begin(ctx context.Context) error {
 	return nil
 }
 
-// expected returns the topics that should exist, with their ids if known.
-func (t *readerTopics) expected() map[string]topicID {
+// expected returns the topics that should exist.
+func (t *readerTopics) expected() map[string]topic {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return expectedTopics(t.known, t.names, t.missing)

@@ -97,16 +97,18 @@ func (t *topics) begin(ctx context.Context) error {
 	return nil
 }
 
-// expected returns the topics that should exist, with their ids if known.
-func (t *topics) expected() map[string]topicID {
+// expected returns the topics that should exist.
+func (t *topics) expected() map[string]topic {
 	owned := t.driver.host.current()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	ids := expectedTopics(t.known, t.wanted.topics, t.missing)
+	expected := expectedTopics(t.known, t.wanted.topics, t.missing)
 	for _, tp := range owned {
-		ids[tp.Topic] = t.known[tp.Topic].id
+		is := expected[tp.Topic]
+		is.Partitions = max(is.Partitions, slices.Max(tp.Partitions)+1)
+		expected[tp.Topic] = is
 	}
-	return ids
+	return expected
 }
 
 // id returns a topic's id, or zero if it is unknown.

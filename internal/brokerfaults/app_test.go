@@ -41,8 +41,9 @@ type setup struct {
 	maxWait time.Duration   // of a fetch
 	handle  func(*consumer.Message)
 
-	to        consumer.End // of a Reader
-	noCommits bool         // with CommitManual, the test commits
+	to          consumer.End // of a Reader
+	waitMissing bool         // of a Reader
+	noCommits   bool         // with CommitManual, the test commits
 
 	// outside receives the records of a Reader that has no part in the group.
 	outside *tally
@@ -135,7 +136,8 @@ func (a *app) buildReader(cfg *consumer.Config) (run func(context.Context) error
 	cfg.Sarama.RackID = cfg.Rack
 	own := consumer.ReaderConfig{
 		Brokers: cfg.Brokers, Group: group, Commits: cfg.Commits, OutOfRange: cfg.OutOfRange,
-		WaitMissing: a.outside != nil, StalledAfter: cfg.StalledAfter, TopicInterval: cfg.TopicInterval,
+		WaitMissing:  a.outside != nil || a.waitMissing,
+		StalledAfter: cfg.StalledAfter, TopicInterval: cfg.TopicInterval,
 		Observer: cfg.Observer, Logger: cfg.Logger, Sarama: cfg.Sarama,
 		OnDeleted: func(p strategy.TopicPartition) {
 			removed := strategy.ByTopic([]strategy.TopicPartition{p})

@@ -42,3 +42,33 @@ func TestLateCommitSkipsNothingOfRecreatedTopic(t *testing.T) {
 		}
 	})
 }
+
+// The old topic's records are still being handled and committed when the new,
+// empty one is created.
+func TestLateCommitsDoNotOutliveTheirTopic(t *testing.T) {
+	forEach(t, allAPIs, func(t *testing.T, via api) {
+		simulate(t, sim.Options{}, func(w *world) {
+			w.CreateTopic(orders, 1)
+			w.Produce(at(0), 500)
+			recreate := sync.OnceFunc(func() {
+				w.DeleteTopic(orders)
+				w.CreateTopic(orders, 1)
+			})
+			s := setup{
+				api: via, waitMissing: true, config: consumer.Config{Commits: consumer.CommitManual},
+				handle: func(m *consumer.Message) {
+					if m.Offset == 40 {
+						recreate()
+					}
+				},
+			}
+			a := w.start(s)
+			time.Sleep(time.Minute)
+			a.stop()
+
+			ids := w.Produce(at(0), 600)
+			w.start(s)
+			w.expectHandled(time.Minute, ids)
+		})
+	})
+}

@@ -94,6 +94,20 @@ func TestSmallTruncationRepeatsNothing(t *testing.T) {
 	})
 }
 
+// The offset stays the same, but its epoch must be committed again.
+func TestTruncatedLogRegrowsToTheCommit(t *testing.T) {
+	forEach(t, allAPIs, func(t *testing.T, via api) {
+		simulate(t, sim.Options{}, func(w *world) {
+			readHundred(w, setup{api: via})
+			w.expectHandled(10*time.Second, w.ElectUnclean(at(0), 1, 60, 40))
+			time.Sleep(5 * time.Second)
+			if got, want := w.Committed(group, at(0)), (sim.Offset{Offset: 100, Epoch: 1}); got != want {
+				w.t.Errorf("the group has %+v, want %+v", got, want)
+			}
+		})
+	})
+}
+
 // The log becomes shorter than the committed offset. Commits must follow it
 // down, or a restart skips what is written in between.
 func TestCommitsFollowShorterLog(t *testing.T) {
