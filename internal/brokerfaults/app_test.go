@@ -176,7 +176,7 @@ func (a *app) process(ctx context.Context, m *consumer.Message) error {
 func (a *app) poll(ctx context.Context) error {
 	defer a.consumer.Close()
 	defer a.polled.Store(true)
-	for {
+	for ctx.Err() == nil { // Poll would return the buffered records first
 		batches, err := a.consumer.Poll(ctx, 100)
 		if err != nil {
 			return err
@@ -187,6 +187,7 @@ func (a *app) poll(ctx context.Context) error {
 			}
 		}
 	}
+	return ctx.Err()
 }
 
 func (a *app) Setup(sarama.ConsumerGroupSession) error   { return nil }
