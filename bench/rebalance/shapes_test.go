@@ -1,10 +1,11 @@
+//go:build unix
+
 package main
 
 import (
 	"bytes"
 	"io"
 	"math/rand/v2"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -17,9 +18,6 @@ import (
 
 // Every shape runs on a cluster in this process. Speed is not checked.
 func TestShapes(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("the steady state is measured on Unix only")
-	}
 	cluster := embeddedtest.Start(t, embedded.Options{})
 	m := &measuring{options: &options{quick: true, records: 2400}, report: &Report{}, progress: io.Discard}
 	if err := m.throughput(t.Context(), cluster.Addrs(), shapes[1:], 1); err != nil {

@@ -36,8 +36,9 @@ func (e *FencedError) Is(target error) bool { return target == ErrFenced }
 // A StoredError refuses records that are behind the stored offset, which the transaction's results would count twice. The transaction was rolled back.
 //
 // If Stored is Next, a commit that seemed to have failed has taken place, and there is nothing left to do; [Member.Do] notices that by itself. Otherwise the
-// partition is read again: because the application went back, for which there is [Member.Rewind], or because its offset was
-// out of range. Only where a log is known to diverge is the stored offset lowered automatically.
+// partition is read again: because the application went back, for which there is [Member.Rewind], or because
+// its offset was out of range.
+// Only where a log is known to diverge is the stored offset lowered automatically.
 type StoredError struct {
 	Partition   strategy.TopicPartition
 	First, Next int64 // of the records

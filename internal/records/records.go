@@ -16,8 +16,8 @@ type Records struct {
 	appended bool  // time is what all records have
 }
 
-// A Record is one with what only its batch knows. It may be kept, and must not be changed. It keeps the memory of all records of its
-// partition that came with it.
+// A Record may be kept, and must not be changed. It keeps alive the memory of
+// its partition's other records from the same response.
 type Record struct {
 	Key, Value []byte // nil if the record has none
 	Headers    []*sarama.RecordHeader

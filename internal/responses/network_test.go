@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"math/big"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -240,18 +239,21 @@ func TestResolveCanonicalBootstrapServers(t *testing.T) {
 	offline := net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
 		return nil, errors.New("no DNS in this test")
 	}}
-	names, err := offline.LookupAddr(t.Context(), "127.0.0.1")
-	if err != nil || strings.TrimSuffix(names[0], ".") != "localhost" {
-		t.Skipf("127.0.0.1 is not localhost in the hosts file: %v, %v", names, err)
+	want := "127.0.0.1:9092" // an address without a name stays as it is
+	if names, err := offline.LookupAddr(t.Context(), "127.0.0.1"); err == nil {
+		want = strings.TrimSuffix(names[0], ".") + ":9092"
 	}
 	s := newStage(t)
 	s.config.Brokers = []string{"127.0.0.1:9092"}
 	s.config.Sarama.Net.ResolveCanonicalBootstrapServers = true
 	s.start()
-	s.await(s.caughtUp)
-	// The brokers advertise localhost, so only a bootstrap dial can differ.
-	dials := s.dialled(always)
-	if i := slices.IndexFunc(dials, func(d dial) bool { return d.addr == s.config.Brokers[0] }); i >= 0 {
-		t.Errorf("dial %d of %d went to %s, and not to its canonical name", i+1, len(dials), dials[i].addr)
+	s.await(func() error {
+		if len(s.dialled(always)) == 0 {
+			return errors.New("nothing was dialled")
+		}
+		return nil
+	})
+	if got := s.dialled(always)[0].addr; got != want {
+		t.Errorf("the first dial went to %s, want %s", got, want)
 	}
 }
