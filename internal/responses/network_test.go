@@ -239,10 +239,11 @@ func TestResolveCanonicalBootstrapServers(t *testing.T) {
 	offline := net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
 		return nil, errors.New("no DNS in this test")
 	}}
-	want := "127.0.0.1:9092" // an address without a name stays as it is
-	if names, err := offline.LookupAddr(t.Context(), "127.0.0.1"); err == nil {
-		want = strings.TrimSuffix(names[0], ".") + ":9092"
+	names, err := offline.LookupAddr(t.Context(), "127.0.0.1")
+	if err != nil {
+		t.Fatal(err)
 	}
+	want := strings.TrimSuffix(names[0], ".") + ":9092"
 	s := newStage(t)
 	s.config.Brokers = []string{"127.0.0.1:9092"}
 	s.config.Sarama.Net.ResolveCanonicalBootstrapServers = true
