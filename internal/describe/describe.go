@@ -20,6 +20,12 @@ type Group struct {
 	// Rebalancing says that the group was, so that what the text says of members is not what will be.
 	Rebalancing bool
 	Topics      []Topic // by name
+	// Protocol is the assignment strategy as the text names it, such as
+	// "range" or "uniform". It is empty if the text does not show it.
+	Protocol string
+	// BrokerAssigned is true if the text shows that the group uses the
+	// consumer protocol of KIP-848.
+	BrokerAssigned bool
 }
 
 // A Member is one line of a table of members, or what the table of offsets says about one.

@@ -39,7 +39,8 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Subject, error
 		}
 	}
 	o.say(fmt.Sprintf("%s: group %s: %s; assumed: %s, and no topic has more partitions than shown%s", o.IO.Name, output.Clean(g.Name), size, assumed, loads))
-	return []Subject{{Scenario: simulation.Scenario{Group: group}}}, nil
+	origin := &Origin{Protocol: g.Protocol, BrokerAssigned: g.BrokerAssigned}
+	return []Subject{{Scenario: simulation.Scenario{Group: group}, Origin: origin}}, nil
 }
 
 // choose returns the group that --group names, or the only one.

@@ -33,6 +33,13 @@ type Subject struct {
 	Recorded  *simulation.Result // what really happened in it, nil where that is not known
 	Past      *replay.Past       // what a trace tells, nil if it comes from elsewhere. Its scenario is Scenario before flags add events
 	Anonymous []byte             // the trace without its names, if that was asked for
+	Origin    *Origin            // nil unless the group is live or imported
+}
+
+// An Origin says how a live or imported group is assigned today.
+type Origin struct {
+	Protocol       string // the strategy's name in Kafka; empty if unknown
+	BrokerAssigned bool   // the group uses the consumer protocol of KIP-848
 }
 
 // Load returns what the command line names, at least one, with the events of its flags. What people have to know about it, such as what
