@@ -69,7 +69,11 @@ func (s *suite) waits(t *testing.T, group, state string, settle func()) {
 		go func() { results <- result{args, s.run(t, args...)} }()
 	}
 	began := time.Now()
-	s.fails(t, fmt.Sprintf("group %q is rebalancing (%s) and has not come to rest within 1s", group, state), "group", "describe", group, "-o", "json", "--wait", "1s")
+	a := s.run(t, "group", "describe", group, "-o", "json", "--wait", "1s")
+	want := fmt.Sprintf("group %q is rebalancing (%s) and has not come to rest within 1s", group, state)
+	if d := decoded[described](t, a.out); a.code != exitError || !strings.Contains(a.errs, want) || len(d.Members) != 2 {
+		t.Errorf("%+v\nwanted %q and two members", a, want)
+	}
 	if took := time.Since(began); took < time.Second || took > 20*time.Second {
 		t.Errorf("--wait 1s took %v", took)
 	}

@@ -86,6 +86,7 @@ type simulated struct {
 
 type simulatedResult struct {
 	Strategy string
+	Own      struct{ Reproduces, Approximate bool } `json:"own_strategy"`
 	Steps    []struct {
 		Event      string
 		Assignment map[string]map[string][]int32

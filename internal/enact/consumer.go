@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/brokerassign"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -78,6 +79,9 @@ func newServer(cfg Config, topics []strategy.Topic, a strategy.Assignor) *server
 
 // serverAssignor is the one of the two that brokers have that an assignor of members comes closest to.
 func serverAssignor(a strategy.Assignor) strategy.Assignor {
+	if a != nil && a.Name() == (brokerassign.Uniform{}).Name() {
+		return brokerassign.Uniform{}
+	}
 	if a != nil && strings.TrimPrefix(a.Name(), "cooperative-") == (rangeassign.Assignor{Even: true}).Name() {
 		return rangeassign.Assignor{Even: true}
 	}

@@ -3,6 +3,7 @@ package live
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -31,56 +32,62 @@ func describeGroup(name string) connect.Access {
 	return connect.Access{Operation: "Describe", Resource: connect.Group, Name: name}
 }
 
-// describe asks the coordinator about a group: members and what they have, without offsets. It returns nil if the group does not exist.
+// describe asks a coordinator for the members of its groups and what they have.
+// The result for a group that does not exist has neither a group nor an error.
 // Coordinators that are not ready give one of the errors of [notReady].
-func (s *session) describe(name string) (*Group, error) {
-	g := &Group{Name: name, Epoch: strategy.NoGeneration, Coordinator: s.coordinator}
-	known := false
+func (s *session) describe(coordinator Broker, names []string) []Result {
+	results, open := make([]Result, len(names)), map[string]*Result{}
+	for i, name := range names {
+		results[i].Name, open[name] = name, &results[i]
+	}
+	var err error
 	if s.version().IsAtLeast(sarama.V3_7_0_0) {
-		found, err := s.describeConsumer(g)
-		if err != nil {
-			return nil, err
-		}
-		known = found
+		err = s.describeConsumer(coordinator, open)
 	}
-	if !known {
-		found, err := s.describeClassic(g)
-		if err != nil || !found {
-			return nil, err
-		}
+	if err == nil && len(open) > 0 {
+		err = s.describeClassic(coordinator, open)
 	}
-	return g, nil
+	for _, r := range open {
+		r.Err = err
+	}
+	return results
 }
 
-// describeConsumer asks for a group of the consumer protocol; false if it is none.
-func (s *session) describeConsumer(g *Group) (bool, error) {
+// describeConsumer fills in the groups of the consumer protocol, and removes
+// them from open.
+func (s *session) describeConsumer(coordinator Broker, open map[string]*Result) error {
 	req := sarama.NewConsumerGroupDescribeRequest(s.version())
-	req.GroupIDs = []string{g.Name}
-	resp, err := ask(s, s.broker(s.coordinator.ID), func(b *sarama.Broker) (*sarama.ConsumerGroupDescribeResponse, error) {
+	req.GroupIDs = slices.Sorted(maps.Keys(open))
+	resp, err := ask(s, s.broker(coordinator.ID), func(b *sarama.Broker) (*sarama.ConsumerGroupDescribeResponse, error) {
 		return b.ConsumerGroupDescribe(req)
 	})
 	if errors.Is(err, sarama.ErrUnsupportedVersion) {
-		return false, nil
+		return nil
 	}
 	if err != nil {
-		return false, err
+		return err
 	}
-	if len(resp.Groups) == 0 {
-		return false, nil
+	for i := range resp.Groups {
+		d := &resp.Groups[i]
+		r := open[d.GroupID]
+		if r == nil || d.ErrorCode == sarama.ErrUnsupportedVersion || d.ErrorCode == sarama.ErrGroupIDNotFound {
+			continue
+		}
+		if delete(open, r.Name); d.ErrorCode != sarama.ErrNoError {
+			r.Err = d.ErrorCode
+			continue
+		}
+		g := &Group{
+			Name: r.Name, Coordinator: coordinator, Type: Consumer, ProtocolType: "consumer",
+			State: d.GroupState, Protocol: d.AssignorName, Epoch: d.AssignmentEpoch,
+		}
+		for i := range d.Members {
+			g.Members = append(g.Members, consumerMember(&d.Members[i]))
+		}
+		slices.SortFunc(g.Members, compareMembers)
+		r.Group = g
 	}
-	d := &resp.Groups[0]
-	switch {
-	case errors.Is(d.ErrorCode, sarama.ErrUnsupportedVersion), errors.Is(d.ErrorCode, sarama.ErrGroupIDNotFound):
-		return false, nil
-	case d.ErrorCode != sarama.ErrNoError:
-		return false, d.ErrorCode
-	}
-	g.Type, g.ProtocolType, g.State, g.Protocol, g.Epoch = Consumer, "consumer", d.GroupState, d.AssignorName, d.AssignmentEpoch
-	for i := range d.Members {
-		g.Members = append(g.Members, consumerMember(&d.Members[i]))
-	}
-	slices.SortFunc(g.Members, compareMembers)
-	return true, nil
+	return nil
 }
 
 func consumerMember(d *sarama.ConsumerGroupMemberDescription) Member {
@@ -97,26 +104,35 @@ func consumerMember(d *sarama.ConsumerGroupMemberDescription) Member {
 	return m
 }
 
-// describeClassic asks for a group of the classic protocol; false if it does not exist.
-func (s *session) describeClassic(g *Group) (bool, error) {
-	req := s.describeRequest(g.Name)
-	resp, err := ask(s, s.broker(s.coordinator.ID), func(b *sarama.Broker) (*sarama.DescribeGroupsResponse, error) {
+// describeClassic fills in the groups of the classic protocol, and removes them
+// from open.
+func (s *session) describeClassic(coordinator Broker, open map[string]*Result) error {
+	req := s.describeRequest(slices.Sorted(maps.Keys(open))...)
+	resp, err := ask(s, s.broker(coordinator.ID), func(b *sarama.Broker) (*sarama.DescribeGroupsResponse, error) {
 		return b.DescribeGroups(req)
 	})
 	if err != nil {
-		return false, err
+		return err
 	}
-	if len(resp.Groups) == 0 {
-		return false, nil
+	for _, d := range resp.Groups {
+		r := open[d.GroupId]
+		if r == nil || d.Err == sarama.ErrGroupIDNotFound || d.Err == sarama.ErrNoError && d.State == stateDead {
+			continue
+		}
+		if delete(open, r.Name); d.Err != sarama.ErrNoError {
+			r.Err = d.Err
+			continue
+		}
+		r.Group = classicGroup(coordinator, d)
 	}
-	d := resp.Groups[0]
-	switch {
-	case errors.Is(d.Err, sarama.ErrGroupIDNotFound), d.Err == sarama.ErrNoError && d.State == stateDead:
-		return false, nil
-	case d.Err != sarama.ErrNoError:
-		return false, d.Err
+	return nil
+}
+
+func classicGroup(coordinator Broker, d *sarama.GroupDescription) *Group {
+	g := &Group{
+		Name: d.GroupId, Coordinator: coordinator, Type: Classic, ProtocolType: d.ProtocolType,
+		State: d.State, Protocol: d.Protocol, Epoch: strategy.NoGeneration,
 	}
-	g.Type, g.ProtocolType, g.State, g.Protocol = Classic, d.ProtocolType, d.State, d.Protocol
 	switch {
 	case g.ProtocolType != "" && g.ProtocolType != "consumer": // the bytes of other members mean something else
 	case moving(d.State): // there are none
@@ -127,7 +143,7 @@ func (s *session) describeClassic(g *Group) (bool, error) {
 	default:
 		g.classicMembers(d)
 	}
-	return true, nil
+	return g
 }
 
 func (s *session) describeRequest(names ...string) *sarama.DescribeGroupsRequest {

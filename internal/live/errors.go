@@ -76,7 +76,8 @@ func quoteOdd(name string) string {
 	return name
 }
 
-func rebalancing(name, state string, waited time.Duration) error {
+// Rebalancing is the error for a group that was still rebalancing after a wait.
+func Rebalancing(name, state string, waited time.Duration) error {
 	text := "is rebalancing (" + state + ")"
 	if waited > 0 {
 		text += fmt.Sprintf(" and has not come to rest within %s", waited)

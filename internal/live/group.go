@@ -35,6 +35,8 @@ type Group struct {
 	Topics      []Topic  // that members read or have, and those with committed offsets; by name
 	// Remarks says what was odd or could not be read, a sentence each: members' metadata first, then topics.
 	Remarks []string
+
+	committed offsets // until Topics has them
 }
 
 // A Member is one of a group.

@@ -57,6 +57,17 @@ type listing struct {
 	resp   *sarama.ListGroupsResponse
 }
 
+// otherKind says what a listed group is, or returns "" for a group of consumers.
+func (l listing) otherKind(name string) string {
+	if kind := cmp.Or(l.resp.GroupsData[name].GroupType, Classic); kind != Classic && kind != Consumer {
+		return kind
+	}
+	if protocolType := l.resp.Groups[name]; protocolType != "consumer" {
+		return protocolType
+	}
+	return ""
+}
+
 // listed asks all brokers for their groups.
 func (s *session) listed() ([]listing, error) {
 	needs := connect.Access{Operation: "Describe", Resource: connect.Cluster}

@@ -18,24 +18,49 @@ import (
 // offsets has those that are committed, by topic and partition.
 type offsets map[string]map[int32]int64
 
-// committed asks the coordinator for all committed offsets of a group. Those of topics that may not be described it leaves out.
-func (s *session) committed(g *Group) (offsets, error) {
-	req := sarama.NewOffsetFetchRequest(s.version(), g.Name, nil)
-	resp, err := ask(s, s.broker(s.coordinator.ID), func(b *sarama.Broker) (*sarama.OffsetFetchResponse, error) { return b.FetchOffset(req) })
-	if err == nil && resp.Err != sarama.ErrNoError {
-		err = resp.Err
+// committed asks a coordinator for all committed offsets of its groups. It
+// leaves out those of topics that may not be described. A failure becomes the
+// error of the group's result.
+func (s *session) committed(coordinator Broker, groups []*Result) {
+	// Brokers before Kafka 3.0 take one group per request. The first response tells.
+	for n := 1; len(groups) > 0; {
+		batch := groups[:n]
+		groups = groups[n:]
+		req := sarama.NewOffsetFetchRequest(s.version(), batch[0].Name, nil)
+		for _, r := range batch[1:] {
+			req.Groups = append(req.Groups, sarama.OffsetFetchRequestGroup{GroupId: r.Name})
+		}
+		resp, err := ask(s, s.broker(coordinator.ID), func(b *sarama.Broker) (*sarama.OffsetFetchResponse, error) {
+			return b.FetchOffset(req)
+		})
+		if err != nil {
+			for _, r := range slices.Concat(batch, groups) {
+				r.Err = s.explain(err, describeGroup(r.Name))
+			}
+			return
+		}
+		for _, r := range batch {
+			fetched := &sarama.OffsetFetchResponseGroup{Blocks: resp.Blocks, Err: resp.Err}
+			if resp.Version >= 8 {
+				fetched, n = cmp.Or(resp.GetGroup(r.Name), fetched), len(groups)
+			}
+			r.Err = s.explain(r.Group.takeOffsets(fetched), describeGroup(r.Name))
+		}
 	}
+}
+
+func (g *Group) takeOffsets(fetched *sarama.OffsetFetchResponseGroup) error {
 	switch {
-	case err == nil:
-	case errors.Is(err, sarama.ErrGroupIDNotFound): // nothing was ever committed, or the group is gone by now
-	case notReady(err): // it moved just now
+	case fetched.Err == sarama.ErrNoError:
+	case fetched.Err == sarama.ErrGroupIDNotFound: // nothing was ever committed, or the group is gone by now
+	case notReady(fetched.Err): // it moved just now
 		g.Remarks = append(g.Remarks, "committed offsets are not known: the coordinator has moved")
-		return nil, nil
+		return nil
 	default:
-		return nil, s.explain(err, describeGroup(g.Name))
+		return fetched.Err
 	}
-	out := offsets{}
-	for topic, blocks := range resp.Blocks {
+	g.committed = offsets{}
+	for topic, blocks := range fetched.Blocks {
 		list := make(map[int32]int64, len(blocks))
 		for p, b := range blocks {
 			if b.Err == sarama.ErrNoError && b.Offset >= 0 && p >= 0 && p < maxPartition {
@@ -43,25 +68,30 @@ func (s *session) committed(g *Group) (offsets, error) {
 			}
 		}
 		if len(list) > 0 {
-			out[topic] = list
+			g.committed[topic] = list
 		}
 	}
-	return out, nil
+	return nil
 }
 
-// ends asks the leaders where the logs end. Partitions whose leader has just moved are asked for again; what is then still not known
-// is remarked.
-func (s *session) ends(g *Group, described map[string]*sarama.TopicMetadata) error {
+// ends asks the leaders where the logs of the groups' topics end, each log once.
+// Partitions whose leader has just moved are asked for again; what is then still
+// not known is remarked.
+func (s *session) ends(groups []*Group, described map[string]*sarama.TopicMetadata) error {
 	var wanted []strategy.TopicPartition
-	for i := range g.Topics {
-		t := &g.Topics[i]
-		if meta := described[t.Name]; meta != nil && !t.Gone && !t.Denied {
-			for p := range meta.Partitions {
-				wanted = append(wanted, strategy.TopicPartition{Topic: t.Name, Partition: int32(p)})
+	seen := map[string]bool{}
+	for _, g := range groups {
+		for i := range g.Topics {
+			t := &g.Topics[i]
+			if meta := described[t.Name]; meta != nil && !t.Gone && !t.Denied && !seen[t.Name] {
+				seen[t.Name] = true
+				for p := range meta.Partitions {
+					wanted = append(wanted, strategy.TopicPartition{Topic: t.Name, Partition: int32(p)})
+				}
 			}
 		}
 	}
-	e := &ends{session: s, group: g}
+	e := &ends{session: s, found: map[strategy.TopicPartition]int64{}, failed: map[strategy.TopicPartition]string{}}
 	e.ask(wanted, described)
 	if retry := e.moved; len(retry) > 0 && s.ctx.Err() == nil {
 		meta, err := s.metadata(names(retry))
@@ -74,11 +104,9 @@ func (s *session) ends(g *Group, described map[string]*sarama.TopicMetadata) err
 		e.moved = nil
 		e.ask(retry, described)
 	}
-	if len(e.moved) > 0 {
-		e.fail(sarama.ErrLeaderNotAvailable, len(e.moved))
-	}
-	for _, reason := range slices.Sorted(maps.Keys(e.failed)) {
-		g.Remarks = append(g.Remarks, fmt.Sprintf("the log ends of %d partitions are not known: %s", e.failed[reason], reason))
+	e.fail(sarama.ErrLeaderNotAvailable, e.moved...)
+	for _, g := range groups {
+		e.enter(g)
 	}
 	return s.ctx.Err()
 }
@@ -86,18 +114,17 @@ func (s *session) ends(g *Group, described map[string]*sarama.TopicMetadata) err
 // ends collects what several leaders answer.
 type ends struct {
 	session *session
-	group   *Group
 
 	mu     sync.Mutex
 	moved  []strategy.TopicPartition // with another leader than the one asked
-	failed map[string]int            // how many partitions, by the reason
+	found  map[strategy.TopicPartition]int64
+	failed map[strategy.TopicPartition]string // the reason
 }
 
-func (e *ends) fail(err error, partitions int) {
-	if e.failed == nil {
-		e.failed = map[string]int{}
+func (e *ends) fail(err error, partitions ...strategy.TopicPartition) {
+	for _, p := range partitions {
+		e.failed[p] = err.Error()
 	}
-	e.failed[err.Error()] += partitions
 }
 
 // ask asks all leaders at the same time.
@@ -143,30 +170,39 @@ func (e *ends) askLeader(leader int32, list []strategy.TopicPartition) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err != nil {
-		e.fail(e.session.explain(err), len(list))
+		e.fail(e.session.explain(err), list...)
 		return
 	}
 	for i, tp := range list {
 		switch a := answers[i]; {
 		case errors.Is(a.Err, sarama.ErrIncompleteResponse):
-			e.fail(errors.New("the leader does not mention them"), 1)
+			e.fail(errors.New("the leader does not mention them"), tp)
 		case a.Err == nil:
-			e.set(tp, a.Offset)
+			e.found[tp] = a.Offset
 		case listoffsets.Elsewhere(a.Err):
 			e.moved = append(e.moved, tp)
 		default:
-			e.fail(e.session.explain(a.Err, connect.Access{Operation: "Describe", Resource: connect.Topic, Name: tp.Topic}), 1)
+			e.fail(e.session.explain(a.Err, connect.Access{Operation: "Describe", Resource: connect.Topic, Name: tp.Topic}), tp)
 		}
 	}
 }
 
-func (e *ends) set(tp strategy.TopicPartition, end int64) {
-	k, ok := slices.BinarySearchFunc(e.group.Topics, tp.Topic, func(t Topic, name string) int { return cmp.Compare(t.Name, name) })
-	if !ok || int(tp.Partition) >= len(e.group.Topics[k].End) {
-		return
+// enter copies the ends of a group's topics into it.
+func (e *ends) enter(g *Group) {
+	failed := map[string]int{}
+	for i := range g.Topics {
+		t := &g.Topics[i]
+		for p := range t.End {
+			tp := strategy.TopicPartition{Topic: t.Name, Partition: int32(p)}
+			if end, ok := e.found[tp]; ok && end >= 0 {
+				t.End[p] = end
+			} else if reason, ok := e.failed[tp]; ok {
+				failed[reason]++
+			}
+		}
 	}
-	if end >= 0 {
-		e.group.Topics[k].End[tp.Partition] = end
+	for _, reason := range slices.Sorted(maps.Keys(failed)) {
+		g.Remarks = append(g.Remarks, fmt.Sprintf("the log ends of %d partitions are not known: %s", failed[reason], reason))
 	}
 }
 

@@ -20,6 +20,9 @@ type Options struct {
 	// Moving has a group that rebalances still, when that time is over, read as it is, instead of a [*GroupError]: its members are there. What they
 	// have and subscribe to is not known then, if it is a classic one.
 	Moving bool
+	// Meanwhile, if not nil, is called once with a group whose rebalance has
+	// lasted a second and is still waited for.
+	Meanwhile func(*Group) error
 }
 
 const defaultWait = 30 * time.Second
@@ -39,22 +42,28 @@ const (
 func Read(ctx context.Context, client *connect.Client, name string, o Options) (*Group, error) {
 	defer context.AfterFunc(ctx, client.Cut)()
 	s := &session{ctx: ctx, client: client}
-	g, err := s.atRest(name, cmp.Or(o.Wait, defaultWait), o.Moving)
+	g, err := s.atRest(name, o)
 	if err != nil {
 		return nil, err
 	}
-	committed, err := s.committed(g)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.topics(g, committed); err != nil {
+	if err := s.complete(g); err != nil {
 		return nil, err
 	}
 	return g, nil
 }
 
+// complete adds topics and offsets to a group that was described.
+func (s *session) complete(g *Group) error {
+	r := &Result{Name: g.Name, Group: g}
+	if s.committed(s.coordinator, []*Result{r}); r.Err != nil {
+		return r.Err
+	}
+	return s.topics([]*Group{g})
+}
+
 // atRest describes a group once it does not rebalance; or if that takes too long and it may be moving, as it is.
-func (s *session) atRest(name string, wait time.Duration, movingToo bool) (*Group, error) {
+func (s *session) atRest(name string, o Options) (*Group, error) {
+	wait := cmp.Or(o.Wait, defaultWait)
 	until := time.Now().Add(wait)
 	refresh := true
 	for pause := firstPause; ; pause = min(2*pause, lastPause) {
@@ -64,7 +73,8 @@ func (s *session) atRest(name string, wait time.Duration, movingToo bool) (*Grou
 			err = s.findCoordinator(name)
 		}
 		if err == nil {
-			g, err = s.describe(name)
+			r := s.describe(s.coordinator, []string{name})[0]
+			g, err = r.Group, r.Err
 		}
 		refresh = err != nil
 		state := "its coordinator is not ready"
@@ -85,13 +95,22 @@ func (s *session) atRest(name string, wait time.Duration, movingToo bool) (*Grou
 		}
 		rest := time.Until(until)
 		if rest <= 0 {
-			if movingToo && g != nil {
+			if o.Moving && g != nil {
 				return g, nil
 			}
 			if err != nil {
 				return nil, s.explain(err, describeGroup(name))
 			}
-			return nil, rebalancing(name, state, max(0, wait))
+			return nil, Rebalancing(name, state, max(0, wait))
+		}
+		if o.Meanwhile != nil && g != nil && wait-rest >= time.Second {
+			if err = s.complete(g); err == nil {
+				err = o.Meanwhile(g)
+			}
+			if err != nil {
+				return nil, err
+			}
+			o.Meanwhile = nil
 		}
 		if err := s.sleep(min(pause, rest)); err != nil {
 			return nil, err
@@ -130,15 +149,13 @@ func (s *session) missing(name string) error {
 	}
 	var others []string
 	for _, b := range brokers {
-		for group, protocolType := range b.resp.Groups {
-			switch kind := cmp.Or(b.resp.GroupsData[group].GroupType, Classic); {
+		for group := range b.resp.Groups {
+			switch kind := b.otherKind(group); {
 			case group != name:
-			case kind != Classic && kind != Consumer:
+			case kind != "":
 				return notConsumers(name, kind)
-			case protocolType == "" || protocolType == "consumer":
-				return nil
 			default:
-				return notConsumers(name, protocolType)
+				return nil
 			}
 			others = append(others, group)
 		}

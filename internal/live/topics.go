@@ -13,24 +13,24 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// topics fills in what the group reads: patterns, partitions, racks, owners, offsets.
-func (s *session) topics(g *Group, committed offsets) error {
+// topics fills in what groups read: patterns, partitions, racks, owners, offsets.
+func (s *session) topics(groups []*Group) error {
+	var wanted []string
+	all := false
+	for _, g := range groups {
+		wanted = append(wanted, g.topicNames()...)
+		all = all || slices.ContainsFunc(g.Members, func(m Member) bool { return m.Pattern != "" })
+	}
 	meta := &sarama.MetadataResponse{}
-	all := slices.ContainsFunc(g.Members, func(m Member) bool { return m.Pattern != "" })
-	if wanted := g.topicNames(committed); all || len(wanted) > 0 {
+	slices.Sort(wanted)
+	named := slices.Compact(wanted)
+	if wanted = named; all || len(wanted) > 0 {
 		if all {
 			wanted = nil
 		}
 		var err error
 		if meta, err = s.metadata(wanted); err != nil {
 			return err
-		}
-	}
-	g.matchPatterns(meta)
-	subscribed := map[string]bool{}
-	for i := range g.Members {
-		for _, topic := range g.Members[i].Topics {
-			subscribed[topic] = true
 		}
 	}
 	racks := map[int32]string{}
@@ -41,17 +41,41 @@ func (s *session) topics(g *Group, committed offsets) error {
 	for _, t := range meta.Topics {
 		described[t.Name] = t
 	}
-	for _, name := range g.topicNames(committed) {
+	// A list of all topics omits those that may not be described. Only a request by name tells them from deleted ones.
+	if omitted := slices.DeleteFunc(named, func(name string) bool { return described[name] != nil }); all && len(omitted) > 0 {
+		more, err := s.metadata(omitted)
+		if err != nil {
+			return err
+		}
+		for _, t := range more.Topics {
+			described[t.Name] = t
+		}
+	}
+	for _, g := range groups {
+		g.matchPatterns(meta)
+		g.fillTopics(described, racks)
+	}
+	return s.ends(groups, described)
+}
+
+func (g *Group) fillTopics(described map[string]*sarama.TopicMetadata, racks map[int32]string) {
+	subscribed := map[string]bool{}
+	for i := range g.Members {
+		for _, topic := range g.Members[i].Topics {
+			subscribed[topic] = true
+		}
+	}
+	for _, name := range g.topicNames() {
 		t := Topic{Name: name, Subscribed: subscribed[name]}
 		n := g.describeTopic(&t, described[name], racks)
 		if t.Gone && !t.Subscribed && n == 0 {
 			continue // offsets outlive a topic for a while
 		}
-		t.fill(n, committed[name])
+		t.fill(n, g.committed[name])
 		g.Topics = append(g.Topics, t)
 	}
+	g.committed = nil
 	g.owners()
-	return s.ends(g, described)
 }
 
 // metadata asks for topics, for all if none is named.
@@ -62,9 +86,9 @@ func (s *session) metadata(topics []string) (*sarama.MetadataResponse, error) {
 }
 
 // topicNames lists the topics that members subscribe to or have, and those with committed offsets.
-func (g *Group) topicNames(committed offsets) []string {
+func (g *Group) topicNames() []string {
 	set := map[string]bool{}
-	for name := range committed {
+	for name := range g.committed {
 		set[name] = true
 	}
 	for i := range g.Members {

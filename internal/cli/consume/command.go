@@ -56,7 +56,7 @@ const (
 func NewCommand(io *iostreams.Streams) *cobra.Command {
 	o := &options{io: io}
 	cmd := &cobra.Command{
-		Use:   "consume",
+		Use:   "consume [GROUP]",
 		Short: "Join a group, or read chosen partitions, and show what comes",
 		Long: `Join a consumer group as one of its members, with any strategy, and print the
 partitions that are assigned, revoked and lost, and the records. An interrupt
@@ -86,7 +86,7 @@ was.`,
   assignctl consume --brokers embedded --partition orders:3 --from 5 --to 8
   assignctl consume --brokers localhost:9092 --partition orders:0-3,7 \
     --from 2026-01-31T12:00:00Z --to 10m -o json`,
-		Args: cobra.NoArgs,
+		Args: fault.GroupArgument,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := o.checkReplay(cmd.Flags().Changed); err != nil {
 				return err

@@ -92,7 +92,7 @@ func (s *session) config(client *connect.Client) (*consumer.Config, error) {
 	}
 	for _, spec := range o.strategies {
 		spec = strings.TrimSpace(spec)
-		a, err := strategies.Parse(spec)
+		a, err := strategies.ParseForMember(spec)
 		if err != nil {
 			return nil, err
 		}

@@ -56,14 +56,15 @@ func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) erro
 		runF = run
 	}
 	cmd := &cobra.Command{
-		Use:   "coordinator",
+		Use:   "coordinator GROUP...",
 		Short: "Show which broker coordinates a group, why, and what it stores",
 		Long:  long,
 		Example: `  assignctl coordinator --group billing --group audit
   assignctl coordinator --group billing --group audit --partitions 50,100
   assignctl coordinator --group billing --brokers embedded -o json`,
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			o.groups = append(o.groups, args...)
 			if err := o.check(); err != nil {
 				return err
 			}

@@ -149,7 +149,7 @@ func (o *options) check(hasDuration bool) error {
 		o.duration = unwatched
 	}
 	for _, spec := range o.strategies {
-		a, err := strategies.Parse(spec)
+		a, err := strategies.ParseForMember(spec)
 		if err != nil {
 			return err
 		}

@@ -41,7 +41,7 @@ type member struct {
 
 // start has a member join. What ends it by itself is told to fail.
 func (g *group) start(c *embedded.Cluster, name string, fail func(error)) error {
-	a, err := strategies.Parse(g.spec)
+	a, err := strategies.ParseForMember(g.spec)
 	if err != nil {
 		return err
 	}

@@ -62,7 +62,7 @@ const example = `  assignctl explain --topics orders=12 --members 3 --join 1 \
 func NewCommand(io *iostreams.Streams) *cobra.Command {
 	opts := &options{Options: subject.Options{IO: io}}
 	cmd := &cobra.Command{
-		Use:     "explain --topic TOPIC --partition N [SCENARIO.yaml|CASES.jsonl|-]",
+		Use:     "explain --topic TOPIC --partition N [GROUP|SCENARIO.yaml|CASES.jsonl|-]",
 		Short:   "Tell why a partition is with a member, and not with another",
 		Long:    long,
 		Example: example,

@@ -1,7 +1,9 @@
 package group
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -35,8 +37,9 @@ to their topic; of a group without members, that is all of them. Loads are
 numbers of partitions over capacity. "-" stands for what is not known: nothing
 is committed, or it may not be asked for.
 
-A group in the middle of a rebalance is waited for. Members whose metadata
-cannot be understood are said to be set aside: a leader would give them nothing.
+During a rebalance, the members are shown while the command waits for its end.
+If it lasts longer than --wait, the exit code is 1. Members whose metadata cannot
+be understood are said to be set aside: a leader would give them nothing.
 
 It takes Describe on the group and on its topics.`
 
@@ -54,20 +57,16 @@ func newDescribe(io *iostreams.Streams, runF func(context.Context, *describeOpti
   assignctl group describe billing --brokers embedded -o json`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch {
-			case len(args) == 2 && cmd.Flags().Changed("watch") && isDuration(args[1]):
-				return fault.Usage("a time goes to --watch with an equals sign: --watch=%s", args[1])
-			case len(args) == 0:
+			case len(args) > 0 && len(args) < 3 && cmd.Flags().Changed("watch") && isDuration(args[len(args)-1]) &&
+				(len(args) == 2 || opts.group != ""):
+				return fault.Usage("a time goes to --watch with an equals sign: --watch=%s", args[len(args)-1])
+			case len(args) == 0 && opts.group == "":
 				return fault.Usage("the name of a group is missing; group list has them")
-			case len(args) > 1:
-				return fault.Usage("one group at a time: %q is one too many", args[1])
-			case args[0] == "":
-				return fault.Usage("the name of the group is empty")
 			}
-			return nil
+			return fault.GroupArgument(cmd, args)
 		},
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			opts.group = args[0]
 			switch {
 			case opts.assertOwned && cmd.Flags().Changed("watch"):
 				return fault.Usage("--watch and --assert-owned contradict each other: one goes on, the other ends with an answer")
@@ -81,6 +80,7 @@ func newDescribe(io *iostreams.Streams, runF func(context.Context, *describeOpti
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
+	flags.StringVarP(&opts.group, "group", "g", "", "the `NAME` of the group, in place of the argument")
 	flags.BoolVar(&opts.assertOwned, "assert-owned", false, "exit with 3 if a partition has no owner, or the group no members")
 	flags.DurationVar(&opts.watch, "watch", 0, "look again and again, every `DURATION`, until interrupted")
 	flags.Lookup("watch").NoOptDefVal = "2s"
@@ -104,35 +104,50 @@ func runDescribe(ctx context.Context, o *describeOptions) error {
 		if o.watch > 0 {
 			return o.watchGroup(ctx, client)
 		}
-		g, err := live.Read(ctx, client, o.group, o.waiting())
+		g, err := o.readSettled(ctx, client)
 		if err != nil {
 			return err
 		}
-		text, err := o.render(g)
-		if err != nil {
+		if err := o.show(g); err != nil || !o.assertOwned {
 			return err
 		}
-		if _, err := o.io.Out.Write(text); err != nil {
-			return err
-		}
-		if o.assertOwned {
-			return assertOwned(g)
-		}
-		return nil
+		return assertOwned(g)
 	})
 }
 
-// waiting is how long to wait for a group that rebalances. On the command line 0 is not at all.
-func (o *describeOptions) waiting() live.Options {
-	if o.wait == 0 {
-		return live.Options{Wait: -1}
+// readSettled waits for the end of a rebalance, and meanwhile shows the members.
+// Output for programs has one document, so it shows them only if the wait fails.
+func (o *describeOptions) readSettled(ctx context.Context, client *connect.Client) (*live.Group, error) {
+	options, shown := live.Options{Wait: cmp.Or(o.wait, -1), Moving: true}, false
+	if o.format != output.JSON && o.format != output.YAML {
+		options.Meanwhile = func(g *live.Group) error {
+			shown = true
+			err := cmp.Or(o.show(g), o.io.Out.Flush())
+			fmt.Fprintf(o.io.Err, "\n%s: waiting up to %s for the rebalance to end\n\n", o.io.Name, o.wait)
+			return err
+		}
 	}
-	return live.Options{Wait: o.wait}
+	g, err := live.Read(ctx, client, o.group, options)
+	if err != nil || !g.Moving() {
+		return g, err
+	}
+	if !shown {
+		err = o.show(g)
+	}
+	return nil, cmp.Or(err, live.Rebalancing(g.Name, g.State, o.wait))
+}
+
+func (o *describeOptions) show(g *live.Group) error {
+	text, err := o.render(g)
+	if err == nil {
+		_, err = o.io.Out.Write(text)
+	}
+	return err
 }
 
 // render returns what there is to say about a group, in the format that is asked for.
 func (o *describeOptions) render(g *live.Group) ([]byte, error) {
-	b, err := compare(g)
+	b, err := g.Balance()
 	if err != nil {
 		return nil, err
 	}

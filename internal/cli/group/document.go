@@ -64,15 +64,15 @@ type partitionDoc struct {
 	Racks     []string `json:"racks,omitempty"`
 }
 
-func groupDocument(g *live.Group, c *comparison) description {
+func groupDocument(g *live.Group, c *live.Balance) description {
 	lags, all := g.Lags()
 	d := description{
 		Group: g.Name, Type: g.Type, ProtocolType: g.ProtocolType, Strategy: g.Protocol, State: g.State, Epoch: epoch(g.Epoch),
 		Coordinator: broker{g.Coordinator.ID, g.Coordinator.Addr}, Lag: all, Unconsumed: byTopic(g.Unconsumed()),
 		Members: make([]memberDoc, len(g.Members)), Topics: make([]topicDoc, len(g.Topics)), Remarks: append([]string{}, g.Remarks...),
 	}
-	if c.members > 0 {
-		d.Balance = &balanceDoc{Max: c.max, Min: c.min, BestMax: c.best.max, BestMin: c.best.min, Moves: c.moves, Bound: c.estimated}
+	if c.Members > 0 && !g.Moving() {
+		d.Balance = &balanceDoc{Max: c.Max, Min: c.Min, BestMax: c.BestMax, BestMin: c.BestMin, Moves: c.Moves, Bound: c.Estimated}
 	}
 	for i := range g.Members {
 		m := &g.Members[i]

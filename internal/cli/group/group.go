@@ -1,4 +1,4 @@
-// Package group has the commands about the consumer groups of a cluster: group list and group describe, which show them, and group
+// Package group has the commands about the consumer groups of a cluster: list, check and describe, which show them, and
 // remove-member. They ask package live, and decide only how it looks.
 package group
 
@@ -21,13 +21,14 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 		Short: "Show the consumer groups of a cluster, and remove members",
 		Long:  "Show the consumer groups of a cluster. Only remove-member changes anything.",
 		Example: `  assignctl group list --brokers embedded
+  assignctl group check --brokers embedded
   assignctl group describe billing --brokers embedded`,
 		Args: fault.UnknownCommand,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 
 		SuggestionsMinimumDistance: 2,
 	}
-	cmd.AddCommand(newList(io), newDescribe(io, nil), newRemoveMember(io, nil))
+	cmd.AddCommand(newList(io), newCheck(io), newDescribe(io, nil), newRemoveMember(io, nil))
 	return cmd
 }
 

@@ -82,6 +82,8 @@ func (r *report) membersWith(repeats bool) *output.Grid {
 		switch {
 		case c.wide && !r.wide, c.show != nil && !has(members, c.show):
 			continue
+		case hidesOwners(r.group) && slices.Contains([]string{"TOPICS", "#PARTITIONS", "LAG", "ASSIGNMENT"}, c.Title):
+			continue
 		case c.repeat != nil && !repeats && !has(members, func(m *live.Member) bool { return !c.repeat(m) }):
 			continue
 		}

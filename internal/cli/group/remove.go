@@ -61,7 +61,7 @@ func newRemoveMember(io *iostreams.Streams, runF func(context.Context, *removeOp
 		runF = runRemove
 	}
 	cmd := &cobra.Command{
-		Use:   "remove-member",
+		Use:   "remove-member GROUP",
 		Short: "Remove members from a group, or list its static ones",
 		Long:  removeLong,
 		Example: `  assignctl group remove-member --brokers embedded --group shipping --list
@@ -69,7 +69,7 @@ func newRemoveMember(io *iostreams.Streams, runF func(context.Context, *removeOp
     --instance shipping-1 --dry-run
   assignctl group remove-member --brokers embedded --group shipping \
     --instance shipping-1,shipping-2 --yes -o json`,
-		Args: cobra.NoArgs,
+		Args: fault.GroupArgument,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := o.check(); err != nil {
 				return err

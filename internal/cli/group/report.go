@@ -19,7 +19,7 @@ const most = 10
 // A report is what is said about a group to people: the group, what stands out, its members, its partitions.
 type report struct {
 	group      *live.Group
-	comparison *comparison
+	comparison *live.Balance
 	lags       []int64 // of the members
 	lag        int64   // of all partitions
 	names      *output.Names
@@ -28,7 +28,7 @@ type report struct {
 	paper      output.Paper
 }
 
-func newReport(g *live.Group, c *comparison, o *describeOptions) *report {
+func newReport(g *live.Group, c *live.Balance, o *describeOptions) *report {
 	r := &report{group: g, comparison: c, full: o.full, wide: o.format == output.Wide, paper: paper(o.io, o.format), names: output.FullNames()}
 	r.lags, r.lag = g.Lags()
 	if !r.wide {
@@ -48,7 +48,7 @@ func (r *report) append(dst []byte) []byte {
 	if len(r.group.Members) > 0 {
 		dst = r.memberGrid().Append(append(dst, '\n'), r.paper)
 	}
-	if len(r.group.Topics) > 0 {
+	if len(r.group.Topics) > 0 && !hidesOwners(r.group) {
 		dst = append(dst, '\n')
 		if r.large() {
 			dst = r.topicGrid().Append(dst, r.paper)
@@ -58,6 +58,9 @@ func (r *report) append(dst []byte) []byte {
 	}
 	return dst
 }
+
+// hidesOwners reports whether the broker does not say who has which partition.
+func hidesOwners(g *live.Group) bool { return g.Moving() && g.Type == live.Classic }
 
 func (r *report) say(dst []byte, style output.Style, text string) []byte {
 	return append(r.paper.Wrap(dst, output.Cell{Text: text, Style: style}), '\n')
@@ -97,7 +100,7 @@ func (r *report) summary() string {
 	if n := r.unknown(); n > 0 {
 		text += fmt.Sprintf(" and unknown of %d", n)
 	}
-	if c := r.comparison.String(); c != "" {
+	if c := balanceText(r.comparison); c != "" && !g.Moving() {
 		text += "; " + c
 	}
 	return text
@@ -120,7 +123,12 @@ func (r *report) unknown() int {
 // standOut says what should not be: partitions that nobody consumes, and what is odd.
 func (r *report) standOut(dst []byte) []byte {
 	g := r.group
-	if len(g.Members) == 0 {
+	switch {
+	case hidesOwners(g):
+		dst = r.say(dst, output.Bad, "the group is rebalancing; the broker shows its members, but not their partitions")
+	case g.Moving():
+		dst = r.say(dst, output.Bad, "the group is rebalancing; members have yet to reach their target assignments")
+	case len(g.Members) == 0:
 		dst = r.say(dst, output.Bad, "the group has no members")
 	}
 	if free := g.Unconsumed(); len(free) > 0 {

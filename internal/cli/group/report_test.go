@@ -173,8 +173,8 @@ func TestComparison(t *testing.T) {
 		{group(0, 1, -1), "loads 0..1; 1..1 once every partition is consumed"},
 		{&live.Group{Name: "g"}, ""},
 	} {
-		got, err := compare(c.group)
-		if err != nil || got.String() != c.want {
+		got, err := c.group.Balance()
+		if err != nil || balanceText(got) != c.want {
 			t.Errorf("got %v, %v, want %s", got, err, c.want)
 		}
 	}

@@ -46,7 +46,9 @@ func (o *describeOptions) watchGroup(ctx context.Context, client *connect.Client
 
 // look reads the group as it is at the moment.
 func (o *describeOptions) look(ctx context.Context, client *connect.Client) ([]byte, error) {
-	g, err := live.Read(ctx, client, o.group, live.Options{Wait: -1})
+	// Programs that read the documents rely on each to have a complete assignment.
+	tables := o.format != output.JSON && o.format != output.YAML
+	g, err := live.Read(ctx, client, o.group, live.Options{Wait: -1, Moving: tables})
 	if err != nil {
 		return nil, err
 	}

@@ -67,11 +67,16 @@ const example = `  assignctl replay rebalances.jsonl --strategy sticky,range
 func NewCommand(io *iostreams.Streams) *cobra.Command {
 	opts := &options{Options: subject.Options{IO: io}}
 	cmd := &cobra.Command{
-		Use:     "replay TRACE.jsonl|-",
+		Use:     "replay TRACE.jsonl|- [GROUP]",
 		Short:   "Show what other strategies would have made of what happened",
 		Long:    long + columns(),
 		Example: example,
-		Args:    cobra.ExactArgs(1),
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) < 2 {
+				return cobra.ExactArgs(1)(cmd, args)
+			}
+			return fault.GroupArgument(cmd, args[1:])
+		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.Take(cmd, nil)
 			opts.Trace = args[0]

@@ -17,13 +17,14 @@ func (o *options) addAssertion(text string) error {
 }
 
 // assert checks one case's results, but for what was recorded: that has happened, and no strategy is to blame.
+// Nor is a real group's own strategy checked, as assertions are about the default.
 func (r *runner) assert(ctx context.Context, s *subject.Subject, out *outcomes) error {
 	if len(s.Scenario.Assertions) == 0 {
 		return nil
 	}
 	out.failed = make([][]simulation.Failure, len(out.results))
 	for i, result := range out.results {
-		if result == s.Recorded {
+		if result == s.Recorded || r.own(result) != nil && result.Strategy != defaultStrategy {
 			continue
 		}
 		var err error

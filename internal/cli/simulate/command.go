@@ -52,8 +52,11 @@ with --describe, best with --members --verbose. "-" is standard input.
 strategy, and shows "recorded", what really happened, beside them. --import
 takes a trace as well: its group as the last rebalance has left it.
 
-Of a group in a cluster members keep the topics that they subscribe to, and who
-joins reads all of them. Nothing in the cluster is changed.
+A live or imported group is previewed with its own strategy, and with sticky too
+if that does better. In JSON, YAML and assertions the default is always sticky;
+the group's own strategy is a further result, marked "own_strategy". Tables count
+partitions; MAX-LAG and MIN-LAG are the largest and smallest lag of a member.
+New members subscribe to all topics. Nothing in the cluster is changed.
 
 Events from flags happen in the order of the command line, after those of the
 scenario. Members are named one by one or, but for those that join, by patterns
@@ -108,7 +111,7 @@ func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) erro
 		runF = run
 	}
 	cmd := &cobra.Command{
-		Use:     "simulate [SCENARIO.yaml|CASES.jsonl|-]",
+		Use:     "simulate [GROUP|SCENARIO.yaml|CASES.jsonl|-]",
 		Short:   "Show what strategies would do as members come and go",
 		Long:    long + explain(false) + "\nWith -o wide also, where they are not 0 throughout:\n\n" + explain(true),
 		Example: example,
@@ -130,7 +133,7 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.SortFlags = false
 	o.AddGroupFlags(cmd)
-	flags.FuncP("strategy", "s", "strategies to compare: `SPEC`,... (default: the scenario's, else sticky)", o.addStrategies)
+	flags.FuncP("strategy", "s", "strategies to compare: `SPEC`,... (default: the scenario's or the group's, else sticky)", o.addStrategies)
 	o.AddEventFlags(cmd)
 	flags.Func("what-if", "compare numbers of members: `members=FROM..TO`", o.whatIf.parse)
 	flags.Func("assert", "what has to be so after each step: `EXPR`, such as 'skew <= 1'; else exit code 3", o.addAssertion)
@@ -156,9 +159,12 @@ func (o *options) addStrategies(text string) error {
 	return err
 }
 
+// structured reports whether the output is for programs.
+func (o *options) structured() bool { return o.format == output.JSON || o.format == output.YAML }
+
 // check refuses what contradicts itself.
 func (o *options) check() error {
-	o.AnyMembers = o.whatIf.asked()
+	o.AnyMembers, o.Counts = o.whatIf.asked(), !o.structured() && len(o.assertions) == 0
 	switch {
 	case o.Empty == "" && o.whatIf.asked() && o.Trace != "":
 		return fault.Usage("--what-if compares groups at rest; --import %s has the group as the trace ends", o.Trace)

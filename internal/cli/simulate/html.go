@@ -19,9 +19,6 @@ type book struct {
 
 // add takes in one case's results, which may be dropped then.
 func (b *book) add(out *outcomes) error {
-	if !b.wanted {
-		return nil
-	}
 	c, err := page.OfResults(out.name, out.results)
 	if err != nil {
 		return err
@@ -85,7 +82,7 @@ func SummaryTable(results []*simulation.Result) page.Table {
 			row[over].Mark = good(excess == 0)
 		}
 		regret := page.Number(last.Regret)
-		if regret.Mark = good(last.Regret == 0); last.Bound && last.Regret > 0 {
+		if regret.Mark = good(last.Regret == 0 && last.Unassigned == 0); last.Bound && last.Regret > 0 {
 			regret.Text, regret.Mark = "≤", page.Plain
 		}
 		unassigned := page.Number(float64(last.Unassigned))

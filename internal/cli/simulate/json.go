@@ -33,7 +33,7 @@ func (o *options) printJSON(ctx context.Context, r *runner, subjects []subject.S
 			if cases.failed != nil {
 				failed = cases.failed[k]
 			}
-			if err := d.result(cases.name, result, failed, cases.explained[k], cases.costs[k]); err != nil {
+			if err := d.result(cases.name, result, r.own(result), failed, cases.explained[k], cases.costs[k]); err != nil {
 				return err
 			}
 		}
@@ -55,13 +55,22 @@ func (o *options) printJSON(ctx context.Context, r *runner, subjects []subject.S
 
 // result writes a result, what failed in it unless that is nil: nothing was asserted, and what was asked about it likewise; costs are those of
 // its steps under protocols, if any.
-func (d *document) result(name string, r *simulation.Result, failed []simulation.Failure, asked *why.Account, costs []protocols.Costs) error {
+func (d *document) result(name string, r *simulation.Result, own *ownStrategy, failed []simulation.Failure,
+	asked *why.Account, costs []protocols.Costs,
+) error {
 	d.last = append(d.last, '{')
 	if name != "" {
 		d.last = groupjson.AppendString(append(d.last, `"case":`...), name)
 		d.last = append(d.last, ',')
 	}
 	d.last = groupjson.AppendString(append(d.last, `"strategy":`...), r.Strategy)
+	if own != nil {
+		mark, err := json.Marshal(own)
+		if err != nil {
+			return err
+		}
+		d.last = append(append(d.last, `,"own_strategy":`...), mark...)
+	}
 	d.last = append(d.last, `,"steps":[`...)
 	d.written = map[string]written{}
 	for i := range r.Steps {

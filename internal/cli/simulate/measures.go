@@ -46,7 +46,7 @@ var measures = []measure{
 	{"FORCED", "partitions whose owner is gone or no longer wants them", moving, false, count(func(s *simulation.Step) int { return s.Metrics.Forced })},
 	{"PLACED", "partitions that nobody had before", moving, true, count(func(s *simulation.Step) int { return s.Metrics.Placed })},
 	{"ROUNDS", "rebalances that it takes", moving, false, count(func(s *simulation.Step) int { return s.Rounds })},
-	{"UNASSIGNED", "partitions that nobody gets, though somebody reads the topic", faults, true, trouble(func(s *simulation.Step) int { return s.Metrics.Unassigned })},
+	{"UNASSIGNED", "partitions that nobody gets, though somebody reads the topic;\nin every format, and first", faults, true, trouble(func(s *simulation.Step) int { return s.Metrics.Unassigned })},
 	{"RACK MISSES", "partitions at a member in none of their racks", faults, true, count(func(s *simulation.Step) int { return s.Metrics.RackMisses })},
 	{"MISPLACED", "partitions at a draining member, though another could have them", faults, true, trouble(func(s *simulation.Step) int { return s.Metrics.Misplaced })},
 }
@@ -65,13 +65,20 @@ func explain(wide bool) string {
 // shownMeasures returns those that a table of the results has: those with these titles, nil being those that are not wide, and if it is a wide one
 // the others that say something.
 func shownMeasures(results []*simulation.Result, titles []string, wide bool) []measure {
-	return slices.DeleteFunc(slices.Clone(measures), func(m measure) bool {
+	columns := slices.DeleteFunc(slices.Clone(measures), func(m measure) bool {
 		shown := !m.wide
 		if titles != nil {
 			shown = slices.Contains(titles, m.title)
 		}
-		return !shown && (!wide || m.absent(results))
+		return !shown && (!wide && m.title != "UNASSIGNED" || m.absent(results))
 	})
+	// Unassigned partitions matter more than balance, so they come first.
+	if i := slices.IndexFunc(columns, func(m measure) bool { return m.title == "UNASSIGNED" }); i > 0 {
+		first := columns[i]
+		first.about = columns[0].about
+		columns = slices.Insert(slices.Delete(columns, i, i+1), 0, first)
+	}
+	return columns
 }
 
 // absent says whether a measure is 0 in all steps.

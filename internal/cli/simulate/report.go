@@ -21,7 +21,8 @@ func (o *options) appendReport(dst []byte, c *outcomes) []byte {
 		dst = append(dst, "\n\n"...)
 	}
 	names := o.names(c.results[0], paper)
-	dst = (&StepTable{Results: c.results, Names: names, Wide: o.format == output.Wide, Full: o.full}).Append(dst, paper)
+	steps := &StepTable{Results: c.results, Names: names, Wide: o.format == output.Wide, Full: o.full, Lag: c.lag}
+	dst = steps.Append(dst, paper)
 	dst = append(dst, '\n')
 	dst = o.appendChanges(dst, c.results, names, paper)
 	for _, r := range c.results {

@@ -25,12 +25,17 @@ type runner struct {
 	question   question
 	protocols  *protocols.Options
 	book       book
+
+	// For a live or imported group:
+	counts bool     // tables count partitions, although they have weights
+	notes  []string // how far the preview can be trusted
 }
 
 // candidate is a strategy and how it was named.
 type candidate struct {
 	spec     string
 	assignor strategy.Assignor
+	own      *ownStrategy // nil unless it models the strategy of a real group
 }
 
 // newRunner parses the specifications. Those of the command line go before those of the scenario.
@@ -102,6 +107,7 @@ type outcomes struct {
 	explained []*why.Account
 	// costs are what the steps of each result cost under each protocol; empty where nobody asked.
 	costs [][]protocols.Costs
+	lag   bool // tables show the members' lags
 }
 
 // run runs a case with every strategy.
@@ -139,7 +145,32 @@ func (r *runner) run(ctx context.Context, s *subject.Subject) (*outcomes, error)
 	if err := r.assert(ctx, s, out); err != nil {
 		return nil, err
 	}
-	return out, r.book.add(out)
+	if !r.book.wanted {
+		return out, nil
+	}
+	shown, err := r.shown(out)
+	if err != nil {
+		return nil, err
+	}
+	return out, r.book.add(shown)
+}
+
+// shown returns the outcomes as tables and pages show them.
+func (r *runner) shown(out *outcomes) (*outcomes, error) {
+	if r.counts {
+		return out.byCounts()
+	}
+	return out, nil
+}
+
+// own returns the mark of a result, or nil if it is not the group's own strategy.
+func (r *runner) own(result *simulation.Result) *ownStrategy {
+	for _, c := range r.strategies {
+		if c.spec == result.Strategy {
+			return c.own
+		}
+	}
+	return nil
 }
 
 // run is the command.
@@ -159,6 +190,11 @@ func run(ctx context.Context, o *options) (err error) {
 	defer func() { err = errors.Join(err, r.close()) }()
 	strategies.Attend(o.IO, r.assignors()...)
 	r.question, r.protocols = o.question, &o.protocols
+	if subjects[0].Origin != nil {
+		if err := o.prepareReal(ctx, r, &subjects[0]); err != nil {
+			return err
+		}
+	}
 	if o.whatIf.asked() {
 		return o.runWhatIf(ctx, r, subjects)
 	}
@@ -180,12 +216,15 @@ func run(ctx context.Context, o *options) (err error) {
 
 // print runs all cases and prints what comes of them, behind the files of --junit and --html: if one cannot be written, nothing is printed.
 func (o *options) print(ctx context.Context, r *runner, subjects []subject.Subject) error {
-	if o.format == output.JSON || o.format == output.YAML {
+	if o.structured() {
 		return o.printJSON(ctx, r, subjects)
 	}
 	var text []byte
 	for i := range subjects {
 		cases, err := r.run(ctx, &subjects[i])
+		if err == nil {
+			cases, err = r.shown(cases)
+		}
 		if err != nil {
 			return err
 		}
@@ -197,7 +236,7 @@ func (o *options) print(ctx context.Context, r *runner, subjects []subject.Subje
 	if err := o.finish(ctx, r); err != nil {
 		return err
 	}
-	_, err := o.IO.Out.Write(text)
+	_, err := o.IO.Out.Write(r.appendNotes(text, o.paper()))
 	return err
 }
 
@@ -221,18 +260,19 @@ func (o *options) runWhatIf(ctx context.Context, r *runner, subjects []subject.S
 	if len(subjects) > 1 {
 		return fmt.Errorf("--what-if takes one case; there are %d", len(subjects))
 	}
+	r.counts = r.counts && !o.structured()
 	list, err := r.whatIf(ctx, &subjects[0].Scenario.Group, o.whatIf)
 	if err != nil {
 		return err
 	}
-	if o.format == output.JSON || o.format == output.YAML {
+	if o.structured() {
 		doc, err := json.Marshal(map[string]any{"results": list})
 		if err != nil {
 			return err
 		}
 		return output.Print(o.IO.Out, o.format, doc)
 	}
-	_, err = o.IO.Out.Write(appendWhatIf(nil, list, o.paper()))
+	_, err = o.IO.Out.Write(r.appendNotes(appendWhatIf(nil, withoutNoBetter(list), o.paper()), o.paper()))
 	return err
 }
 

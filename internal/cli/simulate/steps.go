@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/assignkit/assignkit/internal/cli/output"
@@ -15,6 +16,7 @@ type StepTable struct {
 	Titles  []string // of the measures that are shown at any rate; nil: those that simulate shows
 	Wide    bool     // the others as well, where they are not 0 throughout
 	Full    bool     // all steps, however many they are
+	Lag     bool     // the largest and smallest lag of a member
 
 	shown []int // steps
 }
@@ -24,6 +26,10 @@ type StepTable struct {
 func (t *StepTable) Append(dst []byte, paper output.Paper) []byte {
 	t.shown = selectSteps(len(t.Results[0].Steps), len(t.Results), t.Full)
 	columns := shownMeasures(t.Results, t.Titles, t.Wide)
+	if t.Lag {
+		at := slices.IndexFunc(columns, func(m measure) bool { return m.about != evenness })
+		columns = slices.Insert(columns, at, lagMeasures(t.Results[0].Steps[0].Group)...)
+	}
 	for _, headings := range []bool{false, true} {
 		g := t.grid(columns, headings)
 		if paper.Width == 0 || g.Width() <= paper.Width {

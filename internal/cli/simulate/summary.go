@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,6 +19,10 @@ func AppendSummary(dst []byte, r *simulation.Result, paper output.Paper) []byte 
 	total := Sum(events)
 	pieces := []output.Cell{{Text: output.Clean(r.Strategy), Style: output.Bold}, {Text: ": "}}
 	add := func(text string) { pieces = append(pieces, output.Cell{Text: text}) }
+	if n := unassigned(last); n > 0 && last.Metrics.Members > 0 {
+		text := fmt.Sprintf("%d unassigned (%s)", n, whyUnassigned(last))
+		pieces = append(pieces, output.Cell{Text: text, Style: output.Bad}, output.Cell{Text: "; "})
+	}
 	bound := slices.ContainsFunc(r.Steps, func(s simulation.Step) bool { return s.Metrics.Bound })
 	if len(events) == 0 {
 		add(atRest(start, bound))
@@ -117,7 +122,7 @@ func reasons(t *Totals, bound bool) string {
 	return text + ")"
 }
 
-// balance says how even a group is in the end, and what nobody reads.
+// balance says how even a group is in the end.
 func balance(s *simulation.Step) []output.Cell {
 	m := &s.Metrics
 	if m.Members == 0 {
@@ -126,6 +131,8 @@ func balance(s *simulation.Step) []output.Cell {
 	out := []output.Cell{{Text: "skew " + output.Number(m.Skew) + ", "}}
 	regret, above := output.Number(m.Regret), output.Number(100*m.RegretRatio)
 	switch {
+	case m.Regret == 0 && unassigned(s) > 0:
+		return []output.Cell{{Text: "skew " + output.Number(m.Skew)}}
 	case m.Regret == 0: // also where only a bound is known: nothing is below it
 		out = append(out, output.Cell{Text: "optimal", Style: output.Good})
 	case m.Bound:
@@ -133,30 +140,30 @@ func balance(s *simulation.Step) []output.Cell {
 	default:
 		out = append(out, output.Cell{Text: fmt.Sprintf("regret %s (%s%% above the optimum)", regret, above), Style: output.Changed})
 	}
-	if m.Unassigned > 0 {
-		text := fmt.Sprintf("%d unassigned%s", m.Unassigned, whyUnassigned(s.Assignment.Unassigned))
-		out = append(out, output.Cell{Text: ", "}, output.Cell{Text: text, Style: output.Bad})
-	}
 	return out
 }
 
-// whyUnassigned counts the reasons, if there are several.
-func whyUnassigned(list []strategy.Unassigned) string {
-	counts := map[strategy.Reason]int{}
-	for i := range list {
-		counts[list[i].Reason]++
+// unassigned counts the partitions without an owner, whether or not a member
+// subscribes to their topic.
+func unassigned(s *simulation.Step) int {
+	return s.Metrics.Unassigned + partitions(s) - s.Metrics.Partitions
+}
+
+// whyUnassigned names the reason, or counts the reasons if there are several.
+func whyUnassigned(s *simulation.Step) string {
+	const noSubscriber = strategy.Reason("no subscriber")
+	counts := map[strategy.Reason]int{noSubscriber: partitions(s) - s.Metrics.Partitions}
+	for _, u := range s.Assignment.Unassigned {
+		counts[u.Reason]++
 	}
 	var parts []string
-	for _, reason := range strategy.Reasons() {
+	for _, reason := range append(strategy.Reasons(), noSubscriber) {
 		switch n := counts[reason]; {
-		case n == len(list) && n > 0:
-			return ": " + string(reason)
+		case n == unassigned(s):
+			return string(reason)
 		case n > 0:
 			parts = append(parts, fmt.Sprintf("%d %s", n, reason))
 		}
 	}
-	if len(parts) == 0 {
-		return ""
-	}
-	return ": " + strings.Join(parts, ", ")
+	return cmp.Or(strings.Join(parts, ", "), "no reason given")
 }

@@ -64,8 +64,9 @@ func (o *outcome) better(other *outcome) bool {
 
 // comparison is all of them for one strategy.
 type comparison struct {
-	Strategy string    `json:"strategy"`
-	WhatIf   []outcome `json:"what_if"`
+	Strategy string       `json:"strategy"`
+	Own      *ownStrategy `json:"own_strategy,omitempty"`
+	WhatIf   []outcome    `json:"what_if"`
 }
 
 // whatIf assigns the group's topics afresh to each number of members: its own as far as they go, and new ones.
@@ -83,13 +84,16 @@ func (r *runner) whatIf(ctx context.Context, group *strategy.Group, c counts) ([
 	out := make([]comparison, len(r.strategies))
 	for k := range r.strategies {
 		s := &r.strategies[k]
-		out[k].Strategy = s.spec
+		out[k].Strategy, out[k].Own = s.spec, s.own
 		var best *outcome
 		// One number below the first tells whether that helps.
 		for n := max(1, c.from-1); n <= c.to; n++ {
 			scenario := simulation.Scenario{Group: *group}
 			scenario.Group.Members = all[:n]
 			result, err := simulation.Run(ctx, &scenario, s.spec, s.assignor)
+			if err == nil && r.counts {
+				result, err = byCounts(result)
+			}
 			if err != nil {
 				return nil, err
 			}
@@ -132,6 +136,20 @@ func newOutcome(step *simulation.Step) outcome {
 		o.Unassigned -= strategy.Count(list)
 	}
 	return o
+}
+
+// withoutNoBetter drops the default strategy from behind the group's own, unless
+// it does better with some number of members.
+func withoutNoBetter(list []comparison) []comparison {
+	if own := list[0].Own; own == nil || own.Inferred || len(list) == 1 {
+		return list
+	}
+	for i := range list[0].WhatIf {
+		if list[1].WhatIf[i].Regret < list[0].WhatIf[i].Regret {
+			return list
+		}
+	}
+	return list[:1]
 }
 
 // appendWhatIf writes the strategies side by side if the paper is wide enough, else one below the other.

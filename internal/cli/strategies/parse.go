@@ -11,8 +11,14 @@ import (
 
 // Parse is [strategy.Parse] for what the command line says: a specification that is wrong in itself is wrong usage, one whose file
 // cannot be read is not.
-func Parse(spec string) (strategy.Assignor, error) {
-	a, err := strategy.Parse(spec)
+// It also accepts Kafka's names for its assignors.
+func Parse(spec string) (strategy.Assignor, error) { return usage(parseAny(spec)) }
+
+// ParseForMember is [Parse] for a real member, which cannot use the assignors
+// that only a broker runs.
+func ParseForMember(spec string) (strategy.Assignor, error) { return usage(parseClient(spec)) }
+
+func usage(a strategy.Assignor, err error) (strategy.Assignor, error) {
 	if errors.Is(err, strategy.ErrSpec) || errors.Is(err, strategy.ErrUnknownStrategy) {
 		return nil, &fault.UsageError{Err: err}
 	}
@@ -26,7 +32,7 @@ func OfScenario(s *simulation.Scenario, i int) (strategy.Assignor, error) {
 	if strings.HasPrefix(head, "plugin:") && parameters != "" && parameters != "cooperative" {
 		return nil, s.StrategyError(i, errors.New("a scenario may name a plugin, but not its lock file or limits; if you trust them, give them with --strategy"))
 	}
-	a, err := strategy.Parse(s.Strategies[i])
+	a, err := parseAny(s.Strategies[i])
 	if err != nil {
 		return nil, s.StrategyError(i, err)
 	}

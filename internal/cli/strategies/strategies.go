@@ -9,6 +9,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/cli/iostreams"
 	"github.com/assignkit/assignkit/internal/cli/output"
+	"github.com/assignkit/assignkit/internal/fault"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -31,7 +32,9 @@ Wherever a strategy is named, it is by a specification:
 
   NAME[:ARGUMENT][?PARAMETER=VALUE&...]
 
-Every strategy takes the parameter cooperative, for incremental rebalancing.`,
+Every strategy takes the parameter cooperative, for incremental rebalancing.
+
+` + kafkaNamesHelp,
 		Example: `  assignctl strategies
   assignctl strategies range
   assignctl strategies -o json`,
@@ -61,8 +64,10 @@ func run(opts *options) error {
 			name = name[:i] // it may be a whole specification
 		}
 		if _, ok := strategy.Lookup(name); !ok {
-			_, err := Parse(name)
-			return err
+			if _, err := Parse(name); err != nil {
+				return err
+			}
+			return fault.Usage("%s is Kafka's name and has no parameters\n%s", name, kafkaNamesHelp)
 		}
 		names = []string{name}
 	}

@@ -33,15 +33,19 @@ func (o *Options) liveGroup(ctx context.Context) ([]Subject, error) {
 		return nil, err
 	}
 	group := g.Strategy()
-	o.say(o.liveNote(strings.Join(client.Addrs(), ","), g, &group))
+	o.Say(o.liveNote(strings.Join(client.Addrs(), ","), g, &group))
 	for _, remark := range g.Remarks {
-		o.say(fmt.Sprintf("%s: group %s: %s", o.IO.Name, output.Clean(g.Name), output.Clean(remark)))
+		o.Say(fmt.Sprintf("%s: group %s: %s", o.IO.Name, output.Clean(g.Name), output.Clean(remark)))
 	}
-	return []Subject{{Scenario: simulation.Scenario{Group: group}}}, nil
+	origin := &Origin{Protocol: g.Protocol, BrokerAssigned: g.Type == live.Consumer}
+	return []Subject{{Scenario: simulation.Scenario{Group: group}, Origin: origin}}, nil
 }
 
-// say writes a note to people.
-func (o *Options) say(note string) {
+// say is Say.
+func (o *Options) say(note string) { o.Say(note) }
+
+// Say writes a note to standard error.
+func (o *Options) Say(note string) {
 	fmt.Fprintf(o.IO.Err, "%s\n", output.Paper{Width: o.IO.Width}.Wrap(nil, output.Cell{Text: note}))
 }
 
@@ -54,7 +58,7 @@ func (o *Options) take(g *strategy.Group) (size, loads string) {
 		if o.Weights == "none" {
 			weighNothing(t)
 		}
-		if t.Weights != nil {
+		if t.Weights != nil && (o.Weights != "" || !o.Counts) {
 			loads = "; loads are lags (--weights none counts partitions), while sticky balances counts of partitions, not lags"
 		}
 	}
@@ -76,7 +80,7 @@ func (o *Options) liveNote(where string, g *live.Group, group *strategy.Group) s
 	note := fmt.Sprintf("%s: group %s read from %s: %s", o.IO.Name, output.Clean(g.Name), where, size)
 	switch {
 	case g.Type == live.Consumer:
-		note += fmt.Sprintf("; the broker assigns it (consumer protocol, %s), so what is shown is a move to each strategy", output.Clean(g.Protocol))
+		note += fmt.Sprintf("; the broker assigns it (consumer protocol, %s)", output.Clean(g.Protocol))
 	case g.Protocol != "":
 		note += ", strategy " + output.Clean(g.Protocol)
 	}

@@ -6,6 +6,8 @@
 package subject
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -38,6 +40,7 @@ type Options struct {
 
 	Empty      string // a flag that is given and says nothing
 	AnyMembers bool   // a group without members will do
+	Counts     bool   // the output counts partitions unless --weights is given
 }
 
 // AddGroupFlags adds the flags that say which group it is.
@@ -60,7 +63,11 @@ func (o *Options) AddClusterFlags(cmd *cobra.Command) { connect.AddFlags(cmd, &o
 
 // Take takes in what a command was started with, before [Options.Check].
 func (o *Options) Take(cmd *cobra.Command, args []string) {
-	if len(args) > 0 {
+	switch {
+	case len(args) == 0:
+	case o.isGroup(args[0]):
+		o.Group = args[0]
+	default:
 		o.File = args[0]
 	}
 	cmd.Flags().Visit(func(f *pflag.Flag) { // an unset variable of a shell is such a value
@@ -68,6 +75,22 @@ func (o *Options) Take(cmd *cobra.Command, args []string) {
 			o.Empty = f.Name
 		}
 	})
+}
+
+// isGroup reports whether a command's argument names a group, not a scenario.
+func (o *Options) isGroup(arg string) bool {
+	switch filepath.Ext(arg) {
+	case ".yaml", ".yml", ".json", ".jsonl":
+		return false
+	}
+	if arg == "-" || o.Group != "" && o.Group != arg {
+		return false
+	}
+	if o.Connect.Given() || o.Import != "" || o.Trace != "" {
+		return true
+	}
+	_, err := os.Stat(arg)
+	return err != nil && os.Getenv("ASSIGNKIT_BROKERS")+os.Getenv("ASSIGNKIT_PROFILE") != ""
 }
 
 // CompleteFile completes the argument that is a scenario or cases.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -43,24 +44,32 @@ var ReadACL = connect.Access{Operation: "Read", Resource: connect.Topic, Name: g
 // Each request is bounded by the client's timeout; where nothing comes for three times that, the error is [ErrSilent]. When ctx ends, so does
 // Read, with ctx's error. What the user may not read is a [*connect.Error], other errors are as [consumer.Reader.Run] has them.
 func Read(ctx context.Context, client *connect.Client, partition int32, each func(*Entry)) (Log, error) {
+	whole := consumer.Range{Partitions: []int32{partition}, From: callbacks.Start{From: callbacks.FromEarliest}}
+	return read(ctx, client, whole, sarama.ReadCommitted, each)
+}
+
+// read reads a range up to the present ends. The Log is of use for one partition.
+func read(ctx context.Context, client *connect.Client, from consumer.Range, level sarama.IsolationLevel, each func(*Entry)) (Log, error) {
 	conf := *client.Config()
-	conf.Consumer.IsolationLevel = sarama.ReadCommitted
+	conf.Consumer.IsolationLevel = level
+	from.Topic, from.To = grouplog.Topic, consumer.End{To: consumer.ToNow}
+	partition := from.Partitions[0]
 	r := &reading{ended: make(chan struct{})}
 	reader, err := consumer.NewReader(consumer.ReaderConfig{
-		Brokers: client.Addrs(),
-		Ranges: []consumer.Range{{
-			Topic: grouplog.Topic, Partitions: []int32{partition},
-			From: callbacks.Start{From: callbacks.FromEarliest}, To: consumer.End{To: consumer.ToNow},
-		}},
+		Brokers:  client.Addrs(),
+		Ranges:   []consumer.Range{from},
 		Observer: consumer.ObserverFunc(r.observe), Logger: slog.New(slog.DiscardHandler), Sarama: &conf,
 	})
 	if err != nil {
 		return Log{}, err
 	}
 	go r.watch(reader, 3*conf.Net.ReadTimeout)
+	var mu sync.Mutex // each partition has its own goroutine
 	var e Entry
 	log := Log{Partition: partition}
 	err = reader.Run(ctx, func(_ context.Context, m *consumer.Message) error {
+		mu.Lock()
+		defer mu.Unlock()
 		log.Records++
 		e = Entry{Offset: m.Offset, Time: m.Timestamp()}
 		e.Record, e.Err = grouplog.Decode(m.Key, m.Value)
@@ -116,10 +125,12 @@ func (r *reading) watch(reader *consumer.Reader, patience time.Duration) {
 			return
 		case <-tick.C:
 		}
+		sum := int64(0)
 		for _, p := range reader.Progress() {
-			if p.Position != last {
-				last, since = p.Position, time.Now()
-			}
+			sum += p.Position
+		}
+		if sum != last {
+			last, since = sum, time.Now()
 		}
 		if time.Since(since) > patience {
 			r.gaveUp.Store(true)

@@ -1,0 +1,145 @@
+// Package checkup finds the consumer groups of a cluster that need an operator.
+//
+// It reads all groups once, then watches only those that may have a stalled
+// member or a stuck rebalance, until they recover or the time is up.
+package checkup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/connect"
+	"github.com/assignkit/assignkit/internal/grouplog/stored"
+	"github.com/assignkit/assignkit/internal/live"
+)
+
+const (
+	// DefaultWatch is three of the Java client's automatic commit intervals, and
+	// longer than the two heartbeats that a KIP-848 rebalance takes.
+	DefaultWatch = 15 * time.Second
+	// History is how far back rebalances are counted.
+	History = 10 * time.Minute
+	// MaxChurn is how many rebalances in that time are a finding, beyond those
+	// that a change in the group's size explains.
+	MaxChurn = 5
+)
+
+// Options say what to check.
+type Options struct {
+	Groups []string // none: all consumer groups
+	// Watch makes the check watch every group for that long. If it is zero,
+	// only suspects are watched, for at most DefaultWatch.
+	Watch    time.Duration
+	Progress func(status string)
+}
+
+// A Report is the result of a check.
+type Report struct {
+	Checked  int
+	Findings []Finding     // the worst first
+	Failed   []live.Result // groups that could not be read
+	Notes    []string      // what else could not be checked
+}
+
+// A Cluster is what a check reads from.
+type Cluster struct {
+	Groups func(ctx context.Context, names []string, progress func(done, total int)) ([]live.Result, error)
+	Recent func(ctx context.Context, names []string, since time.Time) (map[string]*stored.Activity, error)
+}
+
+// Of returns the cluster that a client is connected to.
+func Of(client *connect.Client) Cluster {
+	return Cluster{
+		Groups: func(ctx context.Context, names []string, progress func(done, total int)) ([]live.Result, error) {
+			return live.ReadAll(ctx, client, names, progress)
+		},
+		Recent: func(ctx context.Context, names []string, since time.Time) (map[string]*stored.Activity, error) {
+			return stored.Recent(ctx, client, names, since)
+		},
+	}
+}
+
+// Run checks the groups. An error is about the cluster as a whole.
+func Run(ctx context.Context, cluster Cluster, o Options) (*Report, error) {
+	results, err := cluster.Groups(ctx, o.Groups, func(done, total int) {
+		o.Progress(fmt.Sprintf("reading groups: %d of %d", done, total))
+	})
+	if err != nil {
+		return nil, err
+	}
+	start := time.Now()
+	report := &Report{}
+	var names []string
+	for _, r := range results {
+		switch {
+		case r.Err == nil:
+			names = append(names, r.Name)
+		case !r.Missing() || len(o.Groups) > 0:
+			report.Failed = append(report.Failed, r)
+		}
+	}
+	if report.Checked = len(names); len(names) == 0 {
+		return report, nil
+	}
+	o.Progress("reading recent rebalances")
+	activity, err := cluster.Recent(ctx, names, start.Add(-History))
+	switch {
+	case ctx.Err() != nil:
+		return nil, ctx.Err()
+	case errors.Is(err, stored.ErrTooMany):
+		report.Notes = append(report.Notes, "rebalances may be undercounted: __consumer_offsets has "+err.Error()+
+			" from the last 10 minutes; name the groups to read fewer")
+	case err != nil:
+		report.Notes = append(report.Notes, "past rebalances were not checked, but --watch counts those that it sees: "+err.Error())
+	}
+	groups := map[string]*watched{}
+	for _, r := range results {
+		if r.Err == nil {
+			groups[r.Name] = newWatched(r.Group, cmp.Or(activity[r.Name], &stored.Activity{}), start)
+		}
+	}
+	if err := watch(ctx, cluster, o, names, groups, start); err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		report.add(groups[name])
+	}
+	report.sort()
+	return report, nil
+}
+
+// watch reads groups again and again, while any of them needs it.
+func watch(ctx context.Context, cluster Cluster, o Options, names []string, groups map[string]*watched, start time.Time) error {
+	limit := cmp.Or(o.Watch, DefaultWatch)
+	interval := min(limit/2, max(time.Second, limit/60))
+	// A log must grow early on. A record that arrives late may not be due for a commit yet.
+	probe := o.Watch / 2
+	names = slices.Clone(names)
+	for last := start; last.Sub(start) < limit; {
+		if o.Watch == 0 {
+			names = slices.DeleteFunc(names, func(name string) bool { return !groups[name].suspect() })
+		}
+		if len(names) == 0 {
+			break
+		}
+		o.Progress(fmt.Sprintf("watching groups: %d, for at most %s more", len(names), (limit - last.Sub(start)).Round(time.Second)))
+		select {
+		case <-time.After(time.Until(last.Add(interval))):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		last = time.Now()
+		results, err := cluster.Groups(ctx, names, func(int, int) {})
+		if err != nil {
+			return err
+		}
+		for _, r := range results {
+			groups[r.Name].update(r, last.Sub(start), last.Sub(start) >= probe)
+		}
+	}
+	return nil
+}

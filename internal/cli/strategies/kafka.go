@@ -1,0 +1,52 @@
+package strategies
+
+import (
+	"strings"
+
+	"github.com/assignkit/assignkit/internal/brokerassign"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Kafka's names are not registered with package strategy, because a program
+// that registers one of them itself would panic.
+
+// clientNames maps Kafka's names for client assignors to specifications.
+var clientNames = map[string]string{
+	"RangeAssignor":             "range-even",
+	"RoundRobinAssignor":        "roundrobin",
+	"StickyAssignor":            "sticky",
+	"CooperativeStickyAssignor": "sticky?cooperative",
+	"cooperative-sticky":        "sticky?cooperative",
+}
+
+// brokerNames has the models of the assignors that a broker runs.
+var brokerNames = map[string]strategy.Assignor{
+	"uniform":         brokerassign.Uniform{},
+	"UniformAssignor": brokerassign.Uniform{},
+	"broker-range":    brokerassign.Range{},
+	"org.apache.kafka.coordinator.group.assignor.UniformAssignor": brokerassign.Uniform{},
+	"org.apache.kafka.coordinator.group.assignor.RangeAssignor":   brokerassign.Range{},
+}
+
+const kafkaNamesHelp = `Kafka's own names work too: RangeAssignor (range-even), RoundRobinAssignor,
+StickyAssignor, and CooperativeStickyAssignor or cooperative-sticky. For previews,
+uniform and broker-range model what a broker does for KIP-848 groups.`
+
+// parseClient is [strategy.Parse] that also accepts Kafka's names for client
+// assignors. A registered name wins.
+func parseClient(spec string) (strategy.Assignor, error) {
+	if _, registered := strategy.Lookup(spec); !registered {
+		if ours, ok := clientNames[strings.TrimPrefix(spec, "org.apache.kafka.clients.consumer.")]; ok {
+			spec = ours
+		}
+	}
+	return strategy.Parse(spec)
+}
+
+// parseAny is parseClient that also accepts the broker's assignors.
+func parseAny(spec string) (strategy.Assignor, error) {
+	if _, registered := strategy.Lookup(spec); !registered && brokerNames[spec] != nil {
+		return brokerNames[spec], nil
+	}
+	return parseClient(spec)
+}
