@@ -29,8 +29,6 @@ func TestKafkaOperator(t *testing.T) {
 			"super.users":                              "User:ANONYMOUS",
 			"group.consumer.heartbeat.interval.ms":     "300",
 			"group.consumer.min.heartbeat.interval.ms": "300",
-			"group.consumer.session.timeout.ms":        "10000",
-			"group.consumer.min.session.timeout.ms":    "10000",
 		},
 	})
 	t.Run("check", s.testCheck)

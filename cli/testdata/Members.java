@@ -1,6 +1,7 @@
 import java.io.*;
 import java.time.Duration;
 import java.util.*;
+import org.apache.kafka.clients.consumer.CloseOptions;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.errors.WakeupException;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
@@ -25,13 +26,14 @@ public class Members {
             var consumer = new KafkaConsumer<>(config, new ByteArrayDeserializer(), new ByteArrayDeserializer());
             members.put(words[1], consumer);
             new Thread(() -> {
-                try (consumer) {
+                try {
                     consumer.subscribe(List.of(words[2].split(",")));
                     while (true) {
                         consumer.poll(Duration.ofMillis(200));
                     }
                 } catch (WakeupException left) {
-                    // Closing the consumer leaves the group.
+                    consumer.close(CloseOptions.groupMembershipOperation(
+                        CloseOptions.GroupMembershipOperation.LEAVE_GROUP)); // a static member too
                 }
             }).start();
         }

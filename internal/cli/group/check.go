@@ -43,8 +43,8 @@ watches all groups for a given time, which also finds stalls on quiet topics.
 The exit code is 3 if there are findings. Otherwise it is 1 if a named group, or
 every group, could not be read.
 
-The check needs Describe on the groups and their topics. Counting past rebalances
-needs Read on the topic __consumer_offsets.`
+The check needs Describe on the groups and their topics. Counting past
+rebalances needs Read on the topic __consumer_offsets.`
 
 func newCheck(io *iostreams.Streams) *cobra.Command {
 	o := &checkOptions{io: io}

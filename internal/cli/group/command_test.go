@@ -66,7 +66,7 @@ func TestDescribeOptions(t *testing.T) {
 func TestUnknownCommand(t *testing.T) {
 	for args, want := range map[string]string{
 		"lst":     `unknown command "lst"; did you mean "list"?`,
-		"explain": `unknown command "explain"; there are describe, list, remove-member`,
+		"explain": `unknown command "explain"; there are check, describe, list, remove-member`,
 	} {
 		streams, _, _ := iostreams.Test("")
 		root := &cobra.Command{Use: "assignctl"}

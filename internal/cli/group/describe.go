@@ -38,8 +38,8 @@ numbers of partitions over capacity. "-" stands for what is not known: nothing
 is committed, or it may not be asked for.
 
 During a rebalance, the members are shown while the command waits for its end.
-If it lasts longer than --wait, the exit code is 1. Members whose metadata cannot
-be understood are said to be set aside: a leader would give them nothing.
+If it lasts longer than --wait, the exit code is 1. Members whose metadata
+cannot be understood are said to be set aside: a leader would give them nothing.
 
 It takes Describe on the group and on its topics.`
 

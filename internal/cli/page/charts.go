@@ -41,7 +41,8 @@ func (s *scale) fit(columns []column) {
 }
 
 // movesChart has a bar for each column: forced moves below, then voluntary ones that evenness needs, then those that it does not.
-func movesChart(columns []column, s *scale) *chart {
+// atStart is how many of the moves are those of step 0, which summaries count separately.
+func movesChart(columns []column, s *scale, atStart int) *chart {
 	c := &chart{Kind: "moves", Title: "Partitions that move", Columns: len(columns), Height: chartHeight, Top: grouped(s.moves)}
 	if last := columns[len(columns)-1].to; last > 0 {
 		c.Ticks = grouped(last)
@@ -81,6 +82,10 @@ func movesChart(columns []column, s *scale) *chart {
 	c.About = "No partition moves."
 	if total > 0 {
 		c.About = fmt.Sprintf("%s in all, at most %s in %s.", grouped(total), grouped(most), columns[at].name())
+	}
+	if atStart > 0 {
+		c.About = fmt.Sprintf("%s after the start and %s at the start, at most %s in %s.",
+			grouped(total-atStart), grouped(atStart), grouped(most), columns[at].name())
 	}
 	return c
 }

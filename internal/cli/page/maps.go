@@ -26,17 +26,11 @@ type heatmap struct {
 	Paths         []path
 	Labels        []label // of rows, if these are high enough
 	Strip         []path  // the members' own colours beside their rows
-	First, Last   string  // names of the first and the last row, where not all have labels
+	First, Last   label   // names of the first and the last row, where not all have labels
 }
 
 // Height is that of the picture in pixels.
 func (m *heatmap) Height() int { return m.Rows * m.RowHeight }
-
-// A label stands before a row.
-type label struct {
-	Text   string
-	Swatch string // the class of the member's own colour, "" for none
-}
 
 // rowHeight fits maps on a screen.
 func rowHeight(rows int) int {
@@ -90,6 +84,7 @@ func (h *history) members(c *Case, rows int, highest float64) (*heatmap, [][]int
 		m.Note = fmt.Sprintf("%s in %s rows: each has the largest load in it.", count(len(c.Members), "member"), grouped(rows))
 	}
 	var pen, strip artist
+	labels := memberLabels(c.Members)
 	runs := make([][]int64, rows)
 	for r := range rows {
 		full := make([]Load, h.columns)
@@ -114,11 +109,13 @@ func (h *history) members(c *Case, rows int, highest float64) (*heatmap, [][]int
 		}
 		strip.run(c.ownerClass(int32(at[r])), r, 0, 1)
 		if labelled(rows) {
-			m.Labels = append(m.Labels, label{Text: output.Clean(c.Members[at[r]]), Swatch: c.ownerClass(int32(at[r]))})
+			l := labels[at[r]]
+			l.Swatch = c.ownerClass(int32(at[r]))
+			m.Labels = append(m.Labels, l)
 		}
 	}
 	if m.Paths = pen.paths(); m.Labels == nil {
-		m.Strip, m.First, m.Last = strip.paths(), output.Clean(c.Members[0]), output.Clean(c.Members[len(c.Members)-1])
+		m.Strip, m.First, m.Last = strip.paths(), labels[0], labels[len(labels)-1]
 	}
 	return m, runs
 }
@@ -194,7 +191,7 @@ func (h *history) partitions(c *Case, rows int) (*heatmap, []band, [][]int64) {
 		}
 		bands[r] = b
 		if labelled(rows) {
-			m.Labels = append(m.Labels, label{Text: b.name})
+			m.Labels = append(m.Labels, newLabel(b.name, b.name))
 		}
 	}
 	m.Paths = pen.paths()

@@ -278,7 +278,8 @@ func (v *caseView) series(i int, c *Case, columns []column, h *history, s *scale
 			sv.Readouts = append(sv.Readouts, readout{stepColumns[k].Title, k, last[k].Text})
 		}
 	}
-	sv.Charts = []*chart{movesChart(columns, s), skewChart(columns, s)}
+	start := &c.Series[i].Steps[0].Metrics
+	sv.Charts = []*chart{movesChart(columns, s, start.Voluntary+start.Forced), skewChart(columns, s)}
 	var data scriptSeries
 	if h == nil {
 		return sv, data

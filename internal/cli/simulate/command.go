@@ -54,9 +54,9 @@ takes a trace as well: its group as the last rebalance has left it.
 
 A live or imported group is previewed with its own strategy, and with sticky too
 if that does better. In JSON, YAML and assertions the default is always sticky;
-the group's own strategy is a further result, marked "own_strategy". Tables count
-partitions; MAX-LAG and MIN-LAG are the largest and smallest lag of a member.
-New members subscribe to all topics. Nothing in the cluster is changed.
+the group's own strategy is a further result, marked "own_strategy". Tables
+count partitions; MAX-LAG and MIN-LAG are the largest and smallest lag of a
+member. New members subscribe to all topics. Nothing in the cluster is changed.
 
 Events from flags happen in the order of the command line, after those of the
 scenario. Members are named one by one or, but for those that join, by patterns

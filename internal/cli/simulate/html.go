@@ -65,6 +65,13 @@ func SummaryTable(results []*simulation.Result) page.Table {
 		{Title: "Regret at the end"},
 		{Title: "Unassigned at the end"},
 	}}
+	takeover := slices.ContainsFunc(results, func(r *simulation.Result) bool { return len(r.Steps[0].Moved) > 0 })
+	if takeover {
+		t.Columns = slices.Insert(t.Columns, 1, page.Column{
+			Title: "Moves at the start", Help: "Partitions that move in step 0, when the strategy takes over the present assignment.",
+		})
+		t.Columns[2].Title = "Moves after the start"
+	}
 	for _, r := range results {
 		sums, ever, last := Sum(r.Steps[1:]), Worst(r.Steps), &lastStep(r).Metrics
 		excess := 0
@@ -88,6 +95,9 @@ func SummaryTable(results []*simulation.Result) page.Table {
 		unassigned := page.Number(float64(last.Unassigned))
 		if last.Unassigned > 0 {
 			unassigned.Mark = page.Bad
+		}
+		if takeover {
+			row = slices.Insert(row, 1, page.Number(float64(len(r.Steps[0].Moved))))
 		}
 		t.Rows = append(t.Rows, append(row, page.Number(ever.Max), page.Number(ever.Skew), page.Number(last.Skew), regret, unassigned))
 	}

@@ -162,7 +162,7 @@ func ownNote(own *candidate, s *subject.Subject) string {
 	const name = "Name it with --strategy, or add the output of --describe --state."
 	protocol := output.Clean(s.Origin.Protocol)
 	switch {
-	case own == nil && protocol == "":
+	case own == nil && s.Origin.Protocol == "":
 		return "The input does not name the group's strategy, so this preview with sticky is approximate. " + name
 	case own == nil:
 		return fmt.Sprintf("There is no model of the group's strategy, %s, so this preview with sticky is approximate. "+

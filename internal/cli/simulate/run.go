@@ -204,7 +204,7 @@ func run(ctx context.Context, o *options) (err error) {
 	if o.failover {
 		return o.runFailover(ctx, r, subjects)
 	}
-	r.book.wanted = o.html != ""
+	r.book.wanted, r.book.data.Facts = o.html != "", r.notes
 	if r.verdicts.Keep = o.junit != ""; r.verdicts.Keep && !slices.ContainsFunc(subjects, func(s subject.Subject) bool { return len(s.Scenario.Assertions) > 0 }) {
 		return fault.Usage("--junit reports on assertions, and there are none: --assert adds one")
 	}

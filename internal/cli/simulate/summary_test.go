@@ -48,9 +48,9 @@ func TestSummary(t *testing.T) {
 			"3 of 8 partitions move (3 voluntary), skew 2, regret 2 against a lower bound (25% above it)"},
 		{"weights at their best", []simulation.Step{start, step(1, strategy.Metrics{Bound: true})}, "nothing moves, skew 0, optimal"},
 		{"unassigned", []simulation.Step{step(1, strategy.Metrics{Unassigned: 2}, limit, limit)},
-			"6 partitions on 2 members, skew 0, optimal, 2 unassigned: limit"},
+			"2 unassigned (limit); 6 partitions on 2 members, skew 0"},
 		{"unassigned for two reasons", []simulation.Step{step(1, strategy.Metrics{Unassigned: 3}, limit, draining, limit)},
-			"5 partitions on 2 members, skew 0, optimal, 3 unassigned: 1 draining, 2 limit"},
+			"3 unassigned (1 draining, 2 limit); 5 partitions on 2 members, skew 0"},
 	}
 	for _, test := range tests {
 		got := string(AppendSummary(nil, &simulation.Result{Strategy: "s", Steps: test.steps}, output.Paper{}))

@@ -29,8 +29,8 @@ var brokerNames = map[string]strategy.Assignor{
 }
 
 const kafkaNamesHelp = `Kafka's own names work too: RangeAssignor (range-even), RoundRobinAssignor,
-StickyAssignor, and CooperativeStickyAssignor or cooperative-sticky. For previews,
-uniform and broker-range model what a broker does for KIP-848 groups.`
+StickyAssignor, and CooperativeStickyAssignor or cooperative-sticky. In
+previews, uniform and broker-range model what a broker does for KIP-848 groups.`
 
 // parseClient is [strategy.Parse] that also accepts Kafka's names for client
 // assignors. A registered name wins.

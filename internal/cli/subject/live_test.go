@@ -32,7 +32,7 @@ func TestLiveNote(t *testing.T) {
 	o.Events = nil
 	g.Type, g.Protocol, g.Topics[0].Owner[1], g.Topics[0].End[0] = live.Consumer, "uniform", 1, 1
 	check("assignctl: group billing read from h:1: 3 partitions of 1 topic, 2 members; " +
-		"the broker assigns it (consumer protocol, uniform), so what is shown is a move to each strategy")
+		"the broker assigns it (consumer protocol, uniform)")
 }
 
 // A group without members is worth something only if some join.
