@@ -23,9 +23,10 @@ type client struct {
 	conversation *scram.ClientConversation
 }
 
-// Begin starts the login.
+// Begin starts the login. It skips the SASLprep normalization of RFC 5802, as
+// Kafka does: the broker knows names and passwords by their exact bytes.
 func (c *client) Begin(user, password, authzID string) error {
-	login, err := c.hash.NewClient(user, password, authzID)
+	login, err := c.hash.NewClientUnprepped(user, password, authzID)
 	if err != nil {
 		return err
 	}
