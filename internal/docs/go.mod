@@ -8,6 +8,14 @@ require (
 )
 
 require (
+	github.com/magiconair/properties v1.19.0 // indirect
+	github.com/pavlo-v-chernykh/keystore-go/v4 v4.6.0 // indirect
+	github.com/youmark/pkcs8 v0.0.0-20240726163527-a2c0da244d78 // indirect
+	golang.org/x/oauth2 v0.38.0 // indirect
+	software.sslmate.com/src/go-pkcs12 v0.8.0 // indirect
+)
+
+require (
 	charm.land/lipgloss/v2 v2.1.0 // indirect
 	github.com/IBM/sarama v1.61.1 // indirect
 	github.com/charmbracelet/colorprofile v0.4.3 // indirect

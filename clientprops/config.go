@@ -1,0 +1,117 @@
+package clientprops
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/IBM/sarama"
+)
+
+// ErrUnsupported marks a security setting that this package cannot honour,
+// such as a Java class to load. The error names the setting and an alternative.
+var ErrUnsupported = errors.New("not supported")
+
+// Load is [Read], followed by [Properties.Brokers] and [Properties.Config].
+func Load(path string) (brokers []string, config *sarama.Config, err error) {
+	p, err := Read(path)
+	if err != nil {
+		return nil, nil, err
+	}
+	if config, err = p.Config(); err != nil {
+		return nil, nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return p.Brokers(), config, nil
+}
+
+// Config returns Sarama's defaults with the client id, TLS and SASL settings
+// of p. It reads the stores that p names, relative to the working directory as
+// in Java. It opens no connection: OAuth tokens are fetched at login.
+func (p Properties) Config() (*sarama.Config, error) {
+	protocol := strings.ToUpper(p["security.protocol"])
+	if !slices.Contains([]string{"", "PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}, protocol) {
+		return nil, fmt.Errorf("security.protocol %q is not PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", word(protocol))
+	}
+	c := sarama.NewConfig()
+	c.ClientID = cmp.Or(p["client.id"], c.ClientID)
+	c.Net.TLS.Enable, c.Net.SASL.Enable = strings.HasSuffix(protocol, "SSL"), strings.HasPrefix(protocol, "SASL")
+	err := p.check(c)
+	if err == nil && c.Net.TLS.Enable {
+		c.Net.TLS.Config, err = p.tlsConfig()
+	}
+	if err == nil && c.Net.SASL.Enable {
+		err = p.configureSASL(c)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// refusals match "key=value" of settings that must not be ignored.
+var refusals = []struct {
+	setting *regexp.Regexp
+	advice  string
+}{
+	{
+		regexp.MustCompile(`(?s)^sasl\..*(software\.amazon\.msk|=AWS_MSK_IAM$)`),
+		"MSK IAM needs an AWS signer; use SCRAM or mutual TLS, or OAUTHBEARER with a signed token in a file",
+	}, {
+		regexp.MustCompile(`^sasl\.[a-z.]*\.class=`),
+		"a Java class cannot be loaded; use OAuth client credentials, or a token in a file",
+	}, {
+		regexp.MustCompile(`^sasl\.oauthbearer\.assertion\.`),
+		"use a client secret instead of an assertion, or a token in a file",
+	}, {
+		regexp.MustCompile(`^ssl\.engine\.factory\.class=`),
+		"a Java class cannot be loaded; use PEM, PKCS12 or JKS files",
+	}, {
+		regexp.MustCompile(`^(sasl\.(mechanisms|username|password)|ssl\.(ca|crl|certificate|key)\.(location|pem))=`),
+		"this is a librdkafka setting; use Java's sasl.mechanism, sasl.jaas.config, ssl.truststore.* or ssl.keystore.*",
+	},
+}
+
+var (
+	// builtIn matches the classes of Kafka whose work this package does.
+	builtIn = regexp.MustCompile(`^org\.apache\.kafka\.common\.security\.[a-z.]+\.(OAuthBearerLoginCallbackHandler|` +
+		`(Default|ClientCredentials|File)JwtRetriever|(Default|Client)JwtValidator|DefaultSslEngineFactory)$`)
+	needsProtocol = regexp.MustCompile(`^(sasl\.(jaas|mechanism|username)|ssl\.(key|trust)store\.)|security.protocol`)
+	placeholder   = regexp.MustCompile(`\$\{[^}]+:[^}]*\}`)
+	firstWord     = regexp.MustCompile(`^[\w.$-]*`)
+)
+
+// check refuses settings that would otherwise be dropped or misread. Like
+// Java, it ignores the ssl.* and sasl.* settings that the protocol does not use.
+func (p Properties) check(c *sarama.Config) error {
+	used := map[string]bool{"bootstrap": true, "ssl": c.Net.TLS.Enable, "sasl": c.Net.SASL.Enable}
+	for _, key := range slices.Sorted(maps.Keys(p)) {
+		value := p[key]
+		if value != "" && p["security.protocol"] == "" && needsProtocol.MatchString(key) {
+			return fmt.Errorf("%s has no effect without security.protocol; set that, for example to SASL_SSL", word(key))
+		}
+		if section, _, _ := strings.Cut(key, "."); !used[section] || value == "" || builtIn.MatchString(value) {
+			continue
+		}
+		if p["config.providers"] != "" && placeholder.MatchString(value) {
+			return unsupported("the config provider in "+word(key), "write the value itself into the file")
+		}
+		for _, r := range refusals {
+			if r.setting.MatchString(key + "=" + value) {
+				return unsupported(word(key), r.advice)
+			}
+		}
+	}
+	return nil
+}
+
+func unsupported(what, advice string) error {
+	return fmt.Errorf("%s is %w: %s", what, ErrUnsupported, advice)
+}
+
+// word returns the part of a value that an error may show. A stray backslash
+// appends the next line to a value, and that line may hold a password.
+func word(value string) string { return firstWord.FindString(value) }

@@ -1,0 +1,63 @@
+package clientprops
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/IBM/sarama"
+	krb5config "github.com/jcmturner/gokrb5/v8/config"
+	"github.com/jcmturner/gokrb5/v8/credentials"
+	"github.com/jcmturner/gokrb5/v8/keytab"
+)
+
+// kerberosConfig translates the options of Java's Krb5LoginModule.
+func (p Properties) kerberosConfig(options Properties) (sarama.GSSAPIConfig, error) {
+	c := sarama.GSSAPIConfig{
+		KerberosConfigPath: cmp.Or(os.Getenv("KRB5_CONFIG"), "/etc/krb5.conf"),
+		ServiceName:        cmp.Or(options["serviceName"], p["sasl.kerberos.service.name"]),
+		DisablePAFXFAST:    true, // Java does not use it, and Active Directory refuses it
+	}
+	if c.ServiceName == "" {
+		return c, errors.New("sasl.kerberos.service.name is missing; it is usually kafka")
+	}
+	krb5, err := krb5config.Load(c.KerberosConfigPath)
+	if err != nil {
+		return c, fmt.Errorf("reading the Kerberos configuration (set KRB5_CONFIG to its path): %w", err)
+	}
+	user, realm, _ := strings.Cut(options["principal"], "@")
+	c.Username, c.Realm = user, cmp.Or(realm, krb5.LibDefaults.DefaultRealm)
+	switch {
+	case strings.EqualFold(options["useKeyTab"], "true") && options["keyTab"] != "" && user != "":
+		c.AuthType, c.KeyTabPath = sarama.KRB5_KEYTAB_AUTH, strings.TrimPrefix(options["keyTab"], "file:")
+		data, err := readFile(c.KeyTabPath)
+		if err == nil && keytab.New().Unmarshal(data) != nil { // that error quotes the keys
+			err = fmt.Errorf("%s is not a keytab", c.KeyTabPath)
+		}
+		return c, err
+	case strings.EqualFold(options["useTicketCache"], "true"):
+		path := cmp.Or(options["ticketCache"], os.Getenv("KRB5CCNAME"), fmt.Sprintf("/tmp/krb5cc_%d", os.Getuid()))
+		c.AuthType, c.CCachePath = sarama.KRB5_CCACHE_AUTH, strings.TrimPrefix(path, "FILE:")
+		cache, err := loadTicketCache(c.CCachePath)
+		if err != nil {
+			return c, fmt.Errorf("reading the ticket cache (run kinit with KRB5CCNAME=FILE:PATH): %w", err)
+		}
+		c.Username, c.Realm = cache.GetClientPrincipalName().PrincipalNameString(), cache.GetClientRealm()
+		if user != "" && (user != c.Username || realm != "" && realm != c.Realm) {
+			return c, fmt.Errorf("the ticket cache is for %s@%s; run kinit %s", c.Username, c.Realm, options["principal"])
+		}
+		return c, nil
+	}
+	return c, errors.New("Krb5LoginModule needs useKeyTab=true with keyTab and principal, or useTicketCache=true")
+}
+
+func loadTicketCache(path string) (cache *credentials.CCache, err error) {
+	defer func() {
+		if recover() != nil { // the library reads past the end of a truncated file
+			err = fmt.Errorf("%s is empty or damaged", path)
+		}
+	}()
+	return credentials.LoadCCache(path)
+}

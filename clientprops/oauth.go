@@ -1,0 +1,113 @@
+package clientprops
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/IBM/sarama"
+	"golang.org/x/oauth2"
+	"golang.org/x/oauth2/clientcredentials"
+)
+
+const tokenTimeout = 10 * time.Second
+
+// tokenProvider supplies OAUTHBEARER tokens. It is safe for concurrent use.
+type tokenProvider struct {
+	endpoint   *url.URL
+	grant      clientcredentials.Config
+	transport  *http.Transport
+	urlEncode  bool
+	extensions map[string]string
+
+	mu      sync.Mutex
+	token   string
+	refresh time.Time
+}
+
+func (p Properties) tokenProvider(options Properties) (sarama.AccessTokenProvider, error) {
+	const prefix = "sasl.oauthbearer."
+	endpoint, err := url.Parse(p[prefix+"token.endpoint.url"])
+	if err != nil || endpoint.Scheme != "https" && endpoint.Scheme != "http" && endpoint.Scheme != "file" {
+		return nil, errors.New("OAUTHBEARER needs " + prefix + "token.endpoint.url, an https:, http: or file: URL")
+	}
+	t := &tokenProvider{
+		endpoint: endpoint,
+		grant: clientcredentials.Config{
+			ClientID:     cmp.Or(p[prefix+"client.credentials.client.id"], options["clientId"]),
+			ClientSecret: cmp.Or(p[prefix+"client.credentials.client.secret"], options["clientSecret"]),
+			Scopes:       strings.Fields(cmp.Or(p[prefix+"scope"], options["scope"])),
+			TokenURL:     endpoint.String(),
+			AuthStyle:    oauth2.AuthStyleInHeader,
+		},
+		transport:  &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true},
+		urlEncode:  strings.EqualFold(p[prefix+"header.urlencode"], "true"),
+		extensions: map[string]string{},
+	}
+	if endpoint.Scheme != "file" && (t.grant.ClientID == "" || t.grant.ClientSecret == "") {
+		return nil, errors.New("OAUTHBEARER needs clientId and clientSecret in sasl.jaas.config, or " +
+			prefix + "client.credentials.client.id and .client.secret")
+	}
+	for key, value := range options {
+		if name, ok := strings.CutPrefix(key, "extension_"); ok {
+			t.extensions[name] = value
+		}
+	}
+	// As in Java, the endpoint has its own ssl.* settings, among the JAAS options.
+	t.transport.TLSClientConfig, err = options.tlsConfig()
+	return t, err
+}
+
+// Token returns the cached token, or gets a new one.
+func (t *tokenProvider) Token() (*sarama.AccessToken, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.endpoint.Scheme == "file" {
+		text, err := readFile(cmp.Or(t.endpoint.Opaque, t.endpoint.Path))
+		if err != nil {
+			return nil, fmt.Errorf("reading the OAuth token: %w", err)
+		}
+		t.token = string(decode(text))
+	} else if !time.Now().Before(t.refresh) {
+		if err := t.fetch(); err != nil {
+			return nil, fmt.Errorf("getting an OAuth token from %s: %w", t.endpoint.Host, err)
+		}
+	}
+	return &sarama.AccessToken{Token: t.token, Extensions: t.extensions}, nil
+}
+
+// fetch requests a token. Its errors leave out the URL and the response body,
+// because either may contain the secret.
+func (t *tokenProvider) fetch() error {
+	client := &http.Client{
+		Transport: t, Timeout: tokenTimeout,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	token, err := t.grant.Token(context.WithValue(context.Background(), oauth2.HTTPClient, client))
+	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
+		return fmt.Errorf("HTTP status %d; check the URL, client id, client secret and scope", refused.Response.StatusCode)
+	} else if failed, ok := errors.AsType[*url.Error](err); ok {
+		return failed.Err
+	} else if err != nil {
+		return err
+	}
+	// Java also refreshes after 80% of the lifetime. Without one, nothing is cached.
+	t.token, t.refresh = token.AccessToken, time.Now().Add(time.Until(token.Expiry)/5*4)
+	return nil
+}
+
+// RoundTrip undoes the library's URL encoding of the client id and secret:
+// Java sends them as they are by default, and some servers rely on that.
+func (t *tokenProvider) RoundTrip(r *http.Request) (*http.Response, error) {
+	if !t.urlEncode {
+		r = r.Clone(r.Context())
+		r.SetBasicAuth(t.grant.ClientID, t.grant.ClientSecret)
+	}
+	return t.transport.RoundTrip(r)
+}

@@ -1,0 +1,113 @@
+package clientprops
+
+import (
+	"bytes"
+	"crypto/cipher"
+	"crypto/des"
+	"crypto/sha1"
+	"crypto/x509"
+	"encoding/asn1"
+	"encoding/base64"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/youmark/pkcs8"
+	"golang.org/x/text/encoding/unicode"
+)
+
+// pemBlock replaces encoding/pem, which needs line breaks. A value that is
+// continued with backslashes has none.
+var pemBlock = regexp.MustCompile(`(?s)-----BEGIN ([A-Z ]+)-----(.*?)-----END`)
+
+func (s *store) addPEM(text []byte, keyPassword string, withKeys bool) error {
+	for _, block := range pemBlock.FindAllStringSubmatch(string(text), -1) {
+		der, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(block[2]), ""))
+		switch kind := block[1]; {
+		case kind != "CERTIFICATE" && (!withKeys || !strings.HasSuffix(kind, "PRIVATE KEY")):
+			continue
+		case err != nil:
+			return errors.New(kind + " is not valid base64; an encrypted key must be PKCS #8 (openssl pkcs8 -topk8)")
+		case kind == "CERTIFICATE":
+			err = s.addCert(der)
+		case kind == "ENCRYPTED PRIVATE KEY":
+			err = s.addEncryptedKey(der, keyPassword)
+		default:
+			err = s.addKey(der)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *store) addKey(der []byte) error {
+	key, err := x509.ParsePKCS8PrivateKey(der)
+	if err != nil {
+		key, err = x509.ParsePKCS1PrivateKey(der)
+	}
+	if err != nil {
+		key, err = x509.ParseECPrivateKey(der)
+	}
+	if err != nil {
+		return errors.New("the private key is not an RSA, EC or Ed25519 key")
+	}
+	s.keys = append(s.keys, key)
+	return nil
+}
+
+func (s *store) addEncryptedKey(der []byte, password string) error {
+	if key, err := pkcs8.ParsePKCS8PrivateKey(der, []byte(password)); err == nil {
+		s.keys = append(s.keys, key)
+	} else if s.addKey(decryptTripleDES(der, password)) != nil {
+		return errors.New("cannot decrypt the private key; check ssl.key.password, " +
+			"and that the key is encrypted with PBES2 or PBE-SHA1-3DES")
+	}
+	return nil
+}
+
+// decryptTripleDES decrypts a key from "openssl pkcs8 -v1 PBE-SHA1-3DES", or
+// returns nil. Such keys are common, because Kafka on Java 17 cannot read PBES2
+// keys, and the libraries do not export this scheme (RFC 7292, appendix B).
+func decryptTripleDES(der []byte, password string) []byte {
+	var info struct {
+		Algorithm struct {
+			ID     asn1.ObjectIdentifier
+			Params struct {
+				Salt       []byte
+				Iterations int
+			}
+		}
+		Data []byte
+	}
+	_, err := asn1.Unmarshal(der, &info)
+	params := info.Algorithm.Params
+	if err != nil || info.Algorithm.ID.String() != "1.2.840.113549.1.12.1.3" ||
+		len(params.Salt) == 0 || len(info.Data)%des.BlockSize != 0 {
+		return nil
+	}
+	const size = sha1.BlockSize
+	fill := func(b []byte) []byte { return bytes.Repeat(b, size)[:(len(b)+size-1)/size*size] }
+	secret, _ := unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM).NewEncoder().Bytes([]byte(password + "\x00"))
+	derive := func(purpose byte, length int) (out []byte) {
+		for input := slices.Concat(fill(params.Salt), fill(secret)); len(out) < length; {
+			sum := sha1.Sum(slices.Concat(fill([]byte{purpose}), input))
+			for range params.Iterations - 1 {
+				sum = sha1.Sum(sum[:])
+			}
+			out = append(out, sum[:]...)
+			for block := range slices.Chunk(input, size) { // block += sum + 1
+				for i, carry := size-1, 1; i >= 0; i-- {
+					carry += int(block[i]) + int(sum[i%len(sum)])
+					block[i], carry = byte(carry), carry>>8
+				}
+			}
+		}
+		return out[:length]
+	}
+	block, _ := des.NewTripleDESCipher(derive(1, 24)) // the length is right
+	cipher.NewCBCDecrypter(block, derive(2, des.BlockSize)).CryptBlocks(info.Data, info.Data)
+	return info.Data // the key parser ignores the padding
+}

@@ -1,0 +1,94 @@
+package clientprops
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/magiconair/properties"
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+// maxFile stops a wrong path, such as a device, from filling the memory.
+const maxFile = 16 << 20
+
+// Properties holds the settings of a Java client by name, secrets included.
+type Properties map[string]string
+
+var (
+	lineEnd     = regexp.MustCompile(`[ \t]*(\r\n|\r|\n|\z)`)
+	surrogates  = regexp.MustCompile(`\\u(?i:d[89ab][0-9a-f]{2})\\u(?i:d[c-f][0-9a-f]{2})`)
+	settingName = regexp.MustCompile(`^(acks|retries|[a-z]+(\.[a-z0-9]+)+)$`)
+	listItem    = regexp.MustCompile(`[^,\s]+`)
+	listener    = regexp.MustCompile(`^[\w-]+://`)
+)
+
+// Read parses a properties file in UTF-8, ISO 8859-1 or, with a byte order
+// mark, UTF-16. Like Kafka, it trims the space around values.
+func Read(path string) (Properties, error) {
+	text, err := readFile(path)
+	if err != nil {
+		return nil, err
+	}
+	text = decode(text)
+	if !utf8.Valid(text) {
+		text, _ = charmap.ISO8859_1.NewDecoder().Bytes(text) // every byte is valid
+	}
+	text = surrogates.ReplaceAllFunc(text, func(pair []byte) []byte { // the library decodes each half alone
+		var char string
+		_ = json.Unmarshal(fmt.Appendf(nil, `"%s"`, pair), &char) // the pattern admits only valid JSON
+		return []byte(char)
+	})
+	loader := properties.Loader{Encoding: properties.UTF8, DisableExpansion: true}
+	// A space after a backslash would break a continued line.
+	parsed, err := loader.LoadBytes(append(lineEnd.ReplaceAll(text, []byte("\n")), '\n'))
+	if err != nil {
+		return nil, fmt.Errorf(`%s: %w; write a backslash as \\, or use / in paths`, path, err)
+	}
+	if parsed.Len() > 0 && !slices.ContainsFunc(parsed.Keys(), settingName.MatchString) {
+		return nil, fmt.Errorf("%s has no Kafka client settings, such as security.protocol=SASL_SSL", path)
+	}
+	p := Properties{}
+	for key, value := range parsed.Map() {
+		p[key] = strings.TrimSpace(value)
+	}
+	return p, nil
+}
+
+// Brokers returns the addresses in bootstrap.servers, if any, without
+// prefixes such as SASL_SSL://.
+func (p Properties) Brokers() []string {
+	brokers := listItem.FindAllString(p["bootstrap.servers"], -1)
+	for i, addr := range brokers {
+		brokers[i] = listener.ReplaceAllString(addr, "")
+	}
+	return brokers
+}
+
+// decode drops a byte order mark, and converts UTF-16 to UTF-8.
+func decode(text []byte) []byte {
+	text, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), text) // it replaces invalid input
+	return bytes.TrimSpace(text)
+}
+
+func readFile(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = f.Close() }() // it was only read
+	data, err := io.ReadAll(io.LimitReader(f, maxFile+1))
+	if len(data) > maxFile {
+		return nil, errors.New(path + " is larger than 16 MiB")
+	}
+	return data, err
+}

@@ -1,0 +1,41 @@
+package clientprops
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/scram"
+)
+
+func (p Properties) configureSASL(c *sarama.Config) error {
+	module, options, err := parseJAAS(p["sasl.jaas.config"])
+	if err != nil {
+		return err
+	}
+	sasl := &c.Net.SASL
+	mechanism := strings.ToUpper(cmp.Or(p["sasl.mechanism"], sarama.SASLTypeGSSAPI))
+	sasl.Mechanism = sarama.SASLMechanism(mechanism)
+	sasl.SCRAMClientGeneratorFunc = scram.For(sasl.Mechanism)
+	// The package of the class does not matter: shaded clients rename it.
+	switch class := module[strings.LastIndex(module, ".")+1:]; {
+	case class == "Krb5LoginModule" && mechanism == sarama.SASLTypeGSSAPI:
+		sasl.GSSAPI, err = p.kerberosConfig(options)
+	case class == "OAuthBearerLoginModule" && mechanism == sarama.SASLTypeOAuth:
+		sasl.TokenProvider, err = p.tokenProvider(options)
+	case class != "PlainLoginModule" && class != "ScramLoginModule",
+		mechanism != sarama.SASLTypePlaintext && sasl.SCRAMClientGeneratorFunc == nil:
+		err = unsupported(fmt.Sprintf("%s with sasl.mechanism %s", class, word(mechanism)), "set sasl.mechanism to "+
+			"PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI (the default), with Kafka's login module for it")
+	case strings.EqualFold(options["tokenauth"], "true"):
+		err = unsupported("tokenauth (a delegation token)", "use the password of a SCRAM user")
+	case options["username"] == "" || options["password"] == "":
+		err = errors.New("sasl.jaas.config needs the options username and password")
+	default:
+		sasl.User, sasl.Password = options["username"], options["password"]
+	}
+	return err
+}

@@ -1,0 +1,147 @@
+package clientprops
+
+import (
+	"bytes"
+	"cmp"
+	"crypto"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/pavlo-v-chernykh/keystore-go/v4"
+	"software.sslmate.com/src/go-pkcs12"
+)
+
+// A store is the content of a keystore or a truststore.
+type store struct {
+	certs []*x509.Certificate
+	keys  []any
+}
+
+// openStore reads the inline PEM text or the file of the store with the given
+// prefix. It returns nil if there is neither. The content decides the format,
+// because Java also opens JKS and PKCS12 files whichever type is set.
+func (p Properties) openStore(prefix, inline string, withKeys bool) (*store, error) {
+	path, password, keyPassword := p[prefix+".location"], p[prefix+".password"], p["ssl.key.password"]
+	data, name := []byte(inline), prefix
+	switch kind := strings.ToUpper(p[prefix+".type"]); {
+	case !slices.Contains([]string{"", "JKS", "PKCS12", "PEM"}, kind):
+		return nil, unsupported(prefix+".type "+word(kind), "export the store as PKCS12, JKS or PEM")
+	case path != "" && inline != "":
+		return nil, fmt.Errorf("%s has both a location and inline PEM text; remove one", prefix)
+	case path == "" && inline == "" && password != "":
+		return nil, fmt.Errorf("%s.password is set, but %[1]s.location is missing", prefix)
+	case path == "" && inline == "":
+		return nil, nil
+	case path != "":
+		// As in word, an appended line must not reach an error.
+		if strings.Contains(strings.ToLower(path), "password=") {
+			return nil, fmt.Errorf("%s.location runs into the next setting; put each on its own line", prefix)
+		}
+		var err error
+		if data, err = readFile(path); err != nil {
+			return nil, fmt.Errorf("%s.location: %w", prefix, err)
+		}
+		name += " " + path
+	}
+	s := &store{}
+	var err error
+	switch text := decode(data); {
+	case bytes.HasPrefix(data, []byte("\xfe\xed\xfe\xed")):
+		err = s.addJKS(data, password, cmp.Or(keyPassword, password), withKeys)
+	case bytes.Contains(text, []byte("-----BEGIN")):
+		err = s.addPEM(text, keyPassword, withKeys)
+	case bytes.HasPrefix(data, []byte{0x30}): // an ASN.1 sequence
+		err = s.addPKCS12(data, password)
+	default:
+		err = errors.New("not a PEM, PKCS12 or JKS store")
+	}
+	if err == nil && len(s.certs) == 0 {
+		err = errors.New("no certificate found")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return s, nil
+}
+
+func (s *store) addCert(der []byte) error {
+	cert, err := x509.ParseCertificate(der)
+	s.certs = append(s.certs, cert)
+	return err
+}
+
+func (s *store) addJKS(data []byte, password, keyPassword string, withKeys bool) error {
+	jks := keystore.New(keystore.WithOrderedAliases(), keystore.WithCaseExactAliases())
+	// The password only protects the digest, which Java skips without one.
+	err := jks.Load(bytes.NewReader(data), []byte(password))
+	if err != nil && (password != "" || err.Error() != "got invalid digest") {
+		return errors.New("wrong store password, or a damaged file")
+	}
+	var errs []error
+	for _, alias := range jks.Aliases() {
+		if entry, err := jks.GetTrustedCertificateEntry(alias); err == nil {
+			errs = append(errs, s.addCert(entry.Certificate.Content))
+			continue
+		}
+		chain, _ := jks.GetPrivateKeyEntryCertificateChain(alias) // JKS has no third kind of entry
+		for i, cert := range chain {
+			if withKeys || i == 0 { // Java does not trust the issuers of a key entry
+				errs = append(errs, s.addCert(cert.Content))
+			}
+		}
+		if withKeys {
+			entry, err := jks.GetPrivateKeyEntry(alias, []byte(keyPassword))
+			if err != nil {
+				return fmt.Errorf("cannot decrypt key %q; check ssl.key.password", alias)
+			}
+			errs = append(errs, s.addKey(entry.PrivateKey))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func (s *store) addPKCS12(data []byte, password string) (err error) {
+	if s.certs, err = pkcs12.DecodeTrustStore(data, password); err == nil {
+		return nil
+	}
+	key, first, rest, keyErr := pkcs12.DecodeChain(data, password)
+	if errors.Is(keyErr, pkcs12.ErrIncorrectPassword) {
+		return errors.New("wrong or missing store password")
+	} else if keyErr != nil {
+		return fmt.Errorf("cannot be read as trusted certificates (%w) or as one key (%w); export it as PEM", err, keyErr)
+	}
+	s.keys, s.certs = []any{key}, append(rest, first)
+	return nil
+}
+
+// keyPairs finds the certificate chain of each key. The order in the store is
+// no guide, because keystores often hold unrelated CA certificates too.
+func (s *store) keyPairs() ([]tls.Certificate, error) {
+	var pairs []tls.Certificate
+	for _, key := range s.keys {
+		signer, ok := key.(crypto.Signer)
+		rest := slices.Clone(s.certs)
+		i := slices.IndexFunc(rest, func(c *x509.Certificate) bool {
+			public, known := c.PublicKey.(interface{ Equal(crypto.PublicKey) bool })
+			return ok && known && public.Equal(signer.Public())
+		})
+		pair := tls.Certificate{PrivateKey: key}
+		for i >= 0 {
+			cert := rest[i]
+			pair.Certificate, rest = append(pair.Certificate, cert.Raw), slices.DeleteFunc(rest, cert.Equal)
+			i = slices.IndexFunc(rest, func(c *x509.Certificate) bool { return bytes.Equal(c.RawSubject, cert.RawIssuer) })
+		}
+		if pair.Certificate != nil {
+			pairs = append(pairs, pair)
+		}
+	}
+	if pairs == nil {
+		return nil, errors.New("ssl.keystore has no private key with a matching certificate; " +
+			"remove the setting if the brokers do not ask for a client certificate")
+	}
+	return pairs, nil
+}

@@ -1,0 +1,72 @@
+package clientprops
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+func (p Properties) tlsConfig() (*tls.Config, error) {
+	c := &tls.Config{MinVersion: tls.VersionTLS12, MaxVersion: tls.VersionTLS13}
+	trusted, err := p.openStore("ssl.truststore", p["ssl.truststore.certificates"], false)
+	if err != nil {
+		return nil, err
+	}
+	if trusted != nil {
+		c.RootCAs = newPool(trusted.certs)
+	}
+	own, err := p.openStore("ssl.keystore", p["ssl.keystore.certificate.chain"]+p["ssl.keystore.key"], true)
+	if err == nil && own != nil {
+		c.Certificates, err = own.keyPairs()
+	}
+	if err != nil {
+		return nil, err
+	}
+	if algorithm, set := p["ssl.endpoint.identification.algorithm"]; set && algorithm == "" {
+		// Go can only turn off all checks, so the chain is verified here.
+		c.InsecureSkipVerify = true
+		c.VerifyConnection = func(s tls.ConnectionState) error {
+			chain := s.PeerCertificates
+			if _, err := chain[0].Verify(x509.VerifyOptions{Roots: c.RootCAs, Intermediates: newPool(chain[1:])}); err != nil {
+				return &tls.CertificateVerificationError{UnverifiedCertificates: chain, Err: err}
+			}
+			return nil
+		}
+	}
+	return c, p.restrict(c)
+}
+
+// restrict applies ssl.enabled.protocols and ssl.cipher.suites. Go chooses the
+// suites of TLS 1.3 itself, so the list can only turn that version on or off.
+func (p Properties) restrict(c *tls.Config) error {
+	protocols, suites := p["ssl.enabled.protocols"], listItem.FindAllString(p["ssl.cipher.suites"], -1)
+	suite13 := false
+	for _, s := range tls.CipherSuites() {
+		if slices.Contains(suites, s.Name) && slices.Contains(s.SupportedVersions, tls.VersionTLS13) {
+			suite13 = true
+		} else if slices.Contains(suites, s.Name) {
+			c.CipherSuites = append(c.CipherSuites, s.ID)
+		}
+	}
+	if protocols != "" && !strings.Contains(protocols, "TLSv1.2") || suites != nil && c.CipherSuites == nil {
+		c.MinVersion = tls.VersionTLS13
+	}
+	if protocols != "" && !strings.Contains(protocols, "TLSv1.3") || suites != nil && !suite13 {
+		c.MaxVersion = tls.VersionTLS12
+	}
+	if c.MinVersion > c.MaxVersion {
+		return fmt.Errorf("ssl.enabled.protocols or ssl.cipher.suites is %w: allow TLSv1.2 or TLSv1.3, "+
+			"and an ECDHE or TLS 1.3 cipher suite", ErrUnsupported)
+	}
+	return nil
+}
+
+func newPool(certs []*x509.Certificate) *x509.CertPool {
+	pool := x509.NewCertPool()
+	for _, cert := range certs {
+		pool.AddCert(cert)
+	}
+	return pool
+}
