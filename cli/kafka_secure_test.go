@@ -21,7 +21,13 @@ import (
 // TestKafkaSecure runs the commands through TLS and a login, against a group whose member has logged in as well.
 func TestKafkaSecure(t *testing.T) {
 	const user, password, wrong = "alice", "right-pw", "wr0ng-pw"
-	s := startSuite(t, kafkatest.Config{Users: map[string]string{user: password}})
+	s := startSuite(t, kafkatest.Config{
+		Users: map[string]string{user: password, unicodeUser: unicodePassword},
+		Properties: map[string]string{
+			"listener.name.secure.sasl.enabled.mechanisms":      "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
+			"listener.name.secure.oauthbearer.sasl.jaas.config": oauthModule + ` unsecuredLoginStringClaim_sub="broker";`,
+		},
+	})
 	s.outside.Create(t, "orders", 3)
 	s.outside.Create(t, "payments", 1)
 	s.outside.Produce(t, "payments", 0, "one")
@@ -34,6 +40,7 @@ func TestKafkaSecure(t *testing.T) {
 	login := scram.Sha256(func(context.Context) (scram.Auth, error) { return scram.Auth{User: user, Pass: password}, nil })
 	s.franz(t, "billing", "one", kgo.SeedBrokers(s.SecureAddrs()...), kgo.DialTLSConfig(&tls.Config{RootCAs: pool}), kgo.SASL(login), kgo.ConsumeTopics("orders"))
 	s.settled(t, "billing", 1)
+	t.Run("command-config", func(t *testing.T) { testCommandConfig(t, s) })
 
 	file := func(text string) string {
 		path := filepath.Join(t.TempDir(), "password")

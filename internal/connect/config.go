@@ -22,6 +22,9 @@ const (
 func (t *target) config(secured *tls.Config, g *gate) *sarama.Config {
 	c := sarama.NewConfig()
 	c.ClientID = clientID
+	if t.properties != nil {
+		c.ClientID = t.properties.ClientID
+	}
 	c.Version = sarama.MaxVersion // Sarama asks each broker what it understands and sends that, so this is only the upper bound
 	if t.version != "" {
 		c.Version, _ = kafkaVersion(t.version) // was checked where it was set
@@ -49,7 +52,12 @@ func (t *target) login(c *sarama.Config) {
 	sasl.Enable, sasl.Handshake, sasl.Version = true, true, sarama.SASLHandshakeV1
 	sasl.Mechanism, sasl.User, sasl.Password = sarama.SASLMechanism(t.mechanism), t.user, t.password.Reveal()
 	sasl.SCRAMClientGeneratorFunc = scram.For(sasl.Mechanism)
-	if t.mechanism == oauthBearer {
+	switch {
+	case t.mechanism == sarama.SASLTypeGSSAPI:
+		sasl.GSSAPI = t.properties.Net.SASL.GSSAPI
+	case t.mechanism == oauthBearer && t.tokenFile == "":
+		sasl.TokenProvider = markedTokens{t.properties.Net.SASL.TokenProvider}
+	case t.mechanism == oauthBearer:
 		sasl.TokenProvider = tokenFile(t.tokenFile)
 	}
 }

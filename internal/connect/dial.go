@@ -124,7 +124,7 @@ func (t *target) race(ctx context.Context, secured *tls.Config) (*Client, error)
 func (t *target) attempt(ctx context.Context, until time.Time, secured *tls.Config, addr string) (*Client, error) {
 	g := newGate(t.timeout)
 	stop := context.AfterFunc(ctx, func() { g.Shut(context.Cause(ctx)) })
-	client, err := t.connect(until, secured, g, addr)
+	client, err := t.connect(ctx, until, secured, g, addr)
 	if err != nil {
 		stop()
 		g.Shut(err)
@@ -137,8 +137,10 @@ func (t *target) attempt(ctx context.Context, until time.Time, secured *tls.Conf
 	return client, nil
 }
 
-func (t *target) connect(until time.Time, secured *tls.Config, g *gate, addr string) (*Client, error) {
-	p := &prober{target: t, secured: secured, gate: g, addr: addr, until: until}
+func (t *target) connect(
+	ctx context.Context, until time.Time, secured *tls.Config, g *gate, addr string,
+) (*Client, error) {
+	p := &prober{target: t, secured: secured, gate: g, addr: addr, until: until, done: ctx.Done()}
 	if err := p.probe(); err != nil {
 		return nil, err
 	}

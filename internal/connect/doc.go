@@ -14,6 +14,8 @@
 //	    timeout: 5s
 //	    kafka_version: 3.6.0
 //
+// --command-config takes the place of a profile; package clientprops reads it.
+//
 // Passwords and tokens come from the environment or from files, never from the command line or the configuration file, and are in no
 // error and in nothing that is printed; see [Secret].
 package connect

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/IBM/sarama"
 	"github.com/spf13/cobra"
 
 	"github.com/assignkit/assignkit/internal/fault"
@@ -17,6 +18,8 @@ type Options struct {
 	flags   settings
 	profile string // what --profile says
 	file    string // what --config says
+
+	commandConfig string
 }
 
 // AddFlags adds the flags to a command. They are the same for all.
@@ -24,6 +27,8 @@ func AddFlags(cmd *cobra.Command, o *Options) {
 	o.flags.addFlags(cmd)
 	cmd.Flags().StringVar(&o.profile, "profile", "", "connect as the profile `NAME` says, but for what other flags do (default $ASSIGNKIT_PROFILE)")
 	cmd.Flags().StringVar(&o.file, "config", "", "profiles are in `FILE` (default: assignkit/config.yaml where the system keeps configuration)")
+	cmd.Flags().StringVar(&o.commandConfig, "command-config", "",
+		"read brokers, TLS and SASL settings from a Java client.properties `FILE`; other flags override it")
 	_ = cmd.RegisterFlagCompletionFunc("profile", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 		return o.profileNames(), cobra.ShellCompDirectiveNoFileComp
 	})
@@ -31,7 +36,9 @@ func AddFlags(cmd *cobra.Command, o *Options) {
 
 // Given reports whether the command line names a cluster, for commands that can do without one. What is in the environment does not
 // count.
-func (o *Options) Given() bool { return len(o.flags.brokers) > 0 || o.profile != "" }
+func (o *Options) Given() bool {
+	return len(o.flags.brokers) > 0 || o.profile != "" || o.commandConfig != ""
+}
 
 // profileNames is for completion: whatever goes wrong, there are none.
 func (o *Options) profileNames() []string {
@@ -55,13 +62,17 @@ type target struct {
 // resolve puts together what the command line, the environment and the profile say, in this order, and checks it. Warnings go to warn,
 // if it is not nil.
 func (o *Options) resolve(warn io.Writer) (*target, error) {
-	profile, err := o.readProfile()
+	read, named := o.readProfile, o.profile != ""
+	if o.commandConfig != "" {
+		read, named = o.readCommandConfig, true
+	}
+	profile, err := read()
 	if err != nil {
 		return nil, err
 	}
 	t := &target{settings: o.flags.or(profile)}
 	// A profile that the command line names goes before brokers that the environment does, lest a login goes to another cluster.
-	if env := os.Getenv("ASSIGNKIT_BROKERS"); env != "" && len(o.flags.brokers) == 0 && (o.profile == "" || len(profile.brokers) == 0) {
+	if env := os.Getenv("ASSIGNKIT_BROKERS"); env != "" && len(o.flags.brokers) == 0 && (!named || len(profile.brokers) == 0) {
 		if t.brokers, err = addresses(env); err != nil {
 			return nil, fmt.Errorf("ASSIGNKIT_BROKERS: %w", err)
 		}
@@ -70,6 +81,8 @@ func (o *Options) resolve(warn io.Writer) (*target, error) {
 		t.timeout = defaultTimeout
 	}
 	switch {
+	case len(t.brokers) == 0 && o.commandConfig != "":
+		return nil, fault.Usage("%s has no bootstrap.servers; give --brokers HOST:PORT", o.commandConfig)
 	case len(t.brokers) == 0:
 		return nil, fault.Usage("no cluster is named: give --brokers HOST:PORT or --profile NAME, or set ASSIGNKIT_BROKERS or ASSIGNKIT_PROFILE; --brokers %s needs no cluster", Embedded)
 	case t.embedded():
@@ -116,6 +129,13 @@ func (t *target) checkTLS(flags settings) error {
 
 // checkSASL sees to it that a mechanism has what it needs, and fetches the password.
 func (t *target) checkSASL(passwordFlag bool) error {
+	if t.mechanism == sarama.SASLTypeGSSAPI && (t.user != "" || passwordFlag || t.tokenFile != "") {
+		return fault.Usage("Kerberos takes no --sasl- flags; edit sasl.jaas.config, or choose a mechanism with --sasl")
+	}
+	if t.fileLogin() && !passwordFlag && t.tokenFile == "" {
+		t.password = NewSecret(t.properties.Net.SASL.Password)
+		return nil
+	}
 	switch t.mechanism {
 	case noSASL:
 		t.mechanism = ""

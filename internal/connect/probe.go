@@ -22,7 +22,8 @@ type prober struct {
 	secured *tls.Config // nil without TLS
 	gate    *gate
 	addr    string
-	until   time.Time // when everything has to be over
+	until   time.Time       // when everything has to be over
+	done    <-chan struct{} // closed when the attempt is given up
 }
 
 // The codes of Kafka's protocol that a handshake can be answered with.
@@ -66,14 +67,23 @@ func (p *prober) login() error {
 	if err := b.Open(p.target.config(p.secured, p.gate)); err != nil {
 		return fmt.Errorf("configuring a connection: %w", err)
 	}
-	ok, err := b.Connected() // waits for the login
-	if ok {
-		_ = b.Close() // nothing was asked
-		return nil
+	result := make(chan error, 1)
+	go func() {
+		_, err := b.Connected() // waits for the login
+		_ = b.Close()           // nothing was asked
+		result <- err
+	}()
+	var err error
+	select {
+	case err = <-result:
+	case <-p.done: // the gate cannot interrupt a request to a token endpoint or a KDC
+		err = errTimeout
 	}
 	var token *tokenError
 	var dial *dialError
 	switch {
+	case err == nil:
+		return nil
 	case errors.As(err, &token):
 		return token
 	case errors.As(err, &dial):
@@ -82,8 +92,10 @@ func (p *prober) login() error {
 		return p.silent(err, "does not answer to the login within %s (--timeout)")
 	}
 	hint := "check --sasl-user and the password"
-	if p.target.mechanism == oauthBearer {
+	if p.target.mechanism == oauthBearer && p.target.tokenFile != "" {
 		hint = "check the token in " + p.target.tokenFile
+	} else if p.target.fileLogin() {
+		hint = "check the sasl.* settings of --command-config"
 	}
 	as := ""
 	if p.target.user != "" {

@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -97,11 +98,13 @@ func subjects(c *x509.Certificate) string {
 
 // explainAlert is about what the broker did not like, which most often is our certificate.
 func (p *prober) explainAlert(err error) error {
-	alert, ours := alertOf(err), p.target.tlsCert != ""
+	alert, ours := alertOf(err), len(p.secured.Certificates) > 0
 	switch alert {
 	case alertUnknownCA, alertCertificateUnknown, alertCertificateExpired, alertCertificateRequired, alertBadCertificate, alertHandshakeFailure:
 		if ours {
-			return broker(p.addr, ErrCertificate, err, "does not accept the certificate in %s (%s): is it the right one, and does the broker trust who signed it?", p.target.tlsCert, bare(err))
+			return broker(p.addr, ErrCertificate, err,
+				"does not accept the certificate in %s (%s): is it the right one, and does the broker trust who signed it?",
+				cmp.Or(p.target.tlsCert, "ssl.keystore"), bare(err))
 		}
 	}
 	switch alert {

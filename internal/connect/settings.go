@@ -3,6 +3,7 @@ package connect
 import (
 	"time"
 
+	"github.com/IBM/sarama"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -45,6 +46,8 @@ type settings struct {
 
 	timeout time.Duration
 	version string
+
+	properties *sarama.Config // from --command-config, or nil
 }
 
 // or returns what s says and, where it says nothing, what base does.
@@ -69,6 +72,7 @@ func (s settings) or(base settings) settings {
 	if s.timeout == 0 {
 		s.timeout = base.timeout
 	}
+	s.properties = base.properties
 	return s
 }
 

@@ -14,8 +14,14 @@ func (t *target) tlsConfig() (*tls.Config, error) {
 	if t.tls == nil || !*t.tls {
 		return nil, nil
 	}
-	conf := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: t.tlsServerName}
-	conf.InsecureSkipVerify = t.tlsInsecure != nil && *t.tlsInsecure
+	conf := &tls.Config{MinVersion: tls.VersionTLS12}
+	if t.properties != nil && t.properties.Net.TLS.Enable {
+		conf = t.properties.Net.TLS.Config // not a copy: its VerifyConnection must see the RootCAs of --tls-ca
+	}
+	conf.ServerName = t.tlsServerName
+	if t.tlsInsecure != nil {
+		conf.InsecureSkipVerify = *t.tlsInsecure
+	}
 	if t.tlsCA != "" {
 		text, err := readSmall(t.tlsCA, maxPEM)
 		if err != nil {

@@ -18,6 +18,7 @@ type broker struct {
 	id                               int
 	dir                              string
 	port, controllerPort, securePort int
+	mutualPort                       int
 	otherRelease                     bool   // its classes must not go into the archive, which is that of Version
 	keystore                         string // "" without a secure listener
 	dump                             string // where the process writes the archive of classes when it ends, "" if it does not
@@ -50,6 +51,7 @@ func java(libs string, options []string, class string, args ...string) *exec.Cmd
 	all := append([]string{"-Xmx384m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"}, options...)
 	all = append(all, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", filepath.Join(libs, "*"), class)
 	cmd := exec.Command("java", append(all, args...)...)
+	cmd.Env = append(os.Environ(), "LC_ALL=C.UTF-8") // Java decodes arguments, such as passwords, by the locale
 	group(cmd)
 	return cmd
 }

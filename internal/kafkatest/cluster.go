@@ -49,12 +49,13 @@ func Start(t testing.TB, config Config) *Cluster {
 	if len(config.Users) > 0 {
 		c.Authority = NewAuthority(t)
 	}
-	ports, err := freePorts(3 * n)
+	ports, err := freePorts(4 * n)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i := range n {
 		b := &broker{id: i, dir: filepath.Join(c.dir, fmt.Sprintf("broker-%d", i)), port: ports[3*i], controllerPort: ports[3*i+1], securePort: ports[3*i+2]}
+		b.mutualPort = ports[3*n+i]
 		b.otherRelease = config.Release != ""
 		c.brokers = append(c.brokers, b)
 	}
@@ -101,6 +102,12 @@ func (c *Cluster) SecureAddrs() []string {
 		return nil
 	}
 	return c.addrs(func(b *broker) int { return b.securePort })
+}
+
+// MutualTLSAddrs returns the listeners that require a client certificate from
+// the Authority, and no SASL. They exist only in a cluster with users.
+func (c *Cluster) MutualTLSAddrs() []string {
+	return c.addrs(func(b *broker) int { return b.mutualPort })
 }
 
 func (c *Cluster) addrs(port func(*broker) int) []string {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf16"
 )
 
 // Config says what cluster to start. The zero value is one broker that takes plain connections from anybody.
@@ -34,8 +35,8 @@ func (c *Cluster) properties(b *broker) string {
 	listeners := fmt.Sprintf("PLAINTEXT://127.0.0.1:%d", b.port)
 	protocols := "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT"
 	if c.Authority != nil {
-		listeners += fmt.Sprintf(",SECURE://127.0.0.1:%d", b.securePort)
-		protocols += ",SECURE:SASL_SSL"
+		listeners += fmt.Sprintf(",SECURE://127.0.0.1:%d,MUTUAL://127.0.0.1:%d", b.securePort, b.mutualPort)
+		protocols += ",SECURE:SASL_SSL,MUTUAL:SSL"
 	}
 	p := map[string]string{
 		"process.roles":                                    "broker,controller",
@@ -75,16 +76,30 @@ func (c *Cluster) properties(b *broker) string {
 	maps.Copy(p, c.config.Properties)
 	var text strings.Builder
 	for _, key := range slices.Sorted(maps.Keys(p)) {
-		fmt.Fprintf(&text, "%s=%s\n", key, strings.ReplaceAll(p[key], `\`, `\\`))
+		fmt.Fprintf(&text, "%s=%s\n", key, escape(p[key]))
 	}
 	return text.String()
 }
 
-// secure adds the listener with TLS and logins.
+// escape writes a value for a properties file, which Java reads as ISO 8859-1.
+func escape(value string) string {
+	var text strings.Builder
+	for _, unit := range utf16.Encode([]rune(value)) {
+		if unit == '\\' || unit > '~' {
+			fmt.Fprintf(&text, `\u%04x`, unit)
+		} else {
+			text.WriteByte(byte(unit))
+		}
+	}
+	return text.String()
+}
+
+// secure adds the listeners with TLS and logins.
 func (c *Cluster) secure(p map[string]string, b *broker) {
 	const prefix = "listener.name.secure."
-	p[prefix+"ssl.keystore.type"], p[prefix+"ssl.keystore.location"] = "PEM", b.keystore
-	p[prefix+"ssl.truststore.type"], p[prefix+"ssl.truststore.location"] = "PEM", c.Authority.File
+	p["ssl.keystore.type"], p["ssl.keystore.location"] = "PEM", b.keystore
+	p["ssl.truststore.type"], p["ssl.truststore.location"] = "PEM", c.Authority.File
+	p["listener.name.mutual.ssl.client.auth"] = "required"
 	p[prefix+"sasl.enabled.mechanisms"] = strings.Join(sasl, ",")
 	const module = "org.apache.kafka.common.security."
 	login := []string{module + "plain.PlainLoginModule required"}
