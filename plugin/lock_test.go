@@ -254,3 +254,13 @@ func FuzzLock(f *testing.F) {
 		}
 	})
 }
+
+func TestLockInUTF16(t *testing.T) {
+	data := []byte("\xff\xfe")
+	for _, b := range []byte(strings.ReplaceAll(lockText("", ""), "\n", "\r\n")) {
+		data = append(data, b, 0)
+	}
+	if l, err := parseLock(data); err != nil || len(l.Plugins) != 1 || l.Plugins[0].Version != "1.4.0" {
+		t.Errorf("got %+v, %v", l, err)
+	}
+}

@@ -14,6 +14,8 @@ import (
 
 	"go.yaml.in/yaml/v4"
 	"go.yaml.in/yaml/v4/plugin/loaderlimits"
+
+	"github.com/assignkit/assignkit/internal/plaintext"
 )
 
 const (
@@ -68,10 +70,10 @@ var lockLimits = yaml.WithPlugin(loaderlimits.New(loaderlimits.DepthValue(maxLoc
 
 // parseLock reads what a lock file says. Only what is written by Write, or by hand as plainly, is understood.
 func parseLock(data []byte) (*Lock, error) {
-	switch {
-	case len(data) > maxLock:
+	if len(data) > maxLock {
 		return nil, fmt.Errorf("it is larger than %d bytes", maxLock)
-	case !utf8.Valid(data):
+	}
+	if data = plaintext.Decode(data); !utf8.Valid(data) {
 		return nil, errors.New("it is not in UTF-8")
 	}
 	if err := checkDocument(data); err != nil {

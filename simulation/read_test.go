@@ -17,7 +17,7 @@ func TestBadInput(t *testing.T) {
 		{"", "x: is empty: a scenario has at least topics"},
 		{"# nothing\n", "x: is empty: a scenario has at least topics"},
 		{"a\x00b", "x: is not a text file"},
-		{"a\xffb", "x: is not a text file"},
+		{"a\n\xffb", "x: is not a text file in UTF-8 or UTF-16 (line 2); save it as UTF-8"},
 		{"just text", "x:1:1: a scenario is a mapping of assert, events, group, members, strategy, topics, not just text"},
 		{"- a", "x:1:1: a scenario is a mapping of assert, events, group, members, strategy, topics, not a list"},
 		{"members: 3", "x:1:1: there are no topics"},
@@ -276,4 +276,15 @@ func FuzzRead(f *testing.F) {
 			t.Errorf("%q: the error has several lines: %q", text, err)
 		}
 	})
+}
+
+func TestReadWindowsFile(t *testing.T) {
+	text := "\xff\xfe"
+	for _, b := range []byte("topics:\r\n\xa0\xa0a: 3\r\nmembers: 2\r\n") {
+		text += string([]byte{b, 0})
+	}
+	s, err := Read("x", strings.NewReader(text))
+	if err != nil || s.Group.Topics[0].Name != "a" || s.Group.Topics[0].Partitions != 3 || len(s.Group.Members) != 2 {
+		t.Errorf("got %+v, %v", s, err)
+	}
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/assignkit/assignkit/internal/plaintext"
 )
 
 // A node is a value of a YAML document, with its place in the file.
@@ -91,7 +93,7 @@ func (s *source) line(number int) string {
 		rest = after
 	}
 	line, _, _ := strings.Cut(rest, "\n")
-	if line = strings.TrimRight(line, "\r"); len(line) > 200 {
+	if len(line) > 200 {
 		return ""
 	}
 	return line
@@ -117,10 +119,14 @@ func load(file string, r io.Reader) (*source, error) {
 	case len(data) > MaxFile:
 		return nil, s.whole("is larger than %d MiB", MaxFile>>20)
 	}
-	text := strings.TrimPrefix(string(data), "\uFEFF")
-	if !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
+	s.text = string(plaintext.Decode(data))
+	if strings.ContainsRune(s.text, 0) {
 		return nil, s.whole("is not a text file")
 	}
-	s.text = strings.ReplaceAll(text, "\r\n", "\n")
+	for i, line := range strings.Split(s.text, "\n") {
+		if !utf8.ValidString(line) {
+			return nil, s.whole("is not a text file in UTF-8 or UTF-16 (line %d); save it as UTF-8", i+1)
+		}
+	}
 	return s, nil
 }

@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v4/plugin/loaderlimits"
 
 	"github.com/assignkit/assignkit/internal/expression"
+	"github.com/assignkit/assignkit/internal/plaintext"
 	"github.com/assignkit/assignkit/internal/suggest"
 )
 
@@ -42,10 +43,12 @@ func read(path string) ([]byte, error) {
 // Parse compiles the text of a file of rules. file is how errors name it. Its error lists all that is wrong, each with its line and
 // column. What nobody knows is refused, as rules that are understood only in part decide something else than what was meant.
 func Parse(file string, text []byte) (*Assignor, error) {
-	p := parser{file: file, lines: strings.Split(string(text), "\n"), at: places{}}
+	p := parser{file: file, at: places{}}
 	if len(text) > MaxFile {
 		return nil, p.fail(1, 1, "the file has more than %d bytes", MaxFile)
 	}
+	text = plaintext.Decode(text)
+	p.lines = strings.Split(string(text), "\n")
 	root, err := p.load(text)
 	if err != nil {
 		return nil, err

@@ -43,9 +43,6 @@ func (l *Lines) Next() ([]byte, error) {
 		l.Number++
 		err := l.read()
 		line := bytes.TrimSpace(l.line)
-		if l.Number == 1 {
-			line = bytes.TrimPrefix(line, []byte("\xef\xbb\xbf")) // a byte order mark
-		}
 		switch {
 		case errors.Is(err, io.EOF) && len(line) > 0:
 			return line, nil

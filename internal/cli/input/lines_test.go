@@ -10,7 +10,7 @@ import (
 
 func TestLines(t *testing.T) {
 	long := strings.Repeat("x", 200_000)
-	in := "\xef\xbb\xbffirst\r\n\n  \nsecond\n" + long + "\n" + long + long + "\nlast"
+	in := "first\r\n\n  \nsecond\n" + long + "\n" + long + long + "\nlast"
 	for name, r := range map[string]io.Reader{
 		"plain":    strings.NewReader(in),
 		"byte":     iotest.OneByteReader(strings.NewReader(in)),

@@ -21,14 +21,17 @@ const Stdin = "-"
 type Source struct {
 	Name string // for messages
 	Size int64  // in bytes, -1 where that is not known
-	io.Reader
+
+	raw    io.Reader
+	text   io.Reader // raw, decoded; nil before the first Read
+	limit  *limited  // nil without a limit
 	closer io.Closer
 }
 
 // Open opens what name says. The caller closes it.
 func Open(name string, stdin io.Reader) (*Source, error) {
 	if name == Stdin {
-		return &Source{Name: "standard input", Size: -1, Reader: stdin}, nil
+		return &Source{Name: "standard input", Size: -1, raw: stdin}, nil
 	}
 	f, err := os.Open(name)
 	if err != nil {
@@ -42,7 +45,7 @@ func Open(name string, stdin io.Reader) (*Source, error) {
 		_ = f.Close()
 		return nil, unreadable(name, err)
 	}
-	s := &Source{Name: name, Size: -1, Reader: f, closer: f}
+	s := &Source{Name: name, Size: -1, raw: f, closer: f}
 	if info.Mode().IsRegular() {
 		s.Size = info.Size()
 	}
@@ -61,13 +64,14 @@ func unreadable(name string, err error) error {
 }
 
 // Limit returns what reads the source up to so many bytes. A source that is larger is an error, at once where its size is known, not
-// a shorter text.
+// a shorter text. Bytes are counted after decompression. Call it before Read.
 func (s *Source) Limit(most int64) (io.Reader, error) {
 	tooLarge := fmt.Errorf("%s is larger than %d MiB", s.Name, most>>20)
 	if s.Size > most {
 		return nil, tooLarge
 	}
-	return &limited{in: s.Reader, left: most, tooLarge: tooLarge}, nil
+	s.limit = &limited{left: most, tooLarge: tooLarge}
+	return s, nil
 }
 
 type limited struct {

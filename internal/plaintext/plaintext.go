@@ -1,0 +1,100 @@
+// Package plaintext undoes what Windows, editors and chat programs do to a
+// text file. It uses only the standard library, so that every reader of users'
+// files can import it.
+package plaintext
+
+import (
+	"bytes"
+	"encoding/binary"
+	"unicode"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+// Decode converts a whole file from UTF-16, if it is in that encoding, and
+// applies a [Cleaner]. Invalid UTF-8 is left for the caller to report.
+func Decode(data []byte) []byte {
+	if order := UTF16(data); order != nil && len(data)%2 == 0 {
+		units := make([]uint16, len(data)/2)
+		for i := range units {
+			units[i] = order.Uint16(data[2*i:])
+		}
+		data = []byte(string(utf16.Decode(units)))
+	}
+	out, _ := new(Cleaner).Append(make([]byte, 0, len(data)), data, true)
+	return out
+}
+
+// UTF16 returns the byte order of a text that begins with start, or nil if it
+// is not UTF-16. Without a byte order mark, the text must be mostly ASCII.
+func UTF16(start []byte) binary.ByteOrder {
+	start = start[:min(len(start), 512)]
+	var zeros [2]int // at even and at odd offsets
+	for i, b := range start {
+		if b == 0 {
+			zeros[i%2]++
+		}
+	}
+	switch {
+	case bytes.HasPrefix(start, []byte("\xff\xfe")), zeros[1]-zeros[0] > len(start)/4:
+		return binary.LittleEndian
+	case bytes.HasPrefix(start, []byte("\xfe\xff")), zeros[0]-zeros[1] > len(start)/4:
+		return binary.BigEndian
+	}
+	return nil
+}
+
+// A Cleaner turns CRLF and CR into LF, turns Unicode spaces into ASCII spaces,
+// and drops byte order marks and other invisible characters. Spaces and
+// invisible characters inside quotes belong to a name, so they stay.
+type Cleaner struct {
+	previous rune
+	quote    rune // that opened the current string; 0 outside one
+	escaped  bool // by a backslash inside a string
+}
+
+// Append appends the cleaned src to dst; the text never grows. It also returns
+// how much of src it used, which is all but an incomplete last character.
+func (c *Cleaner) Append(dst, src []byte, atEOF bool) (out []byte, used int) {
+	for used < len(src) {
+		r, size := rune(src[used]), 1
+		if r >= utf8.RuneSelf {
+			if !atEOF && !utf8.FullRune(src[used:]) {
+				break
+			}
+			r, size = utf8.DecodeRune(src[used:])
+		}
+		switch {
+		case r == '\n' && c.previous == '\r':
+		case r == '\n' || r == '\r':
+			dst, c.quote, c.escaped = append(dst, '\n'), 0, false
+		case size == 1:
+			dst = append(dst, src[used])
+			c.trackQuotes(r)
+		case c.quote == 0 && unicode.IsSpace(r):
+			dst, r = append(dst, ' '), ' '
+		case c.quote == 0 && unicode.Is(unicode.Cf, r) && c.previous < utf8.RuneSelf:
+			r = c.previous // after other characters it may join letters or emoji
+		default:
+			dst, c.escaped = append(dst, src[used:used+size]...), false
+		}
+		c.previous = r
+		used += size
+	}
+	return dst, used
+}
+
+func (c *Cleaner) trackQuotes(r rune) {
+	switch {
+	case c.escaped:
+		c.escaped = false
+	case c.quote == 0:
+		if r == '"' || r == '\'' && !unicode.IsLetter(c.previous) {
+			c.quote = r
+		}
+	case r == c.quote:
+		c.quote = 0
+	case r == '\\':
+		c.escaped = c.quote == '"'
+	}
+}
