@@ -90,6 +90,9 @@ func (p *prober) login() error {
 		return p.explainDial(err)
 	case p.late(err):
 		return p.silent(err, "does not answer to the login within %s (--timeout)")
+	case p.target.mechanism == sarama.SASLTypeGSSAPI: // the KDC may have failed, not the broker
+		return broker(p.addr, ErrCredentials, err,
+			"needs a Kerberos login, which failed: %s; check sasl.jaas.config, krb5.conf and the KDC", reason(err))
 	}
 	hint := "check --sasl-user and the password"
 	if p.target.mechanism == oauthBearer && p.target.tokenFile != "" {
