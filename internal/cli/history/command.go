@@ -57,15 +57,22 @@ be seen, and for names of topics of the consumer protocol Describe on them.`
 func NewCommand(io *iostreams.Streams) *cobra.Command {
 	o := &options{io: io, now: time.Now}
 	cmd := &cobra.Command{
-		Use:   "history",
+		Use:   "history [GROUP]",
 		Short: "Show what happened to a group, generation by generation, and why",
 		Long:  long,
-		Example: `  assignctl history --group nightly --brokers embedded
+		Example: `  assignctl history nightly --brokers embedded
   assignctl history --group nightly --brokers embedded --last 5 -o wide
   assignctl history --group nightly --brokers embedded \
     --save nightly.jsonl --anonymise`,
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 1 {
+				if o.group != "" && o.group != args[0] {
+					return fault.Usage("two groups are named: %q and --group %q; give one", args[0], o.group)
+				}
+				o.group = args[0]
+			}
 			if err := o.check(cmd.Flags().Changed("last")); err != nil {
 				return err
 			}
@@ -74,7 +81,7 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.StringVarP(&o.group, "group", "g", "", "the `NAME` of the group")
+	f.StringVarP(&o.group, "group", "g", "", "the `NAME` of the group, if it is not the argument")
 	f.StringArrayVar(&o.logs, "broker-log", nil, "read a broker's log from `FILE`; may be given several times, - is standard input")
 	f.Var(&o.zone, "log-zone", "the time `ZONE` of logs whose times have none, such as UTC, Local or Europe/Berlin (default UTC)")
 	f.StringArrayVar(&o.traces, "trace", nil, "read what members recorded from `FILE`; may be given several times, - is standard input")
@@ -95,7 +102,7 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 func (o *options) check(last bool) error {
 	switch {
 	case o.group == "":
-		return fault.Usage("--group is missing: the name of a group")
+		return fault.Usage("--group is missing: give the name of a group, with it or as the argument")
 	case !utf8.ValidString(o.group):
 		return fault.Usage("--group %q is not UTF-8, as names of groups are", o.group)
 	case !o.connect.Given() && len(o.logs)+len(o.traces) == 0:

@@ -193,12 +193,24 @@ func (o *options) readLogs(ctx context.Context, a *answer) error {
 	if l.Unclear > 0 {
 		a.remark("%s of the logs about the group could not be understood, the first at %s", output.Count(l.Unclear, "line"), l.First)
 	}
+	if l.Undated > 0 {
+		a.remark("%d of these had no date and time in a known form, such as 2026-12-01 03:31:49", l.Undated)
+	}
+	if l.YearAssumed {
+		a.remark("times without a year are taken to be of the last twelve months")
+	}
 	if l.Dropped > 0 {
 		a.remark("%s of the logs about the group left out: there are too many", output.Count(l.Dropped, "line"))
 	}
 	notes := l.Notes()
-	if len(notes) == 0 {
+	switch n := len(notes); {
+	case n == 0 && l.Understood > 0:
+		a.remark("the logs name no generation in %s about the group; give a longer excerpt", output.Count(l.Understood, "line"))
+	case n == 0 && l.Unclear == 0:
 		a.remark("the logs tell nothing of the group: of %s none is about it", output.Count(l.Lines, "line"))
+	case n > 0 && !notes[n-1].Held && len(a.snapshots) == 0:
+		a.remark("the rebalance to generation %d began at %s and does not complete in the logs",
+			notes[n-1].Generation, stamp(notes[n-1].Time))
 	}
 	a.notes = append(notes, a.notes...)
 	return nil

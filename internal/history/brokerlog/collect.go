@@ -20,37 +20,57 @@ type collector struct {
 const maxReasons = 3
 
 func (c *collector) add(e *event) {
+	if e.what == preparing || e.what == removed {
+		e.generation++ // these name the old generation
+	}
+	members := slices.DeleteFunc(strings.Split(e.members, ", "), func(id string) bool { return id == "" })
+	if (e.what == computed || e.what == synced) && c.amend(e) {
+		return
+	}
+	if e.generation > 0 && c.pending.Generation > 0 && e.generation != c.pending.Generation {
+		// The end of the last rebalance is missing. These members belong to the next.
+		for _, id := range members {
+			delete(c.pending.Exits, id)
+			c.pending.Joined = slices.DeleteFunc(c.pending.Joined, func(other string) bool { return other == id })
+		}
+		c.close(nil)
+	}
+	c.reason(e.reason)
+	for _, id := range members {
+		if c.exit(id, e.exit); e.exit.How == history.NotTold && !slices.Contains(c.pending.Joined, id) {
+			c.pending.Joined = append(c.pending.Joined, id)
+		}
+	}
 	switch e.what {
 	case preparing:
-		c.reason(e.reason)
-		c.exit(e.member, e.exit)
-		if e.member != "" && e.exit.How == history.NotTold {
-			c.pending.Joined = append(c.pending.Joined, e.member)
-		}
-		c.pending.Generation = e.generation + 1
-	case held, bumped:
+		c.pending.Generation = e.generation
+	case bumped, computed:
+		c.pending.Protocol, c.pending.Assignor = history.Consumer, e.name
+		fallthrough
+	case held, removed, synced:
 		c.pending.Generation, c.pending.Count, c.pending.Held = e.generation, e.count, true
-		if e.what == bumped {
-			c.pending.Protocol = history.Consumer
-		}
 		c.close(e)
 		return
-	case computed:
-		if n := len(c.notes); n > 0 && c.notes[n-1].Generation == e.generation {
-			c.notes[n-1].Assignor = e.name
-		}
-		return
-	case joined:
-		c.pending.Joined = append(c.pending.Joined, e.member)
-	case gone:
-		c.exit(e.member, e.exit)
-	case says:
-		c.reason(e.reason)
 	}
 	if !c.any {
 		c.pending.Time = e.at
 	}
 	c.any = true
+}
+
+// amend adds e to the note of its generation, if there is one. Later epochs may
+// have begun before the target of an epoch is computed.
+func (c *collector) amend(e *event) bool {
+	for _, n := range slices.Backward(c.notes) {
+		if n.Generation == e.generation {
+			n.Assignor, n.Count = e.name, max(n.Count, e.count)
+			return true
+		}
+		if n.Generation < e.generation || n.Protocol != history.Consumer || n.Assignor != "" {
+			break
+		}
+	}
+	return false
 }
 
 func (c *collector) reason(text string) {
@@ -60,7 +80,7 @@ func (c *collector) reason(text string) {
 }
 
 func (c *collector) exit(member string, exit history.Exit) {
-	if exit.How == history.NotTold || member == "" {
+	if exit.How == history.NotTold {
 		return
 	}
 	if c.pending.Exits == nil {
@@ -77,6 +97,8 @@ func (c *collector) close(e *event) {
 	n.Protocol, n.Logged = cmp.Or(n.Protocol, history.Classic), true
 	if e != nil {
 		n.Time = e.at
+	} else {
+		n.Count = -1
 	}
 	if more := len(c.reasons) - maxReasons; more > 0 {
 		c.reasons = append(c.reasons[:maxReasons], "and more")
@@ -88,8 +110,12 @@ func (c *collector) close(e *event) {
 
 // end returns all notes, also that of a rebalance that was going on when the log ended.
 func (c *collector) end() []*history.Note {
+	for _, exit := range c.pending.Exits {
+		if n := len(c.notes); n > 0 && c.pending.Generation == 0 && exit != neverJoined { // an exit starts a rebalance
+			c.pending.Generation, c.pending.Protocol = c.notes[n-1].Generation+1, c.notes[n-1].Protocol
+		}
+	}
 	if c.any && c.pending.Generation > 0 {
-		c.pending.Count = -1
 		c.close(nil)
 	}
 	return c.notes

@@ -15,8 +15,10 @@ type what uint8
 const (
 	preparing what = iota // a rebalance, from a generation on
 	held                  // a generation came about
+	removed               // the group became empty after a generation
 	bumped                // an epoch came about, whose target is computed next
 	computed              // the target of an epoch
+	synced                // the leader's assignment for a generation
 	joined                // a member
 	gone                  // a member
 	says                  // something else about a member
@@ -28,192 +30,137 @@ type event struct {
 	at         time.Time
 	generation int32
 	count      int    // of members, -1 if it does not say
-	member     string // whom it is about
+	members    string // separated by ", "; a string keeps events comparable
 	reason     string
 	exit       history.Exit
-	name       string // the assignor, or the leader's id
+	name       string // the assignor
 }
 
-var (
-	number   = regexp.MustCompile(`^-?\d+`)
-	ofReason = regexp.MustCompile(`^[Rr]emoving member (\S+) on (LeaveGroup|heartbeat expiration)`)
-	adding   = regexp.MustCompile(`^Adding new member (\S+)`)
-	metadata = regexp.MustCompile(`^MemberMetadata\(memberId=([^,)]*)`)
+// A message is the pattern of something that coordinators log. GROUP stands
+// for the group's name, and named submatches fill the fields of the event.
+type message struct {
+	pattern string
+	what    what
+	exit    history.Exit
+}
+
+const (
+	generation = `(?P<generation>1?\d{1,9})\b`
+	member     = `(?P<members>.+?)`
+	memberSet  = `\w*[(\[](?P<members>.*)[)\]]` // as Scala or Java prints it
+	tagged     = `\[Group(?:Id)? GROUP\] (?:(?:Static|Dynamic) )?`
+	instance   = `(?: with instance id .+?)?`
+	leaveGroup = "through explicit `?LeaveGroup`?(?: request)?(?:; client reason: (?:not provided|(?P<why>.*)))?"
 )
 
-// parse reads the text of a line. about says that it is one of those that are to be understood, of this group.
-func (l *Log) parse(text string) (e *event, about bool) {
-	for _, try := range []func(string) (*event, bool){l.classic, l.member, l.left, l.consumer} {
-		if e, about = try(text); about {
-			return e, about
-		}
+var (
+	left        = history.Exit{How: history.Left}
+	expired     = history.Exit{How: history.Lost, Why: "heartbeat expiration"}
+	notRejoined = history.Exit{How: history.Lost, Why: "rebalance timeout"}
+	notSynced   = history.Exit{How: history.Lost, Why: "no SyncGroup in time"}
+	neverJoined = history.Exit{How: history.Lost, Why: "it never came back with its id"}
+)
+
+// messages are from GroupCoordinator.scala of Kafka 0.10 to 3.9, and from
+// GroupMetadataManager.java of 3.7 to 4.3.
+var messages = []message{
+	{what: preparing, pattern: `Preparing to re(?:balance|stabilize) group GROUP (?:in state \w+ )?with old generation ` +
+		generation + `(?:.*?\(reason: (?:(?P<reason>.*)\)|(?P<reason>.*)))?`},
+	{what: held, pattern: `Stabilized group GROUP generation ` + generation + `(?:.*? with (?P<count>\d+) members)?`},
+	{what: held, pattern: `Group GROUP with generation ` + generation + ` is now (?P<empty>empty)`},
+	{what: removed, pattern: `Group GROUP generation ` + generation + ` is (?P<empty>dead) and removed`},
+	{what: synced, pattern: `Assignment received from leader .*?for group GROUP for generation ` + generation +
+		`(?:\. The group has (?P<count>\d+))?`},
+	{what: joined, pattern: `Pending dynamic member with id ` + member + ` joins group GROUP in `},
+	{what: joined, pattern: `\w+ [Mm]ember with .*? joins group GROUP in .*? new member id ` + member +
+		` (?:for this member )?and add`},
+	{`Member(?:\[.*member\.id | )` + member + `\]? in group GROUP has left`, gone, left},
+	{`Member (?:MemberMetadata\(memberId=` + member + `, .*|` + member + `) has left group GROUP ` +
+		leaveGroup, gone, left},
+	{`Member ` + member + ` in group GROUP has failed`, gone, expired},
+	{`Pending member ` + member + ` in group GROUP has been removed`, gone, neverJoined},
+	{`Group GROUP removed? dynamic members who haven.t joined: ` + memberSet, gone, notRejoined},
+	{`Group GROUP removed members who haven.t sent their sync requests: ` + memberSet, gone, notSynced},
+
+	{what: bumped, pattern: tagged + `Bumped group epoch to ` + generation},
+	{what: computed, pattern: tagged + `Computed a new target assignment for epoch ` + generation +
+		`(?: with '(?P<name>[^']*)')?`},
+	{what: joined, pattern: tagged + `[Mm]ember (?P<members>\S+)` + instance + ` joins the consumer group`},
+	{what: says, pattern: tagged + `Member (?P<reason>\S+ updated its subscribed .*)`},
+	{tagged + `[Mm]ember ` + member + instance + ` left the consumer group`, gone, left},
+	{tagged + `[Mm]ember ` + member + instance + ` has left group ` + leaveGroup, gone, left},
+	{tagged + `Member ` + member + ` fenced from the group because (?P<why>.*)`, gone, history.Exit{How: history.Lost}},
+}
+
+// reasons are the reasons for a rebalance that name members.
+var reasons = compile("", []message{
+	{pattern: `^Adding new member ` + member + `(?: with group instance|;|$)`},
+	{pattern: `^[Rr]emoving member ` + member + ` on LeaveGroup`, exit: left},
+	{pattern: "^explicit `?LeaveGroup`? request for " + memberSet + ` members`, exit: left},
+	{pattern: `^[Rr]emoving member ` + member + ` on heartbeat expiration`, exit: expired},
+	{pattern: `^Removing ` + memberSet + ` on pending sync request expiration`, exit: notSynced},
+})
+
+// routine matches messages that are understood, and add nothing to a history.
+var routine = regexp.MustCompile(`(?i)unknown member id|adding new static member|pending member|re-joins the consumer|` +
+	`temporarily left|new assignment state|transitioned from|computed new (subscription )?metadata|` +
+	`(un)?load(ing|ed) (\w+ )?group|empty assignment|converted the |scanned \d+ topics|transitioned to dead|` +
+	`skipping rebalance stage|notification of heartbeat expiration|expired offsets|tombstone`)
+
+// A matcher is a message for one group.
+type matcher struct {
+	message
+	*regexp.Regexp
+}
+
+func compile(group string, list []message) (matchers []matcher) {
+	for _, m := range list {
+		pattern := strings.ReplaceAll(m.pattern, "GROUP", regexp.QuoteMeta(group))
+		matchers = append(matchers, matcher{m, regexp.MustCompile(pattern)})
 	}
-	return nil, false
+	return matchers
 }
 
-// after returns what follows a mark.
-func after(text, mark string) (string, bool) {
-	_, rest, ok := strings.Cut(text, mark)
-	return rest, ok
-}
-
-func whole(text string) (int32, string, bool) {
-	digits := number.FindString(text)
-	n, err := strconv.ParseInt(digits, 10, 32)
-	return int32(n), text[len(digits):], err == nil
-}
-
-// classic reads lines about generations of classic groups.
-func (l *Log) classic(text string) (*event, bool) {
-	if rest, ok := after(text, "Preparing to rebalance group "+l.group+" in state "); ok {
-		return prepared(rest), true
-	}
-	if rest, ok := after(text, "Stabilized group "+l.group+" generation "); ok {
-		n, rest, ok := whole(rest)
-		if !ok {
-			return nil, true
+// parse returns the event of the first message that is in text, and where that
+// message starts. It returns nil if there is none.
+func parse(matchers []matcher, text string) (e *event, start int) {
+	for _, m := range matchers {
+		parts := m.FindStringSubmatch(text)
+		if parts == nil || m.what == gone && strings.Contains(parts[0], " temporarily left") { // it is still a member
+			continue
 		}
-		e := &event{what: held, generation: n, count: -1}
-		if rest, ok = after(rest, " with "); ok {
-			if k, _, ok := whole(rest); ok {
-				e.count = int(k)
+		e = &event{what: m.what, exit: m.exit, count: -1}
+		for i, name := range m.SubexpNames() {
+			if parts[i] != "" {
+				e.set(name, parts[i])
 			}
 		}
-		return e, true
-	}
-	if rest, ok := after(text, "Group "+l.group+" with generation "); ok && strings.Contains(rest, " is now empty") {
-		n, _, ok := whole(rest)
-		if !ok {
-			return nil, true
+		if e.reason != "" {
+			if cause, _ := parse(reasons, e.reason); cause != nil {
+				e.members, e.exit = cause.members, cause.exit
+			}
 		}
-		return &event{what: held, generation: n}, true
+		return e, strings.Index(text, parts[0])
 	}
-	return nil, false
+	return nil, 0
 }
 
-// prepared reads "STATE with old generation N (__consumer_offsets-9) (reason: ...)", of which the part in the middle is gone since Kafka 4.0.
-func prepared(rest string) *event {
-	rest, ok := after(rest, " with old generation ")
-	if !ok {
-		return nil
-	}
-	n, rest, ok := whole(rest)
-	if !ok {
-		return nil
-	}
-	e := &event{what: preparing, generation: n, count: -1}
-	if reason, ok := after(rest, "(reason: "); ok {
-		e.reason = strings.TrimSuffix(strings.TrimSuffix(strings.TrimSuffix(reason, "."), ")"), ".")
-	}
-	if m := adding.FindStringSubmatch(e.reason); m != nil {
-		e.member = m[1]
-	}
-	if m := ofReason.FindStringSubmatch(e.reason); m != nil {
-		e.member, e.exit = m[1], history.Exit{How: history.Left}
-		if m[2] != "LeaveGroup" {
-			e.exit = history.Exit{How: history.Lost, Why: m[2]}
+func (e *event) set(field, value string) {
+	number, _ := strconv.Atoi(value)
+	switch field {
+	case "generation":
+		e.generation = int32(number)
+	case "count", "empty":
+		e.count = number
+	case "members":
+		e.members = value
+	case "name":
+		e.name = value
+	case "why":
+		e.exit.Why = strings.TrimSuffix(value, ".")
+	case "reason":
+		if e.reason = strings.TrimSuffix(value, "."); e.what == says {
+			e.reason = "member " + e.reason
 		}
 	}
-	return e
-}
-
-// member reads lines about members that are lost.
-func (l *Log) member(text string) (*event, bool) {
-	for _, end := range []struct{ says, why string }{
-		{" in group " + l.group + " has failed, removing it from the group", "heartbeat expiration"},
-		{" in group " + l.group + " has been removed after session timeout expiration", "it never came back with its id"},
-	} {
-		if id, _, ok := strings.Cut(text, end.says); ok {
-			return memberEvent(id, history.Exit{How: history.Lost, Why: end.why})
-		}
-	}
-	if id, _, ok := strings.Cut(text, "] in group "+l.group+" has left, removing it from the group"); ok {
-		if id, ok = after(id, "member.id "); ok {
-			return &event{what: gone, member: id, exit: history.Exit{How: history.Left}}, true
-		}
-		return nil, true
-	}
-	return nil, false
-}
-
-// left reads lines about members that left.
-func (l *Log) left(text string) (*event, bool) {
-	id, rest, ok := strings.Cut(text, " has left group ")
-	if !ok || !strings.Contains(rest, "through explicit `LeaveGroup`") {
-		return nil, false
-	}
-	if !strings.HasPrefix(rest, l.group+" through") && !strings.Contains(text, "[Group "+l.group+"] ") {
-		return nil, false
-	}
-	exit := history.Exit{How: history.Left}
-	if why, ok := after(rest, "client reason: "); ok && why != "not provided" {
-		exit.Why = strings.TrimSuffix(why, ".")
-	}
-	id, _, _ = strings.Cut(id, " with instance id ")
-	return memberEvent(id, exit)
-}
-
-// memberEvent has the id at the end of a text, behind "Member" or "member".
-func memberEvent(text string, exit history.Exit) (*event, bool) {
-	i := max(strings.LastIndex(text, "Member "), strings.LastIndex(text, "member "))
-	if i < 0 {
-		return nil, true
-	}
-	id := strings.TrimPrefix(text[i+len("Member "):], "with id ")
-	if m := metadata.FindStringSubmatch(id); m != nil {
-		id = m[1]
-	}
-	return &event{what: gone, member: id, exit: exit}, true
-}
-
-// consumer reads lines about groups of the consumer protocol.
-func (l *Log) consumer(text string) (*event, bool) {
-	rest, ok := after(text, "[GroupId "+l.group+"] ")
-	if !ok {
-		return nil, false
-	}
-	if n, ok := after(rest, "Bumped group epoch to "); ok {
-		return epoch(n, bumped)
-	}
-	if n, ok := after(rest, "Computed a new target assignment for epoch "); ok {
-		e, about := epoch(n, computed)
-		if _, name, ok := strings.Cut(n, " with '"); ok && e != nil {
-			e.name, _, _ = strings.Cut(name, "'")
-		}
-		return e, about
-	}
-	subject, is := rest, false
-	for _, prefix := range []string{"Static Member ", "Static member ", "Member "} {
-		if subject, is = strings.CutPrefix(rest, prefix); is {
-			break
-		}
-	}
-	id, does, _ := strings.Cut(subject, " ")
-	if !is || strings.HasPrefix(does, "new assignment state") {
-		return nil, false // what is not known here need not matter
-	}
-	e := &event{what: says, member: id}
-	switch {
-	case strings.Contains(does, "joins the consumer group"):
-		e.what = joined
-	case strings.Contains(does, "left the consumer group"):
-		e.what, e.exit.How = gone, history.Left
-	case strings.Contains(does, "fenced from the group because "):
-		e.what, e.exit.How = gone, history.Lost
-		e.exit.Why, _ = after(does, "because ")
-		e.exit.Why = strings.TrimSuffix(e.exit.Why, ".")
-	case strings.HasPrefix(does, "updated its subscribed topics"), strings.HasPrefix(does, "updated its subscribed regex"):
-		e.reason = strings.TrimSuffix("member "+id+" "+does, ".")
-	default:
-		return nil, false
-	}
-	return e, true
-}
-
-func epoch(text string, as what) (*event, bool) {
-	n, _, ok := whole(text)
-	if !ok {
-		return nil, true
-	}
-	return &event{what: as, generation: n, count: -1}, true
 }

@@ -1,8 +1,6 @@
 package brokerlog
 
 import (
-	"bufio"
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -14,14 +12,15 @@ import (
 	"github.com/assignkit/assignkit/internal/history"
 )
 
-// maxLine is how much of a line is looked at; maxEvents how many lines about the group are kept.
-const (
-	maxLine   = 64 << 10
-	maxEvents = 1 << 20
-)
+// maxEvents is how many lines about the group are kept.
+const maxEvents = 1 << 20
 
 // ErrFormat means: a file is no log of a broker, or is in a format that is not known.
 var ErrFormat = errors.New("is no line of a broker's log")
+
+// ErrClientLog means that a Kafka client wrote the file.
+var ErrClientLog = errors.New("this is a client's log; give the server.log of the broker that coordinates the group " +
+	"(assignctl coordinator names it)")
 
 // An Error says which line.
 type Error struct {
@@ -40,99 +39,115 @@ func (e *Error) Unwrap() error { return e.Err }
 
 // A Log is what files say of one group. Files may be read in any order, of several brokers as well.
 type Log struct {
-	group  string
-	zone   *time.Location
-	events []event
+	group    string
+	mention  *regexp.Regexp // of the group, in a message
+	messages []matcher
+	zone     *time.Location
+	events   []event
 
-	Lines   int    // with a time and a level
-	Unclear int    // that seem to tell of the group, and cannot be understood
-	First   string // of these, with its file and number
-	Dropped int    // lines about the group that there was no room for
+	Lines       int    // with a level, or a message about the group
+	Understood  int    // lines about the group
+	Unclear     int    // that seem to tell of the group, and cannot be understood
+	First       string // of these, with its file and number
+	Undated     int    // of these, the ones that only lack a date and time
+	Dropped     int    // lines about the group that there was no room for
+	YearAssumed bool   // some time had no year
 }
 
 // New returns a Log of a group. Times without a zone are of the one given.
-func New(group string, zone *time.Location) *Log { return &Log{group: group, zone: zone} }
+func New(group string, zone *time.Location) *Log {
+	mention := regexp.MustCompile(`\b[Gg]roup(?:Id)?[ =]'?` + regexp.QuoteMeta(group) + `\.?(?:[\s\]),:;'"]|$)`)
+	return &Log{group: group, mention: mention, messages: compile(group, messages), zone: zone}
+}
 
-// head is how a line begins: a time, which may be in brackets, and a level.
-var head = regexp.MustCompile(`^\[?(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)[,.](\d{3})\d* ?(Z|[+-]\d\d:?\d\d)?\]? +\[?(?:TRACE|DEBUG|INFO|WARN|ERROR|FATAL)\]? +(.*)$`)
+var (
+	levels = []string{"INFO", "WARN", "ERROR", "DEBUG", "TRACE", "FATAL", `"info"`, "=info"}
+	// trailer is what a layout adds after the message: the logger, or more columns.
+	trailer  = regexp.MustCompile(`\t| (?:[(\[]|[|-] )(?:\w+\.)*Group(?:Coordinator|MetadataManager)\w*(?:[)\]:]| [(|]|$)`)
+	byBroker = regexp.MustCompile(`\[Group(Coordinator|MetadataManager|Id) |` +
+		`\bkafka\.(server|log|cluster|controller|coordinator\.group)\.[A-Z]`)
+	byClient = regexp.MustCompile(`\[(Consumer|Producer) (client|instance)Id=|(Consumer|Abstract)Coordinator|` + // Java
+		`ConsumerConfig values|Successfully joined group|\(Re-\)joining group|partitions (assigned|revoked): \[|` +
+		`%\d\|\d+\.\d+\||\[thrd:|rdkafka#|` + // librdkafka
+		`\[[Ss]arama\]|client/(metadata|coordinator|brokers) |consumer/broker/\d|consumergroup/|` +
+		`kafkajs\\?"|\[ConsumerGroup\]|kafka\.(coordinator\.consumer|consumer\.[a-z]|conn\b)|` + // KafkaJS, Python
+		`manage the group lifecycle|joined, balancing group|new group session begun|[Jj]oined group \S+ as member`) // Go
+)
 
-// class is how a line ends: with the logger that wrote it, which a thread may follow.
-var class = regexp.MustCompile(` \((?:kafka|org\.apache\.kafka)\.[\w.$]+\)(?: \[[^\]]*\])?$`)
-
-// Read reads a file; name is how errors call it. Lines that do not begin with a time belong to the one before, as traces of stacks do. A file of
-// which no line begins so is an [*Error] about its first line.
+// Read reads a file; name is how errors call it. A client's log is an
+// [ErrClientLog]. A file without any log line is an [*Error] about its first.
 func (l *Log) Read(name string, in io.Reader) error {
-	r := bufio.NewReaderSize(in, maxLine)
 	var first *Error
-	before := l.Lines
-	for number := 1; ; number++ {
-		text, err := line(r)
-		if err != nil && !errors.Is(err, io.EOF) {
-			return fmt.Errorf("%s:%d: %w", name, number, err)
+	lines, events := l.Lines, len(l.events)
+	broker, client := false, 0 // whether a broker wrote a line; the first line of a client
+	number, err := records(in, func(number int, text string) {
+		if first == nil && strings.TrimSpace(text) != "" {
+			first = &Error{File: name, Line: number, Text: text[:min(len(text), 80)], Err: ErrFormat}
 		}
-		if number == 1 {
-			text = bytes.TrimPrefix(text, []byte("\xef\xbb\xbf"))
+		unclear, known := l.Unclear, l.Understood+l.Undated
+		if strings.Contains(text, l.group) || strings.Contains(text, `\`) { // JSON may escape the name
+			unwrap(text, nil, l.mention, l.take)
 		}
-		switch parts := head.FindSubmatch(text); {
-		case parts != nil:
+		if l.First == "" && l.Unclear > unclear {
+			l.First = fmt.Sprintf("%s:%d", name, number)
+		}
+		found := l.Understood+l.Undated > known
+		if found || slices.ContainsFunc(levels, func(level string) bool { return strings.Contains(text, level) }) {
 			l.Lines++
-			l.take(name, number, parts)
-		case first == nil && len(bytes.TrimSpace(text)) > 0:
-			first = &Error{File: name, Line: number, Text: string(text[:min(len(text), 80)]), Err: ErrFormat}
 		}
-		if err != nil {
-			break
+		if broker = broker || found || byBroker.MatchString(text); !broker && client == 0 && byClient.MatchString(text) {
+			client = number
 		}
-	}
-	if l.Lines == before && first != nil {
+	})
+	switch {
+	case err != nil:
+		return fmt.Errorf("%s:%d: %w", name, number, err)
+	case !broker && client > 0:
+		return fmt.Errorf("%s:%d: %w", name, client, ErrClientLog)
+	case !broker && l.Lines == lines && first != nil:
 		return first
+	}
+	// Log viewers export the newest line first. Sorting alone would leave lines
+	// with equal times in the wrong order.
+	added := l.events[events:]
+	if !slices.IsSortedFunc(added, byTime) && slices.IsSortedFunc(added, func(a, b event) int { return byTime(b, a) }) {
+		slices.Reverse(added)
 	}
 	return nil
 }
 
-// line reads a line, of which what is too long is passed over.
-func line(r *bufio.Reader) ([]byte, error) {
-	text, err := r.ReadSlice('\n')
-	text = bytes.TrimRight(bytes.Clone(text), "\r\n")
-	for errors.Is(err, bufio.ErrBufferFull) {
-		_, err = r.ReadSlice('\n')
-	}
-	return text, err
-}
+func byTime(a, b event) int { return a.at.Compare(b.at) }
 
-// take takes in a line, if it is about the group.
-func (l *Log) take(name string, number int, parts [][]byte) {
-	text := string(parts[5])
-	if !strings.Contains(text, l.group) {
+// take reads a text that mentions the group. outer holds the timestamps of
+// what was wrapped around it, the innermost first.
+func (l *Log) take(text string, outer []string) {
+	end := l.mention.FindStringIndex(text)[1] - 1
+	if at := trailer.FindStringIndex(text[end:]); at != nil {
+		end += at[0]
+	} else {
+		end = len(text)
+	}
+	e, start := parse(l.messages, strings.TrimRight(text[:end], " \r\n"))
+	if e == nil {
+		if !routine.MatchString(text) && !byClient.MatchString(text) {
+			l.Unclear++
+		}
 		return
 	}
-	at, err := l.time(parts)
-	e, about := l.parse(class.ReplaceAllString(text, ""))
-	switch {
-	case about && (err != nil || e == nil):
-		if l.Unclear++; l.First == "" {
-			l.First = fmt.Sprintf("%s:%d", name, number)
-		}
-	case e == nil:
-	case len(l.events) == maxEvents:
+	var dated bool
+	if e.at, dated = l.findTime(slices.Concat([]string{text[:start]}, outer, []string{text[start:]})); !dated {
+		l.Unclear++
+		l.Undated++
+	} else if l.Understood++; len(l.events) == maxEvents {
 		l.Dropped++
-	default:
-		e.at = at
+	} else {
 		l.events = append(l.events, *e)
 	}
 }
 
-func (l *Log) time(parts [][]byte) (time.Time, error) {
-	text := fmt.Sprintf("%s %s.%s", parts[1], parts[2], parts[3])
-	if zone := strings.ReplaceAll(string(parts[4]), ":", ""); zone != "" {
-		return time.Parse("2006-01-02 15:04:05.000Z0700", text+zone)
-	}
-	return time.ParseInLocation("2006-01-02 15:04:05.000", text, l.zone)
-}
-
 // Notes returns what was read, as notes on generations, in the order of time. A line that is in several files counts once.
 func (l *Log) Notes() []*history.Note {
-	slices.SortStableFunc(l.events, func(a, b event) int { return a.at.Compare(b.at) })
+	slices.SortStableFunc(l.events, byTime)
 	c := collector{}
 	var seen map[event]bool // in one millisecond
 	for i, e := range l.events {
@@ -141,7 +156,7 @@ func (l *Log) Notes() []*history.Note {
 		}
 		if e.at = e.at.UTC(); !seen[e] {
 			seen[e] = true
-			c.add(&l.events[i])
+			c.add(&e)
 		}
 	}
 	return c.end()

@@ -129,9 +129,11 @@ func FuzzRead(f *testing.F) {
 	f.Add("[2026-01-02 10:00:00,000] INFO Preparing to rebalance group g in state X with old generation 3 (reason: r).")
 	f.Add("[2026-01-02 10:00:00,000] INFO [GroupId g] Member m left the consumer group.")
 	f.Add("[2026-01-02 10:00:00,000] INFO [Group g] Member m has left group through explicit `LeaveGroup` request; client reason: r")
+	f.Add("{\n \"ts\": 1772445601000,\n \"log\": \"Mar 2 10:00:01,\\\"Stabilized group g generation 4\\\"\"\n}")
 	f.Fuzz(func(t *testing.T, text string) {
 		l := brokerlog.New("g", time.UTC)
-		if err := l.Read("f", strings.NewReader(text)); err != nil && !errors.Is(err, brokerlog.ErrFormat) {
+		err := l.Read("f", strings.NewReader(text))
+		if err != nil && !errors.Is(err, brokerlog.ErrFormat) && !errors.Is(err, brokerlog.ErrClientLog) {
 			t.Error(err)
 		}
 		l.Notes()

@@ -1,0 +1,120 @@
+package brokerlog
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// maxRecord limits a line or a JSON object, which may hold a whole export.
+const maxRecord = 64 << 20
+
+// records calls each for every line, or for all lines of an indented JSON
+// object at once. It returns the number of the line at which it stopped.
+func records(in io.Reader, each func(number int, text string)) (number int, err error) {
+	lines := bufio.NewScanner(in)
+	lines.Buffer(nil, maxRecord)
+	var object []string
+	indent, size := 0, 0
+	flush := func(next int) { // the lines were no object after all
+		for i, text := range object {
+			each(next-len(object)+i, text)
+		}
+		object = nil
+	}
+	for number = 1; lines.Scan(); number++ {
+		text := lines.Text()
+		body := strings.TrimLeft(text, " \t")
+		switch depth := len(text) - len(body); {
+		case object != nil && (depth > indent || body == "") && size < maxRecord:
+			object, size = append(object, text), size+len(text)+1
+			continue
+		case object != nil && strings.HasPrefix(body, "}"):
+			each(number-len(object), strings.Join(object, "")+"}")
+			object, text = nil, body[1:]
+		default:
+			flush(number)
+			indent, size = depth, 0
+		}
+		if strings.Trim(text, " \t,[") == "{" {
+			object = []string{"{"}
+		} else {
+			each(number, text)
+		}
+	}
+	if flush(number); errors.Is(lines.Err(), bufio.ErrTooLong) {
+		return number, fmt.Errorf("the line is longer than %d MiB", maxRecord>>20)
+	}
+	return number, lines.Err()
+}
+
+var (
+	jsonStart = regexp.MustCompile(`(\[\s*)?\{\s*"`)
+	timeKey   = regexp.MustCompile(`(?i)time|^(@?t|ts|date)$`)
+	// arrivalKey names the time at which a log collector got the message.
+	arrivalKey = regexp.MustCompile(`(?i)ingest|receive|observed|index|monotonic`)
+	// quoted is a CSV field or a logfmt value.
+	quoted = regexp.MustCompile(`(?:^|[,;\t=])"((?:[^"\\]|""|\\.)*)"`)
+)
+
+// unwrap calls take with each text that mentions the group, once JSON and
+// quoting are removed, and with the texts that may hold its timestamp.
+func unwrap(text string, outer []string, mention *regexp.Regexp, take func(text string, outer []string)) {
+	if at := jsonStart.FindStringIndex(text); at != nil && !mention.MatchString(text[:at[0]]) {
+		decoder := json.NewDecoder(strings.NewReader(text[at[0]:]))
+		decoder.UseNumber()
+		var value any
+		if decoder.Decode(&value) == nil {
+			walk(value, slices.Concat([]string{text[:at[0]]}, outer), func(text string, outer []string) {
+				unwrap(text, outer, mention, take)
+			})
+			return
+		}
+	}
+	first := mention.FindStringIndex(text)
+	if first == nil {
+		return
+	}
+	for _, at := range quoted.FindAllStringSubmatchIndex(text, -1) {
+		if at[2] <= first[0] && first[0] < at[3] {
+			field := strings.ReplaceAll(text[at[2]:at[3]], `""`, `"`)
+			unwrap(field, slices.Concat([]string{text[:at[0]], text[at[1]:]}, outer), mention, take)
+			return
+		}
+	}
+	take(text, outer)
+}
+
+// walk calls each for every string in a JSON value, whatever its key, with the
+// time fields of the objects around it.
+func walk(value any, outer []string, each func(text string, outer []string)) {
+	switch v := value.(type) {
+	case string:
+		each(v, outer)
+	case []any:
+		for _, item := range v {
+			walk(item, outer, each)
+		}
+	case map[string]any:
+		keys := slices.Sorted(maps.Keys(v))
+		var times []string
+		for _, key := range keys {
+			if instant, ok := v[key].(map[string]any); ok && key == "instant" { // Log4j 2
+				nanos, _ := strconv.Atoi(fmt.Sprint(instant["nanoOfSecond"]))
+				times = append(times, fmt.Sprintf("%v.%09d", instant["epochSecond"], nanos))
+			} else if timeKey.MatchString(key) && !arrivalKey.MatchString(key) {
+				times = append(times, fmt.Sprint(v[key]))
+			}
+		}
+		for _, key := range keys {
+			walk(v[key], slices.Concat(times, outer), each)
+		}
+	}
+}
