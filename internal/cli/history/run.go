@@ -205,7 +205,8 @@ func (o *options) readLogs(ctx context.Context, a *answer) error {
 	notes := l.Notes()
 	switch n := len(notes); {
 	case n == 0 && l.Understood > 0:
-		a.remark("the logs name no generation in %s about the group; give a longer excerpt", output.Count(l.Understood, "line"))
+		a.remark("the logs name no generation in %s about the group; give a longer excerpt",
+			output.Count(l.Understood, "line"))
 	case n == 0 && l.Unclear == 0:
 		a.remark("the logs tell nothing of the group: of %s none is about it", output.Count(l.Lines, "line"))
 	case n > 0 && !notes[n-1].Held && len(a.snapshots) == 0:

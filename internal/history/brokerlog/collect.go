@@ -28,7 +28,8 @@ func (c *collector) add(e *event) {
 		return
 	}
 	if e.generation > 0 && c.pending.Generation > 0 && e.generation != c.pending.Generation {
-		// The end of the last rebalance is missing. These members belong to the next.
+		// The end of the last rebalance is missing. These members belong to
+		// the next.
 		for _, id := range members {
 			delete(c.pending.Exits, id)
 			c.pending.Joined = slices.DeleteFunc(c.pending.Joined, func(other string) bool { return other == id })

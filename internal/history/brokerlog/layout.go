@@ -30,7 +30,7 @@ func records(in io.Reader, each func(number int, text string)) (number int, err 
 		object = nil
 	}
 	for number = 1; lines.Scan(); number++ {
-		text := lines.Text()
+		text := strings.ReplaceAll(lines.Text(), "\u00a0", " ") // as web pages and chat programs write spaces
 		body := strings.TrimLeft(text, " \t")
 		switch depth := len(text) - len(body); {
 		case object != nil && (depth > indent || body == "") && size < maxRecord:

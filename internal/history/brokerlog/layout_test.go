@@ -34,6 +34,7 @@ func TestLayouts(t *testing.T) {
 		"2026-03-02 10:00:01,000 | INFO | [handler-5] | MSG | kafka.coordinator.GroupCoordinator (Logging.scala:68)",
 		"02 Mar 2026 11:00:01,000 +0100 INFO MSG",
 		"Mar 02, 2026 3:30:01 PM +05:30 MSG",
+		"02.03.2026 10:00:01 MSG",
 		"kafka-1  | " + standard,
 		"[pod/kafka-0/kafka] 2026-03-02T10:00:09.123456789Z " + standard,
 		"2026-03-02T10:00:09.123456789Z stdout F " + standard,
@@ -71,14 +72,16 @@ func TestMessages(t *testing.T) {
 	const stable = "Stabilized group g generation 5"
 	for _, test := range []struct{ messages, want string }{
 		{"Preparing to restabilize group g with old generation 4\n" + stable, "5 count -1"},
-		{"Preparing to restabilize group g with old generation 4\nGroup g generation 4 is dead and removed", "5 count 0"},
+		{"Preparing to restabilize group g with old generation 4\n" +
+			"Group g generation 4 is dead and removed", "5 count 0"},
 		{"Preparing to rebalance group g with old generation 4 (__consumer_offsets-7)", "5 count -1 unfinished"},
 		{"Member my app-1 in group g has left, removing it from the group\n" + stable, "5 count -1 -my app-1 left ()"},
 		{
 			"Group g remove dynamic members who haven't joined: Set(a, b)\n" + stable,
 			"5 count -1 -a lost (rebalance timeout) -b lost (rebalance timeout)",
 		},
-		{"Group g removed dynamic members who haven't joined: [a[1]]\n" + stable, "5 count -1 -a[1] lost (rebalance timeout)"},
+		{"Group g removed dynamic members who haven't joined: [a[1]]\n" + stable,
+			"5 count -1 -a[1] lost (rebalance timeout)"},
 		{
 			"Preparing to rebalance group g in state X with old generation 4 " +
 				"(reason: Removing HashSet(a) on pending sync request expiration)\n" + stable,
@@ -99,20 +102,24 @@ func TestMessages(t *testing.T) {
 				"Preparing to rebalance group g in state X with old generation 4 (reason: Adding new member a)\n" +
 				"Static member with groupInstanceId=i and unknown member id joins group g in X state. " +
 				"Created a new member id b for this member and add to the group.\n" + stable + "\n" +
-				"Assignment received from leader a for group g for generation 5. The group has 2 members, 1 of which are static.",
+				"Assignment received from leader a for group g for generation 5. " +
+				"The group has 2 members, 1 of which are static.",
 			"5 count 2 because Adding new member a +a +b",
 		},
 		{
 			"[GroupId g] Static member a with instance id i temporarily left the consumer group.\n" +
-				"[GroupId g] Static member with instance id i re-joins the consumer group using the consumer protocol.\n" +
+				"[GroupId g] Static member with instance id i re-joins the consumer group " +
+				"using the consumer protocol.\n" +
 				"[GroupId g] Computed a new target assignment for epoch 4 with 'range' assignor in 2ms.\n" +
 				"[GroupId g] Bumped group epoch to 5.\n[GroupId g] Bumped group epoch to 6.\n" +
 				"[GroupId g] Computed a new target assignment for epoch 5 with 'uniform' assignor in 2ms.",
 			"4 count -1 by range; 5 count -1 by uniform; 6 count -1",
 		},
 		{ // an excerpt without the ends of its rebalances
-			"Preparing to rebalance group g with old generation 2\nMember a in group g has failed, removing it from the group\n" +
-				"Preparing to rebalance group g with old generation 3 (reason: removing member a on heartbeat expiration)",
+			"Preparing to rebalance group g with old generation 2\n" +
+				"Member a in group g has failed, removing it from the group\n" +
+				"Preparing to rebalance group g with old generation 3 " +
+				"(reason: removing member a on heartbeat expiration)",
 			"3 count -1 unfinished; 4 count -1 unfinished because removing member a on heartbeat expiration " +
 				"-a lost (heartbeat expiration)",
 		},
@@ -144,6 +151,13 @@ func TestNewestFirst(t *testing.T) {
 	}
 }
 
+func TestNoBreakSpaces(t *testing.T) {
+	l := read(t, strings.ReplaceAll("2026-03-02 10:00:01 INFO Stabilized group g generation 5", " ", "\u00a0"))
+	if got := tell(l.Notes()); got != "5 10:00:01.000 count -1\n" {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestSyslogYear(t *testing.T) {
 	yesterday := time.Now().UTC().AddDate(0, 0, -1).Truncate(time.Second)
 	l := read(t, yesterday.Format(time.Stamp)+" host kafka[1]: Stabilized group g generation 5")
@@ -158,6 +172,7 @@ func TestLinesNotUnderstood(t *testing.T) {
 [2026-03-02 10:00:01,000] INFO Something new happened to group g.
 [2026-03-02 10:00:01,000] INFO Something new happened to group g.2 and group g-3.
 [2026-03-02 10:00:01,000] INFO [GroupId=g] Unloading group metadata for generation 5.
+[2026-03-02 10:00:01,000] INFO Loaded member MemberMetadata(memberId=m) in group g with generation 5.
 app | 2026-03-02 10:00:01 INFO [Consumer clientId=c, groupId=g] (Re-)joining group
 10:00:02.000 INFO Stabilized group g generation 6
 03/02/2026 10:00:03 INFO Stabilized group g generation 7`)

@@ -64,7 +64,8 @@ var (
 // messages are from GroupCoordinator.scala of Kafka 0.10 to 3.9, and from
 // GroupMetadataManager.java of 3.7 to 4.3.
 var messages = []message{
-	{what: preparing, pattern: `Preparing to re(?:balance|stabilize) group GROUP (?:in state \w+ )?with old generation ` +
+	{what: preparing, pattern: `Preparing to re(?:balance|stabilize) group GROUP ` +
+		`(?:in state \w+ )?with old generation ` +
 		generation + `(?:.*?\(reason: (?:(?P<reason>.*)\)|(?P<reason>.*)))?`},
 	{what: held, pattern: `Stabilized group GROUP generation ` + generation + `(?:.*? with (?P<count>\d+) members)?`},
 	{what: held, pattern: `Group GROUP with generation ` + generation + ` is now (?P<empty>empty)`},
@@ -102,10 +103,12 @@ var reasons = compile("", []message{
 })
 
 // routine matches messages that are understood, and add nothing to a history.
-var routine = regexp.MustCompile(`(?i)unknown member id|adding new static member|pending member|re-joins the consumer|` +
+var routine = regexp.MustCompile(`(?i)unknown member id|adding new static member|` +
+	`pending member|re-joins the consumer|` +
 	`temporarily left|new assignment state|transitioned from|computed new (subscription )?metadata|` +
-	`(un)?load(ing|ed) (\w+ )?group|empty assignment|converted the |scanned \d+ topics|transitioned to dead|` +
-	`skipping rebalance stage|notification of heartbeat expiration|expired offsets|tombstone`)
+	`(un)?load(ing|ed) (\w+ )?(group|member)|empty assignment|converted the |scanned \d+ topics|transitioned to dead|` +
+	`skipping rebalance stage|notification of heartbeat expiration|expired offsets|tombstone|` +
+	`offsets of the group|simple consumer group`)
 
 // A matcher is a message for one group.
 type matcher struct {

@@ -63,7 +63,8 @@ func New(group string, zone *time.Location) *Log {
 var (
 	levels = []string{"INFO", "WARN", "ERROR", "DEBUG", "TRACE", "FATAL", `"info"`, "=info"}
 	// trailer is what a layout adds after the message: the logger, or more columns.
-	trailer  = regexp.MustCompile(`\t| (?:[(\[]|[|-] )(?:\w+\.)*Group(?:Coordinator|MetadataManager)\w*(?:[)\]:]| [(|]|$)`)
+	trailer = regexp.MustCompile(`\t| (?:[(\[]|[|-] )(?:\w+\.)*` +
+		`Group(?:Coordinator|MetadataManager)\w*(?:[)\]:]| [(|]|$)`)
 	byBroker = regexp.MustCompile(`\[Group(Coordinator|MetadataManager|Id) |` +
 		`\bkafka\.(server|log|cluster|controller|coordinator\.group)\.[A-Z]`)
 	byClient = regexp.MustCompile(`\[(Consumer|Producer) (client|instance)Id=|(Consumer|Abstract)Coordinator|` + // Java
@@ -71,7 +72,8 @@ var (
 		`%\d\|\d+\.\d+\||\[thrd:|rdkafka#|` + // librdkafka
 		`\[[Ss]arama\]|client/(metadata|coordinator|brokers) |consumer/broker/\d|consumergroup/|` +
 		`kafkajs\\?"|\[ConsumerGroup\]|kafka\.(coordinator\.consumer|consumer\.[a-z]|conn\b)|` + // KafkaJS, Python
-		`manage the group lifecycle|joined, balancing group|new group session begun|[Jj]oined group \S+ as member`) // Go
+		`manage the group lifecycle|joined, balancing group|new group session begun|` +
+		`[Jj]oined group \S+ as member`) // Go
 )
 
 // Read reads a file; name is how errors call it. A client's log is an
@@ -95,7 +97,8 @@ func (l *Log) Read(name string, in io.Reader) error {
 		if found || slices.ContainsFunc(levels, func(level string) bool { return strings.Contains(text, level) }) {
 			l.Lines++
 		}
-		if broker = broker || found || byBroker.MatchString(text); !broker && client == 0 && byClient.MatchString(text) {
+		broker = broker || found || byBroker.MatchString(text)
+		if !broker && client == 0 && byClient.MatchString(text) {
 			client = number
 		}
 	})
@@ -121,6 +124,9 @@ func byTime(a, b event) int { return a.at.Compare(b.at) }
 // take reads a text that mentions the group. outer holds the timestamps of
 // what was wrapped around it, the innermost first.
 func (l *Log) take(text string, outer []string) {
+	if strings.Contains(text, "[Consumer clientId=") { // the most common client line, skipped early for speed
+		return
+	}
 	end := l.mention.FindStringIndex(text)[1] - 1
 	if at := trailer.FindStringIndex(text[end:]); at != nil {
 		end += at[0]

@@ -12,7 +12,8 @@ import (
 var (
 	// timestamp leaves out dates such as 03/02/2026, whose order is unknown.
 	timestamp = regexp.MustCompile(`(\d{4}[-/.]\d\d[-/.]\d\d|\d\d?[ /-][A-Z][a-z]{2}[ /-]\d{4}|` +
-		`[A-Z][a-z]{2} +\d\d?(?:,? \d{4})?)(?:[T_:,;\t]|,? +(?:@ )?)(\d\d?:\d\d:\d\d)(?:\.(\d+)|[,:](\d{3,9}))?` +
+		`\d\d\.\d\d\.\d{4}|[A-Z][a-z]{2} +\d\d?(?:,? \d{4})?)` +
+		`(?:[T_:,;\t]|,? +(?:@ )?)(\d\d?:\d\d:\d\d)(?:\.(\d+)|[,:](\d{3,9}))?` +
 		`( [AP]M)? ?(Z|UTC|GMT)?([+-]\d\d(?::?\d\d)?\b)?`)
 	unixTime   = regexp.MustCompile(`^\W*(1\d{9})(?:\.(\d+)|((?:\d{3})*))\b`)
 	separators = regexp.MustCompile(`[ ,./-]+`)
@@ -37,7 +38,8 @@ func (l *Log) findTime(texts []string) (time.Time, bool) {
 }
 
 func (l *Log) parseTime(parts []string) (time.Time, bool) {
-	text := separators.ReplaceAllString(parts[1], " ") + " " + parts[2] + "." + cmp.Or(parts[3], parts[4], "0") + parts[5]
+	text := separators.ReplaceAllString(parts[1], " ") + " " + parts[2] + "." +
+		cmp.Or(parts[3], parts[4], "0") + parts[5]
 	clock, zone := " 15:04:05", l.zone
 	if parts[5] != "" {
 		clock = " 3:04:05 PM"
@@ -47,12 +49,13 @@ func (l *Log) parseTime(parts []string) (time.Time, bool) {
 	} else if parts[6] != "" {
 		zone = time.UTC
 	}
-	for _, date := range []string{"2006 01 02", "2 Jan 2006", "Jan 2 2006"} {
+	for _, date := range []string{"2006 01 02", "02 01 2006", "2 Jan 2006", "Jan 2 2006"} {
 		if at, err := time.ParseInLocation(date+clock, text, zone); err == nil {
 			return at, true
 		}
 	}
-	// Syslog has no year. Take the latest that is not in the future, give or take a zone.
+	// Syslog has no year. Take the latest that is not in the future, give or
+	// take a time zone.
 	latest := time.Now().AddDate(0, 0, 1)
 	for _, year := range []int{latest.Year(), latest.Year() - 1} {
 		at, err := time.ParseInLocation("2006 Jan 2"+clock, strconv.Itoa(year)+" "+text, zone)
