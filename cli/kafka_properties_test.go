@@ -33,7 +33,8 @@ func testCommandConfig(t *testing.T, s *suite) {
 	sasl := "bootstrap.servers=" + s.SecureAddrs()[0] + "\nsecurity.protocol=SASL_SSL\n" +
 		"ssl.truststore.type=PEM\nssl.truststore.location=" + s.Authority.File + "\n"
 	login := func(mechanism, module, password string) string {
-		return sasl + fmt.Sprintf("sasl.mechanism=%s\nsasl.jaas.config=org.apache.kafka.common.security.%s required \\\n"+
+		return sasl + fmt.Sprintf("sasl.mechanism=%s\n"+
+			"sasl.jaas.config=org.apache.kafka.common.security.%s required \\\n"+
 			"  username=%q \\\n  password=%q;\n", mechanism, module, unicodeUser, password)
 	}
 	oauth := sasl + "sasl.mechanism=OAUTHBEARER\nsasl.oauthbearer.token.endpoint.url=" + tokenEndpoint(t) + "\n" +
@@ -55,7 +56,8 @@ func testCommandConfig(t *testing.T, s *suite) {
 		{"PKCS12", stores("p12") + "ssl.keystore.type=PKCS12\nssl.truststore.type=PKCS12", ""},
 		{"PKCS12 as JKS", stores("p12") + "ssl.endpoint.identification.algorithm=", ""},
 		{"one PKCS12 file for both", stores("p12") + "ssl.truststore.location=" + dir + "/key.p12", ""},
-		{"PEM", pem + "ssl.keystore.type=PEM\nssl.key.password=other-pw\nssl.keystore.location=" + dir + "/key.pem", ""},
+		{"PEM", pem + "ssl.keystore.type=PEM\nssl.key.password=other-pw\n" +
+			"ssl.keystore.location=" + dir + "/key.pem", ""},
 		{"no client certificate", pem, "the broker at"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -64,7 +66,8 @@ func testCommandConfig(t *testing.T, s *suite) {
 				t.Fatal(err)
 			}
 			a := runMain(t.Context(), "", "group", "describe", "billing", "--command-config", path, "--timeout", "30s")
-			if (a.code == exitOK) != (test.refusal == "") || strings.Contains(a.out, "orders") != (test.refusal == "") ||
+			if (a.code == exitOK) != (test.refusal == "") ||
+				strings.Contains(a.out, "orders") != (test.refusal == "") ||
 				!strings.Contains(a.errs, test.refusal) || strings.Contains(a.out+a.errs, "-pw") {
 				t.Errorf("exit code %d: %s%s", a.code, a.errs, a.out)
 			}
@@ -101,13 +104,14 @@ func makeStores(t *testing.T, s *suite, dir string) {
 		addKey + "-destkeystore key.jks -deststoretype JKS -destkeypass other-pw",
 		"-exportcert -rfc -alias ca -keystore trust.jks -file trust.pem",
 	} {
-		cmd := exec.Command("keytool", strings.Fields(args+" -noprompt -storepass store-pw -J-XX:TieredStopAtLevel=1")...)
+		cmd := exec.Command("keytool",
+			strings.Fields(args+" -noprompt -storepass store-pw -J-XX:TieredStopAtLevel=1")...)
 		cmd.Dir = dir
 		must(cmd.CombinedOutput())
 	}
 }
 
-// tokenEndpoint issues unsigned tokens, which the broker's default validator accepts.
+// tokenEndpoint issues unsigned tokens, which the test broker accepts.
 func tokenEndpoint(t *testing.T) string {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if id, secret, _ := r.BasicAuth(); id != "app" || secret != "client-pw" {

@@ -25,7 +25,7 @@ func TestKafkaSecure(t *testing.T) {
 		Users: map[string]string{user: password, unicodeUser: unicodePassword},
 		Properties: map[string]string{
 			"listener.name.secure.sasl.enabled.mechanisms":      "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
-			"listener.name.secure.oauthbearer.sasl.jaas.config": oauthModule + ` unsecuredLoginStringClaim_sub="broker";`,
+			"listener.name.secure.oauthbearer.sasl.jaas.config": oauthModule + ` unsecuredLoginStringClaim_sub="b";`,
 		},
 	})
 	s.outside.Create(t, "orders", 3)

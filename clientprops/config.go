@@ -34,7 +34,8 @@ func Load(path string) (brokers []string, config *sarama.Config, err error) {
 func (p Properties) Config() (*sarama.Config, error) {
 	protocol := strings.ToUpper(p["security.protocol"])
 	if !slices.Contains([]string{"", "PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}, protocol) {
-		return nil, fmt.Errorf("security.protocol %q is not PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", word(protocol))
+		return nil, fmt.Errorf("security.protocol=%s is not PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL, without quotes",
+			word(protocol))
 	}
 	c := sarama.NewConfig()
 	c.ClientID = cmp.Or(p["client.id"], c.ClientID)
@@ -81,7 +82,7 @@ var (
 		`(Default|ClientCredentials|File)JwtRetriever|(Default|Client)JwtValidator|DefaultSslEngineFactory)$`)
 	needsProtocol = regexp.MustCompile(`^(sasl\.(jaas|mechanism|username)|ssl\.(key|trust)store\.)|security.protocol`)
 	placeholder   = regexp.MustCompile(`\$\{[^}]+:[^}]*\}`)
-	firstWord     = regexp.MustCompile(`^[\w.$-]*`)
+	firstWord     = regexp.MustCompile(`^["']?[\w.$-]*["']?`)
 )
 
 // check refuses settings that would otherwise be dropped or misread. Like
@@ -91,7 +92,8 @@ func (p Properties) check(c *sarama.Config) error {
 	for _, key := range slices.Sorted(maps.Keys(p)) {
 		value := p[key]
 		if value != "" && p["security.protocol"] == "" && needsProtocol.MatchString(key) {
-			return fmt.Errorf("%s has no effect without security.protocol; set that, for example to SASL_SSL", word(key))
+			return fmt.Errorf("%s has no effect without security.protocol; set that, for example to SASL_SSL",
+				word(key))
 		}
 		if section, _, _ := strings.Cut(key, "."); !used[section] || value == "" || builtIn.MatchString(value) {
 			continue

@@ -114,8 +114,8 @@ func TestUnusedSettingsAreIgnored(t *testing.T) {
 func TestUnsupported(t *testing.T) {
 	const login = plain + `username="u" password="my-secret";` + "\n"
 	for text, want := range map[string]string{
-		saslSSL + "sasl.mechanism=AWS_MSK_IAM": "MSK IAM",
-		oauth + ";\nsasl.login.callback.handler.class=software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler": "MSK IAM",
+		saslSSL + "sasl.mechanism=AWS_MSK_IAM":                                              "MSK IAM",
+		oauth + ";\nsasl.login.callback.handler.class=software.amazon.msk.auth.iam.Handler": "MSK IAM",
 
 		login + "sasl.client.callback.handler.class=com.example.Handler":        "sasl.client.callback.handler.class",
 		login + "ssl.engine.factory.class=com.example.Factory":                  "ssl.engine.factory.class",
@@ -136,7 +136,8 @@ func TestUnsupported(t *testing.T) {
 
 func TestMistakes(t *testing.T) {
 	for text, want := range map[string]string{
-		"security.protocol=SASL-SSL \\\nssl.key.password=my-secret":        `"SASL-SSL" is not`,
+		"security.protocol=SASL-SSL \\\nssl.key.password=my-secret":        "=SASL-SSL is not",
+		`security.protocol="SSL"`:                                          `="SSL" is not`,
 		saslSSL + "ssl.keystore.location=k \\\nssl.key.password=my-secret": "its own line",
 		strings.TrimPrefix(plain, saslSSL) + `password="my-secret";`:       "without security.protocol",
 		"consumer.security.protocol=SSL":                                   "without security.protocol",

@@ -46,7 +46,8 @@ func (p Properties) kerberosConfig(options Properties) (sarama.GSSAPIConfig, err
 		}
 		c.Username, c.Realm = cache.GetClientPrincipalName().PrincipalNameString(), cache.GetClientRealm()
 		if user != "" && (user != c.Username || realm != "" && realm != c.Realm) {
-			return c, fmt.Errorf("the ticket cache is for %s@%s; run kinit %s", c.Username, c.Realm, options["principal"])
+			return c, fmt.Errorf("the ticket cache is for %s@%s; run kinit %s",
+				c.Username, c.Realm, options["principal"])
 		}
 		return c, nil
 	}

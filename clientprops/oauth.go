@@ -91,13 +91,15 @@ func (t *tokenProvider) fetch() error {
 	}
 	token, err := t.grant.Token(context.WithValue(context.Background(), oauth2.HTTPClient, client))
 	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
-		return fmt.Errorf("HTTP status %d; check the URL, client id, client secret and scope", refused.Response.StatusCode)
+		return fmt.Errorf("HTTP status %d; check the URL, client id, client secret and scope",
+			refused.Response.StatusCode)
 	} else if failed, ok := errors.AsType[*url.Error](err); ok {
 		return failed.Err
 	} else if err != nil {
 		return err
 	}
-	// Java also refreshes after 80% of the lifetime. Without one, nothing is cached.
+	// Java also refreshes after 80% of the lifetime. A token without one is
+	// not cached.
 	t.token, t.refresh = token.AccessToken, time.Now().Add(time.Until(token.Expiry)/5*4)
 	return nil
 }

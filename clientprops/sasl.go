@@ -29,7 +29,8 @@ func (p Properties) configureSASL(c *sarama.Config) error {
 	case class != "PlainLoginModule" && class != "ScramLoginModule",
 		mechanism != sarama.SASLTypePlaintext && sasl.SCRAMClientGeneratorFunc == nil:
 		err = unsupported(fmt.Sprintf("%s with sasl.mechanism %s", class, word(mechanism)), "set sasl.mechanism to "+
-			"PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI (the default), with Kafka's login module for it")
+			"PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI (the default), "+
+			"with Kafka's login module for it")
 	case strings.EqualFold(options["tokenauth"], "true"):
 		err = unsupported("tokenauth (a delegation token)", "use the password of a SCRAM user")
 	case options["username"] == "" || options["password"] == "":

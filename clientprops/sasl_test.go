@@ -36,7 +36,8 @@ func TestOAuth(t *testing.T) {
 	const key = "\nsasl.oauthbearer."
 	base := oauth + `clientId="app" clientSecret="a+b-secret" scope="x y" extension_logicalCluster="lkc-1" ` +
 		`ssl.truststore.location="` + ca + `";` + "\nsasl.login.callback.handler.class=" +
-		"org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerLoginCallbackHandler" + key + "token.endpoint.url="
+		"org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerLoginCallbackHandler" +
+		key + "token.endpoint.url="
 	newKeys := key + "client.credentials.client.id=new" + key + "client.credentials.client.secret=pw" + key + "scope=z"
 	for rest, want := range map[string]string{ // the second token
 		server.URL + "/3600":                                 "1 client_credentials app a+b-secret x y",
@@ -65,17 +66,19 @@ func TestKerberos(t *testing.T) {
 		"sasl.jaas.config=com.sun.security.auth.module.Krb5LoginModule required "
 	t.Setenv("KRB5_CONFIG", write(t, "[libdefaults]\n default_realm = EXAMPLE.COM\n"))
 	// Format 3, with the principal me@REALM and no tickets.
-	t.Setenv("KRB5CCNAME", "FILE:"+write(t, "\x05\x03\x00\x00\x00\x01\x00\x00\x00\x01\x00\x00\x00\x05REALM\x00\x00\x00\x02me"))
+	t.Setenv("KRB5CCNAME", "FILE:"+write(t,
+		"\x05\x03\x00\x00\x00\x01\x00\x00\x00\x01\x00\x00\x00\x05REALM\x00\x00\x00\x02me"))
 	keys := keytab.New()
 	keys.AddEntry("app/host", "EXAMPLE.COM", "password", time.Now(), 1, etypeID.AES128_CTS_HMAC_SHA1_96)
 	withKeytab := `useKeyTab=true storeKey=true keyTab="` + write(t, must(keys.Marshal())) + `" `
 	for options, want := range map[string]string{
-		withKeytab + `principal="app/host";`:                  fmt.Sprint(sarama.KRB5_KEYTAB_AUTH, " app/host@EXAMPLE.COM kafka"),
-		withKeytab + `principal="app@OTHER" serviceName="k";`: fmt.Sprint(sarama.KRB5_KEYTAB_AUTH, " app@OTHER k"),
-		`useTicketCache=true;`:                                fmt.Sprint(sarama.KRB5_CCACHE_AUTH, " me@REALM kafka"),
+		withKeytab + `principal="app/host";`:                  "keytab app/host@EXAMPLE.COM kafka",
+		withKeytab + `principal="app@OTHER" serviceName="k";`: "keytab app@OTHER k",
+		`useTicketCache=true;`:                                "cache me@REALM kafka",
 	} {
 		c := load(t, module+options).Net.SASL.GSSAPI
-		if got := fmt.Sprintf("%d %s@%s %s", c.AuthType, c.Username, c.Realm, c.ServiceName); got != want {
+		kind := map[int]string{sarama.KRB5_KEYTAB_AUTH: "keytab", sarama.KRB5_CCACHE_AUTH: "cache"}[c.AuthType]
+		if got := fmt.Sprintf("%s %s@%s %s", kind, c.Username, c.Realm, c.ServiceName); got != want {
 			t.Errorf("%s: got %s, want %s", options, got, want)
 		}
 	}

@@ -112,9 +112,10 @@ func (s *store) addPKCS12(data []byte, password string) (err error) {
 	if errors.Is(keyErr, pkcs12.ErrIncorrectPassword) {
 		return errors.New("wrong or missing store password")
 	} else if keyErr != nil {
-		return fmt.Errorf("cannot be read as trusted certificates (%w) or as one key (%w); export it as PEM", err, keyErr)
+		return fmt.Errorf("cannot be read as trusted certificates (%w) or as one key (%w); export it as PEM",
+			err, keyErr)
 	}
-	s.keys, s.certs = []any{key}, append(rest, first)
+	s.keys, s.certs = []any{key}, append([]*x509.Certificate{first}, rest...)
 	return nil
 }
 
@@ -133,7 +134,9 @@ func (s *store) keyPairs() ([]tls.Certificate, error) {
 		for i >= 0 {
 			cert := rest[i]
 			pair.Certificate, rest = append(pair.Certificate, cert.Raw), slices.DeleteFunc(rest, cert.Equal)
-			i = slices.IndexFunc(rest, func(c *x509.Certificate) bool { return bytes.Equal(c.RawSubject, cert.RawIssuer) })
+			i = slices.IndexFunc(rest, func(c *x509.Certificate) bool {
+				return bytes.Equal(c.RawSubject, cert.RawIssuer)
+			})
 		}
 		if pair.Certificate != nil {
 			pairs = append(pairs, pair)

@@ -29,7 +29,8 @@ func (p Properties) tlsConfig() (*tls.Config, error) {
 		c.InsecureSkipVerify = true
 		c.VerifyConnection = func(s tls.ConnectionState) error {
 			chain := s.PeerCertificates
-			if _, err := chain[0].Verify(x509.VerifyOptions{Roots: c.RootCAs, Intermediates: newPool(chain[1:])}); err != nil {
+			options := x509.VerifyOptions{Roots: c.RootCAs, Intermediates: newPool(chain[1:])}
+			if _, err := chain[0].Verify(options); err != nil {
 				return &tls.CertificateVerificationError{UnverifiedCertificates: chain, Err: err}
 			}
 			return nil

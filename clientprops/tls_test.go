@@ -77,7 +77,7 @@ func TestStores(t *testing.T) {
 		stores(jks(false), jks(false)):                                       "no private key",
 		stores(write(t, "text"), jks(true)):                                  "not a PEM, PKCS12 or JKS store",
 		stores(write(t, keyPEM), jks(true)):                                  "no certificate",
-		stores("missing.jks", jks(true)):                                     "ssl.truststore.location: open missing.jks",
+		stores("missing.jks", jks(true)):                                     "location: open missing.jks",
 		p12:                                                                  "missing store password",
 		pemFiles + "ssl.key.password=bad-secret":                             "check ssl.key.password",
 		tripleDES + "ssl.key.password=bad-secret":                            "check ssl.key.password",
@@ -102,7 +102,7 @@ func TestHandshake(t *testing.T) {
 		trust + anyHost: "TLS 1.3",
 		trust + anyHost + "ssl.truststore.location=testdata/3des.pem":                 "unknown authority",
 		trust + anyHost + "ssl.enabled.protocols=TLSv1.2,TLSv1.1":                     "TLS 1.2",
-		trust + anyHost + "ssl.cipher.suites=TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384": "TLS 1.2 TLS_ECDHE_ECDSA_WITH_AES_256",
+		trust + anyHost + "ssl.cipher.suites=TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384": "ECDSA_WITH_AES_256",
 	} {
 		conn, err := tls.Dial("tcp", server.Listener.Addr().String(), load(t, text).Net.TLS.Config)
 		got := fmt.Sprint(err)

@@ -48,7 +48,8 @@ func (s settings) override(p clientprops.Properties) {
 		maps.DeleteFunc(p, func(key, _ string) bool { return strings.HasPrefix(key, prefix) })
 	}
 	protocol := strings.ToUpper(p["security.protocol"])
-	if s.mechanism != "" && (s.user != "" || s.tokenFile != "" || !strings.EqualFold(s.mechanism, p["sasl.mechanism"])) {
+	if s.mechanism != "" && (s.user != "" || s.tokenFile != "" ||
+		!strings.EqualFold(s.mechanism, p["sasl.mechanism"])) {
 		drop("sasl.")
 		protocol = strings.TrimPrefix(protocol, "SASL_")
 	}

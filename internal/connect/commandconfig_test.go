@@ -75,7 +75,8 @@ func TestCommandConfigTLS(t *testing.T) {
 	} {
 		file := write(t, "client.properties", scramProperties+
 			"ssl.endpoint.identification.algorithm=\nssl.truststore.location="+filepath.ToSlash(test.truststore))
-		_, _, err := dial(t, t.Context(), append(strings.Fields(test.flags), "--brokers", addr, "--command-config", file)...)
+		args := append(strings.Fields(test.flags), "--brokers", addr, "--command-config", file)
+		_, _, err := dial(t, t.Context(), args...)
 		if !errors.Is(err, test.want) {
 			t.Errorf("%s with %q: got %v, want %v", test.truststore, test.flags, err, test.want)
 		}

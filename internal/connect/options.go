@@ -72,7 +72,8 @@ func (o *Options) resolve(warn io.Writer) (*target, error) {
 	}
 	t := &target{settings: o.flags.or(profile)}
 	// A profile that the command line names goes before brokers that the environment does, lest a login goes to another cluster.
-	if env := os.Getenv("ASSIGNKIT_BROKERS"); env != "" && len(o.flags.brokers) == 0 && (!named || len(profile.brokers) == 0) {
+	env := os.Getenv("ASSIGNKIT_BROKERS")
+	if env != "" && len(o.flags.brokers) == 0 && (!named || len(profile.brokers) == 0) {
 		if t.brokers, err = addresses(env); err != nil {
 			return nil, fmt.Errorf("ASSIGNKIT_BROKERS: %w", err)
 		}

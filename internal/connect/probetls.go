@@ -103,7 +103,8 @@ func (p *prober) explainAlert(err error) error {
 	case alertUnknownCA, alertCertificateUnknown, alertCertificateExpired, alertCertificateRequired, alertBadCertificate, alertHandshakeFailure:
 		if ours {
 			return broker(p.addr, ErrCertificate, err,
-				"does not accept the certificate in %s (%s): is it the right one, and does the broker trust who signed it?",
+				"does not accept the certificate in %s (%s): is it the right one, "+
+					"and does the broker trust who signed it?",
 				cmp.Or(p.target.tlsCert, "ssl.keystore"), bare(err))
 		}
 	}
