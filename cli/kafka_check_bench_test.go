@@ -1,0 +1,94 @@
+//go:build kafka
+
+package cli
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/kafkatest"
+)
+
+// BenchmarkKafkaCheck runs group check and Kafka's own tool in turns, each as a
+// process. There are 500 groups with one member and 12 partitions that all lag.
+func BenchmarkKafkaCheck(b *testing.B) {
+	const groups, topics, partitions = 500, 20, 12
+	program := filepath.Join(b.TempDir(), "assignctl")
+	if out, err := exec.CommandContext(b.Context(), "go", "build", "-o", program, "../cmd/assignctl").CombinedOutput(); err != nil {
+		b.Fatalf("%v: %s", err, out)
+	}
+	cluster := kafkatest.Start(b, kafkatest.Config{Properties: map[string]string{"offsets.topic.num.partitions": "50"}})
+	client := cluster.Client()
+	for t := range topics {
+		client.Create(b, fmt.Sprint("topic-", t), partitions)
+		for p := range int32(partitions) {
+			client.Produce(b, fmt.Sprint("topic-", t), p, "a", "b")
+		}
+	}
+	for g := range groups {
+		for joinAlone(client, fmt.Sprint("group-", g), fmt.Sprint("topic-", g%topics), partitions) != nil {
+			if b.Elapsed() > 2*patience { // a new coordinator takes a moment to load
+				b.Fatal("joining failed")
+			}
+		}
+	}
+	var ours, kafkas time.Duration
+	for b.Loop() {
+		began := time.Now()
+		out, err := exec.CommandContext(b.Context(), program, "group", "check", "--brokers", cluster.Addrs()[0]).CombinedOutput()
+		if err != nil || string(out) != "500 groups checked, 0 findings\n" {
+			b.Fatalf("%v: %s", err, out)
+		}
+		ours, began = ours+time.Since(began), time.Now()
+		if _, err := cluster.ConsumerGroups(b.Context(), "--describe", "--all-groups"); err != nil {
+			b.Fatal(err)
+		}
+		kafkas += time.Since(began)
+	}
+	b.ReportMetric(ours.Seconds()/float64(b.N), "check-s")
+	b.ReportMetric(kafkas.Seconds()/float64(b.N), "kafka-s")
+	b.ReportMetric(ours.Seconds()/kafkas.Seconds(), "ratio")
+}
+
+// joinAlone makes a group whose only member owns a topic and has committed offset 1.
+func joinAlone(client sarama.Client, group, topic string, partitions int32) error {
+	coordinator, err := client.Coordinator(group)
+	if err != nil {
+		return err
+	}
+	join := &sarama.JoinGroupRequest{
+		Version: 2, GroupId: group, ProtocolType: "consumer", SessionTimeout: 1_800_000, RebalanceTimeout: 1000,
+	}
+	if err := join.AddGroupProtocolMetadata("range", &sarama.ConsumerGroupMemberMetadata{Topics: []string{topic}}); err != nil {
+		return err
+	}
+	joined, err := coordinator.JoinGroup(join)
+	if err != nil {
+		return err
+	}
+	if joined.Err != sarama.ErrNoError {
+		return joined.Err
+	}
+	sync := &sarama.SyncGroupRequest{Version: 2, GroupId: group, GenerationId: joined.GenerationId, MemberId: joined.MemberId}
+	commit := &sarama.OffsetCommitRequest{
+		Version: 5, ConsumerGroup: group, ConsumerGroupGeneration: joined.GenerationId, ConsumerID: joined.MemberId,
+	}
+	owned := &sarama.ConsumerGroupMemberAssignment{Topics: map[string][]int32{}}
+	for p := range partitions {
+		owned.Topics[topic] = append(owned.Topics[topic], p)
+		commit.AddBlock(topic, p, 1, 0, "")
+	}
+	if err := sync.AddGroupAssignmentMember(joined.MemberId, owned); err != nil {
+		return err
+	}
+	if _, err := coordinator.SyncGroup(sync); err != nil {
+		return err
+	}
+	_, err = coordinator.CommitOffset(commit)
+	return err
+}
