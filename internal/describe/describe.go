@@ -1,12 +1,12 @@
-// Package describe reads what kafka-consumer-groups.sh prints about consumer groups, so that a group can be looked at where there is
-// a text of it and no connection: from a ticket, or through a pipe.
+// Package describe reads what Kafka's tools print about consumer groups and
+// topics, so that a group can be examined without a connection: from a ticket,
+// or through a pipe.
 //
-// What belongs here: the tables of --describe, with --members --verbose and without, of Kafka 3.x and 4.x. What does not: how a group
-// looks to an assignor beyond [Group.Strategy], and connections.
+// Each format turns its text into rows. The rows of a group's latest
+// description are then merged into a [Group].
 package describe
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/assignkit/assignkit/strategy"
@@ -14,7 +14,7 @@ import (
 
 // A Group is what the text says about one consumer group.
 type Group struct {
-	Name       string
+	Name       string   // "" if the text does not show it
 	Generation int32    // the highest epoch that is shown, else [strategy.NoGeneration]: classic groups show none
 	Members    []Member // in the order of the text
 	// Rebalancing says that the group was, so that what the text says of members is not what will be.
@@ -26,7 +26,16 @@ type Group struct {
 	// BrokerAssigned is true if the text shows that the group uses the
 	// consumer protocol of KIP-848.
 	BrokerAssigned bool
+	// MembersUnknown is true if the text does not show who is in the group.
+	MembersUnknown bool
+	// Notes tell the user what was skipped, inferred or contradictory.
+	Notes []string
+
+	own *ownDocument
 }
+
+// ShowsSubscriptions reports whether the text says what each member reads.
+func (g Group) ShowsSubscriptions() bool { return g.own != nil }
 
 // A Member is one line of a table of members, or what the table of offsets says about one.
 type Member struct {
@@ -46,13 +55,14 @@ type Topic struct {
 	Lag []int64
 }
 
-// Subscriptions says what members read, which the text does not.
+// Subscriptions says what members are taken to read.
 type Subscriptions uint8
 
 // What there is to assume.
 const (
 	AllTopics   Subscriptions = iota // every member reads every topic of the group
 	OwnedTopics                      // every member reads the topics that it has partitions of
+	ShownTopics                      // every member reads what the text says, see [Group.ShowsSubscriptions]
 )
 
 // Strategy returns the group as an assignor sees it, sharing memory with g. Lags become [strategy.SignalLag], unknown ones 0, of the topics
@@ -91,6 +101,9 @@ func (g Group) Strategy(s Subscriptions) strategy.Group {
 		}
 		out.Members = append(out.Members, member)
 	}
+	if g.own != nil {
+		g.own.complete(&out, s == ShownTopics)
+	}
 	return out
 }
 
@@ -99,5 +112,3 @@ func sortOwned(list []strategy.TopicPartition) []strategy.TopicPartitions {
 	slices.SortFunc(list, strategy.TopicPartition.Compare)
 	return strategy.ByTopic(slices.Compact(list))
 }
-
-func byName(a, b Topic) int { return cmp.Compare(a.Name, b.Name) }

@@ -141,34 +141,42 @@ func TestNoLag(t *testing.T) {
 func TestDamaged(t *testing.T) {
 	const header = "GROUP CONSUMER-ID HOST CLIENT-ID #PARTITIONS ASSIGNMENT\n"
 	const offsets = "GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG CONSUMER-ID HOST CLIENT-ID\n"
+	const misfit = "the row does not fit the header in line 1; it may be cut off, wrapped or edited"
+	const refusal = "found no group or topic; --import reads traces and the output of kafka-consumer-groups --describe, rpk"
 	for _, c := range []struct{ text, want string }{
-		{"", "x: has no table of kafka-consumer-groups.sh --describe with --members --verbose, or of offsets"},
-		{"\n\nhello\n", "x:3: is no table of kafka-consumer-groups.sh --describe, which begins with GROUP: hello"},
+		{"", "x: " + refusal},
+		{"\n\nhello\n", "x: " + refusal},
+		{"GROUP OF PEOPLE\n", "x: " + refusal},
+		{"\xff", "x: " + refusal},
+		{`kafka_consumergroup_lag{consumergroup="g",partition="0",topic="t"} 2`, "x: " + refusal},
+		{`{"groups": [{"group": "g", "protocol_type": "consumer"}]}`, "x: " + refusal},
+		{offsets, "x: " + refusal},
 		{"\x00\x01", "x: is not a text file"},
-		{"\xff", "x: is not a text file"},
-		{"GROUP OF PEOPLE\n", "x:1: is the header of no table that is known: GROUP OF PEOPLE"},
-		{"GROUP CONSUMER-ID HOST CLIENT-ID #PARTITIONS\ng a h c 1\n", "x:1: shows members without what they have; describe with --members --verbose"},
-		{"GROUP " + columns(40), "x:1: has more than 32 columns"},
-		{"GROUP GROUP TOPIC\n", "x:1: column GROUP is there twice"},
-		{header + "g a /h c\n", "x:2: does not fit under its header: g a /h c"},
+		{"GROUP CONSUMER-ID HOST CLIENT-ID #PARTITIONS\ng a /h c 1\n", "x: shows members without their partitions"},
+		{header + "g a /h c 2 (0), (0)\n", "x: the assignments do not name their topics"},
+		{header + "g a /10.0.0.1 c\n", "x:2: " + misfit},
+		{header + "g a /h c 1 t(0)\ng b /h\n", "x:3: " + misfit},
 		{header + "g a /h c 2 t(0)\n", "x:2: member a: #PARTITIONS is 2, and 1 are listed"},
-		{header + "g a /h c 1 t(x)\n", `x:2: "x" is no number of a partition; those below 1000000 are read`},
-		{header + "g a /h c 1 t(-1)\n", `x:2: "-1" is no number of a partition; those below 1000000 are read`},
-		{header + "g a /h c 1 t(4000000000)\n", `x:2: "4000000000" is no number of a partition; those below 1000000 are read`},
-		{header + "g a /h c 1 t\n", `x:2: "t" is not what a member has, as in orders:0,1,2;payments:3 or orders(0,1,2), payments(3)`},
+		{header + "g a /h c 3 t(0,1,\n2)\n", `x:2: "t(0,1," is not an assignment`},
+		{header + "g a /h c 1 t(x)\n", "x:2: " + misfit},
+		{header + "g a /h c 1 t(-1)\n", "x:2: " + misfit},
+		{header + "g a /h c 1 t(4000000000)\n", `x:2: "4000000000" is not a partition number below 1000000`},
 		{header + "g a /h c 1 t(0)\ng a /h c 1 t(1)\n", "x:3: member a is listed twice"},
-		{header + "- a /h c 1 t(0)\n", "x:2: names no group or no member"},
-		{offsets + "g t x 1 1 0 a /h c\n", `x:2: "x" is no number of a partition; those below 1000000 are read`},
-		{offsets + "g t 0 1 1 many a /h c\n", "x:2: LAG is a number or -, not many"},
-		{offsets + "- t 0 1 1 0 a /h c\n", "x:2: names no group"},
+		{header + "g - /h c 1 t(0)\n", "x:2: the row does not show the member's id"},
+		{offsets + "g t 0 1 1 0 ... /h c\n", "x:2: the row does not show the member's id"},
+		{offsets + "g t x 1 1 0 a /h c\n", "x:2: " + misfit},
+		{offsets + "g t 0 1 1 many a /h c\n", "x:2: " + misfit},
+		{offsets + "g t 0 1 1 0 ant /h c\ng t 1 1 1 0 an", "x:3: " + misfit},
+		{offsets + "g t 0 1 1 0 ant /h c\n\ng t 1 1 1 0\nant /h c\n", "x:4: " + misfit},
+		{"GROUP TOPIC PARTITION LAG CONSU\nMER-ID HOST\ng t 0 1 a\n/h\n", "x:2: the table is wrapped"},
+		{"$ assignctl\n" + `{"group": "g", "topics": [{"subscribed": true`, "x:2: the JSON that begins here is cut off"},
 		{"Error: Consumer group 'g' does not exist.\n", "x:1: the command failed: Consumer group 'g' does not exist."},
 		{"Consumer group 'g' does not exist.\n", "x:1: the command failed: Consumer group 'g' does not exist."},
-		{strings.Repeat("a", MaxLine+10), "x:1: is longer than 1048576 bytes"},
-		{"GROUP CONSUMER-ID CURRENT-EPOCH CURRENT-ASSIGNMENT\ng a 99999999999 t:1\n", "x:2: CURRENT-EPOCH is a number or -, not 99999999999"},
+		{header + strings.Repeat("a", MaxLine+10), "x:2: is longer than 1048576 bytes"},
 	} {
 		_, err := Read("x", strings.NewReader(c.text))
-		if e, ok := errors.AsType[*Error](err); !ok || e.Error() != c.want {
-			t.Errorf("%.60q: got %v, want %q", c.text, err, c.want)
+		if e, ok := errors.AsType[*Error](err); !ok || !strings.HasPrefix(e.Error(), c.want) {
+			t.Errorf("%.160q: got %v, want %q", c.text, err, c.want)
 		}
 	}
 }
@@ -188,14 +196,6 @@ func TestRebalancing(t *testing.T) {
 	}
 }
 
-func columns(n int) string {
-	var b strings.Builder
-	for i := range n {
-		fmt.Fprintf(&b, "C%d ", i)
-	}
-	return b.String()
-}
-
 func TestTooManyPartitions(t *testing.T) {
 	var b strings.Builder
 	b.WriteString("GROUP TOPIC PARTITION LAG\n")
@@ -203,7 +203,7 @@ func TestTooManyPartitions(t *testing.T) {
 		fmt.Fprintf(&b, "g t%d 999999 0\n", i)
 	}
 	_, err := Read("x", strings.NewReader(b.String()))
-	if want := "x:6: more than 4194304 partitions in all"; err == nil || err.Error() != want {
+	if want := "x: more than 4194304 partitions in all"; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }

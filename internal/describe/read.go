@@ -1,12 +1,10 @@
 package describe
 
 import (
-	"bufio"
-	"errors"
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
-	"unicode/utf8"
 )
 
 // Limits of a text.
@@ -16,10 +14,11 @@ const (
 
 	maxColumns    = 32        // of a table; the command prints ten at the most
 	maxPartition  = 1_000_000 // the highest number; no Kafka cluster has as many in all
+	maxIdle       = 100_000   // members that are only counted
 	maxPartitions = 1 << 22   // of all topics of all groups
 )
 
-// An Error says which line of a text is not what kafka-consumer-groups.sh prints about a group.
+// An Error says which line of a text cannot be read.
 type Error struct {
 	File    string
 	Line    int // from 1; 0 for the text as a whole
@@ -33,111 +32,52 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("%s:%d: %s", e.File, e.Line, e.Problem)
 }
 
-// Read reads a text with one or several tables, in any order, and returns the groups in the order in which they are first mentioned.
-// What the command complained about instead, or what is no such text, is an [*Error]; an error of r is returned as it is.
-//
-// Where a table of members and one of offsets disagree about who has a partition, the one of members counts.
+// Read returns the groups that a text describes, in the order in which they
+// first appear. The text is UTF-8 with LF line ends. Whatever surrounds the
+// data is skipped. A text without data, or with damaged data, is an [*Error];
+// an error of r is returned as it is.
 func Read(name string, r io.Reader) ([]Group, error) {
-	t := text{file: name, groups: map[string]*group{}}
-	scanner := bufio.NewScanner(io.LimitReader(r, MaxText+1))
-	scanner.Buffer(nil, MaxLine)
-	size := 0
-	for scanner.Scan() {
-		t.line++
-		line := scanner.Text()
-		if t.line == 1 {
-			line = strings.TrimPrefix(line, "\uFEFF")
-		}
-		if size += len(line) + 1; size > MaxText {
-			return nil, &Error{File: name, Problem: fmt.Sprintf("is larger than %d MiB", MaxText>>20)}
-		}
-		if !utf8.ValidString(line) || strings.ContainsRune(line, 0) {
-			return nil, &Error{File: name, Problem: "is not a text file"}
-		}
-		if err := t.read(line); err != nil {
-			return nil, err
-		}
-	}
-	if err := scanner.Err(); errors.Is(err, bufio.ErrTooLong) {
-		t.line++
-		return nil, t.fail("is longer than %d bytes", MaxLine)
-	} else if err != nil {
-		return nil, err
-	}
-	return t.finish()
-}
-
-// text is one that is being read.
-type text struct {
-	file   string
-	line   int
-	table  *table // that the lines belong to at the moment
-	groups map[string]*group
-	order  []string
-	total  int // partitions
-}
-
-func (t *text) fail(format string, args ...any) error {
-	return &Error{File: t.file, Line: t.line, Problem: fmt.Sprintf(format, args...)}
-}
-
-// read takes in one line.
-func (t *text) read(line string) error {
-	words := strings.Fields(line)
+	data, err := io.ReadAll(io.LimitReader(r, MaxText+1))
+	text := string(data)
 	switch {
-	case len(words) == 0:
-		t.table = nil
-		return nil
-	case words[0] == "GROUP":
-		table, err := t.header(line)
-		t.table = table
-		return err
-	case strings.HasPrefix(line, "Error:"):
-		return t.fail("the command failed: %s", clip(strings.TrimSpace(strings.TrimPrefix(line, "Error:"))))
+	case err != nil:
+		return nil, err
+	case len(text) > MaxText:
+		return nil, &Error{File: name, Problem: fmt.Sprintf("is larger than %d MiB", MaxText>>20)}
+	case strings.ContainsRune(text, 0):
+		return nil, &Error{File: name, Problem: "is not a text file"}
 	}
-	if name, rest, ok := announcement(line); ok {
-		t.table = nil
-		if strings.Contains(rest, "does not exist") {
-			return t.fail("the command failed: %s", clip(strings.TrimSpace(line)))
+	p := &parser{file: name, groups: map[string]*history{}, topics: map[string]int32{}}
+	for _, f := range formats {
+		if p.line = 0; f.detect(text) {
+			if err := f.parse(p, text); err != nil {
+				return nil, err
+			}
 		}
-		if g := t.group(name); strings.Contains(rest, "rebalancing") {
-			g.moving = true
-		}
-		return nil
 	}
-	if t.table != nil {
-		return t.row(line)
+	p.line = 0
+	groups, err := p.finish()
+	if err == nil && len(groups) == 0 {
+		return nil, cmp.Or(p.failure, p.fail("found no group or topic; --import reads traces and the output of %s", formatNames()))
 	}
-	if isLog(line) {
-		return nil
-	}
-	return t.fail("is no table of kafka-consumer-groups.sh --describe, which begins with GROUP: %s", clip(strings.TrimSpace(line)))
+	return groups, err
 }
 
-// announcement reads "Consumer group 'billing' has no active members.", also behind "Warning: ".
-func announcement(line string) (name, rest string, ok bool) {
-	line = strings.TrimPrefix(strings.TrimSpace(line), "Warning: ")
-	after, ok := strings.CutPrefix(line, "Consumer group '")
-	if !ok {
-		return "", "", false
-	}
-	end := strings.LastIndex(after, "'")
-	if end < 0 {
-		return "", "", false
-	}
-	return after[:end], after[end+1:], true
+// A parser collects what the formats of one text say.
+type parser struct {
+	file    string
+	line    int
+	groups  map[string]*history
+	order   []string         // of groups
+	topics  map[string]int32 // partitions according to kafka-topics
+	current string           // the group of rows that name none
+	failure error            // the first error that a command printed
+	notes   []string         // about all groups
+	total   int              // partitions
 }
 
-// isLog says whether a line is a remark of the Java runtime or of its logging, which ends up among the tables when both outputs are
-// kept.
-func isLog(line string) bool {
-	line = strings.TrimSpace(line)
-	for _, prefix := range []string{"[", "WARN", "INFO", "Warning:", "WARNING:", "Note:", "NOTE:", "SLF4J", "OpenJDK ", "Java HotSpot", "Picked up "} {
-		if strings.HasPrefix(line, prefix) {
-			return true
-		}
-	}
-	return strings.Contains(line, " WARN ") || strings.Contains(line, " INFO ")
+func (p *parser) fail(format string, args ...any) error {
+	return &Error{File: p.file, Line: p.line, Problem: fmt.Sprintf(format, args...)}
 }
 
 // clip shortens what an error quotes.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"regexp"
 )
 
 // maxLine is the longest line that is read.
@@ -171,5 +172,7 @@ var errFound = errors.New("found")
 // Is says whether text begins with a line of a trace. It reads nothing away.
 func Is(in *bufio.Reader) bool {
 	start, _ := in.Peek(512)
-	return bytes.HasPrefix(bytes.TrimLeft(start, "\ufeff \t\r\n"), []byte("{")) && bytes.Contains(start, []byte(`"kind":"`+kind+`"`))
+	return bytes.HasPrefix(bytes.TrimLeft(start, "\ufeff \t\r\n"), []byte("{")) && kindField.Match(start)
 }
+
+var kindField = regexp.MustCompile(`"kind"\s*:\s*"` + kind + `"`)

@@ -11,9 +11,10 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// importGroup reads a group out of what kafka-consumer-groups prints, or out of a trace. What that text does not tell is assumed, and said.
+// importGroup reads a group from the output of a Kafka tool, or from a trace.
+// It tells the user what it assumes where the text is silent.
 func (o *Options) importGroup(file string, text *bufio.Reader) ([]Subject, error) {
-	if isJSON(text) {
+	if isTrace(text) {
 		return o.importTrace(file, text)
 	}
 	groups, err := describe.Read(file, text)
@@ -24,12 +25,21 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Subject, error
 	if err != nil {
 		return nil, err
 	}
-	if err := o.checkImported(file, g); err != nil {
+	name := "group " + output.Clean(g.Name)
+	if g.Name == "" {
+		name = "the group"
+	}
+	for _, note := range g.Notes {
+		o.say(fmt.Sprintf("%s: %s: %s", o.IO.Name, output.Clean(file), output.Clean(note)))
+	}
+	if err := o.checkImported(file, name, g); err != nil {
 		return nil, err
 	}
 	subscriptions, assumed := describe.AllTopics, "every member reads all of these topics"
 	if o.Subscriptions == "owned" {
 		subscriptions, assumed = describe.OwnedTopics, "members read only the topics that they have partitions of"
+	} else if o.Subscriptions == "" && g.ShowsSubscriptions() {
+		subscriptions, assumed = describe.ShownTopics, "members that join read all of these topics"
 	}
 	group := g.Strategy(subscriptions)
 	size, loads := o.take(&group)
@@ -38,22 +48,23 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Subject, error
 			group.Members[i].Topics = nil // also those that an event creates
 		}
 	}
-	o.say(fmt.Sprintf("%s: group %s: %s; assumed: %s, and no topic has more partitions than shown%s", o.IO.Name, output.Clean(g.Name), size, assumed, loads))
+	o.say(fmt.Sprintf("%s: %s: %s; assumed: %s, and no topic has more partitions than shown%s", o.IO.Name, name, size, assumed, loads))
 	origin := &Origin{Protocol: g.Protocol, BrokerAssigned: g.BrokerAssigned}
 	return []Subject{{Scenario: simulation.Scenario{Group: group}, Origin: origin}}, nil
 }
 
 // choose returns the group that --group names, or the only one.
 func (o *Options) choose(file string, groups []describe.Group) (*describe.Group, error) {
+	if len(groups) == 1 && groups[0].Name == "" { // the text does not show the name
+		groups[0].Name = o.Group
+	}
 	names := make([]string, len(groups))
 	for i := range groups {
-		if names[i] = output.Clean(groups[i].Name); groups[i].Name == o.Group {
+		if names[i] = output.Clean(groups[i].Name); o.Group != "" && groups[i].Name == o.Group {
 			return &groups[i], nil
 		}
 	}
 	switch {
-	case len(groups) == 0:
-		return nil, fmt.Errorf("%s: there is no group in it", file)
 	case o.Group != "":
 		return nil, fmt.Errorf("%s: there is no group %q in it; there are %s", file, o.Group, strings.Join(names, ", "))
 	case len(groups) > 1:
@@ -63,17 +74,24 @@ func (o *Options) choose(file string, groups []describe.Group) (*describe.Group,
 }
 
 // checkImported refuses a group that there is nothing to show of.
-func (o *Options) checkImported(file string, g *describe.Group) error {
-	name := output.Clean(g.Name)
+func (o *Options) checkImported(file, name string, g *describe.Group) error {
+	members := "has no active members"
+	if g.MembersUnknown {
+		members = "is shown without members"
+	}
 	switch {
 	case g.Rebalancing:
-		return fmt.Errorf("%s: group %s is rebalancing; ask again in a moment", file, name)
+		return fmt.Errorf("%s: %s is rebalancing; ask again in a moment", file, name)
 	case len(g.Members) > 0:
 		return nil
+	case len(g.Topics) == 0 && g.MembersUnknown:
+		return fmt.Errorf("%s: only the state of %s is shown; describe its offsets or members as well", file, name)
 	case len(g.Topics) == 0:
-		return fmt.Errorf("%s: group %s has no active members, and its partitions are not shown; describe it without --members, and have members join with --join N", file, name)
+		return fmt.Errorf("%s: %s has no active members, and its partitions are not shown; describe it without --members, and have members join with --join N", file, name)
 	case len(o.Events) == 0 && !o.AnyMembers:
-		return fmt.Errorf("%s: group %s has no active members; have some join with --join N", file, name)
+		return fmt.Errorf("%s: %s %s; have some join with --join N", file, name, members)
+	case g.MembersUnknown:
+		o.say(fmt.Sprintf("%s: %s: %s %s, so it starts empty", o.IO.Name, output.Clean(file), name, members))
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"time"
 
@@ -22,10 +23,13 @@ import (
 // RecordedName stands where a strategy would, for what the trace says that really happened.
 const RecordedName = "recorded"
 
-// isJSON says whether text begins with an object.
-func isJSON(in *bufio.Reader) bool {
-	start, _ := in.Peek(512)
-	return bytes.HasPrefix(bytes.TrimLeft(start, "\ufeff \t\r\n"), []byte("{"))
+// traceLine is more lenient than [trace.Is]: it accepts other versions, other
+// kinds of lines, and keys in any order.
+var traceLine = regexp.MustCompile(`^\s*\{.*("v"\s*:\s*-?\d|"kind"\s*:\s*"rebalance")`)
+
+func isTrace(in *bufio.Reader) bool {
+	start, _ := in.Peek(in.Size())
+	return trace.Is(in) || traceLine.Match(start)
 }
 
 // importTrace reads a group out of a trace: as its last rebalance has left it.
