@@ -38,6 +38,9 @@ func (d *decoder) members(n *node, start bool) ([]strategy.Member, error) {
 
 func (d *decoder) member(n *node) (strategy.Member, error) {
 	m := strategy.Member{Generation: strategy.NoGeneration}
+	if n.kind == scalar && !n.quoted && strings.Contains(n.text, ",") {
+		return m, d.at(n, "%s may be one member or several; write [%[1]s] for several, or quote the id", n)
+	}
 	if n.kind == scalar {
 		id, err := d.name(n, "a member's id")
 		d.subject(id, n)

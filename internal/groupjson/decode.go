@@ -16,14 +16,18 @@ func Decode(line []byte) (*strategy.Group, error) {
 
 // decode is Decode with a limit of partitions in all.
 func decode(line []byte, limit int) (*strategy.Group, error) {
-	r, err := newReader(line)
-	if err != nil {
+	d := decoder{limit: limit}
+	return d.decode(line)
+}
+
+func (d *decoder) decode(line []byte) (_ *strategy.Group, err error) {
+	if d.reader, err = newReader(line); err != nil {
 		return nil, err
 	}
-	if r.next() != '{' {
-		return nil, problem("wants an object with topics and members, not %s", r.kind())
+	if d.next() != '{' {
+		return nil, problem("wants an object with topics and members, not %s", d.kind())
 	}
-	d := decoder{reader: r, limit: limit, topics: map[string]int{}}
+	d.topics = map[string]int{}
 	if err := d.group(); err != nil {
 		return nil, err
 	}
@@ -37,6 +41,8 @@ type decoder struct {
 	topics map[string]int // where each topic stands in result
 
 	measured int // numbers of signals
+
+	warnings map[string]string // by their subject; nil unless they are wanted
 
 	// The topics of the last member, as text and as list: members mostly subscribe to the same, and share the list then.
 	subscription []byte
@@ -70,7 +76,7 @@ func (d *decoder) group() error {
 			read = d.members
 		default:
 			if !slices.Contains(factKeys, key) {
-				d.skip()
+				d.skipField(key, groupKeys)
 				return nil
 			}
 			read = func() error { d.next(); facts[key] = d.at; d.skip(); return nil }

@@ -60,7 +60,7 @@ func (d *decoder) member(m *strategy.Member) error {
 		case "signals":
 			read = func() (err error) { m.Signals, err = d.memberSignals(); return err }
 		default:
-			d.skip()
+			d.skipField(key, memberKeys)
 			return nil
 		}
 		if err := fields.add(key); err != nil {

@@ -84,7 +84,7 @@ func run(ctx context.Context, opts *options) (err error) {
 	if opts.io.InTerminal && slices.Contains(opts.files, input.Stdin) {
 		fmt.Fprintf(opts.io.Err, "%s: reading groups from the terminal, one JSON object a line\n", opts.io.Name)
 	}
-	w := &answerer{opts: opts, assignor: a}
+	w := &answerer{opts: opts, assignor: a, warner: output.Warner{Name: opts.io.Name, To: opts.io.Err}}
 	for _, file := range opts.files {
 		if err := w.file(ctx, file); err != nil {
 			return err
@@ -100,6 +100,7 @@ func run(ctx context.Context, opts *options) (err error) {
 type answerer struct {
 	opts             *options
 	assignor         strategy.Assignor
+	warner           output.Warner
 	answered, failed int
 	line             []byte // kept to be used again
 }
@@ -109,8 +110,9 @@ func (w *answerer) file(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = src.Close() }()                            // it was only read
-	lines := input.NewLines(input.Until(ctx, src), input.MaxLine) // so that the assignor is closed at once
+	defer func() { _ = src.Close() }()                              // it was only read
+	lines := input.NewObjects(input.Until(ctx, src), input.MaxLine) // so that the assignor is closed at once
+	lines.Interactive = src.Size < 0
 	for {
 		if lines.Idle() {
 			if err := w.opts.io.Out.Flush(); err != nil { // whoever asks may wait for the answer
@@ -127,7 +129,7 @@ func (w *answerer) file(ctx context.Context, name string) error {
 		case err != nil && !errors.As(err, &long):
 			return fmt.Errorf("%s: %w", src.Name, err)
 		}
-		where := fmt.Sprintf("%s:%d", src.Name, lines.Number)
+		where := fmt.Sprintf("%s:%d", output.Clean(src.Name), lines.Number)
 		if err := w.answer(ctx, where, line, err); err != nil {
 			return err
 		}
@@ -138,7 +140,7 @@ func (w *answerer) file(ctx context.Context, name string) error {
 func (w *answerer) answer(ctx context.Context, where string, line []byte, problem error) error {
 	var answer strategy.Assignment
 	if problem == nil {
-		answer, problem = w.assign(ctx, line)
+		answer, problem = w.assign(ctx, where, line)
 	}
 	if ctx.Err() != nil {
 		return ctx.Err() // not the fault of the group
@@ -166,11 +168,12 @@ func (w *answerer) answer(ctx context.Context, where string, line []byte, proble
 }
 
 // assign decodes, assigns and checks. A panic of the assignor is its answer to this group only.
-func (w *answerer) assign(ctx context.Context, line []byte) (answer strategy.Assignment, err error) {
-	group, err := groupjson.Decode(line)
+func (w *answerer) assign(ctx context.Context, where string, line []byte) (answer strategy.Assignment, err error) {
+	group, warnings, err := groupjson.Inspect(line)
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
+	w.warner.Warn(where, warnings)
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("%s panicked: %v", w.opts.strategy, r)

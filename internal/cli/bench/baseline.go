@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/internal/cli/input"
+	"github.com/assignkit/assignkit/internal/cli/output"
 )
 
 // A baseline is results by what they are of.
@@ -65,7 +66,7 @@ func (o *options) readBefore() (*baseline, error) {
 func readBaseline(name string, in io.Reader) (*baseline, error) {
 	b := newBaseline()
 	b.name = name
-	lines := input.NewLines(in, maxInput)
+	lines := input.NewObjects(in, maxInput)
 	for {
 		text, err := lines.Next()
 		if errors.Is(err, io.EOF) {
@@ -90,7 +91,7 @@ func readBaseline(name string, in io.Reader) (*baseline, error) {
 		case r.Workload == nil || r.Strategy == nil || r.Seed == nil || r.Total == nil:
 			return fail("is not a line of bench -o json: these have workload, strategy, seed and total")
 		case !b.add(key{*r.Workload, *r.Strategy}, *r.Seed, *r.Total):
-			return fail("%s, %s, seed %d is there a second time", *r.Workload, *r.Strategy, *r.Seed)
+			return fail("%s, %s, seed %d is there a second time", output.Clean(*r.Workload), output.Clean(*r.Strategy), *r.Seed)
 		}
 	}
 	if len(b.order) == 0 {

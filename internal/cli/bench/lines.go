@@ -84,7 +84,7 @@ type csvLines struct {
 }
 
 func (l *csvLines) result(r *bench.Result) error {
-	start := []string{r.Workload, r.Strategy, strconv.FormatUint(r.Seed, 10)}
+	start := []string{csvText(r.Workload), csvText(r.Strategy), strconv.FormatUint(r.Seed, 10)}
 	titles := []string{"workload", "strategy", "seed"}
 	if !l.steps {
 		names, values := l.columns(reflect.ValueOf(r.Total))
@@ -125,12 +125,26 @@ func (l *csvLines) columns(v reflect.Value) (names, values []string) {
 		case x.Kind() == reflect.Struct:
 			n, t := l.columns(x)
 			names, values = append(names, n...), append(values, t...)
+		case x.Kind() == reflect.String:
+			names, values = append(names, name), append(values, csvText(x.String()))
 		default:
 			names = append(names, name)
 			values = append(values, fmt.Sprint(x.Interface()))
 		}
 	}
 	return names, values
+}
+
+// csvText keeps a spreadsheet from running text as a formula, and control
+// characters from reaching a terminal.
+func csvText(text string) string {
+	if text == "" {
+		return ""
+	}
+	if strings.ContainsAny(text[:1], "=+-@\t\r") {
+		text = "'" + text
+	}
+	return output.Clean(text)
 }
 
 func (l *csvLines) end() error          { return nil }

@@ -2,7 +2,9 @@ package bench
 
 import (
 	"bufio"
+	"bytes"
 	"fmt"
+	"io"
 	"path"
 	"path/filepath"
 	"slices"
@@ -11,6 +13,7 @@ import (
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/internal/cli/input"
 	"github.com/assignkit/assignkit/internal/cli/output"
+	"github.com/assignkit/assignkit/internal/cli/subject"
 	"github.com/assignkit/assignkit/internal/fault"
 	"github.com/assignkit/assignkit/internal/suggest"
 	"github.com/assignkit/assignkit/internal/trace"
@@ -101,7 +104,7 @@ func slashless(s string) string { return strings.ReplaceAll(s, "/", "\x00") }
 
 // isFile tells files from names of workloads by how they end.
 func isFile(name string) bool {
-	return slices.Contains([]string{".yaml", ".yml", ".json", ".jsonl"}, strings.ToLower(filepath.Ext(name)))
+	return slices.Contains([]string{".yaml", ".yml", ".json", ".jsonl", ".gz", ".txt"}, strings.ToLower(filepath.Ext(name)))
 }
 
 func unknown(known []bench.Workload, name string) error {
@@ -149,10 +152,14 @@ func (o *options) open(file string) (bench.Workload, error) {
 		summary := fmt.Sprintf("what a trace has recorded of group %s, generations %d to %d", output.Clean(p.Group), p.First, p.Last)
 		return checked(bench.Of(file, summary, &p.Scenario), &p.Scenario)
 	}
-	if ext := strings.ToLower(filepath.Ext(file)); ext == ".json" || ext == ".jsonl" {
+	text, err := io.ReadAll(in)
+	if err != nil {
+		return bench.Workload{}, err
+	}
+	if text = input.Unfence(text); subject.IsCases(file, text) {
 		return bench.Workload{}, fmt.Errorf("%s: is not a trace; cases, to which nothing happens, are for simulate", file)
 	}
-	s, err := simulation.Read(file, in)
+	s, err := simulation.Read(file, bytes.NewReader(text))
 	if err != nil {
 		return bench.Workload{}, err
 	}

@@ -24,7 +24,7 @@ type Lines struct {
 
 	in    *bufio.Reader
 	limit int
-	line  []byte
+	line  []byte // with the spaces around it
 }
 
 // NewLines returns the lines of r.

@@ -2,19 +2,12 @@ package subject
 
 import (
 	"bufio"
-	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
-	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/assignkit/assignkit/internal/cli/input"
-	"github.com/assignkit/assignkit/internal/groupjson"
-	"github.com/assignkit/assignkit/internal/trace"
+	"github.com/assignkit/assignkit/internal/cli/output"
 	"github.com/assignkit/assignkit/internal/trace/replay"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
@@ -67,7 +60,7 @@ func Prefix(name string) string {
 	if name == "" {
 		return ""
 	}
-	return name + ": "
+	return output.Clean(name) + ": "
 }
 
 func (o *Options) source(ctx context.Context) ([]Subject, error) {
@@ -101,80 +94,5 @@ func (o *Options) read(name string, most int64, f func(file string, in *bufio.Re
 	if err != nil {
 		return nil, err
 	}
-	return f(src.Name, bufio.NewReader(limited))
-}
-
-// readFile reads a scenario, or cases.
-func (o *Options) readFile(file string, in *bufio.Reader) ([]Subject, error) {
-	if isDescription(in) {
-		return nil, fmt.Errorf("%s: looks like the output of kafka-consumer-groups: read it with --import", file)
-	}
-	if trace.Is(in) {
-		return nil, fmt.Errorf("%s: looks like a trace: read it with --trace, or with --import to start from its end", file)
-	}
-	if isCases(o.File, in) {
-		return readCases(file, in)
-	}
-	s, err := simulation.Read(file, in)
-	if err != nil {
-		return nil, err
-	}
-	return []Subject{{Scenario: *s}}, nil
-}
-
-// isCases tells JSON lines from YAML by the end of the name, else by the first byte that is not blank.
-func isCases(name string, in *bufio.Reader) bool {
-	switch strings.ToLower(filepath.Ext(name)) {
-	case ".jsonl", ".json":
-		return true
-	case ".yaml", ".yml":
-		return false
-	}
-	start, _ := in.Peek(512)
-	return bytes.HasPrefix(bytes.TrimLeft(start, " \t\r\n"), []byte("{"))
-}
-
-// isDescription says whether the first line that is not blank is the header of a table of kafka-consumer-groups.
-func isDescription(in *bufio.Reader) bool {
-	start, _ := in.Peek(4096)
-	line, _, _ := bytes.Cut(bytes.TrimLeft(start, " \t\r\n"), []byte("\n"))
-	return bytes.HasPrefix(line, []byte("GROUP ")) && (bytes.Contains(line, []byte("CONSUMER-ID")) || bytes.Contains(line, []byte("PARTITION")))
-}
-
-func readCases(file string, r io.Reader) ([]Subject, error) {
-	lines := input.NewLines(r, maxInput)
-	var subjects []Subject
-	for {
-		line, err := lines.Next()
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			return nil, err
-		}
-		where := fmt.Sprintf("%s:%d", file, lines.Number)
-		group, err := groupjson.Decode(line)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", where, err)
-		}
-		for i := range group.Members { // to a scenario nil would mean all topics
-			if m := &group.Members[i]; m.Topics == nil {
-				m.Topics = []string{}
-			}
-		}
-		subjects = append(subjects, Subject{Name: caseName(line, where), Scenario: simulation.Scenario{Group: *group}})
-	}
-	if len(subjects) == 0 {
-		return nil, fmt.Errorf("%s: there are no cases in it", file)
-	}
-	return subjects, nil
-}
-
-// caseName is what a case calls itself, else where it stands.
-func caseName(line []byte, where string) string {
-	var c struct{ Name string }
-	if err := json.Unmarshal(line, &c); err != nil || c.Name == "" {
-		return where
-	}
-	return c.Name
+	return f(src.Name, bufio.NewReaderSize(limited, 64<<10))
 }

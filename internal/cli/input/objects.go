@@ -1,0 +1,109 @@
+package input
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"regexp"
+)
+
+// Objects splits a stream into JSON objects: one on each line, spread over
+// several lines, or in an array. It does not check them, so that the caller can
+// report a damaged object and go on with the next.
+type Objects struct {
+	Number int // of the line in which the latest object begins
+	// Interactive is for a writer that may be waiting for an answer. An
+	// unfinished line is then returned at once, unless it is only "{".
+	Interactive bool
+
+	lines   *Lines
+	rest    []byte // of the current line
+	object  []byte
+	inArray bool
+}
+
+// NewObjects returns the objects of r, each of at most limit bytes.
+func NewObjects(r io.Reader, limit int) *Objects { return &Objects{lines: NewLines(r, limit)} }
+
+// Idle reports whether the next object has to be waited for.
+func (o *Objects) Idle() bool { return len(o.rest) == 0 && o.lines.Idle() }
+
+var arrayStart = regexp.MustCompile(`^\[\s*(\{|$)`)
+
+// Next returns the next object, or the line that stands in its place. The
+// result is valid until the next call. Errors are those of [Lines.Next], or say
+// that an array is not closed.
+func (o *Objects) Next() (_ []byte, err error) {
+	for {
+		o.rest, o.Number = bytes.TrimSpace(o.rest), o.lines.Number
+		switch {
+		case len(o.rest) == 0:
+			o.rest, err = o.lines.Next()
+			if o.Number = o.lines.Number; errors.Is(err, io.EOF) && o.inArray {
+				return nil, errors.New("the array is not closed; the input may be cut off")
+			} else if err != nil {
+				return nil, err
+			}
+		case bytes.HasPrefix(o.rest, []byte("```")): // a Markdown fence
+			o.rest = nil
+		case o.inArray && (o.rest[0] == ',' || o.rest[0] == ']'), !o.inArray && arrayStart.Match(o.rest):
+			o.inArray, o.rest = o.rest[0] != ']', o.rest[1:]
+		case o.rest[0] == '{' && (o.inArray || len(o.rest) == 1 || !o.Interactive && !bytes.HasSuffix(o.rest, []byte("}"))):
+			return o.gather()
+		default:
+			line := o.rest
+			o.rest = nil
+			return line, nil
+		}
+	}
+}
+
+// gather reads up to the brace that closes the object at hand.
+func (o *Objects) gather() (_ []byte, err error) {
+	o.object = o.object[:0]
+	for depth := 0; ; {
+		quoted := false
+		for i := 0; i < len(o.rest); i++ {
+			switch c := o.rest[i]; {
+			case c == '"':
+				quoted = !quoted
+			case quoted && c == '\\':
+				i++
+			case !quoted && c == '{':
+				depth++
+			case !quoted && c == '}':
+				if depth--; depth == 0 && (o.inArray || i == len(o.rest)-1) {
+					o.object, o.rest = append(o.object, o.rest[:i+1]...), o.rest[i+1:]
+					return o.object, nil
+				}
+			}
+		}
+		if o.object, o.rest = append(o.object, o.rest...), nil; len(o.object) > o.lines.limit {
+			return nil, &LongLineError{Limit: o.lines.limit}
+		}
+		if depth <= 0 || quoted {
+			return o.object, nil
+		}
+		if o.rest, err = o.lines.Next(); err != nil && !errors.Is(err, io.EOF) {
+			return nil, err
+		}
+		// After a line that was cut off, an unindented brace begins the next object.
+		if err != nil || !o.inArray && bytes.HasPrefix(o.lines.line, []byte(`{"`)) {
+			return o.object, nil
+		}
+		o.object = append(o.object, '\n')
+	}
+}
+
+var fence = regexp.MustCompile("(?m)^```.*$")
+
+// Unfence returns the code of a text with one fenced Markdown block, in its
+// original lines. It returns any other text unchanged.
+func Unfence(text []byte) []byte {
+	at := fence.FindAllIndex(text, 3)
+	if len(at) != 2 {
+		return text
+	}
+	blank := bytes.Repeat([]byte("\n"), bytes.Count(text[:at[0][1]], []byte("\n")))
+	return append(blank, text[at[0][1]:at[1][0]]...)
+}

@@ -1,0 +1,69 @@
+package groupjson
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/assignkit/assignkit/internal/suggest"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+var (
+	groupKeys  = append([]string{"topics", "members", "events", "assert"}, factKeys...) // with those of scenarios
+	memberKeys = []string{"id", "instance", "rack", "topics", "owned", "labels", "generation", "capacity", "uptime", "signals"}
+)
+
+// maxWarnings bounds the search for similar names in one group.
+const maxWarnings = 10
+
+// Inspect is [Decode] with warnings about what is valid but probably a mistake:
+// unknown topics, misspelled fields, and fields that only scenarios have.
+func Inspect(line []byte) (g *strategy.Group, warnings []string, err error) {
+	d := decoder{limit: strategy.MaxPartitions, warnings: map[string]string{}}
+	if g, err = d.decode(line); err != nil {
+		return nil, nil, err
+	}
+	var previous []string
+	for i := range g.Members {
+		m := &g.Members[i]
+		if !slices.Equal(m.Topics, previous) { // most members subscribe alike
+			for _, topic := range m.Topics {
+				d.checkTopic(m.ID, "subscribes to", topic)
+			}
+		}
+		for _, owned := range m.Owned {
+			d.checkTopic(m.ID, "owns", owned.Topic)
+		}
+		previous = m.Topics
+	}
+	if len(g.Members) > 0 && !slices.ContainsFunc(g.Members, func(m strategy.Member) bool { return m.Topics != nil }) {
+		d.warnings[""] = `no member has "topics", so nothing is assigned; in a case, a member reads only the topics it lists`
+	}
+	return g, slices.Sorted(maps.Values(d.warnings)), nil
+}
+
+func (d *decoder) checkTopic(member, verb, topic string) {
+	if _, ok := d.topics[topic]; ok || d.warnings["topic "+topic] != "" || len(d.warnings) >= maxWarnings {
+		return
+	}
+	warning := fmt.Sprintf("member %q %s %q, which is not among the topics", member, verb, topic)
+	if near := suggest.Nearest(topic, slices.Sorted(maps.Keys(d.topics))); near != "" {
+		warning += fmt.Sprintf("; did you mean %q?", near)
+	}
+	d.warnings["topic "+topic] = warning
+}
+
+// skipField skips the value of a field that is not among the known ones.
+func (d *decoder) skipField(key string, known []string) {
+	d.skip()
+	if d.warnings == nil || len(d.warnings) >= maxWarnings {
+		return
+	}
+	if key == "events" || key == "assert" || key == "strategy" {
+		d.warnings["field "+key] = fmt.Sprintf("field %q is ignored in a case; it belongs in a scenario", key)
+	} else if near := suggest.Nearest(strings.ToLower(key), known); near != "" {
+		d.warnings["field "+key] = fmt.Sprintf("field %q is ignored; did you mean %q?", key, near)
+	}
+}
