@@ -3,6 +3,7 @@ package describe
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -140,6 +141,20 @@ func (d *ownDocument) rows(p *parser) (rows [kinds][]cells) {
 		}
 	}
 	return rows
+}
+
+// unknownTopics returns a note if a member subscribes to a topic not listed.
+func (d *ownDocument) unknownTopics() []string {
+	listed := map[string]bool{}
+	for _, t := range d.Topics {
+		listed[t.Topic] = true
+	}
+	for _, m := range d.Members {
+		if i := slices.IndexFunc(m.Topics, func(topic string) bool { return !listed[topic] }); i >= 0 {
+			return []string{fmt.Sprintf("member %s subscribes to %q, which is not among the topics", m.ID, m.Topics[i])}
+		}
+	}
+	return nil
 }
 
 // complete adds to g what no table shows: racks, labels, capacities and, if

@@ -73,12 +73,12 @@ billing 10.0.0.9:9092  (1) range Stable 4 4 2
 	{"two descriptions", membersText + offsetsText + laterText, lastLook, "only the last description"},
 	{"rebalance over", "Warning: Consumer group 'billing' is rebalancing.\n" + offsetsText + laterText, lastLook, "only the last"},
 	{"second try", "Error: Executing consumer group command failed due to a timeout\n" + laterText, lastLook, "a timeout"},
-	{"one table for each topic", offsetsText + strings.NewReplacer("orders", "audit ", "c-1", "a-1").Replace(laterText),
+	{"one table for each topic", offsetsText + strings.NewReplacer("orders", "audit ", "c-1", "a-1", "3 c", "1 a").Replace(laterText),
 		"billing: audit/1[7] " + ordersLag + strings.Replace(twoMembers, "[{", "[{audit [0]} {", 1), ""},
 	{"omitted rows", strings.Replace(offsetsText, "billing orders 2", "...\nbilling orders 3", 1),
 		"billing: orders/4[7 -1 -1 0]" + strings.Replace(twoMembers, "0 2", "0 3", 1), "no row shows 1 of the 4"},
 	{"masked ids", strings.NewReplacer("a-1", "xxx", "b-1", "xxx").Replace(offsetsText),
-		"billing: " + ordersLag + strings.NewReplacer("a-1", "xxx", "b-1", "xxx@10.0.0.2").Replace(twoMembers), "several hosts"},
+		"billing: " + ordersLag + strings.NewReplacer("a-1", "xxx", "b-1", "xxx@10.0.0.2/b").Replace(twoMembers), "several hosts"},
 	{"two groups without their column", `$ kafka-consumer-groups --describe --group one
 TOPIC PARTITION LAG CONSUMER-ID
 orders 0 1 a-1
@@ -115,6 +115,7 @@ CLIENT_HOST  CLIENT_ID  GROUP_INSTANCE_ID  TOPIC   ASSIGNED_PARTITIONS
   "Members": [{"clientHost": "/10.0.0.1", "clientId": "a", "assignedPartitions": [{"Name": "orders", "Partitions": [0]}]}]
 }
 `, "billing range: orders/1[7] | a@10.0.0.1,,/10.0.0.1,a [{orders [0]}]", "no member ids"},
+	{"unknown topic", `{"group": "g", "unconsumed": {}, "members": [{"id": "a", "topics": ["T"]}]}` + "\n", "g: | a,,, []", `to "T"`},
 	{"kafka-topics", topicsText, ": orders/4[]", "__consumer_offsets"},
 	{"kafka-topics with offsets", offsetsText + topicsText, "billing: orders/4[7 -1 0 -1]" + twoMembers, "no row shows 1"},
 	{"assignctl", `{"group": "billing", "type": "consumer", "strategy": "range", "state": "Stable",
@@ -207,6 +208,7 @@ func TestEditedTables(t *testing.T) {
 	checkRead(t, "tight pipe table", strings.ReplaceAll(pipes(header)+pipes(rows), " ", ""), want, "")
 	checkRead(t, "bold header", pipes(replaceAll(`\S+`, "**$0**")(header))+pipes(rows), want, "")
 	checkRead(t, "prompt before the header", "sh-5.1$ "+offsetsText, want, "")
+	checkRead(t, "comments", header+" (mine)\n"+strings.Replace(rows, "\n", "  <-- stuck\n", 1), want, "")
 	checkRead(t, "no header", rows, want, "without a header")
 	checkRead(t, "pipe in a name", strings.ReplaceAll(offsetsText, "billing", "bil|ing"), "bil|ing: "+ordersLag+twoMembers, "")
 	checkRead(t, "elided columns", "GROUP TOPIC PARTITION ... CONSUMER-ID ...\ng t 0 ... a-1 ...\n", "g: t/1[] | a-1,,, [{t [0]}]", "")

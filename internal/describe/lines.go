@@ -28,6 +28,8 @@ var (
 	spaces = strings.NewReplacer("\t", " ", "`", " ", "\r", "", "\n", "")
 )
 
+const wrapped = "the table is wrapped or cut off; save the command's output to a file instead of copying it from a window"
+
 // headless are the tables of offsets that are recognized after grep has removed
 // their header.
 var headless = sync.OnceValue(func() []*table {
@@ -86,6 +88,9 @@ func (r *tableReader) read(line string) error {
 	if t != nil {
 		r.headers[line], r.table, r.start, r.first, r.paused = t, t, r.line, "", false
 		return nil
+	}
+	if strings.Contains(line, "CONSUMER-ID") && r.table == nil && r.failure == nil {
+		r.failure = r.fail(wrapped)
 	}
 	if done, err := r.remark(line); done || err != nil {
 		r.table = nil
@@ -147,7 +152,7 @@ func (r *tableReader) interruption(line string) error {
 	case omission.MatchString(line):
 		r.note("line %d: rows seem to be left out, so members or partitions may be missing", r.line)
 	case capitals.MatchString(line) && r.line == r.start+1:
-		return r.fail("the table is wrapped; save the command's output to a file instead of copying it from a window")
+		return r.fail(wrapped)
 	case capitals.MatchString(line) && strings.Contains(line, " "):
 		r.table = nil // the header of some other table
 	case r.table.kind() == stateRows:

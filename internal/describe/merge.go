@@ -75,6 +75,9 @@ func (m *merger) merge(h *history) error {
 	m.idleMembers()
 	m.BrokerAssigned = m.BrokerAssigned || m.Protocol == "uniform" ||
 		len(m.Members) > 0 && !slices.ContainsFunc(m.Members, hasClassicID)
+	if m.own != nil {
+		m.Notes = append(m.Notes, m.own.unknownTopics()...)
+	}
 	return m.countPartitions()
 }
 

@@ -36,7 +36,7 @@ type section struct {
 	kind kind
 	lags bool // the table has a column of lags
 	rows []row
-	ids  map[string]string // the host of each member so far
+	ids  map[string]string // the host and client id of each member so far
 }
 
 type row struct {
@@ -104,6 +104,7 @@ func (p *parser) identify(s *section, r *row) error {
 			return nil
 		}
 	}
+	origin := strings.TrimPrefix(*host, "/") + "/" + r.cells[clientField]
 	known, twice := s.ids[*id]
 	switch {
 	case *id == "" && s.kind >= countRows, omission.MatchString(*id):
@@ -111,15 +112,15 @@ func (p *parser) identify(s *section, r *row) error {
 	case *id == "" || !twice:
 	case s.kind == clientRows:
 		*id += "#" + strconv.Itoa(len(s.ids)+1)
-	case known != *host: // ids were shortened or masked
-		*id += "@" + strings.TrimPrefix(*host, "/")
+	case known != origin: // ids were shortened or masked
+		*id += "@" + origin
 		if _, noted := s.ids[*id]; !noted {
-			p.note("line %d: one member id has several hosts, so each is taken as a member: %s", p.line, clip(*id))
+			p.note("line %d: one member id has several hosts or client ids, so each is taken as a member: %s", p.line, clip(*id))
 		}
 	case s.kind != ownerRows:
 		return p.fail("member %s is listed twice", clip(*id))
 	}
-	s.ids[*id] = *host
+	s.ids[*id] = origin
 	return nil
 }
 

@@ -100,6 +100,7 @@ var (
 	firstColumn = regexp.MustCompile(`\b(?:GROUP|TOPIC|CONSUMER-ID|COORDINATOR|CLIENT_HOST)[\s|│*]`)
 	word        = regexp.MustCompile(`\S+`)
 	borders     = strings.NewReplacer("|", " ", "│", " ")
+	comment     = regexp.MustCompile(` (?:<[-=<]|←|# |// ).*`)
 	// Kafka 0.10.2 to 1.0 print no space between a long member id and the host.
 	gluedHost = regexp.MustCompile(`(-[0-9a-f]{12})/`)
 )
@@ -123,6 +124,9 @@ func parseHeader(line string) *table {
 	}
 	if t.kind() == noKind {
 		return nil
+	}
+	for i := len(t.columns) - 1; t.columns[i] == (column{}); i-- {
+		t.columns[i].blank = "?" // unknown words at the end may be a comment
 	}
 	row := "^"
 	for i, c := range t.columns {
@@ -174,13 +178,13 @@ func prefixLike(sample string) *regexp.Regexp {
 	return regexp.MustCompile(pattern)
 }
 
-// strip removes the prefix and the borders of a line.
+// strip removes the prefix, the borders and a comment from a line.
 func (t *table) strip(line string) string {
 	line = line[len(t.prefix.FindString(line)):]
 	if t.borders {
 		line = borders.Replace(line)
 	}
-	return strings.TrimSpace(line)
+	return strings.TrimSpace(comment.ReplaceAllString(strings.TrimSpace(line), ""))
 }
 
 // split returns the cells of a row, and whether line is one. It tries the

@@ -6,6 +6,7 @@ package plaintext
 import (
 	"bytes"
 	"encoding/binary"
+	"regexp"
 	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -23,6 +24,19 @@ func Decode(data []byte) []byte {
 	}
 	out, _ := new(Cleaner).Append(make([]byte, 0, len(data)), data, true)
 	return out
+}
+
+var fence = regexp.MustCompile("(?m)^```.*$")
+
+// Unfence returns the code of a text with one fenced Markdown block, in its
+// original lines. It returns any other text unchanged.
+func Unfence(text []byte) []byte {
+	at := fence.FindAllIndex(text, 3)
+	if len(at) != 2 {
+		return text
+	}
+	blank := bytes.Repeat([]byte("\n"), bytes.Count(text[:at[0][1]], []byte("\n")))
+	return append(blank, text[at[0][1]:at[1][0]]...)
 }
 
 // UTF16 returns the byte order of a text that begins with start, or nil if it

@@ -93,7 +93,7 @@ func wholeLines(data []byte, atEOF bool) (advance int, token []byte, err error) 
 // read reads one line. It returns nil for one to be passed over.
 func read(text []byte, names *names) (*Rebalance, *Error) {
 	text, ended := bytes.CutSuffix(text, []byte("\n"))
-	if len(bytes.TrimSpace(text)) == 0 {
+	if len(bytes.TrimSpace(text)) == 0 || bytes.HasPrefix(text, []byte("```")) { // or a Markdown fence
 		return nil, nil
 	}
 	if !json.Valid(text) {

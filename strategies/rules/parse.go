@@ -47,7 +47,7 @@ func Parse(file string, text []byte) (*Assignor, error) {
 	if len(text) > MaxFile {
 		return nil, p.fail(1, 1, "the file has more than %d bytes", MaxFile)
 	}
-	text = plaintext.Decode(text)
+	text = plaintext.Unfence(plaintext.Decode(text))
 	p.lines = strings.Split(string(text), "\n")
 	root, err := p.load(text)
 	if err != nil {

@@ -105,7 +105,7 @@ func FuzzParse(f *testing.F) {
 
 func TestParseWindowsFile(t *testing.T) {
 	text := []byte("\xff\xfe")
-	for _, b := range []byte("name:\xa0mine\r\ncapacity: 1\xa0+\xa01\r\n") {
+	for _, b := range []byte("```yaml\r\nname:\xa0mine\r\ncapacity: 1\xa0+\xa01\r\n```") {
 		text = append(text, b, 0)
 	}
 	if a, err := rules.Parse("x", text); err != nil || a.Name() != "mine" {

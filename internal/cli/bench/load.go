@@ -15,6 +15,7 @@ import (
 	"github.com/assignkit/assignkit/internal/cli/output"
 	"github.com/assignkit/assignkit/internal/cli/subject"
 	"github.com/assignkit/assignkit/internal/fault"
+	"github.com/assignkit/assignkit/internal/plaintext"
 	"github.com/assignkit/assignkit/internal/suggest"
 	"github.com/assignkit/assignkit/internal/trace"
 	"github.com/assignkit/assignkit/internal/trace/replay"
@@ -156,7 +157,7 @@ func (o *options) open(file string) (bench.Workload, error) {
 	if err != nil {
 		return bench.Workload{}, err
 	}
-	if text = input.Unfence(text); subject.IsCases(file, text) {
+	if text = plaintext.Unfence(text); subject.IsCases(file, text) {
 		return bench.Workload{}, fmt.Errorf("%s: is not a trace; cases, to which nothing happens, are for simulate", file)
 	}
 	s, err := simulation.Read(file, bytes.NewReader(text))

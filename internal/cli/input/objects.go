@@ -94,16 +94,3 @@ func (o *Objects) gather() (_ []byte, err error) {
 		o.object = append(o.object, '\n')
 	}
 }
-
-var fence = regexp.MustCompile("(?m)^```.*$")
-
-// Unfence returns the code of a text with one fenced Markdown block, in its
-// original lines. It returns any other text unchanged.
-func Unfence(text []byte) []byte {
-	at := fence.FindAllIndex(text, 3)
-	if len(at) != 2 {
-		return text
-	}
-	blank := bytes.Repeat([]byte("\n"), bytes.Count(text[:at[0][1]], []byte("\n")))
-	return append(blank, text[at[0][1]:at[1][0]]...)
-}

@@ -15,6 +15,7 @@ import (
 	"github.com/assignkit/assignkit/internal/cli/output"
 	"github.com/assignkit/assignkit/internal/describe"
 	"github.com/assignkit/assignkit/internal/groupjson"
+	"github.com/assignkit/assignkit/internal/plaintext"
 	"github.com/assignkit/assignkit/internal/trace"
 	"github.com/assignkit/assignkit/simulation"
 )
@@ -28,7 +29,7 @@ func (o *Options) readFile(file string, in *bufio.Reader) ([]Subject, error) {
 	if err != nil {
 		return nil, err
 	}
-	text := input.Unfence(whole)
+	text := plaintext.Unfence(whole)
 	var subjects []Subject
 	if IsCases(file, text) {
 		subjects, err = o.readCases(file, text)

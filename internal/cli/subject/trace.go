@@ -25,11 +25,11 @@ const RecordedName = "recorded"
 
 // traceLine is more lenient than [trace.Is]: it accepts other versions, other
 // kinds of lines, and keys in any order.
-var traceLine = regexp.MustCompile(`^\s*\{.*("v"\s*:\s*-?\d|"kind"\s*:\s*"rebalance")`)
+var traceLine = regexp.MustCompile(`^\s*\{\s*"v"\s*:\s*-?\d|"kind"\s*:\s*"rebalance"`)
 
 func isTrace(in *bufio.Reader) bool {
 	start, _ := in.Peek(in.Size())
-	return trace.Is(in) || traceLine.Match(start)
+	return traceLine.Match(start)
 }
 
 // importTrace reads a group out of a trace: as its last rebalance has left it.
