@@ -279,11 +279,11 @@ func FuzzRead(f *testing.F) {
 }
 
 func TestReadWindowsFile(t *testing.T) {
-	text := "\xff\xfe"
+	text := []byte("\xff\xfe")
 	for _, b := range []byte("topics:\r\n\xa0\xa0a: 3\r\nmembers: 2\r\n") {
-		text += string([]byte{b, 0})
+		text = append(text, b, 0)
 	}
-	s, err := Read("x", strings.NewReader(text))
+	s, err := Read("x", strings.NewReader(string(text)))
 	if err != nil || s.Group.Topics[0].Name != "a" || s.Group.Topics[0].Partitions != 3 || len(s.Group.Members) != 2 {
 		t.Errorf("got %+v, %v", s, err)
 	}

@@ -14,7 +14,10 @@ type format struct {
 }
 
 var formats = []format{
-	{"kafka-consumer-groups --describe, rpk group describe, kafkactl describe consumer-group", hasTables, (*parser).tables},
+	{
+		"kafka-consumer-groups --describe, rpk group describe, kafkactl describe consumer-group",
+		hasTables, (*parser).tables,
+	},
 	{"kafka-topics --describe", hasTopics, (*parser).topicLines},
 	{"assignctl group describe -o json", hasDocuments, (*parser).documents},
 }

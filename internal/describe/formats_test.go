@@ -3,6 +3,7 @@ package describe
 import (
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -127,11 +128,12 @@ CLIENT_HOST  CLIENT_ID  GROUP_INSTANCE_ID  TOPIC   ASSIGNED_PARTITIONS
 }
 
 func prefixLines(format string) func(string) string {
-	return func(text string) (out string) {
-		for i, line := range strings.Split(text, "\n") {
-			out += strings.ReplaceAll(format, "N", fmt.Sprint(i*7)) + line + "\n"
+	return func(text string) string {
+		lines := strings.Split(text, "\n")
+		for i, line := range lines {
+			lines[i] = strings.ReplaceAll(format, "N", strconv.Itoa(i*7)) + line
 		}
-		return out
+		return strings.Join(lines, "\n")
 	}
 }
 
@@ -171,14 +173,14 @@ func summarize(groups []Group) (summary, notes string) {
 		if g.Rebalancing {
 			s += " rebalancing"
 		}
-		s += ":"
+		parts := []string{s + ":"}
 		for _, t := range g.Topics {
-			s += fmt.Sprintf(" %s/%d%v", t.Name, t.Partitions, t.Lag)
+			parts = append(parts, fmt.Sprintf("%s/%d%v", t.Name, t.Partitions, t.Lag))
 		}
 		for _, m := range g.Members {
-			s += fmt.Sprintf(" | %s,%s,%s,%s %v", m.ID, m.InstanceID, m.Host, m.ClientID, m.Owned)
+			parts = append(parts, fmt.Sprintf("| %s,%s,%s,%s %v", m.ID, m.InstanceID, m.Host, m.ClientID, m.Owned))
 		}
-		list, notes = append(list, s), notes+strings.Join(g.Notes, "\n")
+		list, notes = append(list, strings.Join(parts, " ")), notes+strings.Join(g.Notes, "\n")
 	}
 	return strings.Join(list, "; "), notes
 }

@@ -9,26 +9,30 @@ import (
 
 var (
 	// Lines that say something about the tables near them.
-	announcement = regexp.MustCompile("onsumer group [' ](.*)[' ] (has no active members|(?:does not exist or )?is rebalancing)")
+	announcement = regexp.MustCompile("onsumer group [' ](.*)[' ] (has no active members|" +
+		"(?:does not exist or )?is rebalancing)")
 	failure      = regexp.MustCompile(`\bError(?::| while executing) *(.+)|(Consumer group .* does not exist.*)`)
 	summary      = regexp.MustCompile(`(?:^|[ >])(GROUP|STATE|BALANCER|MEMBERS) +(\S+(?: \S+)*)$`) // of rpk
 	command      = regexp.MustCompile(`--describe\b|\bdescribe (?:consumer-group|cg)\b|\bgroup describe\b|^\S*[$#] \w`)
-	commandGroup = regexp.MustCompile(`(?:--group[= ]+|describe (?:consumer-group|cg) +|group describe +)["']?(\w[\w.-]*)`)
-	omission     = regexp.MustCompile(`^[\[(<]?(?:` + ellipsis + `|snip\b)`)
-	capitals     = regexp.MustCompile(`^[A-Z#(][A-Z#()_ -]*$`)
+	commandGroup = regexp.MustCompile(`(?:--group[= ]+|describe (?:consumer-group|cg) +|group describe +)` +
+		`["']?(\w[\w.-]*)`)
+	omission = regexp.MustCompile(`^[\[(<]?(?:` + ellipsis + `|snip\b)`)
+	capitals = regexp.MustCompile(`^[A-Z#(][A-Z#()_ -]*$`)
 
 	// These tell a damaged row from a message that interrupts a table.
 	surelyRow = regexp.MustCompile(`\S +\d+ +(?:\d+|-) +\d+ +(?:\d+|-)(?: |$)`)
-	maybeRow  = regexp.MustCompile(`^(?:\S+ +){1,2}\d+ +(?:\d+|-)(?: |$)|(?:^| )/\d+\.|\w\(-?\d+[,)]|\w:\d+,\d|-[0-9a-f]{12}\b`)
-	message   = regexp.MustCompile(`\d\d:\d\d:\d\d|\b(?:WARN|INFO|DEBUG|ERROR)|Exception`)
+	maybeRow  = regexp.MustCompile(`^(?:\S+ +){1,2}\d+ +(?:\d+|-)(?: |$)|(?:^| )/\d+\.|` +
+		`\w\(-?\d+[,)]|\w:\d+,\d|-[0-9a-f]{12}\b`)
+	message = regexp.MustCompile(`\d\d:\d\d:\d\d|\b(?:WARN|INFO|DEBUG|ERROR)|Exception`)
 
-	tableText = regexp.MustCompile(`TOPIC.*PARTITION|CONSUMER-ID|#MEMBERS|BALANCER|onsumer group [\x60']|Error(?::| while)|` +
-		surelyRow.String())
+	tableText = regexp.MustCompile(`TOPIC.*PARTITION|CONSUMER-ID|#MEMBERS|BALANCER|` +
+		`onsumer group [\x60']|Error(?::| while)|` + surelyRow.String())
 
 	spaces = strings.NewReplacer("\t", " ", "`", " ", "\r", "", "\n", "")
 )
 
-const wrapped = "the table is wrapped or cut off; save the command's output to a file instead of copying it from a window"
+const wrapped = "the table is wrapped or cut off; " +
+	"save the command's output to a file instead of copying it from a window"
 
 // headless are the tables of offsets that are recognized after grep has removed
 // their header.
@@ -89,7 +93,7 @@ func (r *tableReader) read(line string) error {
 		r.headers[line], r.table, r.start, r.first, r.paused = t, t, r.line, "", false
 		return nil
 	}
-	if strings.Contains(line, "CONSUMER-ID") && r.table == nil && r.failure == nil {
+	if strings.Contains(line, "CONSUMER-ID") && capitals.MatchString(row) && r.table == nil && r.failure == nil {
 		r.failure = r.fail(wrapped)
 	}
 	if done, err := r.remark(line); done || err != nil {

@@ -51,7 +51,8 @@ func (m *merger) merge(h *history) error {
 	m.own = h.own
 	first := latest(h.sections)
 	if first > 0 {
-		m.note("the group is described more than once; only the last description, from line %d, is used", h.sections[first].line)
+		m.note("the group is described more than once; only the last description, from line %d, is used",
+			h.sections[first].line)
 	}
 	for i, s := range h.sections {
 		for _, r := range s.rows {
@@ -167,7 +168,8 @@ func (m *merger) members() {
 			}
 			if i, ok := index[id]; ok {
 				to := &m.Members[i]
-				to.InstanceID, to.Host = cmp.Or(to.InstanceID, r.cells[instanceField]), cmp.Or(to.Host, r.cells[hostField])
+				to.InstanceID = cmp.Or(to.InstanceID, r.cells[instanceField])
+				to.Host = cmp.Or(to.Host, r.cells[hostField])
 				to.ClientID = cmp.Or(to.ClientID, r.cells[clientField])
 				shown[id] = append(shown[id], r.partitions...)
 			} else if id != "" {

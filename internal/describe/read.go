@@ -58,7 +58,8 @@ func Read(name string, r io.Reader) ([]Group, error) {
 	p.line = 0
 	groups, err := p.finish()
 	if err == nil && len(groups) == 0 {
-		return nil, cmp.Or(p.failure, p.fail("found no group or topic; --import reads traces and the output of %s", formatNames()))
+		refusal := p.fail("found no group or topic; --import reads traces and the output of %s", formatNames())
+		return nil, cmp.Or(p.failure, refusal)
 	}
 	return groups, err
 }

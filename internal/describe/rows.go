@@ -115,7 +115,8 @@ func (p *parser) identify(s *section, r *row) error {
 	case known != origin: // ids were shortened or masked
 		*id += "@" + origin
 		if _, noted := s.ids[*id]; !noted {
-			p.note("line %d: one member id has several hosts or client ids, so each is taken as a member: %s", p.line, clip(*id))
+			p.note("line %d: one member id has several hosts or client ids, so each is taken as a member: %s",
+				p.line, clip(*id))
 		}
 	case s.kind != ownerRows:
 		return p.fail("member %s is listed twice", clip(*id))
@@ -132,7 +133,8 @@ func (p *parser) assignment(cell string) (all []strategy.TopicPartition, err err
 	for cell != "" {
 		m := topicPartitions.FindStringSubmatch(cell)
 		if m == nil {
-			return nil, p.fail("%q is not an assignment such as orders:0,1 or orders(0,1); the row may be cut off or wrapped", clip(cell))
+			return nil, p.fail("%q is not an assignment such as orders:0,1 or orders(0,1); "+
+				"the row may be cut off or wrapped", clip(cell))
 		}
 		list, err := p.partitions(m[1], m[2]+m[3])
 		if err != nil {

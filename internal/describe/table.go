@@ -128,16 +128,16 @@ func parseHeader(line string) *table {
 	for i := len(t.columns) - 1; t.columns[i] == (column{}); i-- {
 		t.columns[i].blank = "?" // unknown words at the end may be a comment
 	}
-	row := "^"
+	var row strings.Builder
 	for i, c := range t.columns {
 		if c.field == hostField && t.has[countField] && !t.has[assignmentField] {
 			c = column{hostField, address, ""} // or "exit code 1" would be a row
 		}
 		t.columns[i] = c
 		t.values = append(t.values, regexp.MustCompile(`^(?:`+cmp.Or(c.pattern, `\S+(?: \S+)*`)+`)$`))
-		row += `(?: +(` + cmp.Or(c.pattern, `\S+`) + `))` + c.blank
+		row.WriteString(`(?: +(` + cmp.Or(c.pattern, `\S+`) + `))` + c.blank)
 	}
-	t.words, t.prefix = regexp.MustCompile(row+"$"), prefixLike(prefix)
+	t.words, t.prefix = regexp.MustCompile("^"+row.String()+"$"), prefixLike(prefix)
 	return t
 }
 

@@ -12,7 +12,9 @@ import (
 
 var (
 	groupKeys  = append([]string{"topics", "members", "events", "assert"}, factKeys...) // with those of scenarios
-	memberKeys = []string{"id", "instance", "rack", "topics", "owned", "labels", "generation", "capacity", "uptime", "signals"}
+	memberKeys = []string{
+		"id", "instance", "rack", "topics", "owned", "labels", "generation", "capacity", "uptime", "signals",
+	}
 )
 
 // maxWarnings bounds the search for similar names in one group.
@@ -39,7 +41,7 @@ func Inspect(line []byte) (g *strategy.Group, warnings []string, err error) {
 		previous = m.Topics
 	}
 	if len(g.Members) > 0 && !slices.ContainsFunc(g.Members, func(m strategy.Member) bool { return m.Topics != nil }) {
-		d.warnings[""] = `no member has "topics", so nothing is assigned; in a case, a member reads only the topics it lists`
+		d.warnings[""] = `no member has "topics", so nothing is assigned; in a case, a member must list its topics`
 	}
 	return g, slices.Sorted(maps.Values(d.warnings)), nil
 }

@@ -70,6 +70,9 @@ type Cleaner struct {
 // Append appends the cleaned src to dst; the text never grows. It also returns
 // how much of src it used, which is all but an incomplete last character.
 func (c *Cleaner) Append(dst, src []byte, atEOF bool) (out []byte, used int) {
+	if c.skipPlain(src) {
+		return append(dst, src...), len(src)
+	}
 	for used < len(src) {
 		r, size := rune(src[used]), 1
 		if r >= utf8.RuneSelf {
@@ -96,6 +99,28 @@ func (c *Cleaner) Append(dst, src []byte, atEOF bool) (out []byte, used int) {
 		used += size
 	}
 	return dst, used
+}
+
+// skipPlain reports whether src is ASCII that needs no change, and if so moves
+// past it. Large JSON inputs are mostly such text.
+func (c *Cleaner) skipPlain(src []byte) bool {
+	var bits byte
+	for _, b := range src {
+		bits |= b
+	}
+	has := func(b byte) bool { return bytes.IndexByte(src, b) >= 0 }
+	if len(src) == 0 || bits >= utf8.RuneSelf || has('\r') || has('\\') || has('\'') ||
+		c.previous == '\r' || c.escaped || c.quote == '\'' {
+		return false
+	}
+	c.previous = rune(src[len(src)-1])
+	if has('\n') {
+		src, c.quote = src[bytes.LastIndexByte(src, '\n'):], 0
+	}
+	if bytes.Count(src, []byte(`"`))%2 == 1 {
+		c.trackQuotes('"')
+	}
+	return true
 }
 
 func (c *Cleaner) trackQuotes(r rune) {

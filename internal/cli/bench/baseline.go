@@ -91,7 +91,8 @@ func readBaseline(name string, in io.Reader) (*baseline, error) {
 		case r.Workload == nil || r.Strategy == nil || r.Seed == nil || r.Total == nil:
 			return fail("is not a line of bench -o json: these have workload, strategy, seed and total")
 		case !b.add(key{*r.Workload, *r.Strategy}, *r.Seed, *r.Total):
-			return fail("%s, %s, seed %d is there a second time", output.Clean(*r.Workload), output.Clean(*r.Strategy), *r.Seed)
+			return fail("%s, %s, seed %d is there a second time",
+				output.Clean(*r.Workload), output.Clean(*r.Strategy), *r.Seed)
 		}
 	}
 	if len(b.order) == 0 {

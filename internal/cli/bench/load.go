@@ -105,7 +105,8 @@ func slashless(s string) string { return strings.ReplaceAll(s, "/", "\x00") }
 
 // isFile tells files from names of workloads by how they end.
 func isFile(name string) bool {
-	return slices.Contains([]string{".yaml", ".yml", ".json", ".jsonl", ".gz", ".txt"}, strings.ToLower(filepath.Ext(name)))
+	extensions := []string{".yaml", ".yml", ".json", ".jsonl", ".gz", ".txt"}
+	return slices.Contains(extensions, strings.ToLower(filepath.Ext(name)))
 }
 
 func unknown(known []bench.Workload, name string) error {

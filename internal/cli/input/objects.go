@@ -48,7 +48,7 @@ func (o *Objects) Next() (_ []byte, err error) {
 			o.rest = nil
 		case o.inArray && (o.rest[0] == ',' || o.rest[0] == ']'), !o.inArray && arrayStart.Match(o.rest):
 			o.inArray, o.rest = o.rest[0] != ']', o.rest[1:]
-		case o.rest[0] == '{' && (o.inArray || len(o.rest) == 1 || !o.Interactive && !bytes.HasSuffix(o.rest, []byte("}"))):
+		case o.rest[0] == '{' && (o.inArray || len(o.rest) == 1 || !o.Interactive && o.rest[len(o.rest)-1] != '}'):
 			return o.gather()
 		default:
 			line := o.rest
@@ -84,12 +84,12 @@ func (o *Objects) gather() (_ []byte, err error) {
 		if depth <= 0 || quoted {
 			return o.object, nil
 		}
-		if o.rest, err = o.lines.Next(); err != nil && !errors.Is(err, io.EOF) {
-			return nil, err
-		}
-		// After a line that was cut off, an unindented brace begins the next object.
-		if err != nil || !o.inArray && bytes.HasPrefix(o.lines.line, []byte(`{"`)) {
+		// An unindented brace begins the next object: this one was cut off.
+		o.rest, err = o.lines.Next()
+		if errors.Is(err, io.EOF) || err == nil && !o.inArray && bytes.HasPrefix(o.lines.line, []byte(`{"`)) {
 			return o.object, nil
+		} else if err != nil {
+			return nil, err
 		}
 		o.object = append(o.object, '\n')
 	}

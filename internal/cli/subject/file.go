@@ -23,7 +23,8 @@ import (
 // readFile reads a scenario, or cases.
 func (o *Options) readFile(file string, in *bufio.Reader) ([]Subject, error) {
 	if trace.Is(in) {
-		return nil, fmt.Errorf("%s: looks like a trace: read it with --trace, or with --import to start from its end", file)
+		return nil, fmt.Errorf("%s: looks like a trace: read it with --trace, "+
+			"or with --import to start from its end", file)
 	}
 	whole, err := io.ReadAll(in)
 	if err != nil {
@@ -39,7 +40,8 @@ func (o *Options) readFile(file string, in *bufio.Reader) ([]Subject, error) {
 		err = problem
 	}
 	if err != nil && describe.Is(string(whole[:min(len(whole), 64<<10)])) {
-		return nil, fmt.Errorf("%s: looks like the output of kafka-consumer-groups or a similar tool: read it with --import", file)
+		return nil, fmt.Errorf("%s: looks like the output of kafka-consumer-groups or a similar tool: "+
+			"read it with --import", file)
 	}
 	return subjects, err
 }
@@ -101,7 +103,8 @@ func (o *Options) readCases(file string, text []byte) ([]Subject, error) {
 		var head caseHead
 		_ = json.Unmarshal(object, &head) // Inspect reports what is wrong
 		if head.hasSteps() {
-			return nil, fmt.Errorf("%s: a case cannot have events or assertions; put this scenario in a file of its own", where)
+			return nil, fmt.Errorf("%s: a case cannot have events or assertions; "+
+				"put this scenario in a file of its own", where)
 		}
 		group, warnings, err := groupjson.Inspect(object)
 		if err != nil {

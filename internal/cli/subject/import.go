@@ -48,7 +48,8 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Subject, error
 			group.Members[i].Topics = nil // also those that an event creates
 		}
 	}
-	o.say(fmt.Sprintf("%s: %s: %s; assumed: %s, and no topic has more partitions than shown%s", o.IO.Name, name, size, assumed, loads))
+	o.say(fmt.Sprintf("%s: %s: %s; assumed: %s, and no topic has more partitions than shown%s",
+		o.IO.Name, name, size, assumed, loads))
 	origin := &Origin{Protocol: g.Protocol, BrokerAssigned: g.BrokerAssigned}
 	return []Subject{{Scenario: simulation.Scenario{Group: group}, Origin: origin}}, nil
 }
@@ -87,7 +88,8 @@ func (o *Options) checkImported(file, name string, g *describe.Group) error {
 	case len(g.Topics) == 0 && g.MembersUnknown:
 		return fmt.Errorf("%s: only the state of %s is shown; describe its offsets or members as well", file, name)
 	case len(g.Topics) == 0:
-		return fmt.Errorf("%s: %s has no active members, and its partitions are not shown; describe it without --members, and have members join with --join N", file, name)
+		return fmt.Errorf("%s: %s has no active members, and its partitions are not shown; "+
+			"describe it without --members, and have members join with --join N", file, name)
 	case len(o.Events) == 0 && !o.AnyMembers:
 		return fmt.Errorf("%s: %s %s; have some join with --join N", file, name, members)
 	case g.MembersUnknown:
