@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"regexp"
 )
 
 // maxLine is the longest line that is read.
@@ -92,7 +93,7 @@ func wholeLines(data []byte, atEOF bool) (advance int, token []byte, err error) 
 // read reads one line. It returns nil for one to be passed over.
 func read(text []byte, names *names) (*Rebalance, *Error) {
 	text, ended := bytes.CutSuffix(text, []byte("\n"))
-	if len(bytes.TrimSpace(text)) == 0 {
+	if len(bytes.TrimSpace(text)) == 0 || bytes.HasPrefix(text, []byte("```")) { // or a Markdown fence
 		return nil, nil
 	}
 	if !json.Valid(text) {
@@ -171,5 +172,7 @@ var errFound = errors.New("found")
 // Is says whether text begins with a line of a trace. It reads nothing away.
 func Is(in *bufio.Reader) bool {
 	start, _ := in.Peek(512)
-	return bytes.HasPrefix(bytes.TrimLeft(start, "\ufeff \t\r\n"), []byte("{")) && bytes.Contains(start, []byte(`"kind":"`+kind+`"`))
+	return bytes.HasPrefix(bytes.TrimLeft(start, "\ufeff \t\r\n"), []byte("{")) && kindField.Match(start)
 }
+
+var kindField = regexp.MustCompile(`"kind"\s*:\s*"` + kind + `"`)
