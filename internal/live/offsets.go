@@ -2,11 +2,13 @@ package live
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/IBM/sarama"
 
@@ -91,7 +93,7 @@ func (s *session) ends(groups []*Group, described map[string]*sarama.TopicMetada
 			}
 		}
 	}
-	e := &ends{session: s, found: map[strategy.TopicPartition]int64{}, failed: map[strategy.TopicPartition]string{}}
+	e := s.newEnds(sarama.OffsetNewest)
 	e.ask(wanted, described)
 	if retry := e.moved; len(retry) > 0 && s.ctx.Err() == nil {
 		meta, err := s.metadata(names(retry))
@@ -114,11 +116,41 @@ func (s *session) ends(groups []*Group, described map[string]*sarama.TopicMetada
 // ends collects what several leaders answer.
 type ends struct {
 	session *session
+	at      int64 // what is asked for: sarama.OffsetNewest, or a time in milliseconds
 
 	mu     sync.Mutex
 	moved  []strategy.TopicPartition // with another leader than the one asked
 	found  map[strategy.TopicPartition]int64
 	failed map[strategy.TopicPartition]string // the reason
+}
+
+func (s *session) newEnds(at int64) *ends {
+	return &ends{session: s, at: at, found: map[strategy.TopicPartition]int64{}, failed: map[strategy.TopicPartition]string{}}
+}
+
+// WrittenSince returns those of the partitions that have a record with that
+// timestamp or a later one. It leaves out those whose leader does not respond.
+func WrittenSince(
+	ctx context.Context, client *connect.Client, partitions []strategy.TopicPartition, since time.Time,
+) (map[strategy.TopicPartition]bool, error) {
+	defer context.AfterFunc(ctx, client.Cut)()
+	s := &session{ctx: ctx, client: client}
+	partitions = slices.Compact(slices.SortedFunc(slices.Values(partitions), strategy.TopicPartition.Compare))
+	meta, err := s.metadata(names(partitions))
+	if err != nil {
+		return nil, err
+	}
+	described := map[string]*sarama.TopicMetadata{}
+	for _, t := range meta.Topics {
+		described[t.Name] = t
+	}
+	e := s.newEnds(since.UnixMilli())
+	e.ask(partitions, described)
+	written := map[strategy.TopicPartition]bool{}
+	for p, offset := range e.found {
+		written[p] = offset >= 0
+	}
+	return written, ctx.Err()
 }
 
 func (e *ends) fail(err error, partitions ...strategy.TopicPartition) {
@@ -164,7 +196,7 @@ func leaderOf(t *sarama.TopicMetadata, partition int32) int32 {
 func (e *ends) askLeader(leader int32, list []strategy.TopicPartition) {
 	request := listoffsets.Request{Version: e.session.version()}
 	for _, tp := range list {
-		request.Ask(tp, sarama.OffsetNewest)
+		request.Ask(tp, e.at)
 	}
 	answers, err := ask(e.session, e.session.broker(leader), request.Send)
 	e.mu.Lock()

@@ -41,10 +41,10 @@ member what would change if the partition moved there. --member asks why it is
 not with that one.
 
 The group and what happens to it come from where 'assignctl simulate' takes
-them: flags, a scenario, a running cluster with --brokers and --group, the text
-of kafka-consumer-groups, a trace. What is explained is the last step, or that
-of --step; 0 is the start. Of a running group that is what the strategy would
-do if it rebalanced now.
+them: flags, a scenario, a running cluster with --brokers and --group, --import
+or a trace. What is explained is the last step, or that of --step; 0 is the
+start. Of a running group that is what the strategy would do if it rebalanced
+now.
 
 Strategies that do not tell why they decide are explained by what follows from
 the group and their answer, and it is said that this is so.

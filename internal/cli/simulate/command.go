@@ -43,10 +43,11 @@ type options struct {
 const long = `Show what strategies would do to a group over a series of events: who
 reads what, what moves, how even it is.
 
-The group comes from flags; from a scenario file (YAML); from cases in JSON
-lines (files that end in .json or .jsonl, or start with "{"); from a running
-cluster, with --brokers and --group; or from what kafka-consumer-groups prints
-with --describe, best with --members --verbose. "-" is standard input.
+The group comes from flags, a scenario (YAML or JSON), cases (JSON), a running
+cluster (--brokers and --group), or --import. That reads the output of
+kafka-consumer-groups --describe, rpk group describe, kafkactl describe
+consumer-group, kafka-topics --describe and group describe -o json. "-" is
+standard input.
 
 --trace has what was recorded by a consumer's members happen again, under each
 strategy, and shows "recorded", what really happened, beside them. --import

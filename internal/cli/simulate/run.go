@@ -127,10 +127,7 @@ func (r *runner) run(ctx context.Context, s *subject.Subject) (*outcomes, error)
 	for _, c := range r.strategies {
 		result, err := simulation.Run(ctx, &s.Scenario, c.spec, c.assignor)
 		if err != nil {
-			if s.Name != "" {
-				err = fmt.Errorf("%s: %w", s.Name, err)
-			}
-			return nil, err
+			return nil, fmt.Errorf("%s%w", subject.Prefix(s.Name), err)
 		}
 		account, err := r.question.explain(ctx, result, c.assignor)
 		if err != nil {

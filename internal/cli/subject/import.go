@@ -30,7 +30,7 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Subject, error
 		name = "the group"
 	}
 	for _, note := range g.Notes {
-		o.say(fmt.Sprintf("%s: %s: %s", o.IO.Name, output.Clean(file), output.Clean(note)))
+		o.Say(fmt.Sprintf("%s: %s: %s", o.IO.Name, output.Clean(file), output.Clean(note)))
 	}
 	if err := o.checkImported(file, name, g); err != nil {
 		return nil, err
@@ -48,7 +48,7 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Subject, error
 			group.Members[i].Topics = nil // also those that an event creates
 		}
 	}
-	o.say(fmt.Sprintf("%s: %s: %s; assumed: %s, and no topic has more partitions than shown%s",
+	o.Say(fmt.Sprintf("%s: %s: %s; assumed: %s, and no topic has more partitions than shown%s",
 		o.IO.Name, name, size, assumed, loads))
 	origin := &Origin{Protocol: g.Protocol, BrokerAssigned: g.BrokerAssigned}
 	return []Subject{{Scenario: simulation.Scenario{Group: group}, Origin: origin}}, nil
@@ -93,7 +93,7 @@ func (o *Options) checkImported(file, name string, g *describe.Group) error {
 	case len(o.Events) == 0 && !o.AnyMembers:
 		return fmt.Errorf("%s: %s %s; have some join with --join N", file, name, members)
 	case g.MembersUnknown:
-		o.say(fmt.Sprintf("%s: %s: %s %s, so it starts empty", o.IO.Name, output.Clean(file), name, members))
+		o.Say(fmt.Sprintf("%s: %s: %s %s, so it starts empty", o.IO.Name, output.Clean(file), name, members))
 	}
 	return nil
 }

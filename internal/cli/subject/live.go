@@ -41,9 +41,6 @@ func (o *Options) liveGroup(ctx context.Context) ([]Subject, error) {
 	return []Subject{{Scenario: simulation.Scenario{Group: group}, Origin: origin}}, nil
 }
 
-// say is Say.
-func (o *Options) say(note string) { o.Say(note) }
-
 // Say writes a note to standard error.
 func (o *Options) Say(note string) {
 	fmt.Fprintf(o.IO.Err, "%s\n", output.Paper{Width: o.IO.Width}.Wrap(nil, output.Cell{Text: note}))

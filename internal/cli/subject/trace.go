@@ -41,9 +41,13 @@ func (o *Options) importTrace(file string, text io.Reader) ([]Subject, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.say(fmt.Sprintf("%s: group %s as generation %d has left it, recorded at %s; --trace shows how it came there",
+	o.Say(fmt.Sprintf("%s: group %s as generation %d has left it, recorded at %s; --trace shows how it came there",
 		o.IO.Name, output.Clean(p.Group), p.Last, p.To.Format(time.RFC3339)))
-	return []Subject{{Scenario: simulation.Scenario{Group: p.Now}}}, nil
+	origin := &Origin{}
+	if n := len(p.Assignors); n > 0 {
+		origin.Protocol = p.Assignors[n-1]
+	}
+	return []Subject{{Scenario: simulation.Scenario{Group: p.Now}, Origin: origin}}, nil
 }
 
 // replayTrace has what happened to a group happen again. Beside the strategies stands what was recorded, as long as nothing is to happen
@@ -65,12 +69,12 @@ func (o *Options) replayTrace(ctx context.Context, file string, text io.Reader) 
 			return nil, err
 		}
 	}
-	o.say(o.pastNote(p))
+	o.Say(o.pastNote(p))
 	s := Subject{Scenario: p.Scenario, Past: p, Anonymous: anonymous.Bytes()}
 	switch {
 	case len(o.Events) > 0: // only strategies know what would happen next
 	case p.Answers == nil:
-		o.say(fmt.Sprintf("%s: what really happened is not shown: the trace lacks an answer", o.IO.Name))
+		o.Say(fmt.Sprintf("%s: what really happened is not shown: the trace lacks an answer", o.IO.Name))
 	default:
 		s.Recorded, err = simulation.PlayBack(ctx, &p.Scenario, RecordedName, p.Answers)
 		var run *simulation.RunError
@@ -78,7 +82,7 @@ func (o *Options) replayTrace(ctx context.Context, file string, text io.Reader) 
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
 		case errors.As(err, &run):
-			o.say(fmt.Sprintf("%s: what really happened is not shown: the trace makes no sense in step %d (%s): %s", o.IO.Name,
+			o.Say(fmt.Sprintf("%s: what really happened is not shown: the trace makes no sense in step %d (%s): %s", o.IO.Name,
 				run.Step, output.Clean(run.Event), output.Clean(run.Err.Error())))
 		case err != nil:
 			return nil, err
@@ -101,7 +105,7 @@ func (o *Options) readPast(file string, text io.Reader, group string) (*replay.P
 		unweigh(p)
 	}
 	if p.Cut != nil {
-		o.say(fmt.Sprintf("%s: %s: left out", o.IO.Name, output.Clean(p.Cut.Error())))
+		o.Say(fmt.Sprintf("%s: %s: left out", o.IO.Name, output.Clean(p.Cut.Error())))
 	}
 	return p, nil
 }

@@ -16,11 +16,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// MaxRecent is how many records [Recent] reads at most.
-const MaxRecent = 1_000_000
-
-// ErrTooMany means that [Recent] stopped after MaxRecent records.
-var ErrTooMany = errors.New("more than a million records")
+// ErrTooMany means that [Recent] stopped at its limit.
+var ErrTooMany = errors.New("too many records")
 
 // Activity is what a group has recently written to [grouplog.Topic].
 type Activity struct {
@@ -40,9 +37,11 @@ type commits struct {
 	times  [3]time.Time
 }
 
-// Recent returns the activity of groups since a time. With [ErrTooMany] it also
-// returns what it has read. Other errors are those of [Read].
-func Recent(ctx context.Context, client *connect.Client, groups []string, since time.Time) (map[string]*Activity, error) {
+// Recent returns the activity of groups since a time. After limit records it
+// returns what it has, with [ErrTooMany]. Other errors are those of [Read].
+func Recent(
+	ctx context.Context, client *connect.Client, groups []string, since time.Time, limit int,
+) (map[string]*Activity, error) {
 	all, err := client.Partitions(grouplog.Topic)
 	if err != nil {
 		return nil, client.Explain(err, ReadACL)
@@ -62,14 +61,13 @@ func Recent(ctx context.Context, client *connect.Client, groups []string, since 
 	records := 0
 	// An open transaction would hide all that follows it from a reader of committed records.
 	_, err = read(ctx, client, recent, sarama.ReadUncommitted, func(e *Entry) {
-		if records++; records > MaxRecent {
+		if records++; records > limit {
 			stop(ErrTooMany)
-		}
-		if a := activity[e.Record.Group]; a != nil && e.Err == nil {
+		} else if a := activity[e.Record.Group]; a != nil && e.Err == nil {
 			a.Add(e)
 		}
 	})
-	if err != nil && ctx.Err() != nil {
+	if ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
 	return activity, err

@@ -9,12 +9,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/internal/connect"
 	"github.com/assignkit/assignkit/internal/grouplog/stored"
 	"github.com/assignkit/assignkit/internal/live"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 const (
@@ -26,6 +28,9 @@ const (
 	// MaxChurn is how many rebalances in that time are a finding, beyond those
 	// that a change in the group's size explains.
 	MaxChurn = 5
+
+	recently   = 10 * time.Second // a log without a newer record seems idle
+	maxRecords = 1_000_000        // of __consumer_offsets
 )
 
 // Options say what to check.
@@ -47,9 +52,12 @@ type Report struct {
 
 // A Cluster is what a check reads from.
 type Cluster struct {
-	Groups func(ctx context.Context, names []string, progress func(done, total int)) ([]live.Result, error)
-	Recent func(ctx context.Context, names []string, since time.Time) (map[string]*stored.Activity, error)
+	Groups  func(ctx context.Context, names []string, progress func(done, total int)) ([]live.Result, error)
+	Recent  func(ctx context.Context, names []string, since time.Time) (map[string]*stored.Activity, error)
+	Written func(ctx context.Context, partitions []strategy.TopicPartition, since time.Time) (partitionSet, error)
 }
+
+type partitionSet = map[strategy.TopicPartition]bool
 
 // Of returns the cluster that a client is connected to.
 func Of(client *connect.Client) Cluster {
@@ -58,7 +66,10 @@ func Of(client *connect.Client) Cluster {
 			return live.ReadAll(ctx, client, names, progress)
 		},
 		Recent: func(ctx context.Context, names []string, since time.Time) (map[string]*stored.Activity, error) {
-			return stored.Recent(ctx, client, names, since)
+			return stored.Recent(ctx, client, names, since, maxRecords)
+		},
+		Written: func(ctx context.Context, partitions []strategy.TopicPartition, since time.Time) (partitionSet, error) {
+			return live.WrittenSince(ctx, client, partitions, since)
 		},
 	}
 }
@@ -91,8 +102,8 @@ func Run(ctx context.Context, cluster Cluster, o Options) (*Report, error) {
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	case errors.Is(err, stored.ErrTooMany):
-		report.Notes = append(report.Notes, "rebalances may be undercounted: __consumer_offsets has "+err.Error()+
-			" from the last 10 minutes; name the groups to read fewer")
+		report.Notes = append(report.Notes, "rebalances may be undercounted: __consumer_offsets has more than a million "+
+			"records from the last 10 minutes; name the groups to read fewer")
 	case err != nil:
 		report.Notes = append(report.Notes, "past rebalances were not checked, but --watch counts those that it sees: "+err.Error())
 	}
@@ -116,8 +127,17 @@ func Run(ctx context.Context, cluster Cluster, o Options) (*Report, error) {
 func watch(ctx context.Context, cluster Cluster, o Options, names []string, groups map[string]*watched, start time.Time) error {
 	limit := cmp.Or(o.Watch, DefaultWatch)
 	interval := min(limit/2, max(time.Second, limit/60))
-	// A log must grow early on. A record that arrives late may not be due for a commit yet.
-	probe := o.Watch / 2
+	var behind []strategy.TopicPartition
+	for _, w := range groups {
+		behind = slices.AppendSeq(behind, maps.Keys(w.behind))
+	}
+	var active partitionSet
+	if o.Watch == 0 && len(behind) > 0 {
+		var err error
+		if active, err = cluster.Written(ctx, behind, start.Add(-recently)); err != nil {
+			return err
+		}
+	}
 	names = slices.Clone(names)
 	for last := start; last.Sub(start) < limit; {
 		if o.Watch == 0 {
@@ -127,8 +147,12 @@ func watch(ctx context.Context, cluster Cluster, o Options, names []string, grou
 			break
 		}
 		o.Progress(fmt.Sprintf("watching groups: %d, for at most %s more", len(names), (limit - last.Sub(start)).Round(time.Second)))
+		pause := interval
+		if o.Watch == 0 && last.Equal(start) && !slices.Contains(slices.Collect(maps.Values(active)), true) {
+			pause /= 2 // most likely the last look
+		}
 		select {
-		case <-time.After(time.Until(last.Add(interval))):
+		case <-time.After(time.Until(last.Add(pause))):
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -137,8 +161,11 @@ func watch(ctx context.Context, cluster Cluster, o Options, names []string, grou
 		if err != nil {
 			return err
 		}
+		// A log must grow in the first half of the time, as a late record may not be
+		// due for a commit yet. A log that seems idle must grow at once.
+		mustGrow := func(p strategy.TopicPartition) bool { return last.Sub(start) >= limit/2 || o.Watch == 0 && !active[p] }
 		for _, r := range results {
-			groups[r.Name].update(r, last.Sub(start), last.Sub(start) >= probe)
+			groups[r.Name].update(r, last.Sub(start), mustGrow)
 		}
 	}
 	return nil

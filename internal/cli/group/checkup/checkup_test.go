@@ -68,26 +68,32 @@ func TestRun(t *testing.T) {
 		activity func() *stored.Activity
 		watch    time.Duration
 		want     []Kind
-		seconds  time.Duration
+		active   bool // the log has a recent record
+		seconds  float64
 	}{
 		"no lag":                 {at: calm},
 		"nothing committed":      {at: func(s int64) *live.Group { return group(live.Unknown, 9+s) }},
-		"lag that does not grow": {at: func(int64) *live.Group { return group(1, 9) }, seconds: 1},
-		"commits every 5 s":      {at: func(s int64) *live.Group { return group(s/5, 9+s) }, seconds: 5},
-		"stalled":                {at: growing, want: []Kind{Stalled}, seconds: 15},
+		"lag that does not grow": {at: func(int64) *live.Group { return group(1, 9) }, seconds: 0.5},
+		"commits every 5 s":      {at: func(s int64) *live.Group { return group(s/5, 9+s) }, active: true, seconds: 5},
+		"stalled":                {at: growing, active: true, want: []Kind{Stalled}, seconds: 15},
+		"stalled, a record every 6 s": {
+			at: func(s int64) *live.Group { return group(1, 9+s/6) }, active: true, want: []Kind{Stalled}, seconds: 15,
+		},
+		"writes have just ended": {at: func(int64) *live.Group { return group(1, 9) }, active: true, seconds: 8},
 		"commits every 30 s":     {at: growing, activity: func() *stored.Activity { return commitsAt(65, 35, 5) }},
 		"overdue commit": {
-			at: growing, activity: func() *stored.Activity { return commitsAt(130, 100, 70) }, want: []Kind{Stalled}, seconds: 15,
+			at: growing, activity: func() *stored.Activity { return commitsAt(130, 100, 70) },
+			active: true, want: []Kind{Stalled}, seconds: 15,
 		},
-		"new owner": {at: func(s int64) *live.Group { return when(s >= 3, replaced, growing(s)) }, seconds: 3},
+		"new owner": {at: func(s int64) *live.Group { return when(s >= 3, replaced, growing(s)) }, active: true, seconds: 3},
 		"quiet topic, watched": {
 			at: func(s int64) *live.Group { return group(1, 9+s/20) }, watch: time.Minute, want: []Kind{Stalled}, seconds: 60,
 		},
 		"late record, watched": {at: func(s int64) *live.Group { return group(1, 2+s/58) }, watch: time.Minute, seconds: 60},
-		"short rebalance":      {at: func(s int64) *live.Group { return when(s < 9, rebalancing, calm(s)) }, seconds: 9},
-		"stuck":                {at: func(s int64) *live.Group { return when(true, rebalancing, calm(s)) }, want: []Kind{Stuck}, seconds: 15},
-		"between two rounds":   {at: func(s int64) *live.Group { return when(s == 0, unowned, calm(s)) }, seconds: 1},
-		"unowned":              {at: func(s int64) *live.Group { return when(true, unowned, calm(s)) }, want: []Kind{Unowned}, seconds: 1},
+		"short rebalance":      {at: func(s int64) *live.Group { return when(s < 9, rebalancing, calm(s)) }, seconds: 9.5},
+		"stuck":                {at: func(s int64) *live.Group { return when(true, rebalancing, calm(s)) }, want: []Kind{Stuck}, seconds: 15.5},
+		"between two rounds":   {at: func(s int64) *live.Group { return when(s == 0, unowned, calm(s)) }, seconds: 1.5},
+		"unowned":              {at: func(s int64) *live.Group { return when(true, unowned, calm(s)) }, want: []Kind{Unowned}, seconds: 2.5},
 		"scaled out":           {at: calm, activity: func() *stored.Activity { return generations("range", 1, 2, 3, 4, 5, 6, 7) }},
 		"scaled in":            {at: calm, activity: func() *stored.Activity { return generations("range", 7, 6, 5, 4, 3, 2, 1) }},
 		"scaled out in two rounds": {
@@ -114,6 +120,9 @@ func TestRun(t *testing.T) {
 						}
 						return map[string]*stored.Activity{"g": c.activity()}, nil
 					},
+					Written: func(_ context.Context, partitions []strategy.TopicPartition, _ time.Time) (partitionSet, error) {
+						return partitionSet{partitions[0]: c.active}, nil
+					},
 				}, Options{Watch: c.watch, Progress: func(string) {}})
 				if err != nil {
 					t.Fatal(err)
@@ -122,8 +131,8 @@ func TestRun(t *testing.T) {
 				for _, f := range report.Findings {
 					kinds = append(kinds, f.Kind)
 				}
-				if took := time.Since(start); !slices.Equal(kinds, c.want) || took != c.seconds*time.Second {
-					t.Errorf("%+v after %v, want %v after %d s", report.Findings, took, c.want, c.seconds)
+				if took := time.Since(start); !slices.Equal(kinds, c.want) || took.Seconds() != c.seconds {
+					t.Errorf("%+v after %v, want %v after %v s", report.Findings, took, c.want, c.seconds)
 				}
 				if noted := strings.HasSuffix(strings.Join(report.Notes, ""), "denied"); noted != (c.activity == nil) {
 					t.Errorf("notes: %q", report.Notes)

@@ -59,14 +59,14 @@ func newWatched(g *live.Group, activity *stored.Activity, now time.Time) *watche
 // the two rounds of a cooperative rebalance, partitions briefly have no owner.
 func (w *watched) suspect() bool {
 	return !w.gone() && (w.settled == nil || len(w.behind) > 0 ||
-		w.elapsed == 0 && len(w.last.Members) > 0 && len(w.last.Unconsumed()) > 0)
+		w.elapsed < 2*time.Second && len(w.last.Members) > 0 && len(w.last.Unconsumed()) > 0)
 }
 
 func (w *watched) gone() bool { return (&live.Result{Err: w.err}).Missing() }
 
-// update takes in a further look. If mustGrow is set, partitions whose log has
-// not grown stop being suspects.
-func (w *watched) update(r live.Result, elapsed time.Duration, mustGrow bool) {
+// update takes in a further look. A partition whose log must have grown by now,
+// and has not, stops being a suspect.
+func (w *watched) update(r live.Result, elapsed time.Duration, mustGrow func(strategy.TopicPartition) bool) {
 	if w.err = r.Err; r.Err != nil {
 		return
 	}
@@ -82,6 +82,6 @@ func (w *watched) update(r live.Result, elapsed time.Duration, mustGrow bool) {
 	now := positions(g)
 	maps.DeleteFunc(w.behind, func(p strategy.TopicPartition, was position) bool {
 		is := now[p]
-		return is.member != was.member || is.committed != was.committed || mustGrow && is.end <= was.end
+		return is.member != was.member || is.committed != was.committed || mustGrow(p) && is.end <= was.end
 	})
 }
