@@ -15,7 +15,8 @@ import (
 )
 
 // BenchmarkKafkaCheck runs group check and Kafka's own tool in turns, each as a
-// process. There are 500 groups with one member and 12 partitions that all lag.
+// process. There are 500 groups with one member and 12 partitions that all lag,
+// and nothing has been produced for a minute.
 func BenchmarkKafkaCheck(b *testing.B) {
 	const groups, topics, partitions = 500, 20, 12
 	program := filepath.Join(b.TempDir(), "assignctl")
@@ -24,10 +25,21 @@ func BenchmarkKafkaCheck(b *testing.B) {
 	}
 	cluster := kafkatest.Start(b, kafkatest.Config{Properties: map[string]string{"offsets.topic.num.partitions": "50"}})
 	client := cluster.Client()
+	producer, err := sarama.NewSyncProducerFromClient(client)
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer producer.Close()
 	for t := range topics {
 		client.Create(b, fmt.Sprint("topic-", t), partitions)
-		for p := range int32(partitions) {
-			client.Produce(b, fmt.Sprint("topic-", t), p, "a", "b")
+		var records []*sarama.ProducerMessage
+		for i := range int32(2 * partitions) {
+			records = append(records, &sarama.ProducerMessage{
+				Topic: fmt.Sprint("topic-", t), Partition: i / 2, Timestamp: time.Now().Add(-time.Minute),
+			})
+		}
+		if err := producer.SendMessages(records); err != nil {
+			b.Fatal(err)
 		}
 	}
 	for g := range groups {

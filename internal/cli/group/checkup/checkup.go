@@ -29,8 +29,8 @@ const (
 	// that a change in the group's size explains.
 	MaxChurn = 5
 
-	recently   = 10 * time.Second // a log without a newer record seems idle
-	maxRecords = 1_000_000        // of __consumer_offsets
+	recently   = 5 * time.Second // a log without a newer record seems idle
+	maxRecords = 1_000_000       // of __consumer_offsets
 )
 
 // Options say what to check.
@@ -161,9 +161,11 @@ func watch(ctx context.Context, cluster Cluster, o Options, names []string, grou
 		if err != nil {
 			return err
 		}
-		// A log must grow in the first half of the time, as a late record may not be
-		// due for a commit yet. A log that seems idle must grow at once.
-		mustGrow := func(p strategy.TopicPartition) bool { return last.Sub(start) >= limit/2 || o.Watch == 0 && !active[p] }
+		// A log must grow early on, as a late record may not be due for a commit
+		// yet. A log that seems idle must grow at once.
+		mustGrow := func(p strategy.TopicPartition) bool {
+			return last.Sub(start) >= cmp.Or(o.Watch/2, recently) || o.Watch == 0 && !active[p]
+		}
 		for _, r := range results {
 			groups[r.Name].update(r, last.Sub(start), mustGrow)
 		}

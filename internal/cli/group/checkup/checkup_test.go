@@ -76,10 +76,10 @@ func TestRun(t *testing.T) {
 		"lag that does not grow": {at: func(int64) *live.Group { return group(1, 9) }, seconds: 0.5},
 		"commits every 5 s":      {at: func(s int64) *live.Group { return group(s/5, 9+s) }, active: true, seconds: 5},
 		"stalled":                {at: growing, active: true, want: []Kind{Stalled}, seconds: 15},
-		"stalled, a record every 6 s": {
-			at: func(s int64) *live.Group { return group(1, 9+s/6) }, active: true, want: []Kind{Stalled}, seconds: 15,
+		"stalled, a record every 4 s": {
+			at: func(s int64) *live.Group { return group(1, 9+s/4) }, active: true, want: []Kind{Stalled}, seconds: 15,
 		},
-		"writes have just ended": {at: func(int64) *live.Group { return group(1, 9) }, active: true, seconds: 8},
+		"writes have just ended": {at: func(int64) *live.Group { return group(1, 9) }, active: true, seconds: 5},
 		"commits every 30 s":     {at: growing, activity: func() *stored.Activity { return commitsAt(65, 35, 5) }},
 		"overdue commit": {
 			at: growing, activity: func() *stored.Activity { return commitsAt(130, 100, 70) },
