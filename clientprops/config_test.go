@@ -136,20 +136,21 @@ func TestUnsupported(t *testing.T) {
 
 func TestMistakes(t *testing.T) {
 	for text, want := range map[string]string{
-		"security.protocol=SASL-SSL \\\nssl.key.password=my-secret":        "=SASL-SSL is not",
-		`security.protocol="SSL"`:                                          `="SSL" is not`,
-		saslSSL + "ssl.keystore.location=k \\\nssl.key.password=my-secret": "its own line",
-		strings.TrimPrefix(plain, saslSSL) + `password="my-secret";`:       "without security.protocol",
-		"consumer.security.protocol=SSL":                                   "without security.protocol",
-		saslSSL:                                                            "one login module",
-		plain + `username="u" password=“my-secret word”;`:                  "one login module",
-		plain + `username="u" password="my-secret;`:                        "one login module",
-		plain + `username="u" password="my-secret"; Other required;`:       "one login module",
-		plain + "\n" + `username="u" password="my-secret";`:                "username and password",
-		oauth + `clientSecret="my-secret";`:                                "token.endpoint.url",
-		oauth + ";\nsasl.oauthbearer.token.endpoint.url=http://127.0.0.1":  "clientId and clientSecret",
-		saslSSL + `ssl.keystore.location=C:\users\my-secret`:               "Line 2",
-		"KafkaClient {\n  password=\"my-secret\";\n};":                     "no Kafka client settings",
+		"security.protocol=SASL-SSL \\\nssl.key.password=my-secret":         "=SASL-SSL is not",
+		`security.protocol="SSL"`:                                           `="SSL" is not`,
+		saslSSL + "ssl.keystore.location=k \\\nssl.key.password=my-secret":  "its own line",
+		saslSSL + "ssl.keystore.location=k\\\nssl.key.password : my-secret": "its own line",
+		strings.TrimPrefix(plain, saslSSL) + `password="my-secret";`:        "without security.protocol",
+		"consumer.security.protocol=SSL":                                    "without security.protocol",
+		saslSSL:                                                             "one login module",
+		plain + `username="u" password=“my-secret word”;`:                   "one login module",
+		plain + `username="u" password="my-secret;`:                         "one login module",
+		plain + `username="u" password="my-secret"; Other required;`:        "one login module",
+		plain + "\n" + `username="u" password="my-secret";`:                 "username and password",
+		oauth + `clientSecret="my-secret";`:                                 "token.endpoint.url",
+		oauth + ";\nsasl.oauthbearer.token.endpoint.url=http://127.0.0.1":   "clientId and clientSecret",
+		saslSSL + `ssl.keystore.location=C:\users\my-secret`:                "Line 2",
+		"KafkaClient {\n  password=\"my-secret\";\n};":                      "no Kafka client settings",
 	} {
 		refused(t, text, want)
 	}

@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -20,6 +21,9 @@ type store struct {
 	certs []*x509.Certificate
 	keys  []any
 }
+
+// secretSetting matches the start of a line whose value is secret.
+var secretSetting = regexp.MustCompile(`(?i)(password|secret|jaas\.config|keystore\.key|user\.info)[=:\s]`)
 
 // openStore reads the inline PEM text or the file of the store with the given
 // prefix. It returns nil if there is neither. The content decides the format,
@@ -38,7 +42,7 @@ func (p Properties) openStore(prefix, inline string, withKeys bool) (*store, err
 		return nil, nil
 	case path != "":
 		// As in word, an appended line must not reach an error.
-		if strings.Contains(strings.ToLower(path), "password=") {
+		if secretSetting.MatchString(path) {
 			return nil, fmt.Errorf("%s.location runs into the next setting; put each on its own line", prefix)
 		}
 		var err error

@@ -21,6 +21,14 @@ func (d *decoder) members(n *node, start bool) ([]strategy.Member, error) {
 			return nil, d.at(n, "members is a list or a number, not %s", n)
 		}
 		items = []*node{n}
+		if n.kind == scalar && !n.quoted { // "a, b" is two members, as with --join
+			items = nil
+			for id := range strings.SplitSeq(n.text, ",") {
+				item := *n
+				item.text = strings.TrimSpace(id)
+				items = append(items, &item)
+			}
+		}
 	}
 	if len(items) > MaxMembers {
 		return nil, d.at(n, "more than %d members", MaxMembers)
@@ -38,9 +46,6 @@ func (d *decoder) members(n *node, start bool) ([]strategy.Member, error) {
 
 func (d *decoder) member(n *node) (strategy.Member, error) {
 	m := strategy.Member{Generation: strategy.NoGeneration}
-	if n.kind == scalar && !n.quoted && strings.Contains(n.text, ",") {
-		return m, d.at(n, "%s may be one member or several; write [%[1]s] for several, or quote the id", n)
-	}
 	if n.kind == scalar {
 		id, err := d.name(n, "a member's id")
 		d.subject(id, n)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -11,26 +12,55 @@ import (
 	"github.com/assignkit/assignkit/internal/connect"
 )
 
-// A Result is one group of [ReadAll], or the reason why it could not be read.
+// A Result is one group of a [Survey], or the reason why it could not be read.
 type Result struct {
 	Name  string
 	Group *Group
 	Err   error
 }
 
-// ReadAll reads the named groups, or all consumer groups if names is empty, in
-// a few requests per broker. Groups are read as they are, also during a
-// rebalance. Results are sorted by name.
+// AnyGroup is the name in a result for a broker that does not list its groups.
+const AnyGroup = "*"
+
+// A Survey reads many groups in a few requests per broker, and remembers their
+// coordinators. It is not safe for concurrent use.
+type Survey struct {
+	Client *connect.Client
+
+	coordinators map[string]Broker
+	others       map[string]string // what the groups are that are not of consumers
+}
+
+// Read reads the named groups, or all consumer groups if names is empty. Groups
+// are read as they are, also during a rebalance.
 //
-// A group that cannot be read has its error in its result; the returned error
-// is about the cluster. Calls of progress do not overlap. When ctx ends, so does
-// the use of the client, as for [Read].
-func ReadAll(ctx context.Context, client *connect.Client, names []string, progress func(done, total int)) ([]Result, error) {
-	defer context.AfterFunc(ctx, client.Cut)()
-	s := &session{ctx: ctx, client: client}
-	places, results, err := s.locate(names)
-	if err != nil {
-		return nil, err
+// Results are sorted by name. A group that cannot be read has its error in its
+// result; the returned error is about the cluster. Calls of progress do not
+// overlap. When ctx ends, so does the use of the client, as for [Read].
+func (v *Survey) Read(ctx context.Context, names []string, progress func(done, total int)) ([]Result, error) {
+	defer context.AfterFunc(ctx, v.Client.Cut)()
+	s := &session{ctx: ctx, client: v.Client}
+	var results []Result
+	if v.coordinators == nil {
+		unlisted, err := v.list(s)
+		if err != nil {
+			return nil, err
+		}
+		if len(names) == 0 {
+			results = unlisted
+		}
+	}
+	listed := slices.Sorted(maps.Keys(v.coordinators))
+	if len(names) == 0 {
+		names = listed
+	}
+	places := map[Broker][]string{}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		if b, err := v.locate(s, name); err != nil {
+			results = append(results, Result{Name: name, Err: err})
+		} else {
+			places[b] = append(places[b], name)
+		}
 	}
 	total := len(results)
 	for _, names := range places {
@@ -50,51 +80,56 @@ func ReadAll(ctx context.Context, client *connect.Client, names []string, progre
 		})
 	}
 	work.Wait()
-	slices.SortFunc(results, func(a, b Result) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortStableFunc(results, func(a, b Result) int { return cmp.Compare(a.Name, b.Name) })
 	var groups []*Group
-	for _, r := range results {
-		if r.Err == nil {
+	for i := range results {
+		switch r := &results[i]; {
+		case r.Err != nil:
+			delete(v.coordinators, r.Name) // it may have moved
+		case r.Group == nil:
+			r.Err = noGroup(r.Name, listed)
+		default:
 			groups = append(groups, r.Group)
 		}
 	}
 	return results, cmp.Or(s.topics(groups), ctx.Err())
 }
 
-// locate finds the coordinators of the named groups, or of all consumer groups.
-// Named groups that are missing or of another type come back as failed results.
-func (s *session) locate(names []string) (places map[Broker][]string, failed []Result, err error) {
-	brokers, err := s.listed()
+// list learns the groups of all brokers, and returns a result for each broker
+// that fails.
+func (v *Survey) list(s *session) (failed []Result, err error) {
+	brokers, err := s.listEach()
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	coordinators, others := map[string]Broker{}, map[string]string{}
+	v.coordinators, v.others = map[string]Broker{}, map[string]string{}
 	for _, b := range brokers {
+		if b.err != nil {
+			err := fmt.Errorf("broker %d does not list its groups: %w", b.broker.ID, b.err)
+			failed = append(failed, Result{Name: AnyGroup, Err: err})
+			continue
+		}
 		for name := range b.resp.Groups {
 			if kind := b.otherKind(name); kind != "" {
-				others[name] = kind
+				v.others[name] = kind
 			} else {
-				coordinators[name] = b.broker
+				v.coordinators[name] = b.broker
 			}
 		}
 	}
-	all := slices.Sorted(maps.Keys(coordinators))
-	if len(names) == 0 {
-		names = all
+	return failed, nil
+}
+
+// locate returns a group's coordinator.
+func (v *Survey) locate(s *session, name string) (Broker, error) {
+	if kind := v.others[name]; kind != "" {
+		return Broker{}, notConsumers(name, kind)
 	}
-	places = map[Broker][]string{}
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
-		if b, ok := coordinators[name]; ok {
-			places[b] = append(places[b], name)
-			continue
-		}
-		// A list leaves out the groups that the user may not describe.
-		err := s.explain(s.findCoordinator(name), describeGroup(name))
-		if others[name] != "" {
-			err = notConsumers(name, others[name])
-		}
-		failed = append(failed, Result{Name: name, Err: cmp.Or(err, noGroup(name, all))})
+	if b, ok := v.coordinators[name]; ok {
+		return b, nil
 	}
-	return places, failed, nil
+	err := s.findCoordinator(name)
+	return s.coordinator, s.explain(err, describeGroup(name))
 }
 
 // readBatch describes groups of one coordinator and fetches their offsets.
@@ -105,9 +140,7 @@ func (s *session) readBatch(coordinator Broker, names []string) []Result {
 		switch r := &results[i]; {
 		case r.Err != nil:
 			r.Err = s.explain(r.Err, describeGroup(r.Name), anyTopic)
-		case r.Group == nil: // deleted since it was listed
-			r.Err = &GroupError{Group: r.Name, Kind: ErrNoGroup, Text: "no longer exists"}
-		default:
+		case r.Group != nil:
 			described = append(described, r)
 		}
 	}

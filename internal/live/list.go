@@ -55,6 +55,7 @@ func List(ctx context.Context, client *connect.Client) ([]Summary, error) {
 type listing struct {
 	broker Broker
 	resp   *sarama.ListGroupsResponse
+	err    error
 }
 
 // otherKind says what a listed group is, or returns "" for a group of consumers.
@@ -70,6 +71,15 @@ func (l listing) otherKind(name string) string {
 
 // listed asks all brokers for their groups.
 func (s *session) listed() ([]listing, error) {
+	brokers, err := s.listEach()
+	for _, b := range brokers {
+		err = cmp.Or(err, b.err)
+	}
+	return brokers, err
+}
+
+// listEach is listed with the error of each broker in its listing.
+func (s *session) listEach() ([]listing, error) {
 	needs := connect.Access{Operation: "Describe", Resource: connect.Cluster}
 	if err := s.client.RefreshMetadata(); err != nil { // brokers come and go
 		return nil, s.explain(err, needs)
@@ -87,8 +97,8 @@ func (s *session) listed() ([]listing, error) {
 			if err == nil && resp.Err != sarama.ErrNoError {
 				err = resp.Err
 			}
-			out[i] = listing{broker: Broker{ID: b.ID(), Addr: b.Addr()}, resp: resp}
-			return s.explain(err, needs)
+			out[i] = listing{broker: Broker{ID: b.ID(), Addr: b.Addr()}, resp: resp, err: s.explain(err, needs)}
+			return nil
 		})
 	}
 	return out, work.Wait()

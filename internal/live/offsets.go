@@ -24,7 +24,8 @@ type offsets map[string]map[int32]int64
 // leaves out those of topics that may not be described. A failure becomes the
 // error of the group's result.
 func (s *session) committed(coordinator Broker, groups []*Result) {
-	// Brokers before Kafka 3.0 take one group per request. The first response tells.
+	// Brokers before Kafka 3.0 take one group per request. The version of the
+	// first response shows whether this one takes more.
 	for n := 1; len(groups) > 0; {
 		batch := groups[:n]
 		groups = groups[n:]

@@ -26,14 +26,21 @@ func Decode(data []byte) []byte {
 	return out
 }
 
-var fence = regexp.MustCompile("(?m)^```.*$")
+var (
+	fence = regexp.MustCompile("(?m)^```.*$")
+	key   = regexp.MustCompile(`(?m)^[a-z_]+:(\s|$)`)
+)
 
 // Unfence returns the code of a text with one fenced Markdown block, in its
-// original lines. It returns any other text unchanged.
+// original lines. If there are YAML keys outside the block, only the fences go,
+// so that no setting is lost. It returns any other text unchanged.
 func Unfence(text []byte) []byte {
 	at := fence.FindAllIndex(text, 3)
 	if len(at) != 2 {
 		return text
+	}
+	if key.Match(text[:at[0][0]]) || key.Match(text[at[1][1]:]) {
+		return fence.ReplaceAll(text, nil)
 	}
 	blank := bytes.Repeat([]byte("\n"), bytes.Count(text[:at[0][1]], []byte("\n")))
 	return append(blank, text[at[0][1]:at[1][0]]...)

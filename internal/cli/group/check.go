@@ -2,6 +2,7 @@ package group
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/assignkit/assignkit/internal/cli/output"
 	"github.com/assignkit/assignkit/internal/connect"
 	"github.com/assignkit/assignkit/internal/fault"
+	"github.com/assignkit/assignkit/internal/live"
 )
 
 type checkOptions struct {
@@ -28,7 +30,7 @@ type checkOptions struct {
 }
 
 const checkLong = `Check all consumer groups of a cluster, or the named ones, and list the worst
-first. Each finding names the command that tells more.
+first. Each finding names the command that shows the details.
 
   stuck       the group stays in a rebalance
   unowned     partitions have no owner, although a member subscribes to them
@@ -40,8 +42,8 @@ first. Each finding names the command that tells more.
 A group that may be stuck or stalled is watched for up to 15 seconds. --watch
 watches all groups for a given time, which also finds stalls on quiet topics.
 
-The exit code is 3 if there are findings. Otherwise it is 1 if a named group, or
-every group, could not be read.
+The exit code is 3 if there are findings. Otherwise it is 1 if a broker, a
+named group or every group could not be read.
 
 The check needs Describe on the groups and their topics. Counting past
 rebalances needs Read on the topic __consumer_offsets.`
@@ -117,8 +119,8 @@ func (o *checkOptions) run(ctx context.Context, client *connect.Client) error {
 	switch {
 	case len(affected) > 0:
 		return fault.Assertion("findings in %d of %s", len(affected), output.Count(report.Checked, "group"))
-	case len(report.Failed) > 0 && (len(o.groups) > 0 || report.Checked == 0):
-		return fmt.Errorf("%s could not be checked", output.Count(len(report.Failed), "group"))
+	case len(report.Failed) > 0 && (len(o.groups) > 0 || report.Checked == 0 || report.Failed[0].Name == live.AnyGroup):
+		return errors.New("not all groups could be checked")
 	}
 	return nil
 }
@@ -130,7 +132,7 @@ func (o *checkOptions) progress(status string) {
 	}
 }
 
-// command returns the command line that tells more about a finding.
+// command returns the command line that shows the details of a finding.
 func (o *checkOptions) command(f *checkup.Finding) string {
 	words := []string{"group", "describe"}
 	switch f.Kind {

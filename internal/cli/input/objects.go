@@ -28,7 +28,10 @@ func NewObjects(r io.Reader, limit int) *Objects { return &Objects{lines: NewLin
 // Idle reports whether the next object has to be waited for.
 func (o *Objects) Idle() bool { return len(o.rest) == 0 && o.lines.Idle() }
 
-var arrayStart = regexp.MustCompile(`^\[\s*(\{|$)`)
+var (
+	arrayStart  = regexp.MustCompile(`^\[\s*(\{|$)`)
+	objectStart = regexp.MustCompile(`^\{\s*"`)
+)
 
 // Next returns the next object, or the line that stands in its place. The
 // result is valid until the next call. Errors are those of [Lines.Next], or say
@@ -86,7 +89,7 @@ func (o *Objects) gather() (_ []byte, err error) {
 		}
 		// An unindented brace begins the next object: this one was cut off.
 		o.rest, err = o.lines.Next()
-		if errors.Is(err, io.EOF) || err == nil && !o.inArray && bytes.HasPrefix(o.lines.line, []byte(`{"`)) {
+		if errors.Is(err, io.EOF) || err == nil && !o.inArray && objectStart.Match(o.lines.line) {
 			return o.object, nil
 		} else if err != nil {
 			return nil, err

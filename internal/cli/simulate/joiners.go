@@ -70,7 +70,7 @@ func (p placed) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignm
 // joinerNote says how much the number of moves varies with the position of the
 // joiners, or returns "" if it does not.
 func joinerNote(ctx context.Context, c *candidate, s *simulation.Scenario) (string, error) {
-	const budget = 2_000_000 // partitions of all steps of all tries
+	const budget = 200_000 // partitions of all steps of all tries
 	size, err := s.Size()
 	if err != nil || placeJoiners(c, s, 0) == nil {
 		return "", err

@@ -10,6 +10,8 @@ import (
 // Kafka's names are not registered with package strategy, because a program
 // that registers one of them itself would panic.
 
+const clientPackage = "org.apache.kafka.clients.consumer."
+
 // clientNames maps Kafka's names for client assignors to specifications.
 var clientNames = map[string]string{
 	"RangeAssignor":             "range-even",
@@ -36,7 +38,7 @@ previews, uniform and broker-range model what a broker does for KIP-848 groups.`
 // assignors. A registered name wins.
 func parseClient(spec string) (strategy.Assignor, error) {
 	if _, registered := strategy.Lookup(spec); !registered {
-		if ours, ok := clientNames[strings.TrimPrefix(spec, "org.apache.kafka.clients.consumer.")]; ok {
+		if ours, ok := clientNames[strings.TrimPrefix(spec, clientPackage)]; ok {
 			spec = ours
 		}
 	}

@@ -2,6 +2,7 @@
 package strategies
 
 import (
+	"cmp"
 	"encoding/json"
 	"strings"
 
@@ -64,10 +65,13 @@ func run(opts *options) error {
 			name = name[:i] // it may be a whole specification
 		}
 		if _, ok := strategy.Lookup(name); !ok {
-			if _, err := Parse(name); err != nil {
-				return err
+			ours, ok := clientNames[strings.TrimPrefix(name, clientPackage)]
+			if name, _, _ = strings.Cut(cmp.Or(ours, name), "?"); !ok {
+				if _, err := Parse(name); err != nil {
+					return err
+				}
+				return fault.Usage("%s models a broker's assignor, and has no parameters to list", name)
 			}
-			return fault.Usage("%s is Kafka's name and has no parameters\n%s", name, kafkaNamesHelp)
 		}
 		names = []string{name}
 	}

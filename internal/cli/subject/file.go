@@ -48,7 +48,7 @@ func (o *Options) readFile(file string, in *bufio.Reader) ([]Subject, error) {
 
 // caseHead has the fields of a JSON object that tell a case from a scenario.
 type caseHead struct {
-	Name, Events, Assert, Strategy any
+	Name, Events, Assert any
 }
 
 // hasSteps reports whether reading the object as a case would lose events or
@@ -84,7 +84,7 @@ func IsCases(file string, text []byte) bool {
 	if _, err := groupjson.Decode(text); err != nil {
 		return !namedYAML && !isScenario()
 	}
-	return !namedYAML && head.Strategy == nil || !isScenario()
+	return !namedYAML || !isScenario()
 }
 
 func (o *Options) readCases(file string, text []byte) ([]Subject, error) {

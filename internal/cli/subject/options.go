@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -79,8 +80,8 @@ func (o *Options) Take(cmd *cobra.Command, args []string) {
 
 // isGroup reports whether a command's argument names a group, not a scenario.
 func (o *Options) isGroup(arg string) bool {
-	switch filepath.Ext(arg) {
-	case ".yaml", ".yml", ".json", ".jsonl":
+	switch strings.ToLower(filepath.Ext(arg)) {
+	case ".yaml", ".yml", ".json", ".jsonl", ".gz", ".txt":
 		return false
 	}
 	if arg == "-" || o.Group != "" && o.Group != arg {
@@ -90,7 +91,8 @@ func (o *Options) isGroup(arg string) bool {
 		return true
 	}
 	_, err := os.Stat(arg)
-	return err != nil && os.Getenv("ASSIGNKIT_BROKERS")+os.Getenv("ASSIGNKIT_PROFILE") != ""
+	return err != nil && filepath.Base(arg) == arg &&
+		os.Getenv("ASSIGNKIT_BROKERS")+os.Getenv("ASSIGNKIT_PROFILE") != ""
 }
 
 // CompleteFile completes the argument that is a scenario or cases.

@@ -113,13 +113,17 @@ func (a *Activity) Churn() int {
 	return a.Rebalances - max(a.growth, -a.growth)
 }
 
-// OnSchedule reports whether a partition's offset has stood for less than twice
-// its usual interval. Kafka Streams, for one, commits only every 30 seconds.
-func (a *Activity) OnSchedule(p strategy.TopicPartition, offset int64, now time.Time) bool {
+// Overdue returns when a partition's offset will have stood for twice its usual
+// interval, or now if that is unknown. Kafka Streams, for one, commits only every
+// 30 seconds. An offset that is not in the history is taken to be new.
+func (a *Activity) Overdue(p strategy.TopicPartition, offset int64, now time.Time) time.Time {
 	c := a.commits[p]
-	if c == nil || c.times[0].IsZero() {
-		return false
+	if c == nil || c.times[1].IsZero() {
+		return now
 	}
 	interval := min(c.times[1].Sub(c.times[0]), c.times[2].Sub(c.times[1]))
-	return c.offset == offset && now.Sub(c.times[2]) < 2*interval
+	if c.offset == offset {
+		now = c.times[2]
+	}
+	return now.Add(2 * interval)
 }

@@ -62,9 +62,7 @@ type partitionSet = map[strategy.TopicPartition]bool
 // Of returns the cluster that a client is connected to.
 func Of(client *connect.Client) Cluster {
 	return Cluster{
-		Groups: func(ctx context.Context, names []string, progress func(done, total int)) ([]live.Result, error) {
-			return live.ReadAll(ctx, client, names, progress)
-		},
+		Groups: (&live.Survey{Client: client}).Read,
 		Recent: func(ctx context.Context, names []string, since time.Time) (map[string]*stored.Activity, error) {
 			return stored.Recent(ctx, client, names, since, maxRecords)
 		},
@@ -110,14 +108,14 @@ func Run(ctx context.Context, cluster Cluster, o Options) (*Report, error) {
 	groups := map[string]*watched{}
 	for _, r := range results {
 		if r.Err == nil {
-			groups[r.Name] = newWatched(r.Group, cmp.Or(activity[r.Name], &stored.Activity{}), start)
+			groups[r.Name] = newWatched(r.Group, cmp.Or(activity[r.Name], &stored.Activity{}), start, o.Watch > 0)
 		}
 	}
 	if err := watch(ctx, cluster, o, names, groups, start); err != nil {
 		return nil, err
 	}
 	for _, name := range names {
-		report.add(groups[name])
+		report.add(groups[name], cmp.Or(o.Watch, DefaultWatch)/2)
 	}
 	report.sort()
 	return report, nil
@@ -126,10 +124,10 @@ func Run(ctx context.Context, cluster Cluster, o Options) (*Report, error) {
 // watch reads groups again and again, while any of them needs it.
 func watch(ctx context.Context, cluster Cluster, o Options, names []string, groups map[string]*watched, start time.Time) error {
 	limit := cmp.Or(o.Watch, DefaultWatch)
-	interval := min(limit/2, max(time.Second, limit/60))
+	interval := min(limit/4, max(time.Second, limit/60))
 	var behind []strategy.TopicPartition
 	for _, w := range groups {
-		behind = slices.AppendSeq(behind, maps.Keys(w.behind))
+		behind = slices.AppendSeq(behind, maps.Keys(w.positions))
 	}
 	var active partitionSet
 	if o.Watch == 0 && len(behind) > 0 {
@@ -149,7 +147,7 @@ func watch(ctx context.Context, cluster Cluster, o Options, names []string, grou
 		o.Progress(fmt.Sprintf("watching groups: %d, for at most %s more", len(names), (limit - last.Sub(start)).Round(time.Second)))
 		pause := interval
 		if o.Watch == 0 && last.Equal(start) && !slices.Contains(slices.Collect(maps.Values(active)), true) {
-			pause /= 2 // most likely the last look
+			pause /= 2 // most likely the last poll
 		}
 		select {
 		case <-time.After(time.Until(last.Add(pause))):
@@ -158,16 +156,17 @@ func watch(ctx context.Context, cluster Cluster, o Options, names []string, grou
 		}
 		last = time.Now()
 		results, err := cluster.Groups(ctx, names, func(int, int) {})
-		if err != nil {
-			return err
+		if ctx.Err() != nil {
+			return ctx.Err()
 		}
-		// A log must grow early on, as a late record may not be due for a commit
-		// yet. A log that seems idle must grow at once.
-		mustGrow := func(p strategy.TopicPartition) bool {
-			return last.Sub(start) >= cmp.Or(o.Watch/2, recently) || o.Watch == 0 && !active[p]
-		}
-		for _, r := range results {
-			groups[r.Name].update(r, last.Sub(start), mustGrow)
+		for i, name := range names { // results are sorted, as names are
+			r := live.Result{Err: err}
+			if err == nil {
+				r = results[i]
+			}
+			if groups[name].update(r, last, o.Watch > 0); o.Watch == 0 && r.Err == nil {
+				groups[name].dropIdle(active)
+			}
 		}
 	}
 	return nil

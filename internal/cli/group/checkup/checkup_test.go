@@ -3,6 +3,7 @@ package checkup
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -68,7 +69,8 @@ func TestRun(t *testing.T) {
 		activity func() *stored.Activity
 		watch    time.Duration
 		want     []Kind
-		active   bool // the log has a recent record
+		failFrom time.Duration // second from which polls fail
+		active   bool          // the log has a recent record
 		seconds  float64
 	}{
 		"no lag":                 {at: calm},
@@ -85,7 +87,28 @@ func TestRun(t *testing.T) {
 			at: growing, activity: func() *stored.Activity { return commitsAt(130, 100, 70) },
 			active: true, want: []Kind{Stalled}, seconds: 15,
 		},
-		"new owner": {at: func(s int64) *live.Group { return when(s >= 3, replaced, growing(s)) }, active: true, seconds: 3},
+		"commits every 5 min": {at: growing, activity: func() *stored.Activity { return commitsAt(360, 60) }},
+		"history is cut off": {
+			at: func(s int64) *live.Group { return group(500, 600+s) }, activity: func() *stored.Activity { return commitsAt(590, 560, 530) },
+		},
+		"stalls while watched": {
+			at: func(s int64) *live.Group { return group(min(s, 20), s) }, watch: time.Minute, want: []Kind{Stalled}, seconds: 60,
+		},
+		"gets stuck while watched": {
+			at:    func(s int64) *live.Group { return when(s > 10, rebalancing, calm(s)) },
+			watch: time.Minute, want: []Kind{Stuck}, seconds: 60,
+		},
+		"scales out while watched": {
+			at: func(s int64) *live.Group {
+				return when(true, func(g *live.Group) {
+					for i := range s / 10 {
+						g.Members = append(g.Members, live.Member{ID: fmt.Sprint("n", i)})
+					}
+				}, calm(s))
+			}, watch: time.Minute, seconds: 60,
+		},
+		"polls fail": {at: growing, failFrom: 14, active: true, want: []Kind{Stalled}, seconds: 15},
+		"new owner":  {at: func(s int64) *live.Group { return when(s >= 3, replaced, growing(s)) }, active: true, seconds: 3},
 		"quiet topic, watched": {
 			at: func(s int64) *live.Group { return group(1, 9+s/20) }, watch: time.Minute, want: []Kind{Stalled}, seconds: 60,
 		},
@@ -112,6 +135,9 @@ func TestRun(t *testing.T) {
 				start := time.Now()
 				report, err := Run(t.Context(), Cluster{
 					Groups: func(context.Context, []string, func(int, int)) ([]live.Result, error) {
+						if c.failFrom > 0 && time.Since(start) >= c.failFrom*time.Second {
+							return nil, errors.New("connection refused")
+						}
 						return []live.Result{{Name: "g", Group: c.at(int64(time.Since(start).Seconds()))}}, nil
 					},
 					Recent: func(context.Context, []string, time.Time) (map[string]*stored.Activity, error) {
@@ -134,7 +160,7 @@ func TestRun(t *testing.T) {
 				if took := time.Since(start); !slices.Equal(kinds, c.want) || took.Seconds() != c.seconds {
 					t.Errorf("%+v after %v, want %v after %v s", report.Findings, took, c.want, c.seconds)
 				}
-				if noted := strings.HasSuffix(strings.Join(report.Notes, ""), "denied"); noted != (c.activity == nil) {
+				if noted := strings.Contains(strings.Join(report.Notes, ""), "denied"); noted != (c.activity == nil) {
 					t.Errorf("notes: %q", report.Notes)
 				}
 			})

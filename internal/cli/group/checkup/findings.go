@@ -17,7 +17,7 @@ type Kind string
 
 // The kinds of findings.
 const (
-	Stuck      Kind = "stuck"      // in a rebalance throughout the check
+	Stuck      Kind = "stuck"      // a rebalance does not end
 	Unowned    Kind = "unowned"    // subscribed partitions have no owner
 	Stalled    Kind = "stalled"    // a member's offsets stand still while lag grows
 	Unstable   Kind = "unstable"   // the group rebalances often
@@ -40,12 +40,14 @@ type Finding struct {
 	Command    string             `json:"command"` // set by the caller
 }
 
-func (r *Report) add(w *watched) {
-	if w.err != nil {
-		if r.Checked--; !w.gone() {
-			r.Failed = append(r.Failed, live.Result{Name: w.last.Name, Err: w.err})
-		}
+// add adds a group's findings. A stall or a rebalance must have lasted so long.
+func (r *Report) add(w *watched, lasted time.Duration) {
+	switch {
+	case w.gone():
+		r.Checked--
 		return
+	case w.err != nil:
+		r.Notes = append(r.Notes, fmt.Sprintf("group %s could not be watched to the end: %v", w.last.Name, w.err))
 	}
 	g := cmp.Or(w.settled, w.last)
 	_, lag := g.Lags()
@@ -59,36 +61,40 @@ func (r *Report) add(w *watched) {
 	for _, remark := range g.Remarks {
 		r.Notes = append(r.Notes, fmt.Sprintf("group %s: %s", g.Name, remark))
 	}
-	elapsed := w.elapsed.Round(min(time.Second, max(w.elapsed/10, time.Millisecond)))
 	switch {
 	case w.activity.Churn() >= MaxChurn:
 		found(Finding{Kind: Unstable, Rebalances: w.activity.Rebalances},
 			"rebalanced %d times in the last 10 minutes", w.activity.Rebalances)
-	case w.changes >= MaxChurn:
-		found(Finding{Kind: Unstable, Rebalances: w.changes}, "rebalanced at least %d times in %s", w.changes, elapsed)
+	case w.churn() >= MaxChurn:
+		found(Finding{Kind: Unstable, Rebalances: w.rebalances}, "rebalanced at least %d times in %s",
+			w.rebalances, seconds(w.polled.Sub(w.began)))
+	}
+	if moving := w.polled.Sub(w.movingSince); w.last.Moving() && moving >= lasted {
+		found(Finding{Kind: Stuck}, "still rebalancing after %s (%s, %s)",
+			seconds(moving), w.last.State, output.Count(len(w.last.Members), "member"))
+		return
 	}
 	switch free := g.Unconsumed(); {
 	case w.settled == nil:
-		found(Finding{Kind: Stuck}, "still rebalancing after %s (%s, %s)", elapsed, g.State, output.Count(len(g.Members), "member"))
 		return
 	case len(g.Members) == 0:
 		// Consumers that assign partitions themselves commit without ever joining.
 		if lag > 0 && g.ProtocolType != "" {
-			found(about(Empty, g, free), "no members, so %s without an owner; lag %d", output.Count(strategy.Count(free), "partition"), lag)
+			found(about(Empty, g, free), "no members, so %s without an owner; lag %d",
+				output.Count(strategy.Count(free), "partition"), lag)
 		}
 		return
 	case len(free) > 0:
-		found(about(Unowned, g, free), "%s without an owner: %s", output.Count(strategy.Count(free), "partition"), listed(free))
+		found(about(Unowned, g, free), "%s without an owner: %s",
+			output.Count(strategy.Count(free), "partition"), listed(free))
 	}
-	stalled := map[string][]strategy.TopicPartition{}
-	for _, p := range slices.SortedFunc(maps.Keys(w.behind), strategy.TopicPartition.Compare) {
-		stalled[w.behind[p].member] = append(stalled[w.behind[p].member], p)
-	}
+	stalled := w.stalled(lasted)
 	for _, member := range slices.Sorted(maps.Keys(stalled)) {
 		partitions := strategy.ByTopic(stalled[member])
 		f := about(Stalled, g, partitions)
 		f.Member = member
-		found(f, "offsets of member %s stood still for %s while lag grew to %d: %s", member, elapsed, f.Lag, listed(partitions))
+		found(f, "offsets of member %s stood still for at least %s while lag grew to %d: %s",
+			member, seconds(w.polled.Sub(w.positions[stalled[member][0]].grew)), f.Lag, listed(partitions))
 	}
 	if b, err := g.Balance(); err != nil {
 		r.Notes = append(r.Notes, "balance was not checked: "+err.Error())
@@ -98,6 +104,9 @@ func (r *Report) add(w *watched) {
 			output.Number(b.BestMin), output.Number(b.BestMax))
 	}
 }
+
+// seconds rounds a duration for a message.
+func seconds(d time.Duration) time.Duration { return max(d.Round(time.Second), time.Second) }
 
 // about returns a finding about some partitions of a group.
 func about(kind Kind, g *live.Group, partitions []strategy.TopicPartitions) Finding {
