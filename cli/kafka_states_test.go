@@ -74,6 +74,10 @@ func (s *suite) waits(t *testing.T, group, state string, settle func()) {
 	if d := decoded[described](t, a.out); a.code != exitError || !strings.Contains(a.errs, want) || len(d.Members) != 2 {
 		t.Errorf("%+v\nwanted %q and two members", a, want)
 	}
+	if table := s.run(t, "group", "describe", group, "--wait", "0").out; !strings.Contains(table, "the group is rebalancing") ||
+		state == "Reconciling" && !strings.Contains(table, "is still at epoch") {
+		t.Error(table)
+	}
 	if took := time.Since(began); took < time.Second || took > 20*time.Second {
 		t.Errorf("--wait 1s took %v", took)
 	}

@@ -100,7 +100,10 @@ func consumerMember(d *sarama.ConsumerGroupMemberDescription) Member {
 	for _, tp := range d.Assignment.TopicPartitions {
 		m.Owned = append(m.Owned, strategy.TopicPartitions{Topic: tp.TopicName, Partitions: tp.Partitions})
 	}
-	m.Owned = tidy(m.Owned)
+	for _, tp := range d.TargetAssignment.TopicPartitions {
+		m.Target = append(m.Target, strategy.TopicPartitions{Topic: tp.TopicName, Partitions: tp.Partitions})
+	}
+	m.Owned, m.Target = tidy(m.Owned), tidy(m.Target)
 	return m
 }
 

@@ -50,6 +50,7 @@ type Member struct {
 	// Pattern is the regular expression that the member subscribes with, if it does. Topics then has what it matches.
 	Pattern string
 	Owned   []strategy.TopicPartitions // what it was assigned, by topic and number
+	Target  []strategy.TopicPartitions // what the broker wants it to have, under the consumer protocol
 	Epoch   int32                      // as in Group
 
 	// What members of this project say about themselves.

@@ -64,7 +64,11 @@ func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) erro
   assignctl coordinator --group billing --brokers embedded -o json`,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			o.groups = append(o.groups, args...)
+			for _, name := range args {
+				if !slices.Contains(o.groups, name) {
+					o.groups = append(o.groups, name)
+				}
+			}
 			if err := o.check(); err != nil {
 				return err
 			}

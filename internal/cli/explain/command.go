@@ -3,6 +3,7 @@
 package explain
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,7 +45,7 @@ The group and what happens to it come from where 'assignctl simulate' takes
 them: flags, a scenario, a running cluster with --brokers and --group, --import
 or a trace. What is explained is the last step, or that of --step; 0 is the
 start. Of a running group that is what the strategy would do if it rebalanced
-now.
+now. Tables then default to the group's own strategy, JSON and YAML to sticky.
 
 Strategies that do not tell why they decide are explained by what follows from
 the group and their answer, and it is said that this is so.
@@ -127,6 +128,15 @@ func run(ctx context.Context, o *options) (err error) {
 		return fmt.Errorf("explain takes one case; there are %d", len(subjects))
 	}
 	scenario := &subjects[0].Scenario
+	// Documents keep the default, as scripts rely on it.
+	if s := &subjects[0]; s.Origin != nil && s.Origin.Protocol != "" && o.strategy == "" &&
+		o.format != output.JSON && o.format != output.YAML {
+		var reproduces bool
+		if o.strategy, reproduces = s.Model(ctx); !reproduces {
+			o.Say(fmt.Sprintf("%s: no model reproduces the group's assignment; this explains a rebalance with %s",
+				o.IO.Name, cmp.Or(o.strategy, defaultStrategy)))
+		}
+	}
 	spec, a, err := o.assignor(scenario)
 	if err != nil {
 		return err

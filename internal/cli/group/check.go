@@ -167,7 +167,7 @@ func (o *checkOptions) print(doc *checkDocument) error {
 		text = append(paper(o.io, o.format).Wrap(text, cells...), '\n')
 	}
 	for i, f := range doc.Findings {
-		line(output.Cell{Text: f.Group, Style: output.Bold}, output.Cell{Text: ": "},
+		line(output.Cell{Text: "group " + f.Group, Style: output.Bold}, output.Cell{Text: ": "},
 			output.Cell{Text: string(f.Kind), Style: output.Bad}, output.Cell{Text: ": " + f.Message})
 		if next := doc.Findings[i+1:]; len(next) == 0 || next[0].Command != f.Command {
 			text = fmt.Appendf(text, "  more: %s\n\n", output.Clean(f.Command)) // not wrapped, so that it can be pasted

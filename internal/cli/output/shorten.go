@@ -2,6 +2,7 @@ package output
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -40,6 +41,25 @@ func ShortNames(names []string, columns int) *Names {
 		most, step = most+step, 2*step
 	}
 	return FullNames()
+}
+
+// Prefixed shows some ids as a name followed by the id's first characters. A
+// replacement's ending, such as ~2, stays.
+func (n *Names) Prefixed(names map[string]string) *Names {
+	if len(names) == 0 {
+		return n
+	}
+	shown := map[string]string{}
+	maps.Copy(shown, n.shown)
+	for id, name := range names {
+		shown[id] = Clean(name + "-" + Fit(id, 7))
+	}
+	for id := range n.shown {
+		if original, ending, ok := strings.Cut(id, "~"); ok && names[original] != "" {
+			shown[id] = shown[original] + "~" + Clean(ending)
+		}
+	}
+	return &Names{shown: shown, within: replacer(shown)}
 }
 
 // FullNames shows every name in full.

@@ -36,6 +36,8 @@ type options struct {
 	protocols  protocols.Options
 	failover   bool // tell what a dying coordinator costs
 
+	clients map[string]string // of a real group: see [subject.Origin]
+
 	full   bool
 	format output.Format
 }
@@ -165,7 +167,7 @@ func (o *options) structured() bool { return o.format == output.JSON || o.format
 
 // check refuses what contradicts itself.
 func (o *options) check() error {
-	o.AnyMembers, o.Counts = o.whatIf.asked(), !o.structured() && len(o.assertions) == 0
+	o.AnyMembers, o.Counts = o.whatIf.asked(), !o.structured()
 	switch {
 	case o.Empty == "" && o.whatIf.asked() && o.Trace != "":
 		return fault.Usage("--what-if compares groups at rest; --import %s has the group as the trace ends", o.Trace)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/internal/cli/output"
+	"github.com/assignkit/assignkit/internal/cli/subject"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -69,7 +70,18 @@ func (p placed) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignm
 
 // joinerNote says how much the number of moves varies with the position of the
 // joiners, or returns "" if it does not.
-func joinerNote(ctx context.Context, c *candidate, s *simulation.Scenario) (string, error) {
+func joinerNote(ctx context.Context, c *candidate, of *subject.Subject) (string, error) {
+	s := &of.Scenario
+	random := of.Origin.BrokerAssigned && s.Group.Members[0].InstanceID == ""
+	named := slices.ContainsFunc(s.Events, func(e simulation.Event) bool {
+		join, _ := e.(simulation.Join)
+		_, deploy := e.(simulation.Deploy)
+		return deploy || len(join.Members) > 0
+	})
+	if random && named && c.assignor.Name() == "range" {
+		return "Under KIP-848 new members get random ids, and range orders members by id. " +
+			"Expect these loads, but other owners and another number of moves.", nil
+	}
 	const budget = 200_000 // partitions of all steps of all tries
 	size, err := s.Size()
 	if err != nil || placeJoiners(c, s, 0) == nil {
@@ -89,6 +101,10 @@ func joinerNote(ctx context.Context, c *candidate, s *simulation.Scenario) (stri
 	if slices.Min(moves) == slices.Max(moves) {
 		return "", nil
 	}
-	return fmt.Sprintf("%s orders members by id. Depending on where the new ids sort, about %d to %d partitions move. "+
-		"If you know the new client ids, give them to --join.", output.Clean(c.spec), slices.Min(moves), slices.Max(moves)), nil
+	note := fmt.Sprintf("%s orders members by id. Depending on where the new ids sort, about %d to %d partitions move.",
+		output.Clean(c.spec), slices.Min(moves), slices.Max(moves))
+	if !of.Origin.BrokerAssigned {
+		note += " If you know the new client ids, give them to --join."
+	}
+	return note, nil
 }

@@ -3,7 +3,6 @@ package simulate
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,64 +23,21 @@ type ownStrategy struct {
 	Approximate bool   `json:"approximate"`
 }
 
-// modelSpecs lists the strategies that may be behind a protocol name, the most
-// likely first.
-func modelSpecs(origin *subject.Origin) []string {
-	name := origin.Protocol
-	eager, cooperative := strings.CutPrefix(name, "cooperative-")
-	switch d, registered := strategy.Lookup(eager); {
-	case name == "" && origin.BrokerAssigned:
-		return []string{"broker-range", "uniform"}
-	case name == "":
-		return []string{"range-even", "roundrobin"}
-	case name == "range" && origin.BrokerAssigned:
-		return []string{"broker-range"}
-	case name == "range": // our range has the same protocol name as Kafka's
-		return []string{"range-even", "range"}
-	case name == "uniform" || name == "cooperative-sticky":
-		return []string{name}
-	case name == "cooperative-range":
-		return []string{"range-even?cooperative", "range?cooperative"}
-	case !registered || d.Argument != "" || origin.BrokerAssigned:
-		return nil
-	case cooperative:
-		return []string{eager + "?cooperative"}
-	}
-	return []string{name}
-}
-
 // findOwn returns the model of a real group's strategy, or nil if there is none.
 func findOwn(ctx context.Context, s *subject.Subject) (*candidate, error) {
-	specs := modelSpecs(s.Origin)
-	i := slices.IndexFunc(specs, func(spec string) bool {
-		r, err := runSpec(ctx, &simulation.Scenario{Group: s.Scenario.Group}, spec)
-		return err == nil && reproduces(r)
-	})
-	if len(specs) == 0 || i < 0 && s.Origin.Protocol == "" {
+	spec, reproduces := s.Model(ctx)
+	if spec == "" {
 		return nil, ctx.Err()
 	}
-	spec := specs[max(i, 0)]
 	a, err := strategies.Parse(spec)
 	if err != nil {
 		return nil, err
 	}
-	own := &ownStrategy{Protocol: cmp.Or(s.Origin.Protocol, a.Name()), Inferred: s.Origin.Protocol == "", Reproduces: i >= 0}
+	own := &ownStrategy{
+		Protocol: cmp.Or(s.Origin.Protocol, a.Name()), Inferred: s.Origin.Protocol == "", Reproduces: reproduces,
+	}
 	own.Approximate = !own.Reproduces || own.Inferred || inexact(spec, &s.Scenario.Group) != ""
 	return &candidate{spec: spec, assignor: a, own: own}, nil
-}
-
-func runSpec(ctx context.Context, s *simulation.Scenario, spec string) (*simulation.Result, error) {
-	a, err := strategies.Parse(spec)
-	if err != nil {
-		return nil, err
-	}
-	r, err := simulation.Run(ctx, s, spec, a)
-	return r, errors.Join(err, strategy.Close(a))
-}
-
-// reproduces reports whether a strategy leaves the present assignment as it is.
-func reproduces(r *simulation.Result) bool {
-	return len(r.Steps[0].Moved) == 0 && r.Steps[0].Metrics.Placed == 0
 }
 
 // inexact says why the model of a sticky assignor may differ from the real one
@@ -120,6 +76,10 @@ func (o *options) previewOwn(ctx context.Context, r *runner, s *subject.Subject)
 		own.assignor = last
 	}
 	r.strategies = append(r.strategies, *own)
+	if len(s.Scenario.Assertions) > 0 {
+		r.notes = append(r.notes, "Assertions are checked for sticky only. To check the group's own strategy, "+
+			"add --strategy "+own.spec+".")
+	}
 	if o.structured() {
 		if r.afford([]subject.Subject{*s}) != nil {
 			r.strategies = r.strategies[:1]
@@ -176,7 +136,8 @@ func ownNote(own *candidate, s *subject.Subject) string {
 		model += ", " + own.spec + ","
 	}
 	if !own.own.Reproduces {
-		return model + " does not reproduce the present assignment, so this preview is approximate."
+		return model + " does not reproduce the present assignment, so this preview is approximate." +
+			s.Origin.Hint
 	}
 	model += " reproduces the present assignment."
 	if why := inexact(own.spec, &s.Scenario.Group); why != "" {
@@ -191,18 +152,18 @@ func ownNote(own *candidate, s *subject.Subject) string {
 // warnOfRange warns if --strategy range, on a real group, is not what Kafka's
 // assignor of that name would do.
 func (o *options) warnOfRange(ctx context.Context, s *simulation.Scenario) error {
-	ours, err := runSpec(ctx, s, "range")
+	ours, err := subject.Run(ctx, s, "range")
 	if err != nil {
 		return err
 	}
-	kafkas, err := runSpec(ctx, s, "range-even")
+	kafkas, err := subject.Run(ctx, s, "range-even")
 	if err != nil {
 		return err
 	}
 	same := slices.EqualFunc(ours.Steps, kafkas.Steps, func(a, b simulation.Step) bool {
 		return slices.Equal(a.Moved, b.Moved) && a.Metrics == b.Metrics
 	})
-	if !same || !reproduces(ours) && len(s.Group.Members) > 0 {
+	if !same || !subject.Reproduces(ours) && len(s.Group.Members) > 0 {
 		o.Say(o.IO.Name + ": warning: range gives each member ceil(P/C) partitions of a topic, which is not what Kafka's " +
 			"range assignor does; use --strategy range-even for that")
 	}
@@ -211,7 +172,12 @@ func (o *options) warnOfRange(ctx context.Context, s *simulation.Scenario) error
 
 // prepareReal sets the runner up for a live or imported group.
 func (o *options) prepareReal(ctx context.Context, r *runner, s *subject.Subject) error {
-	r.counts = o.Weights == ""
+	r.counts, o.clients = o.Weights == "", s.Origin.Clients
+	weighted := slices.ContainsFunc(s.Scenario.Group.Topics, func(t strategy.Topic) bool { return t.Weights != nil })
+	if r.counts && weighted && !o.structured() && len(s.Scenario.Assertions) > 0 {
+		r.notes = append(r.notes, "In assertions, loads such as max, min and skew are lags, not the partition counts "+
+			"of the table. To assert on counts, add --weights none.")
+	}
 	if slices.Contains(o.strategies, "range") {
 		if err := o.warnOfRange(ctx, &s.Scenario); err != nil {
 			return err
@@ -226,7 +192,7 @@ func (o *options) prepareReal(ctx context.Context, r *runner, s *subject.Subject
 		}
 	}
 	for i := range r.strategies {
-		note, err := joinerNote(ctx, &r.strategies[i], &s.Scenario)
+		note, err := joinerNote(ctx, &r.strategies[i], s)
 		if err != nil {
 			return err
 		}

@@ -56,7 +56,7 @@ func (o *options) names(r *simulation.Result, paper output.Paper) *output.Names 
 			ids[id] = true
 		}
 	}
-	return output.ShortNames(slices.Collect(maps.Keys(ids)), paper.Width)
+	return output.ShortNames(slices.Collect(maps.Keys(ids)), paper.Width).Prefixed(o.clients)
 }
 
 // eventText is what happened in a step. A start that moves something is the first rebalance under another strategy than the one

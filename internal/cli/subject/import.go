@@ -2,6 +2,7 @@ package subject
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -36,10 +37,11 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Subject, error
 		return nil, err
 	}
 	subscriptions, assumed := describe.AllTopics, "every member reads all of these topics"
+	counts := ", and no topic has more partitions than shown"
 	if o.Subscriptions == "owned" {
 		subscriptions, assumed = describe.OwnedTopics, "members read only the topics that they have partitions of"
 	} else if o.Subscriptions == "" && g.ShowsSubscriptions() {
-		subscriptions, assumed = describe.ShownTopics, "members that join read all of these topics"
+		subscriptions, assumed, counts = describe.ShownTopics, "members that join read all of these topics", ""
 	}
 	group := g.Strategy(subscriptions)
 	size, loads := o.take(&group)
@@ -48,9 +50,15 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Subject, error
 			group.Members[i].Topics = nil // also those that an event creates
 		}
 	}
-	o.Say(fmt.Sprintf("%s: %s: %s; assumed: %s, and no topic has more partitions than shown%s",
-		o.IO.Name, name, size, assumed, loads))
-	origin := &Origin{Protocol: g.Protocol, BrokerAssigned: g.BrokerAssigned}
+	o.Say(fmt.Sprintf("%s: %s: %s; assumed: %s%s%s", o.IO.Name, name, size, assumed, counts, loads))
+	origin := &Origin{Protocol: g.Protocol, BrokerAssigned: g.BrokerAssigned, Clients: map[string]string{}}
+	for _, m := range g.Members {
+		origin.addClient(m.ID, cmp.Or(m.InstanceID, m.ClientID))
+	}
+	if subscriptions == describe.AllTopics {
+		origin.Hint = " If members read different topics, add --subscriptions owned. If some are static, " +
+			"include the output of --members."
+	}
 	return []Subject{{Scenario: simulation.Scenario{Group: group}, Origin: origin}}, nil
 }
 

@@ -1,6 +1,7 @@
 package subject
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -37,7 +38,10 @@ func (o *Options) liveGroup(ctx context.Context) ([]Subject, error) {
 	for _, remark := range g.Remarks {
 		o.Say(fmt.Sprintf("%s: group %s: %s", o.IO.Name, output.Clean(g.Name), output.Clean(remark)))
 	}
-	origin := &Origin{Protocol: g.Protocol, BrokerAssigned: g.Type == live.Consumer}
+	origin := &Origin{Protocol: g.Protocol, BrokerAssigned: g.Type == live.Consumer, Clients: map[string]string{}}
+	for _, m := range g.Members {
+		origin.addClient(m.ID, cmp.Or(m.InstanceID, m.ClientID))
+	}
 	return []Subject{{Scenario: simulation.Scenario{Group: group}, Origin: origin}}, nil
 }
 

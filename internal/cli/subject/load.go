@@ -29,12 +29,6 @@ type Subject struct {
 	Origin    *Origin            // nil unless the group is live or imported
 }
 
-// An Origin says how a live or imported group is assigned today.
-type Origin struct {
-	Protocol       string // the strategy's name in Kafka; empty if unknown
-	BrokerAssigned bool   // the group uses the consumer protocol of KIP-848
-}
-
 // Load returns what the command line names, at least one, with the events of its flags. What people have to know about it, such as what
 // was assumed, goes to standard error.
 func (o *Options) Load(ctx context.Context) ([]Subject, error) {
@@ -45,6 +39,11 @@ func (o *Options) Load(ctx context.Context) ([]Subject, error) {
 	for i := range subjects {
 		s := &subjects[i].Scenario
 		s.Events = append(s.Events[:len(s.Events):len(s.Events)], o.Events...)
+		if origin := subjects[i].Origin; origin != nil {
+			for k, e := range s.Events {
+				s.Events[k] = origin.resolve(e)
+			}
+		}
 		if len(s.Group.Topics) == 0 && len(s.Events) == 0 {
 			return nil, fmt.Errorf("%sthere are no topics, so there is nothing to assign", Prefix(subjects[i].Name))
 		}

@@ -143,6 +143,8 @@ func (o *Options) Check() error {
 		return fault.Usage("--trace is a group and what happened to it; another one is not wanted. Further events can follow: --join, --create, ...")
 	case cluster && o.Import != "":
 		return fault.Usage("--brokers and --import are two groups; one is wanted")
+	case cluster && o.File != "" && o.Group != "" && filepath.Ext(o.File) == "":
+		return fault.Usage("two groups are named: %q, and %q with --group", o.File, o.Group)
 	case cluster && o.File != "":
 		return fault.Usage("--brokers and %s are two groups; one is wanted", o.File)
 	case cluster && byFlags:
