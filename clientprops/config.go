@@ -88,8 +88,14 @@ var (
 // check refuses settings that would otherwise be dropped or misread. Like
 // Java, it ignores the ssl.* and sasl.* settings that the protocol does not use.
 func (p Properties) check(c *sarama.Config) error {
+	keys := slices.Sorted(maps.Keys(p))
+	for _, key := range keys {
+		if meant := p.misspelled(key); meant != "" {
+			return fmt.Errorf("there is no setting %q; did you mean %s?", key, meant)
+		}
+	}
 	used := map[string]bool{"bootstrap": true, "ssl": c.Net.TLS.Enable, "sasl": c.Net.SASL.Enable}
-	for _, key := range slices.Sorted(maps.Keys(p)) {
+	for _, key := range keys {
 		value := p[key]
 		if value != "" && p["security.protocol"] == "" && needsProtocol.MatchString(key) {
 			return fmt.Errorf("%s has no effect without security.protocol; set that, for example to SASL_SSL",
@@ -108,6 +114,30 @@ func (p Properties) check(c *sarama.Config) error {
 		}
 	}
 	return nil
+}
+
+// essential lists the settings whose loss would change the connection.
+var essential = strings.Fields(`bootstrap.servers security.protocol sasl.mechanism sasl.jaas.config ssl.key.password
+	ssl.truststore.location ssl.truststore.password ssl.keystore.location ssl.keystore.password
+	ssl.endpoint.identification.algorithm`)
+
+// misspelled returns the unset essential setting that differs from key only in
+// case, separators or two adjacent characters, if there is one.
+func (p Properties) misspelled(key string) string {
+	for _, name := range essential {
+		a, b := strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(key)), name
+		for a != "" && b != "" && a[0] == b[0] {
+			a, b = a[1:], b[1:]
+		}
+		for a != "" && b != "" && a[len(a)-1] == b[len(b)-1] {
+			a, b = a[:len(a)-1], b[:len(b)-1]
+		}
+		// sasl.mechanisms is librdkafka's name, which has its own refusal.
+		if _, set := p[name]; !set && max(len(a), len(b)) <= 2 && key != "sasl.mechanisms" {
+			return name
+		}
+	}
+	return ""
 }
 
 func unsupported(what, advice string) error {

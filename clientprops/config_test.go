@@ -146,7 +146,7 @@ func TestMistakes(t *testing.T) {
 		plain + `username="u" password=“my-secret word”;`:                   "one login module",
 		plain + `username="u" password="my-secret;`:                         "one login module",
 		plain + `username="u" password="my-secret"; Other required;`:        "one login module",
-		plain + "\n" + `username="u" password="my-secret";`:                 "username and password",
+		plain + "\n" + `username="u" password="my-secret";`:                 "lacks a backslash",
 		oauth + `clientSecret="my-secret";`:                                 "token.endpoint.url",
 		oauth + ";\nsasl.oauthbearer.token.endpoint.url=http://127.0.0.1":   "clientId and clientSecret",
 		saslSSL + `ssl.keystore.location=C:\users\my-secret`:                "Line 2",

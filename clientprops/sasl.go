@@ -16,6 +16,12 @@ func (p Properties) configureSASL(c *sarama.Config) error {
 	if err != nil {
 		return err
 	}
+	for key, value := range p {
+		if !strings.Contains(key, ".") && strings.HasSuffix(key+value, ";") &&
+			!strings.HasSuffix(p["sasl.jaas.config"], ";") {
+			return errors.New(`sasl.jaas.config lacks a backslash: end each of its lines but the last with \`)
+		}
+	}
 	sasl := &c.Net.SASL
 	mechanism := strings.ToUpper(cmp.Or(p["sasl.mechanism"], sarama.SASLTypeGSSAPI))
 	sasl.Mechanism = sarama.SASLMechanism(mechanism)

@@ -58,7 +58,9 @@ func (s settings) override(p clientprops.Properties) {
 	} else if s.tls != nil || s.secures() {
 		protocol = strings.Replace(protocol, "PLAINTEXT", "SSL", 1)
 	}
-	p["security.protocol"] = protocol
+	if protocol != "" {
+		p["security.protocol"] = protocol
+	}
 	if s.tlsCA != "" {
 		drop("ssl.truststore.")
 	}
@@ -68,6 +70,32 @@ func (s settings) override(p clientprops.Properties) {
 	if s.tlsServerName != "" || s.tlsInsecure != nil {
 		drop("ssl.endpoint.identification.")
 	}
+}
+
+// advice returns a hint that names flags, or else one that names a setting of
+// file, if there is such a file.
+func advice(file, flags, setting string) string {
+	if file == "" {
+		return flags
+	}
+	return "set " + setting + " in " + file
+}
+
+// protocolSetting returns the property that turns TLS and SASL on or off.
+func protocolSetting(tls, sasl bool) string {
+	name := "PLAINTEXT"
+	if tls {
+		name = "SSL"
+	}
+	if sasl {
+		name = "SASL_" + name
+	}
+	return "security.protocol=" + name
+}
+
+// switchTLS says how to turn TLS on if it is off, and off if it is on.
+func (t *target) switchTLS(flags string) string {
+	return advice(t.tlsFile, flags, protocolSetting(!*t.tls, t.mechanism != ""))
 }
 
 // fileLogin reports whether the login comes from --command-config.

@@ -107,3 +107,25 @@ func TestCancelWhileFetchingToken(t *testing.T) {
 		t.Errorf("got %v, want context.Canceled", err)
 	}
 }
+
+func TestCommandConfigAdvice(t *testing.T) {
+	const login = "sasl.mechanism=PLAIN\nsasl.jaas.config=PlainLoginModule required"
+	const options = " username=a password=secret1;"
+	open, guarded := fake(t), fake(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "a", "other"))
+	for _, test := range []struct{ addr, text, flags, want string }{
+		{open, "security.protocol=SASL_SSL\n" + login + options, "", "set security.protocol=SASL_PLAINTEXT in "},
+		{open, "security.protocol=PLAINTEXT", "--tls", "leave --tls out"},
+		{guarded, "security.protocol=SASL_PLAINTEXT\n" + login + options, "", "security.protocol=SASL_PLAINTEXT in "},
+		{open, "security.protocl=SSL", "", "did you mean security.protocol?"},
+		{open, "security.protocol=SASL_SSL\n" + login + "\n" + options, "", "backslash"},
+	} {
+		file := write(t, "client.properties", test.text)
+		args := append(strings.Fields(test.flags), "--timeout", "1s", "--brokers", test.addr, "--command-config", file)
+		_, warnings, err := dial(t, t.Context(), args...)
+		got := fmt.Sprint(warnings, err)
+		flags := strings.Contains(got, "--tls") || strings.Contains(got, "--sasl")
+		if !strings.Contains(got, test.want) || flags != (test.flags != "") || strings.Contains(got, "secret1") {
+			t.Errorf("%q: got %s, want %s", test.text, got, test.want)
+		}
+	}
+}

@@ -57,6 +57,8 @@ func (o *Options) profileNames() []string {
 type target struct {
 	settings
 	password Secret
+	// The path of --command-config, unless flags decide about TLS or SASL.
+	tlsFile, saslFile string
 }
 
 // resolve puts together what the command line, the environment and the profile say, in this order, and checks it. Warnings go to warn,
@@ -71,6 +73,12 @@ func (o *Options) resolve(warn io.Writer) (*target, error) {
 		return nil, err
 	}
 	t := &target{settings: o.flags.or(profile)}
+	if o.flags.tls == nil && !o.flags.secures() {
+		t.tlsFile = o.commandConfig
+	}
+	if o.flags.mechanism == "" {
+		t.saslFile = o.commandConfig
+	}
 	// A profile that the command line names goes before brokers that the environment does, lest a login goes to another cluster.
 	env := os.Getenv("ASSIGNKIT_BROKERS")
 	if env != "" && len(o.flags.brokers) == 0 && (!named || len(profile.brokers) == 0) {
@@ -177,6 +185,10 @@ func (t *target) warn(w io.Writer) {
 		fmt.Fprintln(w, "assignctl: warning: --tls-insecure: any certificate is accepted; whoever is in between can read and change everything, the login included")
 	}
 	if !*t.tls && (t.mechanism == plain || t.mechanism == oauthBearer) {
-		fmt.Fprintf(w, "assignctl: warning: %s without --tls sends the secret readable\n", t.mechanism)
+		how := "without --tls"
+		if t.tlsFile != "" {
+			how = "with " + protocolSetting(false, t.fileLogin()) + " in " + t.tlsFile
+		}
+		fmt.Fprintf(w, "assignctl: warning: %s %s sends the secret readable\n", t.mechanism, how)
 	}
 }

@@ -54,9 +54,11 @@ func (p *prober) probe() error {
 	}
 	switch shake := resp.(*kmsg.SASLHandshakeResponse); shake.ErrorCode {
 	case unsupportedMechanism:
-		return broker(p.addr, ErrMechanism, nil, "does not know %s; it offers %s: --sasl", p.target.mechanism, strings.Join(shake.SupportedMechanisms, ", "))
+		return broker(p.addr, ErrMechanism, nil, "does not know %s; it offers %s: %s", p.target.mechanism,
+			strings.Join(shake.SupportedMechanisms, ", "), advice(p.target.saslFile, "--sasl", "sasl.mechanism"))
 	case illegalState:
-		return broker(p.addr, ErrMechanism, nil, "wants no login: leave --sasl out")
+		return broker(p.addr, ErrMechanism, nil, "wants no login: %s",
+			advice(p.target.saslFile, "leave --sasl out", protocolSetting(p.secured != nil, false)))
 	}
 	return p.login()
 }
@@ -174,11 +176,11 @@ func (p *prober) explainAnswer(err error) error {
 	case p.late(err):
 		return p.silent(err, "accepts the connection but does not answer within %s (--timeout): is it a Kafka broker%s?", p.perhapsTLS())
 	case errors.As(err, &other) && other.tls():
-		return broker(p.addr, ErrWantsTLS, err, "expects TLS: add --tls")
+		return broker(p.addr, ErrWantsTLS, err, "expects TLS: %s", p.target.switchTLS("add --tls"))
 	case errors.As(err, &other):
 		return p.notKafka(other.first)
 	case closed(err) && p.secured == nil && p.speaksTLS():
-		return broker(p.addr, ErrWantsTLS, err, "expects TLS: add --tls")
+		return broker(p.addr, ErrWantsTLS, err, "expects TLS: %s", p.target.switchTLS("add --tls"))
 	case p.secured != nil && alertOf(err) != 0:
 		return p.explainTLS(err) // TLS 1.3 looks at our certificate after its handshake
 	case closed(err):
@@ -202,7 +204,8 @@ func (p *prober) explainNoLogin(err error) error {
 		return p.explainAnswer(err)
 	}
 	if offered := resp.(*kmsg.SASLHandshakeResponse).SupportedMechanisms; len(offered) > 0 {
-		return broker(p.addr, ErrMechanism, err, "wants a login with %s: --sasl", strings.Join(offered, " or "))
+		return broker(p.addr, ErrMechanism, err, "wants a login with %s: %s", strings.Join(offered, " or "),
+			advice(p.target.saslFile, "--sasl", protocolSetting(p.secured != nil, true)+" and sasl.*"))
 	}
 	return p.explainAnswer(err)
 }
@@ -225,7 +228,9 @@ func (p *prober) silent(cause error, text string, args ...any) error {
 }
 
 func (p *prober) perhapsTLS() string {
-	if p.secured == nil {
+	if p.secured == nil && p.target.tlsFile != "" {
+		return ", and should you " + p.target.switchTLS("")
+	} else if p.secured == nil {
 		return ", and should there be --tls"
 	}
 	return ""

@@ -51,11 +51,11 @@ func (p *prober) explainTLS(err error) error {
 	case errors.As(err, &record) && strings.HasPrefix(string(record.RecordHeader[:]), "HTTP"):
 		return p.notKafka([]byte("HTTP/"))
 	case errors.As(err, &record), errors.Is(err, errPlain):
-		return broker(p.addr, ErrNoTLS, err, "does not speak TLS: leave --tls out")
+		return broker(p.addr, ErrNoTLS, err, "does not speak TLS: %s", p.target.switchTLS("leave --tls out"))
 	case p.late(err):
 		return p.silent(err, "accepts the connection but does not shake hands within %s (--timeout): does it speak TLS?")
 	case closed(err) && p.speaksPlain():
-		return broker(p.addr, ErrNoTLS, err, "does not speak TLS: leave --tls out")
+		return broker(p.addr, ErrNoTLS, err, "does not speak TLS: %s", p.target.switchTLS("leave --tls out"))
 	case closed(err):
 		return broker(p.addr, ErrNoTLS, err, "closes the connection in the TLS handshake: does it speak TLS, and is the port right?")
 	}
@@ -73,7 +73,8 @@ func (p *prober) explainCertificate(err *tls.CertificateVerificationError) error
 		if len(err.UnverifiedCertificates) > 0 {
 			by = fmt.Sprintf(" by %q", err.UnverifiedCertificates[len(err.UnverifiedCertificates)-1].Issuer)
 		}
-		return broker(p.addr, ErrCertificate, err, "shows a certificate that is signed%s, which is not trusted: give the authority's with --tls-ca", by)
+		return broker(p.addr, ErrCertificate, err, "shows a certificate that is signed%s, which is not trusted: %s",
+			by, advice(p.target.tlsFile, "give the authority's with --tls-ca", "ssl.truststore.location"))
 	case errors.As(err, &host):
 		return broker(p.addr, ErrCertificate, err, "shows a certificate for %s, not for %s: give the name with --tls-server-name if that is the same cluster",
 			subjects(host.Certificate), host.Host)
@@ -110,7 +111,8 @@ func (p *prober) explainAlert(err error) error {
 	}
 	switch alert {
 	case alertCertificateRequired, alertBadCertificate, alertHandshakeFailure:
-		return broker(p.addr, ErrCertificate, err, "asks for a certificate of ours, or does not agree on TLS (%s): give --tls-cert and --tls-key", bare(err))
+		return broker(p.addr, ErrCertificate, err, "asks for a certificate of ours, or does not agree on TLS (%s): %s",
+			bare(err), advice(p.target.tlsFile, "give --tls-cert and --tls-key", "ssl.keystore.location"))
 	}
 	return broker(p.addr, ErrCertificate, err, "does not agree on TLS: %s", bare(err))
 }

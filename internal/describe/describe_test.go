@@ -168,7 +168,7 @@ func TestDamaged(t *testing.T) {
 		{offsets + "g t 0 1 1 many a /h c\n", "x:2: " + misfit},
 		{offsets + "g t 0 1 1 0 ant /h c\ng t 1 1 1 0 an", "x:3: " + misfit},
 		{offsets + "g t 0 1 1 0 ant /h c\n\ng t 1 1 1 0\nant /h c\n", "x:4: " + misfit},
-		{"GROUP TOPIC PARTITION LAG CONSU\nMER-ID HOST\ng t 0 1 a\n/h\n", "x:2: the table is wrapped"},
+		{"GROUP TOPIC PARTITION LAG CONSU\nMER-ID HOST\ng t 0 1 a\n/h\n", "x:1: the table is wrapped"},
 		{"GROUP CONSUMER-ID HOST\nCLIENT-ID #PARTITIONS ASSIGNMENT\n", "x:1: the table is wrapped"},
 		{"$ assignctl\n" + `{"group": "g", "topics": [{"subscribed": true`, "x:2: the JSON that begins here is cut off"},
 		{"Error: Consumer group 'g' does not exist.\n", "x:1: the command failed: Consumer group 'g' does not exist."},

@@ -90,6 +90,9 @@ func (r *tableReader) read(line string) error {
 		t = parseHeader(line)
 	}
 	if t != nil {
+		if t.kind() == lagRows && endsInPartOfColumn(line) {
+			return r.fail(wrapped)
+		}
 		r.headers[line], r.table, r.start, r.first, r.paused = t, t, r.line, "", false
 		return nil
 	}
@@ -111,6 +114,19 @@ func (r *tableReader) read(line string) error {
 		}
 	}
 	return nil
+}
+
+// endsInPartOfColumn reports whether a header was cut within a column's name.
+// Pagers and editors mark the cut.
+func endsInPartOfColumn(header string) bool {
+	last := strings.TrimRight(header[strings.LastIndexByte(header, ' ')+1:], ">$.…")
+	_, whole := columns[last]
+	for name := range columns {
+		if !whole && last != "" && strings.HasPrefix(name, last) {
+			return true
+		}
+	}
+	return false
 }
 
 // remark reads a line that names a group or its state, and reports whether it
@@ -163,8 +179,12 @@ func (r *tableReader) interruption(line string) error {
 	case surelyRow.MatchString(line),
 		!r.paused && !message.MatchString(line) && (r.first == "" && r.line == r.start+1 && r.resembles(line) ||
 			first == r.first || maybeRow.MatchString(line)):
-		return r.fail("the row does not fit the header in line %d; it may be cut off, wrapped or edited: %s",
-			r.start, clip(strings.Join(strings.Fields(line), " ")))
+		cause := "it may be cut off, wrapped or edited"
+		if len(strings.Fields(line)) > len(r.table.columns) {
+			cause += ", or have a name with spaces, which needs the columns aligned as the command prints them"
+		}
+		return r.fail("the row does not fit the header in line %d; %s: %s",
+			r.start, cause, clip(strings.Join(strings.Fields(line), " ")))
 	}
 	return nil
 }

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
+	"unicode/utf8"
 )
 
 // Limits of a text.
@@ -38,11 +40,11 @@ func (e *Error) Error() string {
 // an error of r is returned as it is.
 func Read(name string, r io.Reader) ([]Group, error) {
 	data, err := io.ReadAll(io.LimitReader(r, MaxText+1))
-	text := string(data)
+	text := repair(data)
 	switch {
 	case err != nil:
 		return nil, err
-	case len(text) > MaxText:
+	case len(data) > MaxText:
 		return nil, &Error{File: name, Problem: fmt.Sprintf("is larger than %d MiB", MaxText>>20)}
 	case strings.ContainsRune(text, 0):
 		return nil, &Error{File: name, Problem: "is not a text file"}
@@ -59,9 +61,34 @@ func Read(name string, r io.Reader) ([]Group, error) {
 	groups, err := p.finish()
 	if err == nil && len(groups) == 0 {
 		refusal := p.fail("found no group or topic; --import reads traces and the output of %s", formatNames())
+		if escapedHeader.MatchString(text) {
+			refusal = p.fail(`the table is inside a string, with line ends written as \n; ` +
+				"extract it first, for example with jq -r")
+		}
 		return nil, cmp.Or(p.failure, refusal)
 	}
 	return groups, err
+}
+
+var (
+	escapedHeader = regexp.MustCompile(`PARTITION.*\\n`)
+	dashedHeader  = regexp.MustCompile(`(?:CONSUMER|MEMBER|CURRENT|ASSIGNMENT)([‐-―−])[A-Z]`)
+	htmlSpaces    = strings.NewReplacer("&nbsp;", " ", "&#160;", " ")
+)
+
+// repair restores the spaces and hyphens that web pages and word processors
+// replace. It modifies data.
+func repair(data []byte) string {
+	for i, r := range string(data) {
+		if r == utf8.RuneError && data[i] == 0xa0 { // the no-break space of Windows code pages
+			data[i] = ' '
+		}
+	}
+	text := htmlSpaces.Replace(string(data))
+	if m := dashedHeader.FindStringSubmatch(text); m != nil { // otherwise a dash belongs to a name
+		text = strings.ReplaceAll(text, m[1], "-")
+	}
+	return text
 }
 
 // A parser collects what the formats of one text say.

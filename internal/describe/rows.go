@@ -86,6 +86,8 @@ func (p *parser) parseRow(c cells) (r row, err error) {
 	return r, err
 }
 
+var javaID = regexp.MustCompile(`[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+
 // identify gives a row's member an id that no other member in s has.
 func (p *parser) identify(s *section, r *row) error {
 	id, host := &r.cells[memberField], &r.cells[hostField]
@@ -105,6 +107,9 @@ func (p *parser) identify(s *section, r *row) error {
 		}
 	}
 	origin := strings.TrimPrefix(*host, "/") + "/" + r.cells[clientField]
+	if javaID.MatchString(*id) || base64UUID.MatchString(*id) {
+		origin = strings.TrimPrefix(*host, "/") // other text may be glued to the client id
+	}
 	known, twice := s.ids[*id]
 	switch {
 	case *id == "" && s.kind >= countRows, omission.MatchString(*id):

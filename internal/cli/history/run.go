@@ -196,6 +196,10 @@ func (o *options) readLogs(ctx context.Context, a *answer) error {
 	if l.Undated > 0 {
 		a.remark("%d of these had no date and time in a known form, such as 2026-12-01 03:31:49", l.Undated)
 	}
+	if l.UnknownZone != "" {
+		a.remark("times marked %s are read in the zone %s; name their zone with --log-zone, such as Europe/Berlin",
+			l.UnknownZone, o.zone.location())
+	}
 	if l.YearAssumed {
 		a.remark("times without a year are taken to be of the last twelve months")
 	}

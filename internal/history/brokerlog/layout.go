@@ -99,6 +99,11 @@ func walk(value any, outer []string, each func(text string, outer []string)) {
 	case string:
 		each(v, outer)
 	case []any:
+		if len(v) > 1 { // Loki writes [time, message]
+			if first, _ := v[0].(string); unixTime.FindString(first) == first {
+				outer = slices.Concat([]string{first}, outer)
+			}
+		}
 		for _, item := range v {
 			walk(item, outer, each)
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	_ "time/tzdata"
 
 	"github.com/assignkit/assignkit/internal/history/brokerlog"
 )
@@ -35,6 +36,9 @@ func TestLayouts(t *testing.T) {
 		"02 Mar 2026 11:00:01,000 +0100 INFO MSG",
 		"Mar 02, 2026 3:30:01 PM +05:30 MSG",
 		"02.03.2026 10:00:01 MSG",
+		"20260302 10:00:01 INFO MSG",
+		"Mar 02, 2026 10:00:01 AM kafka.utils.Logging info\nINFO: MSG",
+		`{"data":{"result":[{"values":[["1772445601000000000","MSG"]]}]}}`,
 		"kafka-1  | " + standard,
 		"[pod/kafka-0/kafka] 2026-03-02T10:00:09.123456789Z " + standard,
 		"2026-03-02T10:00:09.123456789Z stdout F " + standard,
@@ -200,4 +204,24 @@ func TestClientLogs(t *testing.T) {
 	// Brokers run clients too, for example to report metrics.
 	read(t, "[2026-03-02 10:00:01,000] INFO [Consumer clientId=c, groupId=m] Subscribed\n"+
 		"[2026-03-02 10:00:02,000] INFO Rolled new log segment (kafka.log.LocalLog)")
+}
+
+func TestZoneAbbreviations(t *testing.T) {
+	for _, test := range []struct{ time, zone, want string }{
+		{"2026-03-02 10:00:01 PST", "UTC", "10 PST"},
+		{"2026-03-02 10:00:01 CET", "America/Los_Angeles", "18 CET"},
+		{"2026-03-02 10:00:01 GMT", "America/Los_Angeles", "10 "},
+		{"2026-03-02 10:00:01", "America/Los_Angeles", "18 "},
+		{"2026-11-01 01:30:00 PDT", "America/Los_Angeles", "8 "}, // the hour that occurs twice
+		{"2026-11-01 01:30:00 PST", "America/Los_Angeles", "9 "},
+	} {
+		zone, _ := time.LoadLocation(test.zone)
+		l := brokerlog.New("g", zone)
+		if err := l.Read("log", strings.NewReader(test.time+" INFO Stabilized group g generation 5")); err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(l.Notes()[0].Time.UTC().Hour(), " ", l.UnknownZone); got != test.want {
+			t.Errorf("%s in %s: got %q, want %q", test.time, test.zone, got, test.want)
+		}
+	}
 }

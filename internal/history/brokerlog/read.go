@@ -52,6 +52,7 @@ type Log struct {
 	Undated     int    // of these, the ones that only lack a date and time
 	Dropped     int    // lines about the group that there was no room for
 	YearAssumed bool   // some time had no year
+	UnknownZone string // an abbreviation, such as PST, that the zone given to New lacks
 }
 
 // New returns a Log of a group. Times without a zone are of the one given.
@@ -82,13 +83,19 @@ func (l *Log) Read(name string, in io.Reader) error {
 	var first *Error
 	lines, events := l.Lines, len(l.events)
 	broker, client := false, 0 // whether a broker wrote a line; the first line of a client
+	previous := ""
 	number, err := records(in, func(number int, text string) {
+		var outer []string
+		if strings.HasPrefix(text, "INFO: ") { // java.util.logging puts the time on the previous line
+			outer = []string{previous}
+		}
+		previous = text
 		if first == nil && strings.TrimSpace(text) != "" {
 			first = &Error{File: name, Line: number, Text: text[:min(len(text), 80)], Err: ErrFormat}
 		}
 		unclear, known := l.Unclear, l.Understood+l.Undated
 		if strings.Contains(text, l.group) || strings.Contains(text, `\`) { // JSON may escape the name
-			unwrap(text, nil, l.mention, l.take)
+			unwrap(text, outer, l.mention, l.take)
 		}
 		if l.First == "" && l.Unclear > unclear {
 			l.First = fmt.Sprintf("%s:%d", name, number)

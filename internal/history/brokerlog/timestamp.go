@@ -12,9 +12,9 @@ import (
 var (
 	// timestamp leaves out dates such as 03/02/2026, whose order is unknown.
 	timestamp = regexp.MustCompile(`(\d{4}[-/.]\d\d[-/.]\d\d|\d\d?[ /-][A-Z][a-z]{2}[ /-]\d{4}|` +
-		`\d\d\.\d\d\.\d{4}|[A-Z][a-z]{2} +\d\d?(?:,? \d{4})?)` +
+		`\b20\d{6}|\d\d\.\d\d\.\d{4}|[A-Z][a-z]{2} +\d\d?(?:,? \d{4})?)` +
 		`(?:[T_:,;\t]|,? +(?:@ )?)(\d\d?:\d\d:\d\d)(?:\.(\d+)|[,:](\d{3,9}))?` +
-		`( [AP]M)? ?(Z|UTC|GMT)?([+-]\d\d(?::?\d\d)?\b)?`)
+		`( [AP]M)? ?(Z|UTC|GMT|(?:[A-Z]{2,3}T|MSK|WIB)\b)?([+-]\d\d(?::?\d\d)?\b)?`)
 	unixTime   = regexp.MustCompile(`^\W*(1\d{9})(?:\.(\d+)|((?:\d{3})*))\b`)
 	separators = regexp.MustCompile(`[ ,./-]+`)
 )
@@ -46,10 +46,14 @@ func (l *Log) parseTime(parts []string) (time.Time, bool) {
 	}
 	if offset := strings.ReplaceAll(parts[7], ":", ""); offset != "" {
 		text, clock = text+(offset + "00")[:5], clock+"-0700"
-	} else if parts[6] != "" {
+	} else if name := parts[6]; name == "Z" || name == "UTC" || name == "GMT" {
 		zone = time.UTC
+	} else if at, err := time.ParseInLocation("MST", name, zone); err == nil && at.Location() == zone {
+		text, clock = text+" "+name, clock+" MST"
+	} else if name != "" {
+		l.UnknownZone = name
 	}
-	for _, date := range []string{"2006 01 02", "02 01 2006", "2 Jan 2006", "Jan 2 2006"} {
+	for _, date := range []string{"2006 01 02", "20060102", "02 01 2006", "2 Jan 2006", "Jan 2 2006"} {
 		if at, err := time.ParseInLocation(date+clock, text, zone); err == nil {
 			return at, true
 		}
