@@ -20,7 +20,8 @@ import (
 func BenchmarkKafkaCheck(b *testing.B) {
 	const groups, topics, partitions = 500, 20, 12
 	program := filepath.Join(b.TempDir(), "assignctl")
-	if out, err := exec.CommandContext(b.Context(), "go", "build", "-o", program, "../cmd/assignctl").CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(b.Context(), "go", "build", "-o", program,
+		"../cmd/assignctl").CombinedOutput(); err != nil {
 		b.Fatalf("%v: %s", err, out)
 	}
 	cluster := kafkatest.Start(b, kafkatest.Config{Properties: map[string]string{"offsets.topic.num.partitions": "50"}})
@@ -52,7 +53,8 @@ func BenchmarkKafkaCheck(b *testing.B) {
 	var ours, kafkas time.Duration
 	for b.Loop() {
 		began := time.Now()
-		out, err := exec.CommandContext(b.Context(), program, "group", "check", "--brokers", cluster.Addrs()[0]).CombinedOutput()
+		out, err := exec.CommandContext(b.Context(), program, "group", "check", "--brokers",
+			cluster.Addrs()[0]).CombinedOutput()
 		if err != nil || string(out) != "500 groups checked, 0 findings\n" {
 			b.Fatalf("%v: %s", err, out)
 		}
@@ -76,7 +78,8 @@ func joinAlone(client sarama.Client, group, topic string, partitions int32) erro
 	join := &sarama.JoinGroupRequest{
 		Version: 2, GroupId: group, ProtocolType: "consumer", SessionTimeout: 1_800_000, RebalanceTimeout: 1000,
 	}
-	if err := join.AddGroupProtocolMetadata("range", &sarama.ConsumerGroupMemberMetadata{Topics: []string{topic}}); err != nil {
+	if err := join.AddGroupProtocolMetadata("range",
+		&sarama.ConsumerGroupMemberMetadata{Topics: []string{topic}}); err != nil {
 		return err
 	}
 	joined, err := coordinator.JoinGroup(join)
@@ -86,7 +89,8 @@ func joinAlone(client sarama.Client, group, topic string, partitions int32) erro
 	if joined.Err != sarama.ErrNoError {
 		return joined.Err
 	}
-	sync := &sarama.SyncGroupRequest{Version: 2, GroupId: group, GenerationId: joined.GenerationId, MemberId: joined.MemberId}
+	sync := &sarama.SyncGroupRequest{Version: 2, GroupId: group, GenerationId: joined.GenerationId,
+		MemberId: joined.MemberId}
 	commit := &sarama.OffsetCommitRequest{
 		Version: 5, ConsumerGroup: group, ConsumerGroupGeneration: joined.GenerationId, ConsumerID: joined.MemberId,
 	}

@@ -49,7 +49,7 @@ func (s *suite) testCheck(t *testing.T) {
 		s.franz(t, "skewed", id, kgo.ConsumeTopics("orders", "single"), kgo.Balancers(kgo.RangeBalancer()))
 	}
 	for i := range 4 { // growing is no churn
-		s.franz(t, "scaled", fmt.Sprint(i), kgo.ConsumeTopics("payments"))
+		s.franz(t, "scaled", fmt.Sprint("scaled-", i), kgo.ConsumeTopics("payments"))
 		s.settled(t, "scaled", i+1)
 	}
 	flapping := s.franz(t, "flapping", "flapping", kgo.ConsumeTopics("single"))
@@ -76,7 +76,8 @@ func (s *suite) testCheck(t *testing.T) {
 	s.franz(t, "stuck", "first", kgo.ConsumeTopics("payments"), kgo.Balancers(kgo.RangeBalancer()),
 		kgo.RebalanceTimeout(10*time.Minute),
 		kgo.OnPartitionsRevoked(func(context.Context, *kgo.Client, map[string][]int32) { <-blocked }))
-	for group, members := range map[string]int{"idle": 1, "abandoned": 1, "grown": 1, "skewed": 2, "stuck": 1, "flapping": 1} {
+	for group, members := range map[string]int{"idle": 1, "abandoned": 1, "grown": 1, "skewed": 2, "stuck": 1,
+		"flapping": 1} {
 		s.settled(t, group, members)
 	}
 	abandoned.Close()
@@ -85,7 +86,8 @@ func (s *suite) testCheck(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.outside.Await(t, "grown", 3)
-	a := s.until(t, func(a answer) bool { return a.code == exitError }, "group", "describe", "-g", "stuck", "--wait", "0")
+	a := s.until(t, func(a answer) bool { return a.code == exitError }, "group", "describe", "-g", "stuck", "--wait",
+		"0")
 	if !strings.Contains(a.out, "\nfirst-") || !strings.Contains(a.out, "\nsecond-") {
 		t.Errorf("no members during the rebalance:\n%s", a.out)
 	}
@@ -138,10 +140,12 @@ func (s *suite) testCheckDenied(t *testing.T) {
 		"kafka-cluster": sarama.AclResourceCluster, "skewed": sarama.AclResourceGroup, "*": sarama.AclResourceTopic,
 	} {
 		acl := &sarama.Acl{
-			Principal: "User:bob", Host: "*", Operation: sarama.AclOperationDescribe, PermissionType: sarama.AclPermissionAllow,
+			Principal: "User:bob", Host: "*", Operation: sarama.AclOperationDescribe,
+			PermissionType: sarama.AclPermissionAllow,
 		}
 		to := sarama.Resource{ResourceType: resource, ResourceName: name, ResourcePatternType: sarama.AclPatternLiteral}
-		if err := s.outside.Admin.CreateACLs([]*sarama.ResourceAcls{{Resource: to, Acls: []*sarama.Acl{acl}}}); err != nil {
+		if err := s.outside.Admin.CreateACLs([]*sarama.ResourceAcls{{Resource: to,
+			Acls: []*sarama.Acl{acl}}}); err != nil {
 			t.Fatal(err)
 		}
 	}

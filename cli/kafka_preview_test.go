@@ -67,7 +67,8 @@ func (s *suite) testPreviews(t *testing.T) {
 		{model: "cooperative-sticky", config: classic + "CooperativeStickyAssignor"},
 		{model: "uniform", config: "group.protocol=consumer"},
 		// Member ids are random under this protocol; instance ids give a known order.
-		{model: "broker-range", config: "group.protocol=consumer group.remote.assignor=range group.instance.id=NAME", exact: true},
+		{model: "broker-range", config: "group.protocol=consumer group.remote.assignor=range group.instance.id=NAME",
+			exact: true},
 	} {
 		running.Go(func() { t.Run(g.model, func(t *testing.T) { g.run(t, s, java) }) })
 	}
@@ -108,7 +109,8 @@ func (g previewedGroup) run(t *testing.T, s *suite, java io.Writer) {
 			}
 		}, 4, 23},
 	} {
-		results := decoded[simulated](t, s.ok(t, append([]string{"simulate", g.model, "-o", "json"}, step.flags...)...)).Results
+		results := decoded[simulated](t,
+			s.ok(t, append([]string{"simulate", g.model, "-o", "json"}, step.flags...)...)).Results
 		if len(results) != 2 || results[0].Strategy != "sticky" || results[1].Strategy != g.model ||
 			!results[1].Own.Reproduces || results[1].Own.Approximate {
 			t.Fatalf("%v: %+v", step.flags, results)
@@ -116,9 +118,9 @@ func (g previewedGroup) run(t *testing.T, s *suite, java io.Writer) {
 		predicted, before := results[1].Steps[1], now.owners()
 		step.change()
 		now = s.settledWith(t, g.model, step.members, step.partitions)
-		moves, real := 0, now.owners()
+		moves, actual := 0, now.owners()
 		for partition, owner := range before {
-			if real[partition] != owner {
+			if actual[partition] != owner {
 				moves++
 			}
 		}
@@ -134,10 +136,11 @@ func (g previewedGroup) run(t *testing.T, s *suite, java io.Writer) {
 				}
 			}
 		}
-		t.Logf("%v: loads %v, %d moves", step.flags, sortedLoads(real), moves)
-		if !slices.Equal(sortedLoads(owners), sortedLoads(real)) || len(predicted.Moved) != moves ||
-			g.exact && !maps.Equal(owners, real) {
-			t.Errorf("%v: predicted %d moves to\n%v\nKafka made %d to\n%v", step.flags, len(predicted.Moved), owners, moves, real)
+		t.Logf("%v: loads %v, %d moves", step.flags, sortedLoads(actual), moves)
+		if !slices.Equal(sortedLoads(owners), sortedLoads(actual)) || len(predicted.Moved) != moves ||
+			g.exact && !maps.Equal(owners, actual) {
+			t.Errorf("%v: predicted %d moves to\n%v\nKafka made %d to\n%v", step.flags, len(predicted.Moved), owners,
+				moves, actual)
 		}
 	}
 }

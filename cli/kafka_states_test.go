@@ -71,10 +71,12 @@ func (s *suite) waits(t *testing.T, group, state string, settle func()) {
 	began := time.Now()
 	a := s.run(t, "group", "describe", group, "-o", "json", "--wait", "1s")
 	want := fmt.Sprintf("group %q is rebalancing (%s) and has not come to rest within 1s", group, state)
-	if d := decoded[described](t, a.out); a.code != exitError || !strings.Contains(a.errs, want) || len(d.Members) != 2 {
+	if d := decoded[described](t, a.out); a.code != exitError || !strings.Contains(a.errs, want) ||
+		len(d.Members) != 2 {
 		t.Errorf("%+v\nwanted %q and two members", a, want)
 	}
-	if table := s.run(t, "group", "describe", group, "--wait", "0").out; !strings.Contains(table, "the group is rebalancing") ||
+	if table := s.run(t, "group", "describe", group, "--wait", "0").out; !strings.Contains(table,
+		"the group is rebalancing") ||
 		state == "Reconciling" && !strings.Contains(table, "is still at epoch") {
 		t.Error(table)
 	}

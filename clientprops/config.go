@@ -79,7 +79,8 @@ var refusals = []struct {
 var (
 	// builtIn matches the classes of Kafka whose work this package does.
 	builtIn = regexp.MustCompile(`^org\.apache\.kafka\.common\.security\.[a-z.]+\.(OAuthBearerLoginCallbackHandler|` +
-		`(Default|ClientCredentials|File)JwtRetriever|(Default|Client)JwtValidator|DefaultSslEngineFactory|DefaultLogin)$`)
+		`(Default|ClientCredentials|File)JwtRetriever|(Default|Client)JwtValidator|` +
+		`DefaultSslEngineFactory|DefaultLogin)$`)
 	needsProtocol = regexp.MustCompile(`^(sasl\.(jaas|mechanism|username)|ssl\.(key|trust)store\.)|security.protocol`)
 	placeholder   = regexp.MustCompile(`\$\{[^}]+:[^}]*\}`)
 	firstWord     = regexp.MustCompile(`^["']?[\w.$-]*["']?`)

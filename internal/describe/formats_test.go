@@ -70,16 +70,21 @@ billing 10.0.0.9:9092  (1) range Stable 4 4 2
 		"billing by the broker: orders/1[7] | Zq3xW0aBTk2n_8Yh-LmPQw,,/10.0.0.3,c [{orders [0]}]", ""},
 	{"all three tables", stateText + membersText + offsetsText, "billing roundrobin: " + ordersLag +
 		" | a-1,,/10.0.0.1,a [{orders [0 2]}] | b-1,pod-b,/10.0.0.2,b [{orders [1]}] | c-1,,/10.0.0.3,c []", ""},
-	{"idle member", offsetsText + stateText, "billing roundrobin: " + ordersLag + twoMembers + " | idle-1,,, []", "idle-N"},
+	{"idle member", offsetsText + stateText, "billing roundrobin: " + ordersLag + twoMembers + " | idle-1,,, []",
+		"idle-N"},
 	{"two descriptions", membersText + offsetsText + laterText, lastLook, "only the last description"},
-	{"rebalance over", "Warning: Consumer group 'billing' is rebalancing.\n" + offsetsText + laterText, lastLook, "only the last"},
-	{"second try", "Error: Executing consumer group command failed due to a timeout\n" + laterText, lastLook, "a timeout"},
-	{"one table for each topic", offsetsText + strings.NewReplacer("orders", "audit ", "c-1", "a-1", "3 c", "1 a").Replace(laterText),
+	{"rebalance over", "Warning: Consumer group 'billing' is rebalancing.\n" + offsetsText + laterText, lastLook,
+		"only the last"},
+	{"second try", "Error: Executing consumer group command failed due to a timeout\n" + laterText, lastLook,
+		"a timeout"},
+	{"one table for each topic",
+		offsetsText + strings.NewReplacer("orders", "audit ", "c-1", "a-1", "3 c", "1 a").Replace(laterText),
 		"billing: audit/1[7] " + ordersLag + strings.Replace(twoMembers, "[{", "[{audit [0]} {", 1), ""},
 	{"omitted rows", strings.Replace(offsetsText, "billing orders 2", "...\nbilling orders 3", 1),
 		"billing: orders/4[7 -1 -1 0]" + strings.Replace(twoMembers, "0 2", "0 3", 1), "no row shows 1 of the 4"},
 	{"masked ids", strings.NewReplacer("a-1", "xxx", "b-1", "xxx").Replace(offsetsText),
-		"billing: " + ordersLag + strings.NewReplacer("a-1", "xxx", "b-1", "xxx@10.0.0.2/b").Replace(twoMembers), "several hosts"},
+		"billing: " + ordersLag + strings.NewReplacer("a-1", "xxx", "b-1", "xxx@10.0.0.2/b").Replace(twoMembers),
+		"several hosts"},
 	{"two groups without their column", `$ kafka-consumer-groups --describe --group one
 TOPIC PARTITION LAG CONSUMER-ID
 orders 0 1 a-1
@@ -113,12 +118,15 @@ CLIENT_HOST  CLIENT_ID  GROUP_INSTANCE_ID  TOPIC   ASSIGNED_PARTITIONS
 	{"kafkactl JSON", `{
   "Group": {"Name": "billing"}, "Protocol": "range", "State": "Stable",
   "Topics": [{"Name": "orders", "Partitions": [{"Partition": 0, "Lag": 7}], "totalLag": 7}],
-  "Members": [{"clientHost": "/10.0.0.1", "clientId": "a", "assignedPartitions": [{"Name": "orders", "Partitions": [0]}]}]
+  "Members": [{"clientHost": "/10.0.0.1", "clientId": "a",
+	"assignedPartitions": [{"Name": "orders", "Partitions": [0]}]}]
 }
 `, "billing range: orders/1[7] | a@10.0.0.1,,/10.0.0.1,a [{orders [0]}]", "no member ids"},
-	{"unknown topic", `{"group": "g", "unconsumed": {}, "members": [{"id": "a", "topics": ["T"]}]}` + "\n", "g: | a,,, []", `to "T"`},
+	{"unknown topic", `{"group": "g", "unconsumed": {}, "members": [{"id": "a", "topics": ["T"]}]}` + "\n",
+		"g: | a,,, []", `to "T"`},
 	{"kafka-topics", topicsText, ": orders/4[]", "__consumer_offsets"},
-	{"kafka-topics with offsets", offsetsText + topicsText, "billing: orders/4[7 -1 0 -1]" + twoMembers, "no row shows 1"},
+	{"kafka-topics with offsets", offsetsText + topicsText, "billing: orders/4[7 -1 0 -1]" + twoMembers,
+		"no row shows 1"},
 	{"assignctl", `{"group": "billing", "type": "consumer", "strategy": "range", "state": "Stable",
   "members": [
     {"id": "a-1", "instance": "pod-a", "client_id": "a", "host": "10.0.0.1", "assignment": {"orders": [0, 1]}}],
@@ -148,8 +156,9 @@ var changes = map[string]func(string) string{
 	"Markdown": func(s string) string {
 		return "It is slow since 10:30:\n```text\n" + s + "```\n\nbilling is stuck. Why?"
 	},
-	"chat fence":       func(s string) string { return "```" + strings.TrimSpace(s) + "```" },
-	"messages":         replaceAll(`(?m)^billing`, "[2026-01-05 10:00:00,000] WARN Node 1 (/10.0.0.9:9092) is gone\nbilling"),
+	"chat fence": func(s string) string { return "```" + strings.TrimSpace(s) + "```" },
+	"messages": replaceAll(`(?m)^billing`,
+		"[2026-01-05 10:00:00,000] WARN Node 1 (/10.0.0.9:9092) is gone\nbilling"),
 	"kubectl":          func(s string) string { return "Defaulted container \"kafka\"\n" + s + "pod \"tools\" deleted\n" },
 	"quote":            prefixLines("> "),
 	"tight quote":      prefixLines(">"),
@@ -212,8 +221,10 @@ func TestEditedTables(t *testing.T) {
 	checkRead(t, "prompt before the header", "sh-5.1$ "+offsetsText, want, "")
 	checkRead(t, "comments", header+" (mine)\n"+strings.Replace(rows, "\n", "  <-- stuck\n", 1), want, "")
 	checkRead(t, "no header", rows, want, "without a header")
-	checkRead(t, "pipe in a name", strings.ReplaceAll(offsetsText, "billing", "bil|ing"), "bil|ing: "+ordersLag+twoMembers, "")
-	checkRead(t, "elided columns", "GROUP TOPIC PARTITION ... CONSUMER-ID ...\ng t 0 ... a-1 ...\n", "g: t/1[] | a-1,,, [{t [0]}]", "")
+	checkRead(t, "pipe in a name", strings.ReplaceAll(offsetsText, "billing", "bil|ing"),
+		"bil|ing: "+ordersLag+twoMembers, "")
+	checkRead(t, "elided columns", "GROUP TOPIC PARTITION ... CONSUMER-ID ...\ng t 0 ... a-1 ...\n",
+		"g: t/1[] | a-1,,, [{t [0]}]", "")
 }
 
 func TestOwnJSONKeepsMetadata(t *testing.T) {

@@ -25,7 +25,8 @@ func (p *parser) finish() ([]Group, error) {
 	}
 	var groups []Group
 	for _, name := range p.order {
-		m := merger{parser: p, Group: Group{Name: name, Generation: strategy.NoGeneration, Notes: slices.Clone(p.notes)}}
+		m := merger{parser: p,
+			Group: Group{Name: name, Generation: strategy.NoGeneration, Notes: slices.Clone(p.notes)}}
 		if err := m.merge(p.groups[name]); err != nil {
 			return nil, err
 		}
@@ -248,7 +249,8 @@ func (m *merger) countPartitions() error {
 		}
 	}
 	if unread != nil {
-		m.note("left out topics that are internal or that the group does not read: %s", clip(strings.Join(unread, ", ")))
+		m.note("left out topics that are internal or that the group does not read: %s",
+			clip(strings.Join(unread, ", ")))
 	}
 	index, before := map[string]int{}, m.total
 	for i, name := range slices.Sorted(maps.Keys(counts)) {

@@ -39,7 +39,8 @@ func (g *Group) Balance() (*Balance, error) {
 	}
 	start, subscribers := t.Subscriptions()
 	best, err := balance.Optimum(&balance.Problem{
-		Partitions: t.Sizes(), Members: len(t.Group.Members), Capacity: t.Shares(), Start: start, Subscribers: subscribers, Owner: t.Keepers(),
+		Partitions: t.Sizes(), Members: len(t.Group.Members), Capacity: t.Shares(), Start: start,
+		Subscribers: subscribers, Owner: t.Keepers(),
 	}, balance.Options{})
 	if err != nil {
 		return nil, fmt.Errorf("group %q: %w", g.Name, err)

@@ -58,9 +58,10 @@ func (s *session) describe(coordinator Broker, names []string) []Result {
 func (s *session) describeConsumer(coordinator Broker, open map[string]*Result) error {
 	req := sarama.NewConsumerGroupDescribeRequest(s.version())
 	req.GroupIDs = slices.Sorted(maps.Keys(open))
-	resp, err := ask(s, s.broker(coordinator.ID), func(b *sarama.Broker) (*sarama.ConsumerGroupDescribeResponse, error) {
-		return b.ConsumerGroupDescribe(req)
-	})
+	resp, err := ask(s, s.broker(coordinator.ID),
+		func(b *sarama.Broker) (*sarama.ConsumerGroupDescribeResponse, error) {
+			return b.ConsumerGroupDescribe(req)
+		})
 	if errors.Is(err, sarama.ErrUnsupportedVersion) {
 		return nil
 	}

@@ -126,7 +126,8 @@ type ends struct {
 }
 
 func (s *session) newEnds(at int64) *ends {
-	return &ends{session: s, at: at, found: map[strategy.TopicPartition]int64{}, failed: map[strategy.TopicPartition]string{}}
+	return &ends{session: s, at: at, found: map[strategy.TopicPartition]int64{},
+		failed: map[strategy.TopicPartition]string{}}
 }
 
 // WrittenSince returns those of the partitions that have a record with that
@@ -215,7 +216,8 @@ func (e *ends) askLeader(leader int32, list []strategy.TopicPartition) {
 		case listoffsets.Elsewhere(a.Err):
 			e.moved = append(e.moved, tp)
 		default:
-			e.fail(e.session.explain(a.Err, connect.Access{Operation: "Describe", Resource: connect.Topic, Name: tp.Topic}), tp)
+			e.fail(e.session.explain(a.Err,
+				connect.Access{Operation: "Describe", Resource: connect.Topic, Name: tp.Topic}), tp)
 		}
 	}
 }
@@ -235,7 +237,8 @@ func (e *ends) enter(g *Group) {
 		}
 	}
 	for _, reason := range slices.Sorted(maps.Keys(failed)) {
-		g.Remarks = append(g.Remarks, fmt.Sprintf("the log ends of %d partitions are not known: %s", failed[reason], reason))
+		g.Remarks = append(g.Remarks,
+			fmt.Sprintf("the log ends of %d partitions are not known: %s", failed[reason], reason))
 	}
 }
 

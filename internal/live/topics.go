@@ -42,7 +42,8 @@ func (s *session) topics(groups []*Group) error {
 		described[t.Name] = t
 	}
 	// A list of all topics omits those that may not be described. Only a request by name tells them from deleted ones.
-	if omitted := slices.DeleteFunc(named, func(name string) bool { return described[name] != nil }); all && len(omitted) > 0 {
+	if omitted := slices.DeleteFunc(named, func(name string) bool { return described[name] != nil }); all &&
+		len(omitted) > 0 {
 		more, err := s.metadata(omitted)
 		if err != nil {
 			return err

@@ -73,7 +73,8 @@ func newCheck(io *iostreams.Streams) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return connected(cmd.Context(), io, &o.connect, func(c *connect.Client) error { return o.run(cmd.Context(), c) })
+			return connected(cmd.Context(), io, &o.connect,
+				func(c *connect.Client) error { return o.run(cmd.Context(), c) })
 		},
 	}
 	flags := cmd.Flags()
@@ -99,7 +100,8 @@ type notChecked struct {
 }
 
 func (o *checkOptions) run(ctx context.Context, client *connect.Client) error {
-	report, err := checkup.Run(ctx, checkup.Of(client), checkup.Options{Groups: o.groups, Watch: o.watch, Progress: o.progress})
+	report, err := checkup.Run(ctx, checkup.Of(client),
+		checkup.Options{Groups: o.groups, Watch: o.watch, Progress: o.progress})
 	o.progress("")
 	if err != nil {
 		return err

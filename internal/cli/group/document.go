@@ -72,7 +72,8 @@ func groupDocument(g *live.Group, c *live.Balance) description {
 		Members: make([]memberDoc, len(g.Members)), Topics: make([]topicDoc, len(g.Topics)), Remarks: append([]string{}, g.Remarks...),
 	}
 	if c.Members > 0 && !g.Moving() {
-		d.Balance = &balanceDoc{Max: c.Max, Min: c.Min, BestMax: c.BestMax, BestMin: c.BestMin, Moves: c.Moves, Bound: c.Estimated}
+		d.Balance = &balanceDoc{Max: c.Max, Min: c.Min, BestMax: c.BestMax, BestMin: c.BestMin, Moves: c.Moves,
+			Bound: c.Estimated}
 	}
 	for i := range g.Members {
 		m := &g.Members[i]

@@ -132,8 +132,9 @@ func (r *report) standOut(dst []byte) []byte {
 		dst = r.say(dst, output.Bad, "the group is rebalancing; members have yet to reach their target assignments")
 		behind := slices.DeleteFunc(slices.Clone(g.Members), func(m live.Member) bool { return m.Epoch >= g.Epoch })
 		for _, m := range behind[:min(len(behind), most)] { // the others wait for these
-			dst = r.say(dst, output.Changed, output.Clean(fmt.Sprintf("member %s (%s) is still at epoch %d; its target is %s",
-				m.ID, m.ClientID, m.Epoch, cmp.Or(output.Partitions("", m.Target), "empty"))))
+			dst = r.say(dst, output.Changed,
+				output.Clean(fmt.Sprintf("member %s (%s) is still at epoch %d; its target is %s",
+					m.ID, m.ClientID, m.Epoch, cmp.Or(output.Partitions("", m.Target), "empty"))))
 		}
 	case len(g.Members) == 0:
 		dst = r.say(dst, output.Bad, "the group has no members")

@@ -136,7 +136,8 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.SortFlags = false
 	o.AddGroupFlags(cmd)
-	flags.FuncP("strategy", "s", "strategies to compare: `SPEC`,... (default: the scenario's or the group's, else sticky)", o.addStrategies)
+	flags.FuncP("strategy", "s",
+		"strategies to compare: `SPEC`,... (default: the scenario's or the group's, else sticky)", o.addStrategies)
 	o.AddEventFlags(cmd)
 	flags.Func("what-if", "compare numbers of members: `members=FROM..TO`", o.whatIf.parse)
 	flags.Func("assert", "what has to be so after each step: `EXPR`, such as 'skew <= 1'; else exit code 3", o.addAssertion)

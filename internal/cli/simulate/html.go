@@ -68,7 +68,8 @@ func SummaryTable(results []*simulation.Result) page.Table {
 	takeover := slices.ContainsFunc(results, func(r *simulation.Result) bool { return len(r.Steps[0].Moved) > 0 })
 	if takeover {
 		t.Columns = slices.Insert(t.Columns, 1, page.Column{
-			Title: "Moves at the start", Help: "Partitions that move in step 0, when the strategy takes over the present assignment.",
+			Title: "Moves at the start",
+			Help:  "Partitions that move in step 0, when the strategy takes over the present assignment.",
 		})
 		t.Columns[2].Title = "Moves after the start"
 	}

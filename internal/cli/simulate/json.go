@@ -33,7 +33,8 @@ func (o *options) printJSON(ctx context.Context, r *runner, subjects []subject.S
 			if cases.failed != nil {
 				failed = cases.failed[k]
 			}
-			if err := d.result(cases.name, result, r.own(result), failed, cases.explained[k], cases.costs[k]); err != nil {
+			if err := d.result(cases.name, result, r.own(result), failed, cases.explained[k],
+				cases.costs[k]); err != nil {
 				return err
 			}
 		}

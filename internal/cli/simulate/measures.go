@@ -46,7 +46,8 @@ var measures = []measure{
 	{"FORCED", "partitions whose owner is gone or no longer wants them", moving, false, count(func(s *simulation.Step) int { return s.Metrics.Forced })},
 	{"PLACED", "partitions that nobody had before", moving, true, count(func(s *simulation.Step) int { return s.Metrics.Placed })},
 	{"ROUNDS", "rebalances that it takes", moving, false, count(func(s *simulation.Step) int { return s.Rounds })},
-	{"UNASSIGNED", "partitions that nobody gets, though somebody reads the topic;\nin every format, and first", faults, true, trouble(func(s *simulation.Step) int { return s.Metrics.Unassigned })},
+	{"UNASSIGNED", "partitions that nobody gets, though somebody reads the topic;\nin every format, and first", faults,
+		true, trouble(func(s *simulation.Step) int { return s.Metrics.Unassigned })},
 	{"RACK MISSES", "partitions at a member in none of their racks", faults, true, count(func(s *simulation.Step) int { return s.Metrics.RackMisses })},
 	{"MISPLACED", "partitions at a draining member, though another could have them", faults, true, trouble(func(s *simulation.Step) int { return s.Metrics.Misplaced })},
 }

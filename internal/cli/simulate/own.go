@@ -125,8 +125,8 @@ func ownNote(own *candidate, s *subject.Subject) string {
 	case own == nil && s.Origin.Protocol == "":
 		return "The input does not name the group's strategy, so this preview with sticky is approximate. " + name
 	case own == nil:
-		return fmt.Sprintf("There is no model of the group's strategy, %s, so this preview with sticky is approximate. "+
-			"Name a rules file or a plugin with --strategy.", protocol)
+		return fmt.Sprintf("There is no model of the group's strategy, %s, so this preview with sticky is "+
+			"approximate. Name a rules file or a plugin with --strategy.", protocol)
 	case own.own.Inferred:
 		return fmt.Sprintf("The input does not name the group's strategy, so this preview is approximate: "+
 			"%s reproduces the present assignment, but a sticky strategy could too. %s", own.spec, name)
@@ -164,8 +164,8 @@ func (o *options) warnOfRange(ctx context.Context, s *simulation.Scenario) error
 		return slices.Equal(a.Moved, b.Moved) && a.Metrics == b.Metrics
 	})
 	if !same || !subject.Reproduces(ours) && len(s.Group.Members) > 0 {
-		o.Say(o.IO.Name + ": warning: range gives each member ceil(P/C) partitions of a topic, which is not what Kafka's " +
-			"range assignor does; use --strategy range-even for that")
+		o.Say(o.IO.Name + ": warning: range gives each member ceil(P/C) partitions of a topic, which is " +
+			"not what Kafka's range assignor does; use --strategy range-even for that")
 	}
 	return nil
 }

@@ -50,7 +50,8 @@ func (o *Options) AddGroupFlags(cmd *cobra.Command) {
 	flags.Func("topics", "the group's topics: `TOPIC=N`,... with N partitions", o.addTopics)
 	flags.Func("members", "the group's members: how many, or their `NAMES`", o.addMembers)
 	flags.BoolVar(&o.Static, "static", false, "the members of --members are static: they have instance ids")
-	flags.StringVar(&o.Import, "import", "", "read the group from `FILE`: output of Kafka's tools, rpk or kafkactl, or a trace")
+	flags.StringVar(&o.Import, "import", "",
+		"read the group from `FILE`: output of Kafka's tools, rpk or kafkactl, or a trace")
 	flags.StringVar(&o.Trace, "trace", "", "replay the trace in `FILE`")
 	flags.StringVarP(&o.Group, "group", "g", "", "the `NAME` of the group, with --brokers; with --import or --trace, if there are several")
 	flags.StringVar(&o.Subscriptions, "subscriptions", "", "with --import: members read `all|owned` topics (default all)")

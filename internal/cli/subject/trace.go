@@ -82,7 +82,8 @@ func (o *Options) replayTrace(ctx context.Context, file string, text io.Reader) 
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
 		case errors.As(err, &run):
-			o.Say(fmt.Sprintf("%s: what really happened is not shown: the trace makes no sense in step %d (%s): %s", o.IO.Name,
+			o.Say(fmt.Sprintf("%s: what really happened is not shown: the trace makes no sense in step %d (%s): %s",
+				o.IO.Name,
 				run.Step, output.Clean(run.Event), output.Clean(run.Err.Error())))
 		case err != nil:
 			return nil, err

@@ -22,7 +22,8 @@ func TestRecent(t *testing.T) {
 	if err != nil || got["billing"].Rebalances != 3 || got["audit"].Rebalances != 1 || got["quiet"].Rebalances != 0 {
 		t.Errorf("%+v, %+v, %v", got["billing"], got["audit"], err)
 	}
-	if got, err := stored.Recent(t.Context(), client, groups, now.Add(time.Hour), 5); err != nil || got["billing"].Rebalances != 0 {
+	if got, err := stored.Recent(t.Context(), client, groups, now.Add(time.Hour), 5); err != nil ||
+		got["billing"].Rebalances != 0 {
 		t.Errorf("older records count: %+v, %v", got["billing"], err)
 	}
 	got, err = stored.Recent(t.Context(), client, groups[:1], now.Add(-time.Hour), 2)

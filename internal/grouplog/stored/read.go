@@ -49,7 +49,9 @@ func Read(ctx context.Context, client *connect.Client, partition int32, each fun
 }
 
 // read reads a range up to the present ends. The Log is of use for one partition.
-func read(ctx context.Context, client *connect.Client, from consumer.Range, level sarama.IsolationLevel, each func(*Entry)) (Log, error) {
+func read(
+	ctx context.Context, client *connect.Client, from consumer.Range, level sarama.IsolationLevel, each func(*Entry),
+) (Log, error) {
 	conf := *client.Config()
 	conf.Consumer.IsolationLevel = level
 	from.Topic, from.To = grouplog.Topic, consumer.End{To: consumer.ToNow}

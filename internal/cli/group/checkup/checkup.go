@@ -66,7 +66,8 @@ func Of(client *connect.Client) Cluster {
 		Recent: func(ctx context.Context, names []string, since time.Time) (map[string]*stored.Activity, error) {
 			return stored.Recent(ctx, client, names, since, maxRecords)
 		},
-		Written: func(ctx context.Context, partitions []strategy.TopicPartition, since time.Time) (partitionSet, error) {
+		Written: func(ctx context.Context, partitions []strategy.TopicPartition, since time.Time) (partitionSet,
+			error) {
 			return live.WrittenSince(ctx, client, partitions, since)
 		},
 	}
@@ -100,10 +101,12 @@ func Run(ctx context.Context, cluster Cluster, o Options) (*Report, error) {
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	case errors.Is(err, stored.ErrTooMany):
-		report.Notes = append(report.Notes, "rebalances may be undercounted: __consumer_offsets has more than a million "+
-			"records from the last 10 minutes; name the groups to read fewer")
+		report.Notes = append(report.Notes,
+			"rebalances may be undercounted: __consumer_offsets has more than a million "+
+				"records from the last 10 minutes; name the groups to read fewer")
 	case err != nil:
-		report.Notes = append(report.Notes, "past rebalances were not checked, but --watch counts those that it sees: "+err.Error())
+		report.Notes = append(report.Notes,
+			"past rebalances were not checked, but --watch counts those that it sees: "+err.Error())
 	}
 	groups := map[string]*watched{}
 	for _, r := range results {
@@ -122,7 +125,9 @@ func Run(ctx context.Context, cluster Cluster, o Options) (*Report, error) {
 }
 
 // watch reads groups again and again, while any of them needs it.
-func watch(ctx context.Context, cluster Cluster, o Options, names []string, groups map[string]*watched, start time.Time) error {
+func watch(
+	ctx context.Context, cluster Cluster, o Options, names []string, groups map[string]*watched, start time.Time,
+) error {
 	limit := cmp.Or(o.Watch, DefaultWatch)
 	interval := min(limit/4, max(time.Second, limit/60))
 	var behind []strategy.TopicPartition
@@ -144,7 +149,8 @@ func watch(ctx context.Context, cluster Cluster, o Options, names []string, grou
 		if len(names) == 0 {
 			break
 		}
-		o.Progress(fmt.Sprintf("watching groups: %d, for at most %s more", len(names), (limit - last.Sub(start)).Round(time.Second)))
+		o.Progress(fmt.Sprintf("watching groups: %d, for at most %s more", len(names),
+			(limit - last.Sub(start)).Round(time.Second)))
 		pause := interval
 		if o.Watch == 0 && last.Equal(start) && !slices.Contains(slices.Collect(maps.Values(active)), true) {
 			pause /= 2 // most likely the last poll

@@ -23,7 +23,8 @@ func group(committed, end int64) *live.Group {
 		Members: []live.Member{{
 			ID: "m", Topics: []string{"t"}, Owned: []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{0}}},
 		}},
-		Topics: []live.Topic{{Name: "t", Subscribed: true, Owner: []int32{0}, Committed: []int64{committed}, End: []int64{end}}},
+		Topics: []live.Topic{{Name: "t", Subscribed: true, Owner: []int32{0}, Committed: []int64{committed},
+			End: []int64{end}}},
 	}
 }
 
@@ -89,10 +90,12 @@ func TestRun(t *testing.T) {
 		},
 		"commits every 5 min": {at: growing, activity: func() *stored.Activity { return commitsAt(360, 60) }},
 		"history is cut off": {
-			at: func(s int64) *live.Group { return group(500, 600+s) }, activity: func() *stored.Activity { return commitsAt(590, 560, 530) },
+			at:       func(s int64) *live.Group { return group(500, 600+s) },
+			activity: func() *stored.Activity { return commitsAt(590, 560, 530) },
 		},
 		"stalls while watched": {
-			at: func(s int64) *live.Group { return group(min(s, 20), s) }, watch: time.Minute, want: []Kind{Stalled}, seconds: 60,
+			at: func(s int64) *live.Group { return group(min(s, 20), s) }, watch: time.Minute, want: []Kind{Stalled},
+			seconds: 60,
 		},
 		"gets stuck while watched": {
 			at:    func(s int64) *live.Group { return when(s > 10, rebalancing, calm(s)) },
@@ -108,22 +111,34 @@ func TestRun(t *testing.T) {
 			}, watch: time.Minute, seconds: 60,
 		},
 		"polls fail": {at: growing, failFrom: 14, active: true, want: []Kind{Stalled}, seconds: 15},
-		"new owner":  {at: func(s int64) *live.Group { return when(s >= 3, replaced, growing(s)) }, active: true, seconds: 3},
+		"new owner": {at: func(s int64) *live.Group { return when(s >= 3, replaced, growing(s)) }, active: true,
+			seconds: 3},
 		"quiet topic, watched": {
-			at: func(s int64) *live.Group { return group(1, 9+s/20) }, watch: time.Minute, want: []Kind{Stalled}, seconds: 60,
+			at: func(s int64) *live.Group { return group(1, 9+s/20) }, watch: time.Minute, want: []Kind{Stalled},
+			seconds: 60,
 		},
-		"late record, watched": {at: func(s int64) *live.Group { return group(1, 2+s/58) }, watch: time.Minute, seconds: 60},
-		"short rebalance":      {at: func(s int64) *live.Group { return when(s < 9, rebalancing, calm(s)) }, seconds: 9.5},
-		"stuck":                {at: func(s int64) *live.Group { return when(true, rebalancing, calm(s)) }, want: []Kind{Stuck}, seconds: 15.5},
-		"between two rounds":   {at: func(s int64) *live.Group { return when(s == 0, unowned, calm(s)) }, seconds: 1.5},
-		"unowned":              {at: func(s int64) *live.Group { return when(true, unowned, calm(s)) }, want: []Kind{Unowned}, seconds: 2.5},
-		"scaled out":           {at: calm, activity: func() *stored.Activity { return generations("range", 1, 2, 3, 4, 5, 6, 7) }},
-		"scaled in":            {at: calm, activity: func() *stored.Activity { return generations("range", 7, 6, 5, 4, 3, 2, 1) }},
+		"late record, watched": {at: func(s int64) *live.Group { return group(1, 2+s/58) }, watch: time.Minute,
+			seconds: 60},
+		"short rebalance": {at: func(s int64) *live.Group { return when(s < 9, rebalancing, calm(s)) },
+			seconds: 9.5},
+		"stuck": {at: func(s int64) *live.Group { return when(true, rebalancing, calm(s)) },
+			want: []Kind{Stuck}, seconds: 15.5},
+		"between two rounds": {at: func(s int64) *live.Group { return when(s == 0, unowned, calm(s)) }, seconds: 1.5},
+		"unowned": {at: func(s int64) *live.Group { return when(true, unowned, calm(s)) },
+			want: []Kind{Unowned}, seconds: 2.5},
+		"scaled out": {at: calm,
+			activity: func() *stored.Activity { return generations("range", 1, 2, 3, 4, 5, 6, 7) }},
+		"scaled in": {at: calm,
+			activity: func() *stored.Activity { return generations("range", 7, 6, 5, 4, 3, 2, 1) }},
 		"scaled out in two rounds": {
-			at: calm, activity: func() *stored.Activity { return generations("cooperative-sticky", 1, 2, 2, 3, 3, 4, 4, 5, 5) },
+			at: calm, activity: func() *stored.Activity {
+				return generations("cooperative-sticky", 1, 2, 2, 3, 3, 4, 4,
+					5, 5)
+			},
 		},
 		"flapping": {
-			at: calm, activity: func() *stored.Activity { return generations("range", 3, 2, 3, 2, 3) }, want: []Kind{Unstable},
+			at: calm, activity: func() *stored.Activity { return generations("range", 3, 2, 3, 2, 3) },
+			want: []Kind{Unstable},
 		},
 		"flapping, watched": {
 			at:    func(s int64) *live.Group { return when(s/10%2 == 1, replaced, calm(s)) },
@@ -146,7 +161,8 @@ func TestRun(t *testing.T) {
 						}
 						return map[string]*stored.Activity{"g": c.activity()}, nil
 					},
-					Written: func(_ context.Context, partitions []strategy.TopicPartition, _ time.Time) (partitionSet, error) {
+					Written: func(_ context.Context, partitions []strategy.TopicPartition, _ time.Time) (partitionSet,
+						error) {
 						return partitionSet{partitions[0]: c.active}, nil
 					},
 				}, Options{Watch: c.watch, Progress: func(string) {}})
@@ -171,14 +187,15 @@ func TestRun(t *testing.T) {
 func TestWorstGroupComesFirst(t *testing.T) {
 	r := Report{Findings: []Finding{
 		{Group: "a", Kind: Unbalanced, Moves: 1}, {Group: "b", Kind: Unbalanced, Moves: 5},
-		{Group: "c", Kind: Stalled, Lag: 10}, {Group: "d", Kind: Stalled, Lag: 99}, {Group: "d", Kind: Unbalanced, Moves: 2},
+		{Group: "c", Kind: Stalled, Lag: 10}, {Group: "d", Kind: Stalled, Lag: 99},
+		{Group: "d", Kind: Unbalanced, Moves: 2},
 	}}
 	r.sort()
-	order := ""
+	var order []string
 	for _, f := range r.Findings {
-		order += f.Group
+		order = append(order, f.Group)
 	}
-	if order != "ddcba" {
+	if strings.Join(order, "") != "ddcba" {
 		t.Errorf("order %s, want ddcba", order)
 	}
 }

@@ -100,7 +100,8 @@ func (r *Report) add(w *watched, lasted time.Duration) {
 	if b, err := g.Balance(); err != nil {
 		r.Notes = append(r.Notes, "balance was not checked: "+err.Error())
 	} else if !b.Even && b.Moves > 0 {
-		found(Finding{Kind: Unbalanced, Moves: b.Moves}, "members have %s to %s partitions under %s; %s would make it %s each",
+		found(Finding{Kind: Unbalanced, Moves: b.Moves},
+			"members have %s to %s partitions under %s; %s would make it %s each",
 			output.Number(b.Min), output.Number(b.Max), g.Protocol, output.Count(b.Moves, "move"),
 			strings.Join(slices.Compact([]string{output.Number(b.BestMin), output.Number(b.BestMax)}), " to "))
 	}

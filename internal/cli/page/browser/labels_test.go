@@ -30,11 +30,13 @@ func TestRealIDs(t *testing.T) {
 		const visible = boxes.every(r => r.width >= 10 && r.left >= row.left - 1 && r.right <= row.right + 1);
 		return visible ? end.textContent : 'hidden';
 	})`)
-	if len(ends) != 6+12 || slices.Contains(ends, "hidden") || len(slices.Compact(slices.Sorted(slices.Values(ends)))) != len(ends) ||
+	if len(ends) != 6+12 || slices.Contains(ends, "hidden") ||
+		len(slices.Compact(slices.Sorted(slices.Values(ends)))) != len(ends) ||
 		!slices.Contains(ends, "r-1-f6de") || !slices.Contains(ends, "1-f6de~2") {
 		t.Errorf("ends of labels: %q", ends)
 	}
-	summary := eval[[]string](b, `[...document.querySelector('table').tBodies[0].rows[0].cells].map(c => c.textContent)`)
+	summary := eval[[]string](b,
+		`[...document.querySelector('table').tBodies[0].rows[0].cells].map(c => c.textContent)`)
 	chart := eval[string](b, `document.querySelector('[data-kind=moves] svg').getAttribute('aria-label')`)
 	if want := summary[2] + " after the start and 1 at the start"; summary[1] != "1" || !strings.Contains(chart, want) {
 		t.Errorf("the table has %q, the chart %q", summary, chart)
