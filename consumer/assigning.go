@@ -53,6 +53,7 @@ func (h *host) assign(ctx context.Context, cb *membership.Callback, deadline tim
 			h.driver.log.Warn("resetting the offsets of a recreated topic failed", "error", err)
 		}
 	})
+	defer h.driver.obstacles.clear(cb)
 	for attempt := 1; ; attempt++ {
 		a := &callbacks.Assignment{Event: h.event(cb.Generation, cb.Partitions), Added: strategy.ByTopic(cb.Partitions), Committed: committed}
 		bounded, free := h.atLeastHalf(ctx, deadline)
@@ -66,6 +67,7 @@ func (h *host) assign(ctx context.Context, cb *membership.Callback, deadline tim
 		if !h.driver.cfg.RetryAssign || ctx.Err() != nil {
 			return fmt.Errorf("consumer: OnAssign: %w", err)
 		}
+		h.driver.obstacles.set(cb, 0, fmt.Errorf("consumer: OnAssign failed and is retried: %w", err))
 		bounded, free = h.atLeastHalf(ctx, deadline)
 		h.revoked(bounded, cb.Generation, cb.Partitions, nil)
 		free()

@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -92,6 +93,9 @@ func (s *saramaStrategy) Plan(members map[string]sarama.ConsumerGroupMemberMetad
 	answer, err := s.assignor.Assign(context.Background(), join.Group("", strategy.NoGeneration, "", list))
 	if err != nil {
 		return nil, fmt.Errorf("consumer: the group cannot be assigned: %w", err)
+	}
+	if e, some := unassigned(&answer, strategy.NoGeneration, s.name); some {
+		write(cmp.Or(s.assignor.Logger, slog.Default()), e)
 	}
 	s.mu.Lock()
 	s.sent = answer.UserData

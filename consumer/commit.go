@@ -186,7 +186,9 @@ func (d *driver) commit(list []wire.Offset, back []bool, done func([]wire.Code))
 
 func (d *driver) commitAs(list []wire.Offset, rewind bool, done func([]wire.Code)) {
 	d.commitID++
+	answered := d.obstacles.during(d.cfg.StalledAfter, errCommitPending)
 	d.commits[d.commitID] = func(codes []wire.Code) {
+		answered()
 		d.stored(list, codes, rewind)
 		done(codes)
 	}
@@ -198,6 +200,9 @@ func (d *driver) stored(list []wire.Offset, codes []wire.Code, rewind bool) {
 	d.host.mu.Lock()
 	defer d.host.mu.Unlock()
 	for i, code := range codes {
+		if code == wire.None {
+			d.obstacles.clear(commitOf(list[i].TopicPartition))
+		}
 		if rewind && code != wire.None {
 			d.host.turned[list[i].TopicPartition] = true
 		}
@@ -291,6 +296,7 @@ func (d *driver) commitFailed(failed map[strategy.TopicPartition]error) {
 		}
 	}
 	if len(told) > 0 {
+		d.obstacles.commitFailed(told)
 		d.observe(CommitFailed{Err: &callbacks.CommitError{Failed: told}})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -60,4 +61,19 @@ func (p *plan) decision() *Decision {
 		}
 	}
 	return d
+}
+
+// unassigned returns what an assignment leaves without an owner for good.
+func unassigned(a *strategy.Assignment, generation int32, assignor string) (e PartitionsUnassigned, some bool) {
+	e = PartitionsUnassigned{Generation: generation, Assignor: assignor, Reasons: map[strategy.Reason]int{}}
+	var list []strategy.TopicPartition
+	for _, u := range a.Unassigned {
+		if u.Reason != strategy.ReasonWithheld {
+			list = append(list, strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition})
+			e.Reasons[u.Reason]++
+		}
+	}
+	slices.SortFunc(list, strategy.TopicPartition.Compare)
+	e.Partitions = strategy.ByTopic(list)
+	return e, len(list) > 0
 }

@@ -58,6 +58,7 @@ type driver struct {
 	loss      atomic.Int32 // the code that the last loss was learned from
 	leaving   atomic.Bool
 	positions positions
+	obstacles obstacles
 
 	// The loop's own:
 	machine    *membership.Machine
@@ -132,6 +133,11 @@ func (d *driver) run(ctx context.Context) error {
 	d.nudges.farewell(d.end)
 	d.finish() // before connections are closed, which would wait for who wants to tell the loop something
 	cancel(ErrNotRunning)
+	if f, ok := d.work.(rebalanceFollower); ok {
+		bounded, free := context.WithTimeout(d.last, d.cfg.CloseTimeout)
+		f.left(bounded, d)
+		free()
+	}
 	if d.poll != nil {
 		err = errors.Join(err, d.poll.end())
 	}

@@ -57,9 +57,14 @@ type HandlerError struct {
 	Partition strategy.TopicPartition
 	Offset    int64 // of the record, or of the first of a batch
 	Err       error // what the handler returned, or a [*strategy.PanicError]
+	Records   int   // the size of the batch if the failing record is not known; else 0
 }
 
 func (e *HandlerError) Error() string {
+	if e.Records > 0 {
+		return fmt.Sprintf("handling %d records of %s from offset %d: %v", e.Records, name(e.Partition), e.Offset,
+			e.Err)
+	}
 	return fmt.Sprintf("handling %s at offset %d: %v", name(e.Partition), e.Offset, e.Err)
 }
 

@@ -12,6 +12,10 @@ import (
 //
 // A record is tried Retries times more, on its partition's goroutine: the partition waits, others go on. Then DeadLetter is given it, if
 // there is one, and if that returns nil the record counts as processed. Otherwise Then decides.
+//
+// A batch is retried whole. With DeadLetter or ThenSkip, the handler then gets
+// its parts, in order, until only the records that fail are left. Each of those
+// is treated as above. A [*RecordError] names the record and saves the search.
 type FailurePolicy struct {
 	Retries    int           // how often to try again. Negative: until it succeeds, or the partition goes
 	Backoff    time.Duration // before the first retry, doubled before each further one. 0: 100 ms
@@ -53,20 +57,28 @@ func (f *FailurePolicy) wait(n int) time.Duration {
 
 // settle deals with a failure of the handler, and returns whether the records count as processed. Otherwise the partition's goroutine is to end: it
 // was stopped, or has ended Run.
-func (w *handling) settle(err error, offset int64, messages []Message, again func() error) bool {
+func (w *handling) settle(err error, messages []Message, again func() error) bool {
+	return w.retry(err, messages, again,
+		func(err error, attempts int) bool { return w.giveUp(err, attempts, messages) })
+}
+
+// retry is settle with a function for what follows the last attempt.
+func (w *handling) retry(err error, messages []Message, again func() error, giveUp func(error, int) bool) bool {
 	f := w.policy
+	defer w.obstacles.clear(w)
 	for n := 1; ; n++ {
 		if w.ctx.Err() != nil {
 			return false // the handler was told to end
 		}
 		if f.Retries >= 0 && n > f.Retries {
-			return w.giveUp(err, offset, n, messages)
+			w.obstacles.clear(w)
+			return giveUp(err, n)
 		}
-		w.failed(err, offset, n, "retry")
+		w.retrying(w.handlerError(err, messages), n)
 		if !w.await(f.wait(n)) {
 			return false
 		}
-		if w.told.Load() && !w.goOn(w.reading, offset) {
+		if w.told.Load() && !w.goOn(w.reading, messages[0].Offset) {
 			return w.reading.Err() == nil // sought elsewhere: it does not matter any more
 		}
 		w.attempts.Add(1)
@@ -76,12 +88,18 @@ func (w *handling) settle(err error, offset int64, messages []Message, again fun
 	}
 }
 
-// giveUp is what follows the last attempt.
-func (w *handling) giveUp(err error, offset int64, attempt int, messages []Message) bool {
+// retrying reports a failure that is tried again. The caller clears the obstacle.
+func (w *handling) retrying(err *HandlerError, attempt int) {
+	w.obstacles.set(w, w.failingTime, fmt.Errorf("consumer: retrying without success: %w", err))
+	w.failed(err, attempt, "retry")
+}
+
+// giveUp is what follows the last attempt. With several messages, it ends Run.
+func (w *handling) giveUp(err error, attempt int, messages []Message) bool {
 	f := w.policy
 	if f.DeadLetter != nil {
-		w.failed(err, offset, attempt, "dead letter")
-		buried := w.bury(err, messages)
+		w.failed(w.handlerError(err, messages), attempt, "dead letter")
+		buried := enterDeadLetter(w.ctx, f.DeadLetter, &messages[0], err)
 		if buried == nil {
 			return true
 		}
@@ -90,27 +108,18 @@ func (w *handling) giveUp(err error, offset int64, attempt int, messages []Messa
 		}
 		err = errors.Join(err, buried)
 	}
+	failure := w.handlerError(err, messages)
 	if f.Then == ThenSkip {
-		w.failed(err, offset, attempt, "skip")
+		w.failed(failure, attempt, "skip")
 		return true
 	}
-	w.failed(err, offset, attempt, "stop")
-	w.fail(&HandlerError{Partition: w.at, Offset: offset, Err: err})
+	w.failed(failure, attempt, "stop")
+	w.fail(failure)
 	return false
 }
 
-func (w *handling) bury(err error, messages []Message) error {
-	for i := range messages {
-		w.working.Store(messages[i].Offset)
-		if err := enterDeadLetter(w.ctx, w.policy.DeadLetter, &messages[i], err); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (w *handling) failed(err error, offset int64, attempt int, next string) {
-	w.observe(HandlerFailed{Attempt: attempt, Next: next, Err: &HandlerError{Partition: w.at, Offset: offset, Err: err}})
+func (w *handling) failed(err *HandlerError, attempt int, next string) {
+	w.observe(HandlerFailed{Attempt: attempt, Next: next, Err: err})
 }
 
 // await waits, or until the partition is sought elsewhere, and returns false if it is stopped meanwhile. Nothing is in work then.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync/atomic"
+	"time"
 
 	"github.com/IBM/sarama"
 
@@ -23,6 +24,8 @@ type handling struct {
 	fail         func(error) // ends Run
 	log          *slog.Logger
 	positions    *positions
+	obstacles    *obstacles
+	failingTime  time.Duration // after which retries count against readiness
 
 	ctx      context.Context // the handlers'
 	reading  context.Context // ends when the record in work is to be the last one

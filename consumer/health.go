@@ -114,10 +114,17 @@ func (w *worker) stuck(offset int64, since time.Duration) *StuckError {
 	return &StuckError{Partition: w.at, Offset: offset, For: since, polled: w.driver.poll != nil}
 }
 
+var errEndlessRebalance = errors.New("consumer: the rebalance has not ended within twice the RebalanceTimeout")
+
 // entered notes the member's state.
 func (h *health) entered(s membership.State, away bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if s == membership.Stable {
+		h.driver.obstacles.clear(h)
+	} else if h.state == membership.Stable {
+		h.driver.obstacles.set(h, 2*h.driver.cfg.RebalanceTimeout, errEndlessRebalance)
+	}
 	h.state, h.away = s, away
 	h.joined = h.joined || s == membership.Stable
 }
@@ -140,7 +147,7 @@ func (h *health) check() error {
 	if late := h.driver.host.late.Load(); late != nil && time.Now().After(*late) {
 		errs = append(errs, errors.New("consumer: the group's committed offsets cannot be had"))
 	}
-	errs = append(errs, h.driver.topics.check()...)
+	errs = slices.Concat(errs, h.driver.topics.check(), h.driver.obstacles.check())
 	var stuck []*worker
 	for w, c := range h.calls {
 		if c.told {

@@ -3,6 +3,7 @@ package consumer
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -175,6 +176,7 @@ func (h *host) take(parts []strategy.TopicPartition) (known []strategy.TopicPart
 		delete(h.paused, p)
 		delete(h.sought, p)
 		delete(h.workers, p)
+		h.driver.obstacles.clear(commitOf(p))
 	}
 	h.driver.ahead.drop(parts)
 	return known
@@ -197,7 +199,10 @@ func (h *host) event(generation int32, added []strategy.TopicPartition) callback
 func (h *host) timed(kind string, parts []strategy.TopicPartitions, f func() error) error {
 	began := time.Now()
 	done := h.driver.callbackBegan(kind, parts, began)
+	returned := h.driver.obstacles.during(min(h.driver.cfg.StuckAfter, h.driver.cfg.RebalanceTimeout),
+		fmt.Errorf("consumer: the %s callback does not return", kind))
 	err := f()
+	returned()
 	done()
 	h.driver.callbackReturned(CallbackReturned{Callback: kind, Partitions: parts, Took: time.Since(began), Err: err})
 	return err

@@ -18,7 +18,7 @@ import (
 type Handler func(ctx context.Context, m *Message) error
 
 // BatchHandler processes records of one partition, several hundred at a time at most, as many as have come. Nil says that all of them are processed, an
-// error that none is. Everything else is as with [Handler].
+// error that none is. A [*RecordError] names the record that failed. Everything else is as with [Handler].
 type BatchHandler func(ctx context.Context, b *Batch) error
 
 // A Message is a record, made by a consumer or [MessageOf]: one that was made otherwise has no [Place]. It may be kept.

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strings"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -33,7 +34,23 @@ func line(e Event) (level slog.Level, text string, attrs []slog.Attr) {
 	switch e := e.(type) {
 	case RebalanceBegan:
 		return slog.LevelInfo, "rebalance began", []slog.Attr{slog.Int("generation", int(e.Generation)), slog.String("reason", e.Reason)}
+	case PartitionsUnassigned:
+		return slog.LevelWarn, "the assignor left partitions without an owner", []slog.Attr{
+			slog.Int("generation", int(e.Generation)), slog.String("assignor", e.Assignor),
+			slog.Int("count", strategy.Count(e.Partitions)), slog.String("partitions", somePartitions(e.Partitions)),
+			slog.Any("reasons", e.Reasons),
+		}
+	case AssignorReplaced:
+		attrs = []slog.Attr{slog.Int("generation", int(e.Generation)), slog.String("assignor", e.Assignor)}
+		if !e.Replaced {
+			return slog.LevelInfo, "the members' assignor assigns the group again", attrs
+		}
+		return slog.LevelWarn, "the broker assigns the group and ignores the configured assignor, " +
+			"because a member uses group.protocol=consumer (KIP-848)", attrs
 	case RebalanceEnded:
+		if e.ByBroker {
+			e.Assignor = "broker"
+		}
 		return slog.LevelInfo, "rebalance ended", []slog.Attr{
 			slog.Int("generation", int(e.Generation)), slog.String("assignor", e.Assignor), slog.Bool("leader", e.Leader), slog.String("reason", e.Reason),
 			slog.Duration("joined", e.Joined), slog.Duration("took", e.Took),
@@ -52,7 +69,11 @@ func line(e Event) (level slog.Level, text string, attrs []slog.Attr) {
 	case CommitFailed:
 		return slog.LevelError, "commit failed", failure(e.Err)
 	case HandlerFailed:
-		return slog.LevelError, "handler failed", append(failure(e.Err.Err), slog.String("topic", e.Err.Partition.Topic), slog.Int("partition", int(e.Err.Partition.Partition)),
+		if attrs = failure(e.Err.Err); e.Err.Records > 0 {
+			attrs = append(attrs, slog.Int("records", e.Err.Records))
+		}
+		return slog.LevelError, "handler failed", append(attrs, slog.String("topic", e.Err.Partition.Topic),
+			slog.Int("partition", int(e.Err.Partition.Partition)),
 			slog.Int64("offset", e.Err.Offset), slog.Int("attempt", e.Attempt), slog.String("next", e.Next))
 	case HandlerStuck:
 		return slog.LevelError, "handler does not return", append(failure(e.Err), slog.Bool("lost", e.Lost))
@@ -134,6 +155,15 @@ func someOf(names []string) string {
 		return strings.Join(names, " ")
 	}
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], " "), len(names)-most)
+}
+
+// somePartitions names the first few partitions of a list.
+func somePartitions(list []strategy.TopicPartitions) string {
+	var names []string
+	for p := range callbacks.Each(list) {
+		names = append(names, name(p))
+	}
+	return someOf(names)
 }
 
 func failure(err error) []slog.Attr {

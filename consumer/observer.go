@@ -24,7 +24,8 @@ func (f ObserverFunc) Observe(e Event) { f(e) }
 // An Event is one of these. More may come: pass over those that you do not know.
 //
 //   - Of the group: [RebalanceBegan], [RebalanceEnded], [CallbackReturned], [CallbackBlocked], [AssignorFailed], [CoordinatorLost],
-//     [CoordinatorFound], [SignalTrouble], [SignalMissing], [SentinelTrouble].
+//     [CoordinatorFound], [SignalTrouble], [SignalMissing], [SentinelTrouble], [PartitionsUnassigned],
+//     [AssignorReplaced].
 //   - Of processing: [HandlerFailed], [HandlerStuck], [HandlerCancelled], [HandlerReturned], [PollerSlow], [CommitReturned], [CommitFailed].
 //   - Of reading: [OffsetOutOfRange], [LogTruncated], [ReadTrouble], [BrokerTrouble],
 //     [Throttled], [LeaderMoved], [FetchRestarted], [TopicMissing], [TopicFound],
@@ -56,6 +57,7 @@ type RebalanceEnded struct {
 	Added      []strategy.TopicPartitions
 	Removed    []strategy.TopicPartitions // revoked and lost
 	Decision   *Decision                  // what this member decided; nil if another leads
+	ByBroker   bool                       // the broker decided, and Assignor played no part; see [AssignorReplaced]
 }
 
 // CallbackReturned says how long a callback took.
@@ -93,7 +95,7 @@ type CommitFailed struct{ Err *callbacks.CommitError }
 type HandlerFailed struct {
 	Err     *HandlerError
 	Attempt int    // from 1
-	Next    string // what is done about it: retry, dead letter, skip, stop
+	Next    string // what is done about it: retry, split (a batch), dead letter, skip, stop
 }
 
 // HandlerStuck says that a handler does not return: it has been working for longer than StuckAfter, or, if Lost is set, longer than
@@ -209,6 +211,25 @@ type RangeEnded struct {
 // AssignorFailed says that an assignor's answer was not used, and that another took its place.
 type AssignorFailed struct{ Failure strategy.Failure }
 
+// PartitionsUnassigned says that this member, as the leader, has left subscribed
+// partitions without an owner. Nobody reads them until a later rebalance assigns
+// them. Partitions withheld for one cooperative round do not count.
+type PartitionsUnassigned struct {
+	Generation int32
+	Assignor   string // as in [Decision]
+	Partitions []strategy.TopicPartitions
+	Reasons    map[strategy.Reason]int // how many partitions for each reason
+}
+
+// AssignorReplaced says that the broker now assigns the group in place of the
+// members' assignor, or, if Replaced is false, that it no longer does. A broker
+// does so while any member uses the consumer protocol of KIP-848.
+type AssignorReplaced struct {
+	Generation int32
+	Assignor   string // the name on the wire of the members' assignor
+	Replaced   bool
+}
+
 // SignalTrouble says that a signal cannot be measured for now, wholly or in part, or, with a nil Err, that it can again. See [Config.Signals].
 type SignalTrouble struct {
 	Signal string
@@ -264,3 +285,6 @@ func (SignalMissing) event()    {}
 func (SentinelTrouble) event()  {}
 func (CoordinatorLost) event()  {}
 func (CoordinatorFound) event() {}
+
+func (PartitionsUnassigned) event() {}
+func (AssignorReplaced) event()     {}

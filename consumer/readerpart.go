@@ -84,6 +84,7 @@ func newReaderPart(r *readerRun, at strategy.TopicPartition, from callbacks.Star
 	p := &readerPart{run: r, to: to, work: r.work, position: none}
 	p.init(at, &readerEra{part: p}, &r.base.Failure, r.interceptors)
 	p.observe, p.fail, p.log, p.positions = r.observe, r.fail, r.log, &r.positions
+	p.obstacles, p.failingTime = &r.obstacles, min(r.base.StuckAfter, failingTime)
 	p.ctx = r.handlers
 	p.reading, p.retire = context.WithCancel(r.reading)
 	p.stored.Store(none)
@@ -147,6 +148,7 @@ func (p *readerPart) goOn() {
 		if reader := p.reader.Load(); reader != nil {
 			reader.Close()
 		}
+		p.obstacles.clear(commitOf(p.at))
 		p.run.left(p)
 	}()
 	for {

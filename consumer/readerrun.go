@@ -27,6 +27,7 @@ type readerRun struct {
 	interceptors []sarama.ConsumerInterceptor
 	events       *queue
 	positions    positions
+	obstacles    obstacles
 
 	network
 	fetcher *fetch.Fetcher

@@ -2,6 +2,8 @@ package consumer
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 )
 
@@ -20,12 +22,24 @@ func (r *readerRun) watch(ctx context.Context) {
 		now := time.Now()
 		slept := max(0, now.Sub(last)-2*interval) // the whole process did not run
 		last = now
+		var errs []error
 		for _, p := range r.list() {
 			if seen[p] == nil {
 				seen[p] = &watched{}
 			}
 			r.lookAtHandler(p, &seen[p].call, now, slept)
 			r.lookAtReading(p, &seen[p].reading, now, slept)
+			if seen[p].call.told {
+				errs = append(errs, fmt.Errorf("consumer: the handler of %s does not return", name(p.at)))
+			}
+			if !seen[p].reading.restarted.IsZero() {
+				errs = append(errs, fmt.Errorf("consumer: %s is not read: its broker does not answer", name(p.at)))
+			}
+		}
+		if errs == nil {
+			r.obstacles.clear(r)
+		} else {
+			r.obstacles.set(r, 0, errors.Join(errs...))
 		}
 	}
 }

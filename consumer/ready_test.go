@@ -126,7 +126,7 @@ func TestReadyWhileClosing(t *testing.T) {
 	m.closes()
 }
 
-// TestReadyAfterADeletion has the trouble of a partition go with it.
+// TestReadyAfterADeletion is not ready for as long as a deleted topic is subscribed to.
 func TestReadyAfterADeletion(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1}, embedded.Topic{Name: "gone", Partitions: 1})
 	m := start(t, "a", config(cluster.Addrs(), "g", "orders", "gone"), nil)
@@ -137,5 +137,9 @@ func TestReadyAfterADeletion(t *testing.T) {
 		return ok && r.Partition.Topic == "gone" && r.Err != nil
 	})
 	m.waitOwned(1)
+	m.notReady("topic gone does not exist")
+	if err := m.Subscribe([]string{"orders"}, consumer.Pattern{}); err != nil {
+		t.Fatal(err)
+	}
 	m.becomesReady()
 }

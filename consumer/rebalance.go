@@ -20,6 +20,7 @@ type rebalances struct {
 	later    []*rebalance // begun while a callback of that one runs; all but the last have been assigned
 	plan     *plan
 	sequence []*membership.Callback
+	byBroker bool // of the last one that ended
 
 	mu       sync.Mutex
 	returned []CallbackReturned // since the last one ended; added to on the callbacks' goroutine
@@ -103,6 +104,9 @@ func (d *driver) newRebalance() *rebalance {
 func (d *driver) rebalanceBegan(r *rebalance) {
 	d.rebalances.now = r
 	d.observe(RebalanceBegan{Generation: r.generation, Cause: string(r.reason.Cause), Reason: r.reason.Text})
+	if f, ok := d.work.(rebalanceFollower); ok {
+		f.rebalanceBegan(d)
+	}
 }
 
 func (d *driver) rebalanceAssigned(a *membership.Assigned) {
@@ -153,8 +157,21 @@ func (d *driver) rebalanceEnded() {
 		Cause: string(r.reason.Cause), Reason: r.reason.Text, Began: r.began, Joined: r.joined, Took: time.Since(r.began),
 		Assigned: strategy.ByTopic(r.assigned.Partitions), Added: strategy.ByTopic(r.added), Removed: strategy.ByTopic(r.removed),
 		Decision: r.plan.decision(),
+		ByBroker: r.assigned.Leader == "", // a converted group has no leader
+	}
+	if ended.ByBroker != d.rebalances.byBroker {
+		d.rebalances.byBroker = ended.ByBroker
+		d.observe(AssignorReplaced{Generation: ended.Generation, Assignor: ended.Assignor, Replaced: ended.ByBroker})
 	}
 	d.observe(ended)
+	if r.plan != nil {
+		if e, some := unassigned(&r.plan.assignment, ended.Generation, r.plan.decided); some {
+			d.observe(e)
+		}
+	}
+	if f, ok := d.work.(rebalanceFollower); ok {
+		f.rebalanceEnded(d, &ended)
+	}
 	d.recorder.record(&ended, d.rebalances.takeReturned(), r.plan)
 	d.rebalances.now, d.rebalances.sequence = nil, nil
 }

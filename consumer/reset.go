@@ -50,18 +50,19 @@ func (w *worker) callReset(r callbacks.Reset) bool {
 	w.positions.setFloor(w.at, none)
 	w.working.Store(next)
 	defer w.working.Store(none)
+	defer w.obstacles.clear(&w.handling)
 	for attempt := 1; ; attempt++ {
 		err := enterCode(func() error { return w.onReset(w.ctx, r) })
 		if err == nil || w.ctx.Err() != nil {
 			return err == nil
 		}
-		err = fmt.Errorf("OnReset: %w", err)
+		failure := &HandlerError{Partition: w.at, Offset: next, Err: fmt.Errorf("OnReset: %w", err)}
 		if w.policy.Retries >= 0 && attempt > w.policy.Retries {
-			w.failed(err, next, attempt, "stop")
-			w.fail(&HandlerError{Partition: w.at, Offset: next, Err: err})
+			w.failed(failure, attempt, "stop")
+			w.fail(failure)
 			return false
 		}
-		if w.failed(err, next, attempt, "retry"); !w.await(w.policy.wait(attempt)) {
+		if w.retrying(failure, attempt); !w.await(w.policy.wait(attempt)) {
 			return false
 		}
 		if w.sought() {

@@ -35,7 +35,7 @@ func (h *host) revoke(ctx context.Context, cb *membership.Callback) {
 	if len(gone) > 0 {
 		h.lost(ctx, cb.Generation, gone, callbacks.LossDeleted, nil)
 	}
-	workers := h.of(kept)
+	workers := h.resolveSeeks(ctx, kept)
 	h.commit(ctx, workers)
 	h.revoked(ctx, cb.Generation, kept, workers)
 }

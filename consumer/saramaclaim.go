@@ -3,6 +3,7 @@ package consumer
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,12 +29,13 @@ type saramaClaim struct {
 	returned chan struct{} // closed when ConsumeClaim is not called any more
 	gone     atomic.Bool   // the partition is not the claim's any more
 
-	taken     atomic.Int64 // offset of the last record that was taken; initial before
-	offered   atomic.Int64 // offset of the last record that ConsumeClaim could take
-	first     int64        // lowest offset that was offered; for the worker's goroutine
-	highWater atomic.Int64
-	attempt   atomic.Pointer[saramaAttempt]
-	handing   sync.Mutex // held while a record is handed to ConsumeClaim, until it is noted as taken
+	taken      atomic.Int64 // offset of the last record that was taken; initial before
+	offered    atomic.Int64 // offset of the last record that ConsumeClaim could take
+	first      int64        // lowest offset that was offered; for the worker's goroutine
+	highWater  atomic.Int64
+	firstFetch sync.Once
+	attempt    atomic.Pointer[saramaAttempt]
+	handing    sync.Mutex // held while a record is handed to ConsumeClaim, until it is noted as taken
 
 	mu      sync.Mutex
 	pumping bool // the pump closes messages
@@ -76,6 +78,7 @@ func (c *saramaClaim) end() {
 // serve calls ConsumeClaim until the claim ends.
 func (c *saramaClaim) serve() {
 	defer close(c.returned)
+	defer c.session.driver.obstacles.clear(c)
 	if c.before != nil {
 		select {
 		case <-c.before.returned:
@@ -86,9 +89,11 @@ func (c *saramaClaim) serve() {
 	a := c.attempt.Load()
 	for tries := 1; ; tries++ {
 		marked, _ := c.run.marked(c.at)
+		recovered := time.AfterFunc(failingTime, func() { c.session.driver.obstacles.clear(c) })
 		err := enterCode(func() error {
 			return c.run.handler.ConsumeClaim(claimSession{c.session, c}, saramaClaimView{c, a.initial})
 		})
+		recovered.Stop()
 		ended := c.ctx.Err() != nil
 		a.end()
 		if ended {
@@ -131,6 +136,7 @@ func (c *saramaClaim) again(err error, tries int) bool {
 		d.fail(failed)
 		return false
 	}
+	d.obstacles.set(c, min(d.cfg.StuckAfter, failingTime), fmt.Errorf("consumer: retrying without success: %w", failed))
 	d.observe(HandlerFailed{Attempt: tries, Next: "retry", Err: failed})
 	timer := time.NewTimer(f.wait(tries))
 	defer timer.Stop()
@@ -256,5 +262,26 @@ type saramaClaimView struct {
 func (v saramaClaimView) Topic() string                            { return v.claim.at.Topic }
 func (v saramaClaimView) Partition() int32                         { return v.claim.at.Partition }
 func (v saramaClaimView) InitialOffset() int64                     { return v.initial }
-func (v saramaClaimView) HighWaterMarkOffset() int64               { return v.claim.highWater.Load() }
 func (v saramaClaimView) Messages() <-chan *sarama.ConsumerMessage { return v.claim.messages }
+
+// HighWaterMarkOffset waits for the first fetch, because with Sarama it is known
+// before ConsumeClaim is called.
+func (v saramaClaimView) HighWaterMarkOffset() int64 {
+	c := v.claim
+	c.firstFetch.Do(func() {
+		ctx, cancel := context.WithTimeout(c.ctx, lookTime)
+		defer cancel()
+		until(ctx, func() bool { return c.fetchedEnd() >= 0 })
+	})
+	return max(c.highWater.Load(), c.fetchedEnd())
+}
+
+// fetchedEnd returns the end of the log as of the last fetch, or none.
+func (c *saramaClaim) fetchedEnd() int64 {
+	for _, w := range c.session.driver.host.of([]strategy.TopicPartition{c.at}) {
+		if reader := w.reader.Load(); reader != nil {
+			return reader.State().End
+		}
+	}
+	return none
+}

@@ -15,21 +15,29 @@ import (
 )
 
 // A SaramaGroup runs a handler that was written for a sarama.ConsumerGroup. It is made by [SaramaHandler].
-type SaramaGroup struct{ handler sarama.ConsumerGroupHandler }
+type SaramaGroup struct {
+	handler sarama.ConsumerGroupHandler
+	between func()
+}
 
 // SaramaHandler has a handler that was written for a sarama.ConsumerGroup work on a [Consumer]:
 //
 //	c, err := consumer.New(consumer.Config{Brokers: brokers, Group: "billing", Topics: []string{"orders"}})
 //	err = consumer.SaramaHandler(handler).Run(ctx, c)
 //
-// There is no loop around Run, as there is around Consume: it goes on through all rebalances.
+// There is no loop around Run, as there is around Consume: it goes on through all rebalances. Give what
+// your loop does between two calls of Consume to [SaramaGroup.BetweenSessions].
 //
 // # Sessions
 //
-// A session lasts from the first partition to the last, as with Sarama: where the group is cooperative, it goes on while partitions come and
-// go, and Claims and GenerationID change; in an eager group, each rebalance ends one and begins another. Setup runs before the first
-// claim of a session, Cleanup when all its ConsumeClaims have returned, before its partitions go and before the last marks are committed. Config.Callbacks
-// are called as well, before Setup and after Cleanup. A handler that needs Setup and Cleanup around each rebalance needs an eager assignor.
+// Sessions are as with Sarama, also for a member without partitions. In an eager
+// group, each rebalance ends one and begins another. In a cooperative group one
+// goes on while partitions come and go, and Claims and GenerationID change.
+//
+// Setup runs before the first claim of a session. MarkOffset and ResetOffset in
+// it set where a claim starts. Cleanup runs when all ConsumeClaims have returned,
+// before the partitions go and before the last marks are committed.
+// Config.Callbacks are called as well, before Setup and after Cleanup.
 //
 // ConsumeClaim runs on a goroutine of its own for each partition, from its assignment until it is revoked or lost or Run ends: then Messages is closed
 // and the context of the session that ConsumeClaim was given ends. It has [Config.RevokeTimeout] to return. If it does not, marks in the partition count no
@@ -43,8 +51,9 @@ type SaramaGroup struct{ handler sarama.ConsumerGroupHandler }
 // # What is committed
 //
 // Only what was marked. Marks are committed every CommitInterval, before their partitions go, and by Commit of the session, which waits for the
-// answer; with [CommitManual], or Sarama's AutoCommit turned off, only by Commit. ResetOffset takes a mark back that was not committed yet; an
-// offset below one committed since the partition was claimed is refused, with an error in the log. Offsets of partitions that are not claimed are
+// answer; with [CommitManual], or Sarama's AutoCommit turned off, only by Commit. ResetOffset takes a mark
+// back, also below what
+// is committed. Marks of partitions that are not claimed, and of sessions that have ended, are
 // ignored. When a log is truncated, the mark goes back with it.
 // Revocation.Positions is empty: what was handled, only marks tell.
 //
@@ -55,6 +64,14 @@ type SaramaGroup struct{ handler sarama.ConsumerGroupHandler }
 // a [*HandlerError]. Sarama's way, to go on for ever, is Retries: -1. Tries are counted from the last mark. DeadLetter and ThenSkip are refused, as nobody
 // knows which record it is about. An error of Setup is one of OnAssign, after Cleanup; see [Config.RetryAssign]. One of Cleanup is reported.
 func SaramaHandler(h sarama.ConsumerGroupHandler) *SaramaGroup { return &SaramaGroup{handler: h} }
+
+// BetweenSessions returns a group that calls f after one session's Cleanup and
+// before the next one's Setup. The handler of Sarama's example needs it:
+//
+//	group := consumer.SaramaHandler(h).BetweenSessions(func() { h.ready = make(chan bool) })
+func (g *SaramaGroup) BetweenSessions(f func()) *SaramaGroup {
+	return &SaramaGroup{handler: g.handler, between: f}
+}
 
 // Run is [Consumer.Run] with the handler. It may be called for several consumers, also at a time if the handler can bear that.
 func (g *SaramaGroup) Run(ctx context.Context, c *Consumer) error {
@@ -70,8 +87,10 @@ func (g *SaramaGroup) Run(ctx context.Context, c *Consumer) error {
 	r := &saramaRun{
 		handler: g.handler, consumer: c, cfg: &cfg, auto: cfg.Commits == CommitAuto,
 		claims: map[strategy.TopicPartition]*saramaClaim{}, late: map[strategy.TopicPartition]*saramaClaim{},
-		marks: map[strategy.TopicPartition]*saramaMark{},
+		marks:   map[strategy.TopicPartition]*saramaMark{},
+		between: g.between, eager: isEager(cfg.Assignors), idle: newQueue(),
 	}
+	defer r.idle.close(c.ended)
 	cfg.Commits = CommitManual
 	cfg.Callbacks = callbacks.Chain(startsKept{cfg.Callbacks, r}, r)
 	if r.auto {
@@ -90,12 +109,16 @@ type saramaRun struct {
 	consumer *Consumer
 	cfg      *Config
 	auto     bool // marks are committed at intervals, and before partitions go
+	between  func()
+	eager    bool
+	idle     *queue // for sessions without partitions
 
 	turn   sync.Mutex                                  // held by who begins or ends sessions and claims
 	starts map[strategy.TopicPartition]callbacks.Start // that the application has set for what is being assigned
+	begun  bool                                        // there has been a session
 
 	mu      sync.Mutex
-	session *saramaSession // nil without partitions
+	session *saramaSession // nil between sessions
 	claims  map[strategy.TopicPartition]*saramaClaim
 	late    map[strategy.TopicPartition]*saramaClaim // given up, and not returned; the last one of a partition
 	marks   map[strategy.TopicPartition]*saramaMark  // of what is claimed
@@ -126,6 +149,7 @@ func (k startsKept) Assigned(ctx context.Context, a *callbacks.Assignment) error
 
 // Assigned begins a session if there is none, and the claims of what was added.
 func (r *saramaRun) Assigned(ctx context.Context, a *callbacks.Assignment) error {
+	r.awaitIdle(ctx)
 	r.turn.Lock()
 	defer r.turn.Unlock()
 	d, err := r.consumer.running()
@@ -135,28 +159,61 @@ func (r *saramaRun) Assigned(ctx context.Context, a *callbacks.Assignment) error
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	starts := r.prepareMarks(d, a)
 	s := r.session
 	if s == nil {
-		if s, err = r.begin(d, a); err != nil {
+		if s, err = r.begin(d, a.Current, identity{a.Member, a.Generation}); err != nil {
 			return err
 		}
 	}
 	s.claim(a.Current)
+	s.ending = false
 	for p := range callbacks.Each(a.Added) {
-		r.start(s, p, a)
+		err = errors.Join(err, r.start(s, p, starts[p], a))
 	}
-	return a.OnReset(r.rewound)
+	return errors.Join(err, a.OnReset(r.rewound))
 }
 
-func (r *saramaRun) begin(d *driver, a *callbacks.Assignment) (*saramaSession, error) {
-	s := newSaramaSession(r, d)
-	s.claim(a.Current)
+// prepareMarks gives each added partition a mark at its start, which Setup may
+// move. It returns the starts.
+func (r *saramaRun) prepareMarks(d *driver, a *callbacks.Assignment) map[strategy.TopicPartition]callbacks.Start {
+	starts := map[strategy.TopicPartition]callbacks.Start{}
+	for p := range callbacks.Each(a.Added) {
+		committed, ok := a.Committed[p]
+		from := d.host.beginning(p, r.starts[p], committed.Offset, ok)
+		mark := &saramaMark{offset: none}
+		if starts[p] = from.Start; from.From == callbacks.FromOffset {
+			mark.offset = from.Offset // so that marks before it count for nothing
+		}
+		if from.resumed {
+			mark.metadata = committed.Metadata
+		}
+		r.mu.Lock()
+		r.marks[p] = mark
+		r.mu.Unlock()
+	}
+	return starts
+}
+
+func (r *saramaRun) begin(d *driver, claims []strategy.TopicPartitions, id identity) (*saramaSession, error) {
+	s := newSaramaSession(r, d, id)
+	s.claim(claims)
 	r.set(s)
-	err := enterCode(func() error { return r.handler.Setup(s) })
+	err := enterCode(func() error {
+		if r.begun && r.between != nil {
+			r.between()
+		}
+		r.begun = true
+		return r.handler.Setup(s)
+	})
 	if err == nil {
 		return s, nil
 	}
-	return nil, errors.Join(fmt.Errorf("consumer: Setup: %w", err), r.end(s))
+	err = errors.Join(fmt.Errorf("consumer: Setup: %w", err), r.end(s))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	clear(r.marks)
+	return nil, err
 }
 
 // set makes a session the current one.
@@ -168,6 +225,7 @@ func (r *saramaRun) set(s *saramaSession) {
 
 // end ends a session.
 func (r *saramaRun) end(s *saramaSession) error {
+	s.identity() // for the last time
 	s.cancel()
 	err := enterCode(func() error { return r.handler.Cleanup(s) })
 	r.set(nil)
@@ -177,22 +235,22 @@ func (r *saramaRun) end(s *saramaSession) error {
 	return nil
 }
 
-// start begins a claim.
-func (r *saramaRun) start(s *saramaSession, p strategy.TopicPartition, a *callbacks.Assignment) {
-	committed, ok := a.Committed[p]
-	from := s.driver.host.beginning(p, r.starts[p], committed.Offset, ok)
-	mark := &saramaMark{offset: none, asked: none}
-	if from.From == callbacks.FromOffset {
-		mark.offset = from.Offset // so that marks before it count for nothing
-	}
-	if from.resumed {
-		mark.metadata = committed.Metadata
-	}
+// start begins a claim, at its mark if Setup has moved that.
+func (r *saramaRun) start(
+	s *saramaSession, p strategy.TopicPartition, from callbacks.Start, a *callbacks.Assignment,
+) (err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c := newSaramaClaim(s, p, initial(from.Start), r.late[p])
-	r.claims[p], r.marks[p] = c, mark
+	if m := r.marks[p]; m.marked {
+		if from = (callbacks.Start{From: callbacks.FromOffset, Offset: m.offset}); m.offset < 0 {
+			from = r.cfg.Start // as Sarama goes by Offsets.Initial
+		}
+		err = a.SetStart(p, from)
+	}
+	c := newSaramaClaim(s, p, initial(from), r.late[p])
+	r.claims[p] = c
 	s.driver.working.Go(c.serve)
+	return err
 }
 
 // initial is a start in Sarama's terms.
@@ -207,7 +265,7 @@ func initial(s callbacks.Start) int64 {
 	return sarama.OffsetOldest
 }
 
-// Revoked ends claims, and the session if they were its last ones, and commits what is marked.
+// Revoked ends claims, and the session unless that outlasts the rebalance, and commits what is marked.
 func (r *saramaRun) Revoked(ctx context.Context, rev *callbacks.Revocation) error {
 	r.turn.Lock()
 	defer r.turn.Unlock()
@@ -224,8 +282,8 @@ func (r *saramaRun) Revoked(ctx context.Context, rev *callbacks.Revocation) erro
 		r.giveUp(c)
 		d.observe(HandlerStuck{Err: &StuckError{Partition: c.at, Offset: c.taken.Load(), For: bound}, Lost: true})
 	}
-	err := r.finish(leaving, rev.Current)
-	if offsets := r.due(leaving); r.auto && len(offsets) > 0 {
+	err := r.finish(leaving, rev.Current, r.eager || d.leaving.Load())
+	if offsets, _ := r.due(d, leaving); r.auto && len(offsets) > 0 {
 		committed := rev.Commit(ctx, offsets)
 		r.settle(offsets, committed)
 		err = errors.Join(err, committed)
@@ -250,7 +308,7 @@ func (r *saramaRun) Lost(ctx context.Context, l *callbacks.Loss) error {
 		r.giveUp(c)
 	}
 	r.forget(leaving)
-	return r.finish(leaving, l.Current)
+	return r.finish(leaving, l.Current, true)
 }
 
 // leaving takes out the claims of partitions that go, and ends them. Without a claim are those whose Setup has failed.
@@ -313,18 +371,20 @@ func (r *saramaRun) giveUp(c *saramaClaim) {
 	})
 }
 
-// finish ends the session of claims that have ended if it has no others.
-func (r *saramaRun) finish(ended []*saramaClaim, current []strategy.TopicPartitions) error {
+// finish updates the session of claims that have ended. If last is set and it
+// has no others, it ends.
+func (r *saramaRun) finish(ended []*saramaClaim, current []strategy.TopicPartitions, last bool) error {
 	s := ended[0].session
-	if len(current) > 0 {
+	if len(current) > 0 || !last {
 		s.claim(current) // otherwise Cleanup sees what there was
 	}
+	s.ending = last
 	return r.endIfOver(s)
 }
 
 func (r *saramaRun) endIfOver(s *saramaSession) error {
 	r.mu.Lock()
-	over := r.session == s && len(r.claims) == 0 && len(r.late) == 0
+	over := s.ending && r.session == s && len(r.claims) == 0 && len(r.late) == 0
 	r.mu.Unlock()
 	if !over {
 		return nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strconv"
 	"strings"
@@ -246,11 +245,9 @@ func TestSaramaHandlerMarks(t *testing.T) {
 		t.Errorf("of ten records the fourth was marked, and %d committed", got)
 	}
 
-	// A mark that was not committed can be taken back, also behind what another member has committed; one that was cannot.
+	// A mark can be taken back, also below what is committed.
 	slow := config(cluster.Addrs(), "g", "orders")
 	slow.CommitInterval = time.Hour
-	var logged logged
-	slow.Logger = slog.New(slog.NewTextHandler(&logged, nil))
 	b := saramaHandlerNew(t, "b", slow)
 	b.accept = func(s sarama.ConsumerGroupSession, _ sarama.ConsumerGroupClaim, r *sarama.ConsumerMessage) error {
 		switch r.Offset {
@@ -268,11 +265,8 @@ func TestSaramaHandlerMarks(t *testing.T) {
 	b.start()
 	b.waitRecords(6)
 	b.closes()
-	if got := saramaHandlerStart(t, cluster, 0); got != 2 {
-		t.Errorf("committed was %d after resetting to 2", got)
-	}
-	if !strings.Contains(logged.String(), "ResetOffset is refused") {
-		t.Errorf("what is refused was not logged: %s", logged.String())
+	if got := saramaHandlerStart(t, cluster, 0); got != 1 {
+		t.Errorf("committed was %d after resetting to 1", got)
 	}
 }
 
@@ -481,7 +475,8 @@ func TestSaramaHandlerOutlivesTheDrain(t *testing.T) {
 				t.Errorf("Cleanup did not wait: %q", log)
 			}
 			close(h.release) // and marks, which counts no more
-			m.wait("Cleanup", func() bool { return slices.Contains(m.log, "cleanup 1") })
+			// A loss ends the session. After a cooperative revocation it goes on.
+			m.wait("Cleanup", func() bool { return slices.Contains(m.log, "cleanup 1") == (records > 0) })
 			m.sees("its return", func(e consumer.Event) bool { _, ok := e.(consumer.HandlerReturned); return ok })
 			if err := errors.Join(b.close(), m.Close(), <-result); err != nil {
 				t.Error(err)

@@ -3,6 +3,7 @@ package consumer
 import (
 	"context"
 	"errors"
+	"maps"
 	"sync/atomic"
 	"time"
 
@@ -19,14 +20,26 @@ type saramaSession struct {
 	ctx    context.Context // ends with the session, before Cleanup
 	cancel context.CancelFunc
 	claims atomic.Pointer[[]strategy.TopicPartitions]
+	id     atomic.Pointer[identity]
+	ending bool // it ends once it has no claims; guarded by run.turn
 }
 
 var _ sarama.ConsumerGroupSession = (*saramaSession)(nil)
 
-func newSaramaSession(r *saramaRun, d *driver) *saramaSession {
+func newSaramaSession(r *saramaRun, d *driver, id identity) *saramaSession {
 	s := &saramaSession{run: r, driver: d}
 	s.ctx, s.cancel = context.WithCancel(d.handlers)
+	s.id.Store(&id)
 	return s
+}
+
+// identity follows the member's through a cooperative session, and stays as it
+// was after that.
+func (s *saramaSession) identity() *identity {
+	if now := s.driver.member.Load(); !s.run.eager && s.ctx.Err() == nil && now.generation != strategy.NoGeneration {
+		s.id.Store(now)
+	}
+	return s.id.Load()
 }
 
 // claim says what is claimed from now on.
@@ -40,15 +53,8 @@ func (s *saramaSession) Claims() map[string][]int32 {
 	return claims
 }
 
-func (s *saramaSession) MemberID() string {
-	member, _ := s.driver.identity()
-	return member
-}
-
-func (s *saramaSession) GenerationID() int32 {
-	_, generation := s.driver.identity()
-	return generation
-}
+func (s *saramaSession) MemberID() string    { return s.identity().member }
+func (s *saramaSession) GenerationID() int32 { return s.identity().generation }
 
 func (s *saramaSession) Context() context.Context { return s.ctx }
 
@@ -56,18 +62,19 @@ func (s *saramaSession) Context() context.Context { return s.ctx }
 func (s *saramaSession) Commit() { s.run.commit(s.driver.last, s.driver) }
 
 func (s *saramaSession) MarkOffset(topic string, partition int32, offset int64, metadata string) {
-	s.run.mark(strategy.TopicPartition{Topic: topic, Partition: partition}, offset, metadata)
+	s.run.mark(s, strategy.TopicPartition{Topic: topic, Partition: partition}, offset, metadata)
 }
 
 func (s *saramaSession) ResetOffset(topic string, partition int32, offset int64, metadata string) {
-	s.run.reset(s.driver, strategy.TopicPartition{Topic: topic, Partition: partition}, offset, metadata)
+	s.run.reset(s, strategy.TopicPartition{Topic: topic, Partition: partition}, offset, metadata)
 }
 
 func (s *saramaSession) MarkMessage(m *sarama.ConsumerMessage, metadata string) {
 	s.MarkOffset(m.Topic, m.Partition, m.Offset+1, metadata)
 }
 
-// A claimSession is what ConsumeClaim is given: it ends with the claim, and marks nothing when the partition has gone.
+// A claimSession is what ConsumeClaim is given: it ends with the claim, and no longer marks its partition
+// when that has gone.
 type claimSession struct {
 	*saramaSession
 	held *saramaClaim
@@ -75,14 +82,18 @@ type claimSession struct {
 
 func (s claimSession) Context() context.Context { return s.held.ctx }
 
+func (s claimSession) mayMark(topic string, partition int32) bool {
+	return !s.held.gone.Load() || s.held.at != strategy.TopicPartition{Topic: topic, Partition: partition}
+}
+
 func (s claimSession) MarkOffset(topic string, partition int32, offset int64, metadata string) {
-	if !s.held.gone.Load() {
+	if s.mayMark(topic, partition) {
 		s.saramaSession.MarkOffset(topic, partition, offset, metadata)
 	}
 }
 
 func (s claimSession) ResetOffset(topic string, partition int32, offset int64, metadata string) {
-	if !s.held.gone.Load() {
+	if s.mayMark(topic, partition) {
 		s.saramaSession.ResetOffset(topic, partition, offset, metadata)
 	}
 }
@@ -95,9 +106,8 @@ func (s claimSession) MarkMessage(m *sarama.ConsumerMessage, metadata string) {
 type saramaMark struct {
 	offset   int64 // none if there is none
 	metadata string
-	marked   bool  // since the partition was claimed
-	dirty    bool  // and not committed
-	asked    int64 // highest offset handed to the member to commit
+	marked   bool // since the partition was claimed
+	dirty    bool // and not committed
 
 	offered *atomic.Int64 // the claim's, once the log was truncated; else nil
 }
@@ -114,53 +124,61 @@ func (r *saramaRun) rewound(_ context.Context, reset callbacks.Reset) error {
 	}
 	c.first = min(c.first, next)
 	c.offered.Store(next - 1)
-	m.offered, m.asked = &c.offered, min(m.asked, next)
+	m.offered = &c.offered
 	if m.offset > next {
 		m.offset, m.marked, m.dirty = next, true, true
 	}
 	return nil
 }
 
-func (r *saramaRun) mark(p strategy.TopicPartition, offset int64, metadata string) {
+func (r *saramaRun) mark(s *saramaSession, p strategy.TopicPartition, offset int64, metadata string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	// A mark beyond what was offered is of a record from before a truncation.
-	if m := r.marks[p]; m != nil && offset > m.offset && (m.offered == nil || offset <= m.offered.Load()+1) {
+	if m := r.marks[p]; m != nil && r.session == s && offset > m.offset &&
+		(m.offered == nil || offset <= m.offered.Load()+1) {
 		m.offset, m.metadata, m.marked, m.dirty = offset, metadata, true, true
+		s.driver.obstacles.clear(r.claims[p]) // a ConsumeClaim that has failed is past that
 	}
 }
 
-// reset takes a mark back, unless that is, or may be, committed.
-func (r *saramaRun) reset(d *driver, p strategy.TopicPartition, offset int64, metadata string) {
+// reset takes a mark back. As after a seek, the next commit may go back, and
+// one that is on its way is refused.
+func (r *saramaRun) reset(s *saramaSession, p strategy.TopicPartition, offset int64, metadata string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	switch m := r.marks[p]; {
-	case m == nil || offset > m.offset:
-	case offset < max(0, m.asked):
-		d.log.Error("ResetOffset is refused: a later offset was committed", "partition", name(p), "offset", offset, "committed", m.asked)
-	default:
-		m.offset, m.metadata, m.marked, m.dirty = offset, metadata, true, true
+	m := r.marks[p]
+	if m == nil || r.session != s || offset > m.offset {
+		return
 	}
+	m.offset, m.metadata, m.marked, m.dirty = offset, metadata, true, offset >= 0
+	h := s.driver.host
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.turned[p] = true
+	h.eras[p]++
 }
 
 // marked returns a partition's mark, if it was marked since it was claimed.
 func (r *saramaRun) marked(p strategy.TopicPartition) (int64, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if m := r.marks[p]; m != nil && m.marked {
+	if m := r.marks[p]; m != nil && m.marked && m.offset >= 0 {
 		return m.offset, true
 	}
 	return none, false
 }
 
 // due takes what is to be committed of some claims, or of all if there are none.
-func (r *saramaRun) due(of []*saramaClaim) map[strategy.TopicPartition]callbacks.Offset {
+// It also returns how often those partitions have been reset.
+func (r *saramaRun) due(
+	d *driver, of []*saramaClaim,
+) (map[strategy.TopicPartition]callbacks.Offset, map[strategy.TopicPartition]uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	offsets := map[strategy.TopicPartition]callbacks.Offset{}
 	add := func(p strategy.TopicPartition, m *saramaMark) {
 		if m != nil && m.dirty {
-			m.asked = max(m.asked, m.offset)
 			offsets[p] = callbacks.Offset{Offset: m.offset, Metadata: m.metadata}
 		}
 	}
@@ -172,7 +190,7 @@ func (r *saramaRun) due(of []*saramaClaim) map[strategy.TopicPartition]callbacks
 	for _, c := range of {
 		add(c.at, r.marks[c.at])
 	}
-	return offsets
+	return offsets, d.host.erasOf(offsets)
 }
 
 // settle notes how a commit has ended.
@@ -205,14 +223,16 @@ func (r *saramaRun) forget(claims []*saramaClaim) {
 
 // commit commits what is marked, and reports what fails.
 func (r *saramaRun) commit(ctx context.Context, d *driver) {
-	offsets := r.due(nil)
+	offsets, eras := r.due(d, nil)
 	if len(offsets) == 0 {
 		return
 	}
-	err := d.commitNow(ctx, offsets)
+	err := d.commitAsOf(ctx, offsets, eras)
 	r.settle(offsets, err)
 	if partial, ok := errors.AsType[*callbacks.CommitError](err); ok {
-		d.commitFailed(partial.Failed)
+		failed := maps.Clone(partial.Failed)
+		maps.DeleteFunc(failed, func(_ strategy.TopicPartition, err error) bool { return errors.Is(err, ErrSought) })
+		d.commitFailed(failed)
 	} else if err != nil && ctx.Err() == nil {
 		d.log.Error("marks were not committed", "error", err)
 	}

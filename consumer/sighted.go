@@ -186,8 +186,8 @@ func (t *topics) unreadable(name string, err error) {
 	t.unseen[name] = err
 }
 
-// check returns an error for each subscribed topic whose partitions are unknown
-// because its metadata is unavailable.
+// check returns an error for each subscribed topic that does not exist, or whose
+// partitions are unknown because its metadata is unavailable.
 func (t *topics) check() (errs []error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -195,6 +195,9 @@ func (t *topics) check() (errs []error) {
 		if _, known := t.known[name]; !known && t.wanted.named[name] {
 			errs = append(errs, fmt.Errorf("consumer: topic %s cannot be read: %w", name, t.unseen[name]))
 		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(t.missing)) {
+		errs = append(errs, missingTopic(name))
 	}
 	return errs
 }

@@ -41,7 +41,8 @@ func (c *Consumer) Resume(partitions ...strategy.TopicPartition) error {
 //
 // Everything before the new place counts as processed, and nothing behind it, also for commits: the next automatic commit is of the new place,
 // and goes back if that is lower than what the group has committed; so may the next commit of the application's. Committing a message from before
-// the seek is refused with [ErrSought]. To seek commits nothing by itself with [CommitManual].
+// the seek is refused with [ErrSought]. To seek commits nothing by itself with [CommitManual]. Otherwise the new
+// place is committed even if the partition is revoked at once, or by Close.
 //
 // If the partition is not the member's, or is about to go, the error is a [*callbacks.PartitionError] with [ErrNotOwned]. In OnAssign it may be sought already;
 // what that sets with SetStart is passed over then. Seek cannot be had with [SaramaHandler]: there is ResetOffset.

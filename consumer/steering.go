@@ -82,6 +82,7 @@ func (w *handling) goOn(ctx context.Context, offset int64) bool {
 			return false
 		}
 		w.working.Store(none)
+		w.obstacles.clear(w) // a paused record is not retried
 		w.rest(ctx)
 	}
 }

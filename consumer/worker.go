@@ -53,6 +53,7 @@ func newWorker(d *driver, at strategy.TopicPartition, start callbacks.Start, res
 	w := &worker{consumer: d.consumer, driver: d, start: start, resumed: resumed, done: make(chan struct{}), reveals: make(chan revealed, 1), position: none, asked: none}
 	w.init(at, era{worker: w}, &d.cfg.Failure, d.interceptors)
 	w.observe, w.fail, w.log, w.positions = d.observe, d.fail, d.log, &d.positions
+	w.obstacles, w.failingTime = &d.obstacles, min(d.cfg.StuckAfter, failingTime)
 	w.ctx, w.cancel = context.WithCancelCause(d.handlers)
 	w.reading, w.stopped = context.WithCancel(d.handlers)
 	w.stored.Store(none)
@@ -286,7 +287,8 @@ func (h recordWork) process(w *handling, b *fetch.Batch) bool {
 		if w.told.Load() && !w.goOn(w.reading, m.Offset) {
 			return w.reading.Err() == nil
 		}
-		if err := enterRecord(w.ctx, h.handle, m); err != nil && !w.settle(err, m.Offset, messages[i:i+1], func() error { return enterRecord(w.ctx, h.handle, m) }) {
+		if err := enterRecord(w.ctx, h.handle, m); err != nil &&
+			!w.settle(err, messages[i:i+1], func() error { return enterRecord(w.ctx, h.handle, m) }) {
 			return false
 		}
 		w.handled.Store(m.Offset + 1)
@@ -304,15 +306,21 @@ func (h batchWork) process(w *handling, b *fetch.Batch) bool {
 	if len(messages) == 0 {
 		return true
 	}
-	batch := &Batch{Topic: w.at.Topic, Partition: w.at.Partition, Messages: messages}
 	first, last := messages[0].Offset, messages[len(messages)-1].Offset
 	w.reach.Store(last + 1)
 	w.working.Store(first)
 	if w.told.Load() && !w.goOn(w.reading, first) {
 		return w.reading.Err() == nil
 	}
-	err := enterBatch(w.ctx, h.handle, batch)
-	if err != nil && !w.settle(err, first, messages, func() error { return enterBatch(w.ctx, h.handle, batch) }) {
+	giveUp := func(err error, attempts int) bool {
+		if len(messages) == 1 || w.policy.DeadLetter == nil && w.policy.Then == ThenStop {
+			return w.giveUp(err, attempts, messages)
+		}
+		w.failed(w.handlerError(err, messages), attempts, "split")
+		return h.narrow(w, messages, err, attempts)
+	}
+	if err := h.call(w, messages); err != nil &&
+		!w.retry(err, messages, func() error { return h.call(w, messages) }, giveUp) {
 		return false
 	}
 	w.handled.Store(last + 1)

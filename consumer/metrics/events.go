@@ -15,7 +15,7 @@ import (
 var (
 	callbackValues = []string{"assign", "revoke", lost, other}
 	changeValues   = []string{"assigned", "revoked", lost}
-	nextValues     = []string{"retry", "dead_letter", "skip", "stop", other}
+	nextValues     = []string{"retry", "split", "dead_letter", "skip", "stop", other}
 	stuckValues    = []string{kept, lost}
 	causeValues    = causes()
 )
@@ -47,6 +47,8 @@ type events struct {
 	truncations, throttleSeconds                             prometheus.Counter
 	assignorFailures, coordinatorLosses                      prometheus.Counter
 	signalFailures, signalsMissing, sentinelFailures         prometheus.Counter
+
+	unassigned, replaced prometheus.Gauge // as of the last rebalance
 }
 
 func newEvents(labels prometheus.Labels) events {
@@ -60,6 +62,9 @@ func newEvents(labels prometheus.Labels) events {
 			vec.WithLabelValues(v)
 		}
 		return vec
+	}
+	gauge := func(name, help string) prometheus.Gauge {
+		return prometheus.NewGauge(prometheus.GaugeOpts{Name: prefix + name, Help: help, ConstLabels: labels})
 	}
 	timed := func(name, help string) prometheus.HistogramOpts {
 		return prometheus.HistogramOpts{Name: prefix + name, Help: help, ConstLabels: labels, Buckets: seconds}
@@ -89,6 +94,11 @@ func newEvents(labels prometheus.Labels) events {
 		signalsMissing:    one("signals_missing_total", "Signals that plans were made without, wholly or in part, while this member led the group."),
 		sentinelFailures:  one("sentinel_failures_total", "Times that a sentinel could not be started, was found dead, or did not listen."),
 		coordinatorLosses: one("coordinator_losses_total", "Times that the coordinator of the group could no longer be reached, or had moved."),
+
+		unassigned: gauge("unassigned_partitions",
+			"Partitions that this member, as the leader, left without an owner."),
+		replaced: gauge("assignor_replaced",
+			"1 while the broker assigns the group in place of the members' assignor."),
 	}
 	for _, v := range callbackValues {
 		e.callbackSeconds.WithLabelValues(v)
@@ -101,7 +111,7 @@ func (e *events) all() []prometheus.Collector {
 		e.rebalances, e.rebalanceSeconds, e.moved, e.callbackSeconds, e.callbackFailures, e.callbackBlocked, e.commitFailures, e.handlerFailures,
 		e.handlerStuck, e.drainTimeouts, e.readFailures, e.fetchRestarts, e.brokerFailures, e.leaderMoves, e.outOfRange, e.topicsRecreated,
 		e.assignorFailures, e.coordinatorLosses, e.signalFailures, e.signalsMissing, e.sentinelFailures,
-		e.truncations, e.throttleSeconds,
+		e.truncations, e.throttleSeconds, e.unassigned, e.replaced,
 	}
 }
 
@@ -123,6 +133,13 @@ func (e *events) count(event consumer.Event) {
 	case consumer.RebalanceEnded:
 		e.rebalances.WithLabelValues(oneOf(v.Cause, causeValues)).Inc()
 		e.rebalanceSeconds.Observe(positive(v.Took))
+		e.unassigned.Set(0) // PartitionsUnassigned follows if there are any
+	case consumer.PartitionsUnassigned:
+		e.unassigned.Set(float64(strategy.Count(v.Partitions)))
+	case consumer.AssignorReplaced:
+		if e.replaced.Set(0); v.Replaced {
+			e.replaced.Set(1)
+		}
 	case consumer.CallbackReturned:
 		e.returned(&v)
 	case consumer.CallbackBlocked:
@@ -200,7 +217,6 @@ func (e *events) returned(c *consumer.CallbackReturned) {
 	}
 }
 
-// count returns the number of partitions in a list.
 // positive is a duration in seconds. A clock that went back makes none of less than 0, which would make a sum shrink.
 func positive(d time.Duration) float64 { return max(0, d).Seconds() }
 

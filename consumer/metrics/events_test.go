@@ -44,6 +44,12 @@ func TestEvents(t *testing.T) {
 			consumer.RebalanceEnded{Cause: "first_join"}, consumer.RebalanceEnded{Cause: "topics"},
 			consumer.RebalanceEnded{Cause: "topics"}, consumer.RebalanceEnded{Cause: "lunch"}, consumer.RebalanceEnded{},
 		}, map[string]float64{"reason=first_join": 1, "reason=topics": 2, "reason=other": 2}},
+		{"unassigned_partitions", []consumer.Event{
+			consumer.PartitionsUnassigned{Partitions: list("orders", 0)}, consumer.RebalanceEnded{},
+			consumer.PartitionsUnassigned{Partitions: list("orders", 1, 2)},
+		}, map[string]float64{"": 2}},
+		{"assignor_replaced", []consumer.Event{consumer.AssignorReplaced{Replaced: true}, consumer.RebalanceEnded{}},
+			map[string]float64{"": 1}},
 		{"rebalance_duration_seconds", []consumer.Event{consumer.RebalanceEnded{Took: time.Second}, consumer.RebalanceEnded{Took: time.Minute}},
 			map[string]float64{"": 2}},
 		{"moved_partitions_total", []consumer.Event{

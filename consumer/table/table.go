@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -80,13 +81,17 @@ func (t *Table[K, V]) Wait(ctx context.Context) error {
 	}
 }
 
-// Ready returns nil if the table has all that the topic had when it began, and else an error that says what is left, with [ErrNotReady]. It is for
-// readiness probes, and answers at once.
+// Ready returns nil if the table has all that the topic had when it began, and
+// is kept up to date. Otherwise it returns [ErrNotReady] with what is left or what
+// stops it. It is for readiness probes, and answers at once.
 func (t *Table[K, V]) Ready() error {
 	t.mu.RLock()
 	done := t.isDone
 	t.mu.RUnlock()
-	if done {
+	switch err := t.reader.Ready(); {
+	case err != nil && (done || errors.Is(err, consumer.ErrNotRunning) && t.reader.Progress() != nil):
+		return fmt.Errorf("%w: %w", ErrNotReady, err)
+	case done:
 		return nil
 	}
 	list := t.reader.Progress()
@@ -103,7 +108,8 @@ func (t *Table[K, V]) Ready() error {
 	}
 	switch {
 	case len(list) == 0:
-		return fmt.Errorf("%w: topic %s has not been found yet", ErrNotReady, t.cfg.Topic)
+		return fmt.Errorf("%w: topic %s has not been found yet: %w", ErrNotReady, t.cfg.Topic,
+			cmp.Or(t.reader.Ready(), consumer.ErrNoPartition))
 	case len(errs) > 0:
 		return fmt.Errorf("%w: %w", ErrNotReady, errors.Join(errs...))
 	case unknown > 0:

@@ -17,6 +17,9 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/table"
@@ -425,4 +428,20 @@ func heap() int {
 	runtime.GC()
 	runtime.ReadMemStats(&m)
 	return int(m.HeapAlloc)
+}
+
+func TestNotReadyWhenItIsNotKeptUpToDate(t *testing.T) {
+	s := open(t, 1)
+	prices, _ := run(t, s.config())
+	wait(t, prices)
+	fault := s.cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Err: kerr.LeaderNotAvailable, Count: -1})
+	embeddedtest.Eventually(t, "a reason", func() bool {
+		return errors.Is(prices.Ready(), table.ErrNotReady) &&
+			strings.Contains(prices.Ready().Error(), "cannot be read")
+	})
+	fault.Remove()
+	embeddedtest.Eventually(t, "being ready", func() bool { return prices.Ready() == nil })
+	if err := prices.Close(); err != nil || !errors.Is(prices.Ready(), consumer.ErrNotRunning) {
+		t.Errorf("after Close: %v, %v", err, prices.Ready())
+	}
 }

@@ -165,6 +165,9 @@ func (p *printer) leader(e *consumer.RebalanceEnded) error {
 	if p.json {
 		return p.print(&line{Event: "explain", Member: e.MemberID, Generation: &e.Generation, Leader: e.LeaderID})
 	}
+	if e.ByBroker {
+		return p.text("explain the broker assigns the group (KIP-848)  generation %d", e.Generation)
+	}
 	return p.text("explain %s leads and knows why; this member does not  generation %d", output.Clean(e.LeaderID), e.Generation)
 }
 

@@ -1,0 +1,99 @@
+package consumer
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// A RecordError is returned by a [BatchHandler] to name the record that made the
+// batch fail. The batch's other records still count as not processed.
+type RecordError struct {
+	Offset int64
+	Err    error
+}
+
+func (e *RecordError) Error() string { return fmt.Sprintf("record at offset %d: %v", e.Offset, e.Err) }
+
+// Unwrap returns the cause.
+func (e *RecordError) Unwrap() error { return e.Err }
+
+// culprit returns the index of the message that an error is about, or -1 if
+// that is not known.
+func culprit(err error, messages []Message) int {
+	if len(messages) == 1 {
+		return 0
+	}
+	if named, ok := errors.AsType[*RecordError](err); ok {
+		return slices.IndexFunc(messages, func(m Message) bool { return m.Offset == named.Offset })
+	}
+	return -1
+}
+
+// handlerError says which of the messages failed, as far as that is known.
+func (w *handling) handlerError(err error, messages []Message) *HandlerError {
+	if i := culprit(err, messages); i >= 0 {
+		return &HandlerError{Partition: w.at, Offset: messages[i].Offset, Err: err}
+	}
+	return &HandlerError{Partition: w.at, Offset: messages[0].Offset, Records: len(messages), Err: err}
+}
+
+// call gives messages to the handler as one batch.
+func (h batchWork) call(w *handling, messages []Message) error {
+	return enterBatch(w.ctx, h.handle,
+		&Batch{Topic: w.at.Topic, Partition: w.at.Partition, Messages: slices.Clip(messages)})
+}
+
+// narrow goes through a batch that has failed, so that only the records that
+// fail are given up. It splits the batch around the record that the error names,
+// or else in halves. That takes less than two calls per record, beside the
+// retries of single records. If attempts is not 0, the batch has had its retries.
+//
+// Like try, it returns false if the partition's goroutine is to end.
+func (h batchWork) narrow(w *handling, messages []Message, err error, attempts int) bool {
+	i := culprit(err, messages)
+	if i < 0 {
+		half := len(messages) / 2
+		return h.try(w, messages[:half]) && h.try(w, messages[half:])
+	}
+	if !h.try(w, messages[:i]) {
+		return false
+	}
+	one := messages[i : i+1]
+	if !w.take(one) {
+		return w.goesOn()
+	}
+	if attempts > 0 && !w.giveUp(err, attempts, one) ||
+		attempts == 0 && !w.settle(err, one, func() error { return h.call(w, one) }) {
+		return false
+	}
+	w.handled.Store(one[0].Offset + 1)
+	return h.try(w, messages[i+1:])
+}
+
+// try has a part of a failed batch processed.
+func (h batchWork) try(w *handling, messages []Message) bool {
+	if len(messages) == 0 {
+		return true
+	}
+	if !w.take(messages) {
+		return w.goesOn()
+	}
+	w.attempts.Add(1)
+	if err := h.call(w, messages); err != nil {
+		return w.ctx.Err() == nil && h.narrow(w, messages, err, 0)
+	}
+	w.handled.Store(messages[len(messages)-1].Offset + 1)
+	return true
+}
+
+// take marks messages as in flight, after any pause. It returns false if the
+// partition was stopped or repositioned.
+func (w *handling) take(messages []Message) bool {
+	w.reach.Store(messages[len(messages)-1].Offset + 1)
+	w.working.Store(messages[0].Offset)
+	return !w.stopping.Load() && (!w.told.Load() || w.goOn(w.reading, messages[0].Offset))
+}
+
+// goesOn reports whether the partition has not been stopped.
+func (w *handling) goesOn() bool { return !w.stopping.Load() && w.reading.Err() == nil }

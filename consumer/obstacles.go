@@ -1,0 +1,134 @@
+package consumer
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/fetch"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// failingTime is how long a record may fail before that counts against
+// readiness, unless StuckAfter is shorter.
+const failingTime = 10 * time.Second
+
+// obstacles are what keeps a consumer or reader from making progress right now.
+// The zero value is empty. It is safe for concurrent use.
+type obstacles struct {
+	mu  sync.Mutex
+	all map[any]obstacle
+}
+
+type obstacle struct {
+	err  error
+	from time.Time // when it starts to count
+}
+
+// A commitOf is the key of a partition's failed commit.
+type commitOf strategy.TopicPartition
+
+// set notes an obstacle that counts after a grace period. If the key has one
+// already, only its error changes.
+func (o *obstacles) set(key any, grace time.Duration, err error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	was, ok := o.all[key]
+	if !ok {
+		was.from = time.Now().Add(grace)
+	}
+	if o.all == nil {
+		o.all = map[any]obstacle{}
+	}
+	o.all[key] = obstacle{err, was.from}
+}
+
+func (o *obstacles) clear(key any) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	delete(o.all, key)
+}
+
+// during notes an obstacle until the returned function is called.
+func (o *obstacles) during(grace time.Duration, err error) (over func()) {
+	key := new(byte)
+	o.set(key, grace, err)
+	return func() { o.clear(key) }
+}
+
+// commitFailed notes the partitions whose automatic commit was refused.
+func (o *obstacles) commitFailed(failed map[strategy.TopicPartition]error) {
+	for p, err := range failed {
+		o.set(commitOf(p), 0, fmt.Errorf("consumer: committing %s failed: %w", name(p), err))
+	}
+}
+
+// check returns the obstacles that count, each text once and in order.
+func (o *obstacles) check() (errs []error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	byText := map[string]error{}
+	for _, is := range o.all {
+		if !time.Now().Before(is.from) {
+			byText[is.err.Error()] = is.err
+		}
+	}
+	for _, text := range slices.Sorted(maps.Keys(byText)) {
+		errs = append(errs, byText[text])
+	}
+	return errs
+}
+
+var errCommitPending = errors.New("consumer: a commit has had no response for longer than StalledAfter")
+
+func missingTopic(name string) error {
+	return fmt.Errorf("consumer: topic %s does not exist", name)
+}
+
+// Ready returns nil if the reader is running and can make progress on all of its
+// ranges, and otherwise all that keeps it from that. It is for readiness probes,
+// and answers at once. Outside Run it is [ErrNotRunning], with what ended Run.
+func (r *Reader) Ready() error {
+	r.mu.Lock()
+	run, running, ended := r.run, r.running, r.endErr
+	r.mu.Unlock()
+	if !running {
+		return errors.Join(ErrNotRunning, ended)
+	}
+	run.mu.Lock()
+	begun, failure := run.begun, run.failure
+	run.mu.Unlock()
+	switch {
+	case run.reading.Err() != nil:
+		return errors.Join(errors.New("consumer: the reader is shutting down"), failure)
+	case !begun:
+		return errors.New("consumer: the reader has not reached a broker yet")
+	}
+	errs := append(run.topics.check(), run.obstacles.check()...)
+	for _, p := range run.list() {
+		// A log whose end was compacted away has nothing left to read.
+		if is := p.progress(); is.Err != nil && !is.Done && !errors.Is(is.Err, fetch.ErrNoRecords) {
+			errs = append(errs, fmt.Errorf("consumer: %s cannot be read: %w", name(p.at), is.Err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// check returns an error for each of the reader's topics that it has not found.
+func (t *readerTopics) check() (errs []error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, name := range t.names {
+		switch _, known := t.known[name]; {
+		case known:
+		case t.odd[name] != nil:
+			errs = append(errs, fmt.Errorf("consumer: topic %s cannot be read: %w", name, t.odd[name]))
+		default:
+			errs = append(errs, missingTopic(name))
+		}
+	}
+	return errs
+}
