@@ -69,7 +69,13 @@ type Options struct {
 	Functions []Function
 	Elsewhere []string // variables that other expressions have and this one does not, for errors
 	FromText  string   // what makes a number of a text, for errors: "float(...)" if it is ""
+
+	// Missing reports whether a field of a variable holds a stand-in for an
+	// unknown value, so that ?? and == nil treat it as nil. It may be nil.
+	Missing func(env, variable any, field string) bool
 }
+
+func (o Options) fromText() string { return cmp.Or(o.FromText, "float(...)") }
 
 // A Program is a compiled expression. It is not changed once made, and may be run by several evaluators at once.
 type Program struct {
@@ -81,6 +87,8 @@ type Program struct {
 	looks   map[string]int // how often a variable ("member"), or a field of one ("member.rack"), is looked at
 	inner   map[string]int // how often only for the sake of a field of it
 	through map[string]int // how often a value of a mapping is looked at by a function that does without it
+
+	optional map[string]bool // paths that are tested for nil
 }
 
 // Compile checks a source and compiles it. An error is an [*Error]. It takes no longer than milliseconds, whatever the source is.
@@ -105,9 +113,14 @@ func Compile(source string, o Options) (p *Program, err error) {
 	if e := checkPatterns(source, o.At); e != nil {
 		return nil, e
 	}
-	g := &guard{looks: map[string]int{}, inner: map[string]int{}, through: map[string]int{}, hosts: map[string]Function{}}
+	g := &guard{
+		looks: map[string]int{}, inner: map[string]int{}, through: map[string]int{}, hosts: map[string]Function{},
+		optional: map[string]bool{}, declared: map[string]bool{}, seen: map[ast.Node]bool{}, fromText: o.fromText(),
+	}
 	var compiled *vm.Program
-	if _, err = expr.Compile(source, options(o, nil)...); err == nil { // the types are right, so the guard can rely on them
+	checked, err := expr.Compile(source, options(o, nil)...)
+	if err == nil { // the types are right, so the guard can rely on them
+		g.root = checked.Node().Location()
 		compiled, err = expr.Compile(source, options(o, g)...)
 	}
 	var known *file.Error
@@ -122,10 +135,13 @@ func Compile(source string, o Options) (p *Program, err error) {
 		line, column := place(source, g.offset)
 		return nil, fault(source, o.At, line, column, g.problem, g.hint)
 	}
-	if e := checkResult(g.root, source, o, 1, 0); e != nil {
+	if e := checkResult(checked.Node(), source, o, 1, 0); e != nil {
 		return nil, e
 	}
-	return &Program{source: source, at: o.At, want: o.Want, env: reflect.TypeOf(o.Env), program: compiled, looks: g.looks, inner: g.inner, through: g.through}, nil
+	return &Program{
+		source: source, at: o.At, want: o.Want, env: reflect.TypeOf(o.Env), program: compiled,
+		looks: g.looks, inner: g.inner, through: g.through, optional: g.optional,
+	}, nil
 }
 
 // Source returns what was compiled.
@@ -160,7 +176,14 @@ func (p *Program) Entries(of string) []string {
 
 // Needs tells whether a value of a mapping ("member.labels.tier") is looked at by its name and not only through a function that does
 // without it, see [Function]. What uses the mapping as a whole does not count.
-func (p *Program) Needs(path string) bool { return p.looks[path] > p.through[path] }
+// A value that the expression tests for nil is not needed either.
+func (p *Program) Needs(path string) bool {
+	return p.looks[path] > p.through[path] && !p.Optional(path)
+}
+
+// Optional reports whether the expression tests a value for nil, and so
+// handles its absence itself.
+func (p *Program) Optional(path string) bool { return p.optional[path] }
 
 // checkNesting counts brackets before anything recursive sees the source.
 func checkNesting(source string, at Position) *Error {
@@ -227,7 +250,7 @@ func checkResult(n ast.Node, source string, o Options, line, column int) error {
 		}
 	}
 	if t := n.Type(); len(branches) == 0 && t != nil && t.Kind() != reflect.Interface { // else an evaluation finds out
-		if problem, hint := o.Want.check(t, cmp.Or(o.FromText, "float(...)")); problem != "" {
+		if problem, hint := o.Want.check(t, o.fromText()); problem != "" {
 			return fault(source, o.At, line, column, problem, hint)
 		}
 	}

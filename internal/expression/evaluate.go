@@ -104,7 +104,7 @@ func (p *Program) failed(err error) error {
 		e.Err = err
 		return e
 	}
-	problem, _ := explain(known.Message, Options{Env: reflect.Zero(p.env).Interface()})
+	problem, hint := explain(known.Message, Options{Env: reflect.Zero(p.env).Interface()})
 	line, column := known.Line, known.Column
 	for _, cause := range []error{ErrBudget, context.Canceled, context.DeadlineExceeded} {
 		if errors.Is(err, cause) {
@@ -113,7 +113,7 @@ func (p *Program) failed(err error) error {
 			return e
 		}
 	}
-	return fault(p.source, p.at, line, column, problem, "")
+	return fault(p.source, p.at, line, column, problem, hint)
 }
 
 func (p *Program) wrong(what string) error {

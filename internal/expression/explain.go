@@ -14,6 +14,7 @@ var (
 	unknownName  = regexp.MustCompile(`^unknown (?:name|builtin) (\S+)$`)
 	unknownField = regexp.MustCompile(`^type (\S+) has no (?:field|method) (\S+)$`)
 	arguments    = regexp.MustCompile(`^(?:no matching overload for|.* to call) (\S+?)\s*$`)
+	nilValue     = regexp.MustCompile(`<nil>|(?:is|convert) nil\b`)
 	mismatch     = regexp.MustCompile(`^invalid operation: (\S+) \(mismatched types? (.+)\)$`)
 )
 
@@ -46,12 +47,42 @@ func explain(message string, o Options) (problem, hint string) {
 		}
 	}
 	if m := mismatch.FindStringSubmatch(message); m != nil {
-		return fmt.Sprintf("%s does not go with %s", m[1], plainTypes(m[2])), ""
+		types := plainTypes(m[2])
+		return fmt.Sprintf("%s does not go with %s", m[1], types), conversion(m[1], types, o.fromText())
+	}
+	switch {
+	case strings.HasSuffix(message, "integer divide by zero"), message == errZeroDivisor.Error():
+		return errZeroDivisor.Error(), "test the divisor first, or use max(divisor, 1)"
+	case nilValue.MatchString(message):
+		return plainTypes(message), "a value is nil: give it a default with ??"
+	case strings.HasPrefix(message, "cannot use "), strings.HasPrefix(message, "invalid operation: "):
+		operator := ""
+		if strings.Contains(message, " % ") {
+			operator = "%"
+		}
+		return plainTypes(message), conversion(operator, plainTypes(message), o.fromText())
 	}
 	if message == "unexpected token EOF" {
 		return "the expression ends too early", "a bracket or an operand is missing"
 	}
 	return strings.ReplaceAll(plainTypes(message), "compilation failed: ", ""), ""
+}
+
+// conversion suggests a fix for an operator whose operands do not fit. types
+// names them in the words of plainTypes.
+func conversion(operator, types, fromText string) string {
+	text, number := strings.Contains(types, "text"), strings.Contains(types, "number")
+	switch {
+	case text && number:
+		return "make a number of text with " + fromText + ", or text of a number with string(...)"
+	case text && strings.Contains(types, "true or false"):
+		return `compare text with text, as in (...) == "true"`
+	case operator == "%":
+		return "% takes whole numbers; use int(...)"
+	case text && (operator == "in" || operator == "contains"):
+		return "write x in list for an element, and text contains x for a part of a text"
+	}
+	return ""
 }
 
 // plainTypes replaces the names of Go's types that the compiler may mention.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/expr-lang/expr"
 	"github.com/expr-lang/expr/ast"
-	"github.com/expr-lang/expr/vm/runtime"
+	"github.com/expr-lang/expr/file"
 )
 
 // Builtins returns the builtin functions that expressions may call, sorted.
@@ -23,22 +23,25 @@ var builtins = []string{
 // Names of the functions that the guard puts in. No source can spell them.
 const (
 	stepName = "·step"
-	joinName = "·join"
 
 	hostPrefix = "·host·" // before the name of a function of the host, for what has the environment as its first argument
 )
 
 // A guard is shown every node of an expression, inner ones first, once their types are known. It notes the first one that is not
-// allowed, counts what is looked at, and puts counters into loops and bounds around text that is put together.
+// allowed, counts what is looked at, and puts counters into loops.
 type guard struct {
-	problem string // the first, "" if there is none
-	hint    string
-	offset  int                 // of the problem, in characters
-	looks   map[string]int      // how often what is looked at, by its path
-	inner   map[string]int      // how often only for the sake of a field
-	through map[string]int      // how often only by a function that does without it
-	root    ast.Node            // the last one shown
-	hosts   map[string]Function // of the host
+	problem  string // the first, "" if there is none
+	hint     string
+	offset   int                 // of the problem, in characters
+	looks    map[string]int      // how often what is looked at, by its path
+	inner    map[string]int      // how often only for the sake of a field
+	through  map[string]int      // how often only by a function that does without it
+	optional map[string]bool     // paths that are tested for nil
+	declared map[string]bool     // names of let variables
+	seen     map[ast.Node]bool   // a < b < c shares the node b, which is shown twice
+	root     file.Location       // of the outermost node
+	fromText string              // see Options
+	hosts    map[string]Function // of the host
 }
 
 // options are what a source is checked with, and compiled with if there is a guard.
@@ -60,10 +63,10 @@ func options(o Options, g *guard) []expr.Option {
 	if g == nil {
 		return options
 	}
-	return append(options,
+	return append(append(options, arithmeticFunctions(o)...),
 		expr.Function(stepName, step, (func(any) bool)(nil)),
-		expr.Function(joinName, join, (func(any, any) string)(nil), (func(any, any) any)(nil)),
-		expr.Patch(g))
+		expr.Function(lookupName, o.lookup, (func(any, any, any) any)(nil)),
+		expr.Patch(g), expr.Patch(missing{g, map[string]bool{}}), expr.Patch(arithmetic{g.root}))
 }
 
 // withEnv is types of functions with the environment before their arguments.
@@ -85,13 +88,18 @@ func withEnv(functions []any) []any {
 
 // Visit is called by the compiler.
 func (g *guard) Visit(n *ast.Node) {
-	defer func() { g.root = *n }()
+	if g.seen[*n] {
+		return
+	}
+	g.seen[*n] = true
 	switch node := (*n).(type) {
 	case *ast.IdentifierNode:
 		if node.Value == "$env" {
 			g.refuse(node, "$env is not allowed", "name the variable itself")
 		}
 		g.looks[node.Value]++
+	case *ast.VariableDeclaratorNode:
+		g.declared[node.Name] = true
 	case *ast.MemberNode:
 		g.member(node)
 	case *ast.ArrayNode:
@@ -107,11 +115,11 @@ func (g *guard) Visit(n *ast.Node) {
 	case *ast.BuiltinNode:
 		g.builtin(node)
 	case *ast.PredicateNode:
-		inner := &ast.SequenceNode{Nodes: []ast.Node{hidden(stepName), node.Node}}
+		inner := &ast.SequenceNode{Nodes: []ast.Node{g.hidden(stepName), node.Node}}
 		inner.SetNature(*node.Node.Nature())
 		node.Node = inner
 	case *ast.BinaryNode:
-		g.binary(n, node)
+		g.binary(node)
 	}
 }
 
@@ -122,11 +130,11 @@ func (g *guard) refuse(n ast.Node, problem, hint string) {
 }
 
 // hidden calls a function of the guard's own with the environment.
-func hidden(name string, arguments ...ast.Node) *ast.CallNode {
-	return &ast.CallNode{
-		Callee:    &ast.IdentifierNode{Value: name},
-		Arguments: append([]ast.Node{&ast.IdentifierNode{Value: "$env"}}, arguments...),
-	}
+func (g *guard) hidden(name string, arguments ...ast.Node) *ast.CallNode {
+	env := &ast.IdentifierNode{Value: "$env"}
+	c := &ast.CallNode{Callee: &ast.IdentifierNode{Value: name}, Arguments: append([]ast.Node{env}, arguments...)}
+	g.seen[c], g.seen[env] = true, true
+	return c
 }
 
 // member notes which variable or field of one a field is taken of.
@@ -197,12 +205,20 @@ func (g *guard) call(n *ast.CallNode) {
 			g.inner[of]++
 		}
 	}
-	own := hidden(hostPrefix+name.Value, n.Arguments...)
+	own := g.hidden(hostPrefix+name.Value, n.Arguments...)
 	n.Callee, n.Arguments = own.Callee, own.Arguments
 }
 
 func (g *guard) builtin(n *ast.BuiltinNode) {
 	switch n.Name {
+	case "sum", "min", "max", "mean", "median":
+		if len(n.Arguments) == 1 && n.Arguments[0].Type() == reflect.TypeFor[[]string]() {
+			g.refuse(n, n.Name+" takes numbers, not text", "convert each with float(#), or use "+g.fromText)
+		}
+	case "count":
+		if len(n.Arguments) == 1 && n.Arguments[0].Type() == reflect.TypeFor[[]string]() {
+			g.refuse(n, "count needs a condition", "len(...) counts all elements")
+		}
 	case "string":
 		if len(n.Arguments) == 1 && !isScalar(n.Arguments[0].Type()) {
 			g.refuse(n, "string takes a number, text, or true or false", "")
@@ -214,24 +230,46 @@ func (g *guard) builtin(n *ast.BuiltinNode) {
 	}
 }
 
-func (g *guard) binary(n *ast.Node, node *ast.BinaryNode) {
+func (g *guard) binary(node *ast.BinaryNode) {
 	switch node.Operator {
-	case "+":
-		left, right := node.Left.Type(), node.Right.Type()
-		if left == nil || right == nil || !isNumber(left) || !isNumber(right) {
-			call := hidden(joinName, node.Left, node.Right)
-			call.Arguments = call.Arguments[1:]
-			call.SetLocation(node.Location())
-			call.SetNature(*node.Nature())
-			*n = call
-		}
+	case "==", "!=", "<", "<=", ">", ">=", "+", "-", "*", "/", "%", "^", "**":
+		g.mismatch(node, node.Left, node.Right)
 	case "..":
 		g.span(node)
 	case "in", "not in":
+		if list, ok := node.Right.(*ast.ArrayNode); ok && len(list.Nodes) > 0 &&
+			!slices.ContainsFunc(list.Nodes, func(e ast.Node) bool { return !differ(node.Left, e) }) {
+			g.mismatch(node, node.Left, list.Nodes[0])
+		}
+		if t := node.Right.Type(); t.Kind() == reflect.Pointer || t.Kind() == reflect.Struct {
+			g.refuse(node, "in does not look at fields", "test the field with != nil")
+		}
 		if r, ok := node.Right.(*ast.BinaryNode); ok && r.Operator == ".." && g.offset == r.Location().From && g.problem == rangeProblem {
 			g.problem = ""
 		}
 	}
+}
+
+// mismatch refuses operands of different types that the compiler lets pass,
+// as in (label ?? 1) == 4.
+func (g *guard) mismatch(n *ast.BinaryNode, left, right ast.Node) {
+	if differ(left, right) {
+		types := typeName(presentType(left)) + " and " + typeName(presentType(right))
+		g.refuse(n, n.Operator+" does not go with "+types, conversion(n.Operator, types, g.fromText))
+	}
+}
+
+func differ(left, right ast.Node) bool {
+	a, b := presentType(left), presentType(right)
+	return isScalar(a) && isScalar(b) && typeName(a) != typeName(b)
+}
+
+// presentType returns the type that a node has when ?? needs no default.
+func presentType(n ast.Node) reflect.Type {
+	if node, ok := n.(*ast.BinaryNode); ok && node.Operator == "??" {
+		return presentType(node.Left)
+	}
+	return n.Type()
 }
 
 const rangeProblem = "a range stands behind \"in\" only"
@@ -245,17 +283,4 @@ func (g *guard) span(n *ast.BinaryNode) {
 		return
 	}
 	g.refuse(n, rangeProblem, "")
-}
-
-// join puts text together, within bounds, or adds what are no texts.
-func join(arguments ...any) (any, error) {
-	left, ok := arguments[0].(string)
-	right, too := arguments[1].(string)
-	if !ok || !too {
-		return runtime.Add(arguments[0], arguments[1]), nil
-	}
-	if len(left)+len(right) > maxText {
-		return nil, fmt.Errorf("text of more than %d bytes", maxText)
-	}
-	return left + right, nil
 }

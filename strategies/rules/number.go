@@ -19,10 +19,14 @@ var number = expression.Function{
 		(func(map[string]float64, string, float64) float64)(nil), (func(map[string]float64, string, int) float64)(nil),
 	},
 	Call: func(env any, arguments ...any) (any, error) {
-		name, _ := arguments[1].(string)
+		name, named := arguments[1].(string)
 		otherwise, ok := arguments[2].(float64)
-		if n, whole := arguments[2].(int); !ok && whole {
-			otherwise = float64(n)
+		if n, whole := arguments[2].(int); whole {
+			otherwise, ok = float64(n), true
+		}
+		if !named || !ok {
+			return nil, fmt.Errorf("number takes text as the name and a number as the default, not %.64v and %.64v",
+				arguments[1], arguments[2])
 		}
 		var r *reports
 		if host, ok := env.(interface{ reporting() *reports }); ok {

@@ -122,10 +122,11 @@ func (a *Assignor) Unit(g *strategy.Group, t *strategy.Topic, partition int32) s
 	e := expression.NewEvaluator(context.Background(), cmp.Or(a.config.Budget, defaultBudget))
 	defer e.Close()
 	env := onPartition{Partition: &partitionVariables{}, Group: &groupVariables{}, base: base{reports: a.reports}}
+	env.topic = func(string) *strategy.Topic { return t }
 	e.Attach(&env.Env)
 	env.Partition.set(t, partition, a.together.LooksAt("partition.signals"))
 	if a.together.LooksAt("group") {
-		env.Group.set(g)
+		env.Group.set(g, a.together)
 	}
 	key, err := e.Key(a.together, &env)
 	if err != nil {

@@ -29,8 +29,11 @@ type run struct {
 
 func newRun(a *Assignor, t *strategy.Table, e *expression.Evaluator) *run {
 	r := &run{Assignor: a, t: t, e: e}
-	r.group.set(t.Group)
-	with := base{reports: a.reports}
+	r.group.set(t.Group, a.eligible, a.weight, a.capacity, a.prefer, a.together, a.limit)
+	with := base{reports: a.reports, topic: func(name string) *strategy.Topic {
+		n, _ := t.Topic(name)
+		return &t.Group.Topics[n]
+	}}
 	e.Attach(&with.Env)
 	r.onMember = onMember{with, &r.member, &r.group}
 	r.onPartition = onPartition{with, &r.partition, &r.group}

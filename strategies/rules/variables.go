@@ -3,6 +3,7 @@ package rules
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 
 	"github.com/assignkit/assignkit/internal/expression"
@@ -44,12 +45,16 @@ type groupVariables struct {
 	Partitions int    `expr:"partitions" doc:"how many partitions all its topics have"`
 
 	Uptime float64 `expr:"uptime" doc:"the largest uptime of its members"`
+
+	Draining    int                 `expr:"draining" doc:"how many of its members are draining"`
+	MembersWith map[string][]string `expr:"members_with" doc:"for each label, as \"name=value\", the list of ids of the members that have it and are not draining"`
 }
 
 // base is what all environments have besides variables.
 type base struct {
 	expression.Env
 	reports *reports
+	topic   func(name string) *strategy.Topic
 }
 
 func (b *base) reporting() *reports { return b.reports }
@@ -111,13 +116,26 @@ func of[T any](list []T, number int32, otherwise T) T {
 	return otherwise
 }
 
-func (v *groupVariables) set(g *strategy.Group) {
+// set fills MembersWith only if one of the rules reads it.
+func (v *groupVariables) set(g *strategy.Group, rules ...*expression.Program) {
 	*v = groupVariables{Name: g.Name, Members: len(g.Members)}
+	if slices.ContainsFunc(rules, func(p *expression.Program) bool { return p != nil && p.LooksAt("group.members_with") }) {
+		v.MembersWith = map[string][]string{}
+	}
 	for i := range g.Topics {
 		v.Partitions += int(g.Topics[i].Partitions)
 	}
 	for i := range g.Members {
-		v.Uptime = max(v.Uptime, g.Members[i].Uptime.Seconds())
+		m := &g.Members[i]
+		v.Uptime = max(v.Uptime, m.Uptime.Seconds())
+		if m.Draining {
+			v.Draining++
+		} else if v.MembersWith != nil {
+			for name, value := range m.Labels {
+				label := name + "=" + value
+				v.MembersWith[label] = append(v.MembersWith[label], m.ID)
+			}
+		}
 	}
 }
 

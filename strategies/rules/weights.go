@@ -66,8 +66,8 @@ func (r *run) unmeasured() (missing bool) {
 // needed returns what the weights depend on: signals, by name, and whether weights that the group says. In a group that has those and no
 // lags, they are the lags.
 func (r *run) needed() (signals []string, weights bool) {
-	weights = r.weight.LooksAt("partition.weight")
-	if r.weight.LooksAt("partition.lag") {
+	weights = r.weight.LooksAt("partition.weight") && !r.weight.Optional("partition.weight")
+	if r.weight.LooksAt("partition.lag") && !r.weight.Optional("partition.lag") {
 		topics := r.t.Group.Topics
 		lags := slices.ContainsFunc(topics, func(t strategy.Topic) bool { return len(t.Signals[strategy.SignalLag]) > 0 })
 		if !lags && slices.ContainsFunc(topics, func(t strategy.Topic) bool { return len(t.Weights) > 0 }) {
@@ -76,7 +76,7 @@ func (r *run) needed() (signals []string, weights bool) {
 			signals = append(signals, strategy.SignalLag)
 		}
 	}
-	if r.weight.LooksAt("partition.rate") {
+	if r.weight.LooksAt("partition.rate") && !r.weight.Optional("partition.rate") {
 		signals = append(signals, strategy.SignalRate)
 	}
 	for _, name := range r.weight.Entries("partition.signals") {

@@ -1,0 +1,216 @@
+package expression
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"reflect"
+	"slices"
+	"strconv"
+
+	"github.com/expr-lang/expr"
+	"github.com/expr-lang/expr/ast"
+	"github.com/expr-lang/expr/builtin"
+	"github.com/expr-lang/expr/file"
+	"github.com/expr-lang/expr/vm/runtime"
+)
+
+var (
+	errZeroDivisor = errors.New("division by zero")
+	errNotFinite   = errors.New("the calculation has no finite result")
+	errOverflow    = errors.New("a whole number overflows 64 bits")
+)
+
+// arithmetic replaces operators and builtins with checked functions. Those of
+// expr wrap around or give Inf and NaN, which a comparison then hides.
+type arithmetic struct {
+	root file.Location // a division here needs no check: the evaluator checks the result
+}
+
+// arithmeticFunctions declares the functions that arithmetic inserts.
+func arithmeticFunctions(o Options) []expr.Option {
+	untyped := (func(any, any) any)(nil)
+	return []expr.Option{
+		expr.Function("·+", func(a ...any) (any, error) { return add(a[0], a[1]) }, untyped),
+		expr.Function("·-", func(a ...any) (any, error) { return add(a[0], runtime.Negate(a[1])) }, untyped),
+		expr.Function("·*", multiply, untyped),
+		expr.Function("·/", divide, (func(any, any) float64)(nil)),
+		expr.Function("·compare", compare, (func(any, any) int)(nil)),
+		expr.Function("·sum", sum, (func(any) any)(nil)),
+		expr.Function("·finite", func(a ...any) (any, error) { return finite(a[0]) }, (func(any) any)(nil)),
+		expr.Function("·int", o.toInt, (func(any) int)(nil)),
+		expr.Function("·float", o.toFloat, (func(any) float64)(nil)),
+		expr.Function("·string", toString, (func(any) string)(nil)),
+	}
+}
+
+// Visit implements [ast.Visitor].
+func (a arithmetic) Visit(n *ast.Node) {
+	switch node := (*n).(type) {
+	case *ast.BinaryNode:
+		switch node.Operator {
+		case "+", "-", "*", "/":
+			if node.Operator != "/" || node.Location() != a.root {
+				*n = call("·"+node.Operator, node, node.Left, node.Right)
+			}
+		case "^", "**":
+			*n = call("·finite", node, node)
+		case "<", "<=", ">", ">=":
+			if !isNumber(node.Left.Type()) && !isNumber(node.Right.Type()) {
+				node.Left, node.Right = call("·compare", node, node.Left, node.Right), &ast.IntegerNode{}
+			}
+		}
+	case *ast.BuiltinNode:
+		switch node.Name {
+		case "int", "float", "string":
+			*n = call("·"+node.Name, node, node.Arguments...)
+		case "sum":
+			list := node.Arguments[0]
+			if len(node.Arguments) > 1 {
+				list = &ast.BuiltinNode{Name: "map", Arguments: node.Arguments}
+			}
+			*n = call("·sum", node, list)
+		case "mean", "median", "min", "max", "first", "last", "find":
+			// The call also erases the type that expr infers. That is wrong for
+			// max(1, 2.5) or first([]), and == would panic on it.
+			if t := node.Type(); isScalar(t) || t.Kind() == reflect.Interface {
+				*n = call("·finite", node, node)
+			}
+		}
+	case *ast.ConditionalNode:
+		if isNil(node.Exp1) || isNil(node.Exp2) { // likewise
+			*n = call("·finite", node, node)
+		}
+	}
+}
+
+// call returns a call of an inserted function, at the position of a node.
+func call(name string, at ast.Node, arguments ...ast.Node) ast.Node {
+	c := &ast.CallNode{Callee: &ast.IdentifierNode{Value: name}, Arguments: slices.Clone(arguments)}
+	c.SetLocation(at.Location())
+	return c
+}
+
+// finite refuses Inf, NaN and the one int that cannot be negated.
+func finite(x any) (any, error) {
+	switch v := x.(type) {
+	case float64:
+		if math.IsNaN(v) || math.IsInf(v, 0) {
+			return nil, errNotFinite
+		}
+	case int:
+		if v == math.MinInt {
+			return nil, errOverflow
+		}
+	}
+	return x, nil
+}
+
+// both returns two operands if they have the type T.
+func both[T any](left, right any) (a, b T, ok bool) {
+	if a, ok = left.(T); ok {
+		b, ok = right.(T)
+	}
+	return a, b, ok
+}
+
+func add(left, right any) (any, error) {
+	if a, b, ok := both[int](left, right); ok && (a+b > a) != (b > 0) {
+		return nil, errOverflow
+	}
+	if a, b, ok := both[string](left, right); ok && len(a)+len(b) > maxText {
+		return nil, fmt.Errorf("text of more than %d bytes", maxText)
+	}
+	return finite(runtime.Add(left, right))
+}
+
+func multiply(x ...any) (any, error) {
+	if a, b, ok := both[int](x[0], x[1]); ok && a != 0 && a*b/a != b {
+		return nil, errOverflow
+	}
+	return finite(runtime.Multiply(x[0], x[1]))
+}
+
+func divide(x ...any) (any, error) {
+	if divisor, ok := number(x[1]); ok && divisor == 0 {
+		return nil, errZeroDivisor
+	}
+	return finite(runtime.Divide(x[0], x[1]))
+}
+
+func sum(x ...any) (total any, err error) {
+	total = 0
+	list := reflect.ValueOf(x[0])
+	for i := 0; i < builtin.Len(x[0]).(int) && err == nil; i++ {
+		total, err = add(total, list.Index(i).Interface())
+	}
+	return total, err
+}
+
+// compare orders two texts that are numbers by value, as labels are always
+// text and "16" is expected to be more than "4".
+func compare(x ...any) (any, error) {
+	a, b, ok := both[string](x[0], x[1])
+	switch {
+	case ok:
+		if m, ok := parseNumber(a); ok {
+			if n, ok := parseNumber(b); ok && m != n {
+				return cmp.Compare(m, n), nil
+			}
+		}
+		return cmp.Compare(a, b), nil
+	case runtime.Less(x[0], x[1]):
+		return -1, nil
+	case runtime.More(x[0], x[1]):
+		return 1, nil
+	}
+	return 0, nil
+}
+
+func parseNumber(text string) (float64, bool) {
+	if text == "" || text[0] > '9' { // a name; ParseFloat would allocate an error
+		return 0, false
+	}
+	x, err := strconv.ParseFloat(text, 64)
+	return x, err == nil
+}
+
+func (o Options) toInt(x ...any) (any, error) {
+	switch v := x[0].(type) {
+	case string:
+		n, err := strconv.Atoi(v)
+		if err != nil {
+			return nil, fmt.Errorf("%.64q is not a whole number; use %s", v, o.fromText())
+		}
+		return finite(n)
+	case float64:
+		if math.Abs(v) >= math.MaxInt {
+			return nil, errOverflow
+		}
+	}
+	return runtime.ToInt(x[0]), nil
+}
+
+func (o Options) toFloat(x ...any) (any, error) {
+	text, ok := x[0].(string)
+	if !ok {
+		return builtin.Float(x[0]), nil
+	}
+	v, err := strconv.ParseFloat(text, 64)
+	if err != nil {
+		return nil, fmt.Errorf("%.64q is not a number; use %s", text, o.fromText())
+	}
+	return finite(v)
+}
+
+// toString writes a million as 1000000, where expr writes 1e+06.
+func toString(x ...any) (any, error) {
+	switch v := x[0].(type) {
+	case nil:
+		return nil, errors.New("string cannot convert nil")
+	case float64:
+		return strconv.FormatFloat(v+0, 'f', -1, 64), nil // + 0 turns -0 into 0
+	}
+	return builtin.String(x[0]), nil
+}

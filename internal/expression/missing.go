@@ -1,0 +1,169 @@
+package expression
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/expr-lang/expr/ast"
+	"github.com/expr-lang/expr/vm/runtime"
+)
+
+const lookupName = "·lookup"
+
+// missing makes an absent value nil where an expression tests for nil: before
+// ?? and in a comparison with nil. Everywhere else it stays "" or 0.
+type missing struct {
+	*guard
+	tested map[string]bool // let variables, and "#", that were tested for nil
+}
+
+// Visit implements [ast.Visitor]. It sees the uses of a variable before the let
+// or the loop that declares it.
+func (m missing) Visit(n *ast.Node) {
+	switch node := (*n).(type) {
+	case *ast.BinaryNode:
+		m.binary(node)
+	case *ast.MemberNode:
+		switch kind := node.Node.Type().Kind(); {
+		case node.Optional && kind == reflect.Slice:
+			m.nullable(n)
+		case kind == reflect.Map && path(node.Node) != "":
+			node.Optional = false // a nil map reads like an empty one
+		}
+	case *ast.BuiltinNode:
+		if len(node.Arguments) == 2 && is[*ast.PredicateNode](node.Arguments[1]) && m.take("#") {
+			if list, ok := node.Arguments[0].(*ast.ArrayNode); ok {
+				for i := range list.Nodes {
+					m.nullable(&list.Nodes[i])
+				}
+			}
+		}
+	case *ast.VariableDeclaratorNode:
+		if m.take(node.Name) {
+			twin := &ast.VariableDeclaratorNode{Name: "·" + node.Name, Value: node.Value, Expr: node.Expr}
+			if ast.Find(node.Value, is[*ast.VariableDeclaratorNode]) != nil {
+				twin.Value = &ast.IdentifierNode{Value: node.Name} // or nested lets would double at each level
+			} else {
+				m.nullable(&twin.Value)
+			}
+			node.Expr = twin
+		}
+	}
+}
+
+func (m missing) take(name string) bool {
+	defer delete(m.tested, name)
+	return m.tested[name]
+}
+
+func (m missing) binary(node *ast.BinaryNode) {
+	switch node.Operator {
+	case "??":
+		text, ok := node.Right.(*ast.StringNode)
+		if !ok || text.Value != "" || !is[*ast.BuiltinNode](node.Left) { // trim(label) ?? "" is right as it is
+			m.nullable(&node.Left)
+		}
+	case "==", "!=":
+		if isNil(node.Right) {
+			m.nullable(&node.Left)
+		} else if isNil(node.Left) {
+			m.nullable(&node.Right)
+		}
+	case "in":
+		if list, ok := node.Right.(*ast.ArrayNode); ok && slices.ContainsFunc(list.Nodes, isNil) {
+			m.nullable(&node.Left)
+		}
+		if key, ok := node.Left.(*ast.StringNode); ok && node.Right.Type().Kind() == reflect.Map {
+			entry := path(node.Right) + "." + key.Value
+			m.looks[entry]++
+			m.optional[entry] = true
+		}
+	}
+}
+
+// nullable replaces a node with one that gives nil for an absent value. It
+// leaves the original unchanged, as a let uses both.
+func (m missing) nullable(n *ast.Node) {
+	switch node := (*n).(type) {
+	case *ast.MemberNode:
+		m.optional[path(node)] = true
+		*n = call(lookupName, node, node.Node, node.Property, &ast.IdentifierNode{Value: "$env"})
+	case *ast.IdentifierNode:
+		if m.declared[node.Value] {
+			m.tested[node.Value] = true
+			*n = &ast.IdentifierNode{Value: "·" + node.Value}
+		}
+	case *ast.PointerNode:
+		m.tested["#"] = true
+	case *ast.ChainNode:
+		c := *node
+		m.nullable(&c.Node)
+		*n = &c
+	case *ast.ConditionalNode:
+		if isNil(node.Exp1) || isNil(node.Exp2) {
+			return // the expression says itself when it is nil
+		}
+		c := *node
+		m.nullable(&c.Exp1)
+		m.nullable(&c.Exp2)
+		*n = &c
+	case *ast.VariableDeclaratorNode:
+		m.computed(node.Expr)
+	case *ast.BinaryNode:
+		if node.Operator != "??" {
+			m.computed(node)
+			return
+		}
+		c := *node
+		m.nullable(&c.Right)
+		*n = &c
+	case *ast.BuiltinNode:
+		if !slices.Contains([]string{"first", "last", "find", "min", "max"}, node.Name) {
+			m.computed(node)
+		}
+	case *ast.UnaryNode, *ast.SliceNode:
+		m.computed(node)
+	}
+}
+
+// computed refuses a test for nil on the result of a calculation with a map
+// entry: the calculation has already turned an absent entry into "" or 0.
+func (m missing) computed(n ast.Node) {
+	entry := func(n ast.Node) bool {
+		node, ok := n.(*ast.MemberNode)
+		return ok && node.Node.Type().Kind() == reflect.Map && isScalar(node.Type())
+	}
+	if ast.Find(n, entry) != nil {
+		m.refuse(n, "this is never nil, even if a value in it is missing",
+			`put ?? or != nil directly after that value, as in lower(value ?? "default")`)
+	}
+}
+
+// lookup reads a field, map entry or list element, and gives nil if it is
+// absent. Its arguments are the container, the key and the environment.
+func (o Options) lookup(x ...any) (any, error) {
+	from, key := reflect.ValueOf(x[0]), x[1]
+	absent := false
+	switch from.Kind() {
+	case reflect.Invalid:
+		absent = true
+	case reflect.Map:
+		absent = key == nil || !runtime.In(key, x[0])
+	case reflect.Slice:
+		i := runtime.ToInt(key)
+		absent = i >= from.Len() || i < -from.Len()
+	default:
+		absent = o.Missing != nil && o.Missing(x[2], x[0], key.(string))
+	}
+	if absent {
+		return nil, nil //nolint:nilnil // nil is the value
+	}
+	return runtime.Fetch(x[0], key), nil
+}
+
+func is[T ast.Node](n ast.Node) bool {
+	_, ok := n.(T)
+	return ok
+}
+
+func isNil(n ast.Node) bool { return is[*ast.NilNode](n) }

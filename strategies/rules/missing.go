@@ -1,0 +1,40 @@
+package rules
+
+import "github.com/assignkit/assignkit/strategy"
+
+// missing reports whether a variable's field holds only a stand-in for an
+// unknown value. Rules then see nil before ?? and in a comparison with nil.
+func missing(env, variable any, field string) bool {
+	switch v := variable.(type) {
+	case *memberVariables:
+		return v.missing(field)
+	case *partitionVariables:
+		return v.missing(field, env.(interface{ topicOf(string) *strategy.Topic }).topicOf(v.Topic))
+	case *groupVariables:
+		return field == "uptime" && v.Uptime == 0
+	}
+	return false
+}
+
+func (b *base) topicOf(name string) *strategy.Topic { return b.topic(name) }
+
+func (v *memberVariables) missing(field string) bool {
+	return field == "instance" && v.Instance == "" || field == "host" && v.Host == "" ||
+		field == "rack" && v.Rack == "" || field == "uptime" && v.Uptime == 0
+}
+
+func (v *partitionVariables) missing(field string, t *strategy.Topic) bool {
+	switch field {
+	case "racks":
+		return len(v.Racks) == 0
+	case "leader_rack":
+		return v.LeaderRack == ""
+	case "weight":
+		return len(t.Weights) == 0
+	case strategy.SignalLag:
+		return len(t.Signals[field]) == 0 && len(t.Weights) == 0
+	case strategy.SignalRate, strategy.SignalActive:
+		return len(t.Signals[field]) == 0
+	}
+	return false
+}
