@@ -31,6 +31,12 @@ func child() int {
 		return 2
 	}
 	_ = unix.Close(streamFD)
+	// Standard error is a pipe to the member. A write after the member's death
+	// would end this process before it has left the group.
+	if null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0); err == nil {
+		_ = unix.Dup2(int(null.Fd()), unix.Stderr)
+		_ = null.Close()
+	}
 	debug.FreeOSMemory() // what the program's packages needed to begin
 	if out := will.Keep(context.Background(), conn); out.Err != nil {
 		return 1 // there is nobody to tell

@@ -164,7 +164,11 @@ func (g *guard) watch(s *session) error {
 				return errors.Join(fmt.Errorf("%w: it was not ready within %v", ErrStart, readyTime), s.abandon())
 			}
 		case <-s.ended:
-			return fmt.Errorf("%w: %w", ErrEnded, s.abandon())
+			err := fmt.Errorf("%w: %w", ErrEnded, s.abandon())
+			if ready != nil && <-ready != nil {
+				err = fmt.Errorf("%w: %w", ErrStart, err)
+			}
+			return err
 		case <-g.quit:
 			s.goodbye()
 			return nil

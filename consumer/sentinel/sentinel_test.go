@@ -464,6 +464,26 @@ func TestByHand(t *testing.T) {
 	}
 }
 
+// The report of a sentinel that exits has the end of its standard error.
+func TestStartFailureShowsStderr(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "program")
+	script := "#!/bin/sh\nprintf '%0100000d\\n' 0 >&2\necho DATABASE_URL is not set >&2\nexit 3\n"
+	if err := os.WriteFile(path, []byte(script), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	sentinel.SetProgram(t, path)
+	reports := make(chan error, 100)
+	g := new(sentinel.Sentinel).Guard(consumer.Guarded{
+		Group: "g", Sarama: saramaConfig(), SessionTimeout: time.Second, Report: func(err error) { reports <- err },
+	})
+	defer g.Goodbye()
+	err := <-reports
+	text := err.Error()
+	if !errors.Is(err, sentinel.ErrStart) || !strings.HasSuffix(text, "DATABASE_URL is not set") || len(text) > 5000 {
+		t.Errorf("reported %v", err)
+	}
+}
+
 // A sentinel that cannot be started is reported, and started when it can be.
 func TestNotStartable(t *testing.T) {
 	works := sentinel.SetProgram(t, "/dev/null")

@@ -3,6 +3,7 @@
 package sentinel
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"net"
@@ -86,6 +87,8 @@ func startChild() (*session, error) {
 	cmd.Args[0] = os.Args[0]
 	cmd.Dir, cmd.Env, cmd.ExtraFiles = "/", environment(), []*os.File{far}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	var stderr tail
+	cmd.Stderr, cmd.WaitDelay = &stderr, tellTime // a child of the sentinel may hold the pipe open
 	if err := cmd.Start(); err != nil {
 		_ = conn.Close()
 		return nil, fmt.Errorf("%w: %w", ErrStart, err)
@@ -99,11 +102,26 @@ func startChild() (*session, error) {
 	return newSession(conn, ended, func() error {
 		_ = cmd.Process.Kill() // one that has ended is not there to be killed
 		<-ended
-		if how == nil {
-			return errors.New("exit status 0")
+		if how == nil || errors.Is(how, exec.ErrWaitDelay) {
+			how = errors.New("exit status 0")
+		}
+		if text := bytes.TrimSpace(stderr); len(text) > 0 {
+			return fmt.Errorf("%w; its standard error ends with: %s", how, bytes.ToValidUTF8(text, nil))
 		}
 		return how
 	}), nil
+}
+
+// maxTail is enough for a panic's message and stack.
+const maxTail = 4096
+
+// A tail keeps the last maxTail bytes that were written to it.
+type tail []byte
+
+func (t *tail) Write(p []byte) (int, error) {
+	*t = append(*t, p...)
+	*t = (*t)[max(0, len(*t)-maxTail):]
+	return len(p), nil
 }
 
 // pair returns the two ends of a stream. Neither is inherited by what this process starts, unless it says so.
