@@ -27,12 +27,17 @@ import (
 // doorFD is where a program has the socket: the first behind the three that all have.
 const doorFD = 3
 
+// forwarded lists the signals that are passed on to the program.
+var forwarded = []os.Signal{
+	unix.SIGHUP, unix.SIGINT, unix.SIGQUIT, unix.SIGTERM, unix.SIGUSR1, unix.SIGUSR2, unix.SIGWINCH,
+}
+
 // run runs the program to its end. A signal does not end this process, as it is for the program: so the caller is asked to wait.
 func run(o *options) error {
 	o.io.Linger.Store(math.MaxInt64)
 	signals := make(chan os.Signal, 64)
 	// Before the program runs, so that none is lost. What stops processes and has them go on is left to the terminal.
-	signal.Notify(signals, unix.SIGHUP, unix.SIGINT, unix.SIGQUIT, unix.SIGTERM, unix.SIGUSR1, unix.SIGUSR2, unix.SIGWINCH, unix.SIGCHLD)
+	signal.Notify(signals, append(forwarded, unix.SIGCHLD)...)
 	defer signal.Stop(signals)
 
 	door, err := will.NewDoor()
@@ -44,6 +49,8 @@ func run(o *options) error {
 	defer s.giveUp()
 	s.running.Go(s.take)
 
+	w := startWitness(forwarded)
+	defer w.stop()
 	cmd := exec.Command(o.command[0], o.command[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.ExtraFiles = []*os.File{door.Far()}
@@ -53,7 +60,7 @@ func run(o *options) error {
 		s.running.Wait()
 		return notStarted(o, err)
 	}
-	code := wait(cmd, signals)
+	code := wait(cmd, signals, w)
 	s.finish(o.leave)
 	if code == 0 {
 		return nil
@@ -72,7 +79,8 @@ func notStarted(o *options, err error) error {
 }
 
 // wait passes signals on until the program has ended, and returns its exit code.
-func wait(cmd *exec.Cmd, signals <-chan os.Signal) int {
+func wait(cmd *exec.Cmd, signals <-chan os.Signal, w *witness) int {
+	early := len(signals) // sent before the program could receive them
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
 	for {
@@ -81,8 +89,11 @@ func wait(cmd *exec.Cmd, signals <-chan os.Signal) int {
 			switch {
 			case sig == unix.SIGCHLD:
 				collect(cmd.Process.Pid)
-			case passesOn(sig):
+			case !reached(sig, cmd.Process.Pid, w) || early > 0:
 				_ = cmd.Process.Signal(sig) // if it has just ended, nobody needs it
+			}
+			if early--; len(signals) == 0 {
+				clear(w.seen)
 			}
 		case err := <-ended:
 			return exitCode(cmd, err)
@@ -90,13 +101,23 @@ func wait(cmd *exec.Cmd, signals <-chan os.Signal) int {
 	}
 }
 
-// passesOn says whether the program does not get a signal by itself, as it does what a terminal sends to all in its foreground.
-func passesOn(sig os.Signal) bool {
+// reached reports whether the program has received a signal from its sender.
+// Without a witness, that is known only of the signals that a terminal sends.
+func reached(sig os.Signal, program int, w *witness) bool {
+	time.Sleep(signalSpread)
+	if w.update() {
+		if w.seen[sig] == 0 {
+			return false
+		}
+		w.seen[sig]--
+		group, err := unix.Getpgid(program)
+		return err == nil && group == unix.Getpgrp()
+	}
 	switch sig {
 	case unix.SIGINT, unix.SIGQUIT, unix.SIGWINCH, unix.SIGHUP:
-		return !foreground()
+		return foreground()
 	}
-	return true
+	return false
 }
 
 // foreground says whether this process, and with it the program, is in the foreground of a terminal, wherever their input comes from.

@@ -27,8 +27,8 @@ func TestMain(m *testing.M) {
 	switch os.Getenv(roleVariable) {
 	case "":
 		os.Exit(m.Run())
-	case "command":
-		_ = os.Setenv(roleVariable, "program")
+	case "command", "counting command":
+		_ = os.Setenv(roleVariable, strings.Replace(os.Getenv(roleVariable), "command", "program", 1))
 		cmd := run.NewCommand(&iostreams.Streams{Err: os.Stderr, Name: "assignctl"})
 		cmd.SetArgs([]string{"--", os.Args[0]})
 		if err := cmd.ExecuteContext(context.Background()); err != nil {
@@ -36,6 +36,8 @@ func TestMain(m *testing.M) {
 		}
 	case "program":
 		tellSignals()
+	case "counting program":
+		printSignals()
 	}
 }
 
