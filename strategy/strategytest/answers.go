@@ -1,7 +1,9 @@
 package strategytest
 
 import (
+	"context"
 	"errors"
+	"fmt"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -46,6 +48,9 @@ func verdict(err error) string {
 	if errors.As(err, &panicked) || errors.Is(err, errHang) {
 		return "Assign " + err.Error()
 	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = fmt.Errorf("%w; %s", err, fixPatience)
+	}
 	return "Assign returns the error: " + err.Error()
 }
 
@@ -71,6 +76,9 @@ func checkReasons(c *checker) {
 		}
 		for _, u := range a.Unassigned {
 			if u.Reason == strategy.ReasonIneligible && !c.Ineligible || u.Reason == strategy.ReasonLimit && !c.Limit {
+				if c.fix = fixIneligible; u.Reason == strategy.ReasonLimit {
+					c.fix = fixLimit
+				}
 				c.faultAt(g, "nobody gets %s-%d for the reason %q, which the options do not allow", u.Topic, u.Partition, u.Reason)
 				break
 			}

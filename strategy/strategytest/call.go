@@ -23,6 +23,7 @@ type checker struct {
 	shared      strategy.Assignor   // for rules that need none of their own
 	firsts      map[string]result   // by the name of the group
 	faults      []*Fault            // of the rule that is being applied, the first ones
+	fix         string              // of the rule that is being applied
 	more        int                 // faults besides
 
 	lock sync.Mutex
@@ -59,12 +60,12 @@ func newChecker(o Options, newAssignor func() strategy.Assignor) *checker {
 
 // apply returns the faults that a rule finds.
 func (c *checker) apply(r rule) []*Fault {
-	c.faults, c.more = nil, 0
+	c.faults, c.more, c.fix = nil, 0, r.fix
 	if c.shared == nil {
 		c.shared = c.make()
 	}
 	if c.shared == nil {
-		return []*Fault{{Rule: r.name, Detail: "there is no assignor: the function that makes it panics or returns nil"}}
+		return []*Fault{{Rule: r.name, Detail: "there is no assignor: the function that makes it panics or returns nil\nfix: return one from newAssignor"}}
 	}
 	r.check(c)
 	faults := c.faults
@@ -86,16 +87,16 @@ func (c *checker) fault(format string, args ...any) {
 		c.more++
 		return
 	}
-	c.faults = append(c.faults, &Fault{Detail: fmt.Sprintf(format, args...)})
+	c.faults = append(c.faults, &Fault{Detail: fmt.Sprintf(format, args...) + "\nfix: " + c.fixFor(args)})
 }
 
 // faultAt notes what is wrong with the answer to one group.
 func (c *checker) faultAt(g testGroup, format string, args ...any) {
-	if len(c.faults) == maxFaults { // before anything is written
-		c.more++
-		return
+	n := len(c.faults)
+	if c.fault(format, args...); len(c.faults) > n {
+		f := c.faults[n]
+		f.Detail = fmt.Sprintf("group %q: %s\n%s", g.name, f.Detail, groupjson.AppendGroup(nil, g.Group))
 	}
-	c.fault("group %q: %s\n%s", g.name, fmt.Sprintf(format, args...), groupjson.AppendGroup(nil, g.Group))
 }
 
 // make makes an assignor, nil if that fails.
@@ -168,7 +169,7 @@ func (c *checker) bounded(what string, f func()) error {
 	hung := c.hung[what] || len(c.hung) >= maxHangs
 	c.lock.Unlock()
 	if hung {
-		return fmt.Errorf("%w: it hung before, so it is not called again", errHang)
+		return fmt.Errorf("%w: it hung before, so it is not called again; %s", errHang, fixPatience)
 	}
 	done := make(chan error, 1)
 	go func() { done <- guard(f) }()
@@ -181,7 +182,7 @@ func (c *checker) bounded(what string, f func()) error {
 		c.lock.Lock()
 		c.hung[what] = true
 		c.lock.Unlock()
-		return fmt.Errorf("%w within %v", errHang, c.Patience)
+		return fmt.Errorf("%w within %v; %s", errHang, c.Patience, fixPatience)
 	}
 }
 

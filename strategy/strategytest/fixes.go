@@ -1,0 +1,50 @@
+package strategytest
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Fixes that are options. Each names the flag of "assignctl plugin test" too.
+const (
+	fixPatience   = "if it is only slow, raise Options.Patience (plugin test: --timeout)"
+	fixIneligible = "if that is intended, set Options.Ineligible (plugin test: --ineligible)"
+	fixLimit      = "if that is intended, set Options.Limit (plugin test: --limit)"
+)
+
+// violationFixes says how to correct each violation that Validate reports.
+var violationFixes = map[strategy.Rule]string{
+	strategy.RuleMember:       "give Assignment.Members one entry for each Member.ID in Group.Members, even an empty one",
+	strategy.RuleTopic:        "assign only topics in Group.Topics; Member.Topics and Member.Owned may name others",
+	strategy.RulePartition:    "assign only partitions from 0 to below Topic.Partitions; Member.Owned may name others",
+	strategy.RuleSubscription: "give a member only topics in its Member.Topics",
+	strategy.RuleOnce:         "list each partition once, in Assignment.Members or in Assignment.Unassigned",
+	strategy.RuleComplete: "assign the partition, or list it in Assignment.Unassigned with a Reason; ReasonIneligible " +
+		"needs Options.Ineligible, and ReasonLimit needs Options.Limit (plugin test: --ineligible, --limit)",
+	strategy.RuleReason: "list only unassigned partitions in Assignment.Unassigned, each with the Unassigned.Reason " +
+		"that applies; ReasonWithheld needs a Protocol method that returns ProtocolCooperative",
+	strategy.RuleOrder: "sort each list in Assignment.Members by topic and partition, and leave out empty topics",
+	strategy.RuleOwned: "wrap the assignor in strategy.Cooperative, or list the partition in Assignment.Unassigned " +
+		"with ReasonWithheld until its owner has revoked it",
+}
+
+// fixFor returns the fixes for the errors among a fault's arguments, or else
+// the fix of the rule that is being applied.
+func (c *checker) fixFor(args []any) string {
+	var fixes []string
+	for _, arg := range args {
+		err, _ := arg.(error)
+		if invalid, ok := errors.AsType[*strategy.InvalidError](err); ok {
+			for _, v := range invalid.Violations {
+				fixes = append(fixes, violationFixes[v.Rule])
+			}
+		}
+	}
+	if len(fixes) == 0 {
+		return c.fix
+	}
+	return strings.Join(slices.Compact(fixes), "\nfix: ") // violations are sorted by rule
+}

@@ -1,0 +1,40 @@
+package strategytest
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+func TestFaultsNameTheFix(t *testing.T) {
+	hangs := always(assignorFunc(func(context.Context, *strategy.Group) (strategy.Assignment, error) { select {} }))
+	drops := spoiled(func(g *strategy.Group, a *strategy.Assignment) { id, _ := some(g, a); a.Members[id] = nil })
+	for _, test := range []struct {
+		options Options
+		make    func() strategy.Assignor
+		names   []string
+	}{
+		{Options{}, drops, []string{"Assignment.Unassigned"}},
+		{Options{}, unassigning(strategy.ReasonIneligible), []string{"Options.Ineligible", "--ineligible"}},
+		{Options{Ineligible: true}, limiting, []string{"Options.Limit", "--limit"}},
+		{Options{}, unassigning(strategy.ReasonDraining), []string{"Unassigned.Reason"}},
+		{Options{}, always(assignorFunc(everybody)), []string{"Member.Topics"}},
+		{Options{}, always(assignorFunc(memberOrder)), []string{"Group.Canonical"}},
+		{Options{Patience: 50 * time.Millisecond}, hangs, []string{"Options.Patience", "--timeout"}},
+	} {
+		err := test.options.Check(test.make)
+		for _, name := range test.names {
+			if err == nil || !strings.Contains(err.Error(), name) {
+				t.Errorf("%s is not named: %.500v", name, err)
+			}
+		}
+	}
+	for _, r := range rules {
+		if r.fix == "" && r.name != "reasons" { // that one depends on the reason
+			t.Errorf("the rule %s has no fix", r.name)
+		}
+	}
+}
