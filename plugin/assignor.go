@@ -114,6 +114,20 @@ func (a *Assignor) Spec() string { return "plugin:" + a.supervisor.name }
 // Stats says how the plugin does.
 func (a *Assignor) Stats() Stats { return a.supervisor.snapshot() }
 
+// Start starts the plugin unless it runs, and waits until it is ready. Assign
+// does so too, but within its own timeout. Call Start first for a plugin that
+// takes longer to start than a call may take.
+func (a *Assignor) Start(ctx context.Context) error {
+	if a.closed.Load() {
+		return a.supervisor.fail("start", ErrClosed)
+	}
+	p, err := a.supervisor.acquire(ctx)
+	if err == nil {
+		a.supervisor.release(p)
+	}
+	return err
+}
+
 // Assign asks the plugin. See [Assignor].
 func (a *Assignor) Assign(ctx context.Context, g *strategy.Group) (answer strategy.Assignment, err error) {
 	if a.closed.Load() {

@@ -63,11 +63,15 @@ func (c *Catalog) Load(name string) (*Assignor, error) {
 	h := c.hosted[name]
 	if h == nil {
 		entry, path, err := c.resolve(name)
+		if errors.Is(err, ErrNotLocked) && c.reread(name) {
+			entry, path, err = c.resolve(name)
+		}
 		if err != nil {
 			return nil, &Error{Plugin: name, Op: "load", Err: err}
 		}
 		h = &hosted{catalog: c, name: name, entry: entry, path: path}
 		h.supervisor = newSupervisor(name, c.cfg.Logger.With(slog.String("plugin", name)), lockedImage(c.cfg, c.private, path, entry))
+		h.supervisor.relock = h.relock
 		c.hosted[name] = h
 	}
 	if h.gone != nil {
@@ -165,6 +169,41 @@ func (c *Catalog) Reload(ctx context.Context) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// reread takes one plugin's entry from the lock file as it is now, and reports
+// whether there is one. The caller holds c.mu.
+func (c *Catalog) reread(name string) bool {
+	lock, err := ReadLock(c.cfg.Lock)
+	if err != nil {
+		return false
+	}
+	entry, ok := lock.Find(name)
+	if ok {
+		others := slices.DeleteFunc(slices.Clone(c.lock.Plugins), func(p Locked) bool { return p.Name == name })
+		c.lock = &Lock{Plugins: others}
+		c.lock.Add(entry)
+	}
+	return ok
+}
+
+// relock reloads one plugin whose executable does not match its entry. Both
+// may have been replaced since the lock file was read.
+func (h *hosted) relock(ctx context.Context) error {
+	c := h.catalog
+	select {
+	case c.reloading <- struct{}{}:
+		defer func() { <-c.reloading }()
+	case <-ctx.Done():
+		return nil
+	}
+	c.mu.Lock()
+	locked := c.reread(h.name)
+	c.mu.Unlock()
+	if !locked {
+		return nil
+	}
+	return h.reload(ctx)
 }
 
 // inUse returns the plugins that are, by name. The caller holds the lock.

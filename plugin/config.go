@@ -24,7 +24,8 @@ type Config struct {
 	// it as GOMEMLIMIT, which Go's garbage collector keeps to as far as it can. 0: 2 GiB. Negative: no bound.
 	Memory int64
 	// Private is the folder in which executables are copied to a folder of their own, to be checked and run there, as are the
-	// plugins' sockets. Executables in it must be allowed to run, and its path be short. "": os.TempDir().
+	// plugins' sockets. Executables in it must be allowed to run. "": os.TempDir().
+	// If its path is too long for sockets, those go to a folder in /tmp.
 	Private string
 	// Logger gets what plugins log, and what happens to them, each with the plugin's name. Nil: slog.Default().
 	Logger *slog.Logger

@@ -60,6 +60,7 @@ func init() {
 		"forks":       inCall(func(context.Context) { child(false); fmt.Fprintln(os.Stderr, "the cause"); os.Exit(5) }),
 		"forkssid":    inCall(func(context.Context) { child(true); fmt.Fprintln(os.Stderr, "the cause"); os.Exit(5) }),
 		"forkearly":   func() { child(true); child(false); fmt.Fprintln(os.Stderr, "the cause"); os.Exit(6) },
+		"parent":      func() { child(true); child(false); Serve(sticky.Assignor{}) },
 		"child":       func() { time.Sleep(time.Hour) },
 		"busy":        func() { Serve(busy{}) },
 		"slowstart":   func() { time.Sleep(time.Second); Serve(sticky.Assignor{}) },

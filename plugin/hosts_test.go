@@ -38,7 +38,9 @@ func playDoomedHost() {
 
 func TestHostKilled(t *testing.T) {
 	linuxOnly(t)
-	for name, plugin := range map[string]string{"idle": "sticky", "stopped": "callstops", "in an endless loop": "loops"} {
+	for name, plugin := range map[string]string{
+		"idle": "sticky", "stopped": "callstops", "in an endless loop": "loops", "with children": "parent",
+	} {
 		t.Run(name, func(t *testing.T) {
 			before := goleak.IgnoreCurrent()
 			dir, err := os.MkdirTemp("", "ak")

@@ -48,7 +48,11 @@ func (i *image) launch(ctx context.Context) (*launch, error) {
 		}
 		i.copied, i.sum = copied, sum
 	}
-	l := &launch{path: i.copied, dir: i.private.dir(), memory: i.cfg.Memory, timeout: i.cfg.StartTimeout}
+	dir, err := i.private.socketDir()
+	if err != nil {
+		return nil, err
+	}
+	l := &launch{path: i.copied, dir: dir, memory: i.cfg.Memory, timeout: i.cfg.StartTimeout}
 	for _, name := range i.environment {
 		if value, ok := os.LookupEnv(name); ok {
 			l.env = append(l.env, name+"="+value)

@@ -32,6 +32,7 @@ type private struct {
 	path    string // "" before it is needed
 	held    io.Closer
 	removed bool
+	short   *private // for sockets, if path is too long for them
 }
 
 // dir returns the folder, which copy has made.
@@ -39,6 +40,33 @@ func (p *private) dir() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.path
+}
+
+// shortBases are tried in order for sockets that do not fit the private folder.
+var shortBases = []string{"/tmp", "/var/tmp", "/dev/shm"}
+
+// socketDir returns a private folder whose path is short enough for sockets.
+func (p *private) socketDir() (string, error) {
+	if dir := p.dir(); len(dir) <= maxFolder {
+		return dir, nil
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.removed {
+		return "", ErrClosed
+	}
+	if p.short != nil {
+		return p.short.make()
+	}
+	for _, base := range shortBases {
+		short := &private{base: base}
+		if dir, err := short.make(); err == nil {
+			p.short = short
+			return dir, nil
+		}
+	}
+	return "", unusable(fmt.Errorf("the path %s is %d bytes too long for sockets in it, and none of %v is writable",
+		filepath.Dir(p.path), len(p.path)-maxFolder, shortBases))
 }
 
 // copy copies an executable, which has to be the one of an entry unless that is nil, into a folder of its own, and returns the path and its sha256. The
@@ -124,9 +152,6 @@ func (p *private) make() (string, error) {
 	if err != nil {
 		return "", unusable(err)
 	}
-	if long := len(base) + len("/") + len(privatePrefix) + 10; long > maxFolder {
-		return "", fmt.Errorf("%w: the path %s is %d bytes too long for sockets in it: set Private, or TMPDIR, to a shorter one", ErrPrivate, base, long-maxFolder)
-	}
 	sweep(base)
 	path, err := os.MkdirTemp(base, privatePrefix)
 	if err != nil {
@@ -145,10 +170,14 @@ func (p *private) remove() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.removed = true
-	if p.path == "" {
-		return nil
+	var err error
+	if p.short != nil {
+		err = p.short.remove()
 	}
-	err := errors.Join(removeMarked(p.path), p.held.Close())
+	if p.path == "" {
+		return err
+	}
+	err = errors.Join(err, removeMarked(p.path), p.held.Close())
 	p.path = ""
 	return err
 }

@@ -24,8 +24,22 @@ func TestLongPrivateFolder(t *testing.T) {
 	}
 	executable(t, dir, "sticky")
 	lockSelf(t, cfg, "sticky")
-	if err := use(cfg); !errors.Is(err, ErrStart) || !strings.Contains(err.Error(), "bytes too long for sockets in it: set Private, or TMPDIR, to a shorter one") || !errors.Is(err, ErrPrivate) {
+	c := open(t, cfg)
+	if err := ask(load(t, c, "sticky")); err != nil {
+		t.Fatal(err)
+	}
+	sockets := c.private.short.dir()
+	if err := c.Close(); err != nil {
 		t.Error(err)
+	}
+	if _, err := os.Stat(sockets); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("the folder for sockets is left: %v", err)
+	}
+
+	defer func(bases []string) { shortBases = bases }(shortBases)
+	shortBases = []string{filepath.Join(dir, "none")}
+	if err := use(cfg); !errors.Is(err, ErrPrivate) || !strings.Contains(err.Error(), "bytes too long for sockets") {
+		t.Errorf("without a short folder: %v", err)
 	}
 }
 

@@ -91,6 +91,10 @@ func (r *runner) run(started chan<- error) {
 	if err := limitMemory(pid, r.memory); err != nil {
 		r.out.log.Warn("the plugin's memory cannot be limited", "error", err)
 	}
+	stopWatchdog, err := startWatchdog(pid, r.id)
+	if err != nil {
+		r.out.log.Debug("starting the watchdog failed; the plugin's children may outlive a killed host", "error", err)
+	}
 	var reading sync.WaitGroup
 	reading.Go(func() {
 		r.out.read(pipes.stdout, r.handshake)
@@ -101,6 +105,7 @@ func (r *runner) run(started chan<- error) {
 
 	r.waited = waitFor(r.cmd, r.ended)
 	killMarked(r.id)
+	stopWatchdog()
 	read := make(chan struct{})
 	go func() { reading.Wait(); close(read) }()
 	select {

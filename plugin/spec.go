@@ -84,6 +84,8 @@ func (s *sharing) load(spec strategy.Spec) (*Assignor, error) {
 	}
 	if spec.Value("timeout", "") != "" {
 		a.timeouts.call = time.Duration(ms) * time.Millisecond
+		longest := &a.supervisor.longestCall
+		longest.Store(max(longest.Load(), int64(a.timeouts.call)))
 	}
 	release := a.release
 	a.release = func() error { return errors.Join(release(), catalogs.leave(shared)) }

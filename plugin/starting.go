@@ -1,6 +1,7 @@
 package plugin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -70,6 +71,9 @@ func (s *supervisor) enter() (*process, *attempt, error) {
 
 func (s *supervisor) attempt(a *attempt) {
 	p, err := s.start(s.closed, "start", a.image, a.out)
+	if errors.Is(err, ErrChanged) && s.relock != nil {
+		err = cmp.Or(s.relock(s.closed), err)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.starting = nil
@@ -101,6 +105,7 @@ func (s *supervisor) start(ctx context.Context, op string, i *image, out *output
 		return nil, s.fail(op, err)
 	}
 	l.out, l.clearing = out, &s.clearing
+	l.timeout = max(l.timeout, time.Duration(s.longestCall.Load()))
 	p, err := l.start(ctx)
 	if err == nil {
 		if err = i.check(p.said); err == nil {

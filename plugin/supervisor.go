@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	pluginproto "github.com/assignkit/assignkit/plugin/proto"
@@ -21,6 +22,12 @@ type supervisor struct {
 	name  string
 	log   *slog.Logger
 	spell spell
+
+	// relock, if set, upgrades the plugin to a changed entry of the lock file.
+	relock func(context.Context) error
+	// longestCall is the longest timeout of a specification that names the
+	// plugin, in nanoseconds. A start may take as long.
+	longestCall atomic.Int64
 
 	closed   context.Context // ends starts in progress
 	end      context.CancelFunc

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -293,5 +294,40 @@ func BenchmarkOpen(b *testing.B) {
 				}
 			}
 		})
+	}
+}
+
+// The executable and the lock file are replaced, and nobody has reloaded yet.
+func TestAskedBeforeReload(t *testing.T) {
+	cfg, c, a := upgrading(t, script{})
+	lockScript(t, cfg, "p", script{version: "2"})
+	if err := errors.Join(ask(a), c.Reload(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	if s := a.Stats(); s.Version != "2" || s.Starts != 1 || s.Failures != 0 {
+		t.Errorf("%+v", s)
+	}
+
+	lockScript(t, cfg, "added", script{})
+	added := load(t, c, "added")
+	script{version: "2"}.put(t, filepath.Dir(cfg.Lock), "added")
+	if err := added.Start(t.Context()); !errors.Is(err, ErrChanged) {
+		t.Errorf("replaced and not locked: %v", err)
+	}
+}
+
+// The timeout of a specification also covers the start.
+func TestSpecTimeoutCoversStart(t *testing.T) {
+	cfg := quiet(t, folder(t))
+	cfg.StartTimeout = time.Nanosecond
+	lockScript(t, cfg, "p", script{})
+	name := "slow" + strconv.FormatInt(time.Now().UnixNano(), 10) // a name can be registered only once
+	strategy.Register(name, Definition(cfg))
+	a, err := strategy.Parse(name + ":p?timeout=60000")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(ask(a.(*Assignor)), strategy.Close(a)); err != nil {
+		t.Error(err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -27,6 +28,8 @@ type lockOptions struct {
 	version string
 	remove  []string
 	dryRun  bool
+
+	startTimeout, timeout time.Duration
 }
 
 // newLock returns the command; runF, if it is not nil, runs in place of what it does.
@@ -70,12 +73,16 @@ A script in Python needs --env PATH, to find its interpreter and packages.`,
 	f.StringArrayVar(&opts.env, "env", nil, "let the plugins see the environment variable `NAME`; may be repeated")
 	f.StringVar(&opts.version, "version", "", "refuse a plugin that is not of this `VERSION`")
 	f.StringArrayVar(&opts.remove, "remove", nil, "take the plugin `NAME` out of the lock file; may be repeated")
+	addTimeouts(f, &opts.startTimeout, &opts.timeout)
 	f.BoolVar(&opts.dryRun, "dry-run", false, "print what would be locked, and write nothing")
 	return cmd
 }
 
 // check refuses what contradicts itself, and decides on the lock file.
 func (o *lockOptions) check() error {
+	if err := checkTimeouts(o.startTimeout, o.timeout); err != nil {
+		return err
+	}
 	if len(o.paths) == 0 && len(o.remove) == 0 {
 		return fault.Usage("no plugin is named: say which executables to lock")
 	}
@@ -177,7 +184,8 @@ func (o *lockOptions) change(ctx context.Context, l *host.Lock) error {
 			others = append(others, foreign{path, platform, sum})
 			continue
 		}
-		p, err := host.Describe(ctx, host.Config{Logger: logger()}, path, o.env...)
+		cfg := host.Config{Logger: logger(), StartTimeout: o.startTimeout, CallTimeout: o.timeout}
+		p, err := host.Describe(ctx, cfg, path, o.env...)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
@@ -219,8 +227,15 @@ func nameOf(path string) string {
 	return strings.TrimSuffix(strings.TrimPrefix(filepath.Base(path), host.FilePrefix), ".exe")
 }
 
-// hint adds to an error of a start that a script has no PATH, which is most often why.
+// hint adds the flag that most often fixes an error: a timeout, or PATH for a
+// script that does not start.
 func hint(err error, path string, env []string) error {
+	switch {
+	case startTimedOut(err):
+		return fmt.Errorf("%w\nif it is only slow to start, raise --start-timeout", err)
+	case errors.Is(err, host.ErrUnresponsive):
+		return fmt.Errorf("%w\nif it is only slow, raise --timeout", err)
+	}
 	if !errors.Is(err, host.ErrStart) || slices.Contains(env, "PATH") {
 		return err
 	}

@@ -2,6 +2,7 @@ package plugin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -26,6 +27,8 @@ type testOptions struct {
 	env   []string
 	rules strategytest.Options
 	full  bool
+
+	startTimeout time.Duration
 }
 
 func newTest(io *iostreams.Streams) *cobra.Command {
@@ -61,7 +64,7 @@ A NAME is taken from the lock file.`,
 	f.SortFlags = false
 	opts.place.addFlags(f)
 	f.StringArrayVar(&opts.env, "env", nil, "let a PATH see the environment variable `NAME`; may be repeated")
-	f.DurationVar(&opts.rules.Patience, "timeout", 5*time.Second, "what one call may take")
+	addTimeouts(f, &opts.startTimeout, &opts.rules.Patience)
 	f.BoolVar(&opts.rules.Ineligible, "ineligible", false, "it may leave partitions that it finds no member eligible for")
 	f.BoolVar(&opts.rules.Limit, "limit", false, "it may leave partitions because it limits what members have")
 	f.BoolVar(&opts.full, "full", false, "show large groups in full")
@@ -78,8 +81,8 @@ func (o *testOptions) byPath() bool {
 
 func runTest(ctx context.Context, o *testOptions) error {
 	linger(o.io)
-	if o.rules.Patience <= 0 {
-		return fault.Usage("--timeout %v: it has to be positive", o.rules.Patience)
+	if err := checkTimeouts(o.startTimeout, o.rules.Patience); err != nil {
+		return err
 	}
 	first, err := o.start(ctx)
 	if ctx.Err() != nil {
@@ -106,7 +109,7 @@ func runTest(ctx context.Context, o *testOptions) error {
 	}
 	rules, broken := 0, 0
 	rule := o.rules
-	rule.Patience += time.Second // the call's own deadline comes first
+	rule.Patience += o.startTimeout + time.Second // the deadlines of a restart and of the call come first
 	err = rule.Each(next, func(name, demand string, faults []*strategytest.Fault) {
 		if ctx.Err() != nil {
 			return
@@ -155,7 +158,7 @@ func (o *testOptions) appendRule(dst []byte, name, demand string, faults []*stra
 // start makes the plugin an assignor with a process of its own.
 func (o *testOptions) start(ctx context.Context) (strategy.Assignor, error) {
 	cfg := o.place.config()
-	cfg.CallTimeout = o.rules.Patience
+	cfg.StartTimeout, cfg.CallTimeout = o.startTimeout, o.rules.Patience
 	if o.byPath() {
 		if _, err := os.Stat(o.what); err != nil {
 			return nil, err
@@ -175,6 +178,9 @@ func (o *testOptions) start(ctx context.Context) (strategy.Assignor, error) {
 		_ = catalog.Close() // nothing was started
 		return nil, err
 	}
+	if err := a.Start(ctx); startTimedOut(err) { // the rules report other failures
+		return nil, errors.Join(hint(err, "", nil), catalog.Close())
+	}
 	return tested{Assignor: a, ctx: ctx, catalog: catalog}, nil
 }
 
@@ -190,7 +196,15 @@ func (t tested) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignm
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(t.ctx, cancel)()
-	return t.Assignor.Assign(ctx, g)
+	// A cancelled call ends the process, and --timeout is not for its restart.
+	if err := t.Start(ctx); err != nil {
+		return strategy.Assignment{}, hint(err, "", nil)
+	}
+	a, err := t.Assignor.Assign(ctx, g)
+	if !errors.Is(err, context.DeadlineExceeded) { // strategytest names --timeout for those
+		err = hint(err, "", nil)
+	}
+	return a, err
 }
 
 // Close ends the plugin.

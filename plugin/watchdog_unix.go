@@ -1,0 +1,39 @@
+//go:build unix
+
+package plugin
+
+import (
+	"os/exec"
+	"syscall"
+)
+
+// watchdogScript waits for the end of its input, which only the host holds
+// open. It then kills the processes that have $1 in their environment, where
+// /proc shows that, and its own process group.
+const watchdogScript = `trap '' HUP INT QUIT TERM USR1 USR2
+read -r _
+for _ in 1 2 3 4 5 6 7 8 9 10; do
+	found=$(grep -lsF "$1" /proc/[0-9]*/environ)
+	[ "$found" ] || break
+	for f in $found; do f=${f#/proc/}; kill -9 "${f%/*}"; done
+done
+kill -9 0`
+
+// startWatchdog starts a shell in a plugin's process group, which kills the
+// plugin's children if the host dies. The plugin cannot do that itself, as it
+// is killed with the host. The caller calls stop after the plugin has ended.
+func startWatchdog(pid int, id string) (stop func(), err error) {
+	cmd := exec.Command("/bin/sh", "-c", watchdogScript, "plugin-watchdog", instanceVariable+"="+id)
+	cmd.Dir, cmd.Env = "/", []string{"PATH=/usr/bin:/bin"}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: pid}
+	if _, err = cmd.StdinPipe(); err == nil { // Wait closes it
+		err = cmd.Start()
+	}
+	if err != nil {
+		return func() {}, err
+	}
+	return func() {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
+	}, nil
+}
