@@ -143,7 +143,7 @@ func (m missing) computed(n ast.Node) {
 // absent. Its arguments are the container, the key and the environment.
 func (o Options) lookup(x ...any) (any, error) {
 	from, key := reflect.ValueOf(x[0]), x[1]
-	absent := false
+	var absent bool
 	switch from.Kind() {
 	case reflect.Invalid:
 		absent = true

@@ -82,7 +82,8 @@ func compile(c Config, at places) (*Assignor, error) {
 		}
 		p, err := expression.Compile(rule.source, expression.Options{
 			Env: rule.env, Want: rule.want, At: at.of(rule.name), Functions: []expression.Function{number},
-			Elsewhere: []string{"member", "partition", "group"}, FromText: `number(member.labels, "name", 1)`, Missing: missing,
+			Elsewhere: []string{"member", "partition", "group"}, FromText: `number(member.labels, "name", 1)`,
+			Missing: missing,
 		})
 		if err != nil {
 			errs = append(errs, err)

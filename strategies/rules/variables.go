@@ -119,7 +119,8 @@ func of[T any](list []T, number int32, otherwise T) T {
 // set fills MembersWith only if one of the rules reads it.
 func (v *groupVariables) set(g *strategy.Group, rules ...*expression.Program) {
 	*v = groupVariables{Name: g.Name, Members: len(g.Members)}
-	if slices.ContainsFunc(rules, func(p *expression.Program) bool { return p != nil && p.LooksAt("group.members_with") }) {
+	reads := func(p *expression.Program) bool { return p != nil && p.LooksAt("group.members_with") }
+	if slices.ContainsFunc(rules, reads) {
 		v.MembersWith = map[string][]string{}
 	}
 	for i := range g.Topics {

@@ -65,7 +65,8 @@ func (c *checker) apply(r rule) []*Fault {
 		c.shared = c.make()
 	}
 	if c.shared == nil {
-		return []*Fault{{Rule: r.name, Detail: "there is no assignor: the function that makes it panics or returns nil\nfix: return one from newAssignor"}}
+		detail := "there is no assignor: the function that makes it panics or returns nil"
+		return []*Fault{{Rule: r.name, Detail: detail + "\nfix: return one from newAssignor"}}
 	}
 	r.check(c)
 	faults := c.faults

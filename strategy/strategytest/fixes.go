@@ -17,7 +17,7 @@ const (
 
 // violationFixes says how to correct each violation that Validate reports.
 var violationFixes = map[strategy.Rule]string{
-	strategy.RuleMember:       "give Assignment.Members one entry for each Member.ID in Group.Members, even an empty one",
+	strategy.RuleMember:       "give Assignment.Members one entry for each of Group.Members, even an empty one",
 	strategy.RuleTopic:        "assign only topics in Group.Topics; Member.Topics and Member.Owned may name others",
 	strategy.RulePartition:    "assign only partitions from 0 to below Topic.Partitions; Member.Owned may name others",
 	strategy.RuleSubscription: "give a member only topics in its Member.Topics",

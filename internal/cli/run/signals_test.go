@@ -18,7 +18,8 @@ import (
 // printSignals prints each signal. After SIGWINCH it leaves its process group.
 func printSignals() {
 	signals := make(chan os.Signal, 100)
-	signal.Notify(signals, unix.SIGHUP, unix.SIGINT, unix.SIGQUIT, unix.SIGTERM, unix.SIGUSR1, unix.SIGUSR2, unix.SIGWINCH)
+	signal.Notify(signals,
+		unix.SIGHUP, unix.SIGINT, unix.SIGQUIT, unix.SIGTERM, unix.SIGUSR1, unix.SIGUSR2, unix.SIGWINCH)
 	fmt.Println(os.Getpid())
 	for s := range signals {
 		if s == unix.SIGWINCH {
