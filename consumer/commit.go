@@ -186,7 +186,7 @@ func (d *driver) commit(list []wire.Offset, back []bool, done func([]wire.Code))
 
 func (d *driver) commitAs(list []wire.Offset, rewind bool, done func([]wire.Code)) {
 	d.commitID++
-	answered := d.obstacles.during(d.cfg.StalledAfter, errCommitPending)
+	answered := d.obstacles.commitPending(d.cfg.StalledAfter)
 	d.commits[d.commitID] = func(codes []wire.Code) {
 		answered()
 		d.stored(list, codes, rewind)
@@ -200,9 +200,7 @@ func (d *driver) stored(list []wire.Offset, codes []wire.Code, rewind bool) {
 	d.host.mu.Lock()
 	defer d.host.mu.Unlock()
 	for i, code := range codes {
-		if code == wire.None {
-			d.obstacles.clear(commitOf(list[i].TopicPartition))
-		}
+		d.obstacles.committed(list[i].TopicPartition, code, commitError(code))
 		if rewind && code != wire.None {
 			d.host.turned[list[i].TopicPartition] = true
 		}
@@ -254,6 +252,9 @@ func (d *driver) commitProcessed(workers []*worker, done func()) {
 				from[i].asked = none
 			}
 			failed[list[i].TopicPartition] = err
+			if done != nil && back != nil && back[i] {
+				d.seekLost(list[i].TopicPartition, err)
+			}
 		}
 		returned(commitFailure(failed))
 		d.commitFailed(failed)
@@ -296,7 +297,6 @@ func (d *driver) commitFailed(failed map[strategy.TopicPartition]error) {
 		}
 	}
 	if len(told) > 0 {
-		d.obstacles.commitFailed(told)
 		d.observe(CommitFailed{Err: &callbacks.CommitError{Failed: told}})
 	}
 }

@@ -75,6 +75,7 @@ type driver struct {
 	away       time.Time // since when the coordinator is
 	heard      bool      // from it or its successor since then
 	refused    error     // why the machine passed the last input over
+	expecting  bool      // partitions were announced for the member
 	wakeAt     membership.Time
 	drainers   []chan error // who waits until the member has drained
 }
@@ -254,6 +255,7 @@ func (d *driver) step(in membership.Input) {
 		d.callBack(out.Callback)
 	}
 	if out.Coming != nil {
+		d.expecting = len(*out.Coming) > 0
 		d.ahead.want(*out.Coming, out.Callback)
 	}
 	d.host.start(out.Start)

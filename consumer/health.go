@@ -114,7 +114,7 @@ func (w *worker) stuck(offset int64, since time.Duration) *StuckError {
 	return &StuckError{Partition: w.at, Offset: offset, For: since, polled: w.driver.poll != nil}
 }
 
-var errEndlessRebalance = errors.New("consumer: the rebalance has not ended within twice the RebalanceTimeout")
+var errEndlessRebalance = errors.New("consumer: the rebalance has not ended")
 
 // entered notes the member's state.
 func (h *health) entered(s membership.State, away bool) {
@@ -123,7 +123,8 @@ func (h *health) entered(s membership.State, away bool) {
 	if s == membership.Stable {
 		h.driver.obstacles.clear(h)
 	} else if h.state == membership.Stable {
-		h.driver.obstacles.set(h, 2*h.driver.cfg.RebalanceTimeout, errEndlessRebalance)
+		grace := 2 * h.driver.cfg.RebalanceTimeout
+		h.driver.obstacles.set(h, grace, fmt.Errorf("%w within %v", errEndlessRebalance, grace))
 	}
 	h.state, h.away = s, away
 	h.joined = h.joined || s == membership.Stable
@@ -147,7 +148,12 @@ func (h *health) check() error {
 	if late := h.driver.host.late.Load(); late != nil && time.Now().After(*late) {
 		errs = append(errs, errors.New("consumer: the group's committed offsets cannot be had"))
 	}
-	errs = slices.Concat(errs, h.driver.topics.check(), h.driver.obstacles.check())
+	errs = slices.Concat(errs, h.driver.topics.check(),
+		slices.DeleteFunc(h.driver.obstacles.check(), func(err error) bool {
+			// Commits wait for a rebalance, and a rebalance for its coordinator.
+			return errors.Is(err, errCommitPending) && h.state != membership.Stable ||
+				errors.Is(err, errEndlessRebalance) && h.away
+		}))
 	var stuck []*worker
 	for w, c := range h.calls {
 		if c.told {

@@ -3,7 +3,6 @@ package consumer
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -199,11 +198,12 @@ func (h *host) event(generation int32, added []strategy.TopicPartition) callback
 func (h *host) timed(kind string, parts []strategy.TopicPartitions, f func() error) error {
 	began := time.Now()
 	done := h.driver.callbackBegan(kind, parts, began)
-	returned := h.driver.obstacles.during(min(h.driver.cfg.StuckAfter, h.driver.cfg.RebalanceTimeout),
-		fmt.Errorf("consumer: the %s callback does not return", kind))
-	err := f()
-	returned()
+	what := map[string]string{"assign": "OnAssign", "revoke": "OnRevoke", "lost": "OnLost"}[kind]
+	err := h.driver.obstacles.call(what+" of "+somePartitions(parts), h.driver.callbackTime(), f)
 	done()
 	h.driver.callbackReturned(CallbackReturned{Callback: kind, Partitions: parts, Took: time.Since(began), Err: err})
 	return err
 }
+
+// callbackTime is how long a callback may take before the member is not ready.
+func (d *driver) callbackTime() time.Duration { return min(d.cfg.StuckAfter, d.cfg.RebalanceTimeout) }

@@ -65,15 +65,19 @@ func (w *worker) resolveSeek(ctx context.Context) {
 		}
 		err = errors.Join(reader.State().Err, context.Cause(ctx))
 	}
-	lost := &callbacks.CommitError{Failed: map[strategy.TopicPartition]error{
-		w.at: fmt.Errorf("looking up the offset of the last Seek failed: %w", err),
-	}}
-	d.observe(CommitFailed{Err: lost})
+	err = fmt.Errorf("looking up the offset failed: %w", err)
 	d.post(func() {
-		if d.leaving.Load() {
-			d.failure = errors.Join(d.failure, lost)
-		}
+		d.commitFailed(map[strategy.TopicPartition]error{w.at: err})
+		d.seekLost(w.at, err)
 	})
+}
+
+// seekLost makes Close fail if it could not commit a seek. It belongs to the loop.
+func (d *driver) seekLost(p strategy.TopicPartition, err error) {
+	if d.leaving.Load() {
+		d.failure = errors.Join(d.failure,
+			fmt.Errorf("consumer: the last Seek of %s was not committed: %w", name(p), err))
+	}
 }
 
 // until polls for a state of the fetcher that has no signal. It returns false if

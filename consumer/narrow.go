@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -35,22 +36,26 @@ func (w *handling) handlerError(err error, messages []Message) *HandlerError {
 	if i := culprit(err, messages); i >= 0 {
 		return &HandlerError{Partition: w.at, Offset: messages[i].Offset, Err: err}
 	}
-	return &HandlerError{Partition: w.at, Offset: messages[0].Offset, Records: len(messages), Err: err}
+	first := slices.MinFunc(messages, func(a, b Message) int { return cmp.Compare(a.Offset, b.Offset) })
+	return &HandlerError{Partition: w.at, Offset: first.Offset, Records: len(messages), Err: err}
 }
+
+// splits reports whether a batch that fails is split.
+func (f *FailurePolicy) splits() bool { return f.DeadLetter != nil || f.Then == ThenSkip }
 
 // call gives messages to the handler as one batch.
 func (h batchWork) call(w *handling, messages []Message) error {
-	return enterBatch(w.ctx, h.handle,
-		&Batch{Topic: w.at.Topic, Partition: w.at.Partition, Messages: slices.Clip(messages)})
+	if w.policy.splits() {
+		messages = slices.Clone(messages) // the handler may reorder them
+	}
+	return enterBatch(w.ctx, h.handle, &Batch{Topic: w.at.Topic, Partition: w.at.Partition, Messages: messages})
 }
 
 // narrow goes through a batch that has failed, so that only the records that
 // fail are given up. It splits the batch around the record that the error names,
 // or else in halves. That takes less than two calls per record, beside the
-// retries of single records. If attempts is not 0, the batch has had its retries.
-//
-// Like try, it returns false if the partition's goroutine is to end.
-func (h batchWork) narrow(w *handling, messages []Message, err error, attempts int) bool {
+// retries of single records. It returns false if the partition's goroutine is to end.
+func (h batchWork) narrow(w *handling, messages []Message, err error) bool {
 	i := culprit(err, messages)
 	if i < 0 {
 		half := len(messages) / 2
@@ -61,27 +66,26 @@ func (h batchWork) narrow(w *handling, messages []Message, err error, attempts i
 	}
 	one := messages[i : i+1]
 	if !w.take(one) {
-		return w.goesOn()
+		return !w.isStopped()
 	}
-	if attempts > 0 && !w.giveUp(err, attempts, one) ||
-		attempts == 0 && !w.settle(err, one, func() error { return h.call(w, one) }) {
+	if !w.settle(err, one, func() error { return h.call(w, one) }) {
 		return false
 	}
 	w.handled.Store(one[0].Offset + 1)
 	return h.try(w, messages[i+1:])
 }
 
-// try has a part of a failed batch processed.
+// try calls the handler with a part of a failed batch, and narrows it if it fails.
 func (h batchWork) try(w *handling, messages []Message) bool {
 	if len(messages) == 0 {
 		return true
 	}
 	if !w.take(messages) {
-		return w.goesOn()
+		return !w.isStopped()
 	}
 	w.attempts.Add(1)
 	if err := h.call(w, messages); err != nil {
-		return w.ctx.Err() == nil && h.narrow(w, messages, err, 0)
+		return w.ctx.Err() == nil && h.narrow(w, messages, err)
 	}
 	w.handled.Store(messages[len(messages)-1].Offset + 1)
 	return true
@@ -95,5 +99,4 @@ func (w *handling) take(messages []Message) bool {
 	return !w.stopping.Load() && (!w.told.Load() || w.goOn(w.reading, messages[0].Offset))
 }
 
-// goesOn reports whether the partition has not been stopped.
-func (w *handling) goesOn() bool { return !w.stopping.Load() && w.reading.Err() == nil }
+func (w *handling) isStopped() bool { return w.stopping.Load() || w.reading.Err() != nil }

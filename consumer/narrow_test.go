@@ -27,14 +27,15 @@ type failingBatches struct {
 
 func (f *failingBatches) handle(_ context.Context, b *consumer.Batch) error {
 	f.calls++
-	for _, m := range b.Messages {
+	slices.Reverse(b.Messages) // as a handler does that sorts
+	for _, m := range slices.Backward(b.Messages) {
 		if f.bad(m.Offset) && f.names {
 			return fmt.Errorf("storing: %w", &consumer.RecordError{Offset: m.Offset, Err: errBadRecord})
 		} else if f.bad(m.Offset) {
 			return errBadRecord
 		}
 	}
-	for _, m := range b.Messages {
+	for _, m := range slices.Backward(b.Messages) {
 		f.good = append(f.good, m.Offset)
 	}
 	return nil
@@ -78,7 +79,7 @@ func TestOnlyFailingRecordsOfABatchAreGivenUp(t *testing.T) {
 		{"first, last and neighbours", []int64{0, 200, 201, 399}, false, 0, 60},
 		{"all", all, false, 0, 799},
 		{"one, named", []int64{123}, true, 0, 3},
-		{"two, named, with retries", []int64{0, 7}, true, 2, 8},
+		{"two, named, with retries", []int64{0, 7}, true, 2, 10},
 		{"all, named", all, true, 0, 400},
 	} {
 		for _, how := range []string{"skip", "dead letter"} {

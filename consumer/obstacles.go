@@ -8,7 +8,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/IBM/sarama"
+
 	"github.com/assignkit/assignkit/internal/fetch"
+	"github.com/assignkit/assignkit/internal/membership/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -59,11 +62,25 @@ func (o *obstacles) during(grace time.Duration, err error) (over func()) {
 	return func() { o.clear(key) }
 }
 
-// commitFailed notes the partitions whose automatic commit was refused.
-func (o *obstacles) commitFailed(failed map[strategy.TopicPartition]error) {
-	for p, err := range failed {
+// committed notes the coordinator's response to a commit. Refusals that are about
+// ownership, or about that one commit, are no obstacle.
+func (o *obstacles) committed(p strategy.TopicPartition, code wire.Code, err error) {
+	if code == wire.None {
+		o.clear(commitOf(p))
+	} else if code != wire.UnknownMemberID && !errors.Is(err, sarama.ErrOffsetMetadataTooLarge) {
 		o.set(commitOf(p), 0, fmt.Errorf("consumer: committing %s failed: %w", name(p), err))
 	}
+}
+
+// commitPending notes a commit until the returned function is called.
+func (o *obstacles) commitPending(grace time.Duration) (answered func()) {
+	return o.during(grace, fmt.Errorf("%w for %v", errCommitPending, grace))
+}
+
+// call runs code of the application's, which is an obstacle if it takes long.
+func (o *obstacles) call(what string, grace time.Duration, f func() error) error {
+	defer o.during(grace, fmt.Errorf("consumer: %s has not returned for %v", what, grace))()
+	return f()
 }
 
 // check returns the obstacles that count, each text once and in order.
@@ -82,7 +99,7 @@ func (o *obstacles) check() (errs []error) {
 	return errs
 }
 
-var errCommitPending = errors.New("consumer: a commit has had no response for longer than StalledAfter")
+var errCommitPending = errors.New("consumer: a commit has had no response")
 
 func missingTopic(name string) error {
 	return fmt.Errorf("consumer: topic %s does not exist", name)

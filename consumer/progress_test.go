@@ -90,6 +90,9 @@ func TestNotReadyWithoutProgress(t *testing.T) {
 			_, release := hold(o.cluster.Fake(), kmsg.OffsetCommit)
 			o.remove = func() { close(release) }
 		}, []string{"commit has had no response"}},
+		"start is unknown": {func(_ *testing.T, o *obstacle) {
+			o.refuse(kmsg.ListOffsets, kerr.OffsetNotAvailable)
+		}, []string{"orders-0"}},
 		"no leader": {func(_ *testing.T, o *obstacle) {
 			o.refuse(kmsg.Fetch, kerr.LeaderNotAvailable)
 		}, []string{"orders-0 cannot be read"}},
@@ -144,7 +147,28 @@ func TestNotReadyWhileACallbackHangs(t *testing.T) {
 		<-release
 		return nil
 	}}
-	o.overcome(t, start(t, "a", cfg, nil).Ready, "assign callback")
+	o.overcome(t, start(t, "a", cfg, nil).Ready, "OnAssign of orders-0 has not returned")
+}
+
+func TestReaderIsNotReadyBeforeItReads(t *testing.T) {
+	o, release := newObstacle(t), make(chan struct{})
+	r, err := consumer.NewReader(consumer.ReaderConfig{
+		Brokers: o.cluster.Addrs(), Group: "g", Ranges: []consumer.Range{{Topic: "orders"}},
+		Logger:     config(nil, "").Logger,
+		StuckAfter: 100 * time.Millisecond, StalledAfter: time.Second,
+		OnCaughtUp: func(strategy.TopicPartition) { <-release },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	o.refuse(kmsg.OffsetFetch, kerr.CoordinatorLoadInProgress)
+	go func() { _ = r.Run(t.Context(), o.handle) }() // Close returns the same
+	defer r.Close()
+	embeddedtest.Eventually(t, "a reason",
+		func() bool { return strings.Contains(fmt.Sprint(r.Ready()), "start of orders-0") })
+	o.remove()
+	o.remove = func() { close(release) }
+	o.overcome(t, r.Ready, "callback for orders-0 has not returned")
 }
 
 func TestNotReadyInAnEndlessRebalance(t *testing.T) {

@@ -55,18 +55,18 @@ func (r *readerRun) send(ctx context.Context, list []wire.Offset, failed map[str
 	if len(list) == 0 {
 		return nil
 	}
-	defer r.obstacles.during(r.base.StalledAfter, errCommitPending)()
+	defer r.obstacles.commitPending(r.base.StalledAfter)()
 	codes, err := r.lanes.CommitOutside(ctx, list)
 	if err != nil {
 		return fmt.Errorf("consumer: %w", err)
 	}
 	for i, code := range codes {
+		r.obstacles.committed(list[i].TopicPartition, code, outsideError(code))
 		if code != wire.None {
 			failed[list[i].TopicPartition] = outsideError(code)
 			continue
 		}
 		r.positions.store(list[i])
-		r.obstacles.clear(commitOf(list[i].TopicPartition))
 		if p := r.part(list[i].TopicPartition); p != nil {
 			p.stored.Store(list[i].Offset)
 		}
@@ -124,7 +124,6 @@ func (r *readerRun) commitHandled(ctx context.Context) error {
 		return nil
 	}
 	err := &callbacks.CommitError{Failed: failed}
-	r.obstacles.commitFailed(failed)
 	r.observe(CommitFailed{Err: err})
 	if errors.Is(err, ErrGroupHasMembers) || errors.Is(err, ErrGroupUnauthorized) {
 		r.fail(err)

@@ -365,7 +365,9 @@ func (p *readerPart) hollow() bool {
 
 // guarded calls code of the application's, whose panic ends Run.
 func (p *readerPart) guarded(f func()) bool {
-	err := enterCode(func() error { f(); return nil })
+	err := p.obstacles.call("a callback for "+name(p.at), p.run.base.StuckAfter, func() error {
+		return enterCode(func() error { f(); return nil })
+	})
 	if err != nil {
 		p.fail(&HandlerError{Partition: p.at, Offset: p.handled.Load(), Err: err})
 	}

@@ -11,6 +11,8 @@ import (
 type watched struct {
 	reading reading
 	call    handlerCall
+
+	unknownSince time.Time // from when its bounds have been unknown
 }
 
 // watch looks at what is read and handled from time to time, until ctx ends.
@@ -29,6 +31,12 @@ func (r *readerRun) watch(ctx context.Context) {
 			}
 			r.lookAtHandler(p, &seen[p].call, now, slept)
 			r.lookAtReading(p, &seen[p].reading, now, slept)
+			if p.now().isReady() || seen[p].unknownSince.IsZero() {
+				seen[p].unknownSince = now
+			} else if now.Sub(seen[p].unknownSince) > r.base.StalledAfter {
+				errs = append(errs, fmt.Errorf("consumer: the brokers have not said where the start of %s is",
+					name(p.at)))
+			}
 			if seen[p].call.told {
 				errs = append(errs, fmt.Errorf("consumer: the handler of %s does not return", name(p.at)))
 			}

@@ -33,6 +33,8 @@ type saramaClaim struct {
 	offered    atomic.Int64 // offset of the last record that ConsumeClaim could take
 	first      int64        // lowest offset that was offered; for the worker's goroutine
 	highWater  atomic.Int64
+	offers     atomic.Int64                 // how many records were offered
+	failed     atomic.Pointer[HandlerError] // of the last attempt, until a later record is taken
 	firstFetch sync.Once
 	attempt    atomic.Pointer[saramaAttempt]
 	handing    sync.Mutex // held while a record is handed to ConsumeClaim, until it is noted as taken
@@ -89,7 +91,12 @@ func (c *saramaClaim) serve() {
 	a := c.attempt.Load()
 	for tries := 1; ; tries++ {
 		marked, _ := c.run.marked(c.at)
-		recovered := time.AfterFunc(failingTime, func() { c.session.driver.obstacles.clear(c) })
+		offers := c.offers.Load()
+		recovered := time.AfterFunc(failingTime, func() {
+			if c.offers.Load() == offers { // without records there is nothing to fail at
+				c.session.driver.obstacles.clear(c)
+			}
+		})
 		err := enterCode(func() error {
 			return c.run.handler.ConsumeClaim(claimSession{c.session, c}, saramaClaimView{c, a.initial})
 		})
@@ -136,6 +143,7 @@ func (c *saramaClaim) again(err error, tries int) bool {
 		d.fail(failed)
 		return false
 	}
+	c.failed.Store(failed)
 	d.obstacles.set(c, min(d.cfg.StuckAfter, failingTime), fmt.Errorf("consumer: retrying without success: %w", failed))
 	d.observe(HandlerFailed{Attempt: tries, Next: "retry", Err: failed})
 	timer := time.NewTimer(f.wait(tries))
@@ -224,9 +232,14 @@ func (c *saramaClaim) hand(ctx context.Context, m *Message) bool {
 	c.handing.Lock()
 	defer c.handing.Unlock()
 	c.offered.Store(m.Offset)
+	c.offers.Add(1)
 	select {
 	case c.messages <- m.Sarama():
 		c.taken.Store(m.Offset)
+		if failed := c.failed.Load(); failed != nil && m.Offset > failed.Offset &&
+			c.failed.CompareAndSwap(failed, nil) {
+			c.session.driver.obstacles.clear(c)
+		}
 		return true
 	case <-ctx.Done():
 		return false

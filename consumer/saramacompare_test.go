@@ -288,6 +288,10 @@ func TestSaramaSessionsAgree(t *testing.T) {
 		other := &scripted{}
 		otherLeaves := b.join("a", other)
 		b.await(other, "claim", 1)
+		// Sarama's cooperative Setup runs before the partition comes. Ours waits for it.
+		if got := other.transcript(); strings.HasPrefix(got, "setup []") != (b.cooperative && !b.ours) {
+			t.Errorf("the member that joins: %s", got)
+		}
 		want := []string{"setup [0]", "claim orders-0 from 4", "claim orders-0 from 4", "cleanup [0]"}
 		if !b.cooperative {
 			b.await(h, "setup []", 1)

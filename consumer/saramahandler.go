@@ -35,7 +35,8 @@ type SaramaGroup struct {
 // goes on while partitions come and go, and Claims and GenerationID change.
 //
 // Setup runs before the first claim of a session. MarkOffset and ResetOffset in
-// it set where a claim starts. Cleanup runs when all ConsumeClaims have returned,
+// it set where a claim starts; for partitions that a cooperative session gains
+// later, use OnAssign. Cleanup runs when all ConsumeClaims have returned,
 // before the partitions go and before the last marks are committed.
 // Config.Callbacks are called as well, before Setup and after Cleanup.
 //
@@ -50,11 +51,13 @@ type SaramaGroup struct {
 //
 // # What is committed
 //
-// Only what was marked. Marks are committed every CommitInterval, before their partitions go, and by Commit of the session, which waits for the
-// answer; with [CommitManual], or Sarama's AutoCommit turned off, only by Commit. ResetOffset takes a mark
-// back, also below what
-// is committed. Marks of partitions that are not claimed, and of sessions that have ended, are
-// ignored. When a log is truncated, the mark goes back with it.
+// Only what was marked. Marks are committed every CommitInterval, before their
+// partitions go, and by the session's Commit, which waits for the response. With
+// [CommitManual], or Sarama's AutoCommit turned off, only Commit commits them.
+//
+// ResetOffset takes a mark back, also below what is committed. So does a
+// truncation of the log. Marks of partitions that are not claimed, and of
+// sessions that have ended, are ignored.
 // Revocation.Positions is empty: what was handled, only marks tell.
 //
 // # Failures

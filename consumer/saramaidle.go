@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/assignkit/assignkit/strategy"
@@ -33,11 +34,13 @@ func (s saramaWork) rebalanceBegan(d *driver) {
 }
 
 func (s saramaWork) rebalanceEnded(d *driver, e *RebalanceEnded) {
-	if len(e.Assigned) > 0 || d.leaving.Load() {
+	// If partitions are being handed over to the member, Setup waits for them.
+	if len(e.Assigned) > 0 || d.expecting || d.leaving.Load() {
 		return
 	}
 	s.run.idle.add(func() {
 		r := s.run
+		defer d.obstacles.during(d.callbackTime(), errors.New("consumer: Setup has not returned"))()
 		r.turn.Lock()
 		defer r.turn.Unlock()
 		if r.session != nil {
@@ -65,6 +68,7 @@ func (r *saramaRun) endIdle(d *driver) {
 	if r.session == nil {
 		return
 	}
+	defer d.obstacles.during(d.callbackTime(), errors.New("consumer: Cleanup has not returned"))()
 	r.session.ending = true
 	if err := r.endIfOver(r.session); err != nil {
 		d.log.Error("ending a session without partitions failed", "error", err)

@@ -152,6 +152,9 @@ func (r *saramaRun) reset(s *saramaSession, p strategy.TopicPartition, offset in
 		return
 	}
 	m.offset, m.metadata, m.marked, m.dirty = offset, metadata, true, offset >= 0
+	if offset < 0 && (r.claims[p] != nil || s.ctx.Err() != nil) {
+		s.driver.log.Warn("ResetOffset to a negative offset is not committed; call it in Setup", "partition", name(p))
+	}
 	h := s.driver.host
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -61,12 +61,20 @@ func TestSeekOutlivesClose(t *testing.T) {
 }
 
 func TestCloseReportsASeekThatIsLost(t *testing.T) {
+	for key, err := range map[kmsg.Key]*kerr.Error{
+		kmsg.ListOffsets: kerr.LeaderNotAvailable, kmsg.OffsetCommit: kerr.TopicAuthorizationFailed,
+	} {
+		t.Run(key.Name(), func(t *testing.T) { loseSeek(t, kfake.Fault{Keys: []kmsg.Key{key}, Err: err, Count: -1}) })
+	}
+}
+
+func loseSeek(t *testing.T, fault kfake.Fault) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.CloseTimeout = 2 * time.Second
 	m := start(t, "a", cfg, nil)
 	m.waitRecords(10)
-	cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Err: kerr.LeaderNotAvailable, Count: -1})
+	cluster.Fake().Fault(fault)
 	if err := m.Seek(strategy.TopicPartition{Topic: "orders"},
 		callbacks.Start{From: callbacks.FromEarliest}); err != nil {
 		t.Fatal(err)

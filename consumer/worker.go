@@ -313,11 +313,11 @@ func (h batchWork) process(w *handling, b *fetch.Batch) bool {
 		return w.reading.Err() == nil
 	}
 	giveUp := func(err error, attempts int) bool {
-		if len(messages) == 1 || w.policy.DeadLetter == nil && w.policy.Then == ThenStop {
+		if len(messages) == 1 || !w.policy.splits() {
 			return w.giveUp(err, attempts, messages)
 		}
 		w.failed(w.handlerError(err, messages), attempts, "split")
-		return h.narrow(w, messages, err, attempts)
+		return h.narrow(w, messages, err)
 	}
 	if err := h.call(w, messages); err != nil &&
 		!w.retry(err, messages, func() error { return h.call(w, messages) }, giveUp) {

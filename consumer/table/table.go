@@ -1,7 +1,6 @@
 package table
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -88,30 +87,23 @@ func (t *Table[K, V]) Ready() error {
 	t.mu.RLock()
 	done := t.isDone
 	t.mu.RUnlock()
-	switch err := t.reader.Ready(); {
-	case err != nil && (done || errors.Is(err, consumer.ErrNotRunning) && t.reader.Progress() != nil):
-		return fmt.Errorf("%w: %w", ErrNotReady, err)
-	case done:
+	obstacle := t.reader.Ready()
+	if done && obstacle == nil {
 		return nil
 	}
 	list := t.reader.Progress()
 	left, unknown := int64(0), 0
-	var errs []error
 	for i := range list {
 		n, known := list[i].Left()
 		if left += n; !known {
 			unknown++
 		}
-		if list[i].Err != nil {
-			errs = append(errs, fmt.Errorf("%s-%d: %w", t.cfg.Topic, list[i].Partition.Partition, list[i].Err))
-		}
 	}
 	switch {
-	case len(list) == 0:
-		return fmt.Errorf("%w: topic %s has not been found yet: %w", ErrNotReady, t.cfg.Topic,
-			cmp.Or(t.reader.Ready(), consumer.ErrNoPartition))
-	case len(errs) > 0:
-		return fmt.Errorf("%w: %w", ErrNotReady, errors.Join(errs...))
+	case len(list) == 0 && obstacle != nil:
+		return fmt.Errorf("%w: topic %s has not been found yet (%w)", ErrNotReady, t.cfg.Topic, obstacle)
+	case obstacle != nil:
+		return fmt.Errorf("%w: %w", ErrNotReady, obstacle)
 	case unknown > 0:
 		return fmt.Errorf("%w: it is not known yet how long %d of %d partitions of %s are", ErrNotReady, unknown, len(list), t.cfg.Topic)
 	}

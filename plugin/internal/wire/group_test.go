@@ -1,6 +1,8 @@
 package wire
 
 import (
+	"errors"
+	"flag"
 	"math"
 	"slices"
 	"strings"
@@ -14,6 +16,15 @@ import (
 )
 
 // Whatever a group says, the plugin gets it, in canonical order.
+// Two tests check that their random inputs cover every case, which must not
+// depend on chance. The flags of a run override these.
+func TestMain(m *testing.M) {
+	if err := errors.Join(flag.Set("rapid.seed", "1"), flag.Set("rapid.checks", "500")); err != nil {
+		panic(err)
+	}
+	m.Run()
+}
+
 func TestGroupGoesOver(t *testing.T) {
 	columns, lists, both := 0, 0, 0
 	defer func() {
