@@ -34,6 +34,12 @@ type Assignment struct {
 	// Committed has the group's committed offset of added partitions. A partition without one is missing, and so is one of which the
 	// group's coordinator does not tell; nil means that the host has not asked.
 	Committed map[strategy.TopicPartition]Offset
+	// TopicIDs has Kafka's ids of the added topics. A recreated topic has a new
+	// id. An unknown id is zero, as with brokers before Kafka 2.8.
+	TopicIDs map[string][16]byte
+	// SeekFunc is the consumer's Seek, or nil if the host has none. It may be
+	// kept, and called for as long as the member owns the partition.
+	SeekFunc func(p strategy.TopicPartition, to Start) error
 
 	mu     sync.Mutex
 	added  map[strategy.TopicPartition]bool // Added, once it has been asked for
@@ -136,7 +142,9 @@ func (a *Assignment) End() map[strategy.TopicPartition]Start {
 
 // child returns an Assignment with the same content, whose starts are its own until adopted.
 func (a *Assignment) child() *Assignment {
-	return &Assignment{Event: a.Event, Added: a.Added, Committed: a.Committed}
+	return &Assignment{
+		Event: a.Event, Added: a.Added, Committed: a.Committed, TopicIDs: a.TopicIDs, SeekFunc: a.SeekFunc,
+	}
 }
 
 // adopt takes over what was set in a child, unless a has ended.

@@ -35,3 +35,8 @@ func (e *PartitionError) Error() string {
 
 // Unwrap returns the cause.
 func (e *PartitionError) Unwrap() error { return e.Err }
+
+// ErrRepositioned marks a handler's error after a seek that makes its records
+// obsolete. The consumer continues at the new position. It does not retry, skip
+// or dead-letter the records.
+var ErrRepositioned = errors.New("reading continues at another offset")

@@ -55,6 +55,7 @@ func (h *host) assign(ctx context.Context, cb *membership.Callback, deadline tim
 	})
 	for attempt := 1; ; attempt++ {
 		a := &callbacks.Assignment{Event: h.event(cb.Generation, cb.Partitions), Added: strategy.ByTopic(cb.Partitions), Committed: committed}
+		h.addHooks(a)
 		bounded, free := h.atLeastHalf(ctx, deadline)
 		err = h.timed("assign", a.Added, func() error { return h.user.Assigned(bounded, a) })
 		free()

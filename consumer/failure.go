@@ -59,6 +59,9 @@ func (w *handling) settle(err error, offset int64, messages []Message, again fun
 		if w.ctx.Err() != nil {
 			return false // the handler was told to end
 		}
+		if w.repositioned(err) {
+			return true
+		}
 		if f.Retries >= 0 && n > f.Retries {
 			return w.giveUp(err, offset, n, messages)
 		}

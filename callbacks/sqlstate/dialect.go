@@ -23,6 +23,7 @@ type syntax struct {
 	bytes   string // type of bytes
 	storage string // behind a table's columns
 	lock    string // has one transaction at a time create tables; "" if the database does that by itself
+	lockRow string // after a SELECT: waits for transactions that write its rows
 	exists  string // says whether a table exists: %s is its schema with a dot, or nothing; the parameter its name
 	quoted  bool   // that name is with its schema, and in quotes
 	inside  bool   // the database is in this process: statements take microseconds if they are prepared, and less than what could cancel them
@@ -34,6 +35,7 @@ var syntaxes = map[Dialect]syntax{
 		mark: "$", bytes: "BYTEA",
 		storage: " WITH (fillfactor = 50)", // so that a row's next version finds room beside it, and no index is touched
 		lock:    "SELECT pg_advisory_xact_lock(7103394514920512)",
+		lockRow: " FOR UPDATE",
 		exists:  "SELECT to_regclass($1) IS NOT NULL%.0s", quoted: true,
 		passing: func(err error) bool {
 			// What pgx and lib/pq return. Class 40 is a transaction that was rolled back because of others.
@@ -86,6 +88,7 @@ type statements struct {
 	offsets, version       string // identifiers
 	stored, withState      string // write an offset, and state
 	current, rewind, erase string
+	locked, reclaim        string
 }
 
 const versionSuffix = "_version"
@@ -98,53 +101,69 @@ func newStatements(x syntax, schema, table string) *statements {
 	row := s.with(" WHERE consumer_group = #1 AND topic = #2 AND kafka_partition = #3")
 	mine := row + s.with(" AND epoch = #4")
 	update := "UPDATE " + s.offsets + " SET "
-	fresh := s.with(" AND (next_offset IS NULL OR next_offset <= #6)")
+	fresh := s.with(" AND coalesce(next_offset, -1) BETWEEN #7 AND #6")
 	s.stored = update + s.with("next_offset = #5, stored_at = CURRENT_TIMESTAMP") + mine + fresh
-	s.withState = update + s.with("next_offset = #5, stored_at = CURRENT_TIMESTAMP, state = #7") + mine + fresh
+	s.withState = update + s.with("next_offset = #5, stored_at = CURRENT_TIMESTAMP, state = #8") + mine + fresh
 	s.rewind = update + s.with("next_offset = #5, stored_at = CURRENT_TIMESTAMP") + mine
 	s.erase = update + "next_offset = NULL" + mine
 	s.current = "SELECT epoch, next_offset FROM " + s.offsets + row
+	s.locked = "SELECT epoch, coalesce(next_offset, -1), state, CAST(claimed_at AS TEXT) FROM " + s.offsets + row +
+		x.lockRow
+	s.reclaim = "INSERT INTO " + s.offsets + claimColumns +
+		s.with("(#1, #2, #3, #4, nullif(CAST(#5 AS BIGINT), -1), #6, #7, CURRENT_TIMESTAMP)") +
+		onClaimed + "epoch = excluded.epoch WHERE o.epoch < excluded.epoch"
 	return s
 }
+
+// Parts of the statements that claim rows.
+const (
+	claimColumns = " AS o (consumer_group, topic, kafka_partition, epoch, next_offset, member, generation, claimed_at)" +
+		" VALUES "
+	onClaimed = " ON CONFLICT (consumer_group, topic, kafka_partition) DO UPDATE SET" +
+		" generation = excluded.generation, claimed_at = excluded.claimed_at, member = " + nextMember + ", "
+)
 
 // with writes parameters, #1 and so on, as the dialect has them.
 func (s *statements) with(text string) string { return strings.ReplaceAll(text, "#", s.mark) }
 
 // storedAll is the statement that writes n offsets of different partitions, and returns those of which it did, for databases that are far enough away
-// for that to be worth it. Its parameters are the group, then topic, partition, epoch, next offset and first offset of each. Rows are locked in that order.
+// for that to be worth it. Its parameters are the group, then topic, partition,
+// epoch, and next, first and expected offset of each. Rows are locked in that order.
 func (s *statements) storedAll(n int) string {
 	var b strings.Builder
-	b.WriteString("WITH given (n, t, p, e, next, first) AS (VALUES ")
+	b.WriteString("WITH given (n, t, p, e, next, first, expected) AS (VALUES ")
 	for i := range n {
 		if i > 0 {
 			b.WriteString(", ")
 		}
-		at := func(j int) string { return s.mark + strconv.Itoa(2+5*i+j) }
-		fmt.Fprintf(&b, "(%d, CAST(%s AS TEXT), CAST(%s AS INTEGER), CAST(%s AS BIGINT), CAST(%s AS BIGINT), CAST(%s AS BIGINT))", i, at(0), at(1), at(2), at(3), at(4))
+		at := func(j int) string { return s.mark + strconv.Itoa(2+6*i+j) }
+		fmt.Fprintf(&b, "(%d, CAST(%s AS TEXT), CAST(%s AS INTEGER), CAST(%s AS BIGINT)", i, at(0), at(1), at(2))
+		fmt.Fprintf(&b, ", CAST(%s AS BIGINT), CAST(%s AS BIGINT), CAST(%s AS BIGINT))", at(3), at(4), at(5))
 	}
 	b.WriteString("), mine AS (SELECT t, p, next FROM given JOIN " + s.offsets + " AS o" +
 		" ON o.consumer_group = " + s.mark + "1 AND o.topic = t AND o.kafka_partition = p" +
-		" WHERE o.epoch = e AND (o.next_offset IS NULL OR o.next_offset <= first) ORDER BY n FOR UPDATE OF o)" +
+		" WHERE o.epoch = e AND coalesce(o.next_offset, -1) BETWEEN expected AND first ORDER BY n FOR UPDATE OF o)" +
 		" UPDATE " + s.offsets + " AS o SET next_offset = next, stored_at = CURRENT_TIMESTAMP FROM mine" +
 		" WHERE o.consumer_group = " + s.mark + "1 AND o.topic = t AND o.kafka_partition = p" +
 		" RETURNING topic, kafka_partition")
 	return b.String()
 }
 
-// claim is the statement that claims n partitions. Its parameters are group, member and generation, then topic, partition and offset
-// of each partition, the offset being for rows that are not there yet. Rows are locked in that order.
+// claim is the statement that claims n partitions. Its parameters are group and
+// generation, then topic, partition, offset and member of each partition. The
+// offset is for new rows. Rows are locked in that order.
 func (s *statements) claim(n int) string {
 	var b strings.Builder
-	b.WriteString("INSERT INTO " + s.offsets + " AS o (consumer_group, topic, kafka_partition, epoch, next_offset, member, generation, claimed_at) VALUES ")
+	b.WriteString("INSERT INTO " + s.offsets + claimColumns)
 	for i := range n {
 		if i > 0 {
 			b.WriteString(", ")
 		}
-		at := func(j int) string { return s.mark + strconv.Itoa(4+3*i+j) }
-		fmt.Fprintf(&b, "(%s1, %s, %s, 1, %s, %s2, %s3, CURRENT_TIMESTAMP)", s.mark, at(0), at(1), at(2), s.mark, s.mark)
+		at := func(j int) string { return s.mark + strconv.Itoa(3+4*i+j) }
+		fmt.Fprintf(&b, "(%s1, %s, %s, 1, %s, %s, %s2, CURRENT_TIMESTAMP)", s.mark, at(0), at(1), at(2), at(3), s.mark)
 	}
-	b.WriteString(" ON CONFLICT (consumer_group, topic, kafka_partition) DO UPDATE SET epoch = o.epoch + 1" +
-		", member = excluded.member, generation = excluded.generation, claimed_at = excluded.claimed_at" +
-		" RETURNING topic, kafka_partition, epoch, next_offset, state")
+	b.WriteString(onClaimed + "epoch = o.epoch + 1" +
+		", next_offset = CASE WHEN " + recreated + " THEN 0 ELSE o.next_offset END" +
+		" RETURNING topic, kafka_partition, epoch, next_offset, state, CAST(claimed_at AS TEXT)")
 	return b.String()
 }

@@ -14,67 +14,64 @@ import (
 // error is returned: try again, or let the consumer do so, by its FailurePolicy. Where the commit of an earlier try of the same records has
 // taken place although it seemed to fail, Do notices and returns nil.
 //
+// If that commit has stored only some of the records, or the database has lost
+// earlier ones, Do repositions the consumer and fails: see [StoredError] and
+// [BehindError]. A Poll loop calls GiveBack and polls again.
+//
 // f must not end the transaction. A panic of it is passed on, with the transaction rolled back.
 func (m *Member) Do(ctx context.Context, done Records, f func(tx *sql.Tx) error) error {
-	return m.do(ctx, done, m.store.sql.stored, func(tx *sql.Tx, c *claim) (attempt, error) {
-		return attempt{state: m.kept(c)}, f(tx)
+	return m.do(ctx, done, m.store.sql.stored, func(tx *sql.Tx, c *claim) ([]byte, error) {
+		return m.kept(c), f(tx)
 	})
 }
 
 // DoState is [Member.Do] with the partition's state: f gets a copy of what is stored, and returns what is to be stored with the offset, which is
 // copied, too. Nil is none.
 func (m *Member) DoState(ctx context.Context, done Records, f func(tx *sql.Tx, state []byte) ([]byte, error)) error {
-	return m.do(ctx, done, m.store.sql.withState, func(tx *sql.Tx, c *claim) (attempt, error) {
+	return m.do(ctx, done, m.store.sql.withState, func(tx *sql.Tx, c *claim) ([]byte, error) {
 		state, err := f(tx, bytes.Clone(m.kept(c)))
-		return attempt{state: bytes.Clone(state)}, err
+		return bytes.Clone(state), err
 	})
 }
 
-// do has f work, which returns the state that there is then, and runs the statement that stores. The claim is looked up before, so that a handler that
-// was given up cannot store by one that its member has made since.
-func (m *Member) do(ctx context.Context, done Records, text string, f func(tx *sql.Tx, c *claim) (attempt, error)) error {
-	list, err := spans([]Records{done})
+// do calls f, which returns the new state, and runs the statement that stores
+// the offset. It looks up the claim first, so that an abandoned handler cannot
+// write under a later claim of its member.
+func (m *Member) do(ctx context.Context, done Records, text string, f func(*sql.Tx, *claim) ([]byte, error)) error {
+	list, err := m.prepare([]Records{done}, text == m.store.sql.withState)
 	if err != nil {
 		return err
 	}
-	span := list[0]
-	group, c, err := m.held(span.Partition)
-	if err != nil {
+	w := &list[0]
+	if stored, err := m.resolve(ctx, w); stored || err != nil {
 		return err
 	}
 	kept, err := m.store.keep(ctx, text) // before there is a transaction, which may have the only connection
 	if err != nil {
-		return fmt.Errorf("sqlstate: preparing to store the offset of %s: %w", name(span.Partition), err)
+		return fmt.Errorf("sqlstate: preparing to store the offset of %s: %w", name(w.Partition), err)
 	}
 	tx, err := m.store.db.BeginTx(ctx, nil)
 	if err != nil {
 		return fmt.Errorf("sqlstate: beginning a transaction: %w", err)
 	}
 	defer func() { _ = tx.Rollback() }() // if f panics; otherwise it has ended
-	if err := m.look(ctx, tx, group, c, span); err != nil {
-		return m.settled(c, span, undo(tx, err))
-	}
-	a, err := f(tx, c)
-	if err != nil {
+	if w.state, err = f(tx, w.claim); err != nil {
 		return undo(tx, err)
-	}
-	a.span = span
-	var state []any
-	if text == m.store.sql.withState {
-		state = []any{a.state}
 	}
 	run := running(tx, text)
 	if kept != nil {
 		run = tx.StmtContext(ctx, kept).ExecContext
 	}
-	if err := m.store.write(ctx, tx, run, group, c, span, state...); err != nil {
-		return m.settled(c, span, undo(tx, err))
+	if err := m.write(ctx, tx, run, w); err != nil {
+		return m.recover(ctx, list, undo(tx, err))
 	}
-	m.trying(c, a)
+	m.written(w, nil)
 	if err := tx.Commit(); err != nil {
-		return fmt.Errorf("sqlstate: committing what was made of %s up to %d: %w", name(span.Partition), span.Next, err)
+		return fmt.Errorf("sqlstate: committing what was made of %s up to %d: %w", name(w.Partition), w.Next, err)
 	}
-	m.stored(c, a)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	w.claim.Next, w.claim.State, w.claim.progress = w.Next, w.state, progress{floor: w.Next}
 	return nil
 }
 

@@ -32,6 +32,11 @@
 //     stored for people to read, and never compared, as a group that was empty for a while starts again at generation 1.
 //   - Stored offsets do not go back, but by [Member.Rewind]: records that were stored already are refused with a [*StoredError]. So a commit of
 //     which nobody knows whether it took place does no harm when its batch is tried again.
+//   - If the database loses commits, as in a failover, the next write of the
+//     partition notices. The consumer reads the lost records again; see
+//     [BehindError].
+//   - A claim stores the topic's id. If the id has changed, the topic was
+//     recreated, and the partition starts at offset 0. Its state stays.
 //
 // # Kafka's offsets
 //

@@ -35,10 +35,10 @@ func (e *FencedError) Is(target error) bool { return target == ErrFenced }
 
 // A StoredError refuses records that are behind the stored offset, which the transaction's results would count twice. The transaction was rolled back.
 //
-// If Stored is Next, a commit that seemed to have failed has taken place, and there is nothing left to do; [Member.Do] notices that by itself. Otherwise the
-// partition is read again: because the application went back, for which there is [Member.Rewind], or because
-// its offset was out of range.
-// Only where a log is known to diverge is the stored offset lowered automatically.
+// If a commit that seemed to fail has stored them, the member tells the consumer
+// to continue at Stored, and the error wraps [callbacks.ErrRepositioned].
+// Otherwise the partition is read again: because the application went back, for
+// which there is [Member.Rewind], or because its offset was out of range.
 type StoredError struct {
 	Partition   strategy.TopicPartition
 	First, Next int64 // of the records
@@ -47,6 +47,26 @@ type StoredError struct {
 
 func (e *StoredError) Error() string {
 	return fmt.Sprintf("sqlstate: records %d to %d of %s are processed already: the next one is %d; to process them again, rewind", e.First, e.Next-1, name(e.Partition), e.Stored)
+}
+
+// A BehindError refuses records because earlier ones are missing: the stored
+// offset went back, or the database lost the member's claim. Causes are a
+// failover to a replica that lags, or a restored backup. The transaction was
+// rolled back.
+//
+// The member has reloaded its [Claim]. If it has also told the consumer to read
+// again from there, the error wraps [callbacks.ErrRepositioned]. Otherwise seek
+// to Stored, or restart the consumer. Later records are refused until the lost
+// ones come again. If Kafka no longer has them, [Member.Rewind] to Expected.
+type BehindError struct {
+	Partition strategy.TopicPartition
+	Stored    int64 // the offset in the database, -1 if there is none
+	Expected  int64 // the offset that the member had stored
+}
+
+func (e *BehindError) Error() string {
+	return fmt.Sprintf("sqlstate: the database lost writes for %s: the stored offset is %d, expected %d; "+
+		"the partition must be read again from the stored offset", name(e.Partition), e.Stored, e.Expected)
 }
 
 // missing is the version of tables that do not exist.

@@ -115,13 +115,13 @@ func (m *Member) fresh(a *callbacks.Assignment) (added []strategy.TopicPartition
 
 // claim claims some partitions.
 func (s *Store) claim(ctx context.Context, tx *sql.Tx, a *callbacks.Assignment, list []strategy.TopicPartition, claims map[strategy.TopicPartition]*claim) error {
-	args := []any{a.Group, a.Member, a.Generation}
+	args := []any{a.Group, a.Generation}
 	for _, p := range list {
 		var next sql.NullInt64
 		if o, ok := a.Committed[p]; ok && s.cfg.Start.From == callbacks.FromCommitted {
 			next = sql.NullInt64{Int64: o.Offset, Valid: true}
 		}
-		args = append(args, p.Topic, p.Partition, next)
+		args = append(args, p.Topic, p.Partition, next, memberColumn(a, p.Topic))
 	}
 	rows, err := tx.QueryContext(ctx, s.sql.claim(len(list)), args...)
 	if err != nil {
@@ -132,12 +132,14 @@ func (s *Store) claim(ctx context.Context, tx *sql.Tx, a *callbacks.Assignment, 
 		var p strategy.TopicPartition
 		var next sql.NullInt64
 		c := &claim{}
-		if err := rows.Scan(&p.Topic, &p.Partition, &c.Epoch, &next, &c.State); err != nil {
+		if err := rows.Scan(&p.Topic, &p.Partition, &c.Epoch, &next, &c.State, &c.claimedAt); err != nil {
 			return err
 		}
 		if c.Next = -1; next.Valid {
 			c.Next = next.Int64
 		}
+		c.member, c.generation, c.seek = memberColumn(a, p.Topic), a.Generation, a.SeekFunc
+		c.floor, c.origin = c.Next, c.Next
 		claims[p] = c
 	}
 	if err := rows.Err(); err != nil {

@@ -31,17 +31,6 @@ type Claim struct {
 	State []byte // likewise; nil if there is none. It must not be changed
 }
 
-// A claim is of one assignment of a partition. Its epoch does not change.
-type claim struct {
-	Claim
-	tried attempt // what Do has tried to commit last
-}
-
-type attempt struct {
-	span  Span
-	state []byte
-}
-
 // Claim returns what is known of a partition, and whether the member has it.
 func (m *Member) Claim(p strategy.TopicPartition) (Claim, bool) {
 	m.mu.RLock()
@@ -122,7 +111,7 @@ func (m *Member) Rewind(ctx context.Context, p strategy.TopicPartition, next int
 	err = m.store.transact(ctx, func(tx *sql.Tx) error {
 		n, err := affected(tx.ExecContext(ctx, m.store.sql.rewind, group, p.Topic, p.Partition, c.Epoch, next))
 		if err == nil && n == 0 {
-			err = m.store.refused(ctx, tx, group, c.Epoch, Span{Partition: p})
+			err = m.store.refused(ctx, tx, &write{Span: Span{Partition: p}, group: group, claim: c})
 		}
 		return err
 	})
@@ -134,48 +123,7 @@ func (m *Member) Rewind(ctx context.Context, p strategy.TopicPartition, next int
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	c.Next, c.tried = next, attempt{}
-	return nil
-}
-
-// stored notes what is in the database now.
-func (m *Member) stored(c *claim, a attempt) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	c.Next, c.State, c.tried = a.span.Next, a.state, attempt{}
-}
-
-func (m *Member) trying(c *claim, a attempt) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	c.tried = a
-}
-
-// look asks what is stored if records were tried before and it is not known what became of that. If they are stored, what makes results of them
-// is not called again: where results are unique, it would fail for ever.
-func (m *Member) look(ctx context.Context, tx *sql.Tx, group string, c *claim, span Span) error {
-	m.mu.RLock()
-	tried := c.tried.span == span
-	m.mu.RUnlock()
-	if !tried {
-		return nil
-	}
-	err := m.store.refused(ctx, tx, group, c.Epoch, span)
-	if e, ok := errors.AsType[*StoredError](err); ok && e.Stored < span.Next {
-		return nil
-	}
-	return err
-}
-
-// settled returns nil where an error only means that what was tried last did take place.
-func (m *Member) settled(c *claim, span Span, err error) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	e, ok := errors.AsType[*StoredError](err)
-	if !ok || c.tried.span != span || span.Next == span.First || e.Stored != span.Next {
-		return err
-	}
-	c.Next, c.State, c.tried = span.Next, c.tried.state, attempt{}
+	c.Next, c.progress = next, progress{floor: next}
 	return nil
 }
 

@@ -3,6 +3,7 @@ package sqlstate
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"strconv"
 )
@@ -35,8 +36,16 @@ func (s *Store) Schema() []string {
 
 // Create makes the tables, or what is missing of them, in one transaction. It may be called at each start, by many processes at once. Tables
 // that a later version of this package has made are left alone: a [*SchemaError].
+//
+// If the tables are up to date, Create only reads. It then needs no right to
+// create or alter anything.
 func (s *Store) Create(ctx context.Context) error {
-	err := s.transact(ctx, func(tx *sql.Tx) error {
+	// PostgreSQL checks rights before IF NOT EXISTS.
+	err := s.Check(ctx)
+	if e, ok := errors.AsType[*SchemaError](err); err == nil || ok && e.Have > e.Want {
+		return err
+	}
+	err = s.transact(ctx, func(tx *sql.Tx) error {
 		if s.sql.lock != "" {
 			if _, err := tx.ExecContext(ctx, s.sql.lock); err != nil {
 				return err
@@ -55,7 +64,7 @@ func (s *Store) Create(ctx context.Context) error {
 		_, err = tx.ExecContext(ctx, "UPDATE "+s.sql.version+" SET version = "+strconv.Itoa(version))
 		return err
 	})
-	if err != nil {
+	if err != nil && s.Check(ctx) != nil { // another role may have created them meanwhile
 		return fmt.Errorf("sqlstate: creating table %s: %w", s.sql.offsets, err)
 	}
 	return s.Check(ctx)

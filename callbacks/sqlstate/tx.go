@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -15,30 +16,28 @@ import (
 // It fails if the member does not have a partition any more, with a [*FencedError], or if records were stored already, with a [*StoredError]; or with the
 // database's error. Then the transaction has been rolled back, whatever the caller does with it: nothing of it counts.
 //
+// The member cannot see whether the caller commits. If the caller rolls back
+// after Tx and continues with later records, that looks like a lost write: the
+// records are read again once, with a [*BehindError].
+//
 // The context should be the handler's, which ends when the partition is lost.
 func (m *Member) Tx(ctx context.Context, tx *sql.Tx, done ...Records) error {
 	if tx == nil {
 		return errNoTx
 	}
-	list, err := spans(done)
+	list, err := m.prepare(done, false)
 	if err != nil {
 		return undo(tx, err)
 	}
-	claims := make([]*claim, len(list))
-	var group string
-	for i, span := range list {
-		if group, claims[i], err = m.held(span.Partition); err != nil {
-			return undo(tx, err)
-		}
-	}
+	store := m.txAll
 	if m.store.sql.inside || repeats(list) {
-		return m.txEach(ctx, tx, group, claims, list)
+		store = m.txEach
 	}
-	for i := 0; i < len(list); i += storeAtOnce {
-		n := min(storeAtOnce, len(list)-i)
-		if err := m.store.writeAll(ctx, tx, group, claims[i:i+n], list[i:i+n]); err != nil {
-			return undo(tx, err)
-		}
+	if err := store(ctx, tx, list); err != nil {
+		return m.recover(ctx, list, undo(tx, err))
+	}
+	for i := range list {
+		m.written(&list[i], tx)
 	}
 	return nil
 }
@@ -47,7 +46,7 @@ func (m *Member) Tx(ctx context.Context, tx *sql.Tx, done ...Records) error {
 const storeAtOnce = 200
 
 // repeats reports that one statement cannot store all, as a partition is there more than once, or is not worth it.
-func repeats(list []Span) bool {
+func repeats(list []write) bool {
 	for i := 1; i < len(list); i++ {
 		if list[i].Partition == list[i-1].Partition {
 			return true
@@ -57,19 +56,19 @@ func repeats(list []Span) bool {
 }
 
 // txEach stores offsets one after another.
-func (m *Member) txEach(ctx context.Context, tx *sql.Tx, group string, claims []*claim, list []Span) error {
+func (m *Member) txEach(ctx context.Context, tx *sql.Tx, list []write) error {
 	run := running(tx, m.store.sql.stored)
 	if m.store.sql.inside && len(list) > 1 {
 		prepared, err := tx.PrepareContext(ctx, m.store.sql.stored)
 		if err != nil {
-			return undo(tx, fmt.Errorf("sqlstate: preparing to store the offsets of %d partitions: %w", len(list), err))
+			return fmt.Errorf("sqlstate: preparing to store the offsets of %d partitions: %w", len(list), err)
 		}
 		defer func() { _ = prepared.Close() }() // the transaction's end would do that as well
 		run = prepared.ExecContext
 	}
-	for i, span := range list {
-		if err := m.store.write(ctx, tx, run, group, claims[i], span); err != nil {
-			return undo(tx, err)
+	for i := range list {
+		if err := m.write(ctx, tx, run, &list[i]); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -80,17 +79,16 @@ func (m *Member) TxState(ctx context.Context, tx *sql.Tx, done Records, state []
 	if tx == nil {
 		return errNoTx
 	}
-	list, err := spans([]Records{done})
+	list, err := m.prepare([]Records{done}, true)
 	if err != nil {
 		return undo(tx, err)
 	}
-	group, c, err := m.held(list[0].Partition)
-	if err == nil {
-		err = m.store.write(ctx, tx, running(tx, m.store.sql.withState), group, c, list[0], state)
+	w := &list[0]
+	w.state = state
+	if err := m.write(ctx, tx, running(tx, m.store.sql.withState), w); err != nil {
+		return m.recover(ctx, list, undo(tx, err))
 	}
-	if err != nil {
-		return undo(tx, err)
-	}
+	m.written(w, tx)
 	return nil
 }
 
@@ -104,37 +102,43 @@ func running(tx *sql.Tx, text string) runner {
 }
 
 // write runs one of the statements that store an offset, and finds out why it had nothing to do, if so.
-func (s *Store) write(ctx context.Context, tx *sql.Tx, run runner, group string, c *claim, span Span, state ...any) error {
-	args := append([]any{group, span.Partition.Topic, span.Partition.Partition, c.Epoch, span.Next, span.First}, state...)
+func (m *Member) write(ctx context.Context, tx *sql.Tx, run runner, w *write) error {
+	args := []any{w.group, w.Partition.Topic, w.Partition.Partition, w.claim.Epoch, w.Next, w.First, w.expected}
+	if w.withState {
+		args = append(args, w.state)
+	}
 	quick, err := ctx, ctx.Err()
 	if err == nil {
-		if s.sql.inside {
+		if m.store.sql.inside {
 			quick = context.WithoutCancel(ctx)
 		}
 		var n int64
 		if n, err = affected(run(quick, args...)); err == nil && n == 0 {
-			return s.refused(ctx, tx, group, c.Epoch, span)
+			return m.store.refused(ctx, tx, w)
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("sqlstate: storing offset %d of %s: %w", span.Next, name(span.Partition), err)
+		return fmt.Errorf("sqlstate: storing offset %d of %s: %w", w.Next, name(w.Partition), err)
 	}
 	return nil
 }
 
-// writeAll is write for the offsets of several partitions, by one statement.
-func (s *Store) writeAll(ctx context.Context, tx *sql.Tx, group string, claims []*claim, list []Span) error {
-	args := []any{group}
-	for i, span := range list {
-		args = append(args, span.Partition.Topic, span.Partition.Partition, claims[i].Epoch, span.Next, span.First)
-	}
-	written, err := partitions(tx.QueryContext(ctx, s.sql.storedAll(len(list)), args...))
-	if err != nil {
-		return fmt.Errorf("sqlstate: storing the offsets of %d partitions, %s the first: %w", len(list), name(list[0].Partition), err)
-	}
-	for i, span := range list {
-		if !written[span.Partition] {
-			return s.refused(ctx, tx, group, claims[i].Epoch, span)
+// txAll stores the offsets of different partitions, many in each statement.
+func (m *Member) txAll(ctx context.Context, tx *sql.Tx, all []write) error {
+	for list := range slices.Chunk(all, storeAtOnce) {
+		args := []any{list[0].group}
+		for _, w := range list {
+			args = append(args, w.Partition.Topic, w.Partition.Partition, w.claim.Epoch, w.Next, w.First, w.expected)
+		}
+		written, err := partitions(tx.QueryContext(ctx, m.store.sql.storedAll(len(list)), args...))
+		if err != nil {
+			return fmt.Errorf("sqlstate: storing the offsets of %d partitions, %s the first: %w",
+				len(list), name(list[0].Partition), err)
+		}
+		for i := range list {
+			if !written[list[i].Partition] {
+				return m.store.refused(ctx, tx, &list[i])
+			}
 		}
 	}
 	return nil
@@ -165,15 +169,21 @@ func affected(r sql.Result, err error) (int64, error) {
 }
 
 // refused says why a row was not written.
-func (s *Store) refused(ctx context.Context, tx *sql.Tx, group string, epoch int64, span Span) error {
+func (s *Store) refused(ctx context.Context, tx *sql.Tx, w *write) error {
 	var current int64
 	var next sql.NullInt64
-	err := tx.QueryRowContext(ctx, s.sql.current, group, span.Partition.Topic, span.Partition.Partition).Scan(&current, &next)
+	found := tx.QueryRowContext(ctx, s.sql.current, w.group, w.Partition.Topic, w.Partition.Partition)
+	err := found.Scan(&current, &next)
+	if !next.Valid {
+		next.Int64 = -1
+	}
 	switch {
 	case err != nil && !errors.Is(err, sql.ErrNoRows):
-		return fmt.Errorf("sqlstate: asking for the epoch of %s: %w", name(span.Partition), err)
-	case current != epoch:
-		return &FencedError{Partition: span.Partition, Epoch: epoch, Current: current}
+		return fmt.Errorf("sqlstate: asking for the epoch of %s: %w", name(w.Partition), err)
+	case current != w.claim.Epoch:
+		return &FencedError{Partition: w.Partition, Epoch: w.claim.Epoch, Current: current}
+	case next.Int64 < w.expected:
+		return &BehindError{Partition: w.Partition, Stored: next.Int64, Expected: w.expected}
 	}
-	return &StoredError{Partition: span.Partition, First: span.First, Next: span.Next, Stored: next.Int64}
+	return &StoredError{Partition: w.Partition, First: w.First, Next: w.Next, Stored: next.Int64}
 }

@@ -1,0 +1,99 @@
+package sqlstate
+
+import (
+	"database/sql"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A claim is one assignment of a partition. The member's mutex guards origin,
+// progress, Next and State. The other fields do not change.
+type claim struct {
+	Claim
+	progress
+	origin int64 // where the claim began to store; -1 while unknown
+
+	member     string
+	generation int32
+	claimedAt  string                                               // by the database's clock
+	seek       func(strategy.TopicPartition, callbacks.Start) error // may be nil
+}
+
+// progress is what a member knows about a partition's stored offset. Offsets in
+// a log have gaps, so only this knowledge can reveal a lost write.
+type progress struct {
+	floor     int64   // the highest offset known to be committed; -1 if none
+	tried     *write  // the last write, while its outcome is unknown
+	tx        *sql.Tx // the caller's transaction of tried; nil for Do
+	recovered Span    // records stored by a commit that seemed to fail
+	missing   int64   // records before this offset were lost, and have not come again
+	reread    int64   // the expected offset at the last BehindError
+}
+
+// A write stores the offset after some records of one partition.
+type write struct {
+	Span
+	group     string
+	claim     *claim
+	expected  int64 // the stored offset must be at least this
+	state     []byte
+	withState bool
+	inMemory  bool // a Span with state: reading again would apply records twice
+}
+
+// prepare returns the writes for records, in the order in which to lock rows.
+func (m *Member) prepare(done []Records, withState bool) ([]write, error) {
+	sorted, err := spans(done)
+	if err != nil {
+		return nil, err
+	}
+	list := make([]write, len(sorted))
+	for i, span := range sorted {
+		w := &list[i]
+		w.Span, w.withState = span, withState
+		if withState {
+			_, w.inMemory = done[0].(Span)
+		}
+		if w.group, w.claim, err = m.held(span.Partition); err != nil {
+			return nil, err
+		}
+		m.expect(w)
+	}
+	return list, nil
+}
+
+// expect sets the lowest stored offset that a write accepts.
+func (m *Member) expect(w *write) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	c := w.claim
+	if w.First < c.missing {
+		c.missing = 0
+	}
+	w.expected = c.floor
+	switch {
+	case c.missing > 0:
+		w.expected = c.missing
+	case c.tx != nil && c.seek != nil && w.First >= c.tried.Next && c.tried.Next != c.reread:
+		// The caller has moved on, so it has probably committed. If it skips
+		// these records on purpose, it gets them again only once.
+		w.expected = c.tried.Next
+	}
+}
+
+// written notes a write that is not committed yet. tx is nil for Do.
+func (m *Member) written(w *write, tx *sql.Tx) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	c := w.claim
+	if c.origin < 0 {
+		c.origin = w.First
+	}
+	if tx != nil && tx == c.tx {
+		w.First = c.tried.First // both share one outcome
+	} else {
+		c.floor = w.expected
+	}
+	c.tried, c.tx, c.recovered = w, tx, Span{}
+}
