@@ -137,9 +137,9 @@ func (c *Consumer) Ready() error {
 	d := c.driver
 	c.mu.Unlock()
 	if d != nil {
-		return d.health.check()
+		return c.withWriteError(d.health.check())
 	}
-	return c.endedBy()
+	return c.withWriteError(c.endedBy())
 }
 
 // endedBy is [ErrNotRunning], with what ended Run.

@@ -63,7 +63,7 @@ func (c *Consumer) Stats() Stats {
 	s.State = d.health.doing().String()
 	s.Owned = d.host.current()
 	for _, w := range d.host.active() {
-		s.Partitions = append(s.Partitions, w.stats())
+		s.Partitions = append(s.Partitions, w.publicStats())
 	}
 	return s
 }

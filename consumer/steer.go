@@ -93,7 +93,7 @@ func (c *Consumer) Lag(partition strategy.TopicPartition) (offsets int64, known 
 		return 0, false
 	}
 	for _, w := range d.host.of([]strategy.TopicPartition{partition}) {
-		s := w.stats()
+		s := w.publicStats()
 		return s.Lag()
 	}
 	return 0, false

@@ -30,13 +30,12 @@ const (
 	doubtful         // committed or not, and the producer is of no further use
 )
 
+// abortTime bounds how long the end of Run waits for an abort.
+const abortTime = 5 * time.Second
+
 // commit commits transactions, one after another, until ctx ends.
 func (s *Session) commit(ctx context.Context) {
-	defer func() {
-		if s.producer != nil {
-			s.producer.close()
-		}
-	}()
+	defer s.abort(ctx)
 	for {
 		parts := s.gathered.next(ctx)
 		if parts == nil {
@@ -45,62 +44,114 @@ func (s *Session) commit(ctx context.Context) {
 		if err := s.settle(ctx, parts); err != nil {
 			s.log.Error("nothing can be committed any more", "error", err)
 			s.gathered.fail(err)
+			s.abort(ctx)
 			s.consumer.Stop()
 		}
 		s.gathered.settled()
 		if s.producer == nil && s.gathered.failure() == nil {
 			// Now, as that aborts what the last one has left open, and readers wait behind. What fails is tried again with the next transaction.
-			s.producer, _ = open(ctx, &s.cfg, s.id)
+			_ = s.connect(ctx)
 		}
 	}
 }
 
-// settle has parts committed, trying until they are, or are not to be any more. An error is one that trying again does not mend.
+// connect makes a new producer, which ends any open transaction of the last one.
+func (s *Session) connect(ctx context.Context) (err error) {
+	cfg := s.cfg
+	cfg.Timeout = s.budget.timeout
+	s.producer, err = open(ctx, &cfg, s.id)
+	if errors.Is(err, ErrTransactionTimeout) && s.budget.refuseTimeout() {
+		return s.connect(ctx)
+	}
+	s.unfinished = s.unfinished && err != nil
+	return err
+}
+
+func (s *Session) disconnect() {
+	if s.producer != nil {
+		s.producer.close()
+		s.producer = nil
+	}
+}
+
+// abort closes the producer and ends an open transaction, even if ctx has ended.
+func (s *Session) abort(ctx context.Context) {
+	s.disconnect()
+	if !s.unfinished {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTime)
+	defer cancel()
+	if err := s.connect(ctx); err != nil {
+		s.log.Warn("aborting the transaction failed; readers may wait until it times out", "error", err)
+	}
+	s.unfinished = false
+	s.disconnect()
+}
+
+// settle commits parts in order, in as many transactions as the budget needs. It
+// retries while the member has their partitions. An error is fatal.
 func (s *Session) settle(ctx context.Context, parts []*part) error {
-	for attempt := 0; ; attempt++ {
-		if attempt > 0 {
-			s.pause(ctx, min(leastWait<<min(attempt, 10), mostWait))
+	var failure error // of the last transaction
+	for failures := 0; ; failures++ {
+		if failures > 0 {
+			s.pause(ctx, min(leastWait<<min(failures, 10), mostWait))
 		}
 		if parts = s.gathered.living(parts); len(parts) == 0 || ctx.Err() != nil || s.gathered.failure() != nil {
 			return nil //nolint:nilerr // a context that ends is no failure of the session
 		}
 		if s.producer != nil && s.producer.gate.Cause() != nil { // cut off when its transaction had just ended
-			s.producer.close()
-			s.producer = nil
+			s.disconnect()
 		}
 		if s.producer == nil {
-			p, err := open(ctx, &s.cfg, s.id)
-			switch {
-			case err != nil && isLasting(err):
+			if err := s.connect(ctx); isLasting(err) {
 				return err
-			case err != nil:
+			} else if err != nil {
+				s.gathered.report(errors.Join(failure, err))
 				s.log.Warn("there is no producer, which is tried again", "error", err)
 				continue
 			}
-			s.producer = p
 		}
-		mark := rand.Text()
-		became, err := s.try(ctx, parts, mark)
-		if became == committed {
-			return nil
-		}
-		if ctx.Err() == nil {
-			s.log.Warn("a transaction failed, and is tried again while the partitions are here", "partitions", len(offsets(parts, mark)), "error", err)
-		}
-		if became >= broken {
-			s.producer.close()
-			s.producer = nil
-		}
-		if became == doubtful {
-			done, err := s.wasCommitted(ctx, parts, mark)
-			if done || err != nil {
-				return err
-			}
-		}
-		if isLasting(err) {
-			return err
+		some := s.budget.take(parts)
+		var done bool
+		if done, failure = s.transact(ctx, some); done {
+			parts, failures = parts[len(some):], -1
+			s.gathered.advance(parts)
+		} else if isLasting(failure) && !s.windows.narrow(failure) {
+			return failure
 		}
 	}
+}
+
+// transact tries one transaction, and reports whether it was committed.
+func (s *Session) transact(ctx context.Context, parts []*part) (bool, error) {
+	mark, p := rand.Text(), s.producer
+	p.began, p.written = time.Time{}, 0
+	became, err := s.try(ctx, parts, mark)
+	s.unfinished = became >= broken
+	took := time.Since(p.began)
+	if became == committed {
+		s.budget.committed(parts, took)
+		return true, nil
+	}
+	s.gathered.report(err)
+	if ctx.Err() == nil {
+		s.log.Warn("a transaction failed, and is tried again while the partitions are here",
+			"partitions", len(offsets(parts, mark)), "error", err)
+	}
+	if became >= broken {
+		s.disconnect()
+	}
+	// Before the next producer is made, as that sets the timeout.
+	if !p.began.IsZero() && s.budget.failed(parts, p.written, took, err) {
+		s.log.Warn("transaction timed out; adjusting limits", "bytes", s.budget.bytes, "timeout", s.budget.timeout)
+	}
+	if became == doubtful {
+		if done, err := s.wasCommitted(ctx, parts, mark); done || err != nil {
+			return done, err
+		}
+	}
+	return false, err
 }
 
 func (s *Session) pause(ctx context.Context, d time.Duration) {
@@ -138,8 +189,9 @@ func (s *Session) try(ctx context.Context, parts []*part, mark string) (result, 
 	if err := s.producer.BeginTxn(); err != nil {
 		return broken, fmt.Errorf("transact: beginning a transaction: %w", advise(err))
 	}
-	if failed := s.producer.write(parts); failed != nil {
-		return broken, failed
+	s.producer.began = time.Now()
+	if failed := s.producer.write(parts, s.windows); failed != nil {
+		return broken, s.producer.explain(ctx, s.cfg.Consumer.Brokers, parts, failed)
 	}
 	if s.midway != nil {
 		s.midway()
@@ -152,7 +204,7 @@ func (s *Session) try(ctx context.Context, parts []*part, mark string) (result, 
 		return committed, nil
 	}
 	err = fmt.Errorf("transact: committing a transaction: %w", advise(err))
-	if !isRefused(err) {
+	if !isAny(err, refused) {
 		return doubtful, err
 	}
 	if aborting := s.producer.AbortTxn(); aborting != nil {
@@ -185,9 +237,8 @@ func (s *Session) wasCommitted(ctx context.Context, parts []*part, mark string) 
 		if ctx.Err() != nil {
 			return false, nil //nolint:nilerr // the same
 		}
-		p, err := open(ctx, &s.cfg, s.id)
+		err := s.connect(ctx)
 		if err == nil {
-			s.producer = p
 			break
 		}
 		if isLasting(err) {
@@ -207,7 +258,7 @@ func (s *Session) wasCommitted(ctx context.Context, parts []*part, mark string) 
 	case err != nil && (ctx.Err() != nil || errors.Is(err, consumer.ErrNotRunning)):
 		return false, nil //nolint:nilerr // then nothing is tried again, either
 	case err != nil:
-		return false, err
+		return false, fmt.Errorf("%w: %w", errUnknownOutcome, err)
 	}
 	for p, o := range want {
 		if stored[p].Metadata == o.Metadata {

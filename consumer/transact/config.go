@@ -36,7 +36,9 @@ type Config struct {
 	Bytes   int64 // see Records
 	// Timeout is after how long the brokers abort a transaction of a process that has died or stands still: until then, readers of results
 	// that are read_committed wait behind it, and so may the next owner of its partitions. Brokers look every 10 s (by default). From the
-	// first record written to the commit takes milliseconds; if it takes longer than Timeout, it is done again. 0: 10 s; the least is 1 s.
+	// first record written to the commit takes milliseconds; if it takes longer than Timeout, it is done again
+	// in smaller transactions. If the results of a single batch take too long, the
+	// session raises the timeout for the rest of the Run. 0: 10 s; the least is 1 s.
 	Timeout time.Duration
 }
 

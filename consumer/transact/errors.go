@@ -3,6 +3,7 @@ package transact
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/IBM/sarama"
 
@@ -21,6 +22,8 @@ var (
 
 	// errGone is the cause where a partition went while its handler worked.
 	errGone = errors.New("transact: the partition is not the member's any more")
+	// errUnknownOutcome ends Run, as writing again could duplicate results.
+	errUnknownOutcome = errors.New("transact: checking whether a transaction was committed failed")
 	// errOver ends what is under way when Run does.
 	errOver = errors.New("transact: the session has ended")
 )
@@ -49,19 +52,14 @@ var lasting = []error{
 	sarama.ErrMessageSizeTooLarge, sarama.ErrMessageSetSizeTooLarge, sarama.ErrInvalidMessageSize, sarama.ErrInvalidTopic, sarama.ErrInvalidPartition, sarama.ErrInvalidTimestamp,
 	sarama.ErrInvalidRecord, sarama.ErrUnsupportedForMessageFormat, sarama.ErrUnsupportedVersion, sarama.ErrPolicyViolation, sarama.ErrOffsetMetadataTooLarge, sarama.ErrTopicAuthorizationFailed,
 	sarama.ErrGroupAuthorizationFailed, sarama.ErrClusterAuthorizationFailed, sarama.ErrSASLAuthenticationFailed,
-	ErrTransactionTimeout, ErrUnauthorized, ErrOldBrokers,
+	ErrTransactionTimeout, ErrUnauthorized, ErrOldBrokers, errUnknownOutcome,
 }
 
 // isLasting reports that trying again is no use.
 func isLasting(err error) bool {
-	for _, known := range lasting {
-		if errors.Is(err, known) {
-			return true
-		}
-	}
 	_, encoding := errors.AsType[sarama.PacketEncodingError](err)
 	_, configured := errors.AsType[sarama.ConfigurationError](err)
-	return encoding || configured
+	return isAny(err, lasting) || encoding || configured
 }
 
 // advise makes an error of the coordinator's one that says what to do.
@@ -78,11 +76,20 @@ func advise(err error) error {
 // refused are answers of the group's coordinator to a transaction's offsets. They come before the transaction is ended, so it was not committed.
 var refused = []error{sarama.ErrIllegalGeneration, sarama.ErrUnknownMemberId, sarama.ErrFencedInstancedId}
 
-func isRefused(err error) bool {
-	for _, known := range refused {
-		if errors.Is(err, known) {
-			return true
-		}
+// Other kinds of errors from brokers.
+var (
+	tooLarge    = []error{sarama.ErrMessageSizeTooLarge, sarama.ErrMessageSetSizeTooLarge}
+	timedOut    = []error{sarama.ErrInvalidProducerEpoch, sarama.ErrProducerFenced, sarama.ErrInvalidTxnState}
+	unavailable = []error{
+		sarama.ErrNotLeaderForPartition, sarama.ErrNotEnoughReplicas, sarama.ErrNotEnoughReplicasAfterAppend,
 	}
-	return false
+	misattributed = []error{
+		sarama.ErrTopicAuthorizationFailed, sarama.ErrOperationNotAttempted, sarama.ErrTransactionNotReady,
+		sarama.ErrLeaderNotAvailable,
+	}
+)
+
+// isAny reports whether err is one of kinds.
+func isAny(err error, kinds []error) bool {
+	return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 }

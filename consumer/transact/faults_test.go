@@ -109,7 +109,7 @@ func TestWriteFails(t *testing.T) {
 	t.Run("not written", failure{kmsg.Produce, 2, produce(kerr.UnknownServerError)}.triedAgain)
 	t.Run("refused for good", func(t *testing.T) {
 		c := startCluster(t, 1, 10)
-		answer(c, kmsg.Produce, 1, produce(kerr.MessageTooLarge))
+		answer(c, kmsg.Produce, 1<<30, produce(kerr.MessageTooLarge))
 		err := start(t, config(c, "a"), copying).wait()
 		if e, ok := errors.AsType[*transact.ProduceError](err); !ok || e.Topic != out || e.From.Topic != in || !errors.Is(err, sarama.ErrMessageSizeTooLarge) {
 			t.Errorf("%v", err)

@@ -47,6 +47,8 @@ type gathered struct {
 	size    int64     // bytes of waiting
 	under   []*part   // in the transaction under way
 	cut     func()    // has nothing more of that transaction reach a broker; nil before its first try
+	moved   time.Time // when under was taken, or last became shorter by a commit
+	trouble error     // why the last attempt to commit under failed
 	hurry   int       // how many wait for parts to be committed
 }
 
@@ -170,17 +172,25 @@ func (g *gathered) next(ctx context.Context) []*part {
 	if err != nil {
 		return nil
 	}
-	g.under = g.waiting
+	g.under, g.moved = g.waiting, time.Now()
 	g.waiting, g.held, g.size = nil, 0, 0
 	g.tell()
 	return g.under
+}
+
+// advance notes a commit, after which only rest remains under way.
+func (g *gathered) advance(rest []*part) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.under, g.cut, g.moved, g.trouble = rest, nil, time.Now(), nil
+	g.tell()
 }
 
 // settled says that the transaction under way is done with.
 func (g *gathered) settled() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.under, g.cut = nil, nil
+	g.under, g.cut, g.trouble = nil, nil, nil
 	g.tell()
 }
 

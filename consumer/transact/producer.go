@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -17,6 +16,9 @@ type producer struct {
 	sarama.AsyncProducer
 	gate   *conn.Gate
 	client sarama.Client
+
+	began   time.Time // when the current transaction began to write
+	written int64     // its bytes that brokers have acknowledged
 }
 
 // Waits of Sarama's between two tries: of what a transaction needs, from the first to the longest.
@@ -120,42 +122,4 @@ func (p *producer) close() {
 		}
 		return none, nil
 	})
-}
-
-// write has messages written and returns when each was, or was given up. The error is about the first that was not.
-//
-// Where several batches are on their way and one fails, the race detector finds that Sarama (1.61) reads that error in one of its goroutines while another
-// writes it (transactionManager: publishTxnPartitions, transitionTo). Both are the producer's own, between messages and answers, where nothing of
-// ours is called; so nothing can be done about it here.
-func (p *producer) write(parts []*part) (failed *ProduceError) {
-	var copies []sarama.ProducerMessage // Sarama writes to what it is given, and these may have to be sent again
-	n := 0
-	for _, x := range parts {
-		n += len(x.messages)
-	}
-	copies = make([]sarama.ProducerMessage, 0, n)
-	var sending sync.WaitGroup
-	defer sending.Wait()
-	for _, x := range parts {
-		for _, m := range x.messages {
-			copies = append(copies, *m)
-			copies[len(copies)-1].Metadata = x
-		}
-	}
-	sending.Go(func() {
-		for i := range copies {
-			p.Input() <- &copies[i]
-		}
-	})
-	for range n {
-		select {
-		case <-p.Successes():
-		case e := <-p.Errors():
-			if failed == nil || isLasting(e.Err) && !isLasting(failed.Err) {
-				of := e.Msg.Metadata.(*part)
-				failed = &ProduceError{Topic: e.Msg.Topic, From: of.at, First: of.first, Err: e.Err}
-			}
-		}
-	}
-	return failed
 }

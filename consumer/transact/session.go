@@ -19,15 +19,18 @@ type Handler func(ctx context.Context, b *consumer.Batch, out *Output) error
 
 // A Session is a member of a group that reads, transforms and writes. It is made by [New] and runs once. Its methods are safe for concurrent use.
 type Session struct {
-	cfg      Config
-	consumer *consumer.Consumer
-	user     callbacks.Callbacks
-	log      *slog.Logger
-	id       string // transactional
-	gathered *gathered
-	producer *producer // the committing goroutine's, nil while there is none
-	nameless bool      // a test has the group's coordinator not told who commits
-	midway   func()    // a test's, called when results are written and not committed yet; may be nil
+	cfg        Config
+	consumer   *consumer.Consumer
+	user       callbacks.Callbacks
+	log        *slog.Logger
+	id         string // transactional
+	gathered   *gathered
+	producer   *producer // the committing goroutine's, nil while there is none
+	unfinished bool      // a transaction may be open; the committing goroutine's
+	budget     budget    // the committing goroutine's
+	windows    windows   // the committing goroutine's
+	nameless   bool      // a test has the group's coordinator not told who commits
+	midway     func()    // a test's, called when results are written and not committed yet; may be nil
 
 	stopped context.Context // ends with Stop
 	stop    context.CancelFunc
@@ -38,6 +41,7 @@ func New(cfg Config) (*Session, error) {
 	err := cfg.validate()
 	s := &Session{cfg: cfg, user: cfg.Consumer.Callbacks, gathered: newGathered(&cfg), id: cfg.Prefix + "-" + rand.Text()}
 	s.stopped, s.stop = context.WithCancel(context.Background())
+	s.budget, s.windows = newBudget(cfg.Timeout), windows{}
 	inner := cfg.Consumer
 	inner.Callbacks = guard{s}
 	c, consumerErr := consumer.New(inner)
@@ -65,7 +69,7 @@ func (s *Session) TransactionalID() string { return s.id }
 // Run joins the group and has records processed by h until ctx ends, [Session.Stop] is called, or something happens that trying again does not
 // mend. It returns what [consumer.Consumer.Run] does, and why nothing can be written or committed any more: [ErrUnauthorized],
 // [ErrTransactionTimeout] or [ErrOldBrokers], a [*ProduceError], or what else it is. When it returns, nothing of it runs any more, and no
-// connection is left.
+// connection is left. It has aborted an open transaction, if the brokers let it.
 func (s *Session) Run(ctx context.Context, h Handler) error {
 	if h == nil {
 		return errors.New("transact: Run needs a handler")
@@ -74,6 +78,7 @@ func (s *Session) Run(ctx context.Context, h Handler) error {
 		return consumer.ErrRan
 	}
 	if err := s.begin(ctx); err != nil || s.producer == nil {
+		s.gathered.fail(err) // for Ready
 		return err
 	}
 	committing, end := context.WithCancelCause(context.WithoutCancel(ctx))
@@ -90,7 +95,7 @@ func (s *Session) begin(ctx context.Context) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.stopped, cancel)()
-	if s.producer, err = open(ctx, &s.cfg, s.id); ctx.Err() != nil {
+	if err = s.connect(ctx); ctx.Err() != nil {
 		return nil
 	}
 	return err

@@ -27,6 +27,8 @@ func Main(m *testing.M) {
 		goleak.IgnoreTopFunction("github.com/rcrowley/go-metrics.(*meterArbiter).tick"),             // one for all clients of a process
 		goleak.IgnoreAnyFunction("github.com/twmb/franz-go/pkg/kfake.(*Cluster).beginSleptControl"), // waits for ever where a cluster is closed just when a request is put to sleep
 		goleak.IgnoreAnyFunction("github.com/twmb/franz-go/pkg/kfake.(*Cluster).runControl.func1"),  // of two requests that sleep when a cluster is closed, one waits for ever for a lock
+		// Sarama's producer leaves this asleep for 10 s after repeated errors.
+		goleak.IgnoreAnyFunction("github.com/eapache/go-resiliency/breaker.(*Breaker).timer"),
 		// It misses Close while it wakes a request. A cluster that is not closed still shows by its listeners.
 		goleak.IgnoreTopFunction("github.com/twmb/franz-go/pkg/kfake.(*Cluster).run"),
 	})

@@ -1,0 +1,66 @@
+package transact
+
+import (
+	"math"
+	"time"
+)
+
+// A budget sizes transactions so that they end within their timeout, for
+// example under a producer quota.
+type budget struct {
+	bytes    int64         // of one transaction
+	timeout  time.Duration // for the next producer
+	previous time.Duration // the timeout before it was last raised
+}
+
+func newBudget(timeout time.Duration) budget {
+	return budget{bytes: math.MaxInt64, timeout: timeout, previous: timeout}
+}
+
+// take returns the first parts that fit, and at least one.
+func (b *budget) take(parts []*part) []*part {
+	var sum int64
+	for i, p := range parts {
+		if sum += p.bytes; sum > b.bytes && i > 0 {
+			return parts[:i]
+		}
+	}
+	return parts
+}
+
+// committed lets the budget grow after a quick transaction. It grows slowly, as
+// a quota allows bursts.
+func (b *budget) committed(parts []*part, took time.Duration) {
+	if size := sizeOf(parts); took < b.timeout/4 && b.bytes/2 < size {
+		b.bytes = max(b.bytes, size) / 4 * 5
+	}
+}
+
+// failed shrinks the budget if a transaction has timed out, and reports whether
+// it has. The next one aims for half the timeout, at the rate just seen. One
+// part has one offset and cannot be split, so it gets more time instead.
+func (b *budget) failed(parts []*part, written int64, took time.Duration, err error) bool {
+	if took < b.timeout {
+		return false
+	}
+	b.bytes = int64(float64(written) * b.timeout.Seconds() / took.Seconds() / 2)
+	if len(parts) == 1 && isAny(err, timedOut) {
+		b.previous, b.timeout = b.timeout, 2*b.timeout
+	}
+	return true
+}
+
+// refuseTimeout takes back a raise that the brokers do not allow. It reports
+// whether there was one.
+func (b *budget) refuseTimeout() bool {
+	raised := b.timeout > b.previous
+	b.timeout = b.previous
+	return raised
+}
+
+func sizeOf(parts []*part) (bytes int64) {
+	for _, p := range parts {
+		bytes += p.bytes
+	}
+	return bytes
+}

@@ -1,0 +1,57 @@
+package transact
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// grace is how long transactions may fail before the session is not ready. Any
+// rebalance can fail one.
+const grace = time.Second
+
+// report notes why the parts under way are not committed yet.
+func (g *gathered) report(err error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.trouble = err
+}
+
+// WriteError tells the consumer's Ready why results cannot be committed.
+func (g guard) WriteError() error {
+	limit := min(g.cfg.Timeout, cmp.Or(g.cfg.Consumer.StalledAfter, 30*time.Second))
+	q := g.gathered
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	switch waited := time.Since(q.moved).Round(time.Millisecond); {
+	case q.err != nil:
+		return q.err
+	case !slices.ContainsFunc(q.under, q.lives):
+		return nil
+	case q.trouble != nil && waited > grace:
+		return fmt.Errorf("transact: nothing committed for %v: %w", waited, q.trouble)
+	case waited > limit:
+		return fmt.Errorf("transact: nothing committed for %v: a transaction for topics %v is waiting for brokers",
+			waited, slices.Sorted(maps.Keys(firstByTopic(q.under))))
+	}
+	return nil
+}
+
+// FirstUncommitted tells the consumer's Lag where pending results begin.
+func (g guard) FirstUncommitted(at strategy.TopicPartition) (offset int64, ok bool) {
+	q := g.gathered
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, parts := range [][]*part{q.under, q.waiting} {
+		for _, p := range parts {
+			if p.at == at && q.lives(p) {
+				return p.first, true
+			}
+		}
+	}
+	return 0, false
+}

@@ -1,0 +1,111 @@
+//go:build kafka
+
+package transact_test
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer/transact"
+	"github.com/assignkit/assignkit/internal/embedded/embeddedtest"
+	"github.com/assignkit/assignkit/internal/kafkatest"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// TestKafkaLimits runs sessions into the limits of one broker. Each case has a
+// group, a client id and an output topic with its name.
+func TestKafkaLimits(t *testing.T) {
+	embeddedtest.Leave(t) // Sarama sleeps through a throttle, even after Close
+	c := kafkatest.Start(t, kafkatest.Config{Properties: map[string]string{
+		"transaction.abort.timed.out.transaction.cleanup.interval.ms": "200",
+		"quota.window.num":               "2",
+		"authorizer.class.name":          "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+		"allow.everyone.if.no.acl.found": "true",
+	}})
+	const records = 1200
+	client := c.Client()
+	client.Create(t, in, 1)
+	client.Create(t, out, 1)
+	client.Produce(t, in, 0, slices.Repeat([]string{"x"}, records)...)
+	if _, err := client.Coordinator("any"); err != nil {
+		t.Fatal(err)
+	}
+	begin := func(t *testing.T, name string, timeout time.Duration, change func(int64, *sarama.ProducerMessage)) *run {
+		cfg := realConfig(c.Addrs(), name, name)
+		cfg.Timeout, cfg.Consumer.SessionTimeout = timeout, 10*time.Second
+		return start(t, cfg, copyingTo(change))
+	}
+	allTo := func(topic string) func(int64, *sarama.ProducerMessage) {
+		return func(_ int64, m *sarama.ProducerMessage) { m.Topic = topic; pad(m, 1000) }
+	}
+	awaitCommitted := func(t *testing.T, r *run) {
+		embeddedtest.Eventually(t, "the session runs", func() bool { return r.Consumer().Owned() != nil })
+		r.awaitCaughtUp()
+		p := strategy.TopicPartition{Topic: in}
+		if got, err := r.Consumer().Committed(t.Context(), []strategy.TopicPartition{p}); got[p].Offset != records {
+			t.Errorf("committed %v, %v", got, err)
+		}
+	}
+	wantFatal := func(t *testing.T, r *run, topic string, cause error) {
+		err := r.wait()
+		if e, ok := errors.AsType[*transact.ProduceError](err); !ok || e.Topic != topic || !errors.Is(err, cause) {
+			t.Errorf("Run returns %v", err)
+		}
+		r.awaitUnready("topic " + topic)
+		wantNoOpenTransaction(t, c.Addrs(), kafkatest.ClientConfig())
+	}
+	lastTo := func(topic string, bytes int) func(int64, *sarama.ProducerMessage) {
+		return func(offset int64, m *sarama.ProducerMessage) {
+			if offset == 399 {
+				m.Topic = topic
+				pad(m, bytes)
+			}
+		}
+	}
+
+	t.Run("quota", func(t *testing.T) {
+		client.Create(t, "quota", 1)
+		entity := []sarama.QuotaEntityComponent{{EntityType: sarama.QuotaEntityClientID, Name: "quota"}}
+		quota := sarama.ClientQuotasOp{Key: "producer_byte_rate", Value: 200_000}
+		if err := client.Admin.AlterClientQuotas(entity, quota, false); err != nil {
+			t.Fatal(err)
+		}
+		awaitCommitted(t, begin(t, "quota", time.Second, allTo("quota")))
+	})
+	client.Create(t, "small", 1, "max.message.bytes=20000")
+	t.Run("large batch", func(t *testing.T) { awaitCommitted(t, begin(t, "batch", time.Minute, allTo("small"))) })
+	t.Run("large record", func(t *testing.T) {
+		wantFatal(t, begin(t, "record", time.Minute, lastTo("small", 30_000)), "small", sarama.ErrMessageSizeTooLarge)
+	})
+	t.Run("denied", func(t *testing.T) {
+		client.Create(t, "denied", 1)
+		err := client.Admin.CreateACLs([]*sarama.ResourceAcls{{
+			Resource: sarama.Resource{
+				ResourceType: sarama.AclResourceTopic, ResourceName: "denied",
+				ResourcePatternType: sarama.AclPatternLiteral,
+			},
+			Acls: []*sarama.Acl{{
+				Principal: "User:*", Host: "*",
+				Operation: sarama.AclOperationRead, PermissionType: sarama.AclPermissionAllow,
+			}},
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		embeddedtest.Eventually(t, "the ACL applies", func() bool {
+			_, _, err := client.Producer.SendMessage(&sarama.ProducerMessage{Topic: "denied"})
+			return errors.Is(err, sarama.ErrTopicAuthorizationFailed)
+		})
+		wantFatal(t, begin(t, "denied", time.Minute, lastTo("denied", 1)), "denied", sarama.ErrTopicAuthorizationFailed)
+	})
+	t.Run("missing", func(t *testing.T) {
+		r := begin(t, "missing", time.Minute, lastTo("missing", 1))
+		r.awaitUnready("topic missing", "does not exist")
+		client.Create(t, "missing", 1)
+		awaitCommitted(t, r)
+	})
+}

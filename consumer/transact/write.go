@@ -1,0 +1,145 @@
+package transact
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/conn"
+)
+
+// windows limits the bytes in flight for topics that have refused a record
+// batch as too large. Sarama's own limit is the same for all topics. A record
+// larger than its topic's window is sent alone.
+type windows map[string]int
+
+// A batchTooLarge is a size error while several records were in flight.
+type batchTooLarge struct {
+	error
+	topic    string
+	inFlight int // bytes
+}
+
+func (e batchTooLarge) Unwrap() error { return e.error }
+
+// narrow halves a topic's window if that can cure err, and reports whether it did.
+func (w windows) narrow(err error) bool {
+	e, ok := errors.AsType[batchTooLarge](err)
+	if ok {
+		w[e.topic] = e.inFlight / 2
+	}
+	return ok
+}
+
+// write sends the messages of parts, and waits until all are acknowledged or one
+// fails. After a failure the producer must be closed.
+//
+// If a batch fails while others are in flight, the race detector finds a race
+// within Sarama 1.61 (transactionManager: publishTxnPartitions, transitionTo).
+func (p *producer) write(parts []*part, limits windows) (failed *ProduceError) {
+	type origin struct {
+		*part
+		topic string
+		bytes int // before interceptors change the message
+	}
+	n := 0
+	for _, x := range parts {
+		n += len(x.messages)
+	}
+	// Sarama changes what it is given, and these may have to be sent again.
+	copies, origins := make([]sarama.ProducerMessage, 0, n), make([]origin, 0, n)
+	for _, x := range parts {
+		for _, m := range x.messages {
+			copies, origins = append(copies, *m), append(origins, origin{x, m.Topic, m.ByteSize(2)})
+			copies[len(copies)-1].Metadata = &origins[len(origins)-1]
+		}
+	}
+	inFlight := map[string]int{}
+	for sent, ended := 0, 0; ended < sent || sent < n && failed == nil; {
+		var input chan<- *sarama.ProducerMessage
+		var next *sarama.ProducerMessage
+		if sent < n && failed == nil {
+			o := &origins[sent]
+			if limit, ok := limits[o.topic]; !ok || inFlight[o.topic] == 0 || inFlight[o.topic]+o.bytes <= limit {
+				input, next = p.Input(), &copies[sent]
+			}
+		}
+		select {
+		case input <- next:
+			inFlight[origins[sent].topic] += origins[sent].bytes
+			sent++
+		case m := <-p.Successes():
+			o := m.Metadata.(*origin)
+			inFlight[o.topic] -= o.bytes
+			p.written += int64(o.bytes)
+			ended++
+		case e := <-p.Errors():
+			ended++
+			o := e.Msg.Metadata.(*origin)
+			failed = &ProduceError{Topic: e.Msg.Topic, From: o.at, First: o.first, Err: e.Err}
+			switch {
+			case errors.Is(e.Err, sarama.ErrTransactionNotReady):
+				continue // another message has the cause
+			case isAny(e.Err, tooLarge) && inFlight[o.topic] > o.bytes:
+				failed.Err = batchTooLarge{e.Err, o.topic, inFlight[o.topic]}
+			case isAny(e.Err, unavailable):
+				failed.Err = fmt.Errorf("partition %d: %w", e.Msg.Partition, e.Err)
+			}
+			return failed // Sarama may pause for each remaining message
+		}
+	}
+	return failed
+}
+
+// explain finds the denied topic or the leaderless partition behind a failure.
+// Sarama reports these errors for messages to healthy partitions too.
+func (p *producer) explain(ctx context.Context, brokers []string, parts []*part, failed *ProduceError) *ProduceError {
+	if !isAny(failed, misattributed) {
+		return failed
+	}
+	conf, first := p.client.Config(), firstByTopic(parts)
+	asker := conn.NewAsker(conf, patience)
+	defer asker.Close()
+	resp, err := conn.Ask(ctx, asker, brokers, func(b *sarama.Broker) (*sarama.MetadataResponse, error) {
+		req := sarama.NewMetadataRequest(conf.Version, slices.Sorted(maps.Keys(first)))
+		req.IncludeTopicAuthorizedOperations = true
+		return b.GetMetadata(req)
+	})
+	if err != nil {
+		return failed
+	}
+	for _, t := range resp.Topics {
+		// Brokers that do not report operations send a negative number.
+		ops := t.TopicAuthorizedOperations
+		denied := t.Err == sarama.ErrNoError && ops > 0 && ops&(1<<sarama.AclOperationWrite) == 0
+		x := first[t.Name]
+		if x == nil {
+			continue
+		}
+		if denied || t.Err == sarama.ErrTopicAuthorizationFailed {
+			return &ProduceError{Topic: t.Name, From: x.at, First: x.first, Err: sarama.ErrTopicAuthorizationFailed}
+		}
+		for _, part := range t.Partitions {
+			if part.Leader < 0 && errors.Is(failed, sarama.ErrLeaderNotAvailable) {
+				cause := fmt.Errorf("partition %d: %w", part.ID, sarama.ErrLeaderNotAvailable)
+				failed = &ProduceError{Topic: t.Name, From: x.at, First: x.first, Err: cause}
+			}
+		}
+	}
+	return failed
+}
+
+// firstByTopic returns the first part that writes to each topic.
+func firstByTopic(parts []*part) map[string]*part {
+	first := map[string]*part{}
+	for _, x := range slices.Backward(parts) {
+		for _, m := range x.messages {
+			first[m.Topic] = x
+		}
+	}
+	return first
+}
