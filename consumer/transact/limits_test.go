@@ -136,11 +136,13 @@ func TestWriteFailsWithoutLeader(t *testing.T) {
 
 func TestNotReadyWhileTransactionHangs(t *testing.T) {
 	c := startCluster(t, 1, 10)
-	cfg, resume := config(c, "a"), make(chan struct{})
+	cfg := config(c, "a")
+	hanging, resume := context.WithCancel(t.Context())
+	defer resume()
 	cfg.Timeout = time.Second
-	a := startWith(t, cfg, copying, func(s *transact.Session) { s.Midway(func() { <-resume }) })
+	a := startWith(t, cfg, copying, func(s *transact.Session) { s.Midway(func() { <-hanging.Done() }) })
 	a.awaitUnready("nothing committed", out)
-	close(resume)
+	resume()
 	waitCommitted(t, c, 1, 10)
 	a.awaitCaughtUp()
 }
