@@ -70,6 +70,9 @@ func (w *handling) retry(err error, messages []Message, again func() error, give
 		if w.ctx.Err() != nil {
 			return false // the handler was told to end
 		}
+		if w.repositioned(err) {
+			return true
+		}
 		if f.Retries >= 0 && n > f.Retries {
 			w.obstacles.clear(w)
 			return giveUp(err, n)
