@@ -85,7 +85,7 @@ func (h batchWork) try(w *handling, messages []Message) bool {
 	}
 	w.attempts.Add(1)
 	if err := h.call(w, messages); err != nil {
-		return w.ctx.Err() == nil && h.narrow(w, messages, err)
+		return w.ctx.Err() == nil && (w.repositioned(err) || h.narrow(w, messages, err))
 	}
 	w.handled.Store(messages[len(messages)-1].Offset + 1)
 	return true
