@@ -5,6 +5,7 @@ linters:
   enable:
     - bodyclose
     - copyloopvar
+    - depguard
     - errorlint
     - exptostd
     - gocritic
@@ -21,6 +22,120 @@ linters:
     - usestdlibvars
     - wastedassign
   settings:
+    # A package imports only its own layer and those below. Tests, examples and
+    # test support are exempt. docs/architecture.md lists the layers.
+    depguard:
+      rules:
+        layer-2:
+          list-mode: lax
+          files:
+            - "${config-path}/bench/**"
+            - "${config-path}/clientprops/**"
+            - "!$test"
+            - "!**/bench/rebalance/**"
+          deny:
+            - {pkg: github.com/assignkit/assignkit/cli, desc: it is in a higher layer}
+        layer-3:
+          list-mode: lax
+          files:
+            - "${config-path}/consumer/**"
+            - "!$test"
+          deny:
+            - {pkg: github.com/assignkit/assignkit/cli, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/bench, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/clientprops, desc: it is in a higher layer}
+        layer-4:
+          list-mode: lax
+          files:
+            - "${config-path}/strategies/**"
+            - "${config-path}/simulation/**"
+            - "${config-path}/plugin/**"
+            - "${config-path}/callbacks/**"
+            - "!$test"
+            - "!**/databases/**"
+          deny:
+            - {pkg: github.com/assignkit/assignkit/cli, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/bench, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/clientprops, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/consumer, desc: it is in a higher layer}
+        layer-5:
+          list-mode: lax
+          files:
+            - "${config-path}/internal/kafka/**"
+            - "!$test"
+          deny:
+            - {pkg: github.com/assignkit/assignkit/cli, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/bench, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/clientprops, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/consumer, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/strategies, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/simulation, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/plugin, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/callbacks, desc: it is in a higher layer}
+        layer-6:
+          list-mode: lax
+          files:
+            - "${config-path}/internal/group/**"
+            - "${config-path}/internal/format/**"
+            - "!$test"
+          deny:
+            - {pkg: github.com/assignkit/assignkit/cli, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/bench, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/clientprops, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/consumer, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/strategies, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/simulation, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/plugin, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/callbacks, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/internal/kafka, desc: it is in a higher layer}
+        layer-7:
+          list-mode: lax
+          files:
+            - "${config-path}/strategy/**"
+            - "!$test"
+            - "!**/strategytest/**"
+          deny:
+            - {pkg: github.com/assignkit/assignkit/cli, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/bench, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/clientprops, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/consumer, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/strategies, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/simulation, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/plugin, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/callbacks, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/internal/kafka, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/internal/group, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/internal/format, desc: it is in a higher layer}
+        layer-8:
+          list-mode: lax
+          files:
+            - "${config-path}/internal/balance/**"
+            - "${config-path}/internal/expression/**"
+            - "${config-path}/internal/suggest/**"
+            - "!$test"
+          deny:
+            - {pkg: github.com/assignkit/assignkit/cli, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/bench, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/clientprops, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/consumer, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/strategies, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/simulation, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/plugin, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/callbacks, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/internal/kafka, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/internal/group, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/internal/format, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/strategy, desc: it is in a higher layer}
+        pure-group:
+          list-mode: lax
+          files: ["${config-path}/internal/group/**", "!$test"]
+          deny:
+            - {pkg: github.com/IBM/sarama, desc: the state machines know no client}
+        commands:
+          list-mode: lax
+          files: ["${config-path}/cli/internal/**", "!**/cmd/root/**", "!**/docgen/**", "!$test"]
+          deny:
+            - {pkg: github.com/assignkit/assignkit/cli/internal/cmd/, desc: only root imports commands; move shared code out of them}
     errcheck:
       exclude-functions:
         - fmt.Fprintf

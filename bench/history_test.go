@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/golden"
+	"github.com/assignkit/assignkit/internal/testkit/golden"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )

@@ -45,7 +45,8 @@ func TestResetsRunInOrderUntilOneFails(t *testing.T) {
 				}
 			}
 			a.End()
-			if err := a.Resets()(t.Context(), callbacks.Reset{Partition: order(1), Next: 7}); !errors.Is(err, test.err) {
+			if err := a.Resets()(t.Context(), callbacks.Reset{Partition: order(1), Next: 7}); !errors.Is(err,
+				test.err) {
 				t.Errorf("got error %v, want %v", err, test.err)
 			}
 			if got := j.String(); got != test.want {

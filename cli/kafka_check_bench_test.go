@@ -11,7 +11,7 @@ import (
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/internal/kafkatest"
+	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
 // BenchmarkKafkaCheck runs group check and Kafka's own tool in turns, each as a

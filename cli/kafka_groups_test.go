@@ -13,8 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/assignkit/assignkit/internal/describe"
-	"github.com/assignkit/assignkit/internal/kafkatest"
+	"github.com/assignkit/assignkit/cli/internal/source/kafkacli"
+	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
 // A client's group, as the clients' documentation says that it should look.
@@ -328,7 +328,7 @@ func (s *suite) checkTool(t *testing.T, names ...string) {
 // checkText compares a description with the tool's, whose table of offsets has no instance ids and no members that have nothing.
 func checkText(t *testing.T, d *described, text string, members, lags bool) {
 	t.Helper()
-	groups, err := describe.Read("tool", strings.NewReader(text))
+	groups, err := kafkacli.Read("tool", strings.NewReader(text))
 	if err != nil || len(groups) != 1 || groups[0].Name != d.Group {
 		t.Fatalf("%+v, %v\n%s", groups, err, text)
 	}

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/assignkit/assignkit/internal/kafkatest"
+	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
 //go:embed testdata/Members.java

@@ -3,7 +3,8 @@
 //	func init() { strategy.Register("pinned", ...) }
 //	func main() { os.Exit(cli.Main(context.Background(), os.Args[1:], cli.OS())) }
 //
-// Such programs import strategies/standard as well, for the assignors that come with the project. The commands are in internal/cli.
+// Such programs import strategies/standard as well, for the assignors that come with
+// the project. The commands are in cli/internal.
 package cli
 
 import (
@@ -16,11 +17,11 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/cli/iostreams"
-	"github.com/assignkit/assignkit/internal/cli/output"
-	"github.com/assignkit/assignkit/internal/cli/plugin"
-	"github.com/assignkit/assignkit/internal/cli/root"
-	"github.com/assignkit/assignkit/internal/fault"
+	"github.com/assignkit/assignkit/cli/internal/cmd/plugin"
+	"github.com/assignkit/assignkit/cli/internal/cmd/root"
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/cli/internal/iostreams"
+	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
 // The exit codes. They are a help topic as well; see package root.
@@ -75,9 +76,9 @@ func execute(ctx context.Context, args []string, io *iostreams.Streams) (err err
 
 // report tells what went wrong and turns it into an exit code. Nothing else in the program decides on one.
 func report(err error, streams Streams) int {
-	var usage *fault.UsageError
-	var assertion *fault.AssertionError
-	var exit *fault.ExitError
+	var usage *cmdutil.UsageError
+	var assertion *cmdutil.AssertionError
+	var exit *cmdutil.ExitError
 	code := exitError
 	switch {
 	case err == nil:

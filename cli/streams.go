@@ -10,7 +10,7 @@ import (
 
 	"github.com/charmbracelet/x/term"
 
-	"github.com/assignkit/assignkit/internal/cli/iostreams"
+	"github.com/assignkit/assignkit/cli/internal/iostreams"
 )
 
 // Streams are where the program reads and writes, with the facts that it would otherwise have to look up itself. [OS] returns those of

@@ -8,7 +8,7 @@ import (
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/internal/scram"
+	"github.com/assignkit/assignkit/internal/kafka/scram"
 )
 
 func (p Properties) configureSASL(c *sarama.Config) error {

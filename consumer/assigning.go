@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/internal/lanes"
-	"github.com/assignkit/assignkit/internal/membership"
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -91,7 +91,9 @@ func (h *host) atLeastHalf(ctx context.Context, deadline time.Time) (context.Con
 }
 
 // committed returns what the group has committed. That it takes long makes the member not ready.
-func (h *host) committed(ctx context.Context, parts []strategy.TopicPartition, deadline time.Time) (map[strategy.TopicPartition]lanes.Offset, error) {
+func (h *host) committed(
+	ctx context.Context, parts []strategy.TopicPartition, deadline time.Time,
+) (map[strategy.TopicPartition]groupclient.Offset, error) {
 	h.late.Store(&deadline)
 	defer h.late.Store(nil)
 	defer time.AfterFunc(time.Until(deadline), func() {
@@ -105,7 +107,7 @@ func (h *host) committed(ctx context.Context, parts []strategy.TopicPartition, d
 // the new one. A topic that is back with the same id was never deleted. It returns
 // offset 0 for each that it drops.
 func (h *host) outdate(
-	ctx context.Context, stored map[strategy.TopicPartition]lanes.Offset,
+	ctx context.Context, stored map[strategy.TopicPartition]groupclient.Offset,
 ) map[strategy.TopicPartition]callbacks.Offset {
 	h.mu.Lock()
 	deleted := h.deleted
@@ -140,7 +142,7 @@ func (h *host) forgetDeleted(assigned []strategy.TopicPartition) {
 // begin notes where partitions will start. Those whose committed offsets are refused begin when they are told, unless the application has said where.
 func (h *host) begin(
 	parts []strategy.TopicPartition, starts map[strategy.TopicPartition]callbacks.Start, onReset callbacks.ResetFunc,
-	stored map[strategy.TopicPartition]lanes.Offset, refused map[strategy.TopicPartition]error,
+	stored map[strategy.TopicPartition]groupclient.Offset, refused map[strategy.TopicPartition]error,
 ) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -17,7 +17,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/protocol"
+	"github.com/assignkit/assignkit/internal/group/protocol"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategies/sticky"

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/embedded"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
 // TestCloseSaysWhatItGaveUp has no commit succeed. Whoever notices first that the time is over, Close says so.

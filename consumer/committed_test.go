@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/internal/embedded"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
 // TestCommittedOffsetsAreWaitedFor has a coordinator that does not tell committed offsets for longer than Rebalance. Run does not end, and OnAssign

@@ -8,9 +8,9 @@ import (
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/internal/conn"
-	"github.com/assignkit/assignkit/internal/fetch"
-	"github.com/assignkit/assignkit/internal/lanes"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
 // A network is what all connections of one Run share.
@@ -78,7 +78,7 @@ func (d *driver) connect(ctx context.Context) error {
 		d.disconnect()
 		return d.unusable(d.cfg, err)
 	}
-	d.lanes = lanes.New(lanes.Config{
+	d.lanes = groupclient.New(groupclient.Config{
 		Sarama: d.conf, Brokers: d.brokers, Group: d.cfg.Group, Logger: d.log,
 		Rebalance: d.cfg.RebalanceTimeout, Request: d.conf.Net.ReadTimeout,
 	}, d.deliver)
@@ -94,7 +94,7 @@ func (d *driver) connect(ctx context.Context) error {
 }
 
 // deliver takes what comes from a lane.
-func (d *driver) deliver(in lanes.Delivery) {
+func (d *driver) deliver(in groupclient.Delivery) {
 	d.post(func() {
 		if d.lanes.Current(in) {
 			d.step(in.Input)

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/assignkit/assignkit/internal/membership"
+	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/strategy"
 )
 

@@ -12,10 +12,10 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/internal/fetch"
-	"github.com/assignkit/assignkit/internal/lanes"
-	"github.com/assignkit/assignkit/internal/membership"
-	"github.com/assignkit/assignkit/internal/membership/wire"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -31,7 +31,7 @@ type driver struct {
 
 	network
 	fetcher  *fetch.Fetcher
-	lanes    *lanes.Lanes
+	lanes    *groupclient.Lanes
 	topics   *topics
 	plans    *planner
 	asides   *asides

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/internal/embedded"
-	"github.com/assignkit/assignkit/internal/embedded/embeddedtest"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // TestEndWhileAssignIsRetried ends a member that cannot take its partitions over, as what OnAssign needs is away. That is not tried for as long as

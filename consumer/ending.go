@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/membership"
+	"github.com/assignkit/assignkit/internal/group/membership"
 )
 
 // finish lets nobody wait for the loop any more.

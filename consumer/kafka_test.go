@@ -5,7 +5,7 @@ package consumer_test
 import (
 	"testing"
 
-	"github.com/assignkit/assignkit/internal/kafkatest"
+	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
 // A trial is a test on a cluster that others use before and after it: a broker computes longer to start than most tests do.

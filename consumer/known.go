@@ -3,7 +3,7 @@ package consumer
 import (
 	"time"
 
-	"github.com/assignkit/assignkit/internal/signals"
+	"github.com/assignkit/assignkit/consumer/internal/signals"
 )
 
 // A known is what a plan is made by, which does not change any more. The rounds of one rebalance are planned by the same: what has become known

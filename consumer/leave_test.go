@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/embedded"
-	"github.com/assignkit/assignkit/internal/embedded/embeddedtest"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // TestLeaveOnClose has members of both kinds close, each in all ways that there are. Who stays keeps its place, and its partitions from others, until

@@ -11,10 +11,10 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/internal/conn"
-	"github.com/assignkit/assignkit/internal/lanes"
-	"github.com/assignkit/assignkit/internal/listoffsets"
-	"github.com/assignkit/assignkit/internal/signals"
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/consumer/internal/signals"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/kafka/listoffsets"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -47,7 +47,7 @@ type survey struct {
 	lag, rate bool
 
 	answered  chan struct{} // closed when it is known what is committed, or that this cannot be known
-	committed map[strategy.TopicPartition]lanes.Offset
+	committed map[strategy.TopicPartition]groupclient.Offset
 	refused   error                             // why not
 	withheld  map[strategy.TopicPartition]error // partitions that alone this is about; nil if it is about all
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/internal/conn"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
 const (

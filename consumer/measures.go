@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/signals"
+	"github.com/assignkit/assignkit/consumer/internal/signals"
 	"github.com/assignkit/assignkit/strategy"
 )
 

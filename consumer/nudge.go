@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/membership"
-	"github.com/assignkit/assignkit/internal/nudge"
-	"github.com/assignkit/assignkit/internal/protocol"
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/nudge"
+	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
 )
 

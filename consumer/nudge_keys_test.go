@@ -4,9 +4,9 @@ import (
 	"net/netip"
 	"testing"
 
-	"github.com/assignkit/assignkit/internal/membership"
-	"github.com/assignkit/assignkit/internal/nudge"
-	"github.com/assignkit/assignkit/internal/protocol"
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/nudge"
+	"github.com/assignkit/assignkit/internal/group/protocol"
 )
 
 // A nudge that arrives before its key does counts once the key is known; a stranger's never does.

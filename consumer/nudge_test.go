@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/embedded"
-	"github.com/assignkit/assignkit/internal/nudge"
+	"github.com/assignkit/assignkit/internal/group/nudge"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
 // seldom is a configuration of a member that learns of nothing by its heartbeats while a test runs.

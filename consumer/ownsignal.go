@@ -5,7 +5,7 @@ import (
 	"errors"
 	"sync/atomic"
 
-	"github.com/assignkit/assignkit/internal/signals"
+	"github.com/assignkit/assignkit/consumer/internal/signals"
 	"github.com/assignkit/assignkit/strategy"
 )
 

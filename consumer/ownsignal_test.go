@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/signals"
+	"github.com/assignkit/assignkit/consumer/internal/signals"
 	"github.com/assignkit/assignkit/strategy"
 )
 

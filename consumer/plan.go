@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/handover"
-	"github.com/assignkit/assignkit/internal/membership"
-	"github.com/assignkit/assignkit/internal/protocol"
-	"github.com/assignkit/assignkit/internal/signals"
+	"github.com/assignkit/assignkit/consumer/internal/signals"
+	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
 )
 

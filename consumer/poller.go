@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
 )
 
 // A poller is between workers, each of which offers what it has read and waits until all of that is processed, and Poll, which takes from these. So

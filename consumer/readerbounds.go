@@ -12,10 +12,10 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/internal/conn"
-	"github.com/assignkit/assignkit/internal/fetch"
-	"github.com/assignkit/assignkit/internal/lanes"
-	"github.com/assignkit/assignkit/internal/listoffsets"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/kafka/listoffsets"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -137,7 +137,7 @@ func (f *finder) round(ctx context.Context) bool {
 }
 
 // committed returns what the group has committed of partitions that start there.
-func (f *finder) committed(ctx context.Context, list []*life) (map[strategy.TopicPartition]lanes.Offset, error) {
+func (f *finder) committed(ctx context.Context, list []*life) (map[strategy.TopicPartition]groupclient.Offset, error) {
 	var parts []strategy.TopicPartition
 	for _, l := range list {
 		if l.from.From == callbacks.FromCommitted && f.run.lanes != nil && !l.isReady() {
@@ -189,7 +189,7 @@ type bounding struct {
 // What is asked for of a partition, beside the ends of its log.
 type question func(l *life) (at int64, ok bool)
 
-func (s *bounding) ask(ctx context.Context, committed map[strategy.TopicPartition]lanes.Offset) {
+func (s *bounding) ask(ctx context.Context, committed map[strategy.TopicPartition]groupclient.Offset) {
 	all := func(at int64) question { return func(*life) (int64, bool) { return at, true } }
 	level := s.finder.run.conf.Consumer.IsolationLevel
 	low := s.offsets(ctx, sarama.ReadUncommitted, all(sarama.OffsetOldest))
@@ -252,7 +252,9 @@ func (f *finder) ended(l *life, end int64) {
 }
 
 // begin is where a partition begins.
-func (s *bounding) begin(l *life, committed map[strategy.TopicPartition]lanes.Offset, low, high, readable int64) (int64, error) {
+func (s *bounding) begin(
+	l *life, committed map[strategy.TopicPartition]groupclient.Offset, low, high, readable int64,
+) (int64, error) {
 	at, wanted := l.part.at, int64(none)
 	switch l.from.From {
 	case callbacks.FromLatest, callbacks.FromTimestamp: // there is no record of that time yet

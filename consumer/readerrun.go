@@ -12,8 +12,8 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/internal/fetch"
-	"github.com/assignkit/assignkit/internal/lanes"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -31,7 +31,7 @@ type readerRun struct {
 
 	network
 	fetcher *fetch.Fetcher
-	lanes   *lanes.Lanes // nil without a group
+	lanes   *groupclient.Lanes // nil without a group
 	topics  *readerTopics
 	bounds  *finder
 
@@ -126,10 +126,10 @@ func (r *readerRun) connect(ctx context.Context) error {
 		return err
 	}
 	if r.cfg.Group != "" {
-		r.lanes = lanes.New(lanes.Config{
+		r.lanes = groupclient.New(groupclient.Config{
 			Sarama: r.conf, Brokers: r.brokers, Group: r.cfg.Group, Rebalance: r.conf.Net.ReadTimeout,
 			Request: r.conf.Net.ReadTimeout, Logger: r.log,
-		}, func(lanes.Delivery) {})
+		}, func(groupclient.Delivery) {})
 	}
 	for i := range r.cfg.Ranges {
 		ranged := &r.cfg.Ranges[i]

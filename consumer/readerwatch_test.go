@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/embedded"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
 // TestReaderStuck has a handler that does not return reported, once, and that it has returned after all.

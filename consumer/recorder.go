@@ -3,7 +3,7 @@ package consumer
 import (
 	"io"
 
-	"github.com/assignkit/assignkit/internal/trace"
+	"github.com/assignkit/assignkit/internal/format/trace"
 )
 
 // A recorder writes a line for each rebalance to [Config.Trace].

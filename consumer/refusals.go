@@ -9,7 +9,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/internal/lanes"
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -90,7 +90,7 @@ func (r *refusals) round(list []*worker) error {
 
 // refusedOf takes an error apart that may be about some partitions alone: those that are to wait, with what observers are told, and what is left.
 func refusedOf(err error) (map[strategy.TopicPartition]error, error) {
-	r, ok := errors.AsType[*lanes.Refusal](err)
+	r, ok := errors.AsType[*groupclient.Refusal](err)
 	if !ok {
 		return nil, err
 	}
@@ -107,7 +107,7 @@ func refusedOf(err error) (map[strategy.TopicPartition]error, error) {
 // revealed is where a partition begins whose committed offset was refused before.
 type revealed struct {
 	begin
-	lanes.Offset
+	groupclient.Offset
 }
 
 // awaitStart waits until it is known where to begin, if the coordinator has refused to tell. It returns false if the worker is to end. Where the

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
 )
 
 // rewound follows the fetcher back to an offset, after the log has become

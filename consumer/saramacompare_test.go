@@ -12,8 +12,8 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/embedded"
-	"github.com/assignkit/assignkit/internal/embedded/embeddedtest"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -69,7 +69,7 @@ func (h *scripted) ConsumeClaim(s session, c claim) error {
 		h.consume(s, c)
 	}
 	h.note("claim %s-%d from %d", c.Topic(), c.Partition(), from)
-	for range c.Messages() { //nolint:revive // until it is closed
+	for range c.Messages() { // until it is closed
 	}
 	return nil
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/membership"
+	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -87,7 +87,8 @@ func (t *topics) toTell() (names, gone []string, counts []membership.TopicCount)
 	return t.readsLocked(), gone, counts
 }
 
-// take takes over what was seen, and returns whether it is to be looked at again soon. Whole says that all topics of the
+// take takes over what was seen, and returns whether it is to be looked at again soon. Whole says that all
+// topics of the
 // pattern were asked for.
 func (t *topics) take(s sight, whole bool) (again bool) {
 	t.mu.Lock()

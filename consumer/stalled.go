@@ -5,7 +5,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
 )
 
 // A reading is what the watch has seen of a worker's reader.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/embedded"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
 const processEnv = "ASSIGNKIT_TEST_MEMBER"

@@ -8,7 +8,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/internal/lanes"
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -90,7 +90,7 @@ func (c *Consumer) Committed(ctx context.Context, partitions []strategy.TopicPar
 	if err != nil {
 		return nil, err
 	}
-	from, err := ask(ctx, d, func() (*lanes.Lanes, error) { return d.lanes, nil })
+	from, err := ask(ctx, d, func() (*groupclient.Lanes, error) { return d.lanes, nil })
 	if err != nil {
 		return nil, err
 	}

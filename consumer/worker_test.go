@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/embedded"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
 // nextBegins has another member of group g read on, and says with which record of orders-0 it is to begin.

@@ -13,7 +13,7 @@ import (
 )
 
 // BenchmarkAssign asks sticky in this process and as a plugin, in turns, and reports medians and what the plugin costs more; ns/op is both
-// together. bench/targets says what is to be reached, and measures memory too.
+// together.
 func BenchmarkAssign(b *testing.B) {
 	a, err := Unlocked(context.Background(), Config{Private: b.TempDir(), CallTimeout: time.Minute}, executable(b, folder(b), "sticky"))
 	if err != nil {

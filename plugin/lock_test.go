@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/assignkit/assignkit/internal/golden"
+	"github.com/assignkit/assignkit/internal/testkit/golden"
 )
 
 // sumOf is a sha256 as it might be.

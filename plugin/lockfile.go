@@ -15,7 +15,7 @@ import (
 	"go.yaml.in/yaml/v4"
 	"go.yaml.in/yaml/v4/plugin/loaderlimits"
 
-	"github.com/assignkit/assignkit/internal/plaintext"
+	"github.com/assignkit/assignkit/internal/format/plaintext"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/assignkit/assignkit/internal/plaintext"
+	"github.com/assignkit/assignkit/internal/format/plaintext"
 )
 
 // A node is a value of a YAML document, with its place in the file.

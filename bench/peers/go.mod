@@ -1,6 +1,6 @@
 module github.com/assignkit/assignkit/bench/peers
 
-go 1.26.7
+go 1.26.0
 
 require (
 	github.com/IBM/sarama v1.61.1

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/embedded"
-	"github.com/assignkit/assignkit/internal/embedded/embeddedtest"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // Every client but Java's, whose jars come with real brokers, plays a scenario on a cluster in this process. How fast is not asked.

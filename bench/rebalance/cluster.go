@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/assignkit/assignkit/internal/kafkatest"
+	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
 // withCluster starts real brokers, calls do, and ends them.

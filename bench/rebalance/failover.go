@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/kafkatest"
+	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
 // failoverName is the scenario of three brokers.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/kafkatest"
+	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
 //go:embed driver/Member.java

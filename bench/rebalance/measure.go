@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/kafkatest"
+	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
 // throughputName is the first shape, and the prefix of the other shapes' names.

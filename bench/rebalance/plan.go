@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/kafkatest"
+	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
 // A leg is a part of a measurement: one scenario, on some number of brokers.

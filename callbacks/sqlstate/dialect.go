@@ -117,8 +117,8 @@ func newStatements(x syntax, schema, table string) *statements {
 
 // Parts of the statements that claim rows.
 const (
-	claimColumns = " AS o (consumer_group, topic, kafka_partition, epoch, next_offset, member, generation, claimed_at)" +
-		" VALUES "
+	claimColumns = " AS o (consumer_group, topic, kafka_partition, epoch, next_offset, member, generation, " +
+		"claimed_at) VALUES "
 	onClaimed = " ON CONFLICT (consumer_group, topic, kafka_partition) DO UPDATE SET" +
 		" generation = excluded.generation, claimed_at = excluded.claimed_at, member = " + nextMember + ", "
 )

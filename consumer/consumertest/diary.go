@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/internal/trace"
+	"github.com/assignkit/assignkit/internal/format/trace"
 	"github.com/assignkit/assignkit/strategy"
 )
 

@@ -3,7 +3,7 @@ package consumertest_test
 import (
 	"testing"
 
-	"github.com/assignkit/assignkit/internal/embedded/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 func TestMain(m *testing.M) { embeddedtest.Main(m) }

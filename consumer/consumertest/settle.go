@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
-	"github.com/assignkit/assignkit/internal/trace"
+	"github.com/assignkit/assignkit/internal/format/trace"
 	"github.com/assignkit/assignkit/strategy"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/assignkit/assignkit/internal/will"
+	"github.com/assignkit/assignkit/internal/kafka/sentinelproto"
 )
 
 // streamFD is where a sentinel has its end of the stream.
@@ -38,7 +38,7 @@ func child() int {
 		_ = null.Close()
 	}
 	debug.FreeOSMemory() // what the program's packages needed to begin
-	if out := will.Keep(context.Background(), conn); out.Err != nil {
+	if out := sentinelproto.Keep(context.Background(), conn); out.Err != nil {
 		return 1 // there is nobody to tell
 	}
 	return 0

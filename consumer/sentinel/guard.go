@@ -9,7 +9,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/will"
+	"github.com/assignkit/assignkit/internal/kafka/sentinelproto"
 )
 
 const (
@@ -26,7 +26,7 @@ const (
 
 // A guard keeps a sentinel for one member.
 type guard struct {
-	hello  will.Hello
+	hello  sentinelproto.Hello
 	report func(error)
 	begin  func() (*session, error)
 	tokens sarama.AccessTokenProvider // nil: there are none
@@ -34,17 +34,18 @@ type guard struct {
 	done   chan struct{} // closed when nothing runs any more but who asks for tokens
 
 	mu      sync.Mutex
-	member  *will.Member
-	token   *will.Token
+	member  *sentinelproto.Member
+	token   *sentinelproto.Token
 	session *session // nil: there is none
 	ended   bool
 	trouble bool
 	stuck   bool
 }
 
-func newGuard(m *consumer.Guarded, settings will.Settings, begin func() (*session, error)) *guard {
+func newGuard(m *consumer.Guarded, settings sentinelproto.Settings, begin func() (*session, error)) *guard {
 	g := &guard{
-		hello:  will.Hello{Version: will.Version, Settings: settings, Group: m.Group, Instance: m.InstanceID, Patience: m.SessionTimeout},
+		hello: sentinelproto.Hello{Version: sentinelproto.Version, Settings: settings, Group: m.Group,
+			Instance: m.InstanceID, Patience: m.SessionTimeout},
 		report: m.Report, begin: begin, quit: make(chan struct{}), done: make(chan struct{}),
 	}
 	if login := &m.Sarama.Net.SASL; login.Enable && login.Mechanism == sarama.SASLTypeOAuth {
@@ -58,7 +59,8 @@ func newGuard(m *consumer.Guarded, settings will.Settings, begin func() (*sessio
 
 // Tell makes it a [consumer.Guard].
 func (g *guard) Tell(w consumer.Will) {
-	m := &will.Member{ID: w.MemberID, Coordinator: w.Coordinator, Brokers: w.Brokers, Peers: w.Peers, Key: w.PeerKey}
+	m := &sentinelproto.Member{ID: w.MemberID, Coordinator: w.Coordinator, Brokers: w.Brokers, Peers: w.Peers,
+		Key: w.PeerKey}
 	g.mu.Lock()
 	g.member = m
 	s, wait := g.session, tellTime
@@ -69,7 +71,7 @@ func (g *guard) Tell(w consumer.Will) {
 	if s == nil {
 		return // the next sentinel is told
 	}
-	heard := s.send(&will.Message{Member: m}, wait)
+	heard := s.send(&sentinelproto.Message{Member: m}, wait)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if !heard && s == g.session && !g.stuck {
@@ -107,12 +109,12 @@ func (g *guard) open() (*session, error) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	s.send(&will.Message{Hello: &g.hello}, 0)
+	s.send(&sentinelproto.Message{Hello: &g.hello}, 0)
 	if g.token != nil {
-		s.send(&will.Message{Token: g.token}, 0)
+		s.send(&sentinelproto.Message{Token: g.token}, 0)
 	}
 	if g.member != nil {
-		s.send(&will.Message{Member: g.member}, 0)
+		s.send(&sentinelproto.Message{Member: g.member}, 0)
 	}
 	g.session = s
 	return s, nil
@@ -192,9 +194,9 @@ func (g *guard) watchTokens() {
 	for {
 		if t, err := g.tokens.Token(); err == nil && t != nil { // if not, the member has the same trouble, and tells of it
 			g.mu.Lock()
-			g.token = &will.Token{Text: t.Token, Extensions: t.Extensions}
+			g.token = &sentinelproto.Token{Text: t.Token, Extensions: t.Extensions}
 			if g.session != nil && !g.ended {
-				g.session.send(&will.Message{Token: g.token}, 0)
+				g.session.send(&sentinelproto.Message{Token: g.token}, 0)
 			}
 			g.mu.Unlock()
 		}

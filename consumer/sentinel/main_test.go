@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/consumer/sentinel"
-	"github.com/assignkit/assignkit/internal/embedded/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // roleVariable has the test binary play a program, in processes of its own that can be killed.

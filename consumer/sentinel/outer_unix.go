@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/assignkit/assignkit/internal/will"
+	"github.com/assignkit/assignkit/internal/kafka/sentinelproto"
 )
 
 // outer returns the descriptor of the socket by which the process that has started this one takes streams. It is left as it is, for
@@ -47,7 +47,7 @@ func askOuter() (*session, error) {
 		return nil, fmt.Errorf("%w: %w", ErrStart, err)
 	}
 	defer func() { _ = far.Close() }() // it is on its way
-	if err := will.Give(fd, far); err != nil {
+	if err := sentinelproto.Give(fd, far); err != nil {
 		_ = conn.Close()
 		return nil, fmt.Errorf("%w: whoever has started this program does not take it: %w", ErrStart, err)
 	}

@@ -26,7 +26,7 @@ import (
 	"github.com/assignkit/assignkit/cli"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/sentinel"
-	"github.com/assignkit/assignkit/internal/embedded/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // planVariable has what a process is to do.

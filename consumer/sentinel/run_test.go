@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/assignkit/assignkit/internal/embedded/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // inside is a plan for assignctl run with a member as its command.

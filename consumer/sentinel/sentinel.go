@@ -7,7 +7,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/will"
+	"github.com/assignkit/assignkit/internal/kafka/sentinelproto"
 )
 
 // Variable names the environment variable by which a program finds the sentinel that has started it: the number of a descriptor.
@@ -47,7 +47,7 @@ func (s *Sentinel) Check(conf *sarama.Config) error {
 	if !supported {
 		return ErrUnsupported
 	}
-	if _, problems := will.SettingsOf(conf, s.Roots); len(problems) > 0 {
+	if _, problems := sentinelproto.SettingsOf(conf, s.Roots); len(problems) > 0 {
 		return &SettingsError{Fields: problems}
 	}
 	switch {
@@ -63,7 +63,7 @@ func (s *Sentinel) Check(conf *sarama.Config) error {
 
 // Guard starts a sentinel for a member, or asks the one that has started this process.
 func (s *Sentinel) Guard(m consumer.Guarded) consumer.Guard {
-	settings, _ := will.SettingsOf(m.Sarama, s.Roots) // what cannot be told was refused
+	settings, _ := sentinelproto.SettingsOf(m.Sarama, s.Roots) // what cannot be told was refused
 	begin := startChild
 	if os.Getenv(Variable) != "" {
 		begin = askOuter

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/will"
+	"github.com/assignkit/assignkit/internal/kafka/sentinelproto"
 )
 
 // A session is a stream to one sentinel. What is to be said is written by a goroutine of its own, in order; of what is about the same only the
@@ -18,7 +18,7 @@ type session struct {
 	ended chan struct{} // closed when the sentinel has ended
 
 	mu      sync.Mutex
-	waiting []*will.Message
+	waiting []*sentinelproto.Message
 	written chan struct{} // closed when nothing waits any more, or the stream is broken
 	broken  bool
 	over    bool // nothing is to be written any more
@@ -36,7 +36,7 @@ func newSession(conn net.Conn, ended chan struct{}, kill func() error) *session 
 	}
 	go s.write()
 	go func() {
-		s.ready <- will.ReadAnswer(conn)
+		s.ready <- sentinelproto.ReadAnswer(conn)
 		if byStream {
 			_, _ = conn.Read(make([]byte, 1)) // nothing more is said
 			close(s.ended)
@@ -46,7 +46,7 @@ func newSession(conn net.Conn, ended chan struct{}, kill func() error) *session 
 }
 
 // send has a message written, and reports whether it was within a time; 0 is not to wait, which is reported as if it was.
-func (s *session) send(m *will.Message, wait time.Duration) bool {
+func (s *session) send(m *sentinelproto.Message, wait time.Duration) bool {
 	s.mu.Lock()
 	if s.broken || s.over {
 		s.mu.Unlock()
@@ -112,7 +112,7 @@ func (s *session) write() {
 			m := s.waiting[0]
 			s.waiting = s.waiting[1:]
 			s.mu.Unlock()
-			line, err := will.Encode(m)
+			line, err := sentinelproto.Encode(m)
 			if err == nil {
 				_, err = s.conn.Write(line)
 			}
@@ -135,7 +135,7 @@ func (s *session) closeWritten() {
 
 // goodbye tells the sentinel that nothing is to be done, and waits for its end, but not for long.
 func (s *session) goodbye() {
-	heard := s.send(&will.Message{Goodbye: true}, endTime)
+	heard := s.send(&sentinelproto.Message{Goodbye: true}, endTime)
 	switch {
 	case heard:
 		select {

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/assignkit/assignkit/internal/will"
+	"github.com/assignkit/assignkit/internal/kafka/sentinelproto"
 )
 
 const supported = true
@@ -126,7 +126,7 @@ func (t *tail) Write(p []byte) (int, error) {
 
 // pair returns the two ends of a stream. Neither is inherited by what this process starts, unless it says so.
 func pair() (net.Conn, *os.File, error) {
-	near, far, err := will.Pair(unix.SOCK_STREAM)
+	near, far, err := sentinelproto.Pair(unix.SOCK_STREAM)
 	if err != nil {
 		return nil, nil, err
 	}

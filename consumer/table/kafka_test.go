@@ -14,8 +14,8 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer/table"
-	"github.com/assignkit/assignkit/internal/embedded/embeddedtest"
-	"github.com/assignkit/assignkit/internal/kafkatest"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
 // TestKafkaTable reads a compacted topic while it is written to and compacted: whatever was removed of it, each table has what was written last.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/internal/conn"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
 // A producer is one of Sarama's with a client of its own, whose connections can be cut: Sarama knows no contexts. It is for one goroutine.

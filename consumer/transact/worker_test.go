@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/transact"
-	"github.com/assignkit/assignkit/internal/embedded/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 const group = "once"

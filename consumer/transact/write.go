@@ -9,7 +9,7 @@ import (
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/internal/conn"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
 // windows limits the bytes in flight for topics that have refused a record

@@ -7,7 +7,7 @@ import (
 	"io"
 	"log"
 
-	"github.com/assignkit/assignkit/internal/embedded"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
 // showMembers has two members read three topics on a cluster in this process. A program of your own does not need this file.

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/assignkit/assignkit/internal/embedded"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
 // embeddedCluster starts a cluster of three brokers in this process, so that the example runs without one. Where a coordinator is killed there, none is to be

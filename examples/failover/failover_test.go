@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/embedded/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 func TestMain(m *testing.M) { embeddedtest.Main(m) }

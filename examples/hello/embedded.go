@@ -4,7 +4,7 @@ import (
 	"context"
 	"log"
 
-	"github.com/assignkit/assignkit/internal/embedded"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
 // embeddedCluster starts a cluster in this process, so that the example runs without one. A program of your own does not need this file.

@@ -5,7 +5,7 @@ package rules_test
 import (
 	"testing"
 
-	"github.com/assignkit/assignkit/internal/kafkatest"
+	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
 // TestKafkaVersions upgrades the group of TestVersions on a real broker.

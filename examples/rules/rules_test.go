@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/assignkit/assignkit/internal/golden"
+	"github.com/assignkit/assignkit/internal/testkit/golden"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategy"

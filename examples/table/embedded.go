@@ -7,7 +7,7 @@ import (
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/internal/embedded"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
 // embeddedCluster starts a cluster in this process with topics of prices and orders, so that the example runs without one. change writes more prices. A

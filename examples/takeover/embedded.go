@@ -5,7 +5,7 @@ import (
 	"log"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/embedded"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
 // embeddedCluster starts a cluster in this process, and somebody who writes to it, so that the example runs without one. A program of your own

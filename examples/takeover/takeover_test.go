@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/sentinel"
-	"github.com/assignkit/assignkit/internal/embedded/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // The test program plays the example's members, and their sentinels.

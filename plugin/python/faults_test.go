@@ -26,7 +26,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/pythontest"
+	"github.com/assignkit/assignkit/internal/testkit/pythontest"
 	"github.com/assignkit/assignkit/plugin"
 )
 

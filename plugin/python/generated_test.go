@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/types/descriptorpb"
 
-	"github.com/assignkit/assignkit/internal/pythontest"
+	"github.com/assignkit/assignkit/internal/testkit/pythontest"
 	pluginproto "github.com/assignkit/assignkit/plugin/proto"
 )
 

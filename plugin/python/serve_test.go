@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/pythontest"
+	"github.com/assignkit/assignkit/internal/testkit/pythontest"
 	"github.com/assignkit/assignkit/plugin"
 	"github.com/assignkit/assignkit/strategy"
 	"github.com/assignkit/assignkit/strategy/strategytest"

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/pythontest"
+	"github.com/assignkit/assignkit/internal/testkit/pythontest"
 	"github.com/assignkit/assignkit/plugin"
 	"github.com/assignkit/assignkit/plugin/python"
 	"github.com/assignkit/assignkit/strategy"
@@ -42,7 +42,7 @@ func TestTemplate(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	write(os.DirFS("../../internal/cli/plugin/templates/python"))
+	write(os.DirFS("../../cli/internal/cmd/plugin/templates/python"))
 	write(python.Files)
 	path := filepath.Join(project, "plugins", "assignor-little-one")
 	if out := pythontest.Alone(t, project, "-m", "unittest"); !strings.Contains(out, "\nOK") {

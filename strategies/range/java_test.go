@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/assignkit/assignkit/internal/groupjson"
+	"github.com/assignkit/assignkit/internal/format/groupjson"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 )
 

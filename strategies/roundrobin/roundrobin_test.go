@@ -10,7 +10,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/assignkit/assignkit/internal/groupjson"
+	"github.com/assignkit/assignkit/internal/format/groupjson"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategy"
 )

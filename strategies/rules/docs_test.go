@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/internal/expression"
-	"github.com/assignkit/assignkit/internal/golden"
+	"github.com/assignkit/assignkit/internal/testkit/golden"
 )
 
 // docs/rules.md has the variables, the functions and some errors as the code has them, and its examples are good ones.

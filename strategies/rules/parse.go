@@ -14,7 +14,7 @@ import (
 	"go.yaml.in/yaml/v4/plugin/loaderlimits"
 
 	"github.com/assignkit/assignkit/internal/expression"
-	"github.com/assignkit/assignkit/internal/plaintext"
+	"github.com/assignkit/assignkit/internal/format/plaintext"
 	"github.com/assignkit/assignkit/internal/suggest"
 )
 

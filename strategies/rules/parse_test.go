@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/assignkit/assignkit/internal/golden"
+	"github.com/assignkit/assignkit/internal/testkit/golden"
 	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategy"
 )

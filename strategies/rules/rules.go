@@ -12,7 +12,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/balance/weighted"
 	"github.com/assignkit/assignkit/internal/expression"
-	"github.com/assignkit/assignkit/internal/problem"
+	"github.com/assignkit/assignkit/strategies/internal/solverinput"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -140,7 +140,7 @@ func (a *Assignor) problem(ctx context.Context, t *strategy.Table) (*weighted.Pr
 	e := expression.NewEvaluator(ctx, cmp.Or(a.config.Budget, defaultBudget))
 	defer e.Close()
 	r := newRun(a, t, e)
-	p := &weighted.Problem{Problem: *problem.Of(t)}
+	p := &weighted.Problem{Problem: *solverinput.Of(t)}
 	for _, evaluate := range []func(*weighted.Problem) error{r.capacities, r.weights, r.eligibility, r.preferences, r.units, r.limits} {
 		if err := evaluate(p); err != nil {
 			return nil, err

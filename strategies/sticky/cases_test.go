@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/internal/balance"
-	"github.com/assignkit/assignkit/internal/groupjson"
+	"github.com/assignkit/assignkit/internal/format/groupjson"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )

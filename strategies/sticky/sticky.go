@@ -11,7 +11,7 @@ import (
 	"strconv"
 
 	"github.com/assignkit/assignkit/internal/balance"
-	"github.com/assignkit/assignkit/internal/problem"
+	"github.com/assignkit/assignkit/strategies/internal/solverinput"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -68,7 +68,7 @@ func (a Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
-	p := problem.Of(t)
+	p := solverinput.Of(t)
 	p.Host = a.hosts(t.Group)
 	r, err := balance.Solve(p, balance.Options{Tolerance: a.Tolerance, Budget: a.Budget})
 	if err != nil {

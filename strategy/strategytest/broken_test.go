@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/groupjson"
+	"github.com/assignkit/assignkit/internal/format/groupjson"
 	"github.com/assignkit/assignkit/strategy"
 )
 

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/groupjson"
+	"github.com/assignkit/assignkit/internal/format/groupjson"
 	"github.com/assignkit/assignkit/strategy"
 )
 

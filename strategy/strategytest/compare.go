@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/assignkit/assignkit/internal/groupjson"
+	"github.com/assignkit/assignkit/internal/format/groupjson"
 	"github.com/assignkit/assignkit/strategy"
 )
 

@@ -22,8 +22,9 @@ var violationFixes = map[strategy.Rule]string{
 	strategy.RulePartition:    "assign only partitions from 0 to below Topic.Partitions; Member.Owned may name others",
 	strategy.RuleSubscription: "give a member only topics in its Member.Topics",
 	strategy.RuleOnce:         "list each partition once, in Assignment.Members or in Assignment.Unassigned",
-	strategy.RuleComplete: "assign the partition, or list it in Assignment.Unassigned with a Reason; ReasonIneligible " +
-		"needs Options.Ineligible, and ReasonLimit needs Options.Limit (plugin test: --ineligible, --limit)",
+	strategy.RuleComplete: "assign the partition, or list it in Assignment.Unassigned with a Reason; " +
+		"ReasonIneligible needs Options.Ineligible, and ReasonLimit needs Options.Limit " +
+		"(plugin test: --ineligible, --limit)",
 	strategy.RuleReason: "list only unassigned partitions in Assignment.Unassigned, each with the Unassigned.Reason " +
 		"that applies; ReasonWithheld needs a Protocol method that returns ProtocolCooperative",
 	strategy.RuleOrder: "sort each list in Assignment.Members by topic and partition, and leave out empty topics",

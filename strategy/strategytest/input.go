@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/assignkit/assignkit/internal/groupjson"
+	"github.com/assignkit/assignkit/internal/format/groupjson"
 	"github.com/assignkit/assignkit/strategy"
 )
 

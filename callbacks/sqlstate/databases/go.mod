@@ -1,6 +1,6 @@
 module github.com/assignkit/assignkit/callbacks/sqlstate/databases
 
-go 1.26.7
+go 1.26.0
 
 replace github.com/assignkit/assignkit => ../../..
 

@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/callbacks/sqlstate"
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/embedded"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -288,7 +288,8 @@ func TestRolledBackRecordsAreReadAgainOnce(t *testing.T) {
 		seeks := assignWithSeek(t, m)
 		for _, refused := range []bool{true, false} {
 			tx := begin(t, db.DB, nil)
-			err := errors.Join(m.Tx(t.Context(), tx, span(0, 0, 2)), m.Tx(t.Context(), tx, span(0, 2, 5)), tx.Rollback())
+			err := errors.Join(m.Tx(t.Context(), tx, span(0, 0, 2)), m.Tx(t.Context(), tx, span(0, 2, 5)),
+				tx.Rollback())
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -311,7 +312,8 @@ func TestTopicRecreatedWhileStopped(t *testing.T) {
 		if err := admin(t, c).DeleteTopic("orders"); err != nil {
 			t.Fatal(err)
 		}
-		if err := c.Create(t.Context(), embedded.Topic{Name: "orders", Partitions: 2, Records: []int{150}}); err != nil {
+		if err := c.Create(t.Context(),
+			embedded.Topic{Name: "orders", Partitions: 2, Records: []int{150}}); err != nil {
 			t.Fatal(err)
 		}
 		m = store.Member()

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/assignkit/assignkit/internal/kafkatest"
+	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
 // TestKafkaGroup is TestGroup on a real broker.

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/assignkit/assignkit/internal/embedded/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/plugin"
 )
 

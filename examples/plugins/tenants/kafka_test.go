@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/assignkit/assignkit/internal/kafkatest"
-	"github.com/assignkit/assignkit/internal/pythontest"
+	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
+	"github.com/assignkit/assignkit/internal/testkit/pythontest"
 )
 
 // TestKafka has a group on a real broker assigned by the plugin.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks/sqlstate"
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/embedded"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
 // show has two members sum up payments on a cluster in this process. A program of your own does not need this file.

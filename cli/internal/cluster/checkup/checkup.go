@@ -1,0 +1,179 @@
+// Package checkup finds the consumer groups of a cluster that need an operator.
+//
+// It reads all groups once, then watches only those that may have a stalled
+// member or a stuck rebalance, until they recover or the time is up.
+package checkup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
+	"github.com/assignkit/assignkit/cli/internal/cluster/live"
+	"github.com/assignkit/assignkit/cli/internal/cluster/stored"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const (
+	// DefaultWatch is three of the Java client's automatic commit intervals, and
+	// longer than the two heartbeats that a KIP-848 rebalance takes.
+	DefaultWatch = 15 * time.Second
+	// History is how far back rebalances are counted.
+	History = 10 * time.Minute
+	// MaxChurn is how many rebalances in that time are a finding, beyond those
+	// that a change in the group's size explains.
+	MaxChurn = 5
+
+	recently   = 5 * time.Second // a log without a newer record seems idle
+	maxRecords = 1_000_000       // of __consumer_offsets
+)
+
+// Options say what to check.
+type Options struct {
+	Groups []string // none: all consumer groups
+	// Watch makes the check watch every group for that long. If it is zero,
+	// only suspects are watched, for at most DefaultWatch.
+	Watch    time.Duration
+	Progress func(status string)
+}
+
+// A Report is the result of a check.
+type Report struct {
+	Checked  int
+	Findings []Finding     // the worst first
+	Failed   []live.Result // groups that could not be read
+	Notes    []string      // what else could not be checked
+}
+
+// A Cluster is what a check reads from.
+type Cluster struct {
+	Groups  func(ctx context.Context, names []string, progress func(done, total int)) ([]live.Result, error)
+	Recent  func(ctx context.Context, names []string, since time.Time) (map[string]*stored.Activity, error)
+	Written func(ctx context.Context, partitions []strategy.TopicPartition, since time.Time) (partitionSet, error)
+}
+
+type partitionSet = map[strategy.TopicPartition]bool
+
+// Of returns the cluster that a client is connected to.
+func Of(client *connect.Client) Cluster {
+	return Cluster{
+		Groups: (&live.Survey{Client: client}).Read,
+		Recent: func(ctx context.Context, names []string, since time.Time) (map[string]*stored.Activity, error) {
+			return stored.Recent(ctx, client, names, since, maxRecords)
+		},
+		Written: func(ctx context.Context, partitions []strategy.TopicPartition, since time.Time) (partitionSet,
+			error) {
+			return live.WrittenSince(ctx, client, partitions, since)
+		},
+	}
+}
+
+// Run checks the groups. An error is about the cluster as a whole.
+func Run(ctx context.Context, cluster Cluster, o Options) (*Report, error) {
+	results, err := cluster.Groups(ctx, o.Groups, func(done, total int) {
+		o.Progress(fmt.Sprintf("reading groups: %d of %d", done, total))
+	})
+	if err != nil {
+		return nil, err
+	}
+	start := time.Now()
+	report := &Report{}
+	var names []string
+	for _, r := range results {
+		switch {
+		case r.Err == nil:
+			names = append(names, r.Name)
+		case !r.Missing() || len(o.Groups) > 0:
+			report.Failed = append(report.Failed, r)
+		}
+	}
+	if report.Checked = len(names); len(names) == 0 {
+		return report, nil
+	}
+	o.Progress("reading recent rebalances")
+	activity, err := cluster.Recent(ctx, names, start.Add(-History))
+	switch {
+	case ctx.Err() != nil:
+		return nil, ctx.Err()
+	case errors.Is(err, stored.ErrTooMany):
+		report.Notes = append(report.Notes,
+			"rebalances may be undercounted: __consumer_offsets has more than a million "+
+				"records from the last 10 minutes; name the groups to read fewer")
+	case err != nil:
+		report.Notes = append(report.Notes,
+			"past rebalances were not checked, but --watch counts those that it sees: "+err.Error())
+	}
+	groups := map[string]*watched{}
+	for _, r := range results {
+		if r.Err == nil {
+			groups[r.Name] = newWatched(r.Group, cmp.Or(activity[r.Name], &stored.Activity{}), start, o.Watch > 0)
+		}
+	}
+	if err := watch(ctx, cluster, o, names, groups, start); err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		report.add(groups[name], cmp.Or(o.Watch, DefaultWatch)/2)
+	}
+	report.sort()
+	return report, nil
+}
+
+// watch reads groups again and again, while any of them needs it.
+func watch(
+	ctx context.Context, cluster Cluster, o Options, names []string, groups map[string]*watched, start time.Time,
+) error {
+	limit := cmp.Or(o.Watch, DefaultWatch)
+	interval := min(limit/4, max(time.Second, limit/60))
+	var behind []strategy.TopicPartition
+	for _, w := range groups {
+		behind = slices.AppendSeq(behind, maps.Keys(w.positions))
+	}
+	var active partitionSet
+	if o.Watch == 0 && len(behind) > 0 {
+		var err error
+		if active, err = cluster.Written(ctx, behind, start.Add(-recently)); err != nil {
+			return err
+		}
+	}
+	names = slices.Clone(names)
+	for last := start; last.Sub(start) < limit; {
+		if o.Watch == 0 {
+			names = slices.DeleteFunc(names, func(name string) bool { return !groups[name].suspect() })
+		}
+		if len(names) == 0 {
+			break
+		}
+		o.Progress(fmt.Sprintf("watching groups: %d, for at most %s more", len(names),
+			(limit - last.Sub(start)).Round(time.Second)))
+		pause := interval
+		if o.Watch == 0 && last.Equal(start) && !slices.Contains(slices.Collect(maps.Values(active)), true) {
+			pause /= 2 // most likely the last poll
+		}
+		select {
+		case <-time.After(time.Until(last.Add(pause))):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		last = time.Now()
+		results, err := cluster.Groups(ctx, names, func(int, int) {})
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		for i, name := range names { // results are sorted, as names are
+			r := live.Result{Err: err}
+			if err == nil {
+				r = results[i]
+			}
+			if groups[name].update(r, last, o.Watch > 0); o.Watch == 0 && r.Err == nil {
+				groups[name].dropIdle(active)
+			}
+		}
+	}
+	return nil
+}

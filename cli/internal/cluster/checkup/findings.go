@@ -1,0 +1,146 @@
+package checkup
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assignkit/assignkit/cli/internal/cluster/live"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A Kind is a kind of finding.
+type Kind string
+
+// The kinds of findings.
+const (
+	Stuck      Kind = "stuck"      // a rebalance does not end
+	Unowned    Kind = "unowned"    // subscribed partitions have no owner
+	Stalled    Kind = "stalled"    // a member's offsets stand still while lag grows
+	Unstable   Kind = "unstable"   // the group rebalances often
+	Empty      Kind = "empty"      // the group has lag and no members
+	Unbalanced Kind = "unbalanced" // partition counts could be more even
+)
+
+var worstFirst = []Kind{Stuck, Unowned, Stalled, Unstable, Empty, Unbalanced}
+
+// A Finding is one problem of a group, in its JSON form.
+type Finding struct {
+	Group      string             `json:"group"`
+	Kind       Kind               `json:"kind"`
+	Message    string             `json:"message"`
+	Member     string             `json:"member,omitempty"`
+	Partitions map[string][]int32 `json:"partitions,omitempty"`
+	Lag        int64              `json:"lag"` // of these partitions, else of the group
+	Moves      int                `json:"moves,omitempty"`
+	Rebalances int                `json:"rebalances,omitempty"`
+	Command    string             `json:"command"` // set by the caller
+}
+
+// add adds a group's findings. A stall or a rebalance must have lasted so long.
+func (r *Report) add(w *watched, lasted time.Duration) {
+	switch {
+	case w.gone():
+		r.Checked--
+		return
+	case w.err != nil:
+		r.Notes = append(r.Notes, fmt.Sprintf("group %s could not be watched to the end: %v", w.last.Name, w.err))
+	}
+	g := cmp.Or(w.settled, w.last)
+	_, lag := g.Lags()
+	found := func(f Finding, format string, args ...any) {
+		f.Group, f.Message = g.Name, fmt.Sprintf(format, args...)
+		if f.Partitions == nil {
+			f.Lag = lag
+		}
+		r.Findings = append(r.Findings, f)
+	}
+	for _, remark := range g.Remarks {
+		r.Notes = append(r.Notes, fmt.Sprintf("group %s: %s", g.Name, remark))
+	}
+	switch {
+	case w.activity.Churn() >= MaxChurn:
+		found(Finding{Kind: Unstable, Rebalances: w.activity.Rebalances},
+			"rebalanced %d times in the last 10 minutes", w.activity.Rebalances)
+	case w.churn() >= MaxChurn:
+		found(Finding{Kind: Unstable, Rebalances: w.rebalances}, "rebalanced at least %d times in %s",
+			w.rebalances, seconds(w.polled.Sub(w.began)))
+	}
+	if moving := w.polled.Sub(w.movingSince); w.last.Moving() && moving >= lasted {
+		found(Finding{Kind: Stuck}, "still rebalancing after %s (%s, %s)",
+			seconds(moving), w.last.State, output.Count(len(w.last.Members), "member"))
+		return
+	}
+	switch free := g.Unconsumed(); {
+	case w.settled == nil:
+		return
+	case len(g.Members) == 0:
+		// Consumers that assign partitions themselves commit without ever joining.
+		if lag > 0 && g.ProtocolType != "" {
+			found(about(Empty, g, free), "no members, so %s without an owner; lag %d",
+				output.Count(strategy.Count(free), "partition"), lag)
+		}
+		return
+	case len(free) > 0:
+		found(about(Unowned, g, free), "%s without an owner: %s",
+			output.Count(strategy.Count(free), "partition"), listed(free))
+	}
+	stalled := w.stalled(lasted)
+	for _, member := range slices.Sorted(maps.Keys(stalled)) {
+		partitions := strategy.ByTopic(stalled[member])
+		f := about(Stalled, g, partitions)
+		f.Member = member
+		found(f, "offsets of member %s stood still for at least %s while lag grew to %d: %s",
+			member, seconds(w.polled.Sub(w.positions[stalled[member][0]].grew)), f.Lag, listed(partitions))
+	}
+	if b, err := g.Balance(); err != nil {
+		r.Notes = append(r.Notes, "balance was not checked: "+err.Error())
+	} else if !b.Even && b.Moves > 0 {
+		found(Finding{Kind: Unbalanced, Moves: b.Moves},
+			"members have %s to %s partitions under %s; %s would make it %s each",
+			output.Number(b.Min), output.Number(b.Max), g.Protocol, output.Count(b.Moves, "move"),
+			strings.Join(slices.Compact([]string{output.Number(b.BestMin), output.Number(b.BestMax)}), " to "))
+	}
+}
+
+// seconds rounds a duration for a message.
+func seconds(d time.Duration) time.Duration { return max(d.Round(time.Second), time.Second) }
+
+// about returns a finding about some partitions of a group.
+func about(kind Kind, g *live.Group, partitions []strategy.TopicPartitions) Finding {
+	f := Finding{Kind: kind, Partitions: map[string][]int32{}}
+	for _, tp := range partitions {
+		f.Partitions[tp.Topic] = tp.Partitions
+	}
+	for i := range g.Topics {
+		for _, p := range f.Partitions[g.Topics[i].Name] {
+			f.Lag += max(0, g.Topics[i].Lag(int(p)))
+		}
+	}
+	return f
+}
+
+// listed names partitions, or only counts them if that takes more than a line.
+func listed(partitions []strategy.TopicPartitions) string {
+	if text := output.Partitions("", partitions); len(text) <= 80 {
+		return text
+	}
+	return output.Count(strategy.Count(partitions), "partition") + " of " + output.Count(len(partitions), "topic")
+}
+
+// sort puts the worst group first, and keeps the findings of a group together.
+func (r *Report) sort() {
+	slices.SortStableFunc(r.Findings, func(a, b Finding) int {
+		return cmp.Or(cmp.Compare(slices.Index(worstFirst, a.Kind), slices.Index(worstFirst, b.Kind)),
+			cmp.Compare(b.Rebalances, a.Rebalances), cmp.Compare(b.Moves, a.Moves), cmp.Compare(b.Lag, a.Lag))
+	})
+	rank := map[string]int{}
+	for i, f := range slices.Backward(r.Findings) {
+		rank[f.Group] = i
+	}
+	slices.SortStableFunc(r.Findings, func(a, b Finding) int { return cmp.Compare(rank[a.Group], rank[b.Group]) })
+}

@@ -1,0 +1,121 @@
+package checkup
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/cli/internal/cluster/live"
+	"github.com/assignkit/assignkit/cli/internal/cluster/stored"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// watched is what the polls of a check have shown of one group.
+type watched struct {
+	activity *stored.Activity
+	first    *live.Group
+	last     *live.Group
+	settled  *live.Group // from the last poll outside a rebalance; nil if there was none
+	err      error       // of the last poll
+
+	began, polled time.Time
+	movingSince   time.Time // of the rebalance in the last poll
+	rebalances    int
+	positions     map[strategy.TopicPartition]position // of the partitions that may be stalled
+}
+
+// A position is where a member has been in a partition, without committing.
+type position struct {
+	member         string
+	committed, end int64
+	grew           time.Time // when the log was first seen beyond end; zero if it was not
+	overdue        time.Time // when the group's usual commits cannot explain it any more
+}
+
+// newWatched starts with the first poll. Unless all is set, only partitions with
+// lag and an overdue commit are followed.
+func newWatched(g *live.Group, activity *stored.Activity, now time.Time, all bool) *watched {
+	w := &watched{activity: activity, first: g, last: g, began: now, movingSince: now}
+	w.update(live.Result{Group: g}, now, true)
+	maps.DeleteFunc(w.positions, func(_ strategy.TopicPartition, at position) bool {
+		return !all && (at.end <= at.committed || at.overdue.After(now))
+	})
+	return w
+}
+
+// update takes in a poll. A partition whose owner or offset has changed is
+// followed from there if all is set, and otherwise dropped.
+func (w *watched) update(r live.Result, now time.Time, all bool) {
+	if w.err = r.Err; r.Err != nil {
+		return
+	}
+	g := r.Group
+	sameID := func(a, b live.Member) bool { return a.ID == b.ID }
+	switch {
+	case !g.Moving():
+		if w.last.Moving() || g.Epoch != w.last.Epoch || !slices.EqualFunc(g.Members, w.last.Members, sameID) {
+			w.rebalances++
+		}
+		w.settled = g
+	case !w.last.Moving():
+		w.movingSince = now
+	}
+	before := w.positions
+	w.last, w.polled, w.positions = g, now, map[strategy.TopicPartition]position{}
+	for i := range g.Topics {
+		t := &g.Topics[i]
+		for n, owner := range t.Owner {
+			if owner < 0 || t.Lag(n) == live.Unknown {
+				continue
+			}
+			p, member := strategy.TopicPartition{Topic: t.Name, Partition: int32(n)}, g.Members[owner].ID
+			switch at := before[p]; {
+			case at.member == member && at.committed == t.Committed[n]:
+				if at.grew.IsZero() && t.End[n] > at.end {
+					at.grew = now
+				}
+				w.positions[p] = at
+			case all:
+				w.positions[p] = position{
+					member: member, committed: t.Committed[n], end: t.End[n],
+					overdue: w.activity.Overdue(p, t.Committed[n], now),
+				}
+			}
+		}
+	}
+}
+
+// dropIdle stops following logs that have not grown. An active log gets a few
+// seconds for that.
+func (w *watched) dropIdle(active partitionSet) {
+	maps.DeleteFunc(w.positions, func(p strategy.TopicPartition, at position) bool {
+		return at.grew.IsZero() && (!active[p] || w.polled.Sub(w.began) >= recently)
+	})
+}
+
+// suspect reports whether another poll could add or remove a finding. Between
+// the two rounds of a cooperative rebalance, partitions briefly have no owner.
+func (w *watched) suspect() bool {
+	return !w.gone() && (w.settled == nil || len(w.positions) > 0 ||
+		w.polled.Sub(w.began) < 2*time.Second && len(w.last.Members) > 0 && len(w.last.Unconsumed()) > 0)
+}
+
+func (w *watched) gone() bool { return (&live.Result{Err: w.err}).Missing() }
+
+// stalled returns, by member, the partitions whose lag began to grow at least so
+// long ago. A record that has only just arrived is not due for a commit yet.
+func (w *watched) stalled(least time.Duration) map[string][]strategy.TopicPartition {
+	members := map[string][]strategy.TopicPartition{}
+	for _, p := range slices.SortedFunc(maps.Keys(w.positions), strategy.TopicPartition.Compare) {
+		if at := w.positions[p]; !at.grew.IsZero() && w.polled.Sub(at.grew) >= least && !at.overdue.After(w.polled) {
+			members[at.member] = append(members[at.member], p)
+		}
+	}
+	return members
+}
+
+// churn counts the rebalances seen that a change in the group's size does not explain.
+func (w *watched) churn() int {
+	growth := len(w.last.Members) - len(w.first.Members)
+	return w.rebalances - max(growth, -growth)
+}

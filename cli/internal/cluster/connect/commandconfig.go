@@ -1,0 +1,114 @@
+package connect
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/clientprops"
+)
+
+// readCommandConfig returns the settings of --command-config, to use in place
+// of a profile's. Stores and credentials are in their properties field.
+func (o *Options) readCommandConfig() (settings, error) {
+	if o.profile != "" || o.file != "" {
+		return settings{}, cmdutil.Usage("--command-config replaces a profile; leave out --profile and --config")
+	}
+	p, err := clientprops.Read(o.commandConfig)
+	if err != nil {
+		return settings{}, fmt.Errorf("--command-config: %w", err)
+	}
+	o.flags.override(p)
+	c, err := p.Config()
+	if brokers := p.Brokers(); err == nil && len(o.flags.brokers) == 0 && brokers != nil {
+		if _, invalid := addresses(strings.Join(brokers, ",")); invalid != nil { // its text may quote a secret
+			err = errors.New("bootstrap.servers is not a list of HOST:PORT")
+		}
+	}
+	if err != nil {
+		return settings{}, fmt.Errorf("--command-config %s: %w", o.commandConfig, err)
+	}
+	c.ClientID = cmp.Or(p["client.id"], clientID)
+	s := settings{brokers: p.Brokers(), properties: c, mechanism: string(c.Net.SASL.Mechanism), user: c.Net.SASL.User}
+	if c.Net.TLS.Enable {
+		s.tls = &c.Net.TLS.Enable
+	}
+	return s, nil
+}
+
+// override removes the properties that the flags s replace, so that a missing
+// store or an unsupported login in the file is no obstacle.
+func (s settings) override(p clientprops.Properties) {
+	drop := func(prefix string) {
+		maps.DeleteFunc(p, func(key, _ string) bool { return strings.HasPrefix(key, prefix) })
+	}
+	protocol := strings.ToUpper(p["security.protocol"])
+	if s.mechanism != "" && (s.user != "" || s.tokenFile != "" ||
+		!strings.EqualFold(s.mechanism, p["sasl.mechanism"])) {
+		drop("sasl.")
+		protocol = strings.TrimPrefix(protocol, "SASL_")
+	}
+	if s.tls != nil && !*s.tls {
+		protocol = strings.Replace(protocol, "SSL", "PLAINTEXT", 1)
+	} else if s.tls != nil || s.secures() {
+		protocol = strings.Replace(protocol, "PLAINTEXT", "SSL", 1)
+	}
+	if protocol != "" {
+		p["security.protocol"] = protocol
+	}
+	if s.tlsCA != "" {
+		drop("ssl.truststore.")
+	}
+	if s.tlsCert != "" {
+		drop("ssl.keystore.")
+	}
+	if s.tlsServerName != "" || s.tlsInsecure != nil {
+		drop("ssl.endpoint.identification.")
+	}
+}
+
+// advice returns a hint that names flags, or else one that names a setting of
+// file, if there is such a file.
+func advice(file, flags, setting string) string {
+	if file == "" {
+		return flags
+	}
+	return "set " + setting + " in " + file
+}
+
+// protocolSetting returns the property that turns TLS and SASL on or off.
+func protocolSetting(tls, sasl bool) string {
+	name := "PLAINTEXT"
+	if tls {
+		name = "SSL"
+	}
+	if sasl {
+		name = "SASL_" + name
+	}
+	return "security.protocol=" + name
+}
+
+// switchTLS says how to turn TLS on if it is off, and off if it is on.
+func (t *target) switchTLS(flags string) string {
+	return advice(t.tlsFile, flags, protocolSetting(!*t.tls, t.mechanism != ""))
+}
+
+// fileLogin reports whether the login comes from --command-config.
+func (s settings) fileLogin() bool { return s.properties != nil && s.properties.Net.SASL.Enable }
+
+// markedTokens tells a provider's errors from a broker's; see tokenError.
+type markedTokens struct{ sarama.AccessTokenProvider }
+
+// Token returns the provider's token.
+func (m markedTokens) Token() (*sarama.AccessToken, error) {
+	token, err := m.AccessTokenProvider.Token()
+	if err != nil {
+		return nil, &tokenError{err}
+	}
+	return token, nil
+}

@@ -1,0 +1,197 @@
+package connect
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/IBM/sarama"
+	"github.com/spf13/cobra"
+
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+)
+
+// Options are the connection flags of a command. They have no secrets in them: those are read by Dial.
+type Options struct {
+	flags   settings
+	profile string // what --profile says
+	file    string // what --config says
+
+	commandConfig string
+}
+
+// AddFlags adds the flags to a command. They are the same for all.
+func AddFlags(cmd *cobra.Command, o *Options) {
+	o.flags.addFlags(cmd)
+	cmd.Flags().StringVar(&o.profile, "profile", "", "connect as the profile `NAME` says, but for what other flags do (default $ASSIGNKIT_PROFILE)")
+	cmd.Flags().StringVar(&o.file, "config", "", "profiles are in `FILE` (default: assignkit/config.yaml where the system keeps configuration)")
+	cmd.Flags().StringVar(&o.commandConfig, "command-config", "",
+		"read brokers, TLS and SASL settings from a Java client.properties `FILE`; other flags override it")
+	_ = cmd.RegisterFlagCompletionFunc("profile", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+		return o.profileNames(), cobra.ShellCompDirectiveNoFileComp
+	})
+}
+
+// Given reports whether the command line names a cluster, for commands that can do without one. What is in the environment does not
+// count.
+func (o *Options) Given() bool {
+	return len(o.flags.brokers) > 0 || o.profile != "" || o.commandConfig != ""
+}
+
+// profileNames is for completion: whatever goes wrong, there are none.
+func (o *Options) profileNames() []string {
+	path, err := o.configPath()
+	if err != nil {
+		return nil
+	}
+	profiles, err := readConfig(path)
+	if err != nil {
+		return nil
+	}
+	return names(profiles)
+}
+
+// target is one cluster: settings that agree with each other, and the secrets to them.
+type target struct {
+	settings
+	password Secret
+	// The path of --command-config, unless flags decide about TLS or SASL.
+	tlsFile, saslFile string
+}
+
+// resolve puts together what the command line, the environment and the profile say, in this order, and checks it. Warnings go to warn,
+// if it is not nil.
+func (o *Options) resolve(warn io.Writer) (*target, error) {
+	read, named := o.readProfile, o.profile != ""
+	if o.commandConfig != "" {
+		read, named = o.readCommandConfig, true
+	}
+	profile, err := read()
+	if err != nil {
+		return nil, err
+	}
+	t := &target{settings: o.flags.or(profile)}
+	if o.flags.tls == nil && !o.flags.secures() {
+		t.tlsFile = o.commandConfig
+	}
+	if o.flags.mechanism == "" {
+		t.saslFile = o.commandConfig
+	}
+	// A profile that the command line names goes before brokers that the environment does, lest a login goes to another cluster.
+	env := os.Getenv("ASSIGNKIT_BROKERS")
+	if env != "" && len(o.flags.brokers) == 0 && (!named || len(profile.brokers) == 0) {
+		if t.brokers, err = addresses(env); err != nil {
+			return nil, fmt.Errorf("ASSIGNKIT_BROKERS: %w", err)
+		}
+	}
+	if t.timeout == 0 {
+		t.timeout = defaultTimeout
+	}
+	switch {
+	case len(t.brokers) == 0 && o.commandConfig != "":
+		return nil, cmdutil.Usage("%s has no bootstrap.servers; give --brokers HOST:PORT", o.commandConfig)
+	case len(t.brokers) == 0:
+		return nil, cmdutil.Usage("no cluster is named: give --brokers HOST:PORT or --profile NAME, or set "+
+			"ASSIGNKIT_BROKERS or ASSIGNKIT_PROFILE; --brokers %s needs no cluster", Embedded)
+	case t.embedded():
+		return t, o.flags.checkEmbedded()
+	}
+	if err := t.checkTLS(o.flags); err != nil {
+		return nil, err
+	}
+	if err := t.checkSASL(o.flags.passwordFile != ""); err != nil {
+		return nil, err
+	}
+	t.warn(warn)
+	return t, nil
+}
+
+func (t *target) embedded() bool { return slices.Equal(t.brokers, []string{Embedded}) }
+
+// checkEmbedded refuses flags that say how to connect to a real cluster. A profile may say so; it is not asked.
+func (s settings) checkEmbedded() error {
+	if s.tls != nil && *s.tls || s.secures() || s.mechanism != "" && s.mechanism != noSASL || s.user != "" || s.passwordFile != "" || s.tokenFile != "" {
+		return cmdutil.Usage("--brokers %s has neither TLS nor logins; leave the --tls and --sasl flags out", Embedded)
+	}
+	return nil
+}
+
+func (t *target) checkTLS(flags settings) error {
+	switch {
+	case t.tls == nil:
+		on := t.secures()
+		t.tls = &on
+	case !*t.tls && flags.secures():
+		return cmdutil.Usage("--tls=false contradicts the other --tls- flags")
+	}
+	switch {
+	case !*t.tls:
+		return nil
+	case t.tlsKey != "" && t.tlsCert == "":
+		return cmdutil.Usage("--tls-key needs --tls-cert, the certificate that the key is for")
+	case t.tlsCert != "" && t.tlsKey == "":
+		return cmdutil.Usage("--tls-cert needs --tls-key, the private key of the certificate")
+	}
+	return nil
+}
+
+// checkSASL sees to it that a mechanism has what it needs, and fetches the password.
+func (t *target) checkSASL(passwordFlag bool) error {
+	if t.mechanism == sarama.SASLTypeGSSAPI && (t.user != "" || passwordFlag || t.tokenFile != "") {
+		return cmdutil.Usage("Kerberos takes no --sasl- flags; edit sasl.jaas.config, or choose a mechanism with " +
+			"--sasl")
+	}
+	if t.fileLogin() && !passwordFlag && t.tokenFile == "" {
+		t.password = NewSecret(t.properties.Net.SASL.Password)
+		return nil
+	}
+	switch t.mechanism {
+	case noSASL:
+		t.mechanism = ""
+		return nil
+	case "":
+		if t.user != "" || t.passwordFile != "" || t.tokenFile != "" {
+			return cmdutil.Usage("a login needs its mechanism: --sasl %s", strings.Join(mechanisms[:4], "|"))
+		}
+		return nil
+	case oauthBearer:
+		if t.tokenFile == "" {
+			return cmdutil.Usage("--sasl %s needs --sasl-token-file, the file that its token is in", t.mechanism)
+		}
+		_, err := tokenFile(t.tokenFile).Token() // so that a bad file is found before anything is connected
+		return err
+	}
+	if t.user == "" {
+		return cmdutil.Usage("--sasl %s needs --sasl-user", t.mechanism)
+	}
+	env := os.Getenv("ASSIGNKIT_SASL_PASSWORD")
+	var err error
+	switch {
+	case env != "" && !passwordFlag: // the environment goes before a profile
+		t.password = NewSecret(env)
+	case t.passwordFile != "":
+		t.password, err = readSecret("password", t.passwordFile)
+	default:
+		err = cmdutil.Usage("--sasl %s needs a password: set ASSIGNKIT_SASL_PASSWORD, or give --sasl-password-file",
+			t.mechanism)
+	}
+	return err
+}
+
+func (t *target) warn(w io.Writer) {
+	if w == nil {
+		return
+	}
+	if *t.tls && t.tlsInsecure != nil && *t.tlsInsecure {
+		fmt.Fprintln(w, "assignctl: warning: --tls-insecure: any certificate is accepted; whoever is in between can read and change everything, the login included")
+	}
+	if !*t.tls && (t.mechanism == plain || t.mechanism == oauthBearer) {
+		how := "without --tls"
+		if t.tlsFile != "" {
+			how = "with " + protocolSetting(false, t.fileLogin()) + " in " + t.tlsFile
+		}
+		fmt.Fprintf(w, "assignctl: warning: %s %s sends the secret readable\n", t.mechanism, how)
+	}
+}

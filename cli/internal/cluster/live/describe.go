@@ -1,0 +1,230 @@
+package live
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// The states of groups, of both types, as brokers call them.
+const (
+	stateDead      = "Dead"
+	statePreparing = "PreparingRebalance"
+	stateAwaiting  = "CompletingRebalance"
+	stateAssigning = "Assigning"
+	stateReconcile = "Reconciling"
+)
+
+// moving reports that what members have is not what they are to have.
+func moving(state string) bool {
+	return slices.Contains([]string{statePreparing, stateAwaiting, stateAssigning, stateReconcile}, state)
+}
+
+func describeGroup(name string) connect.Access {
+	return connect.Access{Operation: "Describe", Resource: connect.Group, Name: name}
+}
+
+// describe asks a coordinator for the members of its groups and what they have.
+// The result for a group that does not exist has neither a group nor an error.
+// Coordinators that are not ready give one of the errors of [notReady].
+func (s *session) describe(coordinator Broker, names []string) []Result {
+	results, open := make([]Result, len(names)), map[string]*Result{}
+	for i, name := range names {
+		results[i].Name, open[name] = name, &results[i]
+	}
+	var err error
+	if s.version().IsAtLeast(sarama.V3_7_0_0) {
+		err = s.describeConsumer(coordinator, open)
+	}
+	if err == nil && len(open) > 0 {
+		err = s.describeClassic(coordinator, open)
+	}
+	for _, r := range open {
+		r.Err = err
+	}
+	return results
+}
+
+// describeConsumer fills in the groups of the consumer protocol, and removes
+// them from open.
+func (s *session) describeConsumer(coordinator Broker, open map[string]*Result) error {
+	req := sarama.NewConsumerGroupDescribeRequest(s.version())
+	req.GroupIDs = slices.Sorted(maps.Keys(open))
+	resp, err := ask(s, s.broker(coordinator.ID),
+		func(b *sarama.Broker) (*sarama.ConsumerGroupDescribeResponse, error) {
+			return b.ConsumerGroupDescribe(req)
+		})
+	if errors.Is(err, sarama.ErrUnsupportedVersion) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	for i := range resp.Groups {
+		d := &resp.Groups[i]
+		r := open[d.GroupID]
+		if r == nil || d.ErrorCode == sarama.ErrUnsupportedVersion || d.ErrorCode == sarama.ErrGroupIDNotFound {
+			continue
+		}
+		if delete(open, r.Name); d.ErrorCode != sarama.ErrNoError {
+			r.Err = d.ErrorCode
+			continue
+		}
+		g := &Group{
+			Name: r.Name, Coordinator: coordinator, Type: Consumer, ProtocolType: "consumer",
+			State: d.GroupState, Protocol: d.AssignorName, Epoch: d.AssignmentEpoch,
+		}
+		for i := range d.Members {
+			g.Members = append(g.Members, consumerMember(&d.Members[i]))
+		}
+		slices.SortFunc(g.Members, compareMembers)
+		r.Group = g
+	}
+	return nil
+}
+
+func consumerMember(d *sarama.ConsumerGroupMemberDescription) Member {
+	m := Member{
+		ID: d.MemberID, InstanceID: text(d.InstanceID), ClientID: d.ClientID, Host: host(d.ClientHost), Rack: text(d.RackID),
+		Pattern: text(d.SubscribedTopicRegex), Epoch: d.MemberEpoch,
+	}
+	m.Topics = slices.Clone(d.SubscribedTopicNames)
+	slices.Sort(m.Topics)
+	for _, tp := range d.Assignment.TopicPartitions {
+		m.Owned = append(m.Owned, strategy.TopicPartitions{Topic: tp.TopicName, Partitions: tp.Partitions})
+	}
+	for _, tp := range d.TargetAssignment.TopicPartitions {
+		m.Target = append(m.Target, strategy.TopicPartitions{Topic: tp.TopicName, Partitions: tp.Partitions})
+	}
+	m.Owned, m.Target = tidy(m.Owned), tidy(m.Target)
+	return m
+}
+
+// describeClassic fills in the groups of the classic protocol, and removes them
+// from open.
+func (s *session) describeClassic(coordinator Broker, open map[string]*Result) error {
+	req := s.describeRequest(slices.Sorted(maps.Keys(open))...)
+	resp, err := ask(s, s.broker(coordinator.ID), func(b *sarama.Broker) (*sarama.DescribeGroupsResponse, error) {
+		return b.DescribeGroups(req)
+	})
+	if err != nil {
+		return err
+	}
+	for _, d := range resp.Groups {
+		r := open[d.GroupId]
+		if r == nil || d.Err == sarama.ErrGroupIDNotFound || d.Err == sarama.ErrNoError && d.State == stateDead {
+			continue
+		}
+		if delete(open, r.Name); d.Err != sarama.ErrNoError {
+			r.Err = d.Err
+			continue
+		}
+		r.Group = classicGroup(coordinator, d)
+	}
+	return nil
+}
+
+func classicGroup(coordinator Broker, d *sarama.GroupDescription) *Group {
+	g := &Group{
+		Name: d.GroupId, Coordinator: coordinator, Type: Classic, ProtocolType: d.ProtocolType,
+		State: d.State, Protocol: d.Protocol, Epoch: strategy.NoGeneration,
+	}
+	switch {
+	case g.ProtocolType != "" && g.ProtocolType != "consumer": // the bytes of other members mean something else
+	case moving(d.State): // there are none
+		for _, m := range d.Members {
+			g.Members = append(g.Members, classicMember(m))
+		}
+		slices.SortFunc(g.Members, compareMembers)
+	default:
+		g.classicMembers(d)
+	}
+	return g
+}
+
+func (s *session) describeRequest(names ...string) *sarama.DescribeGroupsRequest {
+	v := choose(s.version(), sarama.V0_9_0_0, sarama.V0_11_0_0, sarama.V2_0_0_0, sarama.V2_3_0_0, sarama.V2_4_0_0, sarama.V2_4_0_0)
+	return &sarama.DescribeGroupsRequest{Version: v, Groups: names}
+}
+
+// classicMembers decodes what members sent and were sent.
+func (g *Group) classicMembers(d *sarama.GroupDescription) {
+	joined := make([]protocol.JoinMember, 0, len(d.Members))
+	for id, m := range d.Members {
+		joined = append(joined, protocol.JoinMember{ID: id, InstanceID: text(m.GroupInstanceId), Metadata: m.MemberMetadata})
+	}
+	join := protocol.DecodeJoin(d.Protocol, joined)
+	remarks := map[string]protocol.Remark{}
+	for _, r := range join.Remarks {
+		remarks[r.Member] = r
+		g.Remarks = append(g.Remarks, r.String())
+	}
+	for i := range join.Members {
+		said := &join.Members[i]
+		m := classicMember(d.Members[said.ID])
+		m.Rack, m.Topics = said.Rack, said.Topics
+		m.Labels, m.Capacity, m.Draining = said.Labels, said.Capacity, said.Draining
+		if r, ok := remarks[m.ID]; ok {
+			m.Problem, m.SetAside = r.Err.Error(), r.SetAside || errors.Is(r.Err, protocol.ErrNoMetadata)
+		}
+		given, err := protocol.DecodeAssignment(d.Members[said.ID].MemberAssignment)
+		if err != nil {
+			m.Problem = err.Error()
+			g.Remarks = append(g.Remarks, fmt.Sprintf("member %q: what it has is not known: %v", m.ID, err))
+		}
+		m.Owned = tidy(given.Partitions)
+		g.Members = append(g.Members, m)
+	}
+}
+
+func classicMember(d *sarama.GroupMemberDescription) Member {
+	return Member{
+		ID: d.MemberId, InstanceID: text(d.GroupInstanceId), ClientID: d.ClientId, Host: host(d.ClientHost), Epoch: strategy.NoGeneration,
+	}
+}
+
+func compareMembers(a, b Member) int {
+	x := strategy.Member{ID: a.ID, InstanceID: a.InstanceID}
+	return x.Compare(&strategy.Member{ID: b.ID, InstanceID: b.InstanceID})
+}
+
+// tidy orders partitions, each once, and leaves out what cannot be one.
+func tidy(list []strategy.TopicPartitions) []strategy.TopicPartitions {
+	list = slices.Clone(list)
+	slices.SortStableFunc(list, func(a, b strategy.TopicPartitions) int { return strings.Compare(a.Topic, b.Topic) })
+	var out []strategy.TopicPartitions
+	for _, tp := range list {
+		partitions := slices.DeleteFunc(slices.Clone(tp.Partitions), func(p int32) bool { return p < 0 || p >= maxPartition })
+		if len(partitions) == 0 {
+			continue
+		}
+		if n := len(out); n > 0 && out[n-1].Topic == tp.Topic {
+			partitions = append(out[n-1].Partitions, partitions...)
+			out = out[:n-1]
+		}
+		slices.Sort(partitions)
+		out = append(out, strategy.TopicPartitions{Topic: tp.Topic, Partitions: slices.Compact(partitions)})
+	}
+	return out
+}
+
+// maxPartition is above the highest number of a partition that any cluster has, so that a wrong one costs no memory.
+const maxPartition = 1_000_000
+
+func text(s *string) string {
+	if s == nil {
+		return ""
+	}
+	return *s
+}
+
+// host takes off the slash that Java puts before an address that was not looked up.
+func host(s string) string { return strings.TrimPrefix(s, "/") }

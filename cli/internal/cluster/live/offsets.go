@@ -1,0 +1,254 @@
+package live
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
+	"github.com/assignkit/assignkit/internal/kafka/listoffsets"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// offsets has those that are committed, by topic and partition.
+type offsets map[string]map[int32]int64
+
+// committed asks a coordinator for all committed offsets of its groups. It
+// leaves out those of topics that may not be described. A failure becomes the
+// error of the group's result.
+func (s *session) committed(coordinator Broker, groups []*Result) {
+	// Brokers before Kafka 3.0 take one group per request. The version of the
+	// first response shows whether this one takes more.
+	for n := 1; len(groups) > 0; {
+		batch := groups[:n]
+		groups = groups[n:]
+		req := sarama.NewOffsetFetchRequest(s.version(), batch[0].Name, nil)
+		for _, r := range batch[1:] {
+			req.Groups = append(req.Groups, sarama.OffsetFetchRequestGroup{GroupId: r.Name})
+		}
+		resp, err := ask(s, s.broker(coordinator.ID), func(b *sarama.Broker) (*sarama.OffsetFetchResponse, error) {
+			return b.FetchOffset(req)
+		})
+		if err != nil {
+			for _, r := range slices.Concat(batch, groups) {
+				r.Err = s.explain(err, describeGroup(r.Name))
+			}
+			return
+		}
+		for _, r := range batch {
+			fetched := &sarama.OffsetFetchResponseGroup{Blocks: resp.Blocks, Err: resp.Err}
+			if resp.Version >= 8 {
+				fetched, n = cmp.Or(resp.GetGroup(r.Name), fetched), len(groups)
+			}
+			r.Err = s.explain(r.Group.takeOffsets(fetched), describeGroup(r.Name))
+		}
+	}
+}
+
+func (g *Group) takeOffsets(fetched *sarama.OffsetFetchResponseGroup) error {
+	switch {
+	case fetched.Err == sarama.ErrNoError:
+	case fetched.Err == sarama.ErrGroupIDNotFound: // nothing was ever committed, or the group is gone by now
+	case notReady(fetched.Err): // it moved just now
+		g.Remarks = append(g.Remarks, "committed offsets are not known: the coordinator has moved")
+		return nil
+	default:
+		return fetched.Err
+	}
+	g.committed = offsets{}
+	for topic, blocks := range fetched.Blocks {
+		list := make(map[int32]int64, len(blocks))
+		for p, b := range blocks {
+			if b.Err == sarama.ErrNoError && b.Offset >= 0 && p >= 0 && p < maxPartition {
+				list[p] = b.Offset
+			}
+		}
+		if len(list) > 0 {
+			g.committed[topic] = list
+		}
+	}
+	return nil
+}
+
+// ends asks the leaders where the logs of the groups' topics end, each log once.
+// Partitions whose leader has just moved are asked for again; what is then still
+// not known is remarked.
+func (s *session) ends(groups []*Group, described map[string]*sarama.TopicMetadata) error {
+	var wanted []strategy.TopicPartition
+	seen := map[string]bool{}
+	for _, g := range groups {
+		for i := range g.Topics {
+			t := &g.Topics[i]
+			if meta := described[t.Name]; meta != nil && !t.Gone && !t.Denied && !seen[t.Name] {
+				seen[t.Name] = true
+				for p := range meta.Partitions {
+					wanted = append(wanted, strategy.TopicPartition{Topic: t.Name, Partition: int32(p)})
+				}
+			}
+		}
+	}
+	e := s.newEnds(sarama.OffsetNewest)
+	e.ask(wanted, described)
+	if retry := e.moved; len(retry) > 0 && s.ctx.Err() == nil {
+		meta, err := s.metadata(names(retry))
+		if err != nil {
+			return err
+		}
+		for _, t := range meta.Topics {
+			described[t.Name] = t
+		}
+		e.moved = nil
+		e.ask(retry, described)
+	}
+	e.fail(sarama.ErrLeaderNotAvailable, e.moved...)
+	for _, g := range groups {
+		e.enter(g)
+	}
+	return s.ctx.Err()
+}
+
+// ends collects what several leaders answer.
+type ends struct {
+	session *session
+	at      int64 // what is asked for: sarama.OffsetNewest, or a time in milliseconds
+
+	mu     sync.Mutex
+	moved  []strategy.TopicPartition // with another leader than the one asked
+	found  map[strategy.TopicPartition]int64
+	failed map[strategy.TopicPartition]string // the reason
+}
+
+func (s *session) newEnds(at int64) *ends {
+	return &ends{session: s, at: at, found: map[strategy.TopicPartition]int64{},
+		failed: map[strategy.TopicPartition]string{}}
+}
+
+// WrittenSince returns those of the partitions that have a record with that
+// timestamp or a later one. It leaves out those whose leader does not respond.
+func WrittenSince(
+	ctx context.Context, client *connect.Client, partitions []strategy.TopicPartition, since time.Time,
+) (map[strategy.TopicPartition]bool, error) {
+	defer context.AfterFunc(ctx, client.Cut)()
+	s := &session{ctx: ctx, client: client}
+	partitions = slices.Compact(slices.SortedFunc(slices.Values(partitions), strategy.TopicPartition.Compare))
+	meta, err := s.metadata(names(partitions))
+	if err != nil {
+		return nil, err
+	}
+	described := map[string]*sarama.TopicMetadata{}
+	for _, t := range meta.Topics {
+		described[t.Name] = t
+	}
+	e := s.newEnds(since.UnixMilli())
+	e.ask(partitions, described)
+	written := map[strategy.TopicPartition]bool{}
+	for p, offset := range e.found {
+		written[p] = offset >= 0
+	}
+	return written, ctx.Err()
+}
+
+func (e *ends) fail(err error, partitions ...strategy.TopicPartition) {
+	for _, p := range partitions {
+		e.failed[p] = err.Error()
+	}
+}
+
+// ask asks all leaders at the same time.
+func (e *ends) ask(wanted []strategy.TopicPartition, described map[string]*sarama.TopicMetadata) {
+	leaders := map[int32][]strategy.TopicPartition{}
+	for _, tp := range wanted {
+		leader := leaderOf(described[tp.Topic], tp.Partition)
+		if leader < 0 {
+			e.moved = append(e.moved, tp) // perhaps one is being elected
+			continue
+		}
+		leaders[leader] = append(leaders[leader], tp)
+	}
+	var work sync.WaitGroup
+	for leader, list := range leaders {
+		work.Go(func() { e.askLeader(leader, list) })
+	}
+	work.Wait()
+	slices.SortFunc(e.moved, strategy.TopicPartition.Compare)
+}
+
+func leaderOf(t *sarama.TopicMetadata, partition int32) int32 {
+	if t == nil {
+		return -1
+	}
+	if int(partition) < len(t.Partitions) && t.Partitions[partition].ID == partition { // as brokers list them
+		return t.Partitions[partition].Leader
+	}
+	for _, p := range t.Partitions {
+		if p.ID == partition {
+			return p.Leader
+		}
+	}
+	return -1
+}
+
+func (e *ends) askLeader(leader int32, list []strategy.TopicPartition) {
+	request := listoffsets.Request{Version: e.session.version()}
+	for _, tp := range list {
+		request.Ask(tp, e.at)
+	}
+	answers, err := ask(e.session, e.session.broker(leader), request.Send)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if err != nil {
+		e.fail(e.session.explain(err), list...)
+		return
+	}
+	for i, tp := range list {
+		switch a := answers[i]; {
+		case errors.Is(a.Err, sarama.ErrIncompleteResponse):
+			e.fail(errors.New("the leader does not mention them"), tp)
+		case a.Err == nil:
+			e.found[tp] = a.Offset
+		case listoffsets.Elsewhere(a.Err):
+			e.moved = append(e.moved, tp)
+		default:
+			e.fail(e.session.explain(a.Err,
+				connect.Access{Operation: "Describe", Resource: connect.Topic, Name: tp.Topic}), tp)
+		}
+	}
+}
+
+// enter copies the ends of a group's topics into it.
+func (e *ends) enter(g *Group) {
+	failed := map[string]int{}
+	for i := range g.Topics {
+		t := &g.Topics[i]
+		for p := range t.End {
+			tp := strategy.TopicPartition{Topic: t.Name, Partition: int32(p)}
+			if end, ok := e.found[tp]; ok && end >= 0 {
+				t.End[p] = end
+			} else if reason, ok := e.failed[tp]; ok {
+				failed[reason]++
+			}
+		}
+	}
+	for _, reason := range slices.Sorted(maps.Keys(failed)) {
+		g.Remarks = append(g.Remarks,
+			fmt.Sprintf("the log ends of %d partitions are not known: %s", failed[reason], reason))
+	}
+}
+
+// names lists the topics of partitions that are in order.
+func names(list []strategy.TopicPartition) []string {
+	var out []string
+	for _, tp := range list {
+		if n := len(out); n == 0 || out[n-1] != tp.Topic {
+			out = append(out, tp.Topic)
+		}
+	}
+	return out
+}

@@ -1,0 +1,169 @@
+package consume
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/consumer"
+)
+
+// ofMembers are flags that only members of a group have a use for.
+var ofMembers = []string{
+	"group", "topics", "pattern", "exclude", "strategy", "commit", "on-assign", "on-revoke", "on-lost", "static", "label", "capacity", "session-timeout", "heartbeat", "trace", "explain",
+}
+
+// checkReplay refuses what does not go with --partition. changed says which flags are given.
+func (o *options) checkReplay(changed func(string) bool) error {
+	if len(o.chosen) == 0 {
+		if changed("to") {
+			return cmdutil.Usage("--to ends at a point of a partition: choose some with --partition, such as " +
+				"--partition orders:3")
+		}
+		return nil
+	}
+	var wrong []string
+	for _, name := range ofMembers {
+		if changed(name) {
+			wrong = append(wrong, "--"+name)
+		}
+	}
+	switch {
+	case len(wrong) == 1 && wrong[0] == "--topics":
+		return cmdutil.Usage("--topics and --partition do not go together: --partition TOPIC is all of a topic")
+	case len(wrong) > 0:
+		return cmdutil.Usage("--partition reads without a group, and so without %s; leave one or the other out",
+			strings.Join(wrong, ", "))
+	}
+	now := time.Now()
+	if _, err := end(o.to, now); err != nil {
+		return cmdutil.Usage("--to %s: %w", o.to, err)
+	}
+	if _, err := start(o.from, now); err != nil {
+		return cmdutil.Usage("--from %s: %w", o.from, err)
+	}
+	if _, err := consumer.NewReader(o.reader([]string{"localhost:9092"}, now)); err != nil {
+		if wrong, ok := errors.AsType[*consumer.RangeError](err); ok {
+			return cmdutil.Usage("--partition, --from %s, --to %s: %w", o.from, o.to, wrong)
+		}
+		return cmdutil.Usage("--partition: %w", err)
+	}
+	return nil
+}
+
+// reader says what is read.
+func (o *options) reader(brokers []string, now time.Time) consumer.ReaderConfig {
+	cfg := consumer.ReaderConfig{
+		Brokers: brokers, CloseTimeout: leaving, Logger: slog.New(slog.DiscardHandler),
+		// What a handler fails with has ended the run already: until it stops, the record is kept back.
+		Failure: consumer.FailurePolicy{Retries: -1, Backoff: time.Millisecond, MaxBackoff: time.Second},
+	}
+	from, _ := start(o.from, now) // which was checked
+	to, _ := end(o.to, now)
+	for _, c := range o.chosen {
+		cfg.Ranges = append(cfg.Ranges, consumer.Range{Topic: c.topic, Partitions: c.partitions, From: from, To: to})
+	}
+	return cfg
+}
+
+// A replay is one run without a group.
+type replay struct {
+	options *options
+	printer printer
+	reader  *consumer.Reader
+	records atomic.Int64
+	enough  atomic.Bool           // all records that were asked for are printed
+	failure atomic.Pointer[error] // of writing
+}
+
+func runReplay(ctx context.Context, o *options) error {
+	client, err := o.connect.Dial(ctx, o.io.Err)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = client.Close() }() // the reader has connections of its own
+	r := &replay{options: o, printer: printer{out: o.io.Out, json: o.format == output.JSON, now: time.Now}}
+	cfg := o.reader(client.Addrs(), time.Now())
+	conf := *client.Config()
+	conf.RackID = cmp.Or(o.rack, os.Getenv("ASSIGNKIT_RACK"))
+	cfg.Sarama, cfg.Observer = &conf, consumer.ObserverFunc(r.observe)
+	if r.reader, err = consumer.NewReader(cfg); err != nil {
+		return err
+	}
+	o.io.Linger.Store(int64(leaving + time.Second))
+	err = r.reader.Run(ctx, r.handle)
+	switch incomplete := errors.Is(err, consumer.ErrIncomplete); {
+	case r.failure.Load() != nil:
+		return *r.failure.Load()
+	case incomplete && r.enough.Load():
+		return nil
+	case incomplete && ctx.Err() != nil:
+		return ctx.Err()
+	}
+	return r.explain(client, err)
+}
+
+// explain says which topic or which right is missing, if one is.
+func (r *replay) explain(client *connect.Client, err error) error {
+	wrong, ok := errors.AsType[*consumer.RangeError](err)
+	switch {
+	case ok && wrong.Partition == -1 && errors.Is(err, consumer.ErrNoPartition):
+		return fmt.Errorf("topic %s does not exist", wrong.Topic)
+	case !ok || !errors.Is(err, consumer.ErrTopicUnauthorized):
+		return err
+	}
+	return client.Explain(err, connect.Access{Operation: "Read", Resource: connect.Topic, Name: wrong.Topic})
+}
+
+// handle prints a record.
+func (r *replay) handle(_ context.Context, m *consumer.Message) error {
+	n := r.records.Add(1)
+	if r.options.count > 0 && n > r.options.count {
+		return errEnough
+	}
+	if !r.options.noRecords {
+		if err := r.printer.record(m); err != nil {
+			r.keep(err)
+			return err
+		}
+	}
+	if n == r.options.count {
+		r.enough.Store(true)
+		r.reader.Stop()
+	}
+	return nil
+}
+
+// observe prints what has come to its end, and what went wrong.
+func (r *replay) observe(e consumer.Event) {
+	if ended, ok := e.(consumer.RangeEnded); ok {
+		r.keep(r.printer.end(&ended))
+	}
+	if text := trouble(e); text != "" {
+		r.keep(r.printer.problem(text))
+	}
+}
+
+// keep ends the run when what it has to tell cannot be written.
+func (r *replay) keep(err error) {
+	if err != nil && r.failure.CompareAndSwap(nil, &err) {
+		r.reader.Stop()
+	}
+}
+
+// end tells that a partition was read to its end.
+func (p *printer) end(e *consumer.RangeEnded) error {
+	if p.json {
+		return p.print(&line{Event: "end", Topic: e.Partition.Topic, Partition: &e.Partition.Partition, Offset: &e.Next})
+	}
+	return p.text("end     %s-%d@%d", e.Partition.Topic, e.Partition.Partition, e.Next)
+}

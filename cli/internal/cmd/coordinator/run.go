@@ -1,0 +1,216 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
+	"github.com/assignkit/assignkit/cli/internal/cluster/live"
+	"github.com/assignkit/assignkit/cli/internal/cluster/stored"
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/kafka/grouplog"
+	"github.com/assignkit/assignkit/internal/suggest"
+)
+
+// An answer is all there is to show.
+type answer struct {
+	groups  []string
+	counts  []int32         // of partitions: what is, then what might be
+	cluster *live.Placement // nil offline
+	logs    []*contents     // that were read, by their partitions
+	remarks []string
+}
+
+// contents are what was read of one partition.
+type contents struct {
+	stored.Log
+	digest *stored.Digest
+}
+
+func run(ctx context.Context, o *options) error {
+	a := &answer{groups: o.groups, counts: o.partitions}
+	if !o.connect.Given() {
+		if len(a.counts) == 0 {
+			a.counts = []int32{grouplog.DefaultPartitions}
+		}
+		return o.print(a)
+	}
+	client, err := o.connect.Dial(ctx, o.io.Err)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = client.Close() }() // everything has been asked
+	defer context.AfterFunc(ctx, client.Cut)()
+	if err = o.ask(ctx, client, a); ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if err != nil {
+		return err
+	}
+	if err := o.print(a); err != nil {
+		return err
+	}
+	return a.contradiction()
+}
+
+// ask fills an answer in from a cluster.
+func (o *options) ask(ctx context.Context, client *connect.Client, a *answer) error {
+	cluster, names, err := live.Coordinators(ctx, client, o.groups)
+	if err != nil {
+		return err
+	}
+	a.cluster = cluster
+	switch n := int32(len(cluster.Partitions)); {
+	case cluster.Unknown != nil && (len(o.partitions) == 0 || o.records):
+		return fmt.Errorf("%w; without it, --partitions says how many there are", cluster.Unknown)
+	case cluster.Unknown != nil:
+		a.remark("the cluster's number of partitions is not known, %d are assumed: %v", a.counts[0], cluster.Unknown)
+	case n == 0:
+		if len(a.counts) == 0 {
+			a.counts = []int32{grouplog.DefaultPartitions}
+		}
+		a.remark("the cluster has no topic %s, as nobody has asked for a coordinator yet: brokers make it then, with offsets.topic.num.partitions partitions; %d are assumed",
+			grouplog.Topic, a.counts[0])
+		return nil
+	default:
+		a.counts = append([]int32{n}, slices.DeleteFunc(slices.Clone(o.partitions), func(k int32) bool { return k == n })...)
+	}
+	a.missing(names)
+	if o.records {
+		return a.read(ctx, client)
+	}
+	return nil
+}
+
+// missing remarks what is odd about groups: they are not there, or have no coordinator.
+func (a *answer) missing(names []string) {
+	for i := range a.cluster.Groups {
+		g := &a.cluster.Groups[i]
+		switch {
+		case g.Err != nil:
+			a.remark("group %q: the cluster names no coordinator: %v", g.Group, g.Err)
+		case !g.Listed:
+			text := fmt.Sprintf("group %q does not exist, or may not be described; this is where it would be", g.Group)
+			if near := suggest.Nearest(g.Group, names); near != "" {
+				text += fmt.Sprintf("; did you mean %q?", near)
+			}
+			a.remark("%s", text)
+		}
+		if at := a.cluster.Of(g.Group); at != nil && at.Leader == nil {
+			a.remark("partition %d, of group %q, has no leader: its replicas are down, and the group stands still", a.partition(i, 0), g.Group)
+		}
+	}
+}
+
+// read reads the groups' partitions, each once.
+func (a *answer) read(ctx context.Context, client *connect.Client) error {
+	byPartition := map[int32][]string{}
+	var order []int32
+	for i, name := range a.groups {
+		p := a.partition(i, 0)
+		if byPartition[p] == nil {
+			order = append(order, p)
+		}
+		byPartition[p] = append(byPartition[p], name)
+	}
+	slices.Sort(order)
+	for _, p := range order {
+		c := &contents{digest: stored.NewDigest(byPartition[p], p, a.counts[0])}
+		var err error
+		if c.Log, err = stored.Read(ctx, client, p, c.digest.Add); err != nil {
+			return err
+		}
+		a.logs = append(a.logs, c)
+		a.remarkContents(c)
+	}
+	return nil
+}
+
+// remarkContents says what is odd about a partition.
+func (a *answer) remarkContents(c *contents) {
+	d := c.digest
+	for _, what := range sortedKeys(d.Unknown) {
+		a.remark("partition %d: skipped %s: %s; a newer Kafka has written it", c.Partition, output.Count(d.Unknown[what], "record"), what)
+	}
+	if d.Malformed > 0 {
+		a.remark("partition %d: skipped %s that cannot be decoded", c.Partition, output.Count(d.Malformed, "record"))
+	}
+	if d.Misplaced > 0 {
+		a.remark("partition %d holds %s of groups that belong into other partitions of %d: %s; the number of partitions was changed, and what they had committed before is lost from view",
+			c.Partition, output.Count(d.Misplaced, "record"), a.counts[0], quoted(d.MisplacedNames()))
+	}
+	if d.Dropped > 0 {
+		a.remark("partition %d: %s of the groups are not shown: there are too many", c.Partition, output.Count(d.Dropped, "record"))
+	}
+}
+
+// maxNamed is how many groups a remark names.
+const maxNamed = 5
+
+// quoted lists names of groups, the first few of many.
+func quoted(names []string) string {
+	rest := len(names) - maxNamed
+	if rest > 0 {
+		names = names[:maxNamed]
+	}
+	list := make([]string, len(names))
+	for i, name := range names {
+		list[i] = fmt.Sprintf("%q", name)
+	}
+	text := strings.Join(list, ", ")
+	if rest > 0 {
+		text += fmt.Sprintf(" and %d more", rest)
+	}
+	return text
+}
+
+func (a *answer) remark(format string, args ...any) {
+	a.remarks = append(a.remarks, fmt.Sprintf(format, args...))
+}
+
+// partition is where group i is, by one of the numbers of partitions.
+func (a *answer) partition(i, count int) int32 {
+	return grouplog.Partition(a.groups[i], a.counts[count])
+}
+
+// movers lists the groups that would be looked for in another partition.
+func (a *answer) movers(count int) (names []string) {
+	for i, name := range a.groups {
+		if a.partition(i, count) != a.partition(i, 0) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// contents returns the partition that a group was read from, nil if none was.
+func (a *answer) contents(i int) *contents {
+	p := a.partition(i, 0)
+	for _, c := range a.logs {
+		if c.Partition == p {
+			return c
+		}
+	}
+	return nil
+}
+
+// contradiction is an error where the cluster names others than those that were found.
+func (a *answer) contradiction() error {
+	var errs []error
+	for i := range a.cluster.Groups {
+		if agrees, known := a.cluster.Agrees(i); known && !agrees {
+			g := &a.cluster.Groups[i]
+			errs = append(errs, fmt.Errorf("broker %d is named as the coordinator of group %q, and broker %d leads its partition %d",
+				g.Broker.ID, g.Group, a.cluster.Of(g.Group).Leader.ID, a.partition(i, 0)))
+		}
+	}
+	if len(errs) == 0 {
+		return nil
+	}
+	return cmdutil.Assertion("%v\nask again in a moment, as leaders move; if it stays so, the number of partitions "+
+		"was changed and the brokers have not been restarted since", errors.Join(errs...))
+}

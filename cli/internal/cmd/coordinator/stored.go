@@ -1,0 +1,146 @@
+package coordinator
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/assignkit/assignkit/cli/internal/cluster/stored"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/kafka/grouplog"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// stored shows what a partition has of a group.
+func (r *report) stored(dst []byte, name string, c *contents) []byte {
+	g := c.digest.Group(name)
+	log := fmt.Sprintf("%s of %s-%d, from offset %d to %d", output.Count(c.Records, "record"), grouplog.Topic, c.Partition, c.Start, c.End)
+	if g.Empty() {
+		return r.say(dst, output.Bold, fmt.Sprintf("%s has none of the %s: it never existed, or all of it was deleted and compacted away", output.Clean(name), log))
+	}
+	dst = r.say(dst, output.Bold, fmt.Sprintf("%s has %d of the %s: %s", output.Clean(name), total(g.Records), log, kinds(g.Records)))
+	switch h := g.State; {
+	case g.Records[grouplog.ConsumerGroup] > 0 && (h == nil || h.Record.Deleted): // converting a group deletes its classic record
+		dst = r.say(dst, output.Plain, "It is of the consumer protocol: the command history puts these records together to members and their targets.")
+	case h != nil:
+		dst = r.say(dst, output.Plain, state(h))
+		if h.Record.State != nil && len(h.Record.State.Members) > 0 {
+			dst = r.members(h.Record.State).Append(append(dst, '\n'), r.paper)
+		}
+	}
+	if len(g.Commits) > 0 {
+		dst = r.offsets(g).Append(append(dst, '\n'), r.paper)
+	}
+	return dst
+}
+
+func total(records map[grouplog.Kind]int) int {
+	sum := 0
+	for _, n := range records {
+		sum += n
+	}
+	return sum
+}
+
+// kinds lists what there is of each kind of record.
+func kinds(records map[grouplog.Kind]int) string {
+	var words []string
+	for _, k := range slices.Sorted(maps.Keys(records)) {
+		words = append(words, fmt.Sprintf("%d %s", records[k], k))
+	}
+	return strings.Join(words, ", ")
+}
+
+// state is the newest record about a classic group in a sentence.
+func state(h *stored.Held) string {
+	s := h.Record.State
+	if s == nil {
+		return fmt.Sprintf("The group was deleted at %s, by the record at offset %d.", stamp(h.Time), h.Offset)
+	}
+	text := fmt.Sprintf("Generation %d, %s", s.Generation, output.Count(len(s.Members), "member"))
+	if s.Protocol != "" {
+		text += ", assigned by " + output.Clean(s.Protocol)
+	}
+	if s.Leader != "" {
+		text += ", led by " + output.Clean(s.Leader)
+	}
+	if !s.Since.IsZero() {
+		text += ", since " + stamp(s.Since)
+	}
+	return text + fmt.Sprintf(": the record at offset %d.", h.Offset)
+}
+
+// members lists those of a classic group, in the order of their names.
+func (r *report) members(s *grouplog.GroupValue) *output.Grid {
+	g := &output.Grid{Columns: []output.Column{{Title: "CONSUMER-ID"}, {Title: "HOST"}, {Title: "SESSION", Right: true}, {Title: "ASSIGNMENT", Fold: true}}}
+	list := slices.Clone(s.Members)
+	slices.SortFunc(list, func(a, b grouplog.GroupMember) int { return output.CompareNames(a.ID, b.ID) })
+	names := output.FullNames()
+	if !r.wide {
+		all := make([]string, len(list))
+		for i := range list {
+			all[i] = list[i].ID
+		}
+		names = output.ShortNames(all, r.paper.Width)
+	}
+	for i := range list {
+		m := &list[i]
+		given, err := assigned(s, m)
+		cell := dash(output.Partitions("", given))
+		if len(given) == 0 {
+			cell = dash("")
+		}
+		if err != nil {
+			cell = output.Cell{Text: output.Clean(err.Error()), Style: output.Bad}
+		}
+		g.Row(output.Cell{Text: names.Show(m.ID)}, dash(m.Host), output.Cell{Text: m.SessionTimeout.String()}, cell)
+	}
+	return g
+}
+
+// assigned decodes what a member was given. Of groups that are no consumers' the bytes mean something else.
+func assigned(s *grouplog.GroupValue, m *grouplog.GroupMember) ([]strategy.TopicPartitions, error) {
+	if s.ProtocolType != "consumer" {
+		return nil, nil
+	}
+	a, err := protocol.DecodeAssignment(m.Assignment)
+	if err != nil {
+		return nil, err
+	}
+	list := slices.Clone(a.Partitions)
+	for i := range list {
+		list[i].Partitions = slices.Sorted(slices.Values(list[i].Partitions))
+	}
+	slices.SortFunc(list, func(a, b strategy.TopicPartitions) int { return cmp.Compare(a.Topic, b.Topic) })
+	return list, nil
+}
+
+// offsets lists the newest record of each partition.
+func (r *report) offsets(group *stored.Group) *output.Grid {
+	g := &output.Grid{Columns: []output.Column{{Title: "TOPIC"}, {Title: "PARTITION", Right: true}, {Title: "OFFSET", Right: true}, {Title: "EPOCH", Right: true},
+		{Title: "COMMITTED"}, {Title: "RECORD", Right: true}, {Title: "WRITES", Right: true}, {Title: "METADATA"}}}
+	for _, h := range group.Offsets() {
+		row := []output.Cell{{Text: output.Clean(h.Record.At.Topic)}, {Text: strconv.Itoa(int(h.Record.At.Partition))},
+			{Text: "deleted", Style: output.Faint}, dash(""), {Text: stamp(h.Time)}, {Text: strconv.FormatInt(h.Offset, 10)}, {Text: strconv.Itoa(h.Writes)}, {}}
+		if c := h.Record.Commit; c != nil {
+			row[2] = output.Cell{Text: strconv.FormatInt(c.Offset, 10)}
+			if c.LeaderEpoch >= 0 {
+				row[3] = output.Cell{Text: strconv.Itoa(int(c.LeaderEpoch))}
+			}
+			row[4] = output.Cell{Text: stamp(c.Time)}
+			if c.Metadata != "" {
+				row[7] = output.Cell{Text: output.Clean(c.Metadata)}
+			}
+		}
+		g.Row(row...)
+	}
+	return g
+}
+
+// stamp is a time of Kafka's, to the millisecond as it is there.
+func stamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }

@@ -1,0 +1,165 @@
+package coordinator
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/assignkit/assignkit/cli/internal/cluster/live"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/kafka/grouplog"
+)
+
+func (o *options) print(a *answer) error {
+	if o.format == output.JSON || o.format == output.YAML {
+		doc, err := output.EncodeJSON(document(a))
+		if err != nil {
+			return err
+		}
+		return output.Print(o.io.Out, o.format, doc)
+	}
+	r := &report{answer: a, paper: output.Paper{Color: o.io.Color}, wide: o.format == output.Wide}
+	if !r.wide {
+		r.paper.Width = o.io.Width
+	}
+	_, err := o.io.Out.Write(r.append(nil))
+	return err
+}
+
+// A report is what is said to people.
+type report struct {
+	*answer
+	paper output.Paper
+	wide  bool
+}
+
+func (r *report) append(dst []byte) []byte {
+	dst = r.table().Append(dst, r.paper)
+	for k := range r.counts[1:] {
+		dst = r.change(append(dst, '\n'), k+1)
+	}
+	if len(r.remarks) > 0 {
+		dst = append(dst, '\n')
+	}
+	for _, text := range r.remarks {
+		dst = r.say(dst, output.Changed, "remark: "+output.Clean(text))
+	}
+	for i := range r.groups {
+		if c := r.contents(i); c != nil {
+			dst = r.stored(append(dst, '\n'), r.groups[i], c)
+		}
+	}
+	return dst
+}
+
+func (r *report) say(dst []byte, style output.Style, text string) []byte {
+	return append(r.paper.Wrap(dst, output.Cell{Text: text, Style: style}), '\n')
+}
+
+// table has a line for each group.
+func (r *report) table() *output.Grid {
+	g := &output.Grid{Columns: []output.Column{{Title: "GROUP"}, {Title: "HASH", Right: true}}}
+	for _, n := range r.counts {
+		title := "PARTITION"
+		if len(r.counts) > 1 {
+			title = fmt.Sprintf("OF %d", n)
+		}
+		g.Columns = append(g.Columns, output.Column{Title: title, Right: true})
+	}
+	online := r.cluster != nil && (len(r.cluster.Partitions) > 0 || r.cluster.Unknown != nil)
+	if online {
+		g.Columns = append(g.Columns, output.Column{Title: "LEADER", Right: true}, output.Column{Title: "REPLICAS"}, output.Column{Title: "IN-SYNC"},
+			output.Column{Title: "COORDINATOR"}, output.Column{Title: "AGREES"})
+	}
+	for i, name := range r.groups {
+		row := []output.Cell{{Text: output.Clean(name)}, {Text: strconv.Itoa(int(grouplog.Hash(name)))}}
+		for k := range r.counts {
+			row = append(row, r.place(i, k))
+		}
+		if online {
+			row = append(row, r.brokers(i)...)
+		}
+		g.Row(row...)
+	}
+	return g
+}
+
+// place is a group's partition, marked where it is not what it is now.
+func (r *report) place(i, count int) output.Cell {
+	c := output.Cell{Text: strconv.Itoa(int(r.partition(i, count)))}
+	if r.partition(i, count) != r.partition(i, 0) {
+		c.Style = output.Changed
+	}
+	return c
+}
+
+// brokers are who has the partition, and whom the cluster names.
+func (r *report) brokers(i int) []output.Cell {
+	g := &r.cluster.Groups[i]
+	row := []output.Cell{dash(""), dash(""), dash(""), dash(""), dash("")}
+	if at := r.cluster.Of(g.Group); at != nil {
+		row[0] = output.Cell{Text: "none", Style: output.Bad}
+		if at.Leader != nil {
+			row[0] = output.Cell{Text: strconv.Itoa(int(at.Leader.ID))}
+		}
+		row[1], row[2] = dash(ids(at.Replicas)), dash(ids(at.InSync))
+		if len(at.InSync) < len(at.Replicas) {
+			row[2].Style = output.Changed
+		}
+	}
+	if g.Broker != nil {
+		row[3] = output.Cell{Text: address(g.Broker)}
+	}
+	if agrees, known := r.cluster.Agrees(i); known {
+		row[4] = output.Cell{Text: "yes", Style: output.Good}
+		if !agrees {
+			row[4] = output.Cell{Text: "NO", Style: output.Bad}
+		}
+	}
+	return row
+}
+
+// change says what another number of partitions would do to the groups.
+func (r *report) change(dst []byte, count int) []byte {
+	movers := r.movers(count)
+	with := fmt.Sprintf("With %d partitions in place of %d, ", r.counts[count], r.counts[0])
+	if len(movers) == 0 {
+		return r.say(dst, output.Plain, with+"all of these groups stay where they are.")
+	}
+	text := "the group would be looked for in another partition."
+	if len(r.groups) > 1 {
+		text = fmt.Sprintf("%d of %d groups would be looked for in another partition: %s.", len(movers), len(r.groups), named(movers))
+	}
+	text += " What is committed stays where it is and is lost from view: for the cluster nothing would be committed, and members would begin where auto.offset.reset says."
+	return r.say(dst, output.Plain, with+text)
+}
+
+func named(names []string) string {
+	list := make([]string, len(names))
+	for i, name := range names {
+		list[i] = output.Clean(name)
+	}
+	return strings.Join(list, ", ")
+}
+
+// address shows a broker as kafka-consumer-groups does.
+func address(b *live.Broker) string { return fmt.Sprintf("%s (%d)", output.Clean(b.Addr), b.ID) }
+
+func ids(list []int32) string {
+	words := make([]string, len(list))
+	for i, id := range list {
+		words[i] = strconv.Itoa(int(id))
+	}
+	return strings.Join(words, ",")
+}
+
+func dash(text string) output.Cell {
+	if text == "" {
+		return output.Cell{Text: "-", Style: output.Faint}
+	}
+	return output.Cell{Text: output.Clean(text)}
+}
+
+func sortedKeys(m map[string]int) []string { return slices.Sorted(maps.Keys(m)) }

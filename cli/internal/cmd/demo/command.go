@@ -1,0 +1,165 @@
+// Package demo has the command that shows groups at work: a cluster in this process, a producer, and members that come and go by a script.
+// Members are consumers of package consumer, so what is shown is what they did.
+package demo
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/cli/internal/iostreams"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/cli/internal/specs"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// options is what the command line says.
+type options struct {
+	io     *iostreams.Streams
+	format output.Format
+
+	topics     []strategy.Topic
+	members    int
+	strategies []string
+	pace       time.Duration
+	duration   time.Duration
+	seed       uint64
+	html       string
+
+	empty bool // --html is given and says nothing
+}
+
+// Limits of what runs in one process.
+const (
+	maxMembers    = 20
+	maxPartitions = 1000
+	maxStrategies = 9 // as many as there are keys for
+	minPace       = 100 * time.Millisecond
+)
+
+// unwatched is how long the demo runs where nobody sees it on a terminal, unless it is told.
+const unwatched = 20 * time.Second
+
+const long = `Run consumer groups in this process, on a cluster in memory, and have members
+join, leave and die. Each strategy has a group of its own on the same topics,
+and all groups go through the same changes at the same moments. The members are
+real consumers that read real records; nothing is simulated.
+
+On a terminal the group of one strategy is shown, with who has what, and below
+it how all of them do:
+
+  1, 2, ...   show the group of this strategy
+  space       pause, or go on with, what happens by itself
+  a           have a member join
+  k           kill a member: it says nothing, and its session has to time out
+  l           have a member leave in good order
+  q, Ctrl-C   end
+
+Elsewhere a line is written for each change, and one for each group when it has
+come to rest. A gap is the longest time in which none of a partition's records
+was processed, though one comes every 25 ms. Of kills it is told apart: it is
+that of the session, 3 s, whatever the strategy.`
+
+// NewCommand returns the command; runF, if it is not nil, runs in place of what it does.
+func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) error) *cobra.Command {
+	o := &options{io: io}
+	if runF == nil {
+		runF = run
+	}
+	cmd := &cobra.Command{
+		Use:   "demo",
+		Short: "Watch groups at work, on a cluster in this process",
+		Long:  long,
+		Example: `  assignctl demo --duration 4s --pace 500ms
+  assignctl demo --strategy 'sticky?cooperative,range' --topics orders=12 \
+    --members 3 --seed 7 --duration 4s --pace 500ms --html demo.html
+  assignctl demo --duration 3s -o json`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			o.empty = cmd.Flags().Changed("html") && o.html == ""
+			if err := o.check(cmd.Flags().Changed("duration")); err != nil {
+				return err
+			}
+			return runF(cmd.Context(), o)
+		},
+	}
+	o.addFlags(cmd)
+	return cmd
+}
+
+func (o *options) addFlags(cmd *cobra.Command) {
+	o.topics = []strategy.Topic{{Name: "orders", Partitions: 12}, {Name: "payments", Partitions: 6}}
+	o.strategies = []string{"sticky?cooperative", "sticky", "range"}
+	f := cmd.Flags()
+	f.SortFlags = false
+	f.FuncP("strategy", "s", "a group for each of these strategies: `SPEC`,... (default "+strings.Join(o.strategies, ",")+")", o.setStrategies)
+	f.Func("topics", "what the groups read: `TOPIC=N`,... with N partitions (default orders=12,payments=6)", func(text string) (err error) {
+		o.topics, err = source.Topics(text)
+		return err
+	})
+	f.IntVar(&o.members, "members", 3, "the `NUMBER` of members that each group starts with")
+	f.DurationVar(&o.pace, "pace", 3*time.Second, "the time from when all groups are at rest to the next change")
+	f.DurationVar(&o.duration, "duration", 0, "end after this time (default: never on a terminal, else "+unwatched.String()+")")
+	f.Uint64Var(&o.seed, "seed", 1, "what happens is drawn from this `SEED`")
+	f.StringVar(&o.html, "html", "", "write what has happened to `FILE` at the end, as a page for a browser")
+	output.AddFlag(cmd, &o.format, output.Table, output.JSON)
+	specs.CompleteFlag(cmd, "strategy", true)
+}
+
+func (o *options) setStrategies(text string) error {
+	list, err := source.List(text)
+	if err != nil {
+		return err
+	}
+	for i, spec := range list {
+		if slices.Contains(list[:i], spec) {
+			return cmdutil.Usage("strategy %s is listed twice", spec)
+		}
+	}
+	o.strategies = list
+	return nil
+}
+
+func (o *options) check(hasDuration bool) error {
+	partitions := 0
+	for i := range o.topics {
+		partitions += int(o.topics[i].Partitions)
+	}
+	switch {
+	case o.empty:
+		return cmdutil.Usage("--html is empty")
+	case o.html == "-":
+		return cmdutil.Usage("--html takes the name of a file; what is printed has the tables")
+	case o.members < 1 || o.members > maxMembers:
+		return cmdutil.Usage("--members %d: 1 to %d are possible", o.members, maxMembers)
+	case len(o.strategies) > maxStrategies:
+		return cmdutil.Usage("--strategy names %d; at most %d are possible", len(o.strategies), maxStrategies)
+	case partitions > maxPartitions:
+		return cmdutil.Usage("--topics has %d partitions; at most %d are possible here", partitions, maxPartitions)
+	case o.pace < minPace:
+		return cmdutil.Usage("--pace %v: the least is %v", o.pace, minPace)
+	case hasDuration && o.duration <= 0:
+		return cmdutil.Usage("--duration %v: it has to be positive; without it the demo runs until it is "+
+			"interrupted on a terminal, and for 20s elsewhere", o.duration)
+	case !hasDuration && !o.live():
+		o.duration = unwatched
+	}
+	for _, spec := range o.strategies {
+		a, err := specs.ParseForMember(spec)
+		if err != nil {
+			return err
+		}
+		if err := strategy.Close(a); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// live says whether there is a screen to draw on.
+func (o *options) live() bool { return o.io.Size != nil && o.format != output.JSON }

@@ -1,0 +1,90 @@
+package demo
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// How records come, and how long they are kept: all that runs is to fit into memory for days.
+const (
+	every    = 25 * time.Millisecond  // to each partition
+	perMany  = 500 * time.Microsecond // or so much for each partition, if that is more
+	retained = 20 * time.Second
+	swept    = 5 * time.Second
+)
+
+// A feed produces records to all partitions, at equal intervals.
+type feed struct {
+	producer sarama.AsyncProducer
+	running  sync.WaitGroup
+	stop     context.CancelFunc
+}
+
+// interval is the time between two records of a partition.
+func interval(partitions int) time.Duration {
+	return max(every, time.Duration(partitions)*perMany)
+}
+
+// newFeed begins to produce. What goes wrong is told to fail, and ends it.
+func newFeed(c *embedded.Cluster, topics []strategy.Topic, fail func(error)) (*feed, error) {
+	conf := c.Config("producer")
+	conf.Producer.Partitioner = sarama.NewManualPartitioner
+	conf.Producer.RequiredAcks = sarama.WaitForLocal
+	conf.Producer.Flush.Frequency = 2 * time.Millisecond
+	producer, err := sarama.NewAsyncProducer(c.Addrs(), conf)
+	if err != nil {
+		return nil, fmt.Errorf("the producer: %w", err)
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	f := &feed{producer: producer, stop: stop}
+	f.running.Go(func() {
+		for e := range producer.Errors() {
+			if ctx.Err() == nil {
+				fail(fmt.Errorf("the producer: %w", e.Err))
+			}
+		}
+	})
+	f.running.Go(func() { f.run(ctx, c, topics) })
+	return f, nil
+}
+
+func (f *feed) run(ctx context.Context, c *embedded.Cluster, topics []strategy.Topic) {
+	partitions := 0
+	for i := range topics {
+		partitions += int(topics[i].Partitions)
+	}
+	tick := time.NewTicker(interval(partitions))
+	defer tick.Stop()
+	sweep := time.NewTicker(swept)
+	defer sweep.Stop()
+	defer f.producer.AsyncClose()
+	for n := 0; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-sweep.C:
+			c.Fake().ApplyRetention()
+		case <-tick.C:
+			n++
+			value := sarama.StringEncoder(fmt.Sprintf("number %d", n))
+			for i := range topics {
+				for p := range topics[i].Partitions {
+					f.producer.Input() <- &sarama.ProducerMessage{Topic: topics[i].Name, Partition: p, Value: value}
+				}
+			}
+		}
+	}
+}
+
+// close ends it, and returns when it has ended.
+func (f *feed) close() {
+	f.stop()
+	f.running.Wait()
+}

@@ -1,0 +1,149 @@
+package demo
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/cli/internal/specs"
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// How members are set: so that a change is over soon, and no busy machine is taken for a dead member.
+const (
+	heartbeat = 200 * time.Millisecond
+	session   = 3 * time.Second
+	closing   = 3 * time.Second
+)
+
+// A member is a consumer of a group.
+type member struct {
+	name     string
+	group    *group
+	assignor strategy.Assignor
+	consumer *consumer.Consumer
+	link     link
+	cancel   context.CancelFunc
+	gone     atomic.Bool   // it was killed: it may run still, and whatever it does nobody knows
+	ended    chan struct{} // closed when it does not run any more
+
+	// Guarded by the group's mutex:
+	id         string // in the group, "" before it is in it
+	generation int32  // of the rebalance that was over last
+	balancing  bool   // one is under way
+	leaves     bool
+}
+
+// start has a member join. What ends it by itself is told to fail.
+func (g *group) start(c *embedded.Cluster, name string, fail func(error)) error {
+	a, err := specs.ParseForMember(g.spec)
+	if err != nil {
+		return err
+	}
+	m := &member{name: name, group: g, assignor: a, generation: strategy.NoGeneration, balancing: true, ended: make(chan struct{})}
+	conf := c.Config(name)
+	conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, &m.link
+	conf.Consumer.MaxWaitTime = heartbeat
+	m.consumer, err = consumer.New(consumer.Config{
+		Brokers: c.Addrs(), Group: g.name, Topics: g.topicNames(), Assignors: []strategy.Assignor{a}, Callbacks: m, Sarama: conf,
+		SessionTimeout: session, HeartbeatInterval: heartbeat, RebalanceTimeout: 2 * session, CommitInterval: heartbeat, CloseTimeout: closing,
+		Observer: consumer.ObserverFunc(m.observe), Logger: slog.New(slog.DiscardHandler),
+	})
+	if err != nil {
+		_ = strategy.Close(a) // it was not used
+		return err
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	m.cancel = cancel
+	g.mu.Lock()
+	g.members = append(g.members, m)
+	g.mu.Unlock()
+	go func() {
+		defer close(m.ended)
+		defer cancel()
+		err := m.consumer.Run(ctx, m.handle)
+		if closed := strategy.Close(a); err == nil {
+			err = closed
+		}
+		if err != nil && ctx.Err() == nil {
+			fail(fmt.Errorf("%s, %s: %w", g.spec, name, err))
+		}
+	}()
+	return nil
+}
+
+// leave has the member go in good order.
+func (m *member) leave() {
+	m.group.mu.Lock()
+	m.leaves = true
+	m.group.mu.Unlock()
+	m.consumer.Stop()
+}
+
+// kill has it die: the group hears nothing of it any more.
+func (m *member) kill() {
+	m.gone.Store(true)
+	m.link.cut()
+	m.cancel()
+}
+
+// handle processes a record: it notes that it was there.
+func (m *member) handle(ctx context.Context, r *consumer.Message) error {
+	if m.gone.Load() {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	m.group.processed(r.Topic, r.Partition, r.Offset, time.Now())
+	return nil
+}
+
+// Assigned makes it callbacks.
+func (m *member) Assigned(_ context.Context, a *callbacks.Assignment) error {
+	if !m.gone.Load() {
+		m.group.assigned(m, a.Added)
+	}
+	return nil
+}
+
+// Revoked makes it callbacks.
+func (m *member) Revoked(_ context.Context, r *callbacks.Revocation) error {
+	if !m.gone.Load() {
+		m.group.removed(m, r.Removed)
+	}
+	return nil
+}
+
+// Lost makes it callbacks.
+func (m *member) Lost(_ context.Context, l *callbacks.Loss) error {
+	if !m.gone.Load() {
+		m.group.removed(m, l.Removed)
+	}
+	return nil
+}
+
+// observe takes in what the consumer tells about rebalances.
+func (m *member) observe(e consumer.Event) {
+	if m.gone.Load() {
+		return
+	}
+	g := m.group
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	switch e := e.(type) {
+	case consumer.RebalanceBegan:
+		m.balancing = true
+	case consumer.RebalanceEnded:
+		m.id, m.generation, m.balancing = e.MemberID, e.Generation, false
+		if e.Generation > g.generation {
+			g.generation = e.Generation
+		}
+		if e.Decision != nil && e.Generation >= g.decided {
+			g.decided, g.decision = e.Generation, e.Decision
+		}
+	}
+}

@@ -1,0 +1,205 @@
+package demo
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/assignkit/assignkit/cli/internal/iostreams"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// kept is how many lines are kept for the screen.
+const kept = 200
+
+// A report tells what happens: a line each, on the screen or below each other.
+type report struct {
+	io     *iostreams.Streams
+	format output.Format
+	quiet  bool // the screen has the lines
+	lines  []string
+}
+
+// A record is one JSON object of the output.
+type record struct {
+	Event     string `json:"event"` // change, rest, end
+	Time      string `json:"time"`
+	ElapsedMS int64  `json:"elapsed_ms"`
+
+	Change     string           `json:"change,omitempty"`
+	Members    []string         `json:"members,omitempty"`
+	Topics     map[string]int32 `json:"topics,omitempty"`
+	Strategies []string         `json:"strategies,omitempty"`
+	Seed       *uint64          `json:"seed,omitempty"`
+
+	Strategy   string                        `json:"strategy,omitempty"`
+	Late       bool                          `json:"late,omitempty"`
+	TookMS     *int64                        `json:"took_ms,omitempty"`
+	GapMS      *int64                        `json:"gap_ms,omitempty"`
+	Rebalances *int                          `json:"rebalances,omitempty"`
+	Metrics    *strategy.Metrics             `json:"metrics,omitempty"`
+	Assignment map[string]map[string][]int32 `json:"assignment,omitempty"`
+
+	KilledGapMS *int64   `json:"killed_gap_ms,omitempty"`
+	Changes     *int     `json:"changes,omitempty"`
+	Voluntary   *int     `json:"voluntary,omitempty"`
+	Forced      *int     `json:"forced,omitempty"`
+	Excess      *int     `json:"excess,omitempty"`
+	Skew        *float64 `json:"skew,omitempty"`
+	WorstSkew   *float64 `json:"worst_skew,omitempty"`
+	Records     *int64   `json:"records,omitempty"`
+	Repeated    *int64   `json:"repeated,omitempty"`
+}
+
+func (r *report) print(s *show, text string, doc *record) error {
+	elapsed := time.Since(s.began)
+	if r.format == output.JSON {
+		doc.Time, doc.ElapsedMS = time.Now().Format(time.RFC3339Nano), elapsed.Milliseconds()
+		line, err := output.EncodeJSON(doc)
+		if err != nil {
+			return err
+		}
+		return r.write(line)
+	}
+	line := r.note(s, text)
+	if r.quiet {
+		return nil
+	}
+	return r.write([]byte(line + "\n"))
+}
+
+func (r *report) write(text []byte) error {
+	if _, err := r.io.Out.Write(text); err != nil {
+		return err
+	}
+	return r.io.Out.Flush()
+}
+
+// note tells only who looks at the screen.
+func (r *report) note(s *show, text string) (line string) {
+	line = fmt.Sprintf("%7.1fs  %s", time.Since(s.began).Seconds(), text)
+	if r.lines = append(r.lines, line); len(r.lines) > kept {
+		r.lines = slices.Delete(r.lines, 0, len(r.lines)-kept)
+	}
+	return line
+}
+
+// change tells of one that begins.
+func (r *report) change(s *show) error {
+	doc := &record{Event: "change", Change: s.current.kind, Members: s.members}
+	text := s.current.String()
+	if s.current.kind == start {
+		var topics []string
+		doc.Topics, doc.Strategies, doc.Seed = map[string]int32{}, s.options.strategies, &s.options.seed
+		for i := range s.options.topics {
+			t := &s.options.topics[i]
+			doc.Topics[t.Name] = t.Partitions
+			topics = append(topics, fmt.Sprintf("%s=%d", output.Clean(t.Name), t.Partitions))
+		}
+		text = fmt.Sprintf("start  %s, %s, seed %d", strings.Join(topics, ","), output.Count(len(s.members), "member"), s.options.seed)
+	} else {
+		doc.Change = text
+	}
+	return r.print(s, text, doc)
+}
+
+// rest tells of a group that has come to rest.
+func (r *report) rest(s *show, i int, o *outcome) error {
+	g, m := s.groups[i], &o.step.Metrics
+	took, gap := o.took.Milliseconds(), o.gap.Milliseconds()
+	doc := &record{
+		Event: "rest", Change: strings.TrimSpace(s.current.String()), Strategy: g.spec, Late: o.late, TookMS: &took, GapMS: &gap, Rebalances: &o.step.Rounds, Metrics: m,
+		Assignment: map[string]map[string][]int32{},
+	}
+	for name, list := range s.had[i] {
+		of := map[string][]int32{}
+		for _, tp := range list {
+			of[tp.Topic] = tp.Partitions
+		}
+		doc.Assignment[name] = of
+	}
+	text := fmt.Sprintf("  %s  ", r.padded(s, i))
+	if s.current.kind != start {
+		text += fmt.Sprintf("moved %d, excess %s, gap %s, ", o.moved(), excess(m.Excess, m.Bound), seconds(o.gap))
+	}
+	text += "skew " + output.Number(m.Skew)
+	if o.late {
+		text += ", not at rest"
+	}
+	return r.print(s, text+", in "+seconds(o.took), doc)
+}
+
+// excess says how many moves were not needed, if anybody knows.
+func excess(n int, bound bool) string {
+	if bound {
+		return "?"
+	}
+	return strconv.Itoa(n)
+}
+
+// padded is the strategy of a group, as wide as all are.
+func (r *report) padded(s *show, i int) string {
+	most := 0
+	for _, g := range s.groups {
+		most = max(most, output.Columns(output.Clean(g.spec)))
+	}
+	name := output.Clean(s.groups[i].spec)
+	return name + strings.Repeat(" ", most-output.Columns(name))
+}
+
+func seconds(d time.Duration) string { return fmt.Sprintf("%.2fs", d.Seconds()) }
+
+// end tells what all came to.
+func (r *report) end(s *show) error {
+	if r.format != output.JSON {
+		text := append([]byte{'\n'}, summary(s).Append(nil, output.Paper{Width: r.io.Width, Color: r.io.Color})...)
+		return r.write(text)
+	}
+	for i, g := range s.groups {
+		t := &s.sums[i]
+		gap, killed, took := t.gap.Milliseconds(), t.killed.Milliseconds(), t.took.Milliseconds()
+		records, repeated := g.counts()
+		if err := r.print(s, "", &record{
+			Event: "end", Strategy: g.spec, Changes: &t.changes, Voluntary: &t.voluntary, Forced: &t.forced, Excess: &t.excess, Rebalances: &t.rounds,
+			Skew: &t.skew, WorstSkew: &t.worstSkew, GapMS: &gap, KilledGapMS: &killed, TookMS: &took, Records: &records, Repeated: &repeated,
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// summary has a row for each strategy.
+func summary(s *show) *output.Grid {
+	grid := &output.Grid{Columns: []output.Column{
+		{Title: "STRATEGY"}, {Title: "CHANGES", Right: true}, {Title: "MOVED", Right: true}, {Title: "EXCESS", Right: true}, {Title: "REBALANCES", Right: true},
+		{Title: "SKEW", Right: true}, {Title: "GAP", Right: true}, {Title: "KILLED", Right: true}, {Title: "RECORDS", Right: true}, {Title: "REPEATED", Right: true},
+	}}
+	for i, g := range s.groups {
+		t := &s.sums[i]
+		records, repeated := g.counts()
+		over := output.Cell{Text: excess(t.excess, t.bound)}
+		switch {
+		case t.bound:
+		case t.excess > 0:
+			over.Style = output.Bad
+		default:
+			over.Style = output.Good
+		}
+		grid.Row(output.Cell{Text: output.Clean(g.spec)}, cell(t.changes), cell(t.moved()), over, cell(t.rounds), output.Cell{Text: output.Number(t.skew)},
+			output.Cell{Text: seconds(t.gap)}, output.Cell{Text: seconds(t.killed)}, cell(records), cell(repeated))
+	}
+	return grid
+}
+
+func cell[T int | int64](n T) output.Cell { return output.Cell{Text: fmt.Sprint(n)} }
+
+// counts says how many records were processed, and how many of them had been before.
+func (g *group) counts() (records, repeated int64) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.records, g.repeated
+}

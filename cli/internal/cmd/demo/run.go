@@ -1,0 +1,349 @@
+package demo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/simulation"
+)
+
+const (
+	frame    = 50 * time.Millisecond // between two looks
+	patience = time.Minute           // for a group to come to rest
+	maxSteps = 2000                  // that are kept for --html
+)
+
+// A show is one run. Its loop owns it.
+type show struct {
+	options *options
+	cluster *embedded.Cluster
+	groups  []*group
+	script  *script
+	report  *report
+	failure chan error
+
+	began   time.Time
+	members []string // that there are when the change under way is over
+	queue   []change // that somebody asked for
+	current change   // under way; zero if none is
+	since   time.Time
+	due     time.Time // when the next one comes by itself
+
+	outcomes []*outcome // of the change under way, nil for groups that are not at rest
+	had      []holdings
+	steps    [][]simulation.Step
+	sums     []totals
+	dropped  int // steps that are not kept any more
+	paused   bool
+	shown    int
+	keys     bool
+
+	rested func(group int) // is called when a group has come to rest; may be nil
+}
+
+// start is the first change.
+const start = "start"
+
+func run(ctx context.Context, o *options) error {
+	var c console
+	if o.live() {
+		c = newTerminal(o.io)
+	}
+	return perform(ctx, o, c)
+}
+
+// perform runs the demo, on the console if there is one.
+func perform(ctx context.Context, o *options, c console) (err error) {
+	o.io.Linger.Store(int64(2 * closing))
+	if o.html != "" { // the end may be long after
+		if err := output.Writable(o.html); err != nil {
+			return fmt.Errorf("--html: %w", err)
+		}
+	}
+	s, err := newShow(ctx, o)
+	if err != nil {
+		return err
+	}
+	if err := s.play(ctx, c); err != nil {
+		return err
+	}
+	if err := s.report.end(s); err != nil {
+		return err
+	}
+	return s.writeHTML()
+}
+
+func newShow(ctx context.Context, o *options) (*show, error) {
+	cluster, err := embedded.Start(ctx, embedded.Options{Fake: []kfake.Opt{
+		kfake.GroupMinSessionTimeout(time.Second),
+		kfake.BrokerConfigs(map[string]string{"log.retention.ms": strconv.FormatInt(retained.Milliseconds(), 10)}),
+	}})
+	if err != nil {
+		return nil, err
+	}
+	s := &show{options: o, cluster: cluster, script: newScript(o.seed, o.members), failure: make(chan error, 1), began: time.Now()}
+	s.report = &report{io: o.io, format: o.format}
+	for i, spec := range o.strategies {
+		s.groups = append(s.groups, newGroup(fmt.Sprintf("demo-%d", i+1), spec, o.topics))
+	}
+	n := len(s.groups)
+	s.outcomes, s.had, s.steps, s.sums = make([]*outcome, n), make([]holdings, n), make([][]simulation.Step, n), make([]totals, n)
+	return s, nil
+}
+
+// fail ends the show. It may be called from any goroutine.
+func (s *show) fail(err error) {
+	select {
+	case s.failure <- err:
+	default: // another one was first
+	}
+}
+
+// play runs all until it is to end, and ends all.
+func (s *show) play(ctx context.Context, c console) (err error) {
+	defer s.cluster.Close()
+	var topics []embedded.Topic
+	for i := range s.options.topics {
+		topics = append(topics, embedded.Topic{Name: s.options.topics[i].Name, Partitions: s.options.topics[i].Partitions})
+	}
+	if err := s.cluster.Create(ctx, topics...); err != nil {
+		return err
+	}
+	f, err := newFeed(s.cluster, s.options.topics, s.fail)
+	if err != nil {
+		return err
+	}
+	defer f.close()
+	defer s.end()
+	var keys <-chan byte
+	if c != nil {
+		s.report.quiet = true
+		if err := c.open(); err != nil {
+			return err
+		}
+		defer func() {
+			s.report.quiet = false
+			err = errors.Join(err, c.close())
+		}()
+		keys = c.keys()
+		s.keys = keys != nil
+	}
+	return s.loop(ctx, c, keys)
+}
+
+// end has all members go.
+func (s *show) end() {
+	var all sync.WaitGroup
+	for _, g := range s.groups {
+		all.Go(g.end)
+	}
+	all.Wait()
+}
+
+func (s *show) loop(ctx context.Context, c console, keys <-chan byte) error {
+	tick := time.NewTicker(frame)
+	defer tick.Stop()
+	var over <-chan time.Time
+	if d := s.options.duration; d > 0 {
+		timer := time.NewTimer(d)
+		defer timer.Stop()
+		over = timer.C
+	}
+	if err := s.begin(change{kind: start}); err != nil {
+		return err
+	}
+	for {
+		if c != nil {
+			if err := s.draw(c); err != nil {
+				return err
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-over:
+			return nil
+		case err := <-s.failure:
+			return err
+		case k := <-keys:
+			if !s.key(k) {
+				return nil
+			}
+		case <-tick.C:
+			if err := s.proceed(time.Now()); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// key does what a key is for, and returns false at the end.
+func (s *show) key(k byte) bool {
+	switch {
+	case k == 'q' || k == 'Q' || k == 3 || k == 4: // Ctrl-C and Ctrl-D
+		return false
+	case k == ' ' || k == 'p':
+		s.paused = !s.paused
+		s.due = time.Now()
+	case k >= '1' && int(k-'1') < len(s.groups):
+		s.shown = int(k - '1')
+	case k == 'a':
+		s.ask(join)
+	case k == 'k':
+		s.ask(kill)
+	case k == 'l':
+		s.ask(leave)
+	}
+	return true
+}
+
+// ask has a change come next, behind those that were asked for before.
+func (s *show) ask(kind string) {
+	members := slices.Clone(s.members)
+	for _, c := range s.queue {
+		members = c.apply(members)
+	}
+	switch {
+	case kind == join && len(members) < maxMembers:
+		s.queue = append(s.queue, change{join, free(members)})
+	case kind == join:
+		s.report.note(s, fmt.Sprintf("%d members are enough", maxMembers))
+	case len(members) > 1:
+		s.queue = append(s.queue, change{kind, s.script.pick(members)})
+	default:
+		s.report.note(s, "the last member stays")
+	}
+}
+
+// apply returns the members after the change.
+func (c change) apply(members []string) []string {
+	if c.kind == join {
+		return append(members, c.member)
+	}
+	return slices.DeleteFunc(members, func(m string) bool { return m == c.member })
+}
+
+// proceed looks whether the change is over, and begins the next one when it is time.
+func (s *show) proceed(now time.Time) error {
+	if s.current.kind != "" {
+		return s.settle(now)
+	}
+	var next change
+	switch {
+	case len(s.queue) > 0:
+		next, s.queue = s.queue[0], s.queue[1:]
+	case !s.paused && !now.Before(s.due):
+		next = s.script.next(s.members)
+	default:
+		return nil
+	}
+	return s.begin(next)
+}
+
+// begin has a change happen in all groups.
+func (s *show) begin(c change) error {
+	s.current, s.since = c, time.Now()
+	clear(s.outcomes)
+	if c.kind == start {
+		for range s.options.members {
+			s.members = append(s.members, free(s.members))
+		}
+	} else {
+		s.members = c.apply(s.members)
+	}
+	if err := s.report.change(s); err != nil {
+		return err
+	}
+	for _, g := range s.groups {
+		g.change()
+		if err := s.happen(g, c); err != nil {
+			return fmt.Errorf("%s: %w", g.spec, err)
+		}
+	}
+	return nil
+}
+
+func (s *show) happen(g *group, c change) error {
+	switch c.kind {
+	case start:
+		for _, name := range s.members {
+			if err := g.start(s.cluster, name, s.fail); err != nil {
+				return err
+			}
+		}
+	case join:
+		return g.start(s.cluster, c.member, s.fail)
+	case leave:
+		g.find(c.member).leave()
+	case kill:
+		g.find(c.member).kill()
+	}
+	return nil
+}
+
+// settle takes in groups that have come to rest, and ends the change when all have.
+func (s *show) settle(now time.Time) error {
+	all := true
+	for i, g := range s.groups {
+		if s.outcomes[i] != nil {
+			continue
+		}
+		late := now.Sub(s.since) > patience
+		if !g.atRest(now) && !late {
+			all = false
+			continue
+		}
+		if err := s.rest(i, now, late); err != nil {
+			return err
+		}
+	}
+	if all {
+		s.current, s.due = change{}, now.Add(s.options.pace)
+	}
+	return nil
+}
+
+// rest takes in one group.
+func (s *show) rest(i int, now time.Time, late bool) error {
+	g := s.groups[i]
+	g.bury()
+	has := holdings(g.has())
+	step, err := compare(s.options.topics, s.had[i], has, s.current)
+	if err != nil {
+		return fmt.Errorf("%s: %s: %w", g.spec, s.current, err)
+	}
+	step.Rounds = g.rounds()
+	o := &outcome{step: step, took: now.Sub(s.since), late: late}
+	if s.current.kind != start {
+		o.gap = g.gap(now)
+	}
+	s.outcomes[i], s.had[i] = o, has
+	s.sums[i].add(o, s.current.kind)
+	s.keep(i, step)
+	if s.rested != nil {
+		s.rested(i)
+	}
+	return s.report.rest(s, i, o)
+}
+
+// keep keeps a step for the page, the last ones of very many.
+func (s *show) keep(i int, step simulation.Step) {
+	if s.options.html == "" {
+		return
+	}
+	if s.steps[i] = append(s.steps[i], step); len(s.steps[i]) > maxSteps {
+		s.steps[i] = slices.Delete(s.steps[i], 0, 1)
+		if i == 0 {
+			s.dropped++
+		}
+	}
+}

@@ -1,0 +1,327 @@
+package demo
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/cli/internal/iostreams"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	_ "github.com/assignkit/assignkit/strategies/standard"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+func TestMain(m *testing.M) { embeddedtest.Main(m) }
+
+// command returns what the command line comes to, and where it writes.
+func command(t *testing.T, streams *iostreams.Streams, args ...string) *options {
+	t.Helper()
+	var got *options
+	cmd := NewCommand(streams, func(_ context.Context, o *options) error {
+		got = o
+		return nil
+	})
+	cmd.SetArgs(append([]string{}, args...)) // given nil, cobra reads those of the test
+	if err := cmd.Execute(); err != nil {
+		t.Fatal(err)
+	}
+	return got
+}
+
+// A fake is a console that somebody looks at and types on.
+type fake struct {
+	typed  chan byte
+	look   func(screen string) error
+	opened int
+	closed int
+}
+
+func size() (int, int) { return 80, 24 }
+
+func newFake(look func(string) error) *fake { return &fake{typed: make(chan byte, 100), look: look} }
+
+func (f *fake) open() error            { f.opened++; return nil }
+func (f *fake) close() error           { f.closed++; return nil }
+func (f *fake) keys() <-chan byte      { return f.typed }
+func (f *fake) show(text []byte) error { return f.look(string(text)) }
+func (f *fake) size() (int, int)       { return size() }
+
+// Off a terminal each change and each rest is a line of JSON, and the numbers are those of what members had one after another.
+func TestLinesAgree(t *testing.T) {
+	streams, out, _ := iostreams.Test("")
+	page := filepath.Join(t.TempDir(), "page.html")
+	o := command(t, streams, "--strategy", "sticky?cooperative,range", "--topics", "orders=5,payments=2", "--members", "2", "--pace", "100ms", "--duration", "1h", "-o", "json", "--html", page)
+	o.seed = eventful(o.members)
+	ctx, enough := context.WithCancel(t.Context())
+	defer enough()
+	s := watched(t, ctx, o, nil, func(s *show) {
+		if s.sums[0].changes >= 3 && s.sums[1].changes >= 3 {
+			enough()
+		}
+	})
+	had := map[string]map[string]map[string][]int32{}
+	moved := map[string]int{}
+	changes := map[string]int{}
+	for _, line := range strings.Split(strings.TrimSpace(out.String()), "\n") {
+		var r record
+		if err := json.Unmarshal([]byte(line), &r); err != nil {
+			t.Fatalf("%v: %s", err, line)
+		}
+		switch r.Event {
+		case "rest":
+			if before, ok := had[r.Strategy]; ok {
+				n := movedBetween(before, r.Assignment)
+				if r.Metrics.Voluntary+r.Metrics.Forced != n {
+					t.Errorf("%s moves %d, by what members had %d: %s", r.Change, r.Metrics.Voluntary+r.Metrics.Forced, n, line)
+				}
+				moved[r.Strategy] += n
+				changes[r.Strategy]++
+			}
+			if least, most := loads(r.Assignment); r.Metrics.Skew != float64(most-least) {
+				t.Errorf("skew %v, and members have %d to %d", r.Metrics.Skew, least, most)
+			}
+			had[r.Strategy] = r.Assignment
+		case "end":
+			if *r.Voluntary+*r.Forced != moved[r.Strategy] || *r.Changes != changes[r.Strategy] || *r.Records == 0 {
+				t.Errorf("at the end: %s", line)
+			}
+		}
+	}
+	if len(had) != 2 || changes["range"] < 3 {
+		t.Fatalf("changes: %v", changes)
+	}
+	html, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, part := range []string{"sticky?cooperative", "join member-", "Longest gap, ms", s.steps[0][1].Event} {
+		if !bytes.Contains(html, []byte(part)) {
+			t.Errorf("the page lacks %q", part)
+		}
+	}
+}
+
+// eventful returns a seed with a change of each kind among the first three changes.
+func eventful(members int) uint64 {
+	for seed := uint64(1); ; seed++ {
+		s, now, kinds := newScript(seed, members), []string{}, map[string]bool{}
+		for range members {
+			now = append(now, free(now))
+		}
+		for range 3 {
+			c := s.next(now)
+			now = c.apply(now)
+			kinds[c.kind] = true
+		}
+		if len(kinds) == 3 {
+			return seed
+		}
+	}
+}
+
+// watched is a run in which look is called, on the loop's goroutine, for each outcome; it compares what is reported with what the members themselves say.
+func watched(t *testing.T, ctx context.Context, o *options, c console, look func(*show)) *show {
+	t.Helper()
+	s, err := newShow(ctx, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.rested = func(i int) {
+		own := holdings{}
+		for _, m := range s.groups[i].members {
+			own[m.name] = m.consumer.Owned()
+		}
+		same := func(a, b []strategy.TopicPartitions) bool {
+			return slices.EqualFunc(a, b, strategy.TopicPartitions.Equal)
+		}
+		if !maps.EqualFunc(own, s.had[i], same) {
+			t.Errorf("%s: members have %v, and %v is told", s.groups[i].spec, own, s.had[i])
+		}
+		look(s)
+	}
+	if err := s.play(ctx, c); err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(s.report.end(s), s.writeHTML()); err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func movedBetween(before, after map[string]map[string][]int32) (n int) {
+	owner := map[strategy.TopicPartition]string{}
+	for m, topics := range after {
+		for topic, list := range topics {
+			for _, p := range list {
+				owner[strategy.TopicPartition{Topic: topic, Partition: p}] = m
+			}
+		}
+	}
+	for m, topics := range before {
+		for topic, list := range topics {
+			for _, p := range list {
+				if owner[strategy.TopicPartition{Topic: topic, Partition: p}] != m {
+					n++
+				}
+			}
+		}
+	}
+	return n
+}
+
+func loads(members map[string]map[string][]int32) (least, most int) {
+	least = 1 << 30
+	for _, topics := range members {
+		n := 0
+		for _, list := range topics {
+			n += len(list)
+		}
+		least, most = min(least, n), max(most, n)
+	}
+	return least, most
+}
+
+// Keys choose the strategy, pause, have members come and die, and end it. The console is closed.
+func TestKeys(t *testing.T) {
+	streams, out, _ := iostreams.Test("")
+	streams.Size = size
+	o := command(t, streams, "--strategy", "sticky,range", "--topics", "orders=4", "--members", "2", "--pace", "1h")
+	stage := 0
+	var f *fake
+	steps := []struct {
+		until string
+		press string
+	}{
+		{"at rest", "2a"},
+		{"range  ", "x"},
+		{"member-3", " "},
+		{"paused", "k"},
+		{"killed", ""},
+		{"paused", "l"},
+		{"paused", "kkk"},
+		{"the last member stays", "q"},
+	}
+	f = newFake(func(screen string) error {
+		if stage < len(steps) && strings.Contains(screen, steps[stage].until) {
+			for _, k := range []byte(steps[stage].press) {
+				f.typed <- k
+			}
+			stage++
+		}
+		return nil
+	})
+	if err := perform(t.Context(), o, f); err != nil {
+		t.Fatal(err)
+	}
+	if stage < len(steps) {
+		t.Errorf("it ends before %q is shown", steps[stage].until)
+	}
+	if f.opened != 1 || f.closed != 1 {
+		t.Errorf("opened %d times, closed %d times", f.opened, f.closed)
+	}
+	if got := out.String(); !strings.Contains(got, "STRATEGY") || strings.Contains(got, "join member-3") {
+		t.Errorf("printed behind the screen: %s", got)
+	}
+}
+
+// The console is closed, and all ends, also where the screen cannot be written to, where something panics, and on an interrupt.
+func TestClosesOnTheWayOut(t *testing.T) {
+	full := errors.New("no space")
+	for name, look := range map[string]func(string) error{
+		"error":     func(string) error { return full },
+		"panic":     func(string) error { panic("broken") },
+		"interrupt": func(string) error { return nil },
+	} {
+		t.Run(name, func(t *testing.T) {
+			streams, _, _ := iostreams.Test("")
+			streams.Size = size
+			o := command(t, streams, "--strategy", "sticky", "--topics", "orders=4", "--members", "1")
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			f := newFake(look)
+			if name == "interrupt" {
+				time.AfterFunc(300*time.Millisecond, cancel)
+			}
+			var err error
+			func() {
+				defer func() {
+					if r := recover(); r != nil {
+						err = errors.New("panicked")
+					}
+				}()
+				err = perform(ctx, o, f)
+			}()
+			if f.closed != 1 || (err == nil) != (name == "interrupt") || name == "error" && !errors.Is(err, full) {
+				t.Errorf("closed %d times; %v", f.closed, err)
+			}
+		})
+	}
+}
+
+func TestCommandLine(t *testing.T) {
+	for line, want := range map[string]string{
+		"--members 0":                    "--members 0: 1 to 20 are possible",
+		"--members 21":                   "--members 21: 1 to 20",
+		"--members many":                 "invalid argument",
+		"--topics orders":                "is not TOPIC=PARTITIONS",
+		"--topics orders=1001":           "at most 1000 are possible",
+		"--pace 1ms":                     "the least is 100ms",
+		"--duration 0s":                  "has to be positive",
+		"--duration -1s":                 "has to be positive",
+		"--strategy nosuch":              "nosuch",
+		"--strategy sticky,sticky":       "listed twice",
+		"--strategy a,b,c,d,e,f,g,h,i,j": "at most 9",
+		"--html -":                       "takes the name of a file",
+		"--html=":                        "--html is empty",
+		"--seed -1":                      "invalid argument",
+		"-o yaml":                        "there are table, json",
+		"more":                           "unknown command",
+	} {
+		streams, _, _ := iostreams.Test("")
+		cmd := NewCommand(streams, func(context.Context, *options) error { t.Errorf("%s runs", line); return nil })
+		cmd.SilenceErrors, cmd.SilenceUsage = true, true
+		cmd.SetArgs(strings.Fields(line))
+		if err := cmd.Execute(); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", line, err)
+		}
+	}
+}
+
+// Where the page cannot be written is told before anything runs.
+func TestPageCannotBeWritten(t *testing.T) {
+	streams, _, _ := iostreams.Test("")
+	for _, path := range []string{t.TempDir(), filepath.Join(t.TempDir(), "no", "page.html")} {
+		err := perform(t.Context(), command(t, streams, "--html", path), nil)
+		if err == nil || !strings.Contains(err.Error(), "--html: "+path) {
+			t.Errorf("%v", err)
+		}
+	}
+}
+
+func TestDuration(t *testing.T) {
+	streams, _, _ := iostreams.Test("")
+	if o := command(t, streams); o.duration != unwatched {
+		t.Errorf("off a terminal it runs for %v", o.duration)
+	}
+	streams.Size = size
+	if o := command(t, streams); o.duration != 0 {
+		t.Errorf("on a terminal it runs for %v", o.duration)
+	}
+	if o := command(t, streams, "-o", string(output.JSON)); o.duration != unwatched {
+		t.Errorf("with JSON it runs for %v", o.duration)
+	}
+	var usage *cmdutil.UsageError
+	if err := (&options{io: streams, members: 0}).check(false); !errors.As(err, &usage) {
+		t.Errorf("%v is no usage error", err)
+	}
+}

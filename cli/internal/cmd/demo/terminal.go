@@ -1,0 +1,128 @@
+package demo
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/charmbracelet/x/term"
+
+	"github.com/assignkit/assignkit/cli/internal/iostreams"
+)
+
+// What a screen is told: to keep what it shows for later, without a cursor and without breaking rows that are too long; and all of that back.
+const (
+	enter = "\x1b[?1049h\x1b[?25l\x1b[?7l\x1b[2J"
+	exit  = "\x1b[?7h\x1b[?25h\x1b[?1049l"
+)
+
+// blink is how long keys are waited for before looking whether it is over.
+const blink = 50 * time.Millisecond
+
+// A terminal is the process's own.
+type terminal struct {
+	io     *iostreams.Streams
+	fd     uintptr     // that keys come from
+	before *term.State // nil: none come
+	stop   context.CancelFunc
+	read   chan struct{} // closed when no more keys are read
+	typed  chan byte
+	last   []byte // what was shown
+}
+
+func newTerminal(s *iostreams.Streams) *terminal { return &terminal{io: s} }
+
+func (t *terminal) open() error {
+	if f, ok := t.io.In.(interface{ Fd() uintptr }); ok && t.io.InTerminal {
+		t.fd = f.Fd()
+		before, err := term.MakeRaw(t.fd)
+		if err != nil {
+			return fmt.Errorf("the terminal: %w", err)
+		}
+		var ctx context.Context
+		ctx, t.stop = context.WithCancel(context.Background())
+		t.before, t.read, t.typed = before, make(chan struct{}), make(chan byte)
+		go t.listen(ctx)
+	}
+	return t.write([]byte(enter))
+}
+
+// listen reads keys until ctx ends. It never waits in a read, which nothing would end.
+func (t *terminal) listen(ctx context.Context) {
+	defer close(t.read)
+	var b [64]byte
+	for ctx.Err() == nil {
+		ready, err := readable(t.fd, blink)
+		if err != nil {
+			return // nobody can press any key
+		}
+		if !ready {
+			continue
+		}
+		n, err := t.io.In.Read(b[:])
+		if err != nil {
+			return
+		}
+		for _, k := range pressed(b[:n]) {
+			select {
+			case t.typed <- k:
+			case <-ctx.Done():
+				return
+			}
+		}
+	}
+}
+
+// pressed leaves out what keys such as arrows send: an escape and what follows.
+func pressed(b []byte) []byte {
+	if i := bytes.IndexByte(b, '\x1b'); i >= 0 {
+		return b[:i]
+	}
+	return b
+}
+
+func (t *terminal) close() error {
+	err := t.write([]byte(exit))
+	if t.before == nil {
+		return err
+	}
+	t.stop()
+	if restored := term.Restore(t.fd, t.before); restored != nil {
+		err = errors.Join(err, fmt.Errorf("the terminal: %w", restored))
+	}
+	select {
+	case <-t.read:
+	case <-time.After(10 * blink): // some systems say that there is a key where there is none
+	}
+	return err
+}
+
+func (t *terminal) keys() <-chan byte { return t.typed }
+
+func (t *terminal) size() (columns, rows int) {
+	columns, rows = t.io.Width, 0
+	if t.io.Size != nil {
+		columns, rows = t.io.Size()
+	}
+	if rows <= 0 {
+		rows = 24
+	}
+	return columns, rows
+}
+
+func (t *terminal) show(text []byte) error {
+	if bytes.Equal(text, t.last) {
+		return nil
+	}
+	t.last = bytes.Clone(text)
+	return t.write(text)
+}
+
+func (t *terminal) write(text []byte) error {
+	if _, err := t.io.Out.Write(text); err != nil {
+		return err
+	}
+	return t.io.Out.Flush()
+}

@@ -1,0 +1,227 @@
+package demo
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A view is what a screen shows, at one moment.
+type view struct {
+	elapsed time.Duration
+	change  string // under way, "" if all are at rest
+	paused  bool
+	keys    bool // somebody can press some
+	shown   int  // which of the groups
+	groups  []viewed
+	lines   []string // what happened, the latest last
+
+	// Of the group that is shown:
+	topics  []strategy.Topic
+	members []viewedMember
+	owners  []int  // of partitions, counted through all topics: indices into members, -1 for nobody
+	fresh   []bool // likewise: its owner is another than when the change began
+}
+
+// A viewed is how one strategy's group does.
+type viewed struct {
+	spec     string
+	unrest   bool // it is not at rest
+	sums     totals
+	records  int64
+	repeated int64
+}
+
+// A viewedMember is one of the group that is shown.
+type viewedMember struct {
+	name, state string // what there is to say about it, "" for nothing
+	dead        bool
+}
+
+// A row is one line of the screen, in pieces.
+type row []output.Cell
+
+func (r *row) add(style output.Style, text string) {
+	if n := len(*r); n > 0 && (*r)[n-1].Style == style {
+		(*r)[n-1].Text += text
+		return
+	}
+	*r = append(*r, output.Cell{Text: text, Style: style})
+}
+
+// fit takes from the end of a row what there is no room for.
+func (r row) fit(columns int) row {
+	out := row{}
+	for _, c := range r {
+		text := output.Fit(c.Text, columns)
+		out = append(out, output.Cell{Text: text, Style: c.Style})
+		if columns -= output.Columns(text); text != c.Text || columns == 0 {
+			break
+		}
+	}
+	return out
+}
+
+// Sizes from which on there is a grid.
+const (
+	leastColumns = 40
+	leastRows    = 12
+)
+
+// rows draws the view: at most so many rows of so many columns.
+func (v *view) rows(columns, rows int) []row {
+	var out []row
+	if columns < leastColumns || rows < leastRows {
+		out = v.small(rows)
+	} else {
+		out = v.large(columns, rows)
+	}
+	if len(out) > rows {
+		out = out[:rows]
+	}
+	for i := range out {
+		out[i] = out[i].fit(columns)
+	}
+	return out
+}
+
+// small is all that there is room for on a small screen: numbers.
+func (v *view) small(rows int) []row {
+	g := &v.groups[v.shown]
+	nobody := 0
+	for _, o := range v.owners {
+		if o < 0 || v.members[o].dead {
+			nobody++
+		}
+	}
+	out := []row{
+		{{Text: output.Clean(g.spec), Style: output.Bold}},
+		{{Text: v.state()}},
+		{{Text: "gap " + seconds(g.sums.gap)}},
+		{{Text: fmt.Sprintf("moved %d", g.sums.moved())}},
+		{{Text: "skew " + output.Number(g.sums.skew)}},
+		{{Text: output.Count(len(v.members), "member")}},
+		{{Text: output.Count(len(v.owners), "partition")}},
+	}
+	if nobody > 0 {
+		out = append(out, row{{Text: fmt.Sprintf("unread %d", nobody), Style: output.Bad}})
+	}
+	if n := len(v.lines); n > 0 && len(out) < rows {
+		out = append(out, row{{Text: strings.TrimSpace(v.lines[n-1]), Style: output.Faint}})
+	}
+	return out
+}
+
+// state is what is under way.
+func (v *view) state() string {
+	text := v.change
+	switch {
+	case text == "" && v.paused:
+		text = "paused"
+	case text == "":
+		text = "at rest"
+	case v.paused:
+		text += ", then paused"
+	}
+	return fmt.Sprintf("%.1fs %s", v.elapsed.Seconds(), text)
+}
+
+const keyHelp = "a add  k kill  l leave  space pause  q quit"
+
+// large is the head, the grid, the table of strategies, what happened, and the keys.
+func (v *view) large(columns, rows int) []row {
+	head := row{{Text: "demo  "}, {Text: output.Clean(v.groups[v.shown].spec), Style: output.Bold}, {Text: "  " + v.state()}}
+	var foot []row
+	if v.keys {
+		text := keyHelp
+		if n := len(v.groups); n > 1 {
+			text = fmt.Sprintf("1-%d strategy  ", n) + text
+		}
+		foot = []row{{{Text: text, Style: output.Faint}}}
+	}
+	table := v.table(columns)
+	const lines, gaps = 3, 2 // what is to be left for what happened, and blank rows
+	wanted := 1 + v.height() + len(table) + lines + gaps + len(foot)
+	blank := wanted <= rows
+	if rows < wanted-gaps-lines+1 {
+		table = []row{table[0], table[1+v.shown]}
+	}
+	room := rows - 2 - len(table) - len(foot) // but for the head and one line of what happened
+	if blank {
+		room -= gaps
+	}
+	out := []row{head}
+	out = append(out, v.grid(columns, room)...)
+	if blank {
+		out = append(out, nil)
+	}
+	out = append(out, table...)
+	if blank {
+		out = append(out, nil)
+	}
+	rest := rows - len(out) - len(foot)
+	said := v.lines[max(0, len(v.lines)-rest):]
+	for _, line := range said {
+		out = append(out, row{{Text: line}})
+	}
+	for range rest - len(said) {
+		out = append(out, nil)
+	}
+	return append(out, foot...)
+}
+
+// table has a row for each strategy, below their titles.
+func (v *view) table(columns int) []row {
+	const last = 8
+	numbers := 2 + 7 + 8 + 7 + 8 + last
+	kills := columns >= numbers+last
+	if !kills {
+		numbers -= last
+	}
+	name := len("strategy")
+	for i := range v.groups {
+		name = max(name, output.Columns(output.Clean(v.groups[i].spec)))
+	}
+	name = max(4, min(name, columns-numbers))
+	var title row
+	title.add(output.Title, fmt.Sprintf("  %s%7s%8s%7s%8s", pad("strategy", name), "moved", "excess", "skew", "gap"))
+	if kills {
+		title.add(output.Title, fmt.Sprintf("%*s", last, "killed"))
+	}
+	out := []row{title}
+	for i := range v.groups {
+		g := &v.groups[i]
+		style := output.Plain
+		if i == v.shown {
+			style = output.Bold
+		}
+		var r row
+		r.add(style, fmt.Sprintf("%d %s%7d", i+1, pad(output.Clean(g.spec), name), g.sums.moved()))
+		switch {
+		case g.sums.bound:
+			r.add(style, fmt.Sprintf("%8s", "?"))
+		case g.sums.excess > 0:
+			r.add(output.Bad, fmt.Sprintf("%8d", g.sums.excess))
+		default:
+			r.add(output.Good, fmt.Sprintf("%8d", 0))
+		}
+		r.add(style, fmt.Sprintf("%7s%8s", output.Number(g.sums.skew), seconds(g.sums.gap)))
+		if kills {
+			r.add(style, fmt.Sprintf("%*s", last, seconds(g.sums.killed)))
+		}
+		if g.unrest {
+			r.add(output.Changed, "  ...")
+		}
+		out = append(out, r)
+	}
+	return out
+}
+
+// pad makes a text as wide as it is to be.
+func pad(text string, columns int) string {
+	text = output.Fit(text, columns)
+	return text + strings.Repeat(" ", max(0, columns-output.Columns(text)))
+}

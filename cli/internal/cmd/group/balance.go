@@ -1,0 +1,29 @@
+package group
+
+import (
+	"fmt"
+
+	"github.com/assignkit/assignkit/cli/internal/cluster/live"
+	"github.com/assignkit/assignkit/cli/internal/output"
+)
+
+// balanceText is a balance in words, "" where there is nobody to compare.
+func balanceText(c *live.Balance) string {
+	if c.Members == 0 {
+		return ""
+	}
+	text := "loads " + loads(c.Max, c.Min)
+	switch {
+	case c.Even:
+		return text + ", as even as can be"
+	case c.Moves == 0: // what nobody has is all there is to place
+		return text + fmt.Sprintf("; %s once every partition is consumed", loads(c.BestMax, c.BestMin))
+	}
+	text += fmt.Sprintf("; %s is possible with %s", loads(c.BestMax, c.BestMin), output.Count(c.Moves, "move"))
+	if c.Estimated {
+		text += ", or nearly so"
+	}
+	return text
+}
+
+func loads(most, least float64) string { return output.Number(least) + ".." + output.Number(most) }

@@ -1,0 +1,198 @@
+package group
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/assignkit/assignkit/cli/internal/cluster/checkup"
+	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
+	"github.com/assignkit/assignkit/cli/internal/cluster/live"
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/cli/internal/iostreams"
+	"github.com/assignkit/assignkit/cli/internal/output"
+)
+
+type checkOptions struct {
+	io      *iostreams.Streams
+	connect connect.Options
+	groups  []string
+	watch   time.Duration
+	format  output.Format
+
+	connectFlags []string // as typed, for the commands that findings name
+}
+
+const checkLong = `Check all consumer groups of a cluster, or the named ones, and list the worst
+first. Each finding names the command that shows the details.
+
+  stuck       the group stays in a rebalance
+  unowned     partitions have no owner, although a member subscribes to them
+  stalled     a member's offsets stand still while its lag grows
+  unstable    5 or more rebalances in 10 minutes, beyond those for scaling
+  empty       the group has lag and no members
+  unbalanced  partition counts could be more even
+
+A group that may be stuck or stalled is watched for up to 15 seconds. --watch
+watches all groups for a given time, which also finds stalls on quiet topics.
+
+The exit code is 3 if there are findings. Otherwise it is 1 if a broker, a
+named group or every group could not be read.
+
+The check needs Describe on the groups and their topics. Counting past
+rebalances needs Read on the topic __consumer_offsets.`
+
+func newCheck(io *iostreams.Streams) *cobra.Command {
+	o := &checkOptions{io: io}
+	cmd := &cobra.Command{
+		Use:   "check [GROUP...]",
+		Short: "Find the groups that need attention",
+		Long:  checkLong,
+		Example: `  assignctl group check --brokers embedded
+  assignctl group check billing audit --brokers embedded -o json`,
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if o.groups = append(o.groups, args...); slices.Contains(o.groups, "") {
+				return cmdutil.Usage("the name of a group is empty")
+			}
+			if cmd.Flags().Changed("watch") && o.watch < 2*minWatch {
+				return cmdutil.Usage("--watch %s: the minimum is %s", o.watch, 2*minWatch)
+			}
+			err := cmd.Flags().ParseAll(io.Args, func(f *pflag.Flag, value string) error {
+				if !slices.Contains([]string{"group", "watch", "output"}, f.Name) {
+					o.connectFlags = append(o.connectFlags, "--"+f.Name+"="+value)
+				}
+				return nil
+			})
+			if err != nil {
+				return err
+			}
+			return connected(cmd.Context(), io, &o.connect,
+				func(c *connect.Client) error { return o.run(cmd.Context(), c) })
+		},
+	}
+	flags := cmd.Flags()
+	flags.SortFlags = false
+	flags.StringArrayVarP(&o.groups, "group", "g", nil, "the `NAME` of a group; may be given several times")
+	flags.DurationVar(&o.watch, "watch", 0, "watch all groups for `DURATION`")
+	output.AddFlag(cmd, &o.format, output.Table, output.JSON, output.YAML)
+	connect.AddFlags(cmd, &o.connect)
+	return cmd
+}
+
+// checkDocument is the JSON form of a check.
+type checkDocument struct {
+	Checked    int               `json:"checked"`
+	Findings   []checkup.Finding `json:"findings"`
+	NotChecked []notChecked      `json:"not_checked"`
+	Notes      []string          `json:"notes"`
+}
+
+type notChecked struct {
+	Group string `json:"group"`
+	Error string `json:"error"`
+}
+
+func (o *checkOptions) run(ctx context.Context, client *connect.Client) error {
+	report, err := checkup.Run(ctx, checkup.Of(client),
+		checkup.Options{Groups: o.groups, Watch: o.watch, Progress: o.progress})
+	o.progress("")
+	if err != nil {
+		return err
+	}
+	doc := checkDocument{report.Checked, []checkup.Finding{}, []notChecked{}, append([]string{}, report.Notes...)}
+	affected := map[string]bool{}
+	for _, f := range report.Findings {
+		f.Command, affected[f.Group] = o.command(&f), true
+		doc.Findings = append(doc.Findings, f)
+	}
+	for _, r := range report.Failed {
+		doc.NotChecked = append(doc.NotChecked, notChecked{r.Name, r.Err.Error()})
+	}
+	if err := o.print(&doc); err != nil {
+		return err
+	}
+	switch {
+	case len(affected) > 0:
+		return cmdutil.Assertion("findings in %d of %s", len(affected), output.Count(report.Checked, "group"))
+	case len(report.Failed) > 0 && (len(o.groups) > 0 || report.Checked == 0 || report.Failed[0].Name == live.AnyGroup):
+		return errors.New("not all groups could be checked")
+	}
+	return nil
+}
+
+// progress overwrites the status line on a terminal.
+func (o *checkOptions) progress(status string) {
+	if o.io.ErrTerminal {
+		fmt.Fprint(o.io.Err, "\r\x1b[K"+status)
+	}
+}
+
+// command returns the command line that shows the details of a finding.
+func (o *checkOptions) command(f *checkup.Finding) string {
+	words := []string{"group", "describe"}
+	switch f.Kind {
+	case checkup.Stuck:
+		words = append(words, "--wait=0")
+	case checkup.Unstable:
+		words = []string{"history", "--since=10m"}
+	case checkup.Unbalanced:
+		words = []string{"simulate"}
+	case checkup.Unowned, checkup.Stalled, checkup.Empty:
+	}
+	group := f.Group
+	if strings.HasPrefix(group, "-") {
+		group = "--group=" + group
+	}
+	return (&iostreams.Streams{Name: o.io.Name, Args: slices.Concat(words, []string{group}, o.connectFlags)}).Command()
+}
+
+func (o *checkOptions) print(doc *checkDocument) error {
+	if o.format != output.Table {
+		text, err := output.EncodeJSON(doc)
+		if err != nil {
+			return err
+		}
+		return output.Print(o.io.Out, o.format, text)
+	}
+	var text []byte
+	line := func(cells ...output.Cell) {
+		for i := range cells {
+			cells[i].Text = output.Clean(cells[i].Text)
+		}
+		text = append(paper(o.io, o.format).Wrap(text, cells...), '\n')
+	}
+	for i, f := range doc.Findings {
+		line(output.Cell{Text: "group " + f.Group, Style: output.Bold}, output.Cell{Text: ": "},
+			output.Cell{Text: string(f.Kind), Style: output.Bad}, output.Cell{Text: ": " + f.Message})
+		if next := doc.Findings[i+1:]; len(next) == 0 || next[0].Command != f.Command {
+			text = fmt.Appendf(text, "  more: %s\n\n", output.Clean(f.Command)) // not wrapped, so that it can be pasted
+		}
+	}
+	var notes []string
+	for _, n := range doc.NotChecked {
+		notes = append(notes, "not checked: "+n.Group+": "+strings.Join(strings.Fields(n.Error), " "))
+	}
+	for _, note := range doc.Notes {
+		notes = append(notes, "note: "+strings.Join(strings.Fields(note), " "))
+	}
+	if len(notes) > many {
+		notes = append(notes[:most], fmt.Sprintf("... and %d more; -o json lists them", len(notes)-most))
+	}
+	for _, note := range notes {
+		line(output.Cell{Text: note, Style: output.Changed})
+	}
+	summary := output.Count(doc.Checked, "group") + " checked, " + output.Count(len(doc.Findings), "finding")
+	if n := len(doc.NotChecked); n > 0 {
+		summary += fmt.Sprintf(", %d not checked", n)
+	}
+	line(output.Cell{Text: summary})
+	_, err := o.io.Out.Write(text)
+	return err
+}

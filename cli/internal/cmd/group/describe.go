@@ -1,0 +1,180 @@
+package group
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
+	"github.com/assignkit/assignkit/cli/internal/cluster/live"
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/cli/internal/iostreams"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// describeOptions is what the command line says.
+type describeOptions struct {
+	io      *iostreams.Streams
+	connect connect.Options
+	group   string
+
+	wait        time.Duration // for a group that rebalances
+	watch       time.Duration // between two looks, 0 for one look
+	assertOwned bool
+	full        bool
+	format      output.Format
+}
+
+const describeLong = `Describe a group: its members and what each has, how far it is behind, what
+nobody consumes, and how even the loads are against the best there is.
+
+A line in front says what partitions have no owner although a member subscribes
+to their topic; of a group without members, that is all of them. Loads are
+numbers of partitions over capacity. "-" stands for what is not known: nothing
+is committed, or it may not be asked for.
+
+During a rebalance, the members are shown while the command waits for its end.
+If it lasts longer than --wait, the exit code is 1. Members whose metadata
+cannot be understood are said to be set aside: a leader would give them nothing.
+
+It takes Describe on the group and on its topics.`
+
+func newDescribe(io *iostreams.Streams, runF func(context.Context, *describeOptions) error) *cobra.Command {
+	opts := &describeOptions{io: io}
+	if runF == nil {
+		runF = runDescribe
+	}
+	cmd := &cobra.Command{
+		Use:   "describe GROUP",
+		Short: "Show who has what in a group, its lag and how even it is",
+		Long:  describeLong,
+		Example: `  assignctl group describe billing --brokers embedded
+  assignctl group describe billing --brokers embedded --assert-owned
+  assignctl group describe billing --brokers embedded -o json`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case len(args) > 0 && len(args) < 3 && cmd.Flags().Changed("watch") && isDuration(args[len(args)-1]) &&
+				(len(args) == 2 || opts.group != ""):
+				return cmdutil.Usage("a time goes to --watch with an equals sign: --watch=%s", args[len(args)-1])
+			case len(args) == 0 && opts.group == "":
+				return cmdutil.Usage("the name of a group is missing; group list has them")
+			}
+			return cmdutil.GroupArgument(cmd, args)
+		},
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case opts.assertOwned && cmd.Flags().Changed("watch"):
+				return cmdutil.Usage("--watch and --assert-owned contradict each other: one goes on, the other " +
+					"ends with an answer")
+			case cmd.Flags().Changed("watch") && opts.watch < minWatch:
+				return cmdutil.Usage("--watch %s: at least %s lie between two looks", opts.watch, minWatch)
+			case opts.wait < 0:
+				return cmdutil.Usage("--wait %s: is negative", opts.wait)
+			}
+			return runF(cmd.Context(), opts)
+		},
+	}
+	flags := cmd.Flags()
+	flags.SortFlags = false
+	flags.StringVarP(&opts.group, "group", "g", "", "the `NAME` of the group, in place of the argument")
+	flags.BoolVar(&opts.assertOwned, "assert-owned", false, "exit with 3 if a partition has no owner, or the group no members")
+	flags.DurationVar(&opts.watch, "watch", 0, "look again and again, every `DURATION`, until interrupted")
+	flags.Lookup("watch").NoOptDefVal = "2s"
+	flags.DurationVar(&opts.wait, "wait", 30*time.Second, "wait at most `DURATION` for a group that rebalances")
+	flags.BoolVar(&opts.full, "full", false, "show large groups in full")
+	output.AddFlag(cmd, &opts.format, output.Table, output.Wide, output.JSON, output.YAML)
+	connect.AddFlags(cmd, &opts.connect)
+	for _, name := range []string{"watch", "wait"} {
+		_ = cmd.RegisterFlagCompletionFunc(name, cobra.NoFileCompletions)
+	}
+	return cmd
+}
+
+func isDuration(text string) bool {
+	_, err := time.ParseDuration(text)
+	return err == nil
+}
+
+func runDescribe(ctx context.Context, o *describeOptions) error {
+	return connected(ctx, o.io, &o.connect, func(client *connect.Client) error {
+		if o.watch > 0 {
+			return o.watchGroup(ctx, client)
+		}
+		g, err := o.readSettled(ctx, client)
+		if err != nil {
+			return err
+		}
+		if err := o.show(g); err != nil || !o.assertOwned {
+			return err
+		}
+		return assertOwned(g)
+	})
+}
+
+// readSettled waits for the end of a rebalance, and meanwhile shows the members.
+// Output for programs has one document, so it shows them only if the wait fails.
+func (o *describeOptions) readSettled(ctx context.Context, client *connect.Client) (*live.Group, error) {
+	options, shown := live.Options{Wait: cmp.Or(o.wait, -1), Moving: true}, false
+	if o.format != output.JSON && o.format != output.YAML {
+		options.Meanwhile = func(g *live.Group) error {
+			shown = true
+			err := cmp.Or(o.show(g), o.io.Out.Flush())
+			fmt.Fprintf(o.io.Err, "\n%s: waiting up to %s for the rebalance to end\n\n", o.io.Name, o.wait)
+			return err
+		}
+	}
+	g, err := live.Read(ctx, client, o.group, options)
+	if err != nil || !g.Moving() {
+		return g, err
+	}
+	if !shown {
+		err = o.show(g)
+	}
+	return nil, cmp.Or(err, live.Rebalancing(g.Name, g.State, o.wait))
+}
+
+func (o *describeOptions) show(g *live.Group) error {
+	text, err := o.render(g)
+	if err == nil {
+		_, err = o.io.Out.Write(text)
+	}
+	return err
+}
+
+// render returns what there is to say about a group, in the format that is asked for.
+func (o *describeOptions) render(g *live.Group) ([]byte, error) {
+	b, err := g.Balance()
+	if err != nil {
+		return nil, err
+	}
+	if o.format != output.JSON && o.format != output.YAML {
+		r := newReport(g, b, o)
+		return r.append(nil), nil
+	}
+	doc, err := output.EncodeJSON(groupDocument(g, b))
+	if err == nil && o.format == output.YAML {
+		return output.AppendYAML(nil, doc)
+	}
+	return doc, err
+}
+
+// assertOwned returns an error that lists what nobody has.
+func assertOwned(g *live.Group) error {
+	free := g.Unconsumed()
+	name := output.Clean(g.Name)
+	switch {
+	case len(g.Members) == 0 && len(free) == 0:
+		return cmdutil.Assertion("group %s has no members", name)
+	case len(g.Members) == 0:
+		return cmdutil.Assertion("group %s has no members; nobody consumes %s", name, output.Partitions("", free))
+	case len(free) > 0:
+		return cmdutil.Assertion("group %s: nobody consumes %s: %s", name,
+			output.Count(strategy.Count(free), "partition"), output.Partitions("", free))
+	}
+	return nil
+}

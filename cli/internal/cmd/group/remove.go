@@ -1,0 +1,351 @@
+package group
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
+	"github.com/assignkit/assignkit/cli/internal/cluster/live"
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/cli/internal/iostreams"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/suggest"
+)
+
+// removeOptions is what the command line says.
+type removeOptions struct {
+	io        *iostreams.Streams
+	connect   connect.Options
+	group     string
+	members   []string
+	instances []string
+	list      bool
+	dryRun    bool
+	yes       bool
+	format    output.Format
+}
+
+const removeLong = `Remove members from a group, so that it gives their partitions to others at
+once. That is for static members whose processes do not come back: they stay in
+the group, with their partitions, until their session ends.
+
+A static member is named by its instance id, whatever its member id is by now; a
+dynamic one by its member id. All have to be in the group, or nobody is removed.
+A member that is alive notices and joins again, with no more harm than records
+that are processed twice: stop it first, or scale the deployment down.
+
+--list shows the static members and --dry-run who would be removed. Otherwise the
+question is asked whether to go on; without a terminal that takes --yes.
+
+A group that rebalances, as it does while it waits for a member that is dead, is
+taken as it is after three seconds: how many partitions a member has is not known
+then.
+
+It takes Describe and Read on the group, and Describe on its topics. It exits
+with 1 if a member could not be removed.`
+
+// restTime is how long a group is waited for that rebalances.
+const restTime = 3 * time.Second
+
+func newRemoveMember(io *iostreams.Streams, runF func(context.Context, *removeOptions) error) *cobra.Command {
+	o := &removeOptions{io: io}
+	if runF == nil {
+		runF = runRemove
+	}
+	cmd := &cobra.Command{
+		Use:   "remove-member GROUP",
+		Short: "Remove members from a group, or list its static ones",
+		Long:  removeLong,
+		Example: `  assignctl group remove-member --brokers embedded --group shipping --list
+  assignctl group remove-member --brokers embedded --group shipping \
+    --instance shipping-1 --dry-run
+  assignctl group remove-member --brokers embedded --group shipping \
+    --instance shipping-1,shipping-2 --yes -o json`,
+		Args: cmdutil.GroupArgument,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := o.check(); err != nil {
+				return err
+			}
+			return runF(cmd.Context(), o)
+		},
+	}
+	f := cmd.Flags()
+	f.SortFlags = false
+	f.StringVarP(&o.group, "group", "g", "", "the `NAME` of the group")
+	f.StringSliceVar(&o.instances, "instance", nil, "remove the static members with these instance `IDS`, separated by commas")
+	f.StringSliceVar(&o.members, "member", nil, "remove the members with these member `IDS`, separated by commas")
+	f.BoolVar(&o.list, "list", false, "list the static members, and remove nobody")
+	f.BoolVar(&o.dryRun, "dry-run", false, "show who would be removed, and remove nobody")
+	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask")
+	output.AddFlag(cmd, &o.format, output.Table, output.JSON, output.YAML)
+	connect.AddFlags(cmd, &o.connect)
+	return cmd
+}
+
+func (o *removeOptions) check() error {
+	chosen := len(o.members)+len(o.instances) > 0
+	switch {
+	case o.group == "":
+		return cmdutil.Usage("--group is missing: the name of the group; group list has them")
+	case o.list && (chosen || o.dryRun || o.yes):
+		return cmdutil.Usage("--list only lists: leave --instance, --member, --dry-run and --yes out")
+	case !o.list && !chosen:
+		return cmdutil.Usage("nobody is named: give --instance or --member; --list shows the static members")
+	case o.dryRun && o.yes:
+		return cmdutil.Usage("--dry-run and --yes contradict each other")
+	case chosen && !o.dryRun && !o.yes && !o.io.InTerminal:
+		return cmdutil.Usage("there is no terminal to ask at: give --yes, or --dry-run to see who would be removed")
+	}
+	for _, id := range append(append([]string(nil), o.members...), o.instances...) {
+		if id == "" {
+			return cmdutil.Usage("--instance, --member: an id is empty")
+		}
+	}
+	return nil
+}
+
+func runRemove(ctx context.Context, o *removeOptions) error {
+	return connected(ctx, o.io, &o.connect, func(client *connect.Client) error {
+		g, err := live.Read(ctx, client, o.group, live.Options{Wait: restTime, Moving: true})
+		if err != nil {
+			return err
+		}
+		if o.list {
+			return o.print(g, outcomes(static(g), ""))
+		}
+		chosen, err := o.choose(g)
+		if err != nil {
+			return err
+		}
+		if o.dryRun {
+			return o.print(g, outcomes(chosen, "would be removed"))
+		}
+		if err := o.confirm(ctx, g, chosen); err != nil {
+			return err
+		}
+		removed, err := live.Remove(ctx, client, o.group, chosen)
+		if err != nil {
+			return err
+		}
+		return o.report(g, removed)
+	})
+}
+
+// static are the members that have an instance id.
+func static(g *live.Group) (list []live.Member) {
+	for i := range g.Members {
+		if g.Members[i].InstanceID != "" {
+			list = append(list, g.Members[i])
+		}
+	}
+	return list
+}
+
+// choose finds the members that are named, each once, in the order of the group. It fails for all that it does not find.
+func (o *removeOptions) choose(g *live.Group) (list []live.Member, err error) {
+	var ids, instances []string
+	for i := range g.Members {
+		ids = append(ids, g.Members[i].ID)
+		if id := g.Members[i].InstanceID; id != "" {
+			instances = append(instances, id)
+		}
+	}
+	err = errors.Join(missing(g, "instance id", o.instances, instances, "it is a member id: give it with --member", ids),
+		missing(g, "member id", o.members, ids, "it is an instance id: give it with --instance", instances))
+	if err != nil {
+		return nil, err
+	}
+	wanted := map[string]bool{}
+	for _, id := range o.members {
+		wanted["member "+id] = true
+	}
+	for _, id := range o.instances {
+		wanted["instance "+id] = true
+	}
+	for _, m := range g.Members {
+		if wanted["member "+m.ID] || m.InstanceID != "" && wanted["instance "+m.InstanceID] {
+			list = append(list, m)
+		}
+	}
+	return list, nil
+}
+
+// missing names what is not there, and says so of what is there, but of the other kind.
+func missing(g *live.Group, what string, wanted, there []string, hint string, others []string) error {
+	var errs []error
+	for i, id := range wanted {
+		if slices.Contains(there, id) || slices.Contains(wanted[:i], id) {
+			continue
+		}
+		text := fmt.Sprintf("group %s has no member with the %s %q", output.Clean(g.Name), what, id)
+		if slices.Contains(others, id) {
+			text += "; " + hint
+		} else if near := suggest.Nearest(id, there); near != "" {
+			text += fmt.Sprintf("; did you mean %q?", near)
+		}
+		errs = append(errs, errors.New(text))
+	}
+	return errors.Join(errs...)
+}
+
+// errDeclined is what becomes of a question that is not answered with yes.
+var errDeclined = errors.New("nobody was removed")
+
+// confirm asks whether to go on, after showing whom it is about.
+func (o *removeOptions) confirm(ctx context.Context, g *live.Group, chosen []live.Member) error {
+	if o.yes {
+		return nil
+	}
+	text := removeGrid(g, outcomes(chosen, "")).Append(nil, paper(o.io, output.Table))
+	partitions, known := 0, true
+	for i := range chosen {
+		n, ok := count(g, &chosen[i])
+		partitions += n
+		known = known && ok
+	}
+	have := ""
+	if known {
+		have = " with " + output.Count(partitions, "partition")
+	}
+	fmt.Fprintf(o.io.Err, "%s\nRemove %s%s from group %s? [y/N] ", text, output.Count(len(chosen), "member"), have, output.Clean(g.Name))
+	answer := make(chan string, 1)
+	go func() {
+		line, _ := bufio.NewReader(o.io.In).ReadString('\n') // the end is a no
+		answer <- strings.ToLower(strings.TrimSpace(line))
+	}()
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case a := <-answer:
+		if a != "y" && a != "yes" {
+			return errDeclined
+		}
+		return nil
+	}
+}
+
+// An outcome is what has become of a member.
+type outcome struct {
+	member live.Member
+	what   string // "": it was only looked at
+	err    error
+}
+
+func outcomes(list []live.Member, what string) []outcome {
+	out := make([]outcome, len(list))
+	for i := range list {
+		out[i] = outcome{member: list[i], what: what}
+	}
+	return out
+}
+
+// report shows what has become of the members, and fails if some are still there.
+func (o *removeOptions) report(g *live.Group, removed []live.Removal) error {
+	list, failed := make([]outcome, len(removed)), 0
+	for i, r := range removed {
+		list[i] = outcome{r.Member, "removed", r.Err}
+		if r.Err != nil {
+			list[i].what = "not removed"
+			failed++
+		}
+	}
+	if err := o.print(g, list); err != nil {
+		return err
+	}
+	if failed > 0 {
+		return fmt.Errorf("%s of %d could not be removed from group %s", output.Count(failed, "member"), len(list), output.Clean(g.Name))
+	}
+	return nil
+}
+
+func (o *removeOptions) print(g *live.Group, list []outcome) error {
+	if o.format == output.JSON || o.format == output.YAML {
+		doc, err := output.EncodeJSON(removeDocument(g, list, o.dryRun || o.list))
+		if err != nil {
+			return err
+		}
+		return output.Print(o.io.Out, o.format, doc)
+	}
+	if len(list) == 0 {
+		_, err := fmt.Fprintf(o.io.Out, "group %s has no static members\n", output.Clean(g.Name))
+		return err
+	}
+	_, err := o.io.Out.Write(removeGrid(g, list).Append(nil, paper(o.io, o.format)))
+	return err
+}
+
+// count is how many partitions a member has, if that is known.
+func count(g *live.Group, m *live.Member) (n int, known bool) {
+	if g.Moving() && g.Type == live.Classic {
+		return 0, false
+	}
+	return m.Count(), true
+}
+
+func removeGrid(g *live.Group, list []outcome) *output.Grid {
+	results := false
+	for i := range list {
+		results = results || list[i].what != ""
+	}
+	grid := &output.Grid{Columns: []output.Column{{Title: "GROUP-INSTANCE-ID"}, {Title: "CONSUMER-ID"}, {Title: "HOST"}, {Title: "#PARTITIONS", Right: true}}}
+	if results {
+		grid.Columns = append(grid.Columns, output.Column{Title: "RESULT", Fold: true})
+	}
+	for i := range list {
+		m := &list[i].member
+		partitions := dash("")
+		if n, known := count(g, m); known {
+			partitions = output.Cell{Text: strconv.Itoa(n)}
+		}
+		row := []output.Cell{dash(m.InstanceID), dash(m.ID), dash(m.Host), partitions}
+		if results {
+			cell := output.Cell{Text: list[i].what}
+			if list[i].err != nil {
+				cell = output.Cell{Text: output.Clean(list[i].what + ": " + list[i].err.Error()), Style: output.Bad}
+			}
+			row = append(row, cell)
+		}
+		grid.Row(row...)
+	}
+	return grid
+}
+
+// removal is the JSON form; docs/groups.md has what it means.
+type removal struct {
+	Group   string       `json:"group"`
+	DryRun  bool         `json:"dry_run"` // nobody was removed
+	Members []removedDoc `json:"members"`
+}
+
+type removedDoc struct {
+	ID         string `json:"id"`
+	Instance   string `json:"instance,omitempty"`
+	ClientID   string `json:"client_id"`
+	Host       string `json:"host"`
+	Partitions *int   `json:"partitions"` // null: not known, as the group rebalances
+	Removed    bool   `json:"removed"`
+	Error      string `json:"error,omitempty"`
+}
+
+func removeDocument(g *live.Group, list []outcome, dry bool) removal {
+	doc := removal{Group: g.Name, DryRun: dry, Members: make([]removedDoc, len(list))}
+	for i := range list {
+		m := &list[i].member
+		doc.Members[i] = removedDoc{ID: m.ID, Instance: m.InstanceID, ClientID: m.ClientID, Host: m.Host, Removed: !dry && list[i].err == nil}
+		if n, known := count(g, m); known {
+			doc.Members[i].Partitions = &n
+		}
+		if list[i].err != nil {
+			doc.Members[i].Error = list[i].err.Error()
+		}
+	}
+	return doc
+}

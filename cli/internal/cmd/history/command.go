@@ -1,0 +1,193 @@
+// Package history has the command history: what happened to a group, generation by generation. Package history beside it finds that out, and
+// packages live and stored ask a cluster; what is here decides how it looks.
+package history
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/cli/internal/input"
+	"github.com/assignkit/assignkit/cli/internal/iostreams"
+	"github.com/assignkit/assignkit/cli/internal/output"
+)
+
+// options is what the command line says.
+type options struct {
+	io         *iostreams.Streams
+	connect    connect.Options
+	group      string
+	logs       []string
+	zone       zone
+	traces     []string
+	partitions int32
+	since      since
+	last       int
+	save, html string
+	anonymise  bool
+	format     output.Format
+	now        func() time.Time
+}
+
+const long = `Show what happened to a group, generation by generation: when each came about
+and why, who came, left, was lost or changed, what was assigned by whom, what
+moved and whether it had to, and how even it was. It marks members that come
+back again and again, generations that follow each other too fast, members
+without partitions, and moves that could have been avoided. Nothing is changed.
+
+With --brokers or --profile it reads the group's records in __consumer_offsets:
+as many generations as Kafka has not compacted away, of any client and of both
+protocols. Logs of brokers, which --broker-log names, tell beside that why
+generations came about, and how members went; traces tell it from the members'
+side. Both tell something without a cluster as well.
+
+--save writes the history as a trace, for replay; with --anonymise the trace has
+no names in it.
+
+It takes Describe and Read on Topic __consumer_offsets, by which all groups can
+be seen, and for names of topics of the consumer protocol Describe on them.`
+
+// NewCommand returns the command.
+func NewCommand(io *iostreams.Streams) *cobra.Command {
+	o := &options{io: io, now: time.Now}
+	cmd := &cobra.Command{
+		Use:   "history [GROUP]",
+		Short: "Show what happened to a group, generation by generation, and why",
+		Long:  long,
+		Example: `  assignctl history nightly --brokers embedded
+  assignctl history --group nightly --brokers embedded --last 5 -o wide
+  assignctl history --group nightly --brokers embedded \
+    --save nightly.jsonl --anonymise`,
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 1 {
+				if o.group != "" && o.group != args[0] {
+					return cmdutil.Usage("two groups are named: %q and --group %q; give one", args[0], o.group)
+				}
+				o.group = args[0]
+			}
+			if err := o.check(cmd.Flags().Changed("last")); err != nil {
+				return err
+			}
+			return run(cmd.Context(), o)
+		},
+	}
+	f := cmd.Flags()
+	f.SortFlags = false
+	f.StringVarP(&o.group, "group", "g", "", "the `NAME` of the group, if it is not the argument")
+	f.StringArrayVar(&o.logs, "broker-log", nil, "read a broker's log from `FILE`; may be given several times, - is standard input")
+	f.Var(&o.zone, "log-zone", "the time `ZONE` of logs whose times have none, such as UTC, Local or Europe/Berlin (default UTC)")
+	f.StringArrayVar(&o.traces, "trace", nil, "read what members recorded from `FILE`; may be given several times, - is standard input")
+	f.Var(&o.since, "since", "only generations since a `TIME`: an age such as 24h, or 2026-12-01T03:00:00Z")
+	f.IntVar(&o.last, "last", 0, "only the newest `N` generations (default: all; of these, a table shows 20)")
+	f.StringVar(&o.save, "save", "", "write a trace to `FILE`")
+	f.BoolVar(&o.anonymise, "anonymise", false, "replace all names in the trace of --save")
+	f.StringVar(&o.html, "html", "", "write a page with charts to `FILE`")
+	f.Int32Var(&o.partitions, "partitions", 0, "how many `PARTITIONS` __consumer_offsets has, if it may not be described")
+	output.AddFlag(cmd, &o.format, output.Table, output.Wide, output.JSON, output.YAML)
+	connect.AddFlags(cmd, &o.connect)
+	for _, name := range []string{"log-zone", "since", "last", "partitions"} {
+		_ = cmd.RegisterFlagCompletionFunc(name, cobra.NoFileCompletions)
+	}
+	return cmd
+}
+
+func (o *options) check(last bool) error {
+	switch {
+	case o.group == "":
+		return cmdutil.Usage("--group is missing: give the name of a group, with it or as the argument")
+	case !utf8.ValidString(o.group):
+		return cmdutil.Usage("--group %q is not UTF-8, as names of groups are", o.group)
+	case !o.connect.Given() && len(o.logs)+len(o.traces) == 0:
+		return cmdutil.Usage("there is nothing to read from: give --brokers, --profile, --broker-log or --trace")
+	case last && o.last < 1:
+		return cmdutil.Usage("--last %d: it is a number of generations, such as 5", o.last)
+	case o.anonymise && (o.save == "" || o.html != ""):
+		return cmdutil.Usage("--anonymise is for the trace of --save alone; replay makes tables and pages of that")
+	case o.save == "-" || o.html == "-":
+		return cmdutil.Usage("--save and --html take the name of a file; what is printed has the tables")
+	case o.zone.Location != nil && len(o.logs) == 0:
+		return cmdutil.Usage("--log-zone has no effect without --broker-log")
+	case o.partitions > 0 && !o.connect.Given():
+		return cmdutil.Usage("--partitions has no effect without --brokers or --profile")
+	case o.partitions < 0:
+		return cmdutil.Usage("--partitions %d is no number of partitions, such as 50", o.partitions)
+	}
+	read := slices.Concat(o.logs, o.traces)
+	if err := cmp.Or(input.CheckFiles(read), input.CheckOutputs(read, o.save, o.html)); err != nil {
+		return err
+	}
+	for _, of := range []struct{ flag, name string }{{"--save", o.save}, {"--html", o.html}} {
+		if of.name == "" {
+			continue
+		}
+		if err := output.Writable(of.name); err != nil {
+			return fmt.Errorf("%s: %w", of.flag, err)
+		}
+	}
+	return nil
+}
+
+// zone is a time zone.
+type zone struct{ *time.Location }
+
+// Set takes a zone's name, as the flag does.
+func (z *zone) Set(text string) (err error) {
+	if z.Location, err = time.LoadLocation(text); err != nil || text == "" {
+		return fmt.Errorf("%q is no time zone that this machine knows, such as UTC, Local or Europe/Berlin", text)
+	}
+	return nil
+}
+
+func (z *zone) location() *time.Location {
+	if z.Location == nil {
+		return time.UTC
+	}
+	return z.Location
+}
+
+// String makes it a flag's value.
+func (z *zone) String() string { return "" }
+
+// Type makes it a flag's value.
+func (z *zone) Type() string { return "zone" }
+
+// since is a time, or how long ago it was.
+type since struct {
+	at  time.Time
+	ago time.Duration
+}
+
+// Set takes either, as the flag does.
+func (s *since) Set(text string) error {
+	if at, err := time.Parse(time.RFC3339, text); err == nil {
+		*s = since{at: at}
+		return nil
+	}
+	ago, err := time.ParseDuration(text)
+	if err != nil || ago <= 0 {
+		return fmt.Errorf("%q is no time, such as 24h for a day ago, or 2026-12-01T03:00:00Z", text)
+	}
+	*s = since{ago: ago}
+	return nil
+}
+
+func (s *since) time(now time.Time) time.Time {
+	if s.ago > 0 {
+		return now.Add(-s.ago)
+	}
+	return s.at
+}
+
+// String makes it a flag's value.
+func (s *since) String() string { return "" }
+
+// Type makes it a flag's value.
+func (s *since) Type() string { return "time" }

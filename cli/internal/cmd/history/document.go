@@ -1,0 +1,254 @@
+package history
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"io"
+
+	"github.com/assignkit/assignkit/cli/internal/history"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// doc is the JSON form, but for the generations. docs/history.md has what it means, and other programs rely on it.
+type doc struct {
+	Group   string     `json:"group"`
+	Summary summaryDoc `json:"summary"`
+	Flags   []flagDoc  `json:"flags"`
+	Remarks []string   `json:"remarks"`
+	Log     *logDoc    `json:"log,omitempty"`
+}
+
+type summaryDoc struct {
+	Generations int    `json:"generations"`
+	Missing     int    `json:"missing"`
+	From        string `json:"from,omitempty"`
+	To          string `json:"to,omitempty"`
+	Joined      int    `json:"joined"`
+	Returned    int    `json:"returned"`
+	Left        int    `json:"left"`
+	Lost        int    `json:"lost"`
+	Gone        int    `json:"gone"`
+	Voluntary   int    `json:"voluntary"`
+	Forced      int    `json:"forced"`
+	Excess      int    `json:"excess"`
+	Backwards   int    `json:"backwards"`
+	Anew        int    `json:"anew"`
+}
+
+type flagDoc struct {
+	Kind   history.FlagKind `json:"kind"`
+	Member string           `json:"member,omitempty"`
+	Times  int              `json:"times"`
+	From   int32            `json:"from"`
+	To     int32            `json:"to"`
+	Rate   float64          `json:"rate,omitempty"`
+}
+
+type logDoc struct {
+	Partition int32          `json:"partition"`
+	Start     int64          `json:"start"`
+	End       int64          `json:"end"`
+	Records   int            `json:"records"`
+	OfGroup   int            `json:"of_group"`
+	Unknown   map[string]int `json:"unknown"`
+	Malformed int            `json:"malformed"`
+}
+
+type generationDoc struct {
+	Generation int32             `json:"generation"`
+	Time       string            `json:"time"`
+	Record     *int64            `json:"record"`
+	Protocol   history.Protocol  `json:"protocol"`
+	Strategy   string            `json:"strategy,omitempty"`
+	Leader     string            `json:"leader,omitempty"`
+	Cause      history.Cause     `json:"cause"`
+	Reason     string            `json:"reason,omitempty"`
+	Count      *int              `json:"count"`
+	Missing    int               `json:"missing"`
+	Anew       bool              `json:"anew,omitempty"`
+	BackMS     int64             `json:"back_ms,omitempty"`
+	SettledMS  *int64            `json:"settled_ms,omitempty"`
+	Joined     []arrivalDoc      `json:"joined"`
+	Gone       []departureDoc    `json:"gone"`
+	Changed    []modificationDoc `json:"changed"`
+	Grown      []growthDoc       `json:"grown"`
+	Members    []memberDoc       `json:"members"`
+	Moved      []moveDoc         `json:"moved"`
+	Placed     int               `json:"placed"`
+	Withheld   int               `json:"withheld"`
+	Idle       int               `json:"idle"`
+	Metrics    *strategy.Metrics `json:"metrics"`
+}
+
+type identity struct {
+	ID       string `json:"id"`
+	Instance string `json:"instance,omitempty"`
+	ClientID string `json:"client_id,omitempty"`
+	Host     string `json:"host,omitempty"`
+}
+
+type arrivalDoc struct {
+	identity
+	Returned bool   `json:"returned"`
+	Instead  string `json:"instead,omitempty"`
+}
+
+type departureDoc struct {
+	identity
+	How *history.How `json:"how"`
+	Why string       `json:"why,omitempty"`
+}
+
+type modificationDoc struct {
+	identity
+	What string `json:"what"`
+}
+
+type growthDoc struct {
+	Topic string `json:"topic"`
+	From  int32  `json:"from"`
+	To    int32  `json:"to"`
+}
+
+type memberDoc struct {
+	identity
+	Rack             string             `json:"rack,omitempty"`
+	Topics           []string           `json:"topics"`
+	Pattern          string             `json:"pattern,omitempty"`
+	Capacity         int32              `json:"capacity"`
+	Labels           map[string]string  `json:"labels,omitempty"`
+	SessionTimeout   int64              `json:"session_timeout_ms"`
+	RebalanceTimeout int64              `json:"rebalance_timeout_ms"`
+	Assignment       map[string][]int32 `json:"assignment"`
+	Problem          string             `json:"problem,omitempty"`
+}
+
+type moveDoc struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	From      string `json:"from"`
+	To        string `json:"to"`
+	Kind      string `json:"kind"`
+}
+
+// writeJSON writes one document, generation after generation: of a long history it is larger than what it is made of.
+func writeJSON(w io.Writer, a *answer) error {
+	head, err := output.EncodeJSON(document(a))
+	if err != nil {
+		return err
+	}
+	b := bufio.NewWriterSize(w, 1<<16)
+	_, _ = b.Write(bytes.TrimSuffix(head, []byte("}\n"))) // b keeps the error
+	_, _ = b.WriteString(`,"generations":[`)
+	first := true
+	err = a.Walk(func(g *history.Generation, moves []history.Move) error {
+		if !first {
+			_ = b.WriteByte(',')
+		}
+		first = false
+		text, err := output.EncodeJSON(generation(g, moves))
+		if err == nil {
+			_, err = b.Write(bytes.TrimSuffix(text, []byte("\n")))
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	_, _ = b.WriteString("]}\n")
+	return b.Flush()
+}
+
+func writeYAML(w io.Writer, a *answer) error {
+	var b bytes.Buffer
+	if err := writeJSON(&b, a); err != nil {
+		return err
+	}
+	return output.Print(w, output.YAML, json.RawMessage(b.Bytes()))
+}
+
+func document(a *answer) doc {
+	s := a.Summarise()
+	d := doc{Group: a.Group, Flags: []flagDoc{}, Remarks: append([]string{}, a.remarks...), Summary: summaryDoc{
+		Generations: s.Generations, Missing: s.Missing, Joined: s.Joined, Returned: s.Returned, Left: s.Left, Lost: s.Lost, Gone: s.Gone,
+		Voluntary: s.Voluntary, Forced: s.Forced, Excess: s.Excess, Backwards: s.Backwards, Anew: s.Anew,
+	}}
+	if s.Generations > 0 {
+		d.Summary.From, d.Summary.To = stamp(s.From), stamp(s.To)
+	}
+	for _, f := range a.Flags() {
+		d.Flags = append(d.Flags, flagDoc{Kind: f.Kind, Member: f.Member, Times: f.Times, From: f.From.Generation, To: f.To.Generation, Rate: f.Rate})
+	}
+	if l := a.log; l != nil {
+		d.Log = &logDoc{Partition: l.Partition, Start: l.Start, End: l.End, Records: l.Records, OfGroup: l.ofGroup, Unknown: l.unknown, Malformed: l.malformed}
+	}
+	return d
+}
+
+func generation(g *history.Generation, moves []history.Move) *generationDoc {
+	d := &generationDoc{
+		Generation: g.Generation, Time: stamp(g.Time), Protocol: g.Protocol, Strategy: g.Assignor, Leader: g.Leader, Cause: g.Cause, Reason: g.Reason,
+		Missing: g.Missing, Anew: g.Anew, BackMS: g.Back.Milliseconds(), Placed: g.Placed, Withheld: g.Withheld, Idle: g.Idle,
+		Joined: []arrivalDoc{}, Gone: []departureDoc{}, Changed: []modificationDoc{}, Grown: []growthDoc{}, Members: []memberDoc{}, Moved: []moveDoc{},
+	}
+	if g.Offset >= 0 {
+		d.Record = &g.Offset
+	}
+	if g.Count >= 0 {
+		d.Count = &g.Count
+	}
+	if !g.Settled.IsZero() {
+		ms := max(0, g.Settled.Sub(g.Time).Milliseconds())
+		d.SettledMS = &ms
+	}
+	if g.Measured {
+		d.Metrics = &g.Metrics
+	}
+	for _, a := range g.Joined {
+		d.Joined = append(d.Joined, arrivalDoc{identity: identify(a.Member), Returned: a.Returned, Instead: a.Instead})
+	}
+	for _, x := range g.Gone {
+		gone := departureDoc{identity: identify(x.Member), Why: x.Why}
+		if x.How != history.NotTold {
+			gone.How = &x.How
+		}
+		d.Gone = append(d.Gone, gone)
+	}
+	for _, m := range g.Changed {
+		d.Changed = append(d.Changed, modificationDoc{identity: identify(m.Member), What: m.What})
+	}
+	for _, t := range g.Grown {
+		d.Grown = append(d.Grown, growthDoc(t))
+	}
+	for _, m := range g.Members {
+		d.Members = append(d.Members, member(m))
+	}
+	for _, m := range moves {
+		kind := "voluntary"
+		if m.Forced {
+			kind = "forced"
+		}
+		d.Moved = append(d.Moved, moveDoc{Topic: m.Topic, Partition: m.Partition, From: m.From, To: m.To, Kind: kind})
+	}
+	return d
+}
+
+func identify(m *history.Member) identity {
+	return identity{ID: m.ID, Instance: m.InstanceID, ClientID: m.ClientID, Host: m.Host}
+}
+
+func member(m *history.Member) memberDoc {
+	d := memberDoc{
+		identity: identify(m), Rack: m.Rack, Topics: append([]string{}, m.Topics...), Pattern: m.Pattern, SessionTimeout: m.Session.Milliseconds(),
+		RebalanceTimeout: m.Rebalance.Milliseconds(), Assignment: make(map[string][]int32, len(m.Assigned)), Problem: m.Problem,
+	}
+	if d.Labels = m.Labels; !m.Draining {
+		d.Capacity = max(1, m.Capacity)
+	}
+	for _, tp := range m.Assigned {
+		d.Assignment[tp.Topic] = tp.Partitions
+	}
+	return d
+}

@@ -1,0 +1,86 @@
+package history
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
+	"github.com/assignkit/assignkit/cli/internal/iostreams"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/kafka/grouplog"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+)
+
+func TestMain(m *testing.M) { embeddedtest.Main(m) }
+
+// cluster has these generations of a group g that reads two partitions.
+func cluster(t *testing.T, generations ...embedded.Generation) *embedded.Cluster {
+	t.Helper()
+	c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: grouplog.Topic, Partitions: 3})
+	if err := c.Store(t.Context(), embedded.Past{Group: "g", Topic: embedded.Topic{Name: "t", Partitions: 2}, Generations: generations}); err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// execute returns what the command prints of g, as one line.
+func execute(t *testing.T, c *embedded.Cluster) (string, error) {
+	streams, out, _ := iostreams.Test("")
+	cmd := NewCommand(streams)
+	cmd.SetArgs([]string{"-g", "g", "--brokers", c.Addrs()[0]})
+	cmd.SilenceErrors, cmd.SilenceUsage = true, true
+	err := errors.Join(cmd.ExecuteContext(t.Context()), streams.Out.Flush())
+	return strings.Join(strings.Fields(out.String()), " "), err
+}
+
+func says(t *testing.T, c *embedded.Cluster, texts ...string) {
+	t.Helper()
+	got, err := execute(t, c)
+	for _, want := range texts {
+		if err != nil || !strings.Contains(got, want) {
+			t.Errorf("no %q in %q, %v", want, got, err)
+		}
+	}
+}
+
+func TestOddRecords(t *testing.T) {
+	c := cluster(t, embedded.Generation{Number: 7, At: time.Hour, Members: []string{"a-1"}}, embedded.Generation{Number: 8, At: time.Minute, Members: []string{"a-1", "b\x1b[2J-1"}})
+	key := (&kmsg.GroupMetadataKey{Version: 2, Group: "g"}).AppendTo(nil)
+	for _, value := range [][]byte{{0, 99}, {0, 99}, {0, 3, 0}, nil} {
+		if err := c.StoreRecord("g", key, value); err != nil {
+			t.Fatal(err)
+		}
+	}
+	says(t, c, "skipped 2 records", "a newer Kafka", "skipped 1 record that cannot be decoded", "known from generation 7 on, 2025-01-01T01:00:00.000Z",
+		"earlier than the one before, by up to 59m0s", "deleted")
+	if got, _ := execute(t, c); strings.Contains(got, "\x1b") {
+		t.Errorf("a member's id steers the terminal: %q", got)
+	}
+}
+
+func TestMuchIsSummedUp(t *testing.T) {
+	var list []embedded.Generation
+	var members []string
+	for n := range int32(30) {
+		members = append(members, fmt.Sprintf("m%02d-1", n))
+		list = append(list, embedded.Generation{Number: n + 1, At: time.Duration(n) * time.Second, Members: members})
+	}
+	says(t, cluster(t, list...), "storm: 30 generations from generation 1 to 30, in 29s, 60 a minute", "idle: and 23 more", "10 generations before these")
+}
+
+func TestDenied(t *testing.T) {
+	for key, acl := range map[kmsg.Key]string{kmsg.Metadata: "Describe", kmsg.Fetch: "Read"} {
+		c := cluster(t, embedded.Generation{Number: 1})
+		c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{key}, Topic: grouplog.Topic, Err: kerr.TopicAuthorizationFailed, Count: -1})
+		if out, err := execute(t, c); !errors.Is(err, connect.ErrDenied) || !strings.Contains(err.Error(), acl+" on Topic __consumer_offsets") || out != "" {
+			t.Errorf("%s: %v\n%s", key.Name(), err, out)
+		}
+	}
+}

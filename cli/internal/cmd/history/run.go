@@ -1,0 +1,364 @@
+package history
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
+	"github.com/assignkit/assignkit/cli/internal/cluster/live"
+	"github.com/assignkit/assignkit/cli/internal/cluster/stored"
+	"github.com/assignkit/assignkit/cli/internal/history"
+	"github.com/assignkit/assignkit/cli/internal/history/brokerlog"
+	"github.com/assignkit/assignkit/cli/internal/input"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report/page"
+	"github.com/assignkit/assignkit/internal/format/trace"
+	"github.com/assignkit/assignkit/internal/kafka/grouplog"
+	"github.com/assignkit/assignkit/internal/suggest"
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// An answer is all there is to show.
+type answer struct {
+	*history.History
+	log     *logRead // nil without a cluster
+	remarks []string
+
+	snapshots []*history.Snapshot
+	notes     []*history.Note
+}
+
+// logRead is what was read of the group's partition.
+type logRead struct {
+	stored.Log
+	ofGroup   int            // records
+	commits   int            // of these, offsets
+	unknown   map[string]int // by what is not known of them
+	malformed int
+}
+
+func run(ctx context.Context, o *options) error {
+	a := &answer{}
+	if o.connect.Given() {
+		if err := o.ask(ctx, a); err != nil {
+			return err
+		}
+	}
+	if err := o.readTraces(ctx, a); err != nil {
+		return err
+	}
+	if err := o.readLogs(ctx, a); err != nil {
+		return err
+	}
+	if len(a.snapshots)+len(a.notes) == 0 {
+		return a.nothing(o.group)
+	}
+	var err error
+	if a.History, err = history.New(ctx, o.group, a.snapshots, a.notes); err != nil {
+		return err
+	}
+	a.remarkHistory()
+	a.Keep(o.since.time(o.now()), o.last)
+	if err := o.write(a); err != nil {
+		return err
+	}
+	return o.print(a)
+}
+
+// ask reads the group's records from a cluster.
+func (o *options) ask(ctx context.Context, a *answer) error {
+	client, err := o.connect.Dial(ctx, o.io.Err)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = client.Close() }() // everything has been asked
+	defer context.AfterFunc(ctx, client.Cut)()
+	if err = o.askOf(ctx, client, a); ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return err
+}
+
+func (o *options) askOf(ctx context.Context, client *connect.Client, a *answer) error {
+	cluster, names, err := live.Coordinators(ctx, client, []string{o.group})
+	if err != nil {
+		return err
+	}
+	n := int32(len(cluster.Partitions))
+	switch {
+	case cluster.Unknown != nil && o.partitions == 0:
+		return fmt.Errorf("%w; without it, --partitions says how many there are", cluster.Unknown)
+	case cluster.Unknown != nil:
+		n = o.partitions
+	case n == 0:
+		a.remark("the cluster has no topic %s: there has never been a group", grouplog.Topic)
+		return nil
+	}
+	records := history.NewRecords(o.group, 0)
+	a.log = &logRead{unknown: map[string]int{}}
+	partition := grouplog.Partition(o.group, n)
+	a.log.Log, err = stored.Read(ctx, client, partition, func(e *stored.Entry) {
+		a.log.add(e, o.group)
+		records.Add(&e.Record, e.Time, e.Offset, e.Err)
+	})
+	if err != nil {
+		return err
+	}
+	ids, err := live.TopicIDs(ctx, client, records.Topics())
+	if err != nil {
+		return err
+	}
+	for id, name := range ids {
+		records.Name(id, name)
+	}
+	var dropped int
+	a.snapshots, dropped = records.Snapshots()
+	if dropped > 0 {
+		a.remark("the oldest %s left out: there are too many, or they are too large", output.Count(dropped, "generation"))
+	}
+	a.remarkLog()
+	if _, listed := slices.BinarySearch(names, o.group); !listed && len(a.snapshots) == 0 {
+		if near := suggest.Nearest(o.group, names); near != "" {
+			a.remark("there is a group %q", near)
+		}
+	}
+	return nil
+}
+
+// add counts a record.
+func (l *logRead) add(e *stored.Entry, group string) {
+	if e.Record.Group == group {
+		l.ofGroup++
+		if e.Record.Kind == grouplog.Commit || e.Record.Kind == grouplog.LegacyCommit {
+			l.commits++
+		}
+	}
+	switch {
+	case errors.Is(e.Err, grouplog.ErrUnknown):
+		if len(l.unknown) < 100 || l.unknown[e.Err.Error()] > 0 {
+			l.unknown[e.Err.Error()]++
+		}
+	case e.Err != nil:
+		l.malformed++
+	}
+}
+
+func (a *answer) remarkLog() {
+	for _, what := range slices.Sorted(maps.Keys(a.log.unknown)) {
+		a.remark("partition %d: skipped %s: %s; a newer Kafka has written it", a.log.Partition, output.Count(a.log.unknown[what], "record"), what)
+	}
+	if a.log.malformed > 0 {
+		a.remark("partition %d: skipped %s that cannot be decoded", a.log.Partition, output.Count(a.log.malformed, "record"))
+	}
+}
+
+// readTraces reads what members recorded.
+func (o *options) readTraces(ctx context.Context, a *answer) error {
+	sources := [][]*history.Snapshot{a.snapshots}
+	for _, name := range o.traces {
+		err := o.read(ctx, name, func(name string, in io.Reader) error {
+			snapshots, notes, err := history.ReadTrace(name, in, o.group)
+			sources, a.notes = append(sources, snapshots), append(a.notes, notes...)
+			return err
+		})
+		if errors.Is(err, trace.ErrCut) {
+			a.remark("%v: left out", err)
+		} else if err != nil {
+			return err
+		}
+	}
+	a.snapshots = history.Join(sources...)
+	return nil
+}
+
+// readLogs reads what brokers logged. Their reasons go before those of members.
+func (o *options) readLogs(ctx context.Context, a *answer) error {
+	if len(o.logs) == 0 {
+		return nil
+	}
+	l := brokerlog.New(o.group, o.zone.location())
+	for _, name := range o.logs {
+		if err := o.read(ctx, name, l.Read); err != nil {
+			return err
+		}
+	}
+	if l.Unclear > 0 {
+		a.remark("%s of the logs about the group could not be understood, the first at %s", output.Count(l.Unclear, "line"), l.First)
+	}
+	if l.Undated > 0 {
+		a.remark("%d of these had no date and time in a known form, such as 2026-12-01 03:31:49", l.Undated)
+	}
+	if l.UnknownZone != "" {
+		a.remark("times marked %s are read in the zone %s; name their zone with --log-zone, such as Europe/Berlin",
+			l.UnknownZone, o.zone.location())
+	}
+	if l.YearAssumed {
+		a.remark("times without a year are taken to be of the last twelve months")
+	}
+	if l.Dropped > 0 {
+		a.remark("%s of the logs about the group left out: there are too many", output.Count(l.Dropped, "line"))
+	}
+	notes := l.Notes()
+	switch n := len(notes); {
+	case n == 0 && l.Understood > 0:
+		a.remark("the logs name no generation in %s about the group; give a longer excerpt",
+			output.Count(l.Understood, "line"))
+	case n == 0 && l.Unclear == 0:
+		a.remark("the logs tell nothing of the group: of %s none is about it", output.Count(l.Lines, "line"))
+	case n > 0 && !notes[n-1].Held && len(a.snapshots) == 0:
+		a.remark("the rebalance to generation %d began at %s and does not complete in the logs",
+			notes[n-1].Generation, stamp(notes[n-1].Time))
+	}
+	a.notes = append(notes, a.notes...)
+	return nil
+}
+
+// maxFile is how much of a file is read.
+const maxFile = 4 << 30
+
+func (o *options) read(ctx context.Context, name string, with func(name string, in io.Reader) error) error {
+	s, err := input.Open(name, o.io.In)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = s.Close() }() // it has only been read
+	in, err := s.Limit(maxFile)
+	if err != nil {
+		return err
+	}
+	return with(s.Name, input.Until(ctx, in))
+}
+
+// nothing says why there is nothing to tell.
+func (a *answer) nothing(group string) error {
+	text := fmt.Sprintf("nothing is known of group %q", group)
+	if l := a.log; l != nil {
+		where := fmt.Sprintf("%s-%d", grouplog.Topic, l.Partition)
+		switch {
+		case l.ofGroup == 0:
+			text += fmt.Sprintf(": %s has no record of it among %d; it never existed, or all of it was deleted and compacted away", where, l.Records)
+		case l.commits == l.ofGroup:
+			text += fmt.Sprintf(" but offsets, %s in %s: it never had members; who commits them assigns partitions by hand, or the members are gone and compacted away",
+				output.Count(l.commits, "record"), where)
+		default:
+			text += fmt.Sprintf(": of its %s in %s none tells of a generation", output.Count(l.ofGroup, "record"), where)
+		}
+	}
+	return errors.New(strings.Join(append([]string{text}, a.remarks...), "\n"))
+}
+
+// remarkHistory says what is odd about the history as a whole.
+func (a *answer) remarkHistory() {
+	first := a.Generations[0]
+	begins := int32(1)
+	if first.Protocol == history.Consumer {
+		begins = 2 // the first member that joins makes it 2, of Kafka 4.3
+	}
+	if first.Generation > begins && !first.Deleted {
+		what := "what the sources tell begins there"
+		if a.log != nil {
+			what = "what was stored before was compacted away"
+		}
+		a.remark("the history is known from generation %d on, %s: %s", first.Generation, stamp(first.Time), what)
+	}
+	backwards, most := 0, time.Duration(0)
+	for _, g := range a.Generations {
+		if g.Back > 0 {
+			backwards++
+			most = max(most, g.Back)
+		}
+	}
+	if backwards > 0 {
+		a.remark("%s earlier than the one before, by up to %v: the clocks of brokers differ, or one was set back; order is that of the log",
+			output.Count(backwards, "generation"), most)
+	}
+	problems := map[string]bool{}
+	for _, g := range a.Generations {
+		for _, m := range g.Members {
+			if m.Problem != "" && len(problems) < 1000 {
+				problems[m.ID] = true
+			}
+		}
+	}
+	if len(problems) > 0 {
+		id := slices.Min(slices.Collect(maps.Keys(problems)))
+		a.remark("what %s said or was given cannot be decoded, such as %q", output.Count(len(problems), "member"), id)
+	}
+}
+
+func (a *answer) remark(format string, args ...any) {
+	a.remarks = append(a.remarks, fmt.Sprintf(format, args...))
+}
+
+// write writes the files that are wanted.
+func (o *options) write(a *answer) error {
+	if o.save != "" {
+		lines := 0
+		err := output.WriteFile(o.save, func(w io.Writer) (err error) {
+			lines, err = o.writeTrace(w, a)
+			return err
+		})
+		if err != nil {
+			return fmt.Errorf("--save: %w", err)
+		}
+		if lines == 0 {
+			a.remark("%s is empty: no generation has members whose topics are known", o.save)
+		}
+	}
+	if o.html == "" {
+		return nil
+	}
+	d, err := o.page(a)
+	if err == nil {
+		err = output.WriteFile(o.html, func(w io.Writer) error { return page.Write(w, d) })
+	}
+	if err != nil {
+		return fmt.Errorf("--html: %w", err)
+	}
+	return nil
+}
+
+func (o *options) writeTrace(w io.Writer, a *answer) (lines int, err error) {
+	if !o.anonymise {
+		return a.WriteTrace(w)
+	}
+	var plain bytes.Buffer
+	if lines, err = a.WriteTrace(&plain); err != nil {
+		return 0, err
+	}
+	return lines, trace.Anonymise(w, o.save, plain.Bytes(), a.Group)
+}
+
+// page shows the history as the steps of a simulation are shown.
+func (o *options) page(a *answer) (*page.Data, error) {
+	r := &simulation.Result{Strategy: "recorded"}
+	err := a.Groups(func(g *history.Generation, asked *strategy.Group, given *strategy.Assignment) error {
+		if len(asked.Topics) > 0 {
+			r.Steps = append(r.Steps, simulation.Step{
+				Event: fmt.Sprintf("generation %d: %s", g.Generation, why(g, output.FullNames())), Group: asked, Assignment: *given, Metrics: g.Metrics, Rounds: 1,
+			})
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	d := &page.Data{Title: "History of " + a.Group, Command: o.io.Command(), Facts: append(sentences(a), a.remarks...)}
+	d.Facts = append(d.Facts, flags(a, false)...)
+	if len(r.Steps) > 0 {
+		c, err := page.OfResults("", []*simulation.Result{r})
+		if err != nil {
+			return nil, err
+		}
+		d.Add(c)
+	}
+	return d, nil
+}

@@ -1,0 +1,348 @@
+package history
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/assignkit/assignkit/cli/internal/history"
+	"github.com/assignkit/assignkit/cli/internal/output"
+)
+
+// shown is how many generations a table has, if nobody says.
+const shown = 20
+
+func (o *options) print(a *answer) error {
+	switch o.format {
+	case output.JSON:
+		return writeJSON(o.io.Out, a)
+	case output.YAML:
+		return writeYAML(o.io.Out, a)
+	}
+	r := &report{answer: a, paper: output.Paper{Color: o.io.Color}, wide: o.format == output.Wide}
+	if !r.wide {
+		r.paper.Width = o.io.Width
+	}
+	r.list = a.Told()
+	if more := len(r.list) - shown; more > 0 && o.last == 0 && !r.wide {
+		r.list, r.hidden = r.list[more:], more
+	}
+	_, err := o.io.Out.Write(r.append(nil))
+	return err
+}
+
+// A report is what is said to people.
+type report struct {
+	*answer
+	paper  output.Paper
+	wide   bool
+	list   []*history.Generation // that are shown
+	hidden int
+	names  *output.Names
+}
+
+func (r *report) append(dst []byte) []byte {
+	for i, text := range sentences(r.answer) {
+		style := output.Plain
+		if i == 0 {
+			style = output.Bold
+		}
+		dst = r.say(dst, style, text)
+	}
+	for _, text := range flags(r.answer, r.wide) {
+		dst = r.say(dst, output.Bad, text)
+	}
+	for _, text := range r.remarks {
+		dst = r.say(dst, output.Changed, "remark: "+output.Clean(text))
+	}
+	if len(r.list) == 0 {
+		return dst
+	}
+	r.shorten()
+	dst = r.generations().Append(append(dst, '\n'), r.paper)
+	if r.hidden > 0 {
+		dst = r.say(dst, output.Faint, fmt.Sprintf("%s before these; --last or -o wide shows more.", output.Count(r.hidden, "generation")))
+	}
+	for i := len(r.list) - 1; i >= 0; i-- {
+		if g := r.list[i]; len(g.Members) > 0 {
+			dst = r.say(append(dst, '\n'), output.Bold, fmt.Sprintf("Generation %d, %s:", g.Generation, output.Count(len(g.Members), "member")))
+			return r.members(g).Append(dst, r.paper)
+		}
+	}
+	return dst
+}
+
+func (r *report) say(dst []byte, style output.Style, text string) []byte {
+	return append(r.paper.Wrap(dst, output.Cell{Text: text, Style: style}), '\n')
+}
+
+// shorten finds out what of ids can be left out.
+func (r *report) shorten() {
+	r.names = output.FullNames()
+	if r.wide {
+		return
+	}
+	var all []string
+	for _, g := range r.list {
+		all = append(all, ids(g)...)
+	}
+	slices.Sort(all)
+	r.names = output.ShortNames(slices.Compact(all), r.paper.Width)
+}
+
+// sentences sum up.
+func sentences(a *answer) []string {
+	told := a.Told()
+	name := output.Clean(a.Group)
+	if len(told) == 0 {
+		return []string{fmt.Sprintf("%s had no generation in that time; the last one known is of %s.", name, stamp(a.Generations[len(a.Generations)-1].Time))}
+	}
+	s := a.Summarise()
+	first := fmt.Sprintf("%s: %s from %s to %s, of the %s protocol.", name, output.Count(s.Generations, "generation"), stamp(s.From), stamp(s.To), protocols(told))
+	if s.Missing > 0 {
+		first += fmt.Sprintf(" Of %d more between them nothing is known.", s.Missing)
+	}
+	var words []string
+	for _, c := range []struct {
+		n    int
+		what string
+	}{{s.Joined, "came"}, {s.Returned, "came back"}, {s.Left, "left"}, {s.Lost, "lost"}, {s.Gone, "gone (left or lost)"}} {
+		if c.n > 0 {
+			words = append(words, fmt.Sprintf("%d %s", c.n, c.what))
+		}
+	}
+	list := []string{first}
+	if len(words) > 0 {
+		list = append(list, "Members: "+strings.Join(words, ", ")+".")
+	}
+	if moved := s.Voluntary + s.Forced; moved > 0 {
+		list = append(list, fmt.Sprintf("Partitions: %d moved, %d of them because their owner was gone.", moved, s.Forced))
+	}
+	return list
+}
+
+func protocols(told []*history.Generation) string {
+	first, last := told[0].Protocol, told[len(told)-1].Protocol
+	if first != last {
+		return fmt.Sprintf("%s, then the %s", first, last)
+	}
+	return string(first)
+}
+
+// maxFlags is how many flags of a kind are told, unless all are wanted.
+const maxFlags = 5
+
+// flags says what is flagged.
+func flags(a *answer, all bool) (list []string) {
+	found := a.Flags()
+	seen := map[history.FlagKind]int{}
+	for i, f := range found {
+		seen[f.Kind]++
+		switch more := seen[f.Kind] - maxFlags; {
+		case all || more <= 0:
+			list = append(list, flagged(f))
+		case i == len(found)-1 || found[i+1].Kind != f.Kind:
+			list = append(list, fmt.Sprintf("%s: and %d more; -o wide shows all", f.Kind, more))
+		}
+	}
+	return list
+}
+
+// flagged says a flag in a sentence.
+func flagged(f history.Flag) string {
+	took := f.To.Time.Sub(f.From.Time).Round(time.Millisecond)
+	between := fmt.Sprintf("from generation %d to %d, in %v", f.From.Generation, f.To.Generation, max(0, took))
+	switch f.Kind {
+	case history.Flapping:
+		return fmt.Sprintf("flapping: %s came back %s %s", output.Clean(f.Member), output.Count(f.Times, "time"), between)
+	case history.Storm:
+		text := fmt.Sprintf("storm: %s %s", output.Count(f.Times, "generation"), between)
+		if f.Rate > 0 {
+			text += fmt.Sprintf(", %s a minute", output.Number(f.Rate))
+		}
+		return text
+	case history.Idle:
+		return fmt.Sprintf("idle: %s has no partition, for %s, since %s", output.Clean(f.Member), output.Count(f.Times, "generation"), stamp(f.From.Time))
+	}
+	m := &f.From.Metrics
+	return fmt.Sprintf("avoidable: %s moved beyond need; at worst, in generation %d, %d moved where %d would have done", output.Count(f.Times, "partition"), f.From.Generation, m.Voluntary, m.VoluntaryMinimum)
+}
+
+// generations has a line for each.
+func (r *report) generations() *output.Grid {
+	g := &output.Grid{Columns: []output.Column{{Title: "GEN", Right: true}, {Title: "TIME (UTC)"}, {Title: "MEMBERS", Right: true}, {Title: "MOVED", Right: true},
+		{Title: "EXCESS", Right: true}, {Title: "SKEW", Right: true}}}
+	if r.wide {
+		g.Columns = append(g.Columns, output.Column{Title: "FORCED", Right: true}, output.Column{Title: "WITHHELD", Right: true}, output.Column{Title: "IDLE", Right: true},
+			output.Column{Title: "ASSIGNOR"}, output.Column{Title: "LEADER"}, output.Column{Title: "RECORD", Right: true})
+	}
+	g.Columns = append(g.Columns, output.Column{Title: "WHY", Fold: true})
+	for _, x := range r.list {
+		row := []output.Cell{{Text: strconv.Itoa(int(x.Generation))}, {Text: r.when(x.Time)}, number(x.Count, x.Count >= 0), number(x.Voluntary+x.Forced, !x.Noted),
+			number(x.Metrics.Excess, x.Measured && !x.Metrics.Bound), dash("")}
+		if x.Deleted {
+			row[0] = dash("")
+		}
+		if x.Metrics.Excess > 0 {
+			row[4].Style = output.Bad
+		}
+		if x.Measured {
+			row[5] = output.Cell{Text: output.Number(x.Metrics.Skew)}
+		}
+		if r.wide {
+			record := dash("")
+			if x.Offset >= 0 {
+				record = output.Cell{Text: strconv.FormatInt(x.Offset, 10)}
+			}
+			row = append(row, number(x.Forced, !x.Noted), number(x.Withheld, !x.Noted), number(x.Idle, !x.Noted), dash(x.Assignor), dash(x.Leader), record)
+		}
+		g.Row(append(row, output.Cell{Text: why(x, r.names)})...)
+	}
+	return g
+}
+
+// when leaves room for why.
+func (r *report) when(t time.Time) string {
+	if r.wide {
+		return stamp(t)
+	}
+	return t.UTC().Format("01-02 15:04:05")
+}
+
+// causes are those that a sentence is needed for.
+var causes = map[history.Cause]string{
+	history.Deleted: "deleted", history.Made: "made, without members", history.Emptied: "the last members went", history.First: "the first that is known",
+	history.Switched: "another assignor", history.Round: "a further round, for what was withheld", history.Unknown: "nothing visible has changed",
+}
+
+// maxNames is how many members a line names.
+const maxNames = 4
+
+// why says why a generation came about.
+func why(g *history.Generation, names *output.Names) string {
+	var words []string
+	if text := causes[g.Cause]; text != "" && (g.Cause != history.Unknown || g.Reason == "") {
+		words = append(words, text)
+	}
+	if g.Cause != history.First {
+		words = append(words, members(g, names)...)
+	}
+	for _, t := range g.Grown {
+		if g.Cause != history.First && g.Cause != history.Round {
+			verb := "grew"
+			if t.To < t.From {
+				verb = "shrank"
+			}
+			words = append(words, fmt.Sprintf("%s %s from %d to %d", output.Clean(t.Topic), verb, t.From, t.To))
+		}
+	}
+	if g.Reason != "" {
+		words = append(words, "reason: "+reason(g, names))
+	}
+	if g.Anew {
+		words = append(words, "made anew")
+	}
+	if g.Missing > 0 {
+		words = append(words, fmt.Sprintf("%d before it are not known", g.Missing))
+	}
+	return strings.Join(words, "; ")
+}
+
+// reason has members in it as they are shown elsewhere.
+func reason(g *history.Generation, names *output.Names) string {
+	text := output.Clean(g.Reason)
+	for _, id := range ids(g) {
+		text = strings.ReplaceAll(text, id, names.Show(id))
+	}
+	return text
+}
+
+// ids are those of all members that a generation tells of, some twice.
+func ids(g *history.Generation) (list []string) {
+	for _, m := range g.Members {
+		list = append(list, m.ID)
+	}
+	for _, a := range g.Joined {
+		list = append(list, a.ID)
+	}
+	for _, d := range g.Gone {
+		list = append(list, d.ID)
+	}
+	return list
+}
+
+// members says who came, went and changed.
+func members(g *history.Generation, names *output.Names) (words []string) {
+	lists := map[string][]string{}
+	for _, a := range g.Joined {
+		what := "joined"
+		if a.Returned {
+			what = "came back"
+		}
+		lists[what] = append(lists[what], names.Show(a.ID))
+	}
+	for _, d := range g.Gone {
+		what, name := "gone", names.Show(d.ID)
+		if d.How != history.NotTold {
+			what = string(d.How)
+		}
+		if d.Why != "" {
+			name += " (" + output.Clean(d.Why) + ")"
+		}
+		lists[what] = append(lists[what], name)
+	}
+	for _, m := range g.Changed {
+		lists["changed"] = append(lists["changed"], names.Show(m.ID)+" ("+output.Clean(m.What)+")")
+	}
+	for _, what := range []string{"joined", "came back", "left", "lost", "gone", "changed"} {
+		list := lists[what]
+		if len(list) == 0 {
+			continue
+		}
+		rest := len(list) - maxNames
+		if rest > 0 {
+			list = append(list[:maxNames:maxNames], fmt.Sprintf("%d more", rest))
+		}
+		words = append(words, what+" "+strings.Join(list, ", "))
+	}
+	return words
+}
+
+// members lists those of one generation.
+func (r *report) members(x *history.Generation) *output.Grid {
+	g := &output.Grid{Columns: []output.Column{{Title: "CONSUMER-ID"}, {Title: "HOST"}, {Title: "PARTITIONS", Right: true}, {Title: "ASSIGNMENT", Fold: true}}}
+	for _, m := range x.Members {
+		n := 0
+		for i := range m.Assigned {
+			n += len(m.Assigned[i].Partitions)
+		}
+		cell := dash("")
+		switch {
+		case m.Problem != "":
+			cell = output.Cell{Text: output.Clean(m.Problem), Style: output.Bad}
+		case n > 0:
+			cell = output.Cell{Text: output.Partitions("", m.Assigned)}
+		}
+		g.Row(output.Cell{Text: r.names.Show(m.ID)}, dash(m.Host), output.Cell{Text: strconv.Itoa(n)}, cell)
+	}
+	return g
+}
+
+func number(n int, known bool) output.Cell {
+	if !known {
+		return dash("")
+	}
+	return output.Cell{Text: strconv.Itoa(n)}
+}
+
+func dash(text string) output.Cell {
+	if text == "" {
+		return output.Cell{Text: "-", Style: output.Faint}
+	}
+	return output.Cell{Text: output.Clean(text)}
+}
+
+// stamp is a time of Kafka's, to the millisecond as it is there.
+func stamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }

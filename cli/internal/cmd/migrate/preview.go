@@ -1,0 +1,191 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/group/wire"
+)
+
+// A migration is all steps of one or several deploys, up to the first that fails.
+type migration struct {
+	lists   [][]strategyName // of before, then of each deploy
+	members int
+	static  bool
+	steps   []step // the first is before anything is restarted
+}
+
+// A step is the restart of one member.
+type step struct {
+	deploy, member int    // counted from 1, 0 before anything is restarted
+	away           string // what the group has chosen meanwhile, "" if nobody is there
+	then           string // what it has chosen when the member is back
+	cooperative    int    // how many members are
+	refused        bool   // the member is refused; then is what the others have
+}
+
+// preview restarts members one by one.
+func preview(ctx context.Context, lists [][]strategyName, members int, static bool) (*migration, error) {
+	m := &migration{lists: lists, members: members, static: static}
+	g := newGroup(lists[0], members, static)
+	for _, x := range g.members {
+		if code := g.enter(x); code != wire.None {
+			return nil, fmt.Errorf("before the deploy: a member is refused: %w", code)
+		}
+	}
+	if err := g.settle(); err != nil {
+		return nil, err
+	}
+	m.steps = append(m.steps, step{then: g.protocol(), cooperative: g.cooperative()})
+	for deploy, list := range lists[1:] {
+		for i := range g.members {
+			if err := ctx.Err(); err != nil {
+				return nil, err
+			}
+			s, err := g.restart(i, list)
+			if err != nil {
+				return nil, err
+			}
+			s.deploy, s.member = deploy+1, i+1
+			m.steps = append(m.steps, s)
+			if s.refused {
+				return m, nil
+			}
+		}
+	}
+	return m, nil
+}
+
+// restart has a member come back with another list.
+func (g *group) restart(i int, list []strategyName) (s step, err error) {
+	x := g.members[i]
+	g.leave(x)
+	if err := g.settle(); err != nil {
+		return s, err
+	}
+	s.away = g.protocol()
+	x.list = list
+	switch code := g.enter(x); code {
+	case wire.None:
+	case wire.InconsistentGroupProtocol:
+		s.refused = true
+	default:
+		return s, fmt.Errorf("member %d is refused: %w", i+1, code)
+	}
+	if err := g.settle(); err != nil {
+		return s, err
+	}
+	s.then, s.cooperative = g.protocol(), g.cooperative()
+	return s, nil
+}
+
+// cooperative counts the members that keep what they have while they join.
+func (g *group) cooperative() int {
+	n := 0
+	for _, x := range g.members {
+		if x.in && allCooperative(x.list) {
+			n++
+		}
+	}
+	return n
+}
+
+// refused returns the step that fails, nil if none does.
+func (m *migration) refused() *step {
+	if last := &m.steps[len(m.steps)-1]; last.refused {
+		return last
+	}
+	return nil
+}
+
+// instead are deploys in place of the one that fails: first lists in which everybody finds a name, old or new.
+func (m *migration) instead() [][]strategyName {
+	s := m.refused()
+	if s == nil {
+		return nil
+	}
+	was, list := m.lists[s.deploy-1], m.lists[s.deploy]
+	bridge := slices.Clone(list)
+	for _, n := range was {
+		if !slices.ContainsFunc(list, func(o strategyName) bool { return o.wire == n.wire }) {
+			bridge = append(bridge, n)
+		}
+	}
+	return [][]strategyName{bridge, list}
+}
+
+// failure is an error if a step fails.
+func (m *migration) failure() error {
+	s := m.refused()
+	if s == nil {
+		return nil
+	}
+	var flags []string
+	for _, list := range m.instead() {
+		flags = append(flags, "--to '"+specs(list)+"'")
+	}
+	return cmdutil.Assertion("deploy %d fails: %s is refused with INCONSISTENT_GROUP_PROTOCOL\nin place of it take "+
+		"two deploys, the second when the first is over: %s", s.deploy, name(s.member), strings.Join(flags, " "))
+}
+
+func name(member int) string { return fmt.Sprintf("member-%d", member) }
+
+// remarks are what there is to know, in the order in which it happens.
+func (m *migration) remarks() []string {
+	var out []string
+	for d := range m.lists[1:] {
+		out = append(out, m.namesakes(d+1)...)
+	}
+	for i := range m.steps[1:] {
+		was, s := &m.steps[i], &m.steps[i+1]
+		where := fmt.Sprintf("deploy %d, %s: ", s.deploy, name(s.member))
+		switch {
+		case s.refused:
+			out = append(out, where+fmt.Sprintf("refused with INCONSISTENT_GROUP_PROTOCOL: it offers %s, and the others have no such name in common. It does not come back, and the group goes on without it",
+				names(m.lists[s.deploy])))
+			continue
+		case s.then != was.then && s.away == s.then:
+			out = append(out, where+fmt.Sprintf("%s takes the place of %s as soon as it is away", s.then, was.then))
+		case s.then != was.then:
+			out = append(out, where+fmt.Sprintf("%s takes the place of %s when it is back", s.then, was.then))
+		case s.away != "" && s.away != s.then:
+			out = append(out, where+fmt.Sprintf("%s for as long as it is away", s.away))
+		}
+		switch full := m.members; {
+		case s.cooperative == full && was.cooperative < full:
+			out = append(out, where+"the group is cooperative from here on: members keep what they have through rebalances")
+		case s.cooperative == 0 && was.cooperative > 0:
+			out = append(out, where+"the group is eager from here on: each rebalance takes everything from everybody")
+		case was.cooperative == full || was.cooperative == 0 && s.cooperative > 0:
+			out = append(out, where+"members are eager and cooperative beside each other from here on; the eager ones give everything up in each rebalance")
+		}
+	}
+	return out
+}
+
+// namesakes finds strategies of a deploy that coordinators cannot tell from old ones.
+func (m *migration) namesakes(deploy int) []string {
+	var out []string
+	for _, n := range m.lists[deploy] {
+		for _, o := range m.lists[deploy-1] {
+			if n.wire == o.wire && n.spec != o.spec {
+				out = append(out, fmt.Sprintf("deploy %d: %s and %s have the same name on the wire, %s; until all members are restarted it depends on which of them leads who decides",
+					deploy, o.spec, n.spec, n.wire))
+			}
+		}
+	}
+	return out
+}
+
+// names lists the names on the wire.
+func names(list []strategyName) string {
+	words := make([]string, len(list))
+	for i, n := range list {
+		words[i] = output.Clean(n.wire)
+	}
+	return strings.Join(words, ",")
+}

@@ -1,0 +1,109 @@
+package migrate
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
+)
+
+func (o *options) print(m *migration) error {
+	if o.format == output.JSON || o.format == output.YAML {
+		doc, err := output.EncodeJSON(document(m))
+		if err != nil {
+			return err
+		}
+		return output.Print(o.io.Out, o.format, doc)
+	}
+	p := output.Paper{Color: o.io.Color}
+	if o.format == output.Table {
+		p.Width = o.io.Width
+	}
+	dst := table(m).Append(nil, p)
+	for i, text := range m.remarks() {
+		if i == 0 {
+			dst = append(dst, '\n')
+		}
+		dst = append(p.Wrap(dst, output.Cell{Text: output.Clean(text)}), '\n')
+	}
+	_, err := o.io.Out.Write(dst)
+	return err
+}
+
+// table has a line for each step.
+func table(m *migration) *output.Grid {
+	g := &output.Grid{Columns: []output.Column{{Title: "DEPLOY"}, {Title: "RESTARTED"}, {Title: "AWAY"}, {Title: "THEN"}, {Title: "COOPERATIVE"}, {Title: "OFFERS", Fold: true}}}
+	for i := range m.steps {
+		s := &m.steps[i]
+		row := []output.Cell{dash(""), dash(""), dash(s.away), dash(s.then), {Text: fmt.Sprintf("%d of %d", s.cooperative, m.members)}, {Text: output.Clean(specs(m.lists[s.deploy]))}}
+		if s.deploy > 0 {
+			row[0], row[1] = output.Cell{Text: strconv.Itoa(s.deploy)}, output.Cell{Text: name(s.member)}
+			for k, was := range map[int]string{2: m.steps[i-1].then, 3: m.steps[i-1].then} {
+				if row[k].Text != output.Clean(was) && row[k].Style == output.Plain {
+					row[k].Style = output.Changed
+				}
+			}
+		}
+		if s.refused {
+			row[3] = output.Cell{Text: "REFUSED", Style: output.Bad}
+		}
+		g.Row(row...)
+	}
+	return g
+}
+
+func dash(text string) output.Cell {
+	if text == "" {
+		return output.Cell{Text: "-", Style: output.Faint}
+	}
+	return output.Cell{Text: output.Clean(text)}
+}
+
+// doc is the JSON form. docs/deploys.md has what it means, and other programs rely on it.
+type doc struct {
+	Members int        `json:"members"`
+	Static  bool       `json:"static"`
+	Fails   bool       `json:"fails"`
+	Steps   []stepDoc  `json:"steps"`
+	Instead [][]string `json:"instead,omitempty"`
+	Remarks []string   `json:"remarks"`
+}
+
+type stepDoc struct {
+	Deploy      int      `json:"deploy"`
+	Member      *string  `json:"member"`
+	Offers      []string `json:"offers"` // names on the wire
+	Away        *string  `json:"away"`
+	Strategy    *string  `json:"strategy"`
+	Cooperative int      `json:"cooperative"`
+	Refused     bool     `json:"refused"`
+}
+
+func document(m *migration) doc {
+	d := doc{Members: m.members, Static: m.static, Fails: m.refused() != nil, Remarks: append([]string{}, m.remarks()...)}
+	for _, s := range m.steps {
+		line := stepDoc{Deploy: s.deploy, Away: orNull(s.away), Strategy: orNull(s.then), Cooperative: s.cooperative, Refused: s.refused}
+		if s.deploy > 0 {
+			line.Member = orNull(name(s.member))
+		}
+		for _, n := range m.lists[s.deploy] {
+			line.Offers = append(line.Offers, n.wire)
+		}
+		d.Steps = append(d.Steps, line)
+	}
+	for _, list := range m.instead() {
+		var words []string
+		for _, n := range list {
+			words = append(words, n.spec)
+		}
+		d.Instead = append(d.Instead, words)
+	}
+	return d
+}
+
+func orNull(text string) *string {
+	if text == "" {
+		return nil
+	}
+	return &text
+}

@@ -1,0 +1,33 @@
+package replay
+
+import (
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report"
+	"github.com/assignkit/assignkit/cli/internal/report/page"
+	"github.com/assignkit/assignkit/cli/internal/report/protocols"
+)
+
+// writeHTML writes the page.
+func (o *options) writeHTML(r *replayed) error {
+	c, err := page.OfResults("", r.results)
+	if err != nil {
+		return err
+	}
+	c.Summary = report.SummaryTable(r.results)
+	d := &page.Data{Title: "Replay", Command: o.IO.Command(), Facts: []string{o.Note(r.subject.Past) + "."}}
+	if o.Anonymise {
+		d.Command = "" // it names files and the group
+	}
+	d.Add(c)
+	if costs := slices.Concat(r.costs...); len(costs) > 0 {
+		d.Tables = append(d.Tables, protocols.Table("What the steps after the start cost, by protocol", costs))
+	}
+	if err := output.WriteFile(o.html, func(w io.Writer) error { return page.Write(w, d) }); err != nil {
+		return fmt.Errorf("--html: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,170 @@
+package replay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report"
+	"github.com/assignkit/assignkit/cli/internal/report/protocols"
+	"github.com/assignkit/assignkit/cli/internal/report/verdict"
+	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/cli/internal/specs"
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A replayed group is what became of it under each strategy, behind what was recorded if that is known.
+type replayed struct {
+	subject  *source.Subject
+	results  []*simulation.Result
+	failed   [][]simulation.Failure // of each result; nil where nothing was asserted
+	costs    [][]protocols.Costs    // of each result, under each protocol
+	verdicts verdict.Verdicts
+}
+
+// run is the command.
+func run(ctx context.Context, o *options) (err error) {
+	subjects, err := o.Load(ctx)
+	if err != nil {
+		return err
+	}
+	r := &replayed{subject: &subjects[0]}
+	r.verdicts.Keep = o.junit != ""
+	list := o.strategies
+	if len(list) == 0 {
+		list = []string{defaultStrategy}
+	}
+	assignors := make([]strategy.Assignor, 0, len(list))
+	defer func() {
+		for _, a := range assignors {
+			err = errors.Join(err, strategy.Close(a))
+		}
+	}()
+	for _, spec := range list {
+		a, err := specs.Parse(spec)
+		if err != nil {
+			return err
+		}
+		assignors = append(assignors, a)
+	}
+	specs.Attend(o.IO, assignors...)
+	if r.subject.Recorded != nil {
+		if err := r.add(ctx, o, r.subject.Recorded, nil, nil); err != nil {
+			return err
+		}
+	}
+	for i, a := range assignors {
+		result, err := simulation.Run(ctx, &r.subject.Scenario, list[i], a)
+		if err != nil {
+			return err
+		}
+		failed, err := r.verdicts.Check(ctx, "", result, o.assertions)
+		if err != nil {
+			return err
+		}
+		if err := r.add(ctx, o, result, a, failed); err != nil {
+			return err
+		}
+	}
+	r.verdicts.Settle()
+	if err := o.print(r); err != nil {
+		return err
+	}
+	return r.verdicts.Err()
+}
+
+// add takes in a result. Of long histories what each step has in full would fill the memory, so it is dropped where it is not wanted any more.
+func (r *replayed) add(ctx context.Context, o *options, result *simulation.Result, a strategy.Assignor, failed []simulation.Failure) error {
+	costs, err := o.protocols.Enact(ctx, result, a)
+	if err != nil {
+		return fmt.Errorf("%s: %w", result.Strategy, err)
+	}
+	if o.html == "" {
+		strip(result)
+	}
+	r.results, r.failed, r.costs = append(r.results, result), append(r.failed, failed), append(r.costs, costs)
+	return nil
+}
+
+// strip leaves of steps what they cost: measures, topics, and who has what after the first and the last one.
+func strip(r *simulation.Result) {
+	for i := 1; i < len(r.Steps)-1; i++ {
+		s := &r.Steps[i]
+		s.Group, s.Moved = &strategy.Group{Topics: s.Group.Topics}, nil
+		s.Assignment = strategy.Assignment{Stopped: s.Assignment.Stopped}
+	}
+	r.Steps = slices.Clip(r.Steps)
+}
+
+// print prints what came of it, behind the files of --save, --junit and --html: if one cannot be written, nothing is printed.
+func (o *options) print(r *replayed) error {
+	if o.save != "" {
+		if err := output.WriteFile(o.save, func(w io.Writer) error { _, err := w.Write(r.subject.Anonymous); return err }); err != nil {
+			return fmt.Errorf("--save: %w", err)
+		}
+	}
+	if o.junit != "" {
+		if err := r.verdicts.Write(o.junit, "assignctl replay"); err != nil {
+			return err
+		}
+	}
+	if o.html != "" {
+		if err := o.writeHTML(r); err != nil {
+			return err
+		}
+	}
+	if o.format == output.JSON || o.format == output.YAML {
+		doc, err := r.document()
+		if err != nil {
+			return err
+		}
+		return output.Print(o.IO.Out, o.format, doc)
+	}
+	_, err := o.IO.Out.Write(o.appendReport(nil, r))
+	return err
+}
+
+// appendReport writes what people read: each step, all of them together, and what there is to say about each strategy.
+func (o *options) appendReport(dst []byte, r *replayed) []byte {
+	paper := output.Paper{Width: o.IO.Width, Color: o.IO.Color}
+	names := output.FullNames()
+	if o.format != output.Wide {
+		names = output.ShortNames(members(&r.subject.Scenario), paper.Width)
+	}
+	steps := &report.StepTable{Results: r.results, Names: names, Titles: titles, Wide: o.format == output.Wide,
+		Full: o.full}
+	dst = append(steps.Append(dst, paper), '\n')
+	if len(r.results[0].Steps) > 1 {
+		dst = append(paper.Wrap(dst, output.Cell{Text: "all changes together:", Style: output.Bold}), '\n')
+		dst = append(sumTable(r).Append(dst, paper), '\n')
+	}
+	for _, result := range r.results {
+		dst = report.AppendSummary(dst, result, paper)
+	}
+	return report.AppendCosts(dst, r.results, r.costs, names, o.format == output.Wide, paper)
+}
+
+// members are the ids of all that are there at any time.
+func members(s *simulation.Scenario) []string {
+	seen := map[string]bool{}
+	var ids []string
+	add := func(list []strategy.Member) {
+		for i := range list {
+			if id := list[i].ID; !seen[id] {
+				seen[id] = true
+				ids = append(ids, id)
+			}
+		}
+	}
+	add(s.Group.Members)
+	for _, e := range s.Events {
+		if c, ok := e.(simulation.Change); ok {
+			add(c.Join)
+		}
+	}
+	return ids
+}

@@ -1,0 +1,126 @@
+package replay
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report"
+	"github.com/assignkit/assignkit/simulation"
+)
+
+// titles are the measures of each step that are shown at any rate.
+var titles = []string{"SKEW", "REGRET", "VOLUNTARY", "EXCESS", "FORCED", "ROUNDS"}
+
+// Sums are what all steps after the start cost together, in their JSON form.
+type sums struct {
+	Moved int `json:"moved"`
+	report.Totals
+	Excess    int     `json:"excess"`
+	Bound     bool    `json:"bound,omitempty"` // partitions weigh something, so nobody knows how many moves had to be
+	WorstSkew float64 `json:"worst_skew"`
+	MeanSkew  float64 `json:"mean_skew"`
+	Skew      float64 `json:"skew"` // in the end
+}
+
+// sum adds a result up. How even the group is counts at the start as well.
+func sum(r *simulation.Result) sums {
+	s := sums{Totals: report.Sum(r.Steps[1:])}
+	s.Moved = s.Moves()
+	inhabited := 0
+	for i := range r.Steps {
+		m := &r.Steps[i].Metrics
+		s.Bound = s.Bound || m.Bound
+		if i > 0 {
+			s.Excess += m.Excess
+		}
+		if m.Members == 0 {
+			continue
+		}
+		inhabited++
+		s.WorstSkew, s.MeanSkew, s.Skew = max(s.WorstSkew, m.Skew), s.MeanSkew+m.Skew, m.Skew
+	}
+	s.MeanSkew /= float64(max(1, inhabited))
+	return s
+}
+
+// A sumColumn is a column of the table of sums.
+type sumColumn struct {
+	title, help string
+	of          func(*sums) float64
+	compared    bool // with what was recorded
+	exact       bool // only known without weights
+}
+
+var sumColumns = []sumColumn{
+	{"MOVED", "partitions that changed owner", func(s *sums) float64 { return float64(s.Moved) }, true, false},
+	{"VOLUNTARY", "of these, those whose owner could have kept them", func(s *sums) float64 { return float64(s.Voluntary) }, false, false},
+	{"EXCESS", "of these, how many were not needed for balance", func(s *sums) float64 { return float64(s.Excess) }, false, true},
+	{"FORCED", "whose owner is gone or no longer wants them", func(s *sums) float64 { return float64(s.Forced) }, false, false},
+	{"PLACED", "that nobody had before", func(s *sums) float64 { return float64(s.Placed) }, false, false},
+	{"ROUNDS", "rebalances that it takes", func(s *sums) float64 { return float64(s.Rounds) }, true, false},
+	{"WORST SKEW", "the largest skew after any step", func(s *sums) float64 { return s.WorstSkew }, false, false},
+	{"MEAN SKEW", "the mean of the skews after all steps", func(s *sums) float64 { return s.MeanSkew }, false, false},
+}
+
+// columns is the part of the command's help about them.
+func columns() string {
+	var b strings.Builder
+	b.WriteString("Of all steps after the start together there are\n\n")
+	for _, c := range sumColumns {
+		fmt.Fprintf(&b, "  %-10s  %s\n", c.title, c.help)
+	}
+	b.WriteString("\nand of each step what simulate --help explains.\n")
+	return b.String()
+}
+
+// sumTable has a row for each strategy.
+func sumTable(r *replayed) *output.Grid {
+	g := &output.Grid{Columns: []output.Column{{Title: "STRATEGY"}}}
+	for _, c := range sumColumns {
+		g.Columns = append(g.Columns, output.Column{Title: c.title, Right: true})
+	}
+	var recorded *sums
+	for _, result := range r.results {
+		s := sum(result)
+		row := []output.Cell{{Text: output.Clean(result.Strategy)}}
+		for _, c := range sumColumns {
+			row = append(row, c.cell(&s, recorded))
+		}
+		g.Row(row...)
+		if result == r.subject.Recorded {
+			recorded = &s
+		}
+	}
+	return g
+}
+
+// cell is such as "6", or "4 (-2)" beside what was recorded.
+func (c *sumColumn) cell(s, recorded *sums) output.Cell {
+	if c.exact && s.Bound {
+		return output.Cell{Text: "-", Style: output.Faint}
+	}
+	cell := output.Cell{Text: output.Number(c.of(s))}
+	if recorded == nil || !c.compared {
+		return cell
+	}
+	more := int(c.of(s)) - int(c.of(recorded))
+	switch {
+	case more > 0:
+		cell.Style = output.Bad
+	case more < 0:
+		cell.Style = output.Good
+	default:
+		return output.Cell{Text: cell.Text + " (=)"}
+	}
+	cell.Text += " (" + signed(more) + ")"
+	return cell
+}
+
+func signed(n int) string {
+	if n > 0 {
+		return "+" + strconv.Itoa(n)
+	}
+	return strconv.Itoa(n)
+}

@@ -1,0 +1,215 @@
+//go:build unix
+
+package run
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"net"
+	"os"
+	"os/exec"
+	"os/signal"
+	"sync"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/consumer/sentinel"
+	"github.com/assignkit/assignkit/internal/kafka/sentinelproto"
+)
+
+// doorFD is where a program has the socket: the first behind the three that all have.
+const doorFD = 3
+
+// forwarded lists the signals that are passed on to the program.
+var forwarded = []os.Signal{
+	unix.SIGHUP, unix.SIGINT, unix.SIGQUIT, unix.SIGTERM, unix.SIGUSR1, unix.SIGUSR2, unix.SIGWINCH,
+}
+
+// run runs the program to its end. A signal does not end this process, as it is for the program: so the caller is asked to wait.
+func run(o *options) error {
+	o.io.Linger.Store(math.MaxInt64)
+	signals := make(chan os.Signal, 64)
+	// Before the program runs, so that none is lost. What stops processes and has them go on is left to the terminal.
+	signal.Notify(signals, append(forwarded, unix.SIGCHLD)...)
+	defer signal.Stop(signals)
+
+	door, err := sentinelproto.NewDoor()
+	if err != nil {
+		return fmt.Errorf("run: %w", err)
+	}
+	s := &sentinels{options: o, door: door}
+	s.dead, s.giveUp = context.WithCancel(context.Background())
+	defer s.giveUp()
+	s.running.Go(s.take)
+
+	w := startWitness(forwarded)
+	defer w.stop()
+	cmd := exec.Command(o.command[0], o.command[1:]...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	cmd.ExtraFiles = []*os.File{door.Far()}
+	cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%d", sentinel.Variable, doorFD))
+	if err := cmd.Start(); err != nil {
+		_ = door.Close()
+		s.running.Wait()
+		return notStarted(o, err)
+	}
+	code := wait(cmd, signals, w)
+	s.finish(o.leave)
+	if code == 0 {
+		return nil
+	}
+	return &cmdutil.ExitError{Code: code}
+}
+
+// notStarted has the exit code that shells have.
+func notStarted(o *options, err error) error {
+	code := 126
+	if errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist) {
+		code = 127
+	}
+	fmt.Fprintf(o.io.Err, "%s: %s\n", o.io.Name, output.Clean(err.Error()))
+	return &cmdutil.ExitError{Code: code}
+}
+
+// wait passes signals on until the program has ended, and returns its exit code.
+func wait(cmd *exec.Cmd, signals <-chan os.Signal, w *witness) int {
+	early := len(signals) // sent before the program could receive them
+	ended := make(chan error, 1)
+	go func() { ended <- cmd.Wait() }()
+	for {
+		select {
+		case sig := <-signals:
+			switch {
+			case sig == unix.SIGCHLD:
+				collect(cmd.Process.Pid)
+			case !reached(sig, cmd.Process.Pid, w) || early > 0:
+				_ = cmd.Process.Signal(sig) // if it has just ended, nobody needs it
+			}
+			if early--; len(signals) == 0 {
+				clear(w.seen)
+			}
+		case err := <-ended:
+			return exitCode(cmd, err)
+		}
+	}
+}
+
+// reached reports whether the program has received a signal from its sender.
+// Without a witness, that is known only of the signals that a terminal sends.
+func reached(sig os.Signal, program int, w *witness) bool {
+	time.Sleep(signalSpread)
+	if w.update() {
+		if w.seen[sig] == 0 {
+			return false
+		}
+		w.seen[sig]--
+		group, err := unix.Getpgid(program)
+		return err == nil && group == unix.Getpgrp()
+	}
+	switch sig {
+	case unix.SIGINT, unix.SIGQUIT, unix.SIGWINCH, unix.SIGHUP:
+		return foreground()
+	}
+	return false
+}
+
+// foreground says whether this process, and with it the program, is in the foreground of a terminal, wherever their input comes from.
+func foreground() bool {
+	terminal, err := unix.Open("/dev/tty", unix.O_RDONLY|unix.O_NOCTTY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return false // there is none
+	}
+	defer func() { _ = unix.Close(terminal) }()
+	group, err := unix.IoctlGetInt(terminal, unix.TIOCGPGRP)
+	return err == nil && group == unix.Getpgrp()
+}
+
+func exitCode(cmd *exec.Cmd, err error) int {
+	status, ok := cmd.ProcessState.Sys().(syscall.WaitStatus)
+	switch {
+	case ok && status.Signaled():
+		return 128 + int(status.Signal())
+	case err != nil && cmd.ProcessState.ExitCode() <= 0:
+		return 1
+	}
+	return cmd.ProcessState.ExitCode()
+}
+
+// sentinels are those of all members that came through the door.
+type sentinels struct {
+	options *options
+	door    *sentinelproto.Door
+	running sync.WaitGroup
+	dead    context.Context // ends when no more is to be tried
+	giveUp  context.CancelFunc
+
+	mu      sync.Mutex
+	streams map[net.Conn]bool // that have not ended
+	over    time.Time         // when streams end that have not ended by themselves; zero while the program runs
+}
+
+// take takes streams until the door is closed.
+func (s *sentinels) take() {
+	for {
+		conn, err := s.door.Next()
+		if err != nil {
+			return
+		}
+		s.mu.Lock()
+		if s.streams == nil {
+			s.streams = map[net.Conn]bool{}
+		}
+		s.streams[conn] = true
+		if !s.over.IsZero() {
+			_ = conn.SetReadDeadline(s.over)
+		}
+		s.mu.Unlock()
+		s.running.Go(func() { s.guard(conn) })
+	}
+}
+
+// guard is the sentinel of one member.
+func (s *sentinels) guard(conn net.Conn) {
+	out := sentinelproto.Keep(s.dead, conn)
+	s.mu.Lock()
+	delete(s.streams, conn)
+	s.mu.Unlock()
+	_ = conn.Close()
+	if s.options.quiet || !out.Died || out.Member == "" {
+		return
+	}
+	text := fmt.Sprintf("member %s of group %s died and was taken out", out.Member, out.Group)
+	if !out.Left {
+		text = fmt.Sprintf("member %s of group %s died, and could not be taken out: %v", out.Member, out.Group, out.Err)
+	}
+	fmt.Fprintf(s.options.io.Err, "%s: %s\n", s.options.io.Name, output.Clean(text))
+}
+
+// lateness is how long what a program that has ended has said may still be on its way.
+const lateness = 100 * time.Millisecond
+
+// finish waits until the members of a program that has ended are out of their groups, but not for long. Members of programs that it has left
+// behind are alive, and have no sentinel from now on; with process 1 they die, too.
+func (s *sentinels) finish(patience time.Duration) {
+	timer := time.AfterFunc(patience, s.giveUp)
+	defer timer.Stop()
+	if os.Getpid() == 1 {
+		_ = unix.Kill(-1, unix.SIGKILL)
+	}
+	s.mu.Lock()
+	s.over = time.Now().Add(lateness)
+	for conn := range s.streams {
+		_ = conn.SetReadDeadline(s.over)
+	}
+	s.mu.Unlock()
+	s.door.CloseAt(s.over)
+	s.running.Wait()
+	_ = s.door.Close()
+}

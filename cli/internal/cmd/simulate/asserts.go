@@ -1,0 +1,38 @@
+package simulate
+
+import (
+	"context"
+
+	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/simulation"
+)
+
+func (o *options) addAssertion(text string) error {
+	a, err := simulation.ParseAssertion(text)
+	if err != nil {
+		return err
+	}
+	o.assertions = append(o.assertions, a)
+	return nil
+}
+
+// assert checks one case's results, but for what was recorded: that has happened, and no strategy is to blame.
+// Nor is a real group's own strategy checked, as assertions are about the default.
+func (r *runner) assert(ctx context.Context, s *source.Subject, out *outcomes) error {
+	if len(s.Scenario.Assertions) == 0 {
+		return nil
+	}
+	out.failed = make([][]simulation.Failure, len(out.results))
+	for i, result := range out.results {
+		if result == s.Recorded || r.own(result) != nil && result.Strategy != defaultStrategy {
+			continue
+		}
+		var err error
+		if out.failed[i], err = r.verdicts.Check(ctx, source.Prefix(s.Name), result,
+			s.Scenario.Assertions); err != nil {
+			return err
+		}
+	}
+	r.verdicts.Settle()
+	return nil
+}

@@ -1,0 +1,200 @@
+// Package simulate is the command that shows what strategies would do to a group over a series of events. It reads the group and
+// the events from where the command line says, has package simulation run them, and prints the result.
+package simulate
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/cli/internal/input"
+	"github.com/assignkit/assignkit/cli/internal/iostreams"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/protosim"
+	"github.com/assignkit/assignkit/cli/internal/report"
+	"github.com/assignkit/assignkit/cli/internal/report/protocols"
+	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/cli/internal/specs"
+	"github.com/assignkit/assignkit/simulation"
+)
+
+// defaultStrategy applies where neither the command line nor the scenario names one.
+const defaultStrategy = "sticky"
+
+// options is what the command line says.
+type options struct {
+	source.Options
+
+	strategies []string
+	whatIf     counts // of members to compare, zero if not asked for
+	assertions []*simulation.Assertion
+	question   question // a partition to explain
+	junit      string   // the file for what became of them, "" for none
+	html       string   // the file for the page, likewise
+	protocols  protocols.Options
+	failover   bool // tell what a dying coordinator costs
+
+	clients map[string]string // of a real group: see [source.Origin]
+
+	full   bool
+	format output.Format
+}
+
+const long = `Show what strategies would do to a group over a series of events: who
+reads what, what moves, how even it is.
+
+The group comes from flags, a scenario (YAML or JSON), cases (JSON), a running
+cluster (--brokers and --group), or --import. That reads the output of
+kafka-consumer-groups --describe, rpk group describe, kafkactl describe
+consumer-group, kafka-topics --describe and group describe -o json. "-" is
+standard input.
+
+--trace has what was recorded by a consumer's members happen again, under each
+strategy, and shows "recorded", what really happened, beside them. --import
+takes a trace as well: its group as the last rebalance has left it.
+
+A live or imported group is previewed with its own strategy, and with sticky too
+if that does better. In JSON, YAML and assertions the default is always sticky;
+the group's own strategy is a further result, marked "own_strategy". Tables
+count partitions; MAX-LAG and MIN-LAG are the largest and smallest lag of a
+member. New members subscribe to all topics. Nothing in the cluster is changed.
+
+Events from flags happen in the order of the command line, after those of the
+scenario. Members are named one by one or, but for those that join, by patterns
+such as 'billing-*'.
+
+A deploy replaces members, each by a new one with an id of its own, unless they
+are static: then they come back as themselves, and nothing moves. Compare
+
+  --members 3 --deploy 'member-*'
+  --members 3 --deploy 'member-*' --static
+
+--assert, and assert: in a scenario, are expressions that have to be true after
+each step, the start as well, such as
+
+  skew <= 1
+  all(members, .load <= 10)
+  owner("payments", 0) == "billing-1"
+  step.number == 0 || moved.voluntary <= 3
+
+They may use the measures by their names in JSON, and moved, members,
+partitions, owner(), step and strategy: docs/scenarios.md. What fails is told
+after all is printed, and the exit code is 3.
+
+` + protocols.Help + `
+--failover has the coordinator die in each of five phases of the first rebalance
+after the start, and tells what its successor reads, what members see, and how
+long all takes: docs/coordinator.md.
+
+`
+
+const example = `  assignctl simulate --topics orders=12 --members 3 --join 1 \
+    --strategy range,roundrobin,sticky
+  assignctl simulate --topics orders=12,payments=6 --members a,b,c \
+    --leave a --grow orders=24 -o wide
+  assignctl simulate --topics orders=126 --what-if members=1..20
+  assignctl simulate --topics orders=12 --members 3 --join 1 \
+    --assert 'skew <= 1' --assert 'moved.excess == 0'
+  assignctl simulate deploy.yaml --strategy sticky -o json
+  assignctl simulate deploy.yaml --strategy sticky,range --html deploy.html
+  assignctl simulate --topics orders=100 --members 10 --join 1 \
+    --protocol eager,cooperative,handover --timing revoke=200ms
+  assignctl simulate --brokers embedded --group billing --join 1
+  kafka-consumer-groups.sh --bootstrap-server localhost:9092 \
+    --describe --group billing --members --verbose | \
+    assignctl simulate --import - --join 2
+  assignctl simulate --trace rebalances.jsonl --strategy sticky,range`
+
+// NewCommand returns the command; runF, if it is not nil, runs in place of what it does.
+func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) error) *cobra.Command {
+	opts := &options{Options: source.Options{IO: io}}
+	if runF == nil {
+		runF = run
+	}
+	cmd := &cobra.Command{
+		Use:   "simulate [GROUP|SCENARIO.yaml|CASES.jsonl|-]",
+		Short: "Show what strategies would do as members come and go",
+		Long: long + report.MeasureHelp(false) +
+			"\nWith -o wide also, where they are not 0 throughout:\n\n" + report.MeasureHelp(true),
+		Example: example,
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			opts.Take(cmd, args)
+			if err := opts.check(); err != nil {
+				return err
+			}
+			return runF(cmd.Context(), opts)
+		},
+		ValidArgsFunction: source.CompleteFile,
+	}
+	opts.addFlags(cmd)
+	return cmd
+}
+
+func (o *options) addFlags(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.SortFlags = false
+	o.AddGroupFlags(cmd)
+	flags.FuncP("strategy", "s",
+		"strategies to compare: `SPEC`,... (default: the scenario's or the group's, else sticky)", o.addStrategies)
+	o.AddEventFlags(cmd)
+	flags.Func("what-if", "compare numbers of members: `members=FROM..TO`", o.whatIf.parse)
+	flags.Func("assert", "what has to be so after each step: `EXPR`, such as 'skew <= 1'; else exit code 3", o.addAssertion)
+	flags.Func("explain", "tell also why a partition is where it is in the end: `TOPIC:PARTITION`", o.question.parse)
+	flags.StringVar(&o.junit, "junit", "", "write what was asserted to `FILE`, as JUnit XML")
+	flags.StringVar(&o.html, "html", "", "write charts and tables of all steps to `FILE`, as a page for a browser")
+	o.protocols.AddFlags(cmd)
+	flags.BoolVar(&o.failover, "failover", false, "tell what becomes of the first rebalance after the start if its coordinator dies")
+	flags.BoolVar(&o.full, "full", false, "show large groups in full")
+	output.AddFlag(cmd, &o.format, output.Table, output.Wide, output.JSON, output.YAML)
+	o.AddClusterFlags(cmd)
+
+	specs.CompleteFlag(cmd, "strategy", true)
+}
+
+func (o *options) addStrategies(text string) error {
+	list, err := source.List(text)
+	for _, spec := range list {
+		if !slices.Contains(o.strategies, spec) {
+			o.strategies = append(o.strategies, spec)
+		}
+	}
+	return err
+}
+
+// structured reports whether the output is for programs.
+func (o *options) structured() bool { return o.format == output.JSON || o.format == output.YAML }
+
+// check refuses what contradicts itself.
+func (o *options) check() error {
+	o.AnyMembers, o.Counts = o.whatIf.asked(), !o.structured()
+	switch {
+	case o.Empty == "" && o.whatIf.asked() && o.Trace != "":
+		return cmdutil.Usage("--what-if compares groups at rest; --import %s has the group as the trace ends", o.Trace)
+	case o.Empty == "" && o.whatIf.asked() && len(o.Events) > 0:
+		return cmdutil.Usage("--what-if compares groups at rest; events have no place in it")
+	case o.Empty == "" && o.whatIf.asked() && (len(o.assertions) > 0 || o.junit != ""):
+		return cmdutil.Usage("--assert and --junit are about steps; --what-if has none")
+	case o.Empty == "" && o.whatIf.asked() && o.question.of != nil:
+		return cmdutil.Usage("--explain is about the last step; --what-if has none")
+	case o.Empty == "" && o.whatIf.asked() && o.html != "":
+		return cmdutil.Usage("--html draws steps; --what-if has none")
+	case o.Empty == "" && o.whatIf.asked() && len(o.protocols.Protocols) > 0:
+		return cmdutil.Usage("--protocol is about steps; --what-if has none")
+	case o.Empty == "" && o.failover && (o.whatIf.asked() || len(o.assertions) > 0 || o.junit != "" || o.question.of != nil):
+		return cmdutil.Usage("--failover tells of one rebalance; --what-if, --assert, --junit and --explain have " +
+			"no place in it")
+	case o.Empty == "" && o.failover &&
+		slices.ContainsFunc(o.protocols.Protocols, func(p protosim.Protocol) bool { return !p.Classic() }):
+		return cmdutil.Usage("--failover is about rebalances whose coordinator may die in between: those of eager, " +
+			"cooperative and handover")
+	case o.Empty == "" && o.protocols.Check(o.failover) != nil:
+		return o.protocols.Check(o.failover)
+	case o.html == "-":
+		return cmdutil.Usage("--html takes the name of a file; what is printed has the tables")
+	}
+	return cmp.Or(o.Check(), input.CheckOutputs([]string{o.File, o.Import, o.Trace}, o.html, o.junit))
+}

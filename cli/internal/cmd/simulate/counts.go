@@ -1,0 +1,51 @@
+package simulate
+
+import (
+	"slices"
+
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// The partitions of a real group weigh their lag. JSON and assertions measure
+// those weights. Tables count partitions, as Kafka's strategies do, and show
+// lag in columns of its own.
+
+// byCounts returns a result with the metrics that it has without weights.
+func byCounts(r *simulation.Result) (*simulation.Result, error) {
+	if !hasWeights(r) {
+		return r, nil
+	}
+	counted := &simulation.Result{Strategy: r.Strategy, Steps: slices.Clone(r.Steps)}
+	for i := range counted.Steps {
+		s := &counted.Steps[i]
+		g := *s.Group
+		g.Topics = slices.Clone(g.Topics)
+		for k := range g.Topics {
+			g.Topics[k].Weights = nil
+		}
+		m, err := strategy.Measure(&g, &s.Assignment)
+		if err != nil {
+			return nil, err
+		}
+		m.Forced, m.Placed = s.Metrics.Forced, s.Metrics.Placed // they include members that have left
+		s.Group, s.Metrics = &g, m
+	}
+	return counted, nil
+}
+
+func hasWeights(r *simulation.Result) bool {
+	return slices.ContainsFunc(r.Steps[0].Group.Topics, func(t strategy.Topic) bool { return t.Weights != nil })
+}
+
+// byCounts returns the outcomes as tables and pages show those of a real group.
+func (c *outcomes) byCounts() (_ *outcomes, err error) {
+	counted := *c
+	counted.results, counted.lag = slices.Clone(c.results), hasWeights(c.results[0])
+	for i, r := range c.results {
+		if counted.results[i], err = byCounts(r); err != nil {
+			return nil, err
+		}
+	}
+	return &counted, nil
+}

@@ -1,0 +1,226 @@
+package simulate
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/protosim"
+	"github.com/assignkit/assignkit/cli/internal/report/page"
+	"github.com/assignkit/assignkit/cli/internal/report/protocols"
+	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/simulation"
+)
+
+// A failover is what becomes of one change under one strategy and protocol, with the coordinator dying in each phase of its rebalance.
+type failover struct {
+	strategy string
+	protocol protosim.Protocol
+	event    string
+	stories  []*protosim.Story
+}
+
+// runFailover is the command with --failover.
+func (o *options) runFailover(ctx context.Context, r *runner, subjects []source.Subject) error {
+	if len(subjects) > 1 {
+		return fmt.Errorf("--failover takes one case; there are %d", len(subjects))
+	}
+	var all []failover
+	for _, c := range r.strategies {
+		result, err := simulation.Run(ctx, &subjects[0].Scenario, c.spec, c.assignor)
+		if err != nil {
+			return err
+		}
+		step := firstRebalance(result)
+		if step == 0 {
+			return cmdutil.Usage("--failover is about the first rebalance after the start, and there is none: " +
+				"--join 1 makes one")
+		}
+		before := &result.Steps[step-1]
+		for _, p := range o.failoverProtocols() {
+			f := failover{strategy: c.spec, protocol: p, event: result.Steps[step].Event}
+			cfg := o.protocols.Config
+			cfg.Protocol = p
+			for _, phase := range protosim.Phases() {
+				story, err := protosim.Failover(ctx, cfg, before.Group.Topics, c.assignor, before.Group.Members,
+					protosim.ChangeOf(result, step, o.protocols.Crash),
+					phase, cmp.Or(o.protocols.Takeover, protosim.DefaultTakeover))
+				if errors.Is(err, protosim.ErrNoPhase) {
+					continue // a round without heartbeats that could tell of it
+				}
+				if err != nil {
+					return fmt.Errorf("--failover, %s, %s: %w", p, phase, err)
+				}
+				f.stories = append(f.stories, story)
+			}
+			all = append(all, f)
+		}
+	}
+	if o.html != "" {
+		if err := o.writeFailover(all); err != nil {
+			return err
+		}
+	}
+	if o.format == output.JSON || o.format == output.YAML {
+		doc, err := json.Marshal(map[string]any{"failover": failoverDocuments(all)})
+		if err != nil {
+			return err
+		}
+		return output.Print(o.IO.Out, o.format, doc)
+	}
+	_, err := o.IO.Out.Write(o.appendFailover(nil, all))
+	return err
+}
+
+// failoverProtocols are those that have a coordinator which may die in a rebalance.
+func (o *options) failoverProtocols() []protosim.Protocol {
+	if len(o.protocols.Protocols) == 0 {
+		return []protosim.Protocol{protosim.Cooperative}
+	}
+	return o.protocols.Protocols
+}
+
+// firstRebalance is the first step after the start that has one, 0 if none has.
+func firstRebalance(r *simulation.Result) int {
+	for i := 1; i < len(r.Steps); i++ {
+		if r.Steps[i].Rounds > 0 && len(r.Steps[i-1].Group.Members) > 0 {
+			return i
+		}
+	}
+	return 0
+}
+
+// phaseText says what has happened when the coordinator dies.
+var phaseText = map[protosim.Phase]string{
+	protosim.Noticed:    "nobody knows yet",
+	protosim.Heartbeats: "half are told",
+	protosim.Joins:      "half have joined",
+	protosim.Stored:     "all is stored",
+	protosim.Answers:    "half are answered",
+}
+
+// reads says what the successor finds of the group.
+func reads(s *protosim.Story) string {
+	return fmt.Sprintf("generation %d, %s", s.Read.Generation, output.Count(len(s.Read.Members), "member"))
+}
+
+func (o *options) appendFailover(dst []byte, all []failover) []byte {
+	paper := o.paper()
+	for i := range all {
+		f := &all[i]
+		if i > 0 {
+			dst = append(dst, '\n')
+		}
+		title := fmt.Sprintf("%s, %s, %s: the coordinator dies", output.Clean(f.event), output.Clean(f.strategy), f.protocol)
+		dst = append(paper.Wrap(dst, output.Cell{Text: title, Style: output.Bold}), '\n')
+		g := &output.Grid{Columns: []output.Column{
+			{Title: "DIES WHEN"}, {Title: "AFTER", Right: true}, {Title: "SUCCESSOR READS"}, {Title: "SETTLED", Right: true}, {Title: "LONGEST GAP", Right: true},
+			{Title: "ENDS IN", Right: true},
+		}}
+		for k, s := range f.stories {
+			if k == 0 {
+				g.Row(output.Cell{Text: "(never)"}, output.Cell{}, output.Cell{}, output.Cell{Text: protocols.Span(s.Calm.Settle)}, output.Cell{Text: protocols.Span(s.Calm.LongestGap)})
+			}
+			g.Row(output.Cell{Text: phaseText[s.Phase]}, output.Cell{Text: protocols.Span(s.Died)}, output.Cell{Text: reads(s)}, output.Cell{Text: protocols.Span(s.Cost.Settle)},
+				output.Cell{Text: protocols.Span(s.Cost.LongestGap)}, output.Cell{Text: "generation " + strconv.Itoa(int(s.Final))})
+		}
+		dst = g.Append(dst, paper)
+		if o.format != output.Wide {
+			continue
+		}
+		for _, s := range f.stories {
+			dst = append(dst, '\n')
+			dst = append(paper.Wrap(dst, output.Cell{Text: "when " + phaseText[s.Phase] + ":", Style: output.Bold}), '\n')
+			dst = sequence(s).append(dst, paper)
+		}
+	}
+	if o.format != output.Wide {
+		dst = append(paper.Wrap(append(dst, '\n'), output.Cell{Text: "-o wide shows who says what to whom, --html draws it", Style: output.Faint}), '\n')
+	}
+	return dst
+}
+
+// writeFailover writes the page.
+func (o *options) writeFailover(all []failover) error {
+	d := &page.Data{Title: "Coordinator failover", Command: o.IO.Command()}
+	for i := range all {
+		f := &all[i]
+		t := page.Table{Caption: fmt.Sprintf("%s, %s, %s: the coordinator dies", f.event, f.strategy, f.protocol), Columns: []page.Column{
+			{Title: "Dies when"}, {Title: "After (s)"}, {Title: "Successor reads", Help: "What the last generation was that had its assignments stored."},
+			{Title: "Settled (s)", Help: "How long until nobody had anything more to do."}, {Title: "Longest gap (s)", Help: "For how long a partition was processed by nobody, at worst."},
+			{Title: "Unowned (s)", Help: "For how long partitions were processed by nobody, added up: seconds times partitions."}, {Title: "Rounds"}, {Title: "Generation at the end"},
+		}}
+		for _, s := range f.stories {
+			t.Rows = append(t.Rows, []page.Cell{page.Text(phaseText[s.Phase]), page.Number(s.Died.Seconds()), page.Text(reads(s)), page.Number(s.Cost.Settle.Seconds()),
+				page.Number(s.Cost.LongestGap.Seconds()), page.Number(s.Cost.Unowned.Seconds()), page.Number(float64(s.Cost.Rounds)), page.Number(float64(s.Final))})
+			d.Sequences = append(d.Sequences, sequence(s).drawn(fmt.Sprintf("%s, %s: %s", f.strategy, f.protocol, phaseText[s.Phase])))
+		}
+		d.Tables = append(d.Tables, t)
+	}
+	if err := output.WriteFile(o.html, func(w io.Writer) error { return page.Write(w, d) }); err != nil {
+		return fmt.Errorf("--html: %w", err)
+	}
+	return nil
+}
+
+// A failoverDocument is a failover in its JSON form.
+type failoverDocument struct {
+	Strategy string            `json:"strategy"`
+	Protocol protosim.Protocol `json:"protocol"`
+	Event    string            `json:"event"`
+	Calm     protocols.Cost    `json:"undisturbed"`
+	Phases   []phaseDocument   `json:"phases"`
+}
+
+type phaseDocument struct {
+	Phase   protosim.Phase    `json:"phase"`
+	Died    float64           `json:"died_ms"`
+	State   string            `json:"state"`
+	Reads   readDocument      `json:"successor_reads"`
+	Cost    protocols.Cost    `json:"cost"`
+	Final   int32             `json:"generation"`
+	Members []witnessDocument `json:"members"`
+}
+
+type readDocument struct {
+	Generation int32 `json:"generation"`
+	Members    int   `json:"members"`
+}
+
+type witnessDocument struct {
+	Member string          `json:"member"`
+	Seen   []sightDocument `json:"seen"`
+}
+
+type sightDocument struct {
+	At   float64 `json:"at_ms"`
+	What string  `json:"what"`
+}
+
+func failoverDocuments(all []failover) []failoverDocument {
+	list := make([]failoverDocument, len(all))
+	for i := range all {
+		f := &all[i]
+		list[i] = failoverDocument{Strategy: f.strategy, Protocol: f.protocol, Event: f.event, Phases: []phaseDocument{}}
+		for _, s := range f.stories {
+			list[i].Calm = protocols.Document(f.protocol, &s.Calm)
+			d := phaseDocument{Phase: s.Phase, Died: protocols.Milliseconds(s.Died), State: s.State.String(), Reads: readDocument{s.Read.Generation, len(s.Read.Members)},
+				Cost: protocols.Document(f.protocol, &s.Cost), Final: s.Final}
+			for _, w := range s.Members {
+				seen := []sightDocument{}
+				for _, sight := range w.Seen {
+					seen = append(seen, sightDocument{protocols.Milliseconds(sight.At), sight.Text})
+				}
+				d.Members = append(d.Members, witnessDocument{w.Member, seen})
+			}
+			list[i].Phases = append(list[i].Phases, d)
+		}
+	}
+	return list
+}

@@ -1,0 +1,49 @@
+package simulate
+
+import (
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report"
+	"github.com/assignkit/assignkit/cli/internal/report/page"
+	"github.com/assignkit/assignkit/cli/internal/report/protocols"
+)
+
+// A book collects the cases for the page of --html.
+type book struct {
+	wanted bool
+	data   page.Data
+}
+
+// add takes in one case's results, which may be dropped then.
+func (b *book) add(out *outcomes) error {
+	c, err := page.OfResults(out.name, out.results)
+	if err != nil {
+		return err
+	}
+	c.Summary = report.SummaryTable(out.results)
+	if costs := slices.Concat(out.costs...); len(costs) > 0 {
+		caption := "What rebalances cost, by protocol"
+		if out.name != "" {
+			caption += ": " + out.name
+		}
+		b.data.Tables = append(b.data.Tables, protocols.Table(caption, costs))
+	}
+	b.data.Add(c)
+	return nil
+}
+
+// writeHTML writes the page.
+func (o *options) writeHTML(b *book) error {
+	d := &b.data
+	d.Title, d.Command = "Simulation", o.IO.Command()
+	if n := len(d.Cases); n > 1 {
+		d.Facts = []string{output.Count(n, "case") + "."}
+	}
+	if err := output.WriteFile(o.html, func(w io.Writer) error { return page.Write(w, d) }); err != nil {
+		return fmt.Errorf("--html: %w", err)
+	}
+	return nil
+}

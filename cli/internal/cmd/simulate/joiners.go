@@ -1,0 +1,111 @@
+package simulate
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report"
+	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Range and roundrobin order members by id. The members of --join N have no
+// real ids yet, so how many partitions move depends on where they will sort.
+
+// placed runs such an assignor with the unnamed joiners at a given position.
+type placed struct {
+	strategy.Assignor
+	named    map[string]bool // ids of the members that the group or an event names
+	position int             // how many of those sort before the joiners
+}
+
+// placeJoiners returns nil if the position of joiners plays no role.
+func placeJoiners(c *candidate, s *simulation.Scenario, position int) strategy.Assignor {
+	p := placed{Assignor: c.assignor, named: map[string]bool{}, position: position}
+	if wrapped, ok := c.assignor.(placed); ok {
+		p.Assignor = wrapped.Assignor
+	}
+	members, unnamed := slices.Clone(s.Group.Members), false
+	for _, e := range s.Events {
+		if join, ok := e.(simulation.Join); ok {
+			members, unnamed = append(members, join.Members...), unnamed || join.Count > 0
+		}
+	}
+	if !unnamed || p.Name() != "range" && p.Name() != "roundrobin" {
+		return nil
+	}
+	for i := range members {
+		p.named[members[i].ID] = true
+	}
+	return p
+}
+
+// Assign gives the members ids that sort in the wanted order.
+func (p placed) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	var named, joiners []strategy.Member
+	for _, m := range g.Canonical().Members {
+		if original, _, _ := strings.Cut(m.ID, "~"); p.named[m.ID] || p.named[original] { // a deploy adds ~2
+			named = append(named, m)
+		} else {
+			joiners = append(joiners, m)
+		}
+	}
+	ordered := strategy.Group{Topics: g.Topics, Members: slices.Insert(named, min(p.position, len(named)), joiners...)}
+	ids := map[string]string{}
+	for i := range ordered.Members {
+		m, id := &ordered.Members[i], fmt.Sprintf("%07d", i)
+		ids[id], m.ID, m.InstanceID = m.ID, id, ""
+	}
+	a, err := p.Assignor.Assign(ctx, &ordered)
+	members := make(map[string][]strategy.TopicPartitions, len(a.Members))
+	for id, partitions := range a.Members {
+		members[ids[id]] = partitions
+	}
+	a.Members = members
+	return a, err
+}
+
+// joinerNote says how much the number of moves varies with the position of the
+// joiners, or returns "" if it does not.
+func joinerNote(ctx context.Context, c *candidate, of *source.Subject) (string, error) {
+	s := &of.Scenario
+	random := of.Origin.BrokerAssigned && s.Group.Members[0].InstanceID == ""
+	named := slices.ContainsFunc(s.Events, func(e simulation.Event) bool {
+		join, _ := e.(simulation.Join)
+		_, deploy := e.(simulation.Deploy)
+		return deploy || len(join.Members) > 0
+	})
+	if random && named && c.assignor.Name() == "range" {
+		return "Under KIP-848 new members get random ids, and range orders members by id. " +
+			"Expect these loads, but other owners and another number of moves.", nil
+	}
+	const budget = 200_000 // partitions of all steps of all tries
+	size, err := s.Size()
+	if err != nil || placeJoiners(c, s, 0) == nil {
+		return "", err
+	}
+	members := len(s.Group.Members)
+	gaps := min(members, 64, int(budget/max(size, 1))+1)
+	var moves []int
+	for i := range gaps + 1 {
+		r, err := simulation.Run(ctx, s, c.spec, placeJoiners(c, s, i*members/gaps))
+		if err != nil {
+			return "", err
+		}
+		total := report.Sum(r.Steps[1:])
+		moves = append(moves, total.Moves())
+	}
+	if slices.Min(moves) == slices.Max(moves) {
+		return "", nil
+	}
+	note := fmt.Sprintf("%s orders members by id. Depending on where the new ids sort, about %d to %d partitions move.",
+		output.Clean(c.spec), slices.Min(moves), slices.Max(moves))
+	if !of.Origin.BrokerAssigned {
+		note += " If you know the new client ids, give them to --join."
+	}
+	return note, nil
+}

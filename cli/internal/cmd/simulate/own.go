@@ -1,0 +1,218 @@
+package simulate
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report"
+	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/cli/internal/specs"
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// ownStrategy marks the result that models the strategy of a live or imported
+// group.
+type ownStrategy struct {
+	Protocol    string `json:"protocol"`           // the strategy's name in Kafka
+	Inferred    bool   `json:"inferred,omitempty"` // from the assignment, as the input does not name it
+	Reproduces  bool   `json:"reproduces"`         // the model gives the present assignment
+	Approximate bool   `json:"approximate"`
+}
+
+// findOwn returns the model of a real group's strategy, or nil if there is none.
+func findOwn(ctx context.Context, s *source.Subject) (*candidate, error) {
+	spec, reproduces := s.Model(ctx)
+	if spec == "" {
+		return nil, ctx.Err()
+	}
+	a, err := specs.Parse(spec)
+	if err != nil {
+		return nil, err
+	}
+	own := &ownStrategy{
+		Protocol: cmp.Or(s.Origin.Protocol, a.Name()), Inferred: s.Origin.Protocol == "", Reproduces: reproduces,
+	}
+	own.Approximate = !own.Reproduces || own.Inferred || inexact(spec, &s.Scenario.Group) != ""
+	return &candidate{spec: spec, assignor: a, own: own}, nil
+}
+
+// inexact says why the model of a sticky assignor may differ from the real one
+// for this group, or returns "". Clients differ in their heuristics.
+func inexact(spec string, g *strategy.Group) string {
+	sticky := strings.HasSuffix(spec, "sticky")
+	mixed := slices.ContainsFunc(g.Members, func(m strategy.Member) bool {
+		return !slices.Equal(m.Topics, g.Members[0].Topics)
+	})
+	switch {
+	case sticky && mixed:
+		return "members subscribe to different topics"
+	case sticky && slices.ContainsFunc(g.Members, func(m strategy.Member) bool { return m.Rack != "" }):
+		return "members have racks"
+	}
+	return ""
+}
+
+// previewOwn adds the group's own strategy to a runner that has the default.
+// Tables show it first, and the default only if that does better or is asserted.
+// JSON and YAML keep the default first, because scripts read it there.
+func (o *options) previewOwn(ctx context.Context, r *runner, s *source.Subject) error {
+	own, err := findOwn(ctx, s)
+	if err != nil {
+		return err
+	}
+	r.notes = append(r.notes, ownNote(own, s))
+	if own == nil {
+		return nil
+	}
+	if own.spec == defaultStrategy {
+		r.strategies[0].own = own.own
+		return nil
+	}
+	if last := placeJoiners(own, &s.Scenario, len(s.Scenario.Group.Members)); last != nil {
+		own.assignor = last
+	}
+	r.strategies = append(r.strategies, *own)
+	if len(s.Scenario.Assertions) > 0 {
+		r.notes = append(r.notes, "Assertions are checked for sticky only. To check the group's own strategy, "+
+			"add --strategy "+own.spec+".")
+	}
+	if o.structured() {
+		if r.afford([]source.Subject{*s}) != nil {
+			r.strategies = r.strategies[:1]
+			r.notes = []string{"the group's own strategy is left out: the result would be too large"}
+		}
+		return nil
+	}
+	slices.Reverse(r.strategies)
+	if own.own.Inferred || len(s.Scenario.Assertions) > 0 || o.whatIf.asked() {
+		return nil
+	}
+	better, err := defaultIsBetter(ctx, r, &s.Scenario)
+	if !better {
+		r.strategies = r.strategies[:1]
+	}
+	return err
+}
+
+// defaultIsBetter reports whether the runner's second strategy ends with more
+// even partition counts than its first, or as even with fewer moves.
+func defaultIsBetter(ctx context.Context, r *runner, s *simulation.Scenario) (bool, error) {
+	var regret [2]float64
+	var moves [2]int
+	for i, c := range r.strategies {
+		result, err := simulation.Run(ctx, s, c.spec, c.assignor)
+		if err == nil {
+			result, err = byCounts(result)
+		}
+		if err != nil {
+			return false, err
+		}
+		total := report.Sum(result.Steps)
+		regret[i], moves[i] = report.LastStep(result).Metrics.Regret, total.Moves()
+	}
+	return cmp.Or(cmp.Compare(regret[1], regret[0]), cmp.Compare(moves[1], moves[0])) < 0, nil
+}
+
+// ownNote says how far the preview of a real group can be trusted.
+func ownNote(own *candidate, s *source.Subject) string {
+	const name = "Name it with --strategy, or add the output of --describe --state."
+	protocol := output.Clean(s.Origin.Protocol)
+	switch {
+	case own == nil && s.Origin.Protocol == "":
+		return "The input does not name the group's strategy, so this preview with sticky is approximate. " + name
+	case own == nil:
+		return fmt.Sprintf("There is no model of the group's strategy, %s, so this preview with sticky is "+
+			"approximate. Name a rules file or a plugin with --strategy.", protocol)
+	case own.own.Inferred:
+		return fmt.Sprintf("The input does not name the group's strategy, so this preview is approximate: "+
+			"%s reproduces the present assignment, but a sticky strategy could too. %s", own.spec, name)
+	}
+	model := "The group's strategy is " + protocol + ". Its model"
+	if own.spec != protocol {
+		model += ", " + own.spec + ","
+	}
+	if !own.own.Reproduces {
+		return model + " does not reproduce the present assignment, so this preview is approximate." +
+			s.Origin.Hint
+	}
+	model += " reproduces the present assignment."
+	if why := inexact(own.spec, &s.Scenario.Group); why != "" {
+		return model + " This preview is approximate, because " + why + "."
+	}
+	if strings.HasSuffix(own.spec, "sticky") || own.spec == "uniform" {
+		model += " It predicts the loads and the number of moves, not which partitions move."
+	}
+	return model
+}
+
+// warnOfRange warns if --strategy range, on a real group, is not what Kafka's
+// assignor of that name would do.
+func (o *options) warnOfRange(ctx context.Context, s *simulation.Scenario) error {
+	ours, err := source.Run(ctx, s, "range")
+	if err != nil {
+		return err
+	}
+	kafkas, err := source.Run(ctx, s, "range-even")
+	if err != nil {
+		return err
+	}
+	same := slices.EqualFunc(ours.Steps, kafkas.Steps, func(a, b simulation.Step) bool {
+		return slices.Equal(a.Moved, b.Moved) && a.Metrics == b.Metrics
+	})
+	if !same || !source.Reproduces(ours) && len(s.Group.Members) > 0 {
+		o.Say(o.IO.Name + ": warning: range gives each member ceil(P/C) partitions of a topic, which is " +
+			"not what Kafka's range assignor does; use --strategy range-even for that")
+	}
+	return nil
+}
+
+// prepareReal sets the runner up for a live or imported group.
+func (o *options) prepareReal(ctx context.Context, r *runner, s *source.Subject) error {
+	r.counts, o.clients = o.Weights == "", s.Origin.Clients
+	weighted := slices.ContainsFunc(s.Scenario.Group.Topics, func(t strategy.Topic) bool { return t.Weights != nil })
+	if r.counts && weighted && !o.structured() && len(s.Scenario.Assertions) > 0 {
+		r.notes = append(r.notes, "In assertions, loads such as max, min and skew are lags, not the partition counts "+
+			"of the table. To assert on counts, add --weights none.")
+	}
+	if slices.Contains(o.strategies, "range") {
+		if err := o.warnOfRange(ctx, &s.Scenario); err != nil {
+			return err
+		}
+	}
+	if len(s.Scenario.Group.Members) == 0 || o.failover {
+		return nil
+	}
+	if len(o.strategies) == 0 {
+		if err := o.previewOwn(ctx, r, s); err != nil {
+			return err
+		}
+	}
+	for i := range r.strategies {
+		note, err := joinerNote(ctx, &r.strategies[i], s)
+		if err != nil {
+			return err
+		}
+		if note != "" {
+			r.notes = append(r.notes, note)
+		}
+	}
+	if o.structured() { // standard output has the document alone
+		for _, note := range r.notes {
+			o.Say(o.IO.Name + ": " + note)
+		}
+	}
+	return nil
+}
+
+// appendNotes writes the notes on a real group below the tables.
+func (r *runner) appendNotes(dst []byte, paper output.Paper) []byte {
+	for _, note := range r.notes {
+		dst = append(paper.Wrap(append(dst, '\n'), output.Cell{Text: note}), '\n')
+	}
+	return dst
+}

@@ -1,0 +1,46 @@
+package simulate
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report"
+	"github.com/assignkit/assignkit/simulation"
+)
+
+// appendReport writes one case for people: all steps with their measures, who has what before and after, and
+// what there is to say
+// about each strategy.
+func (o *options) appendReport(dst []byte, c *outcomes) []byte {
+	paper := o.paper()
+	if c.name != "" {
+		dst = paper.Wrap(dst, output.Cell{Text: "case " + output.Clean(c.name), Style: output.Bold})
+		dst = append(dst, "\n\n"...)
+	}
+	names := o.names(c.results[0], paper)
+	steps := &report.StepTable{Results: c.results, Names: names, Wide: o.format == output.Wide, Full: o.full,
+		Lag: c.lag}
+	dst = steps.Append(dst, paper)
+	dst = append(dst, '\n')
+	dst = o.appendChanges(dst, c.results, names, paper)
+	for _, r := range c.results {
+		dst = report.AppendSummary(dst, r, paper)
+	}
+	dst = report.AppendCosts(dst, c.results, c.costs, names, o.format == output.Wide, paper)
+	return o.appendExplained(dst, c, paper)
+}
+
+// names decides how to show the members that there are at any time.
+func (o *options) names(r *simulation.Result, paper output.Paper) *output.Names {
+	if o.format == output.Wide {
+		return output.FullNames()
+	}
+	ids := map[string]bool{}
+	for i := range r.Steps {
+		for id := range r.Steps[i].Assignment.Members {
+			ids[id] = true
+		}
+	}
+	return output.ShortNames(slices.Collect(maps.Keys(ids)), paper.Width).Prefixed(o.clients)
+}

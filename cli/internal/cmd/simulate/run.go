@@ -1,0 +1,278 @@
+package simulate
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report/explanation"
+	"github.com/assignkit/assignkit/cli/internal/report/protocols"
+	"github.com/assignkit/assignkit/cli/internal/report/verdict"
+	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/cli/internal/specs"
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A runner has the strategies to compare.
+type runner struct {
+	strategies []candidate
+	verdicts   verdict.Verdicts
+	question   question
+	protocols  *protocols.Options
+	book       book
+
+	// For a live or imported group:
+	counts bool     // tables count partitions, although they have weights
+	notes  []string // how far the preview can be trusted
+}
+
+// candidate is a strategy and how it was named.
+type candidate struct {
+	spec     string
+	assignor strategy.Assignor
+	own      *ownStrategy // nil unless it models the strategy of a real group
+}
+
+// newRunner parses the specifications. Those of the command line go before those of the scenario.
+func newRunner(flags []string, scenario *simulation.Scenario) (r *runner, err error) {
+	list := flags
+	if len(list) == 0 {
+		list = scenario.Strategies
+	}
+	if len(list) == 0 {
+		list = []string{defaultStrategy}
+	}
+	r = &runner{}
+	for i, spec := range list {
+		var a strategy.Assignor
+		if len(flags) > 0 || len(scenario.Strategies) == 0 {
+			a, err = specs.Parse(spec)
+		} else {
+			a, err = specs.OfScenario(scenario, i)
+		}
+		if err != nil {
+			return nil, errors.Join(err, r.close())
+		}
+		r.strategies = append(r.strategies, candidate{spec: spec, assignor: a})
+	}
+	return r, nil
+}
+
+func (r *runner) assignors() (all []strategy.Assignor) {
+	for _, s := range r.strategies {
+		all = append(all, s.assignor)
+	}
+	return all
+}
+
+func (r *runner) close() error {
+	var errs []error
+	for _, s := range r.strategies {
+		errs = append(errs, strategy.Close(s.assignor))
+	}
+	return errors.Join(errs...)
+}
+
+// afford refuses what all strategies together would have to keep in memory until it is printed.
+func (r *runner) afford(subjects []source.Subject) error {
+	total := int64(0)
+	for i := range subjects {
+		size, err := subjects[i].Scenario.Size()
+		if err != nil {
+			return fmt.Errorf("%s%w", source.Prefix(subjects[i].Name), err)
+		}
+		results := len(r.strategies)
+		if subjects[i].Recorded != nil {
+			results++
+		}
+		if total += size * int64(results); total > simulation.MaxSize {
+			return fmt.Errorf("%stoo large: partitions times steps times strategies come to more than %d; compare fewer strategies, or simulate fewer steps",
+				source.Prefix(subjects[i].Name), simulation.MaxSize)
+		}
+	}
+	return nil
+}
+
+// outcomes has one case's results, a strategy each, behind what was recorded if that is known.
+type outcomes struct {
+	name    string // "" if it is the only case
+	results []*simulation.Result
+	failed  [][]simulation.Failure // of each result; nil where nothing was asserted
+	// explained is what was asked with --explain, of each result; nil where nothing was asked.
+	explained []*explanation.Account
+	// costs are what the steps of each result cost under each protocol; empty where nobody asked.
+	costs [][]protocols.Costs
+	lag   bool // tables show the members' lags
+}
+
+// run runs a case with every strategy.
+func (r *runner) run(ctx context.Context, s *source.Subject) (*outcomes, error) {
+	out := &outcomes{name: s.Name}
+	if s.Recorded != nil {
+		account, err := r.question.explain(ctx, s.Recorded, nil)
+		if err != nil {
+			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
+		}
+		costs, err := r.protocols.Enact(ctx, s.Recorded, nil)
+		if err != nil {
+			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
+		}
+		out.results, out.explained, out.costs = append(out.results, s.Recorded), append(out.explained, account), append(out.costs, costs)
+	}
+	for _, c := range r.strategies {
+		result, err := simulation.Run(ctx, &s.Scenario, c.spec, c.assignor)
+		if err != nil {
+			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
+		}
+		account, err := r.question.explain(ctx, result, c.assignor)
+		if err != nil {
+			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
+		}
+		costs, err := r.protocols.Enact(ctx, result, c.assignor)
+		if err != nil {
+			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
+		}
+		out.results, out.explained, out.costs = append(out.results, result), append(out.explained, account), append(out.costs, costs)
+	}
+	if err := r.assert(ctx, s, out); err != nil {
+		return nil, err
+	}
+	if !r.book.wanted {
+		return out, nil
+	}
+	shown, err := r.shown(out)
+	if err != nil {
+		return nil, err
+	}
+	return out, r.book.add(shown)
+}
+
+// shown returns the outcomes as tables and pages show them.
+func (r *runner) shown(out *outcomes) (*outcomes, error) {
+	if r.counts {
+		return out.byCounts()
+	}
+	return out, nil
+}
+
+// own returns the mark of a result, or nil if it is not the group's own strategy.
+func (r *runner) own(result *simulation.Result) *ownStrategy {
+	for _, c := range r.strategies {
+		if c.spec == result.Strategy {
+			return c.own
+		}
+	}
+	return nil
+}
+
+// run is the command.
+func run(ctx context.Context, o *options) (err error) {
+	subjects, err := o.Load(ctx)
+	if err != nil {
+		return err
+	}
+	for i := range subjects {
+		s := &subjects[i].Scenario
+		s.Assertions = append(s.Assertions[:len(s.Assertions):len(s.Assertions)], o.assertions...)
+	}
+	r, err := newRunner(o.strategies, &subjects[0].Scenario)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, r.close()) }()
+	specs.Attend(o.IO, r.assignors()...)
+	r.question, r.protocols = o.question, &o.protocols
+	if subjects[0].Origin != nil {
+		if err := o.prepareReal(ctx, r, &subjects[0]); err != nil {
+			return err
+		}
+	}
+	if o.whatIf.asked() {
+		return o.runWhatIf(ctx, r, subjects)
+	}
+	if err := r.afford(subjects); err != nil {
+		return err
+	}
+	if o.failover {
+		return o.runFailover(ctx, r, subjects)
+	}
+	r.book.wanted, r.book.data.Facts = o.html != "", r.notes
+	if r.verdicts.Keep = o.junit != ""; r.verdicts.Keep &&
+		!slices.ContainsFunc(subjects, func(s source.Subject) bool { return len(s.Scenario.Assertions) > 0 }) {
+		return cmdutil.Usage("--junit reports on assertions, and there are none: --assert adds one")
+	}
+	if err := o.print(ctx, r, subjects); err != nil {
+		return err
+	}
+	return r.verdicts.Err()
+}
+
+// print runs all cases and prints what comes of them, behind the files of --junit and --html: if one cannot be written, nothing is printed.
+func (o *options) print(ctx context.Context, r *runner, subjects []source.Subject) error {
+	if o.structured() {
+		return o.printJSON(ctx, r, subjects)
+	}
+	var text []byte
+	for i := range subjects {
+		cases, err := r.run(ctx, &subjects[i])
+		if err == nil {
+			cases, err = r.shown(cases)
+		}
+		if err != nil {
+			return err
+		}
+		if i > 0 {
+			text = append(text, '\n')
+		}
+		text = o.appendReport(text, cases)
+	}
+	if err := o.finish(ctx, r); err != nil {
+		return err
+	}
+	_, err := o.IO.Out.Write(r.appendNotes(text, o.paper()))
+	return err
+}
+
+// finish is what comes between running all cases and printing them.
+func (o *options) finish(ctx context.Context, r *runner) error {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if o.junit != "" {
+		if err := r.verdicts.Write(o.junit, "assignctl simulate"); err != nil {
+			return err
+		}
+	}
+	if o.html == "" {
+		return nil
+	}
+	return o.writeHTML(&r.book)
+}
+
+func (o *options) runWhatIf(ctx context.Context, r *runner, subjects []source.Subject) error {
+	if len(subjects) > 1 {
+		return fmt.Errorf("--what-if takes one case; there are %d", len(subjects))
+	}
+	r.counts = r.counts && !o.structured()
+	list, err := r.whatIf(ctx, &subjects[0].Scenario.Group, o.whatIf)
+	if err != nil {
+		return err
+	}
+	if o.structured() {
+		doc, err := json.Marshal(map[string]any{"results": list})
+		if err != nil {
+			return err
+		}
+		return output.Print(o.IO.Out, o.format, doc)
+	}
+	_, err = o.IO.Out.Write(r.appendNotes(appendWhatIf(nil, withoutNoBetter(list), o.paper()), o.paper()))
+	return err
+}
+
+// paper is what tables are written on.
+func (o *options) paper() output.Paper { return output.Paper{Width: o.IO.Width, Color: o.IO.Color} }

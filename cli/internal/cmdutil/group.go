@@ -1,0 +1,20 @@
+package cmdutil
+
+import "github.com/spf13/cobra"
+
+// GroupArgument lets a command take its group as an argument as well as with
+// --group. It is the command's Args.
+func GroupArgument(cmd *cobra.Command, args []string) error {
+	flag := cmd.Flags().Lookup("group")
+	switch {
+	case len(args) == 0:
+		return nil
+	case len(args) > 1:
+		return Usage("one group at a time: %q is one too many", args[1])
+	case args[0] == "":
+		return Usage("the name of the group is empty")
+	case flag.Changed && flag.Value.String() != args[0]:
+		return Usage("two groups are named: %q, and %q with --group", args[0], flag.Value)
+	}
+	return cmd.Flags().Set("group", args[0])
+}

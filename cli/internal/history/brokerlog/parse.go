@@ -1,0 +1,169 @@
+package brokerlog
+
+import (
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/assignkit/assignkit/cli/internal/history"
+)
+
+// what a line says.
+type what uint8
+
+const (
+	preparing what = iota // a rebalance, from a generation on
+	held                  // a generation came about
+	removed               // the group became empty after a generation
+	bumped                // an epoch came about, whose target is computed next
+	computed              // the target of an epoch
+	synced                // the leader's assignment for a generation
+	joined                // a member
+	gone                  // a member
+	says                  // something else about a member
+)
+
+// An event is a line.
+type event struct {
+	what       what
+	at         time.Time
+	generation int32
+	count      int    // of members, -1 if it does not say
+	members    string // separated by ", "; a string keeps events comparable
+	reason     string
+	exit       history.Exit
+	name       string // the assignor
+}
+
+// A message is the pattern of something that coordinators log. GROUP stands
+// for the group's name, and named submatches fill the fields of the event.
+type message struct {
+	pattern string
+	what    what
+	exit    history.Exit
+}
+
+const (
+	generation = `(?P<generation>1?\d{1,9})\b`
+	member     = `(?P<members>.+?)`
+	memberSet  = `\w*[(\[](?P<members>.*)[)\]]` // as Scala or Java prints it
+	tagged     = `\[Group(?:Id)? GROUP\] (?:(?:Static|Dynamic) )?`
+	instance   = `(?: with instance id .+?)?`
+	leaveGroup = "through explicit `?LeaveGroup`?(?: request)?(?:; client reason: (?:not provided|(?P<why>.*)))?"
+)
+
+var (
+	left        = history.Exit{How: history.Left}
+	expired     = history.Exit{How: history.Lost, Why: "heartbeat expiration"}
+	notRejoined = history.Exit{How: history.Lost, Why: "rebalance timeout"}
+	notSynced   = history.Exit{How: history.Lost, Why: "no SyncGroup in time"}
+	neverJoined = history.Exit{How: history.Lost, Why: "it never came back with its id"}
+)
+
+// messages are from GroupCoordinator.scala of Kafka 0.10 to 3.9, and from
+// GroupMetadataManager.java of 3.7 to 4.3.
+var messages = []message{
+	{what: preparing, pattern: `Preparing to re(?:balance|stabilize) group GROUP ` +
+		`(?:in state \w+ )?with old generation ` +
+		generation + `(?:.*?\(reason: (?:(?P<reason>.*)\)|(?P<reason>.*)))?`},
+	{what: held, pattern: `Stabilized group GROUP generation ` + generation + `(?:.*? with (?P<count>\d+) members)?`},
+	{what: held, pattern: `Group GROUP with generation ` + generation + ` is now (?P<empty>empty)`},
+	{what: removed, pattern: `Group GROUP generation ` + generation + ` is (?P<empty>dead) and removed`},
+	{what: synced, pattern: `Assignment received from leader .*?for group GROUP for generation ` + generation +
+		`(?:\. The group has (?P<count>\d+))?`},
+	{what: joined, pattern: `Pending dynamic member with id ` + member + ` joins group GROUP in `},
+	{what: joined, pattern: `\w+ [Mm]ember with .*? joins group GROUP in .*? new member id ` + member +
+		` (?:for this member )?and add`},
+	{`Member(?:\[.*member\.id | )` + member + `\]? in group GROUP has left`, gone, left},
+	{`Member (?:MemberMetadata\(memberId=` + member + `, .*|` + member + `) has left group GROUP ` +
+		leaveGroup, gone, left},
+	{`Member ` + member + ` in group GROUP has failed`, gone, expired},
+	{`Pending member ` + member + ` in group GROUP has been removed`, gone, neverJoined},
+	{`Group GROUP removed? dynamic members who haven.t joined: ` + memberSet, gone, notRejoined},
+	{`Group GROUP removed members who haven.t sent their sync requests: ` + memberSet, gone, notSynced},
+
+	{what: bumped, pattern: tagged + `Bumped group epoch to ` + generation},
+	{what: computed, pattern: tagged + `Computed a new target assignment for epoch ` + generation +
+		`(?: with '(?P<name>[^']*)')?`},
+	{what: joined, pattern: tagged + `[Mm]ember (?P<members>\S+)` + instance + ` joins the consumer group`},
+	{what: says, pattern: tagged + `Member (?P<reason>\S+ updated its subscribed .*)`},
+	{tagged + `[Mm]ember ` + member + instance + ` left the consumer group`, gone, left},
+	{tagged + `[Mm]ember ` + member + instance + ` has left group ` + leaveGroup, gone, left},
+	{tagged + `Member ` + member + ` fenced from the group because (?P<why>.*)`, gone, history.Exit{How: history.Lost}},
+}
+
+// reasons are the reasons for a rebalance that name members.
+var reasons = compile("", []message{
+	{pattern: `^Adding new member ` + member + `(?: with group instance|;|$)`},
+	{pattern: `^[Rr]emoving member ` + member + ` on LeaveGroup`, exit: left},
+	{pattern: "^explicit `?LeaveGroup`? request for " + memberSet + ` members`, exit: left},
+	{pattern: `^[Rr]emoving member ` + member + ` on heartbeat expiration`, exit: expired},
+	{pattern: `^Removing ` + memberSet + ` on pending sync request expiration`, exit: notSynced},
+})
+
+// routine matches messages that are understood, and add nothing to a history.
+var routine = regexp.MustCompile(`(?i)unknown member id|adding new static member|` +
+	`pending member|re-joins the consumer|` +
+	`temporarily left|new assignment state|transitioned from|computed new (subscription )?metadata|` +
+	`(un)?load(ing|ed) (\w+ )?(group|member)|empty assignment|converted the |scanned \d+ topics|transitioned to dead|` +
+	`skipping rebalance stage|notification of heartbeat expiration|expired offsets|tombstone|` +
+	`offsets of the group|simple consumer group`)
+
+// A matcher is a message for one group.
+type matcher struct {
+	message
+	*regexp.Regexp
+}
+
+func compile(group string, list []message) (matchers []matcher) {
+	for _, m := range list {
+		pattern := strings.ReplaceAll(m.pattern, "GROUP", regexp.QuoteMeta(group))
+		matchers = append(matchers, matcher{m, regexp.MustCompile(pattern)})
+	}
+	return matchers
+}
+
+// parse returns the event of the first message that is in text, and where that
+// message starts. It returns nil if there is none.
+func parse(matchers []matcher, text string) (e *event, start int) {
+	for _, m := range matchers {
+		parts := m.FindStringSubmatch(text)
+		if parts == nil || m.what == gone && strings.Contains(parts[0], " temporarily left") { // it is still a member
+			continue
+		}
+		e = &event{what: m.what, exit: m.exit, count: -1}
+		for i, name := range m.SubexpNames() {
+			if parts[i] != "" {
+				e.set(name, parts[i])
+			}
+		}
+		if e.reason != "" {
+			if cause, _ := parse(reasons, e.reason); cause != nil {
+				e.members, e.exit = cause.members, cause.exit
+			}
+		}
+		return e, strings.Index(text, parts[0])
+	}
+	return nil, 0
+}
+
+func (e *event) set(field, value string) {
+	number, _ := strconv.Atoi(value)
+	switch field {
+	case "generation":
+		e.generation = int32(number)
+	case "count", "empty":
+		e.count = number
+	case "members":
+		e.members = value
+	case "name":
+		e.name = value
+	case "why":
+		e.exit.Why = strings.TrimSuffix(value, ".")
+	case "reason":
+		if e.reason = strings.TrimSuffix(value, "."); e.what == says {
+			e.reason = "member " + e.reason
+		}
+	}
+}

@@ -1,0 +1,177 @@
+package brokerlog
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assignkit/assignkit/cli/internal/history"
+)
+
+// maxEvents is how many lines about the group are kept.
+const maxEvents = 1 << 20
+
+// ErrFormat means: a file is no log of a broker, or is in a format that is not known.
+var ErrFormat = errors.New("is no line of a broker's log")
+
+// ErrClientLog means that a Kafka client wrote the file.
+var ErrClientLog = errors.New("this is a client's log; give the server.log of the broker that coordinates the group " +
+	"(assignctl coordinator names it)")
+
+// An Error says which line.
+type Error struct {
+	File string
+	Line int
+	Text string // how it begins
+	Err  error
+}
+
+func (e *Error) Error() string {
+	return fmt.Sprintf("%s:%d: %v, such as %q: %q", e.File, e.Line, e.Err, "[2026-12-01 03:31:49,307] INFO ...", e.Text)
+}
+
+// Unwrap returns the cause.
+func (e *Error) Unwrap() error { return e.Err }
+
+// A Log is what files say of one group. Files may be read in any order, of several brokers as well.
+type Log struct {
+	group    string
+	mention  *regexp.Regexp // of the group, in a message
+	messages []matcher
+	zone     *time.Location
+	events   []event
+
+	Lines       int    // with a level, or a message about the group
+	Understood  int    // lines about the group
+	Unclear     int    // that seem to tell of the group, and cannot be understood
+	First       string // of these, with its file and number
+	Undated     int    // of these, the ones that only lack a date and time
+	Dropped     int    // lines about the group that there was no room for
+	YearAssumed bool   // some time had no year
+	UnknownZone string // an abbreviation, such as PST, that the zone given to New lacks
+}
+
+// New returns a Log of a group. Times without a zone are of the one given.
+func New(group string, zone *time.Location) *Log {
+	mention := regexp.MustCompile(`\b[Gg]roup(?:Id)?[ =]'?` + regexp.QuoteMeta(group) + `\.?(?:[\s\]),:;'"]|$)`)
+	return &Log{group: group, mention: mention, messages: compile(group, messages), zone: zone}
+}
+
+var (
+	levels = []string{"INFO", "WARN", "ERROR", "DEBUG", "TRACE", "FATAL", `"info"`, "=info"}
+	// trailer is what a layout adds after the message: the logger, or more columns.
+	trailer = regexp.MustCompile(`\t| (?:[(\[]|[|-] )(?:\w+\.)*` +
+		`Group(?:Coordinator|MetadataManager)\w*(?:[)\]:]| [(|]|$)`)
+	byBroker = regexp.MustCompile(`\[Group(Coordinator|MetadataManager|Id) |` +
+		`\bkafka\.(server|log|cluster|controller|coordinator\.group)\.[A-Z]`)
+	byClient = regexp.MustCompile(`\[(Consumer|Producer) (client|instance)Id=|(Consumer|Abstract)Coordinator|` + // Java
+		`ConsumerConfig values|Successfully joined group|\(Re-\)joining group|partitions (assigned|revoked): \[|` +
+		`%\d\|\d+\.\d+\||\[thrd:|rdkafka#|` + // librdkafka
+		`\[[Ss]arama\]|client/(metadata|coordinator|brokers) |consumer/broker/\d|consumergroup/|` +
+		`kafkajs\\?"|\[ConsumerGroup\]|kafka\.(coordinator\.consumer|consumer\.[a-z]|conn\b)|` + // KafkaJS, Python
+		`manage the group lifecycle|joined, balancing group|new group session begun|` +
+		`[Jj]oined group \S+ as member`) // Go
+)
+
+// Read reads a file; name is how errors call it. A client's log is an
+// [ErrClientLog]. A file without any log line is an [*Error] about its first.
+func (l *Log) Read(name string, in io.Reader) error {
+	var first *Error
+	lines, events := l.Lines, len(l.events)
+	broker, client := false, 0 // whether a broker wrote a line; the first line of a client
+	previous := ""
+	number, err := records(in, func(number int, text string) {
+		var outer []string
+		if strings.HasPrefix(text, "INFO: ") { // java.util.logging puts the time on the previous line
+			outer = []string{previous}
+		}
+		previous = text
+		if first == nil && strings.TrimSpace(text) != "" {
+			first = &Error{File: name, Line: number, Text: text[:min(len(text), 80)], Err: ErrFormat}
+		}
+		unclear, known := l.Unclear, l.Understood+l.Undated
+		if strings.Contains(text, l.group) || strings.Contains(text, `\`) { // JSON may escape the name
+			unwrap(text, outer, l.mention, l.take)
+		}
+		if l.First == "" && l.Unclear > unclear {
+			l.First = fmt.Sprintf("%s:%d", name, number)
+		}
+		found := l.Understood+l.Undated > known
+		if found || slices.ContainsFunc(levels, func(level string) bool { return strings.Contains(text, level) }) {
+			l.Lines++
+		}
+		broker = broker || found || byBroker.MatchString(text)
+		if !broker && client == 0 && byClient.MatchString(text) {
+			client = number
+		}
+	})
+	switch {
+	case err != nil:
+		return fmt.Errorf("%s:%d: %w", name, number, err)
+	case !broker && client > 0:
+		return fmt.Errorf("%s:%d: %w", name, client, ErrClientLog)
+	case !broker && l.Lines == lines && first != nil:
+		return first
+	}
+	// Log viewers export the newest line first. Sorting alone would leave lines
+	// with equal times in the wrong order.
+	added := l.events[events:]
+	if !slices.IsSortedFunc(added, byTime) && slices.IsSortedFunc(added, func(a, b event) int { return byTime(b, a) }) {
+		slices.Reverse(added)
+	}
+	return nil
+}
+
+func byTime(a, b event) int { return a.at.Compare(b.at) }
+
+// take reads a text that mentions the group. outer holds the timestamps of
+// what was wrapped around it, the innermost first.
+func (l *Log) take(text string, outer []string) {
+	if strings.Contains(text, "[Consumer clientId=") { // the most common client line, skipped early for speed
+		return
+	}
+	end := l.mention.FindStringIndex(text)[1] - 1
+	if at := trailer.FindStringIndex(text[end:]); at != nil {
+		end += at[0]
+	} else {
+		end = len(text)
+	}
+	e, start := parse(l.messages, strings.TrimRight(text[:end], " \r\n"))
+	if e == nil {
+		if !routine.MatchString(text) && !byClient.MatchString(text) {
+			l.Unclear++
+		}
+		return
+	}
+	var dated bool
+	if e.at, dated = l.findTime(slices.Concat([]string{text[:start]}, outer, []string{text[start:]})); !dated {
+		l.Unclear++
+		l.Undated++
+	} else if l.Understood++; len(l.events) == maxEvents {
+		l.Dropped++
+	} else {
+		l.events = append(l.events, *e)
+	}
+}
+
+// Notes returns what was read, as notes on generations, in the order of time. A line that is in several
+// files counts once.
+func (l *Log) Notes() []*history.Note {
+	slices.SortStableFunc(l.events, byTime)
+	c := collector{}
+	var seen map[event]bool // in one millisecond
+	for i, e := range l.events {
+		if i == 0 || !e.at.Equal(l.events[i-1].at) {
+			seen = map[event]bool{}
+		}
+		if e.at = e.at.UTC(); !seen[e] {
+			seen[e] = true
+			c.add(&e)
+		}
+	}
+	return c.end()
+}

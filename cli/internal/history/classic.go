@@ -1,0 +1,145 @@
+package history
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/kafka/grouplog"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// classic makes snapshots of records about classic groups, each of which has the whole group.
+type classic struct {
+	members map[string]*classicMember // of the last generation, by their ids
+	texts   map[string]string
+	since   time.Time // of the last record
+}
+
+// A classicMember is what a member was, with the bytes that this was read from: most are the same in the next generation.
+type classicMember struct {
+	subscription, assignment []byte
+	member                   *Member
+}
+
+func newClassic() *classic { return &classic{texts: map[string]string{}} }
+
+func (c *classic) snapshot(g *grouplog.GroupValue, at time.Time, offset int64) *Snapshot {
+	s := &Snapshot{
+		Generation: g.Generation, Time: g.Since, Offset: offset, Protocol: Classic, Type: c.one(g.ProtocolType),
+		Assignor: c.one(g.Protocol), Leader: c.one(g.Leader), Members: make([]*Member, 0, len(g.Members)),
+	}
+	if g.Since.IsZero() || g.Since.Equal(c.since) { // a static member that restarts changes no state
+		s.Time = at
+	}
+	c.since = g.Since
+	now := make(map[string]*classicMember, len(g.Members))
+	for i := range g.Members {
+		m := &g.Members[i]
+		if now[m.ID] != nil {
+			continue // a coordinator has each once
+		}
+		now[m.ID] = c.member(m, g.ProtocolType)
+		s.Members = append(s.Members, now[m.ID].member)
+	}
+	c.members = now
+	slices.SortFunc(s.Members, compareMembers)
+	return s
+}
+
+func compareMembers(a, b *Member) int { return cmp.Compare(a.ID, b.ID) }
+
+// member reads a member, or returns what it was if nothing that is shown of it has changed.
+func (c *classic) member(m *grouplog.GroupMember, of string) *classicMember {
+	was := c.members[m.ID]
+	if was != nil && bytes.Equal(was.subscription, m.Subscription) && bytes.Equal(was.assignment, m.Assignment) && sameSays(was.member, m) {
+		return was
+	}
+	n := &Member{ID: c.one(m.ID), InstanceID: c.one(m.InstanceID), ClientID: c.one(m.ClientID), Host: c.one(m.Host), Session: m.SessionTimeout, Rebalance: m.RebalanceTimeout}
+	if of == "consumer" {
+		c.decode(n, m, was)
+	}
+	if was != nil && same(was.member, n) {
+		n = was.member
+	}
+	return &classicMember{subscription: bytes.Clone(m.Subscription), assignment: bytes.Clone(m.Assignment), member: n}
+}
+
+func sameSays(was *Member, m *grouplog.GroupMember) bool {
+	return was.InstanceID == m.InstanceID && was.ClientID == m.ClientID && was.Host == m.Host && was.Session == m.SessionTimeout && was.Rebalance == m.RebalanceTimeout
+}
+
+func (c *classic) decode(n *Member, m *grouplog.GroupMember, was *classicMember) {
+	says, err := protocol.DecodeSubscription(m.Subscription)
+	if err != nil {
+		n.Problem = err.Error()
+	}
+	if data, ours, err := protocol.DecodeUserData(says.UserData); ours && err == nil {
+		n.Capacity, n.Draining, n.Labels = data.Capacity, data.Draining, data.Labels
+	}
+	n.Rack, n.Topics = c.one(says.Rack), says.Topics
+	for i := range n.Topics {
+		n.Topics[i] = c.one(n.Topics[i])
+	}
+	slices.Sort(n.Topics)
+	n.Topics = slices.Compact(n.Topics)
+	if was != nil && slices.Equal(was.member.Topics, n.Topics) {
+		n.Topics = was.member.Topics
+	}
+	if was != nil && bytes.Equal(was.assignment, m.Assignment) {
+		n.Assigned = was.member.Assigned
+		return
+	}
+	given, err := protocol.DecodeAssignment(m.Assignment)
+	if err != nil {
+		n.Problem = err.Error()
+	}
+	n.Assigned = tidy(given.Partitions)
+	for i := range n.Assigned {
+		n.Assigned[i].Topic = c.one(n.Assigned[i].Topic)
+	}
+}
+
+// one returns the same text for equal ones, so that each is in memory once.
+func (c *classic) one(text string) string {
+	if known, ok := c.texts[text]; ok {
+		return known
+	}
+	if len(c.texts) < 1<<16 {
+		c.texts[text] = text
+	}
+	return text
+}
+
+// same compares all that is told of a member.
+func same(a, b *Member) bool {
+	return a.ID == b.ID && a.InstanceID == b.InstanceID && a.ClientID == b.ClientID && a.Host == b.Host && a.Rack == b.Rack && a.Pattern == b.Pattern &&
+		a.Session == b.Session && a.Rebalance == b.Rebalance && a.Problem == b.Problem && slices.Equal(a.Topics, b.Topics) &&
+		a.Capacity == b.Capacity && a.Draining == b.Draining && maps.Equal(a.Labels, b.Labels) &&
+		slices.EqualFunc(a.Assigned, b.Assigned, strategy.TopicPartitions.Equal)
+}
+
+// maxPartition is the highest number of a partition that is believed: a group has as many as there are below it.
+const maxPartition = 1 << 20
+
+// tidy sorts a list, with each topic and partition once, and without numbers that no partition has.
+func tidy(list []strategy.TopicPartitions) []strategy.TopicPartitions {
+	byTopic := map[string][]int32{}
+	for _, tp := range list {
+		for _, p := range tp.Partitions {
+			if p >= 0 && p < maxPartition {
+				byTopic[tp.Topic] = append(byTopic[tp.Topic], p)
+			}
+		}
+	}
+	out := make([]strategy.TopicPartitions, 0, len(byTopic))
+	for topic, numbers := range byTopic {
+		slices.Sort(numbers)
+		out = append(out, strategy.TopicPartitions{Topic: topic, Partitions: slices.Clip(slices.Compact(numbers))})
+	}
+	slices.SortFunc(out, func(a, b strategy.TopicPartitions) int { return cmp.Compare(a.Topic, b.Topic) })
+	return out
+}

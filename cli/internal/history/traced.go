@@ -1,0 +1,149 @@
+package history
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assignkit/assignkit/cli/internal/source/replay"
+	"github.com/assignkit/assignkit/internal/format/trace"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// ErrNotTraced means: a trace has nothing about the group.
+var ErrNotTraced = errors.New("there is no line about the group")
+
+// ReadTrace reads what a trace tells of a group: a snapshot of each line of a leader, and notes of all. file is how errors name the trace; they are
+// [*trace.Error], [*replay.SizeError], or [ErrNotTraced] with the groups that are there. A last line that is cut off is left out: then the
+// error is [trace.ErrCut], and all before that line is returned with it.
+func ReadTrace(file string, in io.Reader, group string) ([]*Snapshot, []*Note, error) {
+	var leaders replay.Generations
+	var notes []*Note
+	var cut error
+	latest := map[int32]*Note{}
+	others := map[string]bool{}
+	for r, err := range trace.Read(file, in) {
+		if errors.Is(err, trace.ErrCut) {
+			cut = err
+			break
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		if r.Group != group {
+			others[r.Group] = true
+			continue
+		}
+		if r.Asked != nil && r.Answer != nil { // without an answer it is not known who had what
+			if err := leaders.Add(file, r); err != nil {
+				return nil, nil, err
+			}
+		}
+		note := Note{Generation: r.Generation, Protocol: Classic, Time: r.Time, Reason: r.Reason, Assignor: r.Assignor, Leader: r.LeaderID, Count: -1, Held: true}
+		switch n := latest[r.Generation]; {
+		case n == nil || r.Time.Sub(n.Time).Abs() > time.Hour: // the latter is of a group that began anew
+			notes, latest[r.Generation] = append(notes, &note), &note
+		case r.Leader:
+			*n = note
+		}
+	}
+	if len(notes) == 0 {
+		there := "it is empty"
+		if len(others) > 0 {
+			there = "there are " + strings.Join(slices.Sorted(maps.Keys(others)), ", ")
+		}
+		return nil, nil, fmt.Errorf("%s: %w %q; %s", file, ErrNotTraced, group, there)
+	}
+	var snapshots []*Snapshot
+	for _, r := range leaders.List() {
+		snapshots = append(snapshots, traced(r))
+	}
+	return snapshots, notes, cut
+}
+
+// traced is the group as a leader's line has it.
+func traced(r *trace.Rebalance) *Snapshot {
+	s := &Snapshot{Generation: r.Generation, Time: r.Time, Offset: -1, Protocol: Classic, Type: "consumer", Assignor: r.Assignor, Leader: r.Asked.Leader}
+	if s.Topics = r.Asked.Topics; s.Topics == nil {
+		s.Topics = []strategy.Topic{}
+	}
+	for i := range r.Asked.Members {
+		m := &r.Asked.Members[i]
+		n := &Member{ID: m.ID, InstanceID: m.InstanceID, Rack: m.Rack, Topics: slices.Compact(slices.Sorted(slices.Values(m.Topics)))}
+		n.Capacity, n.Draining, n.Labels = m.Capacity, m.Draining, m.Labels
+		n.Assigned = tidy(r.Answer.Members[m.ID])
+		s.Members = append(s.Members, n)
+	}
+	slices.SortFunc(s.Members, compareMembers)
+	return s
+}
+
+// Join puts snapshots of several sources together. Of those that several have, the one of the first counts.
+func Join(sources ...[]*Snapshot) []*Snapshot {
+	var all []*Snapshot
+	for _, source := range sources {
+		known := map[int32][]*entry{}
+		for _, s := range all {
+			known[s.Generation] = append(known[s.Generation], &entry{snapshot: s})
+		}
+		added := slices.DeleteFunc(slices.Clone(source), func(s *Snapshot) bool { return nearest(known[s.Generation], s.Time) != nil })
+		if len(all) == 0 || len(added) == 0 {
+			all = append(all, added...)
+			continue
+		}
+		all = append(all, added...)
+		slices.SortStableFunc(all, func(a, b *Snapshot) int { return a.Time.Compare(b.Time) })
+	}
+	return all
+}
+
+// WriteTrace writes the generations that the history tells of, those whose members and topics are known, as the lines of their leaders. A group
+// of the consumer protocol has no leader: its lines name no member. It returns how many lines there are.
+func (h *History) WriteTrace(out io.Writer) (lines int, err error) {
+	w := trace.NewWriter(out)
+	err = h.Groups(func(g *Generation, asked *strategy.Group, given *strategy.Assignment) error {
+		if len(asked.Topics) == 0 {
+			return nil
+		}
+		lines++
+		r := &trace.Rebalance{
+			Time: g.Time, Group: h.Group, Generation: g.Generation, Assignor: g.Assignor, Reason: g.Reason,
+			Member: g.Leader, Leader: g.Leader != "", Asked: asked, Answer: given,
+		}
+		if g.Offset >= 0 {
+			r.Source = trace.SourceRecords
+		}
+		if strings.HasPrefix(g.Assignor, "cooperative-") {
+			r.Mode = "cooperative"
+		}
+		for i := range asked.Members {
+			if m := &asked.Members[i]; r.Leader && m.ID == g.Leader {
+				r.Instance, r.Assigned = m.InstanceID, given.Members[m.ID]
+				r.Added, r.Removed = without(r.Assigned, m.Owned), without(m.Owned, r.Assigned)
+			}
+		}
+		return w.Write(r)
+	})
+	return lines, err
+}
+
+// without returns the partitions of a that are not in b.
+func without(a, b []strategy.TopicPartitions) (out []strategy.TopicPartitions) {
+	in := map[strategy.TopicPartition]bool{}
+	for i := range b {
+		for _, p := range b[i].Partitions {
+			in[strategy.TopicPartition{Topic: b[i].Topic, Partition: p}] = true
+		}
+	}
+	for i := range a {
+		numbers := slices.DeleteFunc(slices.Clone(a[i].Partitions), func(p int32) bool { return in[strategy.TopicPartition{Topic: a[i].Topic, Partition: p}] })
+		if len(numbers) > 0 {
+			out = append(out, strategy.TopicPartitions{Topic: a[i].Topic, Partitions: numbers})
+		}
+	}
+	return out
+}

@@ -1,0 +1,123 @@
+package input
+
+import (
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/charmbracelet/x/ansi"
+	"github.com/charmbracelet/x/ansi/parser"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
+	"github.com/assignkit/assignkit/internal/format/plaintext"
+)
+
+// Read returns the source as UTF-8 text with LF line ends: decompressed,
+// without terminal escapes, and cleaned by a [plaintext.Cleaner]. It never
+// waits for more than the current line, so a pipe can be answered line by line.
+func (s *Source) Read(p []byte) (int, error) {
+	if s.text == nil { // not in Open, where waiting could not be interrupted
+		s.text = s.decode()
+	}
+	return s.text.Read(p)
+}
+
+func (s *Source) decode() io.Reader {
+	start, in := sniff(s.raw)
+	if bytes.HasPrefix(start, []byte("\x1f\x8b")) {
+		start, in = sniff(gunzip(s.Name, in))
+	}
+	if s.limit != nil {
+		s.limit.in, in = in, s.limit
+	}
+	if order := plaintext.UTF16(start); order != nil {
+		endianness := unicode.Endianness(order == binary.LittleEndian)
+		in = unicode.UTF16(endianness, unicode.IgnoreBOM).NewDecoder().Reader(in)
+	}
+	return transform.NewReader(transform.NewReader(in, &escapeStripper{}), &cleaner{})
+}
+
+// sniff returns the first bytes of r, at least two if there are that many, and
+// a reader of all of r.
+func sniff(r io.Reader) ([]byte, io.Reader) {
+	in := bufio.NewReaderSize(r, 64<<10)
+	start, err := in.Peek(2)
+	if err != nil { // a terminal reports its end only once
+		return start, io.MultiReader(bytes.NewReader(start), failing(err))
+	}
+	start, _ = in.Peek(in.Buffered())
+	return start, in
+}
+
+type readerFunc func([]byte) (int, error)
+
+func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
+
+func failing(err error) io.Reader {
+	return readerFunc(func([]byte) (int, error) { return 0, err })
+}
+
+func gunzip(name string, r io.Reader) io.Reader {
+	explain := func(err error) error {
+		if err == nil || errors.Is(err, io.EOF) {
+			return err
+		}
+		return fmt.Errorf("cannot decompress %s, which may be cut off or damaged: %w", name, err)
+	}
+	z, err := gzip.NewReader(r)
+	if err != nil {
+		return failing(explain(err))
+	}
+	return readerFunc(func(p []byte) (int, error) {
+		n, err := z.Read(p)
+		return n, explain(err)
+	})
+}
+
+// escapeStripper drops terminal escape sequences. Unlike [ansi.Strip] it works
+// on a stream, and an unfinished sequence ends with its line.
+type escapeStripper struct {
+	transform.NopResetter
+	state parser.State
+}
+
+func (e *escapeStripper) Transform(dst, src []byte, _ bool) (nDst, nSrc int, err error) {
+	if len(src) > len(dst) {
+		src, err = src[:len(dst)], transform.ErrShortDst
+	}
+	if e.state == parser.GroundState && bytes.IndexByte(src, ansi.ESC) < 0 {
+		return copy(dst, src), len(src), err
+	}
+	for _, b := range src {
+		switch {
+		case b == '\n' || b == '\r' || e.state == parser.GroundState && b != ansi.ESC:
+			dst[nDst], e.state = b, parser.GroundState
+			nDst++
+		case b <= ansi.DEL: // other bytes are the text of a title or link
+			e.state, _ = parser.Table.Transition(e.state, b)
+		}
+	}
+	return nDst, len(src), err
+}
+
+// cleaner adapts [plaintext.Cleaner] to a stream.
+type cleaner struct {
+	transform.NopResetter
+	plaintext.Cleaner
+}
+
+func (c *cleaner) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
+	if len(src) > len(dst) {
+		src, atEOF, err = src[:len(dst)], false, transform.ErrShortDst
+	}
+	out, used := c.Append(dst[:0], src, atEOF)
+	if err == nil && used < len(src) {
+		err = transform.ErrShortSrc
+	}
+	return len(out), used, err
+}

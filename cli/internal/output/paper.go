@@ -1,0 +1,46 @@
+package output
+
+import "github.com/charmbracelet/x/ansi"
+
+// Paper is what is written on: how wide it is, 0 for without limit, and whether it takes colour.
+type Paper struct {
+	Width int
+	Color bool
+}
+
+// A Style says what a text is, and so how it looks.
+type Style uint8
+
+// The styles.
+const (
+	Plain   Style = iota
+	Title         // of a column
+	Bold          // a heading
+	Good          // gained, optimal
+	Bad           // lost, invalid
+	Changed       // not what it was
+	Faint         // of less interest
+)
+
+// styles uses the sixteen colours that every terminal has and lets its user choose.
+var styles = map[Style]ansi.Style{
+	Title:   ansi.Style{}.Bold(),
+	Bold:    ansi.Style{}.Bold(),
+	Good:    ansi.Style{}.ForegroundColor(ansi.Green),
+	Bad:     ansi.Style{}.ForegroundColor(ansi.Red),
+	Changed: ansi.Style{}.ForegroundColor(ansi.Yellow),
+	Faint:   ansi.Style{}.Faint(),
+}
+
+// Append writes one text in its style.
+func (p Paper) Append(dst []byte, style Style, text string) []byte {
+	return p.append(dst, Cell{Text: text, Style: style})
+}
+
+func (p Paper) append(dst []byte, c Cell) []byte {
+	style, ok := styles[c.Style]
+	if !p.Color || !ok || c.Text == "" {
+		return append(dst, c.Text...)
+	}
+	return append(dst, style.Styled(c.Text)...)
+}

@@ -1,0 +1,92 @@
+package protosim
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/assignkit/assignkit/strategies/sticky"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+func members(from, to int) []strategy.Member {
+	var list []strategy.Member
+	for i := from; i < to; i++ {
+		list = append(list, strategy.Member{ID: fmt.Sprintf("m-%04d", i), Topics: []string{"t"}})
+	}
+	return list
+}
+
+// TestJoinCosts holds a join of a hundred members and a thousand partitions against what follows from heartbeats h, round trips ρ and callbacks R, for
+// members that have moments of their own: everyone waits for the last heartbeat of an eager group, and what moves in a cooperative one for a second
+// one. A hand-over waits for its callbacks alone.
+func TestJoinCosts(t *testing.T) {
+	const partitions, n, moved = 1000.0, 100.0, 9.0
+	h, r, rho, start := 3.0, 0.1, 0.002, 0.005
+	for p, want := range map[Protocol]float64{
+		Eager:       partitions * (h*(n/(n+1)-0.5) + r + 3*rho + start),
+		Cooperative: moved * (h + r + 3*rho + start), // those who rejoined at once set the time of all
+		HandOver:    moved * (r + 3*rho + start),
+	} {
+		unowned := 0.0
+		const seeds = 20
+		for seed := range uint64(seeds) {
+			g, err := New(Config{Protocol: p, Seed: seed}, []strategy.Topic{{Name: "t", Partitions: partitions}}, sticky.Assignor{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := g.Apply(t.Context(), Change{Join: members(0, n)}); err != nil {
+				t.Fatal(err)
+			}
+			cost, err := g.Apply(t.Context(), Change{Join: members(n, n+1)})
+			if err != nil || cost.Double != 0 {
+				t.Fatalf("%s: %+v, %v", p, cost, err)
+			}
+			unowned += cost.Unowned.Seconds() / seeds
+		}
+		t.Logf("%s: %.3f partition-seconds, by the model %.3f", p, unowned, want)
+		if unowned < want*0.9 || unowned > want*1.1 {
+			t.Errorf("%s: %.3f partition-seconds with nobody, want %.3f", p, unowned, want)
+		}
+	}
+}
+
+func BenchmarkJoin(b *testing.B) {
+	for _, p := range Protocols() {
+		b.Run(string(p), func(b *testing.B) {
+			for b.Loop() {
+				g, err := New(Config{Protocol: p, Seed: 1}, []strategy.Topic{{Name: "t", Partitions: 10_000}}, sticky.Assignor{})
+				if err != nil {
+					b.Fatal(err)
+				}
+				for _, c := range []Change{{Join: members(0, 1000)}, {Join: members(1000, 1001)}} {
+					if _, err := g.Apply(b.Context(), c); err != nil {
+						b.Fatal(err)
+					}
+				}
+			}
+		})
+	}
+}
+
+func BenchmarkDeploy(b *testing.B) {
+	for _, p := range []Protocol{Eager, Cooperative, HandOver} {
+		b.Run(string(p), func(b *testing.B) {
+			for b.Loop() {
+				g, err := New(Config{Protocol: p, Seed: 1}, []strategy.Topic{{Name: "t", Partitions: 1_000}}, sticky.Assignor{})
+				if err != nil {
+					b.Fatal(err)
+				}
+				if _, err := g.Apply(b.Context(), Change{Join: members(0, 100)}); err != nil {
+					b.Fatal(err)
+				}
+				for i := range 100 {
+					for _, c := range []Change{{Leave: []string{members(i, i+1)[0].ID}}, {Join: members(100+i, 101+i)}} {
+						if _, err := g.Apply(b.Context(), c); err != nil {
+							b.Fatal(err)
+						}
+					}
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,118 @@
+package protosim
+
+import (
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/assignkit/assignkit/strategies/sticky"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// TestServerCosts holds a join against what follows from heartbeats h, callbacks R and round trips ρ: each partition that moves waits for the heartbeat
+// of its new owner.
+func TestServerCosts(t *testing.T) {
+	const n, moved, seeds = 100, 9.0, 60
+	unowned := 0.0
+	for seed := range uint64(seeds) {
+		g, err := New(Config{Protocol: Consumer, Seed: seed}, []strategy.Topic{{Name: "t", Partitions: 1000}}, sticky.Assignor{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := g.Apply(t.Context(), Change{Join: members(0, n)}); err != nil {
+			t.Fatal(err)
+		}
+		cost, err := g.Apply(t.Context(), Change{Join: members(n, n+1)})
+		if err != nil || cost.Rounds != 1 || cost.Disturbed != moved || cost.Double != 0 {
+			t.Fatalf("%+v, %v", cost, err)
+		}
+		unowned += cost.Unowned.Seconds() / seeds
+	}
+	want := moved * (5.0/2 + 0.1 + 1.5*0.002 + 0.005)
+	t.Logf("%.3f partition-seconds, by the model %.3f", unowned, want)
+	if unowned < want*0.9 || unowned > want*1.1 {
+		t.Errorf("%.3f partition-seconds with nobody, want %.3f", unowned, want)
+	}
+}
+
+// TestServerSettles: whatever happens, each partition that somebody reads has one owner in the end, and never two.
+func TestServerSettles(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		seed, poll := rapid.Uint64().Draw(t, "seed"), rapid.SampledFrom([]time.Duration{0, 700 * time.Millisecond}).Draw(t, "poll")
+		partitions, n, from := rapid.Int32Range(1, 30).Draw(t, "partitions"), rapid.IntRange(1, 6).Draw(t, "members"), 0
+		changes := []Change{{Join: members(0, n)}}
+		for range rapid.IntRange(0, 5).Draw(t, "changes") {
+			switch rapid.IntRange(0, 4).Draw(t, "change") {
+			case 0:
+				changes = append(changes, Change{Join: members(n, n+2)})
+				n += 2
+			case 1, 2:
+				if from < n {
+					gone := []string{members(from, from+1)[0].ID}
+					c := Change{Leave: gone}
+					if rapid.Bool().Draw(t, "crash") {
+						c = Change{Crash: gone}
+					}
+					changes = append(changes, c)
+					from++
+				}
+			case 3:
+				if from < n {
+					set := members(from, from+1)
+					set[0].Topics = nil
+					changes = append(changes, Change{Set: set})
+				}
+			default:
+				partitions += rapid.Int32Range(-3, 5).Draw(t, "more")
+				partitions = max(1, partitions)
+				changes = append(changes, Change{Topics: []strategy.Topic{{Name: "t", Partitions: partitions}}})
+			}
+		}
+		enacted := func() (costs []Cost, last []strategy.Member) {
+			g, err := New(Config{Protocol: Consumer, Seed: seed, Poll: poll}, []strategy.Topic{{Name: "t", Partitions: changes[0].partitions(partitions, changes)}}, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, c := range changes {
+				cost, err := g.Apply(t.Context(), c)
+				if err != nil || cost.Double != 0 || cost.LongestGap > cost.Unowned || cost.Orphaned != 0 {
+					t.Fatalf("%+v: %+v, %v", c, cost, err)
+				}
+				costs = append(costs, cost)
+			}
+			return costs, g.Owned()
+		}
+		costs, last := enacted()
+		again, _ := enacted()
+		for i := range costs {
+			if costs[i] != again[i] {
+				t.Fatalf("change %d costs %+v, and then %+v", i, costs[i], again[i])
+			}
+		}
+		owned, readers := map[int32]int{}, 0
+		for _, m := range last {
+			readers += len(m.Topics)
+			for _, tp := range m.Owned {
+				for _, p := range tp.Partitions {
+					owned[p]++
+				}
+			}
+		}
+		for p := range partitions {
+			if readers > 0 && owned[p] != 1 || readers == 0 && owned[p] != 0 {
+				t.Fatalf("%d of %d partitions: %d has %d owners", len(owned), partitions, p, owned[p])
+			}
+		}
+	})
+}
+
+// partitions is how many there are at the start: as many as at the end, if none of the changes says otherwise.
+func (c *Change) partitions(last int32, changes []Change) int32 {
+	for i := range changes {
+		if len(changes[i].Topics) > 0 {
+			return 7
+		}
+	}
+	return last
+}

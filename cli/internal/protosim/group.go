@@ -1,0 +1,58 @@
+package protosim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A Group is a consumer group that lives under one protocol. It is not safe for concurrent use.
+type Group struct {
+	life life
+}
+
+// A life enacts changes. Its first one is the start: all members join a group that is new.
+type life interface {
+	// apply has a change happen and lets time pass until the group has settled.
+	apply(ctx context.Context, c *Change) (Cost, error)
+	// owned is who has what, members in order of their ids.
+	owned() []strategy.Member
+}
+
+// Errors that [Group.Apply] and [Failover] wrap.
+var (
+	ErrChange    = errors.New("protosim: a change that cannot be")
+	ErrNoPhase   = errors.New("protosim: the change sets off no rebalance with a phase")
+	ErrUnsettled = errors.New("the group does not settle within the work allowed (timings that do not fit each other, or an assignor that keeps moving partitions)")
+)
+
+// New returns a group in which nobody is. An assignor decides who gets what, asked as the group's leader would; [ZooKeeper] and [Consumer]
+// take only those that they have themselves.
+func New(cfg Config, topics []strategy.Topic, a strategy.Assignor) (*Group, error) {
+	cfg, err := cfg.withDefaults()
+	if err != nil {
+		return nil, err
+	}
+	switch cfg.Protocol {
+	case Eager, Cooperative, HandOver:
+		if a, err = suited(cfg.Protocol, a); err != nil {
+			return nil, err
+		}
+		return &Group{newClassic(cfg, topics, a)}, nil
+	case ZooKeeper:
+		return &Group{newRegistry(cfg, topics)}, nil
+	case Consumer:
+		return &Group{newServer(cfg, topics, a)}, nil
+	default:
+		return nil, fmt.Errorf("%w: no protocol %q", ErrConfig, cfg.Protocol)
+	}
+}
+
+// Apply has a change happen and returns what it has cost. The error is ctx's, the assignor's, or that of a change that cannot be: a
+// member that is there already, or is not there.
+func (g *Group) Apply(ctx context.Context, c Change) (Cost, error) { return g.life.apply(ctx, &c) }
+
+// Owned returns who has what, as members would claim it, in the order of their ids.
+func (g *Group) Owned() []strategy.Member { return g.life.owned() }

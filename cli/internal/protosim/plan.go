@@ -1,0 +1,146 @@
+package protosim
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// named returns the process that a member id of the coordinator's stands for.
+func (c *classic) named() map[string]*process {
+	byID := make(map[string]*process, len(c.order))
+	for _, p := range c.order {
+		if id, _, _ := p.machine.Identity(); id != "" {
+			byID[id] = p
+		}
+	}
+	return byID
+}
+
+// decide asks the assignor. What members say of themselves is as they were described; what they claim is as they sent it.
+func (c *classic) decide(join *protocol.Join, compute *membership.Compute) (*strategy.Assignment, error) {
+	byID := c.named()
+	group := join.Group(groupName, compute.Generation, compute.Leader, c.topics)
+	asked := *group
+	asked.Members = slices.Clone(group.Members)
+	wireID := make(map[string]string, len(group.Members))
+	for i := range asked.Members {
+		m := &asked.Members[i]
+		p := byID[m.ID]
+		if p == nil {
+			wireID[m.ID] = m.ID // gone, and still in the group
+			continue
+		}
+		name := p.facts.ID
+		if _, taken := wireID[name]; taken {
+			name = m.ID // one that goes has the name of one that comes
+		}
+		wireID[name] = m.ID
+		if m.ID == asked.Leader {
+			asked.Leader = name
+		}
+		m.ID, m.Capacity, m.Draining, m.Labels = name, p.facts.Capacity, m.Draining || p.facts.Draining, p.facts.Labels
+		m.Rack, m.Uptime, m.Signals, m.UserData = p.facts.Rack, p.facts.Uptime, p.facts.Signals, p.facts.UserData
+	}
+	slices.SortFunc(asked.Members, func(a, b strategy.Member) int { return a.Compare(&b) })
+	answer, err := c.answer(&asked)
+	if err != nil {
+		return nil, err
+	}
+	c.withhold(&answer)
+	named := answer
+	named.Members = make(map[string][]strategy.TopicPartitions, len(answer.Members))
+	for name, list := range answer.Members {
+		named.Members[wireID[name]] = list
+	}
+	named.UserData = nil
+	named.Unassigned = slices.Clone(answer.Unassigned)
+	for i := range named.Unassigned {
+		if u := &named.Unassigned[i]; u.For != "" {
+			u.For = wireID[u.For]
+		}
+	}
+	return &named, nil
+}
+
+// answer is what the assignor says, or what members came with.
+func (c *classic) answer(g *strategy.Group) (strategy.Assignment, error) {
+	if c.owners != nil {
+		return claimed(c.owners, g), nil
+	}
+	answer, err := c.assignor.Assign(c.ctx, g)
+	if err == nil {
+		err = strategy.Validate(g, &answer, strategy.ProtocolOf(c.assignor))
+	}
+	return answer, err
+}
+
+// claimed gives everybody what is theirs by a table.
+func claimed(t *strategy.Table, g *strategy.Group) strategy.Assignment {
+	lists := map[string][]strategy.TopicPartition{}
+	for i := range t.Group.Topics {
+		topic := &t.Group.Topics[i]
+		for n := range topic.Partitions {
+			if owner := t.Owner(t.Base(i) + int(n)); owner >= 0 {
+				id := t.Group.Members[owner].ID
+				lists[id] = append(lists[id], strategy.TopicPartition{Topic: topic.Name, Partition: n})
+			}
+		}
+	}
+	a := strategy.Assignment{Members: map[string][]strategy.TopicPartitions{}}
+	for i := range g.Members {
+		id := g.Members[i].ID
+		a.Members[id] = strategy.ByTopic(lists[id])
+	}
+	return a
+}
+
+// withhold notes which partitions nobody is to have, so that nobody misses them, and which somebody is to have again.
+func (c *classic) withhold(a *strategy.Assignment) {
+	for _, list := range a.Members {
+		for _, tp := range list {
+			for _, n := range tp.Partitions {
+				c.ledger.want(strategy.TopicPartition{Topic: tp.Topic, Partition: n}, !c.unread[tp.Topic], c.now)
+			}
+		}
+	}
+	for i := range a.Unassigned {
+		if u := &a.Unassigned[i]; u.Reason != strategy.ReasonWithheld {
+			c.ledger.want(strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}, false, c.now)
+		}
+	}
+}
+
+// encode writes what the members are sent.
+func (c *classic) encode(join *protocol.Join, compute *membership.Compute, a *strategy.Assignment) ([]protocol.MemberAssignment, error) {
+	var hints map[string]protocol.UserData
+	if c.cfg.Protocol == HandOver {
+		group := join.Group(groupName, compute.Generation, compute.Leader, c.topics)
+		hints = handover.Announce(join, group, a, handover.Timing{Heartbeat: c.cfg.Heartbeat})
+	}
+	out, err := join.EncodeAssignments(compute.Generation, a, hints)
+	if err != nil {
+		return nil, fmt.Errorf("protosim: %w", err)
+	}
+	return out, nil
+}
+
+// suited returns the assignor as a protocol needs it.
+func suited(p Protocol, a strategy.Assignor) (strategy.Assignor, error) {
+	cooperative := strategy.ProtocolOf(a) == strategy.ProtocolCooperative
+	switch {
+	case p == Eager && cooperative:
+		w, ok := a.(strategy.Wrapper)
+		if !ok || strategy.ProtocolOf(w.Unwrap()) == strategy.ProtocolCooperative {
+			return nil, fmt.Errorf("%w: assignor %q is cooperative by itself; the eager protocol needs one that is not", ErrConfig, a.Name())
+		}
+		return w.Unwrap(), nil
+	case p != Eager && !cooperative:
+		return strategy.Cooperative(a), nil
+	}
+	return a, nil
+}

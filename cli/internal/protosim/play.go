@@ -1,0 +1,108 @@
+package protosim
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// MaxMembers is how many members a group that is enacted may have.
+const MaxMembers = 5_000
+
+// Play enacts the steps of a simulation, by the assignor that it was made with, and returns what each has cost. At the start everybody joins a group
+// that is new; where members come with claims, it first has them own that. crash has members that leave do so without a word.
+// Without an assignor, as of steps that were recorded, each leads to the assignment that it has.
+func Play(ctx context.Context, cfg Config, r *simulation.Result, a strategy.Assignor, crash bool) ([]Cost, error) {
+	past := &recorded{}
+	if a == nil {
+		a = past
+	}
+	g, err := New(cfg, visible(cfg.Protocol, r.Steps[0].Group).Topics, a)
+	if err != nil {
+		return nil, err
+	}
+	costs := make([]Cost, len(r.Steps))
+	var before *strategy.Group
+	for i := range r.Steps {
+		after := visible(cfg.Protocol, r.Steps[i].Group)
+		if len(after.Members) > MaxMembers {
+			return nil, fmt.Errorf("%w: %d members; up to %d are enacted", ErrConfig, len(after.Members), MaxMembers)
+		}
+		past.goal = &r.Steps[i].Assignment
+		c := difference(before, after, crash)
+		if costs[i], err = g.Apply(ctx, c); err != nil {
+			return nil, fmt.Errorf("step %d (%s): %w", i, r.Steps[i].Event, err)
+		}
+		before = after
+	}
+	return costs, nil
+}
+
+// visible is what a protocol knows of a group. Capacities, draining, labels, weights and signals reach only an assignor that a member runs.
+func visible(p Protocol, g *strategy.Group) *strategy.Group {
+	if p.Classic() {
+		return g
+	}
+	bare := &strategy.Group{Topics: make([]strategy.Topic, len(g.Topics)), Members: make([]strategy.Member, len(g.Members))}
+	for i := range g.Topics {
+		bare.Topics[i] = strategy.Topic{Name: g.Topics[i].Name, Partitions: g.Topics[i].Partitions}
+	}
+	for i := range g.Members {
+		m := &g.Members[i]
+		bare.Members[i] = strategy.Member{ID: m.ID, InstanceID: m.InstanceID, Topics: m.Topics, Owned: m.Owned, Generation: m.Generation}
+	}
+	return bare
+}
+
+// ChangeOf returns what happens in a step of a simulation after the start.
+func ChangeOf(r *simulation.Result, step int, crash bool) Change {
+	return difference(r.Steps[step-1].Group, r.Steps[step].Group, crash)
+}
+
+// difference is what happened between two moments of a group.
+func difference(before, after *strategy.Group, crash bool) Change {
+	var c Change
+	if before == nil {
+		return Change{Join: after.Members}
+	}
+	if !slices.EqualFunc(before.Topics, after.Topics, sameTopic) {
+		c.Topics = after.Topics
+	}
+	was := make(map[string]*strategy.Member, len(before.Members))
+	for i := range before.Members {
+		was[before.Members[i].ID] = &before.Members[i]
+	}
+	for i := range after.Members {
+		m := &after.Members[i]
+		old := was[m.ID]
+		delete(was, m.ID)
+		switch {
+		case old == nil:
+			c.Join = append(c.Join, *m)
+		case !sameMember(old, m):
+			c.Set = append(c.Set, *m)
+		}
+	}
+	gone := slices.Sorted(maps.Keys(was))
+	if crash {
+		c.Crash = gone
+	} else {
+		c.Leave = gone
+	}
+	return c
+}
+
+func sameTopic(a, b strategy.Topic) bool {
+	return a.Name == b.Name && a.Partitions == b.Partitions && slices.Equal(a.Weights, b.Weights) && slices.EqualFunc(a.Racks, b.Racks, slices.Equal) &&
+		slices.Equal(a.LeaderRacks, b.LeaderRacks) && maps.EqualFunc(a.Signals, b.Signals, slices.Equal)
+}
+
+// sameMember says whether a member says the same of itself, whatever it claims.
+func sameMember(a, b *strategy.Member) bool {
+	return a.Rack == b.Rack && slices.Equal(a.Topics, b.Topics) && a.Share() == b.Share() && maps.Equal(a.Labels, b.Labels) &&
+		a.Uptime == b.Uptime && maps.Equal(a.Signals, b.Signals)
+}

@@ -1,0 +1,230 @@
+package protosim
+
+import (
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A process is a client: a member's machine, and what processes its partitions.
+type process struct {
+	worker
+	c       *classic
+	facts   strategy.Member
+	machine *membership.Machine
+	serials [3]int // of the connections
+	wakeAt  time.Duration
+	polls   time.Duration // when its poll loop came around, at one time of many
+
+	ahead []strategy.TopicPartition // what it has read ahead
+	calls bool                      // a callback runs
+	gone  bool
+	older bool // than the change at hand
+	seen  []Sight
+}
+
+// launch starts a process.
+func (c *classic) launch(facts strategy.Member) {
+	name := c.assignor.Name()
+	cfg := membership.Config{
+		Group: groupName, ClientID: facts.ID, InstanceID: facts.InstanceID, Rack: facts.Rack,
+		Offers:   []membership.Offer{{Name: name, Protocol: strategy.ProtocolOf(c.assignor)}},
+		HandOver: c.cfg.Protocol == HandOver, Steady: c.cfg.Protocol != HandOver,
+		Session: c.cfg.Session, Rebalance: c.cfg.Rebalance, Heartbeat: c.cfg.Heartbeat, Seed: c.rng.Uint64(),
+	}
+	machine, err := membership.New(cfg)
+	if err != nil {
+		c.err = err
+		return
+	}
+	p := &process{worker: newWorker(&c.clock, c.ledger, facts.ID), c: c, facts: facts, machine: machine, wakeAt: membership.Never}
+	if c.cfg.Poll > 0 {
+		p.polls = time.Duration(c.rng.Int64N(int64(c.cfg.Poll)))
+	}
+	c.members[facts.ID] = p
+	c.order = append(c.order, p)
+	p.step(membership.Subscribe{Topics: facts.Topics, Known: c.counts})
+	p.step(membership.Start{})
+}
+
+// become has the member say something else of itself.
+func (p *process) become(facts strategy.Member) {
+	topics := p.facts.Topics
+	p.facts = facts
+	if !slices.Equal(topics, facts.Topics) {
+		p.step(membership.Subscribe{Topics: facts.Topics, Known: p.c.counts})
+		return
+	}
+	p.step(membership.Rejoin{Reason: "the member says something else of itself", Cause: membership.SaysOther})
+}
+
+// beats has the process send a heartbeat at another moment than it would.
+func (p *process) beats(at time.Duration) { p.c.at(at, func() { p.step(membership.Nudged{}) }) }
+
+// crash ends the process without a word.
+func (p *process) crash() {
+	delete(p.c.members, p.facts.ID)
+	p.vanish()
+}
+
+func (p *process) vanish() {
+	p.gone = true
+	p.end()
+}
+
+// step is the driver: it steps the machine and carries out what it says.
+func (p *process) step(in membership.Input) {
+	if p.gone {
+		return
+	}
+	out := p.machine.Step(p.c.now, in)
+	for _, lane := range out.Close {
+		p.serials[lane]++
+	}
+	for _, tp := range out.Stop {
+		p.stop(tp)
+	}
+	if out.Callback != nil {
+		p.call(out.Callback)
+	}
+	if out.Coming != nil {
+		p.ahead = *out.Coming
+	}
+	for _, tp := range out.Start {
+		takes := p.c.cfg.Start
+		if slices.Contains(p.ahead, tp) {
+			takes = 0
+		}
+		p.start(tp, takes)
+	}
+	if out.Compute != nil {
+		compute := *out.Compute
+		p.c.after(p.c.cfg.Plan, func() { p.step(p.c.plan(&compute)) })
+	}
+	for _, r := range out.Requests {
+		p.send(r)
+	}
+	if out.Ended != nil {
+		if out.Ended.Err != nil && p.c.err == nil {
+			p.c.err = out.Ended.Err
+		}
+		p.vanish()
+		return
+	}
+	p.sleep(out.Wake)
+}
+
+func (p *process) sleep(until time.Duration) {
+	if until == membership.Never || p.wakeAt > p.c.now && p.wakeAt <= until {
+		return
+	}
+	p.wakeAt = until
+	p.c.at(until, func() {
+		if p.wakeAt == until {
+			p.wakeAt = membership.Never
+			p.step(membership.Tick{})
+		}
+	})
+}
+
+// call runs a callback. An assign asks for committed offsets, which a revoke has stored.
+func (p *process) call(c *membership.Callback) {
+	takes := time.Duration(0)
+	switch c.Kind {
+	case membership.Assign:
+		takes = p.c.cfg.RoundTrip + p.c.cfg.Assign
+		p.c.requests++
+	case membership.Revoke:
+		takes = p.c.cfg.Revoke
+		p.c.requests++
+	case membership.Lost:
+	}
+	p.calls = true
+	p.sees(told(c))
+	id := c.ID
+	p.c.after(takes, func() {
+		p.calls = false
+		p.step(membership.CallbackDone{ID: id})
+	})
+}
+
+// send carries a request to the coordinator.
+func (p *process) send(r membership.Request) {
+	o := origin{p: p, lane: int(r.Lane), serial: p.serials[r.Lane], id: r.ID}
+	body := r.Body
+	arrives := p.c.now + p.c.cfg.RoundTrip/2
+	if text := notable(body); text != "" {
+		p.c.note(p.facts.ID, "coordinator", text, p.c.now, arrives)
+	}
+	p.c.at(arrives, func() {
+		b := p.c.broker
+		switch _, finds := body.(wire.FindCoordinator); {
+		case p.gone && r.Lane != membership.Offsets: // what was said before the end is heard
+		case finds:
+			p.c.requests++
+			p.deliver(o, p.c.find())
+		case !b.up || b.node != r.Node:
+			p.lose(o)
+		default:
+			b.receive(o, body)
+		}
+	})
+}
+
+// deliver carries an answer back. Who learns of rebalances by polls only hears of one in the next.
+func (p *process) deliver(o origin, body wire.Reply) {
+	at := p.c.now + p.c.cfg.RoundTrip - p.c.cfg.RoundTrip/2
+	if h, ok := body.(wire.HeartbeatReply); ok && h.Code != wire.None && p.c.cfg.Poll > 0 {
+		at += p.c.cfg.Poll - (at-p.polls+p.c.cfg.Poll)%p.c.cfg.Poll
+	}
+	text := notable(body)
+	if text != "" {
+		p.c.note("coordinator", p.facts.ID, text, p.c.now, at)
+	}
+	p.c.at(at, func() {
+		if p.serials[o.lane] == o.serial {
+			if text != "" {
+				p.sees(text)
+			}
+			p.step(membership.Replied{ID: o.id, Body: body})
+		}
+	})
+}
+
+// lose breaks the connection that a request was sent over.
+func (p *process) lose(o origin) {
+	p.c.after(p.c.cfg.RoundTrip-p.c.cfg.RoundTrip/2, func() {
+		if p.serials[o.lane] == o.serial {
+			p.serials[o.lane]++
+			if membership.Lane(o.lane) == membership.Group {
+				p.sees("its connection breaks")
+			}
+			p.step(membership.Disconnected{Lane: membership.Lane(o.lane)})
+		}
+	})
+}
+
+// settled says whether the process has nothing more to do.
+func (p *process) settled() bool {
+	return p.gone || p.machine.State() == membership.Stable && !p.calls && p.begins == 0 && !p.leaves
+}
+
+// plan is what the assignor answers a leader. It sees members by the names that they were given, not by those that the coordinator made.
+func (c *classic) plan(compute *membership.Compute) membership.Computed {
+	in := membership.Computed{Generation: compute.Generation, Topics: c.counts}
+	join := protocol.DecodeJoin(compute.Protocol, compute.Members)
+	answer, err := c.decide(join, compute)
+	if err == nil {
+		in.Withheld = answer.Withholds()
+		in.Assignments, err = c.encode(join, compute, answer)
+	}
+	if in.Err = err; err != nil && c.err == nil {
+		c.err = err
+	}
+	c.withheld = in.Withheld
+	return in
+}

@@ -1,0 +1,25 @@
+package report
+
+import (
+	"slices"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report/protocols"
+	"github.com/assignkit/assignkit/simulation"
+)
+
+// AppendCosts writes what the steps of results cost under each protocol, if somebody asked.
+func AppendCosts(
+	dst []byte, results []*simulation.Result, costs [][]protocols.Costs, names *output.Names, wide bool,
+	paper output.Paper,
+) []byte {
+	all := slices.Concat(costs...)
+	if len(all) == 0 {
+		return dst
+	}
+	events := make([]string, len(results[0].Steps))
+	for i := range events {
+		events[i] = EventText(results, i, names)
+	}
+	return protocols.Append(append(dst, '\n'), all, events, wide, paper)
+}

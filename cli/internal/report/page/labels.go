@@ -1,0 +1,43 @@
+package page
+
+import (
+	"regexp"
+	"slices"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
+)
+
+// A label stands before a row. Where it does not fit, the style sheet cuts Head
+// and keeps Tail, because the ends of ids and of partition names tell them apart.
+type label struct {
+	Text       string // the full name
+	Head, Tail string
+	Swatch     string // the class of the member's own colour, "" for none
+}
+
+func newLabel(full, short string) label {
+	const tail = 8 // as in "3-f6de~2"
+	runes := []rune(short)
+	at := max(0, len(runes)-tail)
+	return label{Text: full, Head: string(runes[:at]), Tail: string(runes[at:])}
+}
+
+// uuid matches the end that a broker adds to a client id.
+var uuid = regexp.MustCompile(`(-[0-9a-f]{4})[0-9a-f]{4}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
+
+// memberLabels returns a short, distinct label for each member id.
+func memberLabels(ids []string) []label {
+	short := make([]string, len(ids))
+	for i, id := range ids {
+		short[i] = uuid.ReplaceAllString(id, "$1")
+	}
+	if len(slices.Compact(slices.Sorted(slices.Values(short)))) < len(ids) {
+		short = ids
+	}
+	const columns = 96 // names get a quarter
+	names, labels := output.ShortNames(short, columns), make([]label, len(ids))
+	for i, id := range ids {
+		labels[i] = newLabel(output.Clean(id), names.Show(short[i]))
+	}
+	return labels
+}

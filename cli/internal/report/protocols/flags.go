@@ -1,0 +1,179 @@
+// Package protocols has what commands share that tell what rebalances cost under group protocols: flags, enacting the steps of a result,
+// tables and JSON.
+package protocols
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/protosim"
+	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/internal/suggest"
+)
+
+// Options are what the command line says.
+type Options struct {
+	Protocols []protosim.Protocol // to compare; none: nothing is enacted
+	Config    protosim.Config     // but for its protocol
+	Takeover  time.Duration       // until another coordinates
+	Crash     bool                // who leaves says no farewell
+	set       []string            // flags that were given
+	keys      []string            // of --timing, likewise
+}
+
+// Help explains --protocol and --timing, for a command's long text.
+const Help = `--protocol runs each step in virtual time and tells what it costs. eager,
+cooperative and handover run the consumer's own state machines. zookeeper
+(Kafka 0.8) and consumer (KIP-848) are models with assignors of their own:
+consumer uses Kafka's range if the strategy is a range, and else a uniform one.
+
+--timing says how long things take: heartbeat, session, rebalance, round-trip,
+revoke, assign, plan, start, poll, watch, stale, backoff, takeover; retries, a
+number; phases, aligned or own. docs/protocols.md says what each is.
+`
+
+// AddFlags adds --protocol, --timing, --seed and --crash.
+func (o *Options) AddFlags(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.Func("protocol", "tell what each step costs under protocols: `NAME`,... of zookeeper, eager, cooperative, handover, consumer", o.add)
+	flags.Func("timing", "how long things take: `KEY=VALUE`,... such as heartbeat=3s,round-trip=2ms", o.time)
+	flags.Func("seed", "with --protocol: seed `N` of random moments, such as members' heartbeats", o.seed)
+	flags.BoolVar(&o.Crash, "crash", false, "with --protocol: members crash instead of leaving, so their sessions have to time out")
+	_ = cmd.RegisterFlagCompletionFunc("protocol", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+		return names(), cobra.ShellCompDirectiveNoFileComp
+	})
+}
+
+// Check refuses flags that say how to enact where nothing is enacted, and timings that would have no effect. failover says that a coordinator is to die.
+func (o *Options) Check(failover bool) error {
+	set := o.set
+	if o.Crash {
+		set = append(set, "--crash")
+	}
+	if len(o.Protocols) == 0 && !failover && len(set) > 0 {
+		return cmdutil.Usage("%s says how to enact steps, and nothing is enacted: --protocol does that", set[0])
+	}
+	for _, key := range o.keys {
+		switch {
+		case key == "takeover" && !failover:
+			return cmdutil.Usage("--timing takeover has no effect without simulate --failover")
+		case failover && heeds(protosim.Cooperative, key):
+		case !slices.ContainsFunc(o.Protocols, func(p protosim.Protocol) bool { return heeds(p, key) }):
+			others := slices.DeleteFunc(names(), func(name string) bool { return !heeds(protosim.Protocol(name), key) })
+			return cmdutil.Usage("--timing %s has no effect here; it is for --protocol %s", key,
+				strings.Join(others, ","))
+		}
+	}
+	return nil
+}
+
+// heeds says whether a timing plays a part in a protocol.
+func heeds(p protosim.Protocol, key string) bool {
+	switch key {
+	case "watch", "stale", "backoff", "retries":
+		return p == protosim.ZooKeeper
+	case "heartbeat", "poll", "phases":
+		return p != protosim.ZooKeeper
+	case "rebalance", "plan":
+		return p.Classic()
+	}
+	return true
+}
+
+func names() (list []string) {
+	for _, p := range protosim.Protocols() {
+		list = append(list, string(p))
+	}
+	return list
+}
+
+func (o *Options) add(text string) error {
+	list, err := source.List(text)
+	if err != nil {
+		return err
+	}
+	for _, name := range list {
+		p := protosim.Protocol(name)
+		if !slices.Contains(protosim.Protocols(), p) {
+			return unknown("protocol", name, names())
+		}
+		if !slices.Contains(o.Protocols, p) {
+			o.Protocols = append(o.Protocols, p)
+		}
+	}
+	return nil
+}
+
+func unknown(what, name string, known []string) error {
+	hint := "there are " + strings.Join(known, ", ")
+	if near := suggest.Nearest(name, known); near != "" {
+		hint = fmt.Sprintf("did you mean %q?", near)
+	}
+	return fmt.Errorf("no %s %q; %s", what, output.Clean(name), hint)
+}
+
+func (o *Options) seed(text string) error {
+	o.set = append(o.set, "--seed")
+	var err error
+	if o.Config.Seed, err = strconv.ParseUint(text, 10, 64); err != nil {
+		return fmt.Errorf("%q is no number from 0 upwards", text)
+	}
+	return nil
+}
+
+// longest bounds a timing: coordinators refuse longer sessions.
+const longest = 30 * time.Minute
+
+func (o *Options) time(text string) error {
+	o.set = append(o.set, "--timing")
+	c := &o.Config
+	timings := map[string]*time.Duration{
+		"heartbeat": &c.Heartbeat, "session": &c.Session, "rebalance": &c.Rebalance, "round-trip": &c.RoundTrip, "revoke": &c.Revoke, "assign": &c.Assign,
+		"plan": &c.Plan, "start": &c.Start, "poll": &c.Poll, "watch": &c.Watch, "stale": &c.Stale, "backoff": &c.Backoff, "takeover": &o.Takeover,
+	}
+	list, err := source.List(text)
+	if err != nil {
+		return err
+	}
+	for _, item := range list {
+		key, value, ok := strings.Cut(item, "=")
+		if !ok {
+			return fmt.Errorf("%q is not KEY=VALUE, such as heartbeat=3s", item)
+		}
+		o.keys = append(o.keys, key)
+		if key == "phases" {
+			if c.Aligned = value == "aligned"; value != "aligned" && value != "own" {
+				return fmt.Errorf("phases=%s: aligned or own is wanted", value)
+			}
+			continue
+		}
+		if key == "retries" {
+			if c.Retries, err = strconv.Atoi(value); err != nil || c.Retries < 1 || c.Retries > 1000 {
+				return fmt.Errorf("retries=%s: a number from 1 to 1000 is wanted", value)
+			}
+			continue
+		}
+		target := timings[key]
+		if target == nil {
+			known := []string{"phases", "retries"}
+			for k := range timings {
+				known = append(known, k)
+			}
+			slices.Sort(known)
+			return unknown("timing", key, known)
+		}
+		d, err := time.ParseDuration(value)
+		if err != nil || d <= 0 || d > longest {
+			return fmt.Errorf("%s=%s: a time such as 3s or 200ms is wanted, above 0 and 30m at most", key, value)
+		}
+		*target = d
+	}
+	return nil
+}

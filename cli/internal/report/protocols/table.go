@@ -1,0 +1,137 @@
+package protocols
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/protosim"
+	"github.com/assignkit/assignkit/cli/internal/report/page"
+)
+
+// Milliseconds is a time in its JSON form.
+func Milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
+
+// Span writes a time as people read it: 31 ms, 2.99 s, 14 min.
+func Span(d time.Duration) string {
+	switch {
+	case d == 0:
+		return "0"
+	case d < time.Second:
+		return output.Number(float64(d.Round(time.Millisecond/10))/float64(time.Millisecond)) + " ms"
+	case d < 10*time.Minute:
+		return strconv.FormatFloat(d.Seconds(), 'f', 2, 64) + " s"
+	}
+	return strconv.FormatFloat(d.Minutes(), 'f', 1, 64) + " min"
+}
+
+// columns are those of the tables, behind who and what the row is about.
+var columns = []struct{ title, short, help string }{
+	{"Rounds", "ROUNDS", "Rebalances. Under zookeeper the attempts of the member that made most; under consumer epochs of the assignment."},
+	{"Settled", "SETTLED", "How long until nobody had anything more to do. Of several steps, the longest."},
+	{"Longest gap", "LONGEST GAP", "For how long a partition was processed by nobody, at worst."},
+	{"Unowned", "UNOWNED", "For how long partitions were processed by nobody, added up: seconds times partitions."},
+	{"Twice", "TWICE", "For how long partitions were processed by two members, added up."},
+	{"Disturbed", "DISTURBED", "Members that had to stop a partition, also one that they got back."},
+	{"Requests", "REQUESTS", "From members, without heartbeats that found nothing."},
+}
+
+func cells(c *protosim.Cost) []output.Cell {
+	row := []output.Cell{
+		{Text: strconv.Itoa(c.Rounds)}, {Text: Span(c.Settle)}, {Text: Span(c.LongestGap)}, {Text: Span(c.Unowned)}, {Text: Span(c.Double)},
+		{Text: strconv.Itoa(c.Disturbed)}, {Text: strconv.Itoa(c.Requests)},
+	}
+	if c.Double > 0 {
+		row[4].Style = output.Bad
+	}
+	return row
+}
+
+// Append writes what protocols cost: all steps after the start together, and each by itself where that is wanted.
+func Append(dst []byte, all []Costs, events []string, wide bool, paper output.Paper) []byte {
+	if len(all) == 0 {
+		return dst
+	}
+	title := "what that costs, by protocol:"
+	if n := len(events) - 1; n > 1 {
+		title = fmt.Sprintf("what the %d steps after the start cost, by protocol:", n)
+	}
+	several := false
+	for i := range all {
+		several = several || all[i].Strategy != all[0].Strategy
+	}
+	from := min(1, len(events)-1)
+	dst = append(paper.Wrap(dst, output.Cell{Text: title, Style: output.Bold}), '\n')
+	dst = append(grid(all, several, func(c *Costs) protosim.Cost { return Sum(c.Steps[from:]) }).Append(dst, paper),
+		'\n')
+	for i := range all {
+		dst = remarks(dst, &all[i], Sum(all[i].Steps[from:]), paper)
+	}
+	if wide && len(events) > 2 {
+		for step := 1; step < len(events); step++ {
+			dst = append(paper.Wrap(dst, output.Cell{Text: output.Clean(events[step]) + ":", Style: output.Bold}), '\n')
+			dst = append(grid(all, several, func(c *Costs) protosim.Cost { return c.Steps[step] }).Append(dst, paper),
+				'\n')
+		}
+	}
+	return dst
+}
+
+func grid(all []Costs, several bool, cost func(*Costs) protosim.Cost) *output.Grid {
+	g := &output.Grid{}
+	if several {
+		g.Columns = append(g.Columns, output.Column{Title: "STRATEGY"})
+	}
+	g.Columns = append(g.Columns, output.Column{Title: "PROTOCOL"})
+	for _, c := range columns {
+		g.Columns = append(g.Columns, output.Column{Title: c.short, Right: true})
+	}
+	for i := range all {
+		var row []output.Cell
+		if several {
+			row = append(row, output.Cell{Text: output.Clean(all[i].Strategy)})
+		}
+		c := cost(&all[i])
+		g.Row(append(append(row, output.Cell{Text: string(all[i].Protocol)}), cells(&c)...)...)
+	}
+	return g
+}
+
+// remarks says what no column does.
+func remarks(dst []byte, c *Costs, sum protosim.Cost, paper output.Paper) []byte {
+	if sum.GaveUp > 0 {
+		text := fmt.Sprintf("%s: %s gave up and own nothing until something else happens", c.Protocol, output.Count(sum.GaveUp, "member"))
+		dst = append(paper.Wrap(dst, output.Cell{Text: text, Style: output.Bad}), '\n')
+	}
+	if sum.Orphaned > 0 {
+		text := fmt.Sprintf("%s: %s with nobody at the end", c.Protocol, output.Count(sum.Orphaned, "partition"))
+		dst = append(paper.Wrap(dst, output.Cell{Text: text, Style: output.Bad}), '\n')
+	}
+	return dst
+}
+
+// Table is the same for a page.
+func Table(caption string, all []Costs) page.Table {
+	t := page.Table{Caption: caption, Columns: []page.Column{{Title: "Protocol"}, {Title: "Strategy"}}}
+	for _, c := range columns {
+		unit := ""
+		switch c.title {
+		case "Settled", "Longest gap", "Unowned", "Twice":
+			unit = " (s)"
+		}
+		t.Columns = append(t.Columns, page.Column{Title: c.title + unit, Help: c.help})
+	}
+	for i := range all {
+		sum := Sum(all[i].Steps[min(1, len(all[i].Steps)-1):])
+		row := []page.Cell{page.Text(string(all[i].Protocol)), page.Text(all[i].Strategy), page.Number(float64(sum.Rounds))}
+		for _, d := range []time.Duration{sum.Settle, sum.LongestGap, sum.Unowned, sum.Double} {
+			row = append(row, page.Number(d.Seconds()))
+		}
+		if sum.Double > 0 {
+			row[6].Mark = page.Bad
+		}
+		t.Rows = append(t.Rows, append(row, page.Number(float64(sum.Disturbed)), page.Number(float64(sum.Requests))))
+	}
+	return t
+}

@@ -1,0 +1,131 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/simulation"
+)
+
+// A StepTable has a row for each step and strategy.
+type StepTable struct {
+	Results []*simulation.Result
+	Names   *output.Names
+	Titles  []string // of the measures that are shown at any rate; nil: those that simulate shows
+	Wide    bool     // the others as well, where they are not 0 throughout
+	Full    bool     // all steps, however many they are
+	Lag     bool     // the largest and smallest lag of a member
+
+	shown []int // steps
+}
+
+// Append writes the table. Where a step does not fit in front of its measures it stands above them, and where they do not fit a
+// line even so, there is a table for each thing that they are about.
+func (t *StepTable) Append(dst []byte, paper output.Paper) []byte {
+	t.shown = selectSteps(len(t.Results[0].Steps), len(t.Results), t.Full)
+	columns := shownMeasures(t.Results, t.Titles, t.Wide)
+	if t.Lag {
+		at := slices.IndexFunc(columns, func(m measure) bool { return m.about != evenness })
+		columns = slices.Insert(columns, at, lagMeasures(t.Results[0].Steps[0].Group)...)
+	}
+	for _, headings := range []bool{false, true} {
+		g := t.grid(columns, headings)
+		if paper.Width == 0 || g.Width() <= paper.Width {
+			return g.Append(dst, paper)
+		}
+	}
+	for from := 0; from < len(columns); {
+		to := from + 1
+		for to < len(columns) && columns[to].about == columns[from].about {
+			to++
+		}
+		if from > 0 {
+			dst = append(dst, '\n')
+		}
+		dst = t.grid(columns[from:to], true).Append(dst, paper)
+		from = to
+	}
+	return dst
+}
+
+// skipped stands for steps that are not shown.
+const skipped = -1
+
+// selectSteps returns the steps to show: all, or the first and the last ones.
+func selectSteps(steps, strategies int, full bool) []int {
+	all := make([]int, steps)
+	for i := range all {
+		all[i] = i
+	}
+	if full || steps*strategies <= Many {
+		return all
+	}
+	ends := max(3, Many/(4*strategies))
+	if 2*ends+1 >= steps {
+		return all
+	}
+	return append(append(append([]int(nil), all[:ends]...), skipped), all[steps-ends:]...)
+}
+
+// grid has the steps above their rows, or in the first columns.
+func (t *StepTable) grid(columns []measure, above bool) *output.Grid {
+	g := &output.Grid{}
+	if !above {
+		g.Columns = []output.Column{{Title: "STEP"}, {Title: "MEMBERS", Right: true}, {Title: "PARTITIONS", Right: true}}
+	}
+	if above || len(t.Results) > 1 {
+		g.Columns = append(g.Columns, output.Column{Title: "STRATEGY"})
+	}
+	for _, m := range columns {
+		g.Columns = append(g.Columns, output.Column{Title: m.title, Right: true})
+	}
+	for _, i := range t.shown {
+		if i == skipped {
+			g.Heading(fmt.Sprintf("... %d steps between; --full shows them", len(t.Results[0].Steps)-len(t.shown)+1))
+			continue
+		}
+		if above {
+			s := &t.Results[0].Steps[i]
+			g.Heading(fmt.Sprintf("%s: %s, %s%s", EventText(t.Results, i, t.Names),
+				output.Count(s.Metrics.Members, "member"), output.Count(Partitions(s), "partition"), unread(s)))
+		}
+		for k := range t.Results {
+			row := t.intro(i, k, above)
+			for _, m := range columns {
+				row = append(row, m.cell(&t.Results[k].Steps[i]))
+			}
+			g.Row(row...)
+		}
+	}
+	return g
+}
+
+// intro is what stands before the measures of a strategy.
+func (t *StepTable) intro(i, k int, above bool) []output.Cell {
+	strategy := output.Cell{Text: output.Clean(t.Results[k].Strategy)}
+	if above {
+		strategy.Text = "  " + strategy.Text
+		return []output.Cell{strategy}
+	}
+	row := make([]output.Cell, 3)
+	if k == 0 {
+		s := &t.Results[0].Steps[i]
+		row = []output.Cell{{Text: EventText(t.Results, i, t.Names)}, {Text: strconv.Itoa(s.Metrics.Members)},
+			{Text: strconv.Itoa(Partitions(s)) + unread(s)}}
+	}
+	if len(t.Results) > 1 {
+		row = append(row, strategy)
+	}
+	return row
+}
+
+// unread tells how many partitions are of topics that no member reads, if there are both.
+func unread(s *simulation.Step) string {
+	n := Partitions(s) - s.Metrics.Partitions
+	if n == 0 || s.Metrics.Members == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" (%d read by nobody)", n)
+}

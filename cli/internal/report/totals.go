@@ -1,0 +1,52 @@
+package report
+
+import "github.com/assignkit/assignkit/simulation"
+
+// Totals is what a strategy did in several steps, mostly all after the start, in its JSON form.
+type Totals struct {
+	Voluntary        int `json:"voluntary"`
+	VoluntaryMinimum int `json:"voluntary_minimum"` // of the steps that rebalance
+	Forced           int `json:"forced"`
+	Placed           int `json:"placed"`
+	Rounds           int `json:"rounds"`
+	Steps            int `json:"steps"`
+}
+
+// Moves is how many partitions have moved.
+func (t *Totals) Moves() int { return t.Voluntary + t.Forced }
+
+// Sum adds steps up.
+func Sum(steps []simulation.Step) Totals {
+	t := Totals{Steps: len(steps)}
+	for i := range steps {
+		s := &steps[i]
+		t.Voluntary += s.Metrics.Voluntary
+		t.Forced += s.Metrics.Forced
+		t.Placed += s.Metrics.Placed
+		t.Rounds += s.Rounds
+		if s.Rounds > 0 { // else nothing could have been made even
+			t.VoluntaryMinimum += s.Metrics.VoluntaryMinimum
+		}
+	}
+	return t
+}
+
+// Extremes is how uneven a group ever was.
+type Extremes struct{ Max, Min, Skew float64 }
+
+// Worst looks at all steps in which there are members.
+func Worst(steps []simulation.Step) Extremes {
+	var e Extremes
+	first := true
+	for i := range steps {
+		m := &steps[i].Metrics
+		if m.Members == 0 {
+			continue
+		}
+		if first {
+			e.Min, first = m.Min, false
+		}
+		e.Max, e.Min, e.Skew = max(e.Max, m.Max), min(e.Min, m.Min), max(e.Skew, m.Skew)
+	}
+	return e
+}

@@ -1,0 +1,126 @@
+package source
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+
+	"github.com/assignkit/assignkit/cli/internal/input"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/source/kafkacli"
+	"github.com/assignkit/assignkit/internal/format/groupjson"
+	"github.com/assignkit/assignkit/internal/format/plaintext"
+	"github.com/assignkit/assignkit/internal/format/trace"
+	"github.com/assignkit/assignkit/simulation"
+)
+
+// readFile reads a scenario, or cases.
+func (o *Options) readFile(file string, in *bufio.Reader) ([]Subject, error) {
+	if trace.Is(in) {
+		return nil, fmt.Errorf("%s: looks like a trace: read it with --trace, "+
+			"or with --import to start from its end", file)
+	}
+	whole, err := io.ReadAll(in)
+	if err != nil {
+		return nil, err
+	}
+	text := plaintext.Unfence(whole)
+	var subjects []Subject
+	if IsCases(file, text) {
+		subjects, err = o.readCases(file, text)
+	} else if s, problem := simulation.Read(file, bytes.NewReader(text)); problem == nil {
+		subjects = []Subject{{Scenario: *s}}
+	} else {
+		err = problem
+	}
+	if err != nil && kafkacli.Is(string(whole[:min(len(whole), 64<<10)])) {
+		return nil, fmt.Errorf("%s: looks like the output of kafka-consumer-groups or a similar tool: "+
+			"read it with --import", file)
+	}
+	return subjects, err
+}
+
+// caseHead has the fields of a JSON object that tell a case from a scenario.
+type caseHead struct {
+	Name, Events, Assert any
+}
+
+// hasSteps reports whether reading the object as a case would lose events or
+// assertions. Other values of these fields may be notes.
+func (h caseHead) hasSteps() bool {
+	events, _ := h.Events.([]any)
+	assertions, _ := h.Assert.([]any)
+	_, assertion := h.Assert.(string)
+	return len(events) > 0 || len(assertions) > 0 || assertion
+}
+
+// IsCases tells cases from a scenario by their content. A single JSON object
+// can be valid as both; only then does the file's name decide.
+func IsCases(file string, text []byte) bool {
+	extension := strings.ToLower(filepath.Ext(strings.TrimSuffix(file, ".gz")))
+	namedYAML := extension == ".yaml" || extension == ".yml"
+	isScenario := func() bool {
+		_, err := simulation.Read(file, bytes.NewReader(text))
+		return err == nil
+	}
+	start := bytes.TrimSpace(text)
+	var head caseHead
+	switch {
+	case len(start) == 0:
+		return strings.HasPrefix(extension, ".json")
+	case start[0] != '{' || json.Unmarshal(text, &head) != nil: // YAML, several objects, or damaged JSON
+		first, _ := input.NewObjects(bytes.NewReader(text), maxInput).Next()
+		like := start[0] == '{' || start[0] == '[' || strings.HasPrefix(extension, ".json")
+		return like && (!namedYAML || json.Valid(first)) && !isScenario()
+	case head.hasSteps():
+		return false
+	}
+	if _, err := groupjson.Decode(text); err != nil {
+		return !namedYAML && !isScenario()
+	}
+	return !namedYAML || !isScenario()
+}
+
+func (o *Options) readCases(file string, text []byte) ([]Subject, error) {
+	objects := input.NewObjects(bytes.NewReader(text), maxInput)
+	warner := output.Warner{Name: o.IO.Name, To: o.IO.Err}
+	var subjects []Subject
+	for {
+		object, err := objects.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		where := fmt.Sprintf("%s:%d", file, objects.Number)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", where, err)
+		}
+		var head caseHead
+		_ = json.Unmarshal(object, &head) // Inspect reports what is wrong
+		if head.hasSteps() {
+			return nil, fmt.Errorf("%s: a case cannot have events or assertions; "+
+				"put this scenario in a file of its own", where)
+		}
+		group, warnings, err := groupjson.Inspect(object)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", where, err)
+		}
+		warner.Warn(where, warnings)
+		for i := range group.Members { // to a scenario nil would mean all topics
+			if m := &group.Members[i]; m.Topics == nil {
+				m.Topics = []string{}
+			}
+		}
+		name, _ := head.Name.(string)
+		subjects = append(subjects, Subject{Name: cmp.Or(name, where), Scenario: simulation.Scenario{Group: *group}})
+	}
+	if len(subjects) == 0 {
+		return nil, fmt.Errorf("%s: there are no cases in it", file)
+	}
+	return subjects, nil
+}

@@ -1,0 +1,107 @@
+package source
+
+import (
+	"bufio"
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/source/kafkacli"
+	"github.com/assignkit/assignkit/simulation"
+)
+
+// importGroup reads a group from the output of a Kafka tool, or from a trace.
+// It tells the user what it assumes where the text is silent.
+func (o *Options) importGroup(file string, text *bufio.Reader) ([]Subject, error) {
+	if isTrace(text) {
+		return o.importTrace(file, text)
+	}
+	groups, err := kafkacli.Read(file, text)
+	if err != nil {
+		return nil, err
+	}
+	g, err := o.choose(file, groups)
+	if err != nil {
+		return nil, err
+	}
+	name := "group " + output.Clean(g.Name)
+	if g.Name == "" {
+		name = "the group"
+	}
+	for _, note := range g.Notes {
+		o.Say(fmt.Sprintf("%s: %s: %s", o.IO.Name, output.Clean(file), output.Clean(note)))
+	}
+	if err := o.checkImported(file, name, g); err != nil {
+		return nil, err
+	}
+	subscriptions, assumed := kafkacli.AllTopics, "every member reads all of these topics"
+	counts := ", and no topic has more partitions than shown"
+	if o.Subscriptions == "owned" {
+		subscriptions, assumed = kafkacli.OwnedTopics, "members read only the topics that they have partitions of"
+	} else if o.Subscriptions == "" && g.ShowsSubscriptions() {
+		subscriptions, assumed, counts = kafkacli.ShownTopics, "members that join read all of these topics", ""
+	}
+	group := g.Strategy(subscriptions)
+	size, loads := o.take(&group)
+	if subscriptions == kafkacli.AllTopics {
+		for i := range group.Members {
+			group.Members[i].Topics = nil // also those that an event creates
+		}
+	}
+	o.Say(fmt.Sprintf("%s: %s: %s; assumed: %s%s%s", o.IO.Name, name, size, assumed, counts, loads))
+	origin := &Origin{Protocol: g.Protocol, BrokerAssigned: g.BrokerAssigned, Clients: map[string]string{}}
+	for _, m := range g.Members {
+		origin.addClient(m.ID, cmp.Or(m.InstanceID, m.ClientID))
+	}
+	if subscriptions == kafkacli.AllTopics {
+		origin.Hint = " If members read different topics, add --subscriptions owned. If some are static, " +
+			"include the output of --members."
+	}
+	return []Subject{{Scenario: simulation.Scenario{Group: group}, Origin: origin}}, nil
+}
+
+// choose returns the group that --group names, or the only one.
+func (o *Options) choose(file string, groups []kafkacli.Group) (*kafkacli.Group, error) {
+	if len(groups) == 1 && groups[0].Name == "" { // the text does not show the name
+		groups[0].Name = o.Group
+	}
+	names := make([]string, len(groups))
+	for i := range groups {
+		if names[i] = output.Clean(groups[i].Name); o.Group != "" && groups[i].Name == o.Group {
+			return &groups[i], nil
+		}
+	}
+	switch {
+	case o.Group != "":
+		return nil, fmt.Errorf("%s: there is no group %q in it; there are %s", file, o.Group, strings.Join(names, ", "))
+	case len(groups) > 1:
+		return nil, cmdutil.Usage("%s has several groups: %s; choose one with --group", file, strings.Join(names, ", "))
+	}
+	return &groups[0], nil
+}
+
+// checkImported refuses a group that there is nothing to show of.
+func (o *Options) checkImported(file, name string, g *kafkacli.Group) error {
+	members := "has no active members"
+	if g.MembersUnknown {
+		members = "is shown without members"
+	}
+	switch {
+	case g.Rebalancing:
+		return fmt.Errorf("%s: %s is rebalancing; ask again in a moment", file, name)
+	case len(g.Members) > 0:
+		return nil
+	case len(g.Topics) == 0 && g.MembersUnknown:
+		return fmt.Errorf("%s: only the state of %s is shown; describe its offsets or members as well", file, name)
+	case len(g.Topics) == 0:
+		return fmt.Errorf("%s: %s has no active members, and its partitions are not shown; "+
+			"describe it without --members, and have members join with --join N", file, name)
+	case len(o.Events) == 0 && !o.AnyMembers:
+		return fmt.Errorf("%s: %s %s; have some join with --join N", file, name, members)
+	case g.MembersUnknown:
+		o.Say(fmt.Sprintf("%s: %s: %s %s, so it starts empty", o.IO.Name, output.Clean(file), name, members))
+	}
+	return nil
+}

@@ -1,0 +1,64 @@
+package kafkacli
+
+import (
+	"regexp"
+	"strings"
+)
+
+// A format is one kind of output that [Read] understands. A text may hold
+// several, such as a group's offsets and the description of its topics.
+type format struct {
+	name   string // the commands that print it
+	detect func(text string) bool
+	parse  func(p *parser, text string) error
+}
+
+var formats = []format{
+	{
+		"kafka-consumer-groups --describe, rpk group describe, kafkactl describe consumer-group",
+		hasTables, (*parser).tables,
+	},
+	{"kafka-topics --describe", hasTopics, (*parser).topicLines},
+	{"assignctl group describe -o json", hasDocuments, (*parser).documents},
+}
+
+// Is reports whether text has output in one of the formats that [Read] reads.
+// It looks only for typical words, so Read may still refuse the text.
+func Is(text string) bool {
+	for _, f := range formats {
+		if f.detect(text) {
+			return true
+		}
+	}
+	return false
+}
+
+func formatNames() string {
+	names := make([]string, len(formats))
+	for i, f := range formats {
+		names[i] = f.name
+	}
+	return strings.Join(names, ", ")
+}
+
+var topicLine = regexp.MustCompile(`Topic:\s*([\w.-]+)\s+(?:TopicId:\s*\S+\s+)?Partition(Count)?:[ \t]*(\d+)`)
+
+func hasTopics(text string) bool { return topicLine.MatchString(text) }
+
+// topicLines reads the numbers of partitions that kafka-topics prints.
+func (p *parser) topicLines(text string) error {
+	for line := range strings.Lines(text) {
+		p.line++
+		for _, m := range topicLine.FindAllStringSubmatch(line, -1) {
+			n, err := p.partition(m[3])
+			if err != nil {
+				return err
+			}
+			if m[2] == "" {
+				n++
+			}
+			p.topics[m[1]] = max(p.topics[m[1]], n)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,202 @@
+package kafkacli
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"sync"
+)
+
+var (
+	// Lines that say something about the tables near them.
+	announcement = regexp.MustCompile("onsumer group [' ](.*)[' ] (has no active members|" +
+		"(?:does not exist or )?is rebalancing)")
+	failure      = regexp.MustCompile(`\bError(?::| while executing) *(.+)|(Consumer group .* does not exist.*)`)
+	summary      = regexp.MustCompile(`(?:^|[ >])(GROUP|STATE|BALANCER|MEMBERS) +(\S+(?: \S+)*)$`) // of rpk
+	command      = regexp.MustCompile(`--describe\b|\bdescribe (?:consumer-group|cg)\b|\bgroup describe\b|^\S*[$#] \w`)
+	commandGroup = regexp.MustCompile(`(?:--group[= ]+|describe (?:consumer-group|cg) +|group describe +)` +
+		`["']?(\w[\w.-]*)`)
+	omission = regexp.MustCompile(`^[\[(<]?(?:` + ellipsis + `|snip\b)`)
+	capitals = regexp.MustCompile(`^[A-Z#(][A-Z#()_ -]*$`)
+
+	// These tell a damaged row from a message that interrupts a table.
+	surelyRow = regexp.MustCompile(`\S +\d+ +(?:\d+|-) +\d+ +(?:\d+|-)(?: |$)`)
+	maybeRow  = regexp.MustCompile(`^(?:\S+ +){1,2}\d+ +(?:\d+|-)(?: |$)|(?:^| )/\d+\.|` +
+		`\w\(-?\d+[,)]|\w:\d+,\d|-[0-9a-f]{12}\b`)
+	message = regexp.MustCompile(`\d\d:\d\d:\d\d|\b(?:WARN|INFO|DEBUG|ERROR)|Exception`)
+
+	tableText = regexp.MustCompile(`TOPIC.*PARTITION|CONSUMER-ID|#MEMBERS|BALANCER|` +
+		`onsumer group [\x60']|Error(?::| while)|` + surelyRow.String())
+
+	spaces = strings.NewReplacer("\t", " ", "`", " ", "\r", "", "\n", "")
+)
+
+const wrapped = "the table is wrapped or cut off; " +
+	"save the command's output to a file instead of copying it from a window"
+
+// headless are the tables of offsets that are recognized after grep has removed
+// their header.
+var headless = sync.OnceValue(func() []*table {
+	const header = "TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG CONSUMER-ID CLIENT_HOST CLIENT-ID"
+	return []*table{parseHeader("GROUP " + header), parseHeader(header)}
+})
+
+func hasTables(text string) bool { return tableText.MatchString(text) }
+
+// A tableReader finds tables among the lines of a text.
+type tableReader struct {
+	*parser
+	table   *table // nil outside a table
+	start   int    // the line of its header
+	first   string // the first word of its latest row; "" before any
+	paused  bool   // a blank line has followed that row
+	headers map[string]*table
+}
+
+func (p *parser) tables(text string) error {
+	r := tableReader{parser: p, headers: map[string]*table{}}
+	for line := range strings.Lines(text) {
+		if p.line++; len(line) > MaxLine {
+			return p.fail("is longer than %d bytes", MaxLine)
+		}
+		if err := r.read(strings.TrimRight(spaces.Replace(line), " ")); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *tableReader) read(line string) error {
+	row := strings.TrimSpace(line)
+	if r.table != nil {
+		whole := row
+		row = r.table.strip(line)
+		c, ok := r.table.split(row)
+		if !ok && r.first == "" && row != "" && row != whole { // a prompt prefixes only the header
+			if c, ok = r.table.split(whole); ok {
+				plain := *r.table
+				plain.prefix = prefixLike("")
+				r.table, row = &plain, whole
+			}
+		}
+		if ok {
+			r.first, _, _ = strings.Cut(row, " ")
+			r.paused = false
+			return r.add(r.start, r.table.kind(), r.table.has[lagField], c)
+		}
+	}
+	t := r.headers[line] // --all-groups repeats few headers many times
+	if t == nil {
+		t = parseHeader(line)
+	}
+	if t != nil {
+		if t.kind() == lagRows && endsInPartOfColumn(line) {
+			return r.fail(wrapped)
+		}
+		r.headers[line], r.table, r.start, r.first, r.paused = t, t, r.line, "", false
+		return nil
+	}
+	if strings.Contains(line, "CONSUMER-ID") && capitals.MatchString(row) && r.table == nil && r.failure == nil {
+		r.failure = r.fail(wrapped)
+	}
+	if done, err := r.remark(line); done || err != nil {
+		r.table = nil
+		return err
+	}
+	if r.table != nil {
+		return r.interruption(row)
+	}
+	for _, t := range headless() {
+		if c, ok := t.split(row); ok {
+			r.table, r.start = t, r.line
+			r.note("line %d: rows without a header were read as the offsets of kafka-consumer-groups", r.line)
+			return r.add(r.start, ownerRows, true, c)
+		}
+	}
+	return nil
+}
+
+// endsInPartOfColumn reports whether a header was cut within a column's name.
+// Pagers and editors mark the cut.
+func endsInPartOfColumn(header string) bool {
+	last := strings.TrimRight(header[strings.LastIndexByte(header, ' ')+1:], ">$.…")
+	_, whole := columns[last]
+	for name := range columns {
+		if !whole && last != "" && strings.HasPrefix(name, last) {
+			return true
+		}
+	}
+	return false
+}
+
+// remark reads a line that names a group or its state, and reports whether it
+// was one.
+func (r *tableReader) remark(line string) (bool, error) {
+	if m := announcement.FindStringSubmatch(line); m != nil {
+		r.current = m[1]
+		if strings.HasSuffix(m[2], "rebalancing") {
+			return true, r.add(r.line, stateRows, false, cells{stateField: "PreparingRebalance"})
+		}
+		return true, r.add(r.line, stateRows, false, cells{stateField: "Empty", sizeField: "0"})
+	}
+	if m := summary.FindStringSubmatch(line); m != nil {
+		if m[1] == "GROUP" {
+			r.current = m[2]
+			return true, nil
+		}
+		var c cells
+		c[map[string]field{"STATE": stateField, "BALANCER": strategyField, "MEMBERS": sizeField}[m[1]]] = m[2]
+		return true, r.add(r.line, stateRows, false, c)
+	}
+	if m := failure.FindStringSubmatch(line); m != nil && r.failure == nil {
+		r.failure = r.fail("the command failed: %s", clip(m[1]+m[2]))
+		r.note("line %d: skipped an error message: %s", r.line, clip(m[1]+m[2]))
+	}
+	if !command.MatchString(line) {
+		return false, nil
+	}
+	if m := commandGroup.FindStringSubmatch(line); m != nil {
+		r.current = m[1]
+	}
+	return true, nil
+}
+
+// interruption decides about a line within a table that is not one of its rows.
+// Messages are skipped. A damaged row is an error, as skipping it would change
+// the group.
+func (r *tableReader) interruption(line string) error {
+	first, _, _ := strings.Cut(line, " ")
+	switch {
+	case line == "":
+		r.paused = r.first != ""
+	case omission.MatchString(line):
+		r.note("line %d: rows seem to be left out, so members or partitions may be missing", r.line)
+	case capitals.MatchString(line) && r.line == r.start+1:
+		return r.fail(wrapped)
+	case capitals.MatchString(line) && strings.Contains(line, " "):
+		r.table = nil // the header of some other table
+	case r.table.kind() == stateRows:
+	case surelyRow.MatchString(line),
+		!r.paused && !message.MatchString(line) && (r.first == "" && r.line == r.start+1 && r.resembles(line) ||
+			first == r.first || maybeRow.MatchString(line)):
+		cause := "it may be cut off, wrapped or edited"
+		if len(strings.Fields(line)) > len(r.table.columns) {
+			cause += ", or have a name with spaces, which needs the columns aligned as the command prints them"
+		}
+		return r.fail("the row does not fit the header in line %d; %s: %s",
+			r.start, cause, clip(strings.Join(strings.Fields(line), " ")))
+	}
+	return nil
+}
+
+// resembles reports whether a line has as many words as the table has columns.
+func (r *tableReader) resembles(line string) bool {
+	return len(strings.Fields(line)) == len(r.table.columns) && strings.ContainsAny(line, "0123456789")
+}
+
+// note records a remark about the whole text. Only the first few are kept.
+func (p *parser) note(format string, args ...any) {
+	if len(p.notes) < 5 {
+		p.notes = append(p.notes, fmt.Sprintf(format, args...))
+	}
+}

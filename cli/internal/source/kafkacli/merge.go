@@ -1,0 +1,278 @@
+package kafkacli
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// finish builds the groups.
+func (p *parser) finish() ([]Group, error) {
+	if unnamed := p.groups[""]; unnamed != nil && len(p.order) == 2 { // the name is in only some tables
+		p.order = slices.DeleteFunc(p.order, func(name string) bool { return name == "" })
+		h := p.groups[p.order[0]]
+		h.sections = append(h.sections, unnamed.sections...)
+		slices.SortStableFunc(h.sections, func(a, b *section) int { return a.line - b.line })
+	}
+	if len(p.order) == 0 && len(p.topics) > 0 {
+		p.group("")
+	}
+	var groups []Group
+	for _, name := range p.order {
+		m := merger{parser: p,
+			Group: Group{Name: name, Generation: strategy.NoGeneration, Notes: slices.Clone(p.notes)}}
+		if err := m.merge(p.groups[name]); err != nil {
+			return nil, err
+		}
+		groups = append(groups, m.Group)
+	}
+	return groups, nil
+}
+
+// A merger builds one group from its sections.
+type merger struct {
+	*parser
+	Group
+	rows    [kinds][]row // of the latest description
+	hasLags bool
+	size    string // the number of members, as a state table gives it
+}
+
+func (m *merger) note(format string, args ...any) {
+	m.Notes = append(m.Notes, fmt.Sprintf(format, args...))
+}
+
+func (m *merger) merge(h *history) error {
+	m.own = h.own
+	first := latest(h.sections)
+	if first > 0 {
+		m.note("the group is described more than once; only the last description, from line %d, is used",
+			h.sections[first].line)
+	}
+	for i, s := range h.sections {
+		for _, r := range s.rows {
+			m.Protocol = cmp.Or(r.cells[strategyField], m.Protocol)
+			m.BrokerAssigned = m.BrokerAssigned || i >= first && r.epoch != strategy.NoGeneration
+		}
+		if i >= first {
+			m.rows[s.kind], m.hasLags = append(m.rows[s.kind], s.rows...), m.hasLags || s.lags
+		}
+	}
+	for _, r := range m.rows[stateRows] {
+		if state := r.cells[stateField]; state != "" {
+			m.Rebalancing, m.size = rebalancing.MatchString(state), ""
+		}
+		m.size = cmp.Or(r.cells[sizeField], m.size)
+	}
+	if err := m.nameTopics(); err != nil {
+		return err
+	}
+	m.members()
+	m.idleMembers()
+	m.BrokerAssigned = m.BrokerAssigned || m.Protocol == "uniform" ||
+		len(m.Members) > 0 && !slices.ContainsFunc(m.Members, hasClassicID)
+	if m.own != nil {
+		m.Notes = append(m.Notes, m.own.unknownTopics()...)
+	}
+	return m.countPartitions()
+}
+
+var (
+	rebalancing = regexp.MustCompile(`(?i)rebalance|AwaitingSync|Assigning|Reconciling`)
+	base64UUID  = regexp.MustCompile(`^[\w-]{22}$`)
+)
+
+// hasClassicID is false for the bare base64 UUIDs of KIP-848 members. A classic
+// id begins with the client id or the instance id.
+func hasClassicID(m Member) bool {
+	return !base64UUID.MatchString(m.ID) || strings.HasPrefix(m.ID, m.ClientID) || m.ID == strings.ToLower(m.ID)
+}
+
+// latest returns the first section of the last description. Going backwards, a
+// description ends where a table of the same kind repeats a partition or member.
+func latest(sections []*section) int {
+	type key struct {
+		kind kind
+		strategy.TopicPartition
+	}
+	seen := map[key]int{}
+	for i, s := range slices.Backward(sections) {
+		for _, r := range s.rows {
+			list := r.partitions
+			if s.kind >= countRows {
+				list = append(slices.Clip(list), strategy.TopicPartition{Topic: r.cells[memberField], Partition: -1})
+			}
+			for _, tp := range list {
+				if seen[key{s.kind, tp}] > i {
+					return i + 1
+				}
+				seen[key{s.kind, tp}] = i
+			}
+		}
+	}
+	return 0
+}
+
+// nameTopics handles tables of members that do not name the members' topics.
+func (m *merger) nameTopics() error {
+	var nameless []*strategy.TopicPartition
+	zeros := 0 // one for each topic
+	for _, r := range m.rows[assignmentRows] {
+		for i, tp := range r.partitions {
+			if tp.Topic == "" {
+				nameless = append(nameless, &r.partitions[i])
+				if tp.Partition == 0 {
+					zeros++
+				}
+			}
+		}
+	}
+	offsets := m.rows[ownerRows] != nil
+	switch {
+	case nameless == nil && m.rows[countRows] != nil && m.rows[assignmentRows] == nil && !offsets:
+		return m.fail("shows members without their partitions; describe with --members --verbose, or without --members")
+	case nameless == nil:
+	case offsets:
+		m.rows[countRows], m.rows[assignmentRows] = m.rows[assignmentRows], nil
+	case zeros > 1:
+		return m.fail("the assignments do not name their topics, as in Kafka 3.8; describe without --members")
+	default:
+		m.note("the assignments do not name their topic, so it is called unnamed")
+		for _, tp := range nameless {
+			tp.Topic = "unnamed"
+		}
+	}
+	return nil
+}
+
+// members takes the members from the most trusted kind of table, and their
+// partitions from the most trusted kind that has partitions.
+func (m *merger) members() {
+	index := map[string]int{}
+	var owned map[string][]strategy.TopicPartition
+	differ, noIDs := false, false
+	for k := assignmentRows; k >= ownerRows; k-- {
+		listed := len(index) > 0
+		shown := map[string][]strategy.TopicPartition{}
+		for _, r := range m.rows[k] {
+			id := r.cells[memberField]
+			if _, ok := index[id]; !ok && id != "" && !listed {
+				index[id], m.Members = len(m.Members), append(m.Members, Member{ID: id, Generation: r.epoch})
+				m.Generation = max(m.Generation, r.epoch)
+				noIDs = noIDs || k == clientRows || r.cells[ownerField] != ""
+			}
+			if i, ok := index[id]; ok {
+				to := &m.Members[i]
+				to.InstanceID = cmp.Or(to.InstanceID, r.cells[instanceField])
+				to.Host = cmp.Or(to.Host, r.cells[hostField])
+				to.ClientID = cmp.Or(to.ClientID, r.cells[clientField])
+				shown[id] = append(shown[id], r.partitions...)
+			} else if id != "" {
+				differ = true
+			}
+		}
+		if owned == nil && k != countRows && m.rows[k] != nil {
+			owned = shown
+		}
+	}
+	owners := map[strategy.TopicPartition]string{}
+	var shared []strategy.TopicPartition
+	for i := range m.Members {
+		id := m.Members[i].ID
+		m.Members[i].Owned = sortOwned(slices.Clone(owned[id]))
+		for _, tp := range owned[id] {
+			if cmp.Or(owners[tp], id) != id {
+				shared = append(shared, tp)
+			}
+			owners[tp] = id
+		}
+	}
+	for _, r := range m.rows[ownerRows] {
+		id := r.cells[memberField]
+		differ = differ || id != "" && shared == nil && r.partitions != nil && owners[r.partitions[0]] != id
+	}
+	for _, r := range m.rows[countRows] {
+		differ = differ || r.cells[countField] != strconv.Itoa(len(owned[r.cells[memberField]]))
+	}
+	if differ {
+		m.note("the tables of members and of offsets disagree; the table of members is used where it can be")
+	}
+	if shared != nil {
+		m.note("%s:%d has several owners; the rows may be from different times", shared[0].Topic, shared[0].Partition)
+	}
+	if noIDs {
+		m.note("the text has no member ids and no idle members; members are told apart by client id and host")
+	}
+	m.MembersUnknown = owned == nil && m.size != "0"
+}
+
+// idleMembers adds the members that are counted but own no row of offsets.
+func (m *merger) idleMembers() {
+	size, err := strconv.Atoi(m.size)
+	idle := size - len(m.Members)
+	switch {
+	case err != nil || idle == 0 || m.MembersUnknown:
+	case idle < 0 || idle > maxIdle || m.rows[assignmentRows] != nil || m.rows[countRows] != nil:
+		m.note("the group is said to have %d members, but %d are shown; only these are used", size, len(m.Members))
+	default:
+		m.note("the group has %d members and %d own partitions; the others are added as idle-N", size, len(m.Members))
+		for i := 1; len(m.Members) < size; i++ {
+			id := "idle-" + strconv.Itoa(i)
+			if !slices.ContainsFunc(m.Members[:size-idle], func(o Member) bool { return o.ID == id }) {
+				m.Members = append(m.Members, Member{ID: id, Generation: strategy.NoGeneration})
+			}
+		}
+	}
+}
+
+// countPartitions fills in the topics and their lags.
+func (m *merger) countPartitions() error {
+	counts := map[string]int32{}
+	shown := map[strategy.TopicPartition]bool{}
+	for _, r := range slices.Concat(m.rows[lagRows], m.rows[ownerRows], m.rows[clientRows], m.rows[assignmentRows]) {
+		for _, tp := range r.partitions {
+			counts[tp.Topic], shown[tp] = max(counts[tp.Topic], tp.Partition+1), true
+		}
+	}
+	var unread []string
+	for _, name := range slices.Sorted(maps.Keys(m.topics)) {
+		if counts[name] > 0 || len(shown) == 0 && (len(m.topics) == 1 || !strings.HasPrefix(name, "__")) {
+			counts[name] = max(counts[name], m.topics[name])
+		} else {
+			unread = append(unread, name)
+		}
+	}
+	if unread != nil {
+		m.note("left out topics that are internal or that the group does not read: %s",
+			clip(strings.Join(unread, ", ")))
+	}
+	index, before := map[string]int{}, m.total
+	for i, name := range slices.Sorted(maps.Keys(counts)) {
+		if m.total += int(counts[name]); m.total > maxPartitions {
+			return m.fail("more than %d partitions in all", maxPartitions)
+		}
+		index[name], m.Topics = i, append(m.Topics, Topic{Name: name, Partitions: counts[name]})
+	}
+	if missing := m.total - before - len(shown); missing > 0 && len(shown) > 0 && len(m.Members) > 0 {
+		m.note("no row shows %d of the %d partitions; they are taken to have no owner", missing, m.total-before)
+	}
+	for _, r := range slices.Concat(m.rows[lagRows], m.rows[ownerRows]) {
+		if !m.hasLags || r.partitions == nil {
+			continue
+		}
+		t := &m.Topics[index[r.partitions[0].Topic]]
+		if t.Lag == nil {
+			t.Lag = slices.Repeat([]int64{-1}, int(t.Partitions))
+		}
+		if lag, err := strconv.ParseInt(r.cells[lagField], 10, 64); err == nil {
+			t.Lag[r.partitions[0].Partition] = max(0, lag) // negative after the log was truncated
+		}
+	}
+	return nil
+}

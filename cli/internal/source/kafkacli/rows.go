@@ -1,0 +1,174 @@
+package kafkacli
+
+import (
+	"cmp"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A kind says what each row of a table stands for. Where tables name members,
+// the later kind in this list is trusted more.
+type kind uint8
+
+const (
+	noKind         kind = iota
+	stateRows           // the group
+	lagRows             // a partition
+	ownerRows           // a partition with its owner, or an idle member
+	clientRows          // a topic of a member that has no id
+	countRows           // a member, without its partitions
+	assignmentRows      // a member with its partitions
+	kinds
+)
+
+// A history is everything that a text says about one group.
+type history struct {
+	sections []*section
+	own      *ownDocument // the latest, if any
+}
+
+// A section is the rows of one group in one table.
+type section struct {
+	line int // of the header
+	kind kind
+	lags bool // the table has a column of lags
+	rows []row
+	ids  map[string]string // the host and client id of each member so far
+}
+
+type row struct {
+	cells
+	partitions []strategy.TopicPartition
+	epoch      int32
+}
+
+func (p *parser) group(name string) *history {
+	if p.groups[name] == nil {
+		p.groups[name], p.order = &history{}, append(p.order, name)
+	}
+	return p.groups[name]
+}
+
+// add checks a row of the table that begins in line start, and records it.
+func (p *parser) add(start int, k kind, lags bool, c cells) error {
+	h := p.group(cmp.Or(c[groupField], p.current))
+	if n := len(h.sections); n == 0 || h.sections[n-1].line != start || h.sections[n-1].kind != k {
+		h.sections = append(h.sections, &section{line: start, kind: k, lags: lags, ids: map[string]string{}})
+	}
+	s := h.sections[len(h.sections)-1]
+	r, err := p.parseRow(c)
+	if err == nil && k != stateRows {
+		err = p.identify(s, &r)
+	}
+	s.rows = append(s.rows, r)
+	return err
+}
+
+func (p *parser) parseRow(c cells) (r row, err error) {
+	r = row{cells: c, epoch: strategy.NoGeneration}
+	if n, err := strconv.ParseUint(c[epochField], 10, 30); err == nil {
+		r.epoch = int32(n)
+	}
+	if c[topicField] != "" {
+		r.partitions, err = p.partitions(c[topicField], c[partitionField]+c[numbersField])
+		return r, err
+	}
+	if r.partitions, err = p.assignment(c[assignmentField]); err != nil {
+		return r, err
+	}
+	if n := c[countField]; c[assignmentField] != "" && n != "" && n != strconv.Itoa(len(r.partitions)) {
+		err = p.fail("member %s: #PARTITIONS is %s, and %d are listed; the row may be cut off or wrapped",
+			clip(c[memberField]), clip(n), len(r.partitions))
+	}
+	return r, err
+}
+
+var javaID = regexp.MustCompile(`[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+
+// identify gives a row's member an id that no other member in s has.
+func (p *parser) identify(s *section, r *row) error {
+	id, host := &r.cells[memberField], &r.cells[hostField]
+	if owner := r.cells[ownerField]; owner != "" && owner != "none" {
+		*id = owner
+		if client, address, ok := strings.Cut(owner, "_/"); ok {
+			r.cells[clientField], *host = client, "/"+address
+		}
+	}
+	if s.kind == clientRows {
+		*id = cmp.Or(r.cells[instanceField], r.cells[clientField]+"@"+strings.TrimPrefix(*host, "/"))
+		// kafkactl prints each member's topics together and in order.
+		if n := len(s.rows) - 1; n >= 0 && strings.HasPrefix(s.rows[n].cells[memberField]+"#", *id+"#") &&
+			s.rows[n].cells[topicField] < r.cells[topicField] {
+			*id = s.rows[n].cells[memberField]
+			return nil
+		}
+	}
+	origin := strings.TrimPrefix(*host, "/") + "/" + r.cells[clientField]
+	if javaID.MatchString(*id) || base64UUID.MatchString(*id) {
+		origin = strings.TrimPrefix(*host, "/") // other text may be glued to the client id
+	}
+	known, twice := s.ids[*id]
+	switch {
+	case *id == "" && s.kind >= countRows, omission.MatchString(*id):
+		return p.fail("the row does not show the member's id")
+	case *id == "" || !twice:
+	case s.kind == clientRows:
+		*id += "#" + strconv.Itoa(len(s.ids)+1)
+	case known != origin: // ids were shortened or masked
+		*id += "@" + origin
+		if _, noted := s.ids[*id]; !noted {
+			p.note("line %d: one member id has several hosts or client ids, so each is taken as a member: %s",
+				p.line, clip(*id))
+		}
+	case s.kind != ownerRows:
+		return p.fail("member %s is listed twice", clip(*id))
+	}
+	s.ids[*id] = origin
+	return nil
+}
+
+var topicPartitions = regexp.MustCompile(`^[,; ]*([^\s(),;:]*)(?:\(([^()]+)\)|:([^;]+))`)
+
+// assignment reads "orders:0,1;audit:3" of Kafka 4 and "orders(0,1), audit(3)"
+// of earlier versions. Kafka 3.8 leaves out the topics.
+func (p *parser) assignment(cell string) (all []strategy.TopicPartition, err error) {
+	for cell != "" {
+		m := topicPartitions.FindStringSubmatch(cell)
+		if m == nil {
+			return nil, p.fail("%q is not an assignment such as orders:0,1 or orders(0,1); "+
+				"the row may be cut off or wrapped", clip(cell))
+		}
+		list, err := p.partitions(m[1], m[2]+m[3])
+		if err != nil {
+			return nil, err
+		}
+		all, cell = append(all, list...), cell[len(m[0]):]
+	}
+	return all, nil
+}
+
+// partitions reads partition numbers that are separated by commas.
+func (p *parser) partitions(topic, numbers string) (list []strategy.TopicPartition, err error) {
+	if numbers == "" {
+		return nil, nil
+	}
+	for number := range strings.SplitSeq(numbers, ",") {
+		n, err := p.partition(strings.TrimSpace(number))
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, strategy.TopicPartition{Topic: topic, Partition: n})
+	}
+	return list, nil
+}
+
+func (p *parser) partition(text string) (int32, error) {
+	n, err := strconv.ParseUint(text, 10, 32)
+	if err != nil || n >= maxPartition {
+		return 0, p.fail("%q is not a partition number below %d", clip(text), maxPartition)
+	}
+	return int32(n), nil
+}

@@ -1,0 +1,227 @@
+package kafkacli
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// A field is what a column means, whatever a tool calls it.
+type field uint8
+
+const (
+	ignored field = iota
+	groupField
+	topicField
+	partitionField
+	lagField
+	memberField
+	ownerField // client id and host in one, up to Kafka 0.10.1
+	instanceField
+	hostField
+	clientField
+	countField // of a member's partitions
+	epochField
+	assignmentField
+	numbersField // a member's partitions of one topic
+	strategyField
+	stateField
+	sizeField // of the group
+	fields
+)
+
+// cells are the values of one row, "" where there is none.
+type cells [fields]string
+
+// A column says what may stand under a header.
+type column struct {
+	field   field
+	pattern string // of its values; "" for a name
+	blank   string // "?" if it may be blank, "??" if it usually is
+}
+
+const (
+	ellipsis   = `\.{3,}|…`
+	number     = `-?\d+|-|unknown|` + ellipsis
+	assignment = `-|\S*[(:]\d(?:[,;] |\S)*`
+	address    = `-|\S*/\S+|\d[\d.:a-fx*]+`
+)
+
+// columns has the headers of kafka-consumer-groups, rpk and kafkactl.
+var columns = map[string]column{
+	"GROUP":               {field: groupField},
+	"TOPIC":               {field: topicField},
+	"PARTITION":           {partitionField, `\d+|-`, ""},
+	"LEADER-EPOCH":        {ignored, number, ""},
+	"CURRENT-OFFSET":      {ignored, number, ""},
+	"LOG-START-OFFSET":    {ignored, number, ""},
+	"LOG-END-OFFSET":      {ignored, number, ""},
+	"LAG":                 {lagField, number, ""},
+	"OWNER":               {field: ownerField},
+	"CONSUMER-ID":         {field: memberField},
+	"MEMBER-ID":           {memberField, "", "?"},
+	"GROUP-INSTANCE-ID":   {instanceField, "", "??"},
+	"GROUP_INSTANCE_ID":   {instanceField, "", "??"},
+	"INSTANCE-ID":         {instanceField, "", "??"},
+	"HOST":                {hostField, "", "?"},
+	"CLIENT_HOST":         {hostField, address, ""},
+	"CLIENT-ID":           {clientField, "", "?"},
+	"CLIENT_ID":           {clientField, "", "?"},
+	"#PARTITIONS":         {countField, `\d+|-`, ""},
+	"ASSIGNMENT":          {assignmentField, assignment, ""},
+	"CURRENT-EPOCH":       {epochField, number, ""},
+	"CURRENT-ASSIGNMENT":  {assignmentField, assignment, ""},
+	"TARGET-EPOCH":        {ignored, number, ""},
+	"TARGET-ASSIGNMENT":   {ignored, assignment, "?"},
+	"ASSIGNED_PARTITIONS": {numbersField, `\d+(?:, ?\d+)*`, "?"},
+	"COORDINATOR":         {ignored, `\S+ +\(-?\d+\)`, ""},
+	"ASSIGNMENT-STRATEGY": {strategyField, "", "?"},
+	"STATE":               {stateField, `[A-Z]\w+`, ""},
+	"GROUP-EPOCH":         {epochField, number, ""},
+	"#MEMBERS":            {sizeField, `\d+`, ""},
+	"ERROR":               {ignored, `\S+ \S.*`, "?"},
+	"...":                 {ignored, ellipsis, "?"},
+	"…":                   {ignored, ellipsis, "?"},
+}
+
+// A table is a header, prepared for splitting the rows under it.
+type table struct {
+	has     [fields]bool
+	columns []column
+	starts  []int            // of columns, in characters
+	values  []*regexp.Regexp // of each column
+	words   *regexp.Regexp   // a row whose values are separated by any spaces
+	prefix  *regexp.Regexp   // what stands before the header, and so before rows
+	borders bool             // pipes separate the columns
+}
+
+var (
+	firstColumn = regexp.MustCompile(`\b(?:GROUP|TOPIC|CONSUMER-ID|COORDINATOR|CLIENT_HOST)[\s|│*]`)
+	word        = regexp.MustCompile(`\S+`)
+	borders     = strings.NewReplacer("|", " ", "│", " ")
+	comment     = regexp.MustCompile(` (?:<[-=<]|←|# |// ).*`)
+	// Kafka 0.10.2 to 1.0 print no space between a long member id and the host.
+	gluedHost = regexp.MustCompile(`(-[0-9a-f]{12})/`)
+)
+
+// parseHeader returns the table that line begins, or nil if it is no header.
+func parseHeader(line string) *table {
+	at := firstColumn.FindStringIndex(line)
+	if at == nil {
+		return nil
+	}
+	prefix, line := line[:at[0]], line[at[0]:]
+	t := &table{borders: strings.ContainsAny(line, "|│")}
+	if t.borders {
+		prefix = strings.TrimRight(prefix, "|│* ")
+	}
+	line = strings.NewReplacer("(ID)", "    ", "*", " ", `\#`, "#").Replace(borders.Replace(line))
+	for _, w := range word.FindAllStringIndex(line, maxColumns) {
+		c := columns[line[w[0]:w[1]]]
+		t.has[c.field] = true
+		t.columns, t.starts = append(t.columns, c), append(t.starts, len([]rune(line[:w[0]])))
+	}
+	if t.kind() == noKind {
+		return nil
+	}
+	for i := len(t.columns) - 1; t.columns[i] == (column{}); i-- {
+		t.columns[i].blank = "?" // unknown words at the end may be a comment
+	}
+	var row strings.Builder
+	for i, c := range t.columns {
+		if c.field == hostField && t.has[countField] && !t.has[assignmentField] {
+			c = column{hostField, address, ""} // or "exit code 1" would be a row
+		}
+		t.columns[i] = c
+		t.values = append(t.values, regexp.MustCompile(`^(?:`+cmp.Or(c.pattern, `\S+(?: \S+)*`)+`)$`))
+		row.WriteString(`(?: +(` + cmp.Or(c.pattern, `\S+`) + `))` + c.blank)
+	}
+	t.words, t.prefix = regexp.MustCompile("^"+row.String()+"$"), prefixLike(prefix)
+	return t
+}
+
+func (t *table) kind() kind {
+	switch has := t.has; {
+	case has[topicField] && has[partitionField] && (has[memberField] || has[ownerField]):
+		return ownerRows
+	case has[topicField] && has[partitionField]:
+		return lagRows
+	case has[memberField] && has[assignmentField]:
+		return assignmentRows
+	case has[memberField] && has[countField]:
+		return countRows
+	case has[hostField] && has[topicField] && has[numbersField]:
+		return clientRows
+	case has[stateField] && has[sizeField]:
+		return stateRows
+	}
+	return noKind
+}
+
+var prefixPart = regexp.MustCompile(`([\pL\d]+)|(\s+)|.`)
+
+// prefixLike matches line prefixes of the same shape as sample: other times,
+// line numbers and container names, with the same punctuation.
+func prefixLike(sample string) *regexp.Regexp {
+	pattern := `^\s*`
+	for _, m := range prefixPart.FindAllStringSubmatch(strings.TrimSpace(clip(sample)), -1) {
+		switch {
+		case m[1] != "":
+			pattern += `[\pL\d]+`
+		case m[2] != "":
+			pattern += `\s+`
+		default:
+			pattern += regexp.QuoteMeta(strings.ToValidUTF8(m[0], "?"))
+		}
+	}
+	return regexp.MustCompile(pattern)
+}
+
+// strip removes the prefix, the borders and a comment from a line.
+func (t *table) strip(line string) string {
+	line = line[len(t.prefix.FindString(line)):]
+	if t.borders {
+		line = borders.Replace(line)
+	}
+	return strings.TrimSpace(comment.ReplaceAllString(strings.TrimSpace(line), ""))
+}
+
+// split returns the cells of a row, and whether line is one. It tries the
+// header's positions first, because only they tell blank cells and names with
+// spaces apart for certain.
+func (t *table) split(line string) (c cells, ok bool) {
+	values := t.aligned([]rune(line))
+	if values == nil {
+		if values = t.words.FindStringSubmatch(" " + gluedHost.ReplaceAllString(line, "$1 /")); values == nil {
+			return c, false
+		}
+		values = values[1:]
+	}
+	cut := false
+	for i, v := range values {
+		f := t.columns[i].field
+		if cut = cut || f == hostField && v == ""; v != "-" {
+			c[f] = v
+		}
+	}
+	// Without a host after it, a member id may have lost its end.
+	return c, !cut || c[memberField] == ""
+}
+
+// aligned cuts a row where the columns begin, or returns nil if it cannot.
+func (t *table) aligned(row []rune) []string {
+	values := make([]string, len(t.columns))
+	for i, start := range slices.Backward(t.starts) {
+		if start < len(row) {
+			if start > 0 && row[start-1] != ' ' {
+				return nil
+			}
+			values[i], row = strings.TrimRight(string(row[start:]), " "), row[:start]
+		}
+		if (values[i] != "" || t.columns[i].blank == "") && !t.values[i].MatchString(values[i]) {
+			return nil
+		}
+	}
+	return values
+}

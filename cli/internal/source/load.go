@@ -1,0 +1,97 @@
+package source
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/assignkit/assignkit/cli/internal/input"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/source/replay"
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// maxInput is how many bytes of cases or of another program's text are read: what comes of all of it is kept until the end.
+const maxInput = 64 << 20
+
+// maxTrace is how many bytes of a trace are read. Most of them is not kept.
+const maxTrace = 1 << 30
+
+// A Subject is one scenario to look at, and what to call it where there are several.
+type Subject struct {
+	Name      string
+	Scenario  simulation.Scenario
+	Recorded  *simulation.Result // what really happened in it, nil where that is not known
+	Past      *replay.Past       // what a trace tells, nil if it comes from elsewhere. Its scenario is Scenario before flags add events
+	Anonymous []byte             // the trace without its names, if that was asked for
+	Origin    *Origin            // nil unless the group is live or imported
+}
+
+// Load returns what the command line names, at least one, with the events of its flags. What people have to know about it, such as what
+// was assumed, goes to standard error.
+func (o *Options) Load(ctx context.Context) ([]Subject, error) {
+	subjects, err := o.source(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for i := range subjects {
+		s := &subjects[i].Scenario
+		s.Events = append(s.Events[:len(s.Events):len(s.Events)], o.Events...)
+		if origin := subjects[i].Origin; origin != nil {
+			for k, e := range s.Events {
+				s.Events[k] = origin.resolve(e)
+			}
+		}
+		if len(s.Group.Topics) == 0 && len(s.Events) == 0 {
+			return nil, fmt.Errorf("%sthere are no topics, so there is nothing to assign", Prefix(subjects[i].Name))
+		}
+		if len(s.Group.Members) == 0 && len(s.Events) == 0 && !o.AnyMembers {
+			return nil, fmt.Errorf("%sthere are no members, so there is nobody to assign to", Prefix(subjects[i].Name))
+		}
+	}
+	return subjects, nil
+}
+
+// Prefix is what an error about a case begins with: its name, if it has one.
+func Prefix(name string) string {
+	if name == "" {
+		return ""
+	}
+	return output.Clean(name) + ": "
+}
+
+func (o *Options) source(ctx context.Context) ([]Subject, error) {
+	switch {
+	case o.FromCluster():
+		return o.liveGroup(ctx)
+	case o.Import != "":
+		return o.read(o.Import, maxInput, o.importGroup)
+	case o.Trace != "":
+		return o.read(o.Trace, maxTrace, func(file string, in *bufio.Reader) ([]Subject, error) { return o.replayTrace(ctx, file, in) })
+	case o.File != "":
+		return o.read(o.File, maxInput, o.readFile)
+	}
+	members := slices.Clone(o.Members)
+	for i := range members {
+		if o.Static {
+			members[i].InstanceID = members[i].ID
+		}
+	}
+	return []Subject{{Scenario: simulation.Scenario{Group: strategy.Group{Topics: o.Topics, Members: members}}}}, nil
+}
+
+// read opens a file and has f read it, by the name that messages give it, up to so many bytes.
+func (o *Options) read(name string, most int64, f func(file string, in *bufio.Reader) ([]Subject, error)) ([]Subject, error) {
+	src, err := input.Open(name, o.IO.In)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = src.Close() }() // it was only read
+	limited, err := src.Limit(most)
+	if err != nil {
+		return nil, err
+	}
+	return f(src.Name, bufio.NewReaderSize(limited, 64<<10))
+}

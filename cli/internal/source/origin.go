@@ -1,0 +1,126 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/assignkit/assignkit/cli/internal/specs"
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// An Origin says how a live or imported group is assigned today.
+type Origin struct {
+	Protocol       string // the strategy's name in Kafka; empty if unknown
+	BrokerAssigned bool   // the group uses the consumer protocol of KIP-848
+	// Clients has the instance id or client id of each member whose own id does
+	// not begin with it. Under KIP-848, member ids are random.
+	Clients map[string]string
+	// Hint says what the input may lack, in case the model does not fit.
+	Hint string
+}
+
+func (origin *Origin) addClient(member, name string) {
+	if origin.BrokerAssigned && !strings.HasPrefix(member, name) {
+		origin.Clients[member] = name
+	}
+}
+
+// resolve lets an event name members by client id or instance id.
+func (origin *Origin) resolve(e simulation.Event) simulation.Event {
+	ids := func(patterns []string) (out []string) {
+		for _, pattern := range patterns {
+			before := len(out)
+			for _, id := range slices.Sorted(maps.Keys(origin.Clients)) {
+				if byID, _ := path.Match(pattern, id); byID { // member ids win
+					out = out[:before]
+					break
+				}
+				if byName, _ := path.Match(pattern, origin.Clients[id]); byName {
+					out = append(out, id)
+				}
+			}
+			if len(out) == before {
+				out = append(out, pattern)
+			}
+		}
+		return out
+	}
+	switch e := e.(type) {
+	case simulation.Leave:
+		e.Members = ids(e.Members)
+		return e
+	case simulation.Deploy:
+		e.Members = ids(e.Members)
+		return e
+	case simulation.Restart:
+		e.Members = ids(e.Members)
+		return e
+	case simulation.Set:
+		e.Members = ids(e.Members)
+		return e
+	}
+	return e
+}
+
+// Model returns the specification of the strategy that models the group's own,
+// and whether it reproduces the present assignment. If the input does not name
+// the group's strategy, only one that does counts. Without a model, spec is "".
+func (s *Subject) Model(ctx context.Context) (spec string, reproduces bool) {
+	specs := s.Origin.modelSpecs()
+	for _, spec := range specs {
+		// An error here comes again, with its context, when the strategy is run.
+		if r, err := Run(ctx, &simulation.Scenario{Group: s.Scenario.Group}, spec); err == nil && Reproduces(r) {
+			return spec, true
+		}
+	}
+	if len(specs) == 0 || s.Origin.Protocol == "" {
+		return "", false
+	}
+	return specs[0], false
+}
+
+// modelSpecs lists the strategies that may be behind a protocol name, the most
+// likely first.
+func (origin *Origin) modelSpecs() []string {
+	name := origin.Protocol
+	eager, cooperative := strings.CutPrefix(name, "cooperative-")
+	switch d, registered := strategy.Lookup(eager); {
+	case name == "" && origin.BrokerAssigned:
+		return []string{"broker-range", "uniform"}
+	case name == "":
+		return []string{"range-even", "roundrobin"}
+	case name == "range" && origin.BrokerAssigned:
+		return []string{"broker-range"}
+	case name == "range": // our range has the same protocol name as Kafka's
+		return []string{"range-even", "range"}
+	case name == "uniform" || name == "cooperative-sticky":
+		return []string{name}
+	case name == "cooperative-range":
+		return []string{"range-even?cooperative", "range?cooperative"}
+	case !registered || d.Argument != "" || origin.BrokerAssigned:
+		return nil
+	case cooperative:
+		return []string{eager + "?cooperative"}
+	}
+	return []string{name}
+}
+
+// Run simulates a scenario with a strategy that is named by its specification.
+func Run(ctx context.Context, s *simulation.Scenario, spec string) (*simulation.Result, error) {
+	a, err := specs.Parse(spec)
+	if err != nil {
+		return nil, err
+	}
+	r, err := simulation.Run(ctx, s, spec, a)
+	return r, errors.Join(err, strategy.Close(a))
+}
+
+// Reproduces reports whether a strategy leaves the present assignment as it is.
+func Reproduces(r *simulation.Result) bool {
+	return len(r.Steps[0].Moved) == 0 && r.Steps[0].Metrics.Placed == 0
+}

@@ -1,0 +1,100 @@
+package replay
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/format/trace"
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// maxMembers is how many members all generations of a trace may have together.
+const maxMembers = 4_000_000
+
+// Generations are the lines of one group's leaders, in order, each once. Members write when their callbacks have returned, so a slow leader's line may
+// stand behind that of its successor; and their clocks may differ, so it is not times that tell.
+type Generations struct {
+	list  []*trace.Rebalance
+	first int // where the group's present life begins in list: a coordinator that has forgotten a group counts from 1 again
+
+	members, partitions int64
+}
+
+// sameLife is by how much the clock of a late line's writer may be ahead. What is later, and has a lower generation, is of a group that began anew.
+const sameLife = time.Hour
+
+// List returns the lines, with who wrote them when, the group and the answer.
+func (g *Generations) List() []*trace.Rebalance { return g.list }
+
+// Add puts a line that has the group where it belongs. If all lines together are too large the error is a [*SizeError] about file.
+func (g *Generations) Add(file string, r *trace.Rebalance) error {
+	at, known := slices.BinarySearchFunc(g.list[g.first:], r.Generation, func(r *trace.Rebalance, n int32) int { return int(r.Generation) - int(n) })
+	at += g.first
+	switch n := len(g.list); {
+	case known && g.list[at].Source != r.Source: // of two that know, the first one told
+		return nil
+	case known && g.list[at].Time.Equal(r.Time) && g.list[at].Member == r.Member:
+		return nil
+	case known, n > g.first && at == g.first && !r.Time.Before(g.list[at].Time), at < n && r.Time.Sub(g.list[n-1].Time) > sameLife:
+		g.first, at = n, n
+	}
+	for i := range r.Asked.Topics {
+		g.partitions += int64(r.Asked.Topics[i].Partitions)
+	}
+	if g.partitions > simulation.MaxSize {
+		return &SizeError{File: file, Group: r.Group, Generation: r.Generation, What: "partitions", Most: simulation.MaxSize}
+	}
+	if g.members += int64(len(r.Asked.Members)); g.members > maxMembers {
+		return &SizeError{File: file, Group: r.Group, Generation: r.Generation, What: "members", Most: maxMembers}
+	}
+	kept := &trace.Rebalance{
+		Source: r.Source, Time: r.Time, Group: r.Group, Generation: r.Generation, Assignor: r.Assignor, Member: r.Member, Asked: r.Asked, Answer: r.Answer,
+	}
+	if at > g.first {
+		share(kept.Asked, g.list[at-1])
+	}
+	g.list = slices.Insert(g.list, at, kept)
+	return nil
+}
+
+// begin leaves out what the group was before it read anything.
+func (g *Generations) begin() {
+	from := slices.IndexFunc(g.list, func(r *trace.Rebalance) bool { return len(r.Asked.Topics) > 0 })
+	if from > 0 {
+		g.list = g.list[from:]
+	}
+}
+
+// share has a group share what is as it was one generation before: nearly everything.
+func share(g *strategy.Group, before *trace.Rebalance) {
+	if reflect.DeepEqual(g.Topics, before.Asked.Topics) {
+		g.Topics = before.Asked.Topics
+	}
+	was := make(map[string]*strategy.Member, len(before.Asked.Members))
+	for i := range before.Asked.Members {
+		was[before.Asked.Members[i].ID] = &before.Asked.Members[i]
+	}
+	for i := range g.Members {
+		m := &g.Members[i]
+		old := was[m.ID]
+		if old == nil {
+			continue
+		}
+		m.ID = old.ID
+		if slices.Equal(m.Topics, old.Topics) && (m.Topics == nil) == (old.Topics == nil) {
+			m.Topics = old.Topics
+		}
+		if len(m.Labels) > 0 && maps.Equal(m.Labels, old.Labels) {
+			m.Labels = old.Labels
+		}
+		if before.Answer == nil {
+			continue
+		}
+		if list := before.Answer.Members[m.ID]; len(list) > 0 && slices.EqualFunc(m.Owned, list, strategy.TopicPartitions.Equal) {
+			m.Owned = list
+		}
+	}
+}

@@ -1,0 +1,146 @@
+// Package replay makes a scenario of a trace: what happened to a group, so that strategies can be asked what they would have made of it, and
+// what its own assignor made of it.
+//
+// Only lines of leaders count: they have the group. Between two of them members may have left, joined or said something else about
+// themselves, and topics may have changed; that is an event. A generation in which nothing of this happened is a further round of the one
+// before it, as cooperative groups need one.
+package replay
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/format/trace"
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A Past is what a trace tells of one group.
+type Past struct {
+	Group       string
+	Generations int      // that the trace has the group of
+	Missing     int      // further ones between them: led by a member that does not record
+	Backwards   int      // of these, as many have begun before the one before them: clocks of leaders differ
+	First, Last int32    // generations
+	Assignors   []string // by name on the wire, in the order of their first use
+	Sources     []string // of lines, likewise; "" is a consumer
+	From, To    time.Time
+	Cut         error // says where the last line was cut off, nil if it was not
+
+	// Scenario starts with the group as its first leader found it.
+	Scenario simulation.Scenario
+	// Moments has the first generation of each step of Scenario.
+	Moments []Moment
+	// Answers are those that were given, for each step of Scenario one or several; nil if one is not recorded.
+	Answers [][]strategy.Assignment
+	// Now is the group as the last generation has left it: members own what they were given.
+	Now strategy.Group
+}
+
+// A Moment is when something happened.
+type Moment struct {
+	Generation int32
+	Time       time.Time
+}
+
+// A SizeError says that a trace has more of a group than is kept.
+type SizeError struct {
+	File, Group string
+	Generation  int32  // the first one that is too much
+	What        string // there is too much of
+	Most        int64
+}
+
+func (e *SizeError) Error() string {
+	return fmt.Sprintf("%s: group %q is too large: %s of all generations come to more than %d at generation %d; fewer generations make it smaller",
+		e.File, e.Group, e.What, e.Most, e.Generation)
+}
+
+// GroupError says that a trace has not the one group that is wanted.
+type GroupError struct {
+	File   string
+	Wanted string   // "" is the only one
+	Groups []string // that are in it, sorted
+}
+
+func (e *GroupError) Error() string {
+	switch {
+	case len(e.Groups) == 0:
+		return e.File + ": there is no line of a group's leader in it; the member that assigns has to record as well"
+	case e.Wanted == "":
+		return fmt.Sprintf("%s: has several groups: %s", e.File, strings.Join(e.Groups, ", "))
+	}
+	return fmt.Sprintf("%s: there is no group %q in it; there are %s", e.File, e.Wanted, strings.Join(e.Groups, ", "))
+}
+
+// Read reads what a trace tells of a group, "" being the only one in it. file is how errors name the trace; they are [*trace.Error],
+// [*GroupError], [*SizeError], or that of a history that cannot be. Lines are read one at a time, and of those that count only the group and the
+// answer are kept.
+func Read(file string, in io.Reader, group string) (*Past, error) {
+	lines, cut, err := leaders(file, in, group)
+	if err != nil {
+		return nil, err
+	}
+	p := &Past{Group: lines.list[0].Group, Generations: len(lines.list), First: lines.list[0].Generation, Cut: cut}
+	for i, r := range lines.list {
+		if i > 0 {
+			before := lines.list[i-1]
+			p.Missing += max(0, int(r.Generation)-int(before.Generation)-1)
+			if r.Time.Before(before.Time) {
+				p.Backwards++
+			}
+		}
+		if !slices.Contains(p.Assignors, r.Assignor) {
+			p.Assignors = append(p.Assignors, r.Assignor)
+		}
+		if !slices.Contains(p.Sources, r.Source) {
+			p.Sources = append(p.Sources, r.Source)
+		}
+	}
+	last := lines.list[len(lines.list)-1]
+	p.Last, p.From, p.To = last.Generation, lines.list[0].Time, last.Time
+	p.build(lines.list)
+	if err := p.Scenario.Check(); err != nil {
+		return nil, fmt.Errorf("%s: group %q: %w", file, p.Group, err)
+	}
+	return p, nil
+}
+
+// leaders reads the lines that have the group.
+func leaders(file string, in io.Reader, group string) (lines *Generations, cut, err error) {
+	groups := map[string]bool{}
+	wanted := group
+	lines = &Generations{}
+	for r, err := range trace.Read(file, in) {
+		if errors.Is(err, trace.ErrCut) {
+			cut = err
+			break
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		if r.Asked == nil {
+			continue
+		}
+		groups[r.Group] = true
+		if wanted == "" {
+			wanted = r.Group
+		}
+		if r.Group != wanted || len(groups) > 1 && group == "" {
+			continue
+		}
+		if err := lines.Add(file, r); err != nil {
+			return nil, nil, err
+		}
+	}
+	lines.begin()
+	if len(lines.list) == 0 || group == "" && len(groups) > 1 {
+		return nil, nil, &GroupError{File: file, Wanted: group, Groups: slices.Sorted(maps.Keys(groups))}
+	}
+	return lines, cut, nil
+}

@@ -1,0 +1,166 @@
+package source
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/source/replay"
+	"github.com/assignkit/assignkit/internal/format/trace"
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// RecordedName stands where a strategy would, for what the trace says that really happened.
+const RecordedName = "recorded"
+
+// traceLine is more lenient than [trace.Is]: it accepts other versions, other
+// kinds of lines, and keys in any order.
+var traceLine = regexp.MustCompile(`^\s*\{\s*"v"\s*:\s*-?\d|"kind"\s*:\s*"rebalance"`)
+
+func isTrace(in *bufio.Reader) bool {
+	start, _ := in.Peek(in.Size())
+	return traceLine.Match(start)
+}
+
+// importTrace reads a group out of a trace: as its last rebalance has left it.
+func (o *Options) importTrace(file string, text io.Reader) ([]Subject, error) {
+	if o.Subscriptions != "" {
+		return nil, cmdutil.Usage("--subscriptions says what to make of the text of kafka-consumer-groups; a trace " +
+			"tells what members read")
+	}
+	p, err := o.readPast(file, text, o.Group)
+	if err != nil {
+		return nil, err
+	}
+	o.Say(fmt.Sprintf("%s: group %s as generation %d has left it, recorded at %s; --trace shows how it came there",
+		o.IO.Name, output.Clean(p.Group), p.Last, p.To.Format(time.RFC3339)))
+	origin := &Origin{}
+	if n := len(p.Assignors); n > 0 {
+		origin.Protocol = p.Assignors[n-1]
+	}
+	return []Subject{{Scenario: simulation.Scenario{Group: p.Now}, Origin: origin}}, nil
+}
+
+// replayTrace has what happened to a group happen again. Beside the strategies stands what was recorded, as long as nothing is to happen
+// after it.
+func (o *Options) replayTrace(ctx context.Context, file string, text io.Reader) ([]Subject, error) {
+	var plain, anonymous bytes.Buffer
+	if o.Anonymise {
+		text = io.TeeReader(text, &plain)
+	}
+	p, err := o.readPast(file, text, o.Group)
+	if err != nil {
+		return nil, err
+	}
+	if o.Anonymise {
+		if err := trace.Anonymise(&anonymous, file, plain.Bytes(), p.Group); err != nil {
+			return nil, err
+		}
+		if p, err = o.readPast(file, bytes.NewReader(anonymous.Bytes()), ""); err != nil {
+			return nil, err
+		}
+	}
+	o.Say(o.pastNote(p))
+	s := Subject{Scenario: p.Scenario, Past: p, Anonymous: anonymous.Bytes()}
+	switch {
+	case len(o.Events) > 0: // only strategies know what would happen next
+	case p.Answers == nil:
+		o.Say(fmt.Sprintf("%s: what really happened is not shown: the trace lacks an answer", o.IO.Name))
+	default:
+		s.Recorded, err = simulation.PlayBack(ctx, &p.Scenario, RecordedName, p.Answers)
+		var run *simulation.RunError
+		switch {
+		case ctx.Err() != nil:
+			return nil, ctx.Err()
+		case errors.As(err, &run):
+			o.Say(fmt.Sprintf("%s: what really happened is not shown: the trace makes no sense in step %d (%s): %s",
+				o.IO.Name,
+				run.Step, output.Clean(run.Event), output.Clean(run.Err.Error())))
+		case err != nil:
+			return nil, err
+		}
+	}
+	return []Subject{s}, nil
+}
+
+// readPast reads what a trace tells of a group, "" being the only one.
+func (o *Options) readPast(file string, text io.Reader, group string) (*replay.Past, error) {
+	p, err := replay.Read(file, text, group)
+	var other *replay.GroupError
+	if errors.As(err, &other) && other.Wanted == "" && len(other.Groups) > 0 {
+		return nil, cmdutil.Usage("%s; choose one with --group", output.Clean(other.Error()))
+	}
+	if err != nil {
+		return nil, err
+	}
+	if o.Weights == "none" {
+		unweigh(p)
+	}
+	if p.Cut != nil {
+		o.Say(fmt.Sprintf("%s: %s: left out", o.IO.Name, output.Clean(p.Cut.Error())))
+	}
+	return p, nil
+}
+
+// Note is what there is to say about where a past comes from.
+func (o *Options) Note(p *replay.Past) string {
+	return strings.TrimPrefix(o.pastNote(p), o.IO.Name+": ")
+}
+
+// pastNote says what of the group's past the trace has.
+func (o *Options) pastNote(p *replay.Past) string {
+	names := make([]string, len(p.Assignors))
+	for i, name := range p.Assignors {
+		names[i] = cmp.Or(output.Clean(name), "an assignor that is not named")
+	}
+	which := fmt.Sprintf("%d generations, %d to %d, from %s to %s", p.Generations, p.First, p.Last, p.From.Format(time.RFC3339), p.To.Format(time.RFC3339))
+	if p.Generations == 1 {
+		which = fmt.Sprintf("generation %d, at %s", p.Last, p.To.Format(time.RFC3339))
+	}
+	note := fmt.Sprintf("%s: group %s: %s, assigned by %s", o.IO.Name, output.Clean(p.Group), which, strings.Join(names, ", "))
+	var sources []string
+	for _, source := range p.Sources {
+		switch source {
+		case "":
+		case trace.SourceRecords:
+			sources = append(sources, "what a broker has stored")
+		default:
+			sources = append(sources, "a broker's "+output.Clean(source))
+		}
+	}
+	if len(sources) > 0 {
+		note += "; known from " + strings.Join(sources, " and ")
+	}
+	if p.Backwards > 0 {
+		note += fmt.Sprintf("; clocks go backwards in %s, so their order is that of their numbers", output.Count(p.Backwards, "generation"))
+	}
+	if p.Missing > 0 {
+		note += fmt.Sprintf("; %d between them are missing, as nothing was assigned or their leaders do not record: what happened in them shows in the next one", p.Missing)
+	}
+	return note
+}
+
+// unweigh takes away what partitions weigh, and their lags.
+func unweigh(p *replay.Past) {
+	lists := [][]strategy.Topic{p.Now.Topics, p.Scenario.Group.Topics}
+	for _, e := range p.Scenario.Events {
+		if c, ok := e.(simulation.Change); ok {
+			lists = append(lists, c.Topics)
+		}
+	}
+	for _, topics := range lists {
+		for i := range topics {
+			weighNothing(&topics[i])
+		}
+	}
+}

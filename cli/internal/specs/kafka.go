@@ -1,0 +1,62 @@
+package specs
+
+import (
+	"strings"
+
+	"github.com/assignkit/assignkit/cli/internal/brokerassign"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Kafka's names are not registered with package strategy, because a program
+// that registers one of them itself would panic.
+
+const clientPackage = "org.apache.kafka.clients.consumer."
+
+// clientNames maps Kafka's names for client assignors to specifications.
+var clientNames = map[string]string{
+	"RangeAssignor":             "range-even",
+	"RoundRobinAssignor":        "roundrobin",
+	"StickyAssignor":            "sticky",
+	"CooperativeStickyAssignor": "sticky?cooperative",
+	"cooperative-sticky":        "sticky?cooperative",
+}
+
+// brokerNames has the models of the assignors that a broker runs.
+var brokerNames = map[string]strategy.Assignor{
+	"uniform":         brokerassign.Uniform{},
+	"UniformAssignor": brokerassign.Uniform{},
+	"broker-range":    brokerassign.Range{},
+	"org.apache.kafka.coordinator.group.assignor.UniformAssignor": brokerassign.Uniform{},
+	"org.apache.kafka.coordinator.group.assignor.RangeAssignor":   brokerassign.Range{},
+}
+
+// KafkaNamesHelp is the part of a command's help about these names.
+const KafkaNamesHelp = `Kafka's own names work too: RangeAssignor (range-even), RoundRobinAssignor,
+StickyAssignor, and CooperativeStickyAssignor or cooperative-sticky. In
+previews, uniform and broker-range model what a broker does for KIP-848 groups.`
+
+// parseClient is [strategy.Parse] that also accepts Kafka's names for client
+// assignors. A registered name wins.
+func parseClient(spec string) (strategy.Assignor, error) {
+	if _, registered := strategy.Lookup(spec); !registered {
+		if ours, ok := Ours(spec); ok {
+			spec = ours
+		}
+	}
+	return strategy.Parse(spec)
+}
+
+// parseAny is parseClient that also accepts the broker's assignors.
+func parseAny(spec string) (strategy.Assignor, error) {
+	if _, registered := strategy.Lookup(spec); !registered && brokerNames[spec] != nil {
+		return brokerNames[spec], nil
+	}
+	return parseClient(spec)
+}
+
+// Ours returns the specification that a name of Kafka's for a client assignor
+// stands for, and whether there is one.
+func Ours(name string) (spec string, ok bool) {
+	spec, ok = clientNames[strings.TrimPrefix(name, clientPackage)]
+	return spec, ok
+}

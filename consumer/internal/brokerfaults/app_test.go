@@ -1,0 +1,302 @@
+package brokerfaults_test
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// An api is a way in which an application receives records.
+type api string
+
+const (
+	viaRun    api = "Run"
+	viaPoll   api = "Poll"
+	viaSarama api = "SaramaHandler"
+	viaReader api = "Reader"
+)
+
+var latest = callbacks.Start{From: callbacks.FromLatest}
+
+// A setup describes an application. The zero value is a member that reads
+// orders through Run, with default settings.
+type setup struct {
+	api     api
+	config  consumer.Config // a Reader takes the fields that it has too
+	maxWait time.Duration   // of a fetch
+	handle  func(*consumer.Message)
+
+	to          consumer.End // of a Reader
+	waitMissing bool         // of a Reader
+	noCommits   bool         // with CommitManual, the test commits
+
+	// outside receives the records of a Reader that has no part in the group.
+	outside *tally
+}
+
+// An app is a running application. With CommitManual it commits each record.
+type app struct {
+	setup
+	world    *world
+	name     string
+	network  *sim.Client
+	consumer *consumer.Consumer // nil for a Reader
+	close    func() error
+	cancel   context.CancelFunc
+	done     chan struct{}
+	err      error       // of Run; read it after done
+	polled   atomic.Bool // the last Poll has returned
+
+	mu     sync.Mutex
+	events []consumer.Event
+	losses []callbacks.LossReason
+}
+
+// forEach runs a subtest for each API.
+func forEach(t *testing.T, apis []api, test func(t *testing.T, via api)) {
+	for _, via := range apis {
+		t.Run(string(via), func(t *testing.T) { test(t, via) })
+	}
+}
+
+// start runs an application, and returns when it has connected.
+func (w *world) start(s setup) *app {
+	w.t.Helper()
+	a := &app{setup: s, world: w, name: fmt.Sprintf("app%d", len(w.apps)), done: make(chan struct{})}
+	if s.outside != nil {
+		a.name = "reader"
+	}
+	a.network = w.NewClient(a.name)
+	run, err := a.build()
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	w.apps = append(w.apps, a)
+	w.note("%s starts", a.name)
+	ctx, cancel := context.WithCancel(context.Background())
+	a.cancel = cancel
+	go func() {
+		defer close(a.done)
+		a.err = run(ctx)
+		w.note("%s has ended: %v", a.name, a.err)
+	}()
+	synctest.Wait()
+	return a
+}
+
+func (a *app) build() (run func(context.Context) error, err error) {
+	cfg := a.config
+	cfg.Brokers, cfg.Group, cfg.Sarama = []string{sim.Bootstrap}, group, saramaConfig(a.network)
+	cfg.Observer, cfg.Logger = consumer.ObserverFunc(a.observe), slog.New(slog.DiscardHandler)
+	if a.world.verbose {
+		cfg.Logger = slog.New(slog.NewTextHandler(a.world.t.Output(), nil)).With("app", a.name)
+	}
+	if a.maxWait > 0 {
+		cfg.Sarama.Consumer.MaxWaitTime = a.maxWait
+	}
+	if cfg.Topics == nil {
+		cfg.Topics = []string{orders}
+	}
+	if a.api == viaReader {
+		return a.buildReader(&cfg)
+	}
+	funcs, _ := cfg.Callbacks.(callbacks.Funcs)
+	funcs.OnLost = a.lost
+	cfg.Callbacks = funcs
+	if a.consumer, err = consumer.New(cfg); err != nil {
+		return nil, err
+	}
+	a.close = a.consumer.Close
+	switch a.api {
+	case viaPoll:
+		a.close = func() error { a.consumer.Stop(); return nil }
+		return a.poll, nil
+	case viaSarama:
+		return func(ctx context.Context) error { return consumer.SaramaHandler(a).Run(ctx, a.consumer) }, nil
+	}
+	return func(ctx context.Context) error { return a.consumer.Run(ctx, a.process) }, nil
+}
+
+func (a *app) buildReader(cfg *consumer.Config) (run func(context.Context) error, err error) {
+	cfg.Sarama.RackID = cfg.Rack
+	own := consumer.ReaderConfig{
+		Brokers: cfg.Brokers, Group: group, Commits: cfg.Commits, OutOfRange: cfg.OutOfRange,
+		WaitMissing:  a.outside != nil || a.waitMissing,
+		StalledAfter: cfg.StalledAfter, TopicInterval: cfg.TopicInterval,
+		Observer: cfg.Observer, Logger: cfg.Logger, Sarama: cfg.Sarama,
+		OnDeleted: func(p strategy.TopicPartition) {
+			removed := strategy.ByTopic([]strategy.TopicPartition{p})
+			a.lost(context.Background(), &callbacks.Loss{Removed: removed, Reason: callbacks.LossDeleted})
+		},
+	}
+	if a.outside != nil {
+		own.Group = ""
+	}
+	for _, topic := range cfg.Topics {
+		own.Ranges = append(own.Ranges, consumer.Range{Topic: topic, From: cfg.Start, To: a.to})
+	}
+	reader, err := consumer.NewReader(own)
+	if err != nil {
+		return nil, err
+	}
+	a.close = reader.Close
+	return func(ctx context.Context) error { return reader.Run(ctx, a.process) }, nil
+}
+
+func (a *app) count(m *consumer.Message) {
+	if a.handle != nil {
+		a.handle(m)
+	}
+	cmp.Or(a.outside, &a.world.handled).add(sim.ID(m.Value))
+}
+
+func (a *app) process(ctx context.Context, m *consumer.Message) error {
+	a.count(m)
+	if a.config.Commits == consumer.CommitManual && !a.noCommits {
+		m.Commit(ctx) // a later record makes up for a commit that fails
+	}
+	return nil
+}
+
+func (a *app) poll(ctx context.Context) error {
+	defer a.consumer.Close()
+	defer a.polled.Store(true)
+	for ctx.Err() == nil { // Poll would return the buffered records first
+		batches, err := a.consumer.Poll(ctx, 100)
+		if err != nil {
+			return err
+		}
+		for _, b := range batches {
+			for i := range b.Messages {
+				a.process(ctx, &b.Messages[i])
+			}
+		}
+	}
+	return ctx.Err()
+}
+
+func (a *app) Setup(sarama.ConsumerGroupSession) error   { return nil }
+func (a *app) Cleanup(sarama.ConsumerGroupSession) error { return nil }
+
+func (a *app) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
+	for m := range claim.Messages() {
+		a.count(consumer.MessageOf(m))
+		session.MarkMessage(m, "")
+		if a.config.Commits == consumer.CommitManual {
+			session.Commit()
+		}
+	}
+	return nil
+}
+
+func (a *app) observe(e consumer.Event) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.events = append(a.events, e)
+}
+
+func (a *app) lost(_ context.Context, l *callbacks.Loss) error {
+	a.world.note("%s loses %v: %s", a.name, l.Removed, l.Reason)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.losses = append(a.losses, l.Reason)
+	return nil
+}
+
+// eventsOf returns the events of one type that an application has observed.
+func eventsOf[E consumer.Event](a *app) (events []E) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, e := range a.events {
+		if e, ok := e.(E); ok {
+			events = append(events, e)
+		}
+	}
+	return events
+}
+
+func (a *app) expectNoLoss() {
+	a.world.t.Helper()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if len(a.losses) > 0 {
+		a.world.t.Errorf("%s lost partitions: %v", a.name, a.losses)
+	}
+}
+
+func (a *app) owns(p strategy.TopicPartition) bool {
+	return slices.ContainsFunc(a.consumer.Owned(), func(t strategy.TopicPartitions) bool {
+		return t.Topic == p.Topic && slices.Contains(t.Partitions, p.Partition)
+	})
+}
+
+func (a *app) ended() bool {
+	select {
+	case <-a.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// stop shuts the application down in good order and waits for it.
+func (a *app) stop() {
+	a.world.t.Helper()
+	if err := a.close(); err != nil {
+		a.world.t.Errorf("closing %s: %v", a.name, err)
+	}
+	<-a.done
+}
+
+// crash ends the application without a last commit or a LeaveGroup request.
+func (a *app) crash() {
+	a.network.Cut()
+	a.cancel()
+}
+
+// A reference is a franz-go client that reads topics from their beginning.
+type reference struct {
+	network *sim.Client
+	read    tally
+	stop    func()
+}
+
+func (w *world) startReference(topics []string, opts ...kgo.Opt) *reference {
+	w.t.Helper()
+	r := &reference{network: w.NewClient("franz-go")}
+	client, err := kgo.NewClient(append(opts,
+		kgo.SeedBrokers(sim.Bootstrap), kgo.Dialer(r.network.DialContext), kgo.ConsumeTopics(topics...))...)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	var polling sync.WaitGroup
+	polling.Go(func() {
+		for ctx.Err() == nil {
+			client.PollFetches(ctx).EachRecord(func(record *kgo.Record) { r.read.add(sim.ID(record.Value)) })
+		}
+	})
+	r.stop = sync.OnceFunc(func() {
+		cancel()
+		polling.Wait()
+		r.network.Cut()
+		client.Close()
+	})
+	w.t.Cleanup(r.stop)
+	return r
+}

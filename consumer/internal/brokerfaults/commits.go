@@ -1,0 +1,129 @@
+package brokerfaults
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// An Offset is a committed offset with its leader epoch. Either may be -1.
+type Offset struct {
+	Offset int64
+	Epoch  int32
+}
+
+// A Commit describes an offset that the coordinator has just stored.
+type Commit struct {
+	Client        string
+	Partition     strategy.TopicPartition
+	Before, After Offset
+	Log           Log
+}
+
+// Committed returns a group's offset for a partition.
+func (c *Cluster) Committed(group string, at strategy.TopicPartition) Offset {
+	defer c.lock()()
+	return offsetOf(c.committed(group), at)
+}
+
+func (c *Cluster) committed(group string) map[strategy.TopicPartition]wire.Offset {
+	stored := map[strategy.TopicPartition]wire.Offset{}
+	for _, o := range c.groups.machine.Committed(group) {
+		stored[o.TopicPartition] = o
+	}
+	return stored
+}
+
+func offsetOf(stored map[strategy.TopicPartition]wire.Offset, at strategy.TopicPartition) Offset {
+	if o, ok := stored[at]; ok {
+		return Offset{o.Offset, o.LeaderEpoch}
+	}
+	return Offset{-1, -1}
+}
+
+func (c *Cluster) offsetCommit(conn *connection, r *kmsg.OffsetCommitRequest) kmsg.Response {
+	before := c.committed(r.Group)
+	response := kmsg.NewPtrOffsetCommitResponse()
+	for _, t := range r.Topics {
+		results := kmsg.OffsetCommitResponseTopic{Topic: t.Topic}
+		for _, p := range t.Partitions {
+			at := strategy.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+			code := wire.UnknownTopicOrPartition // a broker checks its own metadata first
+			if conn.broker.view().partition(t.Topic, p.Partition) != nil {
+				offset := wire.Offset{
+					TopicPartition: at, Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Metadata: text(p.Metadata),
+				}
+				code = ask[wire.CommitReply](c, conn, wire.Commit{
+					Group: r.Group, MemberID: r.MemberID, InstanceID: text(r.InstanceID), Generation: r.Generation,
+					Offsets: []wire.Offset{offset},
+				}).Codes[0]
+			}
+			if code == wire.None && c.options.OnCommit != nil {
+				c.options.OnCommit(Commit{
+					Client: conn.client.name, Partition: at, Log: c.partition(at).Log,
+					Before: offsetOf(before, at), After: Offset{p.Offset, p.LeaderEpoch},
+				})
+			}
+			results.Partitions = append(results.Partitions,
+				kmsg.OffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: int16(code)})
+		}
+		response.Topics = append(response.Topics, results)
+	}
+	return response
+}
+
+// offsetFetch serves both forms of the request: one group, and since version 8
+// a list of groups.
+func (c *Cluster) offsetFetch(r *kmsg.OffsetFetchRequest) kmsg.Response {
+	response := kmsg.NewPtrOffsetFetchResponse()
+	if r.Version < 8 {
+		response.Topics = c.fetchOffsets(r.Group, r.Topics)
+	}
+	for _, g := range r.Groups {
+		var asked []kmsg.OffsetFetchRequestTopic
+		if g.Topics != nil {
+			asked = []kmsg.OffsetFetchRequestTopic{}
+		}
+		for _, t := range g.Topics {
+			asked = append(asked, kmsg.OffsetFetchRequestTopic{Topic: t.Topic, Partitions: t.Partitions})
+		}
+		group := kmsg.OffsetFetchResponseGroup{Group: g.Group}
+		for _, t := range c.fetchOffsets(g.Group, asked) {
+			results := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic}
+			for _, p := range t.Partitions {
+				results.Partitions = append(results.Partitions, kmsg.OffsetFetchResponseGroupTopicPartition(p))
+			}
+			group.Topics = append(group.Topics, results)
+		}
+		response.Groups = append(response.Groups, group)
+	}
+	return response
+}
+
+// fetchOffsets returns the offsets asked for. Nil asks for all of the group's.
+func (c *Cluster) fetchOffsets(group string, asked []kmsg.OffsetFetchRequestTopic) []kmsg.OffsetFetchResponseTopic {
+	stored := c.committed(group)
+	if asked == nil {
+		var all []strategy.TopicPartition
+		for _, o := range c.groups.machine.Committed(group) {
+			all = append(all, o.TopicPartition)
+		}
+		for _, t := range strategy.ByTopic(all) {
+			asked = append(asked, kmsg.OffsetFetchRequestTopic{Topic: t.Topic, Partitions: t.Partitions})
+		}
+	}
+	var topics []kmsg.OffsetFetchResponseTopic
+	for _, t := range asked {
+		results := kmsg.OffsetFetchResponseTopic{Topic: t.Topic}
+		for _, index := range t.Partitions {
+			at := strategy.TopicPartition{Topic: t.Topic, Partition: index}
+			o := offsetOf(stored, at)
+			results.Partitions = append(results.Partitions, kmsg.OffsetFetchResponseTopicPartition{
+				Partition: index, Offset: o.Offset, LeaderEpoch: o.Epoch, Metadata: new(stored[at].Metadata),
+			})
+		}
+		topics = append(topics, results)
+	}
+	return topics
+}

@@ -1,0 +1,146 @@
+package brokerfaults
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/group/coordinator"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/wire"
+)
+
+// coordinatorID is the broker that coordinates all groups.
+const coordinatorID = 0
+
+// InitialRebalanceDelay is how long an empty group waits for more members. It
+// is the default of group.initial.rebalance.delay.ms.
+const InitialRebalanceDelay = 3 * time.Second
+
+// groups drives the coordinator's state machine.
+type groups struct {
+	machine *coordinator.Machine
+	began   time.Time
+	timer   *time.Timer
+	lastID  uint64
+	waiting map[uint64]chan wire.Reply
+}
+
+func (c *Cluster) startCoordinator() {
+	defer c.lock()()
+	c.groups = groups{
+		machine: coordinator.New(coordinator.Config{InitialDelay: InitialRebalanceDelay}),
+		began:   time.Now(),
+		waiting: map[uint64]chan wire.Reply{},
+		timer: time.AfterFunc(time.Hour, func() {
+			defer c.lock()()
+			c.step(coordinator.Tick{})
+		}),
+	}
+	c.step(coordinator.Elected{Epoch: 1})
+	c.step(coordinator.Replayed{})
+}
+
+func (c *Cluster) step(in coordinator.Input) {
+	g := &c.groups
+	now := time.Since(g.began)
+	out := g.machine.Step(now, in)
+	for _, reply := range out.Replies {
+		g.waiting[reply.ID] <- reply.Body
+		delete(g.waiting, reply.ID)
+	}
+	if out.Wake != coordinator.Never && !c.closed {
+		g.timer.Reset(out.Wake - now)
+	}
+}
+
+// announceTopics tells the coordinator which partitions exist.
+func (c *Cluster) announceTopics() {
+	counts := map[string]int32{}
+	for name, t := range c.state.topics {
+		counts[name] = int32(len(t.partitions))
+	}
+	c.step(coordinator.Metadata{Partitions: counts})
+}
+
+// ask passes a request to the coordinator and waits for the reply. It releases
+// the mutex only if the reply is delayed. If the connection closes first, it
+// returns a zero reply that nobody receives.
+func ask[R wire.Reply](c *Cluster, conn *connection, request wire.Request) (reply R) {
+	if conn.broker.id != coordinatorID {
+		c.t.Errorf("%s sent %T to broker %d, which is no coordinator", conn.client.name, request, conn.broker.id)
+	}
+	replies := make(chan wire.Reply, 1)
+	c.groups.lastID++
+	c.groups.waiting[c.groups.lastID] = replies
+	c.step(coordinator.Received{ID: c.groups.lastID, Request: request})
+	if len(replies) > 0 {
+		return (<-replies).(R)
+	}
+	c.unlocked(func() {
+		select {
+		case r := <-replies:
+			reply = r.(R)
+		case <-conn.closed:
+		}
+	})
+	return reply
+}
+
+func (c *Cluster) joinGroup(conn *connection, r *kmsg.JoinGroupRequest) kmsg.Response {
+	join := wire.Join{
+		Group: r.Group, MemberID: r.MemberID, InstanceID: text(r.InstanceID), ClientID: conn.client.name,
+		Session:   time.Duration(r.SessionTimeoutMillis) * time.Millisecond,
+		Rebalance: time.Duration(r.RebalanceTimeoutMillis) * time.Millisecond,
+	}
+	for _, p := range r.Protocols {
+		join.Offers = append(join.Offers, wire.Offer{Name: p.Name, Metadata: p.Metadata})
+	}
+	reply := ask[wire.JoinReply](c, conn, join)
+	response := &kmsg.JoinGroupResponse{
+		ErrorCode: int16(reply.Code), Generation: reply.Generation, ProtocolType: &r.ProtocolType,
+		Protocol: &reply.Protocol, LeaderID: reply.Leader, MemberID: reply.MemberID,
+	}
+	for _, m := range reply.Members {
+		member := kmsg.JoinGroupResponseMember{MemberID: m.ID, ProtocolMetadata: m.Metadata}
+		if m.InstanceID != "" {
+			member.InstanceID = &m.InstanceID
+		}
+		response.Members = append(response.Members, member)
+	}
+	return response
+}
+
+func (c *Cluster) syncGroup(conn *connection, r *kmsg.SyncGroupRequest) kmsg.Response {
+	sync := wire.Sync{
+		Group: r.Group, MemberID: r.MemberID, InstanceID: text(r.InstanceID),
+		Generation: r.Generation, Protocol: text(r.Protocol),
+	}
+	for _, a := range r.GroupAssignment {
+		sync.Assignments = append(sync.Assignments,
+			protocol.MemberAssignment{ID: a.MemberID, Assignment: a.MemberAssignment})
+	}
+	reply := ask[wire.SyncReply](c, conn, sync)
+	return &kmsg.SyncGroupResponse{
+		ErrorCode: int16(reply.Code), ProtocolType: r.ProtocolType, Protocol: r.Protocol,
+		MemberAssignment: reply.Assignment,
+	}
+}
+
+func (c *Cluster) heartbeat(conn *connection, r *kmsg.HeartbeatRequest) kmsg.Response {
+	reply := ask[wire.HeartbeatReply](c, conn, wire.Heartbeat{
+		Group: r.Group, MemberID: r.MemberID, InstanceID: text(r.InstanceID), Generation: r.Generation,
+	})
+	return &kmsg.HeartbeatResponse{ErrorCode: int16(reply.Code)}
+}
+
+func (c *Cluster) leaveGroup(conn *connection, r *kmsg.LeaveGroupRequest) kmsg.Response {
+	response := kmsg.NewPtrLeaveGroupResponse()
+	for _, m := range r.Members {
+		leave := wire.Leave{Group: r.Group, MemberID: m.MemberID, InstanceID: text(m.InstanceID)}
+		code := ask[wire.LeaveReply](c, conn, leave).Code
+		response.Members = append(response.Members,
+			kmsg.LeaveGroupResponseMember{MemberID: m.MemberID, InstanceID: m.InstanceID, ErrorCode: int16(code)})
+	}
+	return response
+}

@@ -1,0 +1,173 @@
+package brokerfaults_test
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const (
+	// maxReadyStall is how long a partition with waiting records may make no
+	// progress while its owner is ready. It exceeds every fault that a member
+	// cannot see: a stale leader, a quota, and a crashed member's session.
+	maxReadyStall = 45 * time.Second
+
+	// maxRecovery is how long the group may take to catch up after all faults
+	// have ended. It allows for a few request timeouts of 30 s in a row.
+	maxRecovery = 3 * time.Minute
+
+	// maxShutdown is the default CloseTimeout and a margin.
+	maxShutdown = 35 * time.Second
+)
+
+// unhandled returns the offsets below end whose records the group still owes.
+func (r *run) unhandled(log sim.Log, end int64) (offsets []int) {
+	for _, id := range r.handled.missing(log.Records[:min(end, log.End())]) {
+		if id > r.skipped {
+			offsets = append(offsets, slices.Index(log.Records, id))
+		}
+	}
+	return offsets
+}
+
+// checkCommit judges each stored offset by where the next owner would resume.
+// So a commit of records that are lost is fine if its epoch gives that away.
+func (r *run) checkCommit(c sim.Commit) {
+	before, after := c.Log.Resume(c.Before), c.Log.Resume(c.After)
+	if missing := r.unhandled(c.Log, after); len(missing) > 0 {
+		r.fail("commit skips records", "%s committed %+v for %s, but %d records from offset %d on are not handled",
+			c.Client, c.After, name(c.Partition), len(missing), missing[0])
+	}
+	if after < before {
+		r.fail("commit goes back", "%s committed %+v for %s after %+v, of which the log still has %d",
+			c.Client, c.After, name(c.Partition), c.Before, before)
+	}
+}
+
+// A stall is a time in which a partition's first unhandled record stays so.
+type stall struct {
+	offset int
+	ready  time.Duration // how much of it the responsible members were ready
+}
+
+// checkMembers checks that Run goes on and that a stalled member is not ready.
+func (r *run) checkMembers(elapsed time.Duration) {
+	for _, m := range slices.Concat(r.members, []*app{r.reader}) {
+		if m.ended() {
+			r.fail("Run ended", "%s: %v", m.name, m.err)
+		}
+	}
+	stalls := map[strategy.TopicPartition]*stall{}
+	for p, log := range r.Logs() {
+		missing := r.unhandled(log, log.End())
+		if len(missing) == 0 {
+			continue
+		}
+		s := r.stalls[p]
+		if s == nil || s.offset != missing[0] {
+			s = &stall{offset: missing[0]}
+		}
+		if stalls[p] = s; r.looksHealthy(p) {
+			s.ready += elapsed
+		}
+		if s.ready > maxReadyStall {
+			r.fail("ready without progress", "offset %d of %s was not handled in %v", s.offset, name(p), maxReadyStall)
+		}
+	}
+	r.stalls = stalls
+}
+
+// looksHealthy reports whether a partition's owner is ready. If it has none,
+// it reports whether all members are.
+func (r *run) looksHealthy(p strategy.TopicPartition) bool {
+	responsible := r.members
+	if i := slices.IndexFunc(r.members, func(m *app) bool { return m.owns(p) }); i >= 0 {
+		responsible = r.members[i : i+1]
+	}
+	notReady := func(m *app) bool { return m.consumer.Ready() != nil }
+	return len(responsible) > 0 && !slices.ContainsFunc(responsible, notReady)
+}
+
+func (r *run) checkShutdown(m *app) {
+	select {
+	case <-m.done:
+	case <-time.After(maxShutdown):
+		r.fail("slow shutdown", "%s still runs after %v", m.name, maxShutdown)
+	}
+}
+
+// settle ends all faults and waits until the group has caught up.
+func (r *run) settle() {
+	r.note("waiting for the group to catch up")
+	r.endFaults(time.Now().Add(time.Hour))
+	r.leaving.Wait()
+	r.stalls = nil
+	if r.Manual || r.API == viaSarama {
+		// These applications commit only when they handle a record.
+		for _, p := range r.partitions() {
+			r.Produce(p, 1)
+		}
+	}
+	ignore := func(string, string, ...any) {}
+	for began := time.Now(); !r.t.Failed() && !r.caughtUp(ignore); r.pass(time.Second) {
+		switch time.Since(began) {
+		case maxRecovery / 2:
+			// Very rarely, franz-go stops reading a partition after its leader
+			// has moved. That says nothing about the consumer.
+			if err := r.oracleError(); err != nil {
+				r.note("franz-go is restarted: %v", err)
+				r.oracle.stop()
+				r.startOracle()
+			}
+		case maxRecovery:
+			r.caughtUp(r.fail)
+		}
+	}
+	if r.t.Failed() {
+		r.t.FailNow()
+	}
+}
+
+// caughtUp reports whether every surviving record is handled and committed, and
+// every member is ready. It passes whatever is amiss to report.
+func (r *run) caughtUp(report func(kind, format string, args ...any)) bool {
+	ok := true
+	amiss := func(kind, format string, args ...any) {
+		ok = false
+		report(kind, format, args...)
+	}
+	if err := r.oracleError(); err != nil {
+		amiss("franz-go misses records, so suspect the simulation", "%v", err)
+	}
+	for p, log := range r.Logs() {
+		if missing := r.unhandled(log, log.End()); len(missing) > 0 {
+			amiss("records lost", "%s: %d records from offset %d on", name(p), len(missing), missing[0])
+		}
+		if err := r.reader.outside.hasAll(log.Records); err != nil {
+			amiss("the Reader misses records", "%s: %v", name(p), err)
+		}
+		committed := r.Committed(group, p)
+		if max(committed.Offset, 0) != log.End() || max(log.Resume(committed), 0) != log.End() {
+			amiss("commit is not at the log end", "%s ends at %d, and the group has %+v", name(p), log.End(), committed)
+		}
+	}
+	for _, m := range r.members {
+		if err := m.consumer.Ready(); err != nil {
+			amiss("not ready", "%s: %v", m.name, err)
+		}
+	}
+	return ok
+}
+
+// oracleError names a partition that franz-go has not read whole.
+func (r *run) oracleError() error {
+	for p, log := range r.Logs() {
+		if err := r.oracle.read.hasAll(log.Records); err != nil {
+			return fmt.Errorf("%s: %w", name(p), err)
+		}
+	}
+	return nil
+}

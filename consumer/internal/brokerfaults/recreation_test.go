@@ -1,0 +1,74 @@
+package brokerfaults_test
+
+import (
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/consumer"
+	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
+)
+
+// A commit names a topic and not its id, so Kafka stores a late commit for the
+// recreated topic. The member must not resume from that offset.
+func TestLateCommitSkipsNothingOfRecreatedTopic(t *testing.T) {
+	var stored atomic.Bool
+	o := sim.Options{OnCommit: func(c sim.Commit) {
+		if c.Before.Offset == -1 && c.After.Offset == 10 {
+			stored.Store(true)
+		}
+	}}
+	simulate(t, o, func(w *world) {
+		w.CreateTopic(orders, 1)
+		w.Produce(at(0), 10)
+		produced := make(chan []sim.RecordID, 1)
+		recreate := sync.OnceFunc(func() {
+			w.DeleteTopic(orders)
+			w.CreateTopic(orders, 1)
+			produced <- w.Produce(at(0), 30)
+		})
+		w.start(setup{
+			config: consumer.Config{Commits: consumer.CommitManual},
+			handle: func(m *consumer.Message) {
+				if m.Offset == 9 {
+					recreate()
+				}
+			},
+		})
+		w.expectHandled(30*time.Second, <-produced)
+		if !stored.Load() {
+			w.t.Error("the late commit was not stored, so the test proves nothing")
+		}
+	})
+}
+
+// The old topic's records are still being handled and committed when the new,
+// empty one is created.
+func TestLateCommitsDoNotOutliveTheirTopic(t *testing.T) {
+	forEach(t, allAPIs, func(t *testing.T, via api) {
+		simulate(t, sim.Options{}, func(w *world) {
+			w.CreateTopic(orders, 1)
+			w.Produce(at(0), 500)
+			recreate := sync.OnceFunc(func() {
+				w.DeleteTopic(orders)
+				w.CreateTopic(orders, 1)
+			})
+			s := setup{
+				api: via, waitMissing: true, config: consumer.Config{Commits: consumer.CommitManual},
+				handle: func(m *consumer.Message) {
+					if m.Offset == 40 {
+						recreate()
+					}
+				},
+			}
+			a := w.start(s)
+			time.Sleep(time.Minute)
+			a.stop()
+
+			ids := w.Produce(at(0), 600)
+			w.start(s)
+			w.expectHandled(time.Minute, ids)
+		})
+	})
+}

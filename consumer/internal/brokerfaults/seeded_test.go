@@ -1,0 +1,255 @@
+package brokerfaults_test
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
+	"github.com/assignkit/assignkit/strategies/sticky"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+var (
+	seeds   = flag.Int("seeds", 0, "number of seeds to run (default 300, with -short 30)")
+	oneSeed = flag.Int("seed", 0, "run only this seed; seeds start at 1")
+)
+
+const (
+	brokers    = 3
+	maxMembers = 4
+	steps      = 14
+
+	// Timeouts of the members. They are short so that a run has few fetches.
+	sessionTimeout = 15 * time.Second
+	stalledAfter   = 10 * time.Second
+	topicInterval  = 5 * time.Second
+	fetchMaxWait   = 2 * time.Second
+)
+
+var topics = []string{orders, "refunds"}
+
+// TestSeeded runs a group through random schedules of faults. See
+// invariants_test.go for what must hold.
+func TestSeeded(t *testing.T) {
+	first, last := 1, 300
+	switch {
+	case *oneSeed > 0:
+		first, last = *oneSeed, *oneSeed
+	case *seeds > 0:
+		last = *seeds
+	case testing.Short():
+		last = 30
+	}
+	for seed := first; seed <= last; seed++ {
+		t.Run(strconv.Itoa(seed), func(t *testing.T) {
+			t.Parallel()
+			r := newRun(seed)
+			simulate(t, sim.Options{Brokers: brokers, Kafka24: r.Kafka24, OnCommit: r.checkCommit}, r.play)
+			if t.Failed() {
+				t.Logf("repeat with: go test ./consumer/internal/brokerfaults -run Seeded -seed %d -v", seed)
+			}
+		})
+	}
+}
+
+// settings are the choices that hold for a whole run.
+type settings struct {
+	Kafka24     bool
+	Latest      bool
+	Manual      bool
+	Eager       bool
+	NoHandOver  bool
+	LateCommits bool // members commit old messages when a partition returns
+	API         api
+	Rack        string
+	Work        time.Duration // for each record
+}
+
+// A run is one seed. Only the test's goroutine draws random numbers, and no
+// draw depends on what the members do, so a seed fixes the schedule.
+type run struct {
+	*world
+	settings
+	random  *rand.Rand
+	actions []action // those that this seed uses
+
+	members []*app // that should be running
+	reader  *app   // runs beside the group, through all faults
+	oracle  *reference
+	endings map[string]ending // of the faults that are in effect
+	leaving sync.WaitGroup
+
+	skipped    sim.RecordID // the last record written before a start at latest
+	stalls     map[strategy.TopicPartition]*stall
+	violations sync.Map // the kinds that were reported
+}
+
+func newRun(seed int) *run {
+	r := &run{random: rand.New(rand.NewPCG(uint64(seed), 0)), endings: map[string]ending{}}
+	r.settings = settings{
+		Kafka24: r.oneIn(4), Latest: r.oneIn(3), Manual: r.oneIn(3), Eager: r.oneIn(3), NoHandOver: r.oneIn(4),
+		API:  pick(r, viaRun, viaRun, viaPoll, viaSarama),
+		Rack: pick(r, "", "", sim.Rack(1)),
+		Work: pick(r, 0, 0, 20*time.Millisecond),
+	}
+	r.LateCommits = r.oneIn(2) && r.API != viaSarama
+	// Each seed leaves out about half of the actions. A fault then recurs often
+	// enough to meet itself, and no other fault hides its effect.
+	for len(r.actions) < 2 {
+		r.actions = slices.DeleteFunc(slices.Clone(actions), func(a action) bool { return !r.oneIn(2 + a.rarity) })
+	}
+	return r
+}
+
+func (r *run) oneIn(n int) bool { return r.random.IntN(n) == 0 }
+
+func pick[T any](r *run, choices ...T) T { return choices[r.random.IntN(len(choices))] }
+
+func (r *run) play(w *world) {
+	r.world = w
+	w.verbose = *oneSeed > 0 && testing.Verbose()
+	defer r.leaving.Wait()
+	r.note("%+v", r.settings)
+	for _, topic := range topics {
+		r.CreateTopic(topic, 1+r.random.IntN(3))
+	}
+	for _, p := range r.partitions() {
+		if ids := r.Produce(p, r.random.IntN(30)); r.Latest && len(ids) > 0 {
+			r.skipped = ids[len(ids)-1]
+		}
+	}
+	r.startOracle()
+	r.reader = r.start(setup{api: viaReader, outside: &tally{}, maxWait: fetchMaxWait, config: consumer.Config{
+		Topics: topics, Rack: r.Rack, StalledAfter: stalledAfter, TopicInterval: topicInterval,
+	}})
+	for range 1 + r.random.IntN(2) {
+		r.join()
+	}
+	if r.Latest {
+		// Until the group has committed, any new owner starts at latest too.
+		r.pass(10 * time.Second)
+		r.settle()
+	}
+	for range steps {
+		if r.t.Failed() {
+			return
+		}
+		r.produceSome()
+		r.pass(pick(r, 0, 0, time.Millisecond, 50*time.Millisecond, 2*time.Second))
+		r.stalls = nil
+		pick(r, r.actions...).do(r)
+		r.pass(time.Duration(r.random.Int64N(pick[int64](r, 1, 20, 1000, 8000, 8000))) * time.Millisecond)
+	}
+	r.produceSome()
+	r.settle()
+}
+
+func (r *run) startOracle() {
+	r.oracle = r.startReference(topics,
+		kgo.FetchMaxWait(fetchMaxWait), kgo.MetadataMaxAge(2*topicInterval), kgo.RequestTimeoutOverhead(5*time.Second))
+}
+
+// partitions returns all partitions in a fixed order.
+func (r *run) partitions() []strategy.TopicPartition {
+	var all []strategy.TopicPartition
+	for p := range r.Logs() {
+		all = append(all, p)
+	}
+	slices.SortFunc(all, strategy.TopicPartition.Compare)
+	return all
+}
+
+func (r *run) produceSome() {
+	for _, p := range r.partitions() {
+		if r.oneIn(2) {
+			r.Produce(p, 1+r.random.IntN(20))
+		}
+	}
+}
+
+// pass lets time pass. It ends faults that are due and checks the members.
+func (r *run) pass(d time.Duration) {
+	for d > 0 {
+		step := min(d, time.Second)
+		time.Sleep(step)
+		d -= step
+		r.endFaults(time.Now())
+		r.checkMembers(step)
+	}
+}
+
+// join starts one more member.
+func (r *run) join() {
+	s := setup{api: r.API, maxWait: fetchMaxWait, config: consumer.Config{
+		SessionTimeout: sessionTimeout, RebalanceTimeout: 2 * sessionTimeout, StalledAfter: stalledAfter,
+		TopicInterval: topicInterval, Topics: topics, Rack: r.Rack, HandOver: consumer.HandOver{Off: r.NoHandOver},
+	}}
+	if r.Latest {
+		s.config.Start = latest
+	}
+	if r.Manual {
+		s.config.Commits = consumer.CommitManual
+	}
+	if r.Eager {
+		s.config.Assignors = []strategy.Assignor{sticky.Assignor{}}
+	}
+	late := &lateCommitter{first: map[strategy.TopicPartition]*consumer.Message{}}
+	if r.LateCommits {
+		s.config.Callbacks = callbacks.Funcs{OnAssign: late.assigned}
+	}
+	s.handle = func(m *consumer.Message) {
+		late.keep(m)
+		time.Sleep(r.Work)
+	}
+	r.members = append(r.members, r.start(s))
+}
+
+// A lateCommitter acts like a worker pool with one very slow job: it commits a
+// message long after its partition has gone away and come back.
+type lateCommitter struct {
+	mu    sync.Mutex
+	first map[strategy.TopicPartition]*consumer.Message
+}
+
+func (l *lateCommitter) keep(m *consumer.Message) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.first[m.At()] == nil {
+		l.first[m.At()] = m
+	}
+}
+
+func (l *lateCommitter) assigned(_ context.Context, a *callbacks.Assignment) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, t := range a.Added {
+		for _, partition := range t.Partitions {
+			p := strategy.TopicPartition{Topic: t.Topic, Partition: partition}
+			if m := l.first[p]; m != nil {
+				delete(l.first, p)
+				time.AfterFunc(200*time.Millisecond, func() { m.Commit(context.Background()) })
+			}
+		}
+	}
+	return nil
+}
+
+// fail reports the first violation of each kind.
+func (r *run) fail(kind, format string, args ...any) {
+	if _, again := r.violations.LoadOrStore(kind, true); !again {
+		message := kind + ": " + fmt.Sprintf(format, args...)
+		r.note("FAILED %s", message)
+		r.t.Error(message)
+	}
+}

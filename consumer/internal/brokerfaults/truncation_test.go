@@ -1,0 +1,241 @@
+package brokerfaults_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+var allAPIs = []api{viaRun, viaPoll, viaSarama, viaReader}
+
+// readHundred starts an application and has it commit 100 records of orders-0.
+func readHundred(w *world, s setup) *app {
+	w.t.Helper()
+	w.CreateTopic(orders, 1)
+	ids := w.Produce(at(0), 100)
+	a := w.start(s)
+	w.expectHandled(10*time.Second, ids)
+	w.expectCommitted(at(0), 100)
+	return a
+}
+
+func TestTruncationWhileRunning(t *testing.T) {
+	forEach(t, allAPIs, func(t *testing.T, via api) {
+		onBothVersions(t, sim.Options{}, func(w *world) {
+			readHundred(w, setup{api: via})
+			w.expectHandled(10*time.Second, w.ElectUnclean(at(0), 1, 60, 70))
+			w.expectCommitted(at(0), 130)
+			w.expectNoRepeats()
+		})
+	})
+}
+
+func TestTruncationWhileStopped(t *testing.T) {
+	forEach(t, allAPIs, func(t *testing.T, via api) {
+		onBothVersions(t, sim.Options{}, func(w *world) {
+			readHundred(w, setup{api: via}).stop()
+			ids := w.ElectUnclean(at(0), 1, 60, 70)
+			w.start(setup{api: via})
+			w.expectHandled(10*time.Second, ids)
+			w.expectCommitted(at(0), 130)
+			w.expectNoRepeats()
+		})
+	})
+}
+
+// No record tells the member the epoch of its position here, so the commit must
+// carry the epoch from ListOffsets. SaramaHandler commits only marks.
+func TestTruncationAfterStartAtLatest(t *testing.T) {
+	forEach(t, []api{viaRun, viaPoll, viaReader}, func(t *testing.T, via api) {
+		onBothVersions(t, sim.Options{}, func(w *world) {
+			w.CreateTopic(orders, 1)
+			old := w.Produce(at(0), 100)
+			s := setup{api: via, config: consumer.Config{Start: latest}}
+			first := w.start(s)
+			time.Sleep(10 * time.Second)
+			first.stop()
+			w.expectCommitted(at(0), 100)
+
+			ids := w.ElectUnclean(at(0), 1, 60, 70)
+			if via == viaReader {
+				s.config = consumer.Config{} // a range from latest ignores commits
+			}
+			w.start(s)
+			w.expectHandled(10*time.Second, ids)
+			if n := len(old) - len(w.handled.missing(old)); n > 0 {
+				w.t.Errorf("%d records from before the start were handled", n)
+			}
+		})
+	})
+}
+
+func TestSmallTruncationRepeatsNothing(t *testing.T) {
+	forEach(t, allAPIs, func(t *testing.T, via api) {
+		onBothVersions(t, sim.Options{}, func(w *world) {
+			w.CreateTopic(orders, 1)
+			w.start(setup{api: via})
+			w.expectHandled(10*time.Second, w.Produce(at(0), 1000))
+			w.ElectUnclean(at(0), 1, 995, 0)
+			time.Sleep(10 * time.Second)
+			w.expectHandled(10*time.Second, w.Produce(at(0), 3))
+			w.expectCommitted(at(0), 998)
+			w.expectNoRepeats()
+		})
+	})
+}
+
+// The offset stays the same, but its epoch must be committed again.
+func TestTruncatedLogRegrowsToTheCommit(t *testing.T) {
+	forEach(t, allAPIs, func(t *testing.T, via api) {
+		simulate(t, sim.Options{}, func(w *world) {
+			readHundred(w, setup{api: via})
+			w.expectHandled(10*time.Second, w.ElectUnclean(at(0), 1, 60, 40))
+			time.Sleep(5 * time.Second)
+			if got, want := w.Committed(group, at(0)), (sim.Offset{Offset: 100, Epoch: 1}); got != want {
+				w.t.Errorf("the group has %+v, want %+v", got, want)
+			}
+		})
+	})
+}
+
+// The log becomes shorter than the committed offset. Commits must follow it
+// down, or a restart skips what is written in between.
+func TestCommitsFollowShorterLog(t *testing.T) {
+	modes := map[string]consumer.CommitMode{"auto": consumer.CommitAuto, "manual": consumer.CommitManual}
+	forEach(t, allAPIs, func(t *testing.T, via api) {
+		for name, mode := range modes {
+			t.Run(name, func(t *testing.T) {
+				onBothVersions(t, sim.Options{}, func(w *world) {
+					s := setup{api: via, config: consumer.Config{Commits: mode}}
+					first := readHundred(w, s)
+					w.expectHandled(10*time.Second, w.ElectUnclean(at(0), 1, 10, 20))
+					w.expectCommitted(at(0), 30)
+					first.stop()
+
+					ids := w.Produce(at(0), 90)
+					w.start(s)
+					w.expectHandled(10*time.Second, ids)
+					w.expectCommitted(at(0), 120)
+					w.expectNoRepeats()
+				})
+			})
+		}
+	})
+}
+
+func TestOnResetComesBetweenOldAndNewRecords(t *testing.T) {
+	forEach(t, []api{viaRun, viaPoll, viaSarama}, func(t *testing.T, via api) {
+		simulate(t, sim.Options{}, func(w *world) {
+			var mu sync.Mutex
+			var seen []string
+			see := func(format string, args ...any) {
+				mu.Lock()
+				defer mu.Unlock()
+				seen = append(seen, fmt.Sprintf(format, args...))
+			}
+			failures := 1
+			onAssign := func(_ context.Context, a *callbacks.Assignment) error {
+				return a.OnReset(func(_ context.Context, r callbacks.Reset) error {
+					see("%s %d %t", name(r.Partition), r.Next, r.Diverged)
+					if failures--; failures >= 0 {
+						return errors.New("the store is busy")
+					}
+					return nil
+				})
+			}
+			readHundred(w, setup{
+				api: via, handle: func(m *consumer.Message) { see("%d", m.Offset) },
+				config: consumer.Config{
+					Callbacks: callbacks.Funcs{OnAssign: onAssign}, Failure: consumer.FailurePolicy{Retries: 1},
+				},
+			})
+			w.expectHandled(10*time.Second, w.ElectUnclean(at(0), 1, 60, 2))
+			mu.Lock()
+			defer mu.Unlock()
+			want := []string{"99", "orders-0 60 true", "orders-0 60 true", "60", "61"}
+			if got := seen[99:]; !slices.Equal(got, want) {
+				w.t.Errorf("got %q, want %q", got, want)
+			}
+		})
+	})
+}
+
+// onReset returns a manual-commit setup that registers f.
+func onReset(via api, f callbacks.ResetFunc) setup {
+	onAssign := func(_ context.Context, a *callbacks.Assignment) error { return a.OnReset(f) }
+	funcs := callbacks.Funcs{OnAssign: onAssign}
+	return setup{api: via, config: consumer.Config{Callbacks: funcs, Commits: consumer.CommitManual}}
+}
+
+func TestCommitInOnResetGoesBack(t *testing.T) {
+	for _, restart := range []bool{false, true} {
+		simulate(t, sim.Options{}, func(w *world) {
+			var current atomic.Pointer[app]
+			s := onReset(viaRun, func(ctx context.Context, r callbacks.Reset) error {
+				offsets := map[strategy.TopicPartition]callbacks.Offset{r.Partition: {Offset: r.Next}}
+				return current.Load().consumer.Commit(ctx, offsets)
+			})
+			current.Store(readHundred(w, s))
+			if restart {
+				current.Load().stop()
+			}
+			w.ElectUnclean(at(0), 1, 60, 0)
+			if restart {
+				current.Store(w.start(s))
+			}
+			w.expectCommitted(at(0), 60)
+		})
+	}
+}
+
+func TestResetOutOfRangeIsNoDivergence(t *testing.T) {
+	simulate(t, sim.Options{}, func(w *world) {
+		w.CreateTopic(orders, 1)
+		w.Produce(at(0), 95)
+		resets := make(chan callbacks.Reset, 1)
+		onAssign := func(_ context.Context, a *callbacks.Assignment) error {
+			return errors.Join(
+				a.SetStart(at(0), callbacks.Start{From: callbacks.FromOffset, Offset: 100}),
+				a.OnReset(func(_ context.Context, r callbacks.Reset) error { resets <- r; return nil }),
+			)
+		}
+		w.start(setup{config: consumer.Config{Callbacks: callbacks.Funcs{OnAssign: onAssign}}})
+		w.expectCommitted(at(0), 95)
+		if got, want := <-resets, (callbacks.Reset{Partition: at(0)}); got != want {
+			w.t.Errorf("got %+v, want %+v", got, want)
+		}
+	})
+}
+
+// The reset is queued behind old records, which the application polls late.
+func TestPollReturnsWhileOnResetRuns(t *testing.T) {
+	simulate(t, sim.Options{}, func(w *world) {
+		w.CreateTopic(orders, 1)
+		w.Produce(at(0), 100)
+		handle, reset := make(chan struct{}), make(chan struct{})
+		defer close(reset)
+		s := onReset(viaPoll, func(context.Context, callbacks.Reset) error { <-reset; return nil })
+		s.handle, s.noCommits = func(*consumer.Message) { <-handle }, true
+		a := w.start(s)
+		time.Sleep(10 * time.Second)
+		w.ElectUnclean(at(0), 1, 60, 10)
+		time.Sleep(10 * time.Second)
+		close(handle)
+		time.Sleep(time.Second)
+		a.cancel()
+		time.Sleep(time.Second)
+		if !a.polled.Load() {
+			w.t.Error("Poll ignores its context")
+		}
+	})
+}

@@ -1,0 +1,54 @@
+package fetch
+
+import "github.com/assignkit/assignkit/consumer/internal/fetch/records"
+
+// A Batch is records of one partition and one leader epoch. It is empty if its
+// offsets hold only transaction markers, aborted records or gaps, or if it only
+// reports a position: a resolved start, a reset, or the first fetch that finds
+// nothing to read. It is for one goroutine.
+type Batch struct {
+	Next          int64 // the offset after the batch
+	LeaderEpoch   int32 // of the record before Next; -1 if unknown
+	HighWatermark int64
+	Bytes         int64 // of buffer space that the next call of Next frees
+	// Rewind marks an empty batch at which the position goes back to Next,
+	// because the log has become shorter.
+	Rewind bool
+	// Diverged says that the log is known to differ from Next on.
+	Diverged bool
+
+	parts []records.Records
+	left  int
+}
+
+// A Record may be kept, and must not be changed.
+type Record = records.Record
+
+// Len returns how many records are left in the batch.
+func (b *Batch) Len() int { return b.left }
+
+// Read sets r to the next record. One must be left.
+func (b *Batch) Read(r *Record) {
+	b.left--
+	if b.parts[0].Next(r); b.parts[0].Len() == 0 {
+		b.shift()
+	}
+}
+
+func (b *Batch) shift() { b.parts[0], b.parts = records.Records{}, b.parts[1:] }
+
+// Drop drops all records that are left.
+func (b *Batch) Drop() { b.parts, b.left = nil, 0 }
+
+// Skip drops the records below an offset.
+func (b *Batch) Skip(before int64) {
+	for b.left > 0 {
+		part := &b.parts[0]
+		n := part.Len()
+		part.Skip(before)
+		if b.left -= n - part.Len(); part.Len() > 0 {
+			return
+		}
+		b.shift()
+	}
+}

@@ -1,0 +1,141 @@
+package fetch
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/consumer/internal/fetch/records"
+)
+
+const (
+	chunkOverhead = 256 // bytes of memory beside the records
+
+	// A Batch ends once it has this many records. Decompressed records take
+	// extra memory, so fewer are decoded at a time.
+	maxRecords, maxDecompressed = 4096, 400
+)
+
+// A chunk is one partition's record batches from one response, still
+// compressed. Once it is queued, only the partition's reader uses it.
+type chunk struct {
+	raw              []byte   // whole batches with valid checksums
+	size             int64    // charged to the buffer
+	next             Position // after what has been decoded
+	highWatermark    int64
+	rewind, diverged bool // see Batch
+
+	end    Position     // after all batches
+	epochs []epochStart // of the batches
+
+	aborted  []kmsg.FetchResponseTopicPartitionAbortedTransaction // not begun yet, by first offset
+	aborting map[int64]bool                                       // producers in an aborted transaction
+}
+
+// A recordSet is the record batches of one partition in a response.
+type recordSet struct {
+	raw     []byte
+	valid   int   // bytes of whole batches with valid checksums
+	corrupt error // of the batch after them
+}
+
+// checkRecords runs while the records are still in the processor's cache.
+func checkRecords(raw []byte) recordSet {
+	for valid := 0; ; {
+		b, err := records.Split(raw[valid:])
+		if b == nil {
+			return recordSet{raw, valid, err}
+		}
+		valid += len(b)
+	}
+}
+
+// newChunk takes the valid batches from the requested offset on. It returns nil
+// if there are none. It needs no mutex.
+func newChunk(a *ask, readCommitted bool) *chunk {
+	r, raw, start := a.response, a.set.raw[:a.set.valid], Position{a.offset, unknown}
+	var epochs []epochStart
+	end := start
+	for rest := raw; len(rest) > 0; rest = rest[records.Size(rest):] {
+		if b := records.Batch(rest); b.LastOffset() >= end.Offset {
+			epochs = appendEpoch(epochs, epochStart{b.LeaderEpoch(), end.Offset})
+			end = Position{b.LastOffset() + 1, b.LeaderEpoch()}
+		}
+	}
+	if end.Offset == start.Offset {
+		return nil
+	}
+	c := &chunk{
+		raw: raw, size: int64(cap(raw)) + chunkOverhead, next: start, highWatermark: r.HighWatermark,
+		end: end, epochs: epochs,
+	}
+	if readCommitted && len(r.AbortedTransactions) > 0 {
+		c.aborted, c.aborting = r.AbortedTransactions, map[int64]bool{}
+		slices.SortFunc(c.aborted, func(a, b kmsg.FetchResponseTopicPartitionAbortedTransaction) int {
+			return cmp.Compare(a.FirstOffset, b.FirstOffset)
+		})
+	}
+	return c
+}
+
+// decode turns the next record batches into a Batch: at least one, and more
+// while it has allocated less than budget. An error is returned only after the
+// records before it. It needs no mutex.
+func (c *chunk) decode(budget int64) (*Batch, error) {
+	out := &Batch{HighWatermark: c.highWatermark, Rewind: c.rewind, Diverged: c.diverged}
+	for from := c.next.Offset; len(c.raw) > 0; {
+		b := records.Batch(c.raw[:records.Size(c.raw)])
+		begun := c.next.Offset > from
+		if begun && (b.LeaderEpoch() != c.next.Epoch || out.left >= maxRecords ||
+			out.Bytes > 0 && (out.Bytes >= budget || out.left >= maxDecompressed)) {
+			break
+		}
+		if err := c.add(out, b); err != nil && begun {
+			break
+		} else if err != nil {
+			return nil, err
+		}
+		c.raw = c.raw[len(b):]
+	}
+	out.Next, out.LeaderEpoch = c.next.Offset, c.next.Epoch
+	return out, nil
+}
+
+// add appends a record batch's visible records.
+func (c *chunk) add(out *Batch, b records.Batch) error {
+	last := b.LastOffset()
+	if last < c.next.Offset {
+		return nil
+	}
+	for len(c.aborted) > 0 && c.aborted[0].FirstOffset <= last {
+		c.aborting[c.aborted[0].ProducerID] = true
+		c.aborted = c.aborted[1:]
+	}
+	producer, transactional := b.Producer()
+	// Plain records, or a marker that may end an abort.
+	if aborted := transactional && c.aborting[producer]; b.Control() == aborted {
+		part, allocated, err := b.Decode()
+		if err != nil {
+			return err
+		}
+		if aborted {
+			c.aborting[producer] = !isAbort(&part)
+		} else if part.Skip(c.next.Offset); part.Len() > 0 {
+			out.parts, out.left, out.Bytes = append(out.parts, part), out.left+part.Len(), out.Bytes+int64(allocated)
+		}
+	}
+	c.next = Position{last + 1, b.LeaderEpoch()}
+	return nil
+}
+
+// isAbort reads a control batch. Its record's key is a version and a type, and
+// type 0 is an abort.
+func isAbort(control *records.Records) bool {
+	var marker Record
+	if control.Len() > 0 {
+		control.Next(&marker)
+	}
+	return len(marker.Key) >= 4 && binary.BigEndian.Uint16(marker.Key[2:]) == 0
+}

@@ -1,0 +1,97 @@
+package fetch
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
+)
+
+// idle is how long an unused connection is kept.
+const idle = 10 * time.Second
+
+// A link is a connection to a broker. A lane borrows one for each round, so a
+// partition usually starts, catches up and polls on a single connection.
+type link struct {
+	*transport.Conn
+	ctx    context.Context // ends when the link is cut
+	cut    context.CancelCauseFunc
+	expiry *time.Timer // runs while the link is spare
+}
+
+func (k *link) close() {
+	k.expiry.Stop()
+	k.cut(nil)
+	k.Close()
+}
+
+// connect borrows a link to the broker's present address, or makes one. It is
+// called without the mutex.
+func (l *lane) connect() error {
+	b := l.broker
+	f, addr := b.fetcher, b.addr()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if n := len(b.spare); n > 0 && (addr == "" || addr == b.spare[n-1].Addr()) {
+		l.link, b.spare = b.spare[n-1], b.spare[:n-1]
+		l.link.expiry.Stop()
+		return nil
+	}
+	if addr == "" {
+		return fmt.Errorf("metadata has no address for broker %d", b.node)
+	}
+	f.mu.Unlock()
+	c, err := transport.Dial(f.ended, f.cfg.Sarama, addr, l.timeout.Get())
+	f.mu.Lock()
+	if err != nil {
+		l.timeout.Observe(0, err)
+		return err
+	}
+	k := &link{Conn: c}
+	k.ctx, k.cut = context.WithCancelCause(f.ended)
+	k.expiry = time.AfterFunc(idle, func() {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		if i := slices.Index(b.spare, k); i >= 0 {
+			b.spare = slices.Delete(b.spare, i, i+1)
+			k.close()
+		}
+	})
+	l.link = k
+	return nil
+}
+
+// release gives the lane's link back, or closes it after a failure.
+func (l *lane) release(failed bool) {
+	k := l.link
+	switch l.link = nil; {
+	case k == nil:
+	case failed || k.ctx.Err() != nil:
+		k.close()
+	default:
+		k.OnRecords = nil
+		k.expiry.Reset(idle)
+		l.broker.spare = append(l.broker.spare, k)
+	}
+}
+
+// closeSpare closes the links that no lane uses.
+func (b *broker) closeSpare() {
+	for _, k := range b.spare {
+		k.close()
+	}
+	b.spare = nil
+}
+
+// cut breaks all established connections.
+func (b *broker) cut() {
+	b.closeSpare()
+	for _, l := range []*lane{b.offsets, b.backlog, b.poll, b.bridge} {
+		if l.link != nil {
+			l.link.cut(conn.ErrCut)
+		}
+	}
+}

@@ -1,0 +1,36 @@
+package fetch_test
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+)
+
+// A leader that has nothing before the end that it tells is asked again, and that is told until it has.
+func TestNoRecords(t *testing.T) {
+	s := scripted(t, 1, 1)
+	behind := records(5, 5, 0, -1, 5)
+	full := false // guarded by the script
+	s.answer = func(_ int32, _ *kmsg.FetchRequest, p kmsg.FetchRequestTopicPartition, to *kmsg.FetchResponseTopicPartition) {
+		if full {
+			serve([]batch{behind}, p, to)
+		}
+	}
+	f := embeddedFetcher(t, s.cluster, fetch.Config{})
+	p := f.open("orders", 0, from(0))
+	embeddedtest.Eventually(t, "it is in trouble", func() bool { return errors.Is(p.State().Err, fetch.ErrNoRecords) })
+	if is := p.State(); is.Next != 0 || is.End != 1000 || is.Bytes != 0 {
+		t.Errorf("%+v", is)
+	}
+	s.mu.Lock()
+	full = true
+	s.mu.Unlock()
+	wantOffsets(t, offsets(t, p, 1), 5, 6)
+	if err := p.State().Err; err != nil {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,278 @@
+package fetch
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/consumer/internal/fetch/records"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
+)
+
+const (
+	// steady is how many bytes in one response suggest that more are coming.
+	steady = 64 << 10
+	// maxMissed is how often a broker may withhold records before it is reported.
+	maxMissed = 3
+
+	replicaLease   = 5 * time.Minute  // after which the leader chooses a replica again
+	replicaPenalty = 10 * time.Second // of reading from the leader after a replica failed
+
+	errFetchSessionTopicID sarama.KError = 106
+)
+
+// failed handles a request that got no response.
+func (l *lane) failed(list []ticket, err error) {
+	f := l.broker.fetcher
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	l.inFlight = false
+	l.release(true)
+	if l.session != nil {
+		l.session.epoch = 0
+		list = append(list, l.session.tickets()...)
+	}
+	tooLarge := l != l.broker.offsets && errors.Is(err, transport.ErrTooLarge)
+	if !tooLarge {
+		l.broker.reached(err)
+		l.broker.broke()
+	}
+	for _, t := range list {
+		switch {
+		case !t.valid():
+		case !tooLarge:
+			l.refused(t.Partition, err)
+		case t.alone:
+			t.fail(t.next.Offset, fmt.Errorf("%w: %w", ErrTooLarge, err))
+		default:
+			t.alone, t.caughtUp = true, false
+			f.route(t.Partition)
+		}
+	}
+}
+
+// answered handles a response. It reports whether that brought anything, or
+// slows the lane down by itself.
+func (l *lane) answered(r *round, response *kmsg.FetchResponse) (news bool) {
+	f := l.broker.fetcher
+	named := l.match(r, response)
+	var size int64
+	for _, a := range named {
+		if a.response.ErrorCode == 0 {
+			a.chunk = newChunk(a, f.cfg.ReadCommitted)
+		}
+		if a.chunk != nil {
+			size += a.chunk.size
+		}
+	}
+	l.allowance.observe(r.request.MaxBytes, size, response.ThrottleMillis > 0)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	defer l.release(false)
+	l.inFlight = false
+	l.broker.reached(nil)
+	l.broker.throttle(time.Duration(response.ThrottleMillis) * time.Millisecond)
+	for _, b := range response.Brokers {
+		f.cfg.Brokers.Set(b.NodeID, address(b.Host, b.Port))
+	}
+	if response.ErrorCode != 0 {
+		l.rejected(r, sarama.KError(response.ErrorCode))
+		return false
+	}
+	asks, excused := r.asks, size > 0 || response.ThrottleMillis > 0
+	if l.session != nil {
+		l.session.advance(response.SessionID)
+		if r.request.SessionEpoch != 0 {
+			asks = named
+		}
+	}
+	l.settle(asks, excused)
+	for _, a := range named {
+		a.response, a.set, a.chunk = nil, recordSet{}, nil
+	}
+	return excused || len(named) > 0 && l == l.broker.backlog
+}
+
+// match pairs the response's partitions with their asks. It ignores those that
+// were not asked for or come twice.
+func (l *lane) match(r *round, response *kmsg.FetchResponse) (named []*ask) {
+	l.broker.fetcher.mu.Lock()
+	defer l.broker.fetcher.mu.Unlock()
+	sets := r.sets
+	for i := range response.Topics {
+		t := &response.Topics[i]
+		for j := 0; j < len(t.Partitions) && len(sets) > 0; j, sets = j+1, sets[1:] {
+			a := r.index[key{t.Topic, t.TopicID, t.Partitions[j].Partition}]
+			if a != nil && a.valid() && a.response == nil && response.ErrorCode == 0 {
+				a.response, a.set = &t.Partitions[j], sets[0]
+				named = append(named, a)
+			}
+		}
+	}
+	return named
+}
+
+// rejected handles an error of the whole request.
+func (l *lane) rejected(r *round, code sarama.KError) {
+	list := ticketsOf(r.asks)
+	if s := l.session; s != nil {
+		s.epoch = 0
+		lost := code == sarama.ErrFetchSessionIDNotFound || code == sarama.ErrInvalidFetchSessionEpoch ||
+			code == errFetchSessionTopicID
+		if lost && r.request.SessionEpoch != 0 {
+			return // the next request starts a new one
+		}
+		s.id, list = 0, s.tickets()
+	}
+	for _, t := range list {
+		if t.valid() {
+			l.refused(t.Partition, fmt.Errorf("broker %d: %w", l.broker.node, code))
+		}
+	}
+}
+
+// settle routes the partitions of a response. Those that got records go last,
+// so that the others come first in the next request. Excused says that the
+// response may omit partitions, because it is throttled or may be full.
+func (l *lane) settle(asks []*ask, excused bool) {
+	f, now := l.broker.fetcher, time.Now()
+	var served []*Partition
+	for _, a := range asks {
+		switch {
+		case !a.valid():
+		case a.response == nil && !excused:
+			l.refused(a.Partition, fmt.Errorf("broker %d: %w", l.broker.node, sarama.ErrIncompleteResponse))
+		case a.response == nil:
+			a.answered = now
+			l.keep(a.Partition)
+		case a.response.ErrorCode != 0:
+			l.partitionError(a)
+		case a.chunk == nil && a.set.corrupt != nil:
+			l.damaged(a.Partition, a.set.corrupt)
+		case a.chunk == nil:
+			l.note(a, now)
+			l.empty(a, len(served) == 0 && !now.Before(l.broker.mutedUntil))
+		default:
+			l.note(a, now)
+			a.advance(a.chunk)
+			a.caughtUp = a.next.Offset >= a.readable && (l.session != nil || a.chunk.size < steady)
+			served = append(served, a.Partition)
+		}
+	}
+	for _, p := range served {
+		f.route(p)
+	}
+}
+
+// keep leaves a partition in the lane for the next request.
+func (l *lane) keep(p *Partition) {
+	if l.session == nil {
+		l.add(p)
+	}
+}
+
+// note takes over what a response says about the log and the replica to use.
+func (l *lane) note(a *ask, now time.Time) {
+	f, r := l.broker.fetcher, a.response
+	a.highWatermark, a.readable, a.logStart, a.answered = r.HighWatermark, r.HighWatermark, r.LogStartOffset, now
+	if f.cfg.ReadCommitted && r.LastStableOffset >= 0 {
+		a.readable = r.LastStableOffset
+	}
+	if node := r.PreferredReadReplica; node >= 0 && node != a.leader && l.broker.node == a.leader {
+		a.replica, a.replicaUntil = node, now.Add(replicaLease)
+	}
+}
+
+// empty handles a partition that got no records. Owed says that the broker had
+// to send some if there are any: no partition before it got records.
+func (l *lane) empty(a *ask, owed bool) {
+	f, p := l.broker.fetcher, a.Partition
+	was := p.caughtUp
+	p.caughtUp = a.offset >= p.readable && p.source() == l.broker.node
+	partial := records.Size(a.set.raw)
+	switch {
+	case p.source() != l.broker.node:
+		f.route(p)
+	case p.caughtUp:
+		p.confirm()
+		if was {
+			l.keep(p)
+		} else {
+			f.route(p)
+		}
+	case partial > int64(max(a.limit, p.needs)) && partial < int64(sarama.MaxResponseSize):
+		p.needs = int32(partial)
+		f.route(p)
+	case !owed || l != l.broker.backlog:
+		f.route(p)
+	default:
+		l.withheld(a, partial > int64(len(a.set.raw)))
+	}
+}
+
+// withheld handles a partition that got no records although it should have.
+func (l *lane) withheld(a *ask, cutOff bool) {
+	f, p := l.broker.fetcher, a.Partition
+	switch p.missed++; {
+	case p.missed < maxMissed:
+		f.route(p)
+	case p.replica != nobody:
+		l.refused(p, ErrNoRecords)
+	case cutOff:
+		f.setback(p, fmt.Errorf("%w: broker %d sends only part of the batch at offset %d", ErrTooLarge, l.broker.node,
+			a.offset))
+	default:
+		f.setback(p, fmt.Errorf("%w: broker %d returns none from offset %d, although there are some before %d",
+			ErrNoRecords, l.broker.node, a.offset, p.readable))
+	}
+}
+
+// partitionError handles an error code of one partition.
+func (l *lane) partitionError(a *ask) {
+	f, p := l.broker.fetcher, a.Partition
+	code, hint := sarama.KError(a.response.ErrorCode), a.response.CurrentLeader
+	err := fmt.Errorf("broker %d: %w", l.broker.node, code)
+	switch {
+	case hint.LeaderID >= 0 && hint.LeaderEpoch > p.leaderEpoch && f.cfg.Brokers.Addr(hint.LeaderID) != "":
+		f.lead(p, hint.LeaderID, hint.LeaderEpoch) // KIP-951
+		f.route(p)
+	case code == sarama.ErrOffsetOutOfRange && p.replica == nobody:
+		p.outOfRange = true
+		f.route(p)
+	case code == sarama.ErrInvalidMessage:
+		l.damaged(p, fmt.Errorf("%w: %w", ErrCorrupt, err))
+	default:
+		l.refused(p, err)
+	}
+}
+
+// damaged handles corrupt records. They are fetched again a few times, because
+// the damage may have happened on the way.
+func (l *lane) damaged(p *Partition, err error) {
+	if p.replica == nobody && p.failures >= patience && errors.Is(p.trouble, ErrCorrupt) {
+		p.fail(p.next.Offset, err)
+		return
+	}
+	l.refused(p, err)
+}
+
+// refused handles an error that another broker, or time, may cure.
+func (l *lane) refused(p *Partition, err error) {
+	f := l.broker.fetcher
+	if p.replica == nobody {
+		f.relead(p, err)
+		return
+	}
+	f.leaveReplica(p)
+	f.again(p, err)
+}
+
+// leaveReplica returns to the leader, and keeps it from choosing a replica for a
+// while.
+func (f *Fetcher) leaveReplica(p *Partition) {
+	f.broker(p.leader).noRackUntil = time.Now().Add(replicaPenalty)
+	p.replica, p.caughtUp, p.missed = nobody, false, 0
+}

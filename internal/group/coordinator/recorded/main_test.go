@@ -1,0 +1,9 @@
+package recorded
+
+import (
+	"testing"
+
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+)
+
+func TestMain(m *testing.M) { embeddedtest.Main(m) }

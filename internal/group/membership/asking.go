@@ -1,0 +1,72 @@
+package membership
+
+import (
+	"fmt"
+	"maps"
+
+	"github.com/assignkit/assignkit/internal/group/protocol"
+)
+
+// want has the member rebalance as soon as it can.
+func (m *Machine) want(r Reason) { m.again, m.gatherBy = r, 0 }
+
+// gather has it rebalance when [Config.Gather] has passed since the first change that is to be part of that, which is the reason.
+func (m *Machine) gather(r Reason) {
+	if m.again == (Reason{}) {
+		m.again, m.gatherBy = r, m.now+m.cfg.Gather
+	}
+}
+
+// awaitLook has the driver look at the topics before the next join.
+func (m *Machine) awaitLook() {
+	if m.cfg.Look > 0 {
+		m.out.Look, m.lookBy = true, m.now+m.cfg.Look
+	}
+}
+
+// drain has partitions moved away, if the leader can be told.
+func (m *Machine) drain() {
+	switch {
+	case m.cfg.sticky():
+		m.out.Refused = ErrSticky
+	case !m.draining:
+		m.draining = true
+		m.gather(Reason{Draining, "draining"})
+	}
+}
+
+// setCapacity changes how much the member takes. One that is about to leave says what leaving has it say.
+func (m *Machine) setCapacity(to int32) {
+	switch {
+	case m.parting != nil || m.state == Leaving:
+	case to == 0:
+		m.drain()
+	case m.describable(m.cfg.Labels, to) && (m.draining || to != max(m.cfg.Capacity, 1)):
+		m.draining, m.cfg.Capacity = false, to
+		m.gather(Reason{SaysOther, "the capacity changed"})
+	}
+}
+
+// setLabels changes what the member says of itself.
+func (m *Machine) setLabels(to map[string]string) {
+	if m.describable(to, m.cfg.Capacity) && !maps.Equal(to, m.cfg.Labels) {
+		m.cfg.Labels = maps.Clone(to)
+		m.gather(Reason{SaysOther, "the labels changed"})
+	}
+}
+
+// describable says whether assignors can be told this, and else has the input refused.
+func (m *Machine) describable(labels map[string]string, capacity int32) bool {
+	if m.cfg.sticky() && (len(labels) > 0 || capacity > 1) {
+		m.out.Refused = ErrSticky
+		return false
+	}
+	for _, o := range m.cfg.Offers {
+		u := protocol.UserData{Labels: labels, Capacity: capacity, Assignor: m.userData[o.Name]}
+		if _, err := u.AppendBinary(nil); err != nil {
+			m.out.Refused = fmt.Errorf("membership: what to say to assignor %q: %w", o.Name, err)
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,99 @@
+package protocol
+
+import (
+	"encoding/binary"
+	"fmt"
+	"net/netip"
+
+	"github.com/assignkit/assignkit/internal/group/nudge"
+)
+
+// MaxPeers is how many addresses a [Peers] has at most: of a group that is larger nobody is told.
+const MaxPeers = 64
+
+// Peers are members' addresses at which they are told to look for a rebalance, and the key that they know a nudge by.
+type Peers struct {
+	Key   nudge.Key
+	Addrs []netip.AddrPort
+}
+
+// addrSize is that of an address, which is how many bytes | the bytes | uint16 port; 0 if it is none.
+func addrSize(a netip.AddrPort) int {
+	switch {
+	case !a.IsValid():
+		return 0
+	case a.Addr().Unmap().Is4():
+		return 1 + 4 + 2
+	}
+	return 1 + 16 + 2
+}
+
+func (p *Peers) size() int {
+	size := len(p.Key)
+	for _, a := range p.Addrs {
+		size += addrSize(a)
+	}
+	return size
+}
+
+func (p *Peers) check() error {
+	if len(p.Addrs) > MaxPeers {
+		return fmt.Errorf("%d peers; %d is the most: %w", len(p.Addrs), MaxPeers, ErrLimit)
+	}
+	return nil
+}
+
+func appendAddr(b []byte, a netip.AddrPort) []byte {
+	if !a.IsValid() {
+		return b
+	}
+	raw := a.Addr().Unmap().AsSlice()
+	b = append(append(b, byte(len(raw))), raw...)
+	return binary.BigEndian.AppendUint16(b, a.Port())
+}
+
+func (p *Peers) append(b []byte) []byte {
+	b = append(b, p.Key[:]...)
+	for _, a := range p.Addrs {
+		b = appendAddr(b, a)
+	}
+	return b
+}
+
+// addr reads an address. One that cannot be a member's is an error: nobody is made to send anything there.
+func (r *reader) addr(field string) netip.AddrPort {
+	at := r.at
+	n := int(r.int8(field))
+	if r.err != nil {
+		return netip.AddrPort{}
+	}
+	if n != 4 && n != 16 || r.left() < n+2 {
+		r.fail(field, at, ErrLength)
+		return netip.AddrPort{}
+	}
+	ip, _ := netip.AddrFromSlice(r.data[r.at : r.at+n])
+	r.at += n
+	a := netip.AddrPortFrom(ip, uint16(r.int16(field)))
+	if !nudge.Valid(a) {
+		r.fail(field, at, ErrLimit)
+	}
+	return a
+}
+
+// peers reads to the end of the data.
+func (r *reader) peers() *Peers {
+	p := &Peers{}
+	if r.left() < len(p.Key) {
+		r.fail("peers", r.at, ErrLength)
+		return nil
+	}
+	r.at += copy(p.Key[:], r.data[r.at:])
+	for r.left() > 0 && r.err == nil {
+		if len(p.Addrs) == MaxPeers {
+			r.fail("peers", r.at, ErrLimit)
+			return nil
+		}
+		p.Addrs = append(p.Addrs, r.addr("peers"))
+	}
+	return p
+}

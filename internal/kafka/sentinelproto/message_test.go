@@ -1,0 +1,271 @@
+package sentinelproto_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/group/nudge"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/kafka/sentinelproto"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+)
+
+func TestMain(m *testing.M) { embeddedtest.Main(m) }
+
+func hello(t *testing.T, patience time.Duration) *sentinelproto.Message {
+	t.Helper()
+	conf := sarama.NewConfig()
+	conf.Version = sarama.MaxVersion
+	s, problems := sentinelproto.SettingsOf(conf, nil)
+	if len(problems) > 0 {
+		t.Fatal(problems)
+	}
+	return &sentinelproto.Message{Hello: &sentinelproto.Hello{Version: sentinelproto.Version, Settings: s, Group: "g",
+		Patience: patience}}
+}
+
+// keep is a sentinel that was told so much before the stream ended.
+func keep(t *testing.T, messages ...*sentinelproto.Message) sentinelproto.Outcome {
+	t.Helper()
+	near, far := net.Pipe()
+	out := make(chan sentinelproto.Outcome, 1)
+	go func() { out <- sentinelproto.Keep(t.Context(), far) }()
+	go func() { _ = sentinelproto.ReadAnswer(near) }()
+	for _, m := range messages {
+		line, err := sentinelproto.Encode(m)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := near.Write(line); err != nil {
+			t.Fatal(err)
+		}
+	}
+	_ = near.Close()
+	return <-out
+}
+
+// leavers notes who leaves a group.
+func leavers(c *kfake.Cluster) <-chan string {
+	came := make(chan string, 100)
+	c.ControlKey(int16(kmsg.LeaveGroup), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		c.KeepControl()
+		came <- r.(*kmsg.LeaveGroupRequest).Members[0].MemberID
+		return nil, nil, false
+	})
+	return came
+}
+
+// Whatever keeps the coordinator away for a while is waited for.
+func TestKeep(t *testing.T) {
+	fault := func(key kmsg.Key, err *kerr.Error) func(*kfake.Cluster) {
+		return func(c *kfake.Cluster) { c.Fault(kfake.Fault{Keys: []kmsg.Key{key}, Err: err, Count: 2}) }
+	}
+	hangUp := func(key kmsg.Key) func(*kfake.Cluster) {
+		return func(c *kfake.Cluster) {
+			for range 2 {
+				c.ControlKey(int16(key), func(kmsg.Request) (kmsg.Response, error, bool) { return nil, errors.New("hang up"), true })
+			}
+		}
+	}
+	for _, test := range []struct {
+		name  string
+		fault func(*kfake.Cluster)
+		left  bool
+	}{
+		{"nothing", func(*kfake.Cluster) {}, true},
+		{"not coordinator", fault(kmsg.LeaveGroup, kerr.NotCoordinator), true},
+		{"loading", fault(kmsg.LeaveGroup, kerr.CoordinatorLoadInProgress), true},
+		{"nobody knows", fault(kmsg.FindCoordinator, kerr.CoordinatorNotAvailable), true},
+		{"hangs up", hangUp(kmsg.LeaveGroup), true},
+		{"hangs up before", hangUp(kmsg.FindCoordinator), true},
+		{"a newer process", fault(kmsg.LeaveGroup, kerr.FencedInstanceID), true},
+		{"not allowed", func(c *kfake.Cluster) {
+			c.ControlKey(int16(kmsg.LeaveGroup), func(r kmsg.Request) (kmsg.Response, error, bool) {
+				resp := r.ResponseKind().(*kmsg.LeaveGroupResponse)
+				resp.ErrorCode = kerr.GroupAuthorizationFailed.Code
+				return resp, nil, true
+			})
+		}, false},
+		{"not allowed to ask", fault(kmsg.FindCoordinator, kerr.GroupAuthorizationFailed), false},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			c := embeddedtest.Start(t, embedded.Options{})
+			test.fault(c.Fake())
+			out := keep(t, hello(t, time.Minute),
+				&sentinelproto.Message{Member: &sentinelproto.Member{ID: "m", Brokers: c.Addrs()}})
+			if !out.Died || out.Left != test.left || (out.Err == nil) != test.left || out.Group != "g" || out.Member != "m" {
+				t.Errorf("%+v", out)
+			}
+			if !test.left && !errors.Is(out.Err, sarama.ErrGroupAuthorizationFailed) {
+				t.Errorf("%v", out.Err)
+			}
+		})
+	}
+}
+
+// The coordinator that was told is asked first; if it is gone, its successor is.
+func TestKeepKnowsTheCoordinator(t *testing.T) {
+	for _, coordinator := range []string{"", embeddedtest.Nobody(t)} {
+		c := embeddedtest.Start(t, embedded.Options{})
+		came := leavers(c.Fake())
+		if coordinator == "" {
+			coordinator = c.Addrs()[0]
+			c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Err: kerr.GroupAuthorizationFailed})
+		}
+		out := keep(t, hello(t, time.Minute), &sentinelproto.Message{Member: &sentinelproto.Member{ID: "m",
+			Coordinator: coordinator, Brokers: c.Addrs()}})
+		if !out.Left || <-came != "m" {
+			t.Errorf("%+v", out)
+		}
+	}
+}
+
+// Nobody is taken out who has said goodbye, was never named, or is not a member any more; and the latest name counts.
+func TestKeepWhom(t *testing.T) {
+	c := embeddedtest.Start(t, embedded.Options{})
+	came := leavers(c.Fake())
+	member := func(id string) *sentinelproto.Message {
+		return &sentinelproto.Message{Member: &sentinelproto.Member{ID: id, Brokers: c.Addrs()}}
+	}
+	bye := &sentinelproto.Message{Goodbye: true}
+	for _, test := range []struct {
+		name     string
+		messages []*sentinelproto.Message
+		who      string
+		died     bool
+	}{
+		{"goodbye", []*sentinelproto.Message{hello(t, time.Minute), member("a"), bye}, "", false},
+		{"no name", []*sentinelproto.Message{hello(t, time.Minute)}, "", true},
+		{"nothing", nil, "", true},
+		{"no hello", []*sentinelproto.Message{member("a")}, "", true},
+		{"no more", []*sentinelproto.Message{hello(t, time.Minute), member("a"), member("")}, "", true},
+		{"another name", []*sentinelproto.Message{hello(t, time.Minute), member("a"), member("b")}, "b", true},
+	} {
+		out := keep(t, test.messages...)
+		if out.Died != test.died || out.Left != (test.who != "") {
+			t.Errorf("%s: %+v", test.name, out)
+		}
+		if test.who != "" {
+			if id := <-came; id != test.who {
+				t.Errorf("%s: %s was taken out", test.name, id)
+			}
+		}
+	}
+	if len(came) > 0 {
+		t.Errorf("%s was taken out", <-came)
+	}
+}
+
+// A member that dies while it writes is taken out by what it has said before.
+func TestKeepOfHalfALine(t *testing.T) {
+	c := embeddedtest.Start(t, embedded.Options{})
+	came := leavers(c.Fake())
+	var text []byte
+	for _, m := range []*sentinelproto.Message{hello(t, time.Minute),
+		{Member: &sentinelproto.Member{ID: "m", Brokers: c.Addrs()}}, {Member: &sentinelproto.Member{ID: "other"}}} {
+		line, err := sentinelproto.Encode(m)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text = append(text, line...)
+	}
+	for _, lost := range []int{1, 5} {
+		out := sentinelproto.Keep(t.Context(), struct {
+			io.Reader
+			io.Writer
+		}{bytes.NewReader(text[:len(text)-lost]), io.Discard})
+		if !out.Died || !out.Left || out.Err != nil || <-came != "m" {
+			t.Errorf("without %d bytes: %+v", lost, out)
+		}
+	}
+}
+
+// A group that cannot be reached is given up when it has given the member up itself; peers are nudged even so.
+func TestKeepGivesUp(t *testing.T) {
+	heard := make(chan nudge.Key, 10)
+	l, err := nudge.Listen("127.0.0.1:0", func(k nudge.Key) { heard <- k })
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	for _, broker := range []string{embeddedtest.Nobody(t), embeddedtest.Silent(t)} {
+		out := keep(t, hello(t, 300*time.Millisecond), &sentinelproto.Message{Member: &sentinelproto.Member{
+			ID: "m", Brokers: []string{broker}, Peers: []netip.AddrPort{l.Addr()}, Key: nudge.Key{7},
+		}})
+		if !out.Died || out.Left || !errors.Is(out.Err, context.DeadlineExceeded) {
+			t.Errorf("%+v", out)
+		}
+	}
+	embeddedtest.Eventually(t, "a nudge", func() bool { return len(heard) > 0 })
+}
+
+// What is no message ends the watch, and takes nobody out: whoever writes such things is not the member.
+func TestKeepUnderstandsNothing(t *testing.T) {
+	c := embeddedtest.Start(t, embedded.Options{})
+	came := leavers(c.Fake())
+	member, err := sentinelproto.Encode(&sentinelproto.Message{Member: &sentinelproto.Member{ID: "m",
+		Brokers: c.Addrs()}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	wrong := hello(t, time.Minute)
+	wrong.Hello.Version = 99
+	other, err := sentinelproto.Encode(wrong)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, text := range []string{"GET / HTTP/1.1\n", string(member) + "{]\n", "[]\n", string(other) + string(member)} {
+		out := sentinelproto.Keep(t.Context(), struct {
+			io.Reader
+			io.Writer
+		}{strings.NewReader(text), io.Discard})
+		if out.Err == nil || out.Left {
+			t.Errorf("%q: %+v", text, out)
+		}
+	}
+	if len(came) > 0 {
+		t.Errorf("%s was taken out", <-came)
+	}
+}
+
+func TestReadAnswer(t *testing.T) {
+	for text, want := range map[string]string{
+		`{"Ready":true}` + "\n":       "",
+		`{"Problem":"no way"}` + "\n": "no way",
+		"":                            io.ErrUnexpectedEOF.Error(),
+		"what?\n":                     "invalid character",
+	} {
+		err := sentinelproto.ReadAnswer(strings.NewReader(text))
+		if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
+// Secrets are told to nobody but the sentinel.
+func TestSecretsAreNotPrinted(t *testing.T) {
+	conf := sarama.NewConfig()
+	conf.Net.SASL.Enable, conf.Net.SASL.User, conf.Net.SASL.Password = true, "me", "swordfish"
+	s, _ := sentinelproto.SettingsOf(conf, nil)
+	for _, text := range []string{s.String(), s.GoString(), sentinelproto.Token{Text: "swordfish"}.String(),
+		sentinelproto.Token{Text: "swordfish"}.GoString()} {
+		if strings.Contains(text, "swordfish") {
+			t.Error(text)
+		}
+	}
+	if s.SASL.Password != "swordfish" {
+		t.Error("the sentinel is not told either")
+	}
+}

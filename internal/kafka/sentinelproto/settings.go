@@ -1,0 +1,109 @@
+package sentinelproto
+
+import (
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/kafka/scram"
+)
+
+// Settings are how brokers are connected to: what of a [sarama.Config] another process can be told. There are secrets in them.
+type Settings struct {
+	Version           string
+	ClientID          string
+	Dial, Read, Write time.Duration
+	KeepAlive         time.Duration
+	LocalAddr         string `json:",omitempty"` // of TCP
+	TLS               *TLS   `json:",omitempty"`
+	SASL              *SASL  `json:",omitempty"`
+}
+
+// SASL is a login.
+type SASL struct {
+	Mechanism    sarama.SASLMechanism
+	Version      int16
+	Handshake    bool
+	AuthIdentity string
+	User         string
+	Password     string
+	ScramAuthzID string
+}
+
+// String has no secrets.
+func (s Settings) String() string { return "settings" }
+
+// GoString is for %#v.
+func (s Settings) GoString() string { return s.String() }
+
+// Problems are names of a configuration's fields that another process cannot be told, each with what to do instead.
+type Problems []string
+
+func (p *Problems) add(is bool, field, instead string) {
+	if is {
+		*p = append(*p, fmt.Sprintf("%s (%s)", field, instead))
+	}
+}
+
+// SettingsOf returns what can be told of a configuration, and what cannot but would have to be. Roots are the authorities of its
+// RootCAs, in PEM, as a pool does not say what is in it.
+func SettingsOf(conf *sarama.Config, roots []byte) (Settings, Problems) {
+	var problems Problems
+	s := Settings{
+		Version: conf.Version.String(), ClientID: conf.ClientID, KeepAlive: conf.Net.KeepAlive,
+		Dial: conf.Net.DialTimeout, Read: conf.Net.ReadTimeout, Write: conf.Net.WriteTimeout,
+	}
+	problems.add(conf.Net.Proxy.Enable, "Net.Proxy", "its dialer lives in this process only: leave it out, and route the connections otherwise")
+	if a := conf.Net.LocalAddr; a != nil {
+		_, tcp := a.(*net.TCPAddr)
+		problems.add(!tcp, "Net.LocalAddr", "a *net.TCPAddr can be told")
+		s.LocalAddr = a.String()
+	}
+	if conf.Net.TLS.Enable {
+		s.TLS = tlsOf(conf.Net.TLS.Config, roots, &problems)
+	}
+	if login := &conf.Net.SASL; login.Enable {
+		s.SASL = &SASL{
+			Mechanism: login.Mechanism, Version: login.Version, Handshake: login.Handshake, AuthIdentity: login.AuthIdentity,
+			User: login.User, Password: login.Password, ScramAuthzID: login.SCRAMAuthzID,
+		}
+		problems.add(!tellable(login.Mechanism), "Net.SASL.Mechanism", fmt.Sprintf("%s needs what lives in this process only; PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and OAUTHBEARER can be told", login.Mechanism))
+	}
+	return s, problems
+}
+
+func tellable(m sarama.SASLMechanism) bool {
+	return m == "" || m == sarama.SASLTypePlaintext || m == sarama.SASLTypeOAuth || scram.For(m) != nil
+}
+
+// Config is what to connect with. Tokens are for OAUTHBEARER.
+func (s *Settings) Config(tokens sarama.AccessTokenProvider) (*sarama.Config, error) {
+	c := sarama.NewConfig()
+	var err error
+	if c.Version, err = sarama.ParseKafkaVersion(s.Version); err != nil {
+		return nil, err
+	}
+	c.ClientID = s.ClientID
+	c.Net.DialTimeout, c.Net.ReadTimeout, c.Net.WriteTimeout, c.Net.KeepAlive = s.Dial, s.Read, s.Write, s.KeepAlive
+	c.Net.MaxOpenRequests = 1
+	if s.LocalAddr != "" {
+		if c.Net.LocalAddr, err = net.ResolveTCPAddr("tcp", s.LocalAddr); err != nil {
+			return nil, err
+		}
+	}
+	if s.TLS != nil {
+		c.Net.TLS.Enable = true
+		if c.Net.TLS.Config, err = s.TLS.config(); err != nil {
+			return nil, err
+		}
+	}
+	if login := s.SASL; login != nil {
+		to := &c.Net.SASL
+		to.Enable, to.Mechanism, to.Version, to.Handshake = true, login.Mechanism, login.Version, login.Handshake
+		to.AuthIdentity, to.User, to.Password, to.SCRAMAuthzID = login.AuthIdentity, login.User, login.Password, login.ScramAuthzID
+		to.SCRAMClientGeneratorFunc, to.TokenProvider = scram.For(login.Mechanism), tokens
+	}
+	return c, c.Validate()
+}

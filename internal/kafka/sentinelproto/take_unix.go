@@ -1,0 +1,88 @@
+//go:build unix
+
+package sentinelproto
+
+import (
+	"errors"
+	"net"
+	"os"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// A Door is a socket by which programs that this process starts, and programs that those start, hand it streams of their members: it is the
+// sentinel of all of them. A stream ends with the process whose it is, whoever else has the socket.
+type Door struct {
+	conn *net.UnixConn
+	far  *os.File
+}
+
+// NewDoor opens one.
+func NewDoor() (*Door, error) {
+	near, far, err := Pair(unix.SOCK_DGRAM)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := net.FileConn(near)
+	_ = near.Close() // conn has a copy
+	if err != nil {
+		_ = far.Close()
+		return nil, err
+	}
+	return &Door{conn: conn.(*net.UnixConn), far: far}, nil
+}
+
+// Far is what a program gets to inherit.
+func (d *Door) Far() *os.File { return d.far }
+
+// Next waits for a stream. It fails once the door is closed. What is no stream is passed over.
+func (d *Door) Next() (net.Conn, error) {
+	for {
+		conn, err := d.next()
+		if err == nil || errors.Is(err, net.ErrClosed) || errors.Is(err, os.ErrDeadlineExceeded) {
+			return conn, err
+		}
+	}
+}
+
+func (d *Door) next() (net.Conn, error) {
+	oob := make([]byte, unix.CmsgSpace(4*4))
+	_, n, _, _, err := d.conn.ReadMsgUnix(make([]byte, 16), oob)
+	if err != nil {
+		return nil, err
+	}
+	messages, err := unix.ParseSocketControlMessage(oob[:n])
+	if err != nil {
+		return nil, err
+	}
+	var all []int
+	for i := range messages {
+		if fds, err := unix.ParseUnixRights(&messages[i]); err == nil {
+			all = append(all, fds...)
+		}
+	}
+	for i, fd := range all {
+		unix.CloseOnExec(fd)
+		if i > 0 {
+			_ = unix.Close(fd)
+		}
+	}
+	if len(all) == 0 {
+		return nil, errors.New("a message without a stream")
+	}
+	f := os.NewFile(uintptr(all[0]), "stream")
+	defer func() { _ = f.Close() }() // the connection has a copy
+	return net.FileConn(f)
+}
+
+// CloseAt has Next fail at a time. What came before is still let through.
+func (d *Door) CloseAt(at time.Time) { _ = d.conn.SetReadDeadline(at) }
+
+// Close closes the door. Streams that came through it stay.
+func (d *Door) Close() error { return errors.Join(d.conn.Close(), d.far.Close()) }
+
+// Give hands one end of a stream to whoever has the door at the other end of a socket.
+func Give(socket int, stream *os.File) error {
+	return unix.Sendmsg(socket, []byte{1}, unix.UnixRights(int(stream.Fd())), nil, unix.MSG_DONTWAIT)
+}

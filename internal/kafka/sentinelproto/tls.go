@@ -1,0 +1,86 @@
+package sentinelproto
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+)
+
+// TLS is what of a [tls.Config] another process can be told.
+type TLS struct {
+	ServerName         string
+	InsecureSkipVerify bool
+	MinVersion         uint16
+	MaxVersion         uint16
+	CipherSuites       []uint16
+	Curves             []tls.CurveID
+	NextProtos         []string
+	Roots              []byte // PEM; nil: the system's
+	Certificates       []Certificate
+}
+
+// Certificate is one of the member's own, with its key.
+type Certificate struct {
+	Chain [][]byte // DER
+	Key   []byte   // PKCS 8
+}
+
+// tlsOf is about a configuration, which may be nil.
+func tlsOf(c *tls.Config, roots []byte, problems *Problems) *TLS {
+	t := &TLS{}
+	if c == nil {
+		return t
+	}
+	t.ServerName, t.InsecureSkipVerify, t.MinVersion, t.MaxVersion = c.ServerName, c.InsecureSkipVerify, c.MinVersion, c.MaxVersion
+	t.CipherSuites, t.Curves, t.NextProtos = c.CipherSuites, c.CurvePreferences, c.NextProtos
+	if c.RootCAs != nil {
+		own, err := pool(roots)
+		problems.add(err != nil || !own.Equal(c.RootCAs), "Net.TLS.Config.RootCAs", "a pool does not say what is in it: set Roots to the same authorities, in PEM")
+		t.Roots = roots
+	}
+	for _, f := range []struct {
+		is   bool
+		name string
+	}{
+		{c.GetClientCertificate != nil, "GetClientCertificate"}, {c.VerifyPeerCertificate != nil, "VerifyPeerCertificate"},
+		{c.VerifyConnection != nil, "VerifyConnection"}, {c.EncryptedClientHelloConfigList != nil, "EncryptedClientHelloConfigList"},
+	} {
+		problems.add(f.is, "Net.TLS.Config."+f.name, "it cannot be told: use Certificates and RootCAs")
+	}
+	for i := range c.Certificates {
+		key, err := x509.MarshalPKCS8PrivateKey(c.Certificates[i].PrivateKey)
+		problems.add(err != nil, fmt.Sprintf("Net.TLS.Config.Certificates[%d]", i), "its key cannot be read: give one that is in memory")
+		t.Certificates = append(t.Certificates, Certificate{c.Certificates[i].Certificate, key})
+	}
+	return t
+}
+
+func (t *TLS) config() (*tls.Config, error) {
+	c := &tls.Config{
+		ServerName: t.ServerName, InsecureSkipVerify: t.InsecureSkipVerify, //nolint:gosec // it is as the member's own is
+		MinVersion: t.MinVersion, MaxVersion: t.MaxVersion, CipherSuites: t.CipherSuites, CurvePreferences: t.Curves, NextProtos: t.NextProtos,
+	}
+	if t.Roots != nil {
+		var err error
+		if c.RootCAs, err = pool(t.Roots); err != nil {
+			return nil, err
+		}
+	}
+	for _, own := range t.Certificates {
+		key, err := x509.ParsePKCS8PrivateKey(own.Key)
+		if err != nil {
+			return nil, err
+		}
+		c.Certificates = append(c.Certificates, tls.Certificate{Certificate: own.Chain, PrivateKey: key})
+	}
+	return c, nil
+}
+
+func pool(roots []byte) (*x509.CertPool, error) {
+	p := x509.NewCertPool()
+	if !p.AppendCertsFromPEM(roots) {
+		return nil, errors.New("no certificate in PEM")
+	}
+	return p, nil
+}

@@ -1,0 +1,163 @@
+// Package transport sends any Kafka request, encoded by kmsg, on a connection
+// that is dialled and authenticated as a sarama.Config says. It exists because
+// Sarama's request types lack fetch sessions, topic ids and
+// OffsetForLeaderEpoch, and because Sarama decodes all records at once.
+package transport
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/kafka/conn"
+)
+
+// ErrTooLarge is the error of a response above sarama.MaxResponseSize.
+var ErrTooLarge = errors.New("response exceeds sarama.MaxResponseSize")
+
+// A Conn carries one request at a time. After an error it must be closed.
+type Conn struct {
+	// OnRecords receives the record batches of each partition of a fetch response,
+	// in order, as soon as they have arrived. The decoded response lacks them.
+	// Each has memory of its own, so a slow partition keeps no other's alive.
+	OnRecords func([]byte)
+
+	conf      *sarama.Config
+	addr      string
+	raw       net.Conn
+	socket    net.Conn // raw, or TLS over it
+	formatter *kmsg.RequestFormatter
+	meters    meters
+	versions  map[int16]versionRange // that the broker supports, by request key
+
+	correlation int32
+	request     []byte // reused for each request
+	buffered    bufio.Reader
+	reauthAt    time.Time // zero if the SASL session does not expire
+	mutedUntil  time.Time // the broker throttles this connection
+}
+
+// Dial connects, negotiates request versions and authenticates. The broker may
+// be silent for at most timeout before its first response.
+func Dial(ctx context.Context, conf *sarama.Config, addr string, timeout time.Duration) (*Conn, error) {
+	raw, err := conn.DialBroker(ctx, conf, addr)
+	if err != nil {
+		return nil, fmt.Errorf("connecting to broker %s: %w", addr, err)
+	}
+	c := &Conn{
+		conf: conf, addr: addr, raw: raw, socket: secure(raw, conf, addr), meters: newMeters(conf.MetricRegistry),
+		formatter: kmsg.NewRequestFormatter(kmsg.FormatterClientID(conf.ClientID)),
+	}
+	stop := context.AfterFunc(ctx, c.Close)
+	if err = c.negotiate(timeout); err == nil && conf.Net.SASL.Enable {
+		err = c.authenticate(ctx)
+	}
+	if !stop() {
+		err = context.Cause(ctx)
+	}
+	if err != nil {
+		c.Close()
+		return nil, fmt.Errorf("connecting to broker %s: %w", addr, conn.ExplainOpen(err, conf))
+	}
+	return c, nil
+}
+
+// secure adds TLS as Sarama does. Sarama cannot do it for us, because it keeps
+// its TLS connection private.
+func secure(raw net.Conn, conf *sarama.Config, addr string) net.Conn {
+	if !conf.Net.TLS.Enable {
+		return raw
+	}
+	config := cmp.Or(conf.Net.TLS.Config, &tls.Config{MinVersion: tls.VersionTLS12}).Clone()
+	if config.ServerName == "" {
+		config.ServerName, _, _ = net.SplitHostPort(addr) // the dial has checked it
+	}
+	return tls.Client(raw, config)
+}
+
+// Addr returns the broker's address.
+func (c *Conn) Addr() string { return c.addr }
+
+// Close closes the connection. It skips TLS's closing message, which could block.
+func (c *Conn) Close() { _ = c.raw.Close() }
+
+// Do sends a request, whose version the caller has set from [Conn.Version], and
+// returns the response. The broker may be silent for at most timeout, before
+// and within the response. If the broker throttled the previous request, Do
+// waits for that first. It breaks the connection when ctx ends.
+func Do[R kmsg.Response](ctx context.Context, c *Conn, request kmsg.Request, timeout time.Duration) (R, error) {
+	stop := context.AfterFunc(ctx, c.Close)
+	response, err := c.do(ctx, request, timeout)
+	if !stop() {
+		err = context.Cause(ctx)
+	}
+	if err != nil {
+		var none R
+		return none, fmt.Errorf("%s request to broker %s: %w", kmsg.NameForKey(request.Key()), c.addr, err)
+	}
+	return response.(R), nil
+}
+
+func (c *Conn) do(ctx context.Context, request kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
+	if request.GetVersion() < 0 {
+		return nil, fmt.Errorf("%w: none fits both the broker and Version %v", sarama.ErrUnsupportedVersion,
+			c.conf.Version)
+	}
+	if wait := time.Until(c.mutedUntil); wait > 0 {
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
+	if !c.reauthAt.IsZero() && time.Now().After(c.reauthAt) {
+		if err := c.authenticate(ctx); err != nil {
+			return nil, err
+		}
+	}
+	body, err := c.roundTrip(request, timeout)
+	if err != nil {
+		return nil, err
+	}
+	response := request.ResponseKind()
+	if err := response.ReadFrom(body.fields); err != nil {
+		return nil, fmt.Errorf("malformed response: %w", err)
+	}
+	if r, ok := response.(kmsg.ThrottleResponse); ok {
+		if millis, after := r.Throttle(); after && millis > 0 {
+			c.mutedUntil = time.Now().Add(time.Duration(millis) * time.Millisecond)
+		}
+	}
+	return response, nil
+}
+
+func (c *Conn) roundTrip(request kmsg.Request, timeout time.Duration) (*body, error) {
+	c.correlation++
+	c.request = c.formatter.AppendRequest(c.request[:0], request, c.correlation)
+	received := c.meters.sent(request.Key(), len(c.request))
+	now := time.Now()
+	// The first write also reads, for the TLS handshake.
+	err := errors.Join(c.socket.SetWriteDeadline(now.Add(c.conf.Net.WriteTimeout)),
+		c.socket.SetReadDeadline(now.Add(timeout)))
+	if err == nil {
+		_, err = c.socket.Write(c.request)
+	}
+	b := &body{err: err}
+	if err == nil {
+		b = c.read(request, timeout)
+	}
+	received(b.size)
+	if errors.Is(b.err, os.ErrDeadlineExceeded) {
+		return b, conn.Silence(time.Since(now).Round(time.Millisecond))
+	}
+	return b, b.err
+}

@@ -1,0 +1,72 @@
+package transport
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/kafka/conn"
+)
+
+// authenticate lends the connection to a sarama.Broker for its SASL exchange.
+// On the wire, re-authentication looks the same as the first time.
+func (c *Conn) authenticate(ctx context.Context) error {
+	lent := &loan{Conn: c.socket}
+	conf := sarama.NewConfig() // with its own metric registry, which Close empties
+	conf.Net, conf.ClientID = c.conf.Net, c.conf.ClientID
+	conf.Net.TLS.Enable, conf.Net.TLS.Config = false, nil
+	conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, lent
+	// 2.2 selects SaslAuthenticate version 1, which has the session's lifetime.
+	conf.ApiVersionsRequest, conf.Version = false, sarama.V2_2_0_0
+	began := time.Now()
+	// A token provider may block, and takes no context.
+	last, err := conn.Within(ctx.Done(), func() ([]byte, error) {
+		broker := sarama.NewBroker(c.addr)
+		if err := broker.Open(conf); err != nil {
+			return nil, err
+		}
+		_, err := broker.Connected()
+		_ = broker.Close() // fails only if it is closed already
+		return lent.response, err
+	})
+	if err != nil {
+		return err
+	}
+	c.reauthAt = time.Time{}
+	const header = 8
+	response := kmsg.SASLAuthenticateResponse{Version: 1}
+	if conf.Net.SASL.Version == sarama.SASLHandshakeV1 && len(last) > header &&
+		response.ReadFrom(last[header:]) == nil &&
+		response.SessionLifetimeMillis > 0 {
+		// Renew early, as Java's client does. The cap keeps a lifetime of
+		// centuries from overflowing.
+		lifetime := min(response.SessionLifetimeMillis, (365 * 24 * time.Hour).Milliseconds())
+		c.reauthAt = began.Add(time.Duration(lifetime) * time.Millisecond / 100 * 85)
+	}
+	return nil
+}
+
+// A loan is a connection that Sarama cannot close. It records the last
+// response, because Sarama does not export the session's lifetime.
+type loan struct {
+	net.Conn
+	response []byte
+}
+
+func (l *loan) Dial(_, _ string) (net.Conn, error) { return l, nil }
+
+func (l *loan) Close() error { return nil }
+
+func (l *loan) Write(b []byte) (int, error) {
+	l.response = nil
+	return l.Conn.Write(b)
+}
+
+func (l *loan) Read(b []byte) (int, error) {
+	n, err := l.Conn.Read(b)
+	l.response = append(l.response, b[:n]...)
+	return n, err
+}

@@ -1,0 +1,99 @@
+package faultsim
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/group/membership"
+)
+
+// What a process tells its machine about topics and about itself.
+
+// subscribe has a process read other topics; none are all.
+func (p *Process) subscribe(topics []string) {
+	p.spec.Topics = topics
+	if p.spec.Pattern {
+		p.match()
+		return
+	}
+	if len(topics) == 0 {
+		topics = p.w.names()
+	}
+	p.topics = topics
+	p.step(membership.Subscribe{Topics: topics})
+}
+
+// match subscribes to what there is of the topics that the process is to read.
+func (p *Process) match() {
+	var topics, gone []string
+	for _, t := range p.w.counts() {
+		if len(p.spec.Topics) == 0 || slices.Contains(p.spec.Topics, t.Topic) {
+			topics = append(topics, t.Topic)
+		}
+	}
+	for _, t := range p.topics {
+		if p.w.topics[t].partitions == 0 {
+			gone = append(gone, t)
+		}
+	}
+	p.topics, p.knows = topics, p.w.counts()
+	p.step(membership.Subscribe{Topics: topics, Gone: gone, Known: append([]membership.TopicCount{}, p.knows...)})
+}
+
+// look has the process look at the topics.
+func (p *Process) look() {
+	if p.spec.Pattern {
+		p.match()
+		return
+	}
+	p.knows = p.w.counts()
+	p.step(membership.Metadata{Topics: p.knows})
+}
+
+// lookFirst is look of a process whose join waits for it.
+func (p *Process) lookFirst() {
+	p.look()
+	p.step(membership.Looked{})
+}
+
+// refresh has the process look at the topics now and then.
+func (p *Process) refresh() {
+	p.look()
+	p.w.at(p.w.now+cmp.Or(p.spec.Looks, 500*time.Millisecond)+p.w.delay(), func() { p.whenAwake(p.refresh) })
+}
+
+// reads are the topics that the group knows the process to subscribe to.
+func (p *Process) reads() []string {
+	if p.spec.Garbage {
+		return nil
+	}
+	return p.topics
+}
+
+// saidCapacity is what the group knows of how much the process takes.
+func (p *Process) saidCapacity() int32 {
+	if p.spec.Garbage {
+		return 0
+	}
+	return p.capacity
+}
+
+// Drain has the process give its partitions to others.
+func (p *Process) Drain() {
+	p.whenAwake(func() {
+		p.draining, p.spec.Drain = true, true
+		p.step(membership.Drain{})
+	})
+}
+
+// SetCapacity has the process say how much it takes, where its assignors can be told; 0 is Drain.
+func (p *Process) SetCapacity(n int32) {
+	p.whenAwake(func() {
+		p.draining, p.spec.Drain = n == 0, n == 0
+		p.step(membership.Capacity{To: n})
+		if !p.refused && n > 0 {
+			p.capacity, p.spec.Capacity = n, n
+		}
+	})
+}

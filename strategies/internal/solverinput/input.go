@@ -1,0 +1,119 @@
+// Package solverinput states a group in the terms of the solvers. It is what assignors that use
+// internal/balance have in common.
+//
+// What belongs here: numbers for what the group says. What does not: an assignor's own rules, and solving.
+package solverinput
+
+import (
+	"github.com/assignkit/assignkit/internal/balance"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Of states the group of a table: sizes, capacities, owners, subscriptions and racks. It shares lists with the table, which must not be changed.
+func Of(t *strategy.Table) *balance.Problem {
+	p := &balance.Problem{Partitions: t.Sizes(), Members: len(t.Group.Members), Capacity: t.Shares()}
+	if claimed(t.Group.Members) {
+		p.Owner = t.Keepers()
+	}
+	p.Start, p.Subscribers = t.Subscriptions()
+	p.MemberRack, p.RackStart, p.PartitionRacks = racks(t)
+	return p
+}
+
+// claimed says whether anybody claims anything. If not, solvers need not look at owners.
+func claimed(members []strategy.Member) bool {
+	for i := range members {
+		if len(members[i].Owned) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// racks numbers the racks of members and partitions. It returns nil unless members and topics both have some, as racks then make
+// no difference. Racks that have nothing in common do: a member without rack is at home everywhere.
+func racks(t *strategy.Table) (members, start, partitions []int32) {
+	if !rackAware(t.Group.Topics) {
+		return nil, nil, nil
+	}
+	var names rackNames
+	members = make([]int32, len(t.Group.Members))
+	for i := range t.Group.Members {
+		members[i] = -1
+		if rack := t.Group.Members[i].Rack; rack != "" {
+			members[i] = names.add(rack)
+		}
+	}
+	if len(names.list) == 0 {
+		return nil, nil, nil
+	}
+	listed := 0
+	for i := range t.Group.Topics {
+		for _, racks := range t.Group.Topics[i].Racks {
+			listed += len(racks)
+		}
+	}
+	start, partitions = make([]int32, 1, t.Len()+1), make([]int32, 0, listed)
+	for i := range t.Group.Topics {
+		topic := &t.Group.Topics[i]
+		for p := range topic.Partitions {
+			if len(topic.Racks) > 0 {
+				for _, rack := range topic.Racks[p] {
+					partitions = append(partitions, names.find(rack))
+				}
+			}
+			start = append(start, int32(len(partitions)))
+		}
+	}
+	return members, start, partitions
+}
+
+// rackNames numbers racks. Mostly there are so few of them, asked for so often, that comparing them one by one is quicker than a map.
+type rackNames struct {
+	list   []string
+	number map[string]int32 // nil while the list is short
+}
+
+const fewRacks = 8
+
+// add returns the number of a rack, a new one if it has none.
+func (r *rackNames) add(rack string) int32 {
+	n := r.find(rack)
+	if n < int32(len(r.list)) {
+		return n
+	}
+	r.list = append(r.list, rack)
+	switch {
+	case r.number != nil:
+		r.number[rack] = n
+	case len(r.list) > fewRacks:
+		r.number = make(map[string]int32)
+		for i, name := range r.list {
+			r.number[name] = int32(i)
+		}
+	}
+	return n
+}
+
+// find returns the number of a rack, and for all racks without one the number behind the last.
+func (r *rackNames) find(rack string) int32 {
+	if r.number == nil {
+		for i, name := range r.list {
+			if len(name) == len(rack) && name[len(name)-1] == rack[len(name)-1] && name == rack { // mostly they differ in their last letters
+				return int32(i)
+			}
+		}
+	} else if n, known := r.number[rack]; known {
+		return n
+	}
+	return int32(len(r.list))
+}
+
+func rackAware(topics []strategy.Topic) bool {
+	for i := range topics {
+		if len(topics[i].Racks) > 0 {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,41 @@
+package sticky_test
+
+import (
+	"runtime"
+	"testing"
+
+	"github.com/assignkit/assignkit/bench"
+	"github.com/assignkit/assignkit/strategies/sticky"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Unlike time, memory is the same on every machine, so a test can bound it.
+func TestMemoryPerPartition(t *testing.T) {
+	equal := bench.Shape{Topics: 100, Partitions: 100, Members: 200, Subscriptions: bench.Equal}
+	disjoint, nested, half := equal, equal, equal
+	disjoint.Subscriptions, nested.Subscriptions, half.Subscriptions = bench.Disjoint, bench.Nested, bench.Half
+	eager, cooperative := sticky.Assignor{}, strategy.Cooperative(sticky.Assignor{})
+	for _, c := range []struct {
+		shape    bench.Shape
+		phase    string
+		assignor strategy.Assignor
+		most     uint64 // bytes per partition
+	}{
+		{equal, "fresh", eager, 64}, {equal, "stable", cooperative, 14}, {equal, "join-many", cooperative, 115},
+		{disjoint, "join", eager, 30}, {nested, "leave-many", eager, 50},
+		{half, "join", eager, 55}, {half, "arbitrary", cooperative, 112},
+	} {
+		g, err := c.shape.Group(t.Context(), c.phase, sticky.Assignor{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_, err = c.assignor.Assign(t.Context(), g)
+		runtime.ReadMemStats(&after)
+		got := (after.TotalAlloc - before.TotalAlloc) / uint64(c.shape.Topics*c.shape.Partitions)
+		if err != nil || got > c.most {
+			t.Errorf("%s, %s: %d bytes per partition, want at most %d; error %v", c.shape, c.phase, got, c.most, err)
+		}
+	}
+}
