@@ -69,7 +69,7 @@ func (h *scripted) ConsumeClaim(s session, c claim) error {
 		h.consume(s, c)
 	}
 	h.note("claim %s-%d from %d", c.Topic(), c.Partition(), from)
-	for range c.Messages() { //nolint:revive // until it is closed
+	for range c.Messages() { // until it is closed
 	}
 	return nil
 }
