@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"slices"
@@ -309,12 +310,16 @@ func deleted(t *testing.T, c *realCluster) {
 	handled := len(a.handled()) + len(b.handled())
 	eventually(t, "more records", func() (string, bool) { return "none", len(a.handled())+len(b.handled()) > handled+20 })
 	for _, m := range []*member{a, b} {
-		m.becomesReady()
+		m.polls("the missing topic", func() bool {
+			return strings.Contains(fmt.Sprint(m.Ready()), "topic gone does not exist")
+		})
 	}
 	ofA, ofB := len(of("gone", a)), len(of("gone", b))
 	c.Create(t, "gone", 2)
 	c.fill(t, "gone", 2, 7)
 	c.waitShared(t, "deleted", 2, 4)
+	a.becomesReady()
+	b.becomesReady()
 	w.stop()
 	c.waitCommitted(t, "deleted", "kept", 2)
 	c.waitCommitted(t, "deleted", "gone", 2)
