@@ -200,7 +200,9 @@ func (d *driver) stored(list []wire.Offset, codes []wire.Code, rewind bool) {
 	d.host.mu.Lock()
 	defer d.host.mu.Unlock()
 	for i, code := range codes {
-		d.obstacles.committed(list[i].TopicPartition, code, commitError(code))
+		if p := list[i].TopicPartition; d.host.announced[p] { // else no later commit would clear it
+			d.obstacles.committed(p, code, commitError(code))
+		}
 		if rewind && code != wire.None {
 			d.host.turned[list[i].TopicPartition] = true
 		}

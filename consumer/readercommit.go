@@ -61,7 +61,9 @@ func (r *readerRun) send(ctx context.Context, list []wire.Offset, failed map[str
 		return fmt.Errorf("consumer: %w", err)
 	}
 	for i, code := range codes {
-		r.obstacles.committed(list[i].TopicPartition, code, outsideError(code))
+		if p := r.part(list[i].TopicPartition); p != nil {
+			r.obstacles.committed(p.at, code, outsideError(code))
+		}
 		if code != wire.None {
 			failed[list[i].TopicPartition] = outsideError(code)
 			continue
