@@ -17,7 +17,7 @@ import (
 // A SaramaGroup runs a handler that was written for a sarama.ConsumerGroup. It is made by [SaramaHandler].
 type SaramaGroup struct {
 	handler sarama.ConsumerGroupHandler
-	between func()
+	between *func() // a pointer keeps the type comparable
 }
 
 // SaramaHandler has a handler that was written for a sarama.ConsumerGroup work on a [Consumer]:
@@ -73,7 +73,10 @@ func SaramaHandler(h sarama.ConsumerGroupHandler) *SaramaGroup { return &SaramaG
 //
 //	group := consumer.SaramaHandler(h).BetweenSessions(func() { h.ready = make(chan bool) })
 func (g *SaramaGroup) BetweenSessions(f func()) *SaramaGroup {
-	return &SaramaGroup{handler: g.handler, between: f}
+	if f == nil {
+		return SaramaHandler(g.handler)
+	}
+	return &SaramaGroup{handler: g.handler, between: &f}
 }
 
 // Run is [Consumer.Run] with the handler. It may be called for several consumers, also at a time if the handler can bear that.
@@ -112,7 +115,7 @@ type saramaRun struct {
 	consumer *Consumer
 	cfg      *Config
 	auto     bool // marks are committed at intervals, and before partitions go
-	between  func()
+	between  *func()
 	eager    bool
 	idle     *queue // for sessions without partitions
 
@@ -204,7 +207,7 @@ func (r *saramaRun) begin(d *driver, claims []strategy.TopicPartitions, id ident
 	r.set(s)
 	err := enterCode(func() error {
 		if r.begun && r.between != nil {
-			r.between()
+			(*r.between)()
 		}
 		r.begun = true
 		return r.handler.Setup(s)
