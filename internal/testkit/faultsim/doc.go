@@ -2,6 +2,8 @@
 // network that delays, breaks and loses messages, and checks the invariants
 // after every event. A history is one run; its seed decides everything in it.
 //
-// What the network may do is what TCP allows: within a connection everything arrives in order, once, or the connection is broken; of what
-// was under way then, some is still carried out, later, and its answer is lost. Between connections there is no order.
+// The network does only what TCP allows. On one connection, messages arrive in
+// order and once, or the connection breaks. A request that was in flight may
+// then still be carried out later, and its response is lost. There is no order
+// between connections.
 package faultsim
