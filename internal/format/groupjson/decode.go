@@ -3,6 +3,7 @@ package groupjson
 import (
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/format/jsonscan"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -24,8 +25,8 @@ func (d *decoder) decode(line []byte) (_ *strategy.Group, err error) {
 	if d.reader, err = newReader(line); err != nil {
 		return nil, err
 	}
-	if d.next() != '{' {
-		return nil, problem("wants an object with topics and members, not %s", d.kind())
+	if d.Peek() != '{' {
+		return nil, problem("wants an object with topics and members, not %s", d.Kind())
 	}
 	d.topics = map[string]int{}
 	if err := d.group(); err != nil {
@@ -79,7 +80,7 @@ func (d *decoder) group() error {
 				d.skipField(key, groupKeys)
 				return nil
 			}
-			read = func() error { d.next(); facts[key] = d.at; d.skip(); return nil }
+			read = func() error { facts[key] = d.Start(); d.Skip(); return nil }
 		}
 		if err := fields.add(key); err != nil {
 			return within(key, err)
@@ -99,7 +100,7 @@ func (d *decoder) group() error {
 		if !some {
 			continue
 		}
-		d.at = at
+		d.Pos = at
 		var err error
 		switch key {
 		case "racks":
@@ -126,17 +127,17 @@ func (d *decoder) counts() error {
 			return problem("a topic has no name")
 		}
 		if _, ok := d.topics[name]; ok {
-			return within(quoted(name), problem("stands twice"))
+			return within(jsonscan.Key(name), problem("stands twice"))
 		}
 		n, err := d.int()
 		switch {
 		case err != nil:
-			return within(quoted(name), err)
+			return within(jsonscan.Key(name), err)
 		case n < 0:
-			return within(quoted(name), problem("%d is no number of partitions", n))
+			return within(jsonscan.Key(name), problem("%d is no number of partitions", n))
 		}
 		if total += int(n); total > d.limit {
-			return within(quoted(name), problem("more than %d partitions in all", d.limit))
+			return within(jsonscan.Key(name), problem("more than %d partitions in all", d.limit))
 		}
 		d.topics[name] = len(d.result.Topics)
 		d.result.Topics = append(d.result.Topics, strategy.Topic{Name: name, Partitions: n})
@@ -150,12 +151,12 @@ func (d *decoder) facts(read func(t *strategy.Topic) error) error {
 	return d.object(func(name string) error {
 		i, ok := d.topics[name]
 		if !ok {
-			return within(quoted(name), problem("is not among the topics"))
+			return within(jsonscan.Key(name), problem("is not among the topics"))
 		}
 		if err := topics.add(name); err != nil {
-			return within(quoted(name), err)
+			return within(jsonscan.Key(name), err)
 		}
-		return within(quoted(name), read(&d.result.Topics[i]))
+		return within(jsonscan.Key(name), read(&d.result.Topics[i]))
 	})
 }
 
@@ -220,9 +221,9 @@ func (d *decoder) signals() error {
 	names := once{}
 	return d.object(func(name string) error {
 		if err := names.add(name); err != nil {
-			return within(quoted(name), err)
+			return within(jsonscan.Key(name), err)
 		}
-		return within(quoted(name), d.facts(func(t *strategy.Topic) error {
+		return within(jsonscan.Key(name), d.facts(func(t *strategy.Topic) error {
 			list, err := d.floats(-strategy.MaxWeight)
 			if err != nil {
 				return err

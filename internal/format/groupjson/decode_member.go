@@ -4,14 +4,15 @@ import (
 	"math"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/format/jsonscan"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 func (d *decoder) members() error {
 	ids := map[string]int{}
 	return d.list(func(i int) error {
-		if d.next() != '{' {
-			return problem("wants an object with an id, not %s", d.kind())
+		if d.Peek() != '{' {
+			return problem("wants an object with an id, not %s", d.Kind())
 		}
 		m := strategy.Member{Generation: strategy.NoGeneration}
 		if err := d.member(&m); err != nil {
@@ -21,7 +22,7 @@ func (d *decoder) members() error {
 			return within("id", problem("is missing"))
 		}
 		if first, ok := ids[m.ID]; ok {
-			return within("id", problem("%q is members%s already", m.ID, index(first)))
+			return within("id", problem("%q is members%s already", m.ID, jsonscan.Index(first)))
 		}
 		ids[m.ID] = i
 		d.result.Members = append(d.result.Members, m)
@@ -48,7 +49,7 @@ func (d *decoder) member(m *strategy.Member) error {
 			read = func() (err error) { m.Labels, err = d.labels(); return err }
 		case "generation":
 			read = func() (err error) {
-				if !d.null() {
+				if !d.Null() {
 					m.Generation, err = d.int()
 				}
 				return err
@@ -72,7 +73,7 @@ func (d *decoder) member(m *strategy.Member) error {
 
 // capacity reads a capacity, of which 0 stands for a draining member.
 func (d *decoder) capacity(m *strategy.Member) error {
-	if d.null() {
+	if d.Null() {
 		return nil
 	}
 	n, err := d.int()
@@ -88,11 +89,10 @@ func (d *decoder) capacity(m *strategy.Member) error {
 
 // uptime reads a number of seconds.
 func (d *decoder) uptime() (time.Duration, error) {
-	if d.null() {
+	if d.Null() {
 		return 0, nil
 	}
-	d.next()
-	from := d.at
+	from := d.Start()
 	x, err := d.float()
 	if err != nil {
 		return 0, err
@@ -101,7 +101,7 @@ func (d *decoder) uptime() (time.Duration, error) {
 		return 0, problem("%v is not within 0..%.0f", x, most)
 	}
 	// Exact, unless it is written with an exponent.
-	if exact, err := time.ParseDuration(string(d.text[from:d.at]) + "s"); err == nil {
+	if exact, err := time.ParseDuration(string(d.Text[from:d.Pos]) + "s"); err == nil {
 		return exact, nil
 	}
 	return time.Duration(math.Round(x * float64(time.Second))), nil
@@ -111,27 +111,26 @@ func (d *decoder) memberSignals() (map[string]float64, error) {
 	var signals map[string]float64
 	err := d.object(func(name string) error {
 		if _, ok := signals[name]; ok {
-			return within(quoted(name), problem("stands twice"))
+			return within(jsonscan.Key(name), problem("stands twice"))
 		}
 		x, err := d.within(-strategy.MaxWeight)
 		if signals == nil {
 			signals = map[string]float64{}
 		}
 		signals[name] = x
-		return within(quoted(name), err)
+		return within(jsonscan.Key(name), err)
 	})
 	return signals, err
 }
 
 func (d *decoder) subscribe() ([]string, error) {
-	d.next()
-	from := d.at
-	d.skip()
-	text := d.text[from:d.at]
+	from := d.Start()
+	d.Skip()
+	text := d.Text[from:d.Pos]
 	if d.subscription != nil && string(text) == string(d.subscription) {
 		return d.subscribed, nil
 	}
-	d.at = from
+	d.Pos = from
 	list, err := d.strings()
 	if err == nil {
 		d.subscription, d.subscribed = text, list
@@ -154,7 +153,7 @@ func (d *decoder) owned() ([]strategy.TopicPartitions, error) {
 	topics := once{}
 	err := d.object(func(topic string) error {
 		if err := topics.add(topic); err != nil {
-			return within(quoted(topic), err)
+			return within(jsonscan.Key(topic), err)
 		}
 		var partitions []int32
 		err := d.list(func(int) error {
@@ -163,7 +162,7 @@ func (d *decoder) owned() ([]strategy.TopicPartitions, error) {
 			return err
 		})
 		list = append(list, strategy.TopicPartitions{Topic: topic, Partitions: partitions})
-		return within(quoted(topic), err)
+		return within(jsonscan.Key(topic), err)
 	})
 	return list, err
 }
@@ -172,14 +171,14 @@ func (d *decoder) labels() (map[string]string, error) {
 	var labels map[string]string
 	err := d.object(func(key string) error {
 		if _, ok := labels[key]; ok {
-			return within(quoted(key), problem("stands twice"))
+			return within(jsonscan.Key(key), problem("stands twice"))
 		}
 		value, err := d.string()
 		if labels == nil {
 			labels = map[string]string{}
 		}
 		labels[key] = value
-		return within(quoted(key), err)
+		return within(jsonscan.Key(key), err)
 	})
 	return labels, err
 }

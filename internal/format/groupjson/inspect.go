@@ -59,7 +59,7 @@ func (d *decoder) checkTopic(member, verb, topic string) {
 
 // skipField skips the value of a field that is not among the known ones.
 func (d *decoder) skipField(key string, known []string) {
-	d.skip()
+	d.Skip()
 	if d.warnings == nil || len(d.warnings) >= maxWarnings {
 		return
 	}

@@ -8,6 +8,8 @@ import (
 	"math"
 	"strconv"
 	"unicode/utf8"
+
+	"github.com/assignkit/assignkit/internal/format/jsonscan"
 )
 
 // An Error says where in a line something is not as it should be.
@@ -33,23 +35,12 @@ func within(step string, err error) error {
 	if !errors.As(err, &e) {
 		return err
 	}
-	path := step
-	if e.Path != "" && e.Path[0] != '[' {
-		path += "."
-	}
-	return &Error{Path: path + e.Path, Problem: e.Problem}
+	return &Error{Path: jsonscan.Prepend(step, e.Path), Problem: e.Problem}
 }
 
-// quoted is the step to a key that is a name, not a field.
-func quoted(key string) string { return "[" + strconv.Quote(key) + "]" }
-
-func index(i int) string { return "[" + strconv.Itoa(i) + "]" }
-
-// A reader walks through text that is known to be valid JSON, so it checks kinds and values but no syntax. Decoding into Go
-// structs would neither notice a key that stands twice nor say where a value was wrong, and takes several times as long.
+// A reader decodes JSON values, and checks their types and ranges.
 type reader struct {
-	text  []byte
-	at    int
+	jsonscan.Scanner
 	names map[string]string // strings read so far: a group has few different ones, many times over
 }
 
@@ -64,96 +55,18 @@ func newReader(text []byte) (*reader, error) {
 		}
 		return nil, problem("not JSON")
 	}
-	return &reader{text: text, names: map[string]string{}}, nil
-}
-
-// next returns the first byte of the next value or mark, and goes there.
-func (r *reader) next() byte {
-	for {
-		switch c := r.text[r.at]; c {
-		case ' ', '\t', '\r', '\n', ',', ':':
-			r.at++
-		default:
-			return c
-		}
-	}
-}
-
-// kind names the kind of the next value.
-func (r *reader) kind() string {
-	switch r.next() {
-	case '{':
-		return "an object"
-	case '[':
-		return "a list"
-	case '"':
-		return "a string"
-	case 't', 'f':
-		return "a bool"
-	case 'n':
-		return "null"
-	}
-	return "a number"
-}
-
-// null passes over the next value if it is null.
-func (r *reader) null() bool {
-	if r.next() != 'n' {
-		return false
-	}
-	r.at += len("null")
-	return true
-}
-
-// token passes over a string, number or word and returns its text.
-func (r *reader) token() []byte {
-	quote := r.next() == '"'
-	from := r.at
-	if quote {
-		for r.at++; r.text[r.at] != '"'; r.at++ {
-			if r.text[r.at] == '\\' {
-				r.at++
-			}
-		}
-		r.at++
-		return r.text[from:r.at]
-	}
-	for r.at < len(r.text) && bytes.IndexByte([]byte(" \t\r\n,:]}"), r.text[r.at]) < 0 {
-		r.at++
-	}
-	return r.text[from:r.at]
-}
-
-// skip passes over a value of any kind.
-func (r *reader) skip() {
-	depth := 0
-	for {
-		switch r.next() {
-		case '{', '[':
-			depth++
-			r.at++
-		case '}', ']':
-			depth--
-			r.at++
-		default:
-			r.token()
-		}
-		if depth == 0 {
-			return
-		}
-	}
+	return &reader{Scanner: jsonscan.Scanner{Text: text}, names: map[string]string{}}, nil
 }
 
 // object calls f with each key of an object; f has to read or skip the value. null is an object without keys.
 func (r *reader) object(f func(key string) error) error {
-	if r.null() {
+	if r.Null() {
 		return nil
 	}
-	if r.next() != '{' {
-		return problem("wants an object, not %s", r.kind())
+	if !r.Bracket('{') {
+		return problem("wants an object, not %s", r.Kind())
 	}
-	r.at++
-	for r.next() != '}' {
+	for !r.Bracket('}') {
 		key, err := r.string()
 		if err != nil {
 			return err
@@ -162,34 +75,31 @@ func (r *reader) object(f func(key string) error) error {
 			return err
 		}
 	}
-	r.at++
 	return nil
 }
 
 // list calls f with the index of each entry of a list; f has to read or skip the entry. null is a list without entries.
 func (r *reader) list(f func(i int) error) error {
-	if r.null() {
+	if r.Null() {
 		return nil
 	}
-	if r.next() != '[' {
-		return problem("wants a list, not %s", r.kind())
+	if !r.Bracket('[') {
+		return problem("wants a list, not %s", r.Kind())
 	}
-	r.at++
-	for i := 0; r.next() != ']'; i++ {
+	for i := 0; !r.Bracket(']'); i++ {
 		if err := f(i); err != nil {
-			return within(index(i), err)
+			return within(jsonscan.Index(i), err)
 		}
 	}
-	r.at++
 	return nil
 }
 
 // string reads a string.
 func (r *reader) string() (string, error) {
-	if r.next() != '"' {
-		return "", problem("wants a string, not %s", r.kind())
+	if r.Peek() != '"' {
+		return "", problem("wants a string, not %s", r.Kind())
 	}
-	token := r.token()
+	token := r.Token()
 	raw := token[1 : len(token)-1]
 	if bytes.IndexByte(raw, '\\') < 0 {
 		if s, ok := r.names[string(raw)]; ok {
@@ -214,7 +124,7 @@ func (r *reader) string() (string, error) {
 
 // optional is string with null for "".
 func (r *reader) optional() (string, error) {
-	if r.null() {
+	if r.Null() {
 		return "", nil
 	}
 	return r.string()
@@ -222,10 +132,10 @@ func (r *reader) optional() (string, error) {
 
 // int reads a whole number that fits into 32 bits.
 func (r *reader) int() (int32, error) {
-	if r.kind() != "a number" {
-		return 0, problem("wants a whole number, not %s", r.kind())
+	if r.Kind() != jsonscan.Number {
+		return 0, problem("wants a whole number, not %s", r.Kind())
 	}
-	token := r.token()
+	token := r.Token()
 	if bytes.ContainsAny(token, ".eE") {
 		return 0, problem("wants a whole number without fraction or exponent, not %s", clipped(token))
 	}
@@ -238,10 +148,10 @@ func (r *reader) int() (int32, error) {
 
 // float reads a number.
 func (r *reader) float() (float64, error) {
-	if r.kind() != "a number" {
-		return 0, problem("wants a number, not %s", r.kind())
+	if r.Kind() != jsonscan.Number {
+		return 0, problem("wants a number, not %s", r.Kind())
 	}
-	token := r.token()
+	token := r.Token()
 	f, err := strconv.ParseFloat(string(token), 64)
 	if err != nil {
 		return 0, problem("%s is beyond what a number can be", clipped(token))

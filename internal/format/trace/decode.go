@@ -138,14 +138,12 @@ func (d *decoder) failure() (f Failure, err error) {
 
 // asked reads a group. What is wrong in it is told by its path.
 func (d *decoder) asked() (*strategy.Group, error) {
-	at := d.at()
-	if d.line[at] == 'n' {
-		return nil, d.skip()
+	at := d.Start()
+	if d.Null() {
+		return nil, nil
 	}
-	if err := d.skip(); err != nil {
-		return nil, err
-	}
-	g, err := groupjson.Decode(d.line[at:d.pos])
+	d.Skip()
+	g, err := groupjson.Decode(d.Text[at:d.Pos])
 	if err != nil {
 		return nil, problem(at, "%v", err)
 	}
@@ -154,8 +152,8 @@ func (d *decoder) asked() (*strategy.Group, error) {
 
 // answer reads who got what.
 func (d *decoder) answer() (*strategy.Assignment, error) {
-	if d.line[d.at()] == 'n' {
-		return nil, d.skip()
+	if d.Null() {
+		return nil, nil
 	}
 	a := &strategy.Assignment{Members: map[string][]strategy.TopicPartitions{}}
 	err := d.object(func(key string) error {
@@ -201,7 +199,7 @@ func (d *decoder) partitions() (Partitions, error) {
 }
 
 func (d *decoder) partition() (int32, error) {
-	at := d.at()
+	at := d.Start()
 	p, err := d.whole()
 	if err == nil && p < 0 {
 		err = problem(at, "%d is no partition", p)

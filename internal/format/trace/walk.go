@@ -11,18 +11,20 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/assignkit/assignkit/internal/format/jsonscan"
 )
 
-// A decoder walks through one line that is known to be JSON. Decoding into Go structs would take fields of any case, and twice, and
-// would not say where a value was wrong.
+// A decoder decodes the JSON values of one line, and rejects duplicate keys.
 type decoder struct {
-	line  []byte
-	pos   int
+	jsonscan.Scanner
 	names *names
 	spare [][]string // room for the keys of objects
 }
 
-func newDecoder(line []byte, names *names) *decoder { return &decoder{line: line, names: names} }
+func newDecoder(line []byte, names *names) *decoder {
+	return &decoder{Scanner: jsonscan.Scanner{Text: line}, names: names}
+}
 
 // room returns a list for the keys of an object. It is to be given back.
 func (d *decoder) room() []string {
@@ -101,19 +103,6 @@ func (f *fault) Error() string {
 	return f.path + ": " + f.problem
 }
 
-// at is where the next value, or the end of an object or list, begins.
-func (d *decoder) at() int {
-	for d.pos < len(d.line) {
-		switch d.line[d.pos] {
-		case ' ', '\t', '\r', '\n', ',', ':':
-			d.pos++
-		default:
-			return d.pos
-		}
-	}
-	return d.pos
-}
-
 func problem(at int, format string, args ...any) error {
 	return &fault{at: at, problem: fmt.Sprintf(format, args...)}
 }
@@ -122,10 +111,7 @@ func problem(at int, format string, args ...any) error {
 func within(step string, err error) error {
 	var f *fault
 	if errors.As(err, &f) {
-		if f.path != "" && f.path[0] != '[' {
-			step += "."
-		}
-		f.path = step + f.path
+		f.path = jsonscan.Prepend(step, f.path)
 	}
 	return err
 }
@@ -147,8 +133,8 @@ func (d *decoder) object(f func(key string) error) error {
 	}
 	seen := fields{few: d.room()}
 	defer func() { d.spare = append(d.spare, seen.few) }()
-	for d.more('}') {
-		at := d.at()
+	for !d.Bracket('}') {
+		at := d.Start()
 		key, err := d.text()
 		if err != nil {
 			return err
@@ -168,7 +154,7 @@ func (d *decoder) object(f func(key string) error) error {
 func step(key string) string {
 	for _, c := range key {
 		if (c < 'a' || c > 'z') && c != '_' {
-			return "[" + strconv.Quote(key) + "]"
+			return jsonscan.Key(key)
 		}
 	}
 	return key
@@ -180,10 +166,10 @@ func list[T any](d *decoder, to *[]T, read func() (T, error)) error {
 	if !some {
 		return err
 	}
-	for i := 0; d.more(']'); i++ {
+	for i := 0; !d.Bracket(']'); i++ {
 		v, err := read()
 		if err != nil {
-			return within("["+strconv.Itoa(i)+"]", err)
+			return within(jsonscan.Index(i), err)
 		}
 		*to = append(*to, v)
 	}
@@ -192,74 +178,32 @@ func list[T any](d *decoder, to *[]T, read func() (T, error)) error {
 
 // begin passes over the bracket that begins an object or a list; there is none of a null.
 func (d *decoder) begin(bracket byte, what string) (some bool, err error) {
-	switch c := d.line[d.at()]; c {
-	case bracket:
-		d.pos++
+	switch {
+	case d.Bracket(bracket):
 		return true, nil
-	case 'n':
-		return false, d.skip()
+	case d.Null():
+		return false, nil
 	}
 	return false, d.wants(what)
 }
 
-// more says whether there is another entry, and passes over the bracket that ends them if there is none.
-func (d *decoder) more(bracket byte) bool {
-	if d.line[d.at()] != bracket {
-		return true
-	}
-	d.pos++
-	return false
-}
-
 // wants is the error about the next value, which is of another kind.
 func (d *decoder) wants(what string) error {
-	return problem(d.at(), "wants %s, not %s", what, kindOf(d.line[d.at()]))
+	return problem(d.Start(), "wants %s, not %s", what, d.Kind())
 }
 
-// skip passes over a value of any kind.
+// skip ignores a value. It returns an error to fit beside the other readers.
 func (d *decoder) skip() error {
-	depth := 0
-	for {
-		switch c := d.line[d.at()]; c {
-		case '{', '[':
-			depth++
-			d.pos++
-		case '}', ']':
-			depth--
-			d.pos++
-		default:
-			d.scalar()
-		}
-		if depth == 0 {
-			return nil
-		}
-	}
-}
-
-// scalar passes over a string, number, bool or null, and returns it.
-func (d *decoder) scalar() []byte {
-	from := d.at()
-	if d.line[from] != '"' {
-		for d.pos < len(d.line) && strings.IndexByte(" \t\r\n,:]}", d.line[d.pos]) < 0 {
-			d.pos++
-		}
-		return d.line[from:d.pos]
-	}
-	for d.pos++; d.line[d.pos] != '"'; d.pos++ {
-		if d.line[d.pos] == '\\' {
-			d.pos++
-		}
-	}
-	d.pos++
-	return d.line[from:d.pos]
+	d.Skip()
+	return nil
 }
 
 func (d *decoder) text() (string, error) {
-	at := d.at()
-	if d.line[at] != '"' {
+	at := d.Start()
+	if d.Text[at] != '"' {
 		return "", d.wants("a string")
 	}
-	text := d.scalar()
+	text := d.Token()
 	if plain := text[1 : len(text)-1]; bytes.IndexByte(plain, '\\') < 0 && utf8.Valid(plain) {
 		return d.names.of(plain), nil
 	}
@@ -271,20 +215,20 @@ func (d *decoder) text() (string, error) {
 }
 
 func (d *decoder) truth() (bool, error) {
-	switch d.line[d.at()] {
+	switch d.Peek() {
 	case 't', 'f':
-		return d.scalar()[0] == 't', nil
+		return d.Token()[0] == 't', nil
 	}
 	return false, d.wants("true or false")
 }
 
 // digits returns a number as it stands there.
 func (d *decoder) digits(wants string) (text string, at int, err error) {
-	at = d.at()
-	if kindOf(d.line[at]) != number {
+	at = d.Start()
+	if d.Kind() != jsonscan.Number {
 		return "", at, d.wants(wants)
 	}
-	return string(d.scalar()), at, nil
+	return string(d.Token()), at, nil
 }
 
 func (d *decoder) number() (float64, error) {
@@ -313,33 +257,14 @@ func (d *decoder) whole() (int32, error) {
 }
 
 func (d *decoder) time() (time.Time, error) {
-	at := d.at()
-	if d.line[at] != '"' {
+	at := d.Start()
+	if d.Text[at] != '"' {
 		return time.Time{}, d.wants("a time")
 	}
-	s := strings.Trim(string(d.scalar()), `"`) // a time needs no escapes
+	s := strings.Trim(string(d.Token()), `"`) // a time needs no escapes
 	t, err := time.Parse(time.RFC3339Nano, s)
 	if err != nil {
 		return t, problem(at, "%.40q is no time such as 2026-01-02T15:04:05.6Z", s)
 	}
 	return t.UTC(), nil
-}
-
-const number = "a number"
-
-// kindOf names the kind of a value by its first byte.
-func kindOf(c byte) string {
-	switch c {
-	case 'n':
-		return "null"
-	case '"':
-		return "a string"
-	case 't', 'f':
-		return "a bool"
-	case '[':
-		return "a list"
-	case '{':
-		return "an object"
-	}
-	return number
 }
