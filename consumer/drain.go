@@ -42,7 +42,7 @@ func (h *host) drain(ctx context.Context, parts []strategy.TopicPartition) (drai
 	defer timer.Stop()
 	if !allDone(workers, timer.C, h.hurry, ctx.Done()) {
 		for _, w := range workers {
-			if at := w.working.Load(); at != none {
+			if at := w.progress.InFlight(); at != none {
 				h.driver.observe(w.late(at, time.Since(began)))
 			}
 			w.kill(errUndrained)
@@ -108,7 +108,7 @@ func (h *host) giveUp(parts []strategy.TopicPartition) {
 	defer h.mu.Unlock()
 	for _, w := range workers {
 		h.undrained[w.at] = w
-		h.driver.observe(HandlerStuck{Err: w.stuck(w.working.Load(), h.driver.cfg.RevokeTimeout), Lost: true})
+		h.driver.observe(HandlerStuck{Err: w.stuck(w.progress.InFlight(), h.driver.cfg.RevokeTimeout), Lost: true})
 		go h.forget(w)
 	}
 }

@@ -84,7 +84,7 @@ func (w *handling) retry(err error, messages []Message, again func() error, give
 		if w.told.Load() && !w.goOn(w.reading, messages[0].Offset) {
 			return w.reading.Err() == nil // sought elsewhere: it does not matter any more
 		}
-		w.attempts.Add(1)
+		w.progress.Retry()
 		if err = again(); err == nil {
 			return true
 		}
@@ -127,8 +127,8 @@ func (w *handling) failed(err *HandlerError, attempt int, next string) {
 
 // await waits, or until the partition is sought elsewhere, and returns false if it is stopped meanwhile. Nothing is in work then.
 func (w *handling) await(d time.Duration) bool {
-	at := w.working.Swap(none)
-	defer w.working.Store(at)
+	defer w.progress.Begin(w.progress.InFlight())
+	w.progress.Idle()
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	for !w.sought() {

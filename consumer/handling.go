@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -30,10 +31,7 @@ type handling struct {
 	ctx      context.Context // the handlers'
 	reading  context.Context // ends when the record in work is to be the last one
 	stopping atomic.Bool     // as reading says, and cheaper
-	handled  atomic.Int64    // offset behind the last record processed, none before
-	working  atomic.Int64    // offset that the handler works on, none if it does not
-	reach    atomic.Int64    // offset behind all of what is in work, where that is more than one record
-	attempts atomic.Uint64   // tries after the first of a record, so that they are told from one long call
+	progress partition.Progress
 
 	limit *limit // nil: none
 }
@@ -63,7 +61,5 @@ func (w *handling) init(at strategy.TopicPartition, o owner, policy *FailurePoli
 	w.at, w.policy, w.interceptors = at, policy, interceptors
 	w.place = &Place{Topic: at.Topic, Partition: at.Partition, owner: o}
 	w.nudge = make(chan struct{}, 1)
-	w.handled.Store(none)
-	w.reach.Store(none)
-	w.working.Store(none)
+	w.progress.Init()
 }

@@ -94,7 +94,7 @@ func (h *health) look(now time.Time, workers []*worker) {
 
 // busy says which offset is in work, none if nothing is, and what differs when that is worked on anew. What waits for a Poll counts as in work.
 func (w *worker) busy() (offset int64, attempt uint64) {
-	offset, attempt = w.working.Load(), w.attempts.Load()
+	offset, attempt = w.progress.InFlight(), w.progress.Retries()
 	p := w.driver.poll
 	if p == nil {
 		return offset, attempt

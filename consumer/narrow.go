@@ -71,7 +71,7 @@ func (h batchWork) narrow(w *handling, messages []Message, err error) bool {
 	if !w.settle(err, one, func() error { return h.call(w, one) }) {
 		return false
 	}
-	w.handled.Store(one[0].Offset + 1)
+	w.progress.Advance(one[0].Offset + 1)
 	return h.try(w, messages[i+1:])
 }
 
@@ -83,19 +83,18 @@ func (h batchWork) try(w *handling, messages []Message) bool {
 	if !w.take(messages) {
 		return !w.isStopped()
 	}
-	w.attempts.Add(1)
+	w.progress.Retry()
 	if err := h.call(w, messages); err != nil {
 		return w.ctx.Err() == nil && (w.repositioned(err) || h.narrow(w, messages, err))
 	}
-	w.handled.Store(messages[len(messages)-1].Offset + 1)
+	w.progress.Advance(messages[len(messages)-1].Offset + 1)
 	return true
 }
 
 // take marks messages as in flight, after any pause. It returns false if the
 // partition was stopped or repositioned.
 func (w *handling) take(messages []Message) bool {
-	w.reach.Store(messages[len(messages)-1].Offset + 1)
-	w.working.Store(messages[0].Offset)
+	w.progress.BeginBatch(messages[0].Offset, messages[len(messages)-1].Offset)
 	return !w.stopping.Load() && (!w.told.Load() || w.goOn(w.reading, messages[0].Offset))
 }
 

@@ -127,7 +127,7 @@ func (r *Reader) Ready() error {
 	errs := append(run.topics.check(), run.obstacles.check()...)
 	for _, p := range run.list() {
 		// A log whose end was compacted away has nothing left to read.
-		if is := p.progress(); is.Err != nil && !is.Done && !errors.Is(is.Err, fetch.ErrNoRecords) {
+		if is := p.snapshot(); is.Err != nil && !is.Done && !errors.Is(is.Err, fetch.ErrNoRecords) {
 			errs = append(errs, fmt.Errorf("consumer: %s cannot be read: %w", name(p.at), is.Err))
 		}
 	}

@@ -101,8 +101,7 @@ func (p *poller) take(limit int) (batches []*Batch, fresh []*share) {
 			s.held = w.read(s.batch, counts[i])
 			fresh = append(fresh, s)
 		}
-		w.reach.Store(s.held[len(s.held)-1].Offset + 1)
-		w.working.Store(s.held[0].Offset)
+		w.progress.BeginBatch(s.held[0].Offset, s.held[len(s.held)-1].Offset)
 		batches = append(batches, &Batch{Topic: w.at.Topic, Partition: w.at.Partition, Messages: s.held})
 		p.hand = append(p.hand, s)
 		p.list(s)
@@ -193,10 +192,10 @@ func (p *poller) giveBack(processed bool) {
 		p.hand[i] = nil
 		w, held := s.worker, s.held
 		s.held = nil
-		w.working.Store(none)
+		w.progress.Idle()
 		switch {
 		case processed:
-			w.handled.Store(held[len(held)-1].Offset + 1)
+			w.progress.Advance(held[len(held)-1].Offset + 1)
 		case !s.wanted && !w.sought():
 			s.again = slices.Concat(held, s.again)
 			p.list(s)

@@ -56,7 +56,7 @@ func TestShares(t *testing.T) {
 		if n := len(p.pick(10)); n != test.picked {
 			t.Errorf("%s: taken from %d", test.name, n)
 		}
-		if at := s.worker.handled.Load(); at != none {
+		if at := s.worker.progress.Committable(); at != none {
 			t.Errorf("%s: what was given back counts as processed up to %d", test.name, at)
 		}
 	}

@@ -150,7 +150,7 @@ func (r *Reader) Progress() []Progress {
 	}
 	var list []Progress
 	for _, p := range run.list() {
-		list = append(list, p.progress())
+		list = append(list, p.snapshot())
 	}
 	slices.SortFunc(list, func(a, b Progress) int { return a.Partition.Compare(b.Partition) })
 	return list

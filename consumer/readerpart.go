@@ -180,7 +180,7 @@ func (p *readerPart) goOn() {
 func (p *readerPart) read(l *life) bool {
 	b := l.bounds
 	p.position = b.begin
-	p.handled.Store(b.begin)
+	p.progress.Advance(b.begin)
 	p.limit = &limit{offset: b.end, time: none, at: none}
 	if b.end == none && p.to.To == ToTimestamp {
 		p.limit.time = max(0, p.to.Time.UnixMilli())
@@ -195,7 +195,8 @@ func (p *readerPart) read(l *life) bool {
 	checked := b.epoch == none // else a truncation may still move the beginning back
 	for rewound := false; ; {
 		checked = checked || l.hollow.Load()
-		if checked && !l.caught.Load() && (p.handled.Load() >= b.now || l.hollow.Load() && l.last.Load() >= b.now) {
+		if checked && !l.caught.Load() &&
+			(p.progress.Committable() >= b.now || l.hollow.Load() && l.last.Load() >= b.now) {
 			l.caught.Store(true)
 			if p.run.cfg.OnCaughtUp != nil && !p.guarded(func() { p.run.cfg.OnCaughtUp(p.at) }) {
 				return false
@@ -203,7 +204,7 @@ func (p *readerPart) read(l *life) bool {
 		}
 		if checked && p.finished(l) {
 			p.done.Store(true)
-			p.run.observe(RangeEnded{Partition: p.at, Next: p.handled.Load()})
+			p.run.observe(RangeEnded{Partition: p.at, Next: p.progress.Committable()})
 			return false
 		}
 		batch, err := p.next(l)
@@ -227,7 +228,7 @@ func (p *readerPart) read(l *life) bool {
 				return false
 			}
 		}
-		p.handled.Store(p.behind(batch.Next))
+		p.progress.Advance(p.behind(batch.Next))
 	}
 }
 
@@ -251,11 +252,12 @@ func (p *readerPart) finished(l *life) bool {
 		return true
 	case end == none:
 		return false
-	case p.handled.Load() >= end:
+	case p.progress.Committable() >= end:
 		return true
 	case l.hollow.Load() && l.last.Load() >= end && p.hollow():
-		p.log.Warn("the last offsets of a range have no records", "partition", name(p.at), "from", p.handled.Load(), "to", end)
-		p.handled.Store(end)
+		p.log.Warn("the last offsets of a range have no records",
+			"partition", name(p.at), "from", p.progress.Committable(), "to", end)
+		p.progress.Advance(end)
 		return true
 	}
 	return false
@@ -289,7 +291,7 @@ func (p *readerPart) next(l *life) (*fetch.Batch, error) {
 			l.hollow.Store(false)
 			if b.Rewind { // first, so that the old position is not committed without its epoch
 				p.newEra()
-				p.handled.Store(b.Next)
+				p.progress.Advance(b.Next)
 				if p.run.base.Commits == CommitAuto {
 					p.stored.Store(none) // the same offset is due again, with its new epoch
 				}
@@ -333,7 +335,7 @@ func (p *readerPart) cutOff(wanted, from int64, err error) {
 	if p.to.To == ToNever || !l.isReady() || l.bounds.epoch != none && wanted == l.bounds.begin {
 		return
 	}
-	if end := p.progress().Last; end == none || from < end {
+	if end := p.snapshot().Last; end == none || from < end {
 		p.stopping.Store(true)
 		p.cut.Store(&ReadError{Partition: p.at, Offset: wanted, Err: err})
 		l.poke()
@@ -369,7 +371,7 @@ func (p *readerPart) guarded(f func()) bool {
 		return enterCode(func() error { f(); return nil })
 	})
 	if err != nil {
-		p.fail(&HandlerError{Partition: p.at, Offset: p.handled.Load(), Err: err})
+		p.fail(&HandlerError{Partition: p.at, Offset: p.progress.Committable(), Err: err})
 	}
 	return err == nil
 }
@@ -405,15 +407,16 @@ func (p *readerPart) due() (wire.Offset, bool) {
 	if p.run.base.Commits == CommitManual {
 		return p.positions.gap(p.at)
 	}
-	next := p.handled.Load()
+	next := p.progress.Committable()
 	o := wire.Offset{TopicPartition: p.at, Offset: next, LeaderEpoch: p.positions.before(p.at, next)}
 	return o, next != none && next != p.stored.Load()
 }
 
 // progress returns how the partition is doing.
-func (p *readerPart) progress() Progress {
+func (p *readerPart) snapshot() Progress {
 	l := p.now()
-	g := Progress{PartitionStats: PartitionStats{Partition: p.at, Position: p.handled.Load(), Committed: p.stored.Load(), End: none}, First: none, Last: none, Done: p.done.Load()}
+	stats := PartitionStats{Partition: p.at, Position: p.progress.Committable(), Committed: p.stored.Load(), End: none}
+	g := Progress{PartitionStats: stats, First: none, Last: none, Done: p.done.Load()}
 	select {
 	case <-l.ready:
 		g.First, g.Last, g.End = l.bounds.begin, l.bounds.end, l.bounds.now

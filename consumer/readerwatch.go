@@ -57,8 +57,8 @@ func (r *readerRun) lookAtHandler(p *readerPart, c *handlerCall, now time.Time, 
 	if !c.since.IsZero() {
 		c.since = c.since.Add(slept)
 	}
-	offset := p.working.Load()
-	switch returned, stuck := c.look(now, offset, p.attempts.Load(), r.base.StuckAfter); {
+	offset := p.progress.InFlight()
+	switch returned, stuck := c.look(now, offset, p.progress.Retries(), r.base.StuckAfter); {
 	case returned:
 		r.observe(HandlerReturned{Partition: p.at})
 	case stuck:

@@ -28,8 +28,7 @@ func (w *worker) rewound(b *fetch.Batch) bool {
 	h.eras[w.at]++
 	w.begins(h.eras[w.at])
 	w.skip = 0
-	w.reach.Store(none)
-	w.handled.Store(b.Next)
+	w.progress.Reset(b.Next)
 	return true
 }
 
@@ -48,8 +47,8 @@ func (w *worker) callReset(r callbacks.Reset) bool {
 	h.turned[w.at] = true
 	h.mu.Unlock()
 	w.positions.setFloor(w.at, none)
-	w.working.Store(next)
-	defer w.working.Store(none)
+	w.progress.Begin(next)
+	defer w.progress.Idle()
 	defer w.obstacles.clear(&w.handling)
 	for attempt := 1; ; attempt++ {
 		err := enterCode(func() error { return w.onReset(w.ctx, r) })

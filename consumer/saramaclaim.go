@@ -162,11 +162,11 @@ func (c *saramaClaim) pump(w *worker, b *fetch.Batch) {
 	if !c.beginPump() {
 		return
 	}
-	defer w.working.Store(none)
+	defer w.progress.Idle()
 	defer func() {
 		c.cancel()
 		close(c.messages)
-		w.working.Store(c.taken.Load())
+		w.progress.Begin(c.taken.Load())
 		<-c.returned
 	}()
 	messages := w.messages(b)
@@ -176,7 +176,7 @@ func (c *saramaClaim) pump(w *worker, b *fetch.Batch) {
 		if !c.feed(w, a, messages, b) || !c.awaitNext(w, a) {
 			return
 		}
-		w.attempts.Add(1)
+		w.progress.Retry()
 		from, ok := c.run.marked(c.at)
 		if !ok {
 			from = c.first
@@ -205,12 +205,12 @@ func (c *saramaClaim) feed(w *worker, a *saramaAttempt, messages []Message, b *f
 	defer context.AfterFunc(a.over, cancel)()
 	for {
 		for i := range messages {
-			w.working.Store(messages[i].Offset)
+			w.progress.Begin(messages[i].Offset)
 			if w.told.Load() && !w.goOn(ctx, messages[i].Offset) || !c.hand(ctx, &messages[i]) {
 				return w.reading.Err() == nil
 			}
 		}
-		w.working.Store(none)
+		w.progress.Idle()
 		if b == nil || b.Len() == 0 {
 			var err error
 			b, err = w.next(ctx)
@@ -256,7 +256,7 @@ func (c *saramaClaim) lastTaken() int64 {
 
 // awaitNext waits, after an attempt, for the next one.
 func (c *saramaClaim) awaitNext(w *worker, a *saramaAttempt) bool {
-	w.working.Store(none)
+	w.progress.Idle()
 	select {
 	case <-a.replaced:
 		return true

@@ -9,8 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// steering is what the application wants of a partition beside having its records: that it rests, or goes on somewhere else. Whoever is about to
-// deliver a record looks at told first, after it has said by handling.working that it does.
+// steering is a partition's pause and seek state. To deliver a record, call
+// Progress.Begin first and then check told.
 type steering struct {
 	told  atomic.Bool   // there is something of it
 	nudge chan struct{} // has room for one: it has changed
@@ -73,15 +73,15 @@ func (s *steering) sought() bool {
 // has ended. Nothing is in work while it waits.
 func (w *handling) goOn(ctx context.Context, offset int64) bool {
 	for {
-		w.working.Store(offset)
+		w.progress.Begin(offset)
 		switch {
 		case !w.told.Load():
 			return true
 		case w.sought() || ctx.Err() != nil:
-			w.working.Store(none)
+			w.progress.Idle()
 			return false
 		}
-		w.working.Store(none)
+		w.progress.Idle()
 		w.obstacles.clear(w) // a paused record is not retried
 		w.rest(ctx)
 	}
@@ -168,10 +168,9 @@ func (w *worker) turn() error {
 	w.told.Store(w.paused)
 	w.start, w.resumed = to, false
 	w.position, w.skip = none, 0
-	w.reach.Store(none)
-	w.handled.Store(none)
+	w.progress.Reset(none)
 	if to.From == callbacks.FromOffset {
-		w.handled.Store(to.Offset)
+		w.progress.Advance(to.Offset)
 	}
 	w.begins(w.era)
 	w.driver.positions.begin(w.at, none, none)
@@ -183,7 +182,7 @@ func (w *worker) turn() error {
 func (w *worker) processed() int64 {
 	switch {
 	case w.target == nil:
-		return w.handled.Load()
+		return w.progress.Committable()
 	case w.target.From == callbacks.FromOffset:
 		return w.target.Offset
 	}
@@ -199,8 +198,8 @@ func (w *worker) nextToProcess() int64 {
 
 // nextToDeliver returns the offset of the next record to be delivered, none while it is not known.
 func (w *worker) nextToDeliver() int64 {
-	if at := w.working.Load(); at != none && !w.sought() {
-		return max(at+1, w.reach.Load())
+	if next := w.progress.Delivered(); next != none && !w.sought() {
+		return next
 	}
 	return w.stats().Position
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -17,7 +18,7 @@ import (
 const chunk = 400
 
 // none is an offset that is not there.
-const none = -1
+const none = partition.NoOffset
 
 // A worker reads a partition and has its records processed, on a goroutine of its own.
 type worker struct {
@@ -127,7 +128,7 @@ func (w *worker) run(before *worker) {
 				return
 			}
 		}
-		w.handled.Store(b.Next)
+		w.progress.Advance(b.Next)
 	}
 }
 
@@ -276,14 +277,14 @@ type recordWork struct{ handle Handler }
 func (h recordWork) do(w *worker, b *fetch.Batch) bool { return h.process(&w.handling, b) }
 
 func (h recordWork) process(w *handling, b *fetch.Batch) bool {
-	defer w.working.Store(none)
+	defer w.progress.Idle()
 	messages := w.messages(b)
 	for i := range messages {
 		if w.stopping.Load() {
 			return false
 		}
 		m := &messages[i]
-		w.working.Store(m.Offset)
+		w.progress.Begin(m.Offset)
 		if w.told.Load() && !w.goOn(w.reading, m.Offset) {
 			return w.reading.Err() == nil
 		}
@@ -291,7 +292,7 @@ func (h recordWork) process(w *handling, b *fetch.Batch) bool {
 			!w.settle(err, messages[i:i+1], func() error { return enterRecord(w.ctx, h.handle, m) }) {
 			return false
 		}
-		w.handled.Store(m.Offset + 1)
+		w.progress.Advance(m.Offset + 1)
 	}
 	return true
 }
@@ -301,14 +302,13 @@ type batchWork struct{ handle BatchHandler }
 func (h batchWork) do(w *worker, b *fetch.Batch) bool { return h.process(&w.handling, b) }
 
 func (h batchWork) process(w *handling, b *fetch.Batch) bool {
-	defer w.working.Store(none)
+	defer w.progress.Idle()
 	messages := w.messages(b)
 	if len(messages) == 0 {
 		return true
 	}
 	first, last := messages[0].Offset, messages[len(messages)-1].Offset
-	w.reach.Store(last + 1)
-	w.working.Store(first)
+	w.progress.BeginBatch(first, last)
 	if w.told.Load() && !w.goOn(w.reading, first) {
 		return w.reading.Err() == nil
 	}
@@ -323,7 +323,7 @@ func (h batchWork) process(w *handling, b *fetch.Batch) bool {
 		!w.retry(err, messages, func() error { return h.call(w, messages) }, giveUp) {
 		return false
 	}
-	w.handled.Store(last + 1)
+	w.progress.Advance(last + 1)
 	return !w.stopping.Load()
 }
 
