@@ -22,7 +22,11 @@ func TestStandard(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, dir := range beside {
-		if name := dir.Name(); name != "standard" && !strings.Contains(string(source), `"github.com/assignkit/assignkit/strategies/`+name+`"`) {
+		name := dir.Name()
+		if name == "standard" || name == "internal" {
+			continue
+		}
+		if !strings.Contains(string(source), `"github.com/assignkit/assignkit/strategies/`+name+`"`) {
 			t.Errorf("standard.go does not import strategies/%s", name)
 		}
 	}
