@@ -83,7 +83,7 @@ type Reset struct {
 	Diverged bool
 }
 
-// A ResetFunc is told of a [Reset].
+// A ResetFunc handles a [Reset].
 type ResetFunc func(ctx context.Context, r Reset) error
 
 // OnReset registers f for the added partitions, for as long as the member owns

@@ -141,7 +141,8 @@ func (r *readerRun) keepOffsets(ctx context.Context) {
 	for pause(ctx, interval) {
 		bounded, cancel := context.WithTimeout(ctx, interval+r.conf.Net.DialTimeout)
 		err := r.inTurn(bounded, func() error { return r.recommit(bounded) })
-		if cancel(); err != nil && ctx.Err() == nil {
+		cancel()
+		if err != nil && ctx.Err() == nil {
 			r.log.Warn("renewing committed offsets failed; retrying", "error", err)
 		}
 	}

@@ -412,7 +412,7 @@ func (p *readerPart) due() (wire.Offset, bool) {
 	return o, next != none && next != p.stored.Load()
 }
 
-// progress returns how the partition is doing.
+// snapshot returns the partition's current Progress.
 func (p *readerPart) snapshot() Progress {
 	l := p.now()
 	stats := PartitionStats{Partition: p.at, Position: p.progress.Committable(), Committed: p.stored.Load(), End: none}

@@ -137,8 +137,10 @@ func (e *events) count(event consumer.Event) {
 	case consumer.PartitionsUnassigned:
 		e.unassigned.Set(float64(strategy.Count(v.Partitions)))
 	case consumer.AssignorReplaced:
-		if e.replaced.Set(0); v.Replaced {
+		if v.Replaced {
 			e.replaced.Set(1)
+		} else {
+			e.replaced.Set(0)
 		}
 	case consumer.CallbackReturned:
 		e.returned(&v)

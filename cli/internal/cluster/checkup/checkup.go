@@ -124,7 +124,8 @@ func Run(ctx context.Context, cluster Cluster, o Options) (*Report, error) {
 	return report, nil
 }
 
-// watch reads groups again and again, while any of them needs it.
+// watch polls the groups until the time limit. Without Options.Watch, it polls
+// only the suspect ones, and stops when none is left.
 func watch(
 	ctx context.Context, cluster Cluster, o Options, names []string, groups map[string]*watched, start time.Time,
 ) error {
@@ -170,7 +171,8 @@ func watch(
 			if err == nil {
 				r = results[i]
 			}
-			if groups[name].update(r, last, o.Watch > 0); o.Watch == 0 && r.Err == nil {
+			groups[name].update(r, last, o.Watch > 0)
+			if o.Watch == 0 && r.Err == nil {
 				groups[name].dropIdle(active)
 			}
 		}

@@ -9,9 +9,8 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// appendReport writes one case for people: all steps with their measures, who has what before and after, and
-// what there is to say
-// about each strategy.
+// appendReport writes one case as text: the steps with their metrics, the
+// assignment before and after, and a summary of each strategy.
 func (o *options) appendReport(dst []byte, c *outcomes) []byte {
 	paper := o.paper()
 	if c.name != "" {

@@ -64,7 +64,8 @@ billing b-1 /10.0.0.2 b 1 (1)
 		`#PARTITIONS CURRENT-EPOCH CURRENT-ASSIGNMENT TARGET-EPOCH TARGET-ASSIGNMENT
 billing a-1                           /10.0.0.1 a         2           4             audit:0;orders:0   4            audit:0;orders:0
 billing b-1         pod-b             /10.0.0.2 b         0           4             -                  4            -
-`, "billing by the broker: audit/1[] orders/1[] | a-1,,/10.0.0.1,a [{audit [0]} {orders [0]}] | b-1,pod-b,/10.0.0.2,b []", ""},
+`, "billing by the broker: audit/1[] orders/1[] | a-1,,/10.0.0.1,a [{audit [0]} {orders [0]}] | " +
+		"b-1,pod-b,/10.0.0.2,b []", ""},
 	{"Kafka 4 state", offsetsText +
 		`GROUP COORDINATOR (ID) ASSIGNMENT-STRATEGY STATE GROUP-EPOCH TARGET-ASSIGNMENT-EPOCH #MEMBERS
 billing 10.0.0.9:9092  (1) range Stable 4 4 2
@@ -107,7 +108,8 @@ TOPIC   PARTITION  CURRENT-OFFSET  LOG-START-OFFSET  LOG-END-OFFSET  LAG  MEMBER
 orders  0          5               0                 12              7    a-1                     a          10.0.0.1
 orders  1          -               0                 0               -    b-1        pod-b        b          10.0.0.2
 orders  2          5               0                 5               0
-`, "billing cooperative-sticky: " + ordersLag + " | a-1,,10.0.0.1,a [{orders [0]}] | b-1,pod-b,10.0.0.2,b [{orders [1]}]", ""},
+`, "billing cooperative-sticky: " + ordersLag +
+		" | a-1,,10.0.0.1,a [{orders [0]}] | b-1,pod-b,10.0.0.2,b [{orders [1]}]", ""},
 	{"kafkactl", `TOPIC   PARTITION  NEWEST_OFFSET  OLDEST_OFFSET  CONSUMER_OFFSET  LEAD  LAG
 orders  0          12             0              5                5     7
 
