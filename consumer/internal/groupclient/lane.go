@@ -119,11 +119,11 @@ func (a *lane) next() bool {
 	return true
 }
 
-// finish notes how a request ended. It returns false if the lane was cut meanwhile.
+// finish notes how a request ended. It returns false if the lane was cut or closed meanwhile.
 func (a *lane) finish(epoch uint64, err error) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.epoch != epoch {
+	if a.epoch != epoch || a.lanes.ended.Err() != nil {
 		return false
 	}
 	if err != nil {
