@@ -6,6 +6,7 @@ import (
 	"debug/elf"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"os/exec"
@@ -105,15 +106,21 @@ func putPlugin(folder, name, appended string) error {
 	if err != nil {
 		return err
 	}
-	data, err := os.ReadFile(self)
+	from, err := os.Open(self)
 	if err != nil {
 		return err
 	}
+	defer from.Close()
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return err
 	}
 	path := filepath.Join(folder, "assignor-"+name)
-	if err := os.WriteFile(path+".new", append(data, appended...), 0o755); err != nil {
+	to, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o755)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(to, io.MultiReader(from, strings.NewReader(appended)))
+	if err := errors.Join(err, to.Close()); err != nil {
 		return err
 	}
 	return os.Rename(path+".new", path)
@@ -171,15 +178,22 @@ func shortTemp(env *testscript.Env) error {
 	return nil
 }
 
-// goEnvironment lets scripts use the Go tool as this test could. Those that need it look for it first.
-func goEnvironment(env *testscript.Env) {
+// goEnvironment returns the variables that let scripts use the Go tool as this
+// test could. Scripts that need the tool look for it first.
+func goEnvironment() map[string]string {
 	names := []string{"GOFLAGS", "GOCACHE", "GOMODCACHE", "GOPROXY", "GOSUMDB", "GONOSUMDB", "GOTOOLCHAIN"}
 	out, err := exec.Command("go", append([]string{"env"}, names...)...).Output()
-	for i, value := range strings.Split(strings.TrimRight(string(out), "\r\n"), "\n") {
-		if err == nil {
-			env.Setenv(names[i], strings.TrimSpace(value))
-		}
+	if err != nil {
+		return nil
 	}
+	env := map[string]string{}
+	for i, value := range strings.Split(strings.TrimRight(string(out), "\r\n"), "\n") {
+		env[names[i]] = strings.TrimSpace(value)
+	}
+	// Without symbols and debug information, a program links much faster, and a
+	// plugin is smaller to copy and hash.
+	env["GOFLAGS"] += " -ldflags=-s"
+	return env
 }
 
 // shared is a buffer that is read while it is written.

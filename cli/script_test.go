@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -22,6 +24,9 @@ var update = flag.Bool("update", false, "write what the commands print into the 
 // TestMain lets the test binary play the program, and plugins.
 func TestMain(m *testing.M) {
 	playPlugin()
+	// Many scripts wait for a demo or an embedded cluster. The command line is
+	// parsed later, so -parallel still applies.
+	_ = flag.Set("test.parallel", strconv.Itoa(max(8, runtime.GOMAXPROCS(0))))
 	testscript.Main(m, map[string]func(){
 		"assignctl": func() { os.Exit(Main(context.Background(), os.Args[1:], OS())) },
 	})
@@ -36,8 +41,9 @@ func TestMain(m *testing.M) {
 //	nothingleft             fail if something is left of a plugin that has run
 //	documented PAGE...      run every command that a page of the project shows, and compare what it prints
 func TestScripts(t *testing.T) {
+	goEnv := goEnvironment()
 	testscript.Run(t, testscript.Params{
-		Dir:                 "testdata",
+		Files:               scripts(t),
 		UpdateScripts:       *update,
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
@@ -47,13 +53,35 @@ func TestScripts(t *testing.T) {
 			for _, name := range []string{"COLUMNS", "CLICOLOR", "CLICOLOR_FORCE", "NO_COLOR"} {
 				env.Setenv(name, "")
 			}
-			goEnvironment(env)
+			env.Setenv("GOGC", "400") // the commands are short and need little memory
+			for name, value := range goEnv {
+				env.Setenv(name, value)
+			}
 			return errors.Join(err, shortTemp(env))
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": exits, "examples": examples, "documented": documented, "executable": executable, "nothingleft": nothingleft,
 		},
 	})
+}
+
+// scripts lists the scripts. The slowest come first, so that they do not run
+// alone at the end.
+func scripts(t *testing.T) []string {
+	all, err := filepath.Glob(filepath.Join("testdata", "*.txtar"))
+	if err != nil || len(all) == 0 {
+		t.Fatalf("no scripts in testdata: %v", err)
+	}
+	slow := regexp.MustCompile(`^(root_examples|demo|consume|tutorial|plugin)`)
+	var first, rest []string
+	for _, file := range slices.Backward(all) {
+		if slow.MatchString(filepath.Base(file)) {
+			first = append(first, file)
+		} else {
+			rest = append(rest, file)
+		}
+	}
+	return append(first, rest...)
 }
 
 func exits(ts *testscript.TestScript, neg bool, args []string) {
