@@ -12,6 +12,9 @@ import (
 // TestErrors has an error say which plugin failed at what, why and what it wrote.
 func TestErrors(t *testing.T) {
 	linuxOnly(t)
+	if ranInSubprocess(t) {
+		return
+	}
 	s := newStage(t)
 	a := s.plugin(t, Config{StartTimeout: patience}, "rawempty")
 	_, err := a.Assign(context.Background(), smallGroup())

@@ -111,10 +111,14 @@ func ended(t *testing.T, a *Assignor) {
 
 func TestFaults(t *testing.T) {
 	linuxOnly(t)
+	t.Parallel()
 	for name, f := range faultTable {
 		t.Run(name, func(t *testing.T) {
 			if f.memory != 0 && raceEnabled {
 				t.Skip("the race detector maps more than any limit")
+			}
+			if ranInSubprocess(t) {
+				return
 			}
 			checkFault(t, f)
 		})

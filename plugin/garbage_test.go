@@ -41,6 +41,9 @@ func collectedAt() int {
 
 // A plugin that has little in its memory is not collected all the time, and one that has much is as any program is.
 func TestGarbageWaits(t *testing.T) {
+	if ranInSubprocess(t) {
+		return
+	}
 	for _, c := range []struct {
 		name        string
 		memory      int64

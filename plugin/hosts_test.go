@@ -38,6 +38,9 @@ func playDoomedHost() {
 
 func TestHostKilled(t *testing.T) {
 	linuxOnly(t)
+	if ranInSubprocess(t) {
+		return
+	}
 	for name, plugin := range map[string]string{
 		"idle": "sticky", "stopped": "callstops", "in an endless loop": "loops", "with children": "parent",
 	} {

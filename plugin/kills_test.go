@@ -25,6 +25,9 @@ var (
 // TestKills has a plugin killed at random moments: between calls, in the middle of them and while it starts.
 func TestKills(t *testing.T) {
 	linuxOnly(t)
+	if ranInSubprocess(t) {
+		return
+	}
 	s := newStage(t)
 	a := s.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "sticky")
 	fallbacks := 0

@@ -1,8 +1,14 @@
 package plugin
 
 import (
+	"flag"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -15,7 +21,47 @@ func TestMain(m *testing.M) {
 		play(name)
 		os.Exit(0)
 	}
+	// The parallel tests mostly wait for deadlines. The command line is parsed
+	// later, so -parallel still applies.
+	_ = flag.Set("test.parallel", strconv.Itoa(max(8, runtime.GOMAXPROCS(0))))
 	goleak.VerifyTestMain(m)
+}
+
+// ranInSubprocess runs t in a new process of the test binary, in parallel with
+// other such tests, and returns true. In that process it returns false.
+//
+// Tests that look for leftover children and goroutines, or that set environment
+// variables, cannot run in parallel within one process.
+func ranInSubprocess(t *testing.T) bool {
+	t.Helper()
+	const variable = "ASSIGNKIT_TEST_SUBPROCESS"
+	if os.Getenv(variable) != "" {
+		return false
+	}
+	t.Parallel()
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	levels := strings.Split(t.Name(), "/")
+	for i, name := range levels {
+		levels[i] = "^" + regexp.QuoteMeta(name) + "$"
+	}
+	args := []string{"-test.v", "-test.run=" + strings.Join(levels, "/")}
+	flag.Visit(func(f *flag.Flag) {
+		inherited := []string{"test.short", "test.skip", "test.timeout", "test.gocoverdir"}
+		if slices.Contains(inherited, f.Name) || !strings.HasPrefix(f.Name, "test.") {
+			args = append(args, "-"+f.Name+"="+f.Value.String())
+		}
+	})
+	cmd := exec.CommandContext(t.Context(), self, args...)
+	cmd.Env = append(os.Environ(), variable+"=1")
+	out, err := cmd.CombinedOutput()
+	t.Logf("output of the subprocess:\n%s", out)
+	if err != nil || !strings.Contains(string(out), "--- PASS: "+t.Name()+" (") {
+		t.Errorf("the test did not pass in its subprocess (error: %v)", err)
+	}
+	return true
 }
 
 // executable puts this test binary into a folder as a plugin of a name, and returns its path.

@@ -35,6 +35,9 @@ func TestAnswers(t *testing.T) {
 }
 
 func TestContract(t *testing.T) {
+	if ranInSubprocess(t) {
+		return
+	}
 	a, err := Unlocked(context.Background(), Config{Private: t.TempDir()}, executable(t, folder(t), "sticky"))
 	if err != nil {
 		t.Fatal(err)

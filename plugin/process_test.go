@@ -105,6 +105,9 @@ func TestHandshakeEnvironment(t *testing.T) {
 // TestUpgradeHangs has a new process hang in its self-test: the old one goes on, and nobody waits longer than a start may take, or the supervisor lives.
 func TestUpgradeHangs(t *testing.T) {
 	linuxOnly(t)
+	if ranInSubprocess(t) {
+		return
+	}
 	s := newStage(t)
 	a := s.plugin(t, Config{StartTimeout: 3 * time.Second}, "sticky")
 	warm(t, a)

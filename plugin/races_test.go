@@ -50,6 +50,9 @@ func TestManyGroups(t *testing.T) {
 // TestHangAmongOthers has a call hang while others are answered by the same process: those are asked again where it is killed.
 func TestHangAmongOthers(t *testing.T) {
 	linuxOnly(t)
+	if ranInSubprocess(t) {
+		return
+	}
 	s := newStage(t)
 	a := s.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "busy")
 	warm(t, a)
@@ -76,6 +79,9 @@ func TestHangAmongOthers(t *testing.T) {
 // TestCancelled has a caller cancel while another waits: the plugin is not to blame, and the other gets its answer of the process that it asked.
 func TestCancelled(t *testing.T) {
 	linuxOnly(t)
+	if ranInSubprocess(t) {
+		return
+	}
 	s := newStage(t)
 	a := s.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "busy")
 	warm(t, a)
@@ -111,6 +117,9 @@ func TestCancelled(t *testing.T) {
 // TestOneStart has two callers wait for one start: the one with little time leaves, and the other is answered.
 func TestOneStart(t *testing.T) {
 	linuxOnly(t)
+	if ranInSubprocess(t) {
+		return
+	}
 	s := newStage(t)
 	a := s.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "slowstart")
 	var asking sync.WaitGroup
@@ -144,6 +153,9 @@ func TestOneStart(t *testing.T) {
 // TestClose closes in every state, while callers ask.
 func TestClose(t *testing.T) {
 	linuxOnly(t)
+	if ranInSubprocess(t) {
+		return
+	}
 	for name, c := range map[string]struct {
 		plugin string
 		before func(t *testing.T, a *Assignor)

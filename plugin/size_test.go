@@ -43,6 +43,9 @@ func sending(size int, times int32) *strategy.Group {
 
 // Messages up to the limit go over, compressed or not, and larger ones are refused with their size, on either side; the fallback answers then.
 func TestSizes(t *testing.T) {
+	if ranInSubprocess(t) {
+		return
+	}
 	cfg := Config{Private: t.TempDir(), CallTimeout: time.Minute, Logger: slog.New(slog.DiscardHandler)}
 	a, err := Unlocked(t.Context(), cfg, executable(t, folder(t), "echo"))
 	if err != nil {

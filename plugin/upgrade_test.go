@@ -97,6 +97,7 @@ func TestUpgradeWhileACallIsInFlight(t *testing.T) {
 }
 
 func TestUpgradesThatFail(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name  string
 		next  script
@@ -119,6 +120,9 @@ func TestUpgradesThatFail(t *testing.T) {
 		{name: "speaks another version of the protocol", entry: func(e *Locked) { e.Protocol = 2 }, want: ErrStart, words: "version 2 of the plugin protocol"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if ranInSubprocess(t) {
+				return
+			}
 			log := filepath.Join(t.TempDir(), "log")
 			cfg, catalog, a := upgrading(t, script{log: log})
 			if err := ask(a); err != nil {
