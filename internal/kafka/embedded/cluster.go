@@ -9,6 +9,8 @@ import (
 
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kfake"
+
+	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
 // requestTimeout bounds each request to the cluster. It answers in microseconds, unless the machine is very busy.
@@ -19,6 +21,9 @@ type Options struct {
 	Brokers int // 1 if 0
 	// Fake are further options of the fake itself, such as TLS and users.
 	Fake []kfake.Opt
+	// Dialer connects clients to the brokers, if Fake has a kfake.ListenFn that
+	// does not listen on TCP. [Cluster.Config] sets it as the proxy.
+	Dialer conn.Dialer
 }
 
 // A Cluster is one that runs until Close. Its methods are safe for concurrent use.
@@ -26,6 +31,7 @@ type Cluster struct {
 	fake   *kfake.Cluster
 	client sarama.Client // for what the cluster does itself
 	leaves *leaves
+	dialer conn.Dialer
 
 	end     context.CancelFunc // of the members
 	members sync.WaitGroup
@@ -43,7 +49,7 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{fake: fake, leaves: holdLeaves(fake), end: func() {}}
+	c := &Cluster{fake: fake, leaves: holdLeaves(fake), dialer: o.Dialer, end: func() {}}
 	if c.client, err = sarama.NewClient(fake.ListenAddrs(), c.Config("embedded")); err != nil {
 		c.leaves.ended.Store(true)
 		fake.Close()
@@ -65,6 +71,9 @@ func (c *Cluster) Config(clientID string) *sarama.Config {
 	conf.Version = sarama.MaxVersion
 	conf.Net.DialTimeout, conf.Net.ReadTimeout, conf.Net.WriteTimeout = requestTimeout, requestTimeout, requestTimeout
 	conf.Metadata.Retry.Backoff = 10 * time.Millisecond
+	if c.dialer != nil {
+		conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, c.dialer
+	}
 	return conf
 }
 

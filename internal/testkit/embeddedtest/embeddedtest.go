@@ -13,6 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
@@ -50,6 +51,9 @@ func Leave(t testing.TB) {
 // Start starts a cluster with topics, until the test ends.
 func Start(t testing.TB, o embedded.Options, topics ...embedded.Topic) *embedded.Cluster {
 	t.Helper()
+	if isVirtual(t) {
+		o.Fake, o.Dialer = append(slices.Clip(o.Fake), kfake.ListenFn(ListenInMemory)), Dialer{}
+	}
 	c, err := embedded.Start(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
@@ -66,6 +70,26 @@ func Produce(t testing.TB, c *embedded.Cluster, topic string, partition int32, r
 	t.Helper()
 	if err := c.Produce(t.Context(), topic, partition, records); err != nil {
 		t.Error(err)
+	}
+}
+
+// Send writes messages one at a time, each to the partition that it names.
+func Send(t testing.TB, addrs []string, conf *sarama.Config, messages ...*sarama.ProducerMessage) {
+	t.Helper()
+	own := *conf
+	own.Producer.Partitioner, own.Producer.Return.Successes = sarama.NewManualPartitioner, true
+	producer, err := sarama.NewAsyncProducer(addrs, &own)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = producer.Close() }() // no message is in flight
+	for _, m := range messages {
+		producer.Input() <- m
+		select {
+		case <-producer.Successes():
+		case err := <-producer.Errors():
+			t.Fatal(err)
+		}
 	}
 }
 
@@ -101,18 +125,16 @@ func Eventually(t testing.TB, what string, is func() bool) {
 // Silent returns the address of somebody who takes connections and says nothing, like a machine that hangs.
 func Silent(t testing.TB) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = l.Close() })
-	return l.Addr().String()
+	return Listen(t).Addr().String()
 }
 
 // Nobody returns an address at which connections are refused. It is the near end of a connection that lasts as long as the test: a port that
 // was merely closed may be given to the next listener, of any process.
 func Nobody(t testing.TB) string {
 	t.Helper()
+	if isVirtual(t) {
+		return newMemoryAddr().String()
+	}
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}}
 	c, err := dialer.Dial("tcp", Silent(t))
 	if err != nil {

@@ -31,7 +31,7 @@ func Through(conf *sarama.Config) *Network {
 
 // Dial is called by Sarama.
 func (n *Network) Dial(kind, addr string) (net.Conn, error) {
-	raw, err := net.DialTimeout(kind, addr, Patience)
+	raw, err := Dialer{}.Dial(kind, addr)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,151 @@
+package embeddedtest
+
+import (
+	"context"
+	"math"
+	"net"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"github.com/IBM/sarama"
+)
+
+// The in-memory network uses the ports above TCP's highest. An address thus
+// says which network it is on, and a client that lacks [Dialer] fails with
+// "invalid port" instead of reaching another process.
+var (
+	portsTaken atomic.Int32
+	listeners  sync.Map // address -> *listener
+)
+
+func newMemoryAddr() *net.TCPAddr {
+	return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: math.MaxUint16 + int(portsTaken.Add(1))}
+}
+
+// InMemory reports whether addr is on the in-memory network.
+func InMemory(addr string) bool {
+	_, port, _ := net.SplitHostPort(addr)
+	n, err := strconv.Atoi(port)
+	return err == nil && n > math.MaxUint16
+}
+
+// Dialer connects to in-memory and real addresses alike.
+type Dialer struct{}
+
+// Dial implements Sarama's proxy dialer.
+func (d Dialer) Dial(network, addr string) (net.Conn, error) {
+	return d.DialContext(context.Background(), network, addr)
+}
+
+// DialContext connects to addr, or fails when ctx ends.
+func (Dialer) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+	if !InMemory(addr) {
+		return (&net.Dialer{Timeout: Patience}).DialContext(ctx, network, addr)
+	}
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	if l, ok := listeners.Load(addr); ok {
+		if c := l.(*listener).connect(); c != nil {
+			return c, nil
+		}
+	}
+	return nil, &net.OpError{Op: "dial", Net: network, Err: syscall.ECONNREFUSED}
+}
+
+// NewConfig returns Sarama's default configuration, with [Dialer] as its proxy.
+func NewConfig() *sarama.Config {
+	conf := sarama.NewConfig()
+	conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, Dialer{}
+	return conf
+}
+
+// ConfigFor returns a value for a consumer's Config.Sarama that behaves like
+// nil but reaches brokers. It is nil unless the brokers are in memory.
+func ConfigFor(brokers []string) *sarama.Config {
+	if len(brokers) == 0 || !InMemory(brokers[0]) {
+		return nil
+	}
+	conf := NewConfig()
+	conf.ClientID = "assignkit"
+	return conf
+}
+
+// Listen listens until the test ends: in memory if the test is on virtual time,
+// otherwise on a loopback port.
+func Listen(t testing.TB) net.Listener {
+	t.Helper()
+	listen := net.Listen
+	if isVirtual(t) {
+		listen = ListenInMemory
+	}
+	l, err := listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
+	return l
+}
+
+// ListenInMemory is a listen function for kfake.ListenFn. It ignores its
+// arguments and takes a new port.
+func ListenInMemory(_, _ string) (net.Listener, error) {
+	l := &listener{addr: newMemoryAddr()}
+	l.changed.L = &l.mu
+	listeners.Store(l.addr.String(), l)
+	return l, nil
+}
+
+// A listener completes connections before they are accepted, as TCP does.
+type listener struct {
+	addr net.Addr
+
+	mu      sync.Mutex
+	changed sync.Cond
+	backlog []net.Conn
+	closed  bool
+}
+
+// connect returns the client's end of a new connection, or nil after Close.
+func (l *listener) connect() net.Conn {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.closed {
+		return nil
+	}
+	client, server := socketPair(newMemoryAddr(), l.addr)
+	l.backlog = append(l.backlog, server)
+	l.changed.Broadcast()
+	return client
+}
+
+func (l *listener) Accept() (net.Conn, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for len(l.backlog) == 0 {
+		if l.closed {
+			return nil, net.ErrClosed
+		}
+		l.changed.Wait()
+	}
+	c := l.backlog[0]
+	l.backlog = l.backlog[1:]
+	return c, nil
+}
+
+func (l *listener) Close() error {
+	listeners.Delete(l.addr.String())
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, c := range l.backlog {
+		_ = c.Close()
+	}
+	l.backlog, l.closed = nil, true
+	l.changed.Broadcast()
+	return nil
+}
+
+func (l *listener) Addr() net.Addr { return l.addr }

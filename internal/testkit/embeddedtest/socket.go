@@ -1,0 +1,115 @@
+package embeddedtest
+
+import (
+	"bytes"
+	"io"
+	"net"
+	"os"
+	"sync"
+	"time"
+)
+
+// A socket is one end of an in-memory connection. Like TCP, it buffers writes
+// and reports a closed peer on the next read. The net.Pipe of
+// kfake.VirtualNetwork does neither: a write to a busy broker would block while
+// Sarama holds a mutex, which stops the virtual clock.
+type socket struct {
+	addr net.Addr
+	peer *socket
+
+	mu            *sync.Mutex // shared with peer
+	changed       sync.Cond
+	received      bytes.Buffer
+	readDeadline  time.Time
+	writeDeadline time.Time
+	closed        bool
+}
+
+func socketPair(a, b net.Addr) (*socket, *socket) {
+	mu := new(sync.Mutex)
+	x, y := &socket{addr: a, mu: mu}, &socket{addr: b, mu: mu}
+	x.peer, y.peer = y, x
+	x.changed.L, y.changed.L = mu, mu
+	return x, y
+}
+
+func expired(deadline time.Time) bool { return !deadline.IsZero() && !time.Now().Before(deadline) }
+
+func (s *socket) opError(op string, err error) error {
+	return &net.OpError{Op: op, Net: "tcp", Source: s.addr, Addr: s.peer.addr, Err: err}
+}
+
+func (s *socket) Read(b []byte) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for {
+		switch {
+		case s.closed:
+			return 0, s.opError("read", net.ErrClosed)
+		case expired(s.readDeadline):
+			return 0, s.opError("read", os.ErrDeadlineExceeded)
+		case s.received.Len() > 0 || len(b) == 0:
+			return s.received.Read(b)
+		case s.peer.closed:
+			return 0, io.EOF
+		}
+		s.wait()
+	}
+}
+
+// wait waits for a change or the read deadline. The caller holds mu.
+func (s *socket) wait() {
+	if !s.readDeadline.IsZero() {
+		defer time.AfterFunc(time.Until(s.readDeadline), func() { s.update(func() {}) }).Stop()
+	}
+	s.changed.Wait()
+}
+
+// update runs change with mu held, and wakes the readers of both ends.
+func (s *socket) update(change func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	change()
+	s.changed.Broadcast()
+	s.peer.changed.Broadcast()
+}
+
+func (s *socket) Write(b []byte) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.closed:
+		return 0, s.opError("write", net.ErrClosed)
+	case expired(s.writeDeadline):
+		return 0, s.opError("write", os.ErrDeadlineExceeded)
+	case s.peer.closed:
+		return len(b), nil
+	}
+	s.peer.changed.Broadcast()
+	return s.peer.received.Write(b)
+}
+
+func (s *socket) Close() error {
+	s.update(func() { s.closed = true })
+	return nil
+}
+
+func (s *socket) SetDeadline(t time.Time) error {
+	s.update(func() { s.readDeadline, s.writeDeadline = t, t })
+	return nil
+}
+
+func (s *socket) SetReadDeadline(t time.Time) error {
+	s.update(func() { s.readDeadline = t })
+	return nil
+}
+
+func (s *socket) SetWriteDeadline(t time.Time) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.writeDeadline = t
+	return nil
+}
+
+func (s *socket) LocalAddr() net.Addr  { return s.addr }
+func (s *socket) RemoteAddr() net.Addr { return s.peer.addr }

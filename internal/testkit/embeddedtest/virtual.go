@@ -1,0 +1,63 @@
+package embeddedtest
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rcrowley/go-metrics"
+)
+
+// virtualTests has the running virtual-time tests as its keys.
+var virtualTests sync.Map
+
+// virtualStart is later than the timestamps of an embedded cluster's records.
+var virtualStart = time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC)
+
+// startMeters starts the one goroutine that updates all of Sarama's meters. It
+// never ends, so it must start outside a bubble.
+var startMeters = sync.OnceFunc(func() { metrics.NewMeter().Stop() })
+
+// Virtual runs test on virtual time, in a [synctest] bubble. There [Start],
+// [Listen], [Silent] and [Nobody] use an in-memory network, which clients reach
+// through [Dialer]. The package's TestMain must call [Main].
+//
+// The clock advances only while every goroutine of the test waits for a
+// channel, a timer or the in-memory network. So the test hangs if it spins,
+// uses a real socket, or waits for a mutex whose holder waits for time to pass.
+// Sarama holds a broker's mutex from each request until its response, so
+// Sarama's own consumer group needs real time. So does its SyncProducer, which
+// pools channels across bubbles: use [Send] instead.
+func Virtual(t *testing.T, test func(*testing.T)) {
+	t.Helper()
+	startMeters()
+	defer func() {
+		// kfake leaks goroutines. Main knows those, and reports all others.
+		if r := recover(); r != nil && !strings.Contains(fmt.Sprint(r), "blocked goroutines remain") {
+			panic(r)
+		}
+	}()
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(virtualStart))
+		virtualTests.Store(t, true)
+		t.Cleanup(func() {
+			virtualTests.Delete(t)
+			time.Sleep(time.Second) // goroutines in a short sleep must wake before the clock stops
+		})
+		test(t)
+	})
+}
+
+// RunVirtual runs test as a subtest on virtual time. See [Virtual].
+func RunVirtual(t *testing.T, name string, test func(*testing.T)) {
+	t.Helper()
+	t.Run(name, func(t *testing.T) { Virtual(t, test) })
+}
+
+func isVirtual(t testing.TB) bool {
+	_, ok := virtualTests.Load(t)
+	return ok
+}
