@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -19,7 +18,9 @@ import (
 
 // TestReadAheadOutOfRange has records deleted that are read ahead from, while their owner is far behind them already. Where a partition goes on
 // at the latest record then, nothing is passed over for that.
-func TestReadAheadOutOfRange(t *testing.T) {
+func TestReadAheadOutOfRange(t *testing.T) { embeddedtest.Virtual(t, testReadAheadOutOfRange) }
+
+func testReadAheadOutOfRange(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{50}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.OutOfRange = consumer.OutOfRangeLatest
@@ -62,13 +63,15 @@ func TestReadAheadOutOfRange(t *testing.T) {
 }
 
 // TestReadAheadEnds has a member read ahead what is to come to it, and then drain, so that nothing comes.
-func TestReadAheadEnds(t *testing.T) {
+func TestReadAheadEnds(t *testing.T) { embeddedtest.Virtual(t, testReadAheadEnds) }
+
+func testReadAheadEnds(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.HandOver.After = time.Hour
 	a := start(t, "a", cfg, nil)
 	a.waitRecords(10)
-	cfg.Sarama = sarama.NewConfig()
+	cfg.Sarama = embeddedtest.NewConfig()
 	cfg.Sarama.RackID = "of b" // by which its requests are known
 	cfg.Sarama.Consumer.MaxWaitTime = 10 * time.Millisecond
 	reads := cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Observe: true, Count: -1, When: func(r kmsg.Request) bool {

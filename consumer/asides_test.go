@@ -48,7 +48,9 @@ func newTalker() *talker {
 }
 
 // TestSlowUserData has an assignor take its time to say what it sends along with a join. Meanwhile the member does all it does otherwise.
-func TestSlowUserData(t *testing.T) {
+func TestSlowUserData(t *testing.T) { embeddedtest.Virtual(t, testSlowUserData) }
+
+func testSlowUserData(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	k := newTalker()
@@ -78,6 +80,10 @@ func TestSlowUserData(t *testing.T) {
 // TestUserDataIsOfTheLastAssignment has an assignor say in which generation it was told of an assignment last, after a while. The leader sees with
 // each join what was said about the assignment before it, in every round.
 func TestUserDataIsOfTheLastAssignment(t *testing.T) {
+	embeddedtest.Virtual(t, testUserDataIsOfTheLastAssignment)
+}
+
+func testUserDataIsOfTheLastAssignment(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 6, Records: []int{5}})
 	var rounds atomic.Int32
 	member := func(name string) *member {
@@ -114,7 +120,9 @@ func TestUserDataIsOfTheLastAssignment(t *testing.T) {
 }
 
 // TestToldBeforeCallbacks has an assignor take its time to hear of an assignment: the application hears of it afterwards.
-func TestToldBeforeCallbacks(t *testing.T) {
+func TestToldBeforeCallbacks(t *testing.T) { embeddedtest.Virtual(t, testToldBeforeCallbacks) }
+
+func testToldBeforeCallbacks(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	k := newTalker()
@@ -137,6 +145,10 @@ func TestToldBeforeCallbacks(t *testing.T) {
 // TestAssignorThatDoesNotReturn has an assignor that never says what it sends along: its member joins and works all the same, and others find a
 // place.
 func TestAssignorThatDoesNotReturn(t *testing.T) {
+	embeddedtest.Virtual(t, testAssignorThatDoesNotReturn)
+}
+
+func testAssignorThatDoesNotReturn(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	k := newTalker()

@@ -189,8 +189,10 @@ func balanceCluster(t *testing.T) []string {
 }
 
 func TestBalanceStrategyEagerGroup(t *testing.T) {
+	t.Parallel()
 	for _, assignor := range []strategy.Assignor{rangeassign.Assignor{}, roundrobin.Assignor{}, sticky.Assignor{}} {
 		t.Run(assignor.Name(), func(t *testing.T) {
+			t.Parallel()
 			_, _, _, all := balanceJoinAndLeave(t, balanceCluster(t), assignor.Name() == "sticky", func() sarama.BalanceStrategy { return consumer.BalanceStrategy(assignor) })
 			if assignor.Name() == "range" && !reflect.DeepEqual(all, map[string][]int32{"a": {0, 1, 2, 3}, "b": {4, 5, 6, 7}, "c": {8, 9, 10, 11}}) {
 				t.Errorf("range gives %v", all)
@@ -201,6 +203,7 @@ func TestBalanceStrategyEagerGroup(t *testing.T) {
 
 // Sarama's own sticky members read what ours send, and the other way round.
 func TestBalanceStrategyAmongSaramas(t *testing.T) {
+	t.Parallel()
 	for name, makers := range map[string][]func() sarama.BalanceStrategy{
 		"sticky": {func() sarama.BalanceStrategy { return consumer.BalanceStrategy(sticky.Assignor{}) }, sarama.NewBalanceStrategySticky},
 		"cooperative-sticky": {func() sarama.BalanceStrategy {
@@ -209,6 +212,7 @@ func TestBalanceStrategyAmongSaramas(t *testing.T) {
 	} {
 		for first := range makers { // who joined first leads
 			t.Run(fmt.Sprint(name, first), func(t *testing.T) {
+				t.Parallel()
 				next := first
 				balanceJoinAndLeave(t, balanceCluster(t), true, func() sarama.BalanceStrategy {
 					s := makers[next%2]()
@@ -222,8 +226,10 @@ func TestBalanceStrategyAmongSaramas(t *testing.T) {
 
 // In a cooperative group, what stays with its owner never stops.
 func TestBalanceStrategyCooperativeGroup(t *testing.T) {
+	t.Parallel()
 	for _, assignor := range []strategy.Assignor{sticky.Assignor{}, rangeassign.Assignor{}} {
 		t.Run(assignor.Name(), func(t *testing.T) {
+			t.Parallel()
 			assignor := strategy.Cooperative(assignor)
 			a, b, c, _ := balanceJoinAndLeave(t, balanceCluster(t), assignor.Name() == "cooperative-sticky", func() sarama.BalanceStrategy { return consumer.BalanceStrategy(assignor) })
 			balanceStaid(t, a, b, c)

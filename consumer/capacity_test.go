@@ -16,7 +16,9 @@ import (
 )
 
 // TestSetCapacity has a member take more, nothing, and as much as the other again, without either of them losing or repeating anything.
-func TestSetCapacity(t *testing.T) {
+func TestSetCapacity(t *testing.T) { embeddedtest.Virtual(t, testSetCapacity) }
+
+func testSetCapacity(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 6, Records: []int{5}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	a := start(t, "a", cfg, nil)
@@ -46,7 +48,9 @@ func TestSetCapacity(t *testing.T) {
 }
 
 // TestSetCapacityEndsDrain has nobody to whom a draining member could give anything.
-func TestSetCapacityEndsDrain(t *testing.T) {
+func TestSetCapacityEndsDrain(t *testing.T) { embeddedtest.Virtual(t, testSetCapacityEndsDrain) }
+
+func testSetCapacityEndsDrain(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 	blocked, release := make(chan struct{}), make(chan struct{})
 	cfg := config(cluster.Addrs(), "g", "orders")
@@ -81,7 +85,9 @@ func TestSetCapacityEndsDrain(t *testing.T) {
 }
 
 // TestDrainInside has handlers and callbacks ask for what would wait for them.
-func TestDrainInside(t *testing.T) {
+func TestDrainInside(t *testing.T) { embeddedtest.Virtual(t, testDrainInside) }
+
+func testDrainInside(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	var a *member
@@ -125,7 +131,9 @@ func (l *listener) Assign(ctx context.Context, g *strategy.Group) (strategy.Assi
 
 func (l *listener) Unwrap() strategy.Assignor { return l.Assignor }
 
-func TestSetLabels(t *testing.T) {
+func TestSetLabels(t *testing.T) { embeddedtest.Virtual(t, testSetLabels) }
+
+func testSetLabels(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 	l := &listener{Assignor: strategy.Cooperative(sticky.Assignor{})}
 	cfg := config(cluster.Addrs(), "g", "orders")
@@ -153,7 +161,9 @@ func TestSetLabels(t *testing.T) {
 }
 
 // TestDescriptionBesideSticky has an assignor that cannot be told anything.
-func TestDescriptionBesideSticky(t *testing.T) {
+func TestDescriptionBesideSticky(t *testing.T) { embeddedtest.Virtual(t, testDescriptionBesideSticky) }
+
+func testDescriptionBesideSticky(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Assignors = []strategy.Assignor{sticky.Assignor{}}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -26,7 +27,9 @@ func (c closing) UserData([]string) ([]byte, error) {
 }
 
 // TestCloseInAnAssignor has an assignor close its consumer, on the goroutine that has to end it.
-func TestCloseInAnAssignor(t *testing.T) {
+func TestCloseInAnAssignor(t *testing.T) { embeddedtest.Virtual(t, testCloseInAnAssignor) }
+
+func testCloseInAnAssignor(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	var c atomic.Pointer[member]

@@ -15,10 +15,13 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // TestCloseSaysWhatItGaveUp has no commit succeed. Whoever notices first that the time is over, Close says so.
-func TestCloseSaysWhatItGaveUp(t *testing.T) {
+func TestCloseSaysWhatItGaveUp(t *testing.T) { embeddedtest.Virtual(t, testCloseSaysWhatItGaveUp) }
+
+func testCloseSaysWhatItGaveUp(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: kerr.CoordinatorLoadInProgress, Count: -1})
 	for i := range 8 {
@@ -33,7 +36,9 @@ func TestCloseSaysWhatItGaveUp(t *testing.T) {
 }
 
 // TestCloseIsNoTrouble has a handler hold the end up while the member waits for records: that it breaks its connections is no news.
-func TestCloseIsNoTrouble(t *testing.T) {
+func TestCloseIsNoTrouble(t *testing.T) { embeddedtest.Virtual(t, testCloseIsNoTrouble) }
+
+func testCloseIsNoTrouble(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{1}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.RevokeTimeout = 50 * time.Millisecond
@@ -65,7 +70,9 @@ func TestCloseIsNoTrouble(t *testing.T) {
 }
 
 // TestCloseInDepth has a handler close its consumer from far down its own calls.
-func TestCloseInDepth(t *testing.T) {
+func TestCloseInDepth(t *testing.T) { embeddedtest.Virtual(t, testCloseInDepth) }
+
+func testCloseInDepth(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	var a *member
 	var deep func(left int) error

@@ -16,7 +16,9 @@ import (
 
 // TestCommitAnsweredAtTheEnd has a consumer end that has no broker, so that its loop never takes what was asked of it: who waits for a commit,
 // with no bound of his own, is answered all the same.
-func TestCommitAnsweredAtTheEnd(t *testing.T) {
+func TestCommitAnsweredAtTheEnd(t *testing.T) { embeddedtest.Virtual(t, testCommitAnsweredAtTheEnd) }
+
+func testCommitAnsweredAtTheEnd(t *testing.T) {
 	c, err := consumer.New(config([]string{embeddedtest.Silent(t)}, "g", "orders"))
 	if err != nil {
 		t.Fatal(err)

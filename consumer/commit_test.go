@@ -13,11 +13,14 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // TestCommitFails has the last commit of what was processed fail. That is told, and it is committed again though no record comes.
-func TestCommitFails(t *testing.T) {
+func TestCommitFails(t *testing.T) { embeddedtest.Virtual(t, testCommitFails) }
+
+func testCommitFails(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	var tries atomic.Int32
 	cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: kerr.OffsetMetadataTooLarge, Count: -1, When: func(r kmsg.Request) bool {
@@ -39,7 +42,9 @@ func TestCommitFails(t *testing.T) {
 }
 
 // TestStartIsCommitted has a member begin at the end of a partition to which nothing comes: the next one does not begin at a later end.
-func TestStartIsCommitted(t *testing.T) {
+func TestStartIsCommitted(t *testing.T) { embeddedtest.Virtual(t, testStartIsCommitted) }
+
+func testStartIsCommitted(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Start.From = callbacks.FromLatest

@@ -12,11 +12,16 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // TestCommittedOffsetsAreWaitedFor has a coordinator that does not tell committed offsets for longer than Rebalance. Run does not end, and OnAssign
 // has its time nevertheless.
 func TestCommittedOffsetsAreWaitedFor(t *testing.T) {
+	embeddedtest.Virtual(t, testCommittedOffsetsAreWaitedFor)
+}
+
+func testCommittedOffsetsAreWaitedFor(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
 	fault := cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Err: kerr.CoordinatorLoadInProgress, Count: -1})
 	cfg := config(cluster.Addrs(), "g", "orders")

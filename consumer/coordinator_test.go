@@ -12,6 +12,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 func TestCoordinatorLostSaysWhy(t *testing.T) {
@@ -31,8 +32,7 @@ func TestCoordinatorLostSaysWhy(t *testing.T) {
 			c.ControlKey(int16(kmsg.Heartbeat), func(kmsg.Request) (kmsg.Response, error, bool) { return nil, errors.New("hang up"), true })
 		}, "EOF"},
 	} {
-		t.Run(test.name, func(t *testing.T) {
-			t.Parallel()
+		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 			cfg := config(cluster.Addrs(), "g", "orders")
 			cfg.SessionTimeout = 6 * time.Second // the least

@@ -9,6 +9,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -39,7 +40,7 @@ func TestDecision(t *testing.T) {
 		{"the next", strategy.Fallback(broken, sticky.Assignor{}), "sticky", "sticky", false, 1},
 		{"none", strategy.Fallback(broken, failing{sticky.Assignor{}}), "last resort", "last resort", true, 2},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{5}})
 			cfg := config(cluster.Addrs(), "g", "orders")
 			cfg.Assignors = []strategy.Assignor{test.assignor}

@@ -17,7 +17,7 @@ func TestEndWhileAssignIsRetried(t *testing.T) {
 		name string
 		end  func(*member)
 	}{{"Close", func(*member) {}}, {"context", func(m *member) { m.cancel() }}} {
-		t.Run(c.name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, c.name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 			cfg := config(cluster.Addrs(), "g", "orders")
 			cfg.RetryAssign, cfg.CloseTimeout = true, 10*embeddedtest.Patience

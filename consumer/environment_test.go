@@ -7,6 +7,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -54,7 +55,9 @@ func TestFromEnvironment(t *testing.T) {
 }
 
 // TestRack has the configuration's rack, which goes before Sarama's, told to assignors.
-func TestRack(t *testing.T) {
+func TestRack(t *testing.T) { embeddedtest.Virtual(t, testRack) }
+
+func testRack(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 	l := &listener{Assignor: strategy.Cooperative(sticky.Assignor{})}
 	cfg := config(cluster.Addrs(), "g", "orders")

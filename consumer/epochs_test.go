@@ -17,7 +17,7 @@ import (
 // stored returns what a group has committed, with the epoch.
 func stored(t *testing.T, addrs []string, group, topic string, partition int32) (offset int64, epoch int32) {
 	t.Helper()
-	conf := sarama.NewConfig()
+	conf := embeddedtest.NewConfig()
 	conf.Version = sarama.MaxVersion
 	admin, err := sarama.NewClusterAdmin(addrs, conf)
 	if err != nil {
@@ -33,7 +33,9 @@ func stored(t *testing.T, addrs []string, group, topic string, partition int32) 
 }
 
 // TestCommitsCarryEpochs has leaders change between records.
-func TestCommitsCarryEpochs(t *testing.T) {
+func TestCommitsCarryEpochs(t *testing.T) { embeddedtest.Virtual(t, testCommitsCarryEpochs) }
+
+func testCommitsCarryEpochs(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{Brokers: 2}, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	leader := int32(0)
 	produceElsewhere := func(n int) { // each move is an epoch of its own
@@ -71,7 +73,9 @@ func TestCommitsCarryEpochs(t *testing.T) {
 }
 
 // TestEpochIsKept has a member commit what it has found, as it found it.
-func TestEpochIsKept(t *testing.T) {
+func TestEpochIsKept(t *testing.T) { embeddedtest.Virtual(t, testEpochIsKept) }
+
+func testEpochIsKept(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{Brokers: 2}, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
 	a.waitRecords(5)
@@ -99,7 +103,9 @@ func TestEpochIsKept(t *testing.T) {
 }
 
 // TestEpochsOfReaders has a reader commit under the epoch of what it has read.
-func TestEpochsOfReaders(t *testing.T) {
+func TestEpochsOfReaders(t *testing.T) { embeddedtest.Virtual(t, testEpochsOfReaders) }
+
+func testEpochsOfReaders(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	cfg := readerConfig(cluster.Addrs(), consumer.Range{Topic: "orders", To: now})
 	cfg.Group = "copy"
@@ -110,7 +116,9 @@ func TestEpochsOfReaders(t *testing.T) {
 }
 
 // TestSyncNamesTheAssignor has a coordinator see that the members mean the assignor that it has chosen.
-func TestSyncNamesTheAssignor(t *testing.T) {
+func TestSyncNamesTheAssignor(t *testing.T) { embeddedtest.Virtual(t, testSyncNamesTheAssignor) }
+
+func testSyncNamesTheAssignor(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 	synced := make(chan *kmsg.SyncGroupRequest, 10)
 	cluster.Fake().ControlKey(int16(kmsg.SyncGroup), func(r kmsg.Request) (kmsg.Response, error, bool) {

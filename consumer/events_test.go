@@ -16,7 +16,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-func TestLeaderMovedIsTold(t *testing.T) {
+func TestLeaderMovedIsTold(t *testing.T) { embeddedtest.Virtual(t, testLeaderMovedIsTold) }
+
+func testLeaderMovedIsTold(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{Brokers: 2}, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	embeddedtest.Move(t, cluster, "orders", 0, 0)
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
@@ -31,7 +33,9 @@ func TestLeaderMovedIsTold(t *testing.T) {
 }
 
 // TestBrokerTroubleIsTold has a broker away for a while that leads one of two partitions.
-func TestBrokerTroubleIsTold(t *testing.T) {
+func TestBrokerTroubleIsTold(t *testing.T) { embeddedtest.Virtual(t, testBrokerTroubleIsTold) }
+
+func testBrokerTroubleIsTold(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{Brokers: 2}, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
 	for p := range int32(2) {
 		embeddedtest.Move(t, cluster, "orders", p, p)
@@ -62,6 +66,10 @@ func TestBrokerTroubleIsTold(t *testing.T) {
 
 // TestReadErrorNamesThePlaceOnce reads what is not there, and must not go on elsewhere.
 func TestReadErrorNamesThePlaceOnce(t *testing.T) {
+	embeddedtest.Virtual(t, testReadErrorNamesThePlaceOnce)
+}
+
+func testReadErrorNamesThePlaceOnce(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Start = callbacks.Start{From: callbacks.FromOffset, Offset: 99}
@@ -82,7 +90,9 @@ func TestReadErrorNamesThePlaceOnce(t *testing.T) {
 }
 
 // TestSticky has a member that offers Kafka's sticky assignor, which cannot be told anything.
-func TestSticky(t *testing.T) {
+func TestSticky(t *testing.T) { embeddedtest.Virtual(t, testSticky) }
+
+func testSticky(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Assignors = []strategy.Assignor{sticky.Assignor{}}

@@ -15,7 +15,7 @@ import (
 // it would not be committed, and applications would drop the offset that they have stored for it.
 func TestNewPartitionIsNotDeleted(t *testing.T) {
 	for _, how := range []string{"topic grows", "topic is created", "eager rebalance"} {
-		t.Run(how, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, how, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 			cfg := config(cluster.Addrs(), "g", "orders")
 			cfg.TopicInterval, cfg.HandOver.Off = 20*time.Millisecond, true

@@ -61,7 +61,7 @@ func TestHandOver(t *testing.T) {
 			}}
 		}},
 	} {
-		t.Run(c.name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, c.name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
 			cfg := config(cluster.Addrs(), "g", "orders")
 			cfg.HeartbeatInterval = time.Second // longer than the time between announcement and round
@@ -89,7 +89,9 @@ func TestHandOver(t *testing.T) {
 }
 
 // TestCloseHandsOver has a member that closes work on until the round in which others take over.
-func TestCloseHandsOver(t *testing.T) {
+func TestCloseHandsOver(t *testing.T) { embeddedtest.Virtual(t, testCloseHandsOver) }
+
+func testCloseHandsOver(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.HandOver.After = 300 * time.Millisecond
@@ -115,7 +117,9 @@ func TestCloseHandsOver(t *testing.T) {
 }
 
 // TestCloseWithoutTime has a member close in a group whose round does not come, as another member does not answer.
-func TestCloseWithoutTime(t *testing.T) {
+func TestCloseWithoutTime(t *testing.T) { embeddedtest.Virtual(t, testCloseWithoutTime) }
+
+func testCloseWithoutTime(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.CloseTimeout = 600 * time.Millisecond
@@ -133,7 +137,9 @@ func TestCloseWithoutTime(t *testing.T) {
 }
 
 // TestHandOverSlowRevoke has one member take its time to revoke. What others give up is not kept waiting by that.
-func TestHandOverSlowRevoke(t *testing.T) {
+func TestHandOverSlowRevoke(t *testing.T) { embeddedtest.Virtual(t, testHandOverSlowRevoke) }
+
+func testHandOverSlowRevoke(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 6})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	a := start(t, "a", cfg, nil)
@@ -157,7 +163,9 @@ func TestHandOverSlowRevoke(t *testing.T) {
 
 // TestReadAhead has a partition move to a member that has read it ahead, when its old owner has processed much of that meanwhile, and when the
 // application sets another start.
-func TestReadAhead(t *testing.T) {
+func TestReadAhead(t *testing.T) { embeddedtest.Virtual(t, testReadAhead) }
+
+func testReadAhead(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{50}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	gate := make(chan struct{})

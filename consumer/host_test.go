@@ -15,6 +15,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // putOut has the group forget a member.
@@ -26,7 +27,9 @@ func putOut(cluster *embedded.Cluster, m *member) {
 }
 
 // TestOneCallbackAtATime has a member put out of its group while an OnRevoke runs, which takes its time to see that its context has ended.
-func TestOneCallbackAtATime(t *testing.T) {
+func TestOneCallbackAtATime(t *testing.T) { embeddedtest.Virtual(t, testOneCallbackAtATime) }
+
+func testOneCallbackAtATime(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.RebalanceTimeout = 5 * time.Second // which the group waits for the member that it still knows
@@ -63,7 +66,9 @@ func TestOneCallbackAtATime(t *testing.T) {
 }
 
 // TestCallbackIsGivenUp has an OnRevoke that does not return, whatever its context says. The member ends all the same, in bounds.
-func TestCallbackIsGivenUp(t *testing.T) {
+func TestCallbackIsGivenUp(t *testing.T) { embeddedtest.Virtual(t, testCallbackIsGivenUp) }
+
+func testCallbackIsGivenUp(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.CloseTimeout = 500 * time.Millisecond
@@ -84,7 +89,9 @@ func TestCallbackIsGivenUp(t *testing.T) {
 }
 
 // TestLossWaitsForHandlers has a member put out of its group whose handler takes a moment to return.
-func TestLossWaitsForHandlers(t *testing.T) {
+func TestLossWaitsForHandlers(t *testing.T) { embeddedtest.Virtual(t, testLossWaitsForHandlers) }
+
+func testLossWaitsForHandlers(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	var working atomic.Bool

@@ -17,7 +17,7 @@ import (
 // TestLeavingWhileJoining has members leave at any moment of their joining, also while they wait for their assignments. The one that stays gets all.
 func TestLeavingWhileJoining(t *testing.T) {
 	for seed := range uint64(10) {
-		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
+		embeddedtest.RunVirtual(t, strconv.FormatUint(seed, 10), func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 6})
 			rng := rand.New(rand.NewPCG(seed, 1))
 			cfg := config(cluster.Addrs(), "g", "orders")

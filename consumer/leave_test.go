@@ -24,8 +24,7 @@ func TestLeaveOnClose(t *testing.T) {
 		"static, leaves":  {"i", consumer.LeaveAlways, false},
 		"static, stays":   {"i", consumer.LeaveNever, true},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
 			cfg := config(cluster.Addrs(), "g", "orders")
 			b := start(t, "b", cfg, nil)

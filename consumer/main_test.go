@@ -6,4 +6,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-func TestMain(m *testing.M) { embeddedtest.Main(m) }
+func TestMain(m *testing.M) {
+	embeddedtest.Overlap()
+	embeddedtest.Main(m)
+}

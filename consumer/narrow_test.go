@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 var errBadRecord = errors.New("bad record")
@@ -46,7 +47,8 @@ func (f *failingBatches) run(t *testing.T, policy consumer.FailurePolicy) error 
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{400}})
 	policy.Backoff = time.Microsecond
 	r, err := consumer.NewReader(consumer.ReaderConfig{
-		Brokers: cluster.Addrs(), Failure: policy, Logger: config(nil, "").Logger,
+		Brokers: cluster.Addrs(), Sarama: embeddedtest.ConfigFor(cluster.Addrs()),
+		Failure: policy, Logger: config(nil, "").Logger,
 		Ranges: []consumer.Range{{
 			Topic: "orders", From: callbacks.Start{From: callbacks.FromEarliest}, To: consumer.End{To: consumer.ToNow},
 		}},
@@ -83,7 +85,7 @@ func TestOnlyFailingRecordsOfABatchAreGivenUp(t *testing.T) {
 		{"all, named", all, true, 0, 400},
 	} {
 		for _, how := range []string{"skip", "dead letter"} {
-			t.Run(c.name+", "+how, func(t *testing.T) {
+			embeddedtest.RunVirtual(t, c.name+", "+how, func(t *testing.T) {
 				f := &failingBatches{bad: func(offset int64) bool { return slices.Contains(c.bad, offset) },
 					names: c.names}
 				policy, givenUp := consumer.FailurePolicy{Retries: c.retries, Then: consumer.ThenSkip}, &f.skipped
@@ -110,6 +112,10 @@ func TestOnlyFailingRecordsOfABatchAreGivenUp(t *testing.T) {
 }
 
 func TestABatchThatStopsRunSaysWhere(t *testing.T) {
+	embeddedtest.Virtual(t, testABatchThatStopsRunSaysWhere)
+}
+
+func testABatchThatStopsRunSaysWhere(t *testing.T) {
 	for want, names := range map[string]bool{"orders-0 at offset 123:": true,
 		"400 records of orders-0 from offset 0:": false} {
 		f := &failingBatches{bad: func(offset int64) bool { return offset == 123 }, names: names}
@@ -124,6 +130,10 @@ func TestABatchThatStopsRunSaysWhere(t *testing.T) {
 
 // What follows a record that cannot be stored must not be committed.
 func TestNarrowingStopsWhereTheDeadLetterFails(t *testing.T) {
+	embeddedtest.Virtual(t, testNarrowingStopsWhereTheDeadLetterFails)
+}
+
+func testNarrowingStopsWhereTheDeadLetterFails(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{400}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Failure.DeadLetter = func(context.Context, *consumer.Message, error) error { return errors.New("full") }

@@ -1,6 +1,7 @@
 package consumer_test
 
 import (
+	"net"
 	"net/netip"
 	"strings"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/group/nudge"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // seldom is a configuration of a member that learns of nothing by its heartbeats while a test runs.
@@ -36,6 +38,7 @@ func countHeartbeats(c *kfake.Cluster) *atomic.Int64 {
 
 // A member that leaves at once, and one that closes and hands over first, are noticed though heartbeats are minutes apart.
 func TestNudgedByWhoLeaves(t *testing.T) {
+	t.Parallel()
 	for _, prompt := range []bool{true, false} {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
 		a := start(t, "a", seldom(cluster.Addrs()), nil)
@@ -67,6 +70,7 @@ func joinBeside(t *testing.T, a, b *member) {
 
 // Strangers are not heard, whatever they send.
 func TestNudgesOfStrangers(t *testing.T) {
+	t.Parallel()
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
 	beats := countHeartbeats(cluster.Fake())
 	cfg := seldom(cluster.Addrs())
@@ -99,10 +103,17 @@ func freeUDP(t *testing.T) string {
 }
 
 // A member that cannot listen consumes as ever.
-func TestNudgesUnheard(t *testing.T) {
+func TestNudgesUnheard(t *testing.T) { embeddedtest.Virtual(t, testNudgesUnheard) }
+
+func testNudgesUnheard(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
 	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.Nudge.Listen, cfg.Nudge.Advertise = "192.0.2.1:1", "192.0.2.1:1"
+	taken, err := net.ListenPacket("udp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+	cfg.Nudge.Listen, cfg.Nudge.Advertise = taken.LocalAddr().String(), taken.LocalAddr().String()
 	a := start(t, "a", cfg, nil)
 	a.waitOwned(4)
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)

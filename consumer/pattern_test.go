@@ -36,7 +36,7 @@ func patternConfig(cluster *embedded.Cluster) consumer.Config {
 // TestPatternFollowsTopics has topics that come, grow, go, and come again while others are read.
 func TestPatternFollowsTopics(t *testing.T) {
 	for name, assignors := range map[string][]strategy.Assignor{"cooperative": nil, "eager": {roundrobin.Assignor{}}} {
-		t.Run(name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "tenant-a", Partitions: 2, Records: []int{3}}, embedded.Topic{Name: "tenant-b-dead", Partitions: 1, Records: []int{1}},
 				embedded.Topic{Name: "other", Partitions: 1, Records: []int{1}}, embedded.Topic{Name: "my-tenant-c", Partitions: 1, Records: []int{1}})
 			cfg := patternConfig(cluster)
@@ -96,7 +96,9 @@ func TestPatternFollowsTopics(t *testing.T) {
 }
 
 // TestPatternRecreatedTopic has a topic made anew between two looks.
-func TestPatternRecreatedTopic(t *testing.T) {
+func TestPatternRecreatedTopic(t *testing.T) { embeddedtest.Virtual(t, testPatternRecreatedTopic) }
+
+func testPatternRecreatedTopic(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "tenant-a", Partitions: 2, Records: []int{5}})
 	cfg := patternConfig(cluster)
 	cfg.TopicInterval = time.Hour
@@ -114,7 +116,9 @@ func TestPatternRecreatedTopic(t *testing.T) {
 }
 
 // TestPatternMatchesNothing waits in the group, and says so.
-func TestPatternMatchesNothing(t *testing.T) {
+func TestPatternMatchesNothing(t *testing.T) { embeddedtest.Virtual(t, testPatternMatchesNothing) }
+
+func testPatternMatchesNothing(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "other", Partitions: 1})
 	a := start(t, "a", patternConfig(cluster), nil)
 	b := start(t, "b", patternConfig(cluster), nil)
@@ -137,7 +141,9 @@ func TestPatternMatchesNothing(t *testing.T) {
 }
 
 // TestPatternBesideTopics has a topic that is named, too, and one that is named and not there.
-func TestPatternBesideTopics(t *testing.T) {
+func TestPatternBesideTopics(t *testing.T) { embeddedtest.Virtual(t, testPatternBesideTopics) }
+
+func testPatternBesideTopics(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "tenant-a", Partitions: 1, Records: []int{1}}, embedded.Topic{Name: "tenant-b-dead", Partitions: 1, Records: []int{1}},
 		embedded.Topic{Name: "__internal", Partitions: 1, Records: []int{1}})
 	cfg := patternConfig(cluster)
@@ -158,7 +164,9 @@ func TestPatternBesideTopics(t *testing.T) {
 }
 
 // TestRefreshTopics has members that do not look by themselves. One is asked to; the other looks as it hears of the rebalance.
-func TestRefreshTopics(t *testing.T) {
+func TestRefreshTopics(t *testing.T) { embeddedtest.Virtual(t, testRefreshTopics) }
+
+func testRefreshTopics(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "tenant-a", Partitions: 2})
 	cfg := patternConfig(cluster)
 	cfg.TopicInterval = time.Hour
@@ -189,6 +197,10 @@ func TestRefreshTopics(t *testing.T) {
 
 // TestRefreshTopicsEndsWithRun has brokers that do not answer.
 func TestRefreshTopicsEndsWithRun(t *testing.T) {
+	embeddedtest.Virtual(t, testRefreshTopicsEndsWithRun)
+}
+
+func testRefreshTopicsEndsWithRun(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "tenant-a", Partitions: 1})
 	cfg := patternConfig(cluster)
 	cfg.TopicInterval = time.Hour
@@ -211,7 +223,9 @@ func TestRefreshTopicsEndsWithRun(t *testing.T) {
 }
 
 // TestPatternAsksOnce counts requests: all topics are asked for with one, however many there are.
-func TestPatternAsksOnce(t *testing.T) {
+func TestPatternAsksOnce(t *testing.T) { embeddedtest.Virtual(t, testPatternAsksOnce) }
+
+func testPatternAsksOnce(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "tenant-a", Partitions: 1, Records: []int{1}})
 	for i := range 40 {
 		create(t, cluster, embedded.Topic{Name: "other-" + strings.Repeat("x", i+1), Partitions: 1})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -31,7 +32,9 @@ func (w waiting) Assign(ctx context.Context, g *strategy.Group) (strategy.Assign
 }
 
 // TestPlanOfARoundThatIsOver has a member join while the leader makes a plan, which is ready when the next one is being made.
-func TestPlanOfARoundThatIsOver(t *testing.T) {
+func TestPlanOfARoundThatIsOver(t *testing.T) { embeddedtest.Virtual(t, testPlanOfARoundThatIsOver) }
+
+func testPlanOfARoundThatIsOver(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	asked, free := make(chan chan struct{}, 10), make(chan struct{})
@@ -70,7 +73,7 @@ func TestTimeOfAnAssignor(t *testing.T) {
 		{"by default", 0, 0, []strategy.Assignor{sticky.Assignor{}}, 5 * time.Second},
 		{"where members have less time", 0, 6 * time.Second, []strategy.Assignor{sticky.Assignor{}}, time.Second},
 	} {
-		t.Run(c.why, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, c.why, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 			cfg := config(cluster.Addrs(), "g", "orders")
 			cfg.AssignTimeout, cfg.RebalanceTimeout = c.assign, c.rebalance

@@ -232,7 +232,7 @@ func (g *pollGroup) finished(partitions int32, records int64) bool {
 func TestPollingMembers(t *testing.T) {
 	const partitions, records = 6, 240
 	for seed := range uint64(3) {
-		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
+		embeddedtest.RunVirtual(t, strconv.FormatUint(seed, 10), func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: partitions})
 			g := &pollGroup{t: t, cluster: cluster, next: map[strategy.TopicPartition]int64{}, hand: map[strategy.TopicPartition]string{}, counts: map[string]int{}}
 			rng := rand.New(rand.NewPCG(seed, 2))

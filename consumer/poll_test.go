@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/callbacks"
@@ -123,7 +122,9 @@ func readAhead(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config, tot
 	return m
 }
 
-func TestPoll(t *testing.T) {
+func TestPoll(t *testing.T) { embeddedtest.Virtual(t, testPoll) }
+
+func testPoll(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{100}})
 	a := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
 	for len(a.handled()) < 300 {
@@ -175,13 +176,15 @@ func TestPoll(t *testing.T) {
 }
 
 // TestPollWithoutWaiting has a context that has ended. What has been read is there in every poll, although it came in one piece for each record.
-func TestPollWithoutWaiting(t *testing.T) {
+func TestPollWithoutWaiting(t *testing.T) { embeddedtest.Virtual(t, testPollWithoutWaiting) }
+
+func testPollWithoutWaiting(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 	for range 50 {
 		embeddedtest.Produce(t, cluster, "orders", 0, 1)
 	}
 	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.Sarama = sarama.NewConfig()
+	cfg.Sarama = embeddedtest.NewConfig()
 	cfg.Sarama.Consumer.Fetch.Default = 1
 	var all atomic.Bool // who asks for what is behind all of it has all of it
 	cluster.Fake().ControlKey(int16(kmsg.Fetch), func(r kmsg.Request) (kmsg.Response, error, bool) {
@@ -211,7 +214,9 @@ func TestPollWithoutWaiting(t *testing.T) {
 }
 
 // TestPollIsFair has more records than one poll may return, of partitions that have many and few.
-func TestPollIsFair(t *testing.T) {
+func TestPollIsFair(t *testing.T) { embeddedtest.Virtual(t, testPollIsFair) }
+
+func testPollIsFair(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{100, 0, 3, 100}})
 	counts := func(batches []*consumer.Batch) map[int32]int {
 		got := map[int32]int{}
@@ -240,7 +245,9 @@ func TestPollIsFair(t *testing.T) {
 }
 
 // TestGiveBack has records come again that were not processed.
-func TestGiveBack(t *testing.T) {
+func TestGiveBack(t *testing.T) { embeddedtest.Virtual(t, testGiveBack) }
+
+func testGiveBack(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	m := readAhead(t, cluster, config(cluster.Addrs(), "g", "orders"), 10)
 	offsets := func(most int) (list []int64) {
@@ -277,7 +284,9 @@ func TestGiveBack(t *testing.T) {
 }
 
 // TestRevokeWaitsForPoll has a partition move while records of it are in hand: OnRevoke waits for the next poll, nothing is lost or repeated.
-func TestRevokeWaitsForPoll(t *testing.T) {
+func TestRevokeWaitsForPoll(t *testing.T) { embeddedtest.Virtual(t, testRevokeWaitsForPoll) }
+
+func testRevokeWaitsForPoll(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{10}})
 	m := readAhead(t, cluster, config(cluster.Addrs(), "g", "orders"), 20)
 	m.pollOnce(4)
@@ -299,7 +308,9 @@ func TestRevokeWaitsForPoll(t *testing.T) {
 }
 
 // TestSlowPoll has a partition move away from who does not poll. It is lost for that, which is told, and comes back when there is a poll.
-func TestSlowPoll(t *testing.T) {
+func TestSlowPoll(t *testing.T) { embeddedtest.Virtual(t, testSlowPoll) }
+
+func testSlowPoll(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.RevokeTimeout, cfg.RebalanceTimeout = 50*time.Millisecond, 10*time.Second
@@ -328,7 +339,9 @@ func TestSlowPoll(t *testing.T) {
 }
 
 // TestNobodyPolls has records wait for a poll, and records in hand.
-func TestNobodyPolls(t *testing.T) {
+func TestNobodyPolls(t *testing.T) { embeddedtest.Virtual(t, testNobodyPolls) }
+
+func testNobodyPolls(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{10}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.StuckAfter = 100 * time.Millisecond
@@ -359,7 +372,9 @@ func TestNobodyPolls(t *testing.T) {
 }
 
 // TestLeaveWhenNobodyPolls ends the consumer for it.
-func TestLeaveWhenNobodyPolls(t *testing.T) {
+func TestLeaveWhenNobodyPolls(t *testing.T) { embeddedtest.Virtual(t, testLeaveWhenNobodyPolls) }
+
+func testLeaveWhenNobodyPolls(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.StuckAfter, cfg.RevokeTimeout, cfg.LeaveWhenStuck = 50*time.Millisecond, 50*time.Millisecond, true
@@ -373,7 +388,9 @@ func TestLeaveWhenNobodyPolls(t *testing.T) {
 	nextBegins(t, cluster, "orders-0@0")
 }
 
-func TestTwoPolls(t *testing.T) {
+func TestTwoPolls(t *testing.T) { embeddedtest.Virtual(t, testTwoPolls) }
+
+func testTwoPolls(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 	m := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
 	m.pollLoop(1)
@@ -403,7 +420,9 @@ func nextIsNone(t *testing.T, cluster *embedded.Cluster) {
 }
 
 // TestCloseWithRecordsInHand has nobody say what became of them. The end does not wait for ever, nothing stays behind, and they come again.
-func TestCloseWithRecordsInHand(t *testing.T) {
+func TestCloseWithRecordsInHand(t *testing.T) { embeddedtest.Virtual(t, testCloseWithRecordsInHand) }
+
+func testCloseWithRecordsInHand(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.CloseTimeout = 4 * time.Second // of which the application has the half
@@ -421,7 +440,9 @@ func TestCloseWithRecordsInHand(t *testing.T) {
 }
 
 // TestPollOfWhatFails has Poll tell what ends the consumer: a callback that panics, and brokers that are not there.
-func TestPollOfWhatFails(t *testing.T) {
+func TestPollOfWhatFails(t *testing.T) { embeddedtest.Virtual(t, testPollOfWhatFails) }
+
+func testPollOfWhatFails(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Callbacks = callbacks.Funcs{OnAssign: func(context.Context, *callbacks.Assignment) error { panic("no") }}

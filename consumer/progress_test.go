@@ -99,20 +99,19 @@ func TestNotReadyWithoutProgress(t *testing.T) {
 	} {
 		policy := consumer.FailurePolicy{Retries: -1, Backoff: time.Millisecond, MaxBackoff: 10 * time.Millisecond}
 		const stuck, stalled = 100 * time.Millisecond, time.Second
-		t.Run(name+", member", func(t *testing.T) {
-			t.Parallel()
+		embeddedtest.RunVirtual(t, name+", member", func(t *testing.T) {
 			o := newObstacle(t)
 			c.place(t, o)
 			cfg := config(o.cluster.Addrs(), "g", o.topic)
 			cfg.Failure, cfg.StuckAfter, cfg.StalledAfter = policy, stuck, stalled
 			o.overcome(t, start(t, "a", cfg, o.handle).Ready, c.words...)
 		})
-		t.Run(name+", reader", func(t *testing.T) {
-			t.Parallel()
+		embeddedtest.RunVirtual(t, name+", reader", func(t *testing.T) {
 			o := newObstacle(t)
 			c.place(t, o)
 			r, err := consumer.NewReader(consumer.ReaderConfig{
 				Brokers: o.cluster.Addrs(), Group: "g", Ranges: []consumer.Range{{Topic: o.topic}}, WaitMissing: true,
+				Sarama:  embeddedtest.ConfigFor(o.cluster.Addrs()),
 				Failure: policy, StuckAfter: stuck, StalledAfter: stalled, Logger: config(nil, "").Logger,
 				CommitInterval: 20 * time.Millisecond, TopicInterval: 100 * time.Millisecond,
 			})
@@ -129,6 +128,10 @@ func TestNotReadyWithoutProgress(t *testing.T) {
 }
 
 func TestNotReadyWhileOnAssignFails(t *testing.T) {
+	embeddedtest.Virtual(t, testNotReadyWhileOnAssignFails)
+}
+
+func testNotReadyWhileOnAssignFails(t *testing.T) {
 	o := newObstacle(t)
 	cfg := config(o.cluster.Addrs(), "g", "orders")
 	cfg.RetryAssign, cfg.Callbacks = true, callbacks.Funcs{OnAssign: func(context.Context,
@@ -139,6 +142,10 @@ func TestNotReadyWhileOnAssignFails(t *testing.T) {
 }
 
 func TestNotReadyWhileACallbackHangs(t *testing.T) {
+	embeddedtest.Virtual(t, testNotReadyWhileACallbackHangs)
+}
+
+func testNotReadyWhileACallbackHangs(t *testing.T) {
 	o, release := newObstacle(t), make(chan struct{})
 	cfg := config(o.cluster.Addrs(), "g", "orders")
 	cfg.StuckAfter, o.remove = 100*time.Millisecond, func() { close(release) }
@@ -151,9 +158,14 @@ func TestNotReadyWhileACallbackHangs(t *testing.T) {
 }
 
 func TestReaderIsNotReadyBeforeItReads(t *testing.T) {
+	embeddedtest.Virtual(t, testReaderIsNotReadyBeforeItReads)
+}
+
+func testReaderIsNotReadyBeforeItReads(t *testing.T) {
 	o, release := newObstacle(t), make(chan struct{})
 	r, err := consumer.NewReader(consumer.ReaderConfig{
 		Brokers: o.cluster.Addrs(), Group: "g", Ranges: []consumer.Range{{Topic: "orders"}},
+		Sarama:     embeddedtest.ConfigFor(o.cluster.Addrs()),
 		Logger:     config(nil, "").Logger,
 		StuckAfter: 100 * time.Millisecond, StalledAfter: time.Second,
 		OnCaughtUp: func(strategy.TopicPartition) { <-release },
@@ -172,6 +184,10 @@ func TestReaderIsNotReadyBeforeItReads(t *testing.T) {
 }
 
 func TestNotReadyInAnEndlessRebalance(t *testing.T) {
+	embeddedtest.Virtual(t, testNotReadyInAnEndlessRebalance)
+}
+
+func testNotReadyInAnEndlessRebalance(t *testing.T) {
 	o := newObstacle(t)
 	cfg := config(o.cluster.Addrs(), "g", "orders")
 	cfg.RebalanceTimeout = time.Second
@@ -183,6 +199,10 @@ func TestNotReadyInAnEndlessRebalance(t *testing.T) {
 }
 
 func TestLeaderReportsUnassignedPartitions(t *testing.T) {
+	embeddedtest.Virtual(t, testLeaderReportsUnassignedPartitions)
+}
+
+func testLeaderReportsUnassignedPartitions(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
 	policy, err := rules.Parse("gold.yaml", []byte("name: gold\neligible: partition.number == 0\n"))
 	if err != nil {

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -51,7 +50,7 @@ func TestReaderConfig(t *testing.T) {
 			return c
 		}(), "OutOfRange is 9"},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
 			_, err := consumer.NewReader(test.cfg)
 			if err == nil || !strings.Contains(err.Error(), test.want) {
 				t.Errorf("%v, wanted %s", err, test.want)
@@ -62,7 +61,7 @@ func TestReaderConfig(t *testing.T) {
 	if wrong, ok := errors.AsType[*consumer.RangeError](err); !ok || !errors.Is(err, consumer.ErrRange) || wrong.Topic != "t" {
 		t.Errorf("%#v", err)
 	}
-	group := sarama.NewConfig()
+	group := embeddedtest.NewConfig()
 	group.Consumer.Group.Rebalance.Retry.Max, group.Consumer.Return.Errors = 7, true
 	cfg := readerConfig([]string{"a:1"}, consumer.Range{Topic: "t"})
 	cfg.Sarama = group
@@ -104,7 +103,7 @@ func TestReaderRefuses(t *testing.T) {
 			c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Err: kerr.TopicAuthorizationFailed, Count: -1})
 		}, consumer.ErrTopicUnauthorized, "READ and DESCRIBE"},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
 			c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
 			if test.fault != nil {
 				test.fault(c.Fake())
@@ -115,7 +114,7 @@ func TestReaderRefuses(t *testing.T) {
 			}
 		})
 	}
-	t.Run("nobody there", func(t *testing.T) {
+	embeddedtest.RunVirtual(t, "nobody there", func(t *testing.T) {
 		err := read(t, readerConfig([]string{embeddedtest.Nobody(t)}, consumer.Range{Topic: "orders"}), nil).ends()
 		if err == nil || !strings.Contains(err.Error(), "none of the brokers") {
 			t.Errorf("it ends with %v", err)
@@ -124,7 +123,9 @@ func TestReaderRefuses(t *testing.T) {
 }
 
 // Records that are gone are passed over as is configured, which is reported.
-func TestReaderOutOfRange(t *testing.T) {
+func TestReaderOutOfRange(t *testing.T) { embeddedtest.Virtual(t, testReaderOutOfRange) }
+
+func testReaderOutOfRange(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	if err := embeddedtest.Admin(t, c).DeleteRecords("orders", map[int32]int64{0: 6}); err != nil {
 		t.Fatal(err)
@@ -156,14 +157,14 @@ func TestReaderOutOfRange(t *testing.T) {
 // Records go while those before them are handled, and nothing comes behind them: a range that ends there is read to its end.
 func TestReaderEndsBehindWhatIsGone(t *testing.T) {
 	for name, to := range map[string]consumer.End{"now": now, "offset": toOffset(8)} {
-		t.Run(name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 			for range 10 {
 				embeddedtest.Produce(t, c, "orders", 0, 1)
 			}
 			cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: to})
 			cfg.PartitionBuffer = 1
-			cfg.Sarama = sarama.NewConfig()
+			cfg.Sarama = embeddedtest.NewConfig()
 			cfg.Sarama.Consumer.Fetch.Default = 1
 			admin := embeddedtest.Admin(t, c)
 			r := read(t, cfg, func(_ context.Context, m *consumer.Message) error {
@@ -184,7 +185,9 @@ func TestReaderEndsBehindWhatIsGone(t *testing.T) {
 }
 
 // Failures of handlers are dealt with as those of members are.
-func TestReaderFailures(t *testing.T) {
+func TestReaderFailures(t *testing.T) { embeddedtest.Virtual(t, testReaderFailures) }
+
+func testReaderFailures(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	broken := errors.New("broken")
 	tries := 0
@@ -278,7 +281,9 @@ func TestReaderStoppedBefore(t *testing.T) {
 }
 
 // A handler that does not return keeps nobody waiting for ever.
-func TestReaderUnclean(t *testing.T) {
+func TestReaderUnclean(t *testing.T) { embeddedtest.Virtual(t, testReaderUnclean) }
+
+func testReaderUnclean(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders"})
 	cfg.CloseTimeout = 50 * time.Millisecond

@@ -40,7 +40,7 @@ func toTime(t time.Time) consumer.End { return consumer.End{To: consumer.ToTimes
 func readerConfig(brokers []string, ranges ...consumer.Range) consumer.ReaderConfig {
 	return consumer.ReaderConfig{
 		Brokers: brokers, Ranges: ranges, CommitInterval: 50 * time.Millisecond, TopicInterval: 100 * time.Millisecond,
-		Logger: slog.New(slog.NewTextHandler(io.Discard, nil)),
+		Logger: slog.New(slog.NewTextHandler(io.Discard, nil)), Sarama: embeddedtest.ConfigFor(brokers),
 	}
 }
 
@@ -182,17 +182,10 @@ func told[E consumer.Event](r *reading, is func(E) bool) bool {
 // timed appends records with the times given to a partition.
 func timed(t *testing.T, c *embedded.Cluster, topic string, partition int32, times ...time.Time) {
 	t.Helper()
-	conf := c.Config("shop")
-	conf.Producer.Return.Successes, conf.Producer.Partitioner = true, sarama.NewManualPartitioner
-	p, err := sarama.NewSyncProducer(c.Addrs(), conf)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer p.Close()
 	for _, at := range times {
-		if _, _, err := p.SendMessage(&sarama.ProducerMessage{Topic: topic, Partition: partition, Value: sarama.StringEncoder("value"), Timestamp: at}); err != nil {
-			t.Fatal(err)
-		}
+		embeddedtest.Send(t, c.Addrs(), c.Config("shop"), &sarama.ProducerMessage{
+			Topic: topic, Partition: partition, Value: sarama.StringEncoder("value"), Timestamp: at,
+		})
 	}
 }
 
@@ -235,7 +228,9 @@ func TestReaderBounds(t *testing.T) {
 }
 
 // A range may end where nothing is yet, by offset or time.
-func TestReaderEndsInTheFuture(t *testing.T) {
+func TestReaderEndsInTheFuture(t *testing.T) { embeddedtest.Virtual(t, testReaderEndsInTheFuture) }
+
+func testReaderEndsInTheFuture(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{5}})
 	soon := time.Now().Add(1500 * time.Millisecond)
 	cfg := readerConfig(c.Addrs(),
@@ -259,7 +254,9 @@ func TestReaderEndsInTheFuture(t *testing.T) {
 }
 
 // Without an end it follows, and says when it has caught up.
-func TestReaderFollows(t *testing.T) {
+func TestReaderFollows(t *testing.T) { embeddedtest.Virtual(t, testReaderFollows) }
+
+func testReaderFollows(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5, 0}})
 	var logged logged
 	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders"})
@@ -282,7 +279,9 @@ func TestReaderFollows(t *testing.T) {
 	}
 }
 
-func TestReaderBatches(t *testing.T) {
+func TestReaderBatches(t *testing.T) { embeddedtest.Virtual(t, testReaderBatches) }
+
+func testReaderBatches(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1000}})
 	r := newReading(t, readerConfig(c.Addrs(), consumer.Range{Topic: "orders", From: fromOffset(10), To: toOffset(950)}))
 	err := r.RunBatches(t.Context(), func(_ context.Context, b *consumer.Batch) error {

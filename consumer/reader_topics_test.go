@@ -19,7 +19,9 @@ import (
 )
 
 // Topics and partitions that come later are waited for if that is wanted, and read from their beginning.
-func TestReaderWaits(t *testing.T) {
+func TestReaderWaits(t *testing.T) { embeddedtest.Virtual(t, testReaderWaits) }
+
+func testReaderWaits(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{3}})
 	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "later", To: toOffset(4)}, consumer.Range{Topic: "orders", Partitions: []int32{0, 2}, To: toOffset(3)})
 	cfg.WaitMissing = true
@@ -46,7 +48,9 @@ func TestReaderWaits(t *testing.T) {
 }
 
 // A reader has not caught up before it has found all topics.
-func TestReaderCatchesUp(t *testing.T) {
+func TestReaderCatchesUp(t *testing.T) { embeddedtest.Virtual(t, testReaderCatchesUp) }
+
+func testReaderCatchesUp(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{3}})
 	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "later"}, consumer.Range{Topic: "orders", Partitions: []int32{0}})
 	cfg.WaitMissing = true
@@ -66,7 +70,9 @@ func partitionOf(topic string, partition int32) strategy.TopicPartition {
 }
 
 // A whole topic without an end has the partitions that are added; with one, those that there were.
-func TestReaderGrows(t *testing.T) {
+func TestReaderGrows(t *testing.T) { embeddedtest.Virtual(t, testReaderGrows) }
+
+func testReaderGrows(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{3}})
 	follows := read(t, readerConfig(c.Addrs(), consumer.Range{Topic: "orders", From: latest}), nil)
 	ends := read(t, readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: toOffset(5)}), nil)
@@ -110,7 +116,7 @@ func TestReaderDeleted(t *testing.T) {
 		{"made anew", false, consumer.End{}, true},
 		{"an end that cannot come", true, toOffset(100), true},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
 			c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{3}})
 			cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: test.to})
 			cfg.WaitMissing = test.wait
@@ -126,7 +132,7 @@ func TestReaderDeleted(t *testing.T) {
 			}
 		})
 	}
-	t.Run("waits", func(t *testing.T) {
+	embeddedtest.RunVirtual(t, "waits", func(t *testing.T) {
 		c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{3}})
 		cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders"})
 		cfg.WaitMissing = true
@@ -154,7 +160,9 @@ func TestReaderDeleted(t *testing.T) {
 }
 
 // Partitions are read on from whoever leads them.
-func TestReaderFollowsLeaders(t *testing.T) {
+func TestReaderFollowsLeaders(t *testing.T) { embeddedtest.Virtual(t, testReaderFollowsLeaders) }
+
+func testReaderFollowsLeaders(t *testing.T) {
 	c := embeddedtest.Start(t, embedded.Options{Brokers: 3}, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{100}})
 	var n atomic.Int64
 	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: toOffset(1000)})
@@ -175,6 +183,10 @@ func TestReaderFollowsLeaders(t *testing.T) {
 
 // Where a leader has nothing before the end that it tells, there is nothing: what was there was compacted away.
 func TestReaderPassesOverWhatIsGone(t *testing.T) {
+	embeddedtest.Virtual(t, testReaderPassesOverWhatIsGone)
+}
+
+func testReaderPassesOverWhatIsGone(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	c.Fake().ControlKey(int16(kmsg.Fetch), func(q kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
@@ -205,7 +217,9 @@ func TestReaderPassesOverWhatIsGone(t *testing.T) {
 }
 
 // A broker that says nothing is asked again.
-func TestReaderStalls(t *testing.T) {
+func TestReaderStalls(t *testing.T) { embeddedtest.Virtual(t, testReaderStalls) }
+
+func testReaderStalls(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	conf := c.Config("test")
 	conf.Consumer.MaxWaitTime = 10 * time.Millisecond
@@ -321,7 +335,9 @@ func TestReaderLatestCommitted(t *testing.T) {
 }
 
 // Offsets are committed, found again, and refused while the group has members.
-func TestReaderCommits(t *testing.T) {
+func TestReaderCommits(t *testing.T) { embeddedtest.Virtual(t, testReaderCommits) }
+
+func testReaderCommits(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{10}})
 	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: toOffset(6)})
 	cfg.Group = "copy"

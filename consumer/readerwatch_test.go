@@ -7,10 +7,13 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // TestReaderStuck has a handler that does not return reported, once, and that it has returned after all.
-func TestReaderStuck(t *testing.T) {
+func TestReaderStuck(t *testing.T) { embeddedtest.Virtual(t, testReaderStuck) }
+
+func testReaderStuck(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{3}})
 	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: now})
 	cfg.StuckAfter = 20 * time.Millisecond
@@ -46,7 +49,9 @@ func TestReaderStuck(t *testing.T) {
 }
 
 // TestReaderReturns has a handler return that was reported.
-func TestReaderReturns(t *testing.T) {
+func TestReaderReturns(t *testing.T) { embeddedtest.Virtual(t, testReaderReturns) }
+
+func testReaderReturns(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders"})
 	cfg.StuckAfter = 10 * time.Millisecond

@@ -13,6 +13,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // blocking returns a handler that waits.
@@ -56,7 +57,9 @@ func hold(fake *kfake.Cluster, key kmsg.Key) (entered chan struct{}, release cha
 	return entered, release
 }
 
-func TestReadyOnlyWhileItRuns(t *testing.T) {
+func TestReadyOnlyWhileItRuns(t *testing.T) { embeddedtest.Virtual(t, testReadyOnlyWhileItRuns) }
+
+func testReadyOnlyWhileItRuns(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 	m := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
 	if err := m.Ready(); !errors.Is(err, consumer.ErrNotRunning) {
@@ -75,7 +78,9 @@ func TestReadyOnlyWhileItRuns(t *testing.T) {
 	}
 }
 
-func TestReadyFenced(t *testing.T) {
+func TestReadyFenced(t *testing.T) { embeddedtest.Virtual(t, testReadyFenced) }
+
+func testReadyFenced(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.InstanceID = "one"
@@ -92,7 +97,9 @@ func TestReadyFenced(t *testing.T) {
 }
 
 // TestReadyExpired has a member that was put out of its group, and has to wait to be back.
-func TestReadyExpired(t *testing.T) {
+func TestReadyExpired(t *testing.T) { embeddedtest.Virtual(t, testReadyExpired) }
+
+func testReadyExpired(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.RebalanceTimeout = time.Second // which the group waits for the member that it still knows
@@ -110,7 +117,9 @@ func TestReadyExpired(t *testing.T) {
 }
 
 // TestReadyWhileClosing has a handler that takes its time at the end.
-func TestReadyWhileClosing(t *testing.T) {
+func TestReadyWhileClosing(t *testing.T) { embeddedtest.Virtual(t, testReadyWhileClosing) }
+
+func testReadyWhileClosing(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	entered, release := make(chan struct{}), make(chan struct{})
 	m := start(t, "a", config(cluster.Addrs(), "g", "orders"), func(context.Context, *consumer.Message) error {
@@ -127,7 +136,9 @@ func TestReadyWhileClosing(t *testing.T) {
 }
 
 // TestReadyAfterADeletion is not ready for as long as a deleted topic is subscribed to.
-func TestReadyAfterADeletion(t *testing.T) {
+func TestReadyAfterADeletion(t *testing.T) { embeddedtest.Virtual(t, testReadyAfterADeletion) }
+
+func testReadyAfterADeletion(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1}, embedded.Topic{Name: "gone", Partitions: 1})
 	m := start(t, "a", config(cluster.Addrs(), "g", "orders", "gone"), nil)
 	m.waitOwned(2)

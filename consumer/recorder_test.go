@@ -10,6 +10,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/format/trace"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -28,7 +29,9 @@ func recorded(t *testing.T, lines *bytes.Buffer) (list []*trace.Rebalance) {
 }
 
 // TestTrace has rebalances recorded, by the leader with all that was asked and answered.
-func TestTrace(t *testing.T) {
+func TestTrace(t *testing.T) { embeddedtest.Virtual(t, testTrace) }
+
+func testTrace(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{5}})
 	var lines, others bytes.Buffer
 	cfg := config(cluster.Addrs(), "g", "orders")
@@ -105,7 +108,7 @@ func TestTraceOfFailures(t *testing.T) {
 			{Assignor: "bad", Cause: "error", Error: "broken"}, {Assignor: "bad", Cause: "panic", Error: "panic: no"},
 		}},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
 			var lines bytes.Buffer
 			cfg := config(cluster.Addrs(), "g", "orders")

@@ -24,6 +24,10 @@ func refuse(c *embedded.Cluster, topic string) *kfake.FaultHandle {
 
 // TestCommittedOfOneTopicRefused has a topic whose committed offsets may not be known wait, and the others be read.
 func TestCommittedOfOneTopicRefused(t *testing.T) {
+	embeddedtest.Virtual(t, testCommittedOfOneTopicRefused)
+}
+
+func testCommittedOfOneTopicRefused(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{3}}, embedded.Topic{Name: "secret", Partitions: 2, Records: []int{5}})
 	first := start(t, "first", config(cluster.Addrs(), "g", "orders", "secret"), nil)
 	first.waitRecords(16)
@@ -71,6 +75,10 @@ func TestCommittedOfOneTopicRefused(t *testing.T) {
 
 // TestCommittedRefusedNotNeeded has partitions begin whose committed offsets are refused, as they are sought, and members leave that wait.
 func TestCommittedRefusedNotNeeded(t *testing.T) {
+	embeddedtest.Virtual(t, testCommittedRefusedNotNeeded)
+}
+
+func testCommittedRefusedNotNeeded(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "secret", Partitions: 3, Records: []int{5}})
 	refuse(cluster, "secret")
 	cfg := config(cluster.Addrs(), "g", "secret")

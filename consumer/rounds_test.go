@@ -20,7 +20,9 @@ import (
 
 // TestRoundsSeeTheSame has numbers change all the time, and an assignor that moves something by each change. All rounds of a rebalance are
 // planned by the same numbers, so that the second one is the last.
-func TestRoundsSeeTheSame(t *testing.T) {
+func TestRoundsSeeTheSame(t *testing.T) { embeddedtest.Virtual(t, testRoundsSeeTheSame) }
+
+func testRoundsSeeTheSame(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 6})
 	s := newSeer("mood", strategy.SignalUptime)
 	var calls atomic.Int64
@@ -66,7 +68,9 @@ func TestRoundsSeeTheSame(t *testing.T) {
 
 // TestNoTryBeforeAPlan has another member join while something is measured of the group as it was. That is given up, and what the plan wants is
 // measured, without another try in between, for which the plan would have to wait.
-func TestNoTryBeforeAPlan(t *testing.T) {
+func TestNoTryBeforeAPlan(t *testing.T) { embeddedtest.Virtual(t, testNoTryBeforeAPlan) }
+
+func testNoTryBeforeAPlan(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 	var slow atomic.Bool
 	measuring := make(chan struct{})
@@ -110,7 +114,9 @@ func (w *watched) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 }
 
 // TestTriesOfAChainThatHangs has the first of several assignors hang always, so that another one decides. It is tried once, too.
-func TestTriesOfAChainThatHangs(t *testing.T) {
+func TestTriesOfAChainThatHangs(t *testing.T) { embeddedtest.Virtual(t, testTriesOfAChainThatHangs) }
+
+func testTriesOfAChainThatHangs(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 	s := &stuck{seer: newSeer("mood"), forever: make(chan struct{})}
 	defer close(s.forever)
@@ -145,6 +151,10 @@ func (s *stuck) Assign(context.Context, *strategy.Group) (strategy.Assignment, e
 
 // Generations that go by while OnAssign runs are each reported, in order, with their own reason and partitions.
 func TestGenerationsDuringCallback(t *testing.T) {
+	embeddedtest.Virtual(t, testGenerationsDuringCallback)
+}
+
+func testGenerationsDuringCallback(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 	var generation atomic.Int32
 	cluster.Fake().ControlKey(int16(kmsg.Heartbeat), func(r kmsg.Request) (kmsg.Response, error, bool) {

@@ -59,7 +59,9 @@ func TestAskedWhileItBegins(t *testing.T) {
 	m.closes()
 }
 
-func TestRun(t *testing.T) {
+func TestRun(t *testing.T) { embeddedtest.Virtual(t, testRun) }
+
+func testRun(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{100}})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
 	a.waitRecords(300)
@@ -86,7 +88,9 @@ func TestRun(t *testing.T) {
 }
 
 // TestMembersComeAndGo has partitions that stay with their member while others move, no record lost and none handled twice.
-func TestMembersComeAndGo(t *testing.T) {
+func TestMembersComeAndGo(t *testing.T) { embeddedtest.Virtual(t, testMembersComeAndGo) }
+
+func testMembersComeAndGo(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 6, Records: []int{10}})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
 	a.waitOwned(6)
@@ -118,7 +122,9 @@ func TestMembersComeAndGo(t *testing.T) {
 	}
 }
 
-func TestDrain(t *testing.T) {
+func TestDrain(t *testing.T) { embeddedtest.Virtual(t, testDrain) }
+
+func testDrain(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{5}})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
 	a.waitOwned(4)
@@ -138,7 +144,9 @@ func TestDrain(t *testing.T) {
 }
 
 // TestHandlerOutlivesTheDrain has a handler that does not return when its partition is revoked, whatever its context says.
-func TestHandlerOutlivesTheDrain(t *testing.T) {
+func TestHandlerOutlivesTheDrain(t *testing.T) { embeddedtest.Virtual(t, testHandlerOutlivesTheDrain) }
+
+func testHandlerOutlivesTheDrain(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.RevokeTimeout = 50 * time.Millisecond
@@ -190,7 +198,9 @@ func TestHandlerOutlivesTheDrain(t *testing.T) {
 }
 
 // TestUnclean has a handler that does not heed its context. The end does not wait for it for ever.
-func TestUnclean(t *testing.T) {
+func TestUnclean(t *testing.T) { embeddedtest.Virtual(t, testUnclean) }
+
+func testUnclean(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.CloseTimeout = 100 * time.Millisecond
@@ -208,7 +218,9 @@ func TestUnclean(t *testing.T) {
 	close(release)
 }
 
-func TestStuckHandler(t *testing.T) {
+func TestStuckHandler(t *testing.T) { embeddedtest.Virtual(t, testStuckHandler) }
+
+func testStuckHandler(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.StuckAfter = 50 * time.Millisecond
@@ -232,7 +244,9 @@ func TestStuckHandler(t *testing.T) {
 	}
 }
 
-func TestEagerGroup(t *testing.T) {
+func TestEagerGroup(t *testing.T) { embeddedtest.Virtual(t, testEagerGroup) }
+
+func testEagerGroup(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{5}})
 	eager := func() consumer.Config {
 		cfg := config(cluster.Addrs(), "g", "orders")
@@ -259,7 +273,7 @@ func TestHandlerFails(t *testing.T) {
 			return nil
 		}
 	}
-	t.Run("stop", func(t *testing.T) {
+	embeddedtest.RunVirtual(t, "stop", func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 		a := start(t, "a", config(cluster.Addrs(), "g", "orders"), at(3))
 		err := a.ended()
@@ -273,7 +287,7 @@ func TestHandlerFails(t *testing.T) {
 			t.Errorf("the next member begins with %s", got)
 		}
 	})
-	t.Run("panic", func(t *testing.T) {
+	embeddedtest.RunVirtual(t, "panic", func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 		a := start(t, "a", config(cluster.Addrs(), "g", "orders"), func(context.Context, *consumer.Message) error { panic(broken) })
 		err := a.ended()
@@ -282,7 +296,7 @@ func TestHandlerFails(t *testing.T) {
 			t.Errorf("Run returned %v", err)
 		}
 	})
-	t.Run("skip", func(t *testing.T) {
+	embeddedtest.RunVirtual(t, "skip", func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 		cfg := config(cluster.Addrs(), "g", "orders")
 		cfg.Failure = consumer.FailurePolicy{Retries: 1, Backoff: time.Millisecond, Then: consumer.ThenSkip}
@@ -293,7 +307,7 @@ func TestHandlerFails(t *testing.T) {
 			return ok && f.Attempt == 2 && f.Next == "skip"
 		})
 	})
-	t.Run("dead letter", func(t *testing.T) {
+	embeddedtest.RunVirtual(t, "dead letter", func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 		cfg := config(cluster.Addrs(), "g", "orders")
 		dead := make(chan int64, 10)
@@ -310,7 +324,7 @@ func TestHandlerFails(t *testing.T) {
 			t.Errorf("offset %d was the dead letter", got)
 		}
 	})
-	t.Run("retry", func(t *testing.T) {
+	embeddedtest.RunVirtual(t, "retry", func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{10}})
 		cfg := config(cluster.Addrs(), "g", "orders")
 		cfg.Failure = consumer.FailurePolicy{Retries: -1, Backoff: time.Millisecond, MaxBackoff: time.Millisecond}
@@ -332,6 +346,10 @@ func TestHandlerFails(t *testing.T) {
 
 // TestNothingIsCommittedPastAnUnprocessedRecord has a handler that hangs until the member is closed.
 func TestNothingIsCommittedPastAnUnprocessedRecord(t *testing.T) {
+	embeddedtest.Virtual(t, testNothingIsCommittedPastAnUnprocessedRecord)
+}
+
+func testNothingIsCommittedPastAnUnprocessedRecord(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), func(ctx context.Context, m *consumer.Message) error {
 		if m.Offset == 4 {
@@ -352,7 +370,9 @@ func TestNothingIsCommittedPastAnUnprocessedRecord(t *testing.T) {
 	}
 }
 
-func TestManualCommits(t *testing.T) {
+func TestManualCommits(t *testing.T) { embeddedtest.Virtual(t, testManualCommits) }
+
+func testManualCommits(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	manual := config(cluster.Addrs(), "g", "orders")
 	manual.Commits = consumer.CommitManual
@@ -387,7 +407,9 @@ func TestManualCommits(t *testing.T) {
 	}
 }
 
-func TestBatches(t *testing.T) {
+func TestBatches(t *testing.T) { embeddedtest.Virtual(t, testBatches) }
+
+func testBatches(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{100}})
 	m := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
 	var total atomic.Int64
@@ -414,7 +436,7 @@ func TestBatches(t *testing.T) {
 // TestCloseInACallback has everybody call Close who could wait for himself by that.
 func TestCloseInACallback(t *testing.T) {
 	for _, where := range []string{"assign", "revoke", "handler"} {
-		t.Run(where, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, where, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 			cfg := config(cluster.Addrs(), "g", "orders")
 			var m *member
@@ -442,7 +464,9 @@ func TestCloseInACallback(t *testing.T) {
 	}
 }
 
-func TestTopicThatComesLater(t *testing.T) {
+func TestTopicThatComesLater(t *testing.T) { embeddedtest.Virtual(t, testTopicThatComesLater) }
+
+func testTopicThatComesLater(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	cfg := config(cluster.Addrs(), "g", "orders", "later")
 	cfg.Start.From = callbacks.FromLatest
@@ -458,6 +482,10 @@ func TestTopicThatComesLater(t *testing.T) {
 
 // TestAssignIsRetriedPastItsTime has OnAssign wait for what is away until its context ends. The next try has a context of its own.
 func TestAssignIsRetriedPastItsTime(t *testing.T) {
+	embeddedtest.Virtual(t, testAssignIsRetriedPastItsTime)
+}
+
+func testAssignIsRetriedPastItsTime(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.RetryAssign, cfg.RebalanceTimeout = true, time.Second
@@ -473,7 +501,9 @@ func TestAssignIsRetriedPastItsTime(t *testing.T) {
 	a.waitRecords(1)
 }
 
-func TestAssignFails(t *testing.T) {
+func TestAssignFails(t *testing.T) { embeddedtest.Virtual(t, testAssignFails) }
+
+func testAssignFails(t *testing.T) {
 	broken := errors.New("broken")
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	cfg := config(cluster.Addrs(), "g", "orders")

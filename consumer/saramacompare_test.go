@@ -190,6 +190,7 @@ func onBoth(t *testing.T, test func(t *testing.T, b *bench)) {
 }
 
 func TestSaramaMarksAgree(t *testing.T) {
+	t.Parallel()
 	mark := func(offset int64) func(session) { return func(s session) { s.MarkOffset("orders", 0, offset, "") } }
 	reset := func(offset int64) func(session) { return func(s session) { s.ResetOffset("orders", 0, offset, "") } }
 	commit := session.Commit
@@ -245,6 +246,7 @@ func TestSaramaMarksAgree(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			onBoth(t, func(t *testing.T, b *bench) {
 				b.manual = c.manual
 				h := &scripted{setup: c.setup, cleanup: c.cleanup}
@@ -270,6 +272,7 @@ func TestSaramaMarksAgree(t *testing.T) {
 
 // Member b has the partition, loses it to a, and gets it back.
 func TestSaramaSessionsAgree(t *testing.T) {
+	t.Parallel()
 	onBoth(t, func(t *testing.T, b *bench) {
 		ready := make(chan bool) // as in Sarama's example
 		var sessions []session
@@ -307,6 +310,7 @@ func TestSaramaSessionsAgree(t *testing.T) {
 }
 
 func TestSaramaIdleMembersAgree(t *testing.T) {
+	t.Parallel()
 	onBoth(t, func(t *testing.T, b *bench) {
 		busy, idle := &scripted{}, &scripted{}
 		b.join("a", busy)

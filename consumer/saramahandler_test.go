@@ -121,6 +121,10 @@ func saramaHandlerStart(t *testing.T, cluster *embedded.Cluster, p int32) int64 
 }
 
 func TestSaramaHandlerConsumesAll(t *testing.T) {
+	embeddedtest.Virtual(t, testSaramaHandlerConsumesAll)
+}
+
+func testSaramaHandlerConsumesAll(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{1000, 500, 0}})
 	a := saramaHandlerNew(t, "a", config(cluster.Addrs(), "g", "orders"))
 	var highest atomic.Int64
@@ -159,7 +163,9 @@ func TestSaramaHandlerConsumesAll(t *testing.T) {
 }
 
 // TestSaramaHandlerRebalances has partitions move between two members of a cooperative group: claims that stay go on, in the same session.
-func TestSaramaHandlerRebalances(t *testing.T) {
+func TestSaramaHandlerRebalances(t *testing.T) { embeddedtest.Virtual(t, testSaramaHandlerRebalances) }
+
+func testSaramaHandlerRebalances(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{50}})
 	a := saramaHandlerNew(t, "a", config(cluster.Addrs(), "g", "orders"))
 	a.start()
@@ -201,7 +207,9 @@ func TestSaramaHandlerRebalances(t *testing.T) {
 }
 
 // TestSaramaHandlerEager has a session for each generation.
-func TestSaramaHandlerEager(t *testing.T) {
+func TestSaramaHandlerEager(t *testing.T) { embeddedtest.Virtual(t, testSaramaHandlerEager) }
+
+func testSaramaHandlerEager(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{5}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Assignors = []strategy.Assignor{roundrobin.Assignor{}}
@@ -218,7 +226,9 @@ func TestSaramaHandlerEager(t *testing.T) {
 	}
 }
 
-func TestSaramaHandlerMarks(t *testing.T) {
+func TestSaramaHandlerMarks(t *testing.T) { embeddedtest.Virtual(t, testSaramaHandlerMarks) }
+
+func testSaramaHandlerMarks(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	marks := func(f func(s sarama.ConsumerGroupSession, offset int64)) *saramaHandlerMember {
 		a := saramaHandlerNew(t, "a", config(cluster.Addrs(), "g", "orders"))
@@ -272,9 +282,13 @@ func TestSaramaHandlerMarks(t *testing.T) {
 
 // TestSaramaHandlerCommitsByItself turns automatic commits off, as Sarama's configuration does.
 func TestSaramaHandlerCommitsByItself(t *testing.T) {
+	embeddedtest.Virtual(t, testSaramaHandlerCommitsByItself)
+}
+
+func testSaramaHandlerCommitsByItself(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.Sarama = sarama.NewConfig()
+	cfg.Sarama = embeddedtest.NewConfig()
 	cfg.Sarama.Consumer.Offsets.AutoCommit.Enable = false
 	a := saramaHandlerNew(t, "a", cfg)
 	a.accept = func(s sarama.ConsumerGroupSession, _ sarama.ConsumerGroupClaim, r *sarama.ConsumerMessage) error {
@@ -294,6 +308,10 @@ func TestSaramaHandlerCommitsByItself(t *testing.T) {
 
 // TestSaramaHandlerDoesNotRunAhead commits only marks, and hands out nothing that is not received: a handler that stands still after one record leaves the rest.
 func TestSaramaHandlerDoesNotRunAhead(t *testing.T) {
+	embeddedtest.Virtual(t, testSaramaHandlerDoesNotRunAhead)
+}
+
+func testSaramaHandlerDoesNotRunAhead(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{100}})
 	a := saramaHandlerNew(t, "a", config(cluster.Addrs(), "g", "orders"))
 	buffered := make(chan int, 1)
@@ -329,7 +347,7 @@ func TestSaramaHandlerFails(t *testing.T) {
 		{"panic", func() error { panic(broken) }, broken},
 		{"early return", nil, sarama.ErrSessionConsumeClaimExited},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 			m := saramaHandlerNew(t, "a", config(cluster.Addrs(), "g", "orders"))
 			result := make(chan error, 1)
@@ -368,7 +386,9 @@ func (h saramaHandlerEarly) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama
 }
 
 // TestSaramaHandlerRetries has a handler called again, from its mark on, also with the last record there is.
-func TestSaramaHandlerRetries(t *testing.T) {
+func TestSaramaHandlerRetries(t *testing.T) { embeddedtest.Virtual(t, testSaramaHandlerRetries) }
+
+func testSaramaHandlerRetries(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{6}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Failure = consumer.FailurePolicy{Retries: 2, Backoff: time.Millisecond}
@@ -406,7 +426,9 @@ func TestSaramaHandlerRetries(t *testing.T) {
 	}
 }
 
-func TestSaramaHandlerSetup(t *testing.T) {
+func TestSaramaHandlerSetup(t *testing.T) { embeddedtest.Virtual(t, testSaramaHandlerSetup) }
+
+func testSaramaHandlerSetup(t *testing.T) {
 	broken := errors.New("broken")
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	a := saramaHandlerNew(t, "a", config(cluster.Addrs(), "g", "orders"))
@@ -450,7 +472,7 @@ func TestSaramaHandlerSetup(t *testing.T) {
 // TestSaramaHandlerOutlivesTheDrain has ConsumeClaims that do not return when their partitions are revoked: one that works on a record, and one that never had any.
 func TestSaramaHandlerOutlivesTheDrain(t *testing.T) {
 	for _, records := range []int{0, 5} {
-		t.Run(fmt.Sprintf("%d records", records), func(t *testing.T) {
+		embeddedtest.RunVirtual(t, fmt.Sprintf("%d records", records), func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{records}})
 			cfg := config(cluster.Addrs(), "g", "orders")
 			cfg.RevokeTimeout = 50 * time.Millisecond
@@ -507,7 +529,9 @@ func (h saramaHandlerStuck) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama
 
 // TestSaramaHandlerComesBack has a partition come back while the ConsumeClaim that did not give it up still runs: the next one waits for it, and what it
 // marks does not count.
-func TestSaramaHandlerComesBack(t *testing.T) {
+func TestSaramaHandlerComesBack(t *testing.T) { embeddedtest.Virtual(t, testSaramaHandlerComesBack) }
+
+func testSaramaHandlerComesBack(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.RevokeTimeout = 50 * time.Millisecond
@@ -564,7 +588,9 @@ func (h *saramaHandlerLate) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama
 }
 
 // TestSaramaHandlerCancelled ends the context of Run: claims end, marks are committed, and Close can be called in a ConsumeClaim.
-func TestSaramaHandlerCancelled(t *testing.T) {
+func TestSaramaHandlerCancelled(t *testing.T) { embeddedtest.Virtual(t, testSaramaHandlerCancelled) }
+
+func testSaramaHandlerCancelled(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	a := saramaHandlerNew(t, "a", config(cluster.Addrs(), "g", "orders"))
 	a.start()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -28,6 +29,10 @@ func setStarts(_ context.Context, a *callbacks.Assignment) error {
 
 // TestSaramaHandlerInitialOffset tells handlers where their partitions start, as OnAssign has decided.
 func TestSaramaHandlerInitialOffset(t *testing.T) {
+	embeddedtest.Virtual(t, testSaramaHandlerInitialOffset)
+}
+
+func testSaramaHandlerInitialOffset(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 5, Records: []int{10}})
 	before := start(t, "before", config(cluster.Addrs(), "g", "orders"), nil)
 	before.waitRecords(50)

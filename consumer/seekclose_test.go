@@ -13,6 +13,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -27,7 +28,7 @@ func TestSeekOutlivesClose(t *testing.T) {
 		"time":     {callbacks.Start{From: callbacks.FromTimestamp, Time: time.UnixMilli(1)}, 0},
 		"offset":   {callbacks.Start{From: callbacks.FromOffset, Offset: 3}, 3},
 	} {
-		t.Run(name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 			cfg := config(cluster.Addrs(), "g", "orders")
 			m := start(t, "a", cfg, nil)
@@ -41,7 +42,7 @@ func TestSeekOutlivesClose(t *testing.T) {
 				t.Errorf("committed %d, want %d", got, c.want)
 			}
 		})
-		t.Run(name+" in OnAssign", func(t *testing.T) {
+		embeddedtest.RunVirtual(t, name+" in OnAssign", func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{15}})
 			cfg := config(cluster.Addrs(), "g", "orders")
 			var m *member
@@ -64,7 +65,9 @@ func TestCloseReportsASeekThatIsLost(t *testing.T) {
 	for key, err := range map[kmsg.Key]*kerr.Error{
 		kmsg.ListOffsets: kerr.LeaderNotAvailable, kmsg.OffsetCommit: kerr.TopicAuthorizationFailed,
 	} {
-		t.Run(key.Name(), func(t *testing.T) { loseSeek(t, kfake.Fault{Keys: []kmsg.Key{key}, Err: err, Count: -1}) })
+		embeddedtest.RunVirtual(t, key.Name(), func(t *testing.T) {
+			loseSeek(t, kfake.Fault{Keys: []kmsg.Key{key}, Err: err, Count: -1})
+		})
 	}
 }
 

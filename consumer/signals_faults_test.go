@@ -22,8 +22,7 @@ import (
 
 // TestBadSignals has functions of the application fail in every way. The group goes on without, and says why.
 func TestBadSignals(t *testing.T) {
-	forever := make(chan struct{})
-	defer close(forever)
+	var forever chan struct{} // made by each subtest, as a channel belongs to one bubble
 	for why, c := range map[string]struct {
 		measure func(ctx context.Context) (map[string][]float64, error)
 		says    string
@@ -44,7 +43,9 @@ func TestBadSignals(t *testing.T) {
 			return nil, context.Cause(ctx)
 		}, "no answer within"},
 	} {
-		t.Run(why, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, why, func(t *testing.T) {
+			forever = make(chan struct{})
+			t.Cleanup(func() { close(forever) })
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{3}})
 			var running, most atomic.Int32
 			cfg := signalConfig(cluster, newSeer("mood", strategy.SignalLag), consumer.Signal{Name: "mood", Partitions: func(ctx context.Context, _ []strategy.Topic) (map[string][]float64, error) {
@@ -93,7 +94,9 @@ func TestBadSignals(t *testing.T) {
 }
 
 // TestSignalComesBack has a function fail and then not: both is told, once.
-func TestSignalComesBack(t *testing.T) {
+func TestSignalComesBack(t *testing.T) { embeddedtest.Virtual(t, testSignalComesBack) }
+
+func testSignalComesBack(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 	var calls atomic.Int64
 	cfg := signalConfig(cluster, newSeer("mood"), consumer.Signal{Name: "mood", Partitions: func(context.Context, []strategy.Topic) (map[string][]float64, error) {
@@ -118,7 +121,9 @@ func TestSignalComesBack(t *testing.T) {
 }
 
 // TestUnmeasuredSignal has an assignor look at what nobody measures.
-func TestUnmeasuredSignal(t *testing.T) {
+func TestUnmeasuredSignal(t *testing.T) { embeddedtest.Virtual(t, testUnmeasuredSignal) }
+
+func testUnmeasuredSignal(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 	a := start(t, "a", calm(signalConfig(cluster, newSeer("mood"))), nil)
 	if x := a.missing("mood"); x.Err == nil || !strings.Contains(x.Err.Error(), "Config.Signals.Measure") {
@@ -128,7 +133,9 @@ func TestUnmeasuredSignal(t *testing.T) {
 }
 
 // TestSilentBroker has one of three brokers say nothing about its logs: its partitions count as the others do.
-func TestSilentBroker(t *testing.T) {
+func TestSilentBroker(t *testing.T) { embeddedtest.Virtual(t, testSilentBroker) }
+
+func testSilentBroker(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{Brokers: 3}, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{2, 4, 6}})
 	for p := range int32(3) {
 		embeddedtest.Move(t, cluster, "orders", p, p)
@@ -160,6 +167,10 @@ func TestSilentBroker(t *testing.T) {
 
 // TestLeaderMovesBetweenMeasurements has another broker lead a partition than was known. It is found, and nothing is missing for that.
 func TestLeaderMovesBetweenMeasurements(t *testing.T) {
+	embeddedtest.Virtual(t, testLeaderMovesBetweenMeasurements)
+}
+
+func testLeaderMovesBetweenMeasurements(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{Brokers: 2}, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{2}})
 	embeddedtest.Move(t, cluster, "orders", 0, 0)
 	s := newSeer(strategy.SignalLag)
@@ -183,6 +194,10 @@ func TestLeaderMovesBetweenMeasurements(t *testing.T) {
 
 // TestCommittedOffsetsAreRefused has the coordinator not tell what the group has committed. It does not count as nothing.
 func TestCommittedOffsetsAreRefused(t *testing.T) {
+	embeddedtest.Virtual(t, testCommittedOffsetsAreRefused)
+}
+
+func testCommittedOffsetsAreRefused(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{3}})
 	cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Err: kerr.GroupAuthorizationFailed, When: func(r kmsg.Request) bool {
 		return !r.(*kmsg.OffsetFetchRequest).RequireStable // who is to read asks in another way
@@ -196,7 +211,9 @@ func TestCommittedOffsetsAreRefused(t *testing.T) {
 }
 
 // TestLessIsKnown has a signal go missing that the group is assigned by. What the assignor would answer without it is no reason to rebalance.
-func TestLessIsKnown(t *testing.T) {
+func TestLessIsKnown(t *testing.T) { embeddedtest.Virtual(t, testLessIsKnown) }
+
+func testLessIsKnown(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 	var failing, calls atomic.Int64
 	s := newSeer("mood", "count")
@@ -224,6 +241,10 @@ func TestLessIsKnown(t *testing.T) {
 
 // TestCommittedOffsetsAreSilent has nobody say what the group has committed. The plan goes without lag.
 func TestCommittedOffsetsAreSilent(t *testing.T) {
+	embeddedtest.Virtual(t, testCommittedOffsetsAreSilent)
+}
+
+func testCommittedOffsetsAreSilent(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{3}})
 	release := make(chan struct{})
 	fake := cluster.Fake()
@@ -247,7 +268,9 @@ func TestCommittedOffsetsAreSilent(t *testing.T) {
 }
 
 // TestTriesThatHang has an assignor that answers plans and hangs when it is tried: it is tried once.
-func TestTriesThatHang(t *testing.T) {
+func TestTriesThatHang(t *testing.T) { embeddedtest.Virtual(t, testTriesThatHang) }
+
+func testTriesThatHang(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 	h := &hanging{seer: newSeer("mood"), forever: make(chan struct{})}
 	defer close(h.forever)

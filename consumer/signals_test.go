@@ -29,7 +29,7 @@ func TestLag(t *testing.T) {
 		{callbacks.Start{From: callbacks.FromTimestamp, Time: time.Now().Add(-100 * 365 * 24 * time.Hour)}, []float64{5, 7, 0}},
 		{callbacks.Start{From: callbacks.FromTimestamp, Time: time.Now().Add(24 * time.Hour)}, []float64{5, 0, 0}},
 	} {
-		t.Run(c.start.From.String(), func(t *testing.T) {
+		embeddedtest.RunVirtual(t, c.start.From.String(), func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{9, 7, 0}})
 			s := newSeer(strategy.SignalLag)
 			cfg := calm(signalConfig(cluster, s))
@@ -50,7 +50,9 @@ func TestLag(t *testing.T) {
 }
 
 // TestRate has records come, and the leader see how many in a second.
-func TestRate(t *testing.T) {
+func TestRate(t *testing.T) { embeddedtest.Virtual(t, testRate) }
+
+func testRate(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{1}})
 	s := newSeer(strategy.SignalRate)
 	a := start(t, "a", signalConfig(cluster, s), nil)
@@ -69,6 +71,10 @@ func TestRate(t *testing.T) {
 // TestSignalsHaveTheGroupRebalance has the lag of a partition grow until the assignor would have it elsewhere. That is asked for once; another
 // change has to wait.
 func TestSignalsHaveTheGroupRebalance(t *testing.T) {
+	embeddedtest.Virtual(t, testSignalsHaveTheGroupRebalance)
+}
+
+func testSignalsHaveTheGroupRebalance(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{40, 30, 20, 10}})
 	measured := make(chan struct{}, 1)
 	count := consumer.Signal{Name: "count", Members: func(_ context.Context, members []strategy.Member) (map[string]float64, error) {
@@ -124,7 +130,9 @@ func TestSignalsHaveTheGroupRebalance(t *testing.T) {
 }
 
 // TestActive has an application say that partitions have work, and then that others do. Nothing has to show twice for that.
-func TestActive(t *testing.T) {
+func TestActive(t *testing.T) { embeddedtest.Virtual(t, testActive) }
+
+func testActive(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 	var first atomic.Int64 // who is active
 	var since atomic.Int64 // how often that was measured since it is another
@@ -164,7 +172,9 @@ func TestActive(t *testing.T) {
 }
 
 // TestNothingIsMeasuredInVain has assignors that look at nothing, and members that do not lead.
-func TestNothingIsMeasuredInVain(t *testing.T) {
+func TestNothingIsMeasuredInVain(t *testing.T) { embeddedtest.Virtual(t, testNothingIsMeasuredInVain) }
+
+func testNothingIsMeasuredInVain(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 	var calls [2]atomic.Int64
 	counts := func(i int) consumer.Signal {
@@ -198,7 +208,9 @@ func TestNothingIsMeasuredInVain(t *testing.T) {
 }
 
 // TestUptime has members say since when they run, where their assignors look at it, and only there.
-func TestUptime(t *testing.T) {
+func TestUptime(t *testing.T) { embeddedtest.Virtual(t, testUptime) }
+
+func testUptime(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 	s := newSeer(strategy.SignalUptime)
 	a := start(t, "a", calm(signalConfig(cluster, s)), nil)
@@ -222,7 +234,9 @@ func TestUptime(t *testing.T) {
 }
 
 // TestPlanTakesWhatIsKnown has a measurement begin with a rebalance and not end. The plan does not wait for it, as there is another one.
-func TestPlanTakesWhatIsKnown(t *testing.T) {
+func TestPlanTakesWhatIsKnown(t *testing.T) { embeddedtest.Virtual(t, testPlanTakesWhatIsKnown) }
+
+func testPlanTakesWhatIsKnown(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 	s := newSeer("mood")
 	var calls atomic.Int64
@@ -251,7 +265,9 @@ func TestPlanTakesWhatIsKnown(t *testing.T) {
 }
 
 // TestAssignorLooksElsewhere has an assignor look at another signal while the group is at peace, as when a file with rules is replaced.
-func TestAssignorLooksElsewhere(t *testing.T) {
+func TestAssignorLooksElsewhere(t *testing.T) { embeddedtest.Virtual(t, testAssignorLooksElsewhere) }
+
+func testAssignorLooksElsewhere(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 	s := newSeer(strategy.SignalLag)
 	var calls atomic.Int64

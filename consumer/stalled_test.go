@@ -24,7 +24,7 @@ func stalling(cluster *embedded.Cluster) (consumer.Config, *embeddedtest.Network
 // TestStalledReadingIsBegunAnew has a broker that swallows its answers, on connections that stay open.
 func TestStalledReadingIsBegunAnew(t *testing.T) {
 	for _, handler := range []string{"ours", "Sarama's"} {
-		t.Run(handler, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, handler, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
 			cfg, net := stalling(cluster)
 			var a *member
@@ -55,7 +55,9 @@ func TestStalledReadingIsBegunAnew(t *testing.T) {
 	}
 }
 
-func TestReadyStalled(t *testing.T) {
+func TestReadyStalled(t *testing.T) { embeddedtest.Virtual(t, testReadyStalled) }
+
+func testReadyStalled(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	cfg, net := stalling(cluster)
 	a := start(t, "a", cfg, nil)
@@ -72,7 +74,9 @@ func TestReadyStalled(t *testing.T) {
 }
 
 // TestFullIsNotStalled has a handler that takes long: nobody reads then, and nothing is wrong.
-func TestFullIsNotStalled(t *testing.T) {
+func TestFullIsNotStalled(t *testing.T) { embeddedtest.Virtual(t, testFullIsNotStalled) }
+
+func testFullIsNotStalled(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{50}})
 	cfg, _ := stalling(cluster)
 	cfg.StalledAfter, cfg.PartitionBuffer = 100*time.Millisecond, 1

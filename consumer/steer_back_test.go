@@ -51,6 +51,10 @@ func (m *member) comesBack() {
 
 // TestPauseIsOverWhenItComesBack has what is paused go away and come back to the same member.
 func TestPauseIsOverWhenItComesBack(t *testing.T) {
+	embeddedtest.Virtual(t, testPauseIsOverWhenItComesBack)
+}
+
+func testPauseIsOverWhenItComesBack(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	a := start(t, "a", eager(cluster), nil)
 	a.waitRecords(1)
@@ -65,6 +69,10 @@ func TestPauseIsOverWhenItComesBack(t *testing.T) {
 // TestSeekIsOverWhenItComesBack has a partition that was sought, without a commit, go away and come back: it begins with what is committed, which
 // commits do not go back behind.
 func TestSeekIsOverWhenItComesBack(t *testing.T) {
+	embeddedtest.Virtual(t, testSeekIsOverWhenItComesBack)
+}
+
+func testSeekIsOverWhenItComesBack(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	cfg := eager(cluster)
 	cfg.Commits = consumer.CommitManual
@@ -96,7 +104,9 @@ func TestSeekIsOverWhenItComesBack(t *testing.T) {
 }
 
 // TestSeekInOnAssignThatFails has OnAssign seek and fail, and succeed without a seek the next time.
-func TestSeekInOnAssignThatFails(t *testing.T) {
+func TestSeekInOnAssignThatFails(t *testing.T) { embeddedtest.Virtual(t, testSeekInOnAssignThatFails) }
+
+func testSeekInOnAssignThatFails(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.RetryAssign = true
@@ -117,7 +127,9 @@ func TestSeekInOnAssignThatFails(t *testing.T) {
 }
 
 // TestSeekWhileItGoes seeks while a partition is being revoked, when what is committed for its next owner may have been read already.
-func TestSeekWhileItGoes(t *testing.T) {
+func TestSeekWhileItGoes(t *testing.T) { embeddedtest.Virtual(t, testSeekWhileItGoes) }
+
+func testSeekWhileItGoes(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	entered, stopping, release := make(chan struct{}), make(chan struct{}), make(chan struct{})
 	a := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
@@ -143,6 +155,10 @@ func TestSeekWhileItGoes(t *testing.T) {
 
 // TestSeekBackToWhatIsNotKnown goes back to the earliest record while the partition is paused: that is committed though nothing is delivered.
 func TestSeekBackToWhatIsNotKnown(t *testing.T) {
+	embeddedtest.Virtual(t, testSeekBackToWhatIsNotKnown)
+}
+
+func testSeekBackToWhatIsNotKnown(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	start(t, "before", config(cluster.Addrs(), "g", "orders"), nil).waitRecordsAndClose(10)
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
@@ -159,6 +175,10 @@ func TestSeekBackToWhatIsNotKnown(t *testing.T) {
 
 // TestSeekBackIsCommittedAgain has the commit of the new place refused once.
 func TestSeekBackIsCommittedAgain(t *testing.T) {
+	embeddedtest.Virtual(t, testSeekBackIsCommittedAgain)
+}
+
+func testSeekBackIsCommittedAgain(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
 	a.waitRecords(10)
@@ -179,10 +199,12 @@ type offsetCounter [100]atomic.Int32
 func (c *offsetCounter) OnConsume(m *sarama.ConsumerMessage) { c[m.Offset].Add(1) }
 
 // TestShownOnce has interceptors shown each record once, also if it is given back.
-func TestShownOnce(t *testing.T) {
+func TestShownOnce(t *testing.T) { embeddedtest.Virtual(t, testShownOnce) }
+
+func testShownOnce(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.Sarama = sarama.NewConfig()
+	cfg.Sarama = embeddedtest.NewConfig()
 	var shown offsetCounter
 	cfg.Sarama.Consumer.Interceptors = []sarama.ConsumerInterceptor{&shown}
 	m := readAhead(t, cluster, cfg, 10)
@@ -206,7 +228,9 @@ func TestShownOnce(t *testing.T) {
 
 // TestSeekIsHeededAtOnce seeks while records wait to be polled: the next poll has none of them, however soon it comes, and a pause that ends at
 // the same time changes nothing about that.
-func TestSeekIsHeededAtOnce(t *testing.T) {
+func TestSeekIsHeededAtOnce(t *testing.T) { embeddedtest.Virtual(t, testSeekIsHeededAtOnce) }
+
+func testSeekIsHeededAtOnce(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{100}})
 	m := readAhead(t, cluster, config(cluster.Addrs(), "g", "orders"), 100)
 	for i := range int64(50) {
@@ -231,7 +255,9 @@ func TestSeekIsHeededAtOnce(t *testing.T) {
 }
 
 // TestGiveBackAfterSeek gives back what was in hand when the partition was sought: it does not come again.
-func TestGiveBackAfterSeek(t *testing.T) {
+func TestGiveBackAfterSeek(t *testing.T) { embeddedtest.Virtual(t, testGiveBackAfterSeek) }
+
+func testGiveBackAfterSeek(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{20}})
 	m := readAhead(t, cluster, config(cluster.Addrs(), "g", "orders"), 20)
 	m.pollOnce(5)

@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/callbacks"
@@ -32,7 +31,9 @@ func refused(t *testing.T, what string, err error) {
 	}
 }
 
-func TestPause(t *testing.T) {
+func TestPause(t *testing.T) { embeddedtest.Virtual(t, testPause) }
+
+func testPause(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{10}})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
 	a.waitRecords(20)
@@ -88,7 +89,9 @@ func TestPause(t *testing.T) {
 }
 
 // TestPauseBetweenRecords pauses while a handler works on one of many records that are there.
-func TestPauseBetweenRecords(t *testing.T) {
+func TestPauseBetweenRecords(t *testing.T) { embeddedtest.Virtual(t, testPauseBetweenRecords) }
+
+func testPauseBetweenRecords(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	entered, release := make(chan struct{}), make(chan struct{})
 	var fails atomic.Bool
@@ -123,6 +126,10 @@ func TestPauseBetweenRecords(t *testing.T) {
 
 // TestPauseEndsWithThePartition has what is paused go away and come back.
 func TestPauseEndsWithThePartition(t *testing.T) {
+	embeddedtest.Virtual(t, testPauseEndsWithThePartition)
+}
+
+func testPauseEndsWithThePartition(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
 	a.waitRecords(1)
@@ -143,7 +150,9 @@ func TestPauseEndsWithThePartition(t *testing.T) {
 }
 
 // TestPauseInOnAssign has a partition begin paused.
-func TestPauseInOnAssign(t *testing.T) {
+func TestPauseInOnAssign(t *testing.T) { embeddedtest.Virtual(t, testPauseInOnAssign) }
+
+func testPauseInOnAssign(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	var a *member
@@ -186,7 +195,7 @@ func seekers() []seeker {
 // TestSeek goes to where each kind of start is, and on from there.
 func TestSeek(t *testing.T) {
 	for _, s := range seekers() {
-		t.Run(s.way, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, s.way, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 			a := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
 			s.run(a)
@@ -233,7 +242,9 @@ func TestSeek(t *testing.T) {
 	}
 }
 
-func TestSeekIsRefused(t *testing.T) {
+func TestSeekIsRefused(t *testing.T) { embeddedtest.Virtual(t, testSeekIsRefused) }
+
+func testSeekIsRefused(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 	a := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
 	if err := a.Seek(at(0), from(0)); !errors.Is(err, consumer.ErrNotRunning) {
@@ -265,7 +276,9 @@ func TestSeekIsRefused(t *testing.T) {
 }
 
 // TestSeekInHandler has a handler go back once. The record in work is finished, those behind it that have been read are not handled.
-func TestSeekInHandler(t *testing.T) {
+func TestSeekInHandler(t *testing.T) { embeddedtest.Virtual(t, testSeekInHandler) }
+
+func testSeekInHandler(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	var once atomic.Bool
 	a := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
@@ -292,7 +305,9 @@ func TestSeekInHandler(t *testing.T) {
 }
 
 // TestSeekEndsRetries has a record that cannot be processed, and somebody who decides to go on behind it.
-func TestSeekEndsRetries(t *testing.T) {
+func TestSeekEndsRetries(t *testing.T) { embeddedtest.Virtual(t, testSeekEndsRetries) }
+
+func testSeekEndsRetries(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Failure = consumer.FailurePolicy{Retries: -1, Backoff: time.Hour, MaxBackoff: time.Hour}
@@ -312,7 +327,9 @@ func TestSeekEndsRetries(t *testing.T) {
 }
 
 // TestSeekInOnAssign begins somewhere else, as in rebalance listeners of other clients. What SetStart says does not count then.
-func TestSeekInOnAssign(t *testing.T) {
+func TestSeekInOnAssign(t *testing.T) { embeddedtest.Virtual(t, testSeekInOnAssign) }
+
+func testSeekInOnAssign(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	start(t, "before", config(cluster.Addrs(), "g", "orders"), nil).waitRecordsAndClose(10)
 	cfg := config(cluster.Addrs(), "g", "orders")
@@ -341,7 +358,7 @@ func (m *member) waitRecordsAndClose(n int) {
 // TestSeekBackIsCommitted goes back and delivers nothing then. Who comes next goes on from there, although more had been committed.
 func TestSeekBackIsCommitted(t *testing.T) {
 	for _, s := range seekers() {
-		t.Run(s.way, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, s.way, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 			a := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
 			s.run(a)
@@ -363,7 +380,9 @@ func TestSeekBackIsCommitted(t *testing.T) {
 }
 
 // TestSeekOvertakesCommits goes back while a commit of more is under way, and while another waits behind that.
-func TestSeekOvertakesCommits(t *testing.T) {
+func TestSeekOvertakesCommits(t *testing.T) { embeddedtest.Virtual(t, testSeekOvertakesCommits) }
+
+func testSeekOvertakesCommits(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	committing, release := hold(cluster.Fake(), kmsg.OffsetCommit)
 	m := readAhead(t, cluster, config(cluster.Addrs(), "g", "orders"), 10)
@@ -387,7 +406,9 @@ func TestSeekOvertakesCommits(t *testing.T) {
 }
 
 // TestSeekAndManualCommits has the application commit what it had before it went back, which is refused, and what it has then, which counts.
-func TestSeekAndManualCommits(t *testing.T) {
+func TestSeekAndManualCommits(t *testing.T) { embeddedtest.Virtual(t, testSeekAndManualCommits) }
+
+func testSeekAndManualCommits(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Commits = consumer.CommitManual
@@ -422,10 +443,12 @@ func TestSeekAndManualCommits(t *testing.T) {
 }
 
 // TestPauseSarama pauses a handler that was written for Sarama.
-func TestPauseSarama(t *testing.T) {
+func TestPauseSarama(t *testing.T) { embeddedtest.Virtual(t, testPauseSarama) }
+
+func testPauseSarama(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.Sarama = sarama.NewConfig()
+	cfg.Sarama = embeddedtest.NewConfig()
 	s := saramaHandlerNew(t, "a", cfg)
 	s.start()
 	s.waitRecords(5)
@@ -475,7 +498,7 @@ func TestPausedAtTheEnd(t *testing.T) {
 		result error
 		next   int64
 	}{{"Run", nil, 1}, {"RunBatches", nil, 400}, {"Run", fails, 0}, {"RunBatches", fails, 0}} {
-		t.Run(fmt.Sprintf("%s, %v", test.way, test.result), func(t *testing.T) {
+		embeddedtest.RunVirtual(t, fmt.Sprintf("%s, %v", test.way, test.result), func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{500}})
 			loop := newLoopStop("to stop it there")
 			cfg := config(cluster.Addrs(), "g", "orders")

@@ -50,6 +50,7 @@ func TestMemberProcess(t *testing.T) {
 
 // TestStoppedIsNotStuck stops a member's whole process for longer than a handler may work and a partition may stay unread. Neither counts then.
 func TestStoppedIsNotStuck(t *testing.T) {
+	t.Parallel()
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{100}})
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run", "^TestMemberProcess$")
 	cmd.Env = append(os.Environ(), processEnv+"="+cluster.Addrs()[0])

@@ -46,7 +46,7 @@ func (m *member) waitPartitions(want ...string) {
 // TestSubscribe has a member read other topics, which it does not leave its group for. What it gives up is revoked, and committed.
 func TestSubscribe(t *testing.T) {
 	for name, mode := range modes() {
-		t.Run(name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{3}}, embedded.Topic{Name: "payments", Partitions: 1, Records: []int{4}},
 				embedded.Topic{Name: "tenant-a", Partitions: 1, Records: []int{5}})
 			cfg := config(cluster.Addrs(), "g", "orders")
@@ -82,7 +82,9 @@ func TestSubscribe(t *testing.T) {
 }
 
 // TestSubscribeRefused has subscriptions that are wrong. They change nothing.
-func TestSubscribeRefused(t *testing.T) {
+func TestSubscribeRefused(t *testing.T) { embeddedtest.Virtual(t, testSubscribeRefused) }
+
+func testSubscribeRefused(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	a := newMember(t, "a", cfg)
@@ -116,7 +118,7 @@ func TestSubscribeRefused(t *testing.T) {
 // TestSubscribeInCallback has the subscription change while a callback runs, by that callback and by another goroutine.
 func TestSubscribeInCallback(t *testing.T) {
 	for name, mode := range modes() {
-		t.Run(name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2}, embedded.Topic{Name: "payments", Partitions: 2}, embedded.Topic{Name: "audit", Partitions: 1})
 			cfg := config(cluster.Addrs(), "g", "orders")
 			mode(&cfg)
@@ -152,7 +154,9 @@ func TestSubscribeInCallback(t *testing.T) {
 }
 
 // TestSubscribeConcurrently has many changes at once. The last one counts, and they are few rebalances.
-func TestSubscribeConcurrently(t *testing.T) {
+func TestSubscribeConcurrently(t *testing.T) { embeddedtest.Virtual(t, testSubscribeConcurrently) }
+
+func testSubscribeConcurrently(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}}, embedded.Topic{Name: "payments", Partitions: 1, Records: []int{1}})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
 	a.waitRecords(1)
@@ -186,7 +190,7 @@ func TestSubscribeConcurrently(t *testing.T) {
 // subscribes to it at the end.
 func TestSubscribeWhileOthersComeAndGo(t *testing.T) {
 	for name, mode := range modes() {
-		t.Run(name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{20}}, embedded.Topic{Name: "payments", Partitions: 3, Records: []int{20}},
 				embedded.Topic{Name: "tenant-a", Partitions: 2, Records: []int{20}})
 			cfg := config(cluster.Addrs(), "g", "orders")

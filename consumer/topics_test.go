@@ -28,7 +28,9 @@ func deleteTopic(t *testing.T, cluster *embedded.Cluster, topic string) {
 }
 
 // TestTopicGrows has partitions added that get records before their member begins to read them, where others start at the end.
-func TestTopicGrows(t *testing.T) {
+func TestTopicGrows(t *testing.T) { embeddedtest.Virtual(t, testTopicGrows) }
+
+func testTopicGrows(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Start.From = callbacks.FromLatest
@@ -57,7 +59,9 @@ func TestTopicGrows(t *testing.T) {
 }
 
 // TestBrokerThatIsBehind has a broker say once that a topic is not there.
-func TestBrokerThatIsBehind(t *testing.T) {
+func TestBrokerThatIsBehind(t *testing.T) { embeddedtest.Virtual(t, testBrokerThatIsBehind) }
+
+func testBrokerThatIsBehind(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.TopicInterval = 20 * time.Millisecond
@@ -82,7 +86,7 @@ func TestBrokerThatIsBehind(t *testing.T) {
 // TestDeletedTopicIsLostByAll has one member that looks for itself, and one that is told by the rebalance which the first begins.
 func TestDeletedTopicIsLostByAll(t *testing.T) {
 	for name, assignors := range map[string][]strategy.Assignor{"cooperative": nil, "eager": {roundrobin.Assignor{}}} {
-		t.Run(name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2}, embedded.Topic{Name: "gone", Partitions: 2, Records: []int{5}})
 			cfg := config(cluster.Addrs(), "g", "orders", "gone")
 			cfg.Assignors, cfg.Start.From = assignors, callbacks.FromLatest
@@ -126,7 +130,7 @@ func TestDeletedTopicIsLostByAll(t *testing.T) {
 // it was known to be one is repeated: it may have been from the middle on.
 func TestRecreatedTopic(t *testing.T) {
 	for name, from := range map[string]callbacks.From{"read from the end": callbacks.FromLatest, "read from the beginning": callbacks.FromEarliest} {
-		t.Run(name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
 			cfg := config(cluster.Addrs(), "g", "orders")
 			cfg.Start.From, cfg.CommitInterval = from, time.Millisecond

@@ -30,6 +30,10 @@ import (
 
 // Elsewhere: a rebalance began before the offsets of the last one had been fetched. What stayed was never read, or assigned twice.
 func TestWild01and02SecondRebalanceBeforeOffsetsAreFetched(t *testing.T) {
+	embeddedtest.Virtual(t, testWild01and02SecondRebalanceBeforeOffsetsAreFetched)
+}
+
+func testWild01and02SecondRebalanceBeforeOffsetsAreFetched(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{5}})
 	release, asked := make(chan struct{}), make(chan struct{}, 100)
 	fake := cluster.Fake()
@@ -57,7 +61,7 @@ func TestWild03NoLossBeforeAnAssignment(t *testing.T) {
 		kerr.GroupMaxSizeReached:       consumer.ErrGroupFull,
 		kerr.FencedInstanceID:          consumer.ErrFenced,
 	} {
-		t.Run(code.Message, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, code.Message, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 			cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.JoinGroup}, Err: code})
 			a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
@@ -73,6 +77,10 @@ func TestWild03NoLossBeforeAnAssignment(t *testing.T) {
 
 // Elsewhere: and when the member was put out of the group before it had the offsets of what it was given.
 func TestWild03NoLossOfWhatWasNotAnnounced(t *testing.T) {
+	embeddedtest.Virtual(t, testWild03NoLossOfWhatWasNotAnnounced)
+}
+
+func testWild03NoLossOfWhatWasNotAnnounced(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	fetching, release := hold(cluster.Fake(), kmsg.OffsetFetch)
 	cfg := config(cluster.Addrs(), "g", "orders")
@@ -97,6 +105,10 @@ func TestWild03NoLossOfWhatWasNotAnnounced(t *testing.T) {
 // Elsewhere: the context ended while a slow OnRevoked ran, and it was run once more beside itself. And: the last commit used the context
 // that had ended.
 func TestWild04and05ContextEndsInARevocation(t *testing.T) {
+	embeddedtest.Virtual(t, testWild04and05ContextEndsInARevocation)
+}
+
+func testWild04and05ContextEndsInARevocation(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.CommitInterval = time.Hour
@@ -128,7 +140,9 @@ func TestWild04and05ContextEndsInARevocation(t *testing.T) {
 }
 
 // Elsewhere: a member whose list has an eager and a cooperative assignor was half of each, and read partitions twice or not at all.
-func TestWild07and08MixedLists(t *testing.T) {
+func TestWild07and08MixedLists(t *testing.T) { embeddedtest.Virtual(t, testWild07and08MixedLists) }
+
+func testWild07and08MixedLists(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{5}})
 	both := config(cluster.Addrs(), "g", "orders")
 	both.Assignors = []strategy.Assignor{strategy.Cooperative(sticky.Assignor{}), rangeassign.Assignor{}}
@@ -148,6 +162,10 @@ func TestWild07and08MixedLists(t *testing.T) {
 // Elsewhere: a commit's caller gave up while the coordinator was looked for, and took the search away from the heartbeats, which then
 // stopped for ever.
 func TestWild09ASearchOutlivesTheCommitThatWaitsForIt(t *testing.T) {
+	embeddedtest.Virtual(t, testWild09ASearchOutlivesTheCommitThatWaitsForIt)
+}
+
+func testWild09ASearchOutlivesTheCommitThatWaitsForIt(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Commits = consumer.CommitManual
@@ -181,6 +199,10 @@ func TestWild09ASearchOutlivesTheCommitThatWaitsForIt(t *testing.T) {
 
 // Elsewhere: a commit that waited for a rebalance did not return when its caller gave up.
 func TestWild10CallerGivesACommitUp(t *testing.T) {
+	embeddedtest.Virtual(t, testWild10CallerGivesACommitUp)
+}
+
+func testWild10CallerGivesACommitUp(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Commits = consumer.CommitManual
@@ -204,7 +226,7 @@ func TestWild10CallerGivesACommitUp(t *testing.T) {
 // Elsewhere: a member that learned from a commit that it was put out went on until the next heartbeat.
 func TestWild11CommitSaysThatTheMemberIsOut(t *testing.T) {
 	for name, code := range map[string]*kerr.Error{"expired": kerr.UnknownMemberID, "outrun": kerr.IllegalGeneration} {
-		t.Run(name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 			cfg := config(cluster.Addrs(), "g", "orders")
 			cfg.HeartbeatInterval, cfg.SessionTimeout = time.Minute, 4*time.Minute
@@ -223,6 +245,10 @@ func TestWild11CommitSaysThatTheMemberIsOut(t *testing.T) {
 
 // Elsewhere: a later commit of less took the group back.
 func TestWild13CommitsOvertakeEachOther(t *testing.T) {
+	embeddedtest.Virtual(t, testWild13CommitsOvertakeEachOther)
+}
+
+func testWild13CommitsOvertakeEachOther(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Commits = consumer.CommitManual
@@ -249,6 +275,10 @@ func TestWild13CommitsOvertakeEachOther(t *testing.T) {
 
 // Elsewhere: records of a batch, cut short by a revocation, were committed though they were dropped, or handled after it.
 func TestWild16and22and23RevocationInABatch(t *testing.T) {
+	embeddedtest.Virtual(t, testWild16and22and23RevocationInABatch)
+}
+
+func testWild16and22and23RevocationInABatch(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{10}})
 	a := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
 	entered, release := make(chan struct{}, 10), make(chan struct{})
@@ -283,6 +313,7 @@ func TestWild16and22and23RevocationInABatch(t *testing.T) {
 
 // Elsewhere: closing hung while an assignment or a revocation was under way, in one of ten deploys, with 256 partitions.
 func TestWild17CloseAtAnyTime(t *testing.T) {
+	t.Parallel()
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 256})
 	start(t, "stays", config(cluster.Addrs(), "g", "orders"), nil).waitOwned(256)
 	for i := range 12 {
@@ -294,6 +325,10 @@ func TestWild17CloseAtAnyTime(t *testing.T) {
 
 // Elsewhere: who took what was assigned for all there was lost what stayed.
 func TestWild25CallbacksTellTheWholeToo(t *testing.T) {
+	embeddedtest.Virtual(t, testWild25CallbacksTellTheWholeToo)
+}
+
+func testWild25CallbacksTellTheWholeToo(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	mine := map[strategy.TopicPartition]bool{}
@@ -326,7 +361,9 @@ func TestWild25CallbacksTellTheWholeToo(t *testing.T) {
 }
 
 // Elsewhere: a rebalance ended the loop, and who ran it again left the group and joined it, for ever.
-func TestWild27RebalancesEnd(t *testing.T) {
+func TestWild27RebalancesEnd(t *testing.T) { embeddedtest.Virtual(t, testWild27RebalancesEnd) }
+
+func testWild27RebalancesEnd(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 64})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
@@ -344,6 +381,10 @@ func TestWild27RebalancesEnd(t *testing.T) {
 
 // Elsewhere: records came before the notice of the rebalance, and the notice of what goes after it had gone.
 func TestWild29CallbacksBeforeRecords(t *testing.T) {
+	embeddedtest.Virtual(t, testWild29CallbacksBeforeRecords)
+}
+
+func testWild29CallbacksBeforeRecords(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{50}})
 	var mu sync.Mutex
 	owner := map[int32]string{} // who may handle a partition
@@ -392,7 +433,9 @@ func TestWild29CallbacksBeforeRecords(t *testing.T) {
 }
 
 // Elsewhere: a member without partitions left the group, and got none when its turn came.
-func TestWild32IdleMembersStay(t *testing.T) {
+func TestWild32IdleMembersStay(t *testing.T) { embeddedtest.Virtual(t, testWild32IdleMembersStay) }
+
+func testWild32IdleMembersStay(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	a := start(t, "a", cfg, nil)
@@ -409,6 +452,10 @@ func TestWild32IdleMembersStay(t *testing.T) {
 
 // Elsewhere: handlers were cut off at each rebalance, their work was done twice, and nobody counted it.
 func TestWild33DrainsThatTakeTooLongAreTold(t *testing.T) {
+	embeddedtest.Virtual(t, testWild33DrainsThatTakeTooLongAreTold)
+}
+
+func testWild33DrainsThatTakeTooLongAreTold(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.RevokeTimeout, cfg.RebalanceTimeout = 50*time.Millisecond, 10*time.Second

@@ -11,6 +11,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // nextBegins has another member of group g read on, and says with which record of orders-0 it is to begin.
@@ -25,6 +26,10 @@ func nextBegins(t *testing.T, cluster *embedded.Cluster, record string) {
 
 // TestStopIsAfterTheRecordInWork closes a member whose handler works on one of many records that are there. It may finish that one.
 func TestStopIsAfterTheRecordInWork(t *testing.T) {
+	embeddedtest.Virtual(t, testStopIsAfterTheRecordInWork)
+}
+
+func testStopIsAfterTheRecordInWork(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	entered, release := make(chan struct{}), make(chan struct{})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), func(ctx context.Context, m *consumer.Message) error {
@@ -48,7 +53,9 @@ func TestStopIsAfterTheRecordInWork(t *testing.T) {
 }
 
 // TestRetryIsCutShort closes a member that waits before it tries a record again.
-func TestRetryIsCutShort(t *testing.T) {
+func TestRetryIsCutShort(t *testing.T) { embeddedtest.Virtual(t, testRetryIsCutShort) }
+
+func testRetryIsCutShort(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Failure = consumer.FailurePolicy{Retries: -1, Backoff: time.Hour, MaxBackoff: time.Hour}
@@ -74,7 +81,7 @@ func TestDeadLetter(t *testing.T) {
 		}
 		return nil
 	}
-	t.Run("refused", func(t *testing.T) {
+	embeddedtest.RunVirtual(t, "refused", func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 		cfg := config(cluster.Addrs(), "g", "orders")
 		cfg.Failure.DeadLetter = func(context.Context, *consumer.Message, error) error { return full }
@@ -85,7 +92,7 @@ func TestDeadLetter(t *testing.T) {
 		}
 		nextBegins(t, cluster, "orders-0@3")
 	})
-	t.Run("cut short", func(t *testing.T) {
+	embeddedtest.RunVirtual(t, "cut short", func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 		cfg := config(cluster.Addrs(), "g", "orders")
 		storing := make(chan struct{})
@@ -106,6 +113,10 @@ func TestDeadLetter(t *testing.T) {
 
 // TestComesBackWhileItsHandlerWorks has a partition move and come back while its handler, which was given up, still works.
 func TestComesBackWhileItsHandlerWorks(t *testing.T) {
+	embeddedtest.Virtual(t, testComesBackWhileItsHandlerWorks)
+}
+
+func testComesBackWhileItsHandlerWorks(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{1}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.RevokeTimeout = 50 * time.Millisecond

@@ -99,15 +99,15 @@ func TestTriedAgain(t *testing.T) {
 		"moved":                 {kmsg.EndTxn, 3, endTxn(kerr.NotCoordinator)},
 		"group is being loaded": {kmsg.TxnOffsetCommit, 3, offsetCommit(kerr.CoordinatorLoadInProgress)},
 	} {
-		t.Run(name, f.triedAgain)
+		embeddedtest.RunVirtual(t, name, f.triedAgain)
 	}
 }
 
 // TestWriteFails has the records of a transaction not be written, where Sarama races with itself: see producer.write.
 func TestWriteFails(t *testing.T) {
-	t.Run("epoch", failure{kmsg.Produce, 1, produce(kerr.InvalidProducerEpoch)}.triedAgain)
-	t.Run("not written", failure{kmsg.Produce, 2, produce(kerr.UnknownServerError)}.triedAgain)
-	t.Run("refused for good", func(t *testing.T) {
+	embeddedtest.RunVirtual(t, "epoch", failure{kmsg.Produce, 1, produce(kerr.InvalidProducerEpoch)}.triedAgain)
+	embeddedtest.RunVirtual(t, "not written", failure{kmsg.Produce, 2, produce(kerr.UnknownServerError)}.triedAgain)
+	embeddedtest.RunVirtual(t, "refused for good", func(t *testing.T) {
 		c := startCluster(t, 1, 10)
 		answer(c, kmsg.Produce, 1<<30, produce(kerr.MessageTooLarge))
 		err := start(t, config(c, "a"), copying).wait()
@@ -134,7 +134,9 @@ func (f failure) triedAgain(t *testing.T) {
 }
 
 // TestCommittedUnnoticed has a transaction committed whose commit is answered with an error: it is not made again.
-func TestCommittedUnnoticed(t *testing.T) {
+func TestCommittedUnnoticed(t *testing.T) { embeddedtest.Virtual(t, testCommittedUnnoticed) }
+
+func testCommittedUnnoticed(t *testing.T) {
 	const records = 1000
 	c := startCluster(t, 1, records)
 	var requests atomic.Int64
@@ -179,7 +181,7 @@ func end(c *embedded.Cluster, r *kmsg.EndTxnRequest) error {
 // is refused. Where it is not asked who it is, it commits, and results are there twice: so it is that which keeps it out.
 func TestZombie(t *testing.T) {
 	for _, nameless := range []bool{false, true} {
-		t.Run(fmt.Sprintf("nameless=%v", nameless), func(t *testing.T) { zombie(t, nameless) })
+		embeddedtest.RunVirtual(t, fmt.Sprintf("nameless=%v", nameless), func(t *testing.T) { zombie(t, nameless) })
 	}
 }
 
@@ -258,7 +260,9 @@ func putOut(t *testing.T, c *embedded.Cluster, member string) {
 }
 
 // TestGoesUncommitted has a partition go while nothing can be committed: the application is told that it is lost, and no result is seen.
-func TestGoesUncommitted(t *testing.T) {
+func TestGoesUncommitted(t *testing.T) { embeddedtest.Virtual(t, testGoesUncommitted) }
+
+func testGoesUncommitted(t *testing.T) {
 	c := startCluster(t, 1, 100)
 	answered := answer(c, kmsg.EndTxn, 1<<30, endTxn(kerr.CoordinatorLoadInProgress))
 	cfg := config(c, "a")
@@ -277,26 +281,26 @@ func TestGoesUncommitted(t *testing.T) {
 
 // TestCannotBegin has brokers refuse from the start.
 func TestCannotBegin(t *testing.T) {
-	t.Run("unauthorised", func(t *testing.T) {
+	embeddedtest.RunVirtual(t, "unauthorised", func(t *testing.T) {
 		c := startCluster(t, 1, 1)
 		answer(c, kmsg.InitProducerID, 1, initProducer(kerr.TransactionalIDAuthorizationFailed))
 		if err := start(t, config(c, "a"), copying).wait(); !errors.Is(err, transact.ErrUnauthorized) {
 			t.Errorf("%v", err)
 		}
 	})
-	t.Run("time-out", func(t *testing.T) {
+	embeddedtest.RunVirtual(t, "time-out", func(t *testing.T) {
 		c := embeddedtest.Start(t, embedded.Options{Fake: []kfake.Opt{kfake.BrokerConfigs(map[string]string{"transaction.max.timeout.ms": "5000"})}})
 		if err := start(t, config(c, "a"), copying).wait(); !errors.Is(err, transact.ErrTransactionTimeout) {
 			t.Errorf("%v", err)
 		}
 	})
-	t.Run("old", func(t *testing.T) {
+	embeddedtest.RunVirtual(t, "old", func(t *testing.T) {
 		c := embeddedtest.Start(t, embedded.Options{Fake: []kfake.Opt{kfake.MaxVersions(kversion.V2_4_0())}})
 		if err := start(t, config(c, "a"), copying).wait(); !errors.Is(err, transact.ErrOldBrokers) {
 			t.Errorf("%v", err)
 		}
 	})
-	t.Run("nobody", func(t *testing.T) {
+	embeddedtest.RunVirtual(t, "nobody", func(t *testing.T) {
 		c := startCluster(t, 1, 1)
 		cfg := config(c, "a")
 		cfg.Consumer.Brokers = []string{embeddedtest.Nobody(t)}
@@ -304,7 +308,7 @@ func TestCannotBegin(t *testing.T) {
 			t.Errorf("%v", err)
 		}
 	})
-	t.Run("silent", func(t *testing.T) {
+	embeddedtest.RunVirtual(t, "silent", func(t *testing.T) {
 		c := startCluster(t, 1, 1)
 		cfg := config(c, "a")
 		cfg.Consumer.Brokers = []string{embeddedtest.Silent(t)}

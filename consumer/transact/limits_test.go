@@ -3,7 +3,7 @@ package transact_test
 import (
 	"context"
 	"errors"
-	"net/netip"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -63,6 +63,10 @@ func (r *run) awaitCaughtUp() {
 }
 
 func TestWriteFailsForMissingTopic(t *testing.T) {
+	embeddedtest.Virtual(t, testWriteFailsForMissingTopic)
+}
+
+func testWriteFailsForMissingTopic(t *testing.T) {
 	c := startCluster(t, 1, 10)
 	a := start(t, config(c, "a"), copyingTo(func(offset int64, m *sarama.ProducerMessage) {
 		if offset == 0 {
@@ -84,7 +88,7 @@ func TestWriteFailsForMissingTopic(t *testing.T) {
 
 func TestWriteFailsUntilBrokerRecovers(t *testing.T) {
 	for _, code := range []*kerr.Error{kerr.NotEnoughReplicas, kerr.NotLeaderForPartition} {
-		t.Run(code.Message, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, code.Message, func(t *testing.T) {
 			c := startCluster(t, 1, 10)
 			answered := answer(c, kmsg.Produce, 1<<30, produce(code))
 			a := start(t, config(c, "a"), copying)
@@ -97,7 +101,9 @@ func TestWriteFailsUntilBrokerRecovers(t *testing.T) {
 	}
 }
 
-func TestWriteFailsWithoutLeader(t *testing.T) {
+func TestWriteFailsWithoutLeader(t *testing.T) { embeddedtest.Virtual(t, testWriteFailsWithoutLeader) }
+
+func testWriteFailsWithoutLeader(t *testing.T) {
 	c := startCluster(t, 1, 10)
 	healthy, err := sarama.NewClient(c.Addrs(), c.Config("metadata"))
 	if err != nil {
@@ -106,10 +112,12 @@ func TestWriteFailsWithoutLeader(t *testing.T) {
 	defer healthy.Close()
 	var brokers []kmsg.MetadataResponseBroker
 	for _, b := range healthy.Brokers() {
-		addr := netip.MustParseAddrPort(b.Addr())
-		brokers = append(brokers, kmsg.MetadataResponseBroker{
-			NodeID: b.ID(), Host: addr.Addr().String(), Port: int32(addr.Port()),
-		})
+		host, port, _ := strings.Cut(b.Addr(), ":")
+		number, err := strconv.Atoi(port)
+		if err != nil {
+			t.Fatal(err)
+		}
+		brokers = append(brokers, kmsg.MetadataResponseBroker{NodeID: b.ID(), Host: host, Port: int32(number)})
 	}
 	c.Fake().ControlKey(int16(kmsg.Metadata), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
@@ -135,6 +143,10 @@ func TestWriteFailsWithoutLeader(t *testing.T) {
 }
 
 func TestNotReadyWhileTransactionHangs(t *testing.T) {
+	embeddedtest.Virtual(t, testNotReadyWhileTransactionHangs)
+}
+
+func testNotReadyWhileTransactionHangs(t *testing.T) {
 	c := startCluster(t, 1, 10)
 	cfg := config(c, "a")
 	hanging, resume := context.WithCancel(t.Context())
@@ -147,7 +159,9 @@ func TestNotReadyWhileTransactionHangs(t *testing.T) {
 	a.awaitCaughtUp()
 }
 
-func TestWriteFailsForLargeBatch(t *testing.T) {
+func TestWriteFailsForLargeBatch(t *testing.T) { embeddedtest.Virtual(t, testWriteFailsForLargeBatch) }
+
+func testWriteFailsForLargeBatch(t *testing.T) {
 	const records = 1000
 	c := startCluster(t, 1, records)
 	var refused atomic.Bool
@@ -171,6 +185,10 @@ func TestWriteFailsForLargeBatch(t *testing.T) {
 }
 
 func TestFatalErrorAbortsTransaction(t *testing.T) {
+	embeddedtest.Virtual(t, testFatalErrorAbortsTransaction)
+}
+
+func testFatalErrorAbortsTransaction(t *testing.T) {
 	c := startCluster(t, 1, 10)
 	answer(c, kmsg.TxnOffsetCommit, 1, offsetCommit(kerr.GroupAuthorizationFailed))
 	a := start(t, config(c, "a"), copying)

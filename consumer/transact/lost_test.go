@@ -18,7 +18,9 @@ import (
 
 // TestLostInTransaction has a member give up its session while a transaction is open, and a coordinator that lets it back into the same
 // generation, whatever it says. So that would take the transaction's offsets, after the member has begun before them once more.
-func TestLostInTransaction(t *testing.T) {
+func TestLostInTransaction(t *testing.T) { embeddedtest.Virtual(t, testLostInTransaction) }
+
+func testLostInTransaction(t *testing.T) {
 	const records = 100
 	c := startCluster(t, 1, records)
 	var away atomic.Bool

@@ -135,13 +135,18 @@ func (r *run) closes() {
 }
 
 // committed returns how far the group is, of all partitions together.
-func committed(t *testing.T, c *embedded.Cluster, partitions int32) (sum int64) {
+func committed(t *testing.T, c *embedded.Cluster, partitions int32) int64 {
+	t.Helper()
+	return sumCommitted(t, embeddedtest.Admin(t, c), partitions)
+}
+
+func sumCommitted(t *testing.T, admin sarama.ClusterAdmin, partitions int32) (sum int64) {
 	t.Helper()
 	list := map[string][]int32{in: nil}
 	for p := range partitions {
 		list[in] = append(list[in], p)
 	}
-	resp, err := embeddedtest.Admin(t, c).ListConsumerGroupOffsets("group", list)
+	resp, err := admin.ListConsumerGroupOffsets("group", list)
 	if errors.Is(err, sarama.ErrGroupIDNotFound) {
 		return 0 // nobody has joined yet
 	}
@@ -159,7 +164,10 @@ func committed(t *testing.T, c *embedded.Cluster, partitions int32) (sum int64) 
 // waitCommitted waits until the group has committed so many records.
 func waitCommitted(t *testing.T, c *embedded.Cluster, partitions int32, records int64) {
 	t.Helper()
-	embeddedtest.Eventually(t, fmt.Sprintf("%d records committed", records), func() bool { return committed(t, c, partitions) == records })
+	admin := embeddedtest.Admin(t, c)
+	embeddedtest.Eventually(t, fmt.Sprintf("%d records committed", records), func() bool {
+		return sumCommitted(t, admin, partitions) == records
+	})
 }
 
 // last begins what is written behind all results, so that a reader knows when it has read them.
@@ -170,17 +178,12 @@ func read(t *testing.T, addrs []string, conf *sarama.Config, level sarama.Isolat
 	t.Helper()
 	mark := last + rand.Text()
 	conf.Consumer.IsolationLevel = level
-	conf.Producer.Partitioner, conf.Producer.Return.Successes = sarama.NewManualPartitioner, true
+	conf.Consumer.MaxWaitTime = 20 * time.Millisecond // closing a reader waits for its fetch
 	client, err := sarama.NewClient(addrs, conf)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	p, err := sarama.NewSyncProducerFromClient(client)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer p.Close()
 	partitions, err := client.Partitions(out)
 	if err != nil {
 		t.Fatal(err)
@@ -191,9 +194,8 @@ func read(t *testing.T, addrs []string, conf *sarama.Config, level sarama.Isolat
 	}
 	defer c.Close()
 	for _, n := range partitions {
-		if _, _, err := p.SendMessage(&sarama.ProducerMessage{Topic: out, Partition: n, Value: sarama.StringEncoder(mark)}); err != nil {
-			t.Fatal(err)
-		}
+		end := &sarama.ProducerMessage{Topic: out, Partition: n, Value: sarama.StringEncoder(mark)}
+		embeddedtest.Send(t, addrs, conf, end)
 		reader, err := c.ConsumePartition(out, n, sarama.OffsetOldest)
 		if err != nil {
 			t.Fatal(err)

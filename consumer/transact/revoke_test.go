@@ -23,7 +23,7 @@ import (
 // revoked with all committed; else it is lost, the other member makes its results, and the transaction commits what stays and nothing of it.
 func TestRevokedInTransaction(t *testing.T) {
 	for _, late := range []bool{false, true} {
-		t.Run(fmt.Sprintf("late=%v", late), func(t *testing.T) {
+		embeddedtest.RunVirtual(t, fmt.Sprintf("late=%v", late), func(t *testing.T) {
 			const records = 100
 			c := startCluster(t, 2, records)
 			cfg := config(c, "a")
@@ -82,7 +82,9 @@ func revoking(r *run) bool { return r.Consumer().Stats().State == "revoking" }
 
 // TestSeekBack has the application go back, and then a commit fail of which it is not known whether it took place: that more was committed once
 // does not say so.
-func TestSeekBack(t *testing.T) {
+func TestSeekBack(t *testing.T) { embeddedtest.Virtual(t, testSeekBack) }
+
+func testSeekBack(t *testing.T) {
 	const records = 500
 	c := startCluster(t, 1, records)
 	var handled atomic.Int64

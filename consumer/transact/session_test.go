@@ -15,7 +15,9 @@ import (
 )
 
 // TestOnce has members come and go while records are read and written.
-func TestOnce(t *testing.T) {
+func TestOnce(t *testing.T) { embeddedtest.Virtual(t, testOnce) }
+
+func testOnce(t *testing.T) {
 	const partitions, records = 4, 3000
 	c := startCluster(t, partitions, records)
 	var read atomic.Int64
@@ -41,7 +43,9 @@ func TestOnce(t *testing.T) {
 }
 
 // TestHandlerFails has a handler produce and fail: nobody sees that, even one who looks at what was not committed.
-func TestHandlerFails(t *testing.T) {
+func TestHandlerFails(t *testing.T) { embeddedtest.Virtual(t, testHandlerFails) }
+
+func testHandlerFails(t *testing.T) {
 	c := startCluster(t, 1, 100)
 	cfg := config(c, "a")
 	cfg.Consumer.Failure = consumer.FailurePolicy{Retries: 3, Backoff: time.Millisecond}
@@ -72,7 +76,9 @@ func TestHandlerFails(t *testing.T) {
 }
 
 // TestNothingProduced has a handler that only looks: its offsets are committed all the same.
-func TestNothingProduced(t *testing.T) {
+func TestNothingProduced(t *testing.T) { embeddedtest.Virtual(t, testNothingProduced) }
+
+func testNothingProduced(t *testing.T) {
 	c := startCluster(t, 2, 50)
 	a := start(t, config(c, "a"), func(context.Context, *consumer.Batch, *transact.Output) error { return nil })
 	waitCommitted(t, c, 2, 100)
@@ -80,7 +86,9 @@ func TestNothingProduced(t *testing.T) {
 }
 
 // TestEndsBehindHandlers ends Run while results are gathered: they are committed first.
-func TestEndsBehindHandlers(t *testing.T) {
+func TestEndsBehindHandlers(t *testing.T) { embeddedtest.Virtual(t, testEndsBehindHandlers) }
+
+func testEndsBehindHandlers(t *testing.T) {
 	c := startCluster(t, 1, 10)
 	cfg := config(c, "a")
 	cfg.Interval = 20 * time.Second
@@ -107,7 +115,9 @@ func TestEndsBehindHandlers(t *testing.T) {
 }
 
 // TestRoom has handlers wait while nothing can be committed, and go on then.
-func TestRoom(t *testing.T) {
+func TestRoom(t *testing.T) { embeddedtest.Virtual(t, testRoom) }
+
+func testRoom(t *testing.T) {
 	c := startCluster(t, 1, 5000)
 	cfg := config(c, "a")
 	cfg.Records, cfg.Interval = 200, 20*time.Second // less than a batch, so that each makes a transaction full
