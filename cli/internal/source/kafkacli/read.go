@@ -1,6 +1,7 @@
 package kafkacli
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"io"
@@ -40,15 +41,15 @@ func (e *Error) Error() string {
 // an error of r is returned as it is.
 func Read(name string, r io.Reader) ([]Group, error) {
 	data, err := io.ReadAll(io.LimitReader(r, MaxText+1))
-	text := repair(data)
 	switch {
 	case err != nil:
 		return nil, err
 	case len(data) > MaxText:
 		return nil, &Error{File: name, Problem: fmt.Sprintf("is larger than %d MiB", MaxText>>20)}
-	case strings.ContainsRune(text, 0):
+	case bytes.IndexByte(data, 0) >= 0:
 		return nil, &Error{File: name, Problem: "is not a text file"}
 	}
+	text := repair(data)
 	p := &parser{file: name, groups: map[string]*history{}, topics: map[string]int32{}}
 	for _, f := range formats {
 		if p.line = 0; f.detect(text) {
