@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	_ "github.com/assignkit/assignkit/strategies/standard"
 )
 
@@ -24,9 +24,7 @@ var update = flag.Bool("update", false, "write what the commands print into the 
 // TestMain lets the test binary play the program, and plugins.
 func TestMain(m *testing.M) {
 	playPlugin()
-	// Many scripts wait for a demo or an embedded cluster. The command line is
-	// parsed later, so -parallel still applies.
-	_ = flag.Set("test.parallel", strconv.Itoa(max(8, runtime.GOMAXPROCS(0))))
+	tune.Parallel(8)
 	testscript.Main(m, map[string]func(){
 		"assignctl": func() { os.Exit(Main(context.Background(), os.Args[1:], OS())) },
 	})

@@ -6,13 +6,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // TestMain plays plugins: run under the name of one, the test binary is it.
@@ -21,9 +21,7 @@ func TestMain(m *testing.M) {
 		play(name)
 		os.Exit(0)
 	}
-	// The parallel tests mostly wait for deadlines. The command line is parsed
-	// later, so -parallel still applies.
-	_ = flag.Set("test.parallel", strconv.Itoa(max(8, runtime.GOMAXPROCS(0))))
+	tune.Parallel(8)
 	goleak.VerifyTestMain(m)
 }
 

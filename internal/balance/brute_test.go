@@ -4,12 +4,14 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 func testBrute(t *testing.T, seed uint64, cases, ways, objectives int, c recipe) {
 	t.Helper()
 	r := rand.New(rand.NewPCG(seed, 8))
-	for n := 0; n < cases; {
+	for n := 0; n < tune.Cases(cases); {
 		p := randomProblem(r, c)
 		if w := p.ways(ways); p.total() > 10 || w < 20 || w > ways {
 			continue
@@ -36,24 +38,29 @@ func testBrute(t *testing.T, seed uint64, cases, ways, objectives int, c recipe)
 }
 
 func TestBruteUnequal(t *testing.T) {
+	t.Parallel()
 	testBrute(t, 1, 15000, 8000, 7, recipe{topics: 4, members: 4, partitions: 4})
 }
 
 func TestBruteCapacity(t *testing.T) {
+	t.Parallel()
 	testBrute(t, 2, 15000, 8000, 7, recipe{topics: 4, members: 4, partitions: 4, capacity: 4})
 }
 
 func TestBruteEqual(t *testing.T) {
+	t.Parallel()
 	testBrute(t, 3, 8000, 8000, 7, recipe{topics: 3, members: 4, partitions: 4, equal: true})
 }
 
 func TestBruteRacks(t *testing.T) {
+	t.Parallel()
 	testBrute(t, 4, 5000, 4000, 7, recipe{topics: 3, members: 4, partitions: 4, racks: true})
 	testBrute(t, 5, 3000, 4000, 7, recipe{topics: 3, members: 4, partitions: 4, racks: true, equal: true})
 	testBrute(t, 6, 3000, 4000, 7, recipe{topics: 3, members: 4, partitions: 4, racks: true, capacity: 4})
 }
 
 func TestBruteHosts(t *testing.T) {
+	t.Parallel()
 	testBrute(t, 7, 4000, 4000, 7, recipe{topics: 4, members: 4, partitions: 4, hosts: true})
 	testBrute(t, 8, 3000, 4000, 7, recipe{topics: 4, members: 4, partitions: 4, hosts: true, capacity: 4, racks: true})
 	testBrute(t, 9, 3000, 4000, 7, recipe{topics: 4, members: 4, partitions: 4, hosts: true, equal: true})
@@ -62,8 +69,9 @@ func TestBruteHosts(t *testing.T) {
 // The fewest moves within the tolerance of the range of each member's optimal loads; among those the best balance,
 // then racks, then spread.
 func TestBruteTolerance(t *testing.T) {
+	t.Parallel()
 	r := rand.New(rand.NewPCG(10, 8))
-	for n := 0; n < 6000; {
+	for n := 0; n < tune.Cases(6000); {
 		c := recipe{topics: 4, members: 4, partitions: 4, equal: n%3 == 0, racks: n%5 == 0}
 		if n%2 == 0 {
 			c.capacity = 4

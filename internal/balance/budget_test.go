@@ -44,6 +44,7 @@ func plainGreedy(p *Problem) []int32 {
 var progress = []Stage{Balance, Moves, Racks, Spread, Complete}
 
 func TestBudget(t *testing.T) {
+	t.Parallel()
 	r := rand.New(rand.NewPCG(11, 12))
 	ended := map[Stage]int{}
 	for n := range 60 {

@@ -113,6 +113,7 @@ func mustSolve(t testing.TB, p *Problem, o Options) Result {
 }
 
 func TestCertificate(t *testing.T) {
+	t.Parallel()
 	r := rand.New(rand.NewPCG(41, 42))
 	count := 0
 	prove := func(p *Problem, name string) Result {

@@ -39,6 +39,7 @@ func mustNew(t testing.TB, c rules.Config) *rules.Assignor {
 }
 
 func TestContract(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]rules.Config{
 		"weights": {Weight: `partition.lag + 1`},
 		"signals": {
@@ -48,6 +49,7 @@ func TestContract(t *testing.T) {
 		"together": {Together: `partition.number`},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			strategytest.Options{Patience: time.Minute}.Run(t, func() strategy.Assignor { return strategy.Cooperative(mustNew(t, c)) })
 		})
 	}
@@ -56,6 +58,7 @@ func TestContract(t *testing.T) {
 		"few":    {Weight: `partition.weight`, MaxMoves: 2},
 	} {
 		t.Run(name, func(t *testing.T) { // the solver's budget is about a second's worth, and more under the race detector
+			t.Parallel()
 			strategytest.Options{Patience: time.Minute}.Run(t, func() strategy.Assignor { return mustNew(t, c) })
 		})
 	}

@@ -52,6 +52,7 @@ func TestConformance(t *testing.T) {
 	}
 	for _, spec := range specs {
 		t.Run(spec, func(t *testing.T) {
+			t.Parallel()
 			strategytest.Options{Patience: time.Minute}.Run(t, func() strategy.Assignor {
 				a, err := strategy.Parse(spec)
 				if err != nil {

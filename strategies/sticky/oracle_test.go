@@ -11,6 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -160,7 +161,7 @@ func bestCost(table *strategy.Table, hosts bool) cost {
 }
 
 func TestAgainstBruteForce(t *testing.T) {
-	property(t, 20_000, func(t *rapid.T) {
+	property(t, tune.Cases(20_000), func(t *rapid.T) {
 		g := drawSmall(t)
 		table, err := strategy.Tabulate(g)
 		if err != nil {

@@ -43,6 +43,7 @@ func some(g *strategy.Group, a *strategy.Assignment) (id string, list []strategy
 }
 
 func TestGood(t *testing.T) {
+	t.Parallel()
 	Run(t, always(assignorFunc(good)))
 	if err := Check(always(strategy.Cooperative(assignorFunc(good)))); err != nil {
 		t.Error(err)
@@ -50,6 +51,7 @@ func TestGood(t *testing.T) {
 }
 
 func TestBroken(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		name, rule, says string // what has to catch it, and a part of what it says
 		options          Options
@@ -244,6 +246,7 @@ func TestFaultNamesGroup(t *testing.T) {
 }
 
 func TestOptions(t *testing.T) {
+	t.Parallel()
 	for reason, options := range map[strategy.Reason]Options{strategy.ReasonIneligible: {Ineligible: true}, strategy.ReasonLimit: {Ineligible: true, Limit: true}} {
 		assignor := unassigning(strategy.ReasonIneligible)
 		if reason == strategy.ReasonLimit {
@@ -257,6 +260,7 @@ func TestOptions(t *testing.T) {
 
 // An assignor with a limit of its own is right, also where it is made cooperative and members wait for what they are to have.
 func TestLimits(t *testing.T) {
+	t.Parallel()
 	for name, assignor := range map[string]func() strategy.Assignor{
 		"eager":       func() strategy.Assignor { return assignorFunc(capped) },
 		"cooperative": func() strategy.Assignor { return strategy.Cooperative(assignorFunc(capped)) },
@@ -268,6 +272,7 @@ func TestLimits(t *testing.T) {
 }
 
 func TestCloses(t *testing.T) {
+	t.Parallel()
 	var open, closed atomic.Int32
 	if err := Check(func() strategy.Assignor { open.Add(1); return closing{assignorFunc(good), &closed} }); err != nil {
 		t.Error(err)

@@ -2,6 +2,8 @@ package strategytest
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +12,7 @@ import (
 )
 
 func TestFaultsNameTheFix(t *testing.T) {
+	t.Parallel()
 	hangs := always(assignorFunc(func(context.Context, *strategy.Group) (strategy.Assignment, error) { select {} }))
 	drops := spoiled(func(g *strategy.Group, a *strategy.Assignment) { id, _ := some(g, a); a.Members[id] = nil })
 	for _, test := range []struct {
@@ -25,7 +28,15 @@ func TestFaultsNameTheFix(t *testing.T) {
 		{Options{}, always(assignorFunc(memberOrder)), []string{"Group.Canonical"}},
 		{Options{Patience: 50 * time.Millisecond}, hangs, []string{"Options.Patience", "--timeout"}},
 	} {
-		err := test.options.Check(test.make)
+		// Large groups take most of the time, and one of them is enough here.
+		c := newChecker(test.options, test.make)
+		c.groups = slices.DeleteFunc(c.groups, func(g testGroup) bool { return g.large() && g.name != "large 0" })
+		var err error
+		for _, r := range rules {
+			for _, f := range c.apply(r) {
+				err = errors.Join(err, f)
+			}
+		}
 		for _, name := range test.names {
 			if err == nil || !strings.Contains(err.Error(), name) {
 				t.Errorf("%s is not named: %.500v", name, err)

@@ -8,6 +8,7 @@ import (
 
 // The strict mode against every assignment there is: how far its largest ratio lies above the least possible one.
 func TestBrute(t *testing.T) {
+	t.Parallel()
 	cases := 1000
 	if testing.Short() {
 		cases = 100

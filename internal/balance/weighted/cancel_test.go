@@ -24,6 +24,7 @@ func (e *ending) Err() error {
 
 // Whenever the context ends, Solve ends with its error and looks at it no more; where it does not end, the answer is the same as ever.
 func TestCancel(t *testing.T) {
+	t.Parallel()
 	r := rand.New(rand.NewPCG(5, 6))
 	limited := shaped(r, "half", "zipf", 600, 30)
 	limited.Limit = 20

@@ -212,6 +212,7 @@ func (r *replay) placed(e *entry) {
 
 // Every step of the solver holds what its reason says.
 func TestReasons(t *testing.T) {
+	t.Parallel()
 	r := rand.New(rand.NewPCG(5, 6))
 	seen := map[Reason]int{}
 	for n := range 4000 {

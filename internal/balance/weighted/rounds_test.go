@@ -19,6 +19,7 @@ func (p *Problem) withheld(r Result) *Problem {
 
 // After a join or a leave the second round of a cooperative rebalance takes nothing from anybody, and the next moves nothing.
 func TestSecondRound(t *testing.T) {
+	t.Parallel()
 	r := rand.New(rand.NewPCG(5, 6))
 	for _, shape := range shapes {
 		for _, kind := range weightings {
@@ -38,6 +39,7 @@ func TestSecondRound(t *testing.T) {
 // In small groups with owners at random it is nearly always so: the search is no exact one, and what moved and may be placed
 // freely in the second round was not free in the first.
 func TestSecondRoundOfSmallGroups(t *testing.T) {
+	t.Parallel()
 	r := rand.New(rand.NewPCG(5, 6))
 	second, again := 0, 0
 	const cases = 4000

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/internal/balance"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // Where all weigh the same the answer is internal/balance's, racks, hosts, tolerance and all.
@@ -124,6 +125,7 @@ func (p *Problem) jittered(r *rand.Rand) *Problem {
 
 // Weights that jitter move nothing, whatever their distribution.
 func TestJitter(t *testing.T) {
+	t.Parallel()
 	for _, shape := range shapes {
 		for _, kind := range []string{"zipf", "uniform", "hot", "lognormal"} {
 			t.Run(shape+"/"+kind, func(t *testing.T) {
@@ -131,7 +133,7 @@ func TestJitter(t *testing.T) {
 				p := shaped(r, shape, kind, 1000, 50)
 				p = p.ownedBy(mustSolve(t, p, Options{}).Owner)
 				without := 0
-				for n := range 100 {
+				for n := range tune.Cases(100) {
 					q := p.jittered(r)
 					if got, err := Solve(t.Context(), q, Options{}); err != nil || len(got.Moves) > 0 {
 						t.Fatalf("rebalance %d moved %+v, %v", n, got.Moves, err)
@@ -369,6 +371,7 @@ func TestMalformed(t *testing.T) {
 
 // Hot partitions whose owner has left do not go round: who gets one is rid of most of the others.
 func TestHotOrphans(t *testing.T) {
+	t.Parallel()
 	for _, shape := range []string{"equal", "half"} {
 		r := rand.New(rand.NewPCG(1, 2))
 		p := shaped(r, shape, "zipf", 10000, 500)
@@ -445,6 +448,7 @@ func TestRoomBehindAGroup(t *testing.T) {
 
 // Small groups, where a target is a few partitions and jitters with them, keep still as well.
 func TestJitterOfSmallGroups(t *testing.T) {
+	t.Parallel()
 	r := rand.New(rand.NewPCG(7, 8))
 	moving, rebalances := 0, 0
 	for n := range 500 {

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	pluginproto "github.com/assignkit/assignkit/plugin/proto"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -22,6 +23,7 @@ func TestMain(m *testing.M) {
 	if err := errors.Join(flag.Set("rapid.seed", "1"), flag.Set("rapid.checks", "500")); err != nil {
 		panic(err)
 	}
+	tune.LessGC()
 	m.Run()
 }
 

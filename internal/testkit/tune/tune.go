@@ -1,0 +1,38 @@
+// Package tune sets how much time and memory the tests of a package take.
+package tune
+
+import (
+	"flag"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"strconv"
+)
+
+// Parallel lets at least n parallel tests run at once, for packages whose tests
+// mostly wait. Call it in TestMain before the flags are parsed, so that
+// -parallel on the command line still applies.
+func Parallel(n int) {
+	if err := flag.Set("test.parallel", strconv.Itoa(max(n, runtime.GOMAXPROCS(0)))); err != nil {
+		panic(err)
+	}
+}
+
+// LessGC collects garbage less often, for packages whose tests allocate much
+// and keep little. Call it in TestMain. It parses the flags, and does nothing
+// if benchmarks run or GOGC is set.
+func LessGC() {
+	flag.Parse()
+	if os.Getenv("GOGC") == "" && flag.Lookup("test.bench").Value.String() == "" {
+		debug.SetGCPercent(800)
+	}
+}
+
+// Cases returns how many of its n cases a random search tries: a quarter, or
+// all of them if ASSIGNKIT_LONG_TESTS is set, as it is by ".ci/run --long".
+func Cases(n int) int {
+	if os.Getenv("ASSIGNKIT_LONG_TESTS") != "" {
+		return n
+	}
+	return (n + 3) / 4
+}

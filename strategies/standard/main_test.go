@@ -1,0 +1,12 @@
+package standard_test
+
+import (
+	"testing"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
+)
+
+func TestMain(m *testing.M) {
+	tune.LessGC()
+	m.Run()
+}
