@@ -10,13 +10,18 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
-func TestMain(m *testing.M) { embeddedtest.Main(m) }
+func TestMain(m *testing.M) {
+	tune.Parallel(4)
+	embeddedtest.Main(m)
+}
 
 // TestShow runs the example and checks what it prints, but for the times. Which of the two in the middle keep their partitions is a matter of less than
 // a second, which a busy machine may take; whoever does is in the same generation, and is given nothing twice.
 func TestShow(t *testing.T) {
+	t.Parallel()
 	at, stop, err := embeddedCluster(time.Second)
 	if err != nil {
 		t.Fatal(err)
@@ -40,6 +45,7 @@ func TestShow(t *testing.T) {
 
 // What goes wrong is said, and nothing is waited for that cannot come.
 func TestShowFails(t *testing.T) {
+	t.Parallel()
 	t.Run("the broker cannot be killed", func(t *testing.T) {
 		at, stop, err := embeddedCluster(500 * time.Millisecond)
 		if err != nil {
@@ -68,6 +74,7 @@ func TestShowFails(t *testing.T) {
 
 // A command is given the node id of the broker to kill, and what it says where it fails is passed on.
 func TestKiller(t *testing.T) {
+	t.Parallel()
 	if err := killer("go help nothing-{}")(t.Context(), 7); err == nil || !strings.Contains(err.Error(), "nothing-7") {
 		t.Error(err)
 	}

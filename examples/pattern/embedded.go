@@ -7,6 +7,13 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
+// topics exist when the example starts.
+var topics = []embedded.Topic{
+	{Name: "tenant-ant", Partitions: 1, Records: []int{2}},
+	{Name: "tenant-bee-retired", Partitions: 1, Records: []int{2}},
+	{Name: "audit", Partitions: 1, Records: []int{2}},
+}
+
 // embeddedCluster starts a cluster in this process, so that the example runs without one. A program of your own does not need this file.
 func embeddedCluster() (addrs []string, stop func()) {
 	ctx := context.Background()
@@ -14,10 +21,8 @@ func embeddedCluster() (addrs []string, stop func()) {
 	if err != nil {
 		log.Fatal(err)
 	}
-	for _, topic := range []string{"tenant-ant", "tenant-bee-retired", "audit"} {
-		if err := cluster.Create(ctx, embedded.Topic{Name: topic, Partitions: 1, Records: []int{2}}); err != nil {
-			log.Fatal(err)
-		}
+	if err := cluster.Create(ctx, topics...); err != nil {
+		log.Fatal(err)
 	}
 	return cluster.Addrs(), cluster.Close
 }

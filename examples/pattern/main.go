@@ -28,7 +28,7 @@ func main() {
 		addrs, stop = embeddedCluster()
 	}
 	defer stop()
-	if err := show(context.Background(), addrs, os.Stdout); err != nil {
+	if err := show(context.Background(), addrs, nil, os.Stdout); err != nil {
 		log.Print(err)
 	}
 }
@@ -48,9 +48,9 @@ func (r *reader) say(format string, args ...any) {
 	r.events <- line
 }
 
-func (r *reader) config(brokers []string) consumer.Config {
+func (r *reader) config(brokers []string, conf *sarama.Config) consumer.Config {
 	return consumer.Config{
-		Brokers: brokers, Group: "tenants",
+		Brokers: brokers, Sarama: conf, Group: "tenants",
 		Pattern: consumer.Pattern{Match: []string{"tenant-.+"}, Exclude: []string{".+-retired"}},
 		Callbacks: callbacks.Funcs{
 			OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
@@ -75,14 +75,15 @@ func (r *reader) config(brokers []string) consumer.Config {
 	}
 }
 
-// show serves tenants while they come and go.
-func show(ctx context.Context, brokers []string, out io.Writer) error {
+// show serves tenants while they come and go. conf has the connection settings;
+// nil means the defaults.
+func show(ctx context.Context, brokers []string, conf *sarama.Config, out io.Writer) error {
 	r := &reader{out: out, events: make(chan string, 100)}
-	c, err := consumer.New(r.config(brokers))
+	c, err := consumer.New(r.config(brokers, conf))
 	if err != nil {
 		return err
 	}
-	admin, err := sarama.NewClusterAdmin(brokers, nil)
+	admin, err := sarama.NewClusterAdmin(brokers, conf)
 	if err != nil {
 		return err
 	}

@@ -5,14 +5,21 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
+func TestMain(m *testing.M) { embeddedtest.Main(m) }
+
 // TestPattern runs the example and checks what it prints, in whatever order where partitions go on beside each other.
-func TestPattern(t *testing.T) {
-	addrs, stop := embeddedCluster()
-	defer stop()
+// It runs on virtual time, as a consumer waits seconds to confirm a deletion.
+func TestPattern(t *testing.T) { embeddedtest.Virtual(t, testPattern) }
+
+func testPattern(t *testing.T) {
+	addrs := embeddedtest.Start(t, embedded.Options{}, topics...).Addrs()
 	var out bytes.Buffer
-	if err := show(t.Context(), addrs, &out); err != nil {
+	if err := show(t.Context(), addrs, embeddedtest.NewConfig(), &out); err != nil {
 		t.Fatal(err)
 	}
 	got := strings.Split(strings.TrimSpace(out.String()), "\n")

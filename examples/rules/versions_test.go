@@ -11,15 +11,20 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-func TestMain(m *testing.M) { embeddedtest.Main(m) }
+func TestMain(m *testing.M) {
+	tune.Parallel(2)
+	embeddedtest.Main(m)
+}
 
 const shared = 12 // partitions of the topic orders
 
 func TestVersions(t *testing.T) {
+	t.Parallel()
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: shared})
 	upgrade(t, cluster.Addrs())
 }

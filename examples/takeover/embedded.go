@@ -5,15 +5,17 @@ import (
 	"log"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kfake"
+
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
 // embeddedCluster starts a cluster in this process, and somebody who writes to it, so that the example runs without one. A program of your own
 // does not need this file.
-func embeddedCluster() (addrs []string, stop func()) {
+func embeddedCluster(minSession time.Duration) (addrs []string, stop func()) {
 	const topic, partitions = "orders", 4
 	ctx, cancel := context.WithCancel(context.Background())
-	cluster, err := embedded.Start(ctx, embedded.Options{})
+	cluster, err := embedded.Start(ctx, embedded.Options{Fake: []kfake.Opt{kfake.GroupMinSessionTimeout(minSession)}})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -40,7 +40,7 @@ func play() error {
 	defer cancel()
 	addrs, stop := strings.Split(*brokers, ","), func() {}
 	if *brokers == "" {
-		addrs, stop = embeddedCluster()
+		addrs, stop = embeddedCluster(shortest)
 	}
 	defer stop()
 	return show(ctx, addrs, shortest, os.Stdout)

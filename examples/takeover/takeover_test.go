@@ -27,13 +27,14 @@ func TestMain(m *testing.M) {
 // TestShow runs the example and checks what it prints, but for the times: that partitions were taken over at all before sessions of 45 s are over,
 // it has waited for itself.
 func TestShow(t *testing.T) {
-	addrs, stop := embeddedCluster()
+	const session = 2 * time.Second // the example waits until it expires
+	addrs, stop := embeddedCluster(session)
 	defer stop()
 	var out bytes.Buffer
-	if err := show(t.Context(), addrs, shortest, &out); err != nil {
+	if err := show(t.Context(), addrs, session, &out); err != nil {
 		t.Fatal(err)
 	}
-	want := regexp.MustCompile(`^no sentinel, a session of 6s: \S+ without a record
+	want := regexp.MustCompile(`^no sentinel, a session of 2s: \S+ without a record
 a sentinel, heartbeats each second: \S+ without a record
 a sentinel, and members that tell each other: \S+ without a record
 $`)
@@ -44,7 +45,7 @@ $`)
 
 // A member that cannot start is told of, and not waited for.
 func TestShowFails(t *testing.T) {
-	addrs, stop := embeddedCluster()
+	addrs, stop := embeddedCluster(shortest)
 	defer stop()
 	var out bytes.Buffer
 	err := show(t.Context(), addrs, time.Millisecond, &out) // brokers refuse such a session

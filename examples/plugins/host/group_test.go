@@ -37,7 +37,8 @@ func newGroup(t *testing.T, s *site, brokers []string) *group {
 	g := &group{t: t, site: s, members: map[string]*member{}, results: map[string]chan error{}}
 	g.cfg = consumer.Config{
 		Brokers: brokers, Group: "plugins", Topics: []string{goldTopic, otherTopic},
-		HeartbeatInterval: 100 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(s, nil)),
+		HeartbeatInterval: 50 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(s, nil)),
+		HandOver: consumer.HandOver{After: 100 * time.Millisecond},
 		Observer: consumer.ObserverFunc(func(e consumer.Event) {
 			if f, ok := e.(consumer.AssignorFailed); ok {
 				g.failed.Add(1)
@@ -147,7 +148,7 @@ func rehearse(t *testing.T, s *site, brokers []string, kills int) *group {
 		} else {
 			g.leave("gold-3")
 		}
-		time.Sleep(time.Duration(i) * 40 * time.Millisecond) // at another moment of the rebalance each time
+		time.Sleep(time.Duration(i) * 12 * time.Millisecond) // at another moment of the rebalance each time
 		_ = doomed.Kill()                                    // unless an earlier one has gone, and none was needed since
 		if i%2 == 0 {
 			g.settles(goldTopic, "gold-1", "gold-2", "gold-3")
@@ -186,6 +187,7 @@ func (g *group) end(records int64) {
 }
 
 func TestGroup(t *testing.T) {
+	t.Parallel()
 	cluster := embeddedtest.Start(t, embedded.Options{},
 		embedded.Topic{Name: goldTopic, Partitions: partitions, Records: []int{10}},
 		embedded.Topic{Name: otherTopic, Partitions: partitions, Records: []int{10}})

@@ -14,10 +14,14 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/plugin"
 )
 
-func TestMain(m *testing.M) { embeddedtest.Main(m) }
+func TestMain(m *testing.M) {
+	tune.Parallel(4)
+	embeddedtest.Main(m)
+}
 
 // A site is a folder with the plugin, as an operator keeps it, and a catalog of it. It knows the plugin's processes from the log.
 type site struct {
@@ -53,10 +57,15 @@ func newSite(t *testing.T) *site {
 func (s *site) lock() string { return filepath.Join(s.dir, plugin.DefaultLock) }
 
 // builds has the executables of the plugin by their versions: each is built once.
-var builds = map[string][]byte{}
+var (
+	builds   = map[string][]byte{}
+	buildsMu sync.Mutex
+)
 
 func build(t *testing.T, version string) []byte {
 	t.Helper()
+	buildsMu.Lock()
+	defer buildsMu.Unlock()
 	if builds[version] == nil {
 		path := filepath.Join(t.TempDir(), "built")
 		out, err := exec.Command("go", "build", "-ldflags", "-s -X main.version="+version, "-o", path, "../labels").CombinedOutput()
@@ -159,6 +168,7 @@ func (s *site) close() {
 
 // TestHost runs the program as its documentation has it.
 func TestHost(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	var out bytes.Buffer
 	if err := host(t.Context(), []string{"--lock", s.lock(), "--plugin", "labels"}, &out); err != nil {
@@ -172,6 +182,7 @@ func TestHost(t *testing.T) {
 
 // TestHostIsTold has the program say what is wrong.
 func TestHostIsTold(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	for what, args := range map[string][]string{
 		"there is no lock file": {"--lock", filepath.Join(t.TempDir(), "none.lock")},

@@ -18,6 +18,7 @@ import (
 // TestHungPlugin stops the plugin's process before a rebalance: the group gets the plan of the assignor behind it, one line of the log says why, and
 // the plugin decides again as soon as it is asked again.
 func TestHungPlugin(t *testing.T) {
+	t.Parallel()
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: goldTopic, Partitions: partitions},
 		embedded.Topic{Name: otherTopic, Partitions: partitions})
 	s := newSite(t)

@@ -109,6 +109,7 @@ func TestCancelWhileFetchingToken(t *testing.T) {
 }
 
 func TestCommandConfigAdvice(t *testing.T) {
+	t.Parallel()
 	const login = "sasl.mechanism=PLAIN\nsasl.jaas.config=PlainLoginModule required"
 	const options = " username=a password=secret1;"
 	open, guarded := fake(t), fake(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "a", "other"))

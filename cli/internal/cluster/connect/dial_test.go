@@ -93,6 +93,7 @@ func pool(t *testing.T, a *kafkatest.Authority) *x509.CertPool {
 
 // Every way in which a broker can be wrong has an error that says so, with its address and what to do.
 func TestDialErrors(t *testing.T) {
+	t.Parallel()
 	ca, other := kafkatest.NewAuthority(t), kafkatest.NewAuthority(t)
 	good := serverTLS(t, ca.Issue(t, "broker", time.Time{}, "127.0.0.1"))
 	mutual := good.Clone()
@@ -300,6 +301,7 @@ func TestDial(t *testing.T) {
 }
 
 func TestDialEmbedded(t *testing.T) {
+	t.Parallel()
 	c, _, err := dial(t, t.Context(), "--brokers", "embedded")
 	if err != nil {
 		t.Fatal(err)
@@ -319,6 +321,7 @@ func TestDialEmbedded(t *testing.T) {
 
 // Several brokers that fail are listed with their causes, in the order that they were named in.
 func TestDialNoneOfSeveral(t *testing.T) {
+	t.Parallel()
 	first, second, third := embeddedtest.Nobody(t), listen(t, say("HTTP/1.1 400\r\n")), listen(t, hang)
 	_, _, err := dial(t, t.Context(), "--brokers", first+","+second+","+third, "--timeout", "700ms")
 	var e *Error
@@ -333,6 +336,7 @@ func TestDialNoneOfSeveral(t *testing.T) {
 
 // A login that is refused is not tried at all brokers.
 func TestDialRefusedOnce(t *testing.T) {
+	t.Parallel()
 	password := write(t, "password", "wrong")
 	users := []kfake.Opt{kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "right")}
 	_, _, err := dial(t, t.Context(), "--brokers", fake(t, users...)+","+listen(t, hang), "--sasl", "PLAIN", "--sasl-user", "alice", "--sasl-password-file", password)
@@ -343,6 +347,7 @@ func TestDialRefusedOnce(t *testing.T) {
 
 // A dial in progress ends with its context, whatever it waits for.
 func TestDialCancel(t *testing.T) {
+	t.Parallel()
 	ca := kafkatest.NewAuthority(t)
 	for name, args := range map[string][]string{
 		"answer":    {"--brokers", listen(t, hang)},

@@ -15,6 +15,7 @@ import (
 
 // What a cluster refuses is said as the ACL that is missing.
 func TestExplainDenied(t *testing.T) {
+	t.Parallel()
 	addr := fake(t, kfake.EnableSASL(), kfake.EnableACLs(), kfake.Superuser("PLAIN", "admin", "pw"), kfake.User("PLAIN", "alice", "pw",
 		kfake.ACL{Resource: kmsg.ACLResourceTypeTopic, Name: "orders", Pattern: kmsg.ACLResourcePatternTypeLiteral, Operation: kmsg.ACLOperationWrite, Allow: true}))
 	c, _, err := dial(t, t.Context(), "--brokers", addr, "--sasl", "PLAIN", "--sasl-user", "alice", "--sasl-password-file", write(t, "password", "pw"))
@@ -63,6 +64,7 @@ func TestExplain(t *testing.T) {
 
 // A broker that stops answering after the dial is named as well, and Cut ends the wait.
 func TestExplainSilent(t *testing.T) {
+	t.Parallel()
 	stop := make(chan struct{})
 	addr := controlled(t, int16(kmsg.ListGroups), func(kmsg.Request) (kmsg.Response, error, bool) { <-stop; return nil, io.EOF, true })
 	defer close(stop)

@@ -10,12 +10,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 func TestMain(m *testing.M) {
 	for _, name := range []string{"ASSIGNKIT_BROKERS", "ASSIGNKIT_PROFILE", "ASSIGNKIT_SASL_PASSWORD"} {
 		os.Unsetenv(name)
 	}
+	tune.Parallel(8)
 	embeddedtest.Main(m)
 }
 

@@ -11,6 +11,7 @@ import (
 )
 
 func TestSurvey(t *testing.T) {
+	t.Parallel()
 	c, _ := sample(t)
 	for _, version := range []string{"2.4.0", "4.0.0"} { // offsets of one group a request, and of many
 		client := dial(t, c, "--kafka-version", version)
@@ -28,6 +29,7 @@ func TestSurvey(t *testing.T) {
 }
 
 func TestSurveyOutlivesABrokerThatDoesNotList(t *testing.T) {
+	t.Parallel()
 	c, client := sample(t)
 	c.Fake().ControlKey(int16(kmsg.ListGroups), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()

@@ -13,10 +13,14 @@ import (
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-func TestMain(m *testing.M) { embeddedtest.Main(m) }
+func TestMain(m *testing.M) {
+	tune.Parallel(8)
+	embeddedtest.Main(m)
+}
 
 // start starts a cluster with the topics given, and a client of it.
 func start(t *testing.T, topics ...embedded.Topic) (*embedded.Cluster, *connect.Client) {

@@ -18,6 +18,7 @@ import (
 
 // Groups of the consumer protocol are asked for by another request, and their epochs are known.
 func TestConsumerProtocol(t *testing.T) {
+	t.Parallel()
 	c, client := start(t, embedded.Topic{Name: "t", Partitions: 4, Records: []int{3}}, embedded.Topic{Name: "t.retry", Partitions: 1})
 	d := kmsg.ConsumerGroupDescribeResponseGroup{Group: "next", State: "Reconciling", Epoch: 8, AssignmentEpoch: 7, AssignorName: "uniform"}
 	instance, rack, pattern := "i1", "b", "t.*"

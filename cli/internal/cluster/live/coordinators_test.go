@@ -66,6 +66,7 @@ func place(p *live.Placement) string {
 }
 
 func TestCoordinators(t *testing.T) {
+	t.Parallel()
 	c, client := coordinated(t, same)
 	c.Fake().ControlKey(int16(kmsg.ListGroups), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
@@ -91,6 +92,7 @@ coord-g3: replicas 3, 3 in sync, led by 2, broker 2, agrees true true, listed fa
 
 // Leaders move: what contradicts itself, or has no answer yet, is asked for again, and shown if it stays so.
 func TestCoordinatorsMove(t *testing.T) {
+	t.Parallel()
 	asked := 0
 	_, client := coordinated(t, func(group string, leader int32) int32 {
 		switch group {
@@ -117,6 +119,7 @@ func TestCoordinatorsMove(t *testing.T) {
 
 // What may not be known is told, and the rest is there.
 func TestCoordinatorsDenied(t *testing.T) {
+	t.Parallel()
 	c, client := coordinated(t, func(group string, leader int32) int32 {
 		if group == "secret" {
 			return -int32(kerr.GroupAuthorizationFailed.Code)
@@ -142,6 +145,7 @@ func TestCoordinatorsDenied(t *testing.T) {
 
 // Without the topic nobody is asked for a coordinator, as that would have brokers make it.
 func TestCoordinatorsOfNobody(t *testing.T) {
+	t.Parallel()
 	c, client := start(t)
 	c.Fake().ControlKey(int16(kmsg.FindCoordinator), func(kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()

@@ -12,6 +12,7 @@ import (
 
 // Patterns match whole names, and no internal topics that the broker did not assign.
 func TestMatchPatterns(t *testing.T) {
+	t.Parallel()
 	g := &Group{Members: []Member{
 		{ID: "a", Pattern: "order|pay.*", Topics: []string{"extra"}},
 		{ID: "b", Pattern: ".*", Owned: []strategy.TopicPartitions{{Topic: "__internal", Partitions: []int32{0}}}},
@@ -35,6 +36,7 @@ func TestMatchPatterns(t *testing.T) {
 
 // Racks of replicas are those of their brokers, each once, and those of leaders as well.
 func TestRacks(t *testing.T) {
+	t.Parallel()
 	meta := &sarama.MetadataResponse{}
 	for p, replicas := range [][]int32{{1, 2, 3}, {4}, {2, 1}} {
 		meta.AddTopicPartition("t", int32(p), replicas[0], replicas, replicas, nil, sarama.ErrNoError)
@@ -48,6 +50,7 @@ func TestRacks(t *testing.T) {
 
 // Lags are known also where there are none, and then weigh nothing; topics whose ends are not known have neither.
 func TestSignals(t *testing.T) {
+	t.Parallel()
 	owner := []int32{0, 0}
 	g := &Group{Members: []Member{{ID: "a"}}, Topics: []Topic{
 		{Name: "t", Subscribed: true, Owner: owner, Committed: []int64{5, Unknown}, End: []int64{5, 9}, Racks: [][]string{{"a"}, nil}, Leaders: []string{"a", ""}},
@@ -67,6 +70,7 @@ func TestSignals(t *testing.T) {
 }
 
 func TestChoose(t *testing.T) {
+	t.Parallel()
 	list := []sarama.KafkaVersion{sarama.V0_9_0_0, sarama.V2_0_0_0, sarama.V2_4_0_0, sarama.V2_4_0_0}
 	for v, want := range map[sarama.KafkaVersion]int16{sarama.V0_9_0_0: 0, sarama.V2_3_0_0: 1, sarama.V2_4_0_0: 3, sarama.MaxVersion: 3} {
 		if got := choose(v, list...); got != want {
@@ -77,6 +81,7 @@ func TestChoose(t *testing.T) {
 
 // What members claim to have been given takes no more memory than a cluster could.
 func TestOwnersAreBounded(t *testing.T) {
+	t.Parallel()
 	g := &Group{Members: []Member{{ID: "a"}, {ID: "b"}}, Topics: []Topic{{Name: "known", counted: true, Owner: make([]int32, 2)}, {Name: "u0"}, {Name: "u1"}, {Name: "u2"}}}
 	g.Topics[0].fill(2, nil)
 	for i := range g.Members {

@@ -22,6 +22,7 @@ import (
 
 // What is read of groups of Sarama's members, eager and cooperative, static.
 func TestReadSample(t *testing.T) {
+	t.Parallel()
 	_, client := sample(t)
 	g := read(t, client, "billing")
 	if g.Type != live.Classic || g.Protocol != "sticky" || g.State != "Stable" || g.ProtocolType != "consumer" || g.Epoch != strategy.NoGeneration ||
@@ -64,6 +65,7 @@ func TestReadSample(t *testing.T) {
 }
 
 func TestList(t *testing.T) {
+	t.Parallel()
 	c, client := sample(t)
 	worker := newRaw(t, c, "workers")
 	if err := worker.join("connect", "sessioned", []byte{1, 2}); err != nil {
@@ -98,6 +100,7 @@ workers classic connect sessioned Stable 1
 }
 
 func TestNoGroup(t *testing.T) {
+	t.Parallel()
 	c, client := sample(t)
 	_, err := live.Read(t.Context(), client, "biling", live.Options{})
 	var e *live.GroupError
@@ -122,6 +125,7 @@ func TestNoGroup(t *testing.T) {
 
 // A group whose members have left has offsets, and partitions that nobody consumes.
 func TestEmptyGroup(t *testing.T) {
+	t.Parallel()
 	c, client := start(t, embedded.Topic{Name: "t", Partitions: 2, Records: []int{5, 7}})
 	commit(t, c, "quiet", "t", 1, 3)
 	g := read(t, client, "quiet")
@@ -146,6 +150,7 @@ func TestEmptyGroup(t *testing.T) {
 
 // What members say that no assignor of Kafka's would understand sets aside only them.
 func TestOddMetadata(t *testing.T) {
+	t.Parallel()
 	c, client := start(t, embedded.Topic{Name: "t", Partitions: 3}, embedded.Topic{Name: "u", Partitions: 1})
 	envelope, err := (&protocol.UserData{Labels: map[string]string{"tier": "gold"}, Capacity: 3, Draining: true}).AppendBinary(nil)
 	if err != nil {
@@ -192,6 +197,7 @@ func TestOddMetadata(t *testing.T) {
 
 // A topic that may not be described is remarked, and shown as far as the group tells of it.
 func TestDenied(t *testing.T) {
+	t.Parallel()
 	c, client := sample(t)
 	h := c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: "payments", Err: kerr.TopicAuthorizationFailed, Count: -1})
 	g := read(t, client, "billing")
@@ -219,6 +225,7 @@ func TestDenied(t *testing.T) {
 
 // A leader that moves between two requests is found again.
 func TestMovedLeader(t *testing.T) {
+	t.Parallel()
 	c, client := sample(t)
 	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "orders", Partitions: []int32{2}, Err: kerr.NotLeaderForPartition})
 	g := read(t, client, "billing")
@@ -229,6 +236,7 @@ func TestMovedLeader(t *testing.T) {
 
 // A coordinator that is not ready is waited for.
 func TestNotReady(t *testing.T) {
+	t.Parallel()
 	c, client := sample(t)
 	c.Fake().Fault(
 		kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Group: "billing", Err: kerr.CoordinatorNotAvailable},
@@ -242,6 +250,7 @@ func TestNotReady(t *testing.T) {
 
 // A group that rebalances is waited for, but not for ever.
 func TestRebalance(t *testing.T) {
+	t.Parallel()
 	c, client := start(t, embedded.Topic{Name: "t", Partitions: 1})
 	a, b := newRaw(t, c, "g"), newRaw(t, c, "g")
 	meta := []byte{0, 0, 0, 0, 0, 1, 0, 1, 't', 0xff, 0xff, 0xff, 0xff}
@@ -335,6 +344,7 @@ func TestThrottled(t *testing.T) {
 
 // An error about an answer that cannot be read, or does not come, says whose it is.
 func TestUnreadable(t *testing.T) {
+	t.Parallel()
 	c, client := sample(t)
 	c.Fake().ControlKey(int16(kmsg.DescribeGroups), func(kmsg.Request) (kmsg.Response, error, bool) {
 		return &garbled{}, nil, true

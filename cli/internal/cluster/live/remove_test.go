@@ -16,6 +16,7 @@ import (
 
 // TestRemoveWhoIsGone has a member removed that the group does not have, beside one that it has.
 func TestRemoveWhoIsGone(t *testing.T) {
+	t.Parallel()
 	_, client := sample(t)
 	g := read(t, client, "billing")
 	list := []live.Member{{ID: "nobody"}, g.Members[0]}
@@ -35,6 +36,7 @@ func TestRemoveWhoIsGone(t *testing.T) {
 
 // TestRemoveWhoIsWaitedFor has a group wait for a static member that does not come back. It is found and removed, and the others go on.
 func TestRemoveWhoIsWaitedFor(t *testing.T) {
+	t.Parallel()
 	cluster, client := start(t, embedded.Topic{Name: "orders", Partitions: 2})
 	member := func(instance string) *consumer.Consumer {
 		c, err := consumer.New(consumer.Config{

@@ -112,6 +112,7 @@ func TestPicture(t *testing.T) {
 // . Without the flag it films for a moment, to see that
 // it can.
 func TestFilm(t *testing.T) {
+	t.Parallel()
 	path, lasts := *picture, pictureLasts
 	if path == "" {
 		path, lasts = filepath.Join(t.TempDir(), "demo.svg"), time.Second

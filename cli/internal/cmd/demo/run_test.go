@@ -17,11 +17,15 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	_ "github.com/assignkit/assignkit/strategies/standard"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-func TestMain(m *testing.M) { embeddedtest.Main(m) }
+func TestMain(m *testing.M) {
+	tune.Parallel(4)
+	embeddedtest.Main(m)
+}
 
 // command returns what the command line comes to, and where it writes.
 func command(t *testing.T, streams *iostreams.Streams, args ...string) *options {
@@ -58,6 +62,7 @@ func (f *fake) size() (int, int)       { return size() }
 
 // Off a terminal each change and each rest is a line of JSON, and the numbers are those of what members had one after another.
 func TestLinesAgree(t *testing.T) {
+	t.Parallel()
 	streams, out, _ := iostreams.Test("")
 	page := filepath.Join(t.TempDir(), "page.html")
 	o := command(t, streams, "--strategy", "sticky?cooperative,range", "--topics", "orders=5,payments=2", "--members", "2", "--pace", "100ms", "--duration", "1h", "-o", "json", "--html", page)
@@ -193,6 +198,7 @@ func loads(members map[string]map[string][]int32) (least, most int) {
 
 // Keys choose the strategy, pause, have members come and die, and end it. The console is closed.
 func TestKeys(t *testing.T) {
+	t.Parallel()
 	streams, out, _ := iostreams.Test("")
 	streams.Size = size
 	o := command(t, streams, "--strategy", "sticky,range", "--topics", "orders=4", "--members", "2", "--pace", "1h")
@@ -236,6 +242,7 @@ func TestKeys(t *testing.T) {
 
 // The console is closed, and all ends, also where the screen cannot be written to, where something panics, and on an interrupt.
 func TestClosesOnTheWayOut(t *testing.T) {
+	t.Parallel()
 	full := errors.New("no space")
 	for name, look := range map[string]func(string) error{
 		"error":     func(string) error { return full },

@@ -83,6 +83,7 @@ func TestPaint(t *testing.T) {
 
 // However small or odd the screen is, nothing is wider or higher than it.
 func TestFits(t *testing.T) {
+	t.Parallel()
 	wide := fixed()
 	wide.groups[0].spec, wide.topics[0].Name, wide.members[0].name = "rules:日本語日本語日本語.yaml", "日本", "\x1b[31mred"
 	for _, v := range []*view{fixed(), many(), wide} {
