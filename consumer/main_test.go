@@ -8,5 +8,6 @@ import (
 
 func TestMain(m *testing.M) {
 	embeddedtest.Overlap()
+	embeddedtest.CollectLess()
 	embeddedtest.Main(m)
 }

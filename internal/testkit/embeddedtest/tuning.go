@@ -2,7 +2,9 @@ package embeddedtest
 
 import (
 	"flag"
+	"os"
 	"runtime"
+	"runtime/debug"
 	"strconv"
 )
 
@@ -14,4 +16,12 @@ const waitingTests = 16
 func Overlap() {
 	// The command line is parsed later, so a value given there wins.
 	_ = flag.Set("test.parallel", strconv.Itoa(max(waitingTests, runtime.GOMAXPROCS(0)))) // the flag exists in tests
+}
+
+// CollectLess makes garbage collection rarer, unless GOGC is set. It is for the
+// TestMain of a package whose tests allocate much and keep little.
+func CollectLess() {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(400)
+	}
 }
