@@ -20,5 +20,6 @@ func TestMain(m *testing.M) {
 		play(role)
 		os.Exit(0)
 	}
+	embeddedtest.Overlap()
 	embeddedtest.Main(m)
 }

@@ -196,12 +196,9 @@ type process struct {
 // spawn starts one. Command lines before the binary's own are run instead, with it as their last argument.
 func spawn(t *testing.T, role string, p plan, before ...string) *process {
 	t.Helper()
-	binary, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	binary := linkBinary(t)
 	args := slices.Concat(before, []string{binary})
-	noneLeft(t)
+	noneLeft(t, binary)
 	text, err := json.Marshal(p)
 	if err != nil {
 		t.Fatal(err)
@@ -241,6 +238,21 @@ func spawn(t *testing.T, role string, p plan, before ...string) *process {
 		}
 	})
 	return s
+}
+
+// linkBinary returns a new name for the test binary. A sentinel inherits its
+// parent's name, which tells it apart from the sentinels of parallel tests.
+func linkBinary(t *testing.T) string {
+	t.Helper()
+	binary, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	link := filepath.Join(t.TempDir(), filepath.Base(binary))
+	if err := os.Symlink(binary, link); err != nil {
+		t.Fatal(err)
+	}
+	return link
 }
 
 func (s *process) signal(sig syscall.Signal) { _ = s.cmd.Process.Signal(sig) }
@@ -335,13 +347,14 @@ func isChild(pid int) bool {
 	return parent == os.Getpid()
 }
 
-// noneLeft waits, at the end of a test, until all sentinels of this binary have ended: before the cluster goes at which they leave groups.
-func noneLeft(t *testing.T) {
+// noneLeft waits, at the end of a test, until all sentinels of binary have
+// ended. They need the cluster to leave their groups.
+func noneLeft(t *testing.T, binary string) {
 	t.Cleanup(func() {
 		embeddedtest.Eventually(t, "no sentinel is left", func() bool {
 			lines, _ := filepath.Glob("/proc/[0-9]*/cmdline")
 			for _, path := range lines {
-				if line, _ := os.ReadFile(path); string(line) == os.Args[0]+"\x00--assignkit-sentinel\x00" {
+				if line, _ := os.ReadFile(path); string(line) == binary+"\x00--assignkit-sentinel\x00" {
 					return false
 				}
 			}

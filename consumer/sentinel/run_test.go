@@ -33,6 +33,7 @@ func (s *process) pid() int {
 
 // Under assignctl run a member has no process for its sentinel, and is taken out all the same; its end is the command's.
 func TestRunTakesOver(t *testing.T) {
+	t.Parallel()
 	needProc(t)
 	g := startGroup(t)
 	here := g.here(nil)
@@ -56,6 +57,7 @@ func TestRunTakesOver(t *testing.T) {
 
 // Whoever is between has the socket, too, and is not taken for the member.
 func TestRunWithAShellBetween(t *testing.T) {
+	t.Parallel()
 	needProc(t)
 	g := startGroup(t)
 	here := g.here(nil)
@@ -74,11 +76,17 @@ func TestRunWithAShellBetween(t *testing.T) {
 
 // A member that is left behind alive is not taken out.
 func TestRunLeavesLiveMembers(t *testing.T) {
+	t.Parallel()
 	needProc(t)
 	g := startGroup(t)
-	plan := g.inside("sh", "-c", `"$0" >/dev/null 2>&1 & sleep 2; echo "pid $!"`)
+	plan := g.inside("sh", "-c", `"$0" >/dev/null 2>&1 & read line; echo "pid $!"`)
 	plan.Stays = true
 	p := spawn(t, "run", plan)
+	embeddedtest.Eventually(t, "the member has joined", func() bool {
+		info := g.Fake().GroupInfo("g")
+		return info != nil && info.State == "Stable"
+	})
+	_ = p.stdin.Close() // the shell ends
 	member := p.pid()
 	defer func() { _ = syscall.Kill(member, syscall.SIGKILL) }()
 	embeddedtest.Eventually(t, "the end of assignctl run", func() bool {
@@ -97,6 +105,7 @@ func TestRunLeavesLiveMembers(t *testing.T) {
 
 // A goodbye, and the command's exit code.
 func TestRunGoodbye(t *testing.T) {
+	t.Parallel()
 	needProc(t)
 	g := startGroup(t)
 	p := spawn(t, "run", g.inside())
@@ -110,6 +119,7 @@ func TestRunGoodbye(t *testing.T) {
 
 // A member whose assignctl run is killed goes on, and says so.
 func TestRunIsKilled(t *testing.T) {
+	t.Parallel()
 	needProc(t)
 	g := startGroup(t)
 	p := spawn(t, "run", g.inside())
@@ -128,6 +138,7 @@ func TestRunIsKilled(t *testing.T) {
 
 // Signals and exit codes.
 func TestRunPassesOn(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		script string
 		signal syscall.Signal
@@ -162,6 +173,7 @@ func TestRunPassesOn(t *testing.T) {
 
 // As the first process of a container: its members are taken out, also those that die with it; orphans are collected.
 func TestRunAsInit(t *testing.T) {
+	t.Parallel()
 	needProc(t)
 	unshare := []string{"unshare", "--pid", "--fork", "--kill-child", "--mount-proc"}
 	if exec.Command(unshare[0], append(unshare[1:], "true")...).Run() != nil {

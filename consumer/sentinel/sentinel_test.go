@@ -111,6 +111,7 @@ func (g *group) owns(c *consumer.Consumer, n int) {
 
 // A member that is killed is taken out of the group, long before its session ends, and its sentinel ends.
 func TestTakeOver(t *testing.T) {
+	t.Parallel()
 	needProc(t)
 	g := startGroup(t)
 	here := g.here(nil)
@@ -128,6 +129,7 @@ func TestTakeOver(t *testing.T) {
 
 // A static member, too, is taken out where a sentinel is asked for.
 func TestTakeOverStatic(t *testing.T) {
+	t.Parallel()
 	needProc(t)
 	g := startGroup(t)
 	here := g.here(nil)
@@ -141,6 +143,7 @@ func TestTakeOverStatic(t *testing.T) {
 
 // A member that closes says goodbye, also a static one, which stays in the group; nothing is left of its sentinel.
 func TestGoodbye(t *testing.T) {
+	t.Parallel()
 	needProc(t)
 	for _, instance := range []string{"", "one"} {
 		t.Run("instance "+instance, func(t *testing.T) {
@@ -163,6 +166,7 @@ func TestGoodbye(t *testing.T) {
 
 // A process that is stopped for longer than heartbeats are apart is alive.
 func TestStoppedIsNotDead(t *testing.T) {
+	t.Parallel()
 	needProc(t)
 	g := startGroup(t)
 	p := spawn(t, "member", g.plan())
@@ -180,6 +184,7 @@ func TestStoppedIsNotDead(t *testing.T) {
 
 // A process that dies before its sentinel has begun to work is taken out all the same.
 func TestDiesBeforeReady(t *testing.T) {
+	t.Parallel()
 	g := startGroup(t)
 	spawn(t, "dies", g.plan()).gone()
 	embeddedtest.Eventually(t, "the leaving", func() bool { return slices.Contains(g.taken(), "m-1") })
@@ -187,6 +192,7 @@ func TestDiesBeforeReady(t *testing.T) {
 
 // One that dies when it was told its id, and before its join with it is answered, is taken out as well: the group would wait for it.
 func TestDiesWhileJoining(t *testing.T) {
+	t.Parallel()
 	needProc(t)
 	g := startGroup(t)
 	id := make(chan string, 1)
@@ -210,20 +216,20 @@ func TestDiesWhileJoining(t *testing.T) {
 
 // A program that becomes another one is not the member any more.
 func TestExec(t *testing.T) {
+	t.Parallel()
 	needProc(t)
 	g := startGroup(t)
 	here := g.here(nil)
 	plan := g.plan()
 	plan.Execs = true
 	spawn(t, "member", plan).says("assigned")
+	embeddedtest.Eventually(t, "the member is taken out", func() bool { return len(g.taken()) > 0 })
 	g.owns(here, 4)
-	if len(g.taken()) == 0 {
-		t.Error("nobody was taken out")
-	}
 }
 
 // What the member has started and left behind does not pass for the member.
 func TestChildLivesOn(t *testing.T) {
+	t.Parallel()
 	needProc(t)
 	g := startGroup(t)
 	here := g.here(nil)
@@ -245,6 +251,7 @@ func TestChildLivesOn(t *testing.T) {
 
 // Each consumer of a process has a sentinel.
 func TestTwoConsumers(t *testing.T) {
+	t.Parallel()
 	needProc(t)
 	g := startGroup(t)
 	here := g.here(nil)
@@ -262,6 +269,7 @@ func TestTwoConsumers(t *testing.T) {
 
 // What a sentinel has: one socket, next to nothing of an environment, a session of its own. It takes no polite signal.
 func TestWhatASentinelHas(t *testing.T) {
+	t.Parallel()
 	needProc(t)
 	g := startGroup(t)
 	p := spawn(t, "member", g.plan(), "sh", "-c", `exec 7>/dev/null "$0"`) // a file that nobody closes
@@ -326,6 +334,7 @@ func files(proc string) (list []string) {
 
 // A sentinel that is killed is reported, and there is another one, which knows the member. None of them is a zombie.
 func TestSentinelKilled(t *testing.T) {
+	t.Parallel()
 	needProc(t)
 	g := startGroup(t)
 	here := g.here(nil)
@@ -352,6 +361,7 @@ func TestSentinelKilled(t *testing.T) {
 
 // A sentinel that is stopped holds nobody up. When it goes on it knows what was said meanwhile.
 func TestSentinelStopped(t *testing.T) {
+	t.Parallel()
 	needProc(t)
 	g := startGroup(t)
 	p := spawn(t, "member", g.plan())
@@ -369,6 +379,7 @@ func TestSentinelStopped(t *testing.T) {
 
 // A coordinator that is away is tried again; one that does not know the member has done it already.
 func TestCoordinatorAway(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		name  string
 		fault func(*kfake.Cluster)
@@ -412,8 +423,10 @@ func TestCoordinatorAway(t *testing.T) {
 
 // Where nobody answers, a sentinel gives up when the member's session is over anyway: it ends, which is waited for.
 func TestGivesUp(t *testing.T) {
+	t.Parallel()
 	needProc(t)
-	spawn(t, "dies", plan{Brokers: []string{"127.0.0.1:1"}, Group: "g", Session: 500 * time.Millisecond}).gone()
+	nobody := []string{embeddedtest.Nobody(t)}
+	spawn(t, "dies", plan{Brokers: nobody, Group: "g", Session: 500 * time.Millisecond}).gone()
 }
 
 // What is missing is found out before a consumer is made.
@@ -457,6 +470,7 @@ func output(t *testing.T, role string, before ...string) string {
 
 // The argument alone makes no sentinel.
 func TestByHand(t *testing.T) {
+	t.Parallel()
 	binary := os.Args[0]
 	out, err := exec.Command(binary, "--assignkit-sentinel").CombinedOutput()
 	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 2 || !strings.Contains(string(out), "started by the program itself") {
