@@ -12,15 +12,17 @@ import (
 
 // TestDoesNotReturn has calls that end badly, or do not.
 func TestDoesNotReturn(t *testing.T) {
-	release := make(chan struct{})
-	defer close(release) // after the subtests, which are not parallel
-	never := func() error { <-release; return nil }
-	check(t, []broken{
+	never := func() error { hang(); return nil }
+	checkVirtual(t, []broken{
 		{name: "waits for what comes only after it", rule: "returns", says: "OnAssign does not return, though its time of 400ms is over", options: brief, make: spoiled(func(_ *counter, f *callbacks.Funcs, _ *subject) {
 			f.OnAssign = func(context.Context, *assignment) error { return never() }
 		})},
 		{name: "waits until it has no more time", rule: "returns", says: "OnRevoke returns only when its time of 400ms is over", options: brief, make: spoiled(func(_ *counter, f *callbacks.Funcs, _ *subject) {
-			f.OnRevoke = func(ctx context.Context, _ *revocation) error { <-ctx.Done(); return ctx.Err() }
+			f.OnRevoke = func(ctx context.Context, _ *revocation) error {
+				<-ctx.Done()
+				time.Sleep(time.Millisecond) // virtual time would stand exactly at the deadline
+				return ctx.Err()
+			}
 		})},
 		{name: "ignores its context before", rule: "context", says: "has not returned within 400ms, though its context has ended", options: brief, make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
 			f.OnAssign = func(ctx context.Context, a *assignment) error {
@@ -71,6 +73,7 @@ func TestDoesNotReturn(t *testing.T) {
 
 // TestFails has callbacks fail, and what they are handed changed.
 func TestFails(t *testing.T) {
+	t.Parallel()
 	full := errors.New("disk full")
 	check(t, []broken{
 		{name: "fails at first", rule: "errors", says: "OnAssign fails: disk full", make: spoiled(func(_ *counter, f *callbacks.Funcs, _ *subject) {

@@ -10,6 +10,7 @@ import (
 
 // TestCommitsWrongly has wrong offsets, and wrong partitions.
 func TestCommitsWrongly(t *testing.T) {
+	t.Parallel()
 	revoking := func(commit func(ctx context.Context, c *counter, r *revocation) error) func(*host) subject {
 		return spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
 			f.OnRevoke = func(ctx context.Context, r *revocation) error {
@@ -68,6 +69,7 @@ func TestCommitsWrongly(t *testing.T) {
 
 // TestCommitsWhatIsLost has an OnLost that commits.
 func TestCommitsWhatIsLost(t *testing.T) {
+	t.Parallel()
 	losing := func(lost func(ctx context.Context, c *counter, l *loss) error) func(*host) subject {
 		return spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
 			f.OnLost = func(ctx context.Context, l *loss) error {

@@ -10,7 +10,8 @@ import (
 
 // TestKeepsTooMuch has something kept for partitions that are gone, or were never there.
 func TestKeepsTooMuch(t *testing.T) {
-	check(t, []broken{
+	t.Parallel()
+	checkVirtual(t, []broken{
 		{name: "forgets nothing when revoked", rule: "gone", says: "after OnRevoke, something is kept for orders-0", make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
 			f.OnRevoke = func(_ context.Context, r *revocation) error {
 				c.locked(func() {
@@ -48,6 +49,7 @@ func TestKeepsTooMuch(t *testing.T) {
 
 // TestKeepsTooLittle has something forgotten that is still needed.
 func TestKeepsTooLittle(t *testing.T) {
+	t.Parallel()
 	check(t, []broken{
 		{name: "takes what is added for all there is", rule: "stays", says: "after OnAssign, nothing is kept for orders-0 any more, though it stays", make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
 			f.OnAssign = func(ctx context.Context, a *assignment) error {

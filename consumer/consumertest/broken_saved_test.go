@@ -44,6 +44,7 @@ func saveAndCommit(c *counter, save bool) func(ctx context.Context, r *revocatio
 
 // TestSavesWrongly has what is saved not fit what is committed.
 func TestSavesWrongly(t *testing.T) {
+	t.Parallel()
 	check(t, []broken{
 		{name: "commits and does not save", rule: "state", says: `"1" was kept for it; now that they have been again, "0" is`, options: manual, make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
 			startsAtCommitted(c, f)

@@ -9,6 +9,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/consumertest"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 type (
@@ -35,16 +36,31 @@ type broken struct {
 
 func check(t *testing.T, list []broken) {
 	for _, test := range list {
-		t.Run(test.name, func(t *testing.T) {
-			err := test.options.Check(test.make)
-			for _, f := range faults(err) {
-				if f.Rule == test.rule && strings.Contains(f.Detail, test.says) {
-					return
-				}
-			}
-			t.Errorf("rule %q does not say %q, but\n%.3000v", test.rule, test.says, err)
+		t.Run(test.name, test.check)
+	}
+}
+
+// checkVirtual is check on virtual time, for subjects with brief patience.
+func checkVirtual(t *testing.T, list []broken) {
+	for _, test := range list {
+		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
+			defer hang() // so that the hanging calls return
+			test.check(t)
 		})
 	}
+}
+
+// hang sleeps until long after any check on virtual time has ended.
+func hang() { time.Sleep(time.Until(time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC))) }
+
+func (b broken) check(t *testing.T) {
+	err := b.options.Check(b.make)
+	for _, f := range faults(err) {
+		if f.Rule == b.rule && strings.Contains(f.Detail, b.says) {
+			return
+		}
+	}
+	t.Errorf("rule %q does not say %q, but\n%.3000v", b.rule, b.says, err)
 }
 
 func faults(err error) (list []*consumertest.Fault) {

@@ -114,6 +114,7 @@ func want(t *testing.T, what string, got []string, want ...string) {
 }
 
 func TestJoinAndLeave(t *testing.T) {
+	t.Parallel()
 	c := cluster(t, 1)
 	app := run(t, c.Prepare(billing()))
 	c.Settle(t, 1)
@@ -143,6 +144,7 @@ func TestJoinAndLeave(t *testing.T) {
 
 // TestJoinFirst has the application come to a group that is there.
 func TestJoinFirst(t *testing.T) {
+	t.Parallel()
 	c := consumertest.NewCluster(t, consumertest.Config{Topics: map[string]int32{"orders": 4}, Group: "billing"})
 	a, b := c.Join(t), c.Join(t)
 	app := run(t, c.Prepare(billing()))
@@ -153,6 +155,7 @@ func TestJoinFirst(t *testing.T) {
 }
 
 func TestProduce(t *testing.T) {
+	t.Parallel()
 	c := cluster(t, 1)
 	app := run(t, c.Prepare(billing()))
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
@@ -171,6 +174,7 @@ func TestProduce(t *testing.T) {
 
 // TestRebalance has a round under each protocol, of members that are known to lead, or not.
 func TestRebalance(t *testing.T) {
+	t.Parallel()
 	for name, a := range map[string]strategy.Assignor{"eager": roundrobin.Assignor{}, "cooperative": strategy.Cooperative(sticky.Assignor{})} {
 		t.Run(name, func(t *testing.T) {
 			c := cluster(t, 1)
@@ -197,6 +201,7 @@ func TestRebalance(t *testing.T) {
 }
 
 func TestExpire(t *testing.T) {
+	t.Parallel()
 	for _, members := range []int{0, 1} {
 		t.Run(fmt.Sprint("others: ", members), func(t *testing.T) {
 			c := cluster(t, 1)
@@ -226,6 +231,7 @@ func TestExpire(t *testing.T) {
 
 // TestKillCoordinator has no callback called, and the commits made meanwhile arrive.
 func TestKillCoordinator(t *testing.T) {
+	t.Parallel()
 	for _, brokers := range []int{1, 3} {
 		t.Run(fmt.Sprint(brokers, " brokers"), func(t *testing.T) {
 			c := cluster(t, brokers)
@@ -279,6 +285,7 @@ func coordinator(t *testing.T, c *consumertest.Cluster) int32 {
 
 // TestSlow holds commits back until the test lets them go.
 func TestSlow(t *testing.T) {
+	t.Parallel()
 	c := cluster(t, 1)
 	app := run(t, c.Prepare(billing()))
 	c.Settle(t, 1)
@@ -302,6 +309,7 @@ func TestSlow(t *testing.T) {
 }
 
 func TestGrow(t *testing.T) {
+	t.Parallel()
 	c := cluster(t, 1)
 	app := run(t, c.Prepare(billing()))
 	c.Settle(t, 1)
@@ -319,6 +327,7 @@ func TestGrow(t *testing.T) {
 
 // TestPrepare has what is set stay.
 func TestPrepare(t *testing.T) {
+	t.Parallel()
 	c := cluster(t, 1)
 	var own syncBuffer
 	cfg := billing()
@@ -339,6 +348,7 @@ func TestPrepare(t *testing.T) {
 
 // TestLeftToNobody has a group settle whose assignor leaves partitions out on purpose.
 func TestLeftToNobody(t *testing.T) {
+	t.Parallel()
 	c := cluster(t, 1)
 	cfg := billing()
 	cfg.Assignors = []strategy.Assignor{strategy.Cooperative(evenOnly{})}

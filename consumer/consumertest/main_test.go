@@ -6,4 +6,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-func TestMain(m *testing.M) { embeddedtest.Main(m) }
+func TestMain(m *testing.M) {
+	embeddedtest.Overlap()
+	embeddedtest.CollectLess()
+	embeddedtest.Main(m)
+}

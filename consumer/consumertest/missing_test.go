@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/consumertest"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -87,6 +89,7 @@ func TestSaysWhatIsMissing(t *testing.T) {
 
 // TestMemberThatCannotJoin has no assignor in common with the application.
 func TestMemberThatCannotJoin(t *testing.T) {
+	t.Parallel()
 	c := consumertest.NewCluster(t, consumertest.Config{Topics: map[string]int32{"orders": 4}, Assignors: []strategy.Assignor{rangeassign.Assignor{}}})
 	run(t, c.Prepare(billing()))
 	c.Settle(t, 1)
@@ -98,10 +101,16 @@ func TestMemberThatCannotJoin(t *testing.T) {
 
 // TestCallbackThatHangs has the application's callback keep the group from settling.
 func TestCallbackThatHangs(t *testing.T) {
+	t.Parallel()
 	c := consumertest.NewCluster(t, consumertest.Config{Topics: map[string]int32{"orders": 4}, Patience: 300 * time.Millisecond})
+	var hanging atomic.Bool
 	release := make(chan struct{})
 	cfg := c.Prepare(billing())
-	cfg.Callbacks = callbacks.Funcs{OnAssign: func(context.Context, *assignment) error { <-release; return nil }}
+	cfg.Callbacks = callbacks.Funcs{OnAssign: func(context.Context, *assignment) error {
+		hanging.Store(true)
+		<-release
+		return nil
+	}}
 	member, err := consumer.New(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -111,6 +120,7 @@ func TestCallbackThatHangs(t *testing.T) {
 		defer close(done)
 		_ = member.Run(context.Background(), func(context.Context, *consumer.Message) error { return nil })
 	}()
+	embeddedtest.Eventually(t, "OnAssign is called", hanging.Load) // joining may outlast the cluster's Patience
 	got := failing(t, func(t testing.TB) { c.Settle(t, 1) })
 	if !strings.Contains(got, "has not said that its callbacks have returned") || !strings.Contains(got, "has orders-0 orders-1 orders-2 orders-3") {
 		t.Errorf("it says %q", got)

@@ -106,6 +106,7 @@ func committing(*host) subject {
 
 // TestRight has nothing found in what is right.
 func TestRight(t *testing.T) {
+	t.Parallel()
 	itself := func(cb callbacks.Callbacks) callbacks.Callbacks { return cb }
 	discard := slog.New(slog.DiscardHandler)
 	for name, test := range map[string]struct {

@@ -29,7 +29,7 @@ type member struct {
 // config is one for tests: what is slow for good reason elsewhere is quick.
 func config(brokers []string, group string, topics ...string) consumer.Config {
 	return consumer.Config{
-		Brokers: brokers, Group: group, Topics: topics,
+		Brokers: brokers, Group: group, Topics: topics, Sarama: embeddedtest.ConfigFor(brokers),
 		HeartbeatInterval: 50 * time.Millisecond, CommitInterval: 50 * time.Millisecond, TopicInterval: 100 * time.Millisecond,
 		Logger: slog.New(slog.DiscardHandler),
 	}

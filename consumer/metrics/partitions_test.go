@@ -98,6 +98,10 @@ func TestLagUnknown(t *testing.T) {
 
 // Elsewhere: a partition moved from one member to the next and on, and all of them went on exporting the last lag that they had seen.
 func TestWild24SeriesOfReleasedPartitionsDisappear(t *testing.T) {
+	embeddedtest.Virtual(t, testWild24SeriesOfReleasedPartitionsDisappear)
+}
+
+func testWild24SeriesOfReleasedPartitionsDisappear(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 6, Records: []int{10}})
 	settled := func(each int, members ...*member) {
 		t.Helper()
@@ -148,7 +152,9 @@ func TestLagPassesOverGaps(t *testing.T) {
 }
 
 // TestPositionBehindAHandOver has a partition move that its new owner has read ahead, while the old one went on.
-func TestPositionBehindAHandOver(t *testing.T) {
+func TestPositionBehindAHandOver(t *testing.T) { embeddedtest.Virtual(t, testPositionBehindAHandOver) }
+
+func testPositionBehindAHandOver(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{1000}})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), func(context.Context, *consumer.Message) error {
 		time.Sleep(5 * time.Millisecond) // some are left when it moves

@@ -33,6 +33,10 @@ func TestOpenedMeanwhile(t *testing.T) {
 // TestIdlePartitionsShareASession opens partitions one after the other. Soon
 // only one session polls, with requests that name no partition.
 func TestIdlePartitionsShareASession(t *testing.T) {
+	embeddedtest.Virtual(t, testIdlePartitionsShareASession)
+}
+
+func testIdlePartitionsShareASession(t *testing.T) {
 	const partitions = 5
 	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: partitions, Records: []int{1}})
 	var empty atomic.Int32 // requests in a row
@@ -164,7 +168,9 @@ func TestCloseHung(t *testing.T) {
 }
 
 // TestSilentBroker has a broker go without a word, and another one lead.
-func TestSilentBroker(t *testing.T) {
+func TestSilentBroker(t *testing.T) { embeddedtest.Virtual(t, testSilentBroker) }
+
+func testSilentBroker(t *testing.T) {
 	c := twoLeaders(t)
 	conf := c.Config("test")
 	d := embeddedtest.Through(conf)
@@ -256,7 +262,7 @@ func TestFaultsPass(t *testing.T) {
 		kerr.UnknownTopicOrPartition, kerr.OffsetNotAvailable, kerr.KafkaStorageError, kerr.UnknownServerError, kerr.CorruptMessage, kerr.RequestTimedOut,
 	} {
 		for _, key := range []kmsg.Key{kmsg.Fetch, kmsg.ListOffsets} {
-			t.Run(e.Message+" to "+key.Name(), func(t *testing.T) {
+			embeddedtest.RunVirtual(t, e.Message+" to "+key.Name(), func(t *testing.T) {
 				c := cluster(t, 2, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{10}})
 				c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{key}, Topic: "orders", Partitions: []int32{0}, Err: e, Count: 3})
 				s := embeddedFetcher(t, c, fetch.Config{})

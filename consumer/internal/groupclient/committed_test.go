@@ -16,6 +16,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -68,7 +69,7 @@ func TestCommittedRetries(t *testing.T) {
 			})
 		}},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
 			c := start(t, 3)
 			l := stored(t, c)
 			for range 2 { // with a connection and without

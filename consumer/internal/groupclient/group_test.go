@@ -36,7 +36,7 @@ func TestMembers(t *testing.T) {
 		{"brokers 2.4", sarama.MaxVersion, []kfake.Opt{kfake.MaxVersions(kversion.V2_4_0())}},
 		{"brokers 2.5", sarama.MaxVersion, []kfake.Opt{kfake.MaxVersions(kversion.V2_5_0())}},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
 			c := start(t, 1, test.fake...)
 			conf := c.Config("test")
 			conf.Version = test.version
@@ -119,7 +119,7 @@ func TestFaults(t *testing.T) {
 			}
 		}},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
 			c := start(t, 3)
 			client := connect(t, c.Addrs(), c.Config("test"))
 			a, b := join(t, client, nil), join(t, client, nil)

@@ -295,7 +295,9 @@ func TestWarm(t *testing.T) {
 }
 
 // Brokers that refuse or say nothing do not keep the others from being asked.
-func TestFindPassesOver(t *testing.T) {
+func TestFindPassesOver(t *testing.T) { embeddedtest.Virtual(t, testFindPassesOver) }
+
+func testFindPassesOver(t *testing.T) {
 	c := start(t, 1)
 	seeds := []string{embeddedtest.Silent(t), embeddedtest.Nobody(t)}
 	arrived := make(chan groupclient.Delivery, 10)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // What goes by is waited for, and the answer is each offset's own.
@@ -30,7 +31,7 @@ func TestCommitOutside(t *testing.T) {
 			c.ControlKey(int16(kmsg.OffsetCommit), func(kmsg.Request) (kmsg.Response, error, bool) { return nil, context.Canceled, true })
 		}, []wire.Code{wire.None, wire.None}},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
 			c := start(t, 2)
 			l, _ := open(t, connect(t, c.Addrs(), c.Config("test")))
 			test.fault(c.Fake())

@@ -3,6 +3,7 @@ package conn_test
 import (
 	"context"
 	"errors"
+	"sync"
 	"testing"
 	"time"
 
@@ -72,6 +73,19 @@ func TestThrottled(t *testing.T) {
 	look := func(b *sarama.Broker) (*sarama.MetadataResponse, error) {
 		return b.GetMetadata(sarama.NewMetadataRequest(sarama.MaxVersion, nil))
 	}
+	// Both halves wait on real time, as Sarama holds a mutex through the pause.
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	asking.Go(func() {
+		a := conn.NewAsker(config(), 100*time.Millisecond)
+		defer a.Close()
+		for range 2 { // the second time over another connection
+			if _, err := conn.Ask(t.Context(), a, c.Addrs(), look); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+
 	link, err := conn.Open(t.Context(), config(), c.Addrs()[0], time.Minute, time.Minute)
 	if err != nil {
 		t.Fatal(err)
@@ -90,18 +104,12 @@ func TestThrottled(t *testing.T) {
 		t.Error("the second request was answered")
 	}
 	link.Close()
-
-	a := conn.NewAsker(config(), 100*time.Millisecond)
-	defer a.Close()
-	for range 2 { // the second time over another connection
-		if _, err := conn.Ask(t.Context(), a, c.Addrs(), look); err != nil {
-			t.Error(err)
-		}
-	}
 }
 
 // TestWithin has a request that does not notice that its connection is gone.
-func TestWithin(t *testing.T) {
+func TestWithin(t *testing.T) { embeddedtest.Virtual(t, testWithin) }
+
+func testWithin(t *testing.T) {
 	gone, never := make(chan struct{}), make(chan int)
 	defer close(never)
 	close(gone)

@@ -106,7 +106,9 @@ func TestProduceAndConsume(t *testing.T) {
 	if err := c.Produce(t.Context(), "nosuch", 0, 1); err == nil || !strings.Contains(err.Error(), "nosuch:0") {
 		t.Errorf("an unknown topic: %v", err)
 	}
-	consumer, err := sarama.NewConsumer(c.Addrs(), c.Config("test"))
+	conf := c.Config("test")
+	conf.Consumer.MaxWaitTime = 20 * time.Millisecond // closing waits for the last fetch
+	consumer, err := sarama.NewConsumer(c.Addrs(), conf)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -69,6 +69,7 @@ func leavers(c *kfake.Cluster) <-chan string {
 
 // Whatever keeps the coordinator away for a while is waited for.
 func TestKeep(t *testing.T) {
+	t.Parallel()
 	fault := func(key kmsg.Key, err *kerr.Error) func(*kfake.Cluster) {
 		return func(c *kfake.Cluster) { c.Fault(kfake.Fault{Keys: []kmsg.Key{key}, Err: err, Count: 2}) }
 	}
@@ -194,6 +195,7 @@ func TestKeepOfHalfALine(t *testing.T) {
 
 // A group that cannot be reached is given up when it has given the member up itself; peers are nudged even so.
 func TestKeepGivesUp(t *testing.T) {
+	t.Parallel()
 	heard := make(chan nudge.Key, 10)
 	l, err := nudge.Listen("127.0.0.1:0", func(k nudge.Key) { heard <- k })
 	if err != nil {
