@@ -26,7 +26,7 @@ func produceAll(t *testing.T, cluster *embedded.Cluster, n int32) (stop func() i
 				embeddedtest.Produce(t, cluster, "orders", p, 1)
 			}
 			sent++
-			time.Sleep(2 * time.Millisecond)
+			time.Sleep(10 * time.Millisecond)
 		}
 	})
 	var once sync.Once
