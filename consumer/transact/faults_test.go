@@ -89,7 +89,9 @@ type failure struct {
 }
 
 // TestTriedAgain has what a transaction needs fail, in each place but one. Each result is seen once all the same.
+// It needs real time: Sarama holds a mutex through a transaction's back-offs.
 func TestTriedAgain(t *testing.T) {
+	t.Parallel()
 	for name, f := range map[string]failure{
 		"generation":            {kmsg.TxnOffsetCommit, 3, offsetCommit(kerr.IllegalGeneration)},
 		"member":                {kmsg.TxnOffsetCommit, 1, offsetCommit(kerr.UnknownMemberID)},
@@ -99,7 +101,10 @@ func TestTriedAgain(t *testing.T) {
 		"moved":                 {kmsg.EndTxn, 3, endTxn(kerr.NotCoordinator)},
 		"group is being loaded": {kmsg.TxnOffsetCommit, 3, offsetCommit(kerr.CoordinatorLoadInProgress)},
 	} {
-		embeddedtest.RunVirtual(t, name, f.triedAgain)
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f.triedAgain(t)
+		})
 	}
 }
 
@@ -260,9 +265,9 @@ func putOut(t *testing.T, c *embedded.Cluster, member string) {
 }
 
 // TestGoesUncommitted has a partition go while nothing can be committed: the application is told that it is lost, and no result is seen.
-func TestGoesUncommitted(t *testing.T) { embeddedtest.Virtual(t, testGoesUncommitted) }
-
-func testGoesUncommitted(t *testing.T) {
+// It needs real time, as TestTriedAgain does.
+func TestGoesUncommitted(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, 1, 100)
 	answered := answer(c, kmsg.EndTxn, 1<<30, endTxn(kerr.CoordinatorLoadInProgress))
 	cfg := config(c, "a")

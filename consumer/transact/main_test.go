@@ -262,5 +262,6 @@ var asProcess = func() {}
 
 func TestMain(m *testing.M) {
 	asProcess()
+	embeddedtest.Overlap()
 	embeddedtest.Main(m)
 }

@@ -58,7 +58,14 @@ func Start(t testing.TB, o embedded.Options, topics ...embedded.Topic) *embedded
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(c.Close)
+	t.Cleanup(func() {
+		if isVirtual(t) {
+			// Let held requests finish. Closing kfake while it holds them can
+			// leave a goroutine waiting for a mutex, which stops the clock.
+			time.Sleep(2 * time.Second)
+		}
+		c.Close()
+	})
 	if err := c.Create(t.Context(), topics...); err != nil {
 		t.Fatal(err)
 	}

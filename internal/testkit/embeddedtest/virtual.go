@@ -28,9 +28,13 @@ var startMeters = sync.OnceFunc(func() { metrics.NewMeter().Stop() })
 // The clock advances only while every goroutine of the test waits for a
 // channel, a timer or the in-memory network. So the test hangs if it spins,
 // uses a real socket, or waits for a mutex whose holder waits for time to pass.
-// Sarama holds a broker's mutex from each request until its response, so
-// Sarama's own consumer group needs real time. So does its SyncProducer, which
-// pools channels across bubbles: use [Send] instead.
+// In particular:
+//
+//   - Sarama's consumer group needs real time, as a broker's mutex is held from
+//     each request until its response.
+//   - So does a transaction that Sarama retries, as it backs off under a mutex.
+//   - Sarama's SyncProducer pools channels across bubbles. Use [Send].
+//   - A test must release the requests that it holds in kfake's SleepControl.
 func Virtual(t *testing.T, test func(*testing.T)) {
 	t.Helper()
 	startMeters()
