@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
@@ -255,6 +256,7 @@ func testPlanTakesWhatIsKnown(t *testing.T) {
 	}
 	for round := range 2 {
 		ended(round + 1)
+		synctest.Wait() // a rebalance starts no measurement while the first is still finishing
 		_ = a.Rejoin("to have a plan")
 	}
 	ended(3)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -98,6 +99,7 @@ func testEndsBehindHandlers(t *testing.T) {
 		return copying(ctx, b, o)
 	})
 	<-done
+	synctest.Wait() // the results are gathered only after the handler has returned
 	if n := committed(t, c, 1); n != 0 {
 		t.Errorf("%d records are committed before the interval is over", n)
 	}
