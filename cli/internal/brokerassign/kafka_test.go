@@ -21,13 +21,8 @@ import (
 var oracleSource []byte
 
 // oracle returns, for each group, the owners that Kafka's own class computes.
-func oracle(t *testing.T, a strategy.Assignor, groups []*strategy.Table) [][]string {
+func oracle(t *testing.T, classPath string, a strategy.Assignor, groups []*strategy.Table) [][]string {
 	t.Helper()
-	folder, classPath, err := kafkatest.Compile(t.Context(), "Oracle.java", oracleSource)
-	t.Cleanup(func() { _ = os.RemoveAll(folder) })
-	if err != nil {
-		t.Fatal(err)
-	}
 	var in strings.Builder
 	for _, table := range groups {
 		g := table.Group
@@ -48,7 +43,7 @@ func oracle(t *testing.T, a strategy.Assignor, groups []*strategy.Table) [][]str
 		}
 		in.WriteByte('\n')
 	}
-	cmd := exec.CommandContext(t.Context(), "java", "-cp", classPath, "Oracle")
+	cmd := exec.CommandContext(t.Context(), "java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", classPath, "Oracle")
 	cmd.Stdin = strings.NewReader(strings.NewReplacer("[", "", "]", "").Replace(in.String()))
 	out, err := cmd.Output()
 	if err != nil {
@@ -77,6 +72,11 @@ func outcome(table *strategy.Table, owners []string) (loads map[string]int, move
 }
 
 func TestKafkaAssignors(t *testing.T) {
+	folder, classPath, err := kafkatest.Compile(t.Context(), "Oracle.java", oracleSource)
+	t.Cleanup(func() { _ = os.RemoveAll(folder) })
+	if err != nil {
+		t.Fatal(err)
+	}
 	const groups = 1000
 	for _, c := range []struct {
 		name     string
@@ -96,7 +96,7 @@ func TestKafkaAssignors(t *testing.T) {
 				tables[i] = changedGroup(t, rng, c.assignor, c.mixed)
 			}
 			agree, perMember := 0, 0
-			for i, want := range oracle(t, c.assignor, tables) {
+			for i, want := range oracle(t, classPath, c.assignor, tables) {
 				table := tables[i]
 				a, err := c.assignor.Assign(t.Context(), table.Group)
 				if err != nil {

@@ -28,7 +28,10 @@ func Compile(ctx context.Context, file string, source []byte) (folder, classPath
 	if err := os.WriteFile(path, source, 0o600); err != nil {
 		return folder, "", err
 	}
-	cmd := exec.CommandContext(ctx, "javac", "-nowarn", "-cp", all, "-d", folder, path)
+	// javac ends before optimized code would pay off. Without -proc:none it
+	// searches every jar for annotation processors.
+	cmd := exec.CommandContext(ctx, "javac", "-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC", "-proc:none",
+		"-nowarn", "-cp", all, "-d", folder, path)
 	cmd.WaitDelay = 5 * time.Second
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return folder, "", fmt.Errorf("javac %s: %w: %s", file, err, bytes.TrimSpace(out))
