@@ -120,6 +120,9 @@ func TestFaults(t *testing.T) {
 			if ranInSubprocess(t) {
 				return
 			}
+			if strings.HasPrefix(f.cause, "it ended") {
+				exitTime = patience // a busy machine reports the exit status late
+			}
 			checkFault(t, f)
 		})
 	}

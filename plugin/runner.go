@@ -23,7 +23,8 @@ import (
 const drainTime = 50 * time.Millisecond
 
 // exitTime is how long a process that closed its connection or its output is given to end by itself, so that it can be told how it did.
-const exitTime = 250 * time.Millisecond
+// It is a variable so that tests on a busy machine can wait longer.
+var exitTime = 250 * time.Millisecond
 
 // runner runs one process of a plugin for go-plugin, which leaves to it what its own runner does not do: nothing of the host's environment
 // or standard input, a limit on memory, prints before the handshake, an end that takes children along, and no wait for a pipe that a
