@@ -46,8 +46,6 @@ var faultTable = map[string]fault{
 	"long stack at start":                {plugin: "stack", want: ErrStart, cause: "it ended: exit status 2", tail: "panic: the cause"},
 	"garbage instead of a handshake":     {plugin: "garbage", want: ErrStart, cause: "it ended with status 0 before it was ready", tail: "the cause"},
 	"standard output closed":             {plugin: "mute", want: ErrStart, cause: "closed its standard output"},
-	"stopped before the handshake":       {plugin: "stops", deadline: time.Second, want: ErrUnresponsive, cause: "it was not ready yet"},
-	"start too slow":                     {plugin: "sleeps", start: time.Second, want: ErrStart, cause: "it was not ready within 1s"},
 	"another version":                    {plugin: "version", want: ErrStart, cause: "it speaks version 2 of the plugin protocol, and this host version 1"},
 	"another protocol":                   {plugin: "netrpc", want: ErrStart, cause: "unsupported plugin protocol", tail: "netrpc"},
 	"listens elsewhere":                  {plugin: "elsewhere", want: ErrStart, cause: "it listens at unix /tmp/elsewhere, and has to at"},
@@ -56,7 +54,6 @@ var faultTable = map[string]fault{
 	"no certificate":                     {plugin: "badcert", want: ErrStart, cause: "error parsing server cert"},
 	"garbage on the socket":              {plugin: "rawsocket", want: ErrStart, cause: "does not look like a TLS handshake"},
 	"garbage instead of HTTP/2":          {plugin: "rawtls", want: ErrStart, cause: "describe: "},
-	"silence on the socket":              {plugin: "rawsilent", start: time.Second, want: ErrStart, cause: "it was not ready within 1s"},
 	"closed connections":                 {plugin: "rawcloses", want: ErrStart, cause: "describe: "},
 	"panic in Name":                      {plugin: "namepanics", want: ErrStart, cause: "describe: panic: the cause", tail: "the assignor panicked"},
 	"other name":                         {plugin: "renamed", want: ErrChanged, cause: "it says that it is", tail: "another"},
@@ -87,6 +84,18 @@ var faultTable = map[string]fault{
 	"prints much before the handshake":   {plugin: "printslong", answers: true, quiet: true},
 	"floods its output":                  {plugin: "floods", answers: true, cause: "the plugin writes too much; lines were dropped", tail: "lines="},
 	"no bound on memory":                 {plugin: "allocates", memory: 512 << 20, want: ErrCrashed, cause: "it ended: exit status 2", tail: "runtime"},
+
+	// These must start and write their cause before the time is up, even on a
+	// busy machine.
+	"stopped before the handshake": {
+		plugin: "stops", deadline: 4 * time.Second, want: ErrUnresponsive, cause: "it was not ready yet",
+	},
+	"start too slow": {
+		plugin: "sleeps", start: 4 * time.Second, want: ErrStart, cause: "it was not ready within 4s",
+	},
+	"silence on the socket": {
+		plugin: "rawsilent", start: 4 * time.Second, want: ErrStart, cause: "it was not ready within 4s",
+	},
 }
 
 func killed(t *testing.T, a *Assignor) {
@@ -145,13 +154,14 @@ func checkFault(t *testing.T, f fault) {
 		OnFailure: func(x strategy.Failure) { failures = append(failures, x) },
 	}
 	g := smallGroup()
+	if f.deadline > 0 && f.plugin != "stops" {
+		warm(t, a)
+	}
 	if f.between != nil {
 		if _, err := assignor.Assign(context.Background(), g); err != nil || len(failures) > 0 {
 			t.Fatal("the first answer:", err, failures)
 		}
 		f.between(t, a)
-	} else if f.deadline > 0 && f.plugin != "stops" {
-		warm(t, a)
 	}
 	began := time.Now()
 	got, err := assignor.Assign(context.Background(), g)

@@ -109,7 +109,10 @@ func TestUpgradesThatFail(t *testing.T) {
 		{name: "crashes at start", next: script{fault: "crash at start"}, want: ErrStart, words: "exit status 3 before it was ready; it wrote: out of luck"},
 		{name: "hangs at start", next: script{fault: "hang at start"}, time: 300 * time.Millisecond, want: ErrStart, words: "it was not ready yet"},
 		{name: "crashes when asked", next: script{fault: "crash"}, want: ErrCrashed, words: "self-test: group number 1, one that begins: the plugin crashed"},
-		{name: "hangs when asked", next: script{fault: "hang"}, time: 2 * time.Second, want: ErrUnresponsive, words: "self-test: group number 1"},
+		{
+			name: "hangs when asked", next: script{fault: "hang"}, time: 4 * time.Second,
+			want: ErrUnresponsive, words: "self-test: group number 1",
+		},
 		{name: "answers with an error", next: script{fault: "error"}, words: "self-test: group number 1, one that begins: no such tenant"},
 		{name: "answers with nothing", next: script{fault: "nothing"}, words: "self-test: group number 1"},
 		{name: "is another version", entry: func(e *Locked) { e.Version = "3" }, want: ErrChanged, words: `of version "2", eager, where the lock says "sticky" of version "3"`},
