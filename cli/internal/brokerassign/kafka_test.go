@@ -43,7 +43,8 @@ func oracle(t *testing.T, classPath string, a strategy.Assignor, groups []*strat
 		}
 		in.WriteByte('\n')
 	}
-	cmd := exec.CommandContext(t.Context(), "java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", classPath, "Oracle")
+	cmd := exec.CommandContext(t.Context(), "java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+		"-cp", classPath, "Oracle")
 	cmd.Stdin = strings.NewReader(strings.NewReplacer("[", "", "]", "").Replace(in.String()))
 	out, err := cmd.Output()
 	if err != nil {
