@@ -44,6 +44,16 @@ linters:
             - {pkg: github.com/assignkit/assignkit/cli, desc: it is in a higher layer}
             - {pkg: github.com/assignkit/assignkit/bench, desc: it is in a higher layer}
             - {pkg: github.com/assignkit/assignkit/clientprops, desc: it is in a higher layer}
+        consumer-parts:
+          list-mode: lax
+          files:
+            - "${config-path}/consumer/internal/**"
+            - "!$test"
+            - "!**/consumer/internal/loop/**"
+            - "!**/consumer/internal/groupclient/**"
+          deny:
+            - {pkg: github.com/assignkit/assignkit/consumer/internal/loop, desc: it drives the other parts}
+            - {pkg: github.com/assignkit/assignkit/internal/group/membership, desc: only loop and groupclient know the group protocol}
         layer-4:
           list-mode: lax
           files:

@@ -170,7 +170,7 @@ func testAssignorThatDoesNotReturn(t *testing.T) {
 	b.waitOwned(1)
 	onceEach(t, 10, a, b)
 	a.closes()
-	if n := logged.count("an assignor does not return"); n != 1 || asked.Load() != 1 {
+	if n := logged.count("hook has not returned"); n != 1 || asked.Load() != 1 {
 		t.Errorf("it was asked %d times, and %d lines are logged about it", asked.Load(), n)
 	}
 	embeddedtest.Eventually(t, "b has all", func() bool { return len(b.Owned()) == 1 && strategy.Count(b.Owned()) == 2 })

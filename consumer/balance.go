@@ -95,7 +95,7 @@ func (s *saramaStrategy) Plan(members map[string]sarama.ConsumerGroupMemberMetad
 		return nil, fmt.Errorf("consumer: the group cannot be assigned: %w", err)
 	}
 	if e, some := unassigned(&answer, strategy.NoGeneration, s.name); some {
-		write(cmp.Or(s.assignor.Logger, slog.Default()), e)
+		logEvent(cmp.Or(s.assignor.Logger, slog.Default()), e)
 	}
 	s.mu.Lock()
 	s.sent = answer.UserData

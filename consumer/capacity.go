@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 
-	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -21,7 +20,11 @@ func (c *Consumer) SetCapacity(n int32) error {
 	if err := checkDescription(nil, n); err != nil {
 		return err
 	}
-	return c.say(membership.Capacity{To: n})
+	m, err := c.running()
+	if err != nil {
+		return err
+	}
+	return explain(m.loop.SetCapacity(n))
 }
 
 // SetLabels changes what the member says about itself, as SetCapacity changes its capacity: labels take the place of all that it had. They are
@@ -30,29 +33,11 @@ func (c *Consumer) SetLabels(labels map[string]string) error {
 	if err := checkDescription(labels, 0); err != nil {
 		return err
 	}
-	return c.say(membership.Labels{To: maps.Clone(labels)})
-}
-
-// say steps the machine with what it may refuse.
-func (c *Consumer) say(in membership.Input) error {
-	d, err := c.running()
+	m, err := c.running()
 	if err != nil {
 		return err
 	}
-	result := make(chan error, 1)
-	d.post(func() {
-		d.step(in)
-		if n, ok := in.(membership.Capacity); ok && n.To > 0 && d.refused == nil {
-			d.undrain(ErrUndrained)
-		}
-		result <- d.refused
-	})
-	select {
-	case err := <-result:
-		return readable(err)
-	case <-d.over:
-		return ErrNotRunning
-	}
+	return explain(m.loop.SetLabels(maps.Clone(labels)))
 }
 
 // checkDescription refuses what members cannot be described by.
@@ -76,34 +61,12 @@ func (c *Consumer) Drain(ctx context.Context) error {
 	if calledBack() {
 		return errDrainInside
 	}
-	d, err := c.running()
+	m, err := c.running()
 	if err != nil {
 		return err
 	}
-	done := make(chan error, 1)
-	d.post(func() {
-		d.drainers = append(d.drainers, done)
-		if d.step(membership.Drain{}); d.refused != nil {
-			d.undrain(readable(d.refused))
-		}
-	})
-	select {
-	case err := <-done:
-		return err
-	case <-d.over:
-		return ErrNotRunning
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	return explain(m.loop.Drain(ctx))
 }
 
 // errDrainInside refuses to wait for who waits.
 var errDrainInside = errors.New("consumer: Drain waits for handlers and callbacks to return, so it cannot be called in one; SetCapacity(0) begins to drain without waiting")
-
-// undrain has those who wait until the member has drained wait no longer. It belongs to the loop.
-func (d *driver) undrain(why error) {
-	for _, done := range d.drainers {
-		done <- why
-	}
-	d.drainers = nil
-}

@@ -174,7 +174,7 @@ func (c *Config) validate() error {
 			errs = append(errs, fmt.Errorf("consumer: Brokers: %q is no address; host:port is wanted, as in localhost:9092", b))
 		}
 	}
-	subscription, err := newSubscription(c.Topics, c.Pattern)
+	subscription, err := c.Pattern.subscription(c.Topics)
 	errs = append(errs, err)
 	if c.Assignors == nil {
 		c.Assignors = []strategy.Assignor{strategy.Cooperative(sticky.Assignor{})}
@@ -233,7 +233,7 @@ func (c *Config) validate() error {
 	if c.Sentinel != nil {
 		errs = append(errs, c.Sentinel.Check(c.saramaConfig()))
 	}
-	c.Topics = subscription.topics
+	c.Topics = subscription.Names
 	return errors.Join(errs...)
 }
 
@@ -281,16 +281,4 @@ func (c *Config) checkChoices() error {
 		errs = append(errs, fmt.Errorf("consumer: Start: %w", err))
 	}
 	return errors.Join(append(errs, c.Failure.check())...)
-}
-
-// checkTopic refuses what no topic can be called.
-func checkTopic(name string) error {
-	ok := name != "" && name != "." && name != ".." && len(name) <= 249
-	for _, r := range name {
-		ok = ok && (r == '.' || r == '_' || r == '-' || '0' <= r && r <= '9' || 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z')
-	}
-	if !ok {
-		return fmt.Errorf("consumer: %q is no name of a topic: letters, digits, dots, dashes and underscores, 249 at most", name)
-	}
-	return nil
 }

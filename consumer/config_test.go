@@ -24,8 +24,10 @@ func TestNewRefuses(t *testing.T) {
 		wrong func(*consumer.Config)
 		want  []string
 	}{
-		"nothing":     {func(c *consumer.Config) { *c = consumer.Config{} }, []string{"Config.Group", "Config.Brokers", "Config.Topics"}},
-		"topic":       {func(c *consumer.Config) { c.Topics = []string{"or ders", ""} }, []string{`"or ders" is no name`, `"" is no name`}},
+		"nothing": {func(c *consumer.Config) { *c = consumer.Config{} },
+			[]string{"Config.Group", "Config.Brokers", "Config.Topics"}},
+		"topic": {func(c *consumer.Config) { c.Topics = []string{"or ders", ""} },
+			[]string{`invalid topic name "or ders"`, `invalid topic name ""`}},
 		"address":     {func(c *consumer.Config) { c.Brokers = []string{"localhost", "localhost:9092", "[::1]:9092"} }, []string{`Brokers: "localhost" is no address; host:port is wanted`}},
 		"assignors":   {func(c *consumer.Config) { c.Assignors = []strategy.Assignor{} }, []string{"Assignors is empty"}},
 		"nil":         {func(c *consumer.Config) { c.Assignors = []strategy.Assignor{nil} }, []string{"Assignors[0] is nil"}},

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -15,7 +14,7 @@ type Consumer struct {
 	cfg Config
 
 	mu      sync.Mutex
-	driver  *driver // while it runs
+	member  *member // while it runs
 	poller  *poller // of one that runs for Poll
 	closing bool
 	ran     bool
@@ -41,7 +40,7 @@ func (c *Consumer) Run(ctx context.Context, h Handler) error {
 	if h == nil {
 		return errors.New("consumer: Run needs a handler")
 	}
-	return c.run(ctx, &c.cfg, recordWork{h})
+	return c.run(ctx, &c.cfg, recordsTo(h))
 }
 
 // RunBatches is Run with a handler of batches.
@@ -49,10 +48,10 @@ func (c *Consumer) RunBatches(ctx context.Context, h BatchHandler) error {
 	if h == nil {
 		return errors.New("consumer: RunBatches needs a handler")
 	}
-	return c.run(ctx, &c.cfg, batchWork{h})
+	return c.run(ctx, &c.cfg, batchesTo(h))
 }
 
-func (c *Consumer) run(ctx context.Context, cfg *Config, w work) error {
+func (c *Consumer) run(ctx context.Context, cfg *Config, d delivery) error {
 	c.mu.Lock()
 	switch {
 	case c.ran:
@@ -64,32 +63,35 @@ func (c *Consumer) run(ctx context.Context, cfg *Config, w work) error {
 		c.mu.Unlock()
 		return nil
 	}
-	c.ran = true
-	d := newDriver(c, cfg, w)
-	c.driver = d
+	run := c.startLocked(ctx, cfg, d)
 	c.mu.Unlock()
-	return c.carryOut(ctx, d)
+	return run()
 }
 
-// carryOut runs the driver, which is the consumer's from now on.
-func (c *Consumer) carryOut(ctx context.Context, d *driver) error {
-	err := d.run(ctx)
-
-	c.mu.Lock()
-	c.driver, c.endErr = nil, err
-	c.mu.Unlock()
-	close(c.ended)
-	return err
+// startLocked makes the consumer a running one. The caller must call run.
+func (c *Consumer) startLocked(ctx context.Context, cfg *Config, d delivery) (run func() error) {
+	m, err := newMember(ctx, c, cfg, d)
+	c.ran, c.member = true, m
+	return func() error {
+		if err == nil {
+			err = m.run(ctx)
+		}
+		c.mu.Lock()
+		c.member, c.endErr = nil, err
+		c.mu.Unlock()
+		close(c.ended)
+		return err
+	}
 }
 
 // Stop ends Run, or Poll, as [Consumer.Close] does, and does not wait for it.
 func (c *Consumer) Stop() {
 	c.mu.Lock()
 	c.closing = true
-	d := c.driver
+	m := c.member
 	c.mu.Unlock()
-	if d != nil {
-		d.post(func() { d.leaveNow("closed", false) })
+	if m != nil {
+		m.loop.Stop()
 	}
 }
 
@@ -111,35 +113,23 @@ func (c *Consumer) Close() error {
 	return c.endErr
 }
 
-// running returns the driver, while there is one.
-func (c *Consumer) running() (*driver, error) {
+// running returns the member, or ErrNotRunning.
+func (c *Consumer) running() (*member, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.driver == nil {
+	if c.member == nil {
 		return nil, ErrNotRunning
 	}
-	return c.driver, nil
+	return c.member, nil
 }
 
 // Owned returns the partitions that the member owns, as its callbacks were told: sorted, nil if there are none.
 func (c *Consumer) Owned() []strategy.TopicPartitions {
-	d, err := c.running()
+	m, err := c.running()
 	if err != nil {
 		return nil
 	}
-	return d.host.current()
-}
-
-// Ready returns nil if the member is part of its group and does its work, and otherwise what keeps it from that, all of it. It is
-// for readiness probes, and answers at once. Where Run has ended it is [ErrNotRunning], with what ended it.
-func (c *Consumer) Ready() error {
-	c.mu.Lock()
-	d := c.driver
-	c.mu.Unlock()
-	if d != nil {
-		return c.withWriteError(d.health.check())
-	}
-	return c.withWriteError(c.endedBy())
+	return m.table.Owned()
 }
 
 // endedBy is [ErrNotRunning], with what ended Run.
@@ -154,10 +144,10 @@ func (c *Consumer) endedBy() error {
 
 // Rejoin asks the group for a rebalance, as an input of an assignor has changed, say. The reason is told to the brokers, who log it.
 func (c *Consumer) Rejoin(reason string) error {
-	d, err := c.running()
+	m, err := c.running()
 	if err != nil {
 		return err
 	}
-	d.post(func() { d.step(membership.Rejoin{Reason: reason}) })
+	m.loop.Rejoin(reason)
 	return nil
 }

@@ -24,10 +24,10 @@ func TestCoordinatorLostSaysWhy(t *testing.T) {
 		{"silent", func(t *testing.T, c *kfake.Cluster) {
 			_, release := hold(c, kmsg.Heartbeat)
 			t.Cleanup(func() { close(release) })
-		}, "does not answer"},
+		}, "does not respond"},
 		{"moved", func(_ *testing.T, c *kfake.Cluster) {
 			c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.NotCoordinator})
-		}, "does not coordinate"},
+		}, "no longer coordinates"},
 		{"broken", func(_ *testing.T, c *kfake.Cluster) {
 			c.ControlKey(int16(kmsg.Heartbeat), func(kmsg.Request) (kmsg.Response, error, bool) { return nil, errors.New("hang up"), true })
 		}, "EOF"},

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/assignkit/assignkit/consumer/internal/leader"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -45,21 +46,18 @@ func (d *Decision) Explain(ctx context.Context, of strategy.TopicPartition) (e s
 	return e, nil
 }
 
-// decision is the plan for those who watch; of nil, nil.
-func (p *plan) decision() *Decision {
+// Specified is an optional interface of an assignor that was made from a
+// specification; see [strategy.Parse]. [Config.Trace] records the specification,
+// or without this interface the assignor's name.
+type Specified interface{ Spec() string }
+
+// decisionOf returns nil for no plan.
+func decisionOf(p *leader.Plan) *Decision {
 	if p == nil {
 		return nil
 	}
-	d := &Decision{Group: p.group, Assignment: &p.assignment, Assignor: p.decided, Failures: p.failures}
-	switch n := len(p.failures); {
-	case n == 0:
-		d.by = p.assignor.First
-	case n <= len(p.assignor.Then):
-		d.by = p.assignor.Then[n-1]
-		if p.assignor.Protocol() == strategy.ProtocolCooperative {
-			d.by = strategy.Cooperative(d.by)
-		}
-	}
+	d := &Decision{Group: p.Group, Assignment: &p.Assignment, Failures: p.Failures}
+	d.by, d.Assignor = p.DecidedBy()
 	return d
 }
 

@@ -9,6 +9,11 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/consumer/internal/loop"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
@@ -20,11 +25,11 @@ var (
 	// ErrPolling is returned by Poll while another call of it is under way.
 	ErrPolling = errors.New("consumer: another Poll is under way; poll by one goroutine at a time")
 	// ErrNotRunning is returned where something is asked of a consumer that does not run, or not any more.
-	ErrNotRunning = errors.New("consumer: not running")
+	ErrNotRunning = shutdown.ErrNotRunning
 	// ErrFenced ends Run when another process has taken over the member's instance id.
 	ErrFenced = errors.New("consumer: another process has joined the group with this instance id; give every process its own")
 	// ErrGroupUnauthorized ends Run when the brokers do not let the user join the group.
-	ErrGroupUnauthorized = errors.New("consumer: not authorised for the group; the user needs the READ right on it")
+	ErrGroupUnauthorized = groupclient.ErrUnauthorized
 	// ErrNoCommonAssignor ends Run when the group's members have no assignor in common with this one.
 	ErrNoCommonAssignor = errors.New("consumer: the group's other members offer none of this member's assignors, or are no consumers; give them one in common")
 	// ErrSession ends Run when the brokers do not allow the session timeout.
@@ -32,16 +37,16 @@ var (
 	// ErrGroupFull ends Run when the group may have no more members.
 	ErrGroupFull = errors.New("consumer: the group is full; see the brokers' group.max.size")
 	// ErrUnclean is part of what Run returns when the end took longer than [Config.CloseTimeout]: what was not finished by then was given up.
-	ErrUnclean = errors.New("consumer: gave up waiting at the end")
+	ErrUnclean = shutdown.ErrUnclean
 	// ErrUndrained is returned by [Consumer.Drain] when the member has been given capacity meanwhile.
-	ErrUndrained = errors.New("consumer: SetCapacity has ended the draining")
+	ErrUndrained = loop.ErrDrainEnded
 	// ErrSticky is returned by [New], and by [Consumer.Drain], [Consumer.SetCapacity] and [Consumer.SetLabels], where something is to be told to an assignor that cannot hear it.
 	ErrSticky = errors.New("consumer: Labels, Capacity and draining cannot be had beside an assignor whose name on the wire is \"sticky\": its format is Kafka's own, and has no room for them; offer an assignor of another name, such as sticky?cooperative")
 	// ErrNotOwned is the error of a commit for a partition that the member does not have, or has lost.
 	ErrNotOwned = callbacks.ErrNotOwned
 	// ErrSought is the error of committing a message that was delivered before a
 	// Seek, or before a reset to a lower offset. The commit would undo that.
-	ErrSought = errors.New("the partition was sought elsewhere since the message was delivered")
+	ErrSought = partition.ErrSeeked
 	// ErrLogTruncated ends Run with [OutOfRangeFail], in a [*ReadError]; see [LogTruncated].
 	ErrLogTruncated = fetch.ErrTruncated
 	// ErrBatchTooLarge ends Run, in a [*ReadError], at a record batch that is larger than
@@ -49,7 +54,7 @@ var (
 	// sarama.MaxDecompressedBatchSize for another limit.
 	ErrBatchTooLarge = fetch.ErrTooLarge
 	// ErrTopicUnauthorized is reported for a topic that the user may not read or see.
-	ErrTopicUnauthorized = errors.New("not authorised for the topic; the user needs the READ and DESCRIBE rights on it")
+	ErrTopicUnauthorized = topics.ErrUnauthorized
 )
 
 // A HandlerError is a handler's failure that ends Run.
@@ -100,8 +105,16 @@ func (e *ReadError) Error() string {
 // Unwrap returns the cause.
 func (e *ReadError) Unwrap() error { return e.Err }
 
-// readable makes an error of the machine's one that says what to do.
-func readable(err error) error {
+// readError says where a partition cannot be read any further.
+func readError(p strategy.TopicPartition, err error) error {
+	if ended, ok := errors.AsType[*fetch.PartitionError](err); ok {
+		return &ReadError{Partition: p, Offset: ended.Offset, Err: ended.Err}
+	}
+	return &ReadError{Partition: p, Offset: none, Err: err}
+}
+
+// explain turns an error of the group protocol into one that says what to do.
+func explain(err error) error {
 	if errors.Is(err, membership.ErrSticky) {
 		return ErrSticky
 	}
@@ -122,16 +135,4 @@ func readable(err error) error {
 	return fmt.Errorf("consumer: the group's coordinator refuses: %w", sarama.KError(code))
 }
 
-// commitError says what a code means for the offset of one partition.
-func commitError(code wire.Code) error {
-	switch code {
-	case wire.None:
-		return nil
-	case wire.UnknownMemberID:
-		return ErrNotOwned
-	}
-	return sarama.KError(code)
-}
-
-// name is a partition as messages write it.
-func name(p strategy.TopicPartition) string { return fmt.Sprintf("%s-%d", p.Topic, p.Partition) }
+func name(p strategy.TopicPartition) string { return partition.Name(p) }

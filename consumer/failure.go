@@ -1,10 +1,14 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
 )
 
 // A FailurePolicy says what to do when a handler returns an error or panics, which is then a [*strategy.PanicError]. The zero value ends Run, with the
@@ -55,90 +59,143 @@ func (f *FailurePolicy) wait(n int) time.Duration {
 	return min(d, max(f.MaxBackoff, f.Backoff))
 }
 
-// settle deals with a failure of the handler, and returns whether the records count as processed. Otherwise the partition's goroutine is to end: it
-// was stopped, or has ended Run.
-func (w *handling) settle(err error, messages []Message, again func() error) bool {
-	return w.retry(err, messages, again,
-		func(err error, attempts int) bool { return w.giveUp(err, attempts, messages) })
+// splits reports whether a batch that fails is split.
+func (f *FailurePolicy) splits() bool { return f.DeadLetter != nil || f.Then == ThenSkip }
+
+// exhausted reports whether no retry follows an attempt.
+func (f *FailurePolicy) exhausted(attempt int) bool { return f.Retries >= 0 && attempt > f.Retries }
+
+// failingTime is how long a record may fail before that counts against
+// readiness, unless StuckAfter is shorter.
+const failingTime = 10 * time.Second
+
+// settle applies the policy to a handler's failure, and reports whether the
+// messages count as processed. If not, the partition's goroutine is to end.
+func (s *sink) settle(err error, messages []Message, again func() error) bool {
+	return s.retry(err, messages, again,
+		func(err error, attempts int) bool { return s.giveUp(err, attempts, messages) })
 }
 
 // retry is settle with a function for what follows the last attempt.
-func (w *handling) retry(err error, messages []Message, again func() error, giveUp func(error, int) bool) bool {
-	f := w.policy
-	defer w.obstacles.clear(w)
-	for n := 1; ; n++ {
-		if w.ctx.Err() != nil {
-			return false // the handler was told to end
-		}
-		if w.repositioned(err) {
+func (s *sink) retry(err error, messages []Message, again func() error, giveUp func(error, int) bool) bool {
+	defer s.problems.Clear(s.Partition)
+	for attempt := 1; ; attempt++ {
+		switch {
+		case s.Handlers.Err() != nil:
+			return false // the handler was cancelled
+		case s.repositionedBy(err):
 			return true
+		case s.cfg.Failure.exhausted(attempt):
+			s.problems.Clear(s.Partition)
+			return giveUp(err, attempt)
 		}
-		if f.Retries >= 0 && n > f.Retries {
-			w.obstacles.clear(w)
-			return giveUp(err, n)
-		}
-		w.retrying(w.handlerError(err, messages), n)
-		if !w.await(f.wait(n)) {
+		if s.retrying(s.Partition, s.handlerError(err, messages), attempt); !s.backOff(attempt) {
 			return false
 		}
-		if w.told.Load() && !w.goOn(w.reading, messages[0].Offset) {
-			return w.reading.Err() == nil // sought elsewhere: it does not matter any more
+		if s.Interrupted() && !s.resume(s.Reading, messages[0].Offset) {
+			return s.Reading.Err() == nil // after a seek the failure no longer matters
 		}
-		w.progress.Retry()
+		s.Progress.Retry()
 		if err = again(); err == nil {
 			return true
 		}
 	}
 }
 
-// retrying reports a failure that is tried again. The caller clears the obstacle.
-func (w *handling) retrying(err *HandlerError, attempt int) {
-	w.obstacles.set(w, w.failingTime, fmt.Errorf("consumer: retrying without success: %w", err))
-	w.failed(err, attempt, "retry")
-}
-
-// giveUp is what follows the last attempt. With several messages, it ends Run.
-func (w *handling) giveUp(err error, attempt int, messages []Message) bool {
-	f := w.policy
+// giveUp follows the last attempt. With several messages, it ends Run.
+func (s *sink) giveUp(err error, attempt int, messages []Message) bool {
+	f := &s.cfg.Failure
 	if f.DeadLetter != nil {
-		w.failed(w.handlerError(err, messages), attempt, "dead letter")
-		buried := enterDeadLetter(w.ctx, f.DeadLetter, &messages[0], err)
-		if buried == nil {
-			return true
+		s.failed(s.handlerError(err, messages), attempt, "dead letter")
+		storeErr := enterDeadLetter(s.Handlers, f.DeadLetter, &messages[0], err)
+		if storeErr == nil || s.Handlers.Err() != nil {
+			return storeErr == nil
 		}
-		if w.ctx.Err() != nil {
-			return false
-		}
-		err = errors.Join(err, buried)
+		err = errors.Join(err, storeErr)
 	}
-	failure := w.handlerError(err, messages)
 	if f.Then == ThenSkip {
-		w.failed(failure, attempt, "skip")
+		s.failed(s.handlerError(err, messages), attempt, "skip")
 		return true
 	}
-	w.failed(failure, attempt, "stop")
-	w.fail(failure)
+	s.failRun(s.handlerError(err, messages), attempt)
 	return false
 }
 
-func (w *handling) failed(err *HandlerError, attempt int, next string) {
-	w.observe(HandlerFailed{Attempt: attempt, Next: next, Err: err})
+// callReset calls the functions of [callbacks.Assignment.OnReset]. It retries
+// them as often as a handler, and then ends Run.
+func (s *sink) callReset(f callbacks.ResetFunc, r callbacks.Reset) bool {
+	s.Progress.Begin(r.Next)
+	defer s.Progress.Idle()
+	defer s.problems.Clear(s.Partition)
+	for attempt := 1; ; attempt++ {
+		err := enterCode(func() error { return f(s.Handlers, r) })
+		if err == nil || s.Handlers.Err() != nil {
+			return err == nil
+		}
+		failure := &HandlerError{Partition: s.At, Offset: r.Next, Err: fmt.Errorf("OnReset: %w", err)}
+		if s.cfg.Failure.exhausted(attempt) {
+			s.failRun(failure, attempt)
+			return false
+		}
+		if s.retrying(s.Partition, failure, attempt); !s.backOff(attempt) {
+			return false
+		}
+		if s.Repositioned() {
+			return true
+		}
+	}
 }
 
-// await waits, or until the partition is sought elsewhere, and returns false if it is stopped meanwhile. Nothing is in work then.
-func (w *handling) await(d time.Duration) bool {
-	defer w.progress.Begin(w.progress.InFlight())
-	w.progress.Idle()
-	timer := time.NewTimer(d)
+// backOff waits before a retry, with nothing in flight. A seek ends the wait. It
+// returns false if the partition is stopped.
+func (s *sink) backOff(attempt int) bool {
+	defer s.Progress.Begin(s.Progress.InFlight())
+	s.Progress.Idle()
+	timer := time.NewTimer(s.cfg.Failure.wait(attempt))
 	defer timer.Stop()
-	for !w.sought() {
+	for !s.Repositioned() {
 		select {
 		case <-timer.C:
 			return true
-		case <-w.nudge:
-		case <-w.reading.Done():
+		case <-s.Changes():
+		case <-s.Reading.Done():
 			return false
 		}
 	}
 	return true
+}
+
+// repositionedBy reports whether a handler's error only announces its own seek.
+func (s *sink) repositionedBy(err error) bool {
+	if !s.Repositioned() || !errors.Is(err, callbacks.ErrRepositioned) {
+		return false
+	}
+	s.log.Warn("handler repositioned its partition", "partition", name(s.At), "error", err)
+	return true
+}
+
+// handlerError says which of the messages failed, as far as that is known.
+func (s *sink) handlerError(err error, messages []Message) *HandlerError {
+	if i := culprit(err, messages); i >= 0 {
+		return &HandlerError{Partition: s.At, Offset: messages[i].Offset, Err: err}
+	}
+	first := slices.MinFunc(messages, func(a, b Message) int { return cmp.Compare(a.Offset, b.Offset) })
+	return &HandlerError{Partition: s.At, Offset: first.Offset, Records: len(messages), Err: err}
+}
+
+// retrying reports a failure that is retried. The caller clears the problem,
+// which has the given key.
+func (r *runner) retrying(key any, err *HandlerError, attempt int) {
+	r.problems.Set(key, min(r.cfg.StuckAfter, failingTime), fmt.Errorf("consumer: retrying without success: %w", err))
+	r.failed(err, attempt, "retry")
+}
+
+// failRun ends Run because of a handler.
+func (r *runner) failRun(err *HandlerError, attempt int) {
+	r.failed(err, attempt, "stop")
+	r.fail(err)
+}
+
+func (r *runner) failed(err *HandlerError, attempt int, next string) {
+	r.observe(HandlerFailed{Attempt: attempt, Next: next, Err: err})
 }

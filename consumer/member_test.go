@@ -161,7 +161,7 @@ func (m *member) wait(what string, condition func() bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for !condition() {
-		if time.Now().After(deadline) {
+		if !time.Now().Before(deadline) {
 			m.t.Fatalf("%s: waiting for %s in vain; callbacks %q, %d records, events %v", m.name, what, m.log, len(m.records), m.eventNames())
 		}
 		m.changed.Wait()

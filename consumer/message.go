@@ -6,7 +6,7 @@ import (
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -35,7 +35,7 @@ type Message struct {
 type Place struct {
 	Topic     string
 	Partition int32
-	owner     owner
+	lease     lease
 }
 
 // Timestamp returns when the record was made, or when the broker has appended it, as the topic is configured.
@@ -75,10 +75,10 @@ func (m *Message) Offsets() (first, next int64) { return m.Offset, m.Offset + 1 
 
 // Commit commits this message and all before it in its partition, and waits for the answer. See [Consumer.Commit].
 func (m *Message) Commit(ctx context.Context) error {
-	if m.Place == nil || m.owner == nil {
+	if m.Place == nil || m.lease.sink == nil {
 		return ErrNotRunning
 	}
-	return m.owner.commit(ctx, map[strategy.TopicPartition]callbacks.Offset{m.At(): {Offset: m.Offset + 1}})
+	return m.lease.sink.commit(ctx, commit.Offsets{m.At(): {Offset: m.Offset + 1}}, m.lease.epoch)
 }
 
 // A Batch is records of one partition, in the order of offsets. It may be kept.

@@ -2,7 +2,6 @@ package consumer
 
 import (
 	"context"
-	"errors"
 	"fmt"
 )
 
@@ -61,18 +60,18 @@ func (c *Consumer) Poll(ctx context.Context, most int) ([]*Batch, error) {
 
 // Processed says of the records that Poll has returned last that they are processed, as the next Poll would. If nothing is in hand, or a Poll is
 // under way, nothing happens.
-func (c *Consumer) Processed() { c.returned(true) }
+func (c *Consumer) Processed() { c.release(true) }
 
 // GiveBack says of the records that Poll has returned last that they are not processed and will not be, not now: the next Poll returns them again,
 // or whoever has their partitions by then gets them. If nothing is in hand, or a Poll is under way, nothing happens.
-func (c *Consumer) GiveBack() { c.returned(false) }
+func (c *Consumer) GiveBack() { c.release(false) }
 
-func (c *Consumer) returned(processed bool) {
+func (c *Consumer) release(processed bool) {
 	c.mu.Lock()
 	p := c.poller
 	c.mu.Unlock()
 	if p != nil {
-		p.returned(processed)
+		p.release(processed)
 	}
 }
 
@@ -88,13 +87,8 @@ func (c *Consumer) polling(ctx context.Context) (*poller, error) {
 	case c.closing:
 		return nil, ErrNotRunning
 	}
-	p := newPoller(c)
-	c.ran, c.poller = true, p
-	d := newDriver(c, &c.cfg, p)
-	d.poll, c.driver = p, d
-	go func() { _ = c.carryOut(context.WithoutCancel(ctx), d) }() // Poll and Close tell the error
-	return p, nil
+	c.poller = newPoller(c)
+	run := c.startLocked(context.WithoutCancel(ctx), &c.cfg, c.poller)
+	go func() { _ = run() }() // Poll and Close return the error
+	return c.poller, nil
 }
-
-// errInHand is why the end was not a clean one.
-var errInHand = errors.New("consumer: records that Poll has returned were in hand when the time for the end was over; poll until ErrNotRunning, or call Processed or GiveBack before Close")

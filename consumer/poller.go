@@ -8,40 +8,69 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 
-// A poller is between workers, each of which offers what it has read and waits until all of that is processed, and Poll, which takes from these. So
-// to drain, seek or give a partition up is for its worker, as with handlers.
+// A poller is the [delivery] for Poll. Each worker offers a batch and waits until
+// Poll has had it processed. So draining, seeking and losing a partition work as
+// they do with handlers.
 type poller struct {
 	consumer *Consumer
-	wake     chan struct{} // has room for one: something may be there now
-	over     chan struct{} // closed when nothing that is in hand is waited for any more
+	wake     wait.Signal   // records may be available
+	ended    chan struct{} // closed when workers are to stop waiting for held records
 
-	mu     sync.Mutex
-	polls  uint64    // begun and returned: odd while one is under way
-	since  time.Time // when the last one returned
-	turn   []*share  // of which something can be taken, in the order in which that is done
-	hand   []*share  // of which something is in hand
-	moving int       // shares whose workers are about to offer more, or to find that there is none
+	mu       sync.Mutex
+	polls    uint64    // calls begun plus calls returned: odd during a Poll
+	returned time.Time // when the last Poll returned
+	ready    []*offer  // that have records to take, oldest first
+	held     []*offer  // whose records the application holds
+	refills  int       // how many offers are refilling
 }
 
-// A share is one worker's. All of it is guarded by the poller's mutex.
-type share struct {
-	worker *worker
-	again  []Message    // that were given back
-	batch  *fetch.Batch // to be taken after these; nil without an offer
-	held   []Message    // in hand
-	wanted bool         // the worker wants it back
-	moving bool         // it counts as such
-	listed bool         // it is in turn
-	done   chan struct{}
+// An offer is the dispatcher of one partition. The poller's lock guards it.
+type offer struct {
+	*sink
+	poller *poller
+	worker *partition.Worker
+
+	givenBack []Message
+	batch     *fetch.Batch // taken after givenBack; nil outside Dispatch
+	held      []Message    // returned by the last Poll
+	withdrawn bool         // the worker waits for the held records, and offers no more
+	refilling bool         // the worker is about to offer more, or to find that there is none
+	listed    bool         // it is in poller.ready
+	done      chan struct{}
 }
 
 func newPoller(c *Consumer) *poller {
-	return &poller{consumer: c, wake: make(chan struct{}, 1), over: make(chan struct{})}
+	return &poller{consumer: c, wake: wait.NewSignal(), ended: make(chan struct{})}
 }
 
-// poll is Poll.
+func (p *poller) dispatcher(s *sink, w *partition.Worker) partition.Dispatcher {
+	return &offer{sink: s, poller: p, worker: w, done: make(chan struct{}, 1)}
+}
+
+func (p *poller) late(e HandlerCancelled) Event {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return PollerSlow{Partition: e.Partition, Offset: e.Offset, After: e.After, Held: time.Since(p.returned)}
+}
+
+var errStillHeld = errors.New("consumer: CloseTimeout passed while the application held records from Poll; " +
+	"poll until ErrNotRunning, or call Processed or GiveBack before Close")
+
+func (p *poller) end(*member) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	close(p.ended)
+	if len(p.held) > 0 {
+		return errors.Join(ErrUnclean, errStillHeld)
+	}
+	return nil
+}
+
+// poll is [Consumer.Poll].
 func (p *poller) poll(ctx context.Context, limit int) ([]*Batch, error) {
 	p.mu.Lock()
 	if p.polls%2 == 1 {
@@ -49,32 +78,32 @@ func (p *poller) poll(ctx context.Context, limit int) ([]*Batch, error) {
 		return nil, ErrPolling
 	}
 	p.polls++
-	p.giveBack(true)
+	p.releaseLocked(true)
 	p.mu.Unlock()
-	batches, err := p.wait(ctx, limit)
+	batches, err := p.await(ctx, limit)
 	p.mu.Lock()
 	p.polls++
-	p.since = time.Now()
+	p.returned = time.Now()
 	p.mu.Unlock()
 	return batches, err
 }
 
-// wait takes what is there, when there is something. Workers that are about to know more are waited for in any case: they wait for nobody, and
-// what has been read would seem not to be there.
-func (p *poller) wait(ctx context.Context, limit int) ([]*Batch, error) {
+// await takes records when there are some. It waits for refilling workers even if
+// ctx has ended: they do not block, and their buffered records would seem absent.
+func (p *poller) await(ctx context.Context, limit int) ([]*Batch, error) {
 	for {
 		p.mu.Lock()
-		batches, fresh := p.take(limit)
-		moving := p.moving > 0
+		batches, fresh := p.takeLocked(limit)
+		refilling := p.refills > 0
 		p.mu.Unlock()
-		for _, s := range fresh { // without p.mu, as it may be the application's code that is called
-			s.worker.show(s.held)
+		for _, o := range fresh { // without the lock, as this calls the application's code
+			o.intercept(o.held)
 		}
 		if len(batches) > 0 {
 			return batches, nil
 		}
 		done := ctx.Done()
-		if moving {
+		if refilling {
 			done = nil
 		} else if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
@@ -88,62 +117,50 @@ func (p *poller) wait(ctx context.Context, limit int) ([]*Batch, error) {
 	}
 }
 
-// take takes records into the application's hand; fresh are the shares of which they were not taken before. It is called with p.mu held, as all below.
-func (p *poller) take(limit int) (batches []*Batch, fresh []*share) {
-	from := p.pick(limit)
-	counts := shared(limit, from)
-	for i, s := range from {
-		w := s.worker
-		if s.held = s.again; len(s.again) > 0 {
-			s.held = s.again[:counts[i]:counts[i]]
-			s.again = s.again[counts[i]:]
+// takeLocked takes records for the application. Fresh are the offers whose
+// records are taken for the first time.
+func (p *poller) takeLocked(limit int) (batches []*Batch, fresh []*offer) {
+	from := p.pickLocked(limit)
+	counts := shareOut(limit, from)
+	for i, o := range from {
+		if n := counts[i]; len(o.givenBack) > 0 {
+			o.held, o.givenBack = o.givenBack[:n:n], o.givenBack[n:]
 		} else {
-			s.held = w.read(s.batch, counts[i])
-			fresh = append(fresh, s)
+			o.held = o.read(o.batch, n)
+			fresh = append(fresh, o)
 		}
-		w.progress.BeginBatch(s.held[0].Offset, s.held[len(s.held)-1].Offset)
-		batches = append(batches, &Batch{Topic: w.at.Topic, Partition: w.at.Partition, Messages: s.held})
-		p.hand = append(p.hand, s)
-		p.list(s)
+		o.Progress.BeginBatch(o.held[0].Offset, o.held[len(o.held)-1].Offset)
+		batches = append(batches, &Batch{Topic: o.At.Topic, Partition: o.At.Partition, Messages: o.held})
+		p.held = append(p.held, o)
+		o.listLocked()
 	}
 	return batches, fresh
 }
 
-// pick takes out of turn whom to take records from.
-func (p *poller) pick(limit int) (from []*share) {
-	for len(p.turn) > 0 && len(from) < limit {
-		s := p.turn[0]
-		p.turn[0] = nil
-		p.turn = p.turn[1:]
-		s.listed = false
-		if !s.worker.stopping.Load() { // it is about to take its records back
-			from = append(from, s)
+// pickLocked removes up to limit offers from the ready list.
+func (p *poller) pickLocked(limit int) (from []*offer) {
+	for len(p.ready) > 0 && len(from) < limit {
+		o := p.ready[0]
+		p.ready[0] = nil
+		p.ready = p.ready[1:]
+		if o.listed = false; !o.Stopped() { // else it is about to be withdrawn
+			from = append(from, o)
 		}
 	}
 	return from
 }
 
-// left is how many records can be taken at once.
-func (s *share) left() int {
-	switch {
-	case len(s.again) > 0:
-		return len(s.again)
-	case s.batch == nil:
-		return 0
-	}
-	return s.batch.Len()
-}
-
-// shared says how many records to take of each share, evenly as far as they have that many. There are not more shares than records.
-func shared(limit int, from []*share) []int {
+// shareOut divides limit evenly among at most that many offers, as far as they
+// have records.
+func shareOut(limit int, from []*offer) []int {
 	counts := make([]int, len(from))
 	for open := len(from); open > 0 && limit > 0; {
 		each := max(1, limit/open)
 		open = 0
-		for i, s := range from {
-			n := min(each, limit, s.left()-counts[i])
+		for i, o := range from {
+			n := min(each, limit, o.available()-counts[i])
 			counts[i] += n
-			if limit -= n; counts[i] < s.left() {
+			if limit -= n; counts[i] < o.available() {
 				open++
 			}
 		}
@@ -151,184 +168,153 @@ func shared(limit int, from []*share) []int {
 	return counts
 }
 
-// list has a share taken from, if there is something and may be.
-func (p *poller) list(s *share) {
-	if s.listed || s.wanted || s.left() == 0 || s.worker.isPaused() || s.worker.sought() {
-		return
-	}
-	s.listed = true
-	p.turn = append(p.turn, s)
-	p.rouse()
-}
-
-// unlist has a share not taken from.
-func (p *poller) unlist(s *share) {
-	if s.listed {
-		s.listed = false
-		i := slices.Index(p.turn, s)
-		p.turn = slices.Delete(p.turn, i, i+1)
-	}
-}
-
-func (p *poller) rouse() {
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
-}
-
-// settle notes that a share's worker has found out whether there is more.
-func (p *poller) settle(s *share) {
-	if s.moving {
-		s.moving = false
-		p.moving--
-		p.rouse()
-	}
-}
-
-// giveBack takes everything out of the application's hand.
-func (p *poller) giveBack(processed bool) {
-	for i, s := range p.hand {
-		p.hand[i] = nil
-		w, held := s.worker, s.held
-		s.held = nil
-		w.progress.Idle()
-		switch {
-		case processed:
-			w.progress.Advance(held[len(held)-1].Offset + 1)
-		case !s.wanted && !w.sought():
-			s.again = slices.Concat(held, s.again)
-			p.list(s)
-		}
-		if s.wanted || s.left() == 0 {
-			s.moving = true
-			p.moving++
-			s.done <- struct{}{}
-		}
-	}
-	p.hand = p.hand[:0]
-}
-
-// returned is Processed and GiveBack. It takes p.mu itself, as all below.
-func (p *poller) returned(processed bool) {
+// release is Processed and GiveBack.
+func (p *poller) release(processed bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.polls%2 == 0 {
-		p.giveBack(processed)
+		p.releaseLocked(processed)
 	}
 }
 
-// do offers a worker's records and returns when all of them are processed, or when the worker is stopped or sought elsewhere and nothing of them
-// is in hand.
-func (p *poller) do(w *worker, b *fetch.Batch) bool {
-	s := p.offer(w, b)
+// releaseLocked takes back all records that the application holds.
+func (p *poller) releaseLocked(processed bool) {
+	for i, o := range p.held {
+		held := o.held
+		p.held[i], o.held = nil, nil
+		o.Progress.Idle()
+		switch {
+		case processed:
+			o.Progress.Advance(held[len(held)-1].Offset + 1)
+		case !o.withdrawn && !o.Repositioned():
+			o.givenBack = slices.Concat(held, o.givenBack)
+			o.listLocked()
+		}
+		if o.withdrawn || o.available() == 0 {
+			o.refilling = true
+			p.refills++
+			o.done <- struct{}{}
+		}
+	}
+	p.held = p.held[:0]
+}
+
+// Dispatch offers a batch, and returns when all of it is processed. If the worker
+// is stopped or repositioned, it returns once none of it is held.
+func (o *offer) Dispatch(b *fetch.Batch) bool {
+	o.poller.mu.Lock()
+	o.batch = b
+	o.refilledLocked()
+	o.listLocked()
+	o.poller.mu.Unlock()
 	for {
 		select {
-		case <-s.done:
-			return !w.stopping.Load()
-		case <-w.nudge:
-			if w.sought() {
-				p.takeBack(s)
-				return !w.stopping.Load()
+		case <-o.done:
+			return !o.Stopped()
+		case <-o.Changes():
+			if o.Repositioned() {
+				o.withdraw()
+				return !o.Stopped()
 			}
-		case <-w.reading.Done():
-			p.takeBack(s)
+		case <-o.Reading.Done():
+			o.withdraw()
 			return false
 		}
 	}
 }
 
-func (p *poller) offer(w *worker, b *fetch.Batch) *share {
+// withdraw ends the offer, and waits for its held records.
+func (o *offer) withdraw() {
+	p := o.poller
 	p.mu.Lock()
-	defer p.mu.Unlock()
-	if w.share == nil {
-		w.share = &share{worker: w, done: make(chan struct{}, 1)}
-	}
-	s := w.share
-	s.batch = b
-	p.settle(s)
-	p.list(s)
-	return s
-}
-
-// takeBack ends an offer, and waits for what is in hand of it.
-func (p *poller) takeBack(s *share) {
-	p.mu.Lock()
-	p.drop(s)
-	s.wanted = true
-	held := len(s.held) > 0
+	o.dropLocked()
+	o.withdrawn = true
+	held := len(o.held) > 0
 	p.mu.Unlock()
 	if held {
 		select {
-		case <-s.done:
-		case <-p.over:
+		case <-o.done:
+		case <-p.ended:
 		}
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	select {
-	case <-s.done: // it was all processed at the same time
+	case <-o.done: // all of it was processed at the same time
 	default:
 	}
-	s.wanted = false
+	o.withdrawn = false
 }
 
-// drop has nothing more taken of what was offered.
-func (p *poller) drop(s *share) {
-	p.unlist(s)
-	s.again, s.batch = nil, nil
+func (o *offer) Idle() {
+	o.poller.mu.Lock()
+	defer o.poller.mu.Unlock()
+	o.refilledLocked()
 }
 
-// forgo has nothing more taken of what a worker has offered, as it was sought elsewhere.
-func (p *poller) forgo(w *worker) {
+func (o *offer) Changed() {
+	o.poller.mu.Lock()
+	defer o.poller.mu.Unlock()
+	if o.Repositioned() {
+		o.dropLocked()
+		return
+	}
+	o.unlistLocked()
+	o.listLocked()
+}
+
+func (*offer) QueuesWhilePaused() bool { return true }
+
+// Oldest counts records as in flight while they are held, or wait for a Poll that
+// does not come. Each Poll is a new attempt.
+func (o *offer) Oldest() partition.Call {
+	p := o.poller
 	p.mu.Lock()
-	defer p.mu.Unlock()
-	if w.share != nil {
-		p.drop(w.share)
+	call := partition.Call{Offset: none, Attempt: p.polls}
+	waits := p.polls%2 == 0 && (len(o.held) > 0 || o.listed)
+	p.mu.Unlock()
+	if waits {
+		if call.Offset = o.Progress.InFlight(); call.Offset == none {
+			call.Offset = max(0, o.worker.Stats().Position)
+		}
+	}
+	return call
+}
+
+// available returns how many records can be taken at once.
+func (o *offer) available() int {
+	if len(o.givenBack) > 0 || o.batch == nil {
+		return len(o.givenBack)
+	}
+	return o.batch.Len()
+}
+
+// listLocked lets Poll take from the offer, if it has records that may be taken.
+func (o *offer) listLocked() {
+	if !o.listed && !o.withdrawn && o.available() > 0 && !o.Paused() && !o.Repositioned() {
+		o.listed = true
+		o.poller.ready = append(o.poller.ready, o)
+		o.poller.wake.Notify()
 	}
 }
 
-// steered takes notice of a pause, or its end.
-func (p *poller) steered(w *worker) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if w.share != nil {
-		p.unlist(w.share)
-		p.list(w.share)
+func (o *offer) unlistLocked() {
+	if o.listed {
+		o.listed = false
+		i := slices.Index(o.poller.ready, o)
+		o.poller.ready = slices.Delete(o.poller.ready, i, i+1)
 	}
 }
 
-// idle notes that a worker has nothing to offer for now, or ever.
-func (p *poller) idle(w *worker) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if w.share != nil {
-		p.settle(w.share)
+func (o *offer) dropLocked() {
+	o.unlistLocked()
+	o.givenBack, o.batch = nil, nil
+}
+
+func (o *offer) refilledLocked() {
+	if o.refilling {
+		o.refilling = false
+		o.poller.refills--
+		o.poller.wake.Notify()
 	}
-}
-
-// waits says whether something of a worker is in hand or waits to be taken, while nobody polls. The number differs from one Poll to the next.
-func (p *poller) waits(w *worker) (is bool, poll uint64) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	s := w.share
-	return s != nil && p.polls%2 == 0 && (len(s.held) > 0 || s.listed), p.polls
-}
-
-// heldFor says for how long what is in hand has been.
-func (p *poller) heldFor() time.Duration {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return time.Since(p.since)
-}
-
-// end lets workers end whose records are in hand, and returns whether there are any.
-func (p *poller) end() error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	close(p.over)
-	if len(p.hand) > 0 {
-		return errors.Join(ErrUnclean, errInHand)
-	}
-	return nil
 }

@@ -177,7 +177,7 @@ func testReaderIsNotReadyBeforeItReads(t *testing.T) {
 	go func() { _ = r.Run(t.Context(), o.handle) }() // Close returns the same
 	defer r.Close()
 	embeddedtest.Eventually(t, "a reason",
-		func() bool { return strings.Contains(fmt.Sprint(r.Ready()), "start of orders-0") })
+		func() bool { return strings.Contains(fmt.Sprint(r.Ready()), "start offset of orders-0") })
 	o.remove()
 	o.remove = func() { close(release) }
 	o.overcome(t, r.Ready, "callback for orders-0 has not returned")

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/ranges"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
 )
 
 // A Range is partitions of a topic and what of them a [Reader] reads.
@@ -71,7 +73,7 @@ func (r *Range) check() error {
 		return &RangeError{Topic: r.Topic, Partition: partition, Err: fmt.Errorf("%w: %w", ErrRange, err)}
 	}
 	var errs []error
-	if err := checkTopic(r.Topic); err != nil {
+	if err := topics.CheckName(r.Topic); err != nil {
 		return err
 	}
 	if r.Partitions != nil && len(r.Partitions) == 0 {
@@ -135,11 +137,11 @@ func overlap(ranges []Range) error {
 
 var (
 	// ErrRange is what a [RangeError] is about if no log could have the range, or not the one that there is.
-	ErrRange = errors.New("the range cannot be read")
+	ErrRange = ranges.ErrInvalid
 	// ErrNoPartition is what a [RangeError] is about if the topic or the partition does not exist, and is not to be waited for.
-	ErrNoPartition = errors.New("it does not exist")
+	ErrNoPartition = ranges.ErrNoPartition
 	// ErrTopicGone is what a [RangeError] is about if the topic was deleted while it was read, or deleted and made anew.
-	ErrTopicGone = errors.New("the topic was deleted while it was read")
+	ErrTopicGone = ranges.ErrTopicGone
 )
 
 // A RangeError says which part of a [Range] cannot be read, and why: Err is, or wraps, [ErrRange], [ErrNoPartition], [ErrTopicGone] or

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -16,7 +16,7 @@ var (
 	// ErrIncomplete is part of what [Reader.Run] returns when it ended before a range that has an end was read to it.
 	ErrIncomplete = errors.New("consumer: a range was not read to its end")
 	// ErrGroupHasMembers refuses commits of a [Reader] under the name of a group that has members: only they may commit then.
-	ErrGroupHasMembers = errors.New("consumer: the group has members, and only they may commit its offsets; stop them, or give the reader a Group of its own")
+	ErrGroupHasMembers = commit.ErrGroupHasMembers
 	// ErrNoGroup is returned where a [Reader] is to commit that has no Group to commit for.
 	ErrNoGroup = errors.New("consumer: there is no group to commit offsets for; set ReaderConfig.Group")
 )
@@ -32,6 +32,7 @@ type Reader struct {
 
 	mu      sync.Mutex
 	run     *readerRun // while it runs, and after
+	ran     bool
 	running bool
 	closing bool
 	ended   chan struct{} // closed when Run has returned
@@ -58,7 +59,7 @@ func (r *Reader) Run(ctx context.Context, h Handler) error {
 	if h == nil {
 		return errors.New("consumer: Run needs a handler")
 	}
-	return r.start(ctx, recordWork{h})
+	return r.start(ctx, recordsTo(h))
 }
 
 // RunBatches is Run with a handler of batches.
@@ -66,24 +67,24 @@ func (r *Reader) RunBatches(ctx context.Context, h BatchHandler) error {
 	if h == nil {
 		return errors.New("consumer: RunBatches needs a handler")
 	}
-	return r.start(ctx, batchWork{h})
+	return r.start(ctx, batchesTo(h))
 }
 
-func (r *Reader) start(ctx context.Context, w rangeWork) error {
+func (r *Reader) start(ctx context.Context, deliver handlerDelivery) error {
 	r.mu.Lock()
-	if r.run != nil {
+	if r.ran {
 		r.mu.Unlock()
 		return ErrRan
 	}
-	run := newReaderRun(ctx, r, w)
-	r.run, r.running = run, true
-	if r.closing {
-		run.halt()
+	run, err := newReaderRun(ctx, r, deliver)
+	r.ran, r.run, r.running = true, run, err == nil
+	if r.running && r.closing {
+		run.stop()
 	}
 	r.mu.Unlock()
-
-	err := run.do(ctx)
-
+	if err == nil {
+		err = run.run(ctx)
+	}
 	r.mu.Lock()
 	r.running, r.endErr = false, err
 	r.mu.Unlock()
@@ -98,7 +99,7 @@ func (r *Reader) Stop() {
 	run := r.run
 	r.mu.Unlock()
 	if run != nil {
-		run.halt()
+		run.stop()
 	}
 }
 
@@ -108,7 +109,7 @@ func (r *Reader) Stop() {
 func (r *Reader) Close() error {
 	r.Stop()
 	r.mu.Lock()
-	ran := r.run != nil
+	ran := r.ran
 	r.mu.Unlock()
 	if !ran || calledBack() {
 		return nil
@@ -149,10 +150,9 @@ func (r *Reader) Progress() []Progress {
 		return nil
 	}
 	var list []Progress
-	for _, p := range run.list() {
-		list = append(list, p.snapshot())
+	for _, p := range run.ranges.Progress() {
+		list = append(list, Progress{PartitionStats(p.Stats), p.First, p.Last, p.Done})
 	}
-	slices.SortFunc(list, func(a, b Progress) int { return a.Partition.Compare(b.Partition) })
 	return list
 }
 
@@ -203,7 +203,7 @@ func (r *Reader) CaughtUp() bool {
 	r.mu.Lock()
 	run := r.run
 	r.mu.Unlock()
-	return run != nil && run.caughtUp()
+	return run != nil && run.ranges.CaughtUp()
 }
 
 // Commit commits offsets, each that of the next record to handle, and waits until the coordinator has answered or ctx ends. An error is a
@@ -220,10 +220,5 @@ func (r *Reader) Commit(ctx context.Context, offsets map[strategy.TopicPartition
 	case !running:
 		return ErrNotRunning
 	}
-	return run.commit(ctx, offsets)
-}
-
-// rangeWork is what a reader does with records that were fetched. It returns false if the partition's goroutine is to end.
-type rangeWork interface {
-	process(p *handling, b *fetch.Batch) bool
+	return run.commits.Commit(ctx, offsets)
 }

@@ -29,7 +29,7 @@ func TestReaderConfig(t *testing.T) {
 		{"nothing", consumer.ReaderConfig{}, "set ReaderConfig.Brokers"},
 		{"no ranges", readerConfig([]string{"a:1"}), "set ReaderConfig.Ranges"},
 		{"no address", readerConfig([]string{"a"}, consumer.Range{Topic: "t"}), `"a" is no address`},
-		{"no topic", readerConfig([]string{"a:1"}, consumer.Range{}), "no name of a topic"},
+		{"no topic", readerConfig([]string{"a:1"}, consumer.Range{}), "invalid topic name"},
 		{"empty list", readerConfig([]string{"a:1"}, consumer.Range{Topic: "t", Partitions: []int32{}}), "nil is all of them"},
 		{"negative partition", readerConfig([]string{"a:1"}, consumer.Range{Topic: "t", Partitions: []int32{-3}}), "counted from 0"},
 		{"twice", readerConfig([]string{"a:1"}, consumer.Range{Topic: "t", Partitions: []int32{1, 2, 1}}), "t-1: the range cannot be read: it is named twice"},

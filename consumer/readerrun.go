@@ -1,380 +1,217 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"slices"
 	"sync"
 	"time"
 
-	"github.com/IBM/sarama"
-
-	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/ranges"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A readerRun is one run of a reader.
+// A readerRun wires the parts of a [Reader] together, for one Run.
 type readerRun struct {
-	reader       *Reader
-	cfg          *ReaderConfig
-	base         *Config
-	work         rangeWork
-	log          *slog.Logger
-	interceptors []sarama.ConsumerInterceptor
-	events       *queue
-	positions    positions
-	obstacles    obstacles
+	runner
+	topics  *topics.Static
+	ranges  *ranges.Set
+	commits *commit.Standalone // nil without a group
 
-	network
-	fetcher *fetch.Fetcher
-	lanes   *groupclient.Lanes // nil without a group
-	topics  *readerTopics
-	bounds  *finder
-
-	handlers context.Context // the handlers': ends with Run's, or when the end takes too long
-	cancel   context.CancelCauseFunc
-	reading  context.Context // ends when records in work are to be the last ones
-	stop     context.CancelFunc
-	complete chan struct{} // closed when all is read
-
-	expanded   []bool        // by range: its partitions are known; guarded by topics.mu
-	committing chan struct{} // held while a commit is made
+	handlers       context.Context // ends with Run's context, or when shutdown takes too long
+	cancelHandlers context.CancelCauseFunc
+	reading        context.Context // ends when the records in flight are to be the last ones
+	stopReading    context.CancelFunc
 
 	mu      sync.Mutex
-	parts   map[strategy.TopicPartition]*readerPart
-	unread  int // partitions that have not come to their end
-	whole   int // ranges whose partitions are not known yet
-	begun   bool
 	failure error // why Run ends
-	working sync.WaitGroup
 }
 
-func newReaderRun(ctx context.Context, r *Reader, w rangeWork) *readerRun {
-	run := &readerRun{
-		reader: r, cfg: &r.cfg, base: r.base, work: w, log: r.base.Logger, events: newQueue(), complete: make(chan struct{}),
-		committing: make(chan struct{}, 1),
-		expanded:   make([]bool, len(r.cfg.Ranges)), parts: map[strategy.TopicPartition]*readerPart{},
+// newReaderRun connects to nothing. Unless it fails, the caller must call run.
+func newReaderRun(ctx context.Context, reader *Reader, deliver handlerDelivery) (*readerRun, error) {
+	r := &readerRun{}
+	if err := r.init(reader.base, r.fetchReported); err != nil {
+		return nil, err
 	}
-	for i := range r.cfg.Ranges {
-		if r.cfg.Ranges[i].Partitions == nil {
-			run.whole++
-		}
-	}
+	r.fail = r.setFailure
+	r.handlers, r.cancelHandlers = context.WithCancelCause(ctx)
+	r.reading, r.stopReading = context.WithCancel(r.handlers)
 	if r.cfg.Group != "" {
-		run.log = run.log.With("group", r.cfg.Group)
+		r.openClient(r.conf.Net.ReadTimeout, func(groupclient.Delivery) {})
 	}
-	if r.base.Sarama != nil {
-		run.interceptors = r.base.Sarama.Consumer.Interceptors
+	r.wireRanges(reader, deliver)
+	if r.client != nil {
+		r.commits = commit.NewStandalone(commit.StandaloneOptions{
+			Manual: r.cfg.Commits == CommitManual, Interval: r.cfg.CommitInterval, DialTimeout: r.conf.Net.DialTimeout,
+			Client: r.client, Partitions: r.ranges, Positions: &r.positions, Log: r.log,
+			Fail: r.fail, Reporter: r.commitReporter(),
+		})
 	}
-	run.handlers, run.cancel = context.WithCancelCause(ctx)
-	run.reading, run.stop = context.WithCancel(run.handlers)
-	return run
+	r.watchdog.Partitions, r.watchdog.AfterCheck = r.ranges.All, r.ranges.CheckCompaction
+	r.watchdog.Stuck = func(p strategy.TopicPartition, offset int64, since time.Duration) {
+		r.observe(HandlerStuck{Err: &StuckError{Partition: p, Offset: offset, For: since}})
+	}
+	return r, nil
 }
 
-// do is Run.
-func (r *readerRun) do(ctx context.Context) error {
-	defer r.finishEvents()
-	defer r.cancel(nil)
-	defer r.stop()
-	if err := r.connect(r.reading); err != nil {
-		r.disconnect()
-		return r.result(ctx, err)
+func (r *readerRun) wireRanges(reader *Reader, deliver handlerDelivery) {
+	opts := ranges.Options{
+		WaitMissing: reader.cfg.WaitMissing, ManualCommits: r.cfg.Commits == CommitManual,
+		OutOfRange: fetch.OutOfRange(r.cfg.OutOfRange), StalledAfter: r.cfg.StalledAfter,
+		Handlers: r.handlers, Reading: r.reading,
+		Sarama: r.conf, Fetcher: r.fetcher, Client: r.client, Topics: r.metadata, Positions: &r.positions, Log: r.log,
+		NewDispatcher: func(p *partition.Partition) partition.Dispatcher { return deliver(r.newSink(reader, p)) },
+		CaughtUp:      r.callback(reader.cfg.OnCaughtUp), Deleted: r.callback(reader.cfg.OnDeleted),
+		Fail: r.fail, ReadError: readError,
+		RangeError: func(topic string, p int32, err error) error {
+			return &RangeError{Topic: topic, Partition: p, Err: err}
+		},
+		Events: ranges.Events{
+			Events: r.topicEvents(), Trouble: r.observeTrouble,
+			StartOutOfRange: func(e fetch.OutOfRangeReport) { r.observe(OffsetOutOfRange(e)) },
+			Ended: func(p strategy.TopicPartition, next int64) {
+				r.observe(RangeEnded{Partition: p, Next: next})
+			},
+		},
 	}
-	defer r.disconnect()
-	helping, unhelp := context.WithCancel(context.WithoutCancel(ctx))
-	defer unhelp()
-	var helpers sync.WaitGroup
-	helpers.Go(func() { r.topics.watch(helping) })
-	helpers.Go(func() { r.bounds.find(helping) })
-	helpers.Go(func() { r.watch(helping) })
-	if r.lanes != nil {
-		helpers.Go(func() { r.commitOften(helping) })
-		helpers.Go(func() { r.keepOffsets(helping) })
+	var names []string
+	for _, a := range reader.cfg.Ranges {
+		end := ranges.End{Kind: ranges.EndKind(a.To.To), Offset: a.To.Offset, Time: a.To.Time}
+		opts.Ranges = append(opts.Ranges,
+			ranges.Range{Topic: a.Topic, Partitions: a.Partitions, From: a.From, End: end})
+		names = append(names, a.Topic)
 	}
-	r.begin()
+	r.ranges = ranges.New(opts)
+	r.topics = topics.NewStatic(r.metadata, names, r.cfg.TopicInterval, r.log, r.ranges)
+}
+
+// newSink returns what delivers a partition's records.
+func (r *readerRun) newSink(reader *Reader, p *partition.Partition) *sink {
+	return &sink{Partition: p, runner: &r.runner,
+		commit: func(ctx context.Context, offsets commit.Offsets, epoch uint64) error {
+			if epoch != p.SeekEpoch.Load() {
+				return commit.Failures{p.At: ErrSought}.Err()
+			}
+			return reader.Commit(ctx, offsets)
+		},
+	}
+}
+
+// callback wraps OnCaughtUp or OnDeleted, which may be nil. A panic ends Run.
+func (r *readerRun) callback(f func(strategy.TopicPartition)) func(*partition.Partition) bool {
+	return func(p *partition.Partition) bool {
+		if f == nil {
+			return true
+		}
+		err := r.problems.Call("a callback for "+name(p.At), r.cfg.StuckAfter, func() error {
+			return enterCode(func() error { f(p.At); return nil })
+		})
+		if err != nil {
+			r.fail(&HandlerError{Partition: p.At, Offset: p.Progress.Committable(), Err: err})
+		}
+		return err == nil
+	}
+}
+
+// fetchReported ignores the errors that come from our own disconnect.
+func (r *readerRun) fetchReported(report fetch.Report) {
+	if r.gate.Cause() == nil && r.ranges.Report(report) {
+		r.observeFetch(report)
+	}
+}
+
+// run is [Reader.Run].
+func (r *readerRun) run(ctx context.Context) error {
+	defer r.close()
+	defer r.cancelHandlers(nil)
+	if err := r.connect(r.reading, r.topics.Start); err != nil {
+		if r.reading.Err() != nil {
+			return r.result(ctx)
+		}
+		return err
+	}
+	background, stopBackground := context.WithCancel(context.WithoutCancel(ctx))
+	defer stopBackground()
+	tasks := []func(context.Context){r.topics.Run, r.ranges.FindOffsets, r.watchdog.Run}
+	if r.commits != nil {
+		tasks = append(tasks, r.commits.Run, r.commits.KeepAlive)
+	}
+	var running sync.WaitGroup
+	for _, task := range tasks {
+		running.Go(func() { task(background) })
+	}
+	r.ranges.Start(r.commits)
 	select {
 	case <-r.reading.Done():
-	case <-r.complete:
+	case <-r.ranges.Complete():
 	}
-	r.halt()
-	deadline := time.Now().Add(r.base.CloseTimeout)
-	unclean := r.awaitHandlers(deadline)
-	unhelp()
-	if r.lanes != nil {
-		r.commitLast(ctx, deadline)
+	r.stop()
+	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.cfg.CloseTimeout)
+	defer cancel()
+	unclean := r.awaitHandlers(closing)
+	stopBackground()
+	if r.commits != nil {
+		err := r.commits.Flush(closing)
+		r.mu.Lock()
+		r.failure = cmp.Or(r.failure, err)
+		r.mu.Unlock()
 	}
-	r.hangUp()
-	helpers.Wait()
-	return errors.Join(r.result(ctx, nil), unclean)
+	r.disconnect()
+	running.Wait()
+	return errors.Join(r.result(ctx), unclean)
 }
 
-// connect makes the fetcher and the lanes, and looks at the topics. It ends when ctx does.
-func (r *readerRun) connect(ctx context.Context) error {
-	err := r.open(ctx, r.base)
-	if err != nil {
-		return err
-	}
-	defer context.AfterFunc(ctx, func() { r.gate.Shut(context.Cause(ctx)) })()
-	r.topics, r.bounds = newReaderTopics(r), newFinder(r)
-	c := r.fetchConfig(r.base)
-	c.TopicID, c.Report, c.Logger = r.topics.id, r.reported, r.log
-	if r.fetcher, err = fetch.New(c); err != nil {
-		return err
-	}
-	if r.cfg.Group != "" {
-		r.lanes = groupclient.New(groupclient.Config{
-			Sarama: r.conf, Brokers: r.brokers, Group: r.cfg.Group, Rebalance: r.conf.Net.ReadTimeout,
-			Request: r.conf.Net.ReadTimeout, Logger: r.log,
-		}, func(groupclient.Delivery) {})
-	}
-	for i := range r.cfg.Ranges {
-		ranged := &r.cfg.Ranges[i]
-		for _, p := range ranged.Partitions {
-			r.add(strategy.TopicPartition{Topic: ranged.Topic, Partition: p}, ranged, false)
-		}
-	}
-	if err = r.topics.begin(ctx); err != nil {
-		r.topics.lookup.hangUp()
-		return r.unusable(r.base, err)
-	}
-	return nil
+// stop makes the records in flight the last ones.
+func (r *readerRun) stop() {
+	r.stopReading()
+	r.ranges.Stop()
 }
 
-// hangUp ends reading, and all connections: in that order, or the fetcher would say that brokers cannot be reached.
-func (r *readerRun) hangUp() {
-	if r.fetcher != nil {
-		r.fetcher.Close()
-	}
-	r.gate.Shut(ErrNotRunning)
-}
-
-// disconnect ends all connections, and what runs on them.
-func (r *readerRun) disconnect() {
-	r.hangUp()
-	if r.lanes != nil {
-		r.lanes.Close()
-	}
-	r.registry.Release()
-}
-
-// add has a partition read that is not read yet. One that is new to its topic is read from its beginning.
-func (r *readerRun) add(at strategy.TopicPartition, ranged *Range, late bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.parts[at] != nil {
-		return
-	}
-	from := ranged.From
-	if late || from.From == callbacks.FromCommitted && r.lanes == nil {
-		from = callbacks.Start{From: callbacks.FromEarliest}
-	}
-	p := newReaderPart(r, at, from, ranged.To)
-	r.parts[at] = p
-	r.unread++
-	if r.begun {
-		r.launch(p)
-	}
-}
-
-// drop ends the reading of partitions that a topic does not have any more, as it was made anew, unless they are wanted by their numbers.
-func (r *readerRun) drop(topic string, partitions int32) {
-	lacking := r.lacking(topic, partitions)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for at, p := range r.parts {
-		if at.Topic == topic && at.Partition >= partitions && !slices.Contains(lacking, at.Partition) {
-			delete(r.parts, at)
-			p.retire()
-		}
-	}
-}
-
-// caughtUp says whether all is handled that there was when reading began.
-func (r *readerRun) caughtUp() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, p := range r.parts {
-		if !p.now().caught.Load() && !p.done.Load() {
-			return false
-		}
-	}
-	return r.whole == 0 && r.begun
-}
-
-// begin launches the partitions that are known.
-func (r *readerRun) begin() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.begun = true
-	for _, p := range r.parts {
-		r.launch(p)
-	}
-}
-
-func (r *readerRun) launch(p *readerPart) {
-	r.working.Go(p.goOn)
-	r.bounds.want(p.now())
-}
-
-// left notes that a partition's goroutine is about to end.
-func (r *readerRun) left(p *readerPart) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.unread--; r.unread == 0 && r.whole == 0 && p.done.Load() {
-		close(r.complete)
-	}
-}
-
-// part returns what reads a partition, nil if nothing does.
-func (r *readerRun) part(at strategy.TopicPartition) *readerPart {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.parts[at]
-}
-
-func (r *readerRun) list() []*readerPart {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	var list []*readerPart
-	for _, p := range r.parts {
-		list = append(list, p)
-	}
-	slices.SortFunc(list, func(a, b *readerPart) int { return a.at.Compare(b.at) })
-	return list
-}
-
-// reported takes what the fetcher reports.
-func (r *readerRun) reported(report fetch.Report) {
-	if r.gate.Cause() != nil {
-		return // Run ends, and has broken the connections itself
-	}
-	switch is := report.(type) {
-	case fetch.Trouble:
-		if errors.Is(is.Err, fetch.ErrMissing) {
-			r.topics.lookup.rotate() // the broker that it asks may not know yet
-			r.topics.hurry()
-		}
-		if errors.Is(is.Err, fetch.ErrNoRecords) {
-			return // it is the end of a range, or passes
-		}
-		if errors.Is(is.Err, fetch.ErrUnauthorized) { // which a member waits for, as it has other topics
-			if p := r.part(is.Partition); p != nil {
-				p.fail(&RangeError{Topic: p.at.Topic, Partition: p.at.Partition, Err: ErrTopicUnauthorized})
-			}
-		}
-	case fetch.OutOfRangeReport:
-		if p := r.part(is.Partition); p != nil && is.Wanted > is.End {
-			p.cutOff(is.Wanted, is.End, fmt.Errorf(
-				"%w: the log was cut off before the end of the range, and is now from %d to %d",
-				fetch.ErrOutOfRange, is.Start, is.End))
-		}
-		r.topics.hurry() // perhaps the topic is another one, which is told rather than that
-	case fetch.Truncated:
-		if p := r.part(is.Partition); p != nil {
-			p.cutOff(is.Wanted, is.Diverged, fmt.Errorf("%w to offset %d, before the end of the range", ErrLogTruncated,
-				is.Diverged))
-		}
-		r.topics.hurry()
-	}
-	switch e, logged := readEvent(report); {
-	case e == nil:
-	case logged:
-		r.tell(e)
-	default:
-		r.observe(e)
-	}
-}
-
-// observe tells the log and the observer. It may be called from any goroutine and does not block.
-func (r *readerRun) observe(e Event) {
-	write(r.log, e)
-	r.tell(e)
-}
-
-func (r *readerRun) tell(e Event) {
-	if o := r.base.Observer; o != nil {
-		r.events.offer(func() { o.Observe(e) })
-	}
-}
-
-// fail ends Run with an error. It may be called from any goroutine, for each of many partitions.
-func (r *readerRun) fail(err error) {
+// setFailure ends Run with the first error. Further missing partitions are added
+// to it, so that the user sees all of them.
+func (r *readerRun) setFailure(err error) {
 	r.mu.Lock()
 	first := r.failure == nil && r.reading.Err() == nil
 	if first {
 		r.failure = err
-		r.log.Error("the reader ends", "error", err)
+		r.log.Error("reader failed; shutting down", "error", err)
 	} else if r.failure != nil && errors.Is(err, ErrNoPartition) {
-		r.failure = errors.Join(r.failure, err) // all that is wrong with what was asked for
+		r.failure = errors.Join(r.failure, err)
 	}
 	r.mu.Unlock()
 	if first {
-		r.halt()
+		r.stop()
 	}
 }
 
-// halt lets the records in work be the last ones.
-func (r *readerRun) halt() {
-	r.stop()
-	for _, p := range r.list() {
-		p.stopping.Store(true)
-	}
-}
-
-// awaitHandlers waits for the record in work of each partition, until a deadline; and not much longer.
-func (r *readerRun) awaitHandlers(deadline time.Time) error {
-	done := make(chan struct{})
-	go func() {
-		r.working.Wait()
-		close(done)
-	}()
-	timer := time.NewTimer(time.Until(deadline))
-	defer timer.Stop()
-	select {
-	case <-done:
-		return nil
-	case <-r.handlers.Done():
-	case <-timer.C:
-		r.cancel(errCloseTime)
-	}
-	select {
-	case <-done:
-		return nil
-	case <-time.After(graceful):
-		return errors.Join(ErrUnclean, errors.New("consumer: a handler does not return though its context has ended"))
-	}
-}
-
-// finishEvents lets the observer have what it was not told yet, within bounds.
-func (r *readerRun) finishEvents() {
-	quit := make(chan struct{})
-	timer := time.AfterFunc(graceful, func() { close(quit) })
-	defer timer.Stop()
-	if n := r.events.close(quit); n > 0 {
-		r.log.Warn("the observer was too slow", "events dropped", n)
-	}
-}
-
-// result is what Run returns.
-func (r *readerRun) result(ctx context.Context, connecting error) error {
+func (r *readerRun) firstFailure() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	switch {
-	case r.failure != nil:
-		return r.failure
-	case connecting != nil && r.reading.Err() == nil:
-		return connecting
+	return r.failure
+}
+
+// awaitHandlers cancels the handlers that have not returned when closing ends.
+func (r *readerRun) awaitHandlers(closing context.Context) error {
+	done := r.ranges.Done()
+	select {
+	case <-done:
+	case <-r.handlers.Done():
+	case <-closing.Done():
+		r.cancelHandlers(shutdown.ErrTimeout)
 	}
-	bounded := r.whole > 0 && slices.ContainsFunc(r.cfg.Ranges, func(a Range) bool { return a.Partitions == nil && a.To.To != ToNever })
-	for _, p := range r.parts {
-		bounded = bounded || p.to.To != ToNever && !p.done.Load()
-	}
-	if !bounded {
-		return nil
+	return shutdown.AwaitCancelled(done)
+}
+
+func (r *readerRun) result(ctx context.Context) error {
+	if err := r.firstFailure(); err != nil || !r.ranges.Incomplete() {
+		return err
 	}
 	if cause := context.Cause(ctx); cause != nil {
 		return fmt.Errorf("%w: %w", ErrIncomplete, cause)

@@ -110,7 +110,7 @@ func testReadyExpired(t *testing.T) {
 	cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.UnknownMemberID})
 	m.wait("the loss", func() bool { return len(m.log) > 1 && m.log[1] == "lost(expired) orders-0" })
 	<-entered
-	m.notReady("put out of the group")
+	m.notReady("removed from the group")
 	close(release)
 	m.waitOwned(1)
 	m.becomesReady()
@@ -130,7 +130,7 @@ func testReadyWhileClosing(t *testing.T) {
 	<-entered
 	m.Stop()
 	m.polls("to be ending", func() bool { return m.Ready() != nil })
-	m.notReady("about to end")
+	m.notReady("shutting down")
 	close(release)
 	m.closes()
 }

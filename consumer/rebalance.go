@@ -1,234 +1,112 @@
 package consumer
 
 import (
-	"errors"
 	"sync"
 	"time"
 
-	"github.com/IBM/sarama"
-
-	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/internal/group/membership"
-	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/consumer/internal/leader"
+	"github.com/assignkit/assignkit/consumer/internal/loop"
+	"github.com/assignkit/assignkit/internal/format/trace"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// rebalances follows the member from one assignment to the next, for those who watch. It belongs to the driver's goroutine, but for what its
-// mutex guards.
-type rebalances struct {
-	now      *rebalance   // under way
-	later    []*rebalance // begun while a callback of that one runs; all but the last have been assigned
-	plan     *plan
-	sequence []*membership.Callback
-	byBroker bool // of the last one that ended
+// A rebalanceReporter turns the loop's rebalances into events and trace lines.
+type rebalanceReporter struct {
+	member   *member
+	trace    *trace.Writer // nil for none
+	byBroker bool          // of the last rebalance; for the loop
 
-	mu       sync.Mutex
-	returned []CallbackReturned // since the last one ended; added to on the callbacks' goroutine
+	mu        sync.Mutex
+	callbacks []trace.Callback // since the last rebalance ended
 }
 
-func (r *rebalances) addReturned(c CallbackReturned) {
+// A rebalanceFollower is a [delivery] that follows the member's rebalances. Its
+// methods run on the event loop, and must not block.
+type rebalanceFollower interface {
+	rebalanceBegan(m *member)
+	rebalanceEnded(m *member, r *loop.Rebalance)
+}
+
+func (r *rebalanceReporter) init(m *member) {
+	if r.member = m; m.cfg.Trace != nil {
+		r.trace = trace.NewWriter(m.cfg.Trace)
+	}
+}
+
+func (r *rebalanceReporter) began(b *loop.Rebalance) {
+	m := r.member
+	m.observe(RebalanceBegan{Generation: b.Previous, Cause: b.Cause, Reason: b.Reason})
+	if f, ok := m.delivery.(rebalanceFollower); ok {
+		f.rebalanceBegan(m)
+	}
+}
+
+func (r *rebalanceReporter) callbackReturned(e CallbackReturned) {
+	call := trace.Callback{Callback: e.Callback, Partitions: e.Partitions, MS: trace.Milliseconds(e.Took)}
+	if e.Err != nil {
+		call.Error = e.Err.Error()
+	}
 	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.returned = append(r.returned, c)
+	r.callbacks = append(r.callbacks, call)
+	r.mu.Unlock()
+	r.member.observe(e)
 }
 
-func (r *rebalances) takeReturned() []CallbackReturned {
+func (r *rebalanceReporter) ended(b *loop.Rebalance) {
+	m := r.member
+	e := RebalanceEnded{
+		Generation: b.Generation, MemberID: b.MemberID, Assignor: b.Assignor,
+		Leader: b.Plan != nil, LeaderID: b.LeaderID,
+		Cause: b.Cause, Reason: b.Reason, Began: b.Began, Joined: b.Joined, Took: time.Since(b.Began),
+		Assigned: strategy.ByTopic(b.Assigned), Added: strategy.ByTopic(b.Added), Removed: strategy.ByTopic(b.Removed),
+		Decision: decisionOf(b.Plan),
+		ByBroker: b.LeaderID == "", // a converted group has no leader
+	}
+	if e.ByBroker != r.byBroker {
+		r.byBroker = e.ByBroker
+		m.observe(AssignorReplaced{Generation: e.Generation, Assignor: e.Assignor, Replaced: e.ByBroker})
+	}
+	m.observe(e)
+	if d := e.Decision; d != nil {
+		if e, some := unassigned(d.Assignment, e.Generation, d.Assignor); some {
+			m.observe(e)
+		}
+	}
+	if f, ok := m.delivery.(rebalanceFollower); ok {
+		f.rebalanceEnded(m, b)
+	}
+	r.record(&e, b.Plan)
+}
+
+// record writes a trace line on the observer's goroutine, as the writer may be
+// slow.
+func (r *rebalanceReporter) record(e *RebalanceEnded, plan *leader.Plan) {
 	r.mu.Lock()
-	defer r.mu.Unlock()
-	list := r.returned
-	r.returned = nil
-	return list
-}
-
-// A rebalance is what happened from the first sign of it until its callbacks have returned.
-type rebalance struct {
-	began      time.Time
-	generation int32 // that it ended
-	reason     membership.Reason
-	joined     time.Duration
-	assigned   *membership.Assigned // nil until it was received
-	member     string               // the id under which it was
-	plan       *plan                // nil: another member led
-	added      []strategy.TopicPartition
-	removed    []strategy.TopicPartition
-}
-
-// planned notes what this member decided as the leader, unless that came too late and it has decided anew.
-func (r *rebalances) planned(p *plan) {
-	if p != nil && (r.plan == nil || r.plan.group.Generation < p.group.Generation) {
-		r.plan = p
+	callbacks := r.callbacks
+	r.callbacks = nil
+	r.mu.Unlock()
+	if r.trace == nil {
+		return
 	}
-}
-
-// noteRebalance looks at what a step has done.
-func (d *driver) noteRebalance(out *membership.Output) {
-	r := &d.rebalances
-	state := d.machine.State()
-	d.health.entered(state, !d.away.IsZero())
-	if out.Unexpected != wire.None {
-		d.log.Warn("the coordinator returned an unexpected error; retrying", "error", sarama.KError(out.Unexpected))
+	m := r.member
+	line := &trace.Rebalance{
+		Time: e.Began.UTC(), Group: m.cfg.Group, Generation: e.Generation, Assignor: e.Assignor,
+		Mode: m.loop.Status().Protocol.String(), Reason: e.Reason, Member: e.MemberID, Instance: m.cfg.InstanceID,
+		Leader: e.Leader, LeaderID: e.LeaderID,
+		JoinedMS: trace.Milliseconds(e.Joined), TookMS: trace.Milliseconds(e.Took),
+		Assigned: e.Assigned, Added: e.Added, Removed: e.Removed, Callbacks: callbacks,
 	}
-	if r.now == nil && joins(state) {
-		d.measures.joins()
-		d.rebalanceBegan(d.newRebalance())
-	}
-	if out.Assigned != nil {
-		d.rebalanceAssigned(out.Assigned)
-	}
-	switch {
-	case r.now == nil || r.now.assigned == nil:
-	case d.running == nil:
-		d.rebalanceEnded()
-		r.later = nil // a round that is still being joined counts from here
-		if joins(state) {
-			d.noteRebalance(&membership.Output{})
+	m.events.add(func() {
+		if plan != nil {
+			line.SetPlan(plan.Group, &plan.Assignment, plan.Took)
+			line.Spec = e.Decision.Assignor
+			for _, f := range plan.Failures {
+				line.Failures = append(line.Failures,
+					trace.Failure{Assignor: f.Assignor, Cause: string(f.Cause), Error: f.Err.Error()})
+			}
 		}
-	case joins(state) && r.latest().assigned != nil:
-		r.later = append(r.later, d.newRebalance())
-	}
-}
-
-// latest is the rebalance that began last.
-func (r *rebalances) latest() *rebalance {
-	if n := len(r.later); n > 0 {
-		return r.later[n-1]
-	}
-	return r.now
-}
-
-func (d *driver) newRebalance() *rebalance {
-	_, generation := d.identity()
-	return &rebalance{began: time.Now(), generation: generation, reason: d.machine.Reason()}
-}
-
-func (d *driver) rebalanceBegan(r *rebalance) {
-	d.rebalances.now = r
-	d.observe(RebalanceBegan{Generation: r.generation, Cause: string(r.reason.Cause), Reason: r.reason.Text})
-	if f, ok := d.work.(rebalanceFollower); ok {
-		f.rebalanceBegan(d)
-	}
-}
-
-func (d *driver) rebalanceAssigned(a *membership.Assigned) {
-	all := &d.rebalances
-	if all.now == nil {
-		all.now = &rebalance{began: time.Now()}
-	}
-	r := all.latest()
-	r.joined, r.assigned = time.Since(r.began), a
-	r.member, _ = d.identity()
-	if all.plan != nil && all.plan.group.Generation == a.Generation {
-		r.plan = all.plan
-	}
-	all.plan = nil
-	if d.measures.assigned(r.plan); r.plan == nil {
-		d.measures.follow()
-	}
-}
-
-// endOvertaken ends the rebalances that the group has left behind while a callback ran: the next callback is about the latest assignment.
-func (d *driver) endOvertaken() {
-	for r := &d.rebalances; len(r.later) > 0 && r.later[0].assigned != nil; r.later = r.later[1:] {
-		d.rebalanceEnded()
-		d.rebalanceBegan(r.later[0])
-	}
-}
-
-// joins says whether a member in this state is on its way into a generation.
-func joins(s membership.State) bool {
-	switch s {
-	case membership.Revoking, membership.Joining, membership.Assigning, membership.Syncing, membership.Discovering:
-		return true
-	}
-	return false
-}
-
-func (d *driver) rebalanceEnded() {
-	r := d.rebalances.now
-	for _, cb := range d.rebalances.sequence {
-		if cb.Kind == membership.Assign {
-			r.added = append(r.added, cb.Partitions...)
-		} else {
-			r.removed = append(r.removed, cb.Partitions...)
+		if err := r.trace.Write(line); err != nil {
+			m.log.Error("writing the trace failed", "error", err)
 		}
-	}
-	ended := RebalanceEnded{
-		Generation: r.assigned.Generation, MemberID: r.member, Assignor: r.assigned.Protocol, Leader: r.plan != nil, LeaderID: r.assigned.Leader,
-		Cause: string(r.reason.Cause), Reason: r.reason.Text, Began: r.began, Joined: r.joined, Took: time.Since(r.began),
-		Assigned: strategy.ByTopic(r.assigned.Partitions), Added: strategy.ByTopic(r.added), Removed: strategy.ByTopic(r.removed),
-		Decision: r.plan.decision(),
-		ByBroker: r.assigned.Leader == "", // a converted group has no leader
-	}
-	if ended.ByBroker != d.rebalances.byBroker {
-		d.rebalances.byBroker = ended.ByBroker
-		d.observe(AssignorReplaced{Generation: ended.Generation, Assignor: ended.Assignor, Replaced: ended.ByBroker})
-	}
-	d.observe(ended)
-	if r.plan != nil {
-		if e, some := unassigned(&r.plan.assignment, ended.Generation, r.plan.decided); some {
-			d.observe(e)
-		}
-	}
-	if f, ok := d.work.(rebalanceFollower); ok {
-		f.rebalanceEnded(d, &ended)
-	}
-	d.recorder.record(&ended, d.rebalances.takeReturned(), r.plan)
-	d.rebalances.now, d.rebalances.sequence = nil, nil
-}
-
-// noteCoordinator notices that the coordinator is away, or back. It is back when it has answered: brokers name a dead one for a while.
-func (d *driver) noteCoordinator(in membership.Input) {
-	if r, ok := in.(membership.Replied); ok {
-		_, named := r.Body.(wire.FindCoordinatorReply)
-		d.heard = d.heard || !named
-	}
-	switch lost := d.machine.State() == membership.Rediscovering; {
-	case lost && d.away.IsZero():
-		d.away, d.heard = time.Now(), false
-		d.observe(CoordinatorLost{Err: d.awayFor(in)})
-	case lost:
-		d.heard = false
-	case d.heard && !d.away.IsZero():
-		d.observe(CoordinatorFound{Away: time.Since(d.away)})
-		d.away = time.Time{}
-	}
-}
-
-// Why the coordinator is away, where no connection to it broke.
-var (
-	errMoved  = errors.New("consumer: the broker does not coordinate the group any more")
-	errSilent = errors.New("consumer: the coordinator does not answer")
-)
-
-// awayFor says why the coordinator is away.
-func (d *driver) awayFor(in membership.Input) error {
-	switch in.(type) {
-	case membership.Disconnected:
-		return d.lanes.LastError()
-	case membership.Replied:
-		return errMoved
-	}
-	return errSilent
-}
-
-// callbackBegan has it reported when a callback takes long. What it returns is to be called when the callback has returned.
-func (d *driver) callbackBegan(kind string, parts []strategy.TopicPartitions, began time.Time) (returned func()) {
-	tell := func() {
-		took := time.Since(began)
-		d.observe(CallbackBlocked{Callback: kind, Partitions: parts, For: took, Left: d.cfg.RebalanceTimeout - took})
-	}
-	half := time.AfterFunc(d.cfg.RebalanceTimeout/2, tell)
-	all := time.AfterFunc(d.cfg.RebalanceTimeout, tell)
-	return func() {
-		half.Stop()
-		all.Stop()
-	}
-}
-
-func (d *driver) callbackReturned(e CallbackReturned) {
-	if errors.Is(e.Err, callbacks.ErrTimeout) {
-		d.observe(CallbackBlocked{Callback: e.Callback, Partitions: e.Partitions, For: e.Took, Left: d.cfg.RebalanceTimeout - e.Took})
-	}
-	d.rebalances.addReturned(e)
-	d.observe(e)
+	})
 }

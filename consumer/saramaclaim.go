@@ -3,7 +3,6 @@ package consumer
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,6 +10,8 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -80,7 +81,7 @@ func (c *saramaClaim) end() {
 // serve calls ConsumeClaim until the claim ends.
 func (c *saramaClaim) serve() {
 	defer close(c.returned)
-	defer c.session.driver.obstacles.clear(c)
+	defer c.session.member.problems.Clear(c)
 	if c.before != nil {
 		select {
 		case <-c.before.returned:
@@ -94,7 +95,7 @@ func (c *saramaClaim) serve() {
 		offers := c.offers.Load()
 		recovered := time.AfterFunc(failingTime, func() {
 			if c.offers.Load() == offers { // without records there is nothing to fail at
-				c.session.driver.obstacles.clear(c)
+				c.session.member.problems.Clear(c)
 			}
 		})
 		err := enterCode(func() error {
@@ -130,59 +131,52 @@ func (c *saramaClaim) serve() {
 // noteLast logs what a ConsumeClaim returns that had to return.
 func (c *saramaClaim) noteLast(err error) {
 	if err != nil && !errors.Is(err, context.Canceled) {
-		c.session.driver.log.Warn("ConsumeClaim returned an error, after its partition had to go", "partition", name(c.at), "error", err)
+		c.session.member.log.Warn("ConsumeClaim returned an error, after its partition had to go", "partition",
+			name(c.at), "error", err)
 	}
 }
 
-// again deals with a ConsumeClaim that has failed, and returns whether to call it again. Otherwise Run ends, or the claim has.
+// again applies the failure policy to a ConsumeClaim that has failed, and reports
+// whether to call it again. Otherwise Run ends, or the claim has.
 func (c *saramaClaim) again(err error, tries int) bool {
-	d, f := c.session.driver, &c.run.cfg.Failure
+	m, f := c.session.member, &c.run.cfg.Failure
 	failed := &HandlerError{Partition: c.at, Offset: c.lastTaken(), Err: err}
-	if f.Retries >= 0 && tries > f.Retries {
-		d.observe(HandlerFailed{Attempt: tries, Next: "stop", Err: failed})
-		d.fail(failed)
+	if f.exhausted(tries) {
+		m.failRun(failed, tries)
 		return false
 	}
 	c.failed.Store(failed)
-	d.obstacles.set(c, min(d.cfg.StuckAfter, failingTime), fmt.Errorf("consumer: retrying without success: %w", failed))
-	d.observe(HandlerFailed{Attempt: tries, Next: "retry", Err: failed})
-	timer := time.NewTimer(f.wait(tries))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-c.ctx.Done():
-		return false
-	}
+	m.retrying(c, failed, tries)
+	return wait.Sleep(c.ctx, f.wait(tries))
 }
 
 // pump brings records to ConsumeClaim until the worker is stopped, and then waits for ConsumeClaim, so that a claim has the bound for draining
 // that handlers have. A ConsumeClaim that is called again is given the records from the mark on.
-func (c *saramaClaim) pump(w *worker, b *fetch.Batch) {
+func (c *saramaClaim) pump(d saramaDispatcher, b *fetch.Batch) {
 	if !c.beginPump() {
 		return
 	}
-	defer w.progress.Idle()
+	defer d.Progress.Idle()
 	defer func() {
 		c.cancel()
 		close(c.messages)
-		w.progress.Begin(c.taken.Load())
+		d.Progress.Begin(c.taken.Load())
 		<-c.returned
 	}()
-	messages := w.messages(b)
+	messages := d.messages(b)
 	c.first = messages[0].Offset
 	for {
 		a := c.attempt.Load()
-		if !c.feed(w, a, messages, b) || !c.awaitNext(w, a) {
+		if !c.feed(d, a, messages, b) || !c.awaitNext(d, a) {
 			return
 		}
-		w.progress.Retry()
+		d.Progress.Retry()
 		from, ok := c.run.marked(c.at)
 		if !ok {
 			from = c.first
 		}
-		if err := w.rewind(from); err != nil {
-			w.unreadable(err)
+		if err := d.worker.Reread(from); err != nil {
+			d.worker.Fail(err)
 			return
 		}
 		messages, b = nil, nil
@@ -199,31 +193,31 @@ func (c *saramaClaim) beginPump() bool {
 
 // feed brings records to an attempt: messages, what is left of b, and what is read after that. It returns true if the attempt is over, and
 // false if the worker is to end.
-func (c *saramaClaim) feed(w *worker, a *saramaAttempt, messages []Message, b *fetch.Batch) bool {
-	ctx, cancel := context.WithCancel(w.reading)
+func (c *saramaClaim) feed(d saramaDispatcher, a *saramaAttempt, messages []Message, b *fetch.Batch) bool {
+	ctx, cancel := context.WithCancel(d.Reading)
 	defer cancel()
 	defer context.AfterFunc(a.over, cancel)()
 	for {
 		for i := range messages {
-			w.progress.Begin(messages[i].Offset)
-			if w.told.Load() && !w.goOn(ctx, messages[i].Offset) || !c.hand(ctx, &messages[i]) {
-				return w.reading.Err() == nil
+			d.Progress.Begin(messages[i].Offset)
+			if d.Interrupted() && !d.resume(ctx, messages[i].Offset) || !c.hand(ctx, &messages[i]) {
+				return d.Reading.Err() == nil
 			}
 		}
-		w.progress.Idle()
+		d.Progress.Idle()
 		if b == nil || b.Len() == 0 {
 			var err error
-			b, err = w.next(ctx)
+			b, err = d.worker.Next(ctx)
 			if ctx.Err() != nil {
-				return w.reading.Err() == nil
+				return d.Reading.Err() == nil
 			}
 			if err != nil {
-				w.unreadable(err)
+				d.worker.Fail(err)
 				return false
 			}
 		}
 		c.highWater.Store(max(0, b.HighWatermark))
-		messages = w.messages(b)
+		messages = d.messages(b)
 	}
 }
 
@@ -238,7 +232,7 @@ func (c *saramaClaim) hand(ctx context.Context, m *Message) bool {
 		c.taken.Store(m.Offset)
 		if failed := c.failed.Load(); failed != nil && m.Offset > failed.Offset &&
 			c.failed.CompareAndSwap(failed, nil) {
-			c.session.driver.obstacles.clear(c)
+			c.session.member.problems.Clear(c)
 		}
 		return true
 	case <-ctx.Done():
@@ -255,13 +249,13 @@ func (c *saramaClaim) lastTaken() int64 {
 }
 
 // awaitNext waits, after an attempt, for the next one.
-func (c *saramaClaim) awaitNext(w *worker, a *saramaAttempt) bool {
-	w.progress.Idle()
+func (c *saramaClaim) awaitNext(d saramaDispatcher, a *saramaAttempt) bool {
+	d.Progress.Idle()
 	select {
 	case <-a.replaced:
 		return true
 	case <-c.ctx.Done():
-	case <-w.reading.Done():
+	case <-d.Reading.Done():
 	}
 	return false
 }
@@ -282,18 +276,18 @@ func (v saramaClaimView) Messages() <-chan *sarama.ConsumerMessage { return v.cl
 func (v saramaClaimView) HighWaterMarkOffset() int64 {
 	c := v.claim
 	c.firstFetch.Do(func() {
-		ctx, cancel := context.WithTimeout(c.ctx, lookTime)
+		ctx, cancel := context.WithTimeout(c.ctx, topics.RequestTimeout)
 		defer cancel()
-		until(ctx, func() bool { return c.fetchedEnd() >= 0 })
+		wait.Until(ctx, func() bool { return c.fetchedEnd() >= 0 })
 	})
 	return max(c.highWater.Load(), c.fetchedEnd())
 }
 
 // fetchedEnd returns the end of the log as of the last fetch, or none.
 func (c *saramaClaim) fetchedEnd() int64 {
-	for _, w := range c.session.driver.host.of([]strategy.TopicPartition{c.at}) {
-		if reader := w.reader.Load(); reader != nil {
-			return reader.State().End
+	if w := c.session.member.table.Worker(c.at); w != nil {
+		if f := w.Fetch.Load(); f != nil {
+			return f.State().End
 		}
 	}
 	return none

@@ -6,19 +6,16 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
 // clientID is how brokers know a consumer that says nothing else, in their logs and quotas.
 const clientID = "assignkit"
-
-// saramaDefaults must not be changed.
-var saramaDefaults = sync.OnceValue(sarama.NewConfig)
 
 // A SaramaError names fields of [Config.Sarama] that differ from Sarama's default and cannot be honoured.
 //
@@ -61,7 +58,7 @@ func (c *Config) fromSarama() error {
 	}
 	own := *c.Sarama
 	c.Sarama = &own
-	s, zero := c.Sarama, saramaDefaults()
+	s, zero := c.Sarama, conn.SaramaDefaults()
 	from := func(to *time.Duration, value, zero time.Duration) {
 		if *to == 0 && value != zero {
 			*to = value

@@ -10,7 +10,10 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/assignment"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -92,7 +95,7 @@ func (g *SaramaGroup) Run(ctx context.Context, c *Consumer) error {
 	cfg := c.cfg
 	r := &saramaRun{
 		handler: g.handler, consumer: c, cfg: &cfg, auto: cfg.Commits == CommitAuto,
-		claims: map[strategy.TopicPartition]*saramaClaim{}, late: map[strategy.TopicPartition]*saramaClaim{},
+		claims: map[strategy.TopicPartition]*saramaClaim{}, abandoned: map[strategy.TopicPartition]*saramaClaim{},
 		marks:   map[strategy.TopicPartition]*saramaMark{},
 		between: g.between, eager: isEager(cfg.Assignors), idle: newQueue(),
 	}
@@ -106,7 +109,7 @@ func (g *SaramaGroup) Run(ctx context.Context, c *Consumer) error {
 		defer committer.Wait()
 		defer stop()
 	}
-	return c.run(ctx, &cfg, saramaWork{r})
+	return c.run(ctx, &cfg, r)
 }
 
 // A saramaRun is one Run: callbacks that begin and end sessions and claims.
@@ -123,11 +126,11 @@ type saramaRun struct {
 	starts map[strategy.TopicPartition]callbacks.Start // that the application has set for what is being assigned
 	begun  bool                                        // there has been a session
 
-	mu      sync.Mutex
-	session *saramaSession // nil between sessions
-	claims  map[strategy.TopicPartition]*saramaClaim
-	late    map[strategy.TopicPartition]*saramaClaim // given up, and not returned; the last one of a partition
-	marks   map[strategy.TopicPartition]*saramaMark  // of what is claimed
+	mu        sync.Mutex
+	session   *saramaSession // nil between sessions
+	claims    map[strategy.TopicPartition]*saramaClaim
+	abandoned map[strategy.TopicPartition]*saramaClaim // given up, and not returned; the last one of a partition
+	marks     map[strategy.TopicPartition]*saramaMark  // of what is claimed
 }
 
 var _ callbacks.Callbacks = (*saramaRun)(nil)
@@ -158,17 +161,17 @@ func (r *saramaRun) Assigned(ctx context.Context, a *callbacks.Assignment) error
 	r.awaitIdle(ctx)
 	r.turn.Lock()
 	defer r.turn.Unlock()
-	d, err := r.consumer.running()
+	m, err := r.consumer.running()
 	if err != nil {
 		return err
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	starts := r.prepareMarks(d, a)
+	starts := r.prepareMarks(m, a)
 	s := r.session
 	if s == nil {
-		if s, err = r.begin(d, a.Current, identity{a.Member, a.Generation}); err != nil {
+		if s, err = r.begin(m, a.Current, identity{a.Member, a.Generation}); err != nil {
 			return err
 		}
 	}
@@ -182,16 +185,16 @@ func (r *saramaRun) Assigned(ctx context.Context, a *callbacks.Assignment) error
 
 // prepareMarks gives each added partition a mark at its start, which Setup may
 // move. It returns the starts.
-func (r *saramaRun) prepareMarks(d *driver, a *callbacks.Assignment) map[strategy.TopicPartition]callbacks.Start {
+func (r *saramaRun) prepareMarks(m *member, a *callbacks.Assignment) map[strategy.TopicPartition]callbacks.Start {
 	starts := map[strategy.TopicPartition]callbacks.Start{}
 	for p := range callbacks.Each(a.Added) {
 		committed, ok := a.Committed[p]
-		from := d.host.beginning(p, r.starts[p], committed.Offset, ok)
+		from := m.table.ChooseStart(p, r.starts[p], committed.Offset, ok)
 		mark := &saramaMark{offset: none}
 		if starts[p] = from.Start; from.From == callbacks.FromOffset {
 			mark.offset = from.Offset // so that marks before it count for nothing
 		}
-		if from.resumed {
+		if from.Resumed {
 			mark.metadata = committed.Metadata
 		}
 		r.mu.Lock()
@@ -201,8 +204,8 @@ func (r *saramaRun) prepareMarks(d *driver, a *callbacks.Assignment) map[strateg
 	return starts
 }
 
-func (r *saramaRun) begin(d *driver, claims []strategy.TopicPartitions, id identity) (*saramaSession, error) {
-	s := newSaramaSession(r, d, id)
+func (r *saramaRun) begin(m *member, claims []strategy.TopicPartitions, id identity) (*saramaSession, error) {
+	s := newSaramaSession(r, m, id)
 	s.claim(claims)
 	r.set(s)
 	err := enterCode(func() error {
@@ -215,7 +218,7 @@ func (r *saramaRun) begin(d *driver, claims []strategy.TopicPartitions, id ident
 	if err == nil {
 		return s, nil
 	}
-	err = errors.Join(fmt.Errorf("consumer: Setup: %w", err), r.end(s))
+	err = errors.Join(fmt.Errorf("consumer: Setup: %w", err), r.endSession(s))
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	clear(r.marks)
@@ -229,8 +232,7 @@ func (r *saramaRun) set(s *saramaSession) {
 	r.session = s
 }
 
-// end ends a session.
-func (r *saramaRun) end(s *saramaSession) error {
+func (r *saramaRun) endSession(s *saramaSession) error {
 	s.identity() // for the last time
 	s.cancel()
 	err := enterCode(func() error { return r.handler.Cleanup(s) })
@@ -253,9 +255,9 @@ func (r *saramaRun) start(
 		}
 		err = a.SetStart(p, from)
 	}
-	c := newSaramaClaim(s, p, initial(from), r.late[p])
+	c := newSaramaClaim(s, p, initial(from), r.abandoned[p])
 	r.claims[p] = c
-	s.driver.working.Go(c.serve)
+	s.member.shutdown.Workers.Go(c.serve)
 	return err
 }
 
@@ -279,17 +281,14 @@ func (r *saramaRun) Revoked(ctx context.Context, rev *callbacks.Revocation) erro
 	if len(leaving) == 0 {
 		return nil
 	}
-	d := leaving[0].session.driver
-	bound := r.cfg.RevokeTimeout
-	if deadline, ok := ctx.Deadline(); ok {
-		bound = min(bound, time.Until(deadline)/2)
-	}
-	for _, c := range r.await(ctx, leaving, bound, d.host.hurry) {
+	m := leaving[0].session.member
+	bound := assignment.DrainTimeout(ctx, r.cfg.RevokeTimeout)
+	for _, c := range r.await(ctx, leaving, bound, m.shutdown.Hurry) {
 		r.giveUp(c)
-		d.observe(HandlerStuck{Err: &StuckError{Partition: c.at, Offset: c.taken.Load(), For: bound}, Lost: true})
+		m.observe(HandlerStuck{Err: &StuckError{Partition: c.at, Offset: c.taken.Load(), For: bound}, Lost: true})
 	}
-	err := r.finish(leaving, rev.Current, r.eager || d.leaving.Load())
-	if offsets, _ := r.due(d, leaving); r.auto && len(offsets) > 0 {
+	err := r.finish(leaving, rev.Current, r.eager || m.shutdown.HasBegun())
+	if offsets, _ := r.due(m.table, leaving); r.auto && len(offsets) > 0 {
 		committed := rev.Commit(ctx, offsets)
 		r.settle(offsets, committed)
 		err = errors.Join(err, committed)
@@ -306,7 +305,7 @@ func (r *saramaRun) Lost(ctx context.Context, l *callbacks.Loss) error {
 	if len(leaving) == 0 {
 		return nil
 	}
-	bound := graceful
+	bound := shutdown.Grace
 	if l.Reason == callbacks.LossUndrained {
 		bound = 0 // it was over
 	}
@@ -358,21 +357,21 @@ func (r *saramaRun) await(ctx context.Context, claims []*saramaClaim, bound time
 // giveUp notes a claim that does not return.
 func (r *saramaRun) giveUp(c *saramaClaim) {
 	r.mu.Lock()
-	r.late[c.at] = c
+	r.abandoned[c.at] = c
 	r.mu.Unlock()
-	c.session.driver.working.Go(func() {
+	c.session.member.shutdown.Workers.Go(func() {
 		<-c.returned
 		r.turn.Lock()
 		defer r.turn.Unlock()
 		r.mu.Lock()
-		if r.late[c.at] == c {
-			delete(r.late, c.at)
+		if r.abandoned[c.at] == c {
+			delete(r.abandoned, c.at)
 		}
 		r.mu.Unlock()
-		d := c.session.driver
-		d.observe(HandlerReturned{Partition: c.at})
+		m := c.session.member
+		m.observe(HandlerReturned{Partition: c.at})
 		if err := r.endIfOver(c.session); err != nil {
-			d.log.Error("a session ended late", "error", err)
+			m.log.Error("a session ended late", "error", err)
 		}
 	})
 }
@@ -390,23 +389,34 @@ func (r *saramaRun) finish(ended []*saramaClaim, current []strategy.TopicPartiti
 
 func (r *saramaRun) endIfOver(s *saramaSession) error {
 	r.mu.Lock()
-	over := s.ending && r.session == s && len(r.claims) == 0 && len(r.late) == 0
+	over := s.ending && r.session == s && len(r.claims) == 0 && len(r.abandoned) == 0
 	r.mu.Unlock()
 	if !over {
 		return nil
 	}
-	return r.end(s)
+	return r.endSession(s)
 }
 
-// saramaWork has workers bring records to their partitions' claims.
-type saramaWork struct{ run *saramaRun }
+func (r *saramaRun) dispatcher(s *sink, w *partition.Worker) partition.Dispatcher {
+	return saramaDispatcher{s, r, w}
+}
 
-func (s saramaWork) do(w *worker, b *fetch.Batch) bool {
-	s.run.mu.Lock()
-	c := s.run.claims[w.at]
-	s.run.mu.Unlock()
+func (*saramaRun) late(e HandlerCancelled) Event { return e }
+
+// A saramaDispatcher feeds a partition's claim. One Dispatch lasts as long as the
+// claim, and takes further batches from the worker itself.
+type saramaDispatcher struct {
+	*sink
+	run    *saramaRun
+	worker *partition.Worker
+}
+
+func (d saramaDispatcher) Dispatch(b *fetch.Batch) bool {
+	d.run.mu.Lock()
+	c := d.run.claims[d.At]
+	d.run.mu.Unlock()
 	if c != nil {
-		c.pump(w, b)
+		c.pump(d, b)
 	}
 	return false
 }

@@ -10,13 +10,15 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/commit"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // A saramaSession is what Setup and Cleanup are given.
 type saramaSession struct {
 	run    *saramaRun
-	driver *driver
+	member *member
 	ctx    context.Context // ends with the session, before Cleanup
 	cancel context.CancelFunc
 	claims atomic.Pointer[[]strategy.TopicPartitions]
@@ -24,11 +26,17 @@ type saramaSession struct {
 	ending bool // it ends once it has no claims; guarded by run.turn
 }
 
+// An identity is the member's id and generation, as a session reports them.
+type identity struct {
+	member     string
+	generation int32
+}
+
 var _ sarama.ConsumerGroupSession = (*saramaSession)(nil)
 
-func newSaramaSession(r *saramaRun, d *driver, id identity) *saramaSession {
-	s := &saramaSession{run: r, driver: d}
-	s.ctx, s.cancel = context.WithCancel(d.handlers)
+func newSaramaSession(r *saramaRun, m *member, id identity) *saramaSession {
+	s := &saramaSession{run: r, member: m}
+	s.ctx, s.cancel = context.WithCancel(m.shutdown.Handlers)
 	s.id.Store(&id)
 	return s
 }
@@ -36,8 +44,8 @@ func newSaramaSession(r *saramaRun, d *driver, id identity) *saramaSession {
 // identity follows the member's through a cooperative session, and stays as it
 // was after that.
 func (s *saramaSession) identity() *identity {
-	if now := s.driver.member.Load(); !s.run.eager && s.ctx.Err() == nil && now.generation != strategy.NoGeneration {
-		s.id.Store(now)
+	if now := s.member.loop.Status(); !s.run.eager && s.ctx.Err() == nil && now.Generation != strategy.NoGeneration {
+		s.id.Store(&identity{now.MemberID, now.Generation})
 	}
 	return s.id.Load()
 }
@@ -59,7 +67,7 @@ func (s *saramaSession) GenerationID() int32 { return s.identity().generation }
 func (s *saramaSession) Context() context.Context { return s.ctx }
 
 // Commit commits what is marked, and waits for the answer.
-func (s *saramaSession) Commit() { s.run.commit(s.driver.last, s.driver) }
+func (s *saramaSession) Commit() { s.run.commit(s.member.shutdown.Callbacks, s.member) }
 
 func (s *saramaSession) MarkOffset(topic string, partition int32, offset int64, metadata string) {
 	s.run.mark(s, strategy.TopicPartition{Topic: topic, Partition: partition}, offset, metadata)
@@ -138,7 +146,7 @@ func (r *saramaRun) mark(s *saramaSession, p strategy.TopicPartition, offset int
 	if m := r.marks[p]; m != nil && r.session == s && offset > m.offset &&
 		(m.offered == nil || offset <= m.offered.Load()+1) {
 		m.offset, m.metadata, m.marked, m.dirty = offset, metadata, true, true
-		s.driver.obstacles.clear(r.claims[p]) // a ConsumeClaim that has failed is past that
+		s.member.problems.Clear(r.claims[p]) // a ConsumeClaim that has failed is past that
 	}
 }
 
@@ -153,13 +161,9 @@ func (r *saramaRun) reset(s *saramaSession, p strategy.TopicPartition, offset in
 	}
 	m.offset, m.metadata, m.marked, m.dirty = offset, metadata, true, offset >= 0
 	if offset < 0 && (r.claims[p] != nil || s.ctx.Err() != nil) {
-		s.driver.log.Warn("ResetOffset to a negative offset is not committed; call it in Setup", "partition", name(p))
+		s.member.log.Warn("ResetOffset to a negative offset is not committed; call it in Setup", "partition", name(p))
 	}
-	h := s.driver.host
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.turned[p] = true
-	h.eras[p]++
+	s.member.table.Rewind(p)
 }
 
 // marked returns a partition's mark, if it was marked since it was claimed.
@@ -174,9 +178,7 @@ func (r *saramaRun) marked(p strategy.TopicPartition) (int64, bool) {
 
 // due takes what is to be committed of some claims, or of all if there are none.
 // It also returns how often those partitions have been reset.
-func (r *saramaRun) due(
-	d *driver, of []*saramaClaim,
-) (map[strategy.TopicPartition]callbacks.Offset, map[strategy.TopicPartition]uint64) {
+func (r *saramaRun) due(table *partition.Table, of []*saramaClaim) (commit.Offsets, partition.Epochs) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	offsets := map[strategy.TopicPartition]callbacks.Offset{}
@@ -193,7 +195,7 @@ func (r *saramaRun) due(
 	for _, c := range of {
 		add(c.at, r.marks[c.at])
 	}
-	return offsets, d.host.erasOf(offsets)
+	return offsets, table.Epochs(offsets)
 }
 
 // settle notes how a commit has ended.
@@ -225,19 +227,19 @@ func (r *saramaRun) forget(claims []*saramaClaim) {
 }
 
 // commit commits what is marked, and reports what fails.
-func (r *saramaRun) commit(ctx context.Context, d *driver) {
-	offsets, eras := r.due(d, nil)
+func (r *saramaRun) commit(ctx context.Context, m *member) {
+	offsets, epochs := r.due(m.table, nil)
 	if len(offsets) == 0 {
 		return
 	}
-	err := d.commitAsOf(ctx, offsets, eras)
+	err := m.committer.CommitInEpochs(ctx, offsets, epochs)
 	r.settle(offsets, err)
 	if partial, ok := errors.AsType[*callbacks.CommitError](err); ok {
 		failed := maps.Clone(partial.Failed)
 		maps.DeleteFunc(failed, func(_ strategy.TopicPartition, err error) bool { return errors.Is(err, ErrSought) })
-		d.commitFailed(failed)
+		m.committer.ReportFailures(failed)
 	} else if err != nil && ctx.Err() == nil {
-		d.log.Error("marks were not committed", "error", err)
+		m.log.Error("marks were not committed", "error", err)
 	}
 }
 
@@ -250,8 +252,8 @@ func (r *saramaRun) commitAtIntervals(ctx context.Context) {
 			return
 		case <-ticker.C:
 		}
-		if d, err := r.consumer.running(); err == nil {
-			r.commit(ctx, d)
+		if m, err := r.consumer.running(); err == nil {
+			r.commit(ctx, m)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/assignkit/assignkit/consumer/internal/leader"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -56,9 +57,6 @@ type Signal struct {
 	Members func(ctx context.Context, members []strategy.Member) (map[string]float64, error)
 }
 
-// measureTime is how long a measurement may take at most.
-const measureTime = 10 * time.Second
-
 // validate fills defaults in, for a group whose members wait for a plan for so long.
 func (s *Signals) validate(rebalance time.Duration) error {
 	var errs []error
@@ -99,5 +97,10 @@ func (s *Signals) validate(rebalance time.Duration) error {
 	return errors.Join(errs...)
 }
 
-// patience is how long a measurement may take: one at a time.
-func (s *Signals) patience() time.Duration { return max(s.Timeout, min(s.Interval, measureTime)) }
+func (s *Signals) options() leader.SignalOptions {
+	o := leader.SignalOptions{Interval: s.Interval, Timeout: s.Timeout, MaxAge: s.MaxAge, HoldDown: s.HoldDown}
+	for _, custom := range s.Measure {
+		o.Custom = append(o.Custom, leader.Signal(custom))
+	}
+	return o
+}

@@ -37,11 +37,11 @@ func TestBadSignals(t *testing.T) {
 		"hangs": {func(context.Context) (map[string][]float64, error) {
 			<-forever
 			return nil, nil
-		}, "no answer within"},
+		}, "no response within"},
 		"hangs until it is given up": {func(ctx context.Context) (map[string][]float64, error) {
 			<-ctx.Done()
 			return nil, context.Cause(ctx)
-		}, "no answer within"},
+		}, "no response within"},
 	} {
 		embeddedtest.RunVirtual(t, why, func(t *testing.T) {
 			forever = make(chan struct{})
@@ -86,7 +86,8 @@ func TestBadSignals(t *testing.T) {
 				defer a.mu.Unlock()
 				return slices.ContainsFunc(a.events, func(e consumer.Event) bool {
 					x, ok := e.(consumer.SignalMissing)
-					return ok && x.Err != nil && strings.Contains(x.Err.Error(), "not called again")
+					return ok && x.Err != nil &&
+						strings.Contains(x.Err.Error(), "has not returned from its previous call")
 				})
 			})
 		})

@@ -67,7 +67,7 @@ func testReadyStalled(t *testing.T) {
 	}
 	net.Mute(true)
 	a.sees("the restart", func(e consumer.Event) bool { _, ok := e.(consumer.FetchRestarted); return ok })
-	if err := a.Ready(); err == nil || !strings.Contains(err.Error(), "orders-0 is not read") {
+	if err := a.Ready(); err == nil || !strings.Contains(err.Error(), "orders-0 is stalled") {
 		t.Errorf("ready: %v", err)
 	}
 	a.closes()

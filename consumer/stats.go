@@ -1,11 +1,9 @@
 package consumer
 
 import (
-	"errors"
 	"time"
 
-	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -50,58 +48,30 @@ func (p *PartitionStats) Lag() (offsets int64, known bool) {
 func (c *Consumer) Stats() Stats {
 	s := Stats{Group: c.cfg.Group, Topics: c.cfg.Topics, Generation: strategy.NoGeneration, State: membership.Down.String()}
 	c.mu.Lock()
-	d, ran := c.driver, c.ran
+	m, ran := c.member, c.ran
 	c.mu.Unlock()
-	if d == nil {
+	if m == nil {
 		if ran {
 			s.State = membership.Ended.String()
 		}
 		return s
 	}
-	s.Topics = d.topics.reads()
-	s.Member, s.Generation = d.identity()
-	s.State = d.health.doing().String()
-	s.Owned = d.host.current()
-	for _, w := range d.host.active() {
-		s.Partitions = append(s.Partitions, w.publicStats())
+	status := m.loop.Status()
+	s.Topics, s.Member, s.Generation = m.topics.Subscribed(), status.MemberID, status.Generation
+	s.State, s.Owned = m.loop.State(), m.table.Owned()
+	for _, w := range m.table.Workers() {
+		s.Partitions = append(s.Partitions, c.statsOf(w))
 	}
 	return s
 }
 
-// doing returns the member's state as of the last step.
-func (h *health) doing() membership.State {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.state
-}
-
-// stats returns how the worker's partition is doing.
-func (w *worker) stats() PartitionStats {
-	w.turning.Lock()
-	defer w.turning.Unlock()
-	s := PartitionStats{Partition: w.at, Position: w.processed(), Committed: w.stored.Load(), End: none}
-	r := w.reader.Load()
-	if r == nil { // it waits for the one before to end, or to know where to begin
-		s.Err = w.refusal()
-		return s
-	}
-	state := r.State()
-	s.End, s.Answered, s.Buffered = state.End, state.Answered, state.Bytes
-	closed := errors.Is(state.Err, fetch.ErrClosed)
-	if !closed {
-		s.Err = state.Err
-	}
-	if w.target != nil {
-		return s
-	}
-	switch first, known := w.first.Load().Start(); {
-	case state.Bytes == 0 && state.Next != none && !closed:
-		s.Position = state.Next // nothing waits or is in work: this is behind gaps, and behind what was out of range
-	case s.Position != none:
-	case w.start.From == callbacks.FromOffset && first.Offset < w.start.Offset:
-		s.Position = w.start.Offset // what was read ahead begins before it
-	case known:
-		s.Position = first.Offset
+// statsOf counts records whose results are pending as unprocessed.
+func (c *Consumer) statsOf(w *partition.Worker) PartitionStats {
+	s := PartitionStats(w.Stats())
+	if results, ok := c.cfg.Callbacks.(resultWriter); ok {
+		if first, pending := results.FirstUncommitted(w.At); pending {
+			s.Position = min(s.Position, first)
+		}
 	}
 	return s
 }

@@ -97,10 +97,12 @@ func testSubscribeRefused(t *testing.T) {
 		topics  []string
 		pattern consumer.Pattern
 	}{
-		"nothing to read":       {},
-		`"or ders" is no name`:  {topics: []string{"orders", "or ders"}},
-		"Pattern.Match[1]":      {topics: []string{"payments"}, pattern: consumer.Pattern{Match: []string{"a", "("}}},
-		"without Pattern.Match": {topics: []string{"payments"}, pattern: consumer.Pattern{Exclude: []string{"a"}}},
+		"nothing to read":              {},
+		`invalid topic name "or ders"`: {topics: []string{"orders", "or ders"}},
+		"Pattern.Match[1]": {topics: []string{"payments"},
+			pattern: consumer.Pattern{Match: []string{"a", "("}}},
+		"without Pattern.Match": {topics: []string{"payments"},
+			pattern: consumer.Pattern{Exclude: []string{"a"}}},
 	} {
 		if err := a.Subscribe(wrong.topics, wrong.pattern); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q is not in: %v", want, err)

@@ -8,12 +8,13 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/consumer/internal/commit"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// between is how long it is waited before a member that is between two generations is asked again.
-const between = 10 * time.Millisecond
+// generationPoll is how often a member between two generations is asked again.
+const generationPoll = 10 * time.Millisecond
 
 // TransactionOffsets returns what Sarama's AddOffsetsToTxnWithGroupMetadata is to be called with for a producer's transaction to commit
 // offsets of this member's: under the name and the generation with which it has their partitions at this moment. Once the group
@@ -24,77 +25,69 @@ const between = 10 * time.Millisecond
 // is returned for the others either. In a rebalance it waits for the assignment; if ctx ends meanwhile, the error is ctx's. It is
 // [ErrNotRunning] where the consumer does not run. It may be called in handlers and callbacks.
 func (c *Consumer) TransactionOffsets(ctx context.Context, offsets map[strategy.TopicPartition]callbacks.Offset) (map[string][]*sarama.PartitionOffsetMetadata, *sarama.ConsumerGroupMetadata, error) {
-	d, err := c.running()
+	m, err := c.running()
 	if err != nil {
 		return nil, nil, err
 	}
 	for {
-		claim, err := ask(ctx, d, func() (*claim, error) { return d.claim(offsets) })
-		if err != nil {
+		var t txnOffsets
+		if err := m.loop.Call(ctx, func() error { return t.fill(m, offsets) }); err != nil {
 			return nil, nil, err
 		}
-		if claim != nil {
-			return claim.offsets, claim.group, nil
+		if t.group != nil {
+			return t.offsets, t.group, nil
 		}
-		select {
-		case <-time.After(between):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, generationPoll) {
 			return nil, nil, context.Cause(ctx)
 		}
 	}
 }
 
-// A claim is who says which offsets.
-type claim struct {
-	group   *sarama.ConsumerGroupMetadata
+// txnOffsets are the arguments for committing offsets in a transaction.
+type txnOffsets struct {
+	group   *sarama.ConsumerGroupMetadata // nil while the member is between two generations
 	offsets map[string][]*sarama.PartitionOffsetMetadata
 }
 
-// claim returns nil while the member is between two generations. It is called on the driver's goroutine, so that name, generation and what
-// is owned belong together.
-func (d *driver) claim(offsets map[strategy.TopicPartition]callbacks.Offset) (*claim, error) {
-	failed := map[strategy.TopicPartition]error{}
-	byTopic := map[string][]*sarama.PartitionOffsetMetadata{}
-	for p, o := range offsets {
-		next, err := d.admit(p, o)
-		if err == nil && !d.machine.Owns(p) {
+// fill runs on the event loop, so that member id, generation and ownership belong
+// together.
+func (t *txnOffsets) fill(m *member, offsets commit.Offsets) error {
+	failed := commit.Failures{}
+	t.offsets = map[string][]*sarama.PartitionOffsetMetadata{}
+	for p, asked := range offsets {
+		o, err := m.table.Check(p, asked)
+		if err == nil && !m.loop.Owns(p) {
 			err = ErrNotOwned
 		}
 		if err != nil {
 			failed[p] = err
 			continue
 		}
-		byTopic[p.Topic] = append(byTopic[p.Topic], &sarama.PartitionOffsetMetadata{
-			Partition: p.Partition, Offset: next.Offset, LeaderEpoch: next.LeaderEpoch, Metadata: &next.Metadata,
+		t.offsets[p.Topic] = append(t.offsets[p.Topic], &sarama.PartitionOffsetMetadata{
+			Partition: p.Partition, Offset: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: &o.Metadata,
 		})
 	}
-	if len(failed) > 0 {
-		return nil, commitFailure(failed)
+	if s := m.loop.Status(); s.CanCommit {
+		t.group = &sarama.ConsumerGroupMetadata{GroupID: m.cfg.Group, MemberID: s.MemberID, GenerationID: s.Generation}
+		if m.cfg.InstanceID != "" {
+			t.group.GroupInstanceID = &m.cfg.InstanceID
+		}
 	}
-	member, generation, commits := d.machine.Identity()
-	if !commits {
-		return nil, nil
-	}
-	group := &sarama.ConsumerGroupMetadata{GroupID: d.cfg.Group, MemberID: member, GenerationID: generation}
-	if d.cfg.InstanceID != "" {
-		group.GroupInstanceID = &d.cfg.InstanceID
-	}
-	return &claim{group: group, offsets: byTopic}, nil
+	return failed.Err()
 }
 
 // Committed returns what the group has committed of partitions, whoever has them; those without an offset are missing. Offsets in
 // transactions that are not finished are waited for. It asks until the coordinator has answered or ctx ends, whose error it is then, and fails
 // sooner only where asking again is no use: where the user may not read the group, say. It is [ErrNotRunning] where the consumer does not run.
 func (c *Consumer) Committed(ctx context.Context, partitions []strategy.TopicPartition) (map[strategy.TopicPartition]callbacks.Offset, error) {
-	d, err := c.running()
+	m, err := c.running()
 	if err != nil {
 		return nil, err
 	}
-	from, err := ask(ctx, d, func() (*groupclient.Lanes, error) { return d.lanes, nil })
-	if err != nil {
+	if err := m.loop.Call(ctx, func() error { return nil }); err != nil { // waits for the first connection
 		return nil, err
 	}
-	stored, err := from.Committed(ctx, partitions)
+	stored, err := m.client.Committed(ctx, partitions)
 	if err != nil {
 		return nil, fmt.Errorf("consumer: %w", err)
 	}
@@ -103,28 +96,4 @@ func (c *Consumer) Committed(ctx context.Context, partitions []strategy.TopicPar
 		found[p] = callbacks.Offset{Offset: o.Offset, Metadata: o.Metadata}
 	}
 	return found, nil
-}
-
-// ask has f called on the driver's goroutine and returns what it does.
-func ask[T any](ctx context.Context, d *driver, f func() (T, error)) (none T, err error) {
-	type result struct {
-		value T
-		err   error
-	}
-	results := make(chan result, 1)
-	posted := d.post(func() {
-		value, err := f()
-		results <- result{value, err}
-	})
-	if !posted {
-		return none, ErrNotRunning
-	}
-	select {
-	case r := <-results:
-		return r.value, r.err
-	case <-d.over:
-		return none, ErrNotRunning
-	case <-ctx.Done():
-		return none, context.Cause(ctx)
-	}
 }

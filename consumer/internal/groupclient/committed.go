@@ -19,51 +19,59 @@ const (
 	mostWait  = time.Second
 )
 
-// ErrUnanswered is part of the error when committed offsets could not be had before the context ended.
+// ErrUnanswered is part of the error when the context ends before an offset fetch
+// has succeeded.
 var ErrUnanswered = errors.New("the coordinator did not say which offsets are committed")
 
-// An Offset is one that is committed.
+// An Offset is a committed offset.
 type Offset struct {
 	Offset      int64 // of the next record to process
-	LeaderEpoch int32 // under which the record before it was written; -1 if that is not known
+	LeaderEpoch int32 // of the record before it; -1 if unknown
 	Metadata    string
 }
 
-// Committed returns the group's committed offsets of partitions; those without one
-// are left out. It goes over a connection of its own, so that neither heartbeats nor commits wait for it, and finds the
-// coordinator itself. It tries again until the coordinator has answered for all partitions, or ctx or the lanes end, and fails sooner
-// only where that is no use: errors.Is finds [sarama.ErrGroupAuthorizationFailed] then, or what else it is. Where the coordinator refuses
-// some partitions for their topics' sake, the error is a [*Refusal], and what is committed of the others is returned as well. Offsets in
-// transactions that are not finished are waited for. One call asks at a time; others wait.
-func (l *Lanes) Committed(ctx context.Context, parts []strategy.TopicPartition) (map[strategy.TopicPartition]Offset, error) {
+// Committed returns the committed offsets of those partitions that have one. It
+// waits for open transactions, and uses its own connection so that heartbeats and
+// commits do not wait for it. Concurrent calls take turns.
+//
+// It retries until ctx ends or the client is closed, except after a permanent error
+// such as [sarama.ErrGroupAuthorizationFailed]. If only some partitions are refused,
+// it returns the others together with a [*Refusal].
+func (l *Client) Committed(
+	ctx context.Context, parts []strategy.TopicPartition,
+) (map[strategy.TopicPartition]Offset, error) {
 	return l.committed(ctx, l.offsets, parts)
 }
 
-// CommittedSoFar is Committed for who only wants to know how far the group is: transactions that are not finished do not count yet and are not
-// waited for. It has a connection of its own, so that nobody who is to begin reading waits for it.
-func (l *Lanes) CommittedSoFar(ctx context.Context, parts []strategy.TopicPartition) (map[strategy.TopicPartition]Offset, error) {
+// CommittedSoFar is Committed without waiting for open transactions. It has its own
+// connection, so that a starting partition never waits for it.
+func (l *Client) CommittedSoFar(
+	ctx context.Context, parts []strategy.TopicPartition,
+) (map[strategy.TopicPartition]Offset, error) {
 	return l.committed(ctx, l.lags, parts)
 }
 
-func (l *Lanes) committed(ctx context.Context, f *fetcher, parts []strategy.TopicPartition) (map[strategy.TopicPartition]Offset, error) {
+func (l *Client) committed(
+	ctx context.Context, f *offsetConn, parts []strategy.TopicPartition,
+) (map[strategy.TopicPartition]Offset, error) {
 	if len(parts) == 0 {
 		return map[strategy.TopicPartition]Offset{}, nil
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(l.ended, func() { cancel(errClosed) })()
-	var last error // what came between, if not the end
+	var last error // the last error before ctx ended
 	for wait := leastWait; ; wait = min(2*wait, mostWait) {
-		found, err := f.ask(ctx, parts)
+		found, err := f.fetch(ctx, parts)
 		if _, refused := errors.AsType[*Refusal](err); err == nil || refused {
 			return found, err
 		}
-		if final(err) {
+		if isPermanent(err) {
 			return nil, fmt.Errorf("the committed offsets of group %s: %w", l.cfg.Group, advise(err, l.cfg.Group))
 		}
 		if ctx.Err() == nil {
 			last = err
-			l.cfg.Logger.Debug("committed offsets are asked for again", "error", err, "after", wait)
+			l.cfg.Logger.Debug("fetching committed offsets failed; retrying", "error", err, "after", wait)
 		}
 		select {
 		case <-ctx.Done():
@@ -81,8 +89,8 @@ func unanswered(cause, last error, partitions int) error {
 	return err
 }
 
-// final reports that asking again is no use.
-func final(err error) bool {
+// isPermanent reports whether a retry is useless.
+func isPermanent(err error) bool {
 	if _, ok := errors.AsType[sarama.PacketEncodingError](err); ok || errors.Is(err, sarama.ErrUnsupportedVersion) {
 		return true
 	}
@@ -90,7 +98,7 @@ func final(err error) bool {
 	return ok && wire.Code(code).Kind() == wire.Final
 }
 
-// advise says what it takes to be allowed to.
+// advise adds the missing ACL to an authorisation error.
 func advise(err error, group string) error {
 	switch {
 	case errors.Is(err, sarama.ErrGroupAuthorizationFailed):
@@ -101,29 +109,31 @@ func advise(err error, group string) error {
 	return err
 }
 
-// A fetcher has the connection over which committed offsets come.
-type fetcher struct {
-	lanes   *Lanes
-	stable  bool          // transactions that are not finished are waited for
-	turn    chan struct{} // has one in it while somebody uses what follows
+// An offsetConn is a connection to the coordinator outside the machine's lanes.
+type offsetConn struct {
+	client  *Client
+	stable  bool          // waits for open transactions
+	turn    chan struct{} // held while the fields below are used
 	conn    *conn.Conn    // to the coordinator, or nil
 	timeout *conn.Timeout
 }
 
-func newFetcher(l *Lanes, stable bool) *fetcher {
-	return &fetcher{lanes: l, stable: stable, turn: make(chan struct{}, 1), timeout: l.newTimeout()}
+func newOffsetConn(l *Client, stable bool) *offsetConn {
+	return &offsetConn{client: l, stable: stable, turn: make(chan struct{}, 1), timeout: l.newTimeout()}
 }
 
-// ask asks once; twice if the connection was closed since the last time, as idle ones are, or says nothing for a while, as it does when what
-// is between has forgotten it.
-func (f *fetcher) ask(ctx context.Context, parts []strategy.TopicPartition) (map[strategy.TopicPartition]Offset, error) {
+// fetch sends one request. It sends a second if the old connection turns out to be
+// closed or silent, as happens to idle ones.
+func (f *offsetConn) fetch(
+	ctx context.Context, parts []strategy.TopicPartition,
+) (map[strategy.TopicPartition]Offset, error) {
 	select {
 	case f.turn <- struct{}{}:
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
 	defer func() { <-f.turn }()
-	if f.lanes.ended.Err() != nil {
+	if f.client.ended.Err() != nil {
 		return nil, errClosed
 	}
 	used := f.conn != nil
@@ -134,7 +144,7 @@ func (f *fetcher) ask(ctx context.Context, parts []strategy.TopicPartition) (map
 	if err != nil {
 		return nil, err
 	}
-	found, err := read(resp, f.lanes.cfg.Group, parts)
+	found, err := decodeOffsets(resp, f.client.cfg.Group, parts)
 	if _, refused := errors.AsType[*Refusal](err); err != nil && !refused {
 		err = fmt.Errorf("broker %s: %w", f.conn.Addr(), err)
 		if !errors.Is(err, sarama.ErrUnstableOffsetCommit) && !errors.Is(err, sarama.ErrOffsetsLoadInProgress) {
@@ -145,24 +155,26 @@ func (f *fetcher) ask(ctx context.Context, parts []strategy.TopicPartition) (map
 	return found, err
 }
 
-// patience is how long a connection that was idle may take to answer.
-const patience = time.Second
+// idleTimeout is how long a connection that was idle may take to respond.
+const idleTimeout = time.Second
 
-// errSilent is why a connection that was there already is given up.
-var errSilent = errors.New("no answer")
+// errSilent is why an idle connection is given up.
+var errSilent = errors.New("no response")
 
-// first gets an answer, which does not take long over a connection that was there already.
-func (f *fetcher) first(ctx context.Context, parts []strategy.TopicPartition) (*sarama.OffsetFetchResponse, error) {
+// first is request, with a short timeout if the connection is an old one.
+func (f *offsetConn) first(ctx context.Context, parts []strategy.TopicPartition) (*sarama.OffsetFetchResponse, error) {
 	if f.conn != nil {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, patience, errSilent)
+		ctx, cancel = context.WithTimeoutCause(ctx, idleTimeout, errSilent)
 		defer cancel()
 	}
 	return f.request(ctx, parts)
 }
 
-// request gets an answer. There is no connection any more when it fails.
-func (f *fetcher) request(ctx context.Context, parts []strategy.TopicPartition) (*sarama.OffsetFetchResponse, error) {
+// request returns a response. If it fails, it closes the connection.
+func (f *offsetConn) request(
+	ctx context.Context, parts []strategy.TopicPartition,
+) (*sarama.OffsetFetchResponse, error) {
 	if err := f.connect(ctx); err != nil {
 		return nil, err
 	}
@@ -170,12 +182,12 @@ func (f *fetcher) request(ctx context.Context, parts []strategy.TopicPartition) 
 	for _, p := range parts {
 		byTopic[p.Topic] = append(byTopic[p.Topic], p.Partition)
 	}
-	request := sarama.NewOffsetFetchRequest(f.lanes.cfg.Sarama.Version, f.lanes.cfg.Group, byTopic)
+	request := sarama.NewOffsetFetchRequest(f.client.cfg.Sarama.Version, f.client.cfg.Group, byTopic)
 	request.RequireStable = f.stable && request.Version >= 7
 	resp, err := call(ctx, f.conn, f.timeout, func(b *sarama.Broker) (*sarama.OffsetFetchResponse, error) {
 		resp, err := b.FetchOffset(request)
 		if err != nil && request.RequireStable && request.Version < 7 {
-			// Sarama has lowered the version to what the broker knows, and has not sent it, as that lacks the flag.
+			// The broker supports no version with the flag, so Sarama has sent nothing.
 			request.RequireStable = false
 			resp, err = b.FetchOffset(request)
 		}
@@ -190,28 +202,28 @@ func (f *fetcher) request(ctx context.Context, parts []strategy.TopicPartition) 
 }
 
 // connect finds the coordinator and connects to it, if there is no connection.
-func (f *fetcher) connect(ctx context.Context) error {
+func (f *offsetConn) connect(ctx context.Context) error {
 	if f.conn != nil {
 		return nil
 	}
-	who, err := f.lanes.find(ctx)
+	found, err := f.client.find(ctx)
 	if err != nil {
 		return err
 	}
-	if who.Code != wire.None {
-		return fmt.Errorf("finding the coordinator: %w", sarama.KError(who.Code))
+	if found.Code != wire.None {
+		return fmt.Errorf("finding the coordinator: %w", sarama.KError(found.Code))
 	}
-	f.conn, err = f.lanes.dial(ctx, who.Node, f.timeout, f.lanes.cfg.Request)
+	f.conn, err = f.client.dial(ctx, found.Node, f.timeout, f.client.cfg.Request)
 	return err
 }
 
-func (f *fetcher) drop() {
+func (f *offsetConn) drop() {
 	f.conn.Close()
 	f.conn = nil
 }
 
-// close waits for who asks. The lanes have ended, so nobody connects again.
-func (f *fetcher) close() {
+// close waits for a running request. The client is closed, so none follows.
+func (f *offsetConn) close() {
 	f.turn <- struct{}{}
 	defer func() { <-f.turn }()
 	if f.conn != nil {
@@ -219,11 +231,14 @@ func (f *fetcher) close() {
 	}
 }
 
-// read takes an answer apart, which has to be about all that was asked for. Beside a [*Refusal] there is what is known of the others.
-func read(resp *sarama.OffsetFetchResponse, group string, parts []strategy.TopicPartition) (map[strategy.TopicPartition]Offset, error) {
+// decodeOffsets needs every requested partition in the response. With a [*Refusal]
+// it still returns the other offsets.
+func decodeOffsets(
+	resp *sarama.OffsetFetchResponse, group string, parts []strategy.TopicPartition,
+) (map[strategy.TopicPartition]Offset, error) {
 	switch code := resp.GroupError(); code { //nolint:exhaustive // all others are errors
 	case sarama.ErrNoError:
-	case sarama.ErrGroupIDNotFound: // nobody has committed anything in its name
+	case sarama.ErrGroupIDNotFound: // it has no offsets
 		return map[strategy.TopicPartition]Offset{}, nil
 	default:
 		return nil, code
@@ -232,7 +247,7 @@ func read(resp *sarama.OffsetFetchResponse, group string, parts []strategy.Topic
 	if resp.Version >= 8 {
 		g := resp.GetGroup(group)
 		if g == nil {
-			return nil, fmt.Errorf("the answer lacks group %s", group)
+			return nil, fmt.Errorf("the response lacks group %s", group)
 		}
 		blocks = g.Blocks
 	}
@@ -242,13 +257,13 @@ func read(resp *sarama.OffsetFetchResponse, group string, parts []strategy.Topic
 		b := blocks[p.Topic][p.Partition]
 		switch {
 		case b == nil:
-			return nil, fmt.Errorf("the answer lacks %s-%d", p.Topic, p.Partition)
+			return nil, fmt.Errorf("the response lacks %s-%d", p.Topic, p.Partition)
 		case ofTopic(b.Err):
 			refused[p] = advise(b.Err, group)
 		case b.Err != sarama.ErrNoError:
 			return nil, fmt.Errorf("%s-%d: %w", p.Topic, p.Partition, b.Err)
 		case b.Offset < -1:
-			return nil, fmt.Errorf("%s-%d: the answer has offset %d", p.Topic, p.Partition, b.Offset)
+			return nil, fmt.Errorf("%s-%d: the response has offset %d", p.Topic, p.Partition, b.Offset)
 		case b.Offset >= 0:
 			found[p] = Offset{Offset: b.Offset, LeaderEpoch: b.LeaderEpoch, Metadata: b.Metadata}
 		}

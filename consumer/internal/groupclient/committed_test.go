@@ -29,7 +29,7 @@ func parts(topic string, n int32) []strategy.TopicPartition {
 }
 
 // stored returns lanes of a group that has committed offset 7 of orders-0 and 9 of orders-1.
-func stored(t *testing.T, c *embedded.Cluster) *groupclient.Lanes {
+func stored(t *testing.T, c *embedded.Cluster) *groupclient.Client {
 	t.Helper()
 	l, arrived := open(t, connect(t, c.Addrs(), c.Config("test")))
 	node := locate(t, l, arrived)

@@ -1,7 +1,8 @@
 // Package groupclient sends a membership machine's requests to the group
-// coordinator and delivers the responses. Each lane is a connection with one
-// request in flight. A further connection fetches committed offsets.
+// coordinator and delivers the responses. Each of the machine's lanes has its own
+// connection, with one request in flight. Further connections serve requests for
+// committed offsets, and commits from outside the group.
 //
-// What belongs here: connections of the group protocol, finding the coordinator, and turning the machine's plain requests and replies into
-// Sarama's. What does not: when to send what, and what an answer means; but for committed offsets, which the machine does not ask for.
+// It finds the coordinator and converts requests to Sarama's types. When to send
+// what, and what a response means, is up to the machine.
 package groupclient

@@ -11,11 +11,11 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// protocolType is that of groups that read topics.
+// protocolType is that of consumer groups.
 const protocolType = "consumer"
 
-// exchange sends a request and reads the answer. Versions are the newest for the version of Kafka; Sarama lowers them to what the broker
-// knows.
+// exchange sends a request and reads the response. It uses the newest versions for
+// the configured Kafka version; Sarama lowers them to what the broker supports.
 func exchange(b *sarama.Broker, cfg *Config, request wire.Request) (wire.Reply, error) {
 	reply, err := dispatch(b, cfg, request)
 	if err != nil {
@@ -38,7 +38,7 @@ func dispatch(b *sarama.Broker, cfg *Config, request wire.Request) (wire.Reply, 
 	case wire.Leave:
 		return leave(b, version, &r)
 	}
-	return nil, fmt.Errorf("lanes: request %T", request)
+	return nil, fmt.Errorf("group client: request %T", request)
 }
 
 func join(b *sarama.Broker, version sarama.KafkaVersion, r *wire.Join) (wire.Reply, error) {
@@ -63,7 +63,8 @@ func join(b *sarama.Broker, version sarama.KafkaVersion, r *wire.Join) (wire.Rep
 	return reply, nil
 }
 
-// syncGroup says which assignor the group has chosen: a coordinator that has chosen another one refuses then.
+// syncGroup names the chosen assignor, so that a coordinator that chose another
+// refuses.
 func syncGroup(b *sarama.Broker, version sarama.KafkaVersion, r *wire.Sync) (wire.Reply, error) {
 	request := &sarama.SyncGroupRequest{Version: 4, GroupId: r.Group, GenerationId: r.Generation, MemberId: r.MemberID, GroupInstanceId: optional(r.InstanceID)}
 	if version.IsAtLeast(sarama.V2_5_0_0) && r.Protocol != "" {
@@ -87,8 +88,8 @@ func heartbeat(b *sarama.Broker, r *wire.Heartbeat) (wire.Reply, error) {
 	return wire.HeartbeatReply{Code: wire.Code(resp.Err)}, nil
 }
 
-// commit returns a code for each offset. For one that the answer lacks it is one that is tried again. The retention counts with brokers
-// before 2.1 only, where 0 would have offsets expire at once.
+// commit returns a code for each offset, and a retriable one where the response has
+// none. Only brokers before 2.1 use the retention; 0 would expire offsets at once.
 func commit(b *sarama.Broker, r *wire.Commit) (wire.Reply, error) {
 	request := &sarama.OffsetCommitRequest{Version: 8, ConsumerGroup: r.Group, ConsumerGroupGeneration: r.Generation, ConsumerID: r.MemberID, GroupInstanceId: optional(r.InstanceID), RetentionTime: -1}
 	for _, o := range r.Offsets {
@@ -109,7 +110,7 @@ func commit(b *sarama.Broker, r *wire.Commit) (wire.Reply, error) {
 	return wire.CommitReply{Codes: codes}, nil
 }
 
-// leave takes one member out, whose code has a place of its own in the answer.
+// leave removes one member. The response has a separate code for it.
 func leave(b *sarama.Broker, version sarama.KafkaVersion, r *wire.Leave) (wire.Reply, error) {
 	request := &sarama.LeaveGroupRequest{Version: 4, GroupId: r.Group, MemberId: r.MemberID}
 	member := sarama.MemberIdentity{MemberId: r.MemberID, GroupInstanceId: optional(r.InstanceID)}
@@ -130,7 +131,7 @@ func leave(b *sarama.Broker, version sarama.KafkaVersion, r *wire.Leave) (wire.R
 	return reply, nil
 }
 
-// reasonSize is how long a reason may be, in bytes; Java's clients cut theirs there too.
+// reasonSize limits a reason, in bytes. Java's client has the same limit.
 const reasonSize = 255
 
 func short(reason string) string {

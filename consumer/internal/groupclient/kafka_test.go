@@ -92,7 +92,7 @@ func subscription(t *testing.T, user []byte) []byte {
 
 // awaitJoin joins until the group is as it has to be.
 func awaitJoin(
-	t *testing.T, l *groupclient.Lanes, arrived <-chan groupclient.Delivery, node int32, body wire.Join,
+	t *testing.T, l *groupclient.Client, arrived <-chan groupclient.Delivery, node int32, body wire.Join,
 ) (joined wire.JoinReply) {
 	t.Helper()
 	id := uint64(10)

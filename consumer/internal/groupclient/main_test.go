@@ -35,7 +35,7 @@ func connect(t *testing.T, addrs []string, conf *sarama.Config) sarama.Client {
 }
 
 // open makes lanes for the group billing whose deliveries are kept.
-func open(t *testing.T, client sarama.Client) (*groupclient.Lanes, <-chan groupclient.Delivery) {
+func open(t *testing.T, client sarama.Client) (*groupclient.Client, <-chan groupclient.Delivery) {
 	t.Helper()
 	arrived := make(chan groupclient.Delivery, 100)
 	l := groupclient.New(groupclient.Config{Sarama: client.Config(), Brokers: directory(client), Group: "billing",
@@ -58,7 +58,7 @@ func next(t *testing.T, arrived <-chan groupclient.Delivery) groupclient.Deliver
 
 // ask sends a request and returns the reply, which has to be of the type given.
 func ask[R wire.Reply](
-	t *testing.T, l *groupclient.Lanes, arrived <-chan groupclient.Delivery, r membership.Request,
+	t *testing.T, l *groupclient.Client, arrived <-chan groupclient.Delivery, r membership.Request,
 ) R {
 	t.Helper()
 	l.Send(r)
@@ -75,7 +75,7 @@ func ask[R wire.Reply](
 }
 
 // locate finds the coordinator.
-func locate(t *testing.T, l *groupclient.Lanes, arrived <-chan groupclient.Delivery) int32 {
+func locate(t *testing.T, l *groupclient.Client, arrived <-chan groupclient.Delivery) int32 {
 	t.Helper()
 	reply := ask[wire.FindCoordinatorReply](t, l, arrived, membership.Request{ID: 1, Lane: membership.Any, Node: -1, Body: wire.FindCoordinator{Group: "billing"}})
 	if reply.Code != wire.None {

@@ -19,7 +19,7 @@ import (
 // A member drives a machine over lanes, as little as it takes: callbacks are over at once.
 type member struct {
 	t        *testing.T
-	lanes    *groupclient.Lanes
+	lanes    *groupclient.Client
 	inbox    chan func()
 	over     chan struct{}
 	began    time.Time

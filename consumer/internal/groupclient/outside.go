@@ -12,15 +12,16 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
-// noGeneration is that of who commits without being a member.
+// noGeneration marks a commit from outside the group.
 const noGeneration = -1
 
-// CommitOutside commits offsets of the group without being a member of it, and returns a code for each. Coordinators take that only while
-// the group has no members: to others they answer [wire.UnknownMemberID]. It finds the coordinator itself, and tries again where that is
-// away, loading or another one, until it has answered for all or ctx or the lanes end. One call commits at a time; others wait.
-func (l *Lanes) CommitOutside(ctx context.Context, offsets []wire.Offset) ([]wire.Code, error) {
+// CommitOutside commits offsets without being a member, and returns a code for each.
+// If the group has members, that is [wire.UnknownMemberID]. It retries while the
+// coordinator is unavailable, loading or moved, until ctx ends or the client is
+// closed. Concurrent calls take turns.
+func (l *Client) CommitOutside(ctx context.Context, offsets []wire.Offset) ([]wire.Code, error) {
 	codes := make([]wire.Code, len(offsets))
-	left := make([]int, len(offsets)) // indices of those that have no answer yet
+	left := make([]int, len(offsets)) // indices of the offsets without a result
 	for i := range left {
 		left[i] = i
 	}
@@ -35,7 +36,7 @@ func (l *Lanes) CommitOutside(ctx context.Context, offsets []wire.Offset) ([]wir
 		}
 		if ctx.Err() == nil {
 			last = err
-			l.cfg.Logger.Debug("offsets are committed again", "error", err, "after", wait)
+			l.cfg.Logger.Debug("commit failed; retrying", "error", err, "after", wait)
 		}
 		select {
 		case <-ctx.Done():
@@ -50,21 +51,23 @@ func (l *Lanes) CommitOutside(ctx context.Context, offsets []wire.Offset) ([]wir
 	return codes, nil
 }
 
-// commit commits those offsets that are left, once, and returns those that are to be tried again, with the reason.
-func (f *fetcher) commit(ctx context.Context, offsets []wire.Offset, left []int, codes []wire.Code) (again []int, err error) {
+// commit sends the offsets that are left once, and returns those to retry and why.
+func (f *offsetConn) commit(
+	ctx context.Context, offsets []wire.Offset, left []int, codes []wire.Code,
+) (again []int, err error) {
 	select {
 	case f.turn <- struct{}{}:
 	case <-ctx.Done():
 		return left, context.Cause(ctx)
 	}
 	defer func() { <-f.turn }()
-	if f.lanes.ended.Err() != nil {
+	if f.client.ended.Err() != nil {
 		return left, errClosed
 	}
 	if err := f.connect(ctx); err != nil {
-		return f.refused(left, codes, err)
+		return f.findFailed(left, codes, err)
 	}
-	request := wire.Commit{Group: f.lanes.cfg.Group, Generation: noGeneration}
+	request := wire.Commit{Group: f.client.cfg.Group, Generation: noGeneration}
 	for _, i := range left {
 		request.Offsets = append(request.Offsets, offsets[i])
 	}
@@ -78,7 +81,7 @@ func (f *fetcher) commit(ctx context.Context, offsets []wire.Offset, left []int,
 	moved := false
 	for n, code := range reply.(wire.CommitReply).Codes {
 		i := left[n]
-		switch codes[i] = code; code.Kind() { //nolint:exhaustive // all others are an answer
+		switch codes[i] = code; code.Kind() { //nolint:exhaustive // all others are final
 		case wire.Moved:
 			moved = true
 			fallthrough
@@ -93,8 +96,8 @@ func (f *fetcher) commit(ctx context.Context, offsets []wire.Offset, left []int,
 	return again, err
 }
 
-// refused deals with an error of finding the coordinator: one that lasts is the answer for all offsets.
-func (f *fetcher) refused(left []int, codes []wire.Code, err error) ([]int, error) {
+// findFailed makes a permanent FindCoordinator error the code of all offsets.
+func (f *offsetConn) findFailed(left []int, codes []wire.Code, err error) ([]int, error) {
 	code, ok := errors.AsType[sarama.KError](err)
 	if !ok || wire.Code(code).Kind() != wire.Final {
 		return left, err

@@ -1,6 +1,7 @@
 package groupclient
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,17 +12,29 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Refusal is the error about partitions whose committed offsets the coordinator does not tell for a reason that is about their topics alone,
-// such as a right that is missing. What is committed of the others is returned beside it. Asking again at once is no use; later it may be.
+// ErrUnauthorized says that the user may not use the group.
+var ErrUnauthorized = errors.New("consumer: not authorised for the group; the user needs the READ ACL on it")
+
+// SplitRefusal returns the partitions of a [Refusal], or else the error.
+func SplitRefusal(err error) (map[strategy.TopicPartition]error, error) {
+	if r, ok := errors.AsType[*Refusal](err); ok {
+		return r.Partitions, nil
+	}
+	return nil, err
+}
+
+// A Refusal lists partitions whose committed offsets the coordinator refuses because
+// of their topics, as for a missing ACL. A later retry may succeed.
 type Refusal struct {
 	Group      string
-	Partitions map[strategy.TopicPartition]error // why not, with a [sarama.KError] in it; never empty
+	Partitions map[strategy.TopicPartition]error // each wraps a [sarama.KError]; never empty
 }
 
 // Error names the first partition.
 func (r *Refusal) Error() string {
 	list := r.list()
-	return fmt.Sprintf("the committed offsets of group %s for %d partitions: %s-%d: %v", r.Group, len(list), list[0].Topic, list[0].Partition, r.Partitions[list[0]])
+	return fmt.Sprintf("the committed offsets of group %s for %d partitions: %s-%d: %v",
+		r.Group, len(list), list[0].Topic, list[0].Partition, r.Partitions[list[0]])
 }
 
 // Unwrap returns the reasons, in the order of partitions.

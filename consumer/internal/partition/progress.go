@@ -1,4 +1,3 @@
-// Package partition tracks how far a partition's records have been processed.
 package partition
 
 import "sync/atomic"

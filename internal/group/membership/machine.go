@@ -227,6 +227,25 @@ func (m *Machine) replied(in Replied) {
 	}
 }
 
+// A Status is what the event loop needs to know of a member after a step.
+type Status struct {
+	State       State
+	MemberID    string
+	Generation  int32
+	CanCommit   bool  // false between the response to a join and the assignment
+	Coordinator int32 // -1 if unknown
+	Protocol    strategy.Protocol
+	Reason      Reason
+	LossCode    wire.Code
+}
+
+// Status returns the member's status.
+func (m *Machine) Status() Status {
+	s := Status{State: m.state, Coordinator: m.node, Protocol: m.Protocol(), Reason: m.reason, LossCode: m.LossCode()}
+	s.MemberID, s.Generation, s.CanCommit = m.Identity()
+	return s
+}
+
 // State returns what the member does.
 func (m *Machine) State() State { return m.state }
 

@@ -13,6 +13,10 @@ import (
 	"github.com/IBM/sarama"
 )
 
+// SaramaDefaults returns Sarama's default configuration, to tell which settings a
+// user has chosen. Do not change it.
+var SaramaDefaults = sync.OnceValue(sarama.NewConfig)
+
 // A Directory holds the bootstrap addresses and the last known address of each
 // broker. All parts of a consumer share one, so what one learns helps the
 // others. It is safe for concurrent use.
@@ -27,6 +31,13 @@ type Directory struct {
 func NewDirectory(seeds []string) *Directory {
 	// Members start at different brokers, to spread their requests.
 	return &Directory{seeds: slices.Clone(seeds), nodes: map[int32]string{}, turn: rand.IntN(1 << 16)}
+}
+
+// SetSeeds replaces the bootstrap addresses.
+func (d *Directory) SetSeeds(seeds []string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.seeds = slices.Clone(seeds)
 }
 
 // Replace takes over the brokers of a metadata response.

@@ -1,0 +1,127 @@
+package consumer
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+)
+
+// A RecordError is returned by a [BatchHandler] to name the record that made the
+// batch fail. The batch's other records still count as not processed.
+type RecordError struct {
+	Offset int64
+	Err    error
+}
+
+func (e *RecordError) Error() string { return fmt.Sprintf("record at offset %d: %v", e.Offset, e.Err) }
+
+// Unwrap returns the cause.
+func (e *RecordError) Unwrap() error { return e.Err }
+
+// culprit returns the index of the message that an error is about, or -1 if
+// that is not known.
+func culprit(err error, messages []Message) int {
+	if len(messages) == 1 {
+		return 0
+	}
+	if named, ok := errors.AsType[*RecordError](err); ok {
+		return slices.IndexFunc(messages, func(m Message) bool { return m.Offset == named.Offset })
+	}
+	return -1
+}
+
+// A batchDispatcher calls a [BatchHandler].
+type batchDispatcher struct {
+	*sink
+	handle BatchHandler
+}
+
+func batchesTo(h BatchHandler) handlerDelivery {
+	return func(s *sink) partition.Dispatcher { return batchDispatcher{s, h} }
+}
+
+func (d batchDispatcher) Dispatch(b *fetch.Batch) bool {
+	defer d.Progress.Idle()
+	messages := d.messages(b)
+	if len(messages) == 0 {
+		return true
+	}
+	if !d.begin(messages) {
+		return d.reading()
+	}
+	giveUp := func(err error, attempts int) bool {
+		if len(messages) == 1 || !d.cfg.Failure.splits() {
+			return d.giveUp(err, attempts, messages)
+		}
+		d.failed(d.handlerError(err, messages), attempts, "split")
+		return d.narrow(messages, err)
+	}
+	if err := d.call(messages); err != nil &&
+		!d.retry(err, messages, func() error { return d.call(messages) }, giveUp) {
+		return false
+	}
+	d.advance(messages)
+	return !d.Stopped()
+}
+
+// begin marks messages as in flight, after any pause. It returns false if the
+// partition was stopped or repositioned.
+func (d batchDispatcher) begin(messages []Message) bool {
+	d.Progress.BeginBatch(messages[0].Offset, messages[len(messages)-1].Offset)
+	return !d.Stopped() && (!d.Interrupted() || d.resume(d.Reading, messages[0].Offset))
+}
+
+func (d batchDispatcher) advance(messages []Message) {
+	d.Progress.Advance(messages[len(messages)-1].Offset + 1)
+}
+
+// call gives messages to the handler as one batch.
+func (d batchDispatcher) call(messages []Message) error {
+	if d.cfg.Failure.splits() {
+		messages = slices.Clone(messages) // the handler may reorder them
+	}
+	return enterBatch(d.Handlers, d.handle, &Batch{Topic: d.At.Topic, Partition: d.At.Partition, Messages: messages})
+}
+
+// narrow goes through a batch that has failed, so that only the records that
+// fail are given up. It splits the batch around the record that the error names,
+// or else in halves. That takes less than two calls per record, beside the
+// retries of single records. It returns false if the partition's goroutine is to end.
+func (d batchDispatcher) narrow(messages []Message, err error) bool {
+	i := culprit(err, messages)
+	if i < 0 {
+		half := len(messages) / 2
+		return d.try(messages[:half]) && d.try(messages[half:])
+	}
+	if !d.try(messages[:i]) {
+		return false
+	}
+	one := messages[i : i+1]
+	if !d.begin(one) {
+		return d.reading()
+	}
+	if !d.settle(err, one, func() error { return d.call(one) }) {
+		return false
+	}
+	d.advance(one)
+	return d.try(messages[i+1:])
+}
+
+// try calls the handler with a part of a failed batch, and narrows it if it fails.
+func (d batchDispatcher) try(messages []Message) bool {
+	if len(messages) == 0 {
+		return true
+	}
+	if !d.begin(messages) {
+		return d.reading()
+	}
+	d.Progress.Retry()
+	if err := d.call(messages); err != nil {
+		return d.Handlers.Err() == nil && (d.repositionedBy(err) || d.narrow(messages, err))
+	}
+	d.advance(messages)
+	return true
+}

@@ -1,0 +1,150 @@
+package consumer
+
+import (
+	"context"
+
+	"github.com/assignkit/assignkit/consumer/internal/commit"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+)
+
+// chunk is how many messages are made at a time. They are freed together, so a
+// message that is kept holds on to few others; and they fit a processor's cache.
+const chunk = 400
+
+// A delivery is one way of giving a member's records to the application: to a
+// handler, to Poll, or to a Sarama handler.
+type delivery interface {
+	// dispatcher returns the dispatcher of one partition.
+	dispatcher(s *sink, w *partition.Worker) partition.Dispatcher
+	// late returns the event for records that outlast a revocation.
+	late(e HandlerCancelled) Event
+	// end is called once the member has left its group.
+	end(m *member) error
+}
+
+// handlerDelivery calls a handler on each partition's goroutine. Readers use it
+// as well.
+type handlerDelivery func(*sink) partition.Dispatcher
+
+func (d handlerDelivery) dispatcher(s *sink, _ *partition.Worker) partition.Dispatcher { return d(s) }
+
+func (handlerDelivery) late(e HandlerCancelled) Event { return e }
+
+func (handlerDelivery) end(*member) error { return nil }
+
+// A sink turns one partition's records into messages, and applies the failure
+// policy. Every dispatcher builds on one, and inherits its other methods.
+type sink struct {
+	*partition.Partition
+	*runner
+	// commit commits offsets of messages that were delivered in a seek epoch.
+	commit func(ctx context.Context, offsets commit.Offsets, epoch uint64) error
+
+	place *Place // of the current seek epoch
+}
+
+func (*sink) Idle()                   {}
+func (*sink) Changed()                {}
+func (*sink) QueuesWhilePaused() bool { return false }
+
+func (s *sink) Oldest() partition.Call {
+	return partition.Call{Offset: s.Progress.InFlight(), Attempt: s.Progress.Retries()}
+}
+
+// A lease lets the messages of one seek epoch be committed.
+type lease struct {
+	sink  *sink
+	epoch uint64
+}
+
+// messages makes the next chunk of messages, and runs the interceptors. It
+// returns none if the next record is beyond a reader's range.
+func (s *sink) messages(b *fetch.Batch) []Message {
+	messages := s.read(b, min(chunk, b.Len()))
+	s.intercept(messages)
+	return messages
+}
+
+// read makes the next n messages.
+func (s *sink) read(b *fetch.Batch, n int) []Message {
+	if epoch := s.SeekEpoch.Load(); s.place == nil || s.place.lease.epoch != epoch {
+		s.place = &Place{Topic: s.At.Topic, Partition: s.At.Partition, lease: lease{s, epoch}}
+	}
+	messages := make([]Message, n)
+	var r fetch.Record
+	for i := range messages {
+		if b.Read(&r); s.Limit != nil && s.Limit.Passed(&r, b) {
+			messages = messages[:i]
+			break
+		}
+		messages[i] = Message{Place: s.place, Offset: r.Offset, Key: r.Key, Value: r.Value, timestamp: r.Timestamp}
+		if len(r.Headers) > 0 {
+			headers := r.Headers
+			messages[i].headers = &headers
+		}
+	}
+	if len(messages) > 0 {
+		s.Delivering(b, messages[len(messages)-1].Offset)
+	}
+	return messages
+}
+
+// intercept runs Sarama's interceptors, and keeps their changes. A panic is
+// logged, as by Sarama's own consumers.
+func (s *sink) intercept(messages []Message) {
+	if s.cfg.Sarama == nil || len(s.cfg.Sarama.Consumer.Interceptors) == 0 {
+		return
+	}
+	for i := range messages {
+		m := &messages[i]
+		place, converted := m.Place, m.Sarama()
+		for _, interceptor := range s.cfg.Sarama.Consumer.Interceptors {
+			if err := enterInterceptor(interceptor, converted); err != nil {
+				s.log.Error("an interceptor failed", "partition", name(s.At), "offset", m.Offset, "error", err)
+			}
+		}
+		*m = *MessageOf(converted)
+		m.Place = place
+	}
+}
+
+// resume waits out a pause, and reports whether the record at offset may be
+// delivered: not after a seek, or if ctx has ended.
+func (s *sink) resume(ctx context.Context, offset int64) bool {
+	return s.AwaitResume(ctx, offset, func() { s.problems.Clear(s.Partition) }) // a paused record is not retried
+}
+
+// reading reports whether the partition's goroutine is to go on.
+func (s *sink) reading() bool { return !s.Stopped() && s.Reading.Err() == nil }
+
+// A recordDispatcher calls a [Handler].
+type recordDispatcher struct {
+	*sink
+	handle Handler
+}
+
+func recordsTo(h Handler) handlerDelivery {
+	return func(s *sink) partition.Dispatcher { return recordDispatcher{s, h} }
+}
+
+func (d recordDispatcher) Dispatch(b *fetch.Batch) bool {
+	p := d.Partition
+	defer p.Progress.Idle()
+	messages := d.messages(b)
+	for i := range messages {
+		if p.Stopped() {
+			return false
+		}
+		m := &messages[i]
+		if p.Progress.Begin(m.Offset); p.Interrupted() && !d.resume(p.Reading, m.Offset) {
+			return d.reading()
+		}
+		if err := enterRecord(p.Handlers, d.handle, m); err != nil &&
+			!d.settle(err, messages[i:i+1], func() error { return enterRecord(p.Handlers, d.handle, m) }) {
+			return false
+		}
+		p.Progress.Advance(m.Offset + 1)
+	}
+	return true
+}

@@ -1,0 +1,125 @@
+// Package assignment applies changes of a member's assignment. It calls OnAssign,
+// OnRevoke and OnLost, and drains and commits partitions before they leave.
+package assignment
+
+import (
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/commit"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/readiness"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Options configure a [Manager].
+type Options struct {
+	Group            string
+	Callbacks        callbacks.Callbacks
+	RetryAssign      bool
+	RevokeTimeout    time.Duration
+	RebalanceTimeout time.Duration
+	// SlowCallback is how long a callback may run before the member is not ready.
+	SlowCallback time.Duration
+
+	Table     *partition.Table
+	Committer *commit.Committer
+	Topics    *topics.Watcher
+	Problems  *readiness.Problems
+	Shutdown  *shutdown.State
+	Log       *slog.Logger
+
+	MemberID   func() string
+	LossReason func() callbacks.LossReason // of the latest loss
+	Seek       func(strategy.TopicPartition, callbacks.Start) error
+
+	Events
+}
+
+// Events are what a [Manager] reports. They must not block.
+type Events struct {
+	CallbackBlocked  func(Blocked)
+	CallbackReturned func(Returned)
+	// HandlerLate reports a handler whose context is cancelled for a revocation.
+	HandlerLate      func(p strategy.TopicPartition, offset int64, after time.Duration)
+	HandlerAbandoned func(p strategy.TopicPartition, offset int64)
+	HandlerReturned  func(p strategy.TopicPartition)
+}
+
+// Blocked has the fields of consumer.CallbackBlocked.
+type Blocked struct {
+	Callback   string
+	Partitions []strategy.TopicPartitions
+	For, Left  time.Duration
+}
+
+// Returned has the fields of consumer.CallbackReturned.
+type Returned struct {
+	Callback   string
+	Partitions []strategy.TopicPartitions
+	Took       time.Duration
+	Err        error
+}
+
+// A Change is partitions that the member gains or gives up.
+type Change struct {
+	Generation int32 // in which it was decided; the member may be in another by now
+	Partitions []strategy.TopicPartition
+	Deleted    []strategy.TopicPartition // those of Partitions whose topics are gone
+	Deadline   time.Time                 // zero for a loss
+}
+
+// A Manager applies changes. Call Assign, Revoke and Lose one at a time, outside
+// the event loop.
+type Manager struct {
+	opts Options
+
+	mu      sync.Mutex
+	deleted map[strategy.TopicPartition]topics.ID // lost with that topic, since the last Assign
+}
+
+// New returns a manager of a member that owns nothing.
+func New(opts Options) *Manager {
+	opts.Callbacks = callbacks.Timeout(opts.Callbacks, 0)
+	return &Manager{opts: opts}
+}
+
+func (m *Manager) event(generation int32) callbacks.Event {
+	return callbacks.Event{
+		Group: m.opts.Group, Member: m.opts.MemberID(), Generation: generation, Current: m.opts.Table.Owned(),
+	}
+}
+
+// remove ends the ownership of partitions, and returns those that OnAssign was
+// called with.
+func (m *Manager) remove(parts []strategy.TopicPartition) []strategy.TopicPartition {
+	owned := m.opts.Table.Remove(parts)
+	for _, p := range parts {
+		m.opts.Committer.Forget(p)
+	}
+	return owned
+}
+
+var callbackNames = map[string]string{"assign": "OnAssign", "revoke": "OnRevoke", "lost": "OnLost"}
+
+// call runs a callback, and reports when it blocks the group and when it returns.
+func (m *Manager) call(kind string, parts []strategy.TopicPartitions, f func() error) error {
+	o, began := &m.opts, time.Now()
+	blocked := func(took time.Duration) { o.CallbackBlocked(Blocked{kind, parts, took, o.RebalanceTimeout - took}) }
+	half := time.AfterFunc(o.RebalanceTimeout/2, func() { blocked(time.Since(began)) })
+	all := time.AfterFunc(o.RebalanceTimeout, func() { blocked(time.Since(began)) })
+	err := o.Problems.Call(callbackNames[kind]+" of "+partition.Names(parts), o.SlowCallback, f)
+	half.Stop()
+	all.Stop()
+	took := time.Since(began)
+	if errors.Is(err, callbacks.ErrTimeout) {
+		blocked(took)
+	}
+	o.CallbackReturned(Returned{kind, parts, took, err})
+	return err
+}

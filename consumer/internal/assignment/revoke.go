@@ -1,0 +1,200 @@
+package assignment
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Revoke drains and commits partitions, and calls OnRevoke. A partition is lost
+// instead if its handler does not return or its topic was deleted.
+func (m *Manager) Revoke(ctx context.Context, c Change) {
+	defer release(m.opts.Table.WorkersOf(c.Partitions))
+	ctx, cancel := context.WithDeadline(ctx, c.Deadline)
+	defer cancel()
+	confirmed := m.confirmDeletions(ctx, c.Partitions)
+	undrained, drained := split(c.Partitions, m.drain(ctx, c.Partitions))
+	deleted := slices.Concat(c.Deleted, <-confirmed)
+	m.abandon(undrained)
+	m.callLost(ctx, c.Generation, undrained, callbacks.LossUndrained, partition.ErrUndrained)
+	if ctx.Err() != nil {
+		m.callLost(ctx, c.Generation, drained, m.opts.LossReason(), context.Cause(ctx))
+		return
+	}
+	deleted, kept := split(drained, deleted)
+	m.callLost(ctx, c.Generation, deleted, callbacks.LossDeleted, nil)
+
+	// The commit needs time too.
+	resolving, cancel := context.WithTimeout(ctx, min(time.Until(c.Deadline)/2, topics.RequestTimeout))
+	defer cancel()
+	workers := m.opts.Table.ResolveSeeks(resolving, kept, m.opts.Committer.SeekLost)
+	m.opts.Committer.Flush(ctx, workers)
+	m.callRevoke(ctx, c.Generation, kept, workers)
+}
+
+// Lose cancels the handlers of partitions, and calls OnLost.
+func (m *Manager) Lose(ctx context.Context, c Change) {
+	defer release(m.opts.Table.WorkersOf(c.Partitions))
+	deleted, rest := split(c.Partitions, c.Deleted)
+	m.callLost(ctx, c.Generation, rest, m.opts.LossReason(), nil)
+	m.callLost(ctx, c.Generation, deleted, callbacks.LossDeleted, nil)
+}
+
+func release(workers []*partition.Worker) {
+	for _, w := range workers {
+		w.Release()
+	}
+}
+
+// confirmDeletions checks in the background whether revoked partitions still
+// exist: the member that noticed a deletion first has started this rebalance. It
+// checks only topics of which nothing stays, so that a plain move does not wait.
+// During shutdown it asks nobody.
+func (m *Manager) confirmDeletions(
+	ctx context.Context, parts []strategy.TopicPartition,
+) <-chan []strategy.TopicPartition {
+	staying := map[string]int{}
+	for _, tp := range m.opts.Table.Owned() {
+		staying[tp.Topic] = len(tp.Partitions)
+	}
+	for _, p := range parts {
+		staying[p.Topic]--
+	}
+	suspects := slices.DeleteFunc(slices.Clone(parts),
+		func(p strategy.TopicPartition) bool { return staying[p.Topic] != 0 })
+	deleted := make(chan []strategy.TopicPartition, 1)
+	if len(suspects) == 0 || m.opts.Shutdown.HasBegun() {
+		deleted <- nil
+	} else {
+		go func() { deleted <- m.opts.Topics.Confirm(ctx, suspects, true) }()
+	}
+	return deleted
+}
+
+// drain waits for the handlers of partitions, and cancels them when their time is
+// up. It returns the partitions whose handlers still run.
+func (m *Manager) drain(ctx context.Context, parts []strategy.TopicPartition) []strategy.TopicPartition {
+	workers, began := m.opts.Table.WorkersOf(parts), time.Now()
+	for _, w := range workers {
+		w.Stop()
+	}
+	if !await(ctx, workers, DrainTimeout(ctx, m.opts.RevokeTimeout), m.opts.Shutdown.Hurry) {
+		for _, w := range workers {
+			if offset := w.Progress.InFlight(); offset != partition.NoOffset {
+				m.opts.HandlerLate(w.At, offset, time.Since(began))
+			}
+			w.Cancel(partition.ErrUndrained)
+		}
+		await(context.WithoutCancel(ctx), workers, shutdown.Grace, nil)
+	}
+	return running(workers)
+}
+
+// DrainTimeout returns how long handlers get in a revocation with that context.
+// Half of the remaining time is kept for the commit and OnRevoke.
+func DrainTimeout(ctx context.Context, revokeTimeout time.Duration) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
+		return min(revokeTimeout, time.Until(deadline)/2)
+	}
+	return revokeTimeout
+}
+
+// await reports whether all workers end before the timeout, ctx and hurry.
+func await(ctx context.Context, workers []*partition.Worker, timeout time.Duration, hurry <-chan struct{}) bool {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for _, w := range workers {
+		select {
+		case <-w.Done():
+		case <-ctx.Done():
+		case <-hurry:
+		}
+		if !wait.Closed(w.Done()) {
+			return false
+		}
+	}
+	return true
+}
+
+func running(workers []*partition.Worker) (list []strategy.TopicPartition) {
+	for _, w := range workers {
+		if !wait.Closed(w.Done()) {
+			list = append(list, w.At)
+		}
+	}
+	return list
+}
+
+func (m *Manager) abandon(parts []strategy.TopicPartition) {
+	for _, w := range m.opts.Table.WorkersOf(parts) {
+		m.opts.HandlerAbandoned(w.At, w.Progress.InFlight())
+		m.opts.Table.Abandon(w, func() { m.opts.HandlerReturned(w.At) })
+	}
+}
+
+func (m *Manager) callRevoke(
+	ctx context.Context, generation int32, parts []strategy.TopicPartition, workers []*partition.Worker,
+) {
+	if parts = m.remove(parts); len(parts) == 0 {
+		return
+	}
+	r := &callbacks.Revocation{
+		Event: m.event(generation), Removed: strategy.ByTopic(parts),
+		Positions: map[strategy.TopicPartition]int64{}, CommitFunc: m.opts.Committer.Commit,
+	}
+	for _, w := range workers {
+		if next := w.Processed(); next != partition.NoOffset {
+			r.Positions[w.At] = next
+		}
+	}
+	_ = m.call("revoke", r.Removed, func() error { return m.opts.Callbacks.Revoked(ctx, r) }) // call reports it
+	r.End()
+}
+
+// callLost cancels handlers, waits briefly for them, and calls OnLost.
+func (m *Manager) callLost(
+	ctx context.Context, generation int32, parts []strategy.TopicPartition, reason callbacks.LossReason, cause error,
+) {
+	ctx = context.WithoutCancel(ctx) // the loss itself may have cancelled it
+	workers := m.opts.Table.WorkersOf(parts)
+	for _, w := range workers {
+		w.Cancel(partition.ErrLost)
+	}
+	if reason != callbacks.LossUndrained && !await(ctx, workers, shutdown.Grace, nil) {
+		m.abandon(running(workers))
+	}
+	if parts = m.remove(parts); len(parts) == 0 {
+		return
+	}
+	if reason == callbacks.LossDeleted {
+		m.noteDeleted(parts, workers)
+	}
+	ctx, cancel := context.WithTimeout(ctx, m.opts.RebalanceTimeout)
+	defer cancel()
+	defer context.AfterFunc(m.opts.Shutdown.Callbacks, cancel)()
+	l := &callbacks.Loss{Event: m.event(generation), Removed: strategy.ByTopic(parts), Reason: reason, Err: cause}
+	_ = m.call("lost", l.Removed, func() error { return m.opts.Callbacks.Lost(ctx, l) }) // call reports it
+}
+
+// split separates the partitions that are in list from the others.
+func split(parts, list []strategy.TopicPartition) (in, out []strategy.TopicPartition) {
+	listed := make(map[strategy.TopicPartition]bool, len(list))
+	for _, p := range list {
+		listed[p] = true
+	}
+	for _, p := range parts {
+		if listed[p] {
+			in = append(in, p)
+		} else {
+			out = append(out, p)
+		}
+	}
+	return in, out
+}

@@ -1,0 +1,103 @@
+// Package commit commits offsets. A [Committer] does so for a group member,
+// through its event loop. [Standalone] does so for a reader, which is no member.
+package commit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/readiness"
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// ErrPending is the readiness problem of a commit that has had no response.
+var ErrPending = errors.New("consumer: a commit has had no response")
+
+// Offsets are what the application commits.
+type Offsets = map[strategy.TopicPartition]callbacks.Offset
+
+// Failures say why partitions were not committed.
+type Failures map[strategy.TopicPartition]error
+
+// Err returns a [*callbacks.CommitError], or nil if nothing failed.
+func (f Failures) Err() error {
+	if len(f) == 0 {
+		return nil
+	}
+	return &callbacks.CommitError{Failed: f}
+}
+
+// A Result has the fields of consumer.CommitReturned.
+type Result struct {
+	Context   context.Context
+	Offsets   map[strategy.TopicPartition]callbacks.Offset
+	Automatic bool
+	Began     time.Time
+	Took      time.Duration
+	Err       error
+}
+
+// A Reporter reports how commits go. Its functions must not block.
+type Reporter struct {
+	Problems *readiness.Problems
+	// StalledAfter is how long a commit may wait before that is a problem.
+	StalledAfter time.Duration
+
+	Returned func(Result)
+	// Failed reports an automatic commit, whose error nobody else sees.
+	Failed func(*callbacks.CommitError)
+}
+
+// timed starts the clock for the application's commit, and returns the function
+// that reports its result.
+func (r *Reporter) timed(ctx context.Context, offsets Offsets) func(error) {
+	return r.start(Result{Context: ctx, Offsets: maps.Clone(offsets)}) // the caller may reuse its map
+}
+
+// timedAuto is timed for an automatic commit.
+func (r *Reporter) timedAuto(list []wire.Offset) func(error) {
+	offsets := make(Offsets, len(list))
+	for _, o := range list {
+		offsets[o.TopicPartition] = callbacks.Offset{Offset: o.Offset}
+	}
+	return r.start(Result{Context: context.Background(), Offsets: offsets, Automatic: true})
+}
+
+func (r *Reporter) start(result Result) func(error) {
+	result.Began = time.Now()
+	return func(err error) {
+		if len(result.Offsets) > 0 {
+			result.Took, result.Err = time.Since(result.Began), err
+			r.Returned(result)
+		}
+	}
+}
+
+// pending records a commit until the returned function is called.
+func (r *Reporter) pending() (responded func()) {
+	return r.Problems.During(r.StalledAfter, fmt.Errorf("%w for %v", ErrPending, r.StalledAfter))
+}
+
+// failureOf is the key of a partition's failed commit.
+type failureOf strategy.TopicPartition
+
+// responded records the coordinator's response. A refusal that is about
+// ownership, or about that one commit, is no problem.
+func (r *Reporter) responded(p strategy.TopicPartition, code wire.Code, err error) {
+	if code == wire.None {
+		r.Forget(p)
+	} else if code != wire.UnknownMemberID && !errors.Is(err, sarama.ErrOffsetMetadataTooLarge) {
+		r.Problems.Set(failureOf(p), 0, fmt.Errorf("consumer: committing %s failed: %w", partition.Name(p), err))
+	}
+}
+
+// Forget clears the failed commit of a partition, which no later commit will.
+func (r *Reporter) Forget(p strategy.TopicPartition) { r.Problems.Clear(failureOf(p)) }

@@ -1,0 +1,250 @@
+package commit
+
+import (
+	"context"
+	"maps"
+	"sync"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A Loop is the event loop, as a [Committer] needs it.
+type Loop interface {
+	// Post runs f on the loop. It returns false if the loop has ended.
+	Post(f func()) bool
+	// SendCommit commits offsets in the member's generation, and calls done with
+	// a code for each. Both run on the loop.
+	SendCommit(offsets []wire.Offset, rewind bool, done func([]wire.Code))
+	// SeekLost reports that a partition's last seek was not committed. It runs on
+	// the loop.
+	SeekLost(p strategy.TopicPartition, err error)
+}
+
+// A Committer commits a member's offsets. It is safe for concurrent use.
+type Committer struct {
+	*Reporter
+	loop    Loop
+	table   *partition.Table
+	replies pendingReplies
+}
+
+// New returns a committer for the partitions of a table.
+func New(loop Loop, table *partition.Table, r *Reporter) *Committer {
+	return &Committer{Reporter: r, loop: loop, table: table}
+}
+
+// Commit commits the application's offsets, and waits for the response.
+func (c *Committer) Commit(ctx context.Context, offsets Offsets) error {
+	return c.CommitInEpochs(ctx, offsets, c.table.Epochs(offsets))
+}
+
+// CommitInEpochs is Commit for offsets that were chosen earlier. It refuses those
+// of partitions that were repositioned since.
+func (c *Committer) CommitInEpochs(ctx context.Context, offsets Offsets, epochs partition.Epochs) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	result := make(chan error, 1)
+	c.request(offsets, epochs, c.timed(ctx, offsets), func(err error) { result <- err })
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// CommitAsync is Commit without waiting. It calls done once, which must not block.
+func (c *Committer) CommitAsync(offsets Offsets, done func(error)) {
+	c.request(offsets, c.table.Epochs(offsets), c.timed(context.Background(), offsets), done)
+}
+
+// Overwrite is CommitAsync for a commit of our own, which is not reported.
+func (c *Committer) Overwrite(offsets Offsets, done func(error)) {
+	c.request(offsets, c.table.Epochs(offsets), func(error) {}, done)
+}
+
+func (c *Committer) request(offsets Offsets, epochs partition.Epochs, report, done func(error)) {
+	if len(offsets) == 0 {
+		done(nil)
+		return
+	}
+	offsets = maps.Clone(offsets) // the caller may reuse its map
+	reply := c.replies.add(func(err error) {
+		report(err)
+		done(err)
+	})
+	c.loop.Post(func() {
+		list, refused := c.table.Admit(offsets, epochs)
+		c.send(list, func(failed Failures) {
+			maps.Copy(failed, refused)
+			reply(failed.Err())
+		})
+	})
+}
+
+// Auto commits what all workers have processed since their last commit. It is
+// for the event loop.
+func (c *Committer) Auto() { c.sendAuto(c.table.Due(c.table.Workers(), false), func(Failures) {}) }
+
+// Flush commits what stopped workers have processed. It waits for that, and so
+// for their earlier commits, or until ctx ends.
+func (c *Committer) Flush(ctx context.Context, workers []*partition.Worker) {
+	done := make(chan struct{})
+	posted := c.loop.Post(func() {
+		list := c.table.Due(workers, true)
+		c.sendAuto(list, func(failed Failures) {
+			for _, o := range list {
+				if err := failed[o.TopicPartition]; err != nil && o.Rewind {
+					c.loop.SeekLost(o.TopicPartition, err)
+				}
+			}
+			close(done)
+		})
+	})
+	if posted {
+		select {
+		case <-done:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// SeekLost reports a seek that Flush cannot commit.
+func (c *Committer) SeekLost(p strategy.TopicPartition, err error) {
+	c.loop.Post(func() {
+		c.ReportFailures(Failures{p: err})
+		c.loop.SeekLost(p, err)
+	})
+}
+
+// ReportFailures reports a commit whose error nobody sees. It leaves out lost
+// partitions, which OnLost reports.
+func (c *Committer) ReportFailures(failed Failures) {
+	reported := Failures{}
+	for p, err := range failed {
+		if err != callbacks.ErrNotOwned { //nolint:errorlint // a wrapped one has another cause
+			reported[p] = err
+		}
+	}
+	if len(reported) > 0 {
+		c.Failed(&callbacks.CommitError{Failed: reported})
+	}
+}
+
+func (c *Committer) sendAuto(list []partition.Commit, done func(Failures)) {
+	report := c.timedAuto(offsetsOf(list))
+	c.send(list, func(failed Failures) {
+		report(failed.Err())
+		c.ReportFailures(failed)
+		done(failed)
+	})
+}
+
+// send sends the commits that may go back in a request of their own, and calls
+// done when all have a response. It runs on the loop.
+func (c *Committer) send(list []partition.Commit, done func(Failures)) {
+	var forward, back []partition.Commit
+	for _, o := range list {
+		if o.Rewind {
+			back = append(back, o)
+		} else {
+			forward = append(forward, o)
+		}
+	}
+	failed, waiting := Failures{}, len(list)
+	if waiting == 0 {
+		done(failed)
+	}
+	for _, request := range [][]partition.Commit{forward, back} {
+		if len(request) == 0 {
+			continue
+		}
+		responded := c.pending()
+		c.loop.SendCommit(offsetsOf(request), request[0].Rewind, func(codes []wire.Code) {
+			responded()
+			for i, o := range request {
+				err := memberError(codes[i])
+				c.table.Settle(o, err == nil, func() { c.responded(o.TopicPartition, codes[i], err) })
+				if err != nil {
+					failed[o.TopicPartition] = err
+				}
+			}
+			if waiting -= len(request); waiting == 0 {
+				done(failed)
+			}
+		})
+	}
+}
+
+// Close fails the commits that still wait, and all later ones. Call it when the
+// loop has ended.
+func (c *Committer) Close() { c.replies.close() }
+
+func offsetsOf(list []partition.Commit) []wire.Offset {
+	offsets := make([]wire.Offset, len(list))
+	for i, o := range list {
+		offsets[i] = o.Offset
+	}
+	return offsets
+}
+
+// memberError says what a code means for a member's commit of one partition.
+func memberError(code wire.Code) error {
+	switch code {
+	case wire.None:
+		return nil
+	case wire.UnknownMemberID:
+		return callbacks.ErrNotOwned
+	}
+	return sarama.KError(code)
+}
+
+// pendingReplies makes sure that each caller gets exactly one reply: from the
+// loop, or from close.
+type pendingReplies struct {
+	mu     sync.Mutex
+	open   map[*func(error)]bool
+	closed bool
+}
+
+// add returns a function that calls reply, unless close has done so.
+func (r *pendingReplies) add(reply func(error)) func(error) {
+	r.mu.Lock()
+	closed := r.closed
+	if !closed {
+		if r.open == nil {
+			r.open = map[*func(error)]bool{}
+		}
+		r.open[&reply] = true
+	}
+	r.mu.Unlock()
+	if closed {
+		reply(shutdown.ErrNotRunning)
+	}
+	return func(err error) {
+		r.mu.Lock()
+		open := r.open[&reply]
+		delete(r.open, &reply)
+		r.mu.Unlock()
+		if open {
+			reply(err)
+		}
+	}
+}
+
+func (r *pendingReplies) close() {
+	r.mu.Lock()
+	open := r.open
+	r.open, r.closed = nil, true
+	r.mu.Unlock()
+	for reply := range open {
+		(*reply)(shutdown.ErrNotRunning)
+	}
+}

@@ -1,0 +1,134 @@
+package groupclient
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
+)
+
+// joinSlack is how long a join may take beyond the rebalance timeout before its
+// connection counts as dead. The machine allows less, so it decides first.
+const joinSlack = 10 * time.Second
+
+// After these times without a response, a request is tried on a new connection.
+const (
+	firstTimeout     = 5 * time.Second
+	firstJoinTimeout = 15 * time.Second // a join or sync waits for other members
+)
+
+// errClosed ends the requests that are under way when the client is closed.
+var errClosed = errors.New("group client: closed")
+
+// Config configures a [Client]. All fields but Logger are required.
+type Config struct {
+	Sarama    *sarama.Config // how to connect; Version is 2.4 or newer
+	Brokers   *conn.Directory
+	Group     string
+	Rebalance time.Duration // how long a join or sync may take
+	Request   time.Duration // how long any other request may take, and connecting
+	Logger    *slog.Logger  // nil: none
+}
+
+// A Client holds the connections to a group's coordinator. It is safe for
+// concurrent use.
+type Client struct {
+	cfg     Config
+	deliver func(Delivery)
+	conns   [3]*connection
+	offsets *offsetConn // for Committed
+	lags    *offsetConn // for CommittedSoFar
+	outside *offsetConn // for CommitOutside
+	ended   context.Context
+	end     context.CancelCauseFunc
+	running sync.WaitGroup
+
+	mu     sync.Mutex
+	addrs  map[int32]string // of coordinators, in case stale metadata lacks one
+	errs   [3]error         // what broke each lane, nil when it works again
+	latest membership.Lane  // the lane that broke last
+}
+
+// A Delivery is an input for the machine. It is valid only while [Client.Current]
+// says so.
+type Delivery struct {
+	Input membership.Input // Replied or Disconnected
+	lane  membership.Lane
+	epoch uint64
+}
+
+// New returns a client that connects on demand. It calls deliver for each response,
+// on the connection's goroutine, but not once Close has been called.
+func New(cfg Config, deliver func(Delivery)) *Client {
+	if cfg.Logger == nil {
+		cfg.Logger = slog.New(slog.DiscardHandler)
+	}
+	l := &Client{cfg: cfg, deliver: deliver, addrs: map[int32]string{}}
+	l.ended, l.end = context.WithCancelCause(context.Background())
+	l.offsets, l.lags, l.outside = newOffsetConn(l, true), newOffsetConn(l, false), newOffsetConn(l, false)
+	for i := range l.conns {
+		l.conns[i] = newConnection(l, membership.Lane(i))
+		l.running.Go(l.conns[i].run)
+	}
+	return l
+}
+
+// Send queues a request behind the earlier ones of its lane. It does not block.
+func (l *Client) Send(r membership.Request) { l.conns[r.Lane].add(r) }
+
+// Warm opens the connection for commits early, so that the first commit need not
+// wait for it. It does not block, and delivers nothing.
+func (l *Client) Warm(node int32) {
+	l.conns[membership.Offsets].add(membership.Request{Lane: membership.Offsets, Node: node})
+}
+
+// Break breaks a lane's connection and drops its requests, without waiting. Earlier
+// deliveries of the lane are no longer current.
+func (l *Client) Break(lane membership.Lane) { l.conns[lane].cut() }
+
+// Current reports whether d's lane has not been broken since. Call it just before
+// giving d to the machine.
+func (l *Client) Current(d Delivery) bool { return l.conns[d.lane].at() == d.epoch }
+
+// LastError returns why a connection broke last, or nil if it works again.
+func (l *Client) LastError() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.errs[l.latest]
+}
+
+// Addr returns a coordinator's address, or "" if it is unknown.
+func (l *Client) Addr(node int32) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return cmp.Or(l.cfg.Brokers.Addr(node), l.addrs[node])
+}
+
+// Close breaks all connections, and waits for all requests and calls of deliver.
+func (l *Client) Close() {
+	l.end(errClosed)
+	for _, c := range l.conns {
+		c.cut()
+	}
+	l.running.Wait()
+	l.offsets.close()
+	l.lags.close()
+	l.outside.close()
+}
+
+// noteResult records how a lane's latest request ended.
+func (l *Client) noteResult(lane membership.Lane, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.errs[lane] = err
+	if err != nil {
+		l.latest = lane
+	}
+}

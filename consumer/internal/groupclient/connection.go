@@ -1,0 +1,225 @@
+package groupclient
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"sync"
+	"syscall"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
+)
+
+// A connection sends one lane's requests in order, on its own goroutine. Any
+// goroutine may add requests or cut it.
+type connection struct {
+	client  *Client
+	id      membership.Lane
+	wake    chan struct{} // has room for one
+	timeout *conn.Timeout
+
+	mu    sync.Mutex
+	queue []membership.Request
+	epoch uint64     // counts how often it was cut
+	conn  *conn.Conn // only its goroutine sets one
+	stop  context.CancelFunc
+}
+
+func newConnection(l *Client, id membership.Lane) *connection {
+	return &connection{client: l, id: id, wake: make(chan struct{}, 1), timeout: l.newTimeout(), stop: func() {}}
+}
+
+func (a *connection) add(r membership.Request) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.queue = append(a.queue, r)
+	select {
+	case a.wake <- struct{}{}:
+	default:
+	}
+}
+
+// cut breaks the connection without waiting.
+func (a *connection) cut() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.epoch++
+	a.queue = nil
+	a.stop()
+	a.drop()
+}
+
+// drop closes the socket. It needs a.mu held.
+func (a *connection) drop() {
+	if a.conn == nil {
+		return
+	}
+	c := a.conn
+	a.conn = nil
+	c.Cut()
+	a.client.running.Go(c.Close) // waits for the request that is under way
+}
+
+func (a *connection) at() uint64 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.epoch
+}
+
+func (a *connection) run() {
+	defer func() {
+		a.mu.Lock()
+		a.drop()
+		a.mu.Unlock()
+	}()
+	for {
+		select {
+		case <-a.client.ended.Done():
+			return
+		case <-a.wake:
+		}
+		for a.next() {
+		}
+	}
+}
+
+// next sends one request and delivers its result. It returns false if none is queued.
+func (a *connection) next() bool {
+	a.mu.Lock()
+	if len(a.queue) == 0 || a.client.ended.Err() != nil {
+		a.mu.Unlock()
+		return false
+	}
+	r, epoch := a.queue[0], a.epoch
+	a.queue = a.queue[1:]
+	ctx, cancel := context.WithCancel(a.client.ended)
+	a.stop = cancel
+	a.mu.Unlock()
+	defer cancel()
+
+	body, err := a.send(ctx, &r, epoch)
+	if r.Body == nil { // from Warm; the next request reports any failure
+		return true
+	}
+	d := Delivery{lane: a.id, epoch: epoch, Input: membership.Replied{ID: r.ID, Body: body}}
+	if err != nil {
+		d.Input = membership.Disconnected{Lane: a.id}
+	}
+	if !a.finish(epoch, err) {
+		return true // the machine no longer expects it
+	}
+	if err != nil {
+		a.client.cfg.Logger.Debug("coordinator connection failed", "lane", a.id.String(), "error", err)
+	}
+	a.client.deliver(d)
+	return true
+}
+
+// finish records how a request ended. It returns false if the connection was cut or
+// closed meanwhile.
+func (a *connection) finish(epoch uint64, err error) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.epoch != epoch || a.client.ended.Err() != nil {
+		return false
+	}
+	if err != nil {
+		a.drop()
+		a.queue = nil // the disconnection fails these too
+	}
+	a.client.noteResult(a.id, err)
+	return true
+}
+
+// send returns a response. The broker may have closed an idle connection, which
+// shows only now; a request that is safe to repeat is then sent again.
+func (a *connection) send(ctx context.Context, r *membership.Request, epoch uint64) (wire.Reply, error) {
+	if a.id == membership.Any {
+		if _, ok := r.Body.(wire.FindCoordinator); !ok {
+			return nil, errors.New("group client: only FindCoordinator goes to any broker")
+		}
+		return a.client.find(ctx)
+	}
+	joinTimeout := firstJoinTimeout
+	for again := false; ; again = true {
+		c, used, err := a.socket(ctx, r.Node, epoch)
+		if err != nil || r.Body == nil {
+			return nil, err
+		}
+		send := func(b *sarama.Broker) (wire.Reply, error) { return exchange(b, &a.client.cfg, r.Body) }
+		var reply wire.Reply
+		var resend bool
+		switch waits, repeatable := waitsForMembers(r.Body); {
+		case !waits:
+			reply, err = call(ctx, c, a.timeout, send)
+			resend = !again && used && a.id == membership.Offsets && hungUp(err)
+		case !repeatable:
+			reply, err = conn.Do(c, send)
+		default:
+			// A dead connection looks like a slow rebalance. The coordinator takes
+			// the repeated request in place of the first.
+			reply, err = conn.Call(ctx, c, joinTimeout, send)
+			resend, joinTimeout = errors.Is(err, conn.ErrSilent), 2*joinTimeout
+		}
+		if err == nil {
+			return reply, nil
+		}
+		if !resend || ctx.Err() != nil {
+			return nil, conn.Explain(err)
+		}
+		a.mu.Lock()
+		a.drop()
+		a.mu.Unlock()
+	}
+}
+
+// waitsForMembers reports whether the response to a request waits for other
+// members. A join without a member id must not be repeated, because each one
+// makes a new member.
+func waitsForMembers(r wire.Request) (waits, repeatable bool) {
+	switch r := r.(type) {
+	case wire.Join:
+		return true, r.MemberID != ""
+	case wire.Sync:
+		return true, true
+	}
+	return false, false
+}
+
+// socket returns the open socket to a node, and whether it was used before.
+func (a *connection) socket(ctx context.Context, node int32, epoch uint64) (c *conn.Conn, used bool, err error) {
+	addr := a.client.Addr(node)
+	a.mu.Lock()
+	if a.conn != nil && a.conn.Addr() == addr && a.epoch == epoch {
+		defer a.mu.Unlock()
+		return a.conn, true, nil
+	}
+	a.drop()
+	a.mu.Unlock()
+	timeout := a.client.cfg.Request
+	if a.id == membership.Group {
+		timeout = max(timeout, a.client.cfg.Rebalance+joinSlack)
+	}
+	if c, err = a.client.dial(ctx, node, a.timeout, timeout); err != nil {
+		return nil, false, err
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.epoch != epoch {
+		a.client.running.Go(c.Close)
+		return nil, false, conn.ErrCut
+	}
+	a.conn = c
+	return c, false, nil
+}
+
+// hungUp reports whether the broker closed the connection. It may accept a new one.
+func hungUp(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || errors.Is(err, sarama.ErrNotConnected) ||
+		errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+}

@@ -1,0 +1,258 @@
+package leader
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// SignalOptions are consumer.Signals, with defaults filled in.
+type SignalOptions struct {
+	Custom                              []Signal
+	Interval, Timeout, MaxAge, HoldDown time.Duration
+}
+
+// measureTimeout bounds a measurement, so that two do not overlap.
+func (o *SignalOptions) measureTimeout() time.Duration {
+	return max(o.Timeout, min(o.Interval, 10*time.Second))
+}
+
+// A collector measures the signals that the group's assignor uses, while the
+// member leads. It is safe for concurrent use.
+type collector struct {
+	ctx     context.Context
+	opts    *Options
+	custom  map[string]*customSignal
+	began   time.Time
+	working sync.WaitGroup // run, and the application's functions
+
+	mu       sync.Mutex
+	leads    bool
+	stop     context.CancelFunc // ends run; nil if it is not running
+	wake     wait.Signal        // asks run for a measurement
+	scope    signals.Scope      // what to measure
+	assignor strategy.Assignor
+	store    *signals.Store
+	rates    *signals.Rates
+	troubles map[string]error // by signal
+	changed  chan struct{}    // closed and replaced when a value arrives or a measurement ends
+
+	begun, ended int                // counts of measurements
+	measuring    *signals.Scope     // of the running measurement; nil if there is none
+	cancel       context.CancelFunc // of the running measurement
+
+	stable      *Plan           // the plan of a stable group
+	lastRound   *signalSnapshot // of a plan that another round must follow
+	trigger     signals.Trigger
+	cancelTrial context.CancelFunc
+}
+
+func newCollector(ctx context.Context, opts *Options) *collector {
+	o := &opts.Signals
+	c := &collector{
+		ctx: ctx, opts: opts, custom: map[string]*customSignal{}, began: time.Now(), changed: make(chan struct{}),
+		store: signals.New(o.MaxAge), rates: signals.NewRates(o.Interval / 2), troubles: map[string]error{},
+		trigger: signals.Trigger{HoldDown: o.HoldDown}, cancelTrial: func() {},
+	}
+	for _, s := range o.Custom {
+		c.custom[s.Name] = &customSignal{Signal: s, running: make(chan struct{}, 1)}
+	}
+	return c
+}
+
+func (c *collector) now() signals.Time { return time.Since(c.began) }
+
+func (c *collector) lead() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.leads = true
+}
+
+// follow stops measuring and forgets all values, as the member does not lead.
+func (c *collector) follow() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.leads, c.stable, c.lastRound = false, nil, nil
+	c.setScopeLocked(signals.Scope{})
+	c.stopLocked()
+}
+
+// joining starts a measurement, as the member may have to plan again. It cancels
+// a trial, which would keep that measurement waiting.
+func (c *collector) joining() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.stable = nil
+	c.cancelTrial()
+	if c.stop != nil && c.measuring == nil {
+		c.wake.Notify()
+	}
+}
+
+// assigned records the plan that the group follows. One that withholds
+// partitions is followed by another round.
+func (c *collector) assigned(p *Plan) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.cancelTrial()
+	c.stable, c.lastRound = nil, nil
+	c.trigger.Settled()
+	switch {
+	case p == nil || len(p.uses) == 0:
+	case p.Assignment.Withholds():
+		c.lastRound = p.snapshot
+	default:
+		c.stable = p
+	}
+}
+
+func (c *collector) close() {
+	c.follow()
+	select {
+	case <-wait.Done(&c.working):
+	case <-time.After(shutdown.Grace):
+		c.opts.Log.Error("a signal's function did not return after its context was cancelled")
+	}
+}
+
+func (c *collector) startLocked() {
+	if c.stop == nil {
+		ctx, cancel := context.WithCancel(c.ctx)
+		wake := wait.NewSignal() // a stopped run may still be receiving from the old one
+		c.stop, c.wake = cancel, wake
+		c.working.Go(func() { c.run(ctx, wake) })
+	}
+}
+
+func (c *collector) stopLocked() {
+	c.cancelTrial()
+	if c.stop != nil {
+		c.stop()
+		c.stop = nil
+	}
+}
+
+func (c *collector) setScopeLocked(scope signals.Scope) {
+	c.scope = scope
+	c.store.Narrow(scope)
+	c.rates.Narrow(scope.Topics)
+}
+
+// update changes the collector under its lock, and wakes plans that wait.
+func (c *collector) update(change func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	change()
+	close(c.changed)
+	c.changed = make(chan struct{})
+}
+
+// setSignals puts signals into a scope, and returns those that nobody measures.
+func (c *collector) setSignals(scope *signals.Scope, names []string) (unmeasured []string) {
+	scope.OfPartitions, scope.OfMembers = nil, nil
+	for _, name := range names {
+		switch custom := c.custom[name]; {
+		case custom != nil && custom.Members != nil:
+			scope.OfMembers = append(scope.OfMembers, name)
+		case custom != nil, name == strategy.SignalLag, name == strategy.SignalRate:
+			scope.OfPartitions = append(scope.OfPartitions, name)
+		case name != strategy.SignalUptime:
+			unmeasured = append(unmeasured, name)
+		}
+	}
+	return unmeasured
+}
+
+// run measures at intervals and on request, until ctx ends.
+func (c *collector) run(ctx context.Context, wake wait.Signal) {
+	brokers := brokerConns{}
+	defer brokers.close()
+	next := time.NewTimer(c.opts.Signals.Interval)
+	defer next.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-wake:
+		case <-next.C:
+		}
+		next.Reset(c.opts.Signals.Interval)
+		c.measure(ctx, brokers)
+		c.trial(ctx)
+	}
+}
+
+// measure measures the whole scope once. Each value is stored as it arrives, so
+// one slow source delays no other.
+func (c *collector) measure(ctx context.Context, brokers brokerConns) {
+	timeout := c.opts.Signals.measureTimeout()
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no response within %v", timeout))
+	defer cancel()
+	number, scope := c.begin(cancel)
+	var measuring sync.WaitGroup
+	var builtIn []string
+	for _, name := range slices.Concat(scope.OfPartitions, scope.OfMembers) {
+		if custom := c.custom[name]; custom != nil {
+			measuring.Go(func() { c.report(ctx, name, c.measureCustom(ctx, custom, &scope)) })
+		} else {
+			builtIn = append(builtIn, name)
+		}
+	}
+	if len(builtIn) > 0 {
+		c.measureOffsets(ctx, brokers, &scope, builtIn)
+	}
+	measuring.Wait()
+	c.update(func() {
+		c.ended = max(c.ended, number)
+		if c.begun == number {
+			c.measuring = nil
+		}
+	})
+}
+
+// begin numbers a measurement and returns its scope. It asks the assignor for
+// its signals again, as a rules file may have been replaced.
+func (c *collector) begin(cancel context.CancelFunc) (number int, scope signals.Scope) {
+	c.mu.Lock()
+	assignor := c.assignor
+	c.mu.Unlock()
+	names := c.opts.signalsOf(assignor)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	scope = c.scope
+	if c.assignor == assignor { // else a plan has just set the scope for another
+		c.setSignals(&scope, names)
+		if !slices.Equal(scope.OfPartitions, c.scope.OfPartitions) ||
+			!slices.Equal(scope.OfMembers, c.scope.OfMembers) {
+			c.setScopeLocked(scope)
+		}
+	}
+	c.begun++
+	c.measuring, c.cancel = &scope, cancel
+	return c.begun, scope
+}
+
+// report reports when a signal starts to fail, and when it recovers. A cancelled
+// measurement is neither.
+func (c *collector) report(ctx context.Context, name string, err error) {
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return
+	}
+	c.mu.Lock()
+	before := c.troubles[name]
+	if c.troubles[name] = err; err == nil {
+		delete(c.troubles, name)
+	}
+	c.mu.Unlock()
+	if (before == nil) != (err == nil) {
+		c.opts.SignalTrouble(name, err)
+	}
+}

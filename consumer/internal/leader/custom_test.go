@@ -1,0 +1,31 @@
+package leader
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A function that returns just as it times out is called again the next time.
+func TestReturnsAsItTimesOut(t *testing.T) {
+	calls := 0
+	opts := &Options{Signals: SignalOptions{Interval: time.Hour, MaxAge: time.Hour, Custom: []Signal{{
+		Name: "mood", Partitions: func(context.Context, []strategy.Topic) (map[string][]float64, error) {
+			calls++
+			return map[string][]float64{"orders": {1}}, nil
+		},
+	}}}}
+	opts.Call = func(f func() error) error { return f() }
+	c := newCollector(t.Context(), opts)
+	scope := signals.Scope{OfPartitions: []string{"mood"}, Topics: []strategy.Topic{{Name: "orders", Partitions: 1}}}
+	c.setScopeLocked(scope)
+	custom := c.custom["mood"]
+	custom.overdue.Store(true)
+	if err := c.measureCustom(t.Context(), custom, &scope); err != nil || calls != 1 {
+		t.Errorf("it was called %d times: %v", calls, err)
+	}
+	c.working.Wait()
+}

@@ -1,0 +1,231 @@
+// Package leader runs a member's assignors. It computes assignments while the
+// member leads its group, measures the signals that assignors use, and calls the
+// hooks that assignors have on every member.
+package leader
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// offsetCheckTimeout bounds the leader's wait for committed offsets.
+const offsetCheckTimeout = time.Second
+
+// Options configure a [Planner].
+type Options struct {
+	Group          string
+	Assignors      []strategy.Assignor
+	AssignTimeout  time.Duration
+	AssignorLogger *slog.Logger     // for fallbacks that have none
+	HandOver       *handover.Timing // nil if it is off
+	Signals        SignalOptions
+
+	Sarama *sarama.Config
+	Topics *topics.Watcher
+	Client *groupclient.Client
+	Log    *slog.Logger
+
+	// Call runs the application's code, and returns a panic as an error.
+	Call func(func() error) error
+	// Rebalance asks for a rebalance if the group is still in that generation.
+	Rebalance func(generation int32, reason string)
+
+	Events
+}
+
+// Events are what a [Planner] reports. They must not block.
+type Events struct {
+	AssignorFailed func(strategy.Failure)
+	SignalMissing  func(MissingSignal)
+	SignalTrouble  func(signal string, err error) // a nil err ends the trouble
+}
+
+// A Planner runs the assignors of one member. It is safe for concurrent use.
+type Planner struct {
+	opts      *Options
+	assignors map[string]*strategy.FallbackAssignor // by protocol name
+	hooks     *hookQueue
+	collector *collector
+}
+
+// New returns a planner whose measurements end with ctx.
+func New(ctx context.Context, opts Options) *Planner {
+	p := &Planner{
+		opts: &opts, assignors: map[string]*strategy.FallbackAssignor{},
+		hooks: &hookQueue{log: opts.Log}, collector: newCollector(ctx, &opts),
+	}
+	for _, a := range opts.Assignors {
+		f, ok := a.(*strategy.FallbackAssignor)
+		if !ok {
+			f = strategy.Fallback(a)
+			f.Timeout = opts.AssignTimeout
+		}
+		own := *f
+		if own.Logger == nil {
+			own.Logger = opts.AssignorLogger
+		}
+		p.assignors[a.Name()] = &own
+	}
+	return p
+}
+
+// Lead says that the member leads its group. Call it before Plan.
+func (p *Planner) Lead() { p.collector.lead() }
+
+// Joining says that a rebalance has begun.
+func (p *Planner) Joining() { p.collector.joining() }
+
+// Assigned says which plan the group now follows: nil if another member made it.
+func (p *Planner) Assigned(plan *Plan) {
+	if p.collector.assigned(plan); plan == nil {
+		p.collector.follow()
+	}
+}
+
+// Close stops measuring and calling hooks. It waits only briefly for the
+// application's code.
+func (p *Planner) Close() {
+	p.collector.close()
+	p.hooks.close()
+}
+
+// A Request is a group as the coordinator describes it to the leader.
+type Request struct {
+	Generation int32
+	Protocol   string
+	Leader     string
+	Members    []protocol.JoinMember
+}
+
+// A Result is the response to a [Request].
+type Result struct {
+	Plan        *Plan // nil if no assignor decided
+	Assignments []protocol.MemberAssignment
+	// Topics are all that members subscribe to. A missing one has no partitions.
+	Topics []strategy.Topic
+	Err    error
+}
+
+// Plan computes and encodes an assignment.
+func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
+	o := p.opts
+	ctx, cancel := context.WithTimeout(ctx, o.AssignTimeout+o.Signals.Timeout+topics.RequestTimeout)
+	defer cancel()
+	assignor := p.assignors[req.Protocol]
+	if assignor == nil {
+		result.Err = fmt.Errorf("consumer: the group chose assignor %q, which this member did not offer", req.Protocol)
+		return result
+	}
+	join := protocol.DecodeJoin(req.Protocol, req.Members)
+	for _, r := range join.Remarks {
+		o.Log.Warn("a member sent unusual subscription metadata", "remark", r.String())
+	}
+	found := o.Topics.ForAssignment(ctx, join.Topics)
+	result.Topics = withMissing(join.Topics, found)
+	checking, stop := context.WithTimeout(ctx, offsetCheckTimeout)
+	_ = o.Topics.CheckOffsets(checking, join.Topics) // after a failure, each member checks for itself
+	stop()
+
+	plan := &Plan{
+		Group: join.Group(o.Group, req.Generation, req.Leader, found), assignor: assignor, started: join.Started,
+	}
+	p.collector.addSignals(ctx, plan)
+	ctx, cancel = context.WithTimeout(ctx, o.AssignTimeout)
+	defer cancel()
+	if err := plan.assign(ctx, o.AssignorFailed); err != nil {
+		result.Err = fmt.Errorf("consumer: the group cannot be assigned: %w", err)
+		return result
+	}
+	result.Plan = plan
+	result.Assignments, result.Err = join.EncodeAssignments(req.Generation, &plan.Assignment, p.hints(join, plan))
+	return result
+}
+
+// withMissing returns a topic for each name, so that the creation of a missing
+// one is noticed even if this member does not subscribe to it.
+func withMissing(names []string, found []strategy.Topic) []strategy.Topic {
+	all := make([]strategy.Topic, len(names))
+	for i, name := range names {
+		if all[i].Name = name; len(found) > 0 && found[0].Name == name { // both have the same order
+			all[i], found = found[0], found[1:]
+		}
+	}
+	return all
+}
+
+// UserData asks the assignors what to send with the next join, and which of them
+// use uptime. It calls done on another goroutine, unless it returns false because
+// an earlier hook has not returned.
+func (p *Planner) UserData(done func(byAssignor map[string][]byte, useUptime []string)) bool {
+	_, ok := p.hooks.add("UserData", func() {
+		data, useUptime := map[string][]byte{}, []string(nil)
+		for _, a := range p.opts.Assignors {
+			// An assignor that fails sends nothing; the join goes ahead.
+			p.opts.guard("getting an assignor's user data", a.Name(), func() (err error) {
+				data[a.Name()], err = strategy.UserDataFor(a, p.opts.Topics.Subscribed())
+				return err
+			})
+		}
+		for _, a := range p.opts.Assignors {
+			if slices.Contains(p.opts.signalsOf(a), strategy.SignalUptime) {
+				useUptime = append(useUptime, a.Name())
+			}
+		}
+		done(data, useUptime)
+	})
+	return ok
+}
+
+// Notify tells the group's assignor what the member received. The returned
+// function waits for that, but not for a hook that hangs.
+func (p *Planner) Notify(assignorName string, r strategy.Received) (await func()) {
+	done, ok := p.hooks.add("OnAssignment", func() {
+		assignor := p.assignors[assignorName]
+		if assignor == nil {
+			return
+		}
+		if data, ours, err := protocol.DecodeUserData(r.UserData); err != nil {
+			p.opts.Log.Warn("decoding the assignment's user data failed", "error", err)
+			r.UserData = nil
+		} else if ours {
+			r.UserData = data.Assignor
+		}
+		r.Group = p.opts.Group
+		p.opts.guard("notifying an assignor", assignorName, func() error {
+			strategy.Notify(assignor, r)
+			return nil
+		})
+	})
+	return func() {
+		if ok {
+			p.hooks.await(done)
+		}
+	}
+}
+
+// guard calls into an assignor, and logs an error or a panic.
+func (o *Options) guard(what, assignor string, f func() error) {
+	if err := o.Call(f); err != nil {
+		o.Log.Error(what+" failed", "assignor", assignor, "error", err)
+	}
+}
+
+// signalsOf returns the names of the signals that an assignor uses.
+func (o *Options) signalsOf(a strategy.Assignor) (names []string) {
+	o.guard("listing an assignor's signals", a.Name(), func() error {
+		names = strategy.SignalsOf(a)
+		return nil
+	})
+	return names
+}

@@ -1,0 +1,209 @@
+package leader
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/kafka/listoffsets"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// brokerConns are the collector's own connections by node id, so that neither
+// fetching nor the group waits for a measurement.
+type brokerConns map[int32]*conn.Asker
+
+func (b brokerConns) close() {
+	for _, asker := range b {
+		asker.Close()
+	}
+}
+
+type partitionOffsets = map[strategy.TopicPartition]int64
+
+// An offsetSurvey is one measurement of lag and rate.
+type offsetSurvey struct {
+	*collector
+	brokers   brokerConns
+	lag, rate bool
+
+	fetched   chan struct{} // closed when the next three are set
+	committed map[strategy.TopicPartition]groupclient.Offset
+	fetchErr  error
+	refused   map[strategy.TopicPartition]error // nil unless fetchErr is about single partitions
+
+	results sync.Mutex
+	moved   []strategy.TopicPartition // whose leader must be looked up again
+	failed  map[string]int            // counts of partitions, by error
+}
+
+// measureOffsets measures lag, rate or both. A silent broker costs only the
+// values of its partitions.
+func (c *collector) measureOffsets(ctx context.Context, brokers brokerConns, scope *signals.Scope, names []string) {
+	s := &offsetSurvey{
+		collector: c, brokers: brokers, fetched: make(chan struct{}), failed: map[string]int{},
+		lag: slices.Contains(names, strategy.SignalLag), rate: slices.Contains(names, strategy.SignalRate),
+	}
+	var parts []strategy.TopicPartition
+	for i := range scope.Topics {
+		for p := range scope.Topics[i].Partitions {
+			parts = append(parts, strategy.TopicPartition{Topic: scope.Topics[i].Name, Partition: p})
+		}
+	}
+	go func() {
+		defer close(s.fetched)
+		if s.lag {
+			s.committed, s.fetchErr = c.opts.Client.CommittedSoFar(ctx, parts)
+			s.refused, _ = groupclient.SplitRefusal(s.fetchErr)
+		}
+	}()
+	s.askLeaders(ctx, parts)
+	if retry := s.moved; len(retry) > 0 && ctx.Err() == nil {
+		s.moved = nil
+		c.opts.Topics.RefreshLeaders(ctx, retry)
+		s.askLeaders(ctx, retry)
+	}
+	<-s.fetched
+	if len(s.moved) > 0 {
+		s.failed["no broker leads them"] += len(s.moved) // or the topic was deleted
+		c.opts.Topics.RefreshSoon()
+	}
+	var errs []error
+	for _, why := range slices.Sorted(maps.Keys(s.failed)) {
+		errs = append(errs, fmt.Errorf("the log end offsets of %d partitions are unknown: %s", s.failed[why], why))
+	}
+	if s.rate {
+		c.report(ctx, strategy.SignalRate, errors.Join(errs...))
+	}
+	if s.lag {
+		c.report(ctx, strategy.SignalLag, errors.Join(s.fetchErr, errors.Join(errs...)))
+	}
+}
+
+// askLeaders asks all leaders at the same time.
+func (s *offsetSurvey) askLeaders(ctx context.Context, parts []strategy.TopicPartition) {
+	led, leaderless := s.opts.Topics.ByLeader(parts)
+	s.noteMoved(leaderless...) // an election may be under way
+	var asking sync.WaitGroup
+	for leader, list := range led {
+		if s.brokers[leader.Node] == nil {
+			s.brokers[leader.Node] = conn.NewAsker(s.opts.Sarama, s.opts.Signals.measureTimeout())
+		}
+		asker := s.brokers[leader.Node]
+		asking.Go(func() { s.askLeader(ctx, asker, leader.Addr, list) })
+	}
+	asking.Wait()
+}
+
+func (s *offsetSurvey) askLeader(ctx context.Context, a *conn.Asker, addr string, parts []strategy.TopicPartition) {
+	queries := make(partitionOffsets, len(parts))
+	for _, p := range parts {
+		queries[p] = sarama.OffsetNewest
+	}
+	ends := s.listOffsets(ctx, a, addr, queries)
+	maps.DeleteFunc(ends, func(_ strategy.TopicPartition, end int64) bool { return end < 0 })
+	s.update(func() {
+		for p, end := range ends {
+			if rate, ok := s.rates.Add(s.now(), p, end); ok && s.rate {
+				s.store.PutPartition(s.now(), strategy.SignalRate, p, rate)
+			}
+		}
+	})
+	if s.lag {
+		s.storeLags(ctx, a, addr, ends)
+	}
+}
+
+// storeLags stores the lags of one leader's partitions, once the committed
+// offsets are there.
+func (s *offsetSurvey) storeLags(ctx context.Context, a *conn.Asker, addr string, ends partitionOffsets) {
+	<-s.fetched // closed by the end of ctx at the latest
+	if s.fetchErr != nil && s.refused == nil {
+		return
+	}
+	next, queries := partitionOffsets{}, partitionOffsets{}
+	for p, end := range ends {
+		if s.refused[p] != nil {
+			continue
+		}
+		if o, ok := s.committed[p]; ok {
+			next[p] = o.Offset
+			continue
+		}
+		switch start := s.opts.Topics.StartOf(p); start.From {
+		case callbacks.FromLatest:
+			next[p] = end
+		case callbacks.FromOffset:
+			next[p] = start.Offset
+		case callbacks.FromTimestamp:
+			queries[p] = max(0, start.Time.UnixMilli())
+		case callbacks.FromEarliest, callbacks.FromCommitted:
+			queries[p] = sarama.OffsetOldest
+		}
+	}
+	for p, start := range s.listOffsets(ctx, a, addr, queries) {
+		if next[p] = start; start < 0 { // no record has that time yet
+			next[p] = ends[p]
+		}
+	}
+	s.update(func() {
+		for p, from := range next {
+			s.store.PutPartition(s.now(), strategy.SignalLag, p, signals.Lag(ends[p], from))
+		}
+	})
+}
+
+// listOffsets asks a leader for one offset per partition. It leaves out and
+// counts the partitions that fail.
+func (s *offsetSurvey) listOffsets(
+	ctx context.Context, a *conn.Asker, addr string, queries partitionOffsets,
+) partitionOffsets {
+	if len(queries) == 0 {
+		return nil
+	}
+	conf := s.opts.Sarama
+	request := listoffsets.Request{Version: conf.Version,
+		Committed: conf.Consumer.IsolationLevel == sarama.ReadCommitted}
+	parts := slices.SortedFunc(maps.Keys(queries), strategy.TopicPartition.Compare)
+	for _, p := range parts {
+		request.Ask(p, queries[p])
+	}
+	responses, err := conn.Ask(ctx, a, []string{addr}, request.Send)
+	if err != nil {
+		s.noteFailed(fmt.Errorf("broker %s: %w", addr, err), len(parts))
+		return nil
+	}
+	found := make(partitionOffsets, len(parts))
+	for i, p := range parts {
+		switch err := responses[i].Err; {
+		case err == nil:
+			found[p] = responses[i].Offset
+		case listoffsets.Elsewhere(err):
+			s.noteMoved(p)
+		default:
+			s.noteFailed(err, 1)
+		}
+	}
+	return found
+}
+
+func (s *offsetSurvey) noteMoved(parts ...strategy.TopicPartition) {
+	s.results.Lock()
+	defer s.results.Unlock()
+	s.moved = append(s.moved, parts...)
+}
+
+func (s *offsetSurvey) noteFailed(err error, partitions int) {
+	s.results.Lock()
+	defer s.results.Unlock()
+	s.failed[err.Error()] += partitions
+}

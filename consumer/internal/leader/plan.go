@@ -1,0 +1,132 @@
+package leader
+
+import (
+	"context"
+	"crypto/rand"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
+	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A Plan is an assignment together with its inputs. It does not change once
+// [Planner.Plan] has returned it.
+type Plan struct {
+	Group      *strategy.Group
+	Assignment strategy.Assignment
+	Took       time.Duration
+	Failures   []strategy.Failure // of the assignors that were tried first
+
+	assignor *strategy.FallbackAssignor
+	started  []time.Time // when each member started; zero if it does not say
+	uses     []string    // names of signals
+	missing  []signals.Missing
+	snapshot *signalSnapshot
+}
+
+func (p *Plan) assign(ctx context.Context, failed func(strategy.Failure)) (err error) {
+	own := *p.assignor
+	own.OnFailure = func(f strategy.Failure) {
+		p.Failures = append(p.Failures, f)
+		failed(f)
+		if p.assignor.OnFailure != nil {
+			p.assignor.OnFailure(f)
+		}
+	}
+	began := time.Now()
+	p.Assignment, err = own.Assign(ctx, p.Group)
+	p.Took = time.Since(began)
+	return err
+}
+
+// DecidedBy returns the assignor that decided, as it ran, and its specification
+// or name. For the last resort it returns no assignor.
+func (p *Plan) DecidedBy() (a strategy.Assignor, spec string) {
+	n := len(p.Failures)
+	if n > len(p.assignor.Then) {
+		return nil, p.Failures[n-1].Next
+	}
+	if a = p.assignor.First; n > 0 {
+		a = p.assignor.Then[n-1]
+	}
+	spec = a.Name()
+	if s, ok := strategy.As[interface{ Spec() string }](a); ok {
+		spec = s.Spec()
+	}
+	if n > 0 && p.assignor.Protocol() == strategy.ProtocolCooperative {
+		a = strategy.Cooperative(a)
+	}
+	return a, spec
+}
+
+// next returns the group once the plan has been applied, without signals.
+func (p *Plan) next(now time.Time) *strategy.Group {
+	g := &strategy.Group{
+		Name: p.Group.Name, Generation: p.Group.Generation + 1, Leader: p.Group.Leader,
+		Topics: slices.Clone(p.Group.Topics), Members: slices.Clone(p.Group.Members),
+	}
+	for i := range g.Members {
+		m := &g.Members[i]
+		m.Owned, m.Generation, m.Releasing, m.Expecting = p.Assignment.Members[m.ID], p.Group.Generation, nil, nil
+	}
+	p.setUptimes(g, now)
+	return g
+}
+
+// setUptimes sets the uptime of members that say when they started. One whose
+// clock is ahead of the leader's counts as just started.
+func (p *Plan) setUptimes(g *strategy.Group, now time.Time) {
+	for i, at := range p.started {
+		if !at.IsZero() {
+			g.Members[i].Uptime = max(time.Millisecond, now.Sub(at))
+		}
+	}
+}
+
+func (p *Plan) withoutUptime() (ids []string) {
+	for i, at := range p.started {
+		if at.IsZero() {
+			ids = append(ids, p.Group.Members[i].ID)
+		}
+	}
+	return ids
+}
+
+// hints returns what the leader sends each member beside its partitions:
+// announced moves, added partitions and whom to nudge.
+func (p *Planner) hints(join *protocol.Join, plan *Plan) (hints map[string]protocol.UserData) {
+	if timing := p.opts.HandOver; timing != nil {
+		hints = handover.Announce(join, plan.Group, &plan.Assignment, *timing)
+	}
+	if hints == nil {
+		hints = map[string]protocol.UserData{}
+	}
+	p.opts.Topics.ShareBaselines(&plan.Assignment, hints)
+	addPeers(join, &plan.Assignment, hints)
+	return hints
+}
+
+// addPeers gives the members that listen for nudges each other's addresses and
+// a new key, where their user data has room. A group with too many gets none.
+func addPeers(join *protocol.Join, a *strategy.Assignment, hints map[string]protocol.UserData) {
+	peers := &protocol.Peers{}
+	for _, addr := range join.Nudge {
+		if addr.IsValid() {
+			peers.Addrs = append(peers.Addrs, addr)
+		}
+	}
+	if len(peers.Addrs) < 2 || len(peers.Addrs) > protocol.MaxPeers {
+		return
+	}
+	_, _ = rand.Read(peers.Key[:]) // never fails
+	for i, addr := range join.Nudge {
+		id := join.Members[i].ID
+		u := hints[id]
+		if u.Peers = peers; addr.IsValid() && u.Fits(a.UserData[id]) {
+			hints[id] = u
+		}
+	}
+}

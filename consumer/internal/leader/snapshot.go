@@ -1,0 +1,134 @@
+package leader
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A MissingSignal has the fields of consumer.SignalMissing.
+type MissingSignal struct {
+	Generation int32
+	Signal     string
+	Topics     []string
+	Partly     []string
+	Members    []string
+	Err        error
+}
+
+var (
+	errUnmeasured = errors.New("consumer: nobody measures it; add it to Config.Signals.Measure")
+	errNoUptime   = errors.New(
+		"consumer: members do not report their uptime; they run an older version, or assignors that do not use it")
+)
+
+// A signalSnapshot holds the signal values used in every round of one rebalance.
+// With newer values each round would move more, and the group would not become
+// stable while they change.
+type signalSnapshot struct {
+	store *signals.Store
+	scope signals.Scope
+	at    signals.Time
+	clock time.Time // the same moment as at
+}
+
+// addSignals adds signal values to a plan's group, after a measurement if one is
+// needed. It reports the missing ones.
+func (c *collector) addSignals(ctx context.Context, p *Plan) {
+	p.uses = c.opts.signalsOf(p.assignor)
+	scope := signals.Scope{Topics: slices.Clone(p.Group.Topics), Members: slices.Clone(p.Group.Members)}
+	unmeasured := c.setSignals(&scope, p.uses)
+	if number, needed := c.request(scope, p); needed {
+		c.await(ctx, number)
+	}
+	c.mu.Lock()
+	p.snapshot = c.snapshotLocked(scope)
+	p.missing = p.snapshot.store.Apply(p.snapshot.at, p.Group)
+	p.setUptimes(p.Group, p.snapshot.clock)
+	var missing []MissingSignal
+	for _, m := range p.missing {
+		missing = append(missing, MissingSignal{
+			Signal: m.Signal, Topics: m.Topics, Partly: m.Partly, Members: m.Members, Err: c.troubles[m.Signal],
+		})
+	}
+	c.mu.Unlock()
+	for _, name := range unmeasured {
+		missing = append(missing, MissingSignal{Signal: name, Err: errUnmeasured})
+	}
+	if ids := p.withoutUptime(); len(ids) > 0 && slices.Contains(p.uses, strategy.SignalUptime) {
+		missing = append(missing, MissingSignal{Signal: strategy.SignalUptime, Members: ids, Err: errNoUptime})
+	}
+	for _, m := range missing {
+		m.Generation = p.Group.Generation
+		c.opts.SignalMissing(m)
+	}
+}
+
+// request sets what to measure from now on. If values are lacking, it returns the
+// number of the measurement that will have them.
+func (c *collector) request(scope signals.Scope, p *Plan) (number int, needed bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.setScopeLocked(scope)
+	c.assignor = p.assignor
+	if len(p.uses) == 0 || !c.leads { // if another member leads by now, the plan is void
+		c.stopLocked()
+		return 0, false
+	}
+	c.startLocked()
+	if last := c.lastRoundLocked(); c.store.Covers(c.now()) || last != nil && last.scope.Has(&scope) {
+		return 0, false
+	}
+	if c.measuring != nil {
+		if c.measuring.Has(&scope) {
+			return c.begun, true
+		}
+		c.cancel()
+	}
+	c.wake.Notify()
+	return c.begun + 1, true
+}
+
+// await waits until all values are there, the numbered measurement has ended, or
+// a plan may wait no longer.
+func (c *collector) await(ctx context.Context, number int) {
+	ctx, cancel := context.WithTimeout(ctx, c.opts.Signals.Timeout)
+	defer cancel()
+	for {
+		c.mu.Lock()
+		done, changed := c.ended >= number || c.store.Covers(c.now()), c.changed
+		c.mu.Unlock()
+		if done {
+			return
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// snapshotLocked returns the values for a plan. A later round of a rebalance
+// gets those of the round before, plus those of new topics and members.
+func (c *collector) snapshotLocked(scope signals.Scope) *signalSnapshot {
+	last := c.lastRoundLocked()
+	if last == nil {
+		return &signalSnapshot{store: c.store.Clone(), scope: scope, at: c.now(), clock: time.Now()}
+	}
+	s := &signalSnapshot{store: last.store.Clone(), scope: scope, at: last.at, clock: last.clock}
+	s.store.Follow(scope, c.store)
+	return s
+}
+
+// lastRoundLocked returns the previous round's snapshot, unless it is too old.
+func (c *collector) lastRoundLocked() *signalSnapshot {
+	if c.lastRound == nil || c.now()-c.lastRound.at > c.opts.Signals.MaxAge {
+		return nil
+	}
+	return c.lastRound
+}

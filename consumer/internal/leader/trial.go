@@ -1,0 +1,96 @@
+package leader
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// trial runs the assignor on a stable group with the latest signals, and asks for
+// a rebalance if that would move partitions. It does nothing while more signals
+// are missing than at the last assignment, as the result would mean nothing.
+func (c *collector) trial(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, c.opts.AssignTimeout)
+	defer cancel()
+	c.mu.Lock()
+	was := c.stable
+	if was == nil || c.opts.Signals.HoldDown < 0 {
+		c.mu.Unlock()
+		return
+	}
+	g := was.next(time.Now())
+	missing := c.store.Apply(c.now(), g)
+	c.cancelTrial = cancel
+	c.mu.Unlock()
+	if signals.Worse(missing, was.missing) {
+		return
+	}
+	result, ok := c.assignQuietly(ctx, was, g)
+	if !ok {
+		return
+	}
+	moved := max(countMoved(&was.Assignment, &result), countMoved(&result, &was.Assignment))
+	c.mu.Lock()
+	rebalance := c.stable == was && c.trigger.Tried(c.now(), moved > 0, activeChanged(was.Group, g))
+	c.mu.Unlock()
+	if rebalance {
+		c.opts.Rebalance(was.Group.Generation,
+			fmt.Sprintf("by %s, %d partitions are to move", strings.Join(was.uses, ", "), moved))
+	}
+}
+
+// assignQuietly reports no failures; a real plan will. It returns false unless
+// the same assignor decided as for the last plan.
+func (c *collector) assignQuietly(ctx context.Context, was *Plan, g *strategy.Group) (strategy.Assignment, bool) {
+	failures, hung := 0, false
+	quiet := *was.assignor
+	quiet.Logger = slog.New(slog.DiscardHandler)
+	quiet.OnFailure = func(f strategy.Failure) {
+		failures++
+		hung = hung || f.Cause == strategy.CauseDeadline
+	}
+	result, err := quiet.Assign(ctx, g)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if hung && c.stable == was {
+		c.stable = nil // no more trials, as each could leak a goroutine
+	}
+	return result, ctx.Err() == nil && err == nil && failures == len(was.Failures)
+}
+
+// activeChanged reports a deliberate change, as opposed to a fluctuating value.
+func activeChanged(was, is *strategy.Group) bool {
+	for i := range is.Topics {
+		if !slices.Equal(is.Topics[i].Signals[strategy.SignalActive], was.Topics[i].Signals[strategy.SignalActive]) {
+			return true
+		}
+	}
+	return false
+}
+
+// countMoved counts the partitions of a that the same member does not have in b.
+func countMoved(a, b *strategy.Assignment) (moved int) {
+	for id, list := range a.Members {
+		other := b.Members[id]
+		if slices.EqualFunc(list, other, strategy.TopicPartitions.Equal) {
+			continue
+		}
+		kept := map[strategy.TopicPartition]bool{}
+		for p := range callbacks.Each(other) {
+			kept[p] = true
+		}
+		for p := range callbacks.Each(list) {
+			if !kept[p] {
+				moved++
+			}
+		}
+	}
+	return moved
+}

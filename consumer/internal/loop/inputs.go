@@ -1,0 +1,110 @@
+package loop
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// ErrDrainEnded is the result of a Drain that SetCapacity has ended.
+var ErrDrainEnded = errors.New("consumer: SetCapacity has ended the draining")
+
+// Deliver takes a response or a disconnection from the group client.
+func (l *Loop) Deliver(d groupclient.Delivery) {
+	l.Post(func() {
+		if l.parts.Client.Current(d) {
+			l.step(d.Input)
+		}
+	})
+}
+
+// SendCommit commits offsets, and calls done with a code for each. Both run on
+// the loop.
+func (l *Loop) SendCommit(offsets []wire.Offset, rewind bool, done func([]wire.Code)) {
+	l.lastCommitID++
+	l.commits[l.lastCommitID] = done
+	l.step(membership.Commit{ID: l.lastCommitID, Offsets: offsets, Rewind: rewind})
+}
+
+// Owns reports whether the member may commit a partition. It runs on the loop.
+func (l *Loop) Owns(p strategy.TopicPartition) bool { return l.parts.Machine.Owns(p) }
+
+// TopicsChanged gives the machine the topic watcher's view. With wait set, it
+// returns only when the machine has it, or the loop has ended.
+func (l *Loop) TopicsChanged(wait bool) {
+	if wait {
+		_ = l.Call(context.Background(), func() error { l.updateTopics(); return nil })
+	} else {
+		l.Post(l.updateTopics)
+	}
+}
+
+func (l *Loop) updateTopics() {
+	view := l.parts.Topics.View()
+	known := make([]membership.TopicCount, len(view.Known))
+	for i, t := range view.Known {
+		known[i] = membership.TopicCount{Topic: t.Name, Partitions: t.Partitions, ID: t.ID}
+	}
+	changed := l.viewed && !slices.Equal(view.Subscribed, l.subscribed)
+	l.subscribed, l.viewed = view.Subscribed, true
+	l.step(membership.Subscribe{Topics: view.Subscribed, Gone: view.Deleted, Known: known})
+	if changed {
+		l.requestUserData()
+	}
+}
+
+// TopicsRefreshed releases a join that waits for a metadata refresh.
+func (l *Loop) TopicsRefreshed() { l.postStep(membership.Looked{}) }
+
+// Rejoin asks for a rebalance.
+func (l *Loop) Rejoin(reason string) { l.postStep(membership.Rejoin{Reason: reason}) }
+
+// SignalsChanged asks for a rebalance if the group is still stable in that
+// generation.
+func (l *Loop) SignalsChanged(generation int32, reason string) {
+	l.Post(func() {
+		if s := l.Status(); s.Generation == generation && s.State == membership.Stable && !l.opts.Shutdown.HasBegun() {
+			l.step(membership.Rejoin{Reason: reason, Cause: membership.SignalsChanged})
+		}
+	})
+}
+
+// SetLabels replaces the member's labels.
+func (l *Loop) SetLabels(labels map[string]string) error {
+	return l.Call(context.Background(), func() error { return l.try(membership.Labels{To: labels}) })
+}
+
+// SetCapacity changes the member's capacity. Any but 0 ends a Drain.
+func (l *Loop) SetCapacity(n int32) error {
+	return l.Call(context.Background(), func() error {
+		err := l.try(membership.Capacity{To: n})
+		if err == nil && n > 0 {
+			l.endDrain(ErrDrainEnded)
+		}
+		return err
+	})
+}
+
+// Drain gives up all partitions, and waits until they are gone.
+func (l *Loop) Drain(ctx context.Context) error {
+	done := make(chan error, 1)
+	l.Post(func() {
+		l.drainers = append(l.drainers, done)
+		if err := l.try(membership.Drain{}); err != nil {
+			l.endDrain(err)
+		}
+	})
+	return l.await(ctx, done)
+}
+
+func (l *Loop) endDrain(err error) {
+	for _, done := range l.drainers {
+		done <- err
+	}
+	l.drainers = nil
+}

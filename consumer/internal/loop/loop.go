@@ -1,0 +1,260 @@
+// Package loop is a member's event loop. It feeds a group protocol's [Machine]
+// with responses, timers and requests, and carries out what the machine decides.
+//
+// The machine belongs to the loop's goroutine. Other goroutines reach it through
+// [Loop.Post], and read its state through [Loop.Status].
+package loop
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"sync/atomic"
+	"time"
+
+	"github.com/assignkit/assignkit/consumer/internal/assignment"
+	"github.com/assignkit/assignkit/consumer/internal/commit"
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/consumer/internal/leader"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/readiness"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A Machine is one group protocol. It does no I/O and has no clock.
+type Machine interface {
+	Step(now membership.Time, in membership.Input) membership.Output
+	Status() membership.Status
+	// Owns reports whether the member may commit a partition.
+	Owns(strategy.TopicPartition) bool
+}
+
+// Options configure a [Loop].
+type Options struct {
+	Started          time.Time // the machine's time zero
+	CommitInterval   time.Duration
+	RebalanceTimeout time.Duration
+	// AlwaysLeave and NeverLeave override whether shutdown sends LeaveGroup.
+	AlwaysLeave, NeverLeave bool
+
+	Problems *readiness.Problems
+	Shutdown *shutdown.State
+	Log      *slog.Logger
+
+	Events
+}
+
+// Events are what a [Loop] reports. They run on the loop, and must not block.
+type Events struct {
+	RebalanceBegan   func(*Rebalance)
+	RebalanceEnded   func(*Rebalance)
+	CoordinatorLost  func(error)
+	CoordinatorFound func(after time.Duration)
+	// BeforeSend runs in every step, before a request goes out under the identity.
+	BeforeSend func(Identity)
+}
+
+// An Identity is what it takes to leave the group on a member's behalf.
+type Identity struct {
+	MemberID    string
+	Coordinator string           // its address; "" if it is unknown
+	Peers       []netip.AddrPort // whom to nudge
+	PeerKey     [8]byte
+}
+
+// Parts are what a loop drives. They are made after it, as they report to it.
+type Parts struct {
+	Machine     Machine
+	Client      *groupclient.Client
+	Topics      *topics.Watcher
+	Planner     *leader.Planner
+	Table       *partition.Table
+	Committer   *commit.Committer
+	Assignments *assignment.Manager
+	Nudger      *Nudger // nil for none
+}
+
+// A Loop runs one member. Exported methods are safe for concurrent use, unless
+// they say that they run on the loop.
+type Loop struct {
+	opts    Options
+	inbox   chan func()
+	done    chan struct{}
+	status  atomic.Pointer[membership.Status]
+	health  atomic.Pointer[health]
+	stopped atomic.Bool
+
+	// The rest belongs to the loop's goroutine.
+	parts      Parts
+	wakeAt     membership.Time
+	end        *membership.End
+	failure    error // why Run ends
+	subscribed []string
+	viewed     bool // subscribed is set
+
+	commits      map[uint64]func([]wire.Code)
+	lastCommitID uint64
+	lastUserData uint64 // numbers the requests for user data
+	awaitNotify  func() // waits until the assignor knows the last assignment
+
+	callback       *membership.Callback // the running one
+	cancelCallback context.CancelCauseFunc
+	drainers       []chan error
+	rebalances     rebalances
+	outage         outage
+}
+
+// New returns a loop that is not running yet. What is posted waits for Run.
+func New(opts Options) *Loop {
+	l := &Loop{
+		opts: opts, inbox: make(chan func(), 64), done: make(chan struct{}),
+		commits: map[uint64]func([]wire.Code){}, awaitNotify: func() {},
+	}
+	l.status.Store(&membership.Status{Generation: strategy.NoGeneration})
+	l.health.Store(&health{})
+	return l
+}
+
+// A Result says how a loop ended.
+type Result struct {
+	Failure error // what made the member leave, or failed while it left
+	Refusal error // what ended the machine
+	Late    bool  // shutdown exceeded its deadline
+}
+
+// Run runs the machine until it has ended. Cancelling ctx begins shutdown.
+func (l *Loop) Run(ctx context.Context, parts Parts) Result {
+	l.parts = parts
+	l.updateTopics()
+	wake := time.NewTimer(0)
+	defer wake.Stop()
+	autoCommit := time.NewTicker(l.opts.CommitInterval)
+	defer autoCommit.Stop()
+	cancelled := ctx.Done()
+	l.step(membership.Start{})
+	l.requestUserData()
+	if l.Stopped() {
+		l.leave("closed", true)
+	}
+	for l.end == nil {
+		if l.wakeAt == membership.Never {
+			wake.Stop()
+		} else {
+			wake.Reset(l.wakeAt - l.now())
+		}
+		select {
+		case f := <-l.inbox:
+			f()
+		case <-wake.C:
+			l.step(membership.Tick{})
+		case <-autoCommit.C:
+			parts.Committer.Auto()
+		case <-cancelled:
+			cancelled = nil
+			l.leave("its context ended", true)
+		}
+	}
+	if l.end.Left {
+		parts.Nudger.send() // the others can take over now
+	}
+	return Result{Failure: l.failure, Refusal: l.end.Err, Late: l.opts.Shutdown.Overdue()}
+}
+
+func (l *Loop) now() membership.Time { return time.Since(l.opts.Started) }
+
+// Close releases everybody who waits for the loop. Call it after Run, or in its
+// place. Later calls do nothing.
+func (l *Loop) Close() {
+	if !wait.Closed(l.done) {
+		close(l.done)
+	}
+}
+
+// Done is closed by Close.
+func (l *Loop) Done() <-chan struct{} { return l.done }
+
+// Post runs f on the loop. It returns false if the loop has ended.
+func (l *Loop) Post(f func()) bool {
+	if wait.Closed(l.done) {
+		return false
+	}
+	select {
+	case l.inbox <- f:
+		return true
+	case <-l.done:
+		return false
+	}
+}
+
+// Call runs f on the loop and returns its error, unless ctx or the loop ends
+// first. Then f may still run, so use its effects only after a nil error.
+func (l *Loop) Call(ctx context.Context, f func() error) error {
+	result := make(chan error, 1)
+	l.Post(func() { result <- f() })
+	return l.await(ctx, result)
+}
+
+func (l *Loop) await(ctx context.Context, result <-chan error) error {
+	select {
+	case err := <-result:
+		return err
+	case <-l.done:
+		return shutdown.ErrNotRunning
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func (l *Loop) postStep(in membership.Input) { l.Post(func() { l.step(in) }) }
+
+// Stop begins shutdown. Partitions are handed over first.
+func (l *Loop) Stop() {
+	l.stopped.Store(true)
+	l.Post(func() { l.leave("closed", false) })
+}
+
+// Stopped reports whether Stop was called.
+func (l *Loop) Stopped() bool { return l.stopped.Load() }
+
+// Fail begins shutdown, after which Run reports err.
+func (l *Loop) Fail(err error) {
+	l.Post(func() {
+		if l.setFailure(err) {
+			l.opts.Log.Error("consumer failed; shutting down", "error", err)
+		}
+		l.leave("it failed", true)
+	})
+}
+
+// setFailure keeps the first failure before shutdown, and reports whether err is
+// that one.
+func (l *Loop) setFailure(err error) bool {
+	if l.failure != nil || l.opts.Shutdown.HasBegun() {
+		return false
+	}
+	l.failure = err
+	return true
+}
+
+// SeekLost makes shutdown fail if it could not commit a seek. It runs on the loop.
+func (l *Loop) SeekLost(p strategy.TopicPartition, err error) {
+	if l.opts.Shutdown.HasBegun() {
+		l.failure = errors.Join(l.failure,
+			fmt.Errorf("consumer: the last Seek of %s was not committed: %w", partition.Name(p), err))
+	}
+}
+
+// leave begins shutdown. Unless it is prompt, partitions are handed over first.
+func (l *Loop) leave(reason string, prompt bool) {
+	if l.end == nil {
+		l.opts.Shutdown.Begin()
+		l.step(membership.Leave{Reason: reason, Farewell: l.opts.AlwaysLeave, Stay: l.opts.NeverLeave, Prompt: prompt})
+	}
+}

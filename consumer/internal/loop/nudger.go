@@ -1,0 +1,143 @@
+package loop
+
+import (
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/nudge"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+)
+
+// A Nudger sends and receives the datagrams by which members tell each other of
+// a rebalance. A nil one does nothing.
+type Nudger struct {
+	listener *nudge.Listener
+	addr     netip.AddrPort // advertised
+	timers   []*time.Timer  // of nudges to come; they belong to the loop
+
+	mu      sync.Mutex
+	keys    [2]nudge.Key     // the latest, and the one before, which peers may still use
+	unknown nudge.Key        // the last that was neither
+	others  []netip.AddrPort // without this member
+}
+
+// ListenForNudges returns nil if listen is empty. It also does if listening
+// fails, which it logs: the member works without nudges.
+func (l *Loop) ListenForNudges(listen, advertise string) *Nudger {
+	if listen == "" {
+		return nil
+	}
+	n := &Nudger{}
+	listener, err := nudge.Listen(listen, func(key nudge.Key) {
+		if n.accepts(key) {
+			l.postStep(membership.Nudged{})
+		}
+	})
+	if err != nil {
+		l.opts.Log.Warn("listening for nudges failed", "error", err)
+		return nil
+	}
+	n.listener, n.addr = listener, listener.Addr()
+	if addr, err := netip.ParseAddrPort(advertise); err == nil {
+		if addr.Port() == 0 {
+			addr = netip.AddrPortFrom(addr.Addr(), n.addr.Port())
+		}
+		n.addr = addr
+	}
+	return n
+}
+
+// Addr returns where other members reach this one.
+func (n *Nudger) Addr() netip.AddrPort {
+	if n == nil {
+		return netip.AddrPort{}
+	}
+	return n.addr
+}
+
+// Close stops listening and sending. Call it after the loop has ended.
+func (n *Nudger) Close() {
+	if n != nil {
+		n.stopTimers()
+		n.listener.Close()
+	}
+}
+
+// accepts reports whether a nudge has the group's key. An unknown key may be the
+// next one, so it is kept for learn.
+func (n *Nudger) accepts(key nudge.Key) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if nudge.Same(n.keys[0], key) || nudge.Same(n.keys[1], key) {
+		return true
+	}
+	n.unknown = key
+	return false
+}
+
+// learn takes the peers and the key from an assignment's user data. It reports
+// whether a peer has nudged with that key already.
+func (n *Nudger) learn(userData []byte) (nudged bool) {
+	if n == nil {
+		return false
+	}
+	n.stopTimers()
+	u, _, err := protocol.DecodeUserData(userData)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.others = nil
+	if err != nil || u.Peers == nil {
+		return false // the old peers may be stale, but their key is still good
+	}
+	n.keys[0], n.keys[1] = u.Peers.Key, n.keys[0]
+	for _, addr := range u.Peers.Addrs {
+		if addr != n.addr {
+			n.others = append(n.others, addr)
+		}
+	}
+	return nudge.Same(n.keys[0], n.unknown)
+}
+
+func (n *Nudger) peers() ([]netip.AddrPort, nudge.Key) {
+	if n == nil {
+		return nil, nudge.Key{}
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.others, n.keys[0]
+}
+
+func (n *Nudger) send() {
+	if n != nil {
+		nudge.Send(n.peers())
+	}
+}
+
+// nudgeDelays are when a member nudges after its join, while it waits. Nothing
+// says when the join has reached the coordinator, and an earlier heartbeat finds
+// no rebalance.
+var nudgeDelays = [...]time.Duration{50 * time.Millisecond, 400 * time.Millisecond, 2 * time.Second}
+
+// joining nudges the peers if this member's join starts the rebalance.
+func (n *Nudger) joining(cause membership.Cause) {
+	if n == nil {
+		return
+	}
+	switch cause {
+	case membership.Draining, membership.Parting, membership.TopicsChanged, membership.Subscribed,
+		membership.SignalsChanged, membership.Asked:
+		n.stopTimers()
+		for _, delay := range nudgeDelays {
+			n.timers = append(n.timers, time.AfterFunc(delay, n.send))
+		}
+	}
+}
+
+func (n *Nudger) stopTimers() {
+	for _, t := range n.timers {
+		t.Stop()
+	}
+	n.timers = nil
+}

@@ -1,0 +1,134 @@
+package loop
+
+import (
+	"time"
+
+	"github.com/assignkit/assignkit/consumer/internal/leader"
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A Rebalance lasts from its first sign until its callbacks have returned.
+type Rebalance struct {
+	Began         time.Time
+	Previous      int32 // the generation that it ends
+	Cause, Reason string
+
+	// These are set when the assignment arrives.
+	Joined     time.Duration
+	Generation int32
+	MemberID   string
+	Assignor   string
+	LeaderID   string // "" if the broker assigned
+	Assigned   []strategy.TopicPartition
+	Plan       *leader.Plan // nil unless this member led
+	received   bool
+
+	// These are set when it ends.
+	Added, Removed []strategy.TopicPartition
+	Expecting      bool // partitions are being handed over to the member
+}
+
+// rebalances follows the member from one assignment to the next.
+type rebalances struct {
+	current *Rebalance
+	// later began while a callback of the current one ran. All but the last have
+	// their assignment.
+	later     []*Rebalance
+	plan      *leader.Plan
+	callbacks []*membership.Callback // since the last rebalance ended
+	expecting bool
+}
+
+// planned keeps the member's plan, unless it has a newer one.
+func (r *rebalances) planned(p *leader.Plan) {
+	if p != nil && (r.plan == nil || r.plan.Group.Generation < p.Group.Generation) {
+		r.plan = p
+	}
+}
+
+func (r *rebalances) latest() *Rebalance {
+	if n := len(r.later); n > 0 {
+		return r.later[n-1]
+	}
+	return r.current
+}
+
+// isJoining reports whether a member is on its way into a generation.
+func isJoining(s membership.State) bool {
+	switch s {
+	case membership.Revoking, membership.Joining, membership.Assigning, membership.Syncing, membership.Discovering:
+		return true
+	}
+	return false
+}
+
+// trackRebalance follows a step, which may have brought an assignment.
+func (l *Loop) trackRebalance(assigned *membership.Assigned) {
+	r, joining := &l.rebalances, isJoining(l.Status().State)
+	if r.current == nil && joining {
+		l.parts.Planner.Joining()
+		l.beginRebalance(l.newRebalance())
+	}
+	if assigned != nil {
+		l.noteAssignment(assigned)
+	}
+	switch {
+	case r.current == nil || !r.current.received:
+	case l.callback == nil:
+		l.endRebalance()
+		r.later = nil // a round that is still being joined counts from here
+		l.trackRebalance(nil)
+	case joining && r.latest().received:
+		r.later = append(r.later, l.newRebalance())
+	}
+}
+
+func (l *Loop) newRebalance() *Rebalance {
+	s := l.Status()
+	return &Rebalance{Began: time.Now(), Previous: s.Generation, Cause: string(s.Reason.Cause), Reason: s.Reason.Text}
+}
+
+func (l *Loop) beginRebalance(r *Rebalance) {
+	l.rebalances.current = r
+	l.opts.RebalanceBegan(r)
+}
+
+func (l *Loop) noteAssignment(a *membership.Assigned) {
+	all := &l.rebalances
+	if all.current == nil {
+		all.current = &Rebalance{Began: time.Now()}
+	}
+	r := all.latest()
+	r.received, r.Joined, r.MemberID = true, time.Since(r.Began), l.Status().MemberID
+	r.Generation, r.Assignor, r.LeaderID, r.Assigned = a.Generation, a.Protocol, a.Leader, a.Partitions
+	if all.plan != nil && all.plan.Group.Generation == a.Generation {
+		r.Plan = all.plan
+	}
+	all.plan = nil
+	l.parts.Planner.Assigned(r.Plan)
+}
+
+// endOvertaken ends the rebalances that the group left behind while a callback
+// ran. The next callback is about the latest assignment.
+func (l *Loop) endOvertaken() {
+	for r := &l.rebalances; len(r.later) > 0 && r.later[0].received; r.later = r.later[1:] {
+		l.endRebalance()
+		l.beginRebalance(r.later[0])
+	}
+}
+
+func (l *Loop) endRebalance() {
+	all := &l.rebalances
+	r := all.current
+	for _, cb := range all.callbacks {
+		if cb.Kind == membership.Assign {
+			r.Added = append(r.Added, cb.Partitions...)
+		} else {
+			r.Removed = append(r.Removed, cb.Partitions...)
+		}
+	}
+	r.Expecting = all.expecting
+	l.opts.RebalanceEnded(r)
+	all.current, all.callbacks = nil, nil
+}

@@ -1,0 +1,123 @@
+package loop
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/commit"
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Status returns the machine's status as of the last step. Do not change it.
+func (l *Loop) Status() *membership.Status { return l.status.Load() }
+
+// State names the member's state, as of the last step that was carried out.
+func (l *Loop) State() string { return l.health.Load().state.String() }
+
+// LossReason returns why partitions were lost last.
+func (l *Loop) LossReason() callbacks.LossReason {
+	switch l.Status().LossCode {
+	case wire.IllegalGeneration:
+		return callbacks.LossOutrun
+	case wire.FencedInstanceID:
+		return callbacks.LossFenced
+	case wire.UnknownTopicOrPartition:
+		return callbacks.LossDeleted
+	case wire.None, wire.UnknownMemberID:
+		return callbacks.LossExpired
+	}
+	return callbacks.LossFailed
+}
+
+// health is what readiness depends on.
+type health struct {
+	state       membership.State
+	joined      bool // at least once
+	unavailable bool // the coordinator was lost, and has not responded since
+}
+
+// An outage is a time in which the coordinator is unavailable.
+type outage struct {
+	since     time.Time // zero if there is none
+	responded bool
+}
+
+var (
+	errMoved            = errors.New("consumer: the broker no longer coordinates the group")
+	errSilent           = errors.New("consumer: the coordinator does not respond")
+	errEndlessRebalance = errors.New("consumer: the rebalance has not ended")
+)
+
+// trackCoordinator notices when the coordinator is lost or back. It is back only
+// when it has responded, as brokers name a dead one for a while.
+func (l *Loop) trackCoordinator(in membership.Input, out *membership.Output) {
+	o, state := &l.outage, l.Status().State
+	if r, ok := in.(membership.Replied); ok {
+		_, named := r.Body.(wire.FindCoordinatorReply)
+		o.responded = o.responded || !named
+	}
+	switch lost := state == membership.Rediscovering; {
+	case lost && o.since.IsZero():
+		*o = outage{since: time.Now()}
+		l.opts.CoordinatorLost(l.outageCause(in))
+	case lost:
+		o.responded = false
+	case o.responded && !o.since.IsZero():
+		l.opts.CoordinatorFound(time.Since(o.since))
+		o.since = time.Time{}
+	}
+	if out.Unexpected != wire.None {
+		l.opts.Log.Warn("the coordinator returned an unexpected error; retrying", "error",
+			sarama.KError(out.Unexpected))
+	}
+	l.updateHealth(state)
+}
+
+func (l *Loop) outageCause(in membership.Input) error {
+	switch in.(type) {
+	case membership.Disconnected:
+		return l.parts.Client.LastError()
+	case membership.Replied:
+		return errMoved
+	}
+	return errSilent
+}
+
+func (l *Loop) updateHealth(state membership.State) {
+	was, stable := l.health.Load(), state == membership.Stable
+	if stable {
+		l.opts.Problems.Clear(l)
+	} else if was.state == membership.Stable {
+		grace := 2 * l.opts.RebalanceTimeout
+		l.opts.Problems.Set(l, grace, fmt.Errorf("%w within %v", errEndlessRebalance, grace))
+	}
+	l.health.Store(&health{state: state, joined: was.joined || stable, unavailable: !l.outage.since.IsZero()})
+}
+
+// Problems returns what is wrong with the membership, followed by the recorded
+// problems that this does not explain.
+func (l *Loop) Problems() (errs []error) {
+	h := l.health.Load()
+	switch {
+	case h.state == membership.Leaving || h.state == membership.Ended:
+		errs = append(errs, errors.New("consumer: shutting down"))
+	case !h.joined:
+		errs = append(errs, errors.New("consumer: has not joined the group yet"))
+	case h.unavailable || h.state == membership.Rediscovering || h.state == membership.Discovering:
+		errs = append(errs, errors.New("consumer: the group's coordinator cannot be reached"))
+	case l.Status().Generation == strategy.NoGeneration:
+		errs = append(errs, errors.New("consumer: removed from the group and not yet rejoined"))
+	}
+	return append(errs, slices.DeleteFunc(l.opts.Problems.Errors(), func(err error) bool {
+		// Commits wait for a rebalance, and a rebalance for its coordinator.
+		return errors.Is(err, commit.ErrPending) && h.state != membership.Stable ||
+			errors.Is(err, errEndlessRebalance) && h.unavailable
+	})...)
+}

@@ -1,0 +1,203 @@
+package loop
+
+import (
+	"context"
+	"errors"
+
+	"github.com/assignkit/assignkit/consumer/internal/assignment"
+	"github.com/assignkit/assignkit/consumer/internal/leader"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// step gives the machine an input and carries out its output.
+func (l *Loop) step(in membership.Input) { _ = l.try(in) }
+
+// try is step for an input that the machine may refuse. It follows the order of
+// the output's fields, which is part of the machine's contract.
+func (l *Loop) try(in membership.Input) (refusal error) {
+	if l.end != nil {
+		return nil
+	}
+	p := &l.parts
+	out := p.Machine.Step(l.now(), in)
+	status := p.Machine.Status()
+	l.wakeAt = out.Wake
+	l.status.Store(&status)
+	for _, lane := range out.Close {
+		p.Client.Break(lane)
+	}
+	l.stopWorkers(&out)
+	if out.Cancel != 0 && l.callback != nil && l.callback.ID == out.Cancel {
+		l.cancelCallback(partition.ErrLost)
+	}
+	for _, a := range out.Answers {
+		if done := l.commits[a.ID]; done != nil {
+			delete(l.commits, a.ID)
+			done(a.Codes)
+		}
+	}
+	if a := out.Assigned; a != nil {
+		p.Topics.AdoptBaselines(a.UserData)
+		l.awaitNotify = p.Planner.Notify(a.Protocol, strategy.Received{
+			Generation: a.Generation, Member: status.MemberID,
+			Partitions: strategy.ByTopic(a.Partitions), UserData: a.UserData,
+		})
+		if p.Nudger.learn(a.UserData) {
+			defer l.step(membership.Nudged{})
+		}
+	}
+	if out.Callback != nil {
+		l.runCallback(out.Callback)
+	}
+	if out.Coming != nil {
+		l.prefetch(*out.Coming, out.Callback)
+	}
+	p.Table.Start(out.Start)
+	if out.Compute != nil {
+		l.compute(out.Compute)
+	}
+	l.send(out.Requests, &status)
+	if out.Drained {
+		l.endDrain(nil)
+	}
+	l.trackCoordinator(in, &out)
+	l.trackRebalance(out.Assigned)
+	if out.Ended != nil {
+		l.end = out.Ended
+	}
+	if out.Assigned != nil {
+		p.Assignments.Received(out.Assigned.Partitions)
+		l.requestUserData()
+	}
+	if out.Look && !p.Topics.RefreshForJoin() {
+		l.step(membership.Looked{})
+	}
+	return out.Refused
+}
+
+// stopWorkers stops delivery. Partitions that no callback revokes are lost, so
+// their handlers are cancelled as well.
+func (l *Loop) stopWorkers(out *membership.Output) {
+	if len(out.Stop) == 0 {
+		return
+	}
+	revoked := map[strategy.TopicPartition]bool{}
+	for _, cb := range []*membership.Callback{out.Callback, l.callback} {
+		if cb != nil && cb.Kind == membership.Revoke && cb.ID != out.Cancel {
+			for _, p := range cb.Partitions {
+				revoked[p] = true
+			}
+		}
+	}
+	for _, w := range l.parts.Table.WorkersOf(out.Stop) {
+		if revoked[w.At] {
+			w.Stop()
+		} else {
+			w.Cancel(partition.ErrLost)
+		}
+	}
+}
+
+// runCallback applies a change of the assignment, on a goroutine of its own.
+func (l *Loop) runCallback(cb *membership.Callback) {
+	ctx, cancel := context.WithCancelCause(l.opts.Shutdown.Callbacks)
+	change := assignment.Change{Generation: cb.Generation, Partitions: cb.Partitions, Deleted: cb.Gone}
+	if cb.Deadline != membership.Never {
+		change.Deadline = l.opts.Shutdown.Deadline(l.opts.Started.Add(cb.Deadline))
+	}
+	l.callback, l.cancelCallback = cb, cancel
+	l.rebalances.callbacks = append(l.rebalances.callbacks, cb)
+	awaitNotify, manager := l.awaitNotify, l.parts.Assignments
+	go func() {
+		awaitNotify()
+		var err error
+		switch cb.Kind {
+		case membership.Assign:
+			err = manager.Assign(ctx, change)
+		case membership.Revoke:
+			manager.Revoke(ctx, change)
+		case membership.Lost:
+			manager.Lose(ctx, change)
+		}
+		cancel(nil)
+		l.Post(func() { l.callbackDone(cb, err) })
+	}()
+}
+
+func (l *Loop) callbackDone(cb *membership.Callback, err error) {
+	l.callback = nil
+	if cb.Kind != membership.Assign {
+		l.parts.Table.Forget(cb.Partitions) // only now, after the commits that the callback did not wait for
+	}
+	l.endOvertaken()
+	if err != nil && !errors.Is(err, partition.ErrLost) {
+		l.setFailure(err)
+	}
+	l.step(membership.CallbackDone{ID: cb.ID, Err: err})
+}
+
+func (l *Loop) prefetch(coming []strategy.TopicPartition, cb *membership.Callback) {
+	var assigning []strategy.TopicPartition
+	if cb != nil && cb.Kind == membership.Assign {
+		assigning = cb.Partitions
+	}
+	l.rebalances.expecting = len(coming) > 0
+	l.parts.Table.Prefetch(coming, assigning)
+}
+
+// compute computes an assignment, on a goroutine of its own.
+func (l *Loop) compute(c *membership.Compute) {
+	planner := l.parts.Planner
+	planner.Lead()
+	go func() {
+		r := planner.Plan(l.opts.Shutdown.Callbacks, leader.Request(*c))
+		computed := membership.Computed{
+			Generation: c.Generation, Assignments: r.Assignments, Err: r.Err,
+			Withheld: r.Plan != nil && r.Plan.Assignment.Withholds(),
+		}
+		for _, t := range r.Topics {
+			computed.Topics = append(computed.Topics, membership.TopicCount{Topic: t.Name, Partitions: t.Partitions})
+		}
+		l.Post(func() {
+			l.rebalances.planned(r.Plan)
+			l.step(computed)
+		})
+	}()
+}
+
+func (l *Loop) send(requests []membership.Request, status *membership.Status) {
+	p := &l.parts
+	id := Identity{MemberID: status.MemberID}
+	if status.Coordinator >= 0 {
+		id.Coordinator = p.Client.Addr(status.Coordinator)
+	}
+	id.Peers, id.PeerKey = p.Nudger.peers()
+	l.opts.BeforeSend(id)
+	for _, r := range requests {
+		p.Client.Send(r)
+		if _, joins := r.Body.(wire.Join); joins {
+			p.Client.Warm(r.Node) // while the join waits for the group
+			p.Nudger.joining(status.Reason.Cause)
+		}
+	}
+}
+
+// requestUserData asks the assignors what to send with the next join, which waits
+// for it.
+func (l *Loop) requestUserData() {
+	l.lastUserData++
+	number := l.lastUserData
+	asked := l.parts.Planner.UserData(func(byAssignor map[string][]byte, useUptime []string) {
+		l.Post(func() {
+			if number == l.lastUserData { // else it describes an earlier assignment
+				l.step(membership.UserData{ByName: byAssignor, Uptime: useUptime})
+			}
+		})
+	})
+	if !asked {
+		l.step(membership.UserData{})
+	}
+}

@@ -1,0 +1,119 @@
+package partition
+
+import (
+	"slices"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A Commit is an offset to send to the coordinator.
+type Commit struct {
+	wire.Offset
+	Rewind bool    // it follows a seek, so it may be lower than the committed offset
+	Worker *Worker // set for an automatic commit
+}
+
+// Epochs are the seek epochs in which offsets were chosen.
+type Epochs map[strategy.TopicPartition]uint64
+
+// Epochs returns the current seek epochs of the offsets' partitions.
+func (t *Table) Epochs(offsets map[strategy.TopicPartition]callbacks.Offset) Epochs {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	epochs := make(Epochs, len(offsets))
+	for p := range offsets {
+		if e := t.entries[p]; e != nil {
+			epochs[p] = e.epoch
+		}
+	}
+	return epochs
+}
+
+// Check checks an offset that the application commits, and returns the one to
+// send.
+func (t *Table) Check(p strategy.TopicPartition, o callbacks.Offset) (wire.Offset, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.checkLocked(p, o)
+}
+
+func (t *Table) checkLocked(p strategy.TopicPartition, o callbacks.Offset) (wire.Offset, error) {
+	if e := t.entries[p]; e != nil && e.abandoned != nil && (e.worker == nil || e.worker == e.abandoned) {
+		return wire.Offset{}, callbacks.ErrNotOwned
+	}
+	return t.opts.Positions.Admit(p, o)
+}
+
+// Admit turns the application's offsets into sorted commits, and returns why it
+// refuses the others. An offset from an earlier epoch would undo a seek.
+func (t *Table) Admit(
+	offsets map[strategy.TopicPartition]callbacks.Offset, epochs Epochs,
+) (list []Commit, refused map[strategy.TopicPartition]error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	refused = map[strategy.TopicPartition]error{}
+	for p, asked := range offsets {
+		o, err := t.checkLocked(p, asked)
+		if e := t.entries[p]; err == nil && e != nil && e.epoch != epochs[p] {
+			err = ErrSeeked
+		}
+		if err != nil {
+			refused[p] = err
+			continue
+		}
+		list = append(list, Commit{Offset: o, Rewind: t.takeRewind(p)})
+	}
+	slices.SortFunc(list, func(a, b Commit) int { return a.Compare(b.TopicPartition) })
+	return list, refused
+}
+
+// Due returns the automatic commits of workers. It leaves out offsets that were
+// sent before, unless all is set. It is for the event loop.
+func (t *Table) Due(workers []*Worker, all bool) (list []Commit) {
+	t.mu.Lock() // so that an offset and its Rewind belong to the same seek
+	defer t.mu.Unlock()
+	for _, w := range workers {
+		o, ok := w.due()
+		if !ok {
+			continue
+		}
+		if rewind := t.takeRewind(w.At); rewind || all || o.Offset != w.AutoCommitted {
+			w.AutoCommitted = o.Offset
+			list = append(list, Commit{Offset: o, Rewind: rewind, Worker: w})
+		}
+	}
+	return list
+}
+
+// takeRewind uses up a partition's right to go back. It needs t.mu held.
+func (t *Table) takeRewind(p strategy.TopicPartition) (rewind bool) {
+	if e := t.entries[p]; e != nil {
+		rewind, e.rewind = e.rewind, false
+	}
+	return rewind
+}
+
+// Settle records the coordinator's response to a commit. If the partition is
+// still owned, it calls whileOwned with the lock held.
+func (t *Table) Settle(c Commit, ok bool, whileOwned func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	e := t.entries[c.TopicPartition]
+	if e == nil {
+		return
+	}
+	if e.owned {
+		whileOwned()
+	}
+	if !ok {
+		e.rewind = e.rewind || c.Rewind // the next commit may go back instead
+		if c.Worker != nil && c.Worker.AutoCommitted == c.Offset.Offset {
+			c.Worker.AutoCommitted = NoOffset
+		}
+	} else if w := e.worker; w != nil && (c.Rewind || c.Offset.Offset >= w.Committed.Load()) {
+		w.Committed.Store(c.Offset.Offset)
+		t.opts.Positions.Store(c.Offset)
+	}
+}

@@ -1,0 +1,108 @@
+package partition
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+)
+
+// control is a partition's pause and seek state.
+//
+// To deliver a record, call Progress.Begin first and check Interrupted after it.
+// Then Pause and Seek either stop the record or see it as in flight.
+type control struct {
+	interrupted atomic.Bool // paused, or a seek is pending
+	changed     wait.Signal
+
+	mu          sync.Mutex
+	paused      bool
+	target      *callbacks.Start // a seek that the partition's goroutine has yet to follow
+	targetEpoch uint64
+}
+
+// Interrupted reports whether the partition is paused or repositioned. It is
+// cheap enough to call for every record.
+func (c *control) Interrupted() bool { return c.interrupted.Load() }
+
+// Paused reports whether the partition is paused.
+func (c *control) Paused() bool {
+	if !c.Interrupted() {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.paused
+}
+
+// Repositioned reports whether a seek has made the fetched records obsolete.
+func (c *control) Repositioned() bool {
+	if !c.Interrupted() {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.target != nil
+}
+
+// Changes receives after a pause, resume or seek. Only the partition's goroutine
+// may receive from it.
+func (c *control) Changes() <-chan struct{} { return c.changed }
+
+// Pause pauses or resumes delivery.
+func (p *Partition) Pause(paused bool) {
+	p.mu.Lock()
+	p.paused = paused
+	p.interrupted.Store(paused || p.target != nil)
+	p.mu.Unlock()
+	p.changed.Notify()
+	p.Dispatcher.Changed()
+}
+
+// Seek ends the delivery of what was fetched, and sets where to go on.
+func (p *Partition) Seek(to callbacks.Start, epoch uint64) {
+	p.setTarget(to, epoch, func() {
+		if f := p.Fetch.Load(); f != nil {
+			f.Close()
+		}
+	})
+	p.Dispatcher.Changed()
+}
+
+// setTarget calls closeFetch only after the seek is visible. Otherwise the
+// partition's goroutine would take the closed fetch for a failure.
+func (c *control) setTarget(to callbacks.Start, epoch uint64, closeFetch func()) {
+	c.mu.Lock()
+	c.target, c.targetEpoch = &to, epoch
+	c.interrupted.Store(true)
+	closeFetch()
+	c.mu.Unlock()
+	c.changed.Notify()
+}
+
+// AwaitResume waits while the partition is paused, with nothing in flight, and
+// calls waiting before each wait. It reports whether the record at offset may
+// then be delivered: not after a seek, or if ctx has ended.
+func (p *Partition) AwaitResume(ctx context.Context, offset int64, waiting func()) bool {
+	for {
+		p.Progress.Begin(offset)
+		if !p.Interrupted() {
+			return true
+		}
+		p.Progress.Idle()
+		if p.Repositioned() || ctx.Err() != nil {
+			return false
+		}
+		waiting()
+		p.awaitChange(ctx)
+	}
+}
+
+func (c *control) awaitChange(ctx context.Context) {
+	select {
+	case <-c.changed:
+	case <-ctx.Done():
+	}
+}

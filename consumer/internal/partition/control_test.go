@@ -1,0 +1,25 @@
+package partition
+
+import (
+	"testing"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+)
+
+// The partition's goroutine must see a seek before its fetch is closed. Otherwise
+// it takes that for a failure, which ends Run.
+func TestSeekIsVisibleBeforeFetchCloses(t *testing.T) {
+	c := control{changed: wait.NewSignal()}
+	closed := false
+	c.setTarget(callbacks.Start{From: callbacks.FromEarliest}, 7, func() {
+		closed = true
+		if !c.Interrupted() {
+			t.Error("the fetch is closed before the seek is visible")
+		}
+	})
+	if !closed || !c.Repositioned() || c.targetEpoch != 7 {
+		t.Errorf("closed: %v, repositioned: %v, epoch %d", closed, c.Repositioned(), c.targetEpoch)
+	}
+	<-c.Changes()
+}

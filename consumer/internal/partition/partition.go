@@ -1,0 +1,159 @@
+// Package partition reads partitions and hands their records to a [Dispatcher].
+//
+// A [Partition] is the state that group members and readers share: progress,
+// pause and seek state, and the fetch. A [Worker] runs one for a member, and a
+// [Table] holds all of a member's. The [Watchdog] finds those that hang.
+package partition
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A Dispatcher delivers one partition's records to the application, and keeps
+// the partition's [Progress] up to date. The partition's goroutine calls
+// Dispatch and Idle; any goroutine may call the rest.
+type Dispatcher interface {
+	// Dispatch delivers records from the front of b. It returns false if the
+	// partition's goroutine is to end.
+	Dispatch(b *fetch.Batch) (more bool)
+	// Idle says that no Dispatch will follow soon.
+	Idle()
+	// Changed says that the partition was paused, resumed or repositioned.
+	Changed()
+	// Oldest returns the call that has been in flight longest.
+	Oldest() Call
+	// QueuesWhilePaused reports whether Dispatch accepts a paused partition's
+	// records, and holds them back itself.
+	QueuesWhilePaused() bool
+}
+
+// A Call identifies a call of the application's code.
+type Call struct {
+	Offset  int64  // NoOffset if there is none
+	Attempt uint64 // tells calls at the same offset apart
+}
+
+// A Partition is one partition that is being read, on a goroutine of its own.
+type Partition struct {
+	At         strategy.TopicPartition
+	Progress   Progress
+	Positions  *Positions
+	Dispatcher Dispatcher
+	// Limit ends a reader's range, and is nil otherwise. It belongs to the
+	// partition's goroutine.
+	Limit *Limit
+
+	// Handlers is the context of the application's code. Reading ends earlier:
+	// when the records in flight are to be the last ones.
+	Handlers, Reading context.Context
+
+	// Fetch is nil until reading has begun.
+	Fetch atomic.Pointer[fetch.Partition]
+	// Committed is the offset known to be committed, or NoOffset.
+	Committed atomic.Int64
+	// SeekEpoch counts the seeks and truncations that delivery has followed. A
+	// message may be committed only in the epoch in which it was delivered.
+	SeekEpoch atomic.Uint64
+
+	control
+	stopReading context.CancelFunc
+	stopped     atomic.Bool // cheaper to check than Reading
+	restarted   atomic.Bool // the watchdog closed the fetch
+}
+
+// Init prepares a partition. The caller then sets its Dispatcher.
+func (p *Partition) Init(handlers, reading context.Context, at strategy.TopicPartition, positions *Positions) {
+	p.At, p.Positions, p.Handlers, p.changed = at, positions, handlers, wait.NewSignal()
+	p.Reading, p.stopReading = context.WithCancel(reading)
+	p.Progress.Init()
+	p.Committed.Store(NoOffset)
+}
+
+// Stop makes the records in flight the last ones.
+func (p *Partition) Stop() {
+	p.StopDelivery()
+	p.stopReading()
+}
+
+// StopDelivery is Stop without ending the Reading context.
+func (p *Partition) StopDelivery() { p.stopped.Store(true) }
+
+// Stopped reports whether no further record may be delivered.
+func (p *Partition) Stopped() bool { return p.stopped.Load() }
+
+// Delivering records that the records of b up to the offset last have become
+// messages.
+func (p *Partition) Delivering(b *fetch.Batch, last int64) {
+	through := b.Next
+	if b.Len() > 0 || p.Limit != nil && p.Limit.Reached != NoOffset {
+		through = last + 1
+	}
+	p.Positions.deliver(p.At, last+1, through)
+}
+
+// A Limit is where delivery ends. Fields are NoOffset where they do not apply.
+type Limit struct {
+	Offset  int64
+	Time    int64 // in milliseconds since 1970
+	Reached int64 // the offset of the first record beyond the limit
+}
+
+// Passed reports whether r is beyond the limit, and then drops the rest of b.
+func (l *Limit) Passed(r *fetch.Record, b *fetch.Batch) bool {
+	if (l.Offset == NoOffset || r.Offset < l.Offset) && (l.Time == NoOffset || r.Timestamp < l.Time) {
+		return false
+	}
+	l.Reached = r.Offset
+	b.Drop()
+	return true
+}
+
+// Stats has the fields of consumer.PartitionStats.
+type Stats struct {
+	Partition strategy.TopicPartition
+	Position  int64
+	Committed int64
+	End       int64
+	Answered  time.Time
+	Buffered  int64
+	Err       error
+}
+
+// Name formats a partition for messages, as Kafka does.
+func Name(p strategy.TopicPartition) string { return fmt.Sprintf("%s-%d", p.Topic, p.Partition) }
+
+// Names formats the first few partitions of a list.
+func Names(list []strategy.TopicPartitions) string {
+	var names []string
+	for p := range callbacks.Each(list) {
+		names = append(names, Name(p))
+	}
+	return FirstFew(names)
+}
+
+// FirstFew joins the first five names, and counts the rest.
+func FirstFew(names []string) string {
+	const most = 5
+	if len(names) <= most {
+		return strings.Join(names, " ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], " "), len(names)-most)
+}
+
+// Unreadable is the readiness problem of a partition whose fetch fails.
+func Unreadable(p strategy.TopicPartition, err error) error {
+	return fmt.Errorf("consumer: %s cannot be read: %w", Name(p), err)
+}
+
+// isClosed reports whether a fetch ended because we closed it.
+func isClosed(err error) bool { return errors.Is(err, fetch.ErrClosed) }

@@ -1,0 +1,186 @@
+package partition
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// ErrSeeked refuses the commit of a message that was delivered before a seek or
+// a truncation.
+var ErrSeeked = errors.New("commit rejected: the partition was repositioned after this message was delivered")
+
+// Positions remembers what was read of each owned partition, as far as commits
+// need it. It is safe for concurrent use.
+type Positions struct {
+	mu    sync.Mutex
+	parts map[strategy.TopicPartition]*position
+}
+
+// A position describes one partition. Offsets are NoOffset if unknown.
+type position struct {
+	// spans has the leader epochs of the records read. Commits carry them, so
+	// that the next reader can detect a truncated log.
+	spans []epochSpan
+	// delivered is the offset after the last record. No other record lies before
+	// through: only transaction markers, aborted records or compacted offsets.
+	delivered, through int64
+
+	floor       int64       // the committed offset at which the member resumed
+	rewoundFrom int64       // how far it had read when the log was truncated
+	stored      wire.Offset // the application's last successful commit
+}
+
+// An epochSpan is records of one epoch, after those of the span before it.
+type epochSpan struct {
+	end   int64
+	epoch int32 // -1 if unknown
+}
+
+// maxSpans bounds the spans of a partition. Leaders change seldom, and commits
+// are not far behind reading.
+const maxSpans = 16
+
+// Begin forgets a partition's history, as it is read from an offset. The epoch
+// is that of the record before it.
+func (s *Positions) Begin(p strategy.TopicPartition, offset int64, epoch int32) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.parts == nil {
+		s.parts = map[strategy.TopicPartition]*position{}
+	}
+	s.parts[p] = &position{
+		spans: []epochSpan{{offset, epoch}}, delivered: NoOffset, through: NoOffset,
+		floor: NoOffset, rewoundFrom: NoOffset, stored: wire.Offset{Offset: NoOffset},
+	}
+}
+
+// with calls f with a partition's position, if it has one.
+func (s *Positions) with(p strategy.TopicPartition, f func(*position)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if at := s.parts[p]; at != nil {
+		f(at)
+	}
+}
+
+// forget drops partitions that are no longer owned.
+func (s *Positions) forget(parts []strategy.TopicPartition) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, p := range parts {
+		delete(s.parts, p)
+	}
+}
+
+// setFloor refuses commits below an offset, or with NoOffset allows all.
+func (s *Positions) setFloor(p strategy.TopicPartition, offset int64) {
+	s.with(p, func(at *position) { at.floor = offset })
+}
+
+// Read notes a batch that was taken from the fetcher.
+func (s *Positions) Read(p strategy.TopicPartition, b *fetch.Batch) {
+	s.with(p, func(at *position) {
+		if b.Rewind {
+			at.rewoundFrom = max(at.rewoundFrom, at.spans[len(at.spans)-1].end)
+			at.delivered, at.floor, at.stored.Offset = NoOffset, NoOffset, NoOffset
+		}
+		if b.Len() == 0 {
+			at.through = b.Next
+		}
+		list := slices.DeleteFunc(at.spans, func(e epochSpan) bool { return e.end >= b.Next })
+		if n := len(list); n > 0 && list[n-1].epoch == b.LeaderEpoch {
+			list = list[:n-1]
+		}
+		at.spans = list[max(0, len(list)+1-maxSpans):]
+		at.spans = append(at.spans, epochSpan{b.Next, b.LeaderEpoch})
+	})
+}
+
+// deliver notes the offset after the last record that became a message, and up
+// to which offset no other follows.
+func (s *Positions) deliver(p strategy.TopicPartition, next, through int64) {
+	s.with(p, func(at *position) { at.delivered, at.through = next, through })
+}
+
+// EpochBefore returns the epoch of the record before an offset, or -1.
+func (s *Positions) EpochBefore(p strategy.TopicPartition, offset int64) int32 {
+	epoch := int32(NoOffset)
+	s.with(p, func(at *position) { epoch = at.epochBefore(offset) })
+	return epoch
+}
+
+// Offset returns an offset to commit, with its leader epoch.
+func (s *Positions) Offset(p strategy.TopicPartition, offset int64) wire.Offset {
+	return wire.Offset{TopicPartition: p, Offset: offset, LeaderEpoch: s.EpochBefore(p, offset)}
+}
+
+func (at *position) epochBefore(offset int64) int32 {
+	if i := slices.IndexFunc(at.spans, func(e epochSpan) bool { return offset <= e.end }); i >= 0 {
+		return at.spans[i].epoch
+	}
+	return NoOffset
+}
+
+// skipGap moves an offset past the offsets without records that follow it, so
+// that a log which ends in a transaction marker has no lag.
+func (at *position) skipGap(offset int64) int64 {
+	if at.delivered != NoOffset && at.delivered <= offset {
+		return max(offset, at.through)
+	}
+	return offset
+}
+
+// Admit checks an offset that the application commits, and returns the one to
+// send.
+func (s *Positions) Admit(p strategy.TopicPartition, asked callbacks.Offset) (wire.Offset, error) {
+	offset := asked.Offset
+	o := wire.Offset{TopicPartition: p, Offset: offset, LeaderEpoch: NoOffset, Metadata: asked.Metadata}
+	if offset < 0 {
+		return o, fmt.Errorf("offset %d is negative", offset)
+	}
+	err := callbacks.ErrNotOwned
+	s.with(p, func(at *position) {
+		switch {
+		case offset < at.floor:
+			err = fmt.Errorf("%w when offset %d was read; the group has committed %d since",
+				callbacks.ErrNotOwned, offset, at.floor)
+		case at.truncated(offset):
+			err = ErrSeeked
+		default:
+			o.Offset, err = at.skipGap(offset), nil
+			o.LeaderEpoch = at.epochBefore(o.Offset)
+		}
+	})
+	return o, err
+}
+
+// Store notes a commit that succeeded. From then on the member ignores lower ones.
+func (s *Positions) Store(o wire.Offset) {
+	s.with(o.TopicPartition, func(at *position) {
+		if !at.truncated(o.Offset) { // else the response came late
+			at.stored, at.floor = o, NoOffset
+		}
+	})
+}
+
+// truncated reports whether an offset was reached only before a truncation.
+func (at *position) truncated(offset int64) bool {
+	return offset > at.through && offset <= at.rewoundFrom
+}
+
+// Gap returns the last commit again, moved past a gap that was read since.
+func (s *Positions) Gap(p strategy.TopicPartition) (o wire.Offset, ok bool) {
+	s.with(p, func(at *position) {
+		o = at.stored
+		o.Offset = at.skipGap(o.Offset)
+		o.LeaderEpoch, ok = at.epochBefore(o.Offset), o.Offset != at.stored.Offset
+	})
+	return o, ok
+}

@@ -1,0 +1,119 @@
+package partition
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A prefetcher fetches partitions that are about to move to the member, so that
+// their records are there when they do. It delivers nothing.
+type prefetcher struct {
+	opts *Options
+
+	mu      sync.Mutex
+	wanted  map[strategy.TopicPartition]bool
+	fetches map[strategy.TopicPartition]prefetch
+}
+
+type prefetch struct {
+	*fetch.Partition
+	start       callbacks.Start
+	leaderEpoch int32 // of the record before start
+	topicID     topics.ID
+}
+
+func newPrefetcher(opts *Options) *prefetcher {
+	return &prefetcher{opts: opts, fetches: map[strategy.TopicPartition]prefetch{}}
+}
+
+// Prefetch sets which partitions are about to move to the member. Those in the
+// sorted list assigning keep their prefetch until a worker takes it.
+func (t *Table) Prefetch(coming, assigning []strategy.TopicPartition) {
+	f := t.prefetcher
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	before := f.wanted
+	f.wanted = map[strategy.TopicPartition]bool{}
+	var added []strategy.TopicPartition
+	for _, p := range coming {
+		f.wanted[p] = true
+		if !before[p] {
+			added = append(added, p)
+		}
+	}
+	for p := range before {
+		if _, keep := slices.BinarySearchFunc(assigning, p, strategy.TopicPartition.Compare); !keep {
+			f.dropLocked(p)
+		}
+	}
+	if len(added) > 0 {
+		f.opts.Shutdown.Workers.Go(func() { f.open(added) })
+	}
+}
+
+// open fetches partitions from where they would start now, if that is known.
+func (f *prefetcher) open(parts []strategy.TopicPartition) {
+	offsets, err := f.opts.fetchOffsets(f.opts.Shutdown.Handlers, parts)
+	if err != nil {
+		f.opts.Log.Debug("prefetching failed", "error", err)
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, p := range parts {
+		o, ok := offsets.Committed[p]
+		start := f.opts.chooseStart(p, callbacks.Start{}, o.Offset, ok).Start
+		_, open := f.fetches[p]
+		if open || !f.wanted[p] || offsets.Refused[p] != nil || start.From == callbacks.FromLatest {
+			continue
+		}
+		next := prefetch{start: start, leaderEpoch: NoOffset, topicID: f.opts.Topics.ID(p.Topic)}
+		if ok {
+			next.leaderEpoch = o.LeaderEpoch
+		}
+		if next.Partition, err = f.opts.Fetcher.Open(p, start, next.leaderEpoch); err == nil {
+			f.fetches[p] = next
+		}
+	}
+}
+
+// take hands a prefetch to a starting worker, or returns nil if none fits.
+// Records before the start may come first.
+func (f *prefetcher) take(p strategy.TopicPartition, start callbacks.Start, leaderEpoch int32) *fetch.Partition {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	delete(f.wanted, p) // open may still be waiting for offsets
+	got, ok := f.fetches[p]
+	if !ok {
+		return nil
+	}
+	delete(f.fetches, p)
+	fits := start == got.start && leaderEpoch == got.leaderEpoch ||
+		start.From == callbacks.FromOffset && got.Covers(fetch.Position{Offset: start.Offset, Epoch: leaderEpoch})
+	if !fits || got.State().Err != nil || got.topicID != f.opts.Topics.ID(p.Topic) {
+		got.Close()
+		return nil
+	}
+	return got.Partition
+}
+
+// drop closes the prefetches of partitions, unless they are still wanted.
+func (f *prefetcher) drop(parts []strategy.TopicPartition) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, p := range parts {
+		f.dropLocked(p)
+	}
+}
+
+func (f *prefetcher) dropLocked(p strategy.TopicPartition) {
+	if got, ok := f.fetches[p]; ok && !f.wanted[p] {
+		got.Close()
+		delete(f.fetches, p)
+	}
+}

@@ -1,0 +1,170 @@
+package partition
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Seek repositions an owned partition, or sets its start if it has no worker
+// yet. It refuses one that is being revoked, whose last commit may be under way.
+func (t *Table) Seek(p strategy.TopicPartition, to callbacks.Start) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	e := t.entries[p]
+	if e == nil || !e.owned || e.worker != nil && e.worker.Stopped() {
+		return notOwned("seek", p)
+	}
+	e.newEpoch()
+	t.opts.Positions.setFloor(p, NoOffset)
+	if e.worker != nil {
+		e.worker.Seek(to, e.epoch)
+	} else {
+		e.seek = &to
+	}
+	return nil
+}
+
+// Rewind lets a partition's next commit go back, and refuses the commits that
+// were requested before, as a seek does.
+func (t *Table) Rewind(p strategy.TopicPartition) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.entry(p).newEpoch()
+}
+
+func (e *entry) newEpoch() {
+	e.rewind = true
+	e.epoch++
+}
+
+// followControl waits out a pause and follows a seek. It returns false if the
+// worker is to end.
+func (w *Worker) followControl() bool {
+	for w.Interrupted() && w.Reading.Err() == nil {
+		switch {
+		case w.Repositioned():
+			if err := w.followSeek(); err != nil {
+				w.Fail(err)
+				return false
+			}
+		case w.Dispatcher.QueuesWhilePaused():
+			return true
+		default:
+			w.awaitChange(w.Reading)
+		}
+	}
+	return w.Reading.Err() == nil
+}
+
+func (w *Worker) followSeek() error {
+	if f := w.Fetch.Load(); f != nil {
+		f.Close()
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	to := *w.target
+	w.target = nil
+	w.interrupted.Store(w.paused)
+	w.start = Start{Start: to}
+	w.position, w.skip = NoOffset, 0
+	w.Progress.Reset(NoOffset)
+	if to.From == callbacks.FromOffset {
+		w.Progress.Advance(to.Offset)
+	}
+	w.SeekEpoch.Store(w.targetEpoch)
+	w.Positions.Begin(w.At, NoOffset, NoOffset)
+	return w.open(to)
+}
+
+// followTruncation follows the fetcher back to an offset, after the log has
+// become shorter. It acts as a seek. It returns false if the worker is to end.
+func (w *Worker) followTruncation(b *fetch.Batch) bool {
+	t := w.table
+	if w.onReset != nil {
+		w.Dispatcher.Idle()
+		t.mu.Lock()
+		t.entry(w.At).rewind = true // OnReset may commit the lower offset
+		t.mu.Unlock()
+		w.Positions.setFloor(w.At, NoOffset)
+		if !t.opts.CallReset(w, w.onReset, callbacks.Reset{Partition: w.At, Next: b.Next, Diverged: b.Diverged}) {
+			return false
+		}
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	e := t.entries[w.At]
+	if w.target != nil || e == nil || e.worker != w { // a seek has overtaken it, or the partition is gone
+		return true
+	}
+	w.Positions.Read(w.At, b)
+	e.newEpoch()
+	w.SeekEpoch.Store(e.epoch)
+	w.skip = 0
+	w.Progress.Reset(b.Next)
+	return true
+}
+
+// ResolveSeeks prepares the seeks of revoked partitions for their last commit. It
+// looks up the offset of a seek to the earliest, the latest or a time, and calls
+// lost where that fails. It returns the partitions' stopped workers, and one for
+// each partition that was repositioned before it started.
+func (t *Table) ResolveSeeks(
+	ctx context.Context, parts []strategy.TopicPartition, lost func(strategy.TopicPartition, error),
+) []*Worker {
+	workers := t.WorkersOf(parts)
+	if t.opts.ManualCommits {
+		return workers
+	}
+	var lookups sync.WaitGroup
+	t.mu.Lock()
+	for _, p := range parts {
+		if e := t.entries[p]; e != nil && e.seek != nil {
+			w := t.newWorker(p, Start{Start: *e.seek})
+			w.target = e.seek
+			w.Cancel(nil)
+			workers = append(workers, w)
+		}
+	}
+	for _, w := range workers {
+		if _, due := w.due(); t.entry(w.At).rewind && !due {
+			lookups.Go(func() {
+				if err := w.resolveSeek(ctx); err != nil {
+					lost(w.At, fmt.Errorf("looking up the offset failed: %w", err))
+				}
+			})
+		}
+	}
+	t.mu.Unlock()
+	lookups.Wait()
+	return workers
+}
+
+// resolveSeek turns a stopped worker's seek into a seek to an offset.
+func (w *Worker) resolveSeek(ctx context.Context) error {
+	w.mu.Lock()
+	to := w.start.Start
+	if w.target != nil {
+		to = *w.target
+	}
+	w.mu.Unlock()
+	f, err := w.table.opts.Fetcher.Open(w.At, to, NoOffset)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if !wait.Until(ctx, func() bool { _, known := f.Start(); return known }) {
+		return errors.Join(f.State().Err, context.Cause(ctx))
+	}
+	first, _ := f.Start()
+	w.setTarget(AtOffset(first.Offset), 0, func() {})
+	return nil
+}

@@ -1,0 +1,201 @@
+package partition
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Offsets are the coordinator's response about committed offsets. A partition
+// in neither map has none.
+type Offsets struct {
+	Committed map[strategy.TopicPartition]groupclient.Offset
+	Refused   map[strategy.TopicPartition]error
+}
+
+// FetchOffsets asks for committed offsets until ctx ends. An error is about the
+// whole group.
+func (t *Table) FetchOffsets(ctx context.Context, parts []strategy.TopicPartition) (Offsets, error) {
+	return t.opts.fetchOffsets(ctx, parts)
+}
+
+func (o *Options) fetchOffsets(ctx context.Context, parts []strategy.TopicPartition) (Offsets, error) {
+	committed, err := o.Client.Committed(ctx, parts)
+	refused, err := groupclient.SplitRefusal(err)
+	return Offsets{committed, refused}, err
+}
+
+// ChooseStart returns where a partition starts: where the application says, at
+// the committed offset if there is one, or as configured.
+func (t *Table) ChooseStart(p strategy.TopicPartition, set callbacks.Start, committed int64, ok bool) Start {
+	return t.opts.chooseStart(p, set, committed, ok)
+}
+
+func (o *Options) chooseStart(p strategy.TopicPartition, set callbacks.Start, committed int64, ok bool) Start {
+	switch {
+	case set.From != callbacks.FromCommitted:
+		return Start{Start: set}
+	case ok:
+		return Start{Start: AtOffset(committed), Resumed: true}
+	}
+	return Start{Start: o.Topics.StartOf(p)}
+}
+
+// Track begins to track positions of partitions, so that OnAssign can commit.
+func (t *Table) Track(parts []strategy.TopicPartition, offsets Offsets) {
+	for _, p := range parts {
+		if o, ok := offsets.Committed[p]; ok {
+			t.opts.Positions.Begin(p, o.Offset, o.LeaderEpoch)
+		} else {
+			t.opts.Positions.Begin(p, NoOffset, NoOffset)
+		}
+	}
+}
+
+// SetStarts records where partitions will start, once OnAssign has returned. One
+// whose committed offset was refused waits for it, unless OnAssign set a start.
+func (t *Table) SetStarts(
+	parts []strategy.TopicPartition, offsets Offsets,
+	set map[strategy.TopicPartition]callbacks.Start, onReset callbacks.ResetFunc,
+) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, p := range parts {
+		e := t.entry(p)
+		o, ok := offsets.Committed[p]
+		e.start, e.refusal, e.onReset = t.opts.chooseStart(p, set[p], o.Offset, ok), nil, onReset
+		if why := offsets.Refused[p]; why != nil && set[p].From == callbacks.FromCommitted {
+			if errors.Is(why, sarama.ErrTopicAuthorizationFailed) {
+				why = topics.ErrUnauthorized
+			}
+			e.start, e.refusal = Start{}, fmt.Errorf("the committed offset of group %s: %w", t.opts.Group, why)
+		}
+		if e.start.Resumed {
+			t.opts.resumeAt(p, o.Offset)
+		} else if !ok || e.start.Start != AtOffset(o.Offset) { // else the committed leader epoch applies
+			t.opts.Positions.Begin(p, NoOffset, NoOffset)
+		}
+	}
+}
+
+// resumeAt refuses commits below the offset at which a partition resumes. They
+// are left over from an earlier ownership.
+func (o *Options) resumeAt(p strategy.TopicPartition, offset int64) {
+	if !o.NoFloor {
+		o.Positions.setFloor(p, offset)
+	}
+}
+
+// A resolvedStart is the start of a partition whose offset was refused before.
+type resolvedStart struct {
+	Start
+	leaderEpoch int32
+}
+
+// awaitStart waits for a refused committed offset, or for a seek that makes it
+// needless. It returns false if the worker is to end.
+func (w *Worker) awaitStart() bool {
+	why, opts := w.refusal.Load(), &w.table.opts
+	if why == nil {
+		return true
+	}
+	opts.Trouble(w.At, *why)
+	w.table.retries.add(w)
+	for waiting := true; waiting && !w.Repositioned(); {
+		select {
+		case r := <-w.resolved:
+			w.mu.Lock()
+			w.start, waiting = r.Start, false
+			w.mu.Unlock()
+			if r.Resumed {
+				w.Committed.Store(r.Offset)
+				w.Positions.Begin(w.At, r.Offset, r.leaderEpoch)
+				opts.resumeAt(w.At, r.Offset)
+			}
+		case <-w.changed:
+		case <-w.Reading.Done():
+			return false
+		}
+	}
+	w.refusal.Store(nil)
+	opts.Trouble(w.At, nil)
+	return true
+}
+
+// offsetRetries keeps asking for committed offsets that the coordinator refuses,
+// such as those of a topic without an ACL. Other partitions go on meanwhile.
+type offsetRetries struct {
+	opts *Options
+
+	mu      sync.Mutex
+	workers []*Worker // that wait
+	running bool
+}
+
+func (r *offsetRetries) add(w *Worker) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.workers = append(r.workers, w)
+	if !r.running {
+		r.running = true
+		r.opts.Shutdown.Workers.Go(r.run)
+	}
+}
+
+// run asks until no worker waits.
+func (r *offsetRetries) run() {
+	ctx := r.opts.Shutdown.Handlers
+	for wait.Sleep(ctx, r.opts.RetryInterval) {
+		workers := r.waiting()
+		if len(workers) == 0 {
+			return
+		}
+		if err := r.retry(ctx, workers); err != nil && ctx.Err() == nil {
+			r.opts.Fail(fmt.Errorf("consumer: fetching committed offsets: %w", err))
+			return
+		}
+	}
+}
+
+// waiting drops the workers that have ended or were repositioned.
+func (r *offsetRetries) waiting() []*Worker {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.workers = slices.DeleteFunc(r.workers, func(w *Worker) bool { return w.refusal.Load() == nil || w.Stopped() })
+	r.running = len(r.workers) > 0
+	return slices.Clone(r.workers)
+}
+
+func (r *offsetRetries) retry(ctx context.Context, workers []*Worker) error {
+	var parts []strategy.TopicPartition
+	for _, w := range workers {
+		parts = append(parts, w.At)
+	}
+	offsets, err := r.opts.fetchOffsets(ctx, parts)
+	if err == nil && len(offsets.Committed)+len(offsets.Refused) < len(parts) {
+		err = r.opts.Topics.FindAdded(ctx, parts)
+	}
+	if err != nil {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, w := range workers {
+		if offsets.Refused[w.At] == nil {
+			r.workers = slices.DeleteFunc(r.workers, func(other *Worker) bool { return other == w })
+			o, ok := offsets.Committed[w.At]
+			w.resolved <- resolvedStart{r.opts.chooseStart(w.At, callbacks.Start{}, o.Offset, ok), o.LeaderEpoch}
+		}
+	}
+	return nil
+}

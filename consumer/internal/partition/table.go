@@ -1,0 +1,272 @@
+package partition
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Options configure a [Table].
+type Options struct {
+	Group         string
+	ManualCommits bool
+	// NoFloor allows commits below the offset at which a partition resumed.
+	NoFloor bool
+	// RetryInterval is the time between requests for a refused committed offset.
+	RetryInterval time.Duration
+
+	Fetcher   *fetch.Fetcher
+	Client    *groupclient.Client
+	Topics    *topics.Watcher
+	Positions *Positions
+	Shutdown  *shutdown.State
+	Log       *slog.Logger
+
+	NewDispatcher func(*Worker) Dispatcher
+	// CallReset calls the application's OnReset on the worker's goroutine. It
+	// returns false if the worker is to end.
+	CallReset func(*Worker, callbacks.ResetFunc, callbacks.Reset) bool
+	// Trouble reports that a partition cannot be read for now, or with nil that
+	// it can again.
+	Trouble func(strategy.TopicPartition, error)
+	// Fail and ReadFailed end Run.
+	Fail       func(error)
+	ReadFailed func(strategy.TopicPartition, error)
+}
+
+// A Table holds a member's partitions and their workers. It is safe for
+// concurrent use. Its one lock orders seeks and commits, and is taken before a
+// worker's.
+type Table struct {
+	opts       Options
+	prefetcher *prefetcher
+	retries    *offsetRetries
+
+	mu      sync.Mutex
+	entries map[strategy.TopicPartition]*entry
+}
+
+type entry struct {
+	ownership
+	// These outlive the ownership.
+	epoch     uint64  // how often the partition was repositioned
+	rewind    bool    // its next commit may go back
+	abandoned *Worker // whose handler has not returned
+}
+
+// An ownership lasts from OnAssign until OnRevoke or OnLost.
+type ownership struct {
+	owned  bool
+	paused bool
+	worker *Worker // nil until OnAssign has returned
+
+	// These are for the worker to come.
+	start   Start
+	refusal error // why the committed offset is unknown
+	onReset callbacks.ResetFunc
+	seek    *callbacks.Start
+}
+
+// NewTable returns an empty table.
+func NewTable(opts Options) *Table {
+	t := &Table{opts: opts, entries: map[strategy.TopicPartition]*entry{}}
+	t.prefetcher, t.retries = newPrefetcher(&t.opts), &offsetRetries{opts: &t.opts}
+	return t
+}
+
+// entry returns a partition's entry, which it adds if needed. It needs t.mu held.
+func (t *Table) entry(p strategy.TopicPartition) *entry {
+	if t.entries[p] == nil {
+		t.entries[p] = &entry{}
+	}
+	return t.entries[p]
+}
+
+// prune drops an entry that says nothing. It needs t.mu held.
+func (t *Table) prune(p strategy.TopicPartition) {
+	if e := t.entries[p]; !e.owned && e.worker == nil && e.epoch == 0 && !e.rewind && e.abandoned == nil {
+		delete(t.entries, p)
+	}
+}
+
+// Add marks partitions as owned. They start with [Table.Start].
+func (t *Table) Add(parts []strategy.TopicPartition) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, p := range parts {
+		e := t.entry(p)
+		e.owned, e.rewind = true, false
+	}
+}
+
+// Remove ends the ownership of partitions, and returns those that were owned.
+func (t *Table) Remove(parts []strategy.TopicPartition) (owned []strategy.TopicPartition) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, p := range parts {
+		e := t.entry(p)
+		if e.owned {
+			owned = append(owned, p)
+		}
+		e.ownership = ownership{}
+		t.prune(p)
+	}
+	t.prefetcher.drop(parts)
+	return owned
+}
+
+// Forget drops what commits need to know of removed partitions.
+func (t *Table) Forget(parts []strategy.TopicPartition) { t.opts.Positions.forget(parts) }
+
+// Start starts the workers of partitions whose OnAssign has returned.
+func (t *Table) Start(parts []strategy.TopicPartition) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, p := range parts {
+		e := t.entry(p)
+		if e.seek != nil {
+			e.start, e.refusal, e.seek = Start{Start: *e.seek}, nil, nil
+			t.opts.Positions.Begin(p, NoOffset, NoOffset)
+		}
+		w, previous := t.newWorker(p, e.start), e.abandoned
+		w.onReset, w.TopicID = e.onReset, t.opts.Topics.ID(p.Topic)
+		if refusal := e.refusal; refusal != nil {
+			w.refusal.Store(&refusal)
+		}
+		w.Pause(e.paused)
+		w.SeekEpoch.Store(e.epoch)
+		e.worker = w
+		t.opts.Shutdown.Workers.Go(func() { w.run(previous) })
+	}
+}
+
+// Owned returns the owned partitions, sorted.
+func (t *Table) Owned() []strategy.TopicPartitions {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	var list []strategy.TopicPartition
+	for p, e := range t.entries {
+		if e.owned {
+			list = append(list, p)
+		}
+	}
+	slices.SortFunc(list, strategy.TopicPartition.Compare)
+	return strategy.ByTopic(list)
+}
+
+// Workers returns the workers of the owned partitions, sorted.
+func (t *Table) Workers() []*Worker { return t.collect(func(e *entry) *Worker { return e.worker }) }
+
+// Abandoned returns the abandoned workers that have not ended, sorted.
+func (t *Table) Abandoned() []*Worker {
+	return t.collect(func(e *entry) *Worker { return e.abandoned })
+}
+
+func (t *Table) collect(pick func(*entry) *Worker) (list []*Worker) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, e := range t.entries {
+		if w := pick(e); w != nil {
+			list = append(list, w)
+		}
+	}
+	slices.SortFunc(list, func(a, b *Worker) int { return a.At.Compare(b.At) })
+	return list
+}
+
+// Worker returns a partition's worker, or nil.
+func (t *Table) Worker(p strategy.TopicPartition) *Worker {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if e := t.entries[p]; e != nil {
+		return e.worker
+	}
+	return nil
+}
+
+// WorkersOf returns the workers of those partitions that have one.
+func (t *Table) WorkersOf(parts []strategy.TopicPartition) (list []*Worker) {
+	for _, p := range parts {
+		if w := t.Worker(p); w != nil {
+			list = append(list, w)
+		}
+	}
+	return list
+}
+
+// Abandon gives up on a worker whose handler does not return. Its commits are
+// refused, and the partition's next worker waits for it. When it ends after all,
+// returned is called.
+func (t *Table) Abandon(w *Worker, returned func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.entry(w.At).abandoned = w
+	go func() {
+		<-w.done
+		t.mu.Lock()
+		if e := t.entries[w.At]; e != nil && e.abandoned == w {
+			e.abandoned = nil
+			t.prune(w.At)
+		}
+		t.mu.Unlock()
+		returned()
+	}()
+}
+
+// Pause pauses or resumes all of the partitions, or none if one is not owned.
+func (t *Table) Pause(parts []strategy.TopicPartition, paused bool) error {
+	op := "resume"
+	if paused {
+		op = "pause"
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	var errs []error
+	for _, p := range parts {
+		if e := t.entries[p]; e == nil || !e.owned {
+			errs = append(errs, notOwned(op, p))
+		}
+	}
+	if len(errs) > 0 {
+		return errors.Join(errs...)
+	}
+	for _, p := range parts {
+		e := t.entries[p]
+		if e.paused = paused; e.worker != nil {
+			e.worker.Pause(paused)
+		}
+	}
+	return nil
+}
+
+// Position returns the offset of the next record to deliver, or NoOffset.
+func (t *Table) Position(p strategy.TopicPartition) (int64, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch e := t.entries[p]; {
+	case e == nil || !e.owned:
+		return NoOffset, notOwned("position", p)
+	case e.worker != nil:
+		if next := e.worker.Progress.Delivered(); next != NoOffset && !e.worker.Repositioned() {
+			return next, nil
+		}
+		return e.worker.Stats().Position, nil
+	case e.seek != nil && e.seek.From == callbacks.FromOffset:
+		return e.seek.Offset, nil
+	}
+	return NoOffset, nil
+}
+
+func notOwned(op string, p strategy.TopicPartition) error {
+	return fmt.Errorf("consumer: %w", &callbacks.PartitionError{Op: op, Partition: p, Err: callbacks.ErrNotOwned})
+}

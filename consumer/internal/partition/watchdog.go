@@ -1,0 +1,144 @@
+package partition
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A Watchdog reports handlers that do not return, and restarts fetches that have
+// stalled without an error. Set its fields before Run. Its methods are safe for
+// concurrent use.
+type Watchdog struct {
+	StuckAfter, StalledAfter time.Duration
+
+	// Partitions returns what to check.
+	Partitions func() []*Partition
+	// AfterCheck runs after each check. It may be nil.
+	AfterCheck func()
+
+	// These must not block.
+	Stuck     func(p strategy.TopicPartition, offset int64, since time.Duration)
+	Returned  func(p strategy.TopicPartition)
+	Restarted func(p strategy.TopicPartition, silence time.Duration, next int64)
+
+	mu   sync.Mutex
+	seen map[*Partition]*observation
+}
+
+// An observation is what the previous check found.
+type observation struct {
+	call      Call
+	callSince time.Time // zero before the first check
+	stuck     bool
+
+	fetch        *fetch.Partition
+	healthySince time.Time
+	stalled      bool // it was restarted, and has had no response since
+}
+
+// Run checks until ctx ends.
+func (d *Watchdog) Run(ctx context.Context) {
+	interval := max(min(d.StuckAfter/4, d.StalledAfter/4, time.Second), time.Millisecond)
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	for last := time.Now(); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		now := time.Now()
+		d.check(now, max(0, now.Sub(last)-2*interval))
+		if last = now; d.AfterCheck != nil {
+			d.AfterCheck()
+		}
+	}
+}
+
+// check discounts the time for which the whole process was suspended.
+func (d *Watchdog) check(now time.Time, suspended time.Duration) {
+	parts := d.Partitions()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	seen := make(map[*Partition]*observation, len(parts))
+	for _, p := range parts {
+		o := d.seen[p]
+		if o == nil {
+			o = &observation{}
+		} else {
+			o.callSince, o.healthySince = o.callSince.Add(suspended), o.healthySince.Add(suspended)
+		}
+		seen[p] = o
+		d.checkCall(now, p, o)
+		d.checkFetch(now, p, o)
+	}
+	d.seen = seen
+}
+
+func (d *Watchdog) checkCall(now time.Time, p *Partition, o *observation) {
+	switch call := p.Dispatcher.Oldest(); {
+	case o.callSince.IsZero() || call != o.call:
+		if o.stuck {
+			d.Returned(p.At)
+		}
+		o.call, o.callSince, o.stuck = call, now, false
+	case call.Offset != NoOffset && !o.stuck && now.Sub(o.callSince) >= d.StuckAfter:
+		o.stuck = true
+		d.Stuck(p.At, call.Offset, now.Sub(o.callSince))
+	}
+}
+
+// checkFetch counts an empty response as healthy. An open transaction looks like
+// that, and the fetcher itself reports a broker that withholds records.
+func (d *Watchdog) checkFetch(now time.Time, p *Partition, o *observation) {
+	f := p.Fetch.Load()
+	if f == nil || p.Stopped() {
+		o.fetch, o.stalled = nil, false
+		return
+	}
+	if o.fetch != f {
+		o.fetch, o.healthySince = f, now
+	}
+	switch s := f.State(); {
+	case isClosed(s.Err): // it is reopened when the handler returns
+		o.healthySince = now
+	case s.Full, s.Throttled, s.Err != nil: // it waits for the handler or a quota, or has reported an error
+		o.healthySince, o.stalled = now, false
+	case s.Answered.After(o.healthySince):
+		o.healthySince, o.stalled = s.Answered, false
+	}
+	if silence := now.Sub(o.healthySince); silence >= d.StalledAfter {
+		o.stalled = true
+		p.restarted.Store(true)
+		f.Abandon()
+		d.Restarted(p.At, silence, f.State().Next)
+	}
+}
+
+// Problems returns the partitions with a stuck handler, and an error for each
+// stalled fetch. Both are sorted.
+func (d *Watchdog) Problems() (stuck []strategy.TopicPartition, stalled []error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	var silent []strategy.TopicPartition
+	for p, o := range d.seen {
+		if o.stuck {
+			stuck = append(stuck, p.At)
+		}
+		if o.stalled {
+			silent = append(silent, p.At)
+		}
+	}
+	slices.SortFunc(stuck, strategy.TopicPartition.Compare)
+	slices.SortFunc(silent, strategy.TopicPartition.Compare)
+	for _, p := range silent {
+		stalled = append(stalled, fmt.Errorf("consumer: %s is stalled: its broker does not respond", Name(p)))
+	}
+	return stuck, stalled
+}

@@ -1,0 +1,313 @@
+package partition
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Causes for which a worker's Handlers context ends.
+var (
+	ErrLost      = errors.New("the partition was lost")
+	ErrUndrained = errors.New("the partition was revoked, and the handler exceeded RevokeTimeout")
+)
+
+// A Worker reads a partition for as long as a member owns it.
+type Worker struct {
+	Partition
+	TopicID topics.ID
+	// AutoCommitted is the offset of the last automatic commit, or NoOffset if
+	// that failed. It belongs to the event loop.
+	AutoCommitted int64
+
+	table    *Table
+	cancel   context.CancelCauseFunc // of Handlers
+	done     chan struct{}           // closed when the goroutine has ended
+	released atomic.Bool             // OnRevoke or OnLost has returned
+	onReset  callbacks.ResetFunc     // may be nil
+
+	refusal  atomic.Pointer[error]           // why the committed offset is unknown; nil unless it is awaited
+	resolved chan resolvedStart              // receives it
+	first    atomic.Pointer[fetch.Partition] // the fetch that knows the first offset
+
+	start Start // written with control.mu held, by the worker's goroutine
+
+	// These belong to the worker's goroutine.
+	position int64 // the offset after the last batch, or NoOffset
+	skip     int64 // prefetched records before this offset are not delivered
+}
+
+// A Start is where a worker begins.
+type Start struct {
+	callbacks.Start
+	Resumed bool // it is the committed offset
+}
+
+func (t *Table) newWorker(at strategy.TopicPartition, start Start) *Worker {
+	w := &Worker{
+		table: t, start: start, position: NoOffset, AutoCommitted: NoOffset,
+		done: make(chan struct{}), resolved: make(chan resolvedStart, 1),
+	}
+	var handlers context.Context
+	handlers, w.cancel = context.WithCancelCause(t.opts.Shutdown.Handlers)
+	w.Init(handlers, t.opts.Shutdown.Handlers, at, t.opts.Positions)
+	if start.Resumed {
+		w.Committed.Store(start.Offset)
+	}
+	w.Dispatcher = t.opts.NewDispatcher(w)
+	return w
+}
+
+// Cancel stops the worker and ends its handlers' context.
+func (w *Worker) Cancel(cause error) {
+	w.Stop()
+	w.cancel(cause)
+}
+
+// Done is closed when the worker and its handlers have ended.
+func (w *Worker) Done() <-chan struct{} { return w.done }
+
+// Release records that OnRevoke or OnLost has returned for the partition.
+func (w *Worker) Release() { w.released.Store(true) }
+
+// Owned reports whether the worker's messages may still be committed. It stays
+// false if the member gets the partition back.
+func (w *Worker) Owned() bool {
+	cause := context.Cause(w.Handlers)
+	return !w.released.Load() && !errors.Is(cause, ErrLost) && !errors.Is(cause, ErrUndrained)
+}
+
+// run works until it is stopped. It first waits for the partition's previous
+// worker, if that was abandoned.
+func (w *Worker) run(previous *Worker) {
+	defer close(w.done)
+	defer w.Cancel(nil)
+	defer w.Dispatcher.Idle()
+	if previous != nil {
+		select {
+		case <-previous.done:
+		case <-w.Reading.Done():
+			return
+		}
+	}
+	if !w.awaitStart() {
+		return
+	}
+	if err := w.begin(); err != nil {
+		w.Fail(err)
+		return
+	}
+	defer func() { w.Fetch.Load().Close() }()
+	for w.followControl() {
+		b, err := w.Next(w.Reading)
+		switch {
+		case w.Stopped():
+			return
+		case err != nil && w.Repositioned():
+			continue
+		case err != nil:
+			w.Fail(err)
+			return
+		case b.Next <= w.skip:
+			continue // prefetched, and processed by the previous owner since
+		}
+		b.Skip(w.skip)
+		for b.Len() > 0 && !w.Repositioned() {
+			if !w.Dispatcher.Dispatch(b) {
+				return
+			}
+		}
+		w.Progress.Advance(b.Next)
+	}
+}
+
+// Fail ends Run because the partition cannot be read, unless it is stopped.
+func (w *Worker) Fail(err error) {
+	if w.Reading.Err() == nil {
+		w.table.opts.ReadFailed(w.At, err)
+	}
+}
+
+// begin opens the fetch, or takes over a prefetch.
+func (w *Worker) begin() error {
+	if w.start.From == callbacks.FromCommitted { // a seek came before the committed offset did
+		return w.followSeek()
+	}
+	f := w.table.prefetcher.take(w.At, w.start.Start, w.leaderEpochAt(w.start.Start))
+	if f == nil {
+		return w.open(w.start.Start)
+	}
+	w.skip = w.start.Offset
+	w.first.Store(f)
+	w.Fetch.Store(f)
+	return nil
+}
+
+// leaderEpochAt returns the leader epoch of the record before a start, or -1.
+func (w *Worker) leaderEpochAt(from callbacks.Start) int32 {
+	if from.From != callbacks.FromOffset {
+		return NoOffset
+	}
+	return w.Positions.EpochBefore(w.At, from.Offset)
+}
+
+// open replaces the fetch.
+func (w *Worker) open(from callbacks.Start) error {
+	f, err := w.table.opts.Fetcher.Open(w.At, from, w.leaderEpochAt(from))
+	if err != nil {
+		return err
+	}
+	if w.position == NoOffset {
+		w.first.Store(f)
+	}
+	w.Fetch.Store(f)
+	return nil
+}
+
+// Reread fetches again from an offset. It is for the worker's goroutine.
+func (w *Worker) Reread(from int64) error {
+	w.Fetch.Load().Close()
+	w.position, w.skip = from, 0
+	return w.open(AtOffset(from))
+}
+
+// AtOffset returns a start at an offset.
+func AtOffset(offset int64) callbacks.Start {
+	return callbacks.Start{From: callbacks.FromOffset, Offset: offset}
+}
+
+// Next returns the next batch. It reopens a fetch that the watchdog has closed,
+// and returns an error after a seek. It is for the worker's goroutine.
+func (w *Worker) Next(ctx context.Context) (*fetch.Batch, error) {
+	for !w.Repositioned() {
+		f := w.Fetch.Load()
+		b, err := w.take(ctx, f)
+		if err != nil {
+			if !isClosed(err) || !w.restarted.Swap(false) {
+				return nil, err
+			}
+			if err := w.open(w.resumePoint(f)); err != nil {
+				return nil, err
+			}
+			continue
+		}
+		if !b.Rewind {
+			w.Positions.Read(w.At, b)
+		} else if !w.followTruncation(b) {
+			w.Stop()
+			break
+		}
+		if !w.onlyConfirmsStart(f, b) {
+			w.position = b.Next
+			return b, nil
+		}
+	}
+	return nil, fetch.ErrClosed
+}
+
+// take returns the next batch, and tells the dispatcher before it waits for one.
+func (w *Worker) take(ctx context.Context, f *fetch.Partition) (*fetch.Batch, error) {
+	if ctx.Err() == nil {
+		if b, ok := f.TryNext(); ok {
+			return b, nil
+		}
+	}
+	w.Dispatcher.Idle()
+	return f.Next(ctx)
+}
+
+// resumePoint returns where a new fetch continues a closed one.
+func (w *Worker) resumePoint(closed *fetch.Partition) callbacks.Start {
+	if w.position != NoOffset {
+		return AtOffset(w.position)
+	}
+	if first, known := closed.Start(); known {
+		return AtOffset(first.Offset)
+	}
+	return w.start.Start
+}
+
+// onlyConfirmsStart reports whether a batch just says where reading began, which
+// is no progress.
+func (w *Worker) onlyConfirmsStart(f *fetch.Partition, b *fetch.Batch) bool {
+	if b.Len() > 0 || b.Rewind || w.position != NoOffset {
+		return false
+	}
+	first, _ := f.Start()
+	return b.Next == first.Offset
+}
+
+// Processed returns the offset that may be committed, or NoOffset. After a seek
+// it is the seek's target.
+func (w *Worker) Processed() int64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.processedLocked()
+}
+
+func (w *Worker) processedLocked() int64 {
+	switch {
+	case w.target == nil:
+		return w.Progress.Committable()
+	case w.target.From == callbacks.FromOffset:
+		return w.target.Offset
+	}
+	return NoOffset
+}
+
+// due returns what to commit automatically, if anything: the processed offset,
+// or the start if nobody has committed that. With manual commits it only moves
+// the application's commit past a gap.
+func (w *Worker) due() (o wire.Offset, ok bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.table.opts.ManualCommits {
+		o, ok = w.Positions.Gap(w.At)
+		return o, ok && w.target == nil
+	}
+	next := w.processedLocked()
+	if f := w.first.Load(); next == NoOffset && w.target == nil && f != nil && !w.start.Resumed {
+		if first, known := f.Start(); known {
+			next = max(first.Offset, w.skip)
+		}
+	}
+	return w.Positions.Offset(w.At, next), next != NoOffset
+}
+
+// Stats returns the partition's state. Any goroutine may call it.
+func (w *Worker) Stats() Stats {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	s := Stats{Partition: w.At, Position: w.processedLocked(), Committed: w.Committed.Load(), End: NoOffset}
+	f := w.Fetch.Load()
+	if f == nil { // it waits for the previous worker, or for the committed offset
+		if why := w.refusal.Load(); why != nil {
+			s.Err = *why
+		}
+		return s
+	}
+	state := f.State()
+	s.End, s.Answered, s.Buffered = state.End, state.Answered, state.Bytes
+	if !isClosed(state.Err) {
+		s.Err = state.Err
+	}
+	if w.target != nil {
+		return s
+	}
+	switch first, known := w.first.Load().Start(); {
+	case state.Bytes == 0 && state.Next != NoOffset && !isClosed(state.Err):
+		s.Position = state.Next // nothing is buffered or in flight, so gaps count as processed
+	case s.Position != NoOffset:
+	case w.start.From == callbacks.FromOffset && first.Offset < w.start.Offset:
+		s.Position = w.start.Offset // the prefetch began earlier
+	case known:
+		s.Position = first.Offset
+	}
+	return s
+}

@@ -1,0 +1,298 @@
+package ranges
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/kafka/listoffsets"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+var errNoLeader = errors.New("the partition has no leader")
+
+type committedOffsets = map[strategy.TopicPartition]groupclient.Offset
+
+// A finder looks up the offsets of ranges, over connections of its own.
+type finder struct {
+	opts   *Options
+	wake   wait.Signal
+	askers map[int32]*conn.Asker // by node id; for the finder's goroutine
+
+	mu     sync.Mutex
+	wanted map[*incarnation]bool
+}
+
+func newFinder(opts *Options) *finder {
+	return &finder{opts: opts, wake: wait.NewSignal(), askers: map[int32]*conn.Asker{}, wanted: map[*incarnation]bool{}}
+}
+
+// want looks up an incarnation's bounds or, if it has them, its late end.
+func (f *finder) want(inc *incarnation) {
+	f.mu.Lock()
+	f.wanted[inc] = true
+	f.mu.Unlock()
+	f.wake.Notify()
+}
+
+func (f *finder) found(inc *incarnation) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	delete(f.wanted, inc)
+}
+
+// pending returns the incarnations that still wait, by partition.
+func (f *finder) pending() map[strategy.TopicPartition]*incarnation {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	pending := map[strategy.TopicPartition]*incarnation{}
+	for inc := range f.wanted {
+		if inc.replaced.Load() || inc.reader.Reading.Err() != nil {
+			delete(f.wanted, inc)
+		} else {
+			pending[inc.reader.At] = inc
+		}
+	}
+	return pending
+}
+
+func (f *finder) run(ctx context.Context) {
+	defer func() {
+		for _, a := range f.askers {
+			a.Close()
+		}
+	}()
+	for retry := (<-chan time.Time)(nil); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-f.wake:
+		case <-retry:
+		}
+		if retry = nil; !f.round(ctx) {
+			f.opts.Topics.RefreshSoon() // leaders may have moved; the refresh wakes the finder
+			retry = time.After(topics.RetryInterval)
+		}
+	}
+}
+
+// round asks each leader once, and reports whether nothing is left to find.
+func (f *finder) round(ctx context.Context) bool {
+	pending := f.pending()
+	parts := slices.SortedFunc(maps.Keys(pending), strategy.TopicPartition.Compare)
+	committed, err := f.committed(ctx, parts, pending)
+	if err != nil {
+		return ctx.Err() != nil
+	}
+	led, leaderless := f.opts.Topics.ByLeader(parts)
+	failed := map[*incarnation]error{}
+	for _, p := range leaderless {
+		if failed[pending[p]] = ErrNoPartition; f.opts.Topics.Exists(p) {
+			failed[pending[p]] = errNoLeader
+		}
+	}
+	var (
+		asking  sync.WaitGroup
+		lookups []*lookup
+	)
+	for leader, list := range led {
+		if f.askers[leader.Node] == nil {
+			f.askers[leader.Node] = conn.NewAsker(f.opts.Sarama, f.opts.Sarama.Net.ReadTimeout)
+		}
+		l := &lookup{finder: f, asker: f.askers[leader.Node], addr: leader.Addr, failed: map[*incarnation]error{}}
+		for _, p := range list {
+			l.list = append(l.list, pending[p])
+		}
+		lookups = append(lookups, l)
+		asking.Go(func() { l.resolve(ctx, committed) })
+	}
+	if asking.Wait(); ctx.Err() != nil {
+		return true
+	}
+	for _, l := range lookups {
+		maps.Copy(failed, l.failed)
+	}
+	for inc, err := range failed {
+		if errors.Is(err, sarama.ErrTopicAuthorizationFailed) {
+			f.opts.failRange(inc.reader.At, topics.ErrUnauthorized)
+		}
+		if f.opts.WaitMissing || !errors.Is(err, ErrNoPartition) { // else the next refresh ends Run
+			inc.reader.setTrouble(err)
+		}
+	}
+	return len(failed) == 0 && len(f.pending()) == 0
+}
+
+// committed fetches the offsets of partitions that start at the committed one.
+func (f *finder) committed(
+	ctx context.Context, parts []strategy.TopicPartition, pending map[strategy.TopicPartition]*incarnation,
+) (committedOffsets, error) {
+	parts = slices.DeleteFunc(slices.Clone(parts), func(p strategy.TopicPartition) bool {
+		return pending[p].from.From != callbacks.FromCommitted || pending[p].isResolved()
+	})
+	if len(parts) == 0 {
+		return nil, nil
+	}
+	found, err := f.opts.Client.Committed(ctx, parts)
+	if err != nil && ctx.Err() == nil {
+		if errors.Is(err, sarama.ErrGroupAuthorizationFailed) {
+			err = fmt.Errorf("%w (%w)", groupclient.ErrUnauthorized, err)
+		}
+		f.opts.Fail(fmt.Errorf("consumer: %w", err))
+	}
+	return found, err
+}
+
+// A lookup asks one leader.
+type lookup struct {
+	*finder
+	asker  *conn.Asker
+	addr   string
+	list   []*incarnation
+	failed map[*incarnation]error
+}
+
+// logOffsets are where a log begins and ends.
+type logOffsets struct{ low, high, readable int64 }
+
+func (l *lookup) resolve(ctx context.Context, committed committedOffsets) {
+	always := func(at int64) query { return func(*incarnation) (int64, bool) { return at, true } }
+	level := l.opts.Sarama.Consumer.IsolationLevel
+	low := l.offsets(ctx, sarama.ReadUncommitted, always(sarama.OffsetOldest))
+	high := l.offsets(ctx, sarama.ReadUncommitted, always(sarama.OffsetNewest))
+	readable := high
+	if level == sarama.ReadCommitted {
+		readable = l.offsets(ctx, level, always(sarama.OffsetNewest))
+	}
+	// Negative times have other meanings in the request.
+	from := l.offsets(ctx, level, func(inc *incarnation) (int64, bool) {
+		return max(0, inc.from.Time.UnixMilli()), inc.from.From == callbacks.FromTimestamp
+	})
+	to := l.offsets(ctx, level, func(inc *incarnation) (int64, bool) {
+		end := inc.reader.end
+		return max(0, end.Time.UnixMilli()), end.Kind == AtTime && !end.Time.After(time.Now())
+	})
+	for _, inc := range l.list {
+		if l.failed[inc] != nil {
+			continue
+		}
+		r, b := inc.reader, bounds{logEnd: readable[inc], end: none, leaderEpoch: none}
+		switch at, asked := to[inc]; {
+		case r.end.Kind == Now, asked && at < 0: // no record has that time or a later one yet
+			b.end = b.logEnd
+		case r.end.Kind == AtOffset:
+			b.end = r.end.Offset
+		case asked:
+			b.end = at
+		}
+		if inc.isResolved() {
+			if b.end != none {
+				l.found(inc)
+				inc.lateEnd.Store(b.end)
+				inc.wake()
+			}
+			continue
+		}
+		if o, ok := committed[r.At]; ok && o.LeaderEpoch != none {
+			// The fetcher checks it, as it can tell where a truncated log diverges.
+			b.begin, b.leaderEpoch = o.Offset, o.LeaderEpoch
+			r.Committed.Store(o.Offset)
+		} else if b.begin = from[inc]; inc.from.From != callbacks.FromTimestamp || b.begin < 0 {
+			var err error
+			if b.begin, err = l.begin(inc, committed, logOffsets{low[inc], high[inc], readable[inc]}); err != nil {
+				l.opts.Fail(err)
+				continue
+			}
+		}
+		l.found(inc)
+		inc.bounds = b
+		l.opts.Positions.Begin(r.At, b.begin, b.leaderEpoch)
+		r.setTrouble(nil)
+		close(inc.resolved)
+	}
+}
+
+// begin returns the first offset to read.
+func (l *lookup) begin(inc *incarnation, committed committedOffsets, log logOffsets) (int64, error) {
+	at, wanted := inc.reader.At, inc.from.Offset
+	switch inc.from.From {
+	case callbacks.FromLatest, callbacks.FromTimestamp: // no record has that time yet
+		return log.readable, nil
+	case callbacks.FromEarliest:
+		return log.low, nil
+	case callbacks.FromCommitted:
+		o, ok := committed[at]
+		if !ok {
+			return log.low, nil
+		}
+		wanted = o.Offset
+		inc.reader.Committed.Store(wanted)
+	case callbacks.FromOffset:
+		if wanted > log.high {
+			return 0, l.opts.RangeError(at.Topic, at.Partition, fmt.Errorf(
+				"%w: it begins at offset %d, and the log ends at %d; begin there or before", ErrInvalid, wanted,
+				log.high))
+		}
+	}
+	if log.low <= wanted && wanted <= log.high {
+		return wanted, nil
+	}
+	report := fetch.OutOfRangeReport{Partition: at, Wanted: wanted, Start: log.low, End: log.high, Next: log.low}
+	var err error
+	switch l.opts.OutOfRange {
+	case fetch.Latest:
+		report.Next = log.readable
+	case fetch.Fail:
+		report.Next = none
+		err = l.opts.ReadError(at, &fetch.PartitionError{
+			Offset: wanted, Err: fmt.Errorf("%w: %d to %d", fetch.ErrOutOfRange, log.low, log.high),
+		})
+	case fetch.Earliest:
+	}
+	l.opts.StartOutOfRange(report)
+	return report.Next, err
+}
+
+// A query says which offset to request for an incarnation, if any.
+type query func(*incarnation) (at int64, ok bool)
+
+// offsets sends one ListOffsets request. An offset is -1 where there is none. It
+// skips incarnations that have failed, and records those that fail.
+func (l *lookup) offsets(ctx context.Context, level sarama.IsolationLevel, q query) map[*incarnation]int64 {
+	request := listoffsets.Request{Version: l.opts.Sarama.Version, Committed: level == sarama.ReadCommitted}
+	var asked []*incarnation
+	for _, inc := range l.list {
+		if at, ok := q(inc); ok && l.failed[inc] == nil {
+			request.Ask(inc.reader.At, at)
+			asked = append(asked, inc)
+		}
+	}
+	if len(asked) == 0 {
+		return nil
+	}
+	found := make(map[*incarnation]int64, len(asked))
+	responses, err := conn.Ask(ctx, l.asker, []string{l.addr}, request.Send)
+	for i, inc := range asked {
+		switch {
+		case err != nil:
+			l.failed[inc] = fmt.Errorf("asking broker %s for offsets: %w", l.addr, err)
+		case responses[i].Err != nil:
+			l.failed[inc] = fmt.Errorf("broker %s: %w", l.addr, responses[i].Err)
+		default:
+			found[inc] = responses[i].Offset
+		}
+	}
+	return found
+}

@@ -1,0 +1,361 @@
+package ranges
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/commit"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A reader reads one partition, on a goroutine of its own.
+type reader struct {
+	partition.Partition
+	set *Set
+	end End
+
+	done      atomic.Bool           // the range was read to its end
+	truncated atomic.Pointer[error] // the log was cut off before that
+	position  int64                 // the offset after the last batch; for the reader's goroutine
+
+	mu          sync.Mutex
+	incarnation *incarnation
+	trouble     error // why its offsets are unknown
+}
+
+// An incarnation of a partition lasts until its topic is deleted or recreated.
+type incarnation struct {
+	reader    *reader
+	from      callbacks.Start
+	created   time.Time
+	recreated bool // an earlier one was read
+
+	resolved chan struct{} // closed when bounds is set
+	bounds   bounds
+	lateEnd  atomic.Int64 // of a range whose end time was in the future
+	endAsked bool         // lateEnd was requested; for the reader's goroutine
+
+	waiting   context.Context // ends when the reader must check its state; guarded by reader.mu
+	interrupt context.CancelFunc
+
+	caughtUp    atomic.Bool
+	replaced    atomic.Bool
+	compactedTo atomic.Int64 // the leader has no records up to here, or NoOffset
+}
+
+// bounds are the offsets of a range.
+type bounds struct {
+	begin       int64
+	end         int64 // NoOffset if there is none, or it is not known yet
+	logEnd      int64 // when reading began
+	leaderEpoch int32 // committed with begin, or NoOffset
+}
+
+func newReader(s *Set, at strategy.TopicPartition, from callbacks.Start, end End) *reader {
+	r := &reader{set: s, end: end, position: none}
+	r.Init(s.opts.Handlers, s.opts.Reading, at, s.opts.Positions)
+	r.Dispatcher = s.opts.NewDispatcher(&r.Partition)
+	r.incarnation = r.newIncarnation(from)
+	return r
+}
+
+func (r *reader) newIncarnation(from callbacks.Start) *incarnation {
+	inc := &incarnation{reader: r, from: from, created: time.Now(), resolved: make(chan struct{})}
+	inc.lateEnd.Store(none)
+	inc.compactedTo.Store(none)
+	inc.waiting, inc.interrupt = context.WithCancel(r.Reading)
+	return inc
+}
+
+func (r *reader) current() *incarnation {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.incarnation
+}
+
+// reincarnate starts over at the beginning of a new topic of the same name.
+func (r *reader) reincarnate() *incarnation {
+	next := r.newIncarnation(callbacks.Start{From: callbacks.FromEarliest})
+	next.recreated = true
+	r.mu.Lock()
+	was := r.incarnation
+	r.incarnation = next
+	r.mu.Unlock()
+	was.replaced.Store(true)
+	was.wake()
+	return next
+}
+
+func (inc *incarnation) isResolved() bool { return wait.Closed(inc.resolved) }
+
+// wake makes the reader's goroutine check its state.
+func (inc *incarnation) wake() {
+	inc.reader.mu.Lock()
+	defer inc.reader.mu.Unlock()
+	inc.interrupt()
+}
+
+// waitContext returns the context to wait with, and whether wake was called
+// since the last time.
+func (inc *incarnation) waitContext() (ctx context.Context, woken bool) {
+	inc.reader.mu.Lock()
+	defer inc.reader.mu.Unlock()
+	if woken = inc.waiting.Err() != nil; woken {
+		inc.waiting, inc.interrupt = context.WithCancel(inc.reader.Reading)
+	}
+	return inc.waiting, woken
+}
+
+// run reads one incarnation after another, until the range or reading ends.
+func (r *reader) run() {
+	defer context.AfterFunc(r.Reading, r.StopDelivery)()
+	defer r.Stop()
+	defer func() {
+		if f := r.Fetch.Load(); f != nil {
+			f.Close()
+		}
+	}()
+	for r.Reading.Err() == nil {
+		inc := r.current()
+		ctx, _ := inc.waitContext()
+		select {
+		case <-inc.resolved:
+		case <-ctx.Done():
+			continue
+		}
+		r.read(inc)
+		if !inc.replaced.Load() || r.set.opts.Reading.Err() != nil || !r.set.opts.Deleted(&r.Partition) {
+			return
+		}
+		if f := r.Fetch.Swap(nil); f != nil {
+			f.Close()
+		}
+		r.SeekEpoch.Add(1)
+	}
+}
+
+// read reads one incarnation.
+func (r *reader) read(inc *incarnation) {
+	opts, b := &r.set.opts, inc.bounds
+	r.begin(inc)
+	checked := b.leaderEpoch == none // else a truncation may still move the beginning back
+	for rewound := false; ; {
+		compactedTo := inc.compactedTo.Load()
+		checked = checked || compactedTo != none
+		if checked && !inc.caughtUp.Load() && max(r.Progress.Committable(), compactedTo) >= b.logEnd {
+			if inc.caughtUp.Store(true); !opts.CaughtUp(&r.Partition) {
+				return
+			}
+		}
+		if checked && r.atEnd(inc) {
+			r.done.Store(true)
+			opts.Ended(r.At, r.Progress.Committable())
+			return
+		}
+		batch, err := r.next(inc)
+		switch {
+		case r.Reading.Err() != nil, r.Stopped(), inc.replaced.Load():
+			return
+		case errors.Is(err, errWoken):
+			continue
+		case err != nil:
+			opts.Fail(opts.ReadError(r.At, err))
+			return
+		}
+		if rewound && !batch.Rewind { // the log may end sooner now
+			b.logEnd = min(b.logEnd, batch.HighWatermark)
+		}
+		checked, rewound = true, batch.Rewind
+		for batch.Len() > 0 {
+			if !r.Dispatcher.Dispatch(batch) {
+				return
+			}
+		}
+		r.Progress.Advance(r.withinRange(batch.Next))
+	}
+}
+
+func (r *reader) begin(inc *incarnation) {
+	b := inc.bounds
+	r.position = b.begin
+	r.Progress.Advance(b.begin)
+	r.Limit = &partition.Limit{Offset: b.end, Time: none, Reached: none}
+	if b.end == none && r.end.Kind == AtTime {
+		r.Limit.Time = max(0, r.end.Time.UnixMilli())
+	}
+	if inc.recreated && r.set.opts.ManualCommits && r.Committed.Load() != none {
+		// A late commit for the old topic may have been stored for the new one.
+		if err := r.set.commits.Commit(r.Reading, commit.Offsets{r.At: {Offset: b.begin}}); err != nil {
+			r.set.opts.Log.Warn("resetting the offset of a recreated topic failed",
+				"partition", partition.Name(r.At), "error", err)
+		}
+	}
+}
+
+// withinRange returns offset, or the range's end if that is lower.
+func (r *reader) withinRange(offset int64) int64 {
+	for _, end := range []int64{r.Limit.Reached, r.Limit.Offset} {
+		if end != none {
+			offset = min(offset, end)
+		}
+	}
+	return offset
+}
+
+func (r *reader) atEnd(inc *incarnation) bool {
+	if r.Limit.Offset == none {
+		r.Limit.Offset = inc.lateEnd.Load()
+	}
+	switch end := r.Limit.Offset; {
+	case r.Limit.Reached != none:
+		return true
+	case end == none:
+		return false
+	case r.Progress.Committable() >= end:
+		return true
+	case inc.compactedTo.Load() >= end && r.compactedEnd() != none:
+		r.set.opts.Log.Warn("the last offsets of a range have no records",
+			"partition", partition.Name(r.At), "from", r.Progress.Committable(), "to", end)
+		r.Progress.Advance(end)
+		return true
+	}
+	return false
+}
+
+var (
+	errWoken   = errors.New("the reader's state has changed")
+	errEndTime = errors.New("the range's end time has come")
+)
+
+// next returns the next batch. It reopens a fetch that the watchdog has closed.
+func (r *reader) next(inc *incarnation) (*fetch.Batch, error) {
+	for {
+		ctx, woken := inc.waitContext()
+		if woken {
+			return nil, errWoken
+		}
+		f := r.Fetch.Load()
+		if f == nil {
+			var err error
+			epoch := r.Positions.EpochBefore(r.At, r.position)
+			if f, err = r.set.opts.Fetcher.Open(r.At, partition.AtOffset(r.position), epoch); err != nil {
+				return nil, err
+			}
+			r.Fetch.Store(f)
+		}
+		cancel := func() {}
+		if r.Limit.Time != none && !inc.endAsked {
+			ctx, cancel = context.WithDeadlineCause(ctx, r.end.Time, errEndTime)
+		}
+		b, err := f.Next(ctx)
+		cancel()
+		switch {
+		case err == nil:
+			r.accept(inc, b)
+			return b, nil
+		case errors.Is(err, fetch.ErrClosed) && r.Reading.Err() == nil:
+			r.Fetch.Store(nil)
+		case errors.Is(err, errEndTime):
+			r.set.finder.want(inc)
+			inc.endAsked = true
+		case errors.Is(err, context.Cause(ctx)):
+			return nil, errWoken
+		default:
+			return nil, err
+		}
+	}
+}
+
+func (r *reader) accept(inc *incarnation, b *fetch.Batch) {
+	r.position = b.Next
+	inc.compactedTo.Store(none)
+	if b.Rewind { // first, so that the old position is not committed without its leader epoch
+		r.SeekEpoch.Add(1)
+		r.Progress.Advance(b.Next)
+		if !r.set.opts.ManualCommits {
+			r.Committed.Store(none) // the same offset is due again, with its new leader epoch
+		}
+	}
+	r.Positions.Read(r.At, b)
+}
+
+// noteTruncation records that the log differs from an offset on. That ends Run if
+// the range ends beyond it, unless it happened before the range began.
+func (r *reader) noteTruncation(wanted, from int64, err error) {
+	inc := r.current()
+	if r.end.Kind == Never || !inc.isResolved() || inc.bounds.leaderEpoch != none && wanted == inc.bounds.begin {
+		return
+	}
+	if end := r.progress().Last; end == none || from < end {
+		r.StopDelivery()
+		err = r.set.opts.ReadError(r.At, &fetch.PartitionError{Offset: wanted, Err: err})
+		r.truncated.Store(&err)
+		inc.wake()
+	}
+}
+
+func (r *reader) checkCompaction() {
+	if inc, end := r.current(), r.compactedEnd(); end != none && inc.compactedTo.Swap(end) != end {
+		inc.wake()
+	}
+}
+
+// compactedEnd returns the log's end if the records before it were compacted away
+// and none is buffered, and otherwise NoOffset.
+func (r *reader) compactedEnd() int64 {
+	if f := r.Fetch.Load(); f != nil {
+		if s := f.State(); errors.Is(s.Err, fetch.ErrNoRecords) && s.Bytes == 0 {
+			return s.End
+		}
+	}
+	return none
+}
+
+// setTrouble records why the partition's offsets are unknown, or nil.
+func (r *reader) setTrouble(err error) {
+	r.mu.Lock()
+	changed := (r.trouble == nil) != (err == nil)
+	r.trouble = err
+	r.mu.Unlock()
+	if changed {
+		r.set.opts.Trouble(r.At, err)
+	}
+}
+
+// Progress is a consumer.Progress.
+type Progress struct {
+	partition.Stats
+	First, Last int64
+	Done        bool
+}
+
+func (r *reader) progress() Progress {
+	p := Progress{First: none, Last: none, Done: r.done.Load()}
+	p.Stats = partition.Stats{Partition: r.At, Position: r.Progress.Committable(), Committed: r.Committed.Load(),
+		End: none}
+	r.mu.Lock()
+	inc := r.incarnation
+	p.Err = r.trouble
+	r.mu.Unlock()
+	if inc.isResolved() {
+		p.First, p.Last, p.End = inc.bounds.begin, inc.bounds.end, inc.bounds.logEnd
+		if late := inc.lateEnd.Load(); late != none {
+			p.Last = late
+		}
+	}
+	if f := r.Fetch.Load(); f != nil {
+		s := f.State()
+		p.End, p.Answered, p.Buffered = max(p.End, s.End), s.Answered, s.Bytes
+		if !errors.Is(s.Err, fetch.ErrClosed) {
+			p.Err = s.Err
+		}
+	}
+	return p
+}

@@ -1,0 +1,316 @@
+// Package ranges reads ranges of partitions without a group: it finds each
+// range's offsets, reads it to its end, and follows topics that grow or are
+// recreated.
+package ranges
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/commit"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const none = partition.NoOffset
+
+// A Range is a consumer.Range.
+type Range struct {
+	Topic      string
+	Partitions []int32 // nil for all
+	From       callbacks.Start
+	End        End
+}
+
+// An End is a consumer.End.
+type End struct {
+	Kind   EndKind
+	Offset int64
+	Time   time.Time
+}
+
+// An EndKind has the values of consumer.To.
+type EndKind int
+
+// The kinds of end.
+const (
+	Never EndKind = iota
+	Now
+	AtTime
+	AtOffset
+)
+
+// Options configure a [Set].
+type Options struct {
+	Ranges        []Range
+	WaitMissing   bool
+	ManualCommits bool
+	OutOfRange    fetch.OutOfRange
+	StalledAfter  time.Duration
+
+	// Handlers and Reading are the parents of each partition's contexts.
+	Handlers, Reading context.Context
+
+	Sarama    *sarama.Config
+	Fetcher   *fetch.Fetcher
+	Client    *groupclient.Client // nil without a group
+	Topics    *topics.Cache
+	Positions *partition.Positions
+	Log       *slog.Logger
+
+	NewDispatcher func(*partition.Partition) partition.Dispatcher
+	// CaughtUp and Deleted call the application on the partition's goroutine. They
+	// return false if it is to end.
+	CaughtUp, Deleted func(*partition.Partition) bool
+
+	// Fail ends Run. The two functions after it make its public error types.
+	Fail       func(error)
+	RangeError func(topic string, partition int32, err error) error
+	ReadError  func(p strategy.TopicPartition, err error) error
+
+	Events
+}
+
+// Events are what a [Set] reports. They must not block.
+type Events struct {
+	topics.Events
+	Trouble         func(strategy.TopicPartition, error) // a nil error ends it
+	StartOutOfRange func(fetch.OutOfRangeReport)
+	Ended           func(p strategy.TopicPartition, next int64)
+}
+
+// A Set reads the partitions of a reader's ranges. It is safe for concurrent use.
+type Set struct {
+	opts     Options
+	commits  *commit.Standalone // nil without a group; set by Start
+	finder   *finder
+	complete chan struct{}
+	working  sync.WaitGroup
+
+	// These belong to the topic watcher.
+	expanded []bool         // by range: its partitions were added
+	lacking  map[string]int // consecutive responses in which a topic lacked wanted partitions
+
+	mu         sync.Mutex
+	readers    map[strategy.TopicPartition]*reader
+	unfinished int // readers whose goroutine has not ended
+	unexpanded int // ranges of a whole topic whose partitions are unknown
+	started    bool
+}
+
+// New returns a set that reads nothing yet. It must become the listener of a
+// [topics.Static] watcher.
+func New(opts Options) *Set {
+	s := &Set{
+		opts: opts, complete: make(chan struct{}), expanded: make([]bool, len(opts.Ranges)),
+		lacking: map[string]int{}, readers: map[strategy.TopicPartition]*reader{},
+	}
+	s.finder = newFinder(&s.opts)
+	for i := range opts.Ranges {
+		r := &opts.Ranges[i]
+		if r.Partitions == nil {
+			s.unexpanded++
+		}
+		for _, p := range r.Partitions {
+			s.add(strategy.TopicPartition{Topic: r.Topic, Partition: p}, r, false)
+		}
+	}
+	return s
+}
+
+// FindOffsets looks up the offsets of ranges until ctx ends.
+func (s *Set) FindOffsets(ctx context.Context) { s.finder.run(ctx) }
+
+// Start starts to read. The committer is nil without a group.
+func (s *Set) Start(commits *commit.Standalone) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.started, s.commits = true, commits
+	for _, r := range s.readers {
+		s.launch(r)
+	}
+}
+
+// Started reports whether Start was called.
+func (s *Set) Started() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.started
+}
+
+// Stop makes the records in flight the last ones.
+func (s *Set) Stop() {
+	for _, r := range s.list() {
+		r.Stop()
+	}
+}
+
+// Complete is closed when all ranges have been read to their ends.
+func (s *Set) Complete() <-chan struct{} { return s.complete }
+
+// Done returns a channel that is closed when all handlers have returned.
+func (s *Set) Done() <-chan struct{} { return wait.Done(&s.working) }
+
+// Incomplete reports whether a range with an end was not read to it.
+func (s *Set) Incomplete() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range s.readers {
+		if r.end.Kind != Never && !r.done.Load() {
+			return true
+		}
+	}
+	return s.unexpanded > 0 &&
+		slices.ContainsFunc(s.opts.Ranges, func(r Range) bool { return r.Partitions == nil && r.End.Kind != Never })
+}
+
+// CaughtUp reports whether every record that existed when its partition's reading
+// began has been handled.
+func (s *Set) CaughtUp() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range s.readers {
+		if !r.current().caughtUp.Load() && !r.done.Load() {
+			return false
+		}
+	}
+	return s.unexpanded == 0 && s.started
+}
+
+// All returns the partitions, sorted.
+func (s *Set) All() (list []*partition.Partition) {
+	for _, r := range s.list() {
+		list = append(list, &r.Partition)
+	}
+	return list
+}
+
+// Get returns a partition, or nil if it is not read.
+func (s *Set) Get(p strategy.TopicPartition) *partition.Partition {
+	if r := s.reader(p); r != nil {
+		return &r.Partition
+	}
+	return nil
+}
+
+// Progress returns the state of each partition, sorted.
+func (s *Set) Progress() (list []Progress) {
+	for _, r := range s.list() {
+		list = append(list, r.progress())
+	}
+	return list
+}
+
+// Problems returns an error for each partition that cannot be read.
+func (s *Set) Problems() (errs []error) {
+	for _, r := range s.list() {
+		if inc := r.current(); !inc.isResolved() && time.Since(inc.created) > s.opts.StalledAfter {
+			errs = append(errs, fmt.Errorf("consumer: the start offset of %s is still unknown", partition.Name(r.At)))
+		}
+		// A log whose end was compacted away has nothing left to read.
+		if p := r.progress(); p.Err != nil && !p.Done && !errors.Is(p.Err, fetch.ErrNoRecords) {
+			errs = append(errs, partition.Unreadable(r.At, p.Err))
+		}
+	}
+	return errs
+}
+
+// CheckCompaction wakes the partitions whose remaining offsets have no records.
+// Call it at intervals.
+func (s *Set) CheckCompaction() {
+	for _, r := range s.list() {
+		r.checkCompaction()
+	}
+}
+
+// Report acts on a report of the fetcher. It returns false for one that is no
+// news to the application.
+func (s *Set) Report(report fetch.Report) (news bool) {
+	switch r := report.(type) {
+	case fetch.Trouble:
+		if errors.Is(r.Err, fetch.ErrUnauthorized) && s.reader(r.Partition) != nil {
+			s.opts.failRange(r.Partition, topics.ErrUnauthorized) // a member would wait, as it has other topics
+		}
+		return !errors.Is(r.Err, fetch.ErrNoRecords) // that ends a range, or passes
+	case fetch.OutOfRangeReport:
+		if reader := s.reader(r.Partition); reader != nil && r.Wanted > r.End {
+			reader.noteTruncation(r.Wanted, r.End, fmt.Errorf(
+				"%w: the log was cut off before the end of the range, and is now from %d to %d",
+				fetch.ErrOutOfRange, r.Start, r.End))
+		}
+		s.opts.Topics.RefreshSoon() // if the topic was recreated, that is the better error
+	case fetch.Truncated:
+		if reader := s.reader(r.Partition); reader != nil {
+			reader.noteTruncation(r.Wanted, r.Diverged,
+				fmt.Errorf("%w to offset %d, before the end of the range", fetch.ErrTruncated, r.Diverged))
+		}
+		s.opts.Topics.RefreshSoon()
+	}
+	return true
+}
+
+func (o *Options) failRange(p strategy.TopicPartition, err error) {
+	o.Fail(o.RangeError(p.Topic, p.Partition, err))
+}
+
+// add reads a partition, unless it is read already. One that was added to its
+// topic later is read from its beginning.
+func (s *Set) add(p strategy.TopicPartition, of *Range, added bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.readers[p] != nil {
+		return
+	}
+	from := of.From
+	if added || from.From == callbacks.FromCommitted && s.opts.Client == nil {
+		from = callbacks.Start{From: callbacks.FromEarliest}
+	}
+	r := newReader(s, p, from, of.End)
+	s.readers[p] = r
+	if s.unfinished++; s.started {
+		s.launch(r)
+	}
+}
+
+func (s *Set) launch(r *reader) {
+	s.working.Go(func() {
+		r.run()
+		if s.commits != nil {
+			s.commits.Forget(r.At)
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if s.unfinished--; s.unfinished == 0 && s.unexpanded == 0 && r.done.Load() {
+			close(s.complete)
+		}
+	})
+	s.finder.want(r.current())
+}
+
+func (s *Set) reader(p strategy.TopicPartition) *reader {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.readers[p]
+}
+
+func (s *Set) list() (list []*reader) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range s.readers {
+		list = append(list, r)
+	}
+	slices.SortFunc(list, func(a, b *reader) int { return a.At.Compare(b.At) })
+	return list
+}

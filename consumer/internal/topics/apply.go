@@ -1,0 +1,243 @@
+package topics
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// retention is how long a topic stays cached after it was last requested.
+const retention = time.Minute
+
+// Subscribe replaces the subscription.
+func (w *Watcher) Subscribe(s *Subscription) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.subscription, w.listed, w.reported = s, false, nil
+	clear(w.matched)
+	for name, topic := range w.known {
+		if !s.has(name) && s.pattern.matches(name, topic.internal) {
+			w.matched[name] = true
+			if _, ok := w.baselines[name]; !ok {
+				w.baselines[name] = baseline{firstAdded: topic.Partitions}
+			}
+		}
+	}
+	maps.DeleteFunc(w.missing, func(name string, _ bool) bool { return !s.has(name) })
+	for name := range w.baselines {
+		if !w.isSubscribed(name) {
+			w.unsubscribe(name)
+		}
+	}
+}
+
+// Subscribed returns the named topics, whether they exist or not, and the
+// existing ones that the pattern matches.
+func (w *Watcher) Subscribed() []string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.subscribedLocked()
+}
+
+func (w *Watcher) subscribedLocked() []string {
+	return sortedSet(slices.AppendSeq(slices.Clone(w.subscription.Names), maps.Keys(w.matched)))
+}
+
+// A View is what the group protocol needs to know about topics. Lists are sorted.
+type View struct {
+	Subscribed []string
+	Deleted    []string // topics of the pattern, since the previous view
+	Known      []Topic
+}
+
+// View returns the current view. It reports each deletion only once.
+func (w *Watcher) View() View {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	v := View{Subscribed: w.subscribedLocked(), Deleted: slices.Sorted(maps.Keys(w.deleted))}
+	clear(w.deleted)
+	for _, name := range slices.Sorted(maps.Keys(w.known)) {
+		v.Known = append(v.Known, w.known[name])
+	}
+	return v
+}
+
+// Problems returns an error for each named topic that is missing, or whose
+// partitions are unknown because its metadata is unavailable.
+func (w *Watcher) Problems() (errs []error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(w.unavailable)) {
+		if _, known := w.known[name]; !known && w.subscription.has(name) {
+			errs = append(errs, unavailableError(name, w.unavailable[name]))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(w.missing)) {
+		errs = append(errs, missingError(name))
+	}
+	return errs
+}
+
+// apply updates the cache, and reports whether to refresh again soon. Complete
+// says that s has all topics of the pattern. The methods below it need w.mu held.
+func (w *Watcher) apply(s snapshot, complete bool) (again bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if s.nodes != nil {
+		w.nodes = s.nodes
+	}
+	now := time.Now()
+	for _, name := range s.names {
+		w.refreshed[name] = now
+		topic, found := s.found[name]
+		_, denied := slices.BinarySearch(s.denied, name)
+		unsure := true
+		switch {
+		case found && w.isStale(topic):
+		case s.failed[name] != nil:
+			if _, known := w.known[name]; !known && w.subscription.has(name) {
+				w.setUnavailable(name, s.failed[name])
+			}
+		case found:
+			w.applyFound(topic)
+			unsure = false
+		case denied:
+			unsure = w.applyDenied(name)
+		default:
+			unsure = w.applyAbsent(name, &s)
+		}
+		if delete(w.unsure, name); unsure {
+			w.unsure[name] = true
+		}
+	}
+	if complete {
+		w.listed = true
+		w.reportMatches()
+	}
+	w.evict(now)
+	return len(w.unsure) > 0
+}
+
+func (w *Watcher) isSubscribed(name string) bool { return w.matched[name] || w.subscription.has(name) }
+
+// isStale reports whether a broker is behind: under one id, a topic only grows.
+func (w *Watcher) isStale(topic Topic) bool {
+	was := w.known[topic.Name]
+	return topic.ID != (ID{}) && topic.ID == was.ID && topic.Partitions < was.Partitions
+}
+
+func (w *Watcher) applyFound(topic Topic) {
+	name := topic.Name
+	was := w.known[name]
+	delete(w.absent, name)
+	delete(w.unavailable, name)
+	w.keepIDLocked(&topic)
+	w.known[name] = topic
+	named := w.subscription.has(name)
+	if !named {
+		if !w.subscription.pattern.matches(name, topic.internal) {
+			return
+		}
+		w.matched[name] = true
+		delete(w.deleted, name)
+	}
+	if _, ok := w.baselines[name]; !ok {
+		w.baselines[name] = baseline{firstAdded: topic.Partitions}
+		if !named && w.listed {
+			w.baselines[name] = baseline{} // a new topic
+		}
+	}
+	switch {
+	case w.missing[name]:
+		delete(w.missing, name)
+		w.baselines[name] = baseline{}
+		w.opts.Found(name, topic.Partitions)
+	case topic.replaces(&was):
+		w.baselines[name] = baseline{}
+		w.opts.Recreated(name, topic.Partitions)
+	}
+}
+
+// applyDenied drops a matched topic that the user may not see. A named topic
+// stays, as its ACL may come back.
+func (w *Watcher) applyDenied(name string) (unsure bool) {
+	if w.isSubscribed(name) {
+		w.setUnavailable(name, ErrUnauthorized)
+	}
+	if w.matched[name] {
+		w.unsubscribe(name)
+		return false
+	}
+	return true
+}
+
+func (w *Watcher) applyAbsent(name string, s *snapshot) (unsure bool) {
+	delete(w.unavailable, name)
+	if _, known := w.known[name]; known {
+		if !w.noteAbsentLocked(name, s, w.opts.Interval) {
+			return true
+		}
+		delete(w.known, name)
+		delete(w.absent, name)
+	}
+	if w.matched[name] {
+		w.unsubscribe(name)
+		w.deleted[name] = true
+	}
+	if !w.subscription.has(name) {
+		return false
+	}
+	if !w.missing[name] {
+		w.missing[name] = true
+		w.opts.Missing(name)
+	}
+	return true
+}
+
+// setUnavailable reports only the first error of a run of them.
+func (w *Watcher) setUnavailable(name string, err error) {
+	if w.unavailable[name] == nil {
+		w.opts.Unavailable(name, err)
+	}
+	w.unavailable[name] = err
+}
+
+func (w *Watcher) unsubscribe(name string) {
+	delete(w.matched, name)
+	delete(w.baselines, name)
+	delete(w.absent, name)
+	delete(w.unavailable, name)
+}
+
+// evict keeps the cache from growing with every topic that ever existed.
+func (w *Watcher) evict(now time.Time) {
+	for name, at := range w.refreshed {
+		if now.Sub(at) > retention && !w.isSubscribed(name) {
+			delete(w.refreshed, name)
+			delete(w.known, name)
+			delete(w.absent, name)
+			delete(w.unsure, name)
+		}
+	}
+}
+
+// reportMatches reports the pattern's topics if they have changed.
+func (w *Watcher) reportMatches() {
+	names := slices.AppendSeq([]string{}, maps.Keys(w.matched))
+	slices.Sort(names)
+	if w.reported != nil && slices.Equal(names, w.reported) {
+		return
+	}
+	w.opts.Matched(names, without(names, w.reported), without(w.reported, names))
+	w.reported = names
+}
+
+// without returns the elements of list that the sorted list other lacks.
+func without(list, other []string) (rest []string) {
+	for _, name := range list {
+		if _, ok := slices.BinarySearch(other, name); !ok {
+			rest = append(rest, name)
+		}
+	}
+	return rest
+}

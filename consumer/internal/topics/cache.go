@@ -1,0 +1,171 @@
+// Package topics keeps topic metadata current, and notices topics that are
+// created, grow, are deleted or are recreated.
+//
+// A [Cache] asks the brokers. One of two watchers applies the responses to it:
+// [Watcher] for a group member, whose subscription may change and which waits
+// for topics it may not read, and [Static] for a reader's fixed list.
+package topics
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// ErrUnauthorized is reported for a topic that the user may not read or see.
+var ErrUnauthorized = errors.New("not authorised for the topic; the user needs the READ and DESCRIBE ACLs on it")
+
+// An ID tells a topic from earlier ones of the same name. It is zero with
+// brokers before Kafka 2.8.
+type ID = [16]byte
+
+// A Topic is the metadata of an existing topic.
+type Topic struct {
+	strategy.Topic
+	ID       ID
+	internal bool
+	leaders  []int32 // node ids by partition; -1 where there is no leader
+}
+
+// replaces reports whether t is a recreation of was.
+func (t *Topic) replaces(was *Topic) bool { return was.ID != (ID{}) && was.ID != t.ID }
+
+// A Cache holds the latest metadata. It is safe for concurrent use.
+type Cache struct {
+	client *client
+	soon   wait.Signal // asks the watcher for a refresh
+
+	mu      sync.Mutex // also guards the watcher's state
+	known   map[string]Topic
+	missing map[string]bool    // named topics that were reported as missing
+	absent  map[string]absence // topics that recent responses lacked
+	nodes   map[int32]string   // broker addresses
+}
+
+// NewCache returns an empty cache. It connects to nothing.
+func NewCache(conf *sarama.Config, brokers *conn.Directory) *Cache {
+	return &Cache{
+		client: newClient(conf, brokers), soon: wait.NewSignal(),
+		known: map[string]Topic{}, missing: map[string]bool{}, absent: map[string]absence{},
+	}
+}
+
+// ID returns a topic's id, or zero if it is unknown.
+func (c *Cache) ID(name string) ID {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.known[name].ID
+}
+
+// Exists reports whether the cache has a partition.
+func (c *Cache) Exists(p strategy.TopicPartition) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return p.Partition < c.known[p.Topic].Partitions
+}
+
+// A Broker is the leader of partitions.
+type Broker struct {
+	Node int32
+	Addr string
+}
+
+// ByLeader groups partitions by their leader. Unknown partitions, and those
+// without a leader, are returned apart.
+func (c *Cache) ByLeader(
+	parts []strategy.TopicPartition,
+) (led map[Broker][]strategy.TopicPartition, leaderless []strategy.TopicPartition) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	led = map[Broker][]strategy.TopicPartition{}
+	for _, p := range parts {
+		leaders := c.known[p.Topic].leaders
+		if int(p.Partition) >= len(leaders) || c.nodes[leaders[p.Partition]] == "" {
+			leaderless = append(leaderless, p)
+			continue
+		}
+		b := Broker{leaders[p.Partition], c.nodes[leaders[p.Partition]]}
+		led[b] = append(led[b], p)
+	}
+	return led, leaderless
+}
+
+// RefreshSoon asks the watcher for a refresh, and does not wait for it.
+func (c *Cache) RefreshSoon() { c.soon.Notify() }
+
+// RefreshElsewhere is RefreshSoon at another broker, as the usual one may be
+// behind.
+func (c *Cache) RefreshElsewhere() {
+	c.client.rotate()
+	c.RefreshSoon()
+}
+
+// Close closes the cache's connection.
+func (c *Cache) Close() { c.client.close() }
+
+// expectedLocked returns the topics that should exist: the known ones, and an
+// empty one for each named topic that was not reported as missing yet.
+func (c *Cache) expectedLocked(named []string) map[string]Topic {
+	expected := make(map[string]Topic, len(c.known))
+	for _, name := range named {
+		if !c.missing[name] {
+			expected[name] = Topic{}
+		}
+	}
+	maps.Copy(expected, c.known)
+	return expected
+}
+
+// keepIDLocked fills in the known id of a topic that has none. A broker older
+// than Kafka 2.8 omits it, as happens during an upgrade.
+func (c *Cache) keepIDLocked(t *Topic) {
+	if t.ID == (ID{}) {
+		t.ID = c.known[t.Name].ID
+	}
+}
+
+// An absence counts the consecutive responses that lacked a topic.
+type absence struct {
+	count int
+	since time.Time
+}
+
+// unconfirmedGrace is how long a topic must stay missing to count as deleted,
+// if no second broker confirms it. A restarted broker knows no topics at first.
+const unconfirmedGrace = 5 * time.Second
+
+// noteAbsentLocked records that s lacks a topic, and reports whether the topic
+// now counts as deleted.
+func (c *Cache) noteAbsentLocked(name string, s *snapshot, interval time.Duration) (deleted bool) {
+	a := c.absent[name]
+	if a.count++; a.count == 1 {
+		a.since = time.Now()
+	}
+	c.absent[name] = a
+	return a.count >= 2 && (!s.unconfirmed || time.Since(a.since) >= min(unconfirmedGrace, interval))
+}
+
+func missingError(name string) error { return fmt.Errorf("consumer: topic %s does not exist", name) }
+
+func unavailableError(name string, err error) error {
+	return fmt.Errorf("consumer: topic %s cannot be read: %w", name, err)
+}
+
+// sortedSet returns a sorted copy of names without repeats.
+func sortedSet(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
+
+func topicsOf(parts []strategy.TopicPartition) (names []string) {
+	for _, tp := range strategy.ByTopic(parts) {
+		names = append(names, tp.Topic)
+	}
+	return names
+}

@@ -1,0 +1,202 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
+)
+
+// RequestTimeout bounds a metadata request with all its retries.
+const RequestTimeout = 10 * time.Second
+
+const (
+	retryBackoff = 100 * time.Millisecond
+	// A response that has a topic as deleted or recreated is checked against up
+	// to verifyBrokers brokers. They have verifyTimeout, plus the time to connect.
+	verifyBrokers = 5
+	verifyTimeout = time.Second / 2
+)
+
+// A filter selects topics from a response that lists all of them.
+type filter func(name string, internal bool) bool
+
+// A client sends metadata requests. It is safe for concurrent use.
+type client struct {
+	conf     *sarama.Config
+	brokers  *conn.Directory
+	expected func() map[string]Topic // set by the watcher
+
+	connectTime atomic.Int64 // nanoseconds that the first request took, with its dial
+
+	busy  chan struct{} // held while asker is used
+	asker *conn.Asker
+}
+
+func newClient(conf *sarama.Config, brokers *conn.Directory) *client {
+	own := *conf
+	own.Version = sarama.MaxVersion // older versions of the request return no topic ids
+	return &client{conf: &own, brokers: brokers, busy: make(chan struct{}, 1), asker: newAsker(&own)}
+}
+
+func newAsker(conf *sarama.Config) *conn.Asker {
+	return conn.NewAsker(conf, min(RequestTimeout/3, conf.Net.ReadTimeout))
+}
+
+// fetch requests the named topics, or all that keep selects, until a broker
+// responds. It starts no attempt after RequestTimeout, but waits for a dial that
+// is under way.
+func (c *client) fetch(ctx context.Context, names []string, keep filter) (snapshot, error) {
+	limit := RequestTimeout
+	if timeout := c.conf.Metadata.Timeout; timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, timeout)
+		defer cancel()
+		limit = timeout
+	}
+	deadline := time.Now().Add(limit)
+	var err error
+	for retries := 0; ; retries++ {
+		s, failed := c.fetchOnce(ctx, names, keep)
+		if failed == nil {
+			c.verify(ctx, &s)
+			return s, nil
+		}
+		if err == nil || ctx.Err() == nil { // a cancelled attempt says less than the one before
+			err = failed
+		}
+		if errors.Is(err, sarama.ErrSASLAuthenticationFailed) {
+			return snapshot{}, err // retries would fail too, and may lock the user out
+		}
+		if !wait.Sleep(ctx, min(c.backoff(retries), time.Until(deadline))) {
+			return snapshot{}, errors.Join(context.Cause(ctx), err)
+		}
+		if !time.Now().Before(deadline) {
+			return snapshot{}, errors.Join(context.DeadlineExceeded, err)
+		}
+	}
+}
+
+func (c *client) backoff(retries int) time.Duration {
+	switch retry := c.conf.Metadata.Retry; {
+	case retry.BackoffFunc != nil:
+		return retry.BackoffFunc(retries, retry.Max)
+	case retry.Backoff != conn.SaramaDefaults().Metadata.Retry.Backoff:
+		return retry.Backoff
+	}
+	return retryBackoff
+}
+
+// fetchOnce returns the first response of any broker.
+func (c *client) fetchOnce(ctx context.Context, names []string, keep filter) (snapshot, error) {
+	select {
+	case c.busy <- struct{}{}:
+		defer func() { <-c.busy }()
+	case <-ctx.Done():
+		return snapshot{}, context.Cause(ctx)
+	}
+	began := time.Now()
+	s, err := conn.Ask(ctx, c.asker, c.brokers.Addrs(), request(names, keep))
+	if err != nil {
+		return s, err
+	}
+	c.connectTime.CompareAndSwap(0, max(1, int64(time.Since(began))))
+	c.brokers.Replace(s.nodes)
+	if len(s.found) < len(names) {
+		c.asker.Rotate(unconfirmedGrace / 2) // another broker may know more
+	}
+	return s, nil
+}
+
+// request returns a function that asks one broker.
+func request(names []string, keep filter) func(*sarama.Broker) (snapshot, error) {
+	return func(b *sarama.Broker) (snapshot, error) {
+		req := sarama.NewMetadataRequest(sarama.MaxVersion, names)
+		req.AllowAutoTopicCreation = false
+		resp, err := b.GetMetadata(req)
+		if err == nil && len(resp.Brokers) == 0 {
+			err = errors.New("it knows no brokers yet")
+		}
+		if err != nil {
+			return snapshot{}, fmt.Errorf("broker %s: %w", b.Addr(), err)
+		}
+		s := decode(resp, keep)
+		s.names = names
+		return s, nil
+	}
+}
+
+// verify asks other brokers about expected topics that s lacks, or has with
+// another id or, without ids, fewer partitions. Believing that costs the consumer
+// its positions, and one broker's metadata may be stale. So a topic stays as
+// known while any broker has it.
+func (c *client) verify(ctx context.Context, s *snapshot) {
+	expected := c.expected()
+	has := func(s *snapshot, name string) bool {
+		is, ok := s.found[name]
+		if was := expected[name]; is.ID == (ID{}) || was.ID == (ID{}) {
+			return ok && is.Partitions >= was.Partitions
+		}
+		return is.ID == expected[name].ID
+	}
+	var disputed []string
+	for _, name := range s.namesAndFound(s.names) {
+		if _, ok := expected[name]; ok && !has(s, name) && !slices.Contains(s.denied, name) {
+			disputed = append(disputed, name)
+		}
+	}
+	if s.unconfirmed = len(disputed) > 0; !s.unconfirmed || len(s.nodes) < 2 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, verifyTimeout+2*time.Duration(c.connectTime.Load()))
+	defer cancel()
+	addrs := slices.Collect(maps.Values(s.nodes))[:min(verifyBrokers, len(s.nodes))] // any of them
+	responses := make(chan snapshot)
+	for _, addr := range addrs {
+		go func() {
+			asker := newAsker(c.conf)
+			other, _ := conn.Ask(ctx, asker, []string{addr}, request(disputed, nil)) // a failure confirms nothing
+			asker.Close()
+			responses <- other
+		}()
+	}
+	responded := 0
+	for range addrs {
+		other := <-responses
+		if other.found != nil {
+			responded++
+		}
+		for _, name := range disputed {
+			if has(&other, name) {
+				s.found[name] = other.found[name]
+				delete(s.failed, name)
+				c.rotate()
+			}
+		}
+	}
+	s.unconfirmed = responded < 2
+}
+
+// rotate sends the next request to another broker, unless one is under way.
+func (c *client) rotate() {
+	select {
+	case c.busy <- struct{}{}:
+		c.asker.Close()
+		<-c.busy
+	default:
+	}
+}
+
+func (c *client) close() {
+	c.busy <- struct{}{}
+	defer func() { <-c.busy }()
+	c.asker.Close()
+}

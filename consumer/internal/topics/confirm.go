@@ -1,0 +1,110 @@
+package topics
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const (
+	// freshFor is how long metadata serves a rebalance without a new request.
+	freshFor = time.Second
+	// A confirmation takes at most confirmTimeout and confirmAttempts requests.
+	// Brokers that are behind, or deny access, never settle a doubt.
+	confirmTimeout  = time.Second
+	confirmAttempts = 4
+)
+
+// Confirm refreshes the topics of partitions unless they are fresh, and returns
+// the deleted partitions once the member has the result. Another member may have
+// seen a deletion or recreation first, and started this rebalance because of it.
+//
+// Revoked says that the group is taking the partitions away. Then the leader has
+// seen the same, so one broker's word is enough.
+func (w *Watcher) Confirm(
+	ctx context.Context, parts []strategy.TopicPartition, revoked bool,
+) (deleted []strategy.TopicPartition) {
+	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
+	defer cancel()
+	names := topicsOf(parts)
+	// An unknown partition may be newer than even fresh metadata.
+	ask := slices.ContainsFunc(parts, func(p strategy.TopicPartition) bool { return !w.Exists(p) }) ||
+		!w.fresh(names) || w.doubtful(names)
+	for left := confirmAttempts; ask && left > 0; left-- {
+		s, err := w.fetch(ctx, names)
+		if err != nil {
+			w.opts.Log.Debug("checking for deleted topics failed", "error", err)
+			return nil
+		}
+		s.unconfirmed = s.unconfirmed && !revoked
+		w.apply(s, false)
+		if ask = w.doubtful(names); ask {
+			w.client.rotate()
+		}
+	}
+	w.opts.Changed(true)
+	return w.deletedOf(parts)
+}
+
+// deletedOf returns the partitions that can only be unknown because they were
+// deleted. A topic with an id never shrinks, so there the broker is behind; if
+// the id is new, the member has lost the partitions already.
+func (w *Watcher) deletedOf(parts []strategy.TopicPartition) (deleted []strategy.TopicPartition) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, p := range parts {
+		topic := w.known[p.Topic]
+		if p.Partition >= topic.Partitions && topic.ID == (ID{}) && w.unavailable[p.Topic] == nil {
+			deleted = append(deleted, p)
+		}
+	}
+	return deleted
+}
+
+// ForAssignment returns current metadata for the leader, or the cached metadata
+// if no broker responds. The topics are watched from then on.
+func (w *Watcher) ForAssignment(ctx context.Context, names []string) []strategy.Topic {
+	if !w.fresh(names) || w.doubtful(names) {
+		ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
+		defer cancel()
+		if s, err := w.fetch(ctx, names); err != nil {
+			w.opts.Log.Warn("metadata refresh failed; assigning from cached metadata", "error", err)
+		} else {
+			w.apply(s, false)
+			w.opts.Changed(true) // or the member would find the assignment outdated, and rebalance
+		}
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.planned = slices.Clone(names)
+	var list []strategy.Topic
+	for _, name := range names {
+		if topic, ok := w.known[name]; ok {
+			list = append(list, topic.Topic)
+		}
+	}
+	return list
+}
+
+// RefreshLeaders requests the topics of partitions once more. If that fails, the
+// cached leaders stay.
+func (w *Watcher) RefreshLeaders(ctx context.Context, parts []strategy.TopicPartition) {
+	if s, err := w.fetch(ctx, topicsOf(parts)); err == nil {
+		w.apply(s, false)
+	}
+}
+
+func (w *Watcher) fresh(names []string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return !slices.ContainsFunc(names, func(name string) bool { return time.Since(w.refreshed[name]) > freshFor })
+}
+
+// doubtful reports whether a topic was absent, but does not count as deleted yet.
+func (w *Watcher) doubtful(names []string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.ContainsFunc(names, func(name string) bool { return w.absent[name].count > 0 })
+}

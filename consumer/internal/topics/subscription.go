@@ -1,0 +1,118 @@
+package topics
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"regexp/syntax"
+	"slices"
+	"strings"
+)
+
+// A Subscription is the topics that a member reads. It never changes.
+type Subscription struct {
+	Names   []string // sorted, without repeats
+	pattern *pattern // nil for none
+}
+
+// NewSubscription checks topic names and the expressions of a pattern. It
+// returns a subscription even with an error.
+func NewSubscription(names, match, exclude []string) (*Subscription, error) {
+	s := &Subscription{Names: sortedSet(names)}
+	var errs []error
+	if len(names)+len(match)+len(exclude) == 0 {
+		errs = append(errs,
+			errors.New("consumer: nothing to read: no topics (Config.Topics) and no pattern (Config.Pattern)"))
+	}
+	for _, name := range s.Names {
+		errs = append(errs, CheckName(name))
+	}
+	var err error
+	s.pattern, err = compilePattern(match, exclude)
+	return s, errors.Join(append(errs, err)...)
+}
+
+// has reports whether the topic is subscribed to by name.
+func (s *Subscription) has(name string) bool {
+	_, ok := slices.BinarySearch(s.Names, name)
+	return ok
+}
+
+// CheckName refuses a name that Kafka does not allow for a topic.
+func CheckName(name string) error {
+	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+	if name == "" || name == "." || name == ".." || len(name) > 249 || strings.Trim(name, allowed) != "" {
+		return fmt.Errorf(
+			"consumer: invalid topic name %q: use at most 249 letters, digits, dots, dashes and underscores", name)
+	}
+	return nil
+}
+
+type pattern struct{ match, exclude []*regexp.Regexp }
+
+// compilePattern returns nil if there are no expressions.
+func compilePattern(match, exclude []string) (*pattern, error) {
+	if len(match)+len(exclude) == 0 {
+		return nil, nil
+	}
+	var errs []error
+	if len(match) == 0 {
+		errs = append(errs,
+			errors.New("consumer: Pattern.Exclude without Pattern.Match selects nothing; match .* for all others"))
+	}
+	compileAll := func(field string, expressions []string) (compiled []*regexp.Regexp) {
+		for i, e := range expressions {
+			r, err := compileAnchored(e)
+			if err != nil {
+				errs = append(errs, fmt.Errorf("consumer: Pattern.%s[%d] %w", field, i, err))
+			}
+			compiled = append(compiled, r)
+		}
+		return compiled
+	}
+	p := &pattern{match: compileAll("Match", match), exclude: compileAll("Exclude", exclude)}
+	if err := errors.Join(errs...); err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// compileAnchored compiles an expression that must match a whole name. It must
+// also compile alone, or a)(b would pass.
+func compileAnchored(e string) (*regexp.Regexp, error) {
+	if e == "" {
+		return nil, errors.New("is empty, which matches no topic")
+	}
+	_, err := regexp.Compile(e)
+	if err == nil {
+		var r *regexp.Regexp
+		for _, end := range []string{")", `\E)`} { // the second closes an open \Q
+			if r, err = regexp.Compile(`\A(?:` + e + end + `\z`); err == nil {
+				return r, nil
+			}
+		}
+	}
+	s, ok := errors.AsType[*syntax.Error](err)
+	if !ok {
+		return nil, fmt.Errorf("is %q: %w", e, err)
+	}
+	where := ""
+	if at := strings.Index(e, s.Expr); at >= 0 && s.Expr != "" && s.Expr != e {
+		where = fmt.Sprintf(" at byte %d, %q", at, s.Expr)
+	}
+	hint := ""
+	if s.Code == syntax.ErrInvalidPerlOp {
+		hint = "; RE2 has no lookahead or lookbehind, so use Exclude"
+	}
+	return nil, fmt.Errorf("is %q, an invalid regular expression%s: %s%s", e, where, s.Code, hint)
+}
+
+// matches reports whether the pattern selects a topic. A nil pattern selects
+// none.
+func (p *pattern) matches(name string, internal bool) bool {
+	if p == nil || internal || strings.HasPrefix(name, "__") {
+		return false
+	}
+	matches := func(r *regexp.Regexp) bool { return r.MatchString(name) }
+	return slices.ContainsFunc(p.match, matches) && !slices.ContainsFunc(p.exclude, matches)
+}

@@ -1,0 +1,271 @@
+package topics
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const (
+	// After [Watcher.Refresh] come followUps more refreshes. The first waits
+	// minInterval, and each further one twice as long.
+	followUps   = 4
+	minInterval = 100 * time.Millisecond
+)
+
+// Options configure a [Watcher].
+type Options struct {
+	Subscription *Subscription
+	Interval     time.Duration   // between refreshes
+	Start        callbacks.Start // for partitions without a committed offset
+	Group        *groupclient.Client
+	Log          *slog.Logger
+
+	// Owned returns the member's partitions, which are expected to exist.
+	Owned func() []strategy.TopicPartitions
+	// Changed has the member read [Watcher.View]. With wait set, it returns
+	// only when the member has.
+	Changed func(wait bool)
+	// RefreshedForJoin ends what [Watcher.RefreshForJoin] began.
+	RefreshedForJoin func()
+
+	Events
+}
+
+// Events are what a [Watcher] reports. It calls them with its lock held, so they
+// must not block.
+type Events struct {
+	Missing     func(topic string)
+	Found       func(topic string, partitions int32)
+	Recreated   func(topic string, partitions int32)
+	Unavailable func(topic string, err error)
+	Matched     func(topics, added, removed []string)
+}
+
+// A Watcher follows the topics of a member's subscription, and those of the
+// assignments that the member computes. It is safe for concurrent use.
+type Watcher struct {
+	*Cache
+	opts      Options
+	started   chan struct{} // closed when brokers can be asked
+	joining   wait.Signal   // a join waits for a refresh
+	followUps atomic.Int32  // how many are left
+
+	// Guarded by Cache.mu.
+	subscription *Subscription
+	matched      map[string]bool      // topics that the pattern selects
+	deleted      map[string]bool      // matched topics that were deleted since the last View
+	listed       bool                 // all topics were listed once, so later matches are new topics
+	reported     []string             // the matches that were reported last; nil before the first report
+	baselines    map[string]baseline  // of subscribed topics
+	planned      []string             // the topics of the last assignment that this member computed
+	unavailable  map[string]error     // why a subscribed topic has no metadata
+	unsure       map[string]bool      // topics to request again soon
+	refreshed    map[string]time.Time // when each topic was last requested
+}
+
+// NewWatcher returns the watcher of a cache. A cache has only one.
+func NewWatcher(c *Cache, opts Options) *Watcher {
+	w := &Watcher{
+		Cache: c, opts: opts, started: make(chan struct{}), joining: wait.NewSignal(), subscription: opts.Subscription,
+		matched: map[string]bool{}, deleted: map[string]bool{}, baselines: map[string]baseline{},
+		unavailable: map[string]error{}, unsure: map[string]bool{}, refreshed: map[string]time.Time{},
+	}
+	c.client.expected = w.expected
+	return w
+}
+
+// Start fetches the first metadata. Missing topics are no error. Without a
+// pattern, it is an error if the user may see none of the topics.
+func (w *Watcher) Start(ctx context.Context) error {
+	close(w.started)
+	sub := w.current()
+	s, err := w.fetchAll(ctx)
+	if err != nil {
+		return err
+	}
+	if sub.pattern == nil && len(s.denied) == len(sub.Names) {
+		return fmt.Errorf("topic %s: %w", s.denied[0], ErrUnauthorized)
+	}
+	w.apply(s, sub.pattern != nil)
+	return nil
+}
+
+// Run refreshes until ctx ends: everything at each interval and on request, and
+// missing or doubtful topics in between.
+func (w *Watcher) Run(ctx context.Context) {
+	interval := w.opts.Interval
+	delay, due := interval, time.Now().Add(interval)
+	for {
+		all, joining := true, false
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(delay):
+			all = !time.Now().Before(due)
+		case <-w.soon:
+		case <-w.joining:
+			joining = true
+		}
+		again, err := w.refresh(ctx, all)
+		if err != nil && ctx.Err() == nil {
+			w.opts.Log.Warn("metadata refresh failed", "error", err)
+		}
+		if joining {
+			w.opts.RefreshedForJoin()
+		}
+		if all && err == nil {
+			due = time.Now().Add(interval)
+		}
+		if n := w.followUps.Load(); n > 0 && w.followUps.CompareAndSwap(n, n-1) {
+			due = time.Now().Add(min(time.Until(due), minInterval<<(followUps-n)))
+		}
+		if delay = max(0, time.Until(due)); again {
+			delay = min(interval, time.Second, max(delay, minInterval))
+		}
+	}
+}
+
+// Refresh refreshes all topics now, and returns when the member has the result.
+// A few more refreshes follow, as a broker may learn of a new topic late.
+func (w *Watcher) Refresh(ctx context.Context) error {
+	select {
+	case <-w.started:
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	if _, err := w.refresh(ctx, true); err != nil {
+		return fmt.Errorf("consumer: metadata refresh failed: %w", err)
+	}
+	w.followUps.Store(followUps)
+	w.RefreshSoon()
+	w.opts.Changed(true)
+	return nil
+}
+
+// RefreshForJoin starts a refresh if a pattern may match topics that the member
+// does not know yet. It reports whether it did.
+func (w *Watcher) RefreshForJoin() bool {
+	if w.current().pattern == nil {
+		return false
+	}
+	w.joining.Notify()
+	return true
+}
+
+// refresh requests all topics, or only the doubtful ones. It reports whether to
+// refresh again soon.
+func (w *Watcher) refresh(ctx context.Context, all bool) (again bool, err error) {
+	sub := w.current()
+	var s snapshot
+	if all || sub.pattern == nil {
+		s, err = w.fetchAll(ctx)
+	} else {
+		s, err = w.fetch(ctx, w.unsureNames())
+	}
+	if err != nil {
+		return true, err
+	}
+	again = w.apply(s, all && sub.pattern != nil && sub == w.current())
+	w.opts.Changed(false)
+	return again || sub != w.current(), nil
+}
+
+// fetchAll requests the subscribed topics and those of the last assignment. With
+// a pattern it lists all topics. A list omits missing and forbidden topics alike,
+// so those are then requested by name, from another broker if there is one.
+func (w *Watcher) fetchAll(ctx context.Context) (snapshot, error) {
+	pattern, names := w.wanted()
+	if pattern == nil {
+		return w.fetch(ctx, names)
+	}
+	s, err := w.client.fetch(ctx, nil, func(name string, internal bool) bool {
+		_, wanted := slices.BinarySearch(names, name)
+		return wanted || pattern.matches(name, internal)
+	})
+	if err != nil {
+		return s, err
+	}
+	var omitted []string
+	for _, name := range names {
+		if _, ok := s.found[name]; !ok && s.failed[name] == nil {
+			omitted = append(omitted, name)
+		}
+	}
+	s.names = s.namesAndFound(names)
+	if w.anyKnown(omitted) {
+		w.client.rotate()
+	}
+	byName, err := w.fetch(ctx, omitted)
+	if err != nil {
+		w.opts.Log.Warn("metadata request for unlisted topics failed", "topics", len(omitted), "error", err)
+		for _, name := range omitted {
+			s.failed[name] = err
+		}
+		return s, nil
+	}
+	maps.Copy(s.found, byName.found)
+	maps.Copy(s.failed, byName.failed)
+	if len(omitted) > 0 {
+		s.denied, s.unconfirmed = byName.denied, byName.unconfirmed
+	}
+	return s, nil
+}
+
+func (w *Watcher) fetch(ctx context.Context, names []string) (snapshot, error) {
+	if len(names) == 0 {
+		return snapshot{}, nil // a broker would return all topics
+	}
+	return w.client.fetch(ctx, names, nil)
+}
+
+// expected returns the topics that should exist, with the partitions owned.
+func (w *Watcher) expected() map[string]Topic {
+	owned := w.opts.Owned()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	expected := w.expectedLocked(w.subscription.Names)
+	for _, tp := range owned {
+		topic := expected[tp.Topic]
+		topic.Partitions = max(topic.Partitions, slices.Max(tp.Partitions)+1)
+		expected[tp.Topic] = topic
+	}
+	return expected
+}
+
+func (w *Watcher) current() *Subscription {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.subscription
+}
+
+// wanted returns the pattern, and the topics to request apart from it.
+func (w *Watcher) wanted() (*pattern, []string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.subscription.pattern, sortedSet(append(w.subscribedLocked(), w.planned...))
+}
+
+func (w *Watcher) unsureNames() []string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.Sorted(maps.Keys(w.unsure))
+}
+
+func (w *Watcher) anyKnown(names []string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.ContainsFunc(names, func(name string) bool {
+		_, known := w.known[name]
+		return known
+	})
+}

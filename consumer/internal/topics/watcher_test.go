@@ -1,0 +1,254 @@
+package topics
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A fixture is a watcher without brokers: the test says what they respond.
+type fixture struct {
+	*Watcher
+	t      *testing.T
+	events []string // since the last expect
+}
+
+func subscription(t *testing.T, names []string, p expressions) *Subscription {
+	t.Helper()
+	s, err := NewSubscription(names, p.Match, p.Exclude)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func newFixture(t *testing.T, names []string, p expressions) *fixture {
+	t.Helper()
+	f := &fixture{t: t}
+	note := func(format string, args ...any) { f.events = append(f.events, fmt.Sprintf(format, args...)) }
+	f.Watcher = NewWatcher(NewCache(sarama.NewConfig(), nil), Options{
+		Subscription: subscription(t, names, p),
+		Events: Events{
+			Missing:     func(topic string) { note("TopicMissing{%s}", topic) },
+			Found:       func(topic string, n int32) { note("TopicFound{%s %d}", topic, n) },
+			Recreated:   func(topic string, n int32) { note("TopicRecreated{%s %d}", topic, n) },
+			Unavailable: func(topic string, err error) { note("ReadTrouble{%s %v}", topic, err) },
+			Matched:     func(all, added, removed []string) { note("TopicsMatched{%v %v %v}", all, added, removed) },
+		},
+	})
+	return f
+}
+
+// sees applies a response to a request for all subscribed topics.
+func (f *fixture) sees(found map[string]Topic, denied ...string) {
+	pattern, names := f.wanted()
+	for name, topic := range found {
+		if pattern.matches(name, topic.internal) {
+			names = append(names, name)
+		}
+	}
+	f.apply(snapshot{names: sortedSet(names), found: found, denied: denied}, pattern != nil)
+}
+
+func (f *fixture) expect(again bool, subscribed, deleted []string, events ...string) {
+	f.t.Helper()
+	if v := f.View(); !slices.Equal(v.Subscribed, subscribed) || !slices.Equal(v.Deleted, deleted) {
+		f.t.Errorf("subscribed %v, deleted %v; want %v, %v", v.Subscribed, v.Deleted, subscribed, deleted)
+	}
+	if !slices.Equal(f.events, events) {
+		f.t.Errorf("events %q, want %q", f.events, events)
+	}
+	if f.events = nil; (len(f.unsureNames()) > 0) != again {
+		f.t.Errorf("unsure of %v", f.unsureNames())
+	}
+}
+
+func is(name string, partitions int32, id byte) Topic {
+	return Topic{Topic: strategy.Topic{Name: name, Partitions: partitions}, ID: ID{id}}
+}
+
+func there(list ...Topic) map[string]Topic {
+	m := map[string]Topic{}
+	for _, t := range list {
+		m[t.Name] = t
+	}
+	return m
+}
+
+// TestPatternTopicsComeAndGo has topics of a pattern come and go, be refused, and be known to some brokers only.
+func TestPatternTopicsComeAndGo(t *testing.T) {
+	f := newFixture(t, []string{"named"}, expressions{Match: []string{"a.*"}})
+	f.sees(there(is("a1", 2, 1), is("named", 1, 9)))
+	f.expect(false, []string{"a1", "named"}, nil, "TopicsMatched{[a1] [a1] []}")
+	f.sees(there(is("a1", 3, 1), is("a2", 1, 2), is("named", 1, 9)))
+	f.expect(false, []string{"a1", "a2", "named"}, nil, "TopicsMatched{[a1 a2] [a2] []}")
+	for p, grown := range map[strategy.TopicPartition]bool{{Topic: "a1", Partition: 1}: false,
+		{Topic: "a1", Partition: 2}: true, {Topic: "a2"}: true, {Topic: "named"}: false} {
+		if f.isAdded(p) != grown {
+			t.Errorf("%v is new: %v", p, !grown)
+		}
+	}
+
+	// Once is not enough to be gone.
+	f.sees(there(is("a1", 3, 1), is("named", 1, 9)))
+	f.expect(true, []string{"a1", "a2", "named"}, nil)
+	f.sees(there(is("a1", 3, 1), is("a2", 1, 2), is("named", 1, 9)))
+	f.expect(false, []string{"a1", "a2", "named"}, nil)
+	f.sees(there(is("a1", 3, 1), is("named", 1, 9)))
+	f.sees(there(is("a1", 3, 1), is("named", 1, 9)))
+	f.expect(false, []string{"a1", "named"}, []string{"a2"}, "TopicsMatched{[a1] [] [a2]}")
+	f.expect(false, []string{"a1", "named"}, nil)
+
+	// It is read again as soon as it is back, even with the same id.
+	f.sees(there(is("a1", 3, 1), is("a2", 1, 2), is("named", 1, 9)))
+	f.expect(false, []string{"a1", "a2", "named"}, nil, "TopicsMatched{[a1 a2] [a2] []}")
+	f.sees(there(is("a1", 3, 4), is("a2", 1, 2), is("named", 1, 9)))
+	f.expect(false, []string{"a1", "a2", "named"}, nil, "TopicRecreated{a1 3}")
+
+	// What the user may not see any more is given up, if it is the pattern's, and is not gone; what is named
+	// is told once.
+	for range 2 {
+		f.sees(there(is("a1", 3, 4)), "a2", "named")
+	}
+	refused := ErrUnauthorized.Error()
+	f.expect(true, []string{"a1", "named"}, nil, "ReadTrouble{a2 "+refused+"}", "ReadTrouble{named "+refused+"}",
+		"TopicsMatched{[a1] [] [a2]}")
+}
+
+// TestLastMatchIsDeleted has the last topic of a pattern go.
+func TestLastMatchIsDeleted(t *testing.T) {
+	f := newFixture(t, nil, expressions{Match: []string{"a.*"}})
+	f.sees(there(is("a1", 2, 1)))
+	f.expect(false, []string{"a1"}, nil, "TopicsMatched{[a1] [a1] []}")
+	f.sees(there())
+	f.sees(there())
+	f.expect(false, nil, []string{"a1"}, "TopicsMatched{[] [] [a1]}")
+	f.sees(there())
+	f.expect(false, nil, nil)
+}
+
+// TestSubscribe changes what is read. What was known stays, so that only what is new is new.
+func TestSubscribe(t *testing.T) {
+	f := newFixture(t, []string{"named", "missing"}, expressions{Match: []string{"a.*"}})
+	f.sees(there(is("a1", 2, 1), is("a2", 2, 2), is("named", 2, 9)))
+	f.expect(true, []string{"a1", "a2", "missing", "named"}, nil, "TopicMissing{missing}",
+		"TopicsMatched{[a1 a2] [a1 a2] []}")
+	change := func(names []string, p expressions) { f.Subscribe(subscription(t, names, p)) }
+	change([]string{"a2"}, expressions{Match: []string{"a.*|named"}})
+	f.expect(true, []string{"a1", "a2", "named"}, nil) // at once
+	f.sees(there(is("a1", 2, 1), is("a2", 2, 2), is("named", 2, 9), is("a3", 1, 3)))
+	f.expect(true, []string{"a1", "a2", "a3", "named"}, nil, "TopicsMatched{[a1 a3 named] [a1 a3 named] []}")
+	for _, n := range []string{"a1", "a2", "a3", "named"} {
+		if f.isAdded(strategy.TopicPartition{Topic: n}) {
+			t.Errorf("%s was there before it was subscribed to, and is new", n)
+		}
+	}
+	change([]string{"a2"}, expressions{})
+	f.expect(true, []string{"a2"}, nil)
+}
+
+// TestEvicts keeps nothing of topics that have gone for good.
+func TestEvicts(t *testing.T) {
+	f := newFixture(t, nil, expressions{Match: []string{"a.*"}})
+	for i := range 100 {
+		name := fmt.Sprint("a", i)
+		f.sees(there(is(name, 1, byte(i+1))))
+		f.sees(there())
+		f.sees(there())
+	}
+	f.View()
+	f.mu.Lock()
+	f.evict(time.Now().Add(2 * retention))
+	f.mu.Unlock()
+	for _, v := range []reflect.Value{reflect.ValueOf(f.Watcher).Elem(), reflect.ValueOf(f.Cache).Elem()} {
+		for i := range v.NumField() {
+			if m := v.Field(i); m.Kind() == reflect.Map && m.Len() > 0 {
+				t.Errorf("%s has %d", v.Type().Field(i).Name, m.Len())
+			}
+		}
+	}
+}
+
+// TestDecodeAllTopics has a list of all topics in which some make no sense, which is no reason to know
+// nothing of the others.
+func TestDecodeAllTopics(t *testing.T) {
+	some := []*sarama.PartitionMetadata{{ID: 0, Leader: 1, Replicas: []int32{1}}}
+	resp := &sarama.MetadataResponse{Topics: []*sarama.TopicMetadata{
+		{Name: "a1", Partitions: some}, {Name: "a2", Err: sarama.ErrUnknown},
+		{Name: "a3", Err: sarama.ErrTopicAuthorizationFailed}, {Name: "b", Partitions: some},
+		{Name: "a4", Err: sarama.ErrLeaderNotAvailable}, {Name: "ax", IsInternal: true, Partitions: some},
+	}}
+	p, err := expressions{Match: []string{"a.*"}}.compile()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := decode(resp, p.matches)
+	if len(s.found) != 1 || s.found["a1"].Partitions != 1 || len(s.failed) != 1 ||
+		!slices.Equal(s.denied, []string{"a3"}) {
+		t.Errorf("%+v", s)
+	}
+	if s := decode(resp, nil); !errors.Is(s.failed["a2"], sarama.ErrUnknown) {
+		t.Errorf("by name: %+v", s)
+	}
+}
+
+// BenchmarkPatternOfMany looks at a list of topics of which one in a hundred matches.
+func BenchmarkPatternOfMany(b *testing.B) {
+	for _, n := range []int{1000, 10_000, 100_000} {
+		b.Run(fmt.Sprint("topics=", n), func(b *testing.B) {
+			resp := &sarama.MetadataResponse{}
+			for i := range n {
+				m := &sarama.TopicMetadata{Name: fmt.Sprintf("tenant-%d.events", i)}
+				for p := range int32(4) {
+					m.Partitions = append(m.Partitions,
+						&sarama.PartitionMetadata{ID: p, Leader: 1, Replicas: []int32{1, 2, 3}})
+				}
+				resp.Topics = append(resp.Topics, m)
+			}
+			p, err := expressions{Match: []string{`tenant-\d+00\.events`}, Exclude: []string{".*dead"}}.compile()
+			if err != nil {
+				b.Fatal(err)
+			}
+			for b.Loop() {
+				if s := decode(resp, p.matches); len(s.found) != n/100-1 {
+					b.Fatal(len(s.found))
+				}
+			}
+		})
+	}
+}
+
+// A broker that has not heard of new partitions yet does not delete them. Without ids, fewer partitions are
+// the only sign of a new topic.
+func TestFewerPartitionsSeen(t *testing.T) {
+	for _, test := range []struct {
+		first, then ID
+		want        int32
+	}{{ID{1}, ID{1}, 4}, {ID{1}, ID{2}, 2}, {ID{}, ID{}, 2}} {
+		f := newFixture(t, []string{"t"}, expressions{})
+		f.sees(map[string]Topic{"t": {Topic: strategy.Topic{Name: "t", Partitions: 4}, ID: test.first}})
+		f.sees(map[string]Topic{"t": {Topic: strategy.Topic{Name: "t", Partitions: 2}, ID: test.then}})
+		if counts := f.View().Known; counts[0].Partitions != test.want {
+			t.Errorf("%+v: %d partitions", test, counts[0].Partitions)
+		}
+	}
+}
+
+// A partition that a broker does not tell of is deleted only if that cannot be because the broker is behind,
+// or refuses.
+func TestUnknownIsNotDeleted(t *testing.T) {
+	f := newFixture(t, []string{"behind", "missing", "refused", "without-id"}, expressions{})
+	f.sees(there(is("behind", 2, 1), is("without-id", 2, 0)), "refused")
+	for topic, want := range map[string]bool{"behind": false, "refused": false, "missing": true, "without-id": true} {
+		if got := len(f.deletedOf([]strategy.TopicPartition{{Topic: topic, Partition: 3}})) > 0; got != want {
+			t.Errorf("%s: deleted is %t", topic, got)
+		}
+	}
+}

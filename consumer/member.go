@@ -1,0 +1,269 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/assignment"
+	"github.com/assignkit/assignkit/consumer/internal/commit"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/leader"
+	"github.com/assignkit/assignkit/consumer/internal/loop"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const (
+	// gatherTime is how long a change of subscription or labels waits for more.
+	gatherTime = 100 * time.Millisecond
+	// joinRefreshTime is how long a join waits for a metadata refresh.
+	joinRefreshTime = time.Second / 2
+)
+
+// A member wires the parts of a [Consumer] together, for one Run.
+type member struct {
+	runner
+	consumer *Consumer
+	delivery delivery
+	started  time.Time
+
+	shutdown    *shutdown.State
+	loop        *loop.Loop
+	topics      *topics.Watcher
+	planner     *leader.Planner
+	table       *partition.Table
+	committer   *commit.Committer
+	assignments *assignment.Manager
+	rebalances  rebalanceReporter
+	guardian    guardian
+}
+
+// newMember connects to nothing. Unless it fails, the caller must call run.
+func newMember(ctx context.Context, c *Consumer, cfg *Config, d delivery) (*member, error) {
+	m := &member{consumer: c, delivery: d, started: time.Now()}
+	if err := m.init(cfg, m.fetchReported); err != nil {
+		return nil, err
+	}
+	m.shutdown = shutdown.New(ctx, cfg.CloseTimeout)
+	m.rebalances.init(m)
+	m.wireLoop()
+	m.openClient(cfg.RebalanceTimeout, m.loop.Deliver)
+	m.wireTopics()
+	m.wirePlanner()
+	m.wirePartitions()
+	m.committer = commit.New(m.loop, m.table, m.commitReporter())
+	m.wireAssignments()
+	return m, nil
+}
+
+func (m *member) wireLoop() {
+	m.loop = loop.New(loop.Options{
+		Started: m.started, CommitInterval: m.cfg.CommitInterval, RebalanceTimeout: m.cfg.RebalanceTimeout,
+		AlwaysLeave: m.cfg.LeaveOnClose == LeaveAlways, NeverLeave: m.cfg.LeaveOnClose == LeaveNever,
+		Problems: &m.problems, Shutdown: m.shutdown, Log: m.log,
+		Events: loop.Events{
+			RebalanceBegan:   m.rebalances.began,
+			RebalanceEnded:   m.rebalances.ended,
+			CoordinatorLost:  func(err error) { m.observe(CoordinatorLost{Err: err}) },
+			CoordinatorFound: func(after time.Duration) { m.observe(CoordinatorFound{Away: after}) },
+			BeforeSend:       m.guardian.update,
+		},
+	})
+	m.fail = m.loop.Fail
+}
+
+func (m *member) wireTopics() {
+	subscription, _ := m.cfg.Pattern.subscription(m.cfg.Topics) // New has checked it
+	m.topics = topics.NewWatcher(m.metadata, topics.Options{
+		Subscription: subscription, Interval: m.cfg.TopicInterval, Start: m.cfg.Start, Group: m.client, Log: m.log,
+		Owned:   func() []strategy.TopicPartitions { return m.table.Owned() },
+		Changed: m.loop.TopicsChanged, RefreshedForJoin: m.loop.TopicsRefreshed, Events: m.topicEvents(),
+	})
+}
+
+func (m *member) wirePlanner() {
+	opts := leader.Options{
+		Group: m.cfg.Group, Assignors: m.cfg.Assignors, AssignTimeout: m.cfg.AssignTimeout,
+		AssignorLogger: m.cfg.Logger, Signals: m.cfg.Signals.options(),
+		Sarama: m.conf, Topics: m.topics, Client: m.client, Log: m.log,
+		Call: enterCode, Rebalance: m.loop.SignalsChanged,
+		Events: leader.Events{
+			AssignorFailed: func(f strategy.Failure) { m.notify(AssignorFailed{Failure: f}) },
+			SignalMissing:  func(e leader.MissingSignal) { m.observe(SignalMissing(e)) },
+			SignalTrouble:  func(signal string, err error) { m.observe(SignalTrouble{Signal: signal, Err: err}) },
+		},
+	}
+	if h := m.cfg.HandOver; !h.Off {
+		opts.HandOver = &handover.Timing{After: h.After, Grace: h.Grace}
+	}
+	m.planner = leader.New(m.shutdown.Callbacks, opts)
+}
+
+func (m *member) wirePartitions() {
+	m.table = partition.NewTable(partition.Options{
+		Group: m.cfg.Group, ManualCommits: m.cfg.Commits == CommitManual, RetryInterval: m.cfg.TopicInterval,
+		NoFloor: m.usesMarks(), // a session has no stale marks, and its ResetOffset may go back
+		Fetcher: m.fetcher, Client: m.client, Topics: m.topics, Positions: &m.positions,
+		Shutdown: m.shutdown, Log: m.log,
+		NewDispatcher: func(w *partition.Worker) partition.Dispatcher { return m.delivery.dispatcher(m.newSink(w), w) },
+		CallReset: func(w *partition.Worker, f callbacks.ResetFunc, r callbacks.Reset) bool {
+			return m.newSink(w).callReset(f, r)
+		},
+		Trouble: m.observeTrouble, Fail: m.fail,
+		ReadFailed: func(p strategy.TopicPartition, err error) { m.fail(readError(p, err)) },
+	})
+	m.watchdog.Partitions = func() (list []*partition.Partition) {
+		for _, w := range m.table.Workers() {
+			list = append(list, &w.Partition)
+		}
+		return list
+	}
+	m.watchdog.Stuck = func(p strategy.TopicPartition, offset int64, since time.Duration) {
+		stuck := m.stuckError(p, offset, since)
+		if m.observe(HandlerStuck{Err: stuck}); m.cfg.LeaveWhenStuck {
+			go m.fail(stuck) // which may wait for the loop
+		}
+	}
+}
+
+func (m *member) wireAssignments() {
+	m.assignments = assignment.New(assignment.Options{
+		Group: m.cfg.Group, Callbacks: entering{m.cfg.Callbacks}, RetryAssign: m.cfg.RetryAssign,
+		RevokeTimeout: m.cfg.RevokeTimeout, RebalanceTimeout: m.cfg.RebalanceTimeout, SlowCallback: m.slowCallback(),
+		Table: m.table, Committer: m.committer, Topics: m.topics, Problems: &m.problems,
+		Shutdown: m.shutdown, Log: m.log,
+		MemberID: func() string { return m.loop.Status().MemberID }, LossReason: m.loop.LossReason,
+		Seek: m.consumer.Seek,
+		Events: assignment.Events{
+			CallbackBlocked:  func(e assignment.Blocked) { m.observe(CallbackBlocked(e)) },
+			CallbackReturned: func(e assignment.Returned) { m.rebalances.callbackReturned(CallbackReturned(e)) },
+			HandlerLate: func(p strategy.TopicPartition, offset int64, after time.Duration) {
+				m.observe(m.delivery.late(HandlerCancelled{Partition: p, Offset: offset, After: after}))
+			},
+			HandlerAbandoned: func(p strategy.TopicPartition, offset int64) {
+				m.observe(HandlerStuck{Err: m.stuckError(p, offset, m.cfg.RevokeTimeout), Lost: true})
+			},
+			HandlerReturned: m.watchdog.Returned,
+		},
+	})
+}
+
+// newMachine returns the group protocol.
+func (m *member) newMachine(nudgeAddr netip.AddrPort) (loop.Machine, error) {
+	cfg := m.cfg
+	beforeJoin := min(cfg.SessionTimeout, cfg.RebalanceTimeout) / 4
+	c := membership.Config{
+		Group: cfg.Group, ClientID: m.conf.ClientID, InstanceID: cfg.InstanceID, Rack: m.conf.RackID,
+		Labels: cfg.Labels, Capacity: cfg.Capacity, Started: m.started, Seed: rand.Uint64(),
+		Session: cfg.SessionTimeout, Rebalance: cfg.RebalanceTimeout, Heartbeat: cfg.HeartbeatInterval,
+		Leave: cfg.CloseTimeout, Dial: m.conf.Net.DialTimeout,
+		Request:  min(m.conf.Net.ReadTimeout, cfg.RebalanceTimeout/3),
+		HandOver: !cfg.HandOver.Off, Nudge: nudgeAddr, Gather: gatherTime,
+		Look: min(joinRefreshTime, beforeJoin), UserData: min(leader.HookTimeout, beforeJoin),
+	}
+	for _, a := range cfg.Assignors {
+		c.Offers = append(c.Offers, membership.Offer{Name: a.Name(), Protocol: strategy.ProtocolOf(a)})
+	}
+	return membership.New(c)
+}
+
+// run is [Consumer.Run]. The order of its shutdown steps matters.
+func (m *member) run(ctx context.Context) error {
+	defer m.close()
+	defer m.shutdown.Release()
+	defer m.closeLoop()
+	if err := m.connect(ctx, m.topics.Start); err != nil {
+		if ctx.Err() != nil || m.loop.Stopped() {
+			return nil
+		}
+		return err
+	}
+	nudger := m.loop.ListenForNudges(m.cfg.Nudge.Listen, m.cfg.Nudge.Advertise)
+	defer nudger.Close()
+	m.guardian.begin(&m.runner)
+	defer m.guardian.end()
+
+	watching, unwatch := context.WithCancel(ctx)
+	var watchers sync.WaitGroup
+	watchers.Go(func() { m.topics.Run(watching) })
+	watchers.Go(func() { m.watchdog.Run(watching) })
+	err := m.runLoop(ctx, nudger)
+	m.closeLoop() // before the connections, whose goroutines may be posting to it
+	m.shutdown.CancelHandlers()
+	err = errors.Join(err, m.delivery.end(m))
+	unwatch()
+	m.disconnect()
+	watchers.Wait()
+	m.planner.Close()
+	return errors.Join(err, shutdown.AwaitCancelled(wait.Done(&m.shutdown.Workers)))
+}
+
+func (m *member) runLoop(ctx context.Context, nudger *loop.Nudger) error {
+	machine, err := m.newMachine(nudger.Addr())
+	if err != nil {
+		return err
+	}
+	result := m.loop.Run(ctx, loop.Parts{
+		Machine: machine, Client: m.client, Topics: m.topics, Planner: m.planner, Table: m.table,
+		Committer: m.committer, Assignments: m.assignments, Nudger: nudger,
+	})
+	if err = result.Failure; err == nil {
+		err = explain(result.Refusal)
+	}
+	if result.Late {
+		err = errors.Join(err, ErrUnclean)
+	}
+	return err
+}
+
+func (m *member) closeLoop() {
+	m.loop.Close()
+	m.committer.Close()
+}
+
+// fetchReported ignores the errors that come from our own disconnect.
+func (m *member) fetchReported(report fetch.Report) {
+	trouble, _ := report.(fetch.Trouble)
+	if _, final := errors.AsType[*fetch.PartitionError](trouble.Err); final || m.gate.Cause() == nil {
+		m.observeFetch(report)
+	}
+}
+
+// newSink returns what delivers a worker's records.
+func (m *member) newSink(w *partition.Worker) *sink {
+	return &sink{Partition: &w.Partition, runner: &m.runner,
+		commit: func(ctx context.Context, offsets commit.Offsets, epoch uint64) error {
+			if !w.Owned() {
+				return commit.Failures{w.At: ErrNotOwned}.Err()
+			}
+			if _, err := m.consumer.running(); err != nil {
+				return err
+			}
+			return m.committer.CommitInEpochs(ctx, offsets, partition.Epochs{w.At: epoch})
+		},
+	}
+}
+
+// slowCallback is how long a callback may run before the member is not ready.
+func (m *member) slowCallback() time.Duration { return min(m.cfg.StuckAfter, m.cfg.RebalanceTimeout) }
+
+// usesMarks reports whether a Sarama session decides what is committed.
+func (m *member) usesMarks() bool {
+	_, ok := m.delivery.(*saramaRun)
+	return ok
+}
+
+func (m *member) stuckError(p strategy.TopicPartition, offset int64, since time.Duration) *StuckError {
+	_, polled := m.delivery.(*poller)
+	return &StuckError{Partition: p, Offset: offset, For: since, polled: polled}
+}

@@ -1,0 +1,88 @@
+package consumer
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Ready returns nil if the member is in its group and can make progress, and
+// otherwise every reason why not. It is for readiness probes, and returns at once.
+// Outside Run it returns [ErrNotRunning], with the error that ended Run.
+func (c *Consumer) Ready() error {
+	m, err := c.running()
+	if err != nil {
+		err = c.endedBy()
+	} else {
+		err = m.ready()
+	}
+	if w, ok := c.cfg.Callbacks.(resultWriter); ok {
+		if failure := w.WriteError(); failure != nil {
+			return errors.Join(err, failure)
+		}
+	}
+	return err
+}
+
+func (m *member) ready() error {
+	errs := append(m.loop.Problems(), m.topics.Problems()...)
+	stuck, stalled := m.watchdog.Problems()
+	for _, w := range m.table.Abandoned() {
+		stuck = append(stuck, w.At)
+	}
+	slices.SortFunc(stuck, strategy.TopicPartition.Compare)
+	for _, p := range slices.Compact(stuck) {
+		errs = append(errs, m.stuckError(p, none, 0).problem())
+	}
+	errs = append(errs, stalled...)
+	for _, w := range m.table.Workers() {
+		if err := w.Stats().Err; err != nil {
+			errs = append(errs, partition.Unreadable(w.At, err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// Ready returns nil if the reader is running and can make progress on all of its
+// ranges, and otherwise every reason why not. It is for readiness probes, and
+// returns at once. Outside Run it returns [ErrNotRunning], with the error that
+// ended Run.
+func (r *Reader) Ready() error {
+	r.mu.Lock()
+	run, running, ended := r.run, r.running, r.endErr
+	r.mu.Unlock()
+	switch {
+	case !running:
+		return errors.Join(ErrNotRunning, ended)
+	case run.reading.Err() != nil:
+		return errors.Join(errors.New("consumer: the reader is shutting down"), run.firstFailure())
+	case !run.ranges.Started():
+		return errors.New("consumer: the reader has not reached a broker yet")
+	}
+	errs := append(run.topics.Problems(), run.problems.Errors()...)
+	stuck, stalled := run.watchdog.Problems()
+	for _, p := range stuck {
+		errs = append(errs, (&StuckError{Partition: p}).problem())
+	}
+	return errors.Join(slices.Concat(errs, stalled, run.ranges.Problems())...)
+}
+
+// problem describes a stuck handler for Ready.
+func (e *StuckError) problem() error {
+	if e.polled {
+		return fmt.Errorf("consumer: records of %s wait for the next Poll", name(e.Partition))
+	}
+	return fmt.Errorf("consumer: the handler of %s does not return", name(e.Partition))
+}
+
+// A resultWriter is a Config.Callbacks that commits after handlers have
+// returned. Package transact has one.
+type resultWriter interface {
+	// WriteError returns why results cannot be committed, or nil.
+	WriteError() error
+	// FirstUncommitted returns the first offset whose results are pending.
+	FirstUncommitted(p strategy.TopicPartition) (offset int64, ok bool)
+}

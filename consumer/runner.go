@@ -1,0 +1,209 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/commit"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/readiness"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// none is an offset that is not known.
+const none = partition.NoOffset
+
+// A runner holds the parts that a [member] and a [readerRun] have in common, for
+// one Run.
+type runner struct {
+	cfg    *Config
+	log    *slog.Logger
+	events *queue      // calls the observer
+	fail   func(error) // ends Run
+
+	conf     *sarama.Config // dials through gate, and counts in registry
+	gate     *conn.Gate
+	registry *conn.Registry
+	brokers  *conn.Directory
+	metadata *topics.Cache
+	fetcher  *fetch.Fetcher
+	client   *groupclient.Client // nil for a reader without a group
+
+	problems  readiness.Problems
+	positions partition.Positions
+	watchdog  partition.Watchdog
+}
+
+// init connects to nothing. Unless it fails, the caller must call close.
+func (r *runner) init(cfg *Config, report func(fetch.Report)) (err error) {
+	r.cfg, r.log, r.conf = cfg, cfg.Logger, cfg.saramaConfig()
+	if cfg.Group != "" {
+		r.log = r.log.With("group", cfg.Group)
+	}
+	r.gate, r.registry = conn.NewGate(conn.DialerOf(r.conf)), &conn.Registry{Registry: r.conf.MetricRegistry}
+	r.conf.Net.Proxy.Enable, r.conf.Net.Proxy.Dialer, r.conf.MetricRegistry = true, r.gate, r.registry
+	r.brokers = conn.NewDirectory(nil)
+	r.metadata = topics.NewCache(r.conf, r.brokers)
+	if r.fetcher, err = fetch.New(r.fetchConfig(report)); err != nil {
+		return err
+	}
+	r.events = newQueue()
+	d := &r.watchdog
+	d.StuckAfter, d.StalledAfter = cfg.StuckAfter, cfg.StalledAfter
+	d.Returned = func(p strategy.TopicPartition) { r.observe(HandlerReturned{Partition: p}) }
+	d.Restarted = func(p strategy.TopicPartition, silence time.Duration, next int64) {
+		r.observe(FetchRestarted{Partition: p, For: silence, Next: next})
+	}
+	return nil
+}
+
+func (r *runner) fetchConfig(report func(fetch.Report)) fetch.Config {
+	conf, cfg := r.conf, r.cfg
+	c := fetch.Config{
+		Sarama:          conf,
+		Brokers:         r.brokers,
+		TopicID:         r.metadata.ID,
+		Report:          report,
+		Logger:          r.log,
+		Rack:            conf.RackID,
+		ReadCommitted:   conf.Consumer.IsolationLevel == sarama.ReadCommitted,
+		MinBytes:        conf.Consumer.Fetch.Min,
+		MaxBytes:        conf.Consumer.Fetch.MaxBytes,
+		PartitionBytes:  conf.Consumer.Fetch.Default,
+		MaxWait:         conf.Consumer.MaxWaitTime,
+		PartitionBuffer: cfg.PartitionBuffer,
+		Buffer:          cfg.Buffer,
+		OutOfRange:      fetch.OutOfRange(cfg.OutOfRange),
+		ReplicaRefresh:  cfg.TopicInterval,
+		// Replace a silent connection well before the partition counts as stalled.
+		Timeout: min(max(cfg.StalledAfter/3, time.Second), 5*time.Second),
+	}
+	if every := conf.Metadata.RefreshFrequency; every > 0 {
+		c.Refresh = min(every, 10*time.Second)
+	}
+	if backoff := conf.Consumer.Retry.Backoff; backoff != conn.SaramaDefaults().Consumer.Retry.Backoff {
+		c.Backoff, c.MaxBackoff = backoff, backoff
+	}
+	return c
+}
+
+// openClient makes the client for the group's coordinator.
+func (r *runner) openClient(rebalanceTimeout time.Duration, deliver func(groupclient.Delivery)) {
+	r.client = groupclient.New(groupclient.Config{
+		Sarama: r.conf, Brokers: r.brokers, Group: r.cfg.Group, Logger: r.log,
+		Rebalance: rebalanceTimeout, Request: r.conf.Net.ReadTimeout,
+	}, deliver)
+}
+
+// connect calls fetchMetadata for the first contact with the brokers. It ends
+// when ctx does.
+func (r *runner) connect(ctx context.Context, fetchMetadata func(context.Context) error) error {
+	seeds, err := conn.Canonical(ctx, r.conf, r.cfg.Brokers)
+	if err != nil {
+		return fmt.Errorf("consumer: %w", err)
+	}
+	r.brokers.SetSeeds(seeds)
+	defer context.AfterFunc(ctx, func() { r.gate.Shut(context.Cause(ctx)) })()
+	if err := fetchMetadata(ctx); err != nil {
+		return fmt.Errorf("consumer: none of the brokers %s can be used: %w",
+			strings.Join(r.cfg.Brokers, ", "), conn.ExplainOpen(err, r.conf))
+	}
+	return nil
+}
+
+// disconnect breaks all connections. It closes the fetcher first, which would
+// otherwise report unreachable brokers.
+func (r *runner) disconnect() {
+	r.fetcher.Close()
+	r.gate.Shut(ErrNotRunning)
+}
+
+// close releases everything, and gives the observer a moment to catch up.
+func (r *runner) close() {
+	r.disconnect()
+	r.metadata.Close()
+	if r.client != nil {
+		r.client.Close()
+	}
+	r.registry.Release()
+	ctx, cancel := context.WithTimeout(context.Background(), shutdown.Grace)
+	defer cancel()
+	if n := r.events.close(ctx.Done()); n > 0 {
+		r.log.Warn("the observer was too slow; events were dropped", "dropped", n)
+	}
+}
+
+// observe logs an event and gives it to the observer. It does not block.
+func (r *runner) observe(e Event) {
+	logEvent(r.log, e)
+	r.notify(e)
+}
+
+// notify is observe for an event that was logged elsewhere.
+func (r *runner) notify(e Event) {
+	if o := r.cfg.Observer; o != nil {
+		r.events.offer(func() { o.Observe(e) })
+	}
+}
+
+// observeFetch turns a report of the fetcher into an event.
+func (r *runner) observeFetch(report fetch.Report) {
+	switch e := report.(type) {
+	case fetch.OutOfRangeReport:
+		r.observe(OffsetOutOfRange(e))
+	case fetch.Truncated:
+		r.observe(LogTruncated(e))
+	case fetch.Throttled:
+		r.observe(Throttled(e))
+	case fetch.LeaderMoved:
+		r.observe(LeaderMoved(e))
+	case fetch.BrokerTrouble:
+		r.notify(BrokerTrouble(e))
+	case fetch.Trouble:
+		if errors.Is(e.Err, fetch.ErrMissing) {
+			r.metadata.RefreshElsewhere()
+		}
+		if errors.Is(e.Err, fetch.ErrUnauthorized) {
+			e.Err = ErrTopicUnauthorized
+		}
+		r.observe(ReadTrouble(e))
+	}
+}
+
+func (r *runner) observeTrouble(p strategy.TopicPartition, err error) {
+	r.observe(ReadTrouble{Partition: p, Err: err})
+}
+
+func (r *runner) topicEvents() topics.Events {
+	return topics.Events{
+		Missing:   func(topic string) { r.observe(TopicMissing{Topic: topic}) },
+		Found:     func(topic string, n int32) { r.observe(TopicFound{Topic: topic, Partitions: n}) },
+		Recreated: func(topic string, n int32) { r.observe(TopicRecreated{Topic: topic, Partitions: n}) },
+		Unavailable: func(topic string, err error) {
+			r.observeTrouble(strategy.TopicPartition{Topic: topic, Partition: -1}, err)
+		},
+		Matched: func(all, added, removed []string) {
+			r.observe(TopicsMatched{Topics: all, Added: added, Removed: removed})
+		},
+	}
+}
+
+func (r *runner) commitReporter() *commit.Reporter {
+	return &commit.Reporter{
+		Problems: &r.problems, StalledAfter: r.cfg.StalledAfter,
+		Returned: func(result commit.Result) { r.observe(CommitReturned(result)) },
+		Failed:   func(err *callbacks.CommitError) { r.observe(CommitFailed{Err: err}) },
+	}
+}
