@@ -15,7 +15,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// What docs/callbacks.md shows of each kind of application. It has to compile, no more.
+// What docs/consumer.md shows of each kind of application. It has to compile, no more.
 
 func stateless(ctx context.Context, cfg consumer.Config, send func(context.Context, []byte) error) error {
 	c, err := consumer.New(cfg) // no callbacks
@@ -107,9 +107,9 @@ func truncated(cfg *consumer.Config, saveOffset func(context.Context, strategy.T
 	}}
 }
 
-// TestKinds compares the code of docs/callbacks.md with what compiles here.
+// TestKinds compares the code of docs/consumer.md with what compiles here.
 func TestKinds(t *testing.T) {
-	doc, err := os.ReadFile(filepath.Join("..", "docs", "callbacks.md"))
+	doc, err := os.ReadFile(filepath.Join("..", "docs", "consumer.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

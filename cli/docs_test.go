@@ -31,7 +31,7 @@ func TestScenariosInDocs(t *testing.T) {
 		t.Fatal(err)
 	}
 	asserted := false
-	for _, name := range []string{"README.md", "docs/scenarios.md"} {
+	for _, name := range []string{"README.md", "docs/simulate.md"} {
 		blocks := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(page(t, name), -1)
 		if len(blocks) == 0 {
 			t.Fatalf("there is no scenario in %s", name)
@@ -65,13 +65,13 @@ func TestScenariosInDocs(t *testing.T) {
 	}
 }
 
-// Every metric has a name in JSON, and docs/scenarios.md says what it means.
+// Every metric has a name in JSON, and docs/simulate.md says what it means.
 func TestMetricsInDocs(t *testing.T) {
-	text := page(t, "docs/scenarios.md")
+	text := page(t, "docs/simulate.md")
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[strategy.Metrics]()) {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
 		if name == "" || name == "-" || !strings.Contains(text, "`"+name+"`") {
-			t.Errorf("%s: docs/scenarios.md does not explain %q", field.Name, name)
+			t.Errorf("%s: docs/simulate.md does not explain %q", field.Name, name)
 		}
 	}
 }
@@ -85,9 +85,9 @@ func TestStrategiesInREADME(t *testing.T) {
 	}
 }
 
-// Every objective has its row in docs/explain.md.
+// Every objective has its row in docs/simulate.md.
 func TestObjectivesInDocs(t *testing.T) {
-	text := page(t, "docs/explain.md")
+	text := page(t, "docs/simulate.md")
 	source := page(t, "strategy/explanation.go")
 	names := regexp.MustCompile(`(?m)^\tObjective\w+ +Objective = "(\w+)"`).FindAllStringSubmatch(source, -1)
 	if len(names) < 10 {
@@ -95,7 +95,7 @@ func TestObjectivesInDocs(t *testing.T) {
 	}
 	for _, name := range names {
 		if !strings.Contains(text, "`"+name[1]+"`") {
-			t.Errorf("docs/explain.md does not tell of %s", name[1])
+			t.Errorf("docs/simulate.md does not tell of %s", name[1])
 		}
 	}
 }

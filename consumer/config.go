@@ -103,7 +103,7 @@ type Config struct {
 	Observer Observer     // is told what happens; may be nil
 	Logger   *slog.Logger // nil: slog.Default()
 	// Trace is written a JSON line for every rebalance, in one call of Write each, as assignctl simulate --trace reads them; see
-	// docs/traces.md. May be nil. Assignors that are [Specified] are named in it by what they were made of.
+	// docs/history.md. May be nil. Assignors that are [Specified] are named in it by what they were made of.
 	Trace io.Writer
 
 	// Sarama has the connections' settings (TLS, SASL, proxy, client id, rack, version, timeouts) and those of fetching. It is copied. What
@@ -113,7 +113,7 @@ type Config struct {
 }
 
 // HandOver is how partitions move: announced by the leader, processed by their old owner until the new one has read ahead, so that
-// they are not away meanwhile; see docs/hand-over.md. Close moves a member's partitions away in the same manner before it leaves. Members of
+// they are not away meanwhile; see docs/deploys.md. Close moves a member's partitions away in the same manner before it leaves. Members of
 // other libraries, and members that have it off, are in the group as ever.
 type HandOver struct {
 	Off bool // move partitions by the plain cooperative protocol

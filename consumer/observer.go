@@ -35,7 +35,7 @@ type Event interface{ event() }
 // RebalanceBegan says that the member is about to join a new generation of its group.
 type RebalanceBegan struct {
 	Generation int32  // the one that ends; -1 at first
-	Cause      string // its kind of reason, as far as this member knows: a word of the table in docs/metrics.md
+	Cause      string // its kind of reason, as far as this member knows: a word of the table in docs/monitoring.md
 	Reason     string // in words for a log
 }
 

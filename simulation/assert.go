@@ -20,7 +20,7 @@ const (
 	maxSource = 200  // characters of an expression that a failure repeats
 )
 
-// An Assertion is what has to be so after each step: an expression such as "skew <= 1". docs/scenarios.md lists what it may speak of.
+// An Assertion is what has to be so after each step: an expression such as "skew <= 1". docs/simulate.md lists what it may speak of.
 // It is not changed once made, and may be used several times at once.
 type Assertion struct {
 	program *expression.Program

@@ -239,7 +239,7 @@ func TestAssertTakesTooLong(t *testing.T) {
 
 // The docs list all that assertions may speak of. The measures are in a table of their own, see package cli.
 func TestVariablesInDocs(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "docs", "scenarios.md"))
+	page, err := os.ReadFile(filepath.Join("..", "docs", "simulate.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@
 //
 // A [Collector] belongs to one consumer, or to one [consumer.Reader]. Consumers of one process that are in the same group have a [Config.Client] each.
 //
-// All names begin with assignkit_consumer_; docs/metrics.md lists them with what they mean, and examples/dashboard has a dashboard of
+// All names begin with assignkit_consumer_; docs/monitoring.md lists them with what they mean, and examples/dashboard has a dashboard of
 // them for Grafana. Every value of every label is from a closed set, but for group, client, topic and partition: no text of an error
 // or a reason becomes one.
 //

@@ -12,9 +12,9 @@ import (
 	"github.com/assignkit/assignkit/consumer/metrics"
 )
 
-// TestDocs has docs/metrics.md say of each metric that it is there, and of no other; and name every value of reason.
+// TestDocs has docs/monitoring.md say of each metric that it is there, and of no other; and name every value of reason.
 func TestDocs(t *testing.T) {
-	text, err := os.ReadFile("../../docs/metrics.md")
+	text, err := os.ReadFile("../../docs/monitoring.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@
 //	err = c.Run(ctx, t.Handler(handle))
 //
 // A record's span continues the trace in its headers. Names and attributes follow OpenTelemetry's semantic conventions for messaging,
-// version 1.44.0; docs/tracing.md lists them.
+// version 1.44.0; docs/monitoring.md lists them.
 //
 // The package is a module of its own, so that only programs that import it depend on OpenTelemetry. It is experimental: the conventions
 // still change.

@@ -106,9 +106,9 @@ func TestUse(t *testing.T) {
 	}
 }
 
-// TestDocs has docs/metrics.md say of each metric that it is there, and of no other.
+// TestDocs has docs/monitoring.md say of each metric that it is there, and of no other.
 func TestDocs(t *testing.T) {
-	text, err := os.ReadFile("../../docs/metrics.md")
+	text, err := os.ReadFile("../../docs/monitoring.md")
 	if err != nil {
 		t.Fatal(err)
 	}

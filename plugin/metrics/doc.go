@@ -3,7 +3,7 @@
 //	catalog, err := plugin.Open(plugin.Config{})
 //	err = prometheus.Register(metrics.New(catalog))
 //
-// All names begin with assignkit_plugin_; docs/metrics.md lists them with what they mean. Every series has the label plugin, its name. Every value
+// All names begin with assignkit_plugin_; docs/monitoring.md lists them with what they mean. Every series has the label plugin, its name. Every value
 // of every other label is from a closed set, but for version, which is that of the lock file.
 //
 // All of it is read from the catalog whenever metrics are read. Series of a plugin are there while somebody uses it; its counters begin anew when

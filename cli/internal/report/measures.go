@@ -28,7 +28,7 @@ type measure struct {
 	cell  func(*simulation.Step) output.Cell
 }
 
-// docs/scenarios.md says what is behind them.
+// docs/simulate.md says what is behind them.
 var measures = []measure{
 	{"MAX", "the largest load: a member's partitions, or their\nweight, over its capacity", evenness, false, number(func(s *simulation.Step) float64 { return s.Metrics.Max })},
 	{"MIN", "the smallest", evenness, false, number(func(s *simulation.Step) float64 { return s.Metrics.Min })},

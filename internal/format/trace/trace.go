@@ -1,5 +1,5 @@
 // Package trace is the record of rebalances that a consumer writes and other commands read: JSON, one object a line, versioned.
-// docs/traces.md has the format, field by field.
+// docs/history.md has the format, field by field.
 //
 // Every member writes a line for every generation that it was part of. The line of the generation's leader has the group as its assignor was
 // asked and what it answered, in the notation of groupjson, so that it can be asked again. User data is not recorded; labels are. Lines with the

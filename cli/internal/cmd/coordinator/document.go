@@ -7,7 +7,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/grouplog"
 )
 
-// doc is the JSON form. docs/coordinator.md has what it means, and other programs rely on it.
+// doc is the JSON form. docs/protocols.md has what it means, and other programs rely on it.
 type doc struct {
 	Partitions int32      `json:"partitions"`
 	Groups     []groupDoc `json:"groups"`

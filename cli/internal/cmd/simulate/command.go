@@ -81,13 +81,13 @@ each step, the start as well, such as
   step.number == 0 || moved.voluntary <= 3
 
 They may use the measures by their names in JSON, and moved, members,
-partitions, owner(), step and strategy: docs/scenarios.md. What fails is told
+partitions, owner(), step and strategy: docs/simulate.md. What fails is told
 after all is printed, and the exit code is 3.
 
 ` + protocols.Help + `
 --failover has the coordinator die in each of five phases of the first rebalance
 after the start, and tells what its successor reads, what members see, and how
-long all takes: docs/coordinator.md.
+long all takes: docs/protocols.md.
 
 `
 
