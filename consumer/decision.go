@@ -51,14 +51,19 @@ func (d *Decision) Explain(ctx context.Context, of strategy.TopicPartition) (e s
 // or without this interface the assignor's name.
 type Specified interface{ Spec() string }
 
+func specOf(a strategy.Assignor) string {
+	if s, ok := strategy.As[Specified](a); ok {
+		return s.Spec()
+	}
+	return a.Name()
+}
+
 // decisionOf returns nil for no plan.
 func decisionOf(p *leader.Plan) *Decision {
 	if p == nil {
 		return nil
 	}
-	d := &Decision{Group: p.Group, Assignment: &p.Assignment, Failures: p.Failures}
-	d.by, d.Assignor = p.DecidedBy()
-	return d
+	return &Decision{Group: p.Group, Assignment: &p.Assignment, Assignor: p.Spec, Failures: p.Failures, by: p.DecidedBy}
 }
 
 // unassigned returns what an assignment leaves without an owner for good.

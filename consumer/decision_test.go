@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
@@ -90,4 +91,32 @@ func TestDecision(t *testing.T) {
 	if _, err := (&consumer.Decision{}).Explain(t.Context(), strategy.TopicPartition{}); err == nil {
 		t.Error("an empty decision is explained")
 	}
+}
+
+// slowSpec is an assignor whose Spec blocks until release is closed.
+type slowSpec struct {
+	strategy.Assignor
+	called, release chan struct{}
+}
+
+func (s slowSpec) Spec() string {
+	close(s.called)
+	<-s.release
+	return "slow"
+}
+
+func TestSpecDoesNotBlockTheEventLoop(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cfg := config(startCluster(t, embedded.Topic{Name: "orders", Partitions: 1}).Addrs(), "g", "orders")
+		assignor := slowSpec{sticky.Assignor{}, make(chan struct{}), make(chan struct{})}
+		cfg.Assignors = []strategy.Assignor{assignor}
+		a := start(t, "a", cfg, nil)
+		defer close(assignor.release)
+		<-assignor.called
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if _, err := a.Committed(ctx, []strategy.TopicPartition{{Topic: "orders"}}); err != nil {
+			t.Error(err)
+		}
+	})
 }

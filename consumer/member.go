@@ -96,7 +96,7 @@ func (m *member) wirePlanner() {
 		Group: m.cfg.Group, Assignors: m.cfg.Assignors, AssignTimeout: m.cfg.AssignTimeout,
 		AssignorLogger: m.cfg.Logger, Signals: m.cfg.Signals.options(),
 		Sarama: m.conf, Topics: m.topics, Client: m.client, Log: m.log,
-		Call: enterCode, Rebalance: m.loop.SignalsChanged,
+		Call: enterCode, SpecOf: specOf, Rebalance: m.loop.SignalsChanged,
 		Events: leader.Events{
 			AssignorFailed: func(f strategy.Failure) { m.notify(AssignorFailed{Failure: f}) },
 			SignalMissing:  func(e leader.MissingSignal) { m.observe(SignalMissing(e)) },
@@ -192,6 +192,7 @@ func (m *member) run(ctx context.Context) error {
 	defer nudger.Close()
 	m.guardian.begin(&m.runner)
 	defer m.guardian.end()
+	defer m.shutdown.Release() // before the sentinel, which may take seconds
 
 	watching, unwatch := context.WithCancel(ctx)
 	var watchers sync.WaitGroup

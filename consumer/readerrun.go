@@ -61,6 +61,10 @@ func newReaderRun(ctx context.Context, reader *Reader, deliver handlerDelivery) 
 	return r, nil
 }
 
+var endKinds = map[To]ranges.EndKind{
+	ToNever: ranges.Never, ToNow: ranges.Now, ToTimestamp: ranges.AtTime, ToOffset: ranges.AtOffset,
+}
+
 func (r *readerRun) wireRanges(reader *Reader, deliver handlerDelivery) {
 	opts := ranges.Options{
 		WaitMissing: reader.cfg.WaitMissing, ManualCommits: r.cfg.Commits == CommitManual,
@@ -83,7 +87,7 @@ func (r *readerRun) wireRanges(reader *Reader, deliver handlerDelivery) {
 	}
 	var names []string
 	for _, a := range reader.cfg.Ranges {
-		end := ranges.End{Kind: ranges.EndKind(a.To.To), Offset: a.To.Offset, Time: a.To.Time}
+		end := ranges.End{Kind: endKinds[a.To.To], Offset: a.To.Offset, Time: a.To.Time}
 		opts.Ranges = append(opts.Ranges,
 			ranges.Range{Topic: a.Topic, Partitions: a.Partitions, From: a.From, End: end})
 		names = append(names, a.Topic)

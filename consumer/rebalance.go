@@ -99,7 +99,7 @@ func (r *rebalanceReporter) record(e *RebalanceEnded, plan *leader.Plan) {
 	m.events.add(func() {
 		if plan != nil {
 			line.SetPlan(plan.Group, &plan.Assignment, plan.Took)
-			line.Spec = e.Decision.Assignor
+			line.Spec = plan.Spec
 			for _, f := range plan.Failures {
 				line.Failures = append(line.Failures,
 					trace.Failure{Assignor: f.Assignor, Cause: string(f.Cause), Error: f.Err.Error()})

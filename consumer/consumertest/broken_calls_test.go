@@ -20,7 +20,6 @@ func TestDoesNotReturn(t *testing.T) {
 		{name: "waits until it has no more time", rule: "returns", says: "OnRevoke returns only when its time of 400ms is over", options: brief, make: spoiled(func(_ *counter, f *callbacks.Funcs, _ *subject) {
 			f.OnRevoke = func(ctx context.Context, _ *revocation) error {
 				<-ctx.Done()
-				time.Sleep(time.Millisecond) // virtual time would stand exactly at the deadline
 				return ctx.Err()
 			}
 		})},

@@ -57,9 +57,9 @@ func origin() string {
 // callback calls f under a context that ends as the step says, while the records of other partitions are handled. The error is f's, a
 // [*panicError] or errHung.
 func (h *history) callback(s *step, f func(context.Context) error) error {
+	began := time.Now() // first, so that the context never ends before the time is over
 	ctx, cancel := context.WithTimeout(context.Background(), h.patience)
 	defer cancel()
-	began := time.Now()
 	switch s.ends {
 	case lives:
 	case endedBefore:
@@ -92,7 +92,7 @@ func (h *history) await(result <-chan error, began time.Time, s *step) error {
 	defer timer.Stop()
 	select {
 	case err := <-result:
-		if s.ends == lives && time.Since(began) > h.patience {
+		if s.ends == lives && time.Since(began) >= h.patience {
 			h.fault(ruleReturns, "%s returns only when its time of %v is over", s.kind, h.patience)
 			h.hang() // it need not be tried once more
 			return errHung

@@ -134,8 +134,9 @@ func running(workers []*partition.Worker) (list []strategy.TopicPartition) {
 
 func (m *Manager) abandon(parts []strategy.TopicPartition) {
 	for _, w := range m.opts.Table.WorkersOf(parts) {
-		m.opts.HandlerAbandoned(w.At, w.Progress.InFlight())
-		m.opts.Table.Abandon(w, func() { m.opts.HandlerReturned(w.At) })
+		m.opts.Table.Abandon(w,
+			func() { m.opts.HandlerAbandoned(w.At, w.Progress.InFlight()) },
+			func() { m.opts.HandlerReturned(w.At) })
 	}
 }
 

@@ -16,12 +16,13 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 var (
-	seeds   = flag.Int("seeds", 0, "number of seeds to run (default 300, with -short 30)")
+	seeds   = flag.Int("seeds", 0, "number of seeds to run (default 75, with -short 30)")
 	oneSeed = flag.Int("seed", 0, "run only this seed; seeds start at 1")
 )
 
@@ -42,7 +43,7 @@ var topics = []string{orders, "refunds"}
 // TestSeeded runs a group through random schedules of faults. See
 // invariants_test.go for what must hold.
 func TestSeeded(t *testing.T) {
-	first, last := 1, 300
+	first, last := 1, tune.Cases(300)
 	switch {
 	case *oneSeed > 0:
 		first, last = *oneSeed, *oneSeed

@@ -38,6 +38,8 @@ type Options struct {
 
 	// Call runs the application's code, and returns a panic as an error.
 	Call func(func() error) error
+	// SpecOf names an assignor for events and traces.
+	SpecOf func(strategy.Assignor) string
 	// Rebalance asks for a rebalance if the group is still in that generation.
 	Rebalance func(generation int32, reason string)
 
@@ -143,7 +145,7 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 	p.collector.addSignals(ctx, plan)
 	ctx, cancel = context.WithTimeout(ctx, o.AssignTimeout)
 	defer cancel()
-	if err := plan.assign(ctx, o.AssignorFailed); err != nil {
+	if err := plan.assign(ctx, o); err != nil {
 		result.Err = fmt.Errorf("consumer: the group cannot be assigned: %w", err)
 		return result
 	}

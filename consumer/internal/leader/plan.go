@@ -19,6 +19,8 @@ type Plan struct {
 	Assignment strategy.Assignment
 	Took       time.Duration
 	Failures   []strategy.Failure // of the assignors that were tried first
+	DecidedBy  strategy.Assignor  // as it ran; nil for the last resort
+	Spec       string             // its specification or name
 
 	assignor *strategy.FallbackAssignor
 	started  []time.Time // when each member started; zero if it does not say
@@ -27,11 +29,11 @@ type Plan struct {
 	snapshot *signalSnapshot
 }
 
-func (p *Plan) assign(ctx context.Context, failed func(strategy.Failure)) (err error) {
+func (p *Plan) assign(ctx context.Context, o *Options) (err error) {
 	own := *p.assignor
 	own.OnFailure = func(f strategy.Failure) {
 		p.Failures = append(p.Failures, f)
-		failed(f)
+		o.AssignorFailed(f)
 		if p.assignor.OnFailure != nil {
 			p.assignor.OnFailure(f)
 		}
@@ -39,27 +41,23 @@ func (p *Plan) assign(ctx context.Context, failed func(strategy.Failure)) (err e
 	began := time.Now()
 	p.Assignment, err = own.Assign(ctx, p.Group)
 	p.Took = time.Since(began)
+	p.noteDecider(o.SpecOf)
 	return err
 }
 
-// DecidedBy returns the assignor that decided, as it ran, and its specification
-// or name. For the last resort it returns no assignor.
-func (p *Plan) DecidedBy() (a strategy.Assignor, spec string) {
-	n := len(p.Failures)
-	if n > len(p.assignor.Then) {
-		return nil, p.Failures[n-1].Next
+// noteDecider calls the application's code, so it must not run on the event loop.
+func (p *Plan) noteDecider(specOf func(strategy.Assignor) string) {
+	switch n := len(p.Failures); {
+	case n == 0:
+		p.DecidedBy, p.Spec = p.assignor.First, specOf(p.assignor.First)
+	case n <= len(p.assignor.Then):
+		p.DecidedBy, p.Spec = p.assignor.Then[n-1], specOf(p.assignor.Then[n-1])
+		if p.assignor.Protocol() == strategy.ProtocolCooperative {
+			p.DecidedBy = strategy.Cooperative(p.DecidedBy)
+		}
+	default:
+		p.Spec = p.Failures[n-1].Next
 	}
-	if a = p.assignor.First; n > 0 {
-		a = p.assignor.Then[n-1]
-	}
-	spec = a.Name()
-	if s, ok := strategy.As[interface{ Spec() string }](a); ok {
-		spec = s.Spec()
-	}
-	if n > 0 && p.assignor.Protocol() == strategy.ProtocolCooperative {
-		a = strategy.Cooperative(a)
-	}
-	return a, spec
 }
 
 // next returns the group once the plan has been applied, without signals.

@@ -58,6 +58,7 @@ type Events struct {
 	CoordinatorLost  func(error)
 	CoordinatorFound func(after time.Duration)
 	// BeforeSend runs in every step, before a request goes out under the identity.
+	// It may block briefly, so that a sentinel knows the identity first.
 	BeforeSend func(Identity)
 }
 

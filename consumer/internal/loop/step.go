@@ -15,8 +15,8 @@ import (
 // step gives the machine an input and carries out its output.
 func (l *Loop) step(in membership.Input) { _ = l.try(in) }
 
-// try is step for an input that the machine may refuse. It follows the order of
-// the output's fields, which is part of the machine's contract.
+// try is step for an input that the machine may refuse. The order of its
+// actions is part of the machine's contract; see [membership.Output].
 func (l *Loop) try(in membership.Input) (refusal error) {
 	if l.end != nil {
 		return nil

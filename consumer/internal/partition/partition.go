@@ -28,7 +28,8 @@ type Dispatcher interface {
 	Dispatch(b *fetch.Batch) (more bool)
 	// Idle says that no Dispatch will follow soon.
 	Idle()
-	// Changed says that the partition was paused, resumed or repositioned.
+	// Changed says that the partition was paused, resumed or repositioned. It runs
+	// with the table's lock held, so it must not call the table.
 	Changed()
 	// Oldest returns the call that has been in flight longest.
 	Oldest() Call

@@ -161,7 +161,8 @@ func (s *Positions) Admit(p strategy.TopicPartition, asked callbacks.Offset) (wi
 	return o, err
 }
 
-// Store notes a commit that succeeded. From then on the member ignores lower ones.
+// Store notes a commit that succeeded. From then on the machine ignores lower
+// offsets, so the floor is not needed.
 func (s *Positions) Store(o wire.Offset) {
 	s.with(o.TopicPartition, func(at *position) {
 		if !at.truncated(o.Offset) { // else the response came late

@@ -45,8 +45,8 @@ type Options struct {
 }
 
 // A Table holds a member's partitions and their workers. It is safe for
-// concurrent use. Its one lock orders seeks and commits, and is taken before a
-// worker's.
+// concurrent use. Its one lock orders seeks and commits. While it is held, the
+// locks of workers, dispatchers, the prefetcher and the topic cache may be taken.
 type Table struct {
 	opts       Options
 	prefetcher *prefetcher
@@ -205,12 +205,13 @@ func (t *Table) WorkersOf(parts []strategy.TopicPartition) (list []*Worker) {
 }
 
 // Abandon gives up on a worker whose handler does not return. Its commits are
-// refused, and the partition's next worker waits for it. When it ends after all,
-// returned is called.
-func (t *Table) Abandon(w *Worker, returned func()) {
+// refused, and the partition's next worker waits for it. It calls abandoned once that is
+// in force, and returned if the worker ends after all.
+func (t *Table) Abandon(w *Worker, abandoned, returned func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.entry(w.At).abandoned = w
+	abandoned()
 	go func() {
 		<-w.done
 		t.mu.Lock()

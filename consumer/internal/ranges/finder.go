@@ -41,6 +41,7 @@ func newFinder(opts *Options) *finder {
 
 // want looks up an incarnation's bounds or, if it has them, its late end.
 func (f *finder) want(inc *incarnation) {
+	inc.wanted.CompareAndSwap(nil, new(time.Now()))
 	f.mu.Lock()
 	f.wanted[inc] = true
 	f.mu.Unlock()

@@ -34,10 +34,10 @@ type reader struct {
 type incarnation struct {
 	reader    *reader
 	from      callbacks.Start
-	created   time.Time
 	recreated bool // an earlier one was read
 
-	resolved chan struct{} // closed when bounds is set
+	wanted   atomic.Pointer[time.Time] // when the finder was first asked for bounds
+	resolved chan struct{}             // closed when bounds is set
 	bounds   bounds
 	lateEnd  atomic.Int64 // of a range whose end time was in the future
 	endAsked bool         // lateEnd was requested; for the reader's goroutine
@@ -67,7 +67,7 @@ func newReader(s *Set, at strategy.TopicPartition, from callbacks.Start, end End
 }
 
 func (r *reader) newIncarnation(from callbacks.Start) *incarnation {
-	inc := &incarnation{reader: r, from: from, created: time.Now(), resolved: make(chan struct{})}
+	inc := &incarnation{reader: r, from: from, resolved: make(chan struct{})}
 	inc.lateEnd.Store(none)
 	inc.compactedTo.Store(none)
 	inc.waiting, inc.interrupt = context.WithCancel(r.Reading)

@@ -41,7 +41,7 @@ type End struct {
 	Time   time.Time
 }
 
-// An EndKind has the values of consumer.To.
+// An EndKind is a consumer.To.
 type EndKind int
 
 // The kinds of end.
@@ -216,7 +216,8 @@ func (s *Set) Progress() (list []Progress) {
 // Problems returns an error for each partition that cannot be read.
 func (s *Set) Problems() (errs []error) {
 	for _, r := range s.list() {
-		if inc := r.current(); !inc.isResolved() && time.Since(inc.created) > s.opts.StalledAfter {
+		inc := r.current()
+		if since := inc.wanted.Load(); since != nil && !inc.isResolved() && time.Since(*since) > s.opts.StalledAfter {
 			errs = append(errs, fmt.Errorf("consumer: the start offset of %s is still unknown", partition.Name(r.At)))
 		}
 		// A log whose end was compacted away has nothing left to read.

@@ -127,7 +127,7 @@ func TestCapacity(t *testing.T) {
 		if u := described[0]; u.Capacity != capacity || u.Draining != draining {
 			t.Errorf("%s: says %+v", what, u)
 		}
-		if got := r.m.Reason().Cause; !slices.Contains(Causes, got) {
+		if got := r.m.Status().Reason.Cause; !slices.Contains(Causes, got) {
 			t.Errorf("%s: %s is not among Causes", what, got)
 		}
 		generation := r.m.generation + 1

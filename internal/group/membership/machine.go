@@ -255,9 +255,6 @@ func (m *Machine) Identity() (memberID string, generation int32, commits bool) {
 	return m.memberID, m.generation, m.generation != strategy.NoGeneration && !m.completing
 }
 
-// Coordinator returns the broker that coordinates the group, -1 if that is not known.
-func (m *Machine) Coordinator() int32 { return m.node }
-
 // Processing returns the partitions whose records the application may be working on: those that are delivered and those in a Revoke
 // that has not ended and still counts.
 func (m *Machine) Processing() []strategy.TopicPartition {
@@ -270,9 +267,6 @@ func (m *Machine) Processing() []strategy.TopicPartition {
 
 // Protocol is what the member follows.
 func (m *Machine) Protocol() strategy.Protocol { return m.cfg.protocol() }
-
-// Reason returns why the member is joining, none if it is not.
-func (m *Machine) Reason() Reason { return m.reason }
 
 // LossCode returns what the member learned its last loss from, [wire.None] if it had heard nothing for too long. It is
 // [wire.UnknownTopicOrPartition] only while a callback runs all of whose partitions were deleted and made anew: their offsets are void then.

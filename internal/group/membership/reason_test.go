@@ -37,12 +37,12 @@ func TestReasons(t *testing.T) {
 		{"topics", func(r *rig) { r.step(Subscribe{Topics: []string{"t", "u"}}) }, Reason{Subscribed, "the subscription changed"}},
 	} {
 		r := newRig(t, Config{})
-		if got := r.m.Reason(); got != (Reason{FirstJoin, "joining for the first time"}) {
+		if got := r.m.Status().Reason; got != (Reason{FirstJoin, "joining for the first time"}) {
 			t.Fatalf("a new member: %+v", got)
 		}
 		r.stable()
 		test.do(r)
-		got := r.m.Reason()
+		got := r.m.Status().Reason
 		if got != test.want {
 			t.Errorf("%s: %+v, want %+v: %s", test.name, got, test.want, r.m.Describe())
 		}

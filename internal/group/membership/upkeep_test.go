@@ -180,7 +180,7 @@ func TestForgets(t *testing.T) {
 	r.step(Metadata{Topics: []TopicCount{{Topic: "t", Partitions: 4}, {Topic: "others", Partitions: 9}}})
 	for began := r.now; r.now < began+2*time.Minute; r.step(Tick{}) {
 		if r.m.State() != Stable {
-			t.Fatalf("begins a round at %v: %s", r.now-began, r.m.Reason().Text)
+			t.Fatalf("begins a round at %v: %s", r.now-began, r.m.Status().Reason.Text)
 		}
 		for _, request := range r.out.Requests {
 			r.step(Replied{ID: request.ID, Body: wire.HeartbeatReply{}})
@@ -359,7 +359,7 @@ func TestSessionWithoutCoordinator(t *testing.T) {
 				t.Fatalf("%q", DescribeOutput(&r.out))
 			}
 		}
-		if r.now != waited+45*time.Second || r.out.Callback.Kind != Lost || r.m.LossCode() != wire.None || r.m.Reason().Text != "session expired" {
+		if r.now != waited+45*time.Second || r.out.Callback.Kind != Lost || r.m.LossCode() != wire.None || r.m.Status().Reason.Text != "session expired" {
 			t.Errorf("at %v %q, %s", r.now, DescribeOutput(&r.out), r.m.Describe())
 		}
 	}
@@ -455,7 +455,7 @@ func TestTopicsChange(t *testing.T) {
 	r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "me", Members: []protocol.JoinMember{{ID: "me"}}})
 	r.step(Computed{Generation: 2, Topics: []TopicCount{{Topic: "others", Partitions: 2}}})
 	if r.reply(wire.SyncReply{Assignment: assignment(t, 0, 1)}); r.m.State() != Stable {
-		t.Errorf("%s", r.m.Reason().Text)
+		t.Errorf("%s", r.m.Status().Reason.Text)
 	}
 }
 
