@@ -359,7 +359,8 @@ func TestSessionWithoutCoordinator(t *testing.T) {
 				t.Fatalf("%q", DescribeOutput(&r.out))
 			}
 		}
-		if r.now != waited+45*time.Second || r.out.Callback.Kind != Lost || r.m.LossCode() != wire.None || r.m.Status().Reason.Text != "session expired" {
+		if r.now != waited+45*time.Second || r.out.Callback.Kind != Lost || r.m.LossCode() != wire.None ||
+			r.m.Status().Reason.Text != "session expired" {
 			t.Errorf("at %v %q, %s", r.now, DescribeOutput(&r.out), r.m.Describe())
 		}
 	}
