@@ -3,6 +3,7 @@ package callbacks_test
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,22 +16,55 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// What docs/consumer.md shows of each kind of application. It has to compile, no more.
+// The code that docs/consumer.md shows. It only has to compile.
 
-func stateless(ctx context.Context, cfg consumer.Config, send func(context.Context, []byte) error) error {
-	c, err := consumer.New(cfg) // no callbacks
+func stateless(ctx context.Context, store func(ctx context.Context, key, value []byte) error) error {
+	c, err := consumer.New(consumer.Config{
+		Brokers: []string{"localhost:9092"},
+		Group:   "billing",
+		Topics:  []string{"orders"},
+	})
 	if err != nil {
 		return err
 	}
-	return c.Run(ctx, func(ctx context.Context, m *consumer.Message) error { return send(ctx, m.Value) })
+	return c.Run(ctx, func(ctx context.Context, m *consumer.Message) error {
+		return store(ctx, m.Key, m.Value)
+	})
 }
 
-func batches(ctx context.Context, cfg consumer.Config, write func(context.Context, []consumer.Message) error) error {
-	c, err := consumer.New(cfg) // no callbacks
-	if err != nil {
-		return err
+func polling(ctx context.Context, c *consumer.Consumer, process func(context.Context, *consumer.Batch) error) error {
+	defer c.Close()
+	defer c.GiveBack() // after an error or a panic, do not commit the last poll
+	for {
+		batches, err := c.Poll(ctx, 500)
+		if err != nil {
+			return err // ctx is done, or consumer.ErrNotRunning
+		}
+		for _, b := range batches { // one partition each, in order
+			if err := process(ctx, b); err != nil {
+				return err
+			}
+		}
 	}
-	return c.RunBatches(ctx, func(ctx context.Context, b *consumer.Batch) error { return write(ctx, b.Messages) })
+}
+
+func pattern(cfg *consumer.Config) {
+	cfg.Pattern = consumer.Pattern{Match: []string{"tenant-.+"}, Exclude: []string{".+-retired"}}
+}
+
+func changed(c *consumer.Consumer) error {
+	err := errors.Join(
+		c.Subscribe([]string{"orders", "payments"}, consumer.Pattern{}), // replaces the subscription
+		c.SetCapacity(2), // twice the default share; 0 drains the member
+		c.SetLabels(map[string]string{"zone": "north"}),
+	)
+	return err
+}
+
+func signals(cfg *consumer.Config, cpuByMemberID func(context.Context, []strategy.Member) (map[string]float64, error)) {
+	cfg.Signals = consumer.Signals{
+		Measure: []consumer.Signal{{Name: "cpu", Members: cpuByMemberID}},
+	}
 }
 
 type buffer struct{ next int64 }
@@ -134,7 +168,9 @@ func TestKinds(t *testing.T) {
 			t.Errorf("this is not in kinds_test.go:\n%s", code)
 		}
 	}
-	for _, f := range []any{stateless, batches, stateful, exactlyOnce, counted, joined, truncated} {
+	for _, f := range []any{
+		stateless, polling, pattern, changed, signals, stateful, exactlyOnce, counted, joined, truncated,
+	} {
 		_ = f // is for the compiler
 	}
 }
