@@ -76,11 +76,11 @@ func TestMetricsInDocs(t *testing.T) {
 	}
 }
 
-// Every strategy is in the README's table.
-func TestStrategiesInREADME(t *testing.T) {
+// Every strategy is in the table of docs/assignors.md.
+func TestStrategiesInDocs(t *testing.T) {
 	for _, name := range strategy.Names() {
-		if !strings.Contains(page(t, "README.md"), "\n| `"+name+"` |") {
-			t.Errorf("README.md has no row about %s", name)
+		if !strings.Contains(page(t, "docs/assignors.md"), "\n| `"+name+"` |") {
+			t.Errorf("docs/assignors.md has no row about %s", name)
 		}
 	}
 }

@@ -46,7 +46,7 @@ func TestDocs(t *testing.T) {
 
 func variablesTable() string {
 	var b strings.Builder
-	b.WriteString("| variable | type | what it is |\n|---|---|---|\n")
+	b.WriteString("| Variable | Type | Meaning |\n|---|---|---|\n")
 	env := reflect.TypeFor[onPair]()
 	for i := range env.NumField() {
 		variable := env.Field(i)
@@ -65,20 +65,20 @@ func variablesTable() string {
 func kindName(t reflect.Type) string {
 	switch t.Kind() {
 	case reflect.String:
-		return "text"
+		return "string"
 	case reflect.Int:
-		return "whole number"
+		return "integer"
 	case reflect.Float64:
 		return "number"
 	case reflect.Slice:
-		return "list of texts"
+		return "list of strings"
 	case reflect.Bool:
-		return "true or false"
+		return "boolean"
 	case reflect.Map:
-		if t.Elem().Kind() == reflect.Float64 {
-			return "numbers by name"
+		if t.Elem().Kind() == reflect.Slice {
+			return "map of string lists"
 		}
-		return "texts by name"
+		return "map of " + kindName(t.Elem()) + "s"
 	}
 	return t.String()
 }

@@ -12,42 +12,42 @@ import (
 
 // memberVariables is what expressions see of a member. The doc tags are what docs/rules.md says.
 type memberVariables struct {
-	ID       string            `expr:"id" doc:"its member id, which the broker makes up anew at each start"`
-	Instance string            `expr:"instance" doc:"its instance id, empty unless it is a static member"`
-	Host     string            `expr:"host" doc:"its label host, empty without"`
-	Rack     string            `expr:"rack" doc:"where it runs, empty if it does not say"`
-	Labels   map[string]string `expr:"labels" doc:"what it says about itself; a label that it does not have is empty"`
-	Capacity float64           `expr:"capacity" doc:"its configured capacity: 1 if nothing is configured, 0 while it drains"`
-	Topics   []string          `expr:"topics" doc:"what it subscribes to"`
+	ID       string            `expr:"id" doc:"Member ID, which changes at every start."`
+	Instance string            `expr:"instance" doc:"Instance ID of a static member, otherwise empty."`
+	Host     string            `expr:"host" doc:"Value of the host label, or empty."`
+	Rack     string            `expr:"rack" doc:"The member's rack, or empty."`
+	Labels   map[string]string `expr:"labels" doc:"The member's labels."`
+	Capacity float64           `expr:"capacity" doc:"Configured capacity: 1 by default, 0 while draining."`
+	Topics   []string          `expr:"topics" doc:"Subscribed topics."`
 
-	Uptime  float64            `expr:"uptime" doc:"for how many seconds it has been running, 0 if it does not say"`
-	Signals map[string]float64 `expr:"signals" doc:"what the application measured of it; one that is missing is 0, or what number() takes for it"`
+	Uptime  float64            `expr:"uptime" doc:"Seconds since the member started, or 0 if unknown."`
+	Signals map[string]float64 `expr:"signals" doc:"The application's signals for the member."`
 }
 
 // partitionVariables is what expressions see of a partition.
 type partitionVariables struct {
-	Topic  string   `expr:"topic" doc:"the topic's name"`
-	Number int      `expr:"number" doc:"its number within the topic, from 0"`
-	Racks  []string `expr:"racks" doc:"the racks of its replicas, none if they are not known"`
-	Weight float64  `expr:"weight" doc:"how heavy it is as the group says: bytes a second, lag; 1 if that is not known"`
+	Topic  string   `expr:"topic" doc:"Topic name."`
+	Number int      `expr:"number" doc:"Partition number, from 0."`
+	Racks  []string `expr:"racks" doc:"Racks of the replicas, or empty if unknown."`
+	Weight float64  `expr:"weight" doc:"Supplied weight, such as bytes per second, or 1 if unknown."`
 
-	LeaderRack string             `expr:"leader_rack" doc:"the rack of the broker that leads it, empty if it is not known"`
-	Lag        float64            `expr:"lag" doc:"how many of its records the group has not committed yet; where that is not measured, the same as weight"`
-	Rate       float64            `expr:"rate" doc:"how many records are written to it in a second, 0 if that is not known"`
-	Active     bool               `expr:"active" doc:"whether there is something to be read, as the application says; true if it does not"`
-	Signals    map[string]float64 `expr:"signals" doc:"all that is measured of it, lag and rate as well; one that is missing is 0, or what number() takes for it"`
+	LeaderRack string             `expr:"leader_rack" doc:"Rack of the leader broker, or empty if unknown."`
+	Lag        float64            `expr:"lag" doc:"Records after the committed offset. Equals partition.weight if not measured."`
+	Rate       float64            `expr:"rate" doc:"Records produced per second, or 0 if unknown."`
+	Active     bool               `expr:"active" doc:"False if the application's active signal is 0, meaning nothing to read."`
+	Signals    map[string]float64 `expr:"signals" doc:"All signals for the partition, including lag and rate."`
 }
 
 // groupVariables is what expressions see of the group.
 type groupVariables struct {
-	Name       string `expr:"name" doc:"the group's name"`
-	Members    int    `expr:"members" doc:"how many members it has"`
-	Partitions int    `expr:"partitions" doc:"how many partitions all its topics have"`
+	Name       string `expr:"name" doc:"Group name."`
+	Members    int    `expr:"members" doc:"Number of members."`
+	Partitions int    `expr:"partitions" doc:"Total number of partitions in the group's topics."`
 
-	Uptime float64 `expr:"uptime" doc:"the largest uptime of its members"`
+	Uptime float64 `expr:"uptime" doc:"Longest uptime of any member."`
 
-	Draining    int                 `expr:"draining" doc:"how many of its members are draining"`
-	MembersWith map[string][]string `expr:"members_with" doc:"for each label, as \"name=value\", the list of ids of the members that have it and are not draining"`
+	Draining    int                 `expr:"draining" doc:"Number of draining members."`
+	MembersWith map[string][]string `expr:"members_with" doc:"IDs of the non-draining members with each label, keyed by \"name=value\"."`
 }
 
 // base is what all environments have besides variables.
