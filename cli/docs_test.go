@@ -14,7 +14,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// page reads one of the project's own pages.
+// page reads a file, given its path from the repository root.
 func page(t *testing.T, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("..", name))
@@ -24,7 +24,8 @@ func page(t *testing.T, name string) string {
 	return string(text)
 }
 
-// Every scenario in the docs is one, and what it asserts is so. Rules beside them, which have a name, are rules.
+// Every scenario in the docs runs, and its assertions hold. A YAML block with a
+// name field is a rules file, and must parse.
 func TestScenariosInDocs(t *testing.T) {
 	standard, err := strategy.Parse("sticky")
 	if err != nil {
@@ -61,11 +62,11 @@ func TestScenariosInDocs(t *testing.T) {
 		}
 	}
 	if !asserted {
-		t.Error("no scenario asserts anything")
+		t.Error("no scenario has assertions")
 	}
 }
 
-// Every metric has a name in JSON, and docs/simulate.md says what it means.
+// Every metric has a name in JSON, and docs/simulate.md defines it.
 func TestMetricsInDocs(t *testing.T) {
 	text := page(t, "docs/simulate.md")
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[strategy.Metrics]()) {
@@ -95,7 +96,7 @@ func TestObjectivesInDocs(t *testing.T) {
 	}
 	for _, name := range names {
 		if !strings.Contains(text, "`"+name[1]+"`") {
-			t.Errorf("docs/simulate.md does not tell of %s", name[1])
+			t.Errorf("docs/simulate.md does not explain the objective %s", name[1])
 		}
 	}
 }

@@ -46,7 +46,7 @@ func TestDocs(t *testing.T) {
 
 func profilesTable() string {
 	var b strings.Builder
-	b.WriteString("| workload | what happens | figures from |\n|---|---|---|\n")
+	b.WriteString("| Workload | Description | Source |\n|---|---|---|\n")
 	for _, w := range bench.Profiles() {
 		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", w.Name, w.Summary, w.Source)
 	}
@@ -74,7 +74,7 @@ func gridTable() string {
 		}
 	}
 	var b strings.Builder
-	b.WriteString("| subscriptions | groups | of these with topics of unequal size | with racks |\n|---|---|---|---|\n")
+	b.WriteString("| Workloads | Groups | With skewed topics | With racks |\n|---|---|---|---|\n")
 	for _, name := range order {
 		c := counts[name]
 		fmt.Fprintf(&b, "| `grid/%s` | %d | %d | %d |\n", name, c.all, c.skewed, c.racks)
@@ -82,19 +82,28 @@ func gridTable() string {
 	return b.String()
 }
 
+// figuresTable lists the field names by which direction is better. The
+// command's help defines them.
 func figuresTable() string {
-	var b strings.Builder
-	b.WriteString("| column | field | what it is | better | shown |\n|---|---|---|---|---|\n")
+	fields := map[string][]string{}
 	for _, f := range figures {
-		better := "–"
+		better := "Neither"
 		switch {
 		case f.lower:
-			better = "less"
+			better = "Lower"
 		case f.higher:
-			better = "more"
+			better = "Higher"
 		}
-		shown := map[kind]string{always: "always", wide: "`-o wide`, unless 0 throughout", cost: "`--time`"}[f.kind]
-		fmt.Fprintf(&b, "| %s | `%s` | %s | %s | %s |\n", f.title, f.name, strings.ReplaceAll(f.help, "\n", " "), better, shown)
+		field := "`" + f.name + "`"
+		if !strings.EqualFold(strings.ReplaceAll(f.name, "_", " "), f.title) {
+			field += " (" + f.title + ")"
+		}
+		fields[better] = append(fields[better], field)
+	}
+	var b strings.Builder
+	b.WriteString("| Better | Fields |\n|---|---|\n")
+	for _, better := range []string{"Lower", "Higher", "Neither"} {
+		fmt.Fprintf(&b, "| %s | %s |\n", better, strings.Join(fields[better], ", "))
 	}
 	return b.String()
 }
