@@ -14,59 +14,76 @@ import (
 func TestDoesNotReturn(t *testing.T) {
 	never := func() error { hang(); return nil }
 	checkVirtual(t, []broken{
-		{name: "waits for what comes only after it", rule: "returns", says: "OnAssign does not return, though its time of 400ms is over", options: brief, make: spoiled(func(_ *counter, f *callbacks.Funcs, _ *subject) {
-			f.OnAssign = func(context.Context, *assignment) error { return never() }
-		})},
-		{name: "waits until it has no more time", rule: "returns", says: "OnRevoke returns only when its time of 400ms is over", options: brief, make: spoiled(func(_ *counter, f *callbacks.Funcs, _ *subject) {
-			f.OnRevoke = func(ctx context.Context, _ *revocation) error {
-				<-ctx.Done()
-				return ctx.Err()
-			}
-		})},
-		{name: "ignores its context before", rule: "context", says: "has not returned within 400ms, though its context has ended", options: brief, make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
-			f.OnAssign = func(ctx context.Context, a *assignment) error {
-				if ctx.Err() != nil {
-					return never()
+		{name: "waits for what comes only after it", rule: "returns",
+			says: "OnAssign did not return after its 400ms deadline", options: brief,
+			make: spoiled(func(_ *counter, f *callbacks.Funcs, _ *subject) {
+				f.OnAssign = func(context.Context, *assignment) error { return never() }
+			})},
+		{name: "waits until it has no more time", rule: "returns",
+			says: "OnRevoke returned only after its 400ms deadline", options: brief,
+			make: spoiled(func(_ *counter, f *callbacks.Funcs, _ *subject) {
+				f.OnRevoke = func(ctx context.Context, _ *revocation) error {
+					<-ctx.Done()
+					return ctx.Err()
 				}
-				return c.load(ctx, a)
-			}
-		})},
-		{name: "ignores its context meanwhile", rule: "context", says: "OnLost has not returned", options: brief, make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
-			f.OnLost = func(ctx context.Context, l *loss) error {
-				if deadline, _ := ctx.Deadline(); ctx.Err() != nil || time.Until(deadline) < 0 {
-					return never()
+			})},
+		{name: "ignores its context before", rule: "context",
+			says: "did not return within 400ms after its context ended", options: brief,
+			make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
+				f.OnAssign = func(ctx context.Context, a *assignment) error {
+					if ctx.Err() != nil {
+						return never()
+					}
+					return c.load(ctx, a)
 				}
-				return c.drop(ctx, l)
-			}
-		})},
-		{name: "has a handler that hangs", rule: "returns", says: "the handler of orders-0 at offset 0 does not return within 400ms", options: brief, make: spoiled(func(_ *counter, _ *callbacks.Funcs, s *subject) {
-			s.Handle = func(partition, int64) error { return never() }
-		})},
-		{name: "panics", rule: "panics", says: "OnAssign panics: assignment to entry in nil map", make: spoiled(func(c *counter, _ *callbacks.Funcs, _ *subject) {
-			c.kept = nil
-		})},
-		{name: "ends its goroutine", rule: "panics", says: "OnRevoke ends its goroutine", make: spoiled(func(_ *counter, f *callbacks.Funcs, _ *subject) {
-			f.OnRevoke = func(context.Context, *revocation) error { runtime.Goexit(); return nil }
-		})},
-		{name: "has a handler that panics", rule: "panics", says: "the handler of orders-0 at offset 1 panics: 1, in ", make: spoiled(func(c *counter, _ *callbacks.Funcs, s *subject) {
-			s.Handle = func(p partition, offset int64) error {
-				if offset == 1 {
-					panic(offset)
+			})},
+		{name: "ignores its context meanwhile", rule: "context", says: "OnLost did not return within",
+			options: brief, make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
+				f.OnLost = func(ctx context.Context, l *loss) error {
+					if deadline, _ := ctx.Deadline(); ctx.Err() != nil || time.Until(deadline) < 0 {
+						return never()
+					}
+					return c.drop(ctx, l)
 				}
-				return c.handle(p, offset)
-			}
-		})},
-		{name: "cannot be asked", rule: "returns", says: "State does not return within 400ms", options: brief, make: spoiled(func(_ *counter, _ *callbacks.Funcs, s *subject) {
-			s.State = func(partition) (string, bool) { return "", never() == nil }
-		})},
-		{name: "cannot be closed in time", rule: "returns", says: "closing the subject does not return", options: brief, make: spoiled(func(_ *counter, _ *callbacks.Funcs, s *subject) {
-			s.Close = never
-		})},
-		{name: "cannot be made in time", rule: "returns", says: "the function that makes the subject does not return", options: brief, make: func(*host) subject {
-			_ = never()
-			return subject{}
-		}},
-		{name: "cannot be made", rule: "panics", says: "the function that makes the subject panics: no", make: func(*host) subject { panic("no") }},
+			})},
+		{name: "has a handler that hangs", rule: "returns",
+			says: "the handler of orders-0 at offset 0 did not return within 400ms", options: brief,
+			make: spoiled(func(_ *counter, _ *callbacks.Funcs, s *subject) {
+				s.Handle = func(partition, int64) error { return never() }
+			})},
+		{name: "panics", rule: "panics", says: "OnAssign panicked: assignment to entry in nil map",
+			make: spoiled(func(c *counter, _ *callbacks.Funcs, _ *subject) {
+				c.kept = nil
+			})},
+		{name: "ends its goroutine", rule: "panics", says: "OnRevoke exited its goroutine",
+			make: spoiled(func(_ *counter, f *callbacks.Funcs, _ *subject) {
+				f.OnRevoke = func(context.Context, *revocation) error { runtime.Goexit(); return nil }
+			})},
+		{name: "has a handler that panics", rule: "panics",
+			says: "the handler of orders-0 at offset 1 panicked: 1, in ",
+			make: spoiled(func(c *counter, _ *callbacks.Funcs, s *subject) {
+				s.Handle = func(p partition, offset int64) error {
+					if offset == 1 {
+						panic(offset)
+					}
+					return c.handle(p, offset)
+				}
+			})},
+		{name: "cannot be asked", rule: "returns", says: "State did not return within 400ms", options: brief,
+			make: spoiled(func(_ *counter, _ *callbacks.Funcs, s *subject) {
+				s.State = func(partition) (string, bool) { return "", never() == nil }
+			})},
+		{name: "cannot be closed in time", rule: "returns", says: "closing the subject did not return",
+			options: brief, make: spoiled(func(_ *counter, _ *callbacks.Funcs, s *subject) {
+				s.Close = never
+			})},
+		{name: "cannot be made in time", rule: "returns", says: "newSubject did not return", options: brief,
+			make: func(*host) subject {
+				_ = never()
+				return subject{}
+			}},
+		{name: "cannot be made", rule: "panics", says: "newSubject panicked: no",
+			make: func(*host) subject { panic("no") }},
 	})
 }
 
@@ -75,21 +92,27 @@ func TestFails(t *testing.T) {
 	t.Parallel()
 	full := errors.New("disk full")
 	check(t, []broken{
-		{name: "fails at first", rule: "errors", says: "OnAssign fails: disk full", make: spoiled(func(_ *counter, f *callbacks.Funcs, _ *subject) {
-			f.OnAssign = func(context.Context, *assignment) error { return full }
-		})},
-		{name: "fails to save", rule: "errors", says: "OnRevoke fails: disk full", make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
-			f.OnRevoke = func(ctx context.Context, r *revocation) error { return errors.Join(c.save(ctx, r), full) }
-		})},
-		{name: "fails at losses", rule: "errors", says: "OnLost fails: disk full", make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
-			f.OnLost = func(ctx context.Context, l *loss) error { return errors.Join(c.drop(ctx, l), full) }
-		})},
-		{name: "has a handler that fails", rule: "errors", says: "the handler of orders-0 at offset 0 fails: disk full", make: spoiled(func(_ *counter, _ *callbacks.Funcs, s *subject) {
-			s.Handle = func(partition, int64) error { return full }
-		})},
-		{name: "cannot be closed", rule: "errors", says: "closing the subject fails: disk full", make: spoiled(func(_ *counter, _ *callbacks.Funcs, s *subject) {
-			s.Close = func() error { return full }
-		})},
+		{name: "fails at first", rule: "errors", says: "OnAssign failed: disk full",
+			make: spoiled(func(_ *counter, f *callbacks.Funcs, _ *subject) {
+				f.OnAssign = func(context.Context, *assignment) error { return full }
+			})},
+		{name: "fails to save", rule: "errors", says: "OnRevoke failed: disk full",
+			make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
+				f.OnRevoke = func(ctx context.Context, r *revocation) error { return errors.Join(c.save(ctx, r), full) }
+			})},
+		{name: "fails at losses", rule: "errors", says: "OnLost failed: disk full",
+			make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
+				f.OnLost = func(ctx context.Context, l *loss) error { return errors.Join(c.drop(ctx, l), full) }
+			})},
+		{name: "has a handler that fails", rule: "errors",
+			says: "the handler of orders-0 at offset 0 failed: disk full",
+			make: spoiled(func(_ *counter, _ *callbacks.Funcs, s *subject) {
+				s.Handle = func(partition, int64) error { return full }
+			})},
+		{name: "cannot be closed", rule: "errors", says: "closing the subject failed: disk full",
+			make: spoiled(func(_ *counter, _ *callbacks.Funcs, s *subject) {
+				s.Close = func() error { return full }
+			})},
 		{name: "has no callbacks", rule: "errors", says: "no callbacks", make: func(*host) subject { return subject{} }},
 		{name: "changes what it is handed", rule: "arguments", says: "the argument of OnRevoke orders-0 was changed", make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
 			f.OnRevoke = func(ctx context.Context, r *revocation) error {

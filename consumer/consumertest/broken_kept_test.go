@@ -12,19 +12,21 @@ import (
 func TestKeepsTooMuch(t *testing.T) {
 	t.Parallel()
 	checkVirtual(t, []broken{
-		{name: "forgets nothing when revoked", rule: "gone", says: "after OnRevoke, something is kept for orders-0", make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
-			f.OnRevoke = func(_ context.Context, r *revocation) error {
-				c.locked(func() {
-					for p := range callbacks.Each(r.Removed) {
-						c.table[p] = c.kept[p]
-					}
-				})
-				return nil
-			}
-		})},
-		{name: "ignores losses", rule: "gone", says: "after OnLost, something is kept for orders-0", make: spoiled(func(_ *counter, f *callbacks.Funcs, _ *subject) {
-			f.OnLost = nil
-		})},
+		{name: "forgets nothing when revoked", rule: "gone", says: "after OnRevoke, state remains for orders-0",
+			make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
+				f.OnRevoke = func(_ context.Context, r *revocation) error {
+					c.locked(func() {
+						for p := range callbacks.Each(r.Removed) {
+							c.table[p] = c.kept[p]
+						}
+					})
+					return nil
+				}
+			})},
+		{name: "ignores losses", rule: "gone", says: "after OnLost, state remains for orders-0",
+			make: spoiled(func(_ *counter, f *callbacks.Funcs, _ *subject) {
+				f.OnLost = nil
+			})},
 		{name: "forgets only if there is time", rule: "gone", says: "its context has ended", options: brief, make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
 			f.OnRevoke = func(ctx context.Context, r *revocation) error {
 				if ctx.Err() != nil {
@@ -33,17 +35,18 @@ func TestKeepsTooMuch(t *testing.T) {
 				return c.save(ctx, r)
 			}
 		})},
-		{name: "keeps something for a neighbour", rule: "outside", says: "orders-1, which is not the member's", make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
-			f.OnAssign = func(ctx context.Context, a *assignment) error {
-				c.locked(func() {
-					for p := range callbacks.Each(a.Added) {
-						p.Partition++
-						c.kept[p] = c.table[p]
-					}
-				})
-				return c.load(ctx, a)
-			}
-		})},
+		{name: "keeps something for a neighbour", rule: "outside", says: "orders-1, which the member does not own",
+			make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
+				f.OnAssign = func(ctx context.Context, a *assignment) error {
+					c.locked(func() {
+						for p := range callbacks.Each(a.Added) {
+							p.Partition++
+							c.kept[p] = c.table[p]
+						}
+					})
+					return c.load(ctx, a)
+				}
+			})},
 	})
 }
 
@@ -51,23 +54,26 @@ func TestKeepsTooMuch(t *testing.T) {
 func TestKeepsTooLittle(t *testing.T) {
 	t.Parallel()
 	check(t, []broken{
-		{name: "takes what is added for all there is", rule: "stays", says: "after OnAssign, nothing is kept for orders-0 any more, though it stays", make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
-			f.OnAssign = func(ctx context.Context, a *assignment) error {
-				c.locked(func() {
-					maps.Copy(c.table, c.kept)
-					clear(c.kept)
-				})
-				return c.load(ctx, a)
-			}
-		})},
-		{name: "forgets all when some is revoked", rule: "stays", says: "though it stays", make: spoiled(func(c *counter, f *callbacks.Funcs, s *subject) {
-			f.OnRevoke = func(ctx context.Context, r *revocation) error {
-				err := c.save(ctx, r)
-				c.locked(func() { clear(c.kept) })
-				return err
-			}
-			s.Handle = nil // which would make it anew
-		})},
+		{name: "takes what is added for all there is", rule: "stays",
+			says: "after OnAssign, state is missing for orders-0, which the member still owns",
+			make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
+				f.OnAssign = func(ctx context.Context, a *assignment) error {
+					c.locked(func() {
+						maps.Copy(c.table, c.kept)
+						clear(c.kept)
+					})
+					return c.load(ctx, a)
+				}
+			})},
+		{name: "forgets all when some is revoked", rule: "stays", says: "which the member still owns",
+			make: spoiled(func(c *counter, f *callbacks.Funcs, s *subject) {
+				f.OnRevoke = func(ctx context.Context, r *revocation) error {
+					err := c.save(ctx, r)
+					c.locked(func() { clear(c.kept) })
+					return err
+				}
+				s.Handle = nil // which would make it anew
+			})},
 		{name: "forgets all when some is lost", rule: "stays", says: "after OnLost", make: spoiled(func(c *counter, f *callbacks.Funcs, s *subject) {
 			f.OnLost = func(context.Context, *loss) error {
 				c.locked(func() { clear(c.kept) })
@@ -75,15 +81,16 @@ func TestKeepsTooLittle(t *testing.T) {
 			}
 			s.Handle = nil
 		})},
-		{name: "does not load what comes back", rule: "state", says: "nothing is kept for orders-0, as there was", make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
-			f.OnAssign = func(ctx context.Context, a *assignment) error {
-				for p := range callbacks.Each(a.Added) {
-					if _, ok := c.table[p]; ok {
-						return nil
+		{name: "does not load what comes back", rule: "state", says: "state is missing for orders-0, although",
+			make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
+				f.OnAssign = func(ctx context.Context, a *assignment) error {
+					for p := range callbacks.Each(a.Added) {
+						if _, ok := c.table[p]; ok {
+							return nil
+						}
 					}
+					return c.load(ctx, a)
 				}
-				return c.load(ctx, a)
-			}
-		})},
+			})},
 	})
 }

@@ -46,46 +46,52 @@ func saveAndCommit(c *counter, save bool) func(ctx context.Context, r *revocatio
 func TestSavesWrongly(t *testing.T) {
 	t.Parallel()
 	check(t, []broken{
-		{name: "commits and does not save", rule: "state", says: `"1" was kept for it; now that they have been again, "0" is`, options: manual, make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
-			startsAtCommitted(c, f)
-			f.OnRevoke = saveAndCommit(c, false)
-		})},
-		{name: "does not save, and the host commits", rule: "state", says: "orders-0 came back at offset 1", make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
-			startsAtCommitted(c, f)
-			f.OnRevoke = func(_ context.Context, r *revocation) error { return forget(c, r) }
-		})},
+		{name: "commits and does not save", rule: "state", says: `was "1" before the reassignment but "0" after`,
+			options: manual, make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
+				startsAtCommitted(c, f)
+				f.OnRevoke = saveAndCommit(c, false)
+			})},
+		{name: "does not save, and the host commits", rule: "state", says: "orders-0 was reassigned at offset 1",
+			make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
+				startsAtCommitted(c, f)
+				f.OnRevoke = func(_ context.Context, r *revocation) error { return forget(c, r) }
+			})},
 		{name: "saves only when revoked, and the host commits now and then", rule: "state", says: "OnLost orders-0", make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
 			startsAtCommitted(c, f)
 		})},
-		{name: "saves what is lost", rule: "state", says: `"1" was kept for it; now that they have been again, "2" is`, options: manual, make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
-			startsAtCommitted(c, f)
-			f.OnRevoke = saveAndCommit(c, true)
-			f.OnLost = func(ctx context.Context, l *loss) error { return c.save(ctx, &revocation{Removed: l.Removed}) }
-		})},
-		{name: "takes back what it had before", rule: "state", says: "came back", options: manual, make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
-			startsAtCommitted(c, f)
-			load := f.OnAssign
-			f.OnAssign = func(ctx context.Context, a *assignment) error {
-				err := load(ctx, a)
-				c.locked(func() {
-					for p := range callbacks.Each(a.Added) {
-						if t, ok := c.cache[p]; ok {
-							c.kept[p] = t
+		{name: "saves what is lost", rule: "state", says: `was "1" before the reassignment but "2" after`,
+			options: manual, make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
+				startsAtCommitted(c, f)
+				f.OnRevoke = saveAndCommit(c, true)
+				f.OnLost = func(ctx context.Context, l *loss) error {
+					return c.save(ctx, &revocation{Removed: l.Removed})
+				}
+			})},
+		{name: "takes back what it had before", rule: "state", says: "was reassigned", options: manual,
+			make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
+				startsAtCommitted(c, f)
+				load := f.OnAssign
+				f.OnAssign = func(ctx context.Context, a *assignment) error {
+					err := load(ctx, a)
+					c.locked(func() {
+						for p := range callbacks.Each(a.Added) {
+							if t, ok := c.cache[p]; ok {
+								c.kept[p] = t
+							}
 						}
-					}
-				})
-				return err
-			}
-			f.OnRevoke = saveAndCommit(c, true)
-			f.OnLost = func(ctx context.Context, l *loss) error {
-				c.locked(func() {
-					for p := range callbacks.Each(l.Removed) {
-						c.cache[p] = c.kept[p]
-					}
-				})
-				return c.drop(ctx, l)
-			}
-		})},
+					})
+					return err
+				}
+				f.OnRevoke = saveAndCommit(c, true)
+				f.OnLost = func(ctx context.Context, l *loss) error {
+					c.locked(func() {
+						for p := range callbacks.Each(l.Removed) {
+							c.cache[p] = c.kept[p]
+						}
+					})
+					return c.drop(ctx, l)
+				}
+			})},
 	})
 	// What is right under a host that commits nothing by itself.
 	err := manual.Check(spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {

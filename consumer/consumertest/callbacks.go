@@ -11,49 +11,61 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Subject is callbacks to be checked, and what else the check may use of the application they are part of. Only Callbacks is needed; the
-// more there is, the more is found.
+// A Subject is the application under test: its callbacks and optional hooks.
+// Only Callbacks is required. Setting the hooks enables more checks.
 type Subject struct {
 	Callbacks callbacks.Callbacks
 
-	// State says whether the application keeps something for a partition, as in a map, a cache or a file that is open, and what: a text
-	// that is the same for the same state, or "" if that is hard to say. It is called between callbacks; where one was given up because its
-	// context had ended, it may still be running. Nil: not checked.
+	// State reports whether the application holds state for p, such as a map
+	// entry or an open file. The text must be equal for equal states, and may
+	// be "" if the state is hard to describe. State is called between
+	// callbacks, but a callback that was abandoned after its context ended may
+	// still be running. If State is nil, the state checks are skipped.
 	State func(p strategy.TopicPartition) (text string, kept bool)
-	// Handle processes the record at an offset, as the application's handler does. It is called for partitions that the member has, also
-	// while a callback runs that is about other partitions; for one partition, it is called with one offset after another. A
-	// partition that comes back goes on at its committed offset, or where OnAssign has it start, so that offsets may come again. Nil:
-	// records count as handled.
+	// Handle processes the record at offset, like the application's handler. It
+	// is called in offset order for each owned partition, and may run during a
+	// callback for other partitions. A reassigned partition resumes at its
+	// committed offset, or at the start set by OnAssign, so offsets may repeat.
+	// If Handle is nil, all records count as handled.
 	Handle func(p strategy.TopicPartition, offset int64) error
-	// Close is called when the Subject is done with, and may say that something is wrong. May be nil.
+	// Close, if set, is called at the end of each sequence. An error is
+	// reported as a fault.
 	Close func() error
 }
 
-// CallbackOptions say what host is played. The zero value is right for most.
+// CallbackOptions configures the simulated consumer. The zero value suits most
+// applications.
 type CallbackOptions struct {
-	// Commits is as in the application's consumer.Config. With CommitAuto, what was handled is committed now and then, and before a
-	// revocation; with CommitManual only what the application commits is.
+	// Commits should match the application's consumer.Config. With CommitAuto,
+	// handled records are committed periodically and before each revocation.
+	// With CommitManual, only the application commits.
 	Commits consumer.CommitMode
-	// MayFail allows callbacks to fail though they have time, for applications whose test has them meet errors. What they must do
-	// all the same is checked as otherwise.
+	// MayFail allows callbacks to return errors even though their context is
+	// still live. Set it if the test injects errors. All other rules still
+	// apply.
 	MayFail bool
-	// Topics are the names of the partitions' topics. Nil: orders and payments.
+	// Topics lists the topic names to use. The default is orders and payments.
 	Topics []string
-	// Patience is the time that one call is given, which is what its context's deadline says; and how long it may take to return
-	// after its context has ended. 0: five seconds.
+	// Patience is the timeout of each call's context. It is also how long a
+	// call may take to return after its context ends. The default is five
+	// seconds.
 	Patience time.Duration
-	// Seed chooses the longer sequences. The same seed makes the same ones; 0 is a seed like any other.
+	// Seed selects the longer, random sequences. The same seed, including 0,
+	// always gives the same sequences.
 	Seed uint64
 }
 
-// TestCallbacks checks callbacks under the zero [CallbackOptions], with a subtest for each rule. newSubject is called for each sequence; what it
-// returns must share no state with the ones before. The host is for applications that commit by themselves, see [Host.Commit].
+// TestCallbacks checks callbacks with the default [CallbackOptions] and runs
+// one subtest per rule. It calls newSubject for each sequence, and the subjects
+// must not share state. Applications that commit manually should use
+// [Host.Commit].
 func TestCallbacks(t *testing.T, newSubject func(h *Host) Subject) {
 	t.Helper()
 	CallbackOptions{}.Test(t, newSubject)
 }
 
-// CheckCallbacks is TestCallbacks outside of tests: it returns all faults joined, each a [*Fault], or nil.
+// CheckCallbacks is like [TestCallbacks] but needs no [testing.T]. It returns
+// nil, or one [*Fault] per violation joined into a single error.
 func CheckCallbacks(newSubject func(h *Host) Subject) error {
 	return CallbackOptions{}.Check(newSubject)
 }
@@ -83,9 +95,9 @@ func (o CallbackOptions) Check(newSubject func(h *Host) Subject) error {
 	return errors.Join(errs...)
 }
 
-// A Fault is one way in which callbacks break a rule.
+// A Fault describes one violation of a callback rule.
 type Fault struct {
-	Rule   string // its name, as in the subtests of [TestCallbacks]
+	Rule   string // rule name, as in the subtests of [TestCallbacks]
 	Detail string // what happened, and the sequence that led to it
 }
 

@@ -25,10 +25,10 @@ func (e *panicError) Error() string { return e.text }
 func run(f func() error) <-chan error {
 	result := make(chan error, 1)
 	go func() {
-		err := error(&panicError{"ends its goroutine, as FailNow of a test does"})
+		err := error(&panicError{"exited its goroutine, for example through t.FailNow"})
 		defer func() {
 			if v := recover(); v != nil {
-				err = &panicError{fmt.Sprintf("panics: %v%s", v, origin())}
+				err = &panicError{fmt.Sprintf("panicked: %v%s", v, origin())}
 			}
 			result <- err
 		}()
@@ -93,7 +93,7 @@ func (h *history) await(result <-chan error, began time.Time, s *step) error {
 	select {
 	case err := <-result:
 		if s.ends == lives && time.Since(began) >= h.patience {
-			h.fault(ruleReturns, "%s returns only when its time of %v is over", s.kind, h.patience)
+			h.fault(ruleReturns, "%s returned only after its %v deadline", s.kind, h.patience)
 			h.hang() // it need not be tried once more
 			return errHung
 		}
@@ -101,9 +101,9 @@ func (h *history) await(result <-chan error, began time.Time, s *step) error {
 	case <-timer.C:
 		h.hang()
 		if s.ends == lives {
-			h.fault(ruleReturns, "%s does not return, though its time of %v is over", s.kind, h.patience)
+			h.fault(ruleReturns, "%s did not return after its %v deadline", s.kind, h.patience)
 		} else {
-			h.fault(ruleContext, "%s has not returned within %v, though its context has ended", s.kind, h.patience)
+			h.fault(ruleContext, "%s did not return within %v after its context ended", s.kind, h.patience)
 		}
 		return errHung
 	}
@@ -136,12 +136,12 @@ func (h *history) bounded(what string, f func() error) error {
 		case errors.As(err, &panicked):
 			h.fault(rulePanics, "%s %v", what, err)
 		default:
-			h.fault(ruleErrors, "%s fails: %v", what, err)
+			h.fault(ruleErrors, "%s failed: %v", what, err)
 		}
 		return errReported
 	case <-timer.C:
 		h.hang()
-		h.fault(ruleReturns, "%s does not return within %v", what, h.patience)
+		h.fault(ruleReturns, "%s did not return within %v", what, h.patience)
 		return errHung
 	}
 }

@@ -18,28 +18,34 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Config says what cluster to start. The zero value is one broker without topics.
+// Config configures a [Cluster]. The zero value starts one broker with no
+// topics.
 type Config struct {
-	Topics  map[string]int32 // to create, and how many partitions each has
-	Brokers int              // 0: 1. With more, the coordinator moves to another one when it is killed
+	Topics  map[string]int32 // topics to create, with their partition counts
+	Brokers int              // default 1; with more, KillCoordinator moves the coordinator
 
-	// Group is the group that is tested. "": that of the first configuration that is given to [Cluster.Prepare].
+	// Group is the group under test. The default is the group of the first
+	// configuration passed to [Cluster.Prepare].
 	Group string
-	// Assignors are those of members that [Cluster.Join] adds, as the group's members need one in common. Nil: those of the
-	// first configuration that is given to [Cluster.Prepare].
+	// Assignors is used by members that [Cluster.Join] adds. All members of a
+	// group need an assignor in common. The default comes from the first
+	// configuration passed to [Cluster.Prepare].
 	Assignors []strategy.Assignor
 
-	// Patience bounds each call that waits for something. 0: 10 s. A test that has less time left waits no longer than that.
+	// Patience is the timeout for each method that waits. The default is 10 s.
+	// A wait also ends at the test's deadline.
 	Patience time.Duration
 }
 
-// A Cluster is a Kafka cluster in this process, with a group to be tested. It is made by [NewCluster] and ends with the test. Its methods that
-// take a test wait until what they have caused has been seen, and fail the test otherwise, saying what is missing; so they are called on
-// the test's goroutine.
+// A Cluster is an in-process Kafka cluster with one group under test. Create
+// one with [NewCluster]. Methods that take a [testing.TB] wait for their effect
+// and fail the test on timeout, so call them from the test's goroutine.
 //
-// What is seen: the group is settled when every member has received its part in the latest generation and all partitions are with somebody, or
-// left to nobody for a reason that lasts. Of members whose configuration was prepared, it is known too that their callbacks have
-// returned. So prepare the configurations of all members of the application, or of none.
+// Most methods wait until the group is settled. This means that every member
+// has its assignment for the latest generation, and every partition has an
+// owner or was deliberately left unassigned. If the application uses
+// [Cluster.Prepare], they also wait for its callbacks to return. Use Prepare
+// for all of the application's members or for none.
 type Cluster struct {
 	cfg    Config
 	inside *embedded.Cluster
@@ -54,7 +60,8 @@ type Cluster struct {
 	members  []*Member
 }
 
-// NewCluster starts a cluster. It ends when the test has ended and what was registered with t.Cleanup later has been called.
+// NewCluster starts a cluster. The cluster stops when the test ends, after any
+// cleanup functions that were registered later.
 func NewCluster(t testing.TB, cfg Config) *Cluster {
 	t.Helper()
 	if cfg.Patience <= 0 {
@@ -93,8 +100,10 @@ func (c *Cluster) close() {
 // Addrs returns the addresses of the brokers.
 func (c *Cluster) Addrs() []string { return c.inside.Addrs() }
 
-// Prepare returns cfg as it should be in a test: with the brokers of the cluster, which need neither TLS nor a login; with short intervals and
-// no log, where cfg says nothing else; and writing a trace for the cluster, besides its own, so that calls can wait for callbacks.
+// Prepare returns a copy of cfg that connects to the cluster, with TLS and SASL
+// disabled. It shortens the intervals and discards logs, unless cfg sets them.
+// It also adds a trace writer, through which the cluster learns that callbacks
+// have returned. An existing cfg.Trace still receives the trace.
 func (c *Cluster) Prepare(cfg consumer.Config) consumer.Config {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -132,21 +141,21 @@ func (c *Cluster) theGroup(t testing.TB) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.group == "" {
-		t.Fatal("which group is tested? Set Config.Group, or give the application's configuration to Prepare")
+		t.Fatal("no group under test; set Config.Group or pass the application's configuration to Prepare")
 	}
 	return c.group
 }
 
-// A Record is one to produce. Only Topic is needed.
+// A Record is the input to [Cluster.Produce]. Only Topic is required.
 type Record struct {
 	Topic      string
 	Partition  int32
-	Key, Value string // a Key of "" is none
+	Key, Value string // an empty Key produces a record without a key
 	Headers    []sarama.RecordHeader
-	Time       time.Time // zero: now
+	Time       time.Time // defaults to the current time
 }
 
-// Produce appends records to their partitions, in their order.
+// Produce appends records to their partitions, in order.
 func (c *Cluster) Produce(t testing.TB, records ...Record) {
 	t.Helper()
 	conf := c.inside.Config("consumertest")
@@ -163,13 +172,15 @@ func (c *Cluster) Produce(t testing.TB, records ...Record) {
 	}
 	if err := c.inside.Send(conf, messages); err != nil {
 		if errs, ok := err.(sarama.ProducerErrors); ok && len(errs) > 0 { //nolint:errorlint // Sarama returns it as it is
-			t.Fatalf("producing %d of %d records failed; to %s-%d: %v", len(errs), len(records), errs[0].Msg.Topic, errs[0].Msg.Partition, errs[0].Err)
+			t.Fatalf("producing %d of %d records failed; first error, for %s-%d: %v", len(errs), len(records),
+				errs[0].Msg.Topic, errs[0].Msg.Partition, errs[0].Err)
 		}
 		t.Fatalf("producing: %v", err)
 	}
 }
 
-// Committed returns the offsets that a group has committed: those of the next records to read. It does not wait; see [Cluster.Wait].
+// Committed returns a group's committed offsets. Each is the offset of the next
+// record to read. To wait for a commit, use [Cluster.Wait].
 func (c *Cluster) Committed(t testing.TB, group string) map[strategy.TopicPartition]callbacks.Offset {
 	t.Helper()
 	committed := map[strategy.TopicPartition]callbacks.Offset{}

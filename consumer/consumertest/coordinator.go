@@ -11,19 +11,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// KillCoordinator takes the group's coordinator away until every member has noticed: its connections are cut and nobody knows of another. Then
-// it is back, on another broker if there are several, and KillCoordinator waits until every member has found it. A member loses nothing by
-// that: it keeps its partitions, and commits made meanwhile arrive.
+// KillCoordinator simulates a coordinator outage. It closes the coordinator's
+// connections and fails FindCoordinator requests until every member has
+// noticed. It then restores the coordinator, on another broker if there are
+// several, and waits for every member to find it. Members keep their
+// partitions, and commits made during the outage complete afterwards.
 func (c *Cluster) KillCoordinator(t testing.TB) {
 	t.Helper()
-	const what = "the coordinator is away"
+	const what = "coordinator outage"
 	before := c.settle(t, what, someone)
 	fake := c.inside.Fake()
 	node := fake.CoordinatorFor(before.Group)
 
 	o := c.cut(before.Group)
 	defer o.end()
-	c.await(t, what, func() string { return notAmong(before, o.noticed(), "has not noticed") })
+	c.await(t, what, func() string { return notAmong(before, o.noticed(), "has not noticed the outage") })
 	for range 64 {
 		if c.cfg.Brokers <= 1 || fake.CoordinatorFor(before.Group) != node {
 			break
@@ -41,7 +43,7 @@ func (c *Cluster) KillCoordinator(t testing.TB) {
 	})
 	defer watch.Remove()
 	o.end()
-	c.await(t, what, func() string { return notAmong(before, back.all(), "has not found it again") })
+	c.await(t, what, func() string { return notAmong(before, back.all(), "has not found the coordinator again") })
 	c.settle(t, what, someone)
 }
 
@@ -66,7 +68,7 @@ type outage struct {
 	once    sync.Once
 }
 
-var errAway = errors.New("the coordinator is away")
+var errAway = errors.New("coordinator outage")
 
 // cut begins an outage of a group's coordinator.
 func (c *Cluster) cut(group string) *outage {

@@ -13,8 +13,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Rebalance has the group begin a round, in which nobody comes or goes, and waits until it is over. In a cooperative group, nothing moves and
-// no callback is called; members of an eager one give everything up and get it again.
+// Rebalance triggers a rebalance without a membership change and waits for it
+// to finish. In a cooperative group, no partition moves and no callback runs.
+// In an eager group, all partitions are revoked and assigned again.
 func (c *Cluster) Rebalance(t testing.TB) {
 	t.Helper()
 	const what = "a rebalance"
@@ -36,7 +37,7 @@ func (c *Cluster) Rebalance(t testing.TB) {
 		case asked.Hits() == 0:
 			return "no member has sent a heartbeat"
 		}
-		return "no member has joined again"
+		return "no member has rejoined"
 	})
 }
 
@@ -56,11 +57,13 @@ func (c *Cluster) leader(g *kfake.GroupInfo) string {
 	return ""
 }
 
-// Expire puts the application's members out of the group, as if the session of each had ended, and waits until they have come back and the
-// group is settled. What they had is lost: OnLost is called, commits are refused, and another member may already read it.
+// Expire removes the application's members from the group, as if their sessions
+// had expired. It waits until they have rejoined and the group is settled. The
+// members lose their partitions: OnLost runs, commits are rejected, and another
+// member may already be consuming them.
 func (c *Cluster) Expire(t testing.TB) {
 	t.Helper()
-	const what = "the members' sessions end"
+	const what = "expiring the members' sessions"
 	before := c.settle(t, what, func(g *kfake.GroupInfo) string {
 		if len(c.ofApplication(g)) == 0 {
 			return "the application is not in the group"
@@ -78,7 +81,7 @@ func (c *Cluster) Expire(t testing.TB) {
 			}
 		}
 		if len(now) < len(expired) {
-			return fmt.Sprintf("%d members were put out, and %d have come back", len(expired), len(now))
+			return fmt.Sprintf("%d members were removed, but only %d have rejoined", len(expired), len(now))
 		}
 		return c.notLost(before.Group, expired, mark)
 	})
@@ -104,18 +107,18 @@ func (c *Cluster) remove(t testing.TB, group string, members []kfake.GroupMember
 	}
 	err := c.client.RefreshCoordinator(group)
 	if err != nil {
-		t.Fatalf("asking for the coordinator of group %s: %v", group, err)
+		t.Fatalf("finding the coordinator of group %s: %v", group, err)
 	}
 	coordinator, err := c.client.Coordinator(group)
 	if err != nil {
-		t.Fatalf("asking for the coordinator of group %s: %v", group, err)
+		t.Fatalf("finding the coordinator of group %s: %v", group, err)
 	}
 	resp, err := coordinator.LeaveGroup(req)
 	if err != nil {
-		t.Fatalf("putting members out of group %s: %v", group, err)
+		t.Fatalf("removing members from group %s: %v", group, err)
 	}
 	if resp.Err != sarama.ErrNoError {
-		t.Fatalf("putting members out of group %s: %v", group, resp.Err)
+		t.Fatalf("removing members from group %s: %v", group, resp.Err)
 	}
 }
 
@@ -138,11 +141,12 @@ func (c *Cluster) notLost(group string, members []kfake.GroupMember, mark int) (
 	return "OnLost was not called with " + names(list)
 }
 
-// Grow has a topic have so many partitions, and waits until the new ones are with members of the group, if these read the topic.
+// Grow increases a topic's partition count to partitions. If the group
+// subscribes to the topic, Grow waits until the new partitions are assigned.
 func (c *Cluster) Grow(t testing.TB, topic string, partitions int32) {
 	t.Helper()
 	if err := c.admin.CreatePartitions(topic, partitions, nil, false); err != nil {
-		t.Fatalf("topic %s grows to %d partitions: %v", topic, partitions, err)
+		t.Fatalf("growing topic %s to %d partitions: %v", topic, partitions, err)
 	}
 	c.mu.Lock()
 	group := c.group
@@ -150,5 +154,6 @@ func (c *Cluster) Grow(t testing.TB, topic string, partitions int32) {
 	if group == "" {
 		return
 	}
-	c.settle(t, fmt.Sprintf("topic %s grows to %d partitions", topic, partitions), func(*kfake.GroupInfo) string { return "" })
+	c.settle(t, fmt.Sprintf("growing topic %s to %d partitions", topic, partitions),
+		func(*kfake.GroupInfo) string { return "" })
 }

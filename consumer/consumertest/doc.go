@@ -1,7 +1,10 @@
-// Package consumertest tests how an application takes rebalances, without Kafka. It has two parts, which need not be used together.
+// Package consumertest tests how an application handles rebalances, without a
+// Kafka installation. It has two independent parts.
 //
-// [TestCallbacks] holds the application's callbacks to the contract of package callbacks, as testing/fstest does for file systems. It plays
-// the host: it takes them through some hundred sequences of assignments, revocations and losses, without a cluster and without waiting.
+// [TestCallbacks] checks the application's callbacks against the contract of
+// package callbacks, as testing/fstest does for file systems. It stands in for
+// the consumer and runs a few hundred sequences of assignments, revocations and
+// losses. It needs no cluster and does not wait for rebalances.
 //
 //	func TestCallbacks(t *testing.T) {
 //		consumertest.TestCallbacks(t, func(*consumertest.Host) consumertest.Subject {
@@ -10,16 +13,15 @@
 //		})
 //	}
 //
-// A [Cluster] is a Kafka cluster in the test's process, for the application as a whole. What takes production a deploy, a lost machine or a
-// bad day is a call here, that returns when its consequences have been seen:
+// A [Cluster] is an in-process Kafka cluster for testing the whole application.
+// Its methods simulate events such as a deploy, an expired session or a
+// coordinator failure. Each returns once the group has reacted:
 //
 //	func TestDeploy(t *testing.T) {
 //		c := consumertest.NewCluster(t, consumertest.Config{Topics: map[string]int32{"orders": 4}})
 //		start(t, c.Prepare(config)) // the application's own consumer.Config
-//		other := c.Join(t)          // another member of the group comes,
-//		other.Leave(t)              // and goes
-//		c.Expire(t)                 // the application is put out of the group: OnLost
+//		other := c.Join(t)          // another member joins the group
+//		other.Leave(t)              // and leaves it
+//		c.Expire(t)                 // the application's session expires: OnLost
 //	}
-//
-// What belongs here: what tests of applications need. How the consumer itself is tested is in its own tests.
 package consumertest

@@ -39,7 +39,7 @@ func ExampleCheckCallbacks() {
 		fmt.Println(fault)
 	}
 	// Output:
-	// gone: after OnLost, something is kept for orders-0
+	// gone: after OnLost, state remains for orders-0
 	// 	in the sequence
 	// 		OnAssign orders-0
 	// 		OnLost orders-0 (expired)

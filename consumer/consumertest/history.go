@@ -55,7 +55,7 @@ func (c *checker) all() map[string][]*Fault {
 		}
 	}
 	for rule, n := range c.more {
-		c.found[rule] = append(c.found[rule], &Fault{Rule: rule, Detail: fmt.Sprintf("and %d sequences more", n)})
+		c.found[rule] = append(c.found[rule], &Fault{Rule: rule, Detail: fmt.Sprintf("and %d more sequences", n)})
 	}
 	return c.found
 }
@@ -104,7 +104,7 @@ type history struct {
 // play takes a subject through steps, until the first that shows a fault.
 func (h *history) play(newSubject func(h *Host) Subject, steps []step) {
 	made := new(Subject)
-	if h.bounded("the function that makes the subject", func() error { *made = newSubject(h.host); return nil }) != nil {
+	if h.bounded("newSubject", func() error { *made = newSubject(h.host); return nil }) != nil {
 		return
 	}
 	if h.subject = *made; h.subject.Callbacks == nil {
@@ -118,7 +118,7 @@ func (h *history) play(newSubject func(h *Host) Subject, steps []step) {
 	}
 	for _, a := range h.arguments {
 		if !reflect.DeepEqual(a.given, a.copy) {
-			h.fault(ruleArguments, "the argument of %s was changed: it was %+v, and is %+v", a.step, a.copy, a.given)
+			h.fault(ruleArguments, "the argument of %s was changed from %+v to %+v", a.step, a.copy, a.given)
 			break
 		}
 	}

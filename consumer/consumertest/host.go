@@ -16,8 +16,9 @@ import (
 // errRefused is what a commit fails with in a step in which the coordinator is away.
 var errRefused = errors.New("the coordinator is not available")
 
-// A Host is what the callbacks under check are part of, in place of a *consumer.Consumer: what the member has, what was handled, what the
-// group has committed. Its method may be called from any goroutine.
+// A Host stands in for the [consumer.Consumer] during [TestCallbacks]. It
+// tracks owned partitions, handled records and committed offsets. It is safe
+// for concurrent use.
 type Host struct {
 	commits consumer.CommitMode
 
@@ -49,8 +50,9 @@ func newHost(commits consumer.CommitMode) *Host {
 	}
 }
 
-// Commit is for applications that commit by themselves; it takes the place of the consumer's method of the same name, and answers as that
-// does. What is committed wrongly is reported as a fault.
+// Commit replaces [consumer.Consumer.Commit] for applications that commit
+// manually, and returns the same errors. An incorrect commit is reported as a
+// fault.
 func (h *Host) Commit(ctx context.Context, offsets map[strategy.TopicPartition]callbacks.Offset) error {
 	if ctx.Err() != nil {
 		h.deny(slices.Collect(maps.Keys(offsets)))
@@ -75,21 +77,23 @@ func (h *Host) commit(p strategy.TopicPartition, offset int64) error {
 	s := h.shares[p]
 	switch {
 	case slices.Contains(h.losing, p):
-		h.note(ruleLost, "it commits %s, which the member has lost", name(p))
+		h.note(ruleLost, "the application committed %s, which the member has lost", name(p))
 		return callbacks.ErrNotOwned
 	case s == nil:
-		h.note(ruleOutside, "%s is committed, which is not the member's", name(p))
+		h.note(ruleOutside, "the application committed %s, which the member does not own", name(p))
 		return callbacks.ErrNotOwned
 	case offset < 0:
-		h.note(ruleCommits, "%s is committed at %d", name(p), offset)
+		h.note(ruleCommits, "%s was committed at negative offset %d", name(p), offset)
 		return fmt.Errorf("offset %d is negative", offset)
 	case h.refusing:
 		h.denied[p] = true
 		return errRefused
 	case offset > s.ceiling:
-		h.note(ruleCommits, "%s is committed at %d, but %d is the offset of the next record to handle", name(p), offset, s.ceiling)
+		h.note(ruleCommits, "%s was committed at %d, but the next record to handle is at %d", name(p), offset,
+			s.ceiling)
 	case offset < s.floor:
-		h.note(ruleCommits, "%s is committed at %d, but the group had committed %d, and the member has begun at %d", name(p), offset, h.committed[p], s.start)
+		h.note(ruleCommits, "%s was committed at %d, but the group had committed %d and the member started at %d",
+			name(p), offset, h.committed[p], s.start)
 	}
 	h.committed[p] = max(h.committed[p], offset)
 	return nil

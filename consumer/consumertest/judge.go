@@ -38,12 +38,12 @@ func (h *history) judge(s *step, err error) {
 	case errors.As(err, &panicked):
 		h.fault(rulePanics, "%s %v", s.kind, err)
 	case s.kind == lose && refused:
-		h.fault(ruleLost, "it takes it for a failure of its own that commits are refused: %v", err)
+		h.fault(ruleLost, "OnLost failed because a commit was rejected: %v", err)
 	case refused:
-		h.fault(ruleOutside, "%s uses partitions that are not the member's: %v", s.kind, err)
+		h.fault(ruleOutside, "%s used partitions that the member does not own: %v", s.kind, err)
 	case s.ends != lives, s.refuse, h.mayFail:
 	default:
-		h.fault(ruleErrors, "%s fails: %v", s.kind, err)
+		h.fault(ruleErrors, "%s failed: %v", s.kind, err)
 	}
 	for _, n := range h.host.taken() {
 		h.fault(n.rule, "in %s, %s", s.kind, n.text)
@@ -110,14 +110,14 @@ func (h *history) wrongly(s *step, before, after map[strategy.TopicPartition]boo
 		mine := slices.Contains(has, p)
 		switch {
 		case about && s.kind != assign && after[p]:
-			return ruleGone, "after %s, something is kept for %s", p
+			return ruleGone, "after %s, state remains for %s", p
 		case !mine && !about && after[p]:
-			return ruleOutside, "after %s, something is kept for %s, which is not the member's", p
+			return ruleOutside, "after %s, state exists for %s, which the member does not own", p
 		case mine && !about && before[p] && !after[p]:
-			return ruleStays, "after %s, nothing is kept for %s any more, though it stays", p
+			return ruleStays, "after %s, state is missing for %s, which the member still owns", p
 		case about && s.kind == assign && s.ends == lives && succeeded:
 			if h.kept[p] && !after[p] {
-				return ruleState, "after %s, nothing is kept for %s, as there was when it was assigned before", p
+				return ruleState, "after %s, state is missing for %s, although an earlier assignment created it", p
 			}
 			h.kept[p] = after[p]
 		}
@@ -153,7 +153,8 @@ func (h *history) resume(parts []strategy.TopicPartition) {
 			return
 		}
 		if text != at.text {
-			h.fault(ruleState, "%s came back at offset %d. When the records before offset %d had been handled, %q was kept for it; now that they have been again, %q is",
+			h.fault(ruleState, "%s was reassigned at offset %d; on reaching offset %d, "+
+				"its state was %q before the reassignment but %q after it",
 				name(p), from, at.next, at.text, text)
 			return
 		}

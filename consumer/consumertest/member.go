@@ -13,8 +13,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Member is another member of the group, as a second process of the application would be: a consumer that commits what it is given to
-// handle, and does nothing else with it.
+// A Member is an extra group member that stands in for a second instance of the
+// application. It remembers the records that it receives and commits their
+// offsets.
 type Member struct {
 	cluster  *Cluster
 	consumer *consumer.Consumer
@@ -27,8 +28,10 @@ type Member struct {
 	handled []*consumer.Message
 }
 
-// Join adds a member to the group and waits until it is part of it and the group is settled. It subscribes to what the other members do, to
-// all topics of [Config] if there are none. It is there until [Member.Leave] or the end of the test.
+// Join adds a member to the group and waits until the group is settled. The
+// member subscribes to the same topics as the other members, or to all of
+// [Config.Topics] if the group is empty. It runs until [Member.Leave] is called
+// or the test ends.
 func (c *Cluster) Join(t testing.TB) *Member {
 	t.Helper()
 	m := &Member{cluster: c, diary: &diary{}, result: make(chan error, 1)}
@@ -38,7 +41,7 @@ func (c *Cluster) Join(t testing.TB) *Member {
 	c.mu.Unlock()
 	var err error
 	if m.consumer, err = consumer.New(c.tuned(cfg, m.diary)); err != nil {
-		t.Fatalf("a member joins: %v", err)
+		t.Fatalf("adding a member: %v", err)
 	}
 	c.mu.Lock()
 	c.members = append(c.members, m)
@@ -51,7 +54,7 @@ func (c *Cluster) Join(t testing.TB) *Member {
 			t.Errorf("a member that was added with Join ended with an error: %v", err)
 		}
 	})
-	c.settle(t, "a member joins", someone)
+	c.settle(t, "adding a member", someone)
 	return m
 }
 
@@ -99,16 +102,17 @@ func (m *Member) lives(t testing.TB) {
 	}
 }
 
-// Leave has the member leave the group in good order, and waits until the group is settled without it. Further calls do nothing.
+// Leave shuts the member down gracefully and waits until the group is settled
+// without it. It is safe to call more than once.
 func (m *Member) Leave(t testing.TB) {
 	t.Helper()
 	if err := m.end(); err != nil {
-		t.Errorf("a member leaves: %v", err)
+		t.Errorf("stopping a member: %v", err)
 	}
 	last := m.diary.last()
-	m.cluster.settle(t, "a member leaves", func(g *kfake.GroupInfo) string {
+	m.cluster.settle(t, "stopping a member", func(g *kfake.GroupInfo) string {
 		if slices.ContainsFunc(g.Members, func(o kfake.GroupMember) bool { return last != nil && o.MemberID == last.Member }) {
-			return "it is still in the group"
+			return "the member is still in the group"
 		}
 		return ""
 	})
@@ -126,10 +130,11 @@ func (m *Member) end() (err error) {
 	return err
 }
 
-// Owned returns the partitions that the member has, sorted.
+// Owned returns the member's partitions, sorted.
 func (m *Member) Owned() []strategy.TopicPartitions { return m.consumer.Owned() }
 
-// Handled returns the records that the member was given to handle, those of a partition in their order.
+// Handled returns the records that the member has received, in offset order
+// within each partition.
 func (m *Member) Handled() []*consumer.Message {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -59,22 +59,33 @@ func TestSaysWhatIsMissing(t *testing.T) {
 		says string
 		call func(t testing.TB, c *consumertest.Cluster)
 	}{
-		"no member to rebalance": {"a rebalance: waited", func(t testing.TB, c *consumertest.Cluster) { c.Rebalance(t) }},
-		"no member to expire":    {"the application is not in the group", func(t testing.TB, c *consumertest.Cluster) { c.Expire(t) }},
-		"no member at all":       {"the group has no members", func(t testing.TB, c *consumertest.Cluster) { c.KillCoordinator(t) }},
-		"too few members":        {"it has 0 members", func(t testing.TB, c *consumertest.Cluster) { c.Settle(t, 2) }},
-		"never":                  {"the impossible: waited", func(t testing.TB, c *consumertest.Cluster) { c.Wait(t, "the impossible", func() bool { return false }) }},
-		"no such topic":          {"nosuch", func(t testing.TB, c *consumertest.Cluster) { c.Produce(t, consumertest.Record{Topic: "nosuch"}) }},
+		"no member to rebalance": {"a rebalance: timed out",
+			func(t testing.TB, c *consumertest.Cluster) { c.Rebalance(t) }},
+		"no member to expire": {"the application is not in the group",
+			func(t testing.TB, c *consumertest.Cluster) { c.Expire(t) }},
+		"no member at all": {"the group has no members",
+			func(t testing.TB, c *consumertest.Cluster) { c.KillCoordinator(t) }},
+		"too few members": {"the group has 0 members",
+			func(t testing.TB, c *consumertest.Cluster) { c.Settle(t, 2) }},
+		"never": {"the impossible: timed out",
+			func(t testing.TB, c *consumertest.Cluster) { c.Wait(t, "the impossible", func() bool { return false }) }},
+		"no such topic": {"nosuch", func(t testing.TB,
+			c *consumertest.Cluster) {
+			c.Produce(t, consumertest.Record{Topic: "nosuch"})
+		}},
 		"no such partition": {"orders-9", func(t testing.TB, c *consumertest.Cluster) {
 			c.Produce(t, consumertest.Record{Topic: "orders", Partition: 9})
 		}},
-		"growing what is not": {"topic nosuch grows to 3 partitions", func(t testing.TB, c *consumertest.Cluster) { c.Grow(t, "nosuch", 3) }},
-		"shrinking":           {"topic orders grows to 1 partitions", func(t testing.TB, c *consumertest.Cluster) { c.Grow(t, "orders", 1) }},
-		"slow nothing":        {"which requests?", func(t testing.TB, c *consumertest.Cluster) { c.Slow(t, time.Second) }},
+		"growing what is not": {"growing topic nosuch to 3 partitions",
+			func(t testing.TB, c *consumertest.Cluster) { c.Grow(t, "nosuch", 3) }},
+		"shrinking": {"growing topic orders to 1 partitions",
+			func(t testing.TB, c *consumertest.Cluster) { c.Grow(t, "orders", 1) }},
+		"slow nothing": {"no request types",
+			func(t testing.TB, c *consumertest.Cluster) { c.Slow(t, time.Second) }},
 		"a bad topic": {"Config.Topics: creating topic orders", func(t testing.TB, _ *consumertest.Cluster) {
 			consumertest.NewCluster(t, consumertest.Config{Topics: map[string]int32{"orders": 0}})
 		}},
-		"no group": {"which group is tested?", func(t testing.TB, _ *consumertest.Cluster) {
+		"no group": {"no group under test", func(t testing.TB, _ *consumertest.Cluster) {
 			consumertest.NewCluster(t, consumertest.Config{}).Rebalance(t)
 		}},
 	} {
@@ -122,7 +133,8 @@ func TestCallbackThatHangs(t *testing.T) {
 	}()
 	embeddedtest.Eventually(t, "OnAssign is called", hanging.Load) // joining may outlast the cluster's Patience
 	got := failing(t, func(t testing.TB) { c.Settle(t, 1) })
-	if !strings.Contains(got, "has not said that its callbacks have returned") || !strings.Contains(got, "has orders-0 orders-1 orders-2 orders-3") {
+	if !strings.Contains(got, "has not reported that its callbacks returned") ||
+		!strings.Contains(got, "has orders-0 orders-1 orders-2 orders-3") {
 		t.Errorf("it says %q", got)
 	}
 	close(release)

@@ -218,10 +218,12 @@ func TestFaultsAreFew(t *testing.T) {
 	if len(list) < 2 || len(list) > 4 {
 		t.Fatalf("%d faults: %v", len(list), err)
 	}
-	if want := "after OnLost, something is kept for orders-0\nin the sequence\n\tOnAssign orders-0\n\tOnLost orders-0 (expired)"; list[0].Detail != want {
+	if want := "after OnLost, state remains for orders-0\nin the sequence\n\tOnAssign " +
+		"orders-0\n\tOnLost orders-0 (expired)"; list[0].Detail != want {
 		t.Errorf("the first is\n%s\nwant\n%s", list[0].Detail, want)
 	}
-	if last := list[len(list)-1].Detail; !strings.HasPrefix(last, "and ") || !strings.HasSuffix(last, " sequences more") {
+	if last := list[len(list)-1].Detail; !strings.HasPrefix(last, "and ") ||
+		!strings.HasSuffix(last, " more sequences") {
 		t.Errorf("the last is %q", last)
 	}
 }

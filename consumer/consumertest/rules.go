@@ -22,25 +22,35 @@ const (
 )
 
 var rules = []rule{{
-	rulePanics, "Callbacks and handlers must return: a panic counts as a failed callback, and one that ends its goroutine takes the host's with it.",
+	rulePanics, "Callbacks and handlers must return normally. A panic counts as a failure, " +
+		"and runtime.Goexit stops the consumer's goroutine.",
 }, {
-	ruleReturns, "A callback must return before its deadline, and wait for nothing that comes only after it has returned: the whole group waits for it, and puts the member out.",
+	ruleReturns, "A callback must return before its deadline, " +
+		"and must not wait for anything that depends on its return. A late callback blocks the group and " +
+		"gets the member removed.",
 }, {
-	ruleContext, "When its context ends, a callback must return soon: what it was to do does not matter any more, and the next callback waits.",
+	ruleContext, "A callback must return promptly when its context ends, because the next callback is waiting for it.",
 }, {
-	ruleErrors, "With time and a working application, callbacks and handlers must succeed: after a failed OnAssign no record is delivered.",
+	ruleErrors, "Callbacks and handlers must succeed under normal conditions. No records are " +
+		"delivered after OnAssign fails.",
 }, {
-	ruleGone, "After OnRevoke or OnLost nothing must be kept for the partition: another member goes on with it, and what was kept would be out of date when it comes back.",
+	ruleGone, "OnRevoke and OnLost must drop the partition's state. Another member takes over, " +
+		"so the state would be stale if the partition returned.",
 }, {
-	ruleStays, "What a callback is not about must be left alone: Added and Removed are a difference, Current is the whole.",
+	ruleStays, "A callback must not drop the state of other partitions. Added and Removed list only the changes, " +
+		"and Current is the full assignment.",
 }, {
-	ruleOutside, "Only partitions that the member has may be used: nothing kept, started or committed for any other.",
+	ruleOutside, "The application must not keep state, set a start offset or commit for a partition " +
+		"that the member does not own.",
 }, {
-	ruleLost, "OnLost must not commit, and not fail because it cannot: the partition is another member's by now, and commits for it are refused.",
+	ruleLost, "OnLost must not commit, or fail because a commit was rejected. Another member may " +
+		"already own the partition.",
 }, {
-	ruleCommits, "What is committed must be the offset of the next record to handle: more would lose records, less than what the group had would repeat them.",
+	ruleCommits, "Commit the offset of the next record to handle. A higher offset loses records, " +
+		"and one below the group's committed offset repeats them.",
 }, {
-	ruleState, "What is kept for a partition must fit the offset at which it goes on: saved with what is committed, and not saved beyond it. Or save the offset with it, and have OnAssign start there.",
+	ruleState, "A partition's saved state must match the offset at which it resumes. Save state " +
+		"exactly up to the committed offset, or save the offset with the state and start there in OnAssign.",
 }, {
-	ruleArguments, "Slices and maps in a callback's argument may be kept, and must not be changed.",
+	ruleArguments, "Slices and maps in a callback's argument may be kept but must not be modified.",
 }}

@@ -14,25 +14,26 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Wait waits until a condition is true, which is asked again and again on the test's goroutine. what says in a failure what was waited for, as
-// in "all orders are billed".
+// Wait polls condition on the test's goroutine until it returns true. On
+// timeout it fails the test with the description in what, such as "all orders
+// are billed".
 func (c *Cluster) Wait(t testing.TB, what string, condition func() bool) {
 	t.Helper()
 	c.await(t, what, func() (missing string) {
 		if condition() {
 			return ""
 		}
-		return "it is not so"
+		return "the condition is still false"
 	})
 }
 
-// Settle waits until the group has so many members and is settled: what members of the application have been started or stopped before is
-// over then.
+// Settle waits until the group has the given number of members and is settled.
+// Call it after starting or stopping members of the application.
 func (c *Cluster) Settle(t testing.TB, members int) {
 	t.Helper()
-	c.settle(t, fmt.Sprintf("a group of %d", members), func(g *kfake.GroupInfo) string {
+	c.settle(t, fmt.Sprintf("settling with %d members", members), func(g *kfake.GroupInfo) string {
 		if len(g.Members) != members {
-			return fmt.Sprintf("it has %d members", len(g.Members))
+			return fmt.Sprintf("the group has %d members", len(g.Members))
 		}
 		return ""
 	})
@@ -54,7 +55,7 @@ func (c *Cluster) await(t testing.TB, what string, look func() (missing string))
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("%s: waited %v in vain: %s", what, time.Since(began).Round(time.Millisecond), missing)
+			t.Fatalf("%s: timed out after %v: %s", what, time.Since(began).Round(time.Millisecond), missing)
 		}
 		time.Sleep(2 * time.Millisecond)
 	}
@@ -92,7 +93,7 @@ func (c *Cluster) unsettled(g *kfake.GroupInfo) (missing string) {
 		return ""
 	}
 	if g.State != "Stable" {
-		return "a round is under way"
+		return "a rebalance is in progress"
 	}
 	told := c.diary.of(g.Group, g.Epoch)
 	for _, m := range c.joined() {
@@ -107,11 +108,12 @@ func (c *Cluster) unsettled(g *kfake.GroupInfo) (missing string) {
 	c.mu.Unlock()
 	for _, m := range g.Members {
 		if prepared && !slices.ContainsFunc(told, func(r *trace.Rebalance) bool { return r.Member == m.MemberID }) {
-			return fmt.Sprintf("member %s has not said that its callbacks have returned; was the configuration prepared that it runs with?", m.MemberID)
+			return fmt.Sprintf("member %s has not reported that its callbacks returned; "+
+				"check that its configuration came from Prepare", m.MemberID)
 		}
 	}
 	if left := c.unassigned(g, told); len(left) > 0 {
-		return fmt.Sprintf("nobody has %s", names(left))
+		return fmt.Sprintf("no member owns %s", names(left))
 	}
 	return ""
 }

@@ -8,32 +8,33 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A Request is a kind of request that clients send to brokers, by Kafka's name and number.
+// A Request is a Kafka API key, which identifies a request type.
 type Request int16
 
-// Those that consumers send.
+// Request types that consumers send.
 const (
 	Fetch           Request = 1  // records
-	ListOffsets     Request = 2  // where a partition begins and ends
+	ListOffsets     Request = 2  // start and end offsets of a partition
 	Metadata        Request = 3  // brokers, topics, partitions
 	OffsetCommit    Request = 8  // commits
 	OffsetFetch     Request = 9  // committed offsets, when partitions are assigned
-	FindCoordinator Request = 10 // who coordinates the group
-	JoinGroup       Request = 11 // a member joins, or joins again in a rebalance
+	FindCoordinator Request = 10 // the group's coordinator
+	JoinGroup       Request = 11 // joining, or rejoining in a rebalance
 	Heartbeat       Request = 12
 	LeaveGroup      Request = 13
-	SyncGroup       Request = 14 // what a member is assigned
+	SyncGroup       Request = 14 // the member's assignment
 )
 
 func (r Request) String() string { return kmsg.NameForKey(int16(r)) }
 
-// Slow has answers to requests of some kinds come later by delay: to all that arrive from now on, until end is called or the test ends. Those
-// that are held back then come at once, so that with a long delay a test decides itself when they do. Requests that wait behind others
-// on the same connection wait as well.
+// Slow delays the responses to the given request types until end is called or
+// the test ends. Calling end releases all delayed responses immediately, so a
+// test can use a long delay to control when they arrive. Requests queued behind
+// a delayed one on the same connection also wait.
 func (c *Cluster) Slow(t testing.TB, delay time.Duration, requests ...Request) (end func()) {
 	t.Helper()
 	if len(requests) == 0 {
-		t.Fatal("Slow: which requests?")
+		t.Fatal("Slow: no request types given")
 	}
 	over := make(chan struct{})
 	end = sync.OnceFunc(func() { close(over) })

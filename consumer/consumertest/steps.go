@@ -52,10 +52,10 @@ func (s *step) String() string {
 	case endedBefore:
 		b.WriteString(" (its context has ended)")
 	case endsInCall:
-		b.WriteString(" (its context ends meanwhile)")
+		b.WriteString(" (its context ends during the call)")
 	}
 	if s.refuse {
-		b.WriteString(" (commits are refused)")
+		b.WriteString(" (commits are rejected)")
 	}
 	return b.String()
 }

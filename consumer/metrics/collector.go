@@ -18,21 +18,26 @@ import (
 const prefix = "assignkit_consumer_"
 
 // errNoGroup is what registering a collector without a group fails with.
-var errNoGroup = errors.New("metrics: no group name; set Config.Group to that of the consumer")
+var errNoGroup = errors.New("metrics: no group name; set Config.Group to the consumer's group ID")
 
-// Config says whose metrics they are.
+// Config sets the group and client labels of all metrics.
 type Config struct {
-	Group string // the consumer's; needed. For a reader without one it is whatever tells it from others, such as what it is for
-	// Client tells consumers of one group apart that are registered in one process. It is better something that stays: every other value
-	// makes new series. May be empty if there is only one, as Prometheus itself knows processes apart.
+	// Group is the consumer's group ID, and is required. For a reader without a
+	// group, use any name that identifies the reader.
+	Group string
+	// Client distinguishes consumers of the same group within one process. Use
+	// a stable value, because each new value creates new series. It may be
+	// empty if the process has only one consumer in the group.
 	Client string
 }
 
-// A Watched is what has its metrics shown: a [*consumer.Consumer] or a [*consumer.Reader].
+// Watched is the source of a collector's gauges: a [*consumer.Consumer] or a
+// [*consumer.Reader].
 type Watched interface{ Stats() consumer.Stats }
 
-// A Collector is the metrics of one consumer or reader, or of several that run one after another. It is a [prometheus.Collector] and a
-// [consumer.Observer], made by [New] and safe for concurrent use.
+// A Collector holds the metrics of one consumer or reader, or of several that
+// run one after another. It implements [prometheus.Collector] and
+// [consumer.Observer]. Create one with [New]. It is safe for concurrent use.
 type Collector struct {
 	cfg    Config
 	events events
@@ -43,10 +48,12 @@ type Collector struct {
 	progress map[strategy.TopicPartition]progress
 }
 
-// New returns a collector. It is given to the consumer as its Observer, told of it with [Collector.Watch], and registered like any other.
+// New returns a collector. Set it as the consumer's Observer, pass the consumer
+// to [Collector.Watch], and register the collector with Prometheus.
 //
-// Register returns a [prometheus.AlreadyRegisteredError] if there is a collector of the same group and client, and another error if the
-// configuration has no group.
+// Registering fails if cfg.Group is empty. It fails with a
+// [prometheus.AlreadyRegisteredError] if a collector with the same group and
+// client is already registered.
 func New(cfg Config) *Collector {
 	cfg.Group = strings.ToValidUTF8(cfg.Group, "\uFFFD")
 	cfg.Client = strings.ToValidUTF8(cfg.Client, "\uFFFD")
@@ -54,20 +61,23 @@ func New(cfg Config) *Collector {
 	return &Collector{cfg: cfg, events: newEvents(labels), gauges: newGauges(labels)}
 }
 
-// Watch says which consumer or reader the metrics of partitions are about. It takes the place of one that was watched before, which must have
-// ended. An error says that it is not of the collector's group, or that the one before runs. A reader without a group is of any.
+// Watch sets the consumer or reader whose state the collector exports, and
+// replaces any previous one. It returns an error if the previous one is still
+// running, or if c's group differs from [Config.Group]. A reader without a
+// group matches any collector.
 func (m *Collector) Watch(c Watched) error {
 	if c == nil {
-		return errors.New("metrics: no consumer to watch")
+		return errors.New("metrics: Watch called with a nil consumer")
 	}
 	_, reads := c.(*consumer.Reader)
 	if group := strings.ToValidUTF8(c.Stats().Group, "\uFFFD"); group != m.cfg.Group && (group != "" || !reads) {
-		return fmt.Errorf("metrics: the consumer is of group %q, and Config.Group is %q", group, m.cfg.Group)
+		return fmt.Errorf("metrics: the consumer's group %q does not match Config.Group %q", group, m.cfg.Group)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if before := m.watched; before != nil && before != c && runs(before) {
-		return fmt.Errorf("metrics: another consumer of group %q is watched and runs; give each a Collector, with a Config.Client of its own", m.cfg.Group)
+		return fmt.Errorf("metrics: already watching a running consumer of group %q; "+
+			"give each consumer its own Collector and Config.Client", m.cfg.Group)
 	}
 	if m.watched != c {
 		m.watched, m.progress = c, nil
@@ -80,7 +90,7 @@ func runs(c Watched) bool {
 	return state != membership.Down.String() && state != membership.Ended.String()
 }
 
-// Describe is for the registry.
+// Describe implements [prometheus.Collector].
 func (m *Collector) Describe(out chan<- *prometheus.Desc) {
 	if m.cfg.Group == "" {
 		out <- prometheus.NewInvalidDesc(errNoGroup)
@@ -90,7 +100,8 @@ func (m *Collector) Describe(out chan<- *prometheus.Desc) {
 	m.gauges.describe(out)
 }
 
-// Collect is for the registry. It asks no broker, and waits for nothing.
+// Collect implements [prometheus.Collector]. It does not contact the brokers or
+// wait for the consumer.
 func (m *Collector) Collect(out chan<- prometheus.Metric) {
 	m.events.collect(out)
 	m.mu.Lock()
@@ -115,7 +126,7 @@ func (m *Collector) show(out chan<- prometheus.Metric, s *consumer.Stats, states
 	m.gauges.collect(out, s, states, moved)
 }
 
-// Observe counts what happens. It is for the consumer.
+// Observe implements [consumer.Observer]. It updates the metrics for e.
 func (m *Collector) Observe(e consumer.Event) { m.events.count(e) }
 
 var (

@@ -117,7 +117,8 @@ func TestEvents(t *testing.T) {
 func TestText(t *testing.T) {
 	m := metrics.New(metrics.Config{Group: "billing", Client: "a"})
 	m.Observe(consumer.RebalanceEnded{Cause: "unknown_member", Took: 20 * time.Millisecond})
-	want := `# HELP assignkit_consumer_rebalance_duration_seconds Time from the first sign of a rebalance until its callbacks had returned.
+	want := `
+# HELP assignkit_consumer_rebalance_duration_seconds Time from detecting a rebalance until its callbacks returned.
 # TYPE assignkit_consumer_rebalance_duration_seconds histogram
 assignkit_consumer_rebalance_duration_seconds_bucket{client="a",group="billing",le="0.001"} 0
 assignkit_consumer_rebalance_duration_seconds_bucket{client="a",group="billing",le="0.01"} 0

@@ -25,16 +25,21 @@ func newGauges(labels prometheus.Labels) gauges {
 		return prometheus.NewDesc(prefix+name, help, by, labels)
 	}
 	return gauges{
-		assigned: desc("assigned_partitions", "Partitions of a subscribed topic that the member has.", "topic"),
-		state:    desc("member_state", "1 for what the member does about its group, 0 for what it does not.", "state"),
-		lag: desc("lag_records", "Offsets between the last record processed and the last one there is, as of the last answer of a broker.",
+		assigned: desc("assigned_partitions", "Partitions that the member owns, per subscribed topic.", "topic"),
+		state:    desc("member_state", "1 for the member's current state, 0 for all other states.", "state"),
+		lag: desc("lag_records", "Offsets between the position and the end of the partition, "+
+			"as of the last fetch response.",
 			"topic", "partition"),
-		position:    desc("position", "Offset behind the last record processed.", "topic", "partition"),
-		uncommitted: desc("uncommitted_records", "Offsets between the last one committed and the last record processed: what a crash would repeat.", "topic", "partition"),
-		lastProgress: desc("last_progress_timestamp_seconds", "When the partition was last seen to have moved on, or to have nothing left to process.",
+		position: desc("position", "Offset after the last processed record.", "topic", "partition"),
+		uncommitted: desc("uncommitted_records", "Offsets processed but not yet committed, "+
+			"which a crash would repeat.", "topic", "partition"),
+		lastProgress: desc("last_progress_timestamp_seconds",
+			"Time of the last scrape at which the partition had advanced or had no lag.",
 			"topic", "partition"),
-		lastFetched: desc("last_fetch_timestamp_seconds", "When a broker last answered for the partition without an error.", "topic", "partition"),
-		buffered:    desc("buffered_bytes", "Records of the partition that were read ahead or are in work.", "topic", "partition"),
+		lastFetched: desc("last_fetch_timestamp_seconds",
+			"Time of the last successful fetch response for the partition.", "topic", "partition"),
+		buffered: desc("buffered_bytes", "Size of the partition's prefetched and in-flight records.", "topic",
+			"partition"),
 	}
 }
 

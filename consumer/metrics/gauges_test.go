@@ -59,25 +59,26 @@ func TestGaugesText(t *testing.T) {
 		Topics: []string{"orders", "payments"}, State: "stable", Owned: list("orders", 0, 1),
 		Partitions: []consumer.PartitionStats{at(0, -1, -1), full},
 	})
-	want := `# HELP assignkit_consumer_assigned_partitions Partitions of a subscribed topic that the member has.
+	want := `
+# HELP assignkit_consumer_assigned_partitions Partitions that the member owns, per subscribed topic.
 # TYPE assignkit_consumer_assigned_partitions gauge
 assignkit_consumer_assigned_partitions{client="",group="g",topic="orders"} 2
 assignkit_consumer_assigned_partitions{client="",group="g",topic="payments"} 0
-# HELP assignkit_consumer_buffered_bytes Records of the partition that were read ahead or are in work.
+# HELP assignkit_consumer_buffered_bytes Size of the partition's prefetched and in-flight records.
 # TYPE assignkit_consumer_buffered_bytes gauge
 assignkit_consumer_buffered_bytes{client="",group="g",partition="0",topic="orders"} 0
 assignkit_consumer_buffered_bytes{client="",group="g",partition="1",topic="orders"} 4096
-# HELP assignkit_consumer_lag_records Offsets between the last record processed and the last one there is, as of the last answer of a broker.
+# HELP assignkit_consumer_lag_records Offsets between the position and the end of the partition, as of the last fetch response.
 # TYPE assignkit_consumer_lag_records gauge
 assignkit_consumer_lag_records{client="",group="g",partition="1",topic="orders"} 3
-# HELP assignkit_consumer_last_fetch_timestamp_seconds When a broker last answered for the partition without an error.
+# HELP assignkit_consumer_last_fetch_timestamp_seconds Time of the last successful fetch response for the partition.
 # TYPE assignkit_consumer_last_fetch_timestamp_seconds gauge
 assignkit_consumer_last_fetch_timestamp_seconds{client="",group="g",partition="1",topic="orders"} 999.5
-# HELP assignkit_consumer_last_progress_timestamp_seconds When the partition was last seen to have moved on, or to have nothing left to process.
+# HELP assignkit_consumer_last_progress_timestamp_seconds Time of the last scrape at which the partition had advanced or had no lag.
 # TYPE assignkit_consumer_last_progress_timestamp_seconds gauge
 assignkit_consumer_last_progress_timestamp_seconds{client="",group="g",partition="0",topic="orders"} 1000
 assignkit_consumer_last_progress_timestamp_seconds{client="",group="g",partition="1",topic="orders"} 1000
-# HELP assignkit_consumer_member_state 1 for what the member does about its group, 0 for what it does not.
+# HELP assignkit_consumer_member_state 1 for the member's current state, 0 for all other states.
 # TYPE assignkit_consumer_member_state gauge
 assignkit_consumer_member_state{client="",group="g",state="assigning"} 0
 assignkit_consumer_member_state{client="",group="g",state="discovering"} 0
@@ -89,10 +90,10 @@ assignkit_consumer_member_state{client="",group="g",state="rediscovering"} 0
 assignkit_consumer_member_state{client="",group="g",state="revoking"} 0
 assignkit_consumer_member_state{client="",group="g",state="stable"} 1
 assignkit_consumer_member_state{client="",group="g",state="syncing"} 0
-# HELP assignkit_consumer_position Offset behind the last record processed.
+# HELP assignkit_consumer_position Offset after the last processed record.
 # TYPE assignkit_consumer_position gauge
 assignkit_consumer_position{client="",group="g",partition="1",topic="orders"} 7
-# HELP assignkit_consumer_uncommitted_records Offsets between the last one committed and the last record processed: what a crash would repeat.
+# HELP assignkit_consumer_uncommitted_records Offsets processed but not yet committed, which a crash would repeat.
 # TYPE assignkit_consumer_uncommitted_records gauge
 assignkit_consumer_uncommitted_records{client="",group="g",partition="1",topic="orders"} 2
 `

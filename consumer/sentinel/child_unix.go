@@ -27,7 +27,8 @@ func child() int {
 	closeInherited()
 	conn, err := net.FileConn(os.NewFile(streamFD, "stream")) // which has a number of its own; the file's goes with the process
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "%s: a process with this argument is started by the program itself, to guard it\n", marker)
+		fmt.Fprintf(os.Stderr, "%s: internal flag; the sentinel process must be started by the program itself\n",
+			marker)
 		return 2
 	}
 	_ = unix.Close(streamFD)

@@ -1,23 +1,41 @@
-// Package sentinel leaves a consumer group for a member whose process has died, so that others take its partitions over at once, and not
-// after the session timeout, which is 45 seconds by default:
+// Package sentinel speeds up recovery when a consumer's process dies. A
+// sentinel is a helper process that sends LeaveGroup on behalf of the dead
+// member. Other members then take over its partitions without waiting for the
+// session timeout, which is 45 seconds by default:
 //
 //	func main() {
 //		sentinel.Main() // returns at once, unless this process is a sentinel
 //		...
 //		c, err := consumer.New(consumer.Config{..., Sentinel: &sentinel.Sentinel{}})
 //
-// A sentinel is a second process of the same executable, some ten megabytes large, which holds one end of a socket pair and waits. The member tells it
-// over that who it is and how brokers are reached, passwords and keys included, which are nowhere else. When the member's process is gone,
-// killed, crashed or out of memory, the socket closes, and the sentinel leaves the group for the member and ends. Nothing else is taken
-// for death: a process that is stopped, or does not get on for whatever reason, is left to the group's own time-outs. A consumer that ends in
-// good order says goodbye.
+// # How it works
 //
-// The sentinel has a session of its own, an environment with next to nothing in it, no files of the member's, and ignores the signals that end
-// programs politely; kill -9 ends it, and another one is started. It does not outlive a process that is the first of its pid namespace, as
-// in most containers: there, have it the other way round, with
+// The sentinel runs the same executable as the member and uses about 10 MB of
+// memory. The two processes share a socket pair. The member sends its identity
+// and connection settings over the socket. Passwords and keys are passed only
+// this way.
+//
+// If the member crashes, is killed or runs out of memory, the socket closes.
+// The sentinel then leaves the group for the member and exits. It reacts only
+// to a closed socket: the group's own timeouts handle a process that is stopped
+// or hung. On a graceful shutdown, the consumer tells the sentinel to exit.
+//
+// The sentinel runs in its own Unix session, with a minimal environment and
+// none of the member's open files. It ignores signals such as SIGTERM and
+// SIGINT. If it is killed with SIGKILL, the consumer starts another.
+//
+// # Containers
+//
+// In most containers the application is PID 1, and its child processes die with
+// it. In that case, make the sentinel the parent process by using this as the
+// container's command:
 //
 //	assignctl run -- COMMAND
 //
-// as the container's command. COMMAND finds the sentinel by the variable ASSIGNKIT_SENTINEL_FD, and does not have to call [Main].
-// Nor does it help where everything is killed at once: the machine, a whole cgroup (memory.oom.group, as Kubernetes sets it).
+// COMMAND finds the sentinel through the environment variable
+// ASSIGNKIT_SENTINEL_FD and does not need to call [Main].
+//
+// A sentinel cannot help if it dies together with the member. That happens when
+// the machine fails or the whole cgroup is killed (memory.oom.group, which
+// Kubernetes sets).
 package sentinel

@@ -6,27 +6,38 @@ import (
 )
 
 var (
-	// ErrUnsupported is returned by [Sentinel.Check] where there is no way to have a sentinel: on Windows.
-	ErrUnsupported = errors.New("sentinel: not on this system")
-	// ErrNotHooked is returned by [Sentinel.Check] in a program that has not called [Main]: its second process would not be a sentinel.
-	ErrNotHooked = errors.New("sentinel: the program does not call sentinel.Main; call it first thing in main")
-	// ErrInit is returned by [Sentinel.Check] in a process that is the first of its pid namespace, with which all others die.
-	ErrInit = errors.New("sentinel: the process is number 1, as in a container, so a sentinel would die with it; have 'assignctl run -- COMMAND' start it, or an init")
-	// ErrRun is returned by [Sentinel.Check] where a variable says that assignctl run has started the program, and its socket is not there.
-	ErrRun = errors.New("sentinel: " + Variable + " names no socket of assignctl run; whatever is between the two closes files, or the variable is stale")
-	// ErrStart is part of what [consumer.SentinelTrouble] has when a sentinel cannot be started, or does not get ready.
-	ErrStart = errors.New("sentinel: cannot be started")
-	// ErrEnded is part of it when a sentinel has ended. Another one is started.
-	ErrEnded = errors.New("sentinel: has ended")
-	// ErrStuck is part of it when a sentinel does not take what it is told, as one does that is stopped.
-	ErrStuck = errors.New("sentinel: does not listen")
+	// ErrUnsupported is returned by [Sentinel.Check] on non-Unix systems, such
+	// as Windows.
+	ErrUnsupported = errors.New("sentinel: not supported on this operating system")
+	// ErrNotHooked is returned by [Sentinel.Check] if the program has not
+	// called [Main]. Without that call, the child process would run the
+	// application instead of a sentinel.
+	ErrNotHooked = errors.New("sentinel: the program does not call sentinel.Main; call it at the start of main")
+	// ErrInit is returned by [Sentinel.Check] if the process is PID 1. When PID
+	// 1 dies, the kernel kills all other processes in its namespace.
+	ErrInit = errors.New("sentinel: the process is PID 1, so a sentinel would die with it; " +
+		"start it with 'assignctl run -- COMMAND' or an init process")
+	// ErrRun is returned by [Sentinel.Check] if [Variable] is set but does not
+	// refer to a socket from assignctl run.
+	ErrRun = errors.New("sentinel: " + Variable + " is not a socket from assignctl run; " +
+		"either a wrapper process closed the descriptor or the variable is stale")
+	// ErrStart is reported in [consumer.SentinelTrouble] when a sentinel fails
+	// to start or to become ready.
+	ErrStart = errors.New("sentinel: failed to start")
+	// ErrEnded is reported in [consumer.SentinelTrouble] when a sentinel exits
+	// unexpectedly. The consumer starts another.
+	ErrEnded = errors.New("sentinel: process exited")
+	// ErrStuck is reported in [consumer.SentinelTrouble] when a sentinel stops
+	// reading from its socket, for example after SIGSTOP.
+	ErrStuck = errors.New("sentinel: process is not responding")
 )
 
-// A SettingsError is returned by [Sentinel.Check]: the connections' configuration has what another process cannot be told.
+// A SettingsError is returned by [Sentinel.Check] if the Sarama configuration
+// has settings that cannot be passed to another process.
 type SettingsError struct {
-	Fields []string // each with what to do instead
+	Fields []string // each unsupported setting, with its fix
 }
 
 func (e *SettingsError) Error() string {
-	return "sentinel: Config.Sarama has what a sentinel cannot be told: " + strings.Join(e.Fields, "; ")
+	return "sentinel: unsupported settings in Config.Sarama: " + strings.Join(e.Fields, "; ")
 }

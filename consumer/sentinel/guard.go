@@ -163,7 +163,7 @@ func (g *guard) watch(s *session) error {
 			g.mu.Unlock()
 		case <-late.C:
 			if ready != nil {
-				return errors.Join(fmt.Errorf("%w: it was not ready within %v", ErrStart, readyTime), s.abandon())
+				return errors.Join(fmt.Errorf("%w: not ready within %v", ErrStart, readyTime), s.abandon())
 			}
 		case <-s.ended:
 			err := fmt.Errorf("%w: %w", ErrEnded, s.abandon())

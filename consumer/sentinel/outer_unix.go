@@ -18,14 +18,14 @@ func outer() (int, error) {
 	text := os.Getenv(Variable)
 	fd, err := strconv.Atoi(text)
 	if err != nil || fd < 0 {
-		return -1, fmt.Errorf("%w: it is %q", ErrRun, text)
+		return -1, fmt.Errorf("%w: invalid value %q", ErrRun, text)
 	}
 	kind, err := unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_TYPE)
 	if err != nil {
 		return -1, fmt.Errorf("%w: descriptor %d: %w", ErrRun, fd, err)
 	}
 	if kind != unix.SOCK_DGRAM {
-		return -1, fmt.Errorf("%w: descriptor %d is a socket of another kind", ErrRun, fd)
+		return -1, fmt.Errorf("%w: descriptor %d is not a datagram socket", ErrRun, fd)
 	}
 	return fd, nil
 }
@@ -49,7 +49,7 @@ func askOuter() (*session, error) {
 	defer func() { _ = far.Close() }() // it is on its way
 	if err := sentinelproto.Give(fd, far); err != nil {
 		_ = conn.Close()
-		return nil, fmt.Errorf("%w: whoever has started this program does not take it: %w", ErrStart, err)
+		return nil, fmt.Errorf("%w: sending the socket to assignctl run failed: %w", ErrStart, err)
 	}
 	return newSession(conn, nil, nil), nil
 }

@@ -126,8 +126,8 @@ func TestRunIsKilled(t *testing.T) {
 	p.says("assigned")
 	member := p.pid()
 	p.signal(syscall.SIGKILL)
-	p.says("trouble sentinel: has ended")
-	p.says("trouble sentinel: cannot be started: whoever has started this program does not take it")
+	p.says("trouble sentinel: process exited")
+	p.says("trouble sentinel: failed to start: sending the socket to assignctl run failed")
 	if left := g.taken(); len(left) > 0 {
 		t.Errorf("taken out: %q", left)
 	}

@@ -10,14 +10,19 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/sentinelproto"
 )
 
-// Variable names the environment variable by which a program finds the sentinel that has started it: the number of a descriptor.
+// Variable is the environment variable that assignctl run sets for the program
+// that it starts. It holds the file descriptor of the sentinel's socket.
 const Variable = "ASSIGNKIT_SENTINEL_FD"
 
-// A Sentinel is for [consumer.Config.Sentinel]. The zero value is ready. It may serve any number of consumers, each of which gets a process of its
-// own, and is safe for concurrent use.
+// A Sentinel starts sentinel processes. Assign one to
+// [consumer.Config.Sentinel]. The zero value is ready to use, and it is safe
+// for concurrent use. Several consumers can share a Sentinel, and each gets its
+// own process.
 type Sentinel struct {
-	// Roots are the certificates in Net.TLS.Config.RootCAs of the consumer's [sarama.Config], in PEM, as a pool does not tell them. They are not needed
-	// where RootCAs is nil: the system's are used then.
+	// Roots holds the PEM form of the certificates in Net.TLS.Config.RootCAs of
+	// the consumer's [sarama.Config]. It is needed because certificates cannot
+	// be read back from a pool. If RootCAs is nil, leave Roots empty to use the
+	// system's roots.
 	Roots []byte
 }
 
@@ -29,9 +34,10 @@ const marker = "--assignkit-sentinel"
 // hooked is set by Main.
 var hooked atomic.Bool
 
-// Main is to be called first thing in main, before flags are parsed. In a process that was started to be a sentinel it is all of main, and
-// does not return; in others it does at once. A process is one if [marker] is its only argument; without a socket to a member it says so and
-// exits.
+// Main must be called at the start of main, before flags are parsed. In a
+// normal process it returns immediately. If the process's only argument is
+// --assignkit-sentinel, Main runs the sentinel and never returns. A sentinel
+// without a socket to a member prints an error and exits.
 func Main() {
 	if len(os.Args) == 2 && os.Args[1] == marker {
 		os.Exit(child())
@@ -41,8 +47,9 @@ func Main() {
 	}
 }
 
-// Check says whether there can be a sentinel for a member that connects as conf says: [ErrUnsupported], [ErrNotHooked], [ErrInit],
-// [ErrRun] or a [*SettingsError].
+// Check returns nil if a sentinel can guard a member that connects with conf.
+// Otherwise it returns [ErrUnsupported], [ErrNotHooked], [ErrInit], [ErrRun] or
+// a [*SettingsError].
 func (s *Sentinel) Check(conf *sarama.Config) error {
 	if !supported {
 		return ErrUnsupported
@@ -61,7 +68,8 @@ func (s *Sentinel) Check(conf *sarama.Config) error {
 	return nil
 }
 
-// Guard starts a sentinel for a member, or asks the one that has started this process.
+// Guard starts a sentinel process for m. Under assignctl run, it registers m
+// with the parent process instead.
 func (s *Sentinel) Guard(m consumer.Guarded) consumer.Guard {
 	settings, _ := sentinelproto.SettingsOf(m.Sarama, s.Roots) // what cannot be told was refused
 	begin := startChild

@@ -350,7 +350,7 @@ func TestSentinelKilled(t *testing.T) {
 			return len(now) == 1 && now[0] != first
 		})
 	}
-	p.says("trouble sentinel: has ended: signal: killed")
+	p.says("trouble sentinel: process exited: signal: killed")
 	p.says("trouble <nil>")
 	if left := g.taken(); len(left) > 0 {
 		t.Fatalf("taken out: %q", left)

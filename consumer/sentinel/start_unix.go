@@ -66,7 +66,7 @@ func program() (string, error) {
 	}
 	now, err := os.Stat(e.path)
 	if err == nil && !os.SameFile(now, e.info) {
-		err = fmt.Errorf("%s has been replaced since this process began", e.path)
+		err = fmt.Errorf("executable %s was replaced after this process started", e.path)
 	}
 	return e.path, err
 }

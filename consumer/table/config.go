@@ -14,79 +14,93 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Config says which topic is kept, and how. Brokers, Topic, Key and Value are needed.
+// Config configures a [Table]. Brokers, Topic, Key and Value are required.
 type Config[K comparable, V any] struct {
-	Brokers    []string // addresses to begin with, host:port
+	Brokers    []string // bootstrap brokers, as host:port
 	Topic      string   // required
-	Partitions []int32  // nil: all, also those that are added later
+	Partitions []int32  // nil means all, including partitions added later
 
-	// Key and Value decode records: the value only of those that have one. They are called on the goroutines of partitions, concurrently. What is in
-	// the bytes must not be changed, and keeping them keeps other records in memory, so copy what is kept: [String] and [JSON] do. [ErrSkip] says that
-	// a record is not wanted; its key, if that is known, is not in the table then.
+	// Key and Value decode a record. Value is not called for tombstones. Both
+	// run concurrently, on one goroutine per partition.
+	//
+	// They must not modify the bytes. They should copy any bytes that they
+	// keep, as [String] and [JSON] do, because a retained slice keeps other
+	// records in memory. Return [ErrSkip] to ignore a record. If Value returns
+	// ErrSkip, the key is also removed from the table.
 	Key   func([]byte) (K, error)
 	Value func([]byte) (V, error) // see Key
-	// OnDecodeError is asked what to do about a record that cannot be decoded, or has no key: nil passes it over, so that its key keeps the value
-	// that it had; an error ends Run. It is called as Key and Value are. Nil: Run ends with a [*DecodeError].
+	// OnDecodeError is called for a record that has no key or cannot be
+	// decoded. Return nil to skip the record and keep the key's previous value,
+	// or an error to stop Run. It runs concurrently, like Key and Value. If
+	// OnDecodeError is nil, Run returns a [*DecodeError].
 	OnDecodeError func(*DecodeError) error
 
-	// MaxKeys bounds how many keys there may be: one more ends Run with [ErrFull]. 0: any number.
+	// MaxKeys limits the number of keys. Run returns [ErrFull] if a record
+	// would exceed it. Zero means no limit.
 	MaxKeys int
 
-	// OnChange is told of each change, on the goroutine of the record's partition, in the order of its records, when the table has it already: of
-	// those too that are made while the topic is read for the first time, and of the keys that go with a topic that is deleted. Reading of that
-	// partition waits for it. It may use the table. May be nil.
+	// OnChange, if set, is called after each change is applied to the table.
+	// This includes the initial load and keys removed because the topic was
+	// deleted. It runs on the partition's goroutine, in offset order, and
+	// blocks that partition until it returns. It may call the table's methods.
 	OnChange func(Change[K, V])
 
-	TopicInterval   time.Duration     // between two looks for new, deleted and grown topics. 0: 10 s
-	PartitionBuffer int64             // bytes of records of one partition read ahead. 0: 4 MiB
-	Buffer          int64             // of all partitions together. 0: 256 MiB
-	Observer        consumer.Observer // is told what happens; may be nil
-	Logger          *slog.Logger      // nil: slog.Default()
-	// Sarama has the connections' settings and those of fetching, as for a [consumer.Reader]. Where transactions write the topic,
-	// Consumer.IsolationLevel should be [sarama.ReadCommitted]. May be nil.
+	TopicInterval   time.Duration     // how often to refresh topic metadata; default 10 s
+	PartitionBuffer int64             // prefetch limit per partition, in bytes; default 4 MiB
+	Buffer          int64             // prefetch limit for all partitions; default 256 MiB
+	Observer        consumer.Observer // receives the reader's events; may be nil
+	Logger          *slog.Logger      // default slog.Default()
+	// Sarama holds the connection and fetch settings, as for a
+	// [consumer.Reader]. If the topic is written with transactions, set
+	// Consumer.IsolationLevel to [sarama.ReadCommitted]. It may be nil.
 	Sarama *sarama.Config
 }
 
-// A Change is what a record has changed.
+// A Change describes the insertion, update or deletion of one key.
 type Change[K comparable, V any] struct {
 	Key      K
-	Old, New V    // zero if there was, or is, none
-	Had, Has bool // there was a value; there is one
-	// Partition and Offset are the record's; Offset is -1 if the topic was deleted.
+	Old, New V    // zero if the key had, or has, no value
+	Had, Has bool // whether the key had a value before, and has one after
+	// Partition and Offset identify the record that caused the change. Offset
+	// is -1 if the topic was deleted.
 	Partition int32
 	Offset    int64
 }
 
 var (
-	// ErrSkip is returned by Key and Value for a record that is not wanted.
-	ErrSkip = errors.New("table: the record is not wanted")
-	// ErrFull ends Run when there are more keys than MaxKeys.
+	// ErrSkip can be returned by [Config.Key] or [Config.Value] to leave a
+	// record out of the table.
+	ErrSkip = errors.New("table: record skipped")
+	// ErrFull is returned by Run when the table would exceed [Config.MaxKeys].
 	ErrFull = errors.New("table: more keys than MaxKeys allows")
-	// ErrNoKey is in a [DecodeError] of a record without a key.
+	// ErrNoKey is the cause in a [DecodeError] for a record without a key.
 	ErrNoKey = errors.New("the record has no key")
-	// ErrNotReady is what [Table.Ready] returns, and is in what [Table.Wait] does, while the topic is not read to the end that it had.
+	// ErrNotReady is wrapped by errors from [Table.Ready] and [Table.Wait]
+	// while the table is loading or cannot read the topic.
 	ErrNotReady = errors.New("table: not ready")
 )
 
-// A DecodeError is about a record that Key or Value could not decode, or panicked at.
+// A DecodeError reports a record that has no key, or for which [Config.Key] or
+// [Config.Value] failed or panicked.
 type DecodeError struct {
 	Partition strategy.TopicPartition
 	Offset    int64
-	Part      string // key or value
-	Err       error  // what it returned, a [*strategy.PanicError], or [ErrNoKey]
+	Part      string // "key" or "value"
+	Err       error  // the decoder's error, a [*strategy.PanicError] or [ErrNoKey]
 }
 
 func (e *DecodeError) Error() string {
-	return fmt.Sprintf("table: the %s of %s-%d at offset %d cannot be decoded: %v", e.Part, e.Partition.Topic, e.Partition.Partition, e.Offset, e.Err)
+	return fmt.Sprintf("table: decoding the %s of %s-%d at offset %d failed: %v", e.Part, e.Partition.Topic,
+		e.Partition.Partition, e.Offset, e.Err)
 }
 
 // Unwrap returns the cause.
 func (e *DecodeError) Unwrap() error { return e.Err }
 
-// String decodes text.
+// String decodes bytes as a string.
 func String(b []byte) (string, error) { return string(b), nil }
 
-// JSON decodes a value of JSON, as [json.Unmarshal] does.
+// JSON decodes bytes with [json.Unmarshal].
 func JSON[V any](b []byte) (v V, err error) {
 	err = json.Unmarshal(b, &v)
 	return v, err
@@ -95,10 +109,10 @@ func JSON[V any](b []byte) (v V, err error) {
 func (c *Config[K, V]) validate() error {
 	var errs []error
 	if c.Key == nil {
-		errs = append(errs, errors.New("table: Config.Key is nil: what decodes keys, such as table.String"))
+		errs = append(errs, errors.New("table: Config.Key is nil; set a key decoder, such as table.String"))
 	}
 	if c.Value == nil {
-		errs = append(errs, errors.New("table: Config.Value is nil: what decodes values, such as table.JSON"))
+		errs = append(errs, errors.New("table: Config.Value is nil; set a value decoder, such as table.JSON"))
 	}
 	if c.MaxKeys < 0 {
 		errs = append(errs, fmt.Errorf("table: MaxKeys is %d; it cannot be negative", c.MaxKeys))

@@ -1,5 +1,7 @@
-// Package table keeps the last value of each key of a topic in memory, as compacted topics are meant to be read: it reads the topic from its
-// beginning to the end that there was when it began, says so, and then follows.
+// Package table keeps the latest value for each key of a topic in memory. It is
+// meant for compacted topics. A table reads the topic from the beginning,
+// becomes ready at the end offsets that it saw at startup, and then follows new
+// records.
 //
 //	prices, err := table.New(table.Config[string, Price]{
 //		Brokers: []string{"localhost:9092"},
@@ -11,18 +13,25 @@
 //	if err := prices.Wait(ctx); err != nil { ... }
 //	price, ok := prices.Get("apple")
 //
-// A record without a value deletes its key. Keys are expected to be in one partition each, as producers see to that choose the partition by the
-// key; where one is in several, the record that is read last counts, whichever that is.
+// A record with a nil value (a tombstone) deletes its key. Each key should
+// appear in only one partition, as it does when producers partition by key. If
+// a key appears in several partitions, the record that is read last wins.
 //
-// # What it costs
+// # Memory use
 //
-// All keys and values are in memory, once, as they were decoded, and 45 to 60 bytes for each key beside them; and as the map keeps places free,
-// up to the size of V again, which is little if V is a pointer. [Config.MaxKeys] bounds their number; a Value that keeps little of a record, and
-// [ErrSkip] for records that are not wanted, keep it small, and so do some Partitions
-// instead of all. What is read ahead comes on top of that: [Config.Buffer].
+// The table holds one decoded copy of every key and value, plus 45 to 60 bytes
+// of overhead per key. Empty map slots can add up to the size of V per key, so
+// use a pointer for a large V. Prefetched records need additional memory, up to
+// [Config.Buffer].
 //
-// # Topics that come, grow and go
+// [Config.MaxKeys] limits the number of keys. To save memory, decode only the
+// fields that you need, return [ErrSkip] for unwanted records, or read only
+// some [Config.Partitions].
 //
-// A topic that does not exist is waited for. Partitions that are added later are read from their beginning. When the topic is deleted, the
-// table is emptied; when it is made anew, it is read from its beginning, and the table is not ready until that is done.
+// # Topic changes
+//
+// If the topic does not exist, the table waits for it. New partitions are read
+// from the beginning. If the topic is deleted, the table is emptied. If it is
+// recreated, the table reads it from the beginning and is not ready until it
+// has caught up.
 package table

@@ -11,7 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Table has the last value of each key of a topic. It is made by [New] and runs once. Its methods are safe for concurrent use.
+// A Table holds the latest value for each key of a topic. Create one with
+// [New]. It can run only once. Its methods are safe for concurrent use.
 type Table[K comparable, V any] struct {
 	cfg    Config[K, V]
 	reader *consumer.Reader
@@ -31,7 +32,8 @@ type entry[V any] struct {
 	partition int32
 }
 
-// New checks the configuration, all of it, and connects to nothing yet.
+// New validates cfg and returns a table. It reports all configuration errors
+// together and does not connect to the brokers.
 func New[K comparable, V any](cfg Config[K, V]) (*Table[K, V], error) {
 	t := &Table[K, V]{cfg: cfg, ended: make(chan struct{}), values: map[K]entry[V]{}, next: map[int32]int64{}, done: make(chan struct{})}
 	err := t.cfg.validate()
@@ -43,9 +45,10 @@ func New[K comparable, V any](cfg Config[K, V]) (*Table[K, V], error) {
 	return t, nil
 }
 
-// Run reads the topic and keeps the table up to date until ctx ends, [Table.Close] is called, or something happens that trying again does not
-// mend, such as a [*DecodeError]. In the first two cases it returns nil. The table can be read from when it has returned, and is not changed any
-// more.
+// Run reads the topic and keeps the table up to date. It returns nil when ctx
+// is done or [Table.Close] is called. Otherwise it returns a fatal error, such
+// as a [*DecodeError]. After Run returns, the table remains readable but stops
+// changing.
 func (t *Table[K, V]) Run(ctx context.Context) error {
 	err := t.reader.RunBatches(ctx, t.handle)
 	if errors.Is(err, consumer.ErrRan) {
@@ -56,11 +59,13 @@ func (t *Table[K, V]) Run(ctx context.Context) error {
 	return err
 }
 
-// Close ends Run, and returns when it has returned, with the same error.
+// Close stops Run, waits for it and returns its error.
 func (t *Table[K, V]) Close() error { return t.reader.Close() }
 
-// Wait waits until the table has all that the topic had when it began. It returns [consumer.ErrNotRunning], with the error of Run, if that has
-// returned before, and if ctx ends, its cause with what [Table.Ready] says.
+// Wait blocks until the table has read up to the end offsets that it saw at
+// startup. If Run returns first, Wait returns [consumer.ErrNotRunning] joined
+// with Run's error. If ctx is done first, Wait returns an error that wraps the
+// context's cause and the error from [Table.Ready].
 func (t *Table[K, V]) Wait(ctx context.Context) error {
 	t.mu.RLock()
 	done := t.done
@@ -80,9 +85,10 @@ func (t *Table[K, V]) Wait(ctx context.Context) error {
 	}
 }
 
-// Ready returns nil if the table has all that the topic had when it began, and
-// is kept up to date. Otherwise it returns [ErrNotReady] with what is left or what
-// stops it. It is for readiness probes, and answers at once.
+// Ready returns nil if the initial load is complete and the table is following
+// the topic. Otherwise it returns an error that wraps [ErrNotReady] and gives
+// the remaining offsets or the failure. It does not block, so it suits
+// readiness probes.
 func (t *Table[K, V]) Ready() error {
 	t.mu.RLock()
 	done := t.isDone
@@ -105,12 +111,14 @@ func (t *Table[K, V]) Ready() error {
 	case obstacle != nil:
 		return fmt.Errorf("%w: %w", ErrNotReady, obstacle)
 	case unknown > 0:
-		return fmt.Errorf("%w: it is not known yet how long %d of %d partitions of %s are", ErrNotReady, unknown, len(list), t.cfg.Topic)
+		return fmt.Errorf("%w: waiting for the end offsets of %d of %d partitions of %s", ErrNotReady, unknown,
+			len(list), t.cfg.Topic)
 	}
-	return fmt.Errorf("%w: %d offsets of %s are left", ErrNotReady, left, t.cfg.Topic)
+	return fmt.Errorf("%w: %d offsets of %s are left to read", ErrNotReady, left, t.cfg.Topic)
 }
 
-// Get returns a key's value, and whether it has one. While the table is not ready, that may be an older one, or missing.
+// Get returns the value for key and reports whether the key exists. Until the
+// table is ready, the value may be stale or missing.
 func (t *Table[K, V]) Get(key K) (value V, ok bool) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -118,20 +126,20 @@ func (t *Table[K, V]) Get(key K) (value V, ok bool) {
 	return e.value, ok
 }
 
-// Len returns how many keys there are.
+// Len returns the number of keys.
 func (t *Table[K, V]) Len() int {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return len(t.values)
 }
 
-// A Snapshot is a table as it was at one moment. It is the caller's.
+// A Snapshot is a point-in-time copy of a table. The caller owns its maps.
 type Snapshot[K comparable, V any] struct {
 	Values map[K]V
-	Next   map[int32]int64 // by partition: the records before this offset are in it, and no others
+	Next   map[int32]int64 // per partition: Values reflects exactly the records before this offset
 }
 
-// Snapshot copies the table. Changes wait meanwhile, reads do not.
+// Snapshot copies the table. It blocks updates, but not reads, while it runs.
 func (t *Table[K, V]) Snapshot() Snapshot[K, V] {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -142,7 +150,7 @@ func (t *Table[K, V]) Snapshot() Snapshot[K, V] {
 	return s
 }
 
-// Progress returns how reading is doing, of each partition.
+// Progress returns the read progress of each partition.
 func (t *Table[K, V]) Progress() []consumer.Progress { return t.reader.Progress() }
 
 // caughtUp is told when a partition has been read to the end that it had.

@@ -10,8 +10,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Callbacks returns cb with a span "assign", "revoke" or "lost" around each call. Each span starts a trace and is in the callback's
-// context. With a nil cb the spans only mark when partitions came and went.
+// Callbacks wraps cb so that each call records a span named "assign", "revoke"
+// or "lost". Each span starts a new trace and is available from the callback's
+// context. If cb is nil, the spans only mark the assignment changes.
 func (t *Tracer) Callbacks(cb callbacks.Callbacks) callbacks.Callbacks {
 	if cb == nil {
 		cb = callbacks.Funcs{}

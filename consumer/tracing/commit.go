@@ -12,9 +12,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Observer returns an observer that records a span for each commit, and passes every event on to next, which may be nil. The span is named
-// "commit TOPIC", or "commit" if there are several topics. It is a child of the span in the context that the application committed with;
-// automatic and asynchronous commits start a trace.
+// Observer returns an observer that records a span for each commit and forwards
+// every event to next, which may be nil. The span is named "commit TOPIC", or
+// "commit" if it covers several topics. Its parent is the span in the context
+// passed to the commit call. Automatic and asynchronous commits start a new
+// trace.
 func (t *Tracer) Observer(next consumer.Observer) consumer.Observer {
 	return consumer.ObserverFunc(func(e consumer.Event) {
 		if commit, ok := e.(consumer.CommitReturned); ok {

@@ -14,8 +14,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Handler returns h with a span "process TOPIC" around each call, so each retry has its own. The span is a child of the producer's span
-// in the record's headers, and links to it; without one it starts a trace. The context of h has the span and the producer's baggage.
+// Handler wraps h so that each call, including each retry, records a span named
+// "process TOPIC". If the record's headers carry a producer span, the new span
+// is its child and links to it. Otherwise the span starts a new trace. The
+// context passed to h carries the span and the producer's baggage.
 func (t *Tracer) Handler(h consumer.Handler) consumer.Handler {
 	return func(ctx context.Context, m *consumer.Message) error {
 		attrs := append(processing(m.At()), semconv.MessagingKafkaOffset(int(m.Offset)), semconv.MessagingMessageBodySize(len(m.Value)))
@@ -32,8 +34,9 @@ func (t *Tracer) Handler(h consumer.Handler) consumer.Handler {
 	}
 }
 
-// BatchHandler returns h with a span "process TOPIC" around each call. As a span has only one parent, it starts a trace, and links to the
-// producer's span of each record that has one.
+// BatchHandler wraps h so that each call records a span named "process TOPIC".
+// The span starts a new trace, because it cannot have several parents. It links
+// to every producer span found in the records' headers.
 func (t *Tracer) BatchHandler(h consumer.BatchHandler) consumer.BatchHandler {
 	return func(ctx context.Context, b *consumer.Batch) error {
 		attrs := append(processing(b.At()), semconv.MessagingBatchMessageCount(len(b.Messages)))

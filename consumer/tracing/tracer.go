@@ -1,4 +1,5 @@
-// Package tracing records OpenTelemetry spans for a consumer's handlers, rebalance callbacks and commits:
+// Package tracing records OpenTelemetry spans for a consumer's handlers,
+// rebalance callbacks and commits:
 //
 //	t := tracing.New(tracing.Config{Group: cfg.Group})
 //	cfg.Callbacks = t.Callbacks(cfg.Callbacks)
@@ -7,11 +8,12 @@
 //	...
 //	err = c.Run(ctx, t.Handler(handle))
 //
-// A record's span continues the trace in its headers. Names and attributes follow OpenTelemetry's semantic conventions for messaging,
-// version 1.44.0; docs/monitoring.md lists them.
+// A record's span continues the trace in the record's headers. Span names and
+// attributes follow version 1.44.0 of OpenTelemetry's semantic conventions for
+// messaging. They are listed in docs/monitoring.md.
 //
-// The package is a module of its own, so that only programs that import it depend on OpenTelemetry. It is experimental: the conventions
-// still change.
+// The package is a separate module, so only programs that import it depend on
+// OpenTelemetry. It is experimental because the conventions are still changing.
 package tracing
 
 import (
@@ -38,25 +40,30 @@ const (
 	committedKey  = attribute.Key("assignkit.commit.offset")
 )
 
-// Config says where spans go and what they are labelled with. The zero value uses OpenTelemetry's globals.
+// Config configures a [Tracer]. The zero value uses OpenTelemetry's global
+// provider and propagator.
 type Config struct {
-	Group  string // messaging.consumer.group.name of every span. "": left out
-	Client string // messaging.client.id of every span. "": left out
+	Group  string // sets messaging.consumer.group.name on every span, unless empty
+	Client string // sets messaging.client.id on every span, unless empty
 
-	// Provider makes the spans. Nil: otel.GetTracerProvider().
+	// Provider creates the spans. The default is otel.GetTracerProvider().
 	Provider trace.TracerProvider
-	// Propagator reads the producer's context from record headers. Nil: otel.GetTextMapPropagator(), which reads nothing unless the program sets one.
+	// Propagator extracts the producer's context from record headers. The
+	// default is otel.GetTextMapPropagator(), which extracts nothing unless the
+	// program sets a global propagator.
 	Propagator propagation.TextMapPropagator
 }
 
-// A Tracer wraps the handlers, callbacks and observers of consumers and readers. It is made by [New] and is safe for concurrent use.
+// A Tracer wraps the handlers, callbacks and observers of consumers and
+// readers. Create one with [New]. It is safe for concurrent use.
 type Tracer struct {
 	tracer     trace.Tracer
 	propagator propagation.TextMapPropagator
 	common     trace.SpanStartOption // the attributes of every span
 }
 
-// New returns a tracer. It has nothing to close: the provider flushes the spans.
+// New returns a tracer. The tracer needs no closing, because the provider
+// flushes the spans.
 func New(cfg Config) *Tracer {
 	if cfg.Provider == nil {
 		cfg.Provider = otel.GetTracerProvider()

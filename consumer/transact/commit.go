@@ -42,7 +42,7 @@ func (s *Session) commit(ctx context.Context) {
 			return
 		}
 		if err := s.settle(ctx, parts); err != nil {
-			s.log.Error("nothing can be committed any more", "error", err)
+			s.log.Error("transaction failed permanently; stopping the session", "error", err)
 			s.gathered.fail(err)
 			s.abort(ctx)
 			s.consumer.Stop()
@@ -108,7 +108,7 @@ func (s *Session) settle(ctx context.Context, parts []*part) error {
 				return err
 			} else if err != nil {
 				s.gathered.report(errors.Join(failure, err))
-				s.log.Warn("there is no producer, which is tried again", "error", err)
+				s.log.Warn("creating the producer failed; retrying", "error", err)
 				continue
 			}
 		}
@@ -136,7 +136,7 @@ func (s *Session) transact(ctx context.Context, parts []*part) (bool, error) {
 	}
 	s.gathered.report(err)
 	if ctx.Err() == nil {
-		s.log.Warn("a transaction failed, and is tried again while the partitions are here",
+		s.log.Warn("transaction failed; retrying while the member owns the partitions",
 			"partitions", len(offsets(parts, mark)), "error", err)
 	}
 	if became >= broken {
@@ -208,7 +208,7 @@ func (s *Session) try(ctx context.Context, parts []*part, mark string) (result, 
 		return doubtful, err
 	}
 	if aborting := s.producer.AbortTxn(); aborting != nil {
-		return broken, errors.Join(err, fmt.Errorf("transact: aborting it: %w", aborting))
+		return broken, errors.Join(err, fmt.Errorf("transact: aborting the transaction: %w", aborting))
 	}
 	return refusedBy, err
 }
@@ -244,7 +244,7 @@ func (s *Session) wasCommitted(ctx context.Context, parts []*part, mark string) 
 		if isLasting(err) {
 			return false, err
 		}
-		s.log.Warn("whether a transaction was committed is not known yet", "error", err)
+		s.log.Warn("checking the transaction outcome failed; retrying", "error", err)
 		s.pause(ctx, min(leastWait<<min(attempt, 10), mostWait))
 	}
 	parts = s.gathered.living(parts)

@@ -12,33 +12,50 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// Config says what to read, and how to write. Consumer and Prefix are needed; everything else has a default, which is that of the zero value.
+// Config configures a [Session]. Consumer and Prefix are required. The other
+// fields use their defaults when zero.
 type Config struct {
-	// Consumer is how records are read. Records of transactions that were not committed are never read, and commits are the session's:
-	// IsolationLevel and Commits are not looked at. A dead letter is a result like any other, to be produced by the handler: Failure must
-	// have neither DeadLetter nor ThenSkip. Callbacks see a partition's results committed before OnRevoke, or else OnLost.
+	// Consumer configures the input. The session always uses read_committed and
+	// commits offsets itself, so it ignores IsolationLevel and Commits. Failure
+	// must not set DeadLetter or ThenSkip: produce dead letters from the
+	// handler, like any other output. OnRevoke runs after the partition's
+	// output is committed. If that commit fails, OnLost runs instead.
 	//
-	// Consumer.Sarama is also how results are written, with its Net, Metadata and Producer: compression, the largest message, partitioner,
-	// flush, interceptors, retries (up to 100; then the transaction is made anew). The producer is idempotent, waits for all replicas, and has one
-	// request under way at a time for a broker; what says otherwise and is no default of Sarama's is refused.
+	// The Net, Metadata and Producer sections of Consumer.Sarama also configure
+	// the producer: compression, maximum message size, partitioner, flushing,
+	// interceptors and retries. Retries are capped at 100, after which the
+	// session starts a new transaction. The producer is always idempotent, with
+	// acks=all and one in-flight request per broker. New rejects conflicting
+	// settings unless they are Sarama's defaults.
 	Consumer consumer.Config
 
-	// Prefix begins the transactional ids of the group's members; the rest is random, and new with each Run. Brokers want the WRITE right on
-	// them; give it for the prefix.
+	// Prefix is the start of each member's transactional ID. The rest is random
+	// and differs for each session. The user needs a prefixed WRITE ACL on
+	// these IDs.
 	Prefix string
 
-	// Interval is how long results are gathered before they are written and committed, unless the previous transaction takes longer: a
-	// short one costs brokers more, a long one has readers wait. Negative: a transaction begins when the one before has ended. 0: 100 ms.
+	// Interval is how long the session buffers output before it starts a
+	// transaction. It also waits for the previous transaction to finish. A
+	// short interval increases broker load, and a long one increases latency.
+	// If negative, each transaction starts as soon as the previous one ends.
+	// The default is 100 ms.
 	Interval time.Duration
-	// Records and Bytes begin a transaction sooner: when results have been gathered of that many records read, or of that size. Handlers wait
-	// while twice as much is there. 0: 20,000 records and 32 MiB.
+	// Records and Bytes start a transaction before Interval has passed. Records
+	// counts input records, and Bytes counts output bytes. Handlers block if
+	// the buffer reaches either limit again while a transaction is in flight.
+	// The defaults are 20,000 records and 32 MiB.
 	Records int
 	Bytes   int64 // see Records
-	// Timeout is after how long the brokers abort a transaction of a process that has died or stands still: until then, readers of results
-	// that are read_committed wait behind it, and so may the next owner of its partitions. Brokers look every 10 s (by default). From the
-	// first record written to the commit takes milliseconds; if it takes longer than Timeout, it is done again
-	// in smaller transactions. If the results of a single batch take too long, the
-	// session raises the timeout for the rest of the Run. 0: 10 s; the least is 1 s.
+	// Timeout is the transaction timeout, after which brokers abort the open
+	// transaction of a dead or stalled process. Until then, that transaction
+	// blocks read_committed consumers of the output, and may block the next
+	// owner of its partitions. By default, brokers check for expired
+	// transactions every 10 s.
+	//
+	// A transaction normally takes milliseconds. If one exceeds Timeout, the
+	// session retries it as several smaller transactions. If the output of a
+	// single batch exceeds it, the session raises the timeout until Run
+	// returns. The default is 10 s, and the minimum is 1 s.
 	Timeout time.Duration
 }
 
@@ -46,13 +63,15 @@ type Config struct {
 func (c *Config) validate() error {
 	var errs []error
 	if c.Prefix == "" {
-		errs = append(errs, errors.New("transact: no prefix of transactional ids; set Config.Prefix to a name that other groups do not use, such as the group's"))
+		errs = append(errs, errors.New("transact: no prefix for transactional IDs; "+
+			"set Config.Prefix to a name that no other group uses, such as the group ID"))
 	}
 	if c.Interval == 0 {
 		c.Interval = 100 * time.Millisecond
 	}
 	if c.Records < 0 || c.Bytes < 0 {
-		errs = append(errs, errors.New("transact: Records and Bytes are numbers of records and bytes, not negative"))
+		errs = append(errs, fmt.Errorf("transact: invalid Records %d or Bytes %d; neither may be negative",
+			c.Records, c.Bytes))
 	}
 	if c.Records == 0 {
 		c.Records = 20_000
@@ -64,13 +83,15 @@ func (c *Config) validate() error {
 		c.Timeout = 10 * time.Second
 	}
 	if c.Timeout < time.Second {
-		errs = append(errs, fmt.Errorf("transact: Timeout is %v; the least is 1s", c.Timeout))
+		errs = append(errs, fmt.Errorf("transact: invalid Timeout %v; the minimum is 1s", c.Timeout))
 	}
 	if c.Interval >= c.revokeTimeout() {
-		errs = append(errs, fmt.Errorf("transact: Interval %v has to be shorter than the %v that a partition has to be revoked in; see Consumer.RevokeTimeout", c.Interval, c.revokeTimeout()))
+		errs = append(errs, fmt.Errorf("transact: invalid Interval %v; "+
+			"it must be shorter than Consumer.RevokeTimeout (%v)", c.Interval, c.revokeTimeout()))
 	}
 	if f := &c.Consumer.Failure; f.DeadLetter != nil || f.Then == consumer.ThenSkip {
-		errs = append(errs, errors.New("transact: Consumer.Failure has DeadLetter or ThenSkip, which are no part of a transaction; have the handler produce what it cannot process to a topic for that, and return nil"))
+		errs = append(errs, errors.New("transact: DeadLetter and ThenSkip in Consumer.Failure are not transactional; "+
+			"produce failed records to a dead-letter topic from the handler, and return nil"))
 	}
 	errs = append(errs, c.checkSarama())
 	if c.Consumer.Callbacks == nil {
@@ -103,20 +124,25 @@ func (c *Config) checkSarama() error {
 	if conf.Version == zero.Version {
 		conf.Version = sarama.MaxVersion
 	} else if !conf.Version.IsAtLeast(sarama.V2_5_0_0) {
-		errs = append(errs, fmt.Errorf("transact: Consumer.Sarama.Version is %v; the least is 2.5.0, as older brokers cannot fence former members", conf.Version))
+		errs = append(errs, fmt.Errorf("transact: invalid Consumer.Sarama.Version %v; "+
+			"fencing former members needs 2.5.0 or later", conf.Version))
 	}
 	p := &conf.Producer
 	if p.Transaction.ID != "" {
-		errs = append(errs, errors.New("transact: Consumer.Sarama has Producer.Transaction.ID; set Config.Prefix instead: each process needs an id of its own"))
+		errs = append(errs, fmt.Errorf("transact: Consumer.Sarama.Producer.Transaction.ID is set to %q; "+
+			"set Config.Prefix instead, because each process needs its own ID", p.Transaction.ID))
 	}
 	if p.RequiredAcks != zero.Producer.RequiredAcks && p.RequiredAcks != sarama.WaitForAll {
-		errs = append(errs, fmt.Errorf("transact: Consumer.Sarama has Producer.RequiredAcks %d; a transaction needs WaitForAll, which is set if nothing is", p.RequiredAcks))
+		errs = append(errs, fmt.Errorf("transact: invalid Consumer.Sarama.Producer.RequiredAcks %d; "+
+			"use WaitForAll or leave the default", p.RequiredAcks))
 	}
 	if p.Transaction.Timeout != zero.Producer.Transaction.Timeout {
-		errs = append(errs, errors.New("transact: Consumer.Sarama has Producer.Transaction.Timeout; set Config.Timeout instead"))
+		errs = append(errs, fmt.Errorf("transact: Consumer.Sarama.Producer.Transaction.Timeout is set to %v; "+
+			"set Config.Timeout instead", p.Transaction.Timeout))
 	}
 	if conf.Net.MaxOpenRequests > 1 && conf.Net.MaxOpenRequests != zero.Net.MaxOpenRequests {
-		errs = append(errs, fmt.Errorf("transact: Consumer.Sarama has Net.MaxOpenRequests %d; an idempotent producer needs 1, which is set if nothing is", conf.Net.MaxOpenRequests))
+		errs = append(errs, fmt.Errorf("transact: invalid Consumer.Sarama.Net.MaxOpenRequests %d for an "+
+			"idempotent producer; use 1 or leave the default", conf.Net.MaxOpenRequests))
 	}
 	conf.Consumer.IsolationLevel = sarama.ReadCommitted
 	if conf.ClientID == zero.ClientID {

@@ -1,5 +1,7 @@
-// Package transact reads topics, transforms records and writes the results, each exactly once: results and the offsets of what they were made
-// from are committed in one transaction of Kafka's, and a member that has lost a partition without knowing cannot commit for it.
+// Package transact consumes, transforms and produces records exactly once. It
+// commits the output records and the input offsets in one Kafka transaction. A
+// member that has lost a partition cannot commit for it, even if it has not
+// noticed the loss.
 //
 //	s, err := transact.New(transact.Config{
 //		Consumer: consumer.Config{Brokers: brokers, Group: "billing", Topics: []string{"orders"}},
@@ -17,27 +19,38 @@
 //		return nil
 //	})
 //
-// # How
+// # Transactions
 //
-// A handler's results stay in memory until it has returned nil. Then they are gathered, with those of other batches and other partitions of the
-// member, for [Config.Interval], and one transaction writes all of them and the offsets. Handlers go on meanwhile. So no transaction is
-// open while a handler runs: a handler that is slow or fails holds up nobody, and what it has produced before it failed was
-// never written.
+// A handler's output stays in memory until the handler returns nil. The session
+// then buffers the output of all its partitions for [Config.Interval], and
+// writes it with the offsets in one transaction. Handlers keep running during
+// the write. A transaction never waits for a handler, so a slow handler does
+// not block readers. The output of a failed handler is never written.
 //
-// A transaction that cannot be committed is aborted, and what was in it is written again by another one, without calling handlers again: for as
-// long as the member has the partitions. Where it is not known whether one was committed, the group's offsets tell, which are part of it.
+// If a transaction fails, the session aborts it and writes the same output in a
+// new one, without calling the handlers again. It retries for as long as the
+// member owns the partitions. If the outcome of a commit is unknown, the
+// session reads the group's committed offsets to find out.
 //
-// Before a partition is given up, what it has is committed, and OnRevoke is called when that is done. What cannot be committed by then is dropped
-// and OnLost is called instead, with [callbacks.LossFailed]: the next owner begins behind the last transaction, and makes the results anew.
+// Before a partition is revoked, the session commits its buffered output and
+// then calls OnRevoke. If the commit does not finish in time, the session drops
+// the output and calls OnLost with [callbacks.LossFailed] instead. The next
+// owner resumes after the last committed transaction and processes the
+// remaining records again.
 //
-// # What it is safe against
+// # Guarantees
 //
-// The offsets of a transaction go with the member's id and generation, and its instance id if it is static, as KIP-447 has it. A process that
-// was put out of the group and does not know, because it was stopped or cut off, is refused by the group's coordinator, and its
-// transaction aborted. A new owner asks for committed offsets so that offsets of a transaction that has not ended yet are waited for.
-// Both need Kafka 2.5; older brokers are refused. Records that are read are those of transactions that were committed.
+// Transactional offset commits carry the member ID, the generation and, for a
+// static member, the instance ID (KIP-447). The coordinator therefore fences a
+// process that was removed from the group while paused or disconnected, and its
+// transaction is aborted. A partition's new owner requests stable offsets, so
+// it waits for open transactions. Both features need Kafka 2.5 or later, and
+// Run fails with older brokers.
 //
-// Who reads the results has to do so, too: with isolation level read_committed.
+// The session reads its input with isolation level read_committed. Consumers of
+// the output must do the same.
 //
-// It does not cover what a handler does elsewhere than in out. Handlers run again for what was not committed by a process that died.
+// The guarantee covers only records passed to [Output.Produce], not a handler's
+// other side effects. After a crash, handlers run again for all uncommitted
+// records.
 package transact

@@ -11,37 +11,45 @@ import (
 )
 
 var (
-	// ErrTransactionTimeout ends Run when the brokers do not allow [Config.Timeout].
-	ErrTransactionTimeout = errors.New("transact: the brokers refuse the time-out of transactions; set Config.Timeout to no more than their transaction.max.timeout.ms")
-	// ErrUnauthorized ends Run when the user may not write in transactions.
-	ErrUnauthorized = errors.New("transact: not authorised for the transactional id; the user needs the WRITE right on TransactionalIds that begin with Config.Prefix")
-	// ErrOldBrokers ends Run when the brokers are older than Kafka 2.5, and could not tell a member from one that is none any more.
-	ErrOldBrokers = errors.New("transact: the brokers are older than Kafka 2.5, which transactions need to fence former members")
-	// ErrEnded is returned to one who produces when the handler has returned.
-	ErrEnded = errors.New("the handler has returned")
+	// ErrTransactionTimeout is returned by Run when the brokers reject
+	// [Config.Timeout].
+	ErrTransactionTimeout = errors.New("transact: brokers rejected the transaction timeout; " +
+		"set Config.Timeout to at most their transaction.max.timeout.ms")
+	// ErrUnauthorized is returned by Run when the user lacks the WRITE ACL for
+	// the transactional ID.
+	ErrUnauthorized = errors.New("transact: transactional ID authorization failed; " +
+		"grant the user a WRITE ACL on TransactionalIds that start with Config.Prefix")
+	// ErrOldBrokers is returned by Run when the brokers are older than Kafka
+	// 2.5 and so cannot fence former members.
+	ErrOldBrokers = errors.New("transact: brokers are too old; fencing former members needs Kafka 2.5 or later")
+	// ErrEnded is returned by [Output.Produce] after the handler has returned.
+	ErrEnded = errors.New("transact: Produce called after the handler returned")
 
 	// errGone is the cause where a partition went while its handler worked.
-	errGone = errors.New("transact: the partition is not the member's any more")
+	errGone = errors.New("transact: the member no longer owns the partition")
 	// errUnknownOutcome ends Run, as writing again could duplicate results.
 	errUnknownOutcome = errors.New("transact: checking whether a transaction was committed failed")
 	// errOver ends what is under way when Run does.
 	errOver = errors.New("transact: the session has ended")
 )
 
-// A ProduceError is about a record that cannot be written: refused by [Output.Produce], or by the brokers, which ends Run.
+// A ProduceError reports an output record that cannot be written.
+// [Output.Produce] returns one for an invalid record. [Session.Run] stops and
+// returns one if the brokers permanently reject a record.
 type ProduceError struct {
-	Topic string                  // to which it was to be written; "" if it has none
-	From  strategy.TopicPartition // what the handler read
-	First int64                   // the offset of the first record of the handler's batch
+	Topic string                  // output topic; "" if the record has none
+	From  strategy.TopicPartition // input partition
+	First int64                   // offset of the first record in the input batch
 	Err   error
 }
 
 func (e *ProduceError) Error() string {
 	to := ""
 	if e.Topic != "" {
-		to = "to topic " + e.Topic + " "
+		to = " to topic " + e.Topic
 	}
-	return fmt.Sprintf("writing %sa result of %s-%d, of the batch from offset %d: %v", to, e.From.Topic, e.From.Partition, e.First, e.Err)
+	return fmt.Sprintf("producing%s failed (input batch %s-%d at offset %d): %v", to, e.From.Topic, e.From.Partition,
+		e.First, e.Err)
 }
 
 // Unwrap returns the cause.

@@ -36,7 +36,8 @@ func (g guard) Revoked(ctx context.Context, r *callbacks.Revocation) error {
 		return g.user.Revoked(ctx, r)
 	}
 	kept, lost := parted(r.Removed, failed)
-	g.log.Warn("partitions go before their results could be committed; who gets them makes the results anew", "partitions", strategy.Count(lost), "error", err)
+	g.log.Warn("commit before revocation failed; the next owner will reprocess the records", "partitions",
+		strategy.Count(lost), "error", err)
 	var errs []error
 	if len(kept) > 0 {
 		errs = append(errs, g.user.Revoked(ctx, &callbacks.Revocation{Event: r.Event, Removed: kept, Positions: r.Positions, CommitFunc: r.Commit}))

@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// An Output takes a handler's results. It is safe for concurrent use, until the handler returns.
+// An Output collects the records that a handler produces. It is safe for
+// concurrent use until the handler returns.
 type Output struct {
 	from  strategy.TopicPartition
 	first int64
@@ -32,12 +33,19 @@ func encoded(e sarama.Encoder) (sarama.Encoder, error) {
 	return sarama.ByteEncoder(data), err
 }
 
-// Produce has messages written if the handler returns nil: in their order for each partition that they go to, behind those of earlier batches of the
-// partition that is read. Topic, Key, Value, Headers and Timestamp are looked at, and Partition if Sarama's configuration has a manual
-// partitioner. Keys and values are encoded before it returns, and what they refer to must not be changed before Run ends.
+// Produce buffers messages, which the session writes if the handler returns
+// nil. Within each output partition, messages keep their order and follow those
+// from earlier batches of the same input partition.
 //
-// If one cannot be taken, none is: the error is a [*ProduceError] for one that does not fit into a message ([sarama.ErrMessageSizeTooLarge]), cannot
-// be encoded, has no topic, or is nil, and [ErrEnded] once the handler has returned. Who passes over that error loses the messages.
+// Produce uses the Topic, Key, Value, Headers and Timestamp fields. It also
+// uses Partition if Sarama is configured with a manual partitioner. It encodes
+// keys and values before it returns. Do not modify the underlying data until
+// Run returns.
+//
+// Produce accepts all of the messages or none, so ignoring its error loses
+// them. It returns a [*ProduceError] if a message is nil, has no topic, cannot
+// be encoded or is too large ([sarama.ErrMessageSizeTooLarge]). It returns
+// [ErrEnded] after the handler has returned.
 func (o *Output) Produce(messages ...*sarama.ProducerMessage) error {
 	taken := make([]*sarama.ProducerMessage, 0, len(messages))
 	var bytes int64

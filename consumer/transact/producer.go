@@ -70,7 +70,8 @@ func (p *producer) connect(ctx context.Context, cfg *Config, conf *sarama.Config
 		return fmt.Errorf("transact: %w", err)
 	}
 	if p.AsyncProducer, err = sarama.NewAsyncProducerFromClient(p.client); err != nil {
-		return fmt.Errorf("transact: beginning as transactional id %s: %w", conf.Producer.Transaction.ID, err)
+		return fmt.Errorf("transact: initializing the producer for transactional ID %s: %w",
+			conf.Producer.Transaction.ID, err)
 	}
 	return nil
 }
@@ -93,7 +94,8 @@ func knows(ctx context.Context, addrs []string, conf *sarama.Config) error {
 		return b.ApiVersions(&sarama.ApiVersionsRequest{})
 	})
 	if err != nil {
-		return fmt.Errorf("transact: none of the brokers %s can be used: %w", strings.Join(addrs, ", "), conn.ExplainOpen(err, conf))
+		return fmt.Errorf("transact: connecting to brokers %s failed: %w", strings.Join(addrs, ", "),
+			conn.ExplainOpen(err, conf))
 	}
 	missing := len(needed)
 	for _, k := range answer.ApiKeys {

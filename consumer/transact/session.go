@@ -11,13 +11,19 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// A Handler makes results of records of one partition, which it gives to out. It is called as a [consumer.BatchHandler] is. Nil has them written
-// with the offset behind the batch, once; an error has nothing written, and what happens then is for Consumer.Failure to say. That it
-// returned nil does not say that the results are committed yet, but they will be unless the partition goes to somebody else, who then makes them
-// anew.
+// A Handler transforms a batch of records from one partition and passes the
+// results to out. It is called under the same rules as a
+// [consumer.BatchHandler].
+//
+// If it returns nil, the session later commits the output and the batch's
+// offset in one transaction. If the member loses the partition before that, the
+// next owner processes the batch again. If the handler returns an error, the
+// session discards the output and applies Consumer.Failure.
 type Handler func(ctx context.Context, b *consumer.Batch, out *Output) error
 
-// A Session is a member of a group that reads, transforms and writes. It is made by [New] and runs once. Its methods are safe for concurrent use.
+// A Session is a group member that consumes, transforms and produces records.
+// Create one with [New]. It can run only once. Its methods are safe for
+// concurrent use.
 type Session struct {
 	cfg        Config
 	consumer   *consumer.Consumer
@@ -36,7 +42,8 @@ type Session struct {
 	stop    context.CancelFunc
 }
 
-// New checks the configuration, all of it, and connects to nothing yet.
+// New validates cfg and returns a session. It reports all configuration errors
+// together and does not connect to the brokers.
 func New(cfg Config) (*Session, error) {
 	err := cfg.validate()
 	s := &Session{cfg: cfg, user: cfg.Consumer.Callbacks, gathered: newGathered(&cfg), id: cfg.Prefix + "-" + rand.Text()}
@@ -53,23 +60,28 @@ func New(cfg Config) (*Session, error) {
 	return s, nil
 }
 
-// Consumer returns the consumer that reads: to ask it how it is, or to have it stop, drain or close, after which Run returns. Nothing of this
-// session's is to be committed through it.
+// Consumer returns the underlying consumer. Use it to read the status, or to
+// stop, drain or close it, which also ends Run. Do not commit the session's
+// offsets through it.
 func (s *Session) Consumer() *consumer.Consumer { return s.consumer }
 
-// Stop has Run return in good order, and does not wait for it.
+// Stop starts a graceful shutdown. It does not wait for Run to return.
 func (s *Session) Stop() {
 	s.stop()
 	s.consumer.Stop()
 }
 
-// TransactionalID returns the id of the session's transactions, by which Kafka's tools know them.
+// TransactionalID returns the session's transactional ID, as shown by Kafka's
+// tools.
 func (s *Session) TransactionalID() string { return s.id }
 
-// Run joins the group and has records processed by h until ctx ends, [Session.Stop] is called, or something happens that trying again does not
-// mend. It returns what [consumer.Consumer.Run] does, and why nothing can be written or committed any more: [ErrUnauthorized],
-// [ErrTransactionTimeout] or [ErrOldBrokers], a [*ProduceError], or what else it is. When it returns, nothing of it runs any more, and no
-// connection is left. It has aborted an open transaction, if the brokers let it.
+// Run joins the group and calls h for each batch. It returns when ctx is done,
+// [Session.Stop] is called or a fatal error occurs.
+//
+// The result joins the error from [consumer.Consumer.Run] with any fatal
+// producer error, such as [ErrUnauthorized], [ErrTransactionTimeout],
+// [ErrOldBrokers] or a [*ProduceError]. Before it returns, Run tries to abort
+// any open transaction, stops its goroutines and closes its connections.
 func (s *Session) Run(ctx context.Context, h Handler) error {
 	if h == nil {
 		return errors.New("transact: Run needs a handler")

@@ -1,5 +1,6 @@
-// Command custom-assignor is assignctl with one assignor more: pinned, which keeps each topic on one member. It shows that an assignor of one's
-// own needs nothing but a name to be simulated and compared (pinned.go), and that a consumer is given it as a value (member.go):
+// Command custom-assignor is assignctl with one extra assignor, pinned, which
+// keeps each topic on one member. pinned.go names the assignor so that it can
+// be simulated and compared. member.go passes it to a consumer:
 //
 //	go run . simulate scenario.yaml
 //	go run . member

@@ -20,8 +20,8 @@ import (
 // member is the command of that name: a consumer whose group is assigned by pinned. Without brokers it is two of them on a cluster in this process.
 func member(ctx context.Context, args []string, out io.Writer) error {
 	flags := flag.NewFlagSet("member", flag.ContinueOnError)
-	brokers := flags.String("brokers", "", "addresses, host:port, with commas between; none: a cluster in this process")
-	topics := flags.String("topics", "orders,payments,clicks", "topics, with commas between")
+	brokers := flags.String("brokers", "", "comma-separated host:port addresses (default: an in-process cluster)")
+	topics := flags.String("topics", "orders,payments,clicks", "comma-separated topics")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}

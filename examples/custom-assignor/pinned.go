@@ -8,7 +8,7 @@ import (
 
 func init() {
 	strategy.Register("pinned", strategy.Definition{
-		Summary: "each topic as a whole on one member, spread by the names of topics",
+		Summary: "assigns each whole topic to one member, chosen by topic name",
 		New:     func(strategy.Spec) (strategy.Assignor, error) { return pinned{}, nil },
 	})
 }

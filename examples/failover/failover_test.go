@@ -85,7 +85,7 @@ func TestKiller(t *testing.T) {
 
 func TestUsage(t *testing.T) {
 	for _, test := range []struct{ brokers, command, says string }{
-		{"", "docker kill kafka-{}", "-kill is for -brokers"},
+		{"", "docker kill kafka-{}", "-kill needs -brokers"},
 		{"127.0.0.1:1", "", "-brokers needs -kill"},
 	} {
 		if err := play(t.Context(), cluster{}, test.brokers, test.command); err == nil || !strings.Contains(err.Error(), test.says) {

@@ -1,6 +1,9 @@
-// Command failover shows which members of a group outlive the death of its coordinator. Four members, each in a group of its own, differ in their
-// session timeouts and in how often they send heartbeats. The broker that coordinates them, and leads nothing that they read, is killed. It says of each
-// member for how long it had no coordinator, and whether it kept its partitions. With -brokers and -kill it does so on brokers of your own, to try.
+// Command failover shows which members keep their partitions when the group
+// coordinator dies. It starts four members with different session timeouts and
+// heartbeat intervals, each in its own group. It then kills their coordinator,
+// which leads none of their partitions. For each member, it prints how long the
+// coordinator was unavailable and whether the member kept its partitions. Use
+// -brokers and -kill to run it against your own test cluster.
 package main
 
 import (
@@ -19,9 +22,12 @@ import (
 
 func main() {
 	var at cluster
-	brokers := flag.String("brokers", "", "addresses of three brokers or more that may lose one, host:port, with commas between; none: a cluster in this process")
-	command := flag.String("kill", "", "with -brokers: a program and its arguments that kills a broker, whose node id stands for {}, such as 'docker kill kafka-{}'")
-	flag.DurationVar(&at.takeOver, "takeover", 0, "how long a dead broker is not missed; with -brokers what their broker.session.timeout.ms says, 9s by default; otherwise 2s by default")
+	brokers := flag.String("brokers", "", "comma-separated host:port of at least three brokers, "+
+		"one of which will be killed (default: an in-process cluster)")
+	command := flag.String("kill", "", "with -brokers, the command that kills a broker; "+
+		"{} is replaced by the node ID, as in 'docker kill kafka-{}'")
+	flag.DurationVar(&at.takeOver, "takeover", 0, "time that the cluster takes to detect a dead broker; "+
+		"with -brokers, use their broker.session.timeout.ms (default 9s with -brokers, otherwise 2s)")
 	flag.Parse()
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt)
 	err := play(ctx, at, *brokers, *command)
@@ -34,7 +40,7 @@ func main() {
 func play(ctx context.Context, at cluster, brokers, command string) error {
 	switch {
 	case brokers == "" && command != "":
-		return errors.New("-kill is for -brokers: those in this process are killed without")
+		return errors.New("-kill needs -brokers; omit both to use an in-process cluster")
 	case brokers == "":
 		if at.takeOver == 0 {
 			at.takeOver = 2 * time.Second
@@ -46,7 +52,7 @@ func play(ctx context.Context, at cluster, brokers, command string) error {
 		defer stop()
 		at = embedded
 	case command == "":
-		return errors.New("-brokers needs -kill, which says how to kill one of them")
+		return errors.New("-brokers needs -kill, the command that kills a broker")
 	default:
 		at.addrs, at.kill, at.shortest = strings.Split(brokers, ","), killer(command), 6*time.Second // group.min.session.timeout.ms, unless it was set
 		if at.takeOver == 0 {

@@ -58,7 +58,7 @@ func (s *stage) bereave(ctx context.Context, at cluster, list []*member, rare *m
 			return err
 		}
 	}
-	if err := wait(ctx, "members read", func() bool { return all(list, (*member).readsAll) }); err != nil {
+	if err := wait(ctx, "all members are consuming", func() bool { return all(list, (*member).readsAll) }); err != nil {
 		return err
 	}
 	if err := sleep(ctx, time.Until(rare.longSilent())); err != nil {
@@ -73,7 +73,7 @@ func (s *stage) bereave(ctx context.Context, at cluster, list []*member, rare *m
 	for _, m := range list {
 		m.mark()
 	}
-	return wait(ctx, "commits are answered again", func() bool { return all(list, (*member).recovered) })
+	return wait(ctx, "commits get responses again", func() bool { return all(list, (*member).recovered) })
 }
 
 // all says whether something is so of all members. It asks each of them.

@@ -70,7 +70,7 @@ func (s *stage) create(ctx context.Context) (err error) {
 		}
 	}
 	if len(others) < 2 {
-		return fmt.Errorf("there are %d brokers; three are needed for one to be killed", len(others)+1)
+		return fmt.Errorf("the cluster has %d brokers; at least three are needed", len(others)+1)
 	}
 	detail := &sarama.TopicDetail{NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: map[int32][]int32{}}
 	for p := range int32(partitions) {

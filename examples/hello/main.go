@@ -1,5 +1,6 @@
-// Command hello is a consumer at its shortest: it joins a group, prints three records, commits them and leaves. Run it again on the same brokers
-// and it goes on with the next three.
+// Command hello is a minimal consumer. It joins a group, prints three records,
+// commits them and leaves. If you run it again on the same brokers, it prints
+// the next three.
 package main
 
 import (
@@ -16,7 +17,7 @@ import (
 )
 
 func main() {
-	brokers := flag.String("brokers", "", "addresses, host:port, with commas between; none: a cluster in this process")
+	brokers := flag.String("brokers", "", "comma-separated host:port addresses (default: an in-process cluster)")
 	flag.Parse()
 	addrs, stop := strings.Split(*brokers, ","), func() {}
 	if *brokers == "" {

@@ -158,12 +158,13 @@ func (s *stage) compare(out io.Writer) error {
 	slices.Sort(want)
 	slices.Sort(got)
 	if !slices.Equal(got, want) {
-		return fmt.Errorf("%d are joined, and %d should be:\n%q\n%q", len(got), len(want), got, want)
+		return fmt.Errorf("joined %d orders, want %d:\n%q\n%q", len(got), len(want), got, want)
 	}
 	for _, l := range got[:5] {
 		fmt.Fprintln(out, l)
 	}
-	fmt.Fprintf(out, "...\n%d orders, %d payments, %d joined, %d not paid: the same as all at once\n", len(s.orders), len(s.payments), len(got), waiting)
-	fmt.Fprintf(out, "%d shares moved in two rebalances, with what waited in them\n", s.moved.Load())
+	fmt.Fprintf(out, "...\n%d orders, %d payments, %d joined, %d unpaid: matches a batch join\n", len(s.orders),
+		len(s.payments), len(got), waiting)
+	fmt.Fprintf(out, "%d partition pairs moved in two rebalances, with their unmatched records\n", s.moved.Load())
 	return nil
 }

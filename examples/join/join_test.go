@@ -17,8 +17,8 @@ order-003: 1 figs, paid by cash
 order-004: 2 apples, paid by card
 order-006: 1 plums, paid by cash
 ...
-120 orders, 88 payments, 88 joined, 32 not paid: the same as all at once
-4 shares moved in two rebalances, with what waited in them
+120 orders, 88 payments, 88 joined, 32 unpaid: matches a batch join
+4 partition pairs moved in two rebalances, with their unmatched records
 `
 	if got := out.String(); got != want {
 		t.Errorf("it printed\n%s\nwant\n%s", got, want)

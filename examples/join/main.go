@@ -1,8 +1,12 @@
-// Command join joins two topics, orders and payments, by their keys: who has ordered what, and how it was paid. Both have the same number of
-// partitions, so an order and its payment are in partitions of the same number, and rules keep these with one member, also while they move.
+// Command join joins two topics, orders and payments, by key. The topics are
+// co-partitioned, so an order and its payment have the same partition number.
+// Assignment rules keep both partitions on the same member, even during a
+// rebalance.
 //
-// It shows that on a cluster in this process: a member joins, a second one comes, the first one leaves, and records come all the while. What
-// waits for its other half moves along with the partitions. In the end the result is compared with a join of everything at once.
+// The example runs on an in-process cluster. While records arrive, one member
+// starts, a second joins and the first leaves. Unmatched records move to the
+// new owner with their partitions. Finally, the example compares its output
+// with a batch join of all records.
 package main
 
 import (

@@ -1,5 +1,6 @@
-// Command migration rolls a live group from another client over to package consumer, on a cluster in this process. The versions of the service that
-// it deploys are those of docs/from-sarama.md and docs/from-franz-go.md.
+// Command migration moves a live group from another client to package consumer
+// with a rolling deploy, on an in-process cluster. It deploys the service
+// versions shown in docs/from-sarama.md and docs/from-franz-go.md.
 //
 //	go run ./examples/migration sarama
 //	go run ./examples/migration franz-go

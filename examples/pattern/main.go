@@ -1,7 +1,8 @@
-// Command pattern has a topic for each tenant, and one consumer for all of them: those that there are and those to come. Tenants come and go while
-// it runs; nobody restarts it.
+// Command pattern consumes one topic per tenant with a pattern subscription.
+// The consumer follows topics as they are created and deleted, without a
+// restart.
 //
-// Without brokers it shows that on a cluster in this process.
+// Without -brokers, it runs on an in-process cluster.
 package main
 
 import (
@@ -21,7 +22,7 @@ import (
 )
 
 func main() {
-	brokers := flag.String("brokers", "", "addresses, host:port, with commas between; none: a cluster in this process")
+	brokers := flag.String("brokers", "", "comma-separated host:port addresses (default: an in-process cluster)")
 	flag.Parse()
 	addrs, stop := strings.Split(*brokers, ","), func() {}
 	if *brokers == "" {

@@ -1,5 +1,6 @@
-// Command replay counts the records of one hour by key, again: it reads all partitions of a topic from one time to another, beside whoever else
-// reads the topic, and ends when it has come there.
+// Command replay counts one hour of a topic's records by key. It reads all
+// partitions between two timestamps and then exits. It does not affect the
+// topic's other consumers.
 package main
 
 import (
@@ -21,9 +22,9 @@ import (
 )
 
 func main() {
-	brokers := flag.String("brokers", "", "addresses, host:port, with commas between; none: a cluster in this process")
+	brokers := flag.String("brokers", "", "comma-separated host:port addresses (default: an in-process cluster)")
 	topic := flag.String("topic", "orders", "topic to count")
-	hour := flag.String("hour", "2026-01-31T12:00:00Z", "when the hour begins")
+	hour := flag.String("hour", "2026-01-31T12:00:00Z", "start of the hour, in RFC 3339 format")
 	flag.Parse()
 	from, err := time.Parse(time.RFC3339, *hour)
 	if err != nil {

@@ -1,8 +1,11 @@
-// Command stateful counts records by key, with the counts of each partition in a file: loaded when the partition is assigned, saved when it is
-// revoked. So counts move between members along with their partitions.
+// Command stateful counts records by key and keeps each partition's counts in a
+// file. It loads the file when the partition is assigned and saves it when the
+// partition is revoked, so the counts move with the partition.
 //
-// Without brokers it shows that on a cluster in this process: a member counts, a second one joins, more records come, both leave. With brokers it is
-// one member; start it twice, with the same directory, and end one of them.
+// Without -brokers, it runs on an in-process cluster: one member starts, a
+// second joins, more records arrive and both leave. With -brokers, it runs a
+// single member. Start it twice with the same directory, then stop one process
+// to see the counts move.
 package main
 
 import (
@@ -19,10 +22,10 @@ import (
 )
 
 func main() {
-	brokers := flag.String("brokers", "", "addresses, host:port, with commas between; none: a cluster in this process")
+	brokers := flag.String("brokers", "", "comma-separated host:port addresses (default: an in-process cluster)")
 	topic := flag.String("topic", "orders", "topic to count")
-	dir := flag.String("dir", "counts", "directory of the counts, with brokers")
-	name := flag.String("name", "member", "of this member, in what is printed")
+	dir := flag.String("dir", "counts", "directory for the count files, used with -brokers")
+	name := flag.String("name", "member", "name of this member in the output")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()

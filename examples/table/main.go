@@ -1,5 +1,6 @@
-// Command table looks prices up in a compacted topic: it has the last price of each article in memory before it answers the first question, and
-// follows what changes.
+// Command table looks up prices in a compacted topic. It loads the latest price
+// of each article into memory before the first lookup, and then follows
+// updates.
 package main
 
 import (
@@ -21,7 +22,7 @@ type price struct {
 }
 
 func main() {
-	brokers := flag.String("brokers", "", "addresses, host:port, with commas between; none: a cluster in this process")
+	brokers := flag.String("brokers", "", "comma-separated host:port addresses (default: an in-process cluster)")
 	flag.Parse()
 	addrs, change, stop := strings.Split(*brokers, ","), func(...string) {}, func() {}
 	if *brokers == "" {

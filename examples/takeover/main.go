@@ -1,5 +1,11 @@
-// Command takeover shows how long partitions are away when a member's process is killed: when the group waits for its session to end, when the
-// member has a sentinel, and when members tell each other as well. Members are processes: this program, started as "takeover member".
+// Command takeover measures how long partitions go unconsumed after a member's
+// process is killed. It compares three setups: waiting for the session timeout,
+// using a sentinel, and using a sentinel with nudges. A sentinel is a helper
+// process that leaves the group for a dead member. A nudge notifies other
+// members of a rebalance before their next heartbeat.
+//
+// Each member is a separate process: this program, started as "takeover
+// member".
 package main
 
 import (
@@ -33,8 +39,9 @@ func main() {
 
 // play shows it on a cluster.
 func play() error {
-	brokers := flag.String("brokers", "", "addresses, host:port, with commas between, where somebody writes to all partitions of topic orders, and there are two or more; "+
-		"none: a cluster in this process")
+	brokers := flag.String("brokers", "", "comma-separated host:port addresses; "+
+		"topic orders needs two or more partitions, all receiving records "+
+		"(default: an in-process cluster)")
 	flag.Parse()
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer cancel()
@@ -51,10 +58,10 @@ func member(args []string, in io.Reader, out io.Writer) error {
 	var cfg consumer.Config
 	f := flag.NewFlagSet("takeover member", flag.ContinueOnError)
 	brokers := f.String("brokers", "", "addresses")
-	f.StringVar(&cfg.Group, "group", "takeover", "its group")
-	f.DurationVar(&cfg.SessionTimeout, "session", 0, "how long the group waits for a sign of life; 0: 45 s")
-	guarded := f.Bool("sentinel", false, "have a sentinel")
-	nudge := f.Bool("nudge", false, "have members of one machine tell each other")
+	f.StringVar(&cfg.Group, "group", "takeover", "consumer group ID")
+	f.DurationVar(&cfg.SessionTimeout, "session", 0, "session timeout (default 45s)")
+	guarded := f.Bool("sentinel", false, "start a sentinel process")
+	nudge := f.Bool("nudge", false, "notify members on the same machine of rebalances")
 	if err := f.Parse(args); err != nil {
 		return err
 	}

@@ -27,9 +27,9 @@ func show(ctx context.Context, brokers []string, session time.Duration, out io.W
 		name string
 		args []string
 	}{
-		{fmt.Sprintf("no sentinel, a session of %v", session), []string{"-session", session.String()}},
-		{"a sentinel, heartbeats each second", []string{"-sentinel"}},
-		{"a sentinel, and members that tell each other", []string{"-sentinel", "-nudge"}},
+		{fmt.Sprintf("no sentinel, %v session timeout", session), []string{"-session", session.String()}},
+		{"sentinel, 1s heartbeats", []string{"-sentinel"}},
+		{"sentinel and nudges", []string{"-sentinel", "-nudge"}},
 	} {
 		args := append([]string{"-brokers", strings.Join(brokers, ","), "-group", fmt.Sprintf("takeover-%d", i)}, kind.args...)
 		gap, err := crash(ctx, args)
@@ -56,12 +56,15 @@ func crash(ctx context.Context, args []string) (gap time.Duration, err error) {
 		return 0, err
 	}
 	defer dies.kill()
-	if err := wait(ctx, "both read", func() bool { return len(stays.reads()) > 0 && len(dies.reads()) > 0 }); err != nil {
+	if err := wait(ctx, "both members consume", func() bool {
+		return len(stays.reads()) > 0 &&
+			len(dies.reads()) > 0
+	}); err != nil {
 		return 0, err
 	}
 	dies.kill()
 	last := dies.reads()
-	err = wait(ctx, "the other one reads its partitions", func() bool {
+	err = wait(ctx, "the surviving member takes over", func() bool {
 		first := stays.since(last)
 		for p, at := range last {
 			if first[p].IsZero() {
@@ -119,7 +122,7 @@ func start(args []string, fail func(error)) (*process, error) {
 			}
 		}
 		if p.err = p.cmd.Wait(); !p.asked.Load() {
-			fail(errors.Join(errors.New("a member has ended by itself"), p.err))
+			fail(errors.Join(errors.New("a member exited unexpectedly"), p.err))
 		}
 		close(p.ended)
 	}()
@@ -142,7 +145,7 @@ func (p *process) stop() error {
 		return p.err
 	case <-time.After(patience):
 		p.kill()
-		return errors.New("a member did not end")
+		return errors.New("a member did not exit in time")
 	}
 }
 

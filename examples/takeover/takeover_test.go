@@ -34,9 +34,9 @@ func TestShow(t *testing.T) {
 	if err := show(t.Context(), addrs, session, &out); err != nil {
 		t.Fatal(err)
 	}
-	want := regexp.MustCompile(`^no sentinel, a session of 2s: \S+ without a record
-a sentinel, heartbeats each second: \S+ without a record
-a sentinel, and members that tell each other: \S+ without a record
+	want := regexp.MustCompile(`^no sentinel, 2s session timeout: \S+ without a record
+sentinel, 1s heartbeats: \S+ without a record
+sentinel and nudges: \S+ without a record
 $`)
 	if !want.MatchString(out.String()) {
 		t.Errorf("it printed\n%s", out.String())
@@ -49,7 +49,8 @@ func TestShowFails(t *testing.T) {
 	defer stop()
 	var out bytes.Buffer
 	err := show(t.Context(), addrs, time.Millisecond, &out) // brokers refuse such a session
-	if err == nil || !strings.Contains(err.Error(), "no sentinel, a session of 1ms: waiting until both read: a member has ended by itself") {
+	if err == nil || !strings.Contains(err.Error(),
+		"no sentinel, 1ms session timeout: waiting until both members consume: a member exited unexpectedly") {
 		t.Errorf("%v; it printed %q", err, &out)
 	}
 }

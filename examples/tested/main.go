@@ -1,7 +1,10 @@
-// Command tested is a small application with the tests that such a one should have, in stock_test.go: its callbacks under every sequence of
-// events that there may be, and the whole of it through deploys, expired sessions and a coordinator that dies. They need no Kafka.
+// Command tested is a small application that tracks stock levels and shows how
+// to test a consumer. The tests in stock_test.go check its callbacks against
+// many rebalance sequences. They also run the whole application through
+// deploys, expired sessions and a coordinator failure. They need no Kafka
+// installation.
 //
-// Run, it keeps the stock of articles. Without brokers it shows that on a cluster in this process.
+// Without -brokers, the command runs on an in-process cluster.
 package main
 
 import (
@@ -18,7 +21,7 @@ import (
 )
 
 func main() {
-	brokers := flag.String("brokers", "", "addresses, host:port, with commas between; none: a cluster in this process")
+	brokers := flag.String("brokers", "", "comma-separated host:port addresses (default: an in-process cluster)")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()

@@ -39,11 +39,11 @@ func (k *stock) config() consumer.Config {
 func (k *stock) handle(_ context.Context, m *consumer.Message) error {
 	l, ok := k.levels.Get(m.At())
 	if !ok {
-		return fmt.Errorf("no levels of %s-%d", m.Topic, m.Partition)
+		return fmt.Errorf("no stock levels for %s-%d", m.Topic, m.Partition)
 	}
 	n, err := strconv.Atoi(string(m.Value))
 	if err != nil {
-		return fmt.Errorf("a movement of %s: %w", m.Key, err)
+		return fmt.Errorf("parsing the stock movement for %s: %w", m.Key, err)
 	}
 	l.of[string(m.Key)] += n
 	l.next = m.Offset + 1

@@ -1,6 +1,10 @@
-// Command transactions makes a bill for each of 1,000 orders, exactly once: by two members, of which the first is told to end on the way, and whose
-// handler fails now and then after it has written half of its results. Then it counts what a reader sees. With -brokers it needs topics "orders" and
-// "bills", the former with 1,000 records.
+// Command transactions produces exactly one bill for each of 1,000 orders. It
+// runs two members and stops the first partway through. The handler sometimes
+// fails after producing half of its output. At the end, the command counts the
+// bills that a consumer sees.
+//
+// With -brokers, it needs a topic "orders" with 1,000 records and a topic
+// "bills".
 package main
 
 import (
@@ -27,7 +31,7 @@ const (
 )
 
 func main() {
-	brokers := flag.String("brokers", "", "addresses, host:port, with commas between; none: a cluster in this process")
+	brokers := flag.String("brokers", "", "comma-separated host:port addresses (default: an in-process cluster)")
 	flag.Parse()
 	addrs, stop := strings.Split(*brokers, ","), func() {}
 	if *brokers == "" {
@@ -94,7 +98,7 @@ func (b *biller) fails() bool {
 	return true
 }
 
-var errNow = errors.New("now and then something fails")
+var errNow = errors.New("simulated failure")
 
 // bill writes a bill for each order. Where it returns an error, nothing is written.
 func (b *biller) bill(_ context.Context, batch *consumer.Batch, out *transact.Output) error {

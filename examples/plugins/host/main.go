@@ -1,5 +1,7 @@
-// Command host is a consumer whose group is assigned by a plugin, and by sticky where the plugin fails (member.go). It runs what its lock file
-// names, and on SIGHUP reads that again: a plugin that was replaced, and locked anew, takes the place of the one that runs.
+// Command host is a consumer that assigns partitions with a plugin, and falls
+// back to sticky if the plugin fails (member.go). It runs the plugin recorded
+// in its lock file. To upgrade the plugin, replace it, update the lock file and
+// send SIGHUP.
 //
 //	go run ./examples/plugins/host --lock bin/assignors.lock --plugin labels
 //	go run ./examples/plugins/host --lock bin/assignors.lock --plugin labels --label tier=gold --brokers localhost:9092
@@ -28,11 +30,11 @@ func main() {
 // host is the program. Without brokers it is two members on a cluster in this process.
 func host(ctx context.Context, args []string, out io.Writer) error {
 	flags := flag.NewFlagSet("host", flag.ContinueOnError)
-	lock := flags.String("lock", plugin.DefaultLock, "the lock file; plugins are in its folder")
-	name := flags.String("plugin", "labels", "the plugin")
-	brokers := flags.String("brokers", "", "addresses, host:port, with commas between; none: a cluster in this process")
-	topics := flags.String("topics", "gold.orders,orders", "topics, with commas between")
-	label := flags.String("label", "", "of this member, as in tier=gold")
+	lock := flags.String("lock", plugin.DefaultLock, "path of the lock file; plugins are in the same directory")
+	name := flags.String("plugin", "labels", "name of the plugin")
+	brokers := flags.String("brokers", "", "comma-separated host:port addresses (default: an in-process cluster)")
+	topics := flags.String("topics", "gold.orders,orders", "comma-separated topics")
+	label := flags.String("label", "", "label of this member, such as tier=gold")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}

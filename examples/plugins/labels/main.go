@@ -1,4 +1,6 @@
-// Command labels is an assignor as a plugin: a whole program, which hosts start. Its executable is called "assignor-" and the plugin's name:
+// Command labels is an assignor plugin: a separate program that the consumer
+// starts. The executable's name must be "assignor-" followed by the plugin's
+// name:
 //
 //	go build -o bin/assignor-labels ./examples/plugins/labels
 package main
