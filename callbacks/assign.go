@@ -9,30 +9,39 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// OnAssign is called when the member is given partitions that it did not have.
+// OnAssign is the callback for partitions that are newly assigned to the
+// member.
 type OnAssign interface {
-	// Assigned is called by the host, on a goroutine that neither sends heartbeats nor handles records, once in a rebalance that adds
-	// partitions: after the group has agreed on the new generation, after what the same rebalance removes was revoked, and before the
-	// first record of the added partitions is fetched for delivery. No other callback runs at that time; handlers of partitions that the
-	// member had before do.
+	// Assigned is called once in each rebalance that adds partitions. The group
+	// has agreed on the new generation by then, and partitions removed in the
+	// same rebalance have been revoked. No record of the added partitions has
+	// been fetched for delivery yet.
 	//
-	// The context's deadline is the time left until the group would put the member out, or sooner. It is cancelled when the partitions are
-	// already lost again.
+	// It runs on a goroutine that neither sends heartbeats nor handles records.
+	// No other callback runs at the same time, but handlers of the member's
+	// other partitions do.
 	//
-	// An error keeps records of all added partitions from being delivered, whichever it was about; see the package's guarantee 6. They are
-	// still owned, and will be revoked or lost like any others.
+	// The context's deadline is no later than the time at which the group would
+	// remove the member. The context is cancelled if the partitions are lost.
 	//
-	// Setting starts ends when Assigned returns. Everything else in the argument may be kept, and must not be changed.
+	// If Assigned returns an error, no record of any added partition is
+	// delivered; see guarantee 6 in the package documentation. The member still
+	// owns the partitions, and they are later revoked or lost as usual.
+	//
+	// [Assignment.SetStart] fails after Assigned returns. The callback may keep
+	// the argument's fields but must not modify them.
 	Assigned(ctx context.Context, a *Assignment) error
 }
 
-// An Assignment is the argument of [OnAssign]. A host or a test makes one of its exported fields; it must not be copied.
+// An Assignment is the argument of [OnAssign]. A host or a test creates one by
+// setting the exported fields. It must not be copied.
 type Assignment struct {
 	Event
-	// Added is what the member did not have before. It is never empty.
+	// Added lists the newly assigned partitions. It is never empty.
 	Added []strategy.TopicPartitions
-	// Committed has the group's committed offset of added partitions. A partition without one is missing, and so is one of which the
-	// group's coordinator does not tell; nil means that the host has not asked.
+	// Committed holds the group's committed offsets for the added partitions. A
+	// partition is absent if it has no committed offset or the coordinator did
+	// not return one. The map is nil if the host did not fetch offsets.
 	Committed map[strategy.TopicPartition]Offset
 	// TopicIDs has Kafka's ids of the added topics. A recreated topic has a new
 	// id. An unknown id is zero, as with brokers before Kafka 2.8.
@@ -48,10 +57,13 @@ type Assignment struct {
 	ended  bool
 }
 
-// SetStart sets where an added partition starts, instead of at the committed offset. What is set last counts, also among the
-// callbacks of a [Chain]. The host discards what it may have read ahead. It fails, with a [*PartitionError], for a partition
-// that was not added ([ErrNotOwned]), for a start that makes no sense, and once the callback has returned ([ErrEnded]). It may be
-// called concurrently.
+// SetStart sets the position at which an added partition starts, overriding the
+// committed offset. The last call wins, even across the callbacks of a [Chain].
+// The host discards any prefetched records.
+//
+// SetStart returns a [*PartitionError] if the partition was not added
+// ([ErrNotOwned]), if s is invalid, or if the callback has already returned
+// ([ErrEnded]). It is safe for concurrent use.
 func (a *Assignment) SetStart(p strategy.TopicPartition, s Start) error {
 	err := s.Check()
 	a.mu.Lock()
@@ -105,8 +117,9 @@ func (a *Assignment) OnReset(f ResetFunc) error {
 	return nil
 }
 
-// Resets is for hosts and tests. It returns a function that calls those of
-// [Assignment.OnReset] in order until one fails, or nil if there are none.
+// Resets is for hosts and tests. It returns a function that calls the functions
+// registered with [Assignment.OnReset] in order, stopping at the first error.
+// It returns nil if none are registered.
 func (a *Assignment) Resets() ResetFunc {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -132,7 +145,8 @@ func (a *Assignment) isAdded(p strategy.TopicPartition) bool {
 	return a.added[p]
 }
 
-// End is for hosts and tests: it returns the starts that were set, and makes [Assignment.SetStart] fail from now on.
+// End is for hosts and tests. It returns the start positions that were set, and
+// makes later calls of [Assignment.SetStart] fail.
 func (a *Assignment) End() map[strategy.TopicPartition]Start {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -31,7 +31,7 @@ func TestSetStart(t *testing.T) {
 		{"kind forgotten", order(1), callbacks.Start{Offset: 9}, "set the start of orders-1: offset 9 is set, but the start is from committed"},
 		{"kind forgotten, time", order(1), callbacks.Start{From: callbacks.FromOffset, Time: noon}, "set the start of orders-1: a time is set, but the start is from offset"},
 		{"no time", order(1), callbacks.Start{From: callbacks.FromTimestamp}, "set the start of orders-1: the start is from a timestamp, but no time is set"},
-		{"no kind", order(1), callbacks.Start{From: 9}, "set the start of orders-1: From(9) is no kind of start"},
+		{"no kind", order(1), callbacks.Start{From: 9}, "set the start of orders-1: invalid Start.From value From(9)"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			a := assignment(1, 2)

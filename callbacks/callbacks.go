@@ -1,6 +1,7 @@
 package callbacks
 
-// Callbacks is all that a host calls. What has only some of the methods is made whole by [Funcs], which the compiler checks:
+// Callbacks combines the three callbacks that a host calls. To implement only
+// some of them, use [Funcs]:
 //
 //	callbacks.Funcs{OnRevoke: flusher.Revoked}
 type Callbacks interface {

@@ -7,13 +7,18 @@ import (
 	"slices"
 )
 
-// Chain makes several callbacks one. Assignments go through them in the order given, revocations and losses in reverse, as what was
-// set up first is needed longest. Nil callbacks are left out.
+// Chain combines several callbacks into one, skipping nil entries. Assignments
+// call them in the given order. Revocations and losses call them in reverse
+// order, so that the first to set up is the last to clean up.
 //
-// An error or a panic of one, which is a [*strategy.PanicError], does not stop the others. All errors are joined, each led by the position of
-// the callback in the chain. If one fails on assignment, the others have been called all the same, and will be called on revocation
-// like itself. The callbacks share the argument, so the last start that is set counts, and the time: who must not use up that of the
-// others is put into a [Timeout].
+// An error or panic in one callback does not stop the others. A panic becomes a
+// [*strategy.PanicError]. The errors are joined, each prefixed with its
+// callback's position in the chain. Even if one callback fails on assignment,
+// all are called on revocation.
+//
+// The callbacks share one argument, so the last start position set wins. They
+// also share one deadline. Wrap a slow callback in [Timeout] to leave time for
+// the others.
 func Chain(list ...Callbacks) Callbacks {
 	return chain(slices.DeleteFunc(slices.Clone(list), func(cb Callbacks) bool { return cb == nil }))
 }

@@ -11,16 +11,23 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// An Offset is what a group commits for a partition.
+// An Offset is a group's committed offset for a partition, with its metadata.
 type Offset struct {
-	Offset   int64  // that of the next record to read, not of the last one read
-	Metadata string // whatever the application wants to find again; brokers bound its length (4096 bytes by default)
+	Offset int64 // the offset of the next record to read, not of the last one read
+	// Metadata is an application-defined string. Brokers limit its length to
+	// 4096 bytes by default.
+	Metadata string
 }
 
-// Commit commits offsets of partitions that are being revoked, or that stay. It returns when the coordinator has answered or ctx
-// ended. An error is a [*CommitError], with an error for each partition whose offset was not committed, such as [ErrNotOwned] for one
-// that is not the member's and [ErrEnded] for all if the callback has returned; the others' are committed. Only where the error
-// is ctx's may the offset have been committed or not. Commit may be called concurrently.
+// Commit commits offsets for partitions that are being revoked or that the
+// member keeps. It returns when the coordinator responds or ctx is done. It is
+// safe for concurrent use.
+//
+// Any error is a [*CommitError] that lists the partitions that failed; the
+// other offsets were committed. A partition fails with [ErrNotOwned] if the
+// member does not own it. All fail with [ErrEnded] if the callback has already
+// returned. If a partition fails with ctx's error, its offset may or may not
+// have been committed.
 func (r *Revocation) Commit(ctx context.Context, offsets map[strategy.TopicPartition]Offset) error {
 	owned := set(r.Removed, r.Current)
 	failed := make(map[strategy.TopicPartition]error)
@@ -62,7 +69,8 @@ func (r *Revocation) send(ctx context.Context, offsets map[strategy.TopicPartiti
 	return r.CommitFunc(ctx, offsets)
 }
 
-// A CommitError says of which partitions the offsets were not committed, and why. Those of the others were.
+// A CommitError lists the partitions whose offsets were not committed, each
+// with its cause. All other offsets were committed.
 type CommitError struct {
 	Failed map[strategy.TopicPartition]error
 }

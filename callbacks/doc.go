@@ -1,5 +1,7 @@
-// Package callbacks tells an application which partitions it is given and which it gives up: [OnAssign], [OnRevoke] and [OnLost],
-// and what composes them. It knows no network. Who runs a group member and calls these callbacks is called the host here.
+// Package callbacks notifies an application when partitions are assigned,
+// revoked or lost. It defines [OnAssign], [OnRevoke] and [OnLost], and helpers
+// that combine them. It does no network I/O. The "host" is the code that runs a
+// group member and calls the callbacks, usually package consumer.
 //
 //	c, err := consumer.New(consumer.Config{
 //		Callbacks: callbacks.Chain(
@@ -11,38 +13,53 @@
 //
 // # What a host guarantees
 //
-//  1. Order. OnAssign runs once in a rebalance, with the partitions that were added, and returns before the first record of them is
-//     delivered; it can set where each starts. OnRevoke runs with those that are removed, after the last record in work is finished
-//     and before any other member can own them; offsets committed in it count. OnLost runs instead of OnRevoke where ownership is
-//     gone already: another member may be reading the partition, and commits would be refused. What is removed in a rebalance is
-//     removed before anything is added.
-//  2. One at a time. Callbacks never run concurrently with each other, and each sees what those before it did. Heartbeats go on
-//     while they run. The context carries the deadline by which a callback has to return, and ends when it no longer matters.
-//  3. Failures stay where they are. An error or panic is reported, stops neither the other callbacks nor the rebalance, and loses
-//     no partition.
-//  4. What stays is not touched. Partitions that the member keeps are fetched and processed through the whole rebalance, also
-//     while the callback for another partition is slow. So handlers of these run concurrently with callbacks. (A member of an eager
-//     group gives up everything before it joins again: there, nothing stays.)
-//  5. Pairs. For each partition, every OnAssign is followed by exactly one OnRevoke or OnLost: also when the OnAssign failed, and
-//     when the host is closed, its context is cancelled, or the coordinator fails. Neither comes for a partition that no OnAssign
-//     was called with.
-//  6. Only with cause. A callback runs only when something was added or removed; who wants to see every generation asks the host
-//     for an observer. Where OnAssign fails, no record of its partitions is delivered: the host stops, or, told so, takes them back
-//     with OnRevoke and tries again. A start set in OnAssign discards what was read ahead.
-//  7. Bounded. A handler that still runs when the bound for draining ends has its context cancelled. If it stays, its partition is
-//     lost (OnLost, [LossUndrained]) and not started here again before the handler returns, while the rest is revoked as usual. A
-//     stuck handler is reported, and makes the member not ready.
+//  1. Order. OnAssign runs once per rebalance with the added partitions, and
+//     can set where each one starts. It returns before their first record is
+//     delivered. OnRevoke runs with the removed partitions, after their last
+//     in-flight record is finished and before another member can own them. It
+//     can still commit offsets. OnLost runs instead of OnRevoke if the member
+//     has already lost ownership. Another member may then be reading the
+//     partition, and commits would be rejected. In a rebalance, removals come
+//     before additions.
+//  2. One at a time. Callbacks never run concurrently with each other, and each
+//     sees the effects of the earlier ones. Heartbeats continue while they run.
+//     The context carries the callback's deadline, and is cancelled when the
+//     result is no longer needed.
+//  3. Failures are contained. An error or panic is reported. It does not stop
+//     the other callbacks or the rebalance, and no partition is lost.
+//  4. Retained partitions keep running. Partitions that the member keeps are
+//     fetched and processed throughout the rebalance, even while a callback is
+//     slow. Their handlers therefore run concurrently with callbacks. In an
+//     eager group, a member revokes all its partitions before it rejoins, so it
+//     retains none.
+//  5. Pairs. For each partition, every OnAssign is followed by exactly one
+//     OnRevoke or OnLost. This holds even if OnAssign failed, the host is
+//     closed, its context is cancelled, or the coordinator fails. Neither is
+//     called for a partition that was never passed to OnAssign.
+//  6. Only on change. A callback runs only when partitions were added or
+//     removed. To see every generation, register an observer with the host. If
+//     OnAssign fails, no record of its partitions is delivered. The host stops
+//     or, if configured to retry, calls OnRevoke and then OnAssign again.
+//     Setting a start position in OnAssign discards prefetched records.
+//  7. Bounded draining. If a handler is still running when the drain timeout
+//     expires, its context is cancelled. If it still does not return, its
+//     partition is lost (OnLost, [LossUndrained]) and the others are revoked as
+//     usual. This member does not restart the partition until the handler
+//     returns. A stuck handler is reported, and makes the member not ready.
 //
-// # What the application does in return
+// # What the application must do
 //
-//   - It returns from a callback by the context's deadline. The group waits for the slowest member, and puts out one that is too slow:
-//     then what OnRevoke does is done without owning the partitions. [Timeout] enforces a bound.
-//   - It does not wait in a callback for what cannot happen before the callback returns: another callback, a record, or the host's
-//     end.
-//   - It takes Added and Removed for what they are, a difference. [Event.Current] is the whole.
-//   - It expects OnRevoke and OnLost for partitions with which its own OnAssign failed.
-//   - It keeps to the owner's rights: after OnRevoke or OnLost has returned, nothing is written for the partition. What is
-//     written elsewhere than to the group's offsets has to be fenced by [Event.Generation] or an epoch of its own, as no callback can
-//     come in time on a machine that stood still.
-//   - It changes no slice or map that it is handed. It may keep them.
+//   - Return from a callback by the context's deadline. The group waits for its
+//     slowest member and removes one that is too slow. OnRevoke would then be
+//     running without owning the partitions. [Timeout] enforces a limit.
+//   - Do not wait in a callback for another callback, a record or the host's
+//     shutdown. These cannot happen until the callback returns.
+//   - Treat Added and Removed as changes. [Event.Current] is the full
+//     assignment.
+//   - Expect OnRevoke or OnLost even for partitions whose OnAssign failed.
+//   - Write nothing for a partition after OnRevoke or OnLost has returned. A
+//     paused process receives its callbacks too late. So fence all writes other
+//     than offset commits, using [Event.Generation] or your own epoch.
+//   - Do not modify the slices and maps passed to a callback. You may keep
+//     them.
 package callbacks

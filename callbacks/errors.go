@@ -8,23 +8,29 @@ import (
 )
 
 var (
-	// ErrEnded is returned to one who sets a start or commits after its callback has returned or was given up.
-	ErrEnded = errors.New("the callback has ended")
-	// ErrNotOwned is returned to one who sets the start of a partition that was not added, or commits an offset of one that is not the
-	// member's.
+	// ErrEnded is returned when a callback sets a start position or commits
+	// after it has returned or timed out.
+	ErrEnded = errors.New("callback has already returned or timed out")
+	// ErrNotOwned is returned when a callback sets the start of a partition
+	// that was not added, or commits an offset for a partition that the member
+	// does not own.
 	ErrNotOwned = errors.New("not the member's partition")
-	// ErrTimeout is the error of a callback that [Timeout] has given up. The context's cause comes with it.
+	// ErrTimeout is returned when [Timeout] stops waiting for a callback. The
+	// returned error also wraps the context's cause.
 	ErrTimeout = errors.New("callback did not return in time")
-	// ErrHeld is returned by a [PartitionState] that is assigned a partition that it has.
+	// ErrHeld is returned when a [PartitionState] is assigned a partition that
+	// it already holds.
 	ErrHeld = errors.New("assigned twice without being revoked")
 )
 
 // errExited is the error of a callback that ended its goroutine without returning, as testing.T.FailNow does.
-var errExited = errors.New("callback ended its goroutine")
+var errExited = errors.New("callback exited its goroutine without returning")
 
 // A PartitionError is an error about one partition.
 type PartitionError struct {
-	Op        string // load, save; of a consumer's: pause, resume, seek, position
+	// Op is the operation that failed, such as load or save. The consumer also
+	// uses pause, resume, seek and position.
+	Op        string
 	Partition strategy.TopicPartition
 	Err       error
 }

@@ -6,20 +6,27 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// An Event is what an [Assignment], a [Revocation] and a [Loss] have in common. Partitions are listed as in a
-// [strategy.Assignment]: topics by name, partitions by number, no topic without partitions.
+// An Event holds the fields common to [Assignment], [Revocation] and [Loss].
+// Partition lists are sorted by topic name and partition number, and omit
+// topics without partitions, as in a [strategy.Assignment].
 type Event struct {
 	Group  string
-	Member string // its id; "" where the coordinator has taken it back
-	// Generation is the one in which the partitions were added or, for a revocation, in which offsets are committed: the group's
-	// last one if the member gives up everything before it joins again, the new one if it gives up only what it was not given again.
-	// For a loss it is the last one in which the member owned them.
+	Member string // the member id; "" if the coordinator has invalidated it
+	// Generation is the group generation that the event belongs to.
+	//
+	//   - For an assignment, it is the generation that added the partitions.
+	//   - For a revocation, it is the generation used to commit offsets. That
+	//     is the previous one if the member revokes everything before it
+	//     rejoins, and the new one if it revokes only reassigned partitions.
+	//   - For a loss, it is the last generation in which the member owned the
+	//     partitions.
 	Generation int32
-	// Current is all that the member owns as of this event: with what is added, without what is removed.
+	// Current lists all partitions that the member owns after this event. It
+	// includes added partitions and excludes removed ones.
 	Current []strategy.TopicPartitions
 }
 
-// Each returns the partitions of a list one by one, in its order.
+// Each iterates over the partitions of a list, in order.
 func Each(list []strategy.TopicPartitions) iter.Seq[strategy.TopicPartition] {
 	return func(yield func(strategy.TopicPartition) bool) {
 		for _, tp := range list {

@@ -2,8 +2,9 @@ package callbacks
 
 import "context"
 
-// Funcs makes functions callbacks. A nil function does nothing, so the zero Funcs ignores everything. The fields are
-// described at [OnAssign], [OnRevoke] and [OnLost].
+// Funcs adapts plain functions to [Callbacks]. A nil function does nothing, so
+// the zero Funcs ignores all events. See [OnAssign], [OnRevoke] and [OnLost]
+// for when each function is called.
 type Funcs struct {
 	OnAssign func(context.Context, *Assignment) error
 	OnRevoke func(context.Context, *Revocation) error

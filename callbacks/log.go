@@ -9,13 +9,25 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Log writes a line for every call of cb when it has returned: at level Info, for a loss at Warn, and at Error if it failed or
-// panicked, which is then a [*strategy.PanicError]. At level Debug there is a line as well when the call begins. A nil cb
-// does nothing, so that Log can stand in a [Chain] of its own; a nil logger is [slog.Default].
+// Log wraps cb and logs each call when it returns. The level is Info, or Warn
+// for a loss, or Error if cb failed or panicked. A panic is returned as a
+// [*strategy.PanicError]. The start of each call is logged at level Debug.
 //
-// The attributes are group, member, generation, added or removed (as "orders[0-3,7] payments[1]", cut where it gets long), count (how
-// many those are), current (how many the member owns now), took; reason and cause of a loss; error, and stack after a panic. Partitions
-// are printed only if the line is.
+// If cb is nil, Log only logs, which is useful in a [Chain]. If logger is nil,
+// it uses [slog.Default].
+//
+// The attributes are:
+//
+//   - group, member and generation
+//   - added or removed: the partitions, such as "orders[0-3,7] payments[1]";
+//     long lists are truncated
+//   - count: the number of partitions added or removed
+//   - current: the number of partitions that the member now owns
+//   - took: the duration of the call
+//   - reason and cause, for a loss
+//   - error after a failure, and stack after a panic
+//
+// Partition lists are formatted only if the line is logged.
 func Log(cb Callbacks, logger *slog.Logger) Callbacks {
 	if cb == nil {
 		cb = Funcs{}

@@ -6,44 +6,57 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// OnLost is called, instead of [OnRevoke], when partitions are no longer the member's.
+// OnLost is called instead of [OnRevoke] when the member has already lost
+// ownership of partitions.
 type OnLost interface {
-	// Lost is called by the host, on a goroutine that neither sends heartbeats nor handles records, as soon as it learns that partitions
-	// were lost. Their handlers have returned, or have had their context cancelled and did not return in time: only with
-	// [LossUndrained] may one still run. No other callback runs at that time. Another member may be working on the partitions.
+	// Lost is called as soon as the host learns that partitions were lost.
+	// Their handlers have returned, except with [LossUndrained], where one may
+	// still be running with a cancelled context. Lost runs on a goroutine that
+	// neither sends heartbeats nor handles records. No other callback runs at
+	// the same time.
 	//
-	// So there is nothing to save: Lost forgets. The context's deadline is the host's own bound.
+	// Another member may already be processing the partitions, so Lost should
+	// discard their state instead of saving it. The context's deadline is the
+	// host's own time limit.
 	//
-	// An error is reported and changes nothing. The argument may be kept, and must not be changed.
+	// An error is reported and has no other effect. The callback may keep the
+	// argument but must not modify it.
 	Lost(ctx context.Context, l *Loss) error
 }
 
-// A Loss is the argument of [OnLost]. It has no way to commit, as commits would be refused.
+// A Loss is the argument of [OnLost]. It has no Commit method, because commits
+// would be rejected.
 type Loss struct {
 	Event
-	// Removed is what the member has lost. It is never empty.
+	// Removed lists the lost partitions. It is never empty.
 	Removed []strategy.TopicPartitions
 	Reason  LossReason
-	Err     error // what the host learned it from, where that was an error
+	Err     error // the error that revealed the loss, if any
 }
 
 // A LossReason says why partitions were lost.
 type LossReason string
 
-// The reasons there are. More may come: treat one you do not know as any other.
+// Reasons for a loss. More may be added, so handle unknown values like any
+// other loss.
 const (
-	// LossExpired: the coordinator has put the member out, or could not be reached for as long as it takes to be put out.
+	// LossExpired means that the coordinator removed the member, or was
+	// unreachable for so long that the session must have expired.
 	LossExpired LossReason = "expired"
-	// LossOutrun: the group has gone on to a later generation without the member.
+	// LossOutrun means that the group moved to a later generation without the
+	// member.
 	LossOutrun LossReason = "outrun"
-	// LossFenced: another process has taken over the member's instance id.
+	// LossFenced means that another process took over the member's instance id.
 	LossFenced LossReason = "fenced"
-	// LossUndrained: a handler did not return within the bound for draining.
+	// LossUndrained means that a handler did not return within the drain
+	// timeout.
 	LossUndrained LossReason = "undrained"
-	// LossDeleted: the partition does not exist any more.
+	// LossDeleted means that the partition no longer exists.
 	LossDeleted LossReason = "deleted"
-	// LossFailed: the host met an error after which it could not give the partitions back in order.
+	// LossFailed means that an error kept the host from revoking the partitions
+	// normally.
 	LossFailed LossReason = "failed"
-	// LossLate: the revocation reached this callback only after its time, see [Timeout]. Hosts do not give this reason.
+	// LossLate means that a revocation reached the callback after its deadline.
+	// Only [Timeout] uses this reason; hosts do not.
 	LossLate LossReason = "late"
 )

@@ -7,39 +7,54 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// OnRevoke is called when the member is about to give partitions up, and still owns them.
+// OnRevoke is the callback for partitions that the member still owns but is
+// about to give up.
 type OnRevoke interface {
-	// Revoked is called by the host, on a goroutine that neither sends heartbeats nor handles records, once in a rebalance that removes
-	// partitions, and when the host ends while it owns some: after the handlers of these partitions have returned, and before any other
-	// member can be given them. No other callback runs at that time; handlers of partitions that stay do.
+	// Revoked is called once in each rebalance that removes partitions, and at
+	// shutdown if the member owns any. It runs after the handlers of those
+	// partitions have returned, and before another member can be assigned them.
 	//
-	// The context's deadline is the time left until the group would put the member out, or sooner. It does not end because the host is
-	// closed: revoking is part of closing. It is cancelled when the partitions are lost meanwhile; OnLost is then not called as well.
+	// It runs on a goroutine that neither sends heartbeats nor handles records.
+	// No other callback runs at the same time, but handlers of retained
+	// partitions do.
 	//
-	// An error is reported. The partitions go all the same.
+	// The context's deadline is no later than the time at which the group would
+	// remove the member. Closing the host does not cancel the context, because
+	// revocation is part of shutdown. Losing the partitions does cancel it, and
+	// OnLost is then not called for them.
 	//
-	// Committing ends when Revoked returns. Everything else in the argument may be kept, and must not be changed.
+	// An error is reported, but the partitions are still revoked.
+	//
+	// [Revocation.Commit] fails after Revoked returns. The callback may keep
+	// the argument's fields but must not modify them.
 	Revoked(ctx context.Context, r *Revocation) error
 }
 
-// A Revocation is the argument of [OnRevoke]. A host or a test makes one of its exported fields; it must not be copied.
+// A Revocation is the argument of [OnRevoke]. A host or a test creates one by
+// setting the exported fields. It must not be copied.
 type Revocation struct {
 	Event
-	// Removed is what the member gives up. It is never empty.
+	// Removed lists the revoked partitions. It is never empty.
 	Removed []strategy.TopicPartitions
-	// Positions has, for removed partitions, the offset behind the last record that was handled: where the next owner should go on. A
-	// partition of which no record was handled is missing, which is not 0: committing that would send the group back. May be nil.
+	// Positions holds, for each revoked partition, the offset after the last
+	// handled record. The next owner should resume there. The map may be nil.
+	//
+	// A partition is absent if none of its records were handled. Do not treat
+	// that as offset 0: committing 0 would rewind the group.
 	Positions map[strategy.TopicPartition]int64
-	// CommitFunc is the host's part of [Revocation.Commit]. It may be called concurrently, with at least one offset, all of
-	// partitions in Removed or Current; it returns a [*CommitError], or any other error if all of them failed for the same reason.
-	// Nil: commits fail with [errors.ErrUnsupported].
+	// CommitFunc is the host's implementation of [Revocation.Commit]. It may be
+	// called concurrently. Each call has at least one offset, and only
+	// partitions in Removed or Current. It returns a [*CommitError], or any
+	// other error if all partitions failed for the same reason. If CommitFunc
+	// is nil, commits fail with [errors.ErrUnsupported].
 	CommitFunc func(context.Context, map[strategy.TopicPartition]Offset) error
 
 	mu    sync.Mutex
 	ended bool
 }
 
-// End is for hosts and tests: it makes [Revocation.Commit] fail from now on. A commit that is on its way is not recalled.
+// End is for hosts and tests. It makes later calls of [Revocation.Commit] fail.
+// It does not cancel a commit in flight.
 func (r *Revocation) End() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -6,23 +6,31 @@ import (
 	"time"
 )
 
-// A Start says where a partition's first record is. The zero Start is the committed offset.
+// A Start is the position at which reading of a partition begins. The zero
+// Start is the committed offset.
 type Start struct {
-	From   From      // the kind of start
-	Offset int64     // of FromOffset: that of the first record, 0 or more
-	Time   time.Time // of FromTimestamp: the first record is the first with this time or a later one; the next to come if there is none
+	From   From  // the kind of start
+	Offset int64 // for FromOffset: the offset of the first record, 0 or more
+	// Time is for FromTimestamp. Reading starts at the first record with this
+	// timestamp or a later one. If there is none, it starts at the end of the
+	// log.
+	Time time.Time
 }
 
 // From is a kind of [Start].
 type From int
 
-// The kinds there are.
+// The kinds of start position.
 const (
-	FromCommitted From = iota // where the group has committed; where it has not, the host's configuration decides
-	FromEarliest              // the first record there is
-	FromLatest                // the next record to come
+	// FromCommitted starts at the group's committed offset. If there is none,
+	// the host's configuration decides.
+	FromCommitted From = iota
+	FromEarliest       // the oldest available record
+	FromLatest         // the end of the log
 	FromTimestamp
-	FromOffset // an offset that is out of range is treated as the host's configuration says
+	// FromOffset starts at Start.Offset. If that is out of range, the host's
+	// configuration decides.
+	FromOffset
 )
 
 func (f From) String() string {
@@ -33,11 +41,12 @@ func (f From) String() string {
 	return names[f]
 }
 
-// Check refuses what cannot be meant, such as an offset without FromOffset.
+// Check returns an error if s is invalid, for example if it sets Offset without
+// FromOffset.
 func (s Start) Check() error {
 	switch {
 	case s.From < FromCommitted || s.From > FromOffset:
-		return fmt.Errorf("%s is no kind of start", s.From)
+		return fmt.Errorf("invalid Start.From value %s", s.From)
 	case s.From != FromOffset && s.Offset != 0:
 		return fmt.Errorf("offset %d is set, but the start is from %s", s.Offset, s.From)
 	case s.From != FromTimestamp && !s.Time.IsZero():

@@ -10,25 +10,38 @@ import (
 
 const defaultConcurrency = 8
 
-// A PartitionState keeps a value for each partition that the member owns: loaded when it is assigned, saved when it is revoked,
-// dropped when it is lost. It is given to the host as callbacks, alone or in a [Chain], and to handlers for [PartitionState.Get].
-// Values are usually pointers. The fields are set before first use and not changed afterwards. It must not be copied.
+// A PartitionState keeps one value, usually a pointer, for each partition that
+// the member owns. It loads the value on assignment, saves it on revocation and
+// drops it on loss. Pass it to the host as its callbacks, alone or in a
+// [Chain]. Handlers read values with [PartitionState.Get]. Set the fields
+// before first use and do not change them afterwards. A PartitionState must not
+// be copied.
 //
-// Every value that Load returned without an error is given to exactly one of Save and Drop. Where loading or saving some
-// partitions fails, the others are loaded or saved all the same, and the error joins a [*PartitionError] for each that failed,
-// panics included, in the order of partitions. What has not begun when the context ends is not begun: not loaded, or dropped
-// instead of saved, with the context's cause as the error.
+// Every value that Load returns without an error is passed to exactly one of
+// Save and Drop. If some partitions fail or panic, the others are still loaded
+// or saved. The returned error joins one [*PartitionError] per failed
+// partition, in partition order.
+//
+// Once the context is done, the remaining partitions fail with its cause. They
+// are not loaded, or are dropped instead of saved.
 type PartitionState[S any] struct {
-	// Load makes or reads the value of a partition. It may set where the partition starts, at an offset kept with the value, say.
-	// It runs concurrently with itself for other partitions. Nil: the zero value of S.
+	// Load creates or reads the value of a partition. It may set the
+	// partition's start position, for example to an offset stored with the
+	// value. Calls for different partitions run concurrently. If Load is nil,
+	// the value is the zero S.
 	Load func(ctx context.Context, a *Assignment, p strategy.TopicPartition) (S, error)
-	// Save stores the value of a partition that goes to another member; the handler has returned, and Get no longer has it. It may
-	// commit. It runs concurrently with itself for other partitions. Nil: values are dropped.
+	// Save stores the value of a revoked partition, and may commit offsets. The
+	// partition's handler has returned, and Get no longer finds the value.
+	// Calls for different partitions run concurrently. If Save is nil, values
+	// are dropped.
 	Save func(ctx context.Context, r *Revocation, p strategy.TopicPartition, s S) error
-	// Drop releases a value that is not saved. It must not store it: another member may have gone on from the one saved last. It may
-	// run concurrently with itself for other partitions, and, with [LossUndrained], with the handler of its own. May be nil.
+	// Drop releases a value that is not saved. It must not store the value,
+	// because another member may have resumed from the last saved one. Calls
+	// for different partitions may run concurrently. With [LossUndrained], the
+	// partition's handler may still be running. Drop may be nil.
 	Drop func(p strategy.TopicPartition, s S)
-	// Concurrency bounds how many calls run at a time. 0: 8; 1: one after another, in the order of partitions.
+	// Concurrency limits how many calls run at once. The default is 8. With 1,
+	// calls run one after another in partition order.
 	Concurrency int
 
 	mu   sync.RWMutex
@@ -37,8 +50,9 @@ type PartitionState[S any] struct {
 
 var _ Callbacks = (*PartitionState[int])(nil)
 
-// Get returns the value of a partition, and whether there is one: not before its loading, not if that failed, and not once it is
-// being revoked or lost. It may be called at any time, concurrently.
+// Get returns the value of a partition and reports whether there is one. A
+// value exists from a successful load until the partition is revoked or lost.
+// Get is safe for concurrent use at any time.
 func (s *PartitionState[S]) Get(p strategy.TopicPartition) (S, bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -46,7 +60,7 @@ func (s *PartitionState[S]) Get(p strategy.TopicPartition) (S, bool) {
 	return value, ok
 }
 
-// Assigned loads the values of what is added.
+// Assigned loads the values of the added partitions.
 func (s *PartitionState[S]) Assigned(ctx context.Context, a *Assignment) error {
 	return s.each(a.Added, "load", func(p strategy.TopicPartition) error {
 		if _, ok := s.Get(p); ok {
@@ -72,7 +86,7 @@ func (s *PartitionState[S]) Assigned(ctx context.Context, a *Assignment) error {
 	})
 }
 
-// Revoked saves the values of what is removed.
+// Revoked saves the values of the revoked partitions.
 func (s *PartitionState[S]) Revoked(ctx context.Context, r *Revocation) error {
 	return s.each(r.Removed, "save", func(p strategy.TopicPartition) error {
 		value, ok := s.take(p)
@@ -90,7 +104,7 @@ func (s *PartitionState[S]) Revoked(ctx context.Context, r *Revocation) error {
 	})
 }
 
-// Lost drops the values of what is removed, whether the context has ended or not.
+// Lost drops the values of the lost partitions, even if the context is done.
 func (s *PartitionState[S]) Lost(_ context.Context, l *Loss) error {
 	return s.each(l.Removed, "drop", func(p strategy.TopicPartition) error {
 		if value, ok := s.take(p); ok {

@@ -90,7 +90,7 @@ func TestPartitionStateGoexit(t *testing.T) {
 		return 5, nil
 	}}
 	err := s.Assigned(t.Context(), assignment(1, 2))
-	if err == nil || err.Error() != "load orders-1: callback ended its goroutine" {
+	if err == nil || err.Error() != "load orders-1: callback exited its goroutine without returning" {
 		t.Errorf("got error %v", err)
 	}
 	if v, _ := s.Get(order(2)); v != 5 {

@@ -7,16 +7,23 @@ import (
 	"time"
 )
 
-// Timeout bounds the time that each call of cb may take by limit, and by the context's deadline if that is sooner. With a limit of 0
-// only the context counts. cb runs on goroutines of Timeout's own, never two calls at once.
+// Timeout limits each call of cb to limit, or to the context's deadline if that
+// is sooner. If limit is 0, only the context applies. cb runs on a separate
+// goroutine, one call at a time.
 //
-// When the time is over, the call's context ends and the caller gets an [ErrTimeout], at once. cb is given up, not ended, which
-// cannot be done: it holds its goroutine until it returns. Its result is dropped then, the starts it has set too; from now on it
-// can neither set starts nor commit ([ErrEnded]), though a commit on its way is not recalled.
+// When the time is up, Timeout cancels the call's context and returns
+// [ErrTimeout] immediately. It cannot stop cb, which keeps its goroutine until
+// it returns. The result of that call is discarded, along with any start
+// positions it set. Further attempts to set a start or commit fail with
+// [ErrEnded], but a commit in flight is not cancelled.
 //
-// The next calls wait, within their own time, until the one that was given up has returned, so that cb still sees every event, in
-// order and one at a time. One whose time is over before its turn comes reaches cb all the same, late: with an ended context, an
-// assignment so that its pair is complete, a revocation as a [Loss] with [LossLate], as the partitions may be another's by then.
+// Later calls wait for the abandoned call to return, and the wait counts toward
+// their own limit. So cb still sees every event, in order and one at a time. A
+// call that times out while waiting still reaches cb later, with a context that
+// is already done. A late assignment is delivered unchanged, so that
+// assignments and revocations stay paired. A late revocation is delivered as a
+// [Loss] with [LossLate], because another member may own the partitions by
+// then.
 func Timeout(cb Callbacks, limit time.Duration) Callbacks {
 	return &timeout{inner: cb, limit: limit}
 }
@@ -91,7 +98,8 @@ func (t *timeout) run(ctx context.Context, f func(ctx context.Context, late bool
 		select {
 		case <-before:
 		default:
-			return false, fmt.Errorf("%w, as the one before it has not returned: %w", ErrTimeout, context.Cause(ctx))
+			return false, fmt.Errorf("%w because the previous callback is still running: %w",
+				ErrTimeout, context.Cause(ctx))
 		}
 	}
 	return false, fmt.Errorf("%w: %w", ErrTimeout, context.Cause(ctx))

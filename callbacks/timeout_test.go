@@ -183,7 +183,8 @@ func TestTimeoutGoexit(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		cb := callbacks.Timeout(callbacks.Funcs{OnLost: func(context.Context, *callbacks.Loss) error { runtime.Goexit(); return nil }}, time.Second)
 		for range 2 {
-			if err := cb.Lost(t.Context(), loss(1)); err == nil || err.Error() != "callback ended its goroutine" {
+			if err := cb.Lost(t.Context(), loss(1)); err == nil || err.Error() != "callback exited its goroutine "+
+				"without returning" {
 				t.Errorf("got %v", err)
 			}
 		}

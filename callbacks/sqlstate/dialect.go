@@ -11,7 +11,7 @@ import (
 // A Dialect is the kind of SQL that a database understands.
 type Dialect string
 
-// The dialects there are.
+// The supported dialects.
 const (
 	PostgreSQL Dialect = "postgresql" // 12 or later
 	SQLite     Dialect = "sqlite"     // 3.35 or later
@@ -63,9 +63,9 @@ const maxName = 63 - len(versionSuffix)
 func checkName(field, name string) error {
 	switch {
 	case len(name) > maxName:
-		return fmt.Errorf("the name in Config.%s has %d bytes; %d is the most", field, len(name), maxName)
+		return fmt.Errorf("Config.%s is too long: %d bytes, the maximum is %d", field, len(name), maxName)
 	case !utf8.ValidString(name) || strings.ContainsRune(name, 0):
-		return fmt.Errorf("the name in Config.%s is %q, which is no text", field, name)
+		return fmt.Errorf("invalid Config.%s %q: must be valid UTF-8 without NUL bytes", field, name)
 	}
 	return nil
 }

@@ -10,23 +10,27 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Do runs f in a transaction of its own, stores that the records were processed, and commits. If anything fails, f included, nothing of it counts, and the
-// error is returned: try again, or let the consumer do so, by its FailurePolicy. Where the commit of an earlier try of the same records has
-// taken place although it seemed to fail, Do notices and returns nil.
+// Do runs f in a new transaction, stores the offset after the records, and
+// commits. If f or any other step fails, Do rolls back and returns the error.
+// Retry the call, or let the consumer's FailurePolicy retry it. If an earlier
+// commit of the same records seemed to fail but succeeded, Do detects that and
+// returns nil.
 //
-// If that commit has stored only some of the records, or the database has lost
+// If that commit stored only some of the records, or the database has lost
 // earlier ones, Do repositions the consumer and fails: see [StoredError] and
-// [BehindError]. A Poll loop calls GiveBack and polls again.
+// [BehindError]. A Poll loop should then call GiveBack and poll again.
 //
-// f must not end the transaction. A panic of it is passed on, with the transaction rolled back.
+// f must not commit or roll back the transaction. If f panics, the transaction
+// is rolled back and the panic propagates.
 func (m *Member) Do(ctx context.Context, done Records, f func(tx *sql.Tx) error) error {
 	return m.do(ctx, done, m.store.sql.stored, func(tx *sql.Tx, c *claim) ([]byte, error) {
 		return m.kept(c), f(tx)
 	})
 }
 
-// DoState is [Member.Do] with the partition's state: f gets a copy of what is stored, and returns what is to be stored with the offset, which is
-// copied, too. Nil is none.
+// DoState is like [Member.Do], but also updates the partition's state. f
+// receives a copy of the stored state and returns the new state, which is
+// copied and stored with the offset. Nil means no state.
 func (m *Member) DoState(ctx context.Context, done Records, f func(tx *sql.Tx, state []byte) ([]byte, error)) error {
 	return m.do(ctx, done, m.store.sql.withState, func(tx *sql.Tx, c *claim) ([]byte, error) {
 		state, err := f(tx, bytes.Clone(m.kept(c)))
@@ -67,7 +71,8 @@ func (m *Member) do(ctx context.Context, done Records, text string, f func(*sql.
 	}
 	m.written(w, nil)
 	if err := tx.Commit(); err != nil {
-		return fmt.Errorf("sqlstate: committing what was made of %s up to %d: %w", name(w.Partition), w.Next, err)
+		return fmt.Errorf("sqlstate: committing the transaction for %s up to offset %d: %w",
+			name(w.Partition), w.Next, err)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -75,19 +80,21 @@ func (m *Member) do(ctx context.Context, done Records, text string, f func(*sql.
 	return nil
 }
 
-// A Codec makes states of type S bytes, and bytes states. The zero Codec has JSON. It is safe for concurrent use if its functions are.
+// A Codec converts states of type S to and from bytes. The zero Codec uses
+// JSON. A Codec is safe for concurrent use if its functions are.
 type Codec[S any] struct {
 	Encode func(S) ([]byte, error)
-	Decode func([]byte) (S, error) // not called where there is no state, which is the zero S
+	Decode func([]byte) (S, error) // not called if no state is stored; the state is then the zero S
 }
 
-// Do is [Member.DoState] with a state of type S, which f changes. It is decoded anew for each call, so that nothing is left of a transaction that
-// fails.
+// Do is like [Member.DoState], with a state of type S that f modifies in place.
+// The state is decoded again for each call, so a failed transaction leaves no
+// changes behind.
 func (c Codec[S]) Do(ctx context.Context, m *Member, done Records, f func(tx *sql.Tx, state *S) error) error {
 	return m.DoState(ctx, done, func(tx *sql.Tx, old []byte) ([]byte, error) {
 		state, err := c.decode(old)
 		if err != nil {
-			return nil, fmt.Errorf("sqlstate: the state of %s: %w", name(done.At()), err)
+			return nil, fmt.Errorf("sqlstate: decoding the state of %s: %w", name(done.At()), err)
 		}
 		if err := f(tx, &state); err != nil {
 			return nil, err
@@ -96,8 +103,8 @@ func (c Codec[S]) Do(ctx context.Context, m *Member, done Records, f func(tx *sq
 	})
 }
 
-// Load returns the state of a partition that the member has, decoded anew; the zero S if there is none. It fails with a [*FencedError] if the
-// member does not have the partition.
+// Load decodes and returns the state of a partition, or the zero S if none is
+// stored. It returns a [*FencedError] if the member does not own the partition.
 func (c Codec[S]) Load(m *Member, p strategy.TopicPartition) (S, error) {
 	_, held, err := m.held(p)
 	if err != nil {

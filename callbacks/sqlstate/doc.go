@@ -1,19 +1,20 @@
-// Package sqlstate keeps a group's offsets, and state of each partition, in the application's own database, so that both change in the
-// transaction that has the results: what a record causes there, it causes once.
+// Package sqlstate stores a group's offsets and per-partition state in the
+// application's own database. Both are updated in the same transaction as the
+// application's results, so each record affects the database exactly once.
 //
 //	store, err := sqlstate.New(db, sqlstate.Config{Dialect: sqlstate.PostgreSQL})
 //	if err != nil {
 //		return err
 //	}
-//	if err := store.Create(ctx); err != nil { // or run what store.Schema returns, with the application's other migrations
+//	if err := store.Create(ctx); err != nil { // or add store.Schema() to your migrations
 //		return err
 //	}
 //	member := store.Member() // one for each consumer
 //	c, err := consumer.New(consumer.Config{
 //		Brokers: brokers, Group: "billing", Topics: []string{"orders"},
 //		Callbacks:   member,
-//		RetryAssign: true,                                 // a database that is away is waited for
-//		Failure:     consumer.FailurePolicy{Retries: -1}, // by handlers, too
+//		RetryAssign: true,                                // retry while the database is unavailable
+//		Failure:     consumer.FailurePolicy{Retries: -1}, // in handlers, too
 //	})
 //	if err != nil {
 //		return err
@@ -22,40 +23,53 @@
 //		return member.Do(ctx, b, func(tx *sql.Tx) error { return insert(ctx, tx, b.Messages) })
 //	})
 //
-// # What is guaranteed
+// # Guarantees
 //
-//   - A batch's results and the offset behind it are in the database, or neither is.
-//   - OnAssign claims partitions: in one transaction it counts the epoch of each one's row up and reads where to go on. It waits for transactions that
-//     are writing offsets of these partitions, so it knows of all that were committed.
-//   - Offsets are written only under the epoch of the member's own claim. A process that stood still and comes back finds another epoch there,
-//     whatever it believes about the group: its transaction is rolled back, with a [*FencedError]. Kafka's generation and the member's id are
-//     stored for people to read, and never compared, as a group that was empty for a while starts again at generation 1.
-//   - Stored offsets do not go back, but by [Member.Rewind]: records that were stored already are refused with a [*StoredError]. So a commit of
-//     which nobody knows whether it took place does no harm when its batch is tried again.
-//   - If the database loses commits, as in a failover, the next write of the
-//     partition notices. The consumer reads the lost records again; see
+//   - A batch's results and the offset after it are stored together or not at
+//     all.
+//   - OnAssign claims the partitions: in one transaction, it increments the
+//     epoch in each partition's row and reads the stored offset. It waits for
+//     transactions that are writing these offsets, so it sees every commit.
+//   - A member can write offsets only with the epoch of its own claim. If a
+//     process pauses and another member claims the partition, the first one's
+//     transaction is rolled back with a [*FencedError]. Kafka's generation and
+//     the member id are stored for information only. They are never compared,
+//     because a group that was empty for a while restarts at generation 1.
+//   - Stored offsets never decrease, except through [Member.Rewind]. Records
+//     that are already stored are rejected with a [*StoredError]. So it is safe
+//     to retry a batch after a commit whose outcome is unknown.
+//   - If the database loses commits, as in a failover, the next write for the
+//     partition detects it. The consumer reads the lost records again; see
 //     [BehindError].
 //   - A claim stores the topic's id. If the id has changed, the topic was
-//     recreated, and the partition starts at offset 0. Its state stays.
+//     recreated, and the partition starts at offset 0. Its state is kept.
 //
 // # Kafka's offsets
 //
-// The store leads: a partition of which it has an offset starts there, whatever is committed to Kafka. With [consumer.CommitAuto] what was
-// processed is committed to Kafka as well, so that tools can tell lag and the group is not forgotten; a commit that fails there is reported and
-// changes nothing here. With CommitManual nothing is. [Config.Topics] has the store keep some topics only; those of the others are Kafka's.
+// An offset in the store takes precedence over the offset committed to Kafka.
+// With [consumer.CommitAuto], processed offsets are also committed to Kafka, so
+// that tools can show lag and the group does not expire. A failed Kafka commit
+// is reported and does not affect the store. With CommitManual, nothing is
+// committed to Kafka automatically. [Config.Topics] restricts the store to some
+// topics; the others use Kafka's offsets.
 //
 // # Databases
 //
-// There is no driver in this package: any of database/sql's for PostgreSQL (12 or later) or SQLite (3.35 or later) will do. Any isolation level will do,
-// too: where a statement would overwrite what the transaction has not seen, either the epoch is found changed or the database refuses.
+// This package includes no driver. Use any database/sql driver for PostgreSQL
+// (12 or later) or SQLite (3.35 or later). Any isolation level works: on a
+// conflicting write, either the epoch check fails or the database rejects the
+// statement.
 //
-// In PostgreSQL, a process that stands still within a transaction keeps its locks until it goes on or its connection ends: whoever gets the partition
-// next waits. Let the database end such sessions, by idle_in_transaction_session_timeout=10s in the data source name, say.
+// In PostgreSQL, a process that pauses inside a transaction holds its locks
+// until it resumes or its connection closes. The partition's next owner has to
+// wait. Have the database end such sessions, for example with
+// idle_in_transaction_session_timeout=10s in the data source name.
 //
-// SQLite has one writer at a time. Connections should wait for each other and begin transactions as writers, with modernc.org/sqlite by
-// ?_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal_mode(WAL). A process that stands still within a transaction stops all others.
+// SQLite allows one writer at a time, so a process that pauses inside a
+// transaction blocks all others. Connections should wait for locks and begin
+// transactions as writers. With modernc.org/sqlite, use
+// ?_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal_mode(WAL).
 //
-// What belongs here: rows and their fencing. How records are read, and what their results are, does not.
-//
-// [consumer.CommitAuto]: https://pkg.go.dev/github.com/assignkit/assignkit/consumer#CommitMode
+// [consumer.CommitAuto]:
+// https://pkg.go.dev/github.com/assignkit/assignkit/consumer#CommitMode
 package sqlstate

@@ -7,46 +7,54 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// ErrFenced is what every [*FencedError] is.
-var ErrFenced = errors.New("sqlstate: the partition is another member's")
+// ErrFenced matches every [*FencedError] with [errors.Is].
+var ErrFenced = errors.New("sqlstate: the partition belongs to another member")
 
-// A FencedError refuses a transaction of a member that does not have the partition any more, or not by its claim: another one has claimed it since, or
-// it was revoked or lost. The transaction was rolled back. There is nothing to mend: the consumer takes the partition away as
-// soon as it hears of that, and the new owner processes the records.
+// A FencedError rejects a transaction because the member's claim on the
+// partition is no longer valid. Either another member has claimed the
+// partition, or it was revoked or lost. The transaction was rolled back.
+//
+// No action is needed. The consumer stops the partition as soon as it learns of
+// the change, and the new owner processes the records.
 type FencedError struct {
 	Partition strategy.TopicPartition
-	Epoch     int64 // of this member's claim, 0 if it has none
-	Current   int64 // that is in the database, 0 if that was not asked or the row is gone
+	Epoch     int64 // the epoch of this member's claim; 0 if it has none
+	Current   int64 // the epoch in the database; 0 if it was not read or the row is gone
 }
 
 func (e *FencedError) Error() string {
 	at := name(e.Partition)
 	switch {
 	case e.Epoch == 0:
-		return fmt.Sprintf("sqlstate: %s is not this member's: it was not assigned, or was taken away since", at)
+		return fmt.Sprintf("sqlstate: this member does not own %s: it was never assigned, or was revoked or lost", at)
 	case e.Current == 0:
-		return fmt.Sprintf("sqlstate: the row of %s, which this member claimed with epoch %d, is gone", at, e.Epoch)
+		return fmt.Sprintf("sqlstate: the row for %s, which this member claimed with epoch %d, no longer exists",
+			at, e.Epoch)
 	}
-	return fmt.Sprintf("sqlstate: %s was claimed by another member: the epoch is %d, this member's %d", at, e.Current, e.Epoch)
+	return fmt.Sprintf("sqlstate: %s was claimed by another member: the stored epoch is %d, this member has %d",
+		at, e.Current, e.Epoch)
 }
 
 // Is reports whether target is [ErrFenced].
 func (e *FencedError) Is(target error) bool { return target == ErrFenced }
 
-// A StoredError refuses records that are behind the stored offset, which the transaction's results would count twice. The transaction was rolled back.
+// A StoredError rejects records that come before the stored offset, because
+// their results would be applied twice. The transaction was rolled back.
 //
-// If a commit that seemed to fail has stored them, the member tells the consumer
-// to continue at Stored, and the error wraps [callbacks.ErrRepositioned].
-// Otherwise the partition is read again: because the application went back, for
-// which there is [Member.Rewind], or because its offset was out of range.
+// If a commit that seemed to fail has stored them, the member moves the
+// consumer to Stored, and the error wraps [callbacks.ErrRepositioned].
+// Otherwise the partition is being read again, because its offset was out of
+// range or the application moved it back. To reprocess records on purpose, call
+// [Member.Rewind].
 type StoredError struct {
 	Partition   strategy.TopicPartition
-	First, Next int64 // of the records
+	First, Next int64 // the offset range of the rejected records
 	Stored      int64 // offset of the next record to process
 }
 
 func (e *StoredError) Error() string {
-	return fmt.Sprintf("sqlstate: records %d to %d of %s are processed already: the next one is %d; to process them again, rewind", e.First, e.Next-1, name(e.Partition), e.Stored)
+	return fmt.Sprintf("sqlstate: records %d to %d of %s were already processed: the next offset is %d; call "+
+		"Member.Rewind to process them again", e.First, e.Next-1, name(e.Partition), e.Stored)
 }
 
 // A BehindError refuses records because earlier ones are missing: the stored
@@ -72,20 +80,24 @@ func (e *BehindError) Error() string {
 // missing is the version of tables that do not exist.
 const missing = -1
 
-// A SchemaError says that the tables are not there, or not those that this version of the package works with.
+// A SchemaError reports that the tables are missing, or have a schema version
+// that this package does not support.
 type SchemaError struct {
-	Table      string // its identifier
-	Have, Want int    // versions; -1: there is no table
+	Table      string // the table's SQL identifier
+	Have, Want int    // schema versions; Have is -1 if the table is missing
 }
 
 func (e *SchemaError) Error() string {
 	switch {
 	case e.Have == missing:
-		return fmt.Sprintf("sqlstate: table %s or its table of versions does not exist; call Store.Create, or run the statements that Store.Schema returns", e.Table)
+		return fmt.Sprintf("sqlstate: table %s or its version table does not exist; call Store.Create, or run the "+
+			"statements that Store.Schema returns", e.Table)
 	case e.Have < e.Want:
-		return fmt.Sprintf("sqlstate: table %s is of version %d, this program needs %d; call Store.Create, which brings it up to date", e.Table, e.Have, e.Want)
+		return fmt.Sprintf("sqlstate: table %s has schema version %d, but this program needs %d; call Store.Create "+
+			"to upgrade it", e.Table, e.Have, e.Want)
 	}
-	return fmt.Sprintf("sqlstate: table %s is of version %d, this program knows %d; update the program", e.Table, e.Have, e.Want)
+	return fmt.Sprintf("sqlstate: table %s has schema version %d, but this program supports only %d; update "+
+		"the program", e.Table, e.Have, e.Want)
 }
 
 // name is a partition as messages write it.

@@ -12,10 +12,13 @@ import (
 // claimAtOnce is how many partitions one statement claims.
 const claimAtOnce = 200
 
-// Assigned claims the partitions that are added, all of them in one transaction or none: each one's epoch is counted up, so that whoever had it before
-// can store nothing more, and it is set to start at its stored offset. See [Config.Start] for those without one. It waits for transactions that are storing
-// offsets of these partitions, until ctx ends. If it fails, none is the member's by the store's account; with RetryAssign the consumer
-// tries again.
+// Assigned claims all added partitions in one transaction. It increments each
+// partition's epoch, which fences the previous owner, and starts the partition
+// at its stored offset. See [Config.Start] for partitions without one.
+//
+// Assigned waits, until ctx is done, for transactions that are storing offsets
+// of these partitions. If it fails, the member holds none of them in the store.
+// With RetryAssign, the consumer tries again.
 func (m *Member) Assigned(ctx context.Context, a *callbacks.Assignment) error {
 	added, err := m.fresh(a)
 	if err != nil || len(added) == 0 {
@@ -99,7 +102,8 @@ func (m *Member) fresh(a *callbacks.Assignment) (added []strategy.TopicPartition
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	if m.group != "" && m.group != a.Group {
-		return nil, fmt.Errorf("sqlstate: a Member of group %s was assigned partitions of %s: each consumer needs one of its own", m.group, a.Group)
+		return nil, fmt.Errorf("sqlstate: a Member of group %s was assigned partitions of group %s: each consumer "+
+			"needs its own Member", m.group, a.Group)
 	}
 	for p := range callbacks.Each(a.Added) {
 		if !m.store.keeps(p.Topic) {
@@ -148,9 +152,10 @@ func (s *Store) claim(ctx context.Context, tx *sql.Tx, a *callbacks.Assignment, 
 	for _, p := range list {
 		switch {
 		case claims[p] == nil:
-			return fmt.Errorf("the database has answered nothing about %s", name(p))
+			return fmt.Errorf("the database returned no row for %s", name(p))
 		case claims[p].Epoch == 1 && a.Committed == nil && s.cfg.Start.From == callbacks.FromCommitted:
-			return fmt.Errorf("%s is new to the store, and it is not known what is committed to Kafka: set Config.Start", name(p))
+			return fmt.Errorf("%s is new to the store, and its committed offset in Kafka is unknown: set Config.Start",
+				name(p))
 		}
 	}
 	return nil

@@ -11,8 +11,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Member is what one consumer has of a [Store]. It is the consumer's callbacks, alone or in a [callbacks.Chain], in which it stands before those that use
-// what it has loaded; and handlers write through it. It is safe for concurrent use, and made by [Store.Member].
+// A Member is one consumer's handle on a [Store]. Create it with [Store.Member]
+// and use it as the consumer's callbacks. In a [callbacks.Chain], put it before
+// the callbacks that use the state it loads. Handlers write to the store
+// through it. It is safe for concurrent use.
 type Member struct {
 	store *Store
 
@@ -23,15 +25,21 @@ type Member struct {
 
 var _ callbacks.Callbacks = (*Member)(nil)
 
-// A Claim is what a member knows of a partition that it has.
+// A Claim is a member's view of a partition that it owns.
 type Claim struct {
-	// Epoch counts the claims of the partition, from 1. It never goes back, so that it can fence what is kept elsewhere, too.
+	// Epoch counts the claims of the partition, starting at 1. It never
+	// decreases, so it can also fence writes to other systems.
 	Epoch int64
-	Next  int64  // offset of the next record to process, -1 if the store has none: as it was at assignment, or as [Member.Do] has written it since
-	State []byte // likewise; nil if there is none. It must not be changed
+	// Next is the offset of the next record to process, or -1 if the store has
+	// none. It is read at assignment and updated by [Member.Do].
+	Next int64
+	// State is the stored state, or nil if there is none. It is read and
+	// updated like Next. It must not be modified.
+	State []byte
 }
 
-// Claim returns what is known of a partition, and whether the member has it.
+// Claim returns the member's claim on a partition, and reports whether it has
+// one.
 func (m *Member) Claim(p strategy.TopicPartition) (Claim, bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -45,7 +53,8 @@ func (m *Member) Claim(p strategy.TopicPartition) (Claim, bool) {
 // held returns the group and the claim of a partition.
 func (m *Member) held(p strategy.TopicPartition) (group string, c *claim, err error) {
 	if !m.store.keeps(p.Topic) {
-		return "", nil, fmt.Errorf("sqlstate: the store does not keep topic %s; Config.Topics has %q", p.Topic, m.store.cfg.Topics)
+		return "", nil, fmt.Errorf("sqlstate: the store does not manage topic %s; Config.Topics is %q",
+			p.Topic, m.store.cfg.Topics)
 	}
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -55,14 +64,17 @@ func (m *Member) held(p strategy.TopicPartition) (group string, c *claim, err er
 	return m.group, c, nil
 }
 
-// Revoked forgets partitions: what handlers write from now on is refused. There is nothing to save, as all that was processed is stored.
+// Revoked drops the claims on the revoked partitions, so later writes for them
+// are rejected. It saves nothing, because all processed records are already
+// stored.
 func (m *Member) Revoked(_ context.Context, r *callbacks.Revocation) error {
 	m.drop(r.Removed)
 	return nil
 }
 
-// Lost forgets partitions, as Revoked does. Of those that do not exist any more it removes the offsets, which say nothing about a topic that is
-// made anew by the same name. Their state stays, for the application to decide about.
+// Lost drops the claims on the lost partitions, as Revoked does. For deleted
+// partitions it also removes the stored offsets, which would be wrong for a
+// recreated topic. It keeps their state, which the application may delete.
 func (m *Member) Lost(ctx context.Context, l *callbacks.Loss) error {
 	group, gone := m.drop(l.Removed)
 	if l.Reason != callbacks.LossDeleted || len(gone) == 0 {
@@ -98,12 +110,13 @@ func (m *Member) drop(list []strategy.TopicPartitions) (group string, gone map[s
 	return m.group, gone
 }
 
-// Rewind sets the stored offset of a partition, also to a lower one, for records that are to be processed again. It says nothing to the consumer, which
-// reads from there when it is told to, or at its next assignment.
+// Rewind sets the stored offset of a partition, even to a lower value, so that
+// records can be processed again. It does not move the consumer, which reads
+// from the new offset after a Seek or at its next assignment.
 func (m *Member) Rewind(ctx context.Context, p strategy.TopicPartition, next int64) error {
 	group, c, err := m.held(p)
 	if err == nil && next < 0 {
-		err = fmt.Errorf("sqlstate: rewinding %s to %d, which is no offset", name(p), next)
+		err = fmt.Errorf("sqlstate: cannot rewind %s to negative offset %d", name(p), next)
 	}
 	if err != nil {
 		return err

@@ -9,14 +9,18 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Records are records of one partition that were processed: a *consumer.Batch, a *consumer.Message, or a [Span].
+// Records is a range of processed records from one partition: a
+// *consumer.Batch, a *consumer.Message, or a [Span].
 type Records interface {
 	At() strategy.TopicPartition
-	// Offsets returns the offset of the first record, and the one behind the last.
+	// Offsets returns the offset of the first record and the offset after the
+	// last.
 	Offsets() (first, next int64)
 }
 
-// A Span is the records of a partition from First on, without Next: what was processed since the state was saved, say.
+// A Span is the records of a partition from offset First up to, but not
+// including, Next. For example, it can cover the records processed since the
+// state was last saved.
 type Span struct {
 	Partition   strategy.TopicPartition
 	First, Next int64
@@ -39,7 +43,7 @@ func spans(done []Records) ([]Span, error) {
 		first, next := r.Offsets()
 		list[i] = Span{Partition: r.At(), First: first, Next: next}
 		if first < 0 || next < first {
-			return nil, fmt.Errorf("sqlstate: records %d to %d of %s: there are no such", first, next-1, name(r.At()))
+			return nil, fmt.Errorf("sqlstate: invalid offset range %d to %d for %s", first, next-1, name(r.At()))
 		}
 	}
 	slices.SortStableFunc(list, func(a, b Span) int {

@@ -11,8 +11,8 @@ import (
 // version is that of the schema that this package works with.
 const version = 1
 
-// Schema returns the statements that [Store.Create] runs in an empty database, for those who create tables by other means. They do nothing
-// where the tables exist.
+// Schema returns the statements that [Store.Create] runs in an empty database,
+// for use with your own migration tool. They do nothing if the tables exist.
 func (s *Store) Schema() []string {
 	q := s.sql
 	return []string{
@@ -34,11 +34,13 @@ func (s *Store) Schema() []string {
 	}
 }
 
-// Create makes the tables, or what is missing of them, in one transaction. It may be called at each start, by many processes at once. Tables
-// that a later version of this package has made are left alone: a [*SchemaError].
+// Create creates any missing tables in one transaction. It is safe to call at
+// every startup, from many processes at once. If a later version of this
+// package created the tables, Create leaves them unchanged and returns a
+// [*SchemaError].
 //
-// If the tables are up to date, Create only reads. It then needs no right to
-// create or alter anything.
+// If the tables are up to date, Create only reads. It then needs no privilege
+// to create or alter anything.
 func (s *Store) Create(ctx context.Context) error {
 	// PostgreSQL checks rights before IF NOT EXISTS.
 	err := s.Check(ctx)
@@ -70,8 +72,9 @@ func (s *Store) Create(ctx context.Context) error {
 	return s.Check(ctx)
 }
 
-// Check returns a [*SchemaError] if the tables are missing, or made by another version of this package. OnAssign checks as well, until that has
-// succeeded once.
+// Check returns a [*SchemaError] if the tables are missing or have a different
+// schema version. [Member.Assigned] also runs this check until it has succeeded
+// once.
 func (s *Store) Check(ctx context.Context) error {
 	for _, table := range []string{s.cfg.Table, s.cfg.Table + versionSuffix} {
 		there, err := s.exists(ctx, table)
@@ -85,7 +88,7 @@ func (s *Store) Check(ctx context.Context) error {
 	have, err := s.have(ctx, s.db)
 	switch {
 	case err != nil:
-		return fmt.Errorf("sqlstate: asking for the version of table %s: %w", s.sql.offsets, err)
+		return fmt.Errorf("sqlstate: reading the schema version of table %s: %w", s.sql.offsets, err)
 	case have != version:
 		return &SchemaError{Table: s.sql.offsets, Have: have, Want: version}
 	}

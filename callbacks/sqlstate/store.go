@@ -13,24 +13,31 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 )
 
-// Config says where a [Store] keeps what it keeps. Dialect is needed.
+// Config configures a [Store]. Only Dialect is required.
 type Config struct {
 	Dialect Dialect // the kind of database
-	// Table is the table of offsets, at most 55 bytes; a second one, with _version behind its name, has the version of its schema. The name is quoted, so any
-	// will do. "": assignkit_offsets.
+	// Table is the name of the offsets table, at most 55 bytes. A second table,
+	// with the suffix _version, holds the schema version. The name is quoted,
+	// so it may contain any characters. The default is assignkit_offsets.
 	Table string
-	// Schema is PostgreSQL's schema, or SQLite's attached database, that has the tables. "": where the connection looks first.
+	// Schema is the PostgreSQL schema or attached SQLite database that holds
+	// the tables. If it is empty, the connection's default is used.
 	Schema string
-	// Topics are those whose offsets are in the store. Other topics' are left to Kafka. Nil: all.
+	// Topics lists the topics whose offsets the store keeps. Other topics use
+	// Kafka's committed offsets. Nil means all topics.
 	Topics []string
-	// Start is where a partition starts as long as the store has no offset of it. The zero Start, which is from committed, is the offset that is committed
-	// to Kafka when the partition is claimed for the first time: from then on it is the store's. Where none is, it is the earliest record,
-	// then and later, as what is committed meanwhile may be ahead of what is stored. The consumer's own Config.Start is for other topics.
+	// Start is where a partition starts while the store has no offset for it.
+	// With the zero Start, the partition's first claim copies Kafka's committed
+	// offset into the store. If Kafka has none, the partition starts at the
+	// earliest record. Later claims ignore Kafka's offset, because it may be
+	// ahead of the stored results. The consumer's own Config.Start applies only
+	// to topics outside the store.
 	Start callbacks.Start
 }
 
-// A Store is a table with the offsets of any number of groups, each row for one partition. It is safe for concurrent use, and holds nothing
-// that would have to be closed.
+// A Store keeps the offsets of any number of groups in one table, with a row
+// per group and partition. It is safe for concurrent use and does not need to
+// be closed.
 type Store struct {
 	db      *sql.DB
 	cfg     Config
@@ -39,18 +46,19 @@ type Store struct {
 	kept    sync.Map    // statements that stay prepared, by their texts: they end with db
 }
 
-// New checks the configuration. It does not connect to the database, which stays the caller's.
+// New validates cfg and returns a Store. It does not connect to the database.
+// The caller remains responsible for closing db.
 func New(db *sql.DB, cfg Config) (*Store, error) {
 	if cfg.Table == "" {
 		cfg.Table = "assignkit_offsets"
 	}
 	var errs []error
 	if db == nil {
-		errs = append(errs, errors.New("no database: give New one that was opened"))
+		errs = append(errs, errors.New("no database: pass an open *sql.DB to New"))
 	}
 	d, known := syntaxes[cfg.Dialect]
 	if !known {
-		errs = append(errs, fmt.Errorf("Config.Dialect is %q; there are %q and %q", cfg.Dialect, PostgreSQL, SQLite))
+		errs = append(errs, fmt.Errorf("invalid Config.Dialect %q; use %q or %q", cfg.Dialect, PostgreSQL, SQLite))
 	}
 	errs = append(errs, checkName("Table", cfg.Table))
 	if cfg.Schema != "" {
@@ -60,7 +68,7 @@ func New(db *sql.DB, cfg Config) (*Store, error) {
 		errs = append(errs, fmt.Errorf("Config.Start: %w", err))
 	}
 	if cfg.Topics != nil && len(cfg.Topics) == 0 {
-		errs = append(errs, errors.New("Config.Topics is empty; nil is all topics"))
+		errs = append(errs, errors.New("Config.Topics is empty; use nil for all topics"))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, fmt.Errorf("sqlstate: %w", err)
@@ -74,8 +82,10 @@ func (s *Store) keeps(topic string) bool {
 	return s.cfg.Topics == nil || slices.Contains(s.cfg.Topics, topic)
 }
 
-// Member returns callbacks for one consumer, through which its handlers write as well. Each consumer needs one of its own, also if several are in
-// one process: what one has lost and another has claimed could not be told apart otherwise.
+// Member returns the callbacks for one consumer, whose handlers also write
+// through it. Each consumer needs its own Member, even within one process. A
+// shared Member could not tell one consumer's lost claim from another's new
+// one.
 func (s *Store) Member() *Member { return &Member{store: s} }
 
 // How long a transaction of the store's own is tried that meets others: without a deadline, and between two attempts.

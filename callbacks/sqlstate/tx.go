@@ -10,17 +10,20 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Tx stores, in a transaction of the caller's, that records were processed, of one partition or of several. The caller commits. It is best called last: from
-// then on until the transaction ends, nobody else can claim these partitions.
+// Tx stores the offsets after the given records in the caller's transaction.
+// The records may come from several partitions. The caller commits. Call Tx
+// last, because no other member can claim these partitions from then until the
+// transaction ends.
 //
-// It fails if the member does not have a partition any more, with a [*FencedError], or if records were stored already, with a [*StoredError]; or with the
-// database's error. Then the transaction has been rolled back, whatever the caller does with it: nothing of it counts.
+// Tx returns a [*FencedError] if the member no longer owns a partition, a
+// [*StoredError] if records were already stored, or the database's error. On
+// any error, Tx has rolled the transaction back.
 //
 // The member cannot see whether the caller commits. If the caller rolls back
 // after Tx and continues with later records, that looks like a lost write: the
 // records are read again once, with a [*BehindError].
 //
-// The context should be the handler's, which ends when the partition is lost.
+// Pass the handler's context, which is cancelled when the partition is lost.
 func (m *Member) Tx(ctx context.Context, tx *sql.Tx, done ...Records) error {
 	if tx == nil {
 		return errNoTx
@@ -74,7 +77,8 @@ func (m *Member) txEach(ctx context.Context, tx *sql.Tx, list []write) error {
 	return nil
 }
 
-// TxState is [Member.Tx] for records of one partition, and stores the state that they have led to. Nil is none.
+// TxState is like [Member.Tx] for the records of one partition, and also stores
+// the resulting state. Nil means no state.
 func (m *Member) TxState(ctx context.Context, tx *sql.Tx, done Records, state []byte) error {
 	if tx == nil {
 		return errNoTx
@@ -132,7 +136,7 @@ func (m *Member) txAll(ctx context.Context, tx *sql.Tx, all []write) error {
 		}
 		written, err := partitions(tx.QueryContext(ctx, m.store.sql.storedAll(len(list)), args...))
 		if err != nil {
-			return fmt.Errorf("sqlstate: storing the offsets of %d partitions, %s the first: %w",
+			return fmt.Errorf("sqlstate: storing the offsets of %d partitions, starting with %s: %w",
 				len(list), name(list[0].Partition), err)
 		}
 		for i := range list {
@@ -179,7 +183,7 @@ func (s *Store) refused(ctx context.Context, tx *sql.Tx, w *write) error {
 	}
 	switch {
 	case err != nil && !errors.Is(err, sql.ErrNoRows):
-		return fmt.Errorf("sqlstate: asking for the epoch of %s: %w", name(w.Partition), err)
+		return fmt.Errorf("sqlstate: reading the epoch of %s: %w", name(w.Partition), err)
 	case current != w.claim.Epoch:
 		return &FencedError{Partition: w.Partition, Epoch: w.claim.Epoch, Current: current}
 	case next.Int64 < w.expected:
