@@ -7,7 +7,9 @@ import (
 // A Grid is a table of text.
 type Grid struct {
 	Columns []Column
-	rows    []row
+	// Legend explains the columns that are not obvious from their titles.
+	Legend Legend
+	rows   []row
 }
 
 // A Column is one of a [Grid].
@@ -74,8 +76,12 @@ func (g *Grid) widths() []int {
 	return widths
 }
 
-// Append writes the grid, titles first, for a terminal of so many columns; 0 is without limit.
+// Append writes the table and, below it, the legend of its columns.
 func (g *Grid) Append(dst []byte, p Paper) []byte {
+	return g.Legend.Append(g.appendRows(dst, p), p, g)
+}
+
+func (g *Grid) appendRows(dst []byte, p Paper) []byte {
 	widths := g.widths()
 	last := len(widths) - 1
 	if g.Columns[last].Fold && p.Width > 0 {

@@ -22,7 +22,7 @@ const (
 // A measure is a column of the table of steps.
 type measure struct {
 	title string
-	help  string // in lines that fit a terminal
+	help  string // one line, for the legend and the help
 	about aspect
 	wide  bool // only shown in the format wide, and only where it is not 0 throughout
 	cell  func(*simulation.Step) output.Cell
@@ -30,26 +30,35 @@ type measure struct {
 
 // docs/simulate.md says what is behind them.
 var measures = []measure{
-	{"MAX", "the largest load: a member's partitions, or their\nweight, over its capacity", evenness, false, number(func(s *simulation.Step) float64 { return s.Metrics.Max })},
-	{"MIN", "the smallest", evenness, false, number(func(s *simulation.Step) float64 { return s.Metrics.Min })},
-	{"MEAN", "the mean load", evenness, true, number(func(s *simulation.Step) float64 { return s.Metrics.Mean })},
-	{"SKEW", "the difference of MAX and MIN", evenness, false, number(func(s *simulation.Step) float64 { return s.Metrics.Skew })},
-	{"CV", "the loads' coefficient of variation", evenness, true, number(func(s *simulation.Step) float64 { return s.Metrics.CV })},
-	{"JAIN", "Jain's index of the loads", evenness, true, number(func(s *simulation.Step) float64 { return s.Metrics.Jain })},
-	{"REGRET", "how far the squares of the loads lie above the least possible;\n\"<=\" where weights allow only to say so much", evenness, false, regret},
-	{"TOPIC SKEW", "the largest difference of one topic's partitions between two of\nits readers", evenness, true,
+	{"MAX", "highest member load (partitions or weight, divided by capacity)", evenness, false,
+		number(func(s *simulation.Step) float64 { return s.Metrics.Max })},
+	{"MIN", "lowest member load", evenness, false, number(func(s *simulation.Step) float64 { return s.Metrics.Min })},
+	{"MEAN", "mean member load", evenness, true, number(func(s *simulation.Step) float64 { return s.Metrics.Mean })},
+	{"SKEW", "highest minus lowest member load", evenness, false,
+		number(func(s *simulation.Step) float64 { return s.Metrics.Skew })},
+	{"CV", "standard deviation of the loads, divided by their mean", evenness, true,
+		number(func(s *simulation.Step) float64 { return s.Metrics.CV })},
+	{"JAIN", "Jain's fairness index of the loads; 1 is perfectly even", evenness, true,
+		number(func(s *simulation.Step) float64 { return s.Metrics.Jain })},
+	{"REGRET", "imbalance: sum of squared loads minus its optimum (0 is best)", evenness, false, regret},
+	{"TOPIC SKEW", "largest difference in partition count within one topic", evenness, true,
 		count(func(s *simulation.Step) int { return s.Metrics.TopicSkew })},
-	{"VOLUNTARY", "partitions that move although their owner could keep them", moving, false, voluntary},
-	{"MINIMUM", "the fewest voluntary moves that make the loads as even as can\nbe; \"-\" with weights, as nobody knows", moving, false,
+	{"VOLUNTARY", "partitions moved although their owner could have kept them", moving, false, voluntary},
+	{"MINIMUM", "fewest voluntary moves needed for the best possible balance", moving, false,
 		unlessBound(func(s *simulation.Step) int { return s.Metrics.VoluntaryMinimum })},
-	{"EXCESS", "voluntary moves above the minimum", moving, true, unlessBound(func(s *simulation.Step) int { return s.Metrics.Excess })},
-	{"FORCED", "partitions whose owner is gone or no longer wants them", moving, false, count(func(s *simulation.Step) int { return s.Metrics.Forced })},
-	{"PLACED", "partitions that nobody had before", moving, true, count(func(s *simulation.Step) int { return s.Metrics.Placed })},
-	{"ROUNDS", "rebalances that it takes", moving, false, count(func(s *simulation.Step) int { return s.Rounds })},
-	{"UNASSIGNED", "partitions that nobody gets, though somebody reads the topic;\nin every format, and first", faults,
+	{"EXCESS", "voluntary moves beyond those needed for the best possible balance", moving, true,
+		unlessBound(func(s *simulation.Step) int { return s.Metrics.Excess })},
+	{"FORCED", "partitions moved because their owner left or unsubscribed", moving, false,
+		count(func(s *simulation.Step) int { return s.Metrics.Forced })},
+	{"PLACED", "partitions assigned that had no owner before", moving, true,
+		count(func(s *simulation.Step) int { return s.Metrics.Placed })},
+	{"ROUNDS", "number of rebalances", moving, false, count(func(s *simulation.Step) int { return s.Rounds })},
+	{"UNASSIGNED", "partitions of subscribed topics that have no owner", faults,
 		true, trouble(func(s *simulation.Step) int { return s.Metrics.Unassigned })},
-	{"RACK MISSES", "partitions at a member in none of their racks", faults, true, count(func(s *simulation.Step) int { return s.Metrics.RackMisses })},
-	{"MISPLACED", "partitions at a draining member, though another could have them", faults, true, trouble(func(s *simulation.Step) int { return s.Metrics.Misplaced })},
+	{"RACK MISSES", "partitions with no replica in their owner's rack", faults, true,
+		count(func(s *simulation.Step) int { return s.Metrics.RackMisses })},
+	{"MISPLACED", "partitions on a draining member that another member could take", faults, true,
+		trouble(func(s *simulation.Step) int { return s.Metrics.Misplaced })},
 }
 
 // MeasureHelp is the part of the command's help about measures that are shown only in the format wide, or always.
@@ -57,11 +66,24 @@ func MeasureHelp(wide bool) string {
 	var b strings.Builder
 	for _, m := range measures {
 		if m.wide == wide {
-			fmt.Fprintf(&b, "  %-11s  %s\n", m.title, strings.ReplaceAll(m.help, "\n", "\n"+strings.Repeat(" ", 15)))
+			fmt.Fprintf(&b, "  %-11s  %s\n", m.title, m.help)
 		}
 	}
 	return b.String()
 }
+
+// Legend explains the metric columns of a table.
+func Legend() output.Legend {
+	const lag = "highest and lowest total lag of a member"
+	legend := output.Legend{"MAX-LAG": lag, "MIN-LAG": lag}
+	for _, m := range measures {
+		legend[m.title] = m.help
+	}
+	return legend
+}
+
+// BoundNote explains the cells of a result whose optimum is unknown.
+const BoundNote = `"<=" and "-": the exact optimum is unknown, as with weighted partitions`
 
 // shownMeasures returns those that a table of the results has: those with these titles, nil being those that are not wide, and if it is a wide one
 // the others that say something.

@@ -21,8 +21,7 @@ type StepTable struct {
 	shown []int // steps
 }
 
-// Append writes the table. Where a step does not fit in front of its measures it stands above them, and where they do not fit a
-// line even so, there is a table for each thing that they are about.
+// Append writes the table and its legend.
 func (t *StepTable) Append(dst []byte, paper output.Paper) []byte {
 	t.shown = selectSteps(len(t.Results[0].Steps), len(t.Results), t.Full)
 	columns := shownMeasures(t.Results, t.Titles, t.Wide)
@@ -30,6 +29,22 @@ func (t *StepTable) Append(dst []byte, paper output.Paper) []byte {
 		at := slices.IndexFunc(columns, func(m measure) bool { return m.about != evenness })
 		columns = slices.Insert(columns, at, lagMeasures(t.Results[0].Steps[0].Group)...)
 	}
+	dst = Legend().Append(t.appendRows(dst, columns, paper), paper, t.grid(columns, true))
+	if slices.ContainsFunc(t.Results, bounded) {
+		dst = append(paper.Wrap(dst, output.Cell{Text: BoundNote, Style: output.Faint}), '\n')
+	}
+	return dst
+}
+
+// bounded reports whether the optimum of any step is unknown.
+func bounded(r *simulation.Result) bool {
+	return slices.ContainsFunc(r.Steps, func(s simulation.Step) bool { return s.Metrics.Bound })
+}
+
+// appendRows writes the table. If it is too wide, each step becomes a heading
+// above its rows. If it is still too wide, it is split into one table for each
+// aspect.
+func (t *StepTable) appendRows(dst []byte, columns []measure, paper output.Paper) []byte {
 	for _, headings := range []bool{false, true} {
 		g := t.grid(columns, headings)
 		if paper.Width == 0 || g.Width() <= paper.Width {
@@ -83,7 +98,7 @@ func (t *StepTable) grid(columns []measure, above bool) *output.Grid {
 	}
 	for _, i := range t.shown {
 		if i == skipped {
-			g.Heading(fmt.Sprintf("... %d steps between; --full shows them", len(t.Results[0].Steps)-len(t.shown)+1))
+			g.Heading(fmt.Sprintf("... %d more steps; --full shows them", len(t.Results[0].Steps)-len(t.shown)+1))
 			continue
 		}
 		if above {
@@ -127,5 +142,5 @@ func unread(s *simulation.Step) string {
 	if n == 0 || s.Metrics.Members == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" (%d read by nobody)", n)
+	return fmt.Sprintf(" (%d without subscribers)", n)
 }

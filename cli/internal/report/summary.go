@@ -3,7 +3,6 @@ package report
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
@@ -23,7 +22,7 @@ func AppendSummary(dst []byte, r *simulation.Result, paper output.Paper) []byte 
 		text := fmt.Sprintf("%d unassigned (%s)", n, whyUnassigned(last))
 		pieces = append(pieces, output.Cell{Text: text, Style: output.Bad}, output.Cell{Text: "; "})
 	}
-	bound := slices.ContainsFunc(r.Steps, func(s simulation.Step) bool { return s.Metrics.Bound })
+	bound := bounded(r)
 	if len(events) == 0 {
 		add(atRest(start, bound))
 	} else {
@@ -62,9 +61,9 @@ func stopped(steps []simulation.Step) string {
 	case n == 0:
 		return ""
 	case len(steps) == 1:
-		return "its budget of work ended at " + at
+		return "work budget ran out at " + at
 	}
-	return fmt.Sprintf("its budget of work ended in %d of %d steps, last at %s", n, len(steps), at)
+	return fmt.Sprintf("work budget ran out in %d of %d steps, last at %s", n, len(steps), at)
 }
 
 // atRest is about a group to which nothing happens.
@@ -126,7 +125,7 @@ func reasons(t *Totals, bound bool) string {
 func balance(s *simulation.Step) []output.Cell {
 	m := &s.Metrics
 	if m.Members == 0 {
-		return []output.Cell{{Text: "nobody is left"}}
+		return []output.Cell{{Text: "group is empty"}}
 	}
 	out := []output.Cell{{Text: "skew " + output.Number(m.Skew) + ", "}}
 	regret, above := output.Number(m.Regret), output.Number(100*m.RegretRatio)

@@ -186,6 +186,7 @@ func (c *comparing) report(r *contrast) (dst []byte) {
 	g := &output.Grid{Columns: []output.Column{
 		{Title: "STRATEGY"}, {Title: "FIGURE"}, {Title: "BEFORE", Right: true}, {Title: "NOW", Right: true}, {Title: "CHANGE", Right: true}, {Title: "VERDICT"},
 	}}
+	g.Legend = output.Legend{"FIGURE": "the metric that differs; assignctl bench --help defines each one"}
 	at := ""
 	for i := range r.differences {
 		d := &r.differences[i]
@@ -204,7 +205,8 @@ func (c *comparing) report(r *contrast) (dst []byte) {
 		var parts []string
 		for _, v := range []verdict{better, worse, mixed, other} {
 			if n := counts[v]; n > 0 {
-				parts = append(parts, fmt.Sprintf("%d %s", n, map[bool]string{true: "differ otherwise", false: string(v)}[v == other]))
+				parts = append(parts, fmt.Sprintf("%d %s", n,
+					map[bool]string{true: "changed (neither better nor worse)", false: string(v)}[v == other]))
 			}
 		}
 		say("compared with %s in %s: %s", name, output.Count(r.runs, "run"), strings.Join(parts, ", "))

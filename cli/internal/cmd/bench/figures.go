@@ -14,7 +14,7 @@ import (
 type figure struct {
 	name  string // in JSON and CSV
 	title string
-	help  string // in lines that fit a terminal
+	help  string // one line, for the legend and the help
 	kind  kind
 	// lower says that less is better, higher that more is. With neither, it only differs.
 	lower, higher bool
@@ -33,32 +33,56 @@ const (
 
 // docs/bench.md says what is behind them.
 var figures = []figure{
-	{name: "steps", title: "STEPS", help: "the start and all that happens, but for what another strategy\nanswers", kind: wide, of: func(t *bench.Total) float64 { return float64(t.Steps) }},
-	{name: "voluntary", title: "VOLUNTARY", help: "partitions that move although their owner could keep them", lower: true, of: func(t *bench.Total) float64 { return float64(t.Voluntary) }},
-	{name: "voluntary_minimum", title: "MINIMUM", help: "the fewest voluntary moves that make it as even as can be", kind: wide, of: func(t *bench.Total) float64 { return float64(t.VoluntaryMinimum) }},
-	{name: "excess", title: "EXCESS", help: "of these, how many more than it takes to make it as even as can\nbe, step by step", lower: true, of: func(t *bench.Total) float64 { return float64(t.Excess) }},
-	{name: "forced", title: "FORCED", help: "partitions whose owner is gone or no longer wants them", kind: wide, of: func(t *bench.Total) float64 { return float64(t.Forced) }},
-	{name: "placed", title: "PLACED", help: "partitions that nobody had before", kind: wide, of: func(t *bench.Total) float64 { return float64(t.Placed) }},
-	{name: "skew", title: "SKEW", help: "the largest difference of two members' loads, at worst", lower: true, of: func(t *bench.Total) float64 { return t.Skew }},
-	{name: "regret_ratio", title: "REGRET %", help: "how far the squares of the loads lie above the least possible,\nin percent, at worst", lower: true,
-		of: func(t *bench.Total) float64 { return t.RegretRatio }, text: func(x float64) string { return output.Number(100 * x) }},
-	{name: "max", title: "MAX", help: "the largest load, at worst", kind: wide, lower: true, of: func(t *bench.Total) float64 { return t.Max }},
-	{name: "min", title: "MIN", help: "the smallest load, at worst", kind: wide, higher: true, of: func(t *bench.Total) float64 { return t.Min }},
-	{name: "cv", title: "CV", help: "the loads' coefficient of variation, at worst", kind: wide, lower: true, of: func(t *bench.Total) float64 { return t.CV }},
-	{name: "regret", title: "REGRET", help: "the same as REGRET %, not in percent", kind: wide, lower: true, of: func(t *bench.Total) float64 { return t.Regret }},
-	{name: "topic_skew", title: "TOPIC SKEW", help: "the largest difference of one topic's partitions between two of\nits readers, at worst", kind: wide, lower: true,
+	{name: "steps", title: "STEPS", help: "the start and all events, except those another strategy assigns", kind: wide,
+		of: func(t *bench.Total) float64 { return float64(t.Steps) }},
+	{name: "voluntary", title: "VOLUNTARY", help: "partitions moved although their owner could have kept them",
+		lower: true, of: func(t *bench.Total) float64 { return float64(t.Voluntary) }},
+	{name: "voluntary_minimum", title: "MINIMUM", help: "fewest voluntary moves needed for the best possible balance",
+		kind: wide, of: func(t *bench.Total) float64 { return float64(t.VoluntaryMinimum) }},
+	{name: "excess", title: "EXCESS", help: "voluntary moves beyond those needed for the best possible balance",
+		lower: true, of: func(t *bench.Total) float64 { return float64(t.Excess) }},
+	{name: "forced", title: "FORCED", help: "partitions moved because their owner left or unsubscribed", kind: wide,
+		of: func(t *bench.Total) float64 { return float64(t.Forced) }},
+	{name: "placed", title: "PLACED", help: "partitions assigned that had no owner before", kind: wide,
+		of: func(t *bench.Total) float64 { return float64(t.Placed) }},
+	{name: "skew", title: "SKEW", help: "highest minus lowest member load, in the worst step", lower: true,
+		of: func(t *bench.Total) float64 { return t.Skew }},
+	{name: "regret_ratio", title: "REGRET %", help: "sum of squared loads, in % above its optimum, in the worst step",
+		lower: true,
+		of:    func(t *bench.Total) float64 { return t.RegretRatio },
+		text:  func(x float64) string { return output.Number(100 * x) }},
+	{name: "max", title: "MAX", help: "highest member load in any step", kind: wide, lower: true,
+		of: func(t *bench.Total) float64 { return t.Max }},
+	{name: "min", title: "MIN", help: "lowest member load in any step", kind: wide, higher: true,
+		of: func(t *bench.Total) float64 { return t.Min }},
+	{name: "cv", title: "CV", help: "coefficient of variation of the loads, in the worst step", kind: wide, lower: true,
+		of: func(t *bench.Total) float64 { return t.CV }},
+	{name: "regret", title: "REGRET", help: "sum of squared loads minus its optimum, in the worst step", kind: wide,
+		lower: true, of: func(t *bench.Total) float64 { return t.Regret }},
+	{name: "topic_skew", title: "TOPIC SKEW", help: "largest difference in partition count within one topic",
+		kind: wide, lower: true,
 		of: func(t *bench.Total) float64 { return float64(t.TopicSkew) }},
-	{name: "rounds", title: "ROUNDS", help: "rebalances that it takes", lower: true, of: func(t *bench.Total) float64 { return float64(t.Rounds) }},
-	{name: "follow_ups", title: "FOLLOW-UPS", help: "of the rounds, those in which what was withheld is handed out", kind: wide, lower: true, of: func(t *bench.Total) float64 { return float64(t.FollowUps) }},
-	{name: "disturbed", title: "DISTURBED", help: "how often a member that had partitions got others", lower: true, of: func(t *bench.Total) float64 { return float64(t.Disturbed) }},
-	{name: "unassigned", title: "UNASSIGNED", help: "partitions that nobody gets, though somebody reads the topic,\nat worst", kind: wide, lower: true,
+	{name: "rounds", title: "ROUNDS", help: "number of rebalances", lower: true,
+		of: func(t *bench.Total) float64 { return float64(t.Rounds) }},
+	{name: "follow_ups", title: "FOLLOW-UPS", help: "extra rebalances that assign the partitions withheld before",
+		kind: wide, lower: true, of: func(t *bench.Total) float64 { return float64(t.FollowUps) }},
+	{name: "disturbed", title: "DISTURBED", help: "times that a member with partitions had its assignment changed",
+		lower: true, of: func(t *bench.Total) float64 { return float64(t.Disturbed) }},
+	{name: "unassigned", title: "UNASSIGNED", help: "subscribed partitions without an owner, in the worst step",
+		kind: wide, lower: true,
 		of: func(t *bench.Total) float64 { return float64(t.Unassigned) }},
-	{name: "rack_misses", title: "RACK MISSES", help: "partitions at a member in none of their racks, at worst", kind: wide, lower: true, of: func(t *bench.Total) float64 { return float64(t.RackMisses) }},
-	{name: "misplaced", title: "MISPLACED", help: "partitions at a draining member, at worst", kind: wide, lower: true, of: func(t *bench.Total) float64 { return float64(t.Misplaced) }},
-	{name: "stopped", title: "STOPPED", help: "steps in which the strategy's budget of work has ended", kind: wide, lower: true, of: func(t *bench.Total) float64 { return float64(t.Stopped) }},
-	{name: "ns", title: "TIME", help: "that the strategy has taken for all steps", kind: cost, lower: true, of: func(t *bench.Total) float64 { return float64(t.Nanoseconds) }, text: duration},
-	{name: "allocs", title: "ALLOCS", help: "how often it has asked for memory", kind: cost, lower: true, of: func(t *bench.Total) float64 { return float64(t.Allocs) }, text: scaled},
-	{name: "bytes", title: "BYTES", help: "how much memory it has asked for", kind: cost, lower: true, of: func(t *bench.Total) float64 { return float64(t.Bytes) }, text: scaled},
+	{name: "rack_misses", title: "RACK MISSES", help: "partitions with no replica in their owner's rack, at worst",
+		kind: wide, lower: true, of: func(t *bench.Total) float64 { return float64(t.RackMisses) }},
+	{name: "misplaced", title: "MISPLACED", help: "partitions on a draining member, in the worst step", kind: wide,
+		lower: true, of: func(t *bench.Total) float64 { return float64(t.Misplaced) }},
+	{name: "stopped", title: "STOPPED", help: "steps in which the strategy ran out of its work budget", kind: wide,
+		lower: true, of: func(t *bench.Total) float64 { return float64(t.Stopped) }},
+	{name: "ns", title: "TIME", help: "time spent in the strategy, over all steps", kind: cost, lower: true,
+		of: func(t *bench.Total) float64 { return float64(t.Nanoseconds) }, text: duration},
+	{name: "allocs", title: "ALLOCS", help: "memory allocations by the strategy", kind: cost, lower: true,
+		of: func(t *bench.Total) float64 { return float64(t.Allocs) }, text: scaled},
+	{name: "bytes", title: "BYTES", help: "bytes allocated by the strategy", kind: cost, lower: true,
+		of: func(t *bench.Total) float64 { return float64(t.Bytes) }, text: scaled},
 }
 
 // explain is the part of the command's help about figures.
@@ -67,16 +91,29 @@ func explain() string {
 	section := func(k kind) {
 		for _, f := range figures {
 			if f.kind == k {
-				fmt.Fprintf(&b, "  %-11s  %s\n", f.title, strings.ReplaceAll(f.help, "\n", "\n"+strings.Repeat(" ", 15)))
+				fmt.Fprintf(&b, "  %-11s  %s\n", f.title, f.help)
 			}
 		}
 	}
 	section(always)
-	b.WriteString("\nWith -o wide also, where they are not 0 throughout:\n\n")
+	b.WriteString("\n-o wide adds these columns, unless they are 0 in every row:\n\n")
 	section(wide)
-	b.WriteString("\nWith --time also:\n\n")
+	b.WriteString("\n--time adds these columns:\n\n")
 	section(cost)
 	return b.String()
+}
+
+// legend explains the columns of the summary and of the workload tables.
+func legend() output.Legend {
+	l := output.Legend{
+		"RUNS":      "workloads times seeds",
+		"EVEN":      "runs with the best possible balance in every step",
+		"NO EXCESS": "runs without excess moves",
+	}
+	for _, f := range figures {
+		l[f.title] = f.help
+	}
+	return l
 }
 
 func (f *figure) format(x float64) string {

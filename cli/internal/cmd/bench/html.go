@@ -162,8 +162,7 @@ func (b *book) help(name string) string {
 }
 
 func (f *figure) sentence() string {
-	text := strings.ReplaceAll(f.help, "\n", " ")
-	return strings.ToUpper(text[:1]) + text[1:] + "."
+	return strings.ToUpper(f.help[:1]) + f.help[1:] + "."
 }
 
 // ofSeeds is the summary of a workload: of each figure the median, and the worst where that is another.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report"
 )
 
 // tables keeps what results come to, and prints it in the end: a summary of the strategies, and a table for each group of workloads.
@@ -39,15 +40,23 @@ func (t *tables) end() error {
 		return nil
 	}
 	paper := t.paper()
-	var text []byte
+	var grids []*output.Grid
 	if len(t.suite.Workloads) > 1 {
-		text = append(t.summary().Append(text, paper), '\n')
+		grids = append(grids, t.summary())
 	}
-	for i, workloads := range t.groups() {
+	for _, workloads := range t.groups() {
+		grids = append(grids, t.groupGrid(workloads, paper))
+	}
+	var text []byte
+	for i, g := range grids {
 		if i > 0 {
 			text = append(text, '\n')
 		}
-		text = t.appendGroup(text, workloads, paper)
+		text = g.Append(text, paper)
+	}
+	text = legend().Append(text, paper, grids...)
+	for _, note := range t.notes() {
+		text = append(paper.Wrap(text, output.Cell{Text: note, Style: output.Faint}), '\n')
 	}
 	_, err := t.io.Out.Write(text)
 	return err
@@ -129,14 +138,28 @@ func ofRuns(n, of int) output.Cell {
 	return c
 }
 
-// appendGroup writes the table of a group of workloads. Where what the worst seed came to does not fit behind the medians it stands below.
-func (t *tables) appendGroup(dst []byte, workloads []bench.Workload, paper output.Paper) []byte {
+// notes explains the cells that are not plain numbers.
+func (t *tables) notes() (list []string) {
+	if len(t.rows[0].totals) > 1 {
+		list = append(list, `Workload rows show the median over seeds; "(N)" or "worst" is the worst seed.`)
+	}
+	for _, r := range t.rows {
+		if slices.ContainsFunc(r.totals, func(x bench.Total) bool { return x.Bound }) {
+			return append(list, report.BoundNote)
+		}
+	}
+	return list
+}
+
+// groupGrid returns the table of a group of workloads. If it is too wide, the
+// worst seed gets its own row below the medians.
+func (t *tables) groupGrid(workloads []bench.Workload, paper output.Paper) *output.Grid {
 	shown := t.shown(workloads)
 	g := t.grid(workloads, shown, false)
 	if paper.Width > 0 && g.Width() > paper.Width {
 		g = t.grid(workloads, shown, true)
 	}
-	return g.Append(dst, paper)
+	return g
 }
 
 // shown are the figures that a table has.

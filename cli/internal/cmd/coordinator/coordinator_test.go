@@ -123,6 +123,11 @@ func TestSample(t *testing.T) {
 	want := `
 GROUP          HASH  PARTITION  LEADER  REPLICAS  IN-SYNC  COORDINATOR  AGREES
 billing  -109829509          9       0  0         0        ADDR (0)  yes
+
+HASH: Java hash code of the group name
+PARTITION: the group's partition of __consumer_offsets
+LEADER, REPLICAS, IN-SYNC: broker IDs for that partition
+AGREES: whether the coordinator that the cluster reports is that leader
 `
 	if got != want[1:] {
 		t.Errorf("got:\n%s", got)

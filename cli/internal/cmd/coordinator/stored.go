@@ -78,6 +78,7 @@ func state(h *stored.Held) string {
 // members lists those of a classic group, in the order of their names.
 func (r *report) members(s *grouplog.GroupValue) *output.Grid {
 	g := &output.Grid{Columns: []output.Column{{Title: "CONSUMER-ID"}, {Title: "HOST"}, {Title: "SESSION", Right: true}, {Title: "ASSIGNMENT", Fold: true}}}
+	g.Legend = storedLegend
 	list := slices.Clone(s.Members)
 	slices.SortFunc(list, func(a, b grouplog.GroupMember) int { return output.CompareNames(a.ID, b.ID) })
 	names := output.FullNames()
@@ -124,6 +125,7 @@ func assigned(s *grouplog.GroupValue, m *grouplog.GroupMember) ([]strategy.Topic
 func (r *report) offsets(group *stored.Group) *output.Grid {
 	g := &output.Grid{Columns: []output.Column{{Title: "TOPIC"}, {Title: "PARTITION", Right: true}, {Title: "OFFSET", Right: true}, {Title: "EPOCH", Right: true},
 		{Title: "COMMITTED"}, {Title: "RECORD", Right: true}, {Title: "WRITES", Right: true}, {Title: "METADATA"}}}
+	g.Legend = storedLegend
 	for _, h := range group.Offsets() {
 		row := []output.Cell{{Text: output.Clean(h.Record.At.Topic)}, {Text: strconv.Itoa(int(h.Record.At.Partition))},
 			{Text: "deleted", Style: output.Faint}, dash(""), {Text: stamp(h.Time)}, {Text: strconv.FormatInt(h.Offset, 10)}, {Text: strconv.Itoa(h.Writes)}, {}}
@@ -144,3 +146,11 @@ func (r *report) offsets(group *stored.Group) *output.Grid {
 
 // stamp is a time of Kafka's, to the millisecond as it is there.
 func stamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
+
+// storedLegend explains the columns of the stored members and offsets.
+var storedLegend = output.Legend{
+	"SESSION": "session timeout",
+	"EPOCH":   "leader epoch of the committed offset",
+	"RECORD":  "offset of the commit's record in __consumer_offsets",
+	"WRITES":  "commits for this partition that compaction has not yet removed",
+}

@@ -61,10 +61,12 @@ func (r *report) say(dst []byte, style output.Style, text string) []byte {
 // table has a line for each group.
 func (r *report) table() *output.Grid {
 	g := &output.Grid{Columns: []output.Column{{Title: "GROUP"}, {Title: "HASH", Right: true}}}
+	g.Legend = maps.Clone(legend)
 	for _, n := range r.counts {
 		title := "PARTITION"
 		if len(r.counts) > 1 {
 			title = fmt.Sprintf("OF %d", n)
+			g.Legend[title] = "the group's partition if __consumer_offsets has that many"
 		}
 		g.Columns = append(g.Columns, output.Column{Title: title, Right: true})
 	}
@@ -163,3 +165,13 @@ func dash(text string) output.Cell {
 }
 
 func sortedKeys(m map[string]int) []string { return slices.Sorted(maps.Keys(m)) }
+
+// legend explains the columns of the table of groups.
+var legend = output.Legend{
+	"HASH":      "Java hash code of the group name",
+	"PARTITION": "the group's partition of __consumer_offsets",
+	"LEADER":    "broker IDs for that partition",
+	"REPLICAS":  "broker IDs for that partition",
+	"IN-SYNC":   "broker IDs for that partition",
+	"AGREES":    "whether the coordinator that the cluster reports is that leader",
+}

@@ -178,6 +178,7 @@ func summary(s *show) *output.Grid {
 		{Title: "STRATEGY"}, {Title: "CHANGES", Right: true}, {Title: "MOVED", Right: true}, {Title: "EXCESS", Right: true}, {Title: "REBALANCES", Right: true},
 		{Title: "SKEW", Right: true}, {Title: "GAP", Right: true}, {Title: "KILLED", Right: true}, {Title: "RECORDS", Right: true}, {Title: "REPEATED", Right: true},
 	}}
+	grid.Legend = legend
 	for i, g := range s.groups {
 		t := &s.sums[i]
 		records, repeated := g.counts()
@@ -202,4 +203,16 @@ func (g *group) counts() (records, repeated int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.records, g.repeated
+}
+
+// legend explains the columns of the summary.
+var legend = output.Legend{
+	"CHANGES":  "joins, leaves and kills",
+	"MOVED":    "partitions that changed owner",
+	"EXCESS":   "moves beyond those needed for the best possible balance",
+	"SKEW":     "highest minus lowest member load, at the end",
+	"GAP":      "longest time that a partition went unprocessed after a join or leave",
+	"KILLED":   "the same after a kill, including the session timeout",
+	"RECORDS":  "records processed",
+	"REPEATED": "records processed again",
 }

@@ -75,7 +75,7 @@ func (r *report) memberGrid() *output.Grid {
 }
 
 func (r *report) membersWith(repeats bool) *output.Grid {
-	g := &output.Grid{}
+	g := &output.Grid{Legend: legend}
 	members := r.group.Members
 	var cells []func(*report, int) output.Cell
 	for _, c := range memberColumns {

@@ -18,6 +18,7 @@ func (r *report) large() bool { return !r.full && r.group.Partitions() > many }
 func (r *report) partitionGrid() *output.Grid {
 	g := &output.Grid{Columns: []output.Column{{Title: "TOPIC"}, {Title: "PARTITION", Right: true}, {Title: "CURRENT-OFFSET", Right: true},
 		{Title: "LOG-END-OFFSET", Right: true}, {Title: "LAG", Right: true}, {Title: "CONSUMER-ID"}}}
+	g.Legend = legend
 	racks := r.wide && slices.ContainsFunc(r.group.Topics, func(t live.Topic) bool { return t.Racks != nil })
 	if racks {
 		g.Columns = append(g.Columns, output.Column{Title: "RACKS"})
@@ -53,6 +54,7 @@ func (r *report) owner(t *live.Topic, partition int) output.Cell {
 func (r *report) topicGrid() *output.Grid {
 	g := &output.Grid{Columns: []output.Column{{Title: "TOPIC"}, {Title: "#PARTITIONS", Right: true}, {Title: "OWNED", Right: true},
 		{Title: "LAG", Right: true}, {Title: "MOST-BEHIND"}}}
+	g.Legend = legend
 	shown := make([]*live.Topic, len(r.group.Topics))
 	for i := range shown {
 		shown[i] = &r.group.Topics[i]
@@ -86,4 +88,12 @@ func (r *report) topicGrid() *output.Grid {
 	}
 	g.Heading(heading)
 	return g
+}
+
+// legend explains the columns of a group's tables, other than Kafka's own.
+var legend = output.Legend{
+	"CAPACITY":    "the member's share of the load, relative to other members",
+	"RACKS":       "racks of the partition's replicas",
+	"OWNED":       "partitions that have an owner",
+	"MOST-BEHIND": "the partition with the highest lag, and that lag",
 }

@@ -68,6 +68,8 @@ b-3          -                  10.0.0.3   -                 1            0    0
 b-4          -                  -          -          draining            0    0  -
 b-10         -                  10.0.0.10  app               2            4    4  orders:0-2,4
 
+CAPACITY: the member's share of the load, relative to other members
+
 TOPIC   PARTITION  CURRENT-OFFSET  LOG-END-OFFSET  LAG  CONSUMER-ID
 orders          0               5               9    4  b-10
 orders          1               5               5    0  b-10

@@ -61,10 +61,13 @@ func (r *report) append(dst []byte) []byte {
 		return dst
 	}
 	r.shorten()
-	dst = r.generations().Append(append(dst, '\n'), r.paper)
+	grid := r.generations()
+	dst = grid.Append(append(dst, '\n'), r.paper)
 	if r.hidden > 0 {
-		dst = r.say(dst, output.Faint, fmt.Sprintf("%s before these; --last or -o wide shows more.", output.Count(r.hidden, "generation")))
+		dst = r.say(dst, output.Faint, output.Count(r.hidden,
+			"generation")+" before these; --last or -o wide shows more.")
 	}
+	dst = legend.Append(dst, r.paper, grid)
 	for i := len(r.list) - 1; i >= 0; i-- {
 		if g := r.list[i]; len(g.Members) > 0 {
 			dst = r.say(append(dst, '\n'), output.Bold, fmt.Sprintf("Generation %d, %s:", g.Generation, output.Count(len(g.Members), "member")))
@@ -346,3 +349,15 @@ func dash(text string) output.Cell {
 
 // stamp is a time of Kafka's, to the millisecond as it is there.
 func stamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
+
+// legend explains the columns of the table of generations.
+var legend = output.Legend{
+	"GEN":      "generation, or group epoch under the consumer protocol",
+	"MOVED":    "partitions that changed owner",
+	"EXCESS":   "moves beyond those needed for the best possible balance",
+	"SKEW":     "highest minus lowest member load",
+	"FORCED":   "partitions moved because their owner left or unsubscribed",
+	"WITHHELD": "partitions of subscribed topics that have no owner in this generation",
+	"IDLE":     "members without partitions",
+	"RECORD":   "offset of the generation's record in __consumer_offsets",
+}

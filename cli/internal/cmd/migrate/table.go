@@ -33,6 +33,7 @@ func (o *options) print(m *migration) error {
 // table has a line for each step.
 func table(m *migration) *output.Grid {
 	g := &output.Grid{Columns: []output.Column{{Title: "DEPLOY"}, {Title: "RESTARTED"}, {Title: "AWAY"}, {Title: "THEN"}, {Title: "COOPERATIVE"}, {Title: "OFFERS", Fold: true}}}
+	g.Legend = legend
 	for i := range m.steps {
 		s := &m.steps[i]
 		row := []output.Cell{dash(""), dash(""), dash(s.away), dash(s.then), {Text: fmt.Sprintf("%d of %d", s.cooperative, m.members)}, {Text: output.Clean(specs(m.lists[s.deploy]))}}
@@ -106,4 +107,12 @@ func orNull(text string) *string {
 		return nil
 	}
 	return &text
+}
+
+// legend explains the columns of the table of steps.
+var legend = output.Legend{
+	"AWAY":        "strategy that the group uses while the restarted member is down",
+	"THEN":        "strategy that the group uses after the member has rejoined",
+	"COOPERATIVE": "members that keep their partitions during a rebalance",
+	"OFFERS":      "strategies that the restarted member supports, preferred first",
 }

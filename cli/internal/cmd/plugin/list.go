@@ -64,6 +64,7 @@ func appendList(dst []byte, found []host.Found, wide bool, p output.Paper) []byt
 		return append(dst, "there are no plugins: none is locked, and no file is called assignor-NAME\n"...)
 	}
 	g := output.Grid{Columns: []output.Column{{Title: "NAME"}, {Title: "VERSION"}, {Title: "ASSIGNOR"}, {Title: "REBALANCE"}, {Title: "PLATFORMS"}, {Title: "STATE", Fold: true}}}
+	g.Legend = legend
 	if wide {
 		g.Columns[5].Fold = false
 		g.Columns = append(g.Columns, output.Column{Title: "ENVIRONMENT"}, output.Column{Title: "PATH"}, output.Column{Title: "WHY"})
@@ -124,4 +125,12 @@ func document(found []host.Found) ([]byte, error) {
 		list[i] = e
 	}
 	return output.EncodeJSON(map[string]any{"plugins": list})
+}
+
+// legend explains the columns of the list of plugins.
+var legend = output.Legend{
+	"ASSIGNOR":    "assignor name that members send to the coordinator",
+	"REBALANCE":   "rebalance protocol",
+	"ENVIRONMENT": "environment variables passed to the plugin",
+	"WHY":         "details of the state",
 }

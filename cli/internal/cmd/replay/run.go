@@ -139,7 +139,7 @@ func (o *options) appendReport(dst []byte, r *replayed) []byte {
 		Full: o.full}
 	dst = append(steps.Append(dst, paper), '\n')
 	if len(r.results[0].Steps) > 1 {
-		dst = append(paper.Wrap(dst, output.Cell{Text: "all changes together:", Style: output.Bold}), '\n')
+		dst = append(paper.Wrap(dst, output.Cell{Text: "totals over all changes:", Style: output.Bold}), '\n')
 		dst = append(sumTable(r).Append(dst, paper), '\n')
 	}
 	for _, result := range r.results {

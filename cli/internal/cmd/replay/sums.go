@@ -2,6 +2,7 @@ package replay
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -54,31 +55,38 @@ type sumColumn struct {
 }
 
 var sumColumns = []sumColumn{
-	{"MOVED", "partitions that changed owner", func(s *sums) float64 { return float64(s.Moved) }, true, false},
-	{"VOLUNTARY", "of these, those whose owner could have kept them", func(s *sums) float64 { return float64(s.Voluntary) }, false, false},
-	{"EXCESS", "of these, how many were not needed for balance", func(s *sums) float64 { return float64(s.Excess) }, false, true},
-	{"FORCED", "whose owner is gone or no longer wants them", func(s *sums) float64 { return float64(s.Forced) }, false, false},
-	{"PLACED", "that nobody had before", func(s *sums) float64 { return float64(s.Placed) }, false, false},
-	{"ROUNDS", "rebalances that it takes", func(s *sums) float64 { return float64(s.Rounds) }, true, false},
-	{"WORST SKEW", "the largest skew after any step", func(s *sums) float64 { return s.WorstSkew }, false, false},
-	{"MEAN SKEW", "the mean of the skews after all steps", func(s *sums) float64 { return s.MeanSkew }, false, false},
+	{"MOVED", "partitions moved", func(s *sums) float64 { return float64(s.Moved) }, true, false},
+	{"VOLUNTARY", "partitions moved although their owner could have kept them",
+		func(s *sums) float64 { return float64(s.Voluntary) }, false, false},
+	{"EXCESS", "voluntary moves beyond those needed for the best possible balance",
+		func(s *sums) float64 { return float64(s.Excess) }, false, true},
+	{"FORCED", "partitions moved because their owner left or unsubscribed",
+		func(s *sums) float64 { return float64(s.Forced) }, false, false},
+	{"PLACED", "partitions assigned that had no owner before", func(s *sums) float64 { return float64(s.Placed) },
+		false, false},
+	{"ROUNDS", "number of rebalances", func(s *sums) float64 { return float64(s.Rounds) }, true, false},
+	{"WORST SKEW", "highest skew after any step", func(s *sums) float64 { return s.WorstSkew }, false, false},
+	{"MEAN SKEW", "mean skew over all steps", func(s *sums) float64 { return s.MeanSkew }, false, false},
 }
 
 // columns is the part of the command's help about them.
 func columns() string {
 	var b strings.Builder
-	b.WriteString("Of all steps after the start together there are\n\n")
+	b.WriteString("The totals cover all steps after the start:\n\n")
 	for _, c := range sumColumns {
 		fmt.Fprintf(&b, "  %-10s  %s\n", c.title, c.help)
 	}
-	b.WriteString("\nand of each step what simulate --help explains.\n")
+	b.WriteString("\nFor the columns of each step, see 'assignctl simulate --help'.\n")
 	return b.String()
 }
 
 // sumTable has a row for each strategy.
 func sumTable(r *replayed) *output.Grid {
-	g := &output.Grid{Columns: []output.Column{{Title: "STRATEGY"}}}
+	g := &output.Grid{Columns: []output.Column{{Title: "STRATEGY"}}, Legend: output.Legend{}}
 	for _, c := range sumColumns {
+		if !slices.Contains(titles, c.title) { // else explained below the steps
+			g.Legend[c.title] = c.help
+		}
 		g.Columns = append(g.Columns, output.Column{Title: c.title, Right: true})
 	}
 	var recorded *sums
@@ -91,6 +99,7 @@ func sumTable(r *replayed) *output.Grid {
 		g.Row(row...)
 		if result == r.subject.Recorded {
 			recorded = &s
+			g.Legend["MOVED"] += `; in parentheses, the difference from "recorded"`
 		}
 	}
 	return g

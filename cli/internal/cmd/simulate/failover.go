@@ -98,11 +98,11 @@ func firstRebalance(r *simulation.Result) int {
 
 // phaseText says what has happened when the coordinator dies.
 var phaseText = map[protosim.Phase]string{
-	protosim.Noticed:    "nobody knows yet",
-	protosim.Heartbeats: "half are told",
+	protosim.Noticed:    "no member knows",
+	protosim.Heartbeats: "half are notified",
 	protosim.Joins:      "half have joined",
-	protosim.Stored:     "all is stored",
-	protosim.Answers:    "half are answered",
+	protosim.Stored:     "result is stored",
+	protosim.Answers:    "half have synced",
 }
 
 // reads says what the successor finds of the group.
@@ -130,6 +130,9 @@ func (o *options) appendFailover(dst []byte, all []failover) []byte {
 			g.Row(output.Cell{Text: phaseText[s.Phase]}, output.Cell{Text: protocols.Span(s.Died)}, output.Cell{Text: reads(s)}, output.Cell{Text: protocols.Span(s.Cost.Settle)},
 				output.Cell{Text: protocols.Span(s.Cost.LongestGap)}, output.Cell{Text: "generation " + strconv.Itoa(int(s.Final))})
 		}
+		if i == len(all)-1 || o.format == output.Wide {
+			g.Legend = failoverLegend
+		}
 		dst = g.Append(dst, paper)
 		if o.format != output.Wide {
 			continue
@@ -141,7 +144,8 @@ func (o *options) appendFailover(dst []byte, all []failover) []byte {
 		}
 	}
 	if o.format != output.Wide {
-		dst = append(paper.Wrap(append(dst, '\n'), output.Cell{Text: "-o wide shows who says what to whom, --html draws it", Style: output.Faint}), '\n')
+		dst = append(paper.Wrap(append(dst, '\n'), output.Cell{Text: "-o wide lists every request and response; " +
+			"--html draws them", Style: output.Faint}), '\n')
 	}
 	return dst
 }
@@ -152,9 +156,12 @@ func (o *options) writeFailover(all []failover) error {
 	for i := range all {
 		f := &all[i]
 		t := page.Table{Caption: fmt.Sprintf("%s, %s, %s: the coordinator dies", f.event, f.strategy, f.protocol), Columns: []page.Column{
-			{Title: "Dies when"}, {Title: "After (s)"}, {Title: "Successor reads", Help: "What the last generation was that had its assignments stored."},
-			{Title: "Settled (s)", Help: "How long until nobody had anything more to do."}, {Title: "Longest gap (s)", Help: "For how long a partition was processed by nobody, at worst."},
-			{Title: "Unowned (s)", Help: "For how long partitions were processed by nobody, added up: seconds times partitions."}, {Title: "Rounds"}, {Title: "Generation at the end"},
+			{Title: "Dies when"}, {Title: "After (s)"},
+			{Title: "Successor reads", Help: "The last generation whose assignment was stored."},
+			{Title: "Settled (s)", Help: "Time until the group is stable again."},
+			{Title: "Longest gap (s)", Help: "Longest time that any partition went unprocessed."},
+			{Title: "Unowned (s)", Help: "Time that partitions went unprocessed, summed over partitions."},
+			{Title: "Rounds"}, {Title: "Generation at the end"},
 		}}
 		for _, s := range f.stories {
 			t.Rows = append(t.Rows, []page.Cell{page.Text(phaseText[s.Phase]), page.Number(s.Died.Seconds()), page.Text(reads(s)), page.Number(s.Cost.Settle.Seconds()),
@@ -223,4 +230,14 @@ func failoverDocuments(all []failover) []failoverDocument {
 		}
 	}
 	return list
+}
+
+// failoverLegend explains the columns of the failover tables.
+var failoverLegend = output.Legend{
+	"DIES WHEN":       "how far the rebalance has got when the coordinator dies",
+	"AFTER":           "time from the change until the coordinator dies",
+	"SUCCESSOR READS": "group state that the new coordinator loads from the log",
+	"SETTLED":         "time from the change until the group is stable again",
+	"LONGEST GAP":     "longest time that any partition went unprocessed",
+	"ENDS IN":         "generation in which the group becomes stable",
 }

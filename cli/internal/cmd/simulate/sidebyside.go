@@ -75,6 +75,13 @@ func (v *view) memberColumns() *output.Grid {
 		g.Row(row...)
 	}
 	v.more(g, len(shown))
+	g.Legend = output.Legend{}
+	for _, c := range g.Columns[1:] {
+		g.Legend[c.Title] = "partitions per member (+gained -lost)"
+		if v.fresh {
+			g.Legend[c.Title] = "partitions per member"
+		}
+	}
 	return g
 }
 

@@ -37,6 +37,8 @@ orders:1   a       ->  - (limit)  voluntary
 MEMBER  s            s
 a       2 -> 1 (-1)  2 -> 1 (-1)
 
+s: partitions per member (+gained -lost)
+
 PARTITION  s               s
 orders:0   a               a
 orders:1   a -> - (limit)  a -> - (limit)

@@ -166,7 +166,11 @@ func appendWhatIf(dst []byte, list []comparison, paper output.Paper) []byte {
 			dst = whatIfGrid(list[k:k+1]).Append(dst, paper)
 		}
 	}
-	dst = append(dst, '\n')
+	legend := report.Legend()
+	legend["IDLE"] = "members without partitions"
+	legend["UNASSIGNED"] = "partitions that have no owner"
+	legend["HELPS"] = "lower MAX, or fewer unassigned partitions, than in any smaller group"
+	dst = append(legend.Append(dst, paper, grid), '\n')
 	for k := range list {
 		dst = append(paper.Wrap(dst, output.Cell{Text: list[k].summary()}), '\n')
 	}
@@ -233,12 +237,12 @@ func (c *comparison) summary() string {
 	numbers := strings.ReplaceAll(output.Numbers(helping), ",", ", ") + " members"
 	switch name := output.Clean(c.Strategy); {
 	case len(helping) == 0 && c.unassigned():
-		return name + ": no number of members lowers the largest load or has fewer unassigned"
+		return name + ": no group size lowers the highest load or the number of unassigned partitions"
 	case len(helping) == 0:
-		return name + ": no number of members lowers the largest load"
+		return name + ": no group size lowers the highest load"
 	case c.unassigned():
-		return name + ": fewer are unassigned, or the largest load falls, with " + numbers
+		return name + ": the highest load or the number of unassigned partitions falls with " + numbers
 	default:
-		return name + ": the largest load falls with " + numbers
+		return name + ": the highest load falls with " + numbers
 	}
 }

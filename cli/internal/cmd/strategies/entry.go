@@ -52,6 +52,7 @@ func (e *entry) spec() string {
 
 func appendAll(dst []byte, list []entry, paper output.Paper) []byte {
 	g := output.Grid{Columns: []output.Column{{Title: "NAME"}, {Title: "WIRE NAME"}, {Title: "PROTOCOL"}, {Title: "SUMMARY", Fold: true}}}
+	g.Legend = output.Legend{"WIRE NAME": "assignor name that members send to the coordinator"}
 	for i := range list {
 		e := &list[i]
 		g.Row(output.Cell{Text: e.spec()}, output.Cell{Text: dash(e.Wire)}, output.Cell{Text: dash(e.Protocol)}, output.Cell{Text: e.Summary})

@@ -134,6 +134,7 @@ func (x *Account) grid(names *output.Names, v View) *output.Grid {
 		column("RACK", "")
 	}
 	g.Columns = append(g.Columns, output.Column{Title: "LOADS THEN"})
+	g.Legend = legend
 	shown, rest := x.selected(v)
 	for _, c := range shown {
 		row := []output.Cell{{Text: names.Show(c.Member)}, may(c)}
@@ -202,7 +203,7 @@ func (x *Account) verdict(c *strategy.Candidate) output.Cell {
 	holder := x.Holder()
 	switch {
 	case holder != nil && holder.Member == c.Member && x.Owner == "":
-		return output.Cell{Text: "(is to get it)", Style: output.Changed}
+		return output.Cell{Text: "(will get it)", Style: output.Changed}
 	case holder != nil && holder.Member == c.Member:
 		return output.Cell{Text: "(has it)", Style: output.Changed}
 	case c.Effect == "":
@@ -262,4 +263,12 @@ func summary(rest []*strategy.Candidate) string {
 	}
 	slices.Sort(parts)
 	return strings.Join(parts, ", ")
+}
+
+// legend explains the columns of the table of members.
+var legend = output.Legend{
+	"RATIO":      "load divided by capacity",
+	"PREFER":     "the strategy's preference for this member; higher is better",
+	"OF TOPIC":   "the member's partitions of this topic",
+	"LOADS THEN": "the group's balance if the partition moved to this member",
 }

@@ -3,6 +3,7 @@ package protocols
 import (
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
@@ -28,13 +29,13 @@ func Span(d time.Duration) string {
 
 // columns are those of the tables, behind who and what the row is about.
 var columns = []struct{ title, short, help string }{
-	{"Rounds", "ROUNDS", "Rebalances. Under zookeeper the attempts of the member that made most; under consumer epochs of the assignment."},
-	{"Settled", "SETTLED", "How long until nobody had anything more to do. Of several steps, the longest."},
-	{"Longest gap", "LONGEST GAP", "For how long a partition was processed by nobody, at worst."},
-	{"Unowned", "UNOWNED", "For how long partitions were processed by nobody, added up: seconds times partitions."},
-	{"Twice", "TWICE", "For how long partitions were processed by two members, added up."},
-	{"Disturbed", "DISTURBED", "Members that had to stop a partition, also one that they got back."},
-	{"Requests", "REQUESTS", "From members, without heartbeats that found nothing."},
+	{"Rounds", "ROUNDS", "rebalances (zookeeper: most attempts by a member; consumer: epochs)"},
+	{"Settled", "SETTLED", "time until the group is stable again, in the slowest step"},
+	{"Longest gap", "LONGEST GAP", "longest time that any partition went unprocessed"},
+	{"Unowned", "UNOWNED", "time that partitions went unprocessed, summed over partitions"},
+	{"Twice", "TWICE", "time that two members processed the same partition, summed"},
+	{"Disturbed", "DISTURBED", "members that had to stop a partition, even if they got it back"},
+	{"Requests", "REQUESTS", "requests sent by members, not counting routine heartbeats"},
 }
 
 func cells(c *protosim.Cost) []output.Cell {
@@ -53,9 +54,9 @@ func Append(dst []byte, all []Costs, events []string, wide bool, paper output.Pa
 	if len(all) == 0 {
 		return dst
 	}
-	title := "what that costs, by protocol:"
+	title := "rebalance cost by protocol:"
 	if n := len(events) - 1; n > 1 {
-		title = fmt.Sprintf("what the %d steps after the start cost, by protocol:", n)
+		title = fmt.Sprintf("rebalance cost by protocol, over the %d steps after the start:", n)
 	}
 	several := false
 	for i := range all {
@@ -63,8 +64,12 @@ func Append(dst []byte, all []Costs, events []string, wide bool, paper output.Pa
 	}
 	from := min(1, len(events)-1)
 	dst = append(paper.Wrap(dst, output.Cell{Text: title, Style: output.Bold}), '\n')
-	dst = append(grid(all, several, func(c *Costs) protosim.Cost { return Sum(c.Steps[from:]) }).Append(dst, paper),
-		'\n')
+	total := grid(all, several, func(c *Costs) protosim.Cost { return Sum(c.Steps[from:]) })
+	total.Legend = output.Legend{}
+	for _, c := range columns {
+		total.Legend[c.short] = c.help
+	}
+	dst = append(total.Append(dst, paper), '\n')
 	for i := range all {
 		dst = remarks(dst, &all[i], Sum(all[i].Steps[from:]), paper)
 	}
@@ -101,11 +106,12 @@ func grid(all []Costs, several bool, cost func(*Costs) protosim.Cost) *output.Gr
 // remarks says what no column does.
 func remarks(dst []byte, c *Costs, sum protosim.Cost, paper output.Paper) []byte {
 	if sum.GaveUp > 0 {
-		text := fmt.Sprintf("%s: %s gave up and own nothing until something else happens", c.Protocol, output.Count(sum.GaveUp, "member"))
+		text := fmt.Sprintf("%s: %s gave up and own nothing until the next change", c.Protocol,
+			output.Count(sum.GaveUp, "member"))
 		dst = append(paper.Wrap(dst, output.Cell{Text: text, Style: output.Bad}), '\n')
 	}
 	if sum.Orphaned > 0 {
-		text := fmt.Sprintf("%s: %s with nobody at the end", c.Protocol, output.Count(sum.Orphaned, "partition"))
+		text := fmt.Sprintf("%s: %s without an owner at the end", c.Protocol, output.Count(sum.Orphaned, "partition"))
 		dst = append(paper.Wrap(dst, output.Cell{Text: text, Style: output.Bad}), '\n')
 	}
 	return dst
@@ -120,7 +126,8 @@ func Table(caption string, all []Costs) page.Table {
 		case "Settled", "Longest gap", "Unowned", "Twice":
 			unit = " (s)"
 		}
-		t.Columns = append(t.Columns, page.Column{Title: c.title + unit, Help: c.help})
+		t.Columns = append(t.Columns, page.Column{Title: c.title + unit, Help: strings.ToUpper(c.help[:1]) +
+			c.help[1:] + "."})
 	}
 	for i := range all {
 		sum := Sum(all[i].Steps[min(1, len(all[i].Steps)-1):])

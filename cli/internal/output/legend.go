@@ -1,0 +1,38 @@
+package output
+
+import (
+	"slices"
+	"strings"
+)
+
+// A Legend maps column titles to one-line explanations. Columns that have the
+// same explanation share a line.
+type Legend map[string]string
+
+// Append writes an empty line and the explanations of the columns that the
+// grids have, in column order. It writes nothing if there are none. Call it
+// directly to print one legend below several tables.
+func (l Legend) Append(dst []byte, p Paper, grids ...*Grid) []byte {
+	var texts []string
+	titles := map[string][]string{}
+	for _, g := range grids {
+		for _, c := range g.Columns {
+			text := l[c.Title]
+			if text == "" || slices.Contains(titles[text], c.Title) {
+				continue
+			}
+			if titles[text] == nil {
+				texts = append(texts, text)
+			}
+			titles[text] = append(titles[text], c.Title)
+		}
+	}
+	if len(texts) > 0 {
+		dst = append(dst, '\n')
+	}
+	for _, text := range texts {
+		line := strings.Join(titles[text], ", ") + ": " + text
+		dst = append(p.Wrap(dst, Cell{Text: line, Style: Faint}), '\n')
+	}
+	return dst
+}
