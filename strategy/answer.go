@@ -5,10 +5,13 @@ import (
 	"slices"
 )
 
-// Assignment turns owners in numbers into an answer: owner has a member for each partition number, or anything negative for a
-// partition that nobody gets. Which of those had to be mentioned, and why, is for the caller to add to Unassigned.
+// Assignment builds an [Assignment] from a list of owners. owner holds a member
+// index for each partition number, or a negative value for an unassigned
+// partition. The caller must add unassigned partitions to Unassigned, with
+// their reasons.
 //
-// A member that keeps just what it claims is given its own list back, so that a rebalance that moves little copies little.
+// If a member keeps exactly the partitions that it claims, the result reuses
+// its Owned list. So a rebalance that moves little also copies little.
 func (t *Table) Assignment(owner []int32) Assignment {
 	members := t.Group.Members
 	drafts, changed := t.draft(owner)
@@ -112,8 +115,10 @@ func (t *Table) eachOf(list []TopicPartitions, f func(i int32)) {
 	}
 }
 
-// Owners is the inverse of [Table.Assignment]: for each partition number the member that a gives it to, or [NoOwner]. Of
-// several members the last counts; [Validate] tells whether there are several.
+// Owners is the inverse of [Table.Assignment]. For each partition number it
+// returns the member that a assigns it to, or [NoOwner]. If a partition is
+// assigned to several members, the last one wins; [Validate] reports such
+// duplicates.
 func (t *Table) Owners(a *Assignment) []int32 {
 	owner := t.Unowned()
 	for m := range t.Group.Members {

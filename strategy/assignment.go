@@ -5,28 +5,37 @@ import (
 	"slices"
 )
 
-// An Assignment is an assignor's answer: who owns what from now on.
+// An Assignment is an assignor's result: the partitions that each member is to
+// own.
 type Assignment struct {
-	// Members has every member of the group, also those that get nothing, each with its partitions: topics by name, partitions
-	// by number, no topic without partitions.
+	// Members maps each member id to its partitions. It includes members that
+	// get no partitions. Each list is sorted by topic name and partition
+	// number, and omits topics without partitions.
 	Members map[string][]TopicPartitions
-	// Unassigned lists partitions that some member could read and nobody gets, each with the reason.
+	// Unassigned lists the partitions that have a subscriber but are assigned
+	// to no member, each with the reason.
 	Unassigned []Unassigned
-	// Stopped names the objective at which the assignor's budget of work ended, "" if it did all it meant to. The answer is as
-	// valid as any other.
+	// Stopped names the objective that the assignor was optimizing when its
+	// work budget ran out, or is "" if it finished. The assignment is valid
+	// either way.
 	Stopped string
-	// UserData is sent to members along with their partitions; see [Notifier]. May be nil, may lack members.
+	// UserData is sent to members along with their partitions; see [Notifier].
+	// It may be nil or omit members.
 	UserData map[string][]byte
 }
 
-// Unassigned is a partition that nobody gets, though a member subscribes to its topic.
+// Unassigned is a partition that is assigned to no member, although a member
+// subscribes to its topic.
 type Unassigned struct {
 	Topic     string
 	Partition int32
 	Reason    Reason
-	// For, for a partition withheld, is the member that it is to go to, "" if the assignor does not say.
+	// For is the member that will get a withheld partition, or "" if the
+	// assignor does not say.
 	For string
-	// With, for a partition withheld only because it moves together with another, is that other one, which is still owned.
+	// With is set if the partition is withheld only because it moves together
+	// with another partition that is still owned. It names that other
+	// partition.
 	With *TopicPartition
 }
 
@@ -49,7 +58,7 @@ func Count(list []TopicPartitions) (n int) {
 	return n
 }
 
-// ByTopic lists partitions, which are sorted, by their topics.
+// ByTopic groups a sorted list of partitions by topic.
 func ByTopic(sorted []TopicPartition) []TopicPartitions {
 	var out []TopicPartitions
 	for _, p := range sorted {
@@ -62,18 +71,23 @@ func ByTopic(sorted []TopicPartition) []TopicPartitions {
 	return out
 }
 
-// A Reason says why nobody gets a partition.
+// A Reason says why a partition is unassigned.
 type Reason string
 
-// The reasons there are.
+// The reasons for leaving a partition unassigned.
 const (
-	// ReasonWithheld means: in a cooperative round, another member still owns it, or two claim it. It is handed out in the next round.
+	// ReasonWithheld means that, in a cooperative rebalance, another member
+	// still owns the partition or two members claim it. It is assigned in the
+	// next round.
 	ReasonWithheld Reason = "withheld"
-	// ReasonIneligible means: no member may have it by the assignor's own rules.
+	// ReasonIneligible means that the assignor's rules allow no member to own
+	// the partition.
 	ReasonIneligible Reason = "ineligible"
-	// ReasonLimit means: every member that may have it has as many partitions as the assignor's own limit allows.
+	// ReasonLimit means that every eligible member has reached the assignor's
+	// limit on partitions.
 	ReasonLimit Reason = "limit"
-	// ReasonDraining means: only draining members may have it, and the assignor gives them nothing.
+	// ReasonDraining means that only draining members are eligible, and the
+	// assignor gives them nothing.
 	ReasonDraining Reason = "draining"
 )
 
@@ -82,10 +96,11 @@ func Reasons() []Reason {
 	return []Reason{ReasonDraining, ReasonIneligible, ReasonLimit, ReasonWithheld}
 }
 
-// Count returns the number of partitions that member is given.
+// Count returns the number of partitions assigned to member.
 func (a *Assignment) Count(member string) int { return Count(a.Members[member]) }
 
-// Withholds reports whether a partition is [ReasonWithheld], so that a further round is needed.
+// Withholds reports whether any partition is unassigned with [ReasonWithheld],
+// so that another round is needed.
 func (a *Assignment) Withholds() bool {
 	return slices.ContainsFunc(a.Unassigned, func(u Unassigned) bool { return u.Reason == ReasonWithheld })
 }

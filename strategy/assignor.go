@@ -8,31 +8,42 @@ import (
 
 // Assignor decides which member of a group consumes which partition.
 //
-// Assign is called by the member that leads the group, once per rebalance, on a goroutine of its own; calls for different
-// groups may run concurrently, so Assign must be safe for concurrent use. It must be deterministic: the same group, in any order of
-// members and topics, gives the same assignment. It must not keep state between calls unless its documentation says so, must not
-// change or keep the group, and must return soon after ctx ends, with ctx's error unless it has a right answer by then. The answer may share memory with the group;
-// neither is changed afterwards.
+// Name returns the protocol name sent to the coordinator. It must be the same
+// on all members and must never change. Each name implies one [Protocol].
 //
-// Name is the protocol name on the wire, the same for all members that are to understand each other, and never changes. A name
-// implies one [Protocol].
+// The group leader calls Assign once per rebalance, on a separate goroutine.
+// Assign must follow these rules:
 //
-// An assignor may implement any of these as well; the functions that look them up walk through wrappers (see [As]):
+//   - It is safe for concurrent use, because calls for different groups may
+//     overlap.
+//   - It is deterministic: the same group gives the same assignment, whatever
+//     the order of its members and topics.
+//   - It keeps no state between calls, unless its documentation says so.
+//   - It does not modify or retain the group. The assignment may share memory
+//     with the group, and neither is modified afterwards.
+//   - It returns soon after ctx is done, with either ctx's error or a valid
+//     assignment.
 //
-//   - [Protocoler]: it runs cooperatively. Without it, eagerly.
-//   - [UnitProvider]: some partitions move only together.
-//   - [UserDataProvider]: it sends data of its own with each join.
-//   - [Notifier]: it is told of each assignment.
-//   - [SignalUser]: it looks at what is measured while the group runs.
-//   - [Explainer]: it tells why it decides as it does. Without it, what follows from the answer is told.
-//   - [io.Closer]: it holds resources. Who parsed or built it closes it, with [Close].
+// An assignor may also implement these interfaces, which are found even through
+// wrappers (see [As]):
+//
+//   - [Protocoler], to rebalance cooperatively. The default is eager.
+//   - [UnitProvider], to move some partitions only together.
+//   - [UserDataProvider], to send its own data with each join.
+//   - [Notifier], to be notified of each assignment.
+//   - [SignalUser], to use runtime measurements such as lag.
+//   - [Explainer], to explain its decisions. By default, explanations are
+//     inferred from the assignment.
+//   - [io.Closer], to release resources. The code that created the assignor
+//     closes it with [Close].
 type Assignor interface {
 	Name() string
 	Assign(ctx context.Context, g *Group) (Assignment, error)
 }
 
-// Wrapper is implemented by assignors that wrap another. A wrapper offers nothing of what it wraps but Unwrap; [As] walks the
-// chain, so no wrapper hides an ability. A chain is followed for 100 steps.
+// Wrapper is implemented by assignors that wrap another assignor. A wrapper
+// need not forward the optional interfaces of the inner assignor, because [As]
+// finds them through Unwrap. As follows at most 100 links.
 type Wrapper interface {
 	Unwrap() Assignor
 }
@@ -54,7 +65,8 @@ func chain(a Assignor) []Assignor {
 	return list
 }
 
-// As finds the first assignor in a's chain of wrappers, a itself first, that implements T.
+// As returns the first assignor that implements T, starting with a and
+// following its chain of wrappers.
 func As[T any](a Assignor) (T, bool) {
 	for _, x := range chain(a) {
 		if t, ok := x.(T); ok {
@@ -65,8 +77,9 @@ func As[T any](a Assignor) (T, bool) {
 	return none, false
 }
 
-// Close closes every assignor in a's chain that is an [io.Closer], outermost first, and joins their errors. Closing is up to who
-// made the assignor: hosts never close what they were handed.
+// Close closes every [io.Closer] in a's chain of wrappers, outermost first, and
+// joins their errors. The code that created an assignor must close it. A
+// consumer never closes an assignor that is passed to it.
 func Close(a Assignor) error {
 	var errs []error
 	for _, x := range chain(a) {

@@ -92,13 +92,15 @@ func TestOptionalInterfacesListed(t *testing.T) {
 		}
 		source = append(source, data...)
 	}
-	optional := regexp.MustCompile(`(?s)// (\w+) is an optional interface of an \[Assignor\][^{]*\{.*?\n\t(\w+)\(`).FindAllSubmatch(source, -1)
+	optional := regexp.MustCompile(`(?s)// (\w+) is an optional interface for an \[Assignor\][^{]*\{.*?\n\t(\w+)\(`).
+		FindAllSubmatch(source, -1)
 	if len(optional) == 0 {
 		t.Fatal("there is none")
 	}
 	for _, o := range optional {
 		name, method := string(o[1]), string(o[2])
-		for _, want := range []string{"//   - [" + name + "]: ", " As[" + name + "](", "func (a able) " + method + "("} {
+		for _, want := range []string{"//   - [" + name + "], ", " As[" + name + "](", "func (a able) " + method +
+			"("} {
 			if !bytes.Contains(source, []byte(want)) {
 				t.Errorf("%s: there is no %q", name, want)
 			}

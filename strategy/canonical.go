@@ -8,14 +8,15 @@ import (
 	"slices"
 )
 
-// Limits on the size of a group. They are far beyond what Kafka serves and keep a wrong number from exhausting the memory.
+// Limits on the size of a group. They are far above what Kafka supports, and
+// keep a wrong number from exhausting memory.
 const (
-	MaxPartitions = 1 << 25 // of all topics together
+	MaxPartitions = 1 << 25 // across all topics
 	MaxCapacity   = 1<<20 - 1
-	MaxWeight     = 1e100 // of a partition: sums of squares stay finite
+	MaxWeight     = 1e100 // per partition; keeps sums of squares finite
 )
 
-// GroupError says what makes a group impossible to assign, whatever the assignor.
+// GroupError reports an invalid group, which no assignor can assign.
 type GroupError struct {
 	Subject string // such as `topic "orders"`
 	Problem string
@@ -23,9 +24,10 @@ type GroupError struct {
 
 func (e *GroupError) Error() string { return e.Subject + ": " + e.Problem }
 
-// Check returns a [*GroupError] for the first thing in g that no assignor could make sense of: names that are empty, negative or
-// absurd counts, weights that are not numbers, lists of the wrong length, a topic that is listed twice with different facts.
-// Odd claims are not among them: see [Tabulate].
+// Check returns a [*GroupError] for the first invalid value in g. It rejects
+// empty names, negative or excessive counts, invalid weights, lists of the
+// wrong length, and conflicting entries for one topic. It accepts inconsistent
+// ownership claims, which [Tabulate] resolves.
 func (g *Group) Check() error {
 	total := int64(0)
 	sorted := g.sortedTopics()
@@ -40,12 +42,14 @@ func (g *Group) Check() error {
 		}
 		if !sorted {
 			if k, twice := seen[t.Name]; twice && !t.same(&g.Topics[k]) {
-				return &GroupError{Subject: fmt.Sprintf("topic %q", t.Name), Problem: "is listed twice, with different facts"}
+				return &GroupError{Subject: fmt.Sprintf("topic %q", t.Name), Problem: "is listed twice with " +
+					"different values"}
 			}
 			seen[t.Name] = i
 		}
 		if total += int64(t.Partitions); total > MaxPartitions {
-			return &GroupError{Subject: fmt.Sprintf("topic %q", t.Name), Problem: fmt.Sprintf("more than %d partitions in all", MaxPartitions)}
+			return &GroupError{Subject: fmt.Sprintf("topic %q", t.Name), Problem: fmt.Sprintf("the group has more "+
+				"than %d partitions in total", MaxPartitions)}
 		}
 	}
 	for i := range g.Members {
@@ -85,7 +89,7 @@ func (t *Topic) check() error {
 		return fail("has %d partitions", t.Partitions)
 	}
 	if t.Partitions > MaxPartitions {
-		return fail("has %d partitions; %d is the most", t.Partitions, MaxPartitions)
+		return fail("has %d partitions; the maximum is %d", t.Partitions, MaxPartitions)
 	}
 	if n := len(t.Racks); n != 0 && n != int(t.Partitions) {
 		return fail("has racks for %d of %d partitions", n, t.Partitions)
@@ -95,11 +99,11 @@ func (t *Topic) check() error {
 	}
 	for p, w := range t.Weights {
 		if w < 0 || w > MaxWeight || math.IsNaN(w) {
-			return fail("partition %d weighs %v, which is not within 0..%v", p, w, MaxWeight)
+			return fail("partition %d has weight %v, which is not within 0..%v", p, w, MaxWeight)
 		}
 	}
 	if n := len(t.LeaderRacks); n != 0 && n != int(t.Partitions) {
-		return fail("has leaders' racks for %d of %d partitions", n, t.Partitions)
+		return fail("has leader racks for %d of %d partitions", n, t.Partitions)
 	}
 	for _, name := range sortedNames(t.Signals) {
 		list := t.Signals[name]
@@ -126,11 +130,14 @@ func sortedNames[V any](m map[string]V) []string {
 // isSignal says whether a number may be that of a signal.
 func isSignal(x float64) bool { return x >= -MaxWeight && x <= MaxWeight }
 
-// Canonical returns the group in the order that all assignors agree on: topics by name, members as [Member.Compare] has it,
-// subscriptions by name, nothing twice. It returns g itself where g is in that order already, and otherwise a copy that shares
-// what it can. Claims are left as they are.
+// Canonical returns the group in canonical order, without duplicates. Topics
+// and subscriptions are sorted by name, and members by [Member.Compare].
+// Ownership claims are not reordered. If g is already canonical, Canonical
+// returns g itself. Otherwise it returns a copy that shares memory with g where
+// possible.
 //
-// A member listed twice becomes one with both subscriptions, and the claims of the later generation.
+// Duplicate entries for a member are merged. The result has both subscriptions,
+// and the claims of the later generation.
 func (g *Group) Canonical() *Group {
 	g = g.sorted()
 	var last []string // members often share one list: look at it once

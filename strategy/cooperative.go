@@ -6,14 +6,22 @@ import (
 	"slices"
 )
 
-// Cooperative makes any assignor safe for cooperative rebalancing (KIP-429): what it gives to one member while another still
-// owns it is withheld for a round, in which the owner gives it up, and handed out in the next. Its name is "cooperative-" and a's.
+// Cooperative makes any assignor safe for cooperative rebalancing (KIP-429). If
+// a assigns a partition that another member still owns, the partition is
+// withheld for one round. Its owner revokes it, and it is assigned in the next
+// round. The returned assignor's name is a's name with the prefix
+// "cooperative-".
 //
-// Ownership is what [Tabulate] says, so a stale claim neither blocks a partition nor frees one, and a disputed partition goes to nobody.
-// A partition that a member expects and nobody else owns, or its owner releases, a sees as that member's already, so that what was promised in
-// one round is kept in the next, and what is on its way out is not asked for back.
+// [Tabulate] decides ownership. So a stale claim neither blocks nor frees a
+// partition, and a disputed partition goes to no member.
 //
-// If a is a [UnitProvider], the units it names are withheld whole. An assignor that runs cooperatively already is returned as it is.
+// A member may list a partition in [Member.Expecting]. If that partition has no
+// owner, or its owner is releasing it, a sees it as already owned by the
+// expecting member. This keeps the promises of the previous round, and stops a
+// partition from moving back while it is being released.
+//
+// If a is a [UnitProvider], each unit is withheld as a whole. If a is already
+// cooperative, it is returned unchanged.
 func Cooperative(a Assignor) Assignor {
 	if ProtocolOf(a) == ProtocolCooperative {
 		return a

@@ -4,31 +4,46 @@ import (
 	"slices"
 )
 
-// Terms is what an assignor counts and looks at, for [Derive]. Its lists are in the order of a [Table]: members as in its Group,
-// partitions by its numbers. The zero value is an assignor that balances what [Measure] measures and has no rules of its own.
+// Terms describes an assignor's criteria to [Derive]. Its slices are indexed as
+// in a [Table]: by member index or by partition number. The zero value
+// describes an assignor that balances the loads that [Measure] computes and has
+// no rules of its own.
 type Terms struct {
-	Assignor string // its name
-	Derived  bool   // it is not the assignor who says all this
+	Assignor string // the assignor's name
+	Derived  bool   // the terms are inferred, not supplied by the assignor
 
-	// Count says that each partition counts as 1, whatever it weighs. Weights, unless nil, is what they weigh to the assignor.
+	// Count makes every partition count as 1, whatever its weight. Weights, if
+	// not nil, holds the partition weights that the assignor uses.
 	Count   bool
 	Weights []float64
-	// Capacities is what members can carry, 0 for those that drain. Nil: [Member.Share].
+	// Capacities holds each member's capacity, which is 0 for a draining
+	// member. If it is nil, [Member.Share] is used.
 	Capacities []float64
-	// Barred says of each member why it may not have the partition, beside subscriptions and draining. Nil: no such reason.
+	// Barred holds, for each member, the reason why it may not own the
+	// partition, apart from subscriptions and draining. Nil means that there
+	// are no such reasons.
 	Barred []Objective
-	// Together are the numbers of the partitions that move along with the one in question, ascending, itself among them or not.
+	// Together lists, in ascending order, the numbers of the partitions that
+	// move as a unit. It is ignored unless it includes the partition being
+	// explained.
 	Together []int32
-	// Prefer has each member's score for the partition. Nil: no preferences.
+	// Prefer holds each member's score for the partition. Nil means no
+	// preferences.
 	Prefer []float64
-	// Ties are what decides between members that are as good for balance, in this order: [ObjectivePreference], [ObjectiveRacks],
-	// [ObjectiveSpread]. Behind them all is [ObjectiveOrder].
+	// Ties lists, in order, the objectives that break ties between members that
+	// are equally good for balance. It may contain [ObjectivePreference],
+	// [ObjectiveRacks] and [ObjectiveSpread]. The final tie-breaker is
+	// [ObjectiveOrder].
 	Ties []Objective
 }
 
-// Derive says what follows from a group and an answer to it about one partition: who may have it, loads with and without it, and which of the
-// objectives of balance and movement its place agrees with. Assignors that are an [Explainer] say in terms what they count, and correct
-// the rest. Its errors are [*GroupError]. It costs about as much as [Validate].
+// Derive infers an explanation for one partition from a group and its
+// assignment. It finds the eligible members, their loads with and without the
+// partition, and the objective that is consistent with the placement. An
+// [Explainer] typically passes its criteria in terms, and then corrects the
+// result.
+//
+// Any error is a [*GroupError]. Derive costs about as much as [Validate].
 func Derive(g *Group, answer *Assignment, of TopicPartition, terms Terms) (Explanation, error) {
 	t, err := Tabulate(g)
 	if err != nil {
@@ -50,7 +65,7 @@ func Derive(g *Group, answer *Assignment, of TopicPartition, terms Terms) (Expla
 	d.rows(&e)
 	d.decide(&e)
 	if answer.Stopped != "" {
-		e.Notes = append(e.Notes, "the work ended before it was done, at "+answer.Stopped)
+		e.Notes = append(e.Notes, "the work budget ran out while optimizing "+answer.Stopped)
 	}
 	return e, nil
 }

@@ -1,20 +1,28 @@
-// Package strategy is the contract between those who decide which member of a Kafka consumer group reads which partition and
-// those who ask: an [Assignor] turns a [Group] into an [Assignment].
+// Package strategy defines the interface for partition assignors in a Kafka
+// consumer group. An [Assignor] turns a [Group] into an [Assignment].
 //
-// What belongs here: the types of that contract, what can be said about any answer ([Tabulate], [Validate], [Measure]), wrappers
-// that work with any assignor ([Cooperative], [Fallback]) and the registry that finds an assignor by its specification
-// ([Register], [Parse]). What does not: how any one assignor decides (packages below strategies), Kafka's wire formats, networks,
-// files and processes. The package needs nothing but the standard library, so a program that imports it and one assignor compiles
-// no client.
+// The package also provides:
+//
+//   - functions that analyze any group or assignment: [Tabulate], [Validate]
+//     and [Measure]
+//   - wrappers for any assignor: [Cooperative] and [Fallback]
+//   - a registry that creates an assignor from a specification string:
+//     [Register] and [Parse]
+//
+// The built-in assignors are in the packages under strategies. This package
+// does no I/O and depends only on the standard library, so importing it does
+// not pull in a Kafka client.
 //
 // # Writing an assignor
 //
-//   - Implement Name and Assign; see [Assignor] for what Assign must hold to.
-//   - Start with [Tabulate]: members, topics and partitions then have numbers, in an order that all agree on, and claims have been
-//     judged. [Table.Assignment] writes the answer.
-//   - Answer for every member, also those that get nothing, and list what nobody gets in Unassigned with a true [Reason].
-//   - Do not hand out what another member still owns if the group runs cooperatively: wrap the assignor in [Cooperative] instead
-//     of doing it yourself.
-//   - Take the optional interfaces that apply, listed at [Assignor].
-//   - Run [github.com/assignkit/assignkit/strategy/strategytest] in its tests.
+//   - Implement Name and Assign. [Assignor] lists the rules for Assign.
+//   - Start with [Tabulate]. It numbers members, topics and partitions in
+//     canonical order, and resolves conflicting ownership claims.
+//     [Table.Assignment] builds the result.
+//   - Include every member in the result, even those that get no partitions.
+//     List unassigned partitions in Unassigned, with the correct [Reason].
+//   - For cooperative rebalancing, wrap the assignor in [Cooperative]. It
+//     withholds the partitions that another member still owns.
+//   - Implement the optional interfaces that you need; [Assignor] lists them.
+//   - Run [github.com/assignkit/assignkit/strategy/strategytest] in your tests.
 package strategy

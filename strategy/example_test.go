@@ -79,8 +79,8 @@ func ExampleValidate() {
 		}
 	}
 	// Output:
-	// complete: orders-1: nobody gets it, and no reason is given
-	// complete: orders-2: nobody gets it, and no reason is given
+	// complete: orders-1: is not assigned, and not listed in Unassigned
+	// complete: orders-2: is not assigned, and not listed in Unassigned
 	// member: member "billing-2": has no entry
 	// member: member "billing-3": is not in the group
 	// partition: orders, member "billing-1": has no partition 3, only 3

@@ -5,17 +5,25 @@ import (
 	"fmt"
 )
 
-// Explainer is an optional interface of an [Assignor] that can tell why it decides as it does. Without it, [Explain] concludes what
-// follows from the group and the answer.
+// Explainer is an optional interface for an [Assignor] that can explain its
+// decisions. Without it, [Explain] infers an explanation from the group and the
+// assignment.
 type Explainer interface {
-	// Explain says why answer, which Assign returned for g, puts a partition where it is. It must be deterministic and safe for concurrent use, and
-	// change and keep neither. It may do the work of a few calls of Assign. Most begin with [Derive] and correct what they know
-	// better. Its error for a partition that the group does not have is a [*GroupError].
+	// Explain explains the placement of one partition in answer, the assignment
+	// that Assign returned for g. It must be deterministic and safe for
+	// concurrent use, and must not modify or retain g or answer. It may cost as
+	// much as a few calls of Assign. Most implementations call [Derive] and
+	// then correct the result. If the group has no such partition, it returns a
+	// [*GroupError].
 	Explain(ctx context.Context, g *Group, answer *Assignment, of TopicPartition) (Explanation, error)
 }
 
-// Explain says why an answer of a to g puts a partition where it is: by a itself if it is an [Explainer], else by [Derive], and then
-// says so. It returns a [*GroupError] for a group that cannot be assigned or does not have the partition, and a's panic as an error.
+// Explain explains the placement of one partition in answer, the assignment
+// that a returned for g. If a is an [Explainer], it supplies the explanation.
+// Otherwise Explain calls [Derive] and sets [Explanation.Derived].
+//
+// Explain returns a [*GroupError] if the group is invalid or has no such
+// partition. A panic in a is returned as an error.
 func Explain(ctx context.Context, a Assignor, g *Group, answer *Assignment, of TopicPartition) (e Explanation, err error) {
 	defer Recover(&err)
 	t, err := Tabulate(g)
@@ -35,7 +43,7 @@ func Explain(ctx context.Context, a Assignor, g *Group, answer *Assignment, of T
 func (t *Table) partition(of TopicPartition) (int, error) {
 	topic, ok := t.Topic(of.Topic)
 	if !ok {
-		return 0, &GroupError{Subject: fmt.Sprintf("topic %q", of.Topic), Problem: "is not one of the group"}
+		return 0, &GroupError{Subject: fmt.Sprintf("topic %q", of.Topic), Problem: "is not among the group's topics"}
 	}
 	if n := t.Group.Topics[topic].Partitions; of.Partition < 0 || of.Partition >= n {
 		return 0, &GroupError{Subject: fmt.Sprintf("topic %q", of.Topic), Problem: fmt.Sprintf("has %d partitions, numbered from 0; there is no partition %d", n, of.Partition)}
@@ -95,8 +103,9 @@ func (t *Table) intended(a *Assignment) []int32 {
 	return owner
 }
 
-// Explain has the assignor explain whose answer it is: they are asked again, in turn, which reports nothing. What failed before is in
-// the notes.
+// Explain delegates to the assignor that produced the assignment. To find that
+// assignor, it runs them all again in order, without logging or calling
+// OnFailure. The explanation's Notes list the assignors that failed.
 func (f *FallbackAssignor) Explain(ctx context.Context, g *Group, answer *Assignment, of TopicPartition) (Explanation, error) {
 	t, err := Tabulate(g)
 	if err != nil {
@@ -108,7 +117,7 @@ func (f *FallbackAssignor) Explain(ctx context.Context, g *Group, answer *Assign
 	for i, a := range assignors {
 		_, cause, err := f.ask(ctx, a, g, protocol, len(assignors)-i)
 		if err != nil {
-			notes = append(notes, fmt.Sprintf("%s gave no answer that could be used (%s): %v", a.Name(), cause, err))
+			notes = append(notes, fmt.Sprintf("%s returned no usable assignment (%s): %v", a.Name(), cause, err))
 			continue
 		}
 		e, err := Explain(ctx, a, g, answer, of)

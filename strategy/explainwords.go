@@ -51,10 +51,11 @@ func (e *Explanation) because(d *derivation) string {
 	other := &e.Members[d.others]
 	switch e.Decided {
 	case ObjectiveBalance:
-		return fmt.Sprintf(": with any other member that may have it loads would be less even. The best of them, %s, would have %s with it, to %s of %s without",
+		return fmt.Sprintf(": any other eligible member would make loads less even. The best alternative, %s, would "+
+			"have %s with it, compared with %s for %s without it",
 			other.Member, e.amount(other.LoadThen, other.Capacity), e.amount(holder.LoadThen, holder.Capacity), holder.Member)
 	case ObjectiveMovement:
-		return fmt.Sprintf(": with %s loads would be as even as they are, so a move would gain nothing", other.Member)
+		return fmt.Sprintf(": moving it to %s would not make loads more even", other.Member)
 	case ObjectivePreference:
 		return fmt.Sprintf(": %s would be as good for balance, and %s is preferred", other.Member, holder.Member)
 	case ObjectiveRacks:

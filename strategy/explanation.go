@@ -1,31 +1,41 @@
 package strategy
 
-// An Explanation says why a partition is where an answer puts it. It is a value of its own: nothing in it is shared with the group
-// or the answer.
+// An Explanation says why an assignment places a partition where it does. It
+// shares no memory with the group or the assignment.
 type Explanation struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
-	Assignor  string `json:"assignor"` // the name of the one that decided, which need not be the one that was asked
+	// Assignor names the assignor that decided. After a fallback, this differs
+	// from the one that was called.
+	Assignor string `json:"assignor"`
 
-	Before string `json:"before,omitempty"` // who owns it by the members' claims, as [Tabulate] judges them; "" for nobody
-	Owner  string `json:"owner,omitempty"`  // who has it by the answer; "" for nobody
-	For    string `json:"for,omitempty"`    // for [FateWithheld]: who is to get it in the next round, "" if the assignor does not say
-	// With, for [FateWithheld], is another partition of the same unit, if only that one is owned elsewhere.
+	// Before is the previous owner, as [Tabulate] resolves the members' claims,
+	// or "" if there was none.
+	Before string `json:"before,omitempty"`
+	Owner  string `json:"owner,omitempty"` // the owner in the assignment, or ""
+	// For, with [FateWithheld], is the member that gets the partition in the
+	// next round. It is "" if the assignor does not say.
+	For string `json:"for,omitempty"`
+	// With, with [FateWithheld], names another partition of the same unit. It
+	// is set if the partition is withheld only because that one is still owned.
 	With *TopicPartition `json:"with,omitempty"`
 
 	Fate    Fate      `json:"fate"`
-	Reason  Reason    `json:"reason,omitempty"` // of a partition that nobody gets
-	Decided Objective `json:"decided"`          // what decided where it is, or is to go
-	Why     string    `json:"why"`              // the same in a sentence or two
-	// Derived says that the assignor itself does not tell: all is concluded from the group and the answer, and Decided is what the answer
-	// agrees with.
+	Reason  Reason    `json:"reason,omitempty"` // why the partition is unassigned
+	Decided Objective `json:"decided"`          // the objective that decided the placement
+	Why     string    `json:"why"`              // the decision in a sentence or two
+	// Derived is true if the explanation was inferred from the group and the
+	// assignment, because the assignor gives none. Decided is then only an
+	// objective that is consistent with the assignment.
 	Derived bool `json:"derived,omitempty"`
-	// Notes are what else there is to know: which assignor failed before this one decided, where the work ended early.
+	// Notes holds further details, such as assignors that failed first or a
+	// work budget that ran out.
 	Notes []string `json:"notes,omitempty"`
 
-	// Loads says what loads are sums of: "partitions", or "weight".
+	// Loads is the unit of all loads: "partitions" or "weight".
 	Loads string `json:"loads"`
-	// Weight is what the partition adds to a load, with all that moves along with it.
+	// Weight is the load of the partition, including the partitions in
+	// Together.
 	Weight float64 `json:"weight"`
 	// Together lists the partitions that move along with it, sorted.
 	Together []TopicPartition `json:"together,omitempty"`
@@ -33,33 +43,43 @@ type Explanation struct {
 	Members []Candidate `json:"members"` // every member of the group, in the order of [Member.Compare]
 }
 
-// A Candidate is a member with regard to one partition. Loads are those of the answer, in which what is withheld for a member counts as
-// its own already.
+// A Candidate describes one member as a possible owner of a partition. Loads
+// are those after the assignment. A withheld partition counts toward the load
+// of its future owner.
 type Candidate struct {
 	Member   string    `json:"member"`
-	Barred   Objective `json:"barred,omitempty"` // why it may not have the partition; "" if it may
+	Barred   Objective `json:"barred,omitempty"` // why the member is ineligible, or ""
 	Draining bool      `json:"draining,omitempty"`
 
 	Partitions int     `json:"partitions"`
 	Load       float64 `json:"load"`
-	Capacity   float64 `json:"capacity"` // 0 for a member that drains or can carry nothing
-	Ratio      float64 `json:"ratio"`    // Load over Capacity, 0 without capacity
-	// LoadThen and RatioThen are what Load and Ratio would be if the partition moved: without it for its owner, with it for any other.
+	Capacity   float64 `json:"capacity"` // 0 if the member is draining or has no capacity
+	Ratio      float64 `json:"ratio"`    // Load / Capacity, or 0 if Capacity is 0
+	// LoadThen and RatioThen are the values that Load and Ratio would have if
+	// the partition moved. They exclude the partition for its owner, and
+	// include it for every other member.
 	LoadThen  float64 `json:"load_then"`
 	RatioThen float64 `json:"ratio_then"`
-	// Effect says how even the group would be if only this partition moved here. "" for the owner, for members that may not have it,
-	// and for a partition without owner.
+	// Effect says how the group's balance would change if only this partition
+	// moved to the member. It is "" for the owner, for ineligible members, and
+	// if the partition has no owner.
 	Effect Effect `json:"effect,omitempty"`
 
-	InTopic int      `json:"in_topic"`         // how many partitions of the topic it has
-	Rack    string   `json:"rack,omitempty"`   // where it runs
-	Away    bool     `json:"away,omitempty"`   // no replica of the partition is in its rack, as far as both are known
-	Prefer  *float64 `json:"prefer,omitempty"` // how much the assignor prefers it for the partition; higher is better. Nil: it has no preferences
+	InTopic int    `json:"in_topic"`       // the member's partition count in this topic
+	Rack    string `json:"rack,omitempty"` // the member's rack
+	// Away is true if the member's rack and the partition's racks are known,
+	// and no replica is in the member's rack.
+	Away bool `json:"away,omitempty"`
+	// Prefer is the assignor's score for giving the partition to this member;
+	// higher is better. It is nil if the assignor has no preferences.
+	Prefer *float64 `json:"prefer,omitempty"`
 
-	Says string `json:"says"` // why it has the partition, or why not, in a sentence
+	// Says explains in a sentence why the member does or does not get the
+	// partition.
+	Says string `json:"says"`
 }
 
-// Find returns the row of a member, nil if the group has none of that id.
+// Find returns the candidate with the given member id, or nil if there is none.
 func (e *Explanation) Find(member string) *Candidate {
 	for i := range e.Members {
 		if e.Members[i].Member == member {
@@ -69,7 +89,8 @@ func (e *Explanation) Find(member string) *Candidate {
 	return nil
 }
 
-// Holder returns the row of who has the partition or is to get it, nil if nobody does.
+// Holder returns the candidate that owns the partition or gets it in the next
+// round, or nil if there is none.
 func (e *Explanation) Holder() *Candidate {
 	switch {
 	case e.Owner != "":
@@ -80,50 +101,53 @@ func (e *Explanation) Holder() *Candidate {
 	return nil
 }
 
-// A Fate is what an answer does to a partition.
+// A Fate is what happens to a partition in an assignment.
 type Fate string
 
-// The fates there are. [Metrics] counts FateMoved as Voluntary, FateForced as Forced and FatePlaced as Placed.
+// The possible fates. [Metrics] counts FateMoved as Voluntary, FateForced as
+// Forced and FatePlaced as Placed.
 const (
 	FateKept       Fate = "kept"       // its owner keeps it
-	FatePlaced     Fate = "placed"     // nobody owned it, or two members claimed it, and somebody gets it
-	FateMoved      Fate = "moved"      // its owner subscribes to the topic, and another member gets it
-	FateForced     Fate = "forced"     // its owner does not subscribe to the topic any more, and another member gets it
-	FateWithheld   Fate = "withheld"   // it waits for the next round of a cooperative rebalance
-	FateUnassigned Fate = "unassigned" // nobody gets it
+	FatePlaced     Fate = "placed"     // it had no owner, or was disputed, and is now assigned
+	FateMoved      Fate = "moved"      // it moves, although its owner still subscribes
+	FateForced     Fate = "forced"     // it moves because its owner no longer subscribes
+	FateWithheld   Fate = "withheld"   // it waits for the next cooperative round
+	FateUnassigned Fate = "unassigned" // no member gets it
 )
 
-// An Objective is what decided about a partition, or bars a member from it. Assignors may have others of their own.
+// An Objective is a criterion that decides a partition's placement or makes a
+// member ineligible. Assignors may define their own.
 type Objective string
 
-// The objectives that assignors of this module name.
+// The objectives that the built-in assignors use.
 const (
-	ObjectiveSubscription Objective = "subscription" // who subscribes to the topic
-	ObjectiveEligibility  Objective = "eligibility"  // who may have it by the assignor's own rules
-	ObjectiveTogether     Objective = "together"     // where that is which moves along with it
-	ObjectiveLimit        Objective = "limit"        // how many partitions a member may have at most
-	ObjectiveDraining     Objective = "draining"     // draining members get only what nobody else may have
-	ObjectiveBalance      Objective = "balance"      // loads as even as can be
-	ObjectiveTolerance    Objective = "tolerance"    // loads that differ by so little, or are known so badly, are left as they are
-	ObjectiveHosts        Objective = "hosts"        // loads of hosts as even as can be
-	ObjectiveMovement     Objective = "movement"     // nothing moves that need not
-	ObjectiveMaxMoves     Objective = "max_moves"    // so much may move in one rebalance and no more
-	ObjectivePreference   Objective = "preference"   // which member the assignor's rules prefer
-	ObjectiveRacks        Objective = "racks"        // near a replica
-	ObjectiveSpread       Objective = "spread"       // each topic over many members
-	ObjectiveOrder        Objective = "order"        // the order of members, topics and partitions, all else being equal or not looked at
-	ObjectivePromise      Objective = "promise"      // it was promised in an earlier round
-	ObjectiveDispute      Objective = "dispute"      // two members claim it
-	ObjectiveBudget       Objective = "budget"       // the assignor's work ended before it was done
-	ObjectiveUnknown      Objective = "unknown"      // it cannot be told
+	ObjectiveSubscription Objective = "subscription" // only subscribers are eligible
+	ObjectiveEligibility  Objective = "eligibility"  // the assignor's own eligibility rules
+	ObjectiveTogether     Objective = "together"     // the partition moves with its unit
+	ObjectiveLimit        Objective = "limit"        // the maximum partitions per member
+	ObjectiveDraining     Objective = "draining"     // draining members are the last choice
+	ObjectiveBalance      Objective = "balance"      // even loads across members
+	ObjectiveTolerance    Objective = "tolerance"    // small or uncertain imbalance is accepted
+	ObjectiveHosts        Objective = "hosts"        // even loads across hosts
+	ObjectiveMovement     Objective = "movement"     // as few moves as possible
+	ObjectiveMaxMoves     Objective = "max_moves"    // the limit on moves per rebalance
+	ObjectivePreference   Objective = "preference"   // the member that the rules prefer
+	ObjectiveRacks        Objective = "racks"        // a member in the same rack as a replica
+	ObjectiveSpread       Objective = "spread"       // each topic spread over many members
+	ObjectiveOrder        Objective = "order"        // the sort order of members and partitions
+	ObjectivePromise      Objective = "promise"      // a promise from an earlier round
+	ObjectiveDispute      Objective = "dispute"      // two members claim the partition
+	ObjectiveBudget       Objective = "budget"       // the assignor's work budget ran out
+	ObjectiveUnknown      Objective = "unknown"      // the reason could not be determined
 )
 
-// An Effect says how a move would change the sum of load²/capacity, which is least where loads are most even.
+// An Effect says how a move would change the sum of load²/capacity. That sum is
+// lowest when loads are most even.
 type Effect string
 
-// The effects there are.
+// The possible effects of a move.
 const (
 	EffectWorse  Effect = "worse"  // loads would be less even
-	EffectSame   Effect = "same"   // as even as they are
-	EffectBetter Effect = "better" // more even
+	EffectSame   Effect = "same"   // loads would be equally even
+	EffectBetter Effect = "better" // loads would be more even
 )

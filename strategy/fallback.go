@@ -9,55 +9,65 @@ import (
 	"time"
 )
 
-// Cause says why an assignor's answer was not used.
+// Cause says why an assignor's result was not used.
 type Cause string
 
-// The causes there are.
+// The possible causes of a [Failure].
 const (
 	CausePanic    Cause = "panic"
 	CauseError    Cause = "error"
-	CauseDeadline Cause = "deadline" // it did not answer in its time, and may still be running
-	CauseInvalid  Cause = "invalid"  // Validate rejected its answer
+	CauseDeadline Cause = "deadline" // it timed out, and may still be running
+	CauseInvalid  Cause = "invalid"  // Validate rejected its assignment
 )
 
-// ErrUnanswered is the error of a [Failure] whose assignor did not answer in its time.
-var ErrUnanswered = errors.New("no answer in time")
+// ErrUnanswered is the error of a [Failure] whose assignor timed out.
+var ErrUnanswered = errors.New("assignor timed out")
 
-// A Failure is one assignor whose answer a [FallbackAssignor] did not use.
+// A Failure describes an assignor whose result a [FallbackAssignor] did not
+// use.
 type Failure struct {
 	Group      string
 	Generation int32
-	Assignor   string // its name
-	Position   int    // among the assignors, 0 is First
-	Next       string // the name of what is asked instead, "last resort" behind the last
+	Assignor   string // the name of the assignor that failed
+	Position   int    // its index in the chain; 0 is First
+	Next       string // the name of the next assignor, or "last resort" after the last one
 	Cause      Cause
 	Err        error // an [*InvalidError], a [*PanicError], [ErrUnanswered], or what Assign returned
 	Took       time.Duration
 }
 
-// FallbackAssignor asks assignors in turn until one answers right; see [Fallback]. Its fields are set before it is first used and
-// not changed afterwards.
+// FallbackAssignor tries assignors in order until one returns a valid
+// assignment; see [Fallback]. Set its fields before first use and do not change
+// them afterwards.
 type FallbackAssignor struct {
-	First Assignor   // is asked first
-	Then  []Assignor // are asked in order if it fails
+	First Assignor   // tried first
+	Then  []Assignor // tried in order if First fails
 
-	// Timeout bounds each assignor's time. 0: an even share of what is left until the context's deadline; without a deadline,
-	// 5 s.
+	// Timeout limits the time of each assignor. If it is 0, the remaining
+	// assignors get equal shares of the time until the context's deadline.
+	// Without a deadline, each gets 5 seconds.
 	Timeout time.Duration
-	// Logger is told of each failure at level Warn. Nil: slog.Default().
+	// Logger logs each failure at level Warn. The default is slog.Default().
 	Logger *slog.Logger
-	// OnFailure is called for each failure, on the goroutine that called Assign, before the next assignor is asked. It must not
-	// block. May be nil.
+	// OnFailure, if not nil, is called for each failure before the next
+	// assignor is tried. It runs on the goroutine that called Assign and must
+	// not block.
 	OnFailure func(Failure)
 }
 
-// Fallback returns an assignor that asks first, and where that panics, fails, does not answer in its time or answers what
-// [Validate] rejects, the next of then. Behind the last stands a resort that always answers: members keep what is theirs, and
-// everything else goes to the least loaded. Every failure is logged and reported, see [FallbackAssignor].
+// Fallback returns an assignor that tries first, and then each of then in
+// order. It moves on when an assignor panics, returns an error, times out, or
+// returns an assignment that [Validate] rejects. If all fail, a built-in last
+// resort leaves partitions with their owners and gives the rest to the least
+// loaded members. Every failure is logged and reported; see [FallbackAssignor].
 //
-// Name, protocol and optional interfaces are those of first. The others are made cooperative if first is, and plain if it is not.
-// Each assignor is given a copy of the group, as one that runs on past its time could change it. Such a one holds its goroutine until
-// it returns; its answer is dropped.
+// The name, protocol and optional interfaces come from first. The other
+// assignors are adapted to its protocol by adding or removing the [Cooperative]
+// wrapper.
+//
+// Each assignor gets its own copy of the group, because one that times out
+// could still modify it. An assignor that times out keeps its goroutine until
+// it returns, and its result is discarded.
 func Fallback(first Assignor, then ...Assignor) *FallbackAssignor {
 	return &FallbackAssignor{First: first, Then: then}
 }
@@ -71,7 +81,8 @@ func (f *FallbackAssignor) Unwrap() Assignor { return f.First }
 // Protocol returns the protocol of First.
 func (f *FallbackAssignor) Protocol() Protocol { return ProtocolOf(f.First) }
 
-// Close closes the assignors that stand behind First; [Close] reaches First through Unwrap.
+// Close closes the assignors in Then. The function [Close] also closes First,
+// through Unwrap.
 func (f *FallbackAssignor) Close() error {
 	var errs []error
 	for _, a := range f.Then {
@@ -82,8 +93,8 @@ func (f *FallbackAssignor) Close() error {
 
 var _ io.Closer = (*FallbackAssignor)(nil)
 
-// Assign returns the first right answer. It fails only for a group that cannot be assigned, and otherwise answers even after ctx
-// has ended.
+// Assign returns the first valid assignment. It fails only if the group is
+// invalid. It returns an assignment even after ctx is done.
 func (f *FallbackAssignor) Assign(ctx context.Context, g *Group) (Assignment, error) {
 	if err := g.Check(); err != nil {
 		return Assignment{}, err
@@ -183,7 +194,7 @@ func (f *FallbackAssignor) report(x Failure) {
 	if errors.As(x.Err, &panicked) {
 		attrs = append(attrs, slog.String("stack", string(panicked.Stack)))
 	}
-	logger.LogAttrs(context.Background(), slog.LevelWarn, "assignor failed, asking the next", attrs...)
+	logger.LogAttrs(context.Background(), slog.LevelWarn, "assignor failed; trying the next", attrs...)
 	if f.OnFailure != nil {
 		f.OnFailure(x)
 	}

@@ -7,70 +7,83 @@ import (
 	"time"
 )
 
-// NoGeneration is the generation of a member that has never been given an assignment, or does not say.
+// NoGeneration is the generation of a member that has never received an
+// assignment, or does not report its generation.
 const NoGeneration int32 = -1
 
-// A Group is what the leader of a consumer group knows when it assigns: who is in it and what there is to read. It is not
-// changed once it has been handed to an assignor.
+// A Group is the input to an assignor: the members and topics of a consumer
+// group, as its leader sees them. It must not be modified after it is passed to
+// an assignor.
 type Group struct {
 	Name       string
 	Generation int32  // the generation that is being formed
-	Leader     string // the id of the member whose assignor decides
+	Leader     string // the id of the member that runs the assignor
 	Topics     []Topic
 	Members    []Member
 
 	table *Table // of this very group, if its Group is this one; a copy of the group has it and it means nothing there
 }
 
-// A Topic is one that members of the group subscribe to, or none does, with what is known about its partitions.
+// A Topic describes a topic and its partitions. It may have no subscribers in
+// the group.
 type Topic struct {
 	Name       string
 	Partitions int32 // numbered from 0
 
-	// Racks lists, for each partition, the racks of its replicas: len(Racks) is Partitions, or 0 where nothing is known. An empty
-	// list is a partition whose racks are not known.
+	// Racks lists the racks of each partition's replicas. Its length is
+	// Partitions, or 0 if no racks are known. An empty entry means that the
+	// partition's racks are unknown.
 	Racks [][]string
-	// Weights says how heavy each partition is (lag, bytes per second): len(Weights) is Partitions, or 0 where every partition
-	// counts as 1. Weights are within 0..[MaxWeight].
+	// Weights holds each partition's weight, such as lag or bytes per second,
+	// within 0..[MaxWeight]. Its length is Partitions, or 0 if every partition
+	// counts as 1.
 	Weights []float64
-	// LeaderRacks has, for each partition, the rack of the broker that leads it, "" where that is not known: its length is Partitions, or 0
-	// where nothing is known.
+	// LeaderRacks holds the rack of each partition's leader, or "" if it is
+	// unknown. Its length is Partitions, or 0 if no racks are known.
 	LeaderRacks []string
-	// Signals has what was measured of the partitions, by name, such as [SignalLag]: each list has Partitions numbers, finite ones within
-	// ±[MaxWeight]. A signal that could not be measured for the topic is not there.
+	// Signals holds per-partition measurements by name, such as [SignalLag].
+	// Each list has one value per partition, within ±[MaxWeight]. A signal is
+	// absent if it could not be measured for the topic.
 	Signals map[string][]float64
 }
 
-// A Member is one of a group, with what it said when it joined.
+// A Member is a group member, with the metadata that it sent when it joined.
 type Member struct {
 	ID         string
-	InstanceID string   // of a static member (KIP-345), else ""
-	Rack       string   // where the member runs (KIP-881), "" if it does not say
+	InstanceID string   // set only for a static member (KIP-345)
+	Rack       string   // the member's rack (KIP-881), or "" if unknown
 	Topics     []string // its subscription
 
-	// Owned is what the member claims to own, as it was sent, and Generation the generation of its last assignment. Claims may
-	// be stale, name partitions that are gone, or be shared with another member: [Tabulate] decides whose they are.
+	// Owned lists the partitions that the member claims to own, exactly as it
+	// sent them. Generation is the generation of its last assignment. A claim
+	// may be stale, name a deleted partition, or conflict with another member's
+	// claim. [Tabulate] resolves these cases.
 	Owned      []TopicPartitions
 	Generation int32
-	// Releasing is what of Owned the member is giving up already, and Expecting what it was promised in an earlier round and prepares for.
-	// Both are hints, which [Cooperative] makes use of, so that no other assignor has to look at them.
+	// Releasing lists the partitions in Owned that the member is already giving
+	// up. Expecting lists the partitions that it was promised in an earlier
+	// round and is preparing for. Both are hints for [Cooperative]; other
+	// assignors can ignore them.
 	Releasing, Expecting []TopicPartitions
 
 	// Capacity is the member's share relative to others; 0 means 1.
 	Capacity int32
-	// Draining members keep only what no other may have, as they are about to leave; Capacity then says nothing.
+	// Draining marks a member that is about to leave. It keeps only partitions
+	// that no other member can take, and its Capacity is ignored.
 	Draining bool
 
-	// Uptime is how long the member has been running, 0 if it does not say. Members say so where an assignor looks at [SignalUptime].
+	// Uptime is how long the member has been running, or 0 if it is not
+	// reported. Members report it if an assignor uses [SignalUptime].
 	Uptime time.Duration
-	// Signals has what was measured of the member, by name: finite numbers within ±[MaxWeight].
+	// Signals holds measurements of the member by name. Values are within
+	// ±[MaxWeight].
 	Signals map[string]float64
 
-	Labels   map[string]string // what the member says about itself: host, zone, tier
+	Labels   map[string]string // labels that the member reports, such as host, zone or tier
 	UserData []byte            // what the member's assignor sent, see [UserDataProvider]
 }
 
-// TopicPartitions is some partitions of one topic.
+// TopicPartitions lists partitions of one topic.
 type TopicPartitions struct {
 	Topic      string
 	Partitions []int32
@@ -81,7 +94,8 @@ func (tp TopicPartitions) Equal(other TopicPartitions) bool {
 	return tp.Topic == other.Topic && slices.Equal(tp.Partitions, other.Partitions)
 }
 
-// Share returns the member's capacity as a number to divide by: 0 for a draining member, at least 1 for any other.
+// Share returns the member's effective capacity: 0 for a draining member, and
+// at least 1 for any other.
 func (m *Member) Share() int32 {
 	switch {
 	case m.Draining:
@@ -92,8 +106,10 @@ func (m *Member) Share() int32 {
 	return m.Capacity
 }
 
-// Compare orders members as Kafka's assignors do: static members by instance id, then dynamic ones by member id, both by their
-// bytes. (Java compares UTF-16 units: another order only where ids mix characters beyond U+FFFF with ones of U+E000 to U+FFFF.)
+// Compare orders members as Kafka's assignors do: static members by instance
+// id, then dynamic members by member id. Ids are compared bytewise, whereas
+// Java compares UTF-16 code units. The orders differ only if ids mix characters
+// above U+FFFF with characters from U+E000 to U+FFFF.
 func (m *Member) Compare(other *Member) int {
 	switch {
 	case m.InstanceID != "" && other.InstanceID != "":
@@ -106,7 +122,7 @@ func (m *Member) Compare(other *Member) int {
 	return cmp.Compare(m.ID, other.ID)
 }
 
-// Clone returns a copy that shares no memory with g but strings.
+// Clone returns a deep copy of g.
 func (g *Group) Clone() *Group {
 	c := *g
 	c.Topics = slices.Clone(g.Topics)

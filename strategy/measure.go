@@ -9,9 +9,13 @@ import (
 	"github.com/assignkit/assignkit/internal/balance"
 )
 
-// Measure says how even an answer to g is, how far from the best there is, and what it moves. What members own, and with it all
-// movement, is what [Tabulate] makes of their claims; a member that has left is not in g any more, so what it owned counts as Placed.
-// It returns the [*GroupError] of a group that cannot be assigned. What Validate would reject is counted as far as it makes sense.
+// Measure computes an assignment's balance, its distance from the optimum, and
+// how many partitions it moves. Moves are counted against the owners that
+// [Tabulate] finds. A member that has left is not in g, so its former
+// partitions count as Placed.
+//
+// Measure returns a [*GroupError] if the group is invalid. It measures an
+// invalid assignment as far as possible.
 func Measure(g *Group, a *Assignment) (Metrics, error) {
 	t, err := Tabulate(g)
 	if err != nil {
@@ -20,7 +24,8 @@ func Measure(g *Group, a *Assignment) (Metrics, error) {
 	return t.Measure(a)
 }
 
-// Measure is the function of that name for a group that has been tabulated already.
+// Measure is like the function [Measure], for a group that is already
+// tabulated.
 func (t *Table) Measure(a *Assignment) (Metrics, error) {
 	if a == nil {
 		a = &Assignment{}

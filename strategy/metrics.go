@@ -1,36 +1,49 @@
 package strategy
 
-// Metrics is what [Measure] says of an answer. A member's load is the number of its partitions, or the sum of their weights where
-// any topic has weights; it is counted relative to the member's capacity. Draining members are left out of all loads.
+// Metrics is the result of [Measure]. A member's load is its number of
+// partitions, or the sum of their weights if any topic has weights. Loads are
+// divided by the member's capacity. Draining members are excluded from all load
+// figures.
 type Metrics struct {
 	Members    int `json:"members"`
-	Partitions int `json:"partitions"` // of topics that somebody subscribes to
-	Unassigned int `json:"unassigned"` // of those, the ones that nobody gets
+	Partitions int `json:"partitions"` // partitions of topics that have a subscriber
+	Unassigned int `json:"unassigned"` // how many of those are unassigned
 
-	// Loads over capacity.
+	// Max, Min and Mean summarize the members' load/capacity ratios.
 	Max  float64 `json:"max"`
 	Min  float64 `json:"min"`
 	Mean float64 `json:"mean"`
 	Skew float64 `json:"skew"` // Max - Min
 	CV   float64 `json:"cv"`   // standard deviation / Mean
-	Jain float64 `json:"jain"` // 1/(1+CV²): 1 is even, 1/Members is all on one
+	// Jain is Jain's fairness index, 1/(1+CV²). It is 1 for even loads, and
+	// 1/Members if one member has everything.
+	Jain float64 `json:"jain"`
 
-	// Regret is how far Σ load²/capacity lies above the least there is: 0 is optimal, by every convex measure of skew.
+	// Regret is the amount by which Σ load²/capacity exceeds its minimum. A
+	// regret of 0 is optimal for every convex measure of skew.
 	Regret      float64 `json:"regret"`
-	RegretRatio float64 `json:"regret_ratio"` // over the optimum
-	// Bound says that Regret and VoluntaryMinimum are against a lower bound, as the optimum is NP-hard (weights) or took too long.
+	RegretRatio float64 `json:"regret_ratio"` // Regret divided by that minimum
+	// Bound is true if Regret and VoluntaryMinimum use a lower bound instead of
+	// the exact optimum. This happens with weights, where the problem is
+	// NP-hard, or if the search took too long.
 	Bound bool `json:"bound,omitempty"`
 
-	// TopicSkew is the largest difference of one topic's partitions between two members that subscribe to it.
+	// TopicSkew is the largest difference between two subscribers' partition
+	// counts within one topic.
 	TopicSkew int `json:"topic_skew"`
 
-	// Movement against what the members owned.
-	Voluntary        int `json:"voluntary"`         // a subscribed owner loses it
-	VoluntaryMinimum int `json:"voluntary_minimum"` // the fewest that reach the least Regret
-	Excess           int `json:"excess"`            // Voluntary above that, 0 where it is below
-	Forced           int `json:"forced"`            // the owner no longer subscribes, and somebody else gets it
-	Placed           int `json:"placed"`            // nobody owned it before, and somebody gets it
+	// Voluntary and the next four fields count moves relative to the previous
+	// owners.
+	Voluntary        int `json:"voluntary"`         // taken from an owner that still subscribes
+	VoluntaryMinimum int `json:"voluntary_minimum"` // the fewest such moves that minimize Regret
+	Excess           int `json:"excess"`            // Voluntary - VoluntaryMinimum, at least 0
+	Forced           int `json:"forced"`            // moved because the owner unsubscribed
+	Placed           int `json:"placed"`            // assigned, with no previous owner
 
-	RackMisses int `json:"rack_misses"`         // partitions away from all their known racks
-	Misplaced  int `json:"misplaced,omitempty"` // on draining members, though another could have them
+	// RackMisses counts the partitions whose owner is in none of their
+	// replicas' racks, where racks are known.
+	RackMisses int `json:"rack_misses"`
+	// Misplaced counts the partitions on draining members that another member
+	// could take.
+	Misplaced int `json:"misplaced,omitempty"`
 }

@@ -1,22 +1,24 @@
 package strategy
 
-// Received is what one member was given in one generation of its group.
+// Received is the assignment that one member received in one generation.
 type Received struct {
 	Group      string
 	Generation int32
 	Member     string
-	Partitions []TopicPartitions // all that the member is to own from now on, sorted
+	Partitions []TopicPartitions // the member's full assignment, sorted
 	UserData   []byte            // what the leader's assignor added for this member
 }
 
-// Notifier is an optional interface of an [Assignor] that is told of each assignment. Without it, nothing is told.
+// Notifier is an optional interface for an [Assignor] that needs to be notified
+// of each assignment.
 type Notifier interface {
-	// OnAssignment is called by each member after it has received an assignment and before any callback of the application,
-	// never concurrently for one member. It must not block, change or keep r.
+	// OnAssignment is called on each member after it receives an assignment,
+	// before any application callback. Calls for one member never overlap. It
+	// must not block, and must not modify or retain r.
 	OnAssignment(r Received)
 }
 
-// Notify tells a what a member has received, if a wants to know.
+// Notify calls a's OnAssignment method if a is a [Notifier].
 func Notify(a Assignor, r Received) {
 	if n, ok := As[Notifier](a); ok {
 		n.OnAssignment(r)

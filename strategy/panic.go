@@ -5,10 +5,11 @@ import (
 	"runtime/debug"
 )
 
-// A PanicError is a panic as an error: of an assignor, and with the packages that run other code of applications, of that.
+// A PanicError is a recovered panic from an assignor or from other application
+// code, such as a callback.
 type PanicError struct {
-	Value any    // what it panicked with
-	Stack []byte // of the goroutine, as debug.Stack prints it
+	Value any    // the value passed to panic
+	Stack []byte // the goroutine's stack, from debug.Stack
 }
 
 func (e *PanicError) Error() string { return fmt.Sprintf("panic: %v", e.Value) }
@@ -19,7 +20,9 @@ func (e *PanicError) Unwrap() error {
 	return err
 }
 
-// Recover sets err to the panic of who defers it, if there is one. It is for those who run assignors, as they must not die of them.
+// Recover recovers from a panic and stores it in *err as a [*PanicError]. Defer
+// it in code that calls an assignor, so that a panic does not crash the
+// process.
 func Recover(err *error) {
 	if v := recover(); v != nil {
 		*err = &PanicError{Value: v, Stack: debug.Stack()}

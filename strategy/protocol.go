@@ -4,10 +4,12 @@ package strategy
 type Protocol uint8
 
 const (
-	// ProtocolEager has members give up all partitions before they join, so anything may be handed out at once.
+	// ProtocolEager makes members revoke all partitions before they rejoin, so
+	// any partition can be reassigned immediately.
 	ProtocolEager Protocol = iota
-	// ProtocolCooperative has members keep what they own while they join (KIP-429). What is to move is withheld for one
-	// round, in which its owner gives it up, and handed out in the next.
+	// ProtocolCooperative lets members keep their partitions while they rejoin
+	// (KIP-429). A partition that moves is withheld for one round, in which its
+	// owner revokes it. It is assigned in the next round.
 	ProtocolCooperative
 )
 
@@ -19,14 +21,16 @@ func (p Protocol) String() string {
 	return "eager"
 }
 
-// Protocoler is an optional interface of an [Assignor] whose answers are made for one rebalance protocol. Without it an
-// assignor is eager. An assignor that says [ProtocolCooperative] must never hand a partition out while another member owns it;
-// [Cooperative] does that for any assignor.
+// Protocoler is an optional interface for an [Assignor] that declares its
+// rebalance protocol. The default is eager. An assignor that returns
+// [ProtocolCooperative] must never assign a partition that another member still
+// owns. [Cooperative] ensures that for any assignor.
 type Protocoler interface {
 	Protocol() Protocol
 }
 
-// ProtocolOf returns the rebalance protocol of a. A member runs cooperatively only if all the assignors that it offers do.
+// ProtocolOf returns the rebalance protocol of a. A member rebalances
+// cooperatively only if all its assignors are cooperative.
 func ProtocolOf(a Assignor) Protocol {
 	if p, ok := As[Protocoler](a); ok {
 		return p.Protocol()

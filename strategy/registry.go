@@ -9,33 +9,37 @@ import (
 	"sync"
 )
 
-// A Definition is what a name in a specification stands for: how to make the assignor, and what there is to say about it.
+// A Definition describes a registered assignor: its documentation, its
+// parameters and its constructor.
 type Definition struct {
-	Summary    string      // one line, for listings
-	Argument   string      // what stands behind the colon, such as "FILE"; "" if nothing may
-	Parameters []Parameter // what stands behind the question mark
+	Summary string // one line, for listings
+	// a placeholder for the text after the colon, such as "FILE"; "" if none is
+	// allowed
+	Argument   string
+	Parameters []Parameter // the parameters allowed after the question mark
 
-	// New makes an assignor. It is called for each [Parse], possibly concurrently; the specification has been checked against
-	// Argument and Parameters. The assignor is closed by who called Parse.
+	// New creates an assignor. Each call of [Parse] calls it, possibly
+	// concurrently, after checking the specification against Argument and
+	// Parameters. The caller of Parse closes the assignor.
 	New func(s Spec) (Assignor, error)
 }
 
-// A Parameter is one that a specification may set.
+// A Parameter describes an option that a specification may set.
 type Parameter struct {
 	Name    string
 	Summary string
 	Kind    Kind
-	Default string   // what applies if it is not set, for listings
-	Values  []string // of KindChoice: the values there are
+	Default string   // the default value, shown in listings
+	Values  []string // the allowed values, for KindChoice
 }
 
 // A Kind is the kind of value that a [Parameter] takes.
 type Kind uint8
 
-// The kinds there are.
+// The kinds of parameter value.
 const (
-	KindText   Kind = iota // any text but none
-	KindInt                // a whole number, not negative, below 2^31
+	KindText   Kind = iota // any non-empty text
+	KindInt                // an integer from 0 to 2^31-1
 	KindBool               // true or false; a parameter without a value is true
 	KindChoice             // one of Parameter.Values
 )
@@ -58,17 +62,23 @@ var registered = struct {
 	definitions map[string]Definition
 }{definitions: map[string]Definition{}}
 
-// ErrUnknownStrategy is found in the error of [Parse] for a name that nothing is registered under.
+// ErrUnknownStrategy is wrapped by the error that [Parse] returns for an
+// unregistered name.
 var ErrUnknownStrategy = errors.New("unknown strategy")
 
-// Register makes an assignor available under a name, which is made of small letters, digits, and "-", "_" or "." between them. It is meant for init
-// functions and the first lines of main, and panics on a name that is malformed or taken, a missing New, a parameter without a name, listed
-// twice or called "cooperative", which every assignor has.
+// Register makes an assignor available under a name. Call it from an init
+// function or at the start of main. A name consists of lowercase letters and
+// digits, with "-", "_" or "." allowed between them.
+//
+// Register panics if the name is malformed or already registered, or if d.New
+// is nil. It also panics if a parameter is unnamed, is listed twice, or has the
+// reserved name "cooperative".
 func Register(name string, d Definition) {
 	registered.Lock()
 	defer registered.Unlock()
 	if !validName(name) {
-		panic(fmt.Sprintf("strategy: Register: %q is no name: small letters, digits, and - _ . between them", name))
+		panic(fmt.Sprintf("strategy: Register: invalid name %q: use lowercase letters and digits, with - _ . "+
+			"between them", name))
 	}
 	if _, ok := registered.definitions[name]; ok {
 		panic(fmt.Sprintf("strategy: Register: %q is registered already", name))
@@ -79,22 +89,23 @@ func Register(name string, d Definition) {
 	seen := map[string]bool{cooperativeParameter.Name: true}
 	for _, p := range d.Parameters {
 		if p.Name == "" || seen[p.Name] {
-			panic(fmt.Sprintf("strategy: Register: %q: parameter %q is nameless, reserved or listed twice", name, p.Name))
+			panic(fmt.Sprintf("strategy: Register: %q: parameter %q is unnamed, reserved or listed twice",
+				name, p.Name))
 		}
 		seen[p.Name] = true
 	}
 	registered.definitions[name] = d
 }
 
-// Names returns what is registered, sorted.
+// Names returns the registered names, sorted.
 func Names() []string {
 	registered.RLock()
 	defer registered.RUnlock()
 	return slices.Sorted(maps.Keys(registered.definitions))
 }
 
-// Lookup returns the definition registered under a name, with the parameter "cooperative" that every assignor takes among its
-// parameters.
+// Lookup returns the definition registered under a name. Its Parameters include
+// "cooperative", which every assignor accepts.
 func Lookup(name string) (Definition, bool) {
 	registered.RLock()
 	defer registered.RUnlock()

@@ -2,23 +2,29 @@ package strategy
 
 import "slices"
 
-// Signals that hosts know by themselves, see [Topic.Signals] and [Member.Uptime]. All others are the application's.
+// Names of the built-in signals; see [Topic.Signals] and [Member.Uptime]. The
+// application may define others.
 const (
-	SignalLag    = "lag"    // of a partition: records that the group has not committed yet
-	SignalRate   = "rate"   // of a partition: records written in a second
-	SignalActive = "active" // of a partition: 0 where there is nothing to be read and will not be soon; the application says so
-	SignalUptime = "uptime" // of a member: Uptime
+	SignalLag  = "lag"  // per partition: records that the group has not committed yet
+	SignalRate = "rate" // per partition: records produced per second
+	// SignalActive is a per-partition signal that the application supplies. It
+	// is 0 if the partition has nothing to read and expects nothing soon.
+	SignalActive = "active"
+	SignalUptime = "uptime" // per member: Member.Uptime
 )
 
-// SignalUser is an optional interface of an [Assignor] that looks at what is measured while a group runs. Without it, nothing is
-// measured for it.
+// SignalUser is an optional interface for an [Assignor] that uses signals,
+// which are runtime measurements such as lag. No signals are collected for an
+// assignor that does not implement it.
 type SignalUser interface {
-	// Signals names what the assignor looks at, such as [SignalLag]. It is asked anew before each measurement, may be called
-	// concurrently with Assign, and must not block.
+	// Signals returns the names of the signals that the assignor uses, such as
+	// [SignalLag]. It is called before each measurement, possibly concurrently
+	// with Assign, and must not block.
 	Signals() []string
 }
 
-// SignalsOf returns the names of the signals that a looks at, sorted, none twice. A [*FallbackAssignor] looks at those of all its
+// SignalsOf returns the names of the signals that a uses, sorted and without
+// duplicates. For a [*FallbackAssignor], it includes the signals of all its
 // assignors.
 func SignalsOf(a Assignor) []string {
 	var names []string

@@ -11,21 +11,26 @@ import (
 	"github.com/assignkit/assignkit/internal/suggest"
 )
 
-// A Spec names an assignor and configures it, in one string: name[:argument][?key=value&...], as in "range", "sticky?tolerance=2"
-// or "rules:weights.yaml". Values are percent-decoded; the argument is taken as it stands, up to the first "?".
+// A Spec is a parsed specification, a string that names and configures an
+// assignor. The syntax is name[:argument][?key=value&...], as in "range",
+// "sticky?tolerance=2" or "rules:weights.yaml". Values are percent-decoded. The
+// argument is taken literally, up to the first "?".
 //
-// Every assignor takes the parameter "cooperative", which wraps it in [Cooperative].
+// Every assignor accepts the parameter "cooperative", which wraps it in
+// [Cooperative].
 type Spec struct {
-	Text     string // as it was written
+	Text     string // the original string
 	Name     string
 	Argument string
 	values   map[string]string
 }
 
-// ErrSpec is found in the error of [Parse] for a specification that is malformed or sets what the assignor does not take.
+// ErrSpec is wrapped by the error that [Parse] returns for a specification that
+// is malformed or has an unsupported argument or parameter.
 var ErrSpec = errors.New("malformed specification")
 
-// SpecError says what is wrong with a specification. It unwraps to [ErrUnknownStrategy], [ErrSpec], or what New returned.
+// SpecError reports an invalid specification. It unwraps to
+// [ErrUnknownStrategy], [ErrSpec], or the error from [Definition.New].
 type SpecError struct {
 	Spec    string
 	Problem string
@@ -41,13 +46,15 @@ func (e *SpecError) Error() string {
 
 func (e *SpecError) Unwrap() error { return e.Err }
 
-var cooperativeParameter = Parameter{Name: "cooperative", Kind: KindBool, Default: "false", Summary: "what another member still owns waits for a second round"}
+var cooperativeParameter = Parameter{Name: "cooperative", Kind: KindBool, Default: "false",
+	Summary: "assign a partition in a second round if another member still owns it"}
 
 // maxSpec is the longest specification that is read, in bytes.
 const maxSpec = 4096
 
-// Parse makes the assignor that a specification of at most 4096 bytes stands for. The caller closes it with [Close]. An error is
-// a [*SpecError].
+// Parse creates the assignor that a specification describes; see [Spec]. The
+// text may be at most 4096 bytes long. The caller must close the assignor with
+// [Close]. Any error is a [*SpecError].
 func Parse(text string) (Assignor, error) {
 	s, d, err := parseSpec(text)
 	if err != nil {
@@ -78,7 +85,7 @@ func parseSpec(text string) (Spec, Definition, error) {
 	name, argument, hasArgument := strings.Cut(head, ":")
 	s := Spec{Text: text, Name: name, Argument: argument, values: map[string]string{}}
 	if name == "" {
-		return Spec{}, Definition{}, fail(ErrSpec, "has no name; there are %s", strings.Join(Names(), ", "))
+		return Spec{}, Definition{}, fail(ErrSpec, "has no name; choose from %s", strings.Join(Names(), ", "))
 	}
 	d, ok := Lookup(name)
 	if !ok {
@@ -86,7 +93,7 @@ func parseSpec(text string) (Spec, Definition, error) {
 	}
 	switch {
 	case hasArgument && d.Argument == "":
-		return Spec{}, Definition{}, fail(ErrSpec, "%s takes nothing behind a colon", name)
+		return Spec{}, Definition{}, fail(ErrSpec, "%s takes no argument after a colon", name)
 	case argument == "" && d.Argument != "":
 		return Spec{}, Definition{}, fail(ErrSpec, "%s needs an argument: %s:%s", name, name, d.Argument)
 	}
@@ -106,7 +113,7 @@ func (s *Spec) set(pair string, d Definition) error {
 	key, raw, hasValue := strings.Cut(pair, "=")
 	value, err := url.PathUnescape(raw)
 	if err != nil {
-		return fmt.Errorf("parameter %s: %q is not percent-encoded right", key, raw)
+		return fmt.Errorf("parameter %s: invalid percent-encoding in %q", key, raw)
 	}
 	i := slices.IndexFunc(d.Parameters, func(p Parameter) bool { return p.Name == key })
 	if i < 0 {
@@ -135,15 +142,15 @@ func (p *Parameter) check(value string) error {
 	switch p.Kind {
 	case KindInt:
 		if n, err := strconv.ParseInt(value, 10, 32); err != nil || n < 0 {
-			return fmt.Errorf("parameter %s=%s: a whole number from 0 to 2147483647 is wanted", p.Name, value)
+			return fmt.Errorf("parameter %s=%s: must be an integer from 0 to 2147483647", p.Name, value)
 		}
 	case KindBool:
 		if value != "true" && value != "false" {
-			return fmt.Errorf("parameter %s=%s: true or false is wanted", p.Name, value)
+			return fmt.Errorf("parameter %s=%s: must be true or false", p.Name, value)
 		}
 	case KindChoice:
 		if !slices.Contains(p.Values, value) {
-			return fmt.Errorf("parameter %s=%s: one of %s is wanted", p.Name, value, strings.Join(p.Values, ", "))
+			return fmt.Errorf("parameter %s=%s: must be one of %s", p.Name, value, strings.Join(p.Values, ", "))
 		}
 	default:
 		if value == "" {
@@ -153,7 +160,7 @@ func (p *Parameter) check(value string) error {
 	return nil
 }
 
-// Value returns a parameter's value, or otherwise what it is without.
+// Value returns the value of a parameter, or otherwise if it is not set.
 func (s Spec) Value(parameter, otherwise string) string {
 	if v, ok := s.values[parameter]; ok {
 		return v
@@ -161,7 +168,8 @@ func (s Spec) Value(parameter, otherwise string) string {
 	return otherwise
 }
 
-// Int returns a parameter of kind [KindInt], or otherwise what it is without.
+// Int returns the value of a [KindInt] parameter, or otherwise if it is not
+// set.
 func (s Spec) Int(parameter string, otherwise int) int {
 	v, ok := s.values[parameter]
 	if !ok {
@@ -174,7 +182,7 @@ func (s Spec) Int(parameter string, otherwise int) int {
 	return n
 }
 
-// Bool returns a parameter of kind [KindBool], false without.
+// Bool returns the value of a [KindBool] parameter, or false if it is not set.
 func (s Spec) Bool(parameter string) bool { return s.values[parameter] == "true" }
 
 // strategyHint also knows the wire names of cooperative assignors, which are what Kafka's tools show.
@@ -193,5 +201,5 @@ func hint(name string, names []string) string {
 	if len(names) == 0 {
 		return "; none is registered"
 	}
-	return "; there are " + strings.Join(names, ", ")
+	return "; choose from " + strings.Join(names, ", ")
 }

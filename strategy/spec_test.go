@@ -74,24 +74,31 @@ func TestParseEmptyPairs(t *testing.T) {
 
 func TestParseErrors(t *testing.T) {
 	for spec, want := range map[string]string{
-		"":                              `strategy "": has no name; there are test-plain, test-spec`,
-		"test-spek:x":                   `unknown strategy "test-spek"; did you mean "test-spec"?`,
-		"cooperative-test-plain":        `unknown strategy "cooperative-test-plain"; did you mean "test-plain?cooperative"?`,
-		"zzzzzzzzzzzz":                  `unknown strategy "zzzzzzzzzzzz"; there are test-plain, test-spec`,
-		"test-plain:x":                  `strategy "test-plain:x": test-plain takes nothing behind a colon`,
-		"test-spec":                     `strategy "test-spec": test-spec needs an argument: test-spec:FILE`,
-		"test-spec:":                    `strategy "test-spec:": test-spec needs an argument: test-spec:FILE`,
-		"test-spec:x?nummber=1":         `strategy "test-spec:x?nummber=1": unknown parameter "nummber"; did you mean "number"?`,
-		"test-plain?qqqqqqqqqq=1":       `strategy "test-plain?qqqqqqqqqq=1": unknown parameter "qqqqqqqqqq"; there are cooperative`,
-		"test-spec:x?number=-1":         `strategy "test-spec:x?number=-1": parameter number=-1: a whole number from 0 to 2147483647 is wanted`,
-		"test-spec:x?number=4294967296": `strategy "test-spec:x?number=4294967296": parameter number=4294967296: a whole number from 0 to 2147483647 is wanted`,
-		"test-spec:x?number":            `strategy "test-spec:x?number": parameter number=: a whole number from 0 to 2147483647 is wanted`,
-		"test-spec:x?flag=yes":          `strategy "test-spec:x?flag=yes": parameter flag=yes: true or false is wanted`,
-		"test-spec:x?mode=mid":          `strategy "test-spec:x?mode=mid": parameter mode=mid: one of fast, slow is wanted`,
-		"test-spec:x?label=":            `strategy "test-spec:x?label=": parameter label has no value`,
-		"test-spec:x?label=%zz":         `strategy "test-spec:x?label=%zz": parameter label: "%zz" is not percent-encoded right`,
-		"test-spec:x?flag&flag":         `strategy "test-spec:x?flag&flag": parameter flag is set twice`,
-		"test-spec:broken":              `strategy "test-spec:broken": broken`,
+		"":                       `strategy "": has no name; choose from test-plain, test-spec`,
+		"test-spek:x":            `unknown strategy "test-spek"; did you mean "test-spec"?`,
+		"cooperative-test-plain": `unknown strategy "cooperative-test-plain"; did you mean "test-plain?cooperative"?`,
+		"zzzzzzzzzzzz":           `unknown strategy "zzzzzzzzzzzz"; choose from test-plain, test-spec`,
+		"test-plain:x":           `strategy "test-plain:x": test-plain takes no argument after a colon`,
+		"test-spec":              `strategy "test-spec": test-spec needs an argument: test-spec:FILE`,
+		"test-spec:":             `strategy "test-spec:": test-spec needs an argument: test-spec:FILE`,
+		"test-spec:x?nummber=1": `strategy "test-spec:x?nummber=1": unknown parameter "nummber"; did you mean ` +
+			`"number"?`,
+		"test-plain?qqqqqqqqqq=1": `strategy "test-plain?qqqqqqqqqq=1": unknown parameter "qqqqqqqqqq"; ` +
+			`choose from cooperative`,
+		"test-spec:x?number=-1": `strategy "test-spec:x?number=-1": parameter number=-1: must be an ` +
+			`integer from 0 to 2147483647`,
+		"test-spec:x?number=4294967296": `strategy "test-spec:x?number=4294967296": parameter number=4294967296: ` +
+			`must be an integer from 0 to 2147483647`,
+		"test-spec:x?number": `strategy "test-spec:x?number": parameter number=: must be an integer ` +
+			`from 0 to 2147483647`,
+		"test-spec:x?flag=yes": `strategy "test-spec:x?flag=yes": parameter flag=yes: must be true or false`,
+		"test-spec:x?mode=mid": `strategy "test-spec:x?mode=mid": parameter mode=mid: must be one of ` +
+			`fast, slow`,
+		"test-spec:x?label=": `strategy "test-spec:x?label=": parameter label has no value`,
+		"test-spec:x?label=%zz": `strategy "test-spec:x?label=%zz": parameter label: invalid ` +
+			`percent-encoding in "%zz"`,
+		"test-spec:x?flag&flag": `strategy "test-spec:x?flag&flag": parameter flag is set twice`,
+		"test-spec:broken":      `strategy "test-spec:broken": broken`,
 	} {
 		_, err := Parse(spec)
 		var se *SpecError
@@ -124,15 +131,15 @@ func TestRegisterPanics(t *testing.T) {
 	noop := func(Spec) (Assignor, error) { return answers{}, nil }
 	for want, f := range map[string]func(){
 		`"test-plain" is registered already`: func() { Register("test-plain", Definition{New: noop}) },
-		`"" is no name`:                      func() { Register("", Definition{New: noop}) },
-		`"Upper" is no name`:                 func() { Register("Upper", Definition{New: noop}) },
-		`"a?b" is no name`:                   func() { Register("a?b", Definition{New: noop}) },
-		`"-a" is no name`:                    func() { Register("-a", Definition{New: noop}) },
-		`parameter "a" is nameless, reserved or listed twice`: func() {
+		`invalid name ""`:                    func() { Register("", Definition{New: noop}) },
+		`invalid name "Upper"`:               func() { Register("Upper", Definition{New: noop}) },
+		`invalid name "a?b"`:                 func() { Register("a?b", Definition{New: noop}) },
+		`invalid name "-a"`:                  func() { Register("-a", Definition{New: noop}) },
+		`parameter "a" is unnamed, reserved or listed twice`: func() {
 			Register("test-new", Definition{New: noop, Parameters: []Parameter{{Name: "a"}, {Name: "a"}}})
 		},
 		`"test-new" has no New`: func() { Register("test-new", Definition{}) },
-		`parameter "cooperative" is nameless, reserved or listed twice`: func() {
+		`parameter "cooperative" is unnamed, reserved or listed twice`: func() {
 			Register("test-new", Definition{New: noop, Parameters: []Parameter{{Name: "cooperative"}}})
 		},
 	} {

@@ -15,7 +15,7 @@ type subscriptions struct {
 	draining           bool // some member is
 }
 
-// Subscribed says whether a member subscribes to a topic.
+// Subscribed reports whether a member subscribes to a topic.
 func (t *Table) Subscribed(member, topic int) bool {
 	if t.reads.topics == nil {
 		return true
@@ -24,7 +24,8 @@ func (t *Table) Subscribed(member, topic int) bool {
 	return ok
 }
 
-// Subscribers returns who subscribes to a topic, ascending. The list is the table's own and must not be changed.
+// Subscribers returns the indexes of a topic's subscribers, in ascending order.
+// The caller must not modify the slice.
 func (t *Table) Subscribers(topic int) []int32 {
 	if t.reads.topics == nil {
 		return t.reads.everybody
@@ -32,8 +33,9 @@ func (t *Table) Subscribers(topic int) []int32 {
 	return t.reads.subscribers[t.reads.start[topic]:t.reads.start[topic+1]]
 }
 
-// Readers returns who may get the partitions of a topic: its subscribers without those that are draining, or all of them if all
-// are draining. The list must not be changed.
+// Readers returns the members that are eligible for a topic's partitions. These
+// are its subscribers that are not draining, or all subscribers if all are
+// draining. The caller must not modify the slice.
 func (t *Table) Readers(topic int) []int32 {
 	if t.reads.topics == nil {
 		return t.reads.ready
@@ -41,8 +43,9 @@ func (t *Table) Readers(topic int) []int32 {
 	return t.notDraining(t.Subscribers(topic))
 }
 
-// Subscriptions returns all of [Table.Subscribers] in one list: topic t has members[start[t]:start[t+1]]. Both are nil if every member
-// subscribes to every topic. The lists are the table's own and must not be changed.
+// Subscriptions returns the subscribers of all topics in one slice. Those of
+// topic t are members[start[t]:start[t+1]]. Both slices are nil if every member
+// subscribes to every topic. The caller must not modify them.
 func (t *Table) Subscriptions() (start, members []int32) { return t.reads.start, t.reads.subscribers }
 
 func (t *Table) notDraining(list []int32) []int32 {

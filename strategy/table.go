@@ -4,22 +4,25 @@ import (
 	"slices"
 )
 
-// Owners of a partition that are not a member.
+// Special values for the owner of a partition.
 const (
 	NoOwner  = -1
-	Disputed = -2 // two members of one generation claim it, so neither may go on with it
+	Disputed = -2 // two members of the same generation claim it, so neither may keep it
 )
 
-// A Table is a group in numbers, with the members' claims compared: what an assignor computes on. Members are indices into
-// Group.Members, topics into Group.Topics, and partition p of topic t is number Base(t)+p of all. It is not changed once made, so it may
-// be read by several goroutines.
+// A Table is an indexed form of a group, with conflicting ownership claims
+// resolved. Assignors compute on it. A member is an index into Group.Members,
+// and a topic is an index into Group.Topics. Partition p of topic t has the
+// partition number Base(t)+p. A Table is immutable and safe for concurrent use.
 //
-// Of several claims on a partition the one of the highest generation holds; of several in that generation one by a member that
-// subscribes to the topic; of several such ones none, and the partition is [Disputed] (KAFKA-12984). Claims on partitions that the
-// group does not have say nothing.
+// If several members claim a partition, the claim with the highest generation
+// wins. Within that generation, a member that subscribes to the topic wins over
+// one that does not. If there is still a tie, the partition is [Disputed]
+// (KAFKA-12984). Claims on partitions that the group does not have are ignored.
 type Table struct {
-	// Group is the group in canonical order, sharing memory with the one that was tabulated. Tabulating it again takes no time, so
-	// that who has a table hands this group on.
+	// Group is the group in canonical order. It shares memory with the
+	// original. Pass this group on if you have a table, because tabulating it
+	// again costs nothing.
 	Group *Group
 
 	own   Group   // what Group points to
@@ -36,7 +39,8 @@ type Table struct {
 // gone marks an owner that no longer subscribes to the topic, and is its own inverse.
 func gone(member int32) int32 { return -3 - member }
 
-// Tabulate numbers g and decides whose each partition is. It returns the [*GroupError] of [Group.Check].
+// Tabulate indexes g and determines the owner of each partition. If g is
+// invalid, it returns the [*GroupError] from [Group.Check].
 func Tabulate(g *Group) (*Table, error) {
 	if g == nil {
 		return nil, &GroupError{Subject: "group", Problem: "is nil"}
@@ -78,7 +82,8 @@ func (t *Table) Sizes() []int32 {
 	return sizes
 }
 
-// Shares returns each member's [Member.Share] in a new list, nil if all are 1.
+// Shares returns a new slice with each member's [Member.Share], or nil if all
+// shares are 1.
 func (t *Table) Shares() []int32 {
 	shares := make([]int32, len(t.Group.Members))
 	equal := true
@@ -92,7 +97,8 @@ func (t *Table) Shares() []int32 {
 	return shares
 }
 
-// Locate returns the topic and the partition within it that number i stands for.
+// Locate converts partition number i to a topic index and a partition of that
+// topic.
 func (t *Table) Locate(i int) (topic int, partition int32) {
 	topic, found := slices.BinarySearch(t.base, int32(i))
 	if found {
@@ -105,19 +111,21 @@ func (t *Table) Locate(i int) (topic int, partition int32) {
 	return topic, int32(i) - t.base[topic]
 }
 
-// Name names partition number i.
+// Name returns the topic name and partition for partition number i.
 func (t *Table) Name(i int) TopicPartition {
 	topic, p := t.Locate(i)
 	return TopicPartition{Topic: t.Group.Topics[topic].Name, Partition: p}
 }
 
-// Topic returns the number of a topic, false if the group has none of that name.
+// Topic returns the index of the named topic, and reports whether the group has
+// it.
 func (t *Table) Topic(name string) (int, bool) {
 	i := t.names.find(name)
 	return int(i), i >= 0
 }
 
-// Owner returns who owns partition number i now: a member, subscribed to the topic or not, [NoOwner] or [Disputed].
+// Owner returns the current owner of partition number i, [NoOwner] or
+// [Disputed]. The owner may no longer subscribe to the topic.
 func (t *Table) Owner(i int) int {
 	if o := t.owner[i]; o > Disputed {
 		return int(o)
@@ -127,18 +135,21 @@ func (t *Table) Owner(i int) int {
 	return Disputed
 }
 
-// Keeper returns the member that owns partition number i now and may go on owning it, else [NoOwner].
+// Keeper returns the current owner of partition number i if that member still
+// subscribes to the topic, and [NoOwner] otherwise.
 func (t *Table) Keeper(i int) int { return max(NoOwner, int(t.owner[i])) }
 
-// Keepers returns what [Table.Keeper] says of each partition, with any negative number for none. The list is the table's own and
-// must not be changed.
+// Keepers returns [Table.Keeper] for every partition, except that any negative
+// value means no keeper. The caller must not modify the slice.
 func (t *Table) Keepers() []int32 { return t.owner }
 
-// Tidy says whether a member's claims all hold, are of topics that it subscribes to, and are listed as in an [Assignment], so that [Table.Keepers] says all
-// that they do.
+// Tidy reports whether [Table.Keepers] reflects a member's claims exactly. That
+// is true if all its claims are valid, are for subscribed topics, and are
+// sorted as in an [Assignment].
 func (t *Table) Tidy(member int) bool { return t.tidy[member] }
 
-// Unowned returns a new list as [Table.Assignment] takes it, in which nobody owns anything.
+// Unowned returns a new owner slice for [Table.Assignment], with every entry
+// set to [NoOwner].
 func (t *Table) Unowned() []int32 {
 	const piece = 1024 // that is copied
 	owner := make([]int32, t.Len())

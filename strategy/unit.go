@@ -1,10 +1,15 @@
 package strategy
 
-// UnitProvider is an optional interface of an [Assignor] that places some partitions only together: joins read the same number of
-// several topics in one place. [Cooperative] then withholds all of a unit while one of its partitions is still owned elsewhere, as
-// a part of a unit is of no use to its new owner. Without it every partition stands for itself.
+// UnitProvider is an optional interface for an [Assignor] that keeps some
+// partitions together. For example, a join needs the same partition of several
+// topics on one member. Such a set of partitions is a unit. [Cooperative]
+// withholds a whole unit while another member still owns part of it, because a
+// partial unit is useless to its new owner. By default, each partition moves
+// independently.
 type UnitProvider interface {
-	// Unit returns the unit that a partition belongs to. Partitions of one group with equal units move together; "" stands
-	// for itself. It must be deterministic and depend on nothing but its arguments and the assignor's configuration.
+	// Unit returns the name of a partition's unit. Partitions with the same
+	// unit name move together; "" means that the partition moves alone. The
+	// result must depend only on the arguments and the assignor's
+	// configuration.
 	Unit(g *Group, t *Topic, partition int32) string
 }

@@ -1,15 +1,21 @@
 package strategy
 
-// UserDataProvider is an optional interface of an [Assignor] that sends data of its own with each join; the leader's assignor
-// reads it in [Member.UserData]. Without it a member sends none.
+// UserDataProvider is an optional interface for an [Assignor] that sends its
+// own data with each join. The leader's assignor reads the data from
+// [Member.UserData]. By default, a member sends none.
 type UserDataProvider interface {
-	// UserData is called by each member before its first join and after each assignment, for the join that comes next, never concurrently
-	// for one member, nor with what a [Notifier] is told. topics is what the member subscribes to, sorted; it must not be changed or kept. An
-	// error leaves the user data out and is logged: a join never fails for it, and does not wait for it for long.
+	// UserData returns the data for the member's next join. It is called before
+	// the first join and after each assignment. For one member, calls never
+	// overlap with each other or with [Notifier.OnAssignment]. topics is the
+	// member's sorted subscription, and must not be modified or retained.
+	//
+	// If UserData returns an error, the error is logged and the member joins
+	// without user data. A join waits only briefly for UserData.
 	UserData(topics []string) ([]byte, error)
 }
 
-// UserDataFor returns what a wants to send with a join of a member that subscribes to topics, nil if nothing.
+// UserDataFor returns the user data that a sends when a member joins with the
+// given subscription, or nil if it sends none.
 func UserDataFor(a Assignor, topics []string) ([]byte, error) {
 	if p, ok := As[UserDataProvider](a); ok {
 		return p.UserData(topics)

@@ -8,29 +8,30 @@ import (
 	"strings"
 )
 
-// A Rule is one that every answer must hold to.
+// A Rule is a condition that every valid assignment meets.
 type Rule string
 
-// The rules there are.
+// The rules that [Validate] checks.
 const (
-	RuleMember       Rule = "member"       // every member of the group has an entry, and nobody else
-	RuleTopic        Rule = "topic"        // only topics of the group
-	RulePartition    Rule = "partition"    // only partitions that the topic has
-	RuleSubscription Rule = "subscription" // only topics that the member subscribes to
-	RuleOnce         Rule = "once"         // each partition once at most
-	RuleComplete     Rule = "complete"     // each partition that a member could read is assigned, or in Unassigned
-	RuleReason       Rule = "reason"       // what is in Unassigned is not assigned, and its reason is true
-	RuleOrder        Rule = "order"        // topics by name, partitions by number, no topic without partitions
-	RuleOwned        Rule = "owned"        // cooperative: nothing that another member owns
+	RuleMember       Rule = "member"       // there is an entry for every member, and no other
+	RuleTopic        Rule = "topic"        // every topic is in the group
+	RulePartition    Rule = "partition"    // every partition exists in its topic
+	RuleSubscription Rule = "subscription" // members get only topics that they subscribe to
+	RuleOnce         Rule = "once"         // no partition is listed twice
+	// every subscribed partition is assigned or in Unassigned
+	RuleComplete Rule = "complete"
+	RuleReason   Rule = "reason" // Unassigned has no assigned partition or false reason
+	RuleOrder    Rule = "order"  // lists are sorted and have no empty topics
+	RuleOwned    Rule = "owned"  // cooperative: no member gets a partition another owns
 )
 
-// A Violation is one rule that an answer breaks, and where.
+// A Violation describes one place where an assignment breaks a rule.
 type Violation struct {
 	Rule      Rule
-	Member    string // "" where it is about no one member
-	Topic     string // "" where it is about no one topic
-	Partition int32  // -1 where it is about no one partition
-	Detail    string // what is wrong, in words
+	Member    string // "" if no single member is affected
+	Topic     string // "" if no single topic is affected
+	Partition int32  // -1 if no single partition is affected
+	Detail    string // a description of the problem
 }
 
 func (v Violation) String() string {
@@ -48,11 +49,12 @@ func (v Violation) String() string {
 	return fmt.Sprintf("%s: %s: %s", v.Rule, strings.Join(where, ", "), v.Detail)
 }
 
-// InvalidError lists everything that is wrong with an answer, sorted, so that the same answer gives the same error. Of answers that
-// are wrong throughout it lists 10,000, and counts the rest.
+// InvalidError lists the violations in an assignment. They are sorted, so the
+// same assignment always gives the same error. It lists at most 10,000 and
+// counts the rest.
 type InvalidError struct {
 	Violations []Violation
-	More       int // how many beside them
+	More       int // the number of violations that are not listed
 }
 
 const maxViolations = 10_000
@@ -78,16 +80,18 @@ func (e *InvalidError) Error() string {
 	return b.String()
 }
 
-// Breaks says whether a rule is among those broken.
+// Breaks reports whether any listed violation is of rule r.
 func (e *InvalidError) Breaks(r Rule) bool {
 	return slices.ContainsFunc(e.Violations, func(v Violation) bool { return v.Rule == r })
 }
 
-// Validate checks an answer to g against every [Rule], RuleOwned only for members that run cooperatively. It returns nil, an
-// [*InvalidError] with all violations, or the [*GroupError] of a group that cannot be assigned.
+// Validate checks an assignment for g against every [Rule]. RuleOwned applies
+// only to the cooperative protocol. It returns an [*InvalidError] if there are
+// violations, or a [*GroupError] if the group is invalid.
 //
-// What only the assignor knows is taken on its word: that no member is eligible, or that all have reached a limit. A partition
-// withheld in an eager round is a violation, as no further round would hand it out.
+// Validate cannot check an assignor's own eligibility rules or limits, so it
+// trusts those reasons. Withholding a partition under the eager protocol is a
+// violation, because no later round would assign it.
 func Validate(g *Group, a *Assignment, p Protocol) error {
 	t, err := Tabulate(g)
 	if err != nil {
@@ -96,7 +100,8 @@ func Validate(g *Group, a *Assignment, p Protocol) error {
 	return t.Validate(a, p)
 }
 
-// Validate is the function of that name for a group that has been tabulated already.
+// Validate is like the function [Validate], for a group that is already
+// tabulated.
 func (t *Table) Validate(a *Assignment, p Protocol) error {
 	if a == nil {
 		a = &Assignment{}
@@ -193,7 +198,7 @@ func (v *validator) list(m int32, list []TopicPartitions) {
 			continue
 		}
 		if n <= at {
-			v.report(RuleOrder, id, tp.Topic, -1, "stands after %s", t.Group.Topics[at].Name)
+			v.report(RuleOrder, id, tp.Topic, -1, "is out of order, after %s", t.Group.Topics[at].Name)
 		}
 		step, at = n-at, n
 		if len(tp.Partitions) == 0 {
@@ -217,11 +222,11 @@ func (v *validator) partitions(m, topic int32, partitions []int32) {
 			continue
 		}
 		if p < last {
-			v.report(RuleOrder, id, name, p, "stands after %d", last)
+			v.report(RuleOrder, id, name, p, "is out of order, after %d", last)
 		}
 		last = p
 		if o := v.owner[base+p]; o != NoOwner {
-			v.report(RuleOnce, id, name, p, "is with %q already", t.Group.Members[o].ID)
+			v.report(RuleOnce, id, name, p, "is already assigned to %q", t.Group.Members[o].ID)
 			continue
 		}
 		v.owner[base+p] = m
@@ -274,18 +279,18 @@ func (v *validator) untrue(u *Unassigned, topic, i int32) string {
 	case ReasonLimit:
 		// A member may be empty because what it is to have is withheld in this round.
 		if !v.withholds && v.standing(topic).empty > 0 {
-			return "a member that could read it has nothing at all"
+			return "a subscribed member has no partitions at all"
 		}
 		return ""
 	case ReasonDraining:
 		if s := v.standing(topic); s.subscribers == 0 || s.live > 0 {
-			return "it is not so that only draining members could read it"
+			return "the topic has a subscriber that is not draining, or no subscriber"
 		}
 		return ""
 	case ReasonWithheld:
 		return v.notWithheld(u, topic, i)
 	}
-	return fmt.Sprintf("is no reason; there are %v", Reasons())
+	return fmt.Sprintf("unknown reason; choose from %v", Reasons())
 }
 
 // standing counts a topic's subscribers, those that are not draining, and of these those that hold nothing.
@@ -319,7 +324,7 @@ func (v *validator) notWithheld(u *Unassigned, topic, i int32) string {
 	}
 	if u.For != "" {
 		if m, ok := v.member(u.For); !ok || !t.Subscribed(m, int(topic)) {
-			return fmt.Sprintf("it is to go to %q, who may not have it", u.For)
+			return fmt.Sprintf("it is withheld for %q, which is not a subscriber", u.For)
 		}
 	}
 	if u.With == nil {
@@ -330,10 +335,10 @@ func (v *validator) notWithheld(u *Unassigned, topic, i int32) string {
 	}
 	n := t.names.find(u.With.Topic)
 	if n < 0 || u.With.Partition < 0 || u.With.Partition >= t.Group.Topics[n].Partitions {
-		return fmt.Sprintf("%s-%d, which it is to move with, does not exist", u.With.Topic, u.With.Partition)
+		return fmt.Sprintf("its unit partner %s-%d does not exist", u.With.Topic, u.With.Partition)
 	}
 	if w := t.base[n] + u.With.Partition; v.owner[w] >= 0 || t.Owner(int(w)) == NoOwner {
-		return fmt.Sprintf("%s-%d, which it is to move with, is not withheld from anybody", u.With.Topic, u.With.Partition)
+		return fmt.Sprintf("its unit partner %s-%d is not withheld from any owner", u.With.Topic, u.With.Partition)
 	}
 	return ""
 }
@@ -344,7 +349,8 @@ func (v *validator) complete() {
 	for n := range t.Group.Topics {
 		for p, o := range v.owner[t.base[n]:t.base[n+1]] {
 			if o == NoOwner && v.standing(int32(n)).subscribers > 0 {
-				v.report(RuleComplete, "", t.Group.Topics[n].Name, int32(p), "nobody gets it, and no reason is given")
+				v.report(RuleComplete, "", t.Group.Topics[n].Name, int32(p),
+					"is not assigned, and not listed in Unassigned")
 			}
 		}
 	}

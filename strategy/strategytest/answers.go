@@ -12,7 +12,7 @@ import (
 func checkName(c *checker) {
 	name, protocol := c.name(c.shared), c.protocol(c.shared)
 	if name == "" {
-		c.fault("the name is empty, or asking for it fails")
+		c.fault("Name returns an empty string, panics or hangs")
 		return
 	}
 	for _, g := range c.groups[:3] {
@@ -20,17 +20,17 @@ func checkName(c *checker) {
 	}
 	again := func(a strategy.Assignor, when string) {
 		if n := c.name(a); n != name {
-			c.fault("the name is %q, and %s %q", name, when, n)
+			c.fault("the name is %q, but %s it is %q", name, when, n)
 		}
 		if p := c.protocol(a); p != protocol {
-			c.fault("the protocol is %v, and %s %v", protocol, when, p)
+			c.fault("the protocol is %v, but %s it is %v", protocol, when, p)
 		}
 	}
 	again(c.shared, "after Assign")
 	if other := c.make(); other == nil {
-		c.fault("a second assignor cannot be made")
+		c.fault("creating a second assignor failed")
 	} else {
-		again(other, "of a second assignor")
+		again(other, "for a second assignor")
 	}
 }
 
@@ -79,7 +79,8 @@ func checkReasons(c *checker) {
 				if c.fix = fixIneligible; u.Reason == strategy.ReasonLimit {
 					c.fix = fixLimit
 				}
-				c.faultAt(g, "nobody gets %s-%d for the reason %q, which the options do not allow", u.Topic, u.Partition, u.Reason)
+				c.faultAt(g, "%s-%d is unassigned with reason %q, which the options do not allow",
+					u.Topic, u.Partition, u.Reason)
 				break
 			}
 		}

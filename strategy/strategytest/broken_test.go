@@ -62,12 +62,14 @@ func TestBroken(t *testing.T) {
 		{name: "cannot be made", rule: "name", says: "nil", make: func() strategy.Assignor { return nil }},
 		{name: "order of a map", rule: "deterministic", says: "asked again", make: func() strategy.Assignor { return &turning{} }},
 		{name: "order of members", rule: "deterministic", says: "in reverse", make: always(assignorFunc(memberOrder))},
-		{name: "drops a partition", rule: "valid", says: "nobody gets it", make: spoiled(func(g *strategy.Group, a *strategy.Assignment) {
+		{name: "drops a partition", rule: "valid", says: "is not assigned", make: spoiled(func(g *strategy.Group,
+			a *strategy.Assignment) {
 			if id, list := some(g, a); id != "" && len(list[0].Partitions) > 1 {
 				list[0].Partitions = list[0].Partitions[1:]
 			}
 		})},
-		{name: "assigns twice", rule: "valid", says: "is with", make: spoiled(func(g *strategy.Group, a *strategy.Assignment) {
+		{name: "assigns twice", rule: "valid", says: "is already assigned to", make: spoiled(func(g *strategy.Group,
+			a *strategy.Assignment) {
 			id, list := some(g, a)
 			for i := range g.Members {
 				if m := &g.Members[i]; m.ID != id && slices.Contains(m.Topics, "t") && id != "" && list[0].Topic == "t" {
@@ -92,28 +94,32 @@ func TestBroken(t *testing.T) {
 				}
 			}
 		})},
-		{name: "lies in Unassigned", rule: "valid", says: "it is not so", make: unassigning(strategy.ReasonDraining)},
+		{name: "lies in Unassigned", rule: "valid", says: "a subscriber that is not draining",
+			make: unassigning(strategy.ReasonDraining)},
 		{name: "withholds although it is eager", rule: "valid", says: "no further round", make: unassigning(strategy.ReasonWithheld)},
 		{name: "finds nobody eligible", rule: "reasons", says: `reason "ineligible"`, make: unassigning(strategy.ReasonIneligible)},
 		{name: "has limits that are not its own", rule: "reasons", says: `reason "limit"`, options: Options{Ineligible: true}, make: limiting},
-		{name: "sorts the members in place", rule: "input", says: "it is changed", make: always(assignorFunc(func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
-			slices.SortFunc(g.Members, func(a, b strategy.Member) int { return b.Compare(&a) })
-			return good(ctx, g)
-		}))},
-		{name: "cleans claims in place", rule: "input", says: "it is changed", make: always(assignorFunc(func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
-			for i := range g.Members {
-				for k := range g.Members[i].Owned {
-					slices.Sort(g.Members[i].Owned[k].Partitions)
+		{name: "sorts the members in place", rule: "input", says: "Assign modified the group",
+			make: always(assignorFunc(func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+				slices.SortFunc(g.Members, func(a, b strategy.Member) int { return b.Compare(&a) })
+				return good(ctx, g)
+			}))},
+		{name: "cleans claims in place", rule: "input", says: "Assign modified the group",
+			make: always(assignorFunc(func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+				for i := range g.Members {
+					for k := range g.Members[i].Owned {
+						slices.Sort(g.Members[i].Owned[k].Partitions)
+					}
 				}
-			}
-			return good(ctx, g)
-		}))},
-		{name: "writes user data", rule: "input", says: "it is changed", make: always(assignorFunc(func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
-			for i := range g.Members {
-				clear(g.Members[i].UserData)
-			}
-			return good(ctx, g)
-		}))},
+				return good(ctx, g)
+			}))},
+		{name: "writes user data", rule: "input", says: "Assign modified the group",
+			make: always(assignorFunc(func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+				for i := range g.Members {
+					clear(g.Members[i].UserData)
+				}
+				return good(ctx, g)
+			}))},
 		{name: "appends to a subscription", rule: "input", says: "in place", make: always(assignorFunc(func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 			for i := range g.Members {
 				_ = append(g.Members[i].Topics, "one more")
@@ -121,8 +127,10 @@ func TestBroken(t *testing.T) {
 			return good(ctx, g)
 		}))},
 		{name: "keeps state", rule: "state", says: "after other groups", make: func() strategy.Assignor { return &rotating{} }},
-		{name: "gives the same memory again", rule: "state", says: "later calls changed", make: func() strategy.Assignor { return &recycling{} }},
-		{name: "has one scratch for all calls", rule: "concurrent", says: "among calls from other goroutines", make: func() strategy.Assignor { return &scratch{} }},
+		{name: "gives the same memory again", rule: "state", says: "later calls modified",
+			make: func() strategy.Assignor { return &recycling{} }},
+		{name: "has one scratch for all calls", rule: "concurrent", says: "during concurrent calls",
+			make: func() strategy.Assignor { return &scratch{} }},
 		{name: "hangs", rule: "answers", says: "does not return", options: Options{Patience: 50 * time.Millisecond},
 			make: always(assignorFunc(func(context.Context, *strategy.Group) (strategy.Assignment, error) { select {} }))},
 		{name: "ignores the context and hangs", rule: "context", says: "does not return", options: Options{Patience: 200 * time.Millisecond}, make: always(assignorFunc(waits))},
@@ -166,7 +174,8 @@ func TestBroken(t *testing.T) {
 		{name: "panics on user data", rule: "userdata", says: "Assign panics", make: always(trusting{assignorFunc(good)})},
 		{name: "sends too much", rule: "userdata", says: "bytes", make: always(talkative{assignorFunc(good)})},
 		{name: "sorts the topics of a join", rule: "userdata", says: "changes the list", make: always(sorting{assignorFunc(good)})},
-		{name: "explains another answer", rule: "explained", says: "it is said to be", make: always(lying{assignorFunc(good)})},
+		{name: "explains another answer", rule: "explained", says: "the explanation says",
+			make: always(lying{assignorFunc(good)})},
 		{name: "panics when it is told", rule: "userdata", says: "OnAssignment panics", make: always(touchy{assignorFunc(good)})},
 	} {
 		t.Run(test.name, func(t *testing.T) {

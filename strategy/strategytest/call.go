@@ -65,7 +65,7 @@ func (c *checker) apply(r rule) []*Fault {
 		c.shared = c.make()
 	}
 	if c.shared == nil {
-		detail := "there is no assignor: the function that makes it panics or returns nil"
+		detail := "creating the assignor failed: newAssignor panics or returns nil"
 		return []*Fault{{Rule: r.name, Detail: detail + "\nfix: return one from newAssignor"}}
 	}
 	r.check(c)

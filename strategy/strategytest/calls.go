@@ -18,7 +18,7 @@ func checkState(c *checker) {
 	var all []given
 	one := c.make()
 	if one == nil {
-		c.fault("another assignor cannot be made")
+		c.fault("creating another assignor failed")
 		return
 	}
 	for _, g := range c.groups {
@@ -34,7 +34,7 @@ func checkState(c *checker) {
 	}
 	other := c.make()
 	if other == nil {
-		c.fault("another assignor cannot be made")
+		c.fault("creating another assignor failed")
 		return
 	}
 	ended, cancel := context.WithCancel(context.Background())
@@ -48,12 +48,12 @@ func checkState(c *checker) {
 		if err != nil {
 			c.faultAt(g.group, "after other groups, %s", verdict(err))
 		} else if difference := different(&g.copy, &a); difference != "" {
-			c.faultAt(g.group, "after other groups, the answer is another:\n%s", difference)
+			c.faultAt(g.group, "after other groups, the assignment differs:\n%s", difference)
 		}
 	}
 	for _, g := range all {
 		if difference := different(&g.copy, &g.answer); difference != "" {
-			c.faultAt(g.group, "later calls changed the answer that had been given:\n%s", difference)
+			c.faultAt(g.group, "later calls modified an assignment that was already returned:\n%s", difference)
 		}
 	}
 }
@@ -92,7 +92,7 @@ func checkConcurrent(c *checker) {
 				if err != nil {
 					problem = verdict(err)
 				} else if difference := different(&all[at].answer, &a); difference != "" {
-					problem = fmt.Sprintf("the answer is another:\n%s", difference)
+					problem = fmt.Sprintf("the assignment differs:\n%s", difference)
 				}
 				if problem != "" {
 					lock.Lock()
@@ -106,7 +106,7 @@ func checkConcurrent(c *checker) {
 	wait.Wait()
 	for k, problem := range problems {
 		if problem != "" {
-			c.faultAt(all[k].testGroup, "among calls from other goroutines, %s", problem)
+			c.faultAt(all[k].testGroup, "during concurrent calls, %s", problem)
 		}
 	}
 }

@@ -78,11 +78,13 @@ func (v *account) explain(c *checker, g testGroup, i int) string {
 	case failed != nil:
 		return "Explain returns the error: " + failed.Error()
 	case e.Topic != of.Topic || e.Partition != of.Partition:
-		return fmt.Sprintf("what is explained is %s-%d", e.Topic, e.Partition)
+		return fmt.Sprintf("the explanation is for the wrong partition, %s-%d", e.Topic, e.Partition)
 	case e.Decided == "" || e.Why == "" || e.Assignor == "":
-		return fmt.Sprintf("it does not say what decided (%q), why (%q) or who (%q)", e.Decided, e.Why, e.Assignor)
+		return fmt.Sprintf("the explanation has an empty Decided (%q), Why (%q) or Assignor (%q)",
+			e.Decided, e.Why, e.Assignor)
 	case len(e.Members) != len(v.table.Group.Members):
-		return fmt.Sprintf("%d members are told of, there are %d", len(e.Members), len(v.table.Group.Members))
+		return fmt.Sprintf("the explanation lists %d members, but the group has %d",
+			len(e.Members), len(v.table.Group.Members))
 	}
 	if problem := v.owners(e, i); problem != "" {
 		return problem
@@ -121,7 +123,8 @@ func (v *account) owners(e *strategy.Explanation, i int) string {
 		want = strategy.FateForced
 	}
 	if e.Before != name(before) || e.Owner != name(now) || e.Fate != want {
-		return fmt.Sprintf("it is said to be %s, from %q to %q; it is %s, from %q to %q", e.Fate, e.Before, e.Owner, want, name(before), name(now))
+		return fmt.Sprintf("the explanation says %s, from %q to %q; expected %s, from %q to %q",
+			e.Fate, e.Before, e.Owner, want, name(before), name(now))
 	}
 	return ""
 }
@@ -136,19 +139,20 @@ func (v *account) row(e *strategy.Explanation, i, topic, m int) string {
 	}
 	switch {
 	case c.Member != v.table.Group.Members[m].ID:
-		return fmt.Sprintf("it stands where %q should", v.table.Group.Members[m].ID)
+		return fmt.Sprintf("out of order: expected %q at this position", v.table.Group.Members[m].ID)
 	case c.Says == "":
-		return "nothing is said of it"
+		return "Says is empty"
 	case c.Partitions != v.count[m]:
-		return fmt.Sprintf("it is said to have %d partitions, and has %d", c.Partitions, v.count[m])
+		return fmt.Sprintf("Partitions is %d, but the assignment gives it %d", c.Partitions, v.count[m])
 	case e.Loads == "partitions" && c.Load != float64(c.Partitions):
-		return fmt.Sprintf("its load is %v, of %d partitions", c.Load, c.Partitions)
+		return fmt.Sprintf("Load is %v, but it has %d partitions", c.Load, c.Partitions)
 	case (c.Barred == strategy.ObjectiveSubscription) == v.table.Subscribed(m, topic):
-		return fmt.Sprintf("it is barred by %q; whether it subscribes to the topic: %v", c.Barred, v.table.Subscribed(m, topic))
+		return fmt.Sprintf("Barred is %q, which contradicts its subscription (subscribed: %v)",
+			c.Barred, v.table.Subscribed(m, topic))
 	case len(e.Together) == 0 && math.Abs(c.LoadThen-then) > 1e-9*math.Max(1, then):
-		return fmt.Sprintf("its load would be %v with the partition moved, of weight %v, and is %v", c.LoadThen, e.Weight, c.Load)
+		return fmt.Sprintf("LoadThen is %v, which does not match Weight %v and Load %v", c.LoadThen, e.Weight, c.Load)
 	case (c.Effect != "") != (v.owner[i] >= 0 && !holds && c.Barred == ""):
-		return fmt.Sprintf("the effect of a move to it is %q; it is barred by %q", c.Effect, c.Barred)
+		return fmt.Sprintf("Effect is %q, which contradicts the owner or Barred (%q)", c.Effect, c.Barred)
 	}
 	return ""
 }

@@ -20,9 +20,10 @@ func checkInput(c *checker) {
 		}
 		switch {
 		case !reflect.DeepEqual(trap, before):
-			c.faultAt(g, "it is changed: afterwards it is\n%s\nand before it was", groupjson.AppendGroup(nil, trap))
+			c.faultAt(g, "Assign modified the group: afterwards it is\n%s\nand before it was",
+				groupjson.AppendGroup(nil, trap))
 		case touched():
-			c.faultAt(g, "something is appended to one of its lists in place")
+			c.faultAt(g, "Assign appended to one of the group's slices in place")
 		}
 	}
 }

@@ -31,7 +31,7 @@ func checkDeterministic(c *checker) {
 				break
 			}
 			if difference := different(&was, &a); difference != "" {
-				c.faultAt(g, "%s, the answer is another:\n%s", v.what, difference)
+				c.faultAt(g, "%s, the assignment differs:\n%s", v.what, difference)
 				break
 			}
 		}

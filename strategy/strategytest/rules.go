@@ -10,63 +10,70 @@ type rule struct {
 }
 
 var rules = []rule{{
-	name:        "name",
-	explanation: "Name and the rebalance protocol must be the same at all times and for every assignor made: members agree on the name, and it implies the protocol.",
-	fix:         "return constants from Name and Protocol, and a new assignor from each call of newAssignor",
-	check:       checkName,
+	name: "name",
+	explanation: "The name and the rebalance protocol must be the same for every instance and never change: members " +
+		"agree on an assignor by its name, which implies the protocol.",
+	fix:   "return constants from Name and Protocol, and a new assignor from each call of newAssignor",
+	check: checkName,
 }, {
-	name:        "answers",
-	explanation: "Assign must answer for every group: a member that sends odd metadata must not stop the others from being assigned.",
-	fix:         "have Assign skip odd metadata, or list what it cannot place in Assignment.Unassigned",
-	check:       checkAnswers,
+	name: "answers",
+	explanation: "Assign must return an assignment for every group: one member's unusual metadata must not keep the " +
+		"others from getting partitions.",
+	fix:   "have Assign skip odd metadata, or list what it cannot place in Assignment.Unassigned",
+	check: checkAnswers,
 }, {
 	name:        "valid",
-	explanation: "An answer must be complete and valid by strategy.Validate: hosts refuse any other.",
+	explanation: "An assignment must be complete and pass strategy.Validate: the consumer rejects any other.",
 	fix:         "check the assignment with strategy.Validate",
 	check:       checkValid,
 }, {
 	name:        "reasons",
-	explanation: "A partition that somebody could read must not be left to nobody for a reason that the assignor is not known for.",
+	explanation: "A partition with a subscriber may stay unassigned only for a reason that the test options allow.",
 	check:       checkReasons,
 }, {
-	name:        "deterministic",
-	explanation: "The same group must have the same answer, in whatever order it is told: each generation may have another leader, and nothing may move for that.",
-	fix:         "work on Group.Canonical(), and use no map order, clock or random numbers",
-	check:       checkDeterministic,
+	name: "deterministic",
+	explanation: "The same group must get the same assignment, whatever its order: a change of leader must not move " +
+		"partitions.",
+	fix:   "work on Group.Canonical(), and use no map order, clock or random numbers",
+	check: checkDeterministic,
 }, {
 	name:        "input",
-	explanation: "Assign must not change the group, nor write behind the end of its lists: the host goes on using it.",
+	explanation: "Assign must not modify the group or append to its slices in place: the caller keeps using it.",
 	fix:         "change only a copy, from Group.Clone",
 	check:       checkInput,
 }, {
-	name:        "state",
-	explanation: "An answer must depend on the group alone, not on calls before, and must not change after it was given.",
-	fix:         "keep no state in the assignor, and give each Assignment its own maps and slices",
-	check:       checkState,
+	name: "state",
+	explanation: "An assignment must depend only on the group, not on earlier calls, and must not change after it " +
+		"is returned.",
+	fix:   "keep no state in the assignor, and give each Assignment its own maps and slices",
+	check: checkState,
 }, {
-	name:        "concurrent",
-	explanation: "Assign must give the same answers when it is called from several goroutines at once: one process may lead several groups.",
-	fix:         "keep the working data of Assign in local variables, or guard it with a mutex",
-	check:       checkConcurrent,
+	name: "concurrent",
+	explanation: "Assign must return the same assignments when several goroutines call it at once: one process may " +
+		"lead several groups.",
+	fix:   "keep the working data of Assign in local variables, or guard it with a mutex",
+	check: checkConcurrent,
 }, {
-	name:        "context",
-	explanation: "When its context ends, Assign must return soon, with the context's error or an answer that is valid all the same: the rebalance goes on without it.",
-	fix:         "check ctx.Err() in Assign, and return it or wrap it with %w",
-	check:       checkContext,
+	name: "context",
+	explanation: "When its context is done, Assign must return soon, with the context's error or a valid " +
+		"assignment: the rebalance does not wait for it.",
+	fix:   "check ctx.Err() in Assign, and return it or wrap it with %w",
+	check: checkContext,
 }, {
-	name:        "cooperative",
-	explanation: "A cooperative assignor must hand out nothing that another member still owns, and once members have done as they are told it must settle.",
-	fix:         "leave in place what members have in Member.Owned, and hand out what was withheld in the next round",
-	check:       checkCooperative,
+	name: "cooperative",
+	explanation: "A cooperative assignor must not assign a partition that another member still owns, and its " +
+		"assignment must become stable once members apply it.",
+	fix:   "leave in place what members have in Member.Owned, and hand out what was withheld in the next round",
+	check: checkCooperative,
 }, {
 	name:        "userdata",
-	explanation: "User data may be missing or come from another program; whatever it is, it must not stop the assignment.",
+	explanation: "Missing or foreign user data must not make the assignment fail.",
 	fix: "ignore a Member.UserData that does not parse; " +
 		"keep UserData within 64 KiB, and let neither it nor OnAssignment panic or change its arguments",
 	check: checkUserData,
 }, {
 	name:        "explained",
-	explanation: "An explanation must agree with the answer that it is about: whoever reads it at night acts on it.",
+	explanation: "An explanation must match the assignment that it explains: operators act on it.",
 	fix:         "make the Explanation from Explain agree with the Assignment, or remove the Explain method",
 	check:       checkExplained,
 }}

@@ -1,15 +1,18 @@
-// Package strategytest checks that an assignor keeps to the contract of package strategy, as testing/fstest does for file systems:
+// Package strategytest checks that an assignor follows the contract of package
+// strategy, as testing/fstest does for file systems:
 //
 //	func TestPinned(t *testing.T) {
 //		strategytest.Run(t, func() strategy.Assignor { return pinned{table} })
 //	}
 //
-// It has the assignor answer for some hundred groups, ordinary and odd, each under a list of rules: that answers are complete and valid, do
-// not depend on the order of anything, leave the group as it is, and so on. A broken rule is reported with the group that showed
-// it, in the notation that "assignctl assign" reads.
+// It runs the assignor on about a hundred ordinary and unusual groups and
+// checks a list of rules. For example, assignments must be complete and valid,
+// must not depend on input order, and must leave the group unchanged. Each
+// failure is reported with the group that caused it, in the format that
+// "assignctl assign" reads.
 //
-// What belongs here: rules that hold for every assignor, and the groups to try them on. How good an answer is, is not among them; see
-// [strategy.Measure].
+// The package checks only rules that apply to every assignor. To measure the
+// quality of an assignment, use [strategy.Measure].
 package strategytest
 
 import (
@@ -22,24 +25,31 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Options says what an assignor may do that most may not. The zero value is right for most.
+// Options relaxes the checks for assignors that need it. The zero value suits
+// most assignors.
 type Options struct {
-	// Ineligible allows partitions that nobody gets because the assignor finds no member eligible.
+	// Ineligible allows the assignor to leave a partition unassigned because no
+	// member is eligible.
 	Ineligible bool
-	// Limit allows partitions that nobody gets because every member has as many as the assignor lets it have.
+	// Limit allows the assignor to leave a partition unassigned because every
+	// member has reached its partition limit.
 	Limit bool
-	// Patience is how long one call may take before it counts as hanging; 0 is five seconds.
+	// Patience is how long one call may take before it counts as hung. The
+	// default is five seconds.
 	Patience time.Duration
 }
 
-// Run checks an assignor under the zero [Options], with a subtest for each rule. newAssignor is called several times, and has to make an assignor
-// that shares no state with the ones before; each is closed in the end.
+// Run checks an assignor with the zero [Options], using one subtest per rule.
+// It calls newAssignor several times, and each call must return an assignor
+// that shares no state with the others. Run closes them all at the end.
 func Run(t *testing.T, newAssignor func() strategy.Assignor) {
 	t.Helper()
 	Options{}.Run(t, newAssignor)
 }
 
-// Check is Run outside of tests, as for a plugin that is about to be used: it returns all faults joined, each a [*Fault], or nil.
+// Check is like [Run] for use outside tests, for example to check a plugin
+// before using it. It returns nil, or an error that joins one [*Fault] per
+// failure.
 func Check(newAssignor func() strategy.Assignor) error {
 	return Options{}.Check(newAssignor)
 }
@@ -73,8 +83,9 @@ func (o Options) Check(newAssignor func() strategy.Assignor) error {
 	return errors.Join(append(errs, err)...)
 }
 
-// Each is Check rule by rule, for programs that show what is going on: report is called when a rule has been tried, with its name, what it demands in a sentence,
-// and the faults that were found, none if it is kept. What is returned is what closing the assignors has failed with.
+// Each is like Check, but reports progress. After each rule, it calls report
+// with the rule's name, a one-sentence description, and the faults found, if
+// any. It returns only errors from closing the assignors.
 func (o Options) Each(newAssignor func() strategy.Assignor, report func(rule, demand string, faults []*Fault)) error {
 	c := newChecker(o, newAssignor)
 	for _, r := range rules {
@@ -88,7 +99,7 @@ func (o Options) Each(newAssignor func() strategy.Assignor, report func(rule, de
 
 // A Fault is one way in which an assignor breaks a rule.
 type Fault struct {
-	Rule   string // its name, as in the subtests of [Run]
+	Rule   string // the rule's name, as in the subtests of [Run]
 	Detail string // what happened, and with which group
 }
 

@@ -16,7 +16,7 @@ const maxUserData = 64 << 10
 func checkUserData(c *checker) {
 	a := c.make() // what it is told must not reach the assignor of other rules
 	if a == nil {
-		c.fault("another assignor cannot be made")
+		c.fault("creating another assignor failed")
 		return
 	}
 	for i, g := range c.groups {
@@ -98,7 +98,7 @@ func (c *checker) joined(a strategy.Assignor, g testGroup) (testGroup, bool) {
 			c.faultAt(g, "UserData changes the list of topics %q to %q", topics, given)
 			return g, false
 		case len(*data) > maxUserData:
-			c.faultAt(g, "UserData returns %d bytes, of which no more than %d can be sent", len(*data), maxUserData)
+			c.faultAt(g, "UserData returns %d bytes, but the maximum is %d", len(*data), maxUserData)
 			return g, false
 		}
 		j.Members[i].UserData = *data
