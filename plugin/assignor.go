@@ -47,7 +47,7 @@ func described(r *pluginproto.DescribeResponse) description {
 // check refuses what no lock could hold.
 func (d description) check() error {
 	if !wireName.MatchString(d.name) {
-		return fmt.Errorf("its assignor's name %q is not one of 1 to 249 letters, digits, \".\", \"_\" and \"-\"", d.name)
+		return fmt.Errorf("invalid assignor name %q: use 1 to 249 letters, digits, \".\", \"_\" and \"-\"", d.name)
 	}
 	return checkSignals(d.signals)
 }
@@ -58,14 +58,14 @@ const maxSignals = 64
 // checkSignals checks names of signals, which are sorted.
 func checkSignals(names []string) error {
 	if len(names) > maxSignals {
-		return fmt.Errorf("it looks at %d signals or more, and %d are the most", len(names), maxSignals)
+		return fmt.Errorf("too many signals: at least %d, and the maximum is %d", len(names), maxSignals)
 	}
 	for i, name := range names {
 		switch {
 		case !wireName.MatchString(name):
-			return fmt.Errorf("the name of its signal %q is not one of 1 to 249 letters, digits, \".\", \"_\" and \"-\"", name)
+			return fmt.Errorf("invalid signal name %q: use 1 to 249 letters, digits, \".\", \"_\" and \"-\"", name)
 		case i > 0 && names[i-1] >= name:
-			return fmt.Errorf("its signals %q and %q are not in order, or are one", names[i-1], name)
+			return fmt.Errorf("signals %q and %q are duplicates or not sorted", names[i-1], name)
 		}
 	}
 	return nil
@@ -77,14 +77,23 @@ func (d description) equal(other description) bool {
 		d.userData == other.userData && slices.Equal(d.signals, other.signals)
 }
 
-// An Assignor is a plugin as an assignor, taken from a [Catalog] or made by [Unlocked]. It is safe for concurrent use.
+// An Assignor is a [strategy.Assignor] that runs in a plugin process. Get one
+// from a [Catalog] or from [Unlocked]. It is safe for concurrent use.
 //
-// Assign starts the plugin if it does not run, and returns shortly before the deadline of the context, so that who waits for that hears why, or at the end of
-// [Config.CallTimeout] if that is sooner: with an answer, which is not validated yet, or an [*Error]. A plugin that has not answered by then is killed, as it
-// might compute for ever. Where the context is cancelled the plugin is not to blame: it ends when it has answered its other callers, and the next call starts
-// another process. Assign is meant to be wrapped in a [strategy.Fallback], which validates what it answers and asks another assignor where it fails.
+// Assign starts the plugin if it is not running. It returns an unvalidated
+// assignment or an [*Error]. Wrap the Assignor in [strategy.Fallback], which
+// validates the assignment and tries another assignor on failure.
 //
-// It is a [strategy.UserDataProvider], a [strategy.Notifier] and a [strategy.SignalUser] in any case, which say and do nothing if the plugin is not.
+// A call times out after [Config.CallTimeout], or shortly before the context's
+// deadline if that is sooner. The margin lets the caller see the plugin's
+// error. A plugin that times out is killed, because it might never finish.
+//
+// Cancelling the context does not count as a plugin failure. The process exits
+// once its other calls have finished, and the next call starts a new one.
+//
+// An Assignor always implements [strategy.UserDataProvider],
+// [strategy.Notifier] and [strategy.SignalUser]. Each of them does nothing
+// unless the plugin implements it too.
 type Assignor struct {
 	supervisor *supervisor
 	said       description
@@ -102,16 +111,16 @@ func newAssignor(s *supervisor, said description, cfg Config, release func() err
 	return &Assignor{supervisor: s, said: said, timeouts: timeouts{cfg.CallTimeout, cfg.NoticeTimeout}, release: release}
 }
 
-// Name returns the plugin's name on Kafka's wire, which the lock file has.
+// Name returns the plugin's Kafka protocol name, as recorded in the lock file.
 func (a *Assignor) Name() string { return a.said.name }
 
-// Protocol returns the protocol that the plugin's groups rebalance with.
+// Protocol returns the plugin's rebalance protocol.
 func (a *Assignor) Protocol() strategy.Protocol { return a.said.protocol }
 
-// Spec returns what the assignor is called in specifications.
+// Spec returns the assignor's specification, "plugin:NAME".
 func (a *Assignor) Spec() string { return "plugin:" + a.supervisor.name }
 
-// Stats says how the plugin does.
+// Stats returns the plugin's state and counters.
 func (a *Assignor) Stats() Stats { return a.supervisor.snapshot() }
 
 // Start starts the plugin unless it runs, and waits until it is ready. Assign
@@ -128,7 +137,8 @@ func (a *Assignor) Start(ctx context.Context) error {
 	return err
 }
 
-// Assign asks the plugin. See [Assignor].
+// Assign calls the plugin's Assign method. See [Assignor] for timeouts and
+// errors.
 func (a *Assignor) Assign(ctx context.Context, g *strategy.Group) (answer strategy.Assignment, err error) {
 	if a.closed.Load() {
 		return strategy.Assignment{}, a.supervisor.fail("assign", ErrClosed)
@@ -147,7 +157,8 @@ func (a *Assignor) Assign(ctx context.Context, g *strategy.Group) (answer strate
 	var options []grpc.CallOption
 	switch size := proto.Size(request); {
 	case size > wire.MaxMessage:
-		return strategy.Assignment{}, a.supervisor.fail("assign", fmt.Errorf("%w: the group of %d members and %d partitions has %d bytes, and %d is the most",
+		return strategy.Assignment{}, a.supervisor.fail("assign", fmt.Errorf("%w: the request for %d members and %d "+
+			"partitions has %d bytes, and the maximum is %d",
 			ErrTooLarge, len(g.Members), t.Len(), size, wire.MaxMessage))
 	case compresses(size):
 		options = append(options, grpc.UseCompressor(gzip.Name))
@@ -158,7 +169,7 @@ func (a *Assignor) Assign(ctx context.Context, g *strategy.Group) (answer strate
 		return err
 	})
 	if err != nil && errors.Is(caller.Err(), context.DeadlineExceeded) {
-		a.supervisor.log.Warn("the plugin failed, and its caller may not have waited to hear why", "error", err)
+		a.supervisor.log.Warn("plugin call failed after the caller's deadline", "error", err)
 	}
 	return answer, err
 }
@@ -176,11 +187,13 @@ func askAssign(ctx context.Context, c pluginproto.AssignorServiceClient, t *stra
 	return answer, err
 }
 
-// Signals names what the plugin's assignor looks at, as the lock file says, or as it has said when it started.
+// Signals returns the names of the signals that the plugin uses. They come from
+// the lock file or, for an unlocked plugin, from the plugin itself.
 func (a *Assignor) Signals() []string { return slices.Clone(a.supervisor.says().signals) }
 
-// UserData asks the plugin what to send with a join, if it says that it has something to send. It waits for notices that are on their way, and takes
-// at most [Config.NoticeTimeout].
+// UserData returns the plugin's user data for a join, or nil if the plugin
+// sends none. It first waits for pending OnAssignment calls, and takes at most
+// [Config.NoticeTimeout] in total.
 func (a *Assignor) UserData(topics []string) ([]byte, error) {
 	if a.closed.Load() {
 		return nil, a.supervisor.fail("user data", ErrClosed)
@@ -191,7 +204,8 @@ func (a *Assignor) UserData(topics []string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), a.timeouts.notice)
 	defer cancel()
 	if err := a.notices.wait(ctx); err != nil {
-		return nil, a.supervisor.fail("user data", fmt.Errorf("%w: it has not taken the last assignments yet: %w", ErrUnresponsive, err))
+		return nil, a.supervisor.fail("user data", fmt.Errorf("%w: earlier OnAssignment calls are still pending: %w",
+			ErrUnresponsive, err))
 	}
 	var data []byte
 	err := a.supervisor.call(ctx, "user data", func(ctx context.Context, c pluginproto.AssignorServiceClient) error {
@@ -202,8 +216,10 @@ func (a *Assignor) UserData(topics []string) ([]byte, error) {
 	return data, err
 }
 
-// OnAssignment tells the plugin what a member was given, if it says that it wants to know. It does not wait: the plugin hears of assignments one after
-// another, each within [Config.NoticeTimeout]. What it does not take is logged.
+// OnAssignment forwards a member's assignment to the plugin, if the plugin is a
+// [strategy.Notifier]. It does not block. Notifications are queued and
+// delivered in order, each within [Config.NoticeTimeout]. Failed or dropped
+// notifications are logged.
 func (a *Assignor) OnAssignment(r strategy.Received) {
 	if !a.supervisor.says().onAssignment || a.closed.Load() {
 		return
@@ -218,11 +234,12 @@ func (a *Assignor) OnAssignment(r strategy.Received) {
 			return err
 		})
 		if err != nil && a.supervisor.closed.Err() == nil {
-			a.supervisor.log.Warn("the plugin was not told of an assignment", "group", r.Group, "generation", r.Generation, "error", err)
+			a.supervisor.log.Warn("notifying the plugin of an assignment failed",
+				"group", r.Group, "generation", r.Generation, "error", err)
 		}
 	})
 	if dropped && queued {
-		a.supervisor.log.Warn("the plugin is too slow to be told of every assignment; an old one was left out", "group", r.Group)
+		a.supervisor.log.Warn("plugin is too slow; dropped the oldest assignment notification", "group", r.Group)
 	}
 }
 
@@ -242,8 +259,8 @@ func callTime(ctx context.Context, most time.Duration) time.Duration {
 	return min(most, left-min(lead, left/leadShare))
 }
 
-// Close lets go of the plugin. Its process ends with the last assignor that was taken from the catalog under this name, and has gone when Close
-// returns.
+// Close releases the plugin. If this is the catalog's last open Assignor for
+// the plugin, Close stops the process and waits for it to exit.
 func (a *Assignor) Close() (err error) {
 	a.closed.Store(true)
 	a.closing.Do(func() { err = a.release() })

@@ -12,8 +12,9 @@ import (
 	"sync"
 )
 
-// A Catalog hands out the plugins that a lock file names, from folders of executables. It is safe for concurrent use. Assignors taken from
-// it under one name share a process.
+// A Catalog loads the plugins that a lock file lists from folders of
+// executables. Assignors loaded under the same name share one process. A
+// Catalog is safe for concurrent use.
 type Catalog struct {
 	cfg     Config
 	private *private
@@ -39,12 +40,14 @@ type hosted struct {
 	gone  error   // why it must not any more
 }
 
-// Open reads the lock file. No plugin is started or read before it is asked something.
+// Open reads the lock file and returns a catalog. It does not read or start any
+// plugin.
 func Open(cfg Config) (*Catalog, error) {
 	cfg = cfg.withDefaults()
 	lock, err := ReadLock(cfg.Lock)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%w: there is no lock file %s; make one with \"assignctl plugin lock PATH...\"", ErrNotLocked, cfg.Lock)
+		return nil, fmt.Errorf("%w: lock file %s does not exist; create it with \"assignctl plugin lock PATH...\"",
+			ErrNotLocked, cfg.Lock)
 	}
 	if err != nil {
 		return nil, err
@@ -52,8 +55,10 @@ func Open(cfg Config) (*Catalog, error) {
 	return &Catalog{cfg: cfg, private: &private{base: cfg.Private}, reloading: make(chan struct{}, 1), lock: lock, hosted: map[string]*hosted{}}, nil
 }
 
-// Load returns a plugin by its name: what stands behind "assignor-" in that of its executable. The plugin has to be locked for this
-// platform and in one of the folders; it is not started, and its sha256 checked, before it is first asked. Who calls Load closes the assignor.
+// Load returns the named plugin, whose executable is called assignor-NAME. The
+// plugin must be locked for this platform and be in one of the folders. Its
+// SHA-256 is checked, and its process started, on first use. The caller must
+// close the assignor.
 func (c *Catalog) Load(name string) (*Assignor, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -95,7 +100,8 @@ func (c *Catalog) resolve(name string) (*Locked, string, error) {
 }
 
 func notLocked(lock string) error {
-	return fmt.Errorf("%w: %s does not name it; read what it does, and lock it with \"assignctl plugin lock --lock %s PATH\"", ErrNotLocked, lock, lock)
+	return fmt.Errorf("%w: %s does not list it; review the plugin, then lock it with \"assignctl plugin lock "+
+		"--lock %s PATH\"", ErrNotLocked, lock, lock)
 }
 
 // agree says where what a plugin says differs from what was expected.
@@ -103,19 +109,19 @@ func agree(said, expected description) error {
 	if said.equal(expected) {
 		return nil
 	}
-	return fmt.Errorf("%w: it says that it is %s, where the lock says %s", ErrChanged, said, expected)
+	return fmt.Errorf("%w: the plugin reports %s, but the lock file has %s", ErrChanged, said, expected)
 }
 
 func (d description) String() string {
-	text := fmt.Sprintf("%q of version %q, %s", d.name, d.version, d.protocol)
+	text := fmt.Sprintf("%q version %q, %s", d.name, d.version, d.protocol)
 	if d.userData {
 		text += ", with user data"
 	}
 	if d.onAssignment {
-		text += ", told of assignments"
+		text += ", with assignment notifications"
 	}
 	if len(d.signals) > 0 {
-		text += ", looking at " + strings.Join(d.signals, ", ")
+		text += ", with signals " + strings.Join(d.signals, ", ")
 	}
 	return text
 }
@@ -136,13 +142,18 @@ func (h *hosted) leave() error {
 	return nil
 }
 
-// Reload reads the lock file again and upgrades the plugins in use whose entries have changed: the new executable is started, has to say what
-// the lock says and to pass a self-test, and then takes the place of the one that runs, which answers what it was asked and ends. A
-// plugin whose new executable fails, or has not passed when ctx ends, goes on as it was. Its name on Kafka's wire and its protocol cannot change
-// while it is in use. A plugin that is not locked any more is ended, and fails with [ErrNotLocked] until it is locked again.
+// Reload reads the lock file again and upgrades each plugin in use whose entry
+// has changed. The new executable is started, and must match its entry and pass
+// a self-test. It then replaces the old process, which finishes its calls and
+// exits. If the new executable fails, or ctx is done first, the old one stays
+// in use.
 //
-// The error has all that was not as the lock file wants it: an [*Error] for each plugin, those that were ended as well, joined. If the
-// lock file cannot be read nothing changes.
+// A plugin's protocol name and rebalance protocol cannot change while it is in
+// use. A plugin that was removed from the lock file is stopped, and fails with
+// [ErrNotLocked] until it is locked again.
+//
+// The returned error joins one [*Error] for each plugin that was stopped or
+// could not be upgraded. If the lock file cannot be read, nothing changes.
 func (c *Catalog) Reload(ctx context.Context) error {
 	select {
 	case c.reloading <- struct{}{}:
@@ -229,10 +240,11 @@ func (h *hosted) reload(ctx context.Context) error {
 	case errors.Is(err, ErrNotLocked):
 		h.supervisor.dismiss(err)
 		if gone == nil {
-			h.supervisor.log.Warn("plugin is not locked any more, and was ended")
+			h.supervisor.log.Warn("plugin is no longer in the lock file; stopped it")
 		}
 	case err == nil && (entry.Assignor != old.Assignor || entry.Rebalance != old.Rebalance):
-		err = fmt.Errorf("%w: it is %s %s now and was %s %s, which cannot change while it is in use: give it another name",
+		err = fmt.Errorf("%w: it is now %s %s but was %s %s, which cannot change while it is in use: give the "+
+			"plugin another name",
 			ErrChanged, entry.Rebalance, entry.Assignor, old.Rebalance, old.Assignor)
 	}
 	if err != nil {
@@ -267,7 +279,7 @@ func sameFile(a, b *Locked) bool {
 	return errA == nil && errB == nil && slices.Equal(sumA, sumB) && slices.Equal(a.Environment, b.Environment)
 }
 
-// Stats returns how the plugins in use do, by name.
+// Stats returns the statistics of the plugins in use, sorted by name.
 func (c *Catalog) Stats() []Stats {
 	c.mu.Lock()
 	inUse := c.inUse()
@@ -279,7 +291,8 @@ func (c *Catalog) Stats() []Stats {
 	return out
 }
 
-// Close ends all plugins, and removes the private copies. Assignors that were taken from the catalog fail from then on.
+// Close stops all plugins and removes the private copies of their executables.
+// Assignors loaded from the catalog fail afterwards.
 func (c *Catalog) Close() error {
 	c.mu.Lock()
 	c.closed = true

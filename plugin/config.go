@@ -7,27 +7,36 @@ import (
 	"time"
 )
 
-// Config says which plugins may run, and how. Its zero value reads assignors.lock in the working directory.
+// Config selects the plugins that may run and sets their limits. The zero value
+// reads assignors.lock in the working directory.
 type Config struct {
-	// Lock is the lock file. "": "assignors.lock".
+	// Lock is the path of the lock file. The default is "assignors.lock".
 	Lock string
-	// Folders have the plugins' executables, each named "assignor-" and its name. None: the folder of the lock file.
+	// Folders lists the folders that hold the plugin executables, each named
+	// assignor-NAME. The default is the folder of the lock file.
 	Folders []string
 
-	// StartTimeout bounds a start, until the plugin has said what it is. 0: 5 s.
+	// StartTimeout limits how long a plugin may take to start and describe
+	// itself. The default is 5 s.
 	StartTimeout time.Duration
-	// CallTimeout bounds a call of Assign whose context has no sooner deadline. 0: 5 s.
+	// CallTimeout limits each Assign call, unless its context has an earlier
+	// deadline. The default is 5 s.
 	CallTimeout time.Duration
-	// NoticeTimeout bounds a call of UserData, and each notice of an assignment. 0: 1 s.
+	// NoticeTimeout limits each UserData and OnAssignment call. The default is
+	// 1 s.
 	NoticeTimeout time.Duration
-	// Memory bounds the memory that a plugin's process may write to, in bytes, on Linux; elsewhere it is not bounded. The process is told three quarters of
-	// it as GOMEMLIMIT, which Go's garbage collector keeps to as far as it can. 0: 2 GiB. Negative: no bound.
+	// Memory limits the writable memory of a plugin process, in bytes. It is
+	// enforced only on Linux. The process also gets GOMEMLIMIT, the soft limit
+	// of Go's garbage collector, set to three quarters of this value. The
+	// default is 2 GiB. A negative value means no limit.
 	Memory int64
-	// Private is the folder in which executables are copied to a folder of their own, to be checked and run there, as are the
-	// plugins' sockets. Executables in it must be allowed to run. "": os.TempDir().
-	// If its path is too long for sockets, those go to a folder in /tmp.
+	// Private is the folder in which the host creates a private subfolder.
+	// Executables are copied there, verified and run, so the file system must
+	// allow execution. The plugins' sockets go there too, or to a folder in
+	// /tmp if the path is too long for a socket. The default is os.TempDir().
 	Private string
-	// Logger gets what plugins log, and what happens to them, each with the plugin's name. Nil: slog.Default().
+	// Logger receives the plugins' log output and lifecycle events, each with
+	// the plugin's name. The default is slog.Default().
 	Logger *slog.Logger
 }
 

@@ -1,22 +1,29 @@
-// Package plugin runs assignors that are executables of their own: shipped to many services, in any language, and replaced without
-// rebuilding them.
+// Package plugin runs assignors as separate executables. A plugin can be
+// written in any language, shared by many services, and upgraded without
+// rebuilding them. The program that runs a plugin is its host.
 //
-// An author's main is
+// A plugin written in Go needs only this main function:
 //
 //	func main() { plugin.Serve(myAssignor) }
 //
-// A host runs only what a lock file names with its sha256. It opens a [Catalog] of folders and takes assignors from it, which are
-// used like any other, with another one behind them for when the plugin fails:
+// A host runs only executables whose SHA-256 is listed in a lock file. It opens
+// a [Catalog] and loads assignors from it. They work like any other assignor,
+// and should have a fallback in case the plugin fails:
 //
 //	catalog, err := plugin.Open(plugin.Config{Lock: "plugins/assignors.lock"})
 //	a, err := catalog.Load("pinned")
-//	c, err := consumer.New(consumer.Config{Assignors: []strategy.Assignor{strategy.Fallback(a, sticky.Assignor{})}, ...})
+//	c, err := consumer.New(consumer.Config{
+//		Assignors: []strategy.Assignor{strategy.Fallback(a, sticky.Assignor{})},
+//		...
+//	})
 //
-// A plugin is not trusted with the life of its host. It is started when it is first asked, in an environment that is empty but for what
-// the lock lists, with a bound on its memory where the platform has one; every call has a deadline, what it answers is checked, and one that
-// crashes, hangs or talks nonsense is killed and started anew, at growing intervals. It is trusted with everything its user may do on
-// the machine: see docs/plugins.md for what is kept from it and what is not.
+// The host protects itself from faulty plugins. A plugin starts on first use,
+// and inherits only the environment variables that the lock file lists. Its
+// memory is limited where the platform allows it. Every call has a deadline,
+// and every response is checked. A plugin that crashes, hangs or sends a
+// malformed response is killed, and restarted with exponential backoff.
 //
-// What belongs here: both ends of the protocol, processes, lock files and folders. What a group looks like on the way is
-// internal/wire's, what the messages are is plugin/proto's.
+// A plugin is not sandboxed: it has all the permissions of the user that runs
+// it. See docs/plugins.md for details, and package plugin/proto for the wire
+// protocol.
 package plugin

@@ -6,43 +6,58 @@ import (
 	"strings"
 )
 
-// What is found, with errors.Is, in the errors of this package.
+// Errors that this package wraps. Test for them with [errors.Is].
 var (
-	// ErrNotLocked means: the lock file does not name the plugin, or not for this platform.
+	// ErrNotLocked means that the lock file has no entry for the plugin on this
+	// platform.
 	ErrNotLocked = errors.New("the plugin is not locked")
-	// ErrChanged means: the file is not the one that was locked, by its sha256, or says something else of itself than the lock does.
+	// ErrChanged means that the executable's SHA-256, or the description that
+	// it reports, differs from the lock file.
 	ErrChanged = errors.New("the plugin is not the one that was locked")
-	// ErrNotFound means: no folder has an executable of that name.
+	// ErrNotFound means that no folder has an executable of that name.
 	ErrNotFound = errors.New("no such plugin")
-	// ErrUnsafe means: a name, a folder or a file is one that others could put a plugin into, so that nothing in it is run.
+	// ErrUnsafe means that a name, folder or file was rejected as unsafe, for
+	// example because other users could replace the plugin.
 	ErrUnsafe = errors.New("not safe")
-	// ErrLock means: the lock file cannot be read, or is of a newer version.
+	// ErrLock means that the lock file is malformed or has a newer format
+	// version.
 	ErrLock = errors.New("malformed lock file")
-	// ErrStart means: the plugin did not get ready: it could not be executed, ended, took too long, or speaks another version of the protocol.
+	// ErrStart means that the plugin did not become ready. It could not be
+	// executed, exited, timed out, or uses another version of the plugin
+	// protocol.
 	ErrStart = errors.New("the plugin did not start")
-	// ErrPrivate means: the folder of [Config.Private] is not there, not writable, full, or its path too long, so that nothing can be copied to it and started.
-	// It comes with ErrStart.
+	// ErrPrivate means that the [Config.Private] folder is missing, not
+	// writable or full, or that its path is too long. An error that wraps it
+	// also wraps ErrStart.
 	ErrPrivate = errors.New("the folder that plugins are copied to cannot be used")
-	// ErrCrashed means: the plugin ended, or broke the connection, while it was asked.
+	// ErrCrashed means that the plugin exited or closed the connection during a
+	// call.
 	ErrCrashed = errors.New("the plugin crashed")
-	// ErrUnresponsive means: the plugin did not answer in its time, and was killed.
-	ErrUnresponsive = errors.New("the plugin did not answer in time")
-	// ErrBackoff means: the plugin failed several times and is left alone for a while.
-	ErrBackoff = errors.New("the plugin is not restarted yet")
-	// ErrAnswer means: what the plugin answered cannot be read, or is no answer to the group.
-	ErrAnswer = errors.New("the plugin's answer makes no sense")
-	// ErrTooLarge means: the group does not fit into a message, or the answer was larger than one.
-	ErrTooLarge = errors.New("larger than a message may be")
-	// ErrClosed means: the catalog or the assignor has been closed.
+	// ErrUnresponsive means that the plugin timed out and was killed.
+	ErrUnresponsive = errors.New("the plugin did not respond in time")
+	// ErrBackoff means that the plugin failed repeatedly, and its next restart
+	// is delayed.
+	ErrBackoff = errors.New("the plugin's restart is delayed")
+	// ErrAnswer means that the plugin's response is malformed or does not match
+	// the group.
+	ErrAnswer = errors.New("the plugin's response is invalid")
+	// ErrTooLarge means that a request or response exceeds the maximum message
+	// size.
+	ErrTooLarge = errors.New("message too large")
+	// ErrClosed means that the catalog or the assignor has been closed.
 	ErrClosed = errors.New("the plugin is closed")
 )
 
-// An Error says which plugin failed at what.
+// An Error reports a failed operation on a plugin.
 type Error struct {
-	Plugin string // its name
-	Op     string // what it was to do: "load", "start", "describe", "assign", "user data", "on assignment", "self-test", "upgrade"
-	Err    error  // unwraps to one of the sentinels, if it is not the assignor's own error
-	Stderr string // the last lines that it wrote, if it crashed or hung; at most 2 KiB
+	Plugin string // the plugin's name
+	// Op is the operation: "load", "start", "describe", "assign", "user data",
+	// "on assignment", "self-test" or "upgrade".
+	Op string
+	// Err wraps one of this package's Err values, unless it is the assignor's
+	// own error.
+	Err    error
+	Stderr string // the plugin's last output, up to 2 KiB, if it crashed or hung
 }
 
 func (e *Error) Error() string {

@@ -10,7 +10,8 @@ import (
 	"strings"
 )
 
-// FilePrefix begins the names of plugins' executables; what follows is the plugin's name.
+// FilePrefix is the prefix of a plugin executable's file name. The rest is the
+// plugin's name.
 const FilePrefix = "assignor-"
 
 // maxExecutable is the size of the largest executable that is read, in bytes.
@@ -43,7 +44,8 @@ func findExecutable(folders []string, name string) (string, error) {
 	case 1:
 		return found[0], checkExecutable(found[0])
 	}
-	return "", fmt.Errorf("%w: there are several of that name, and one is wanted: %s", ErrUnsafe, strings.Join(found, ", "))
+	return "", fmt.Errorf("%w: several executables have this name; keep only one of: %s",
+		ErrUnsafe, strings.Join(found, ", "))
 }
 
 // checkExecutable refuses a file that is none to run, or that others may change or swap.
@@ -60,7 +62,8 @@ func checkExecutable(path string) error {
 		return err
 	}
 	if inside, err := filepath.Rel(folder, target); err != nil || !filepath.IsLocal(inside) {
-		return fmt.Errorf("%w: %s is a link to %s, which is not in the folder: copy that into it", ErrUnsafe, path, target)
+		return fmt.Errorf("%w: %s links to %s, which is outside the folder: copy the file into the folder",
+			ErrUnsafe, path, target)
 	}
 	info, err := os.Stat(target)
 	if err != nil {
@@ -78,7 +81,7 @@ func checkExecutable(path string) error {
 // checkPlace refuses a file that everybody may write to or swap, at its path or where a link there leads to.
 func checkPlace(path, target string, info fs.FileInfo) error {
 	if everybodyWrites(target, info) {
-		return fmt.Errorf("%w: everybody may write to %s: chmod o-w %s", ErrUnsafe, path, path)
+		return fmt.Errorf("%w: %s is world-writable: chmod o-w %s", ErrUnsafe, path, path)
 	}
 	for _, at := range []string{path, target} {
 		folder, err := realPath(filepath.Dir(at))
@@ -100,7 +103,7 @@ func checkFolder(folder string) error {
 			return err
 		}
 		if everybodyWrites(at, info) && (at == folder || info.Mode()&fs.ModeSticky == 0) {
-			return fmt.Errorf("%w: everybody may write to the folder %s: chmod o-w %s", ErrUnsafe, at, at)
+			return fmt.Errorf("%w: the folder %s is world-writable: chmod o-w %s", ErrUnsafe, at, at)
 		}
 		if at == filepath.Dir(at) {
 			return nil
@@ -129,7 +132,8 @@ func openExecutable(path string) (*os.File, error) {
 	case !info.Mode().IsRegular():
 		err = notRegular(path)
 	case info.Size() > maxExecutable:
-		err = fmt.Errorf("%w: %s has %d bytes, and an executable may have %d", ErrUnsafe, path, info.Size(), maxExecutable)
+		err = fmt.Errorf("%w: %s has %d bytes, and the maximum for an executable is %d",
+			ErrUnsafe, path, info.Size(), maxExecutable)
 	}
 	if err != nil {
 		_ = f.Close()
@@ -138,4 +142,6 @@ func openExecutable(path string) (*os.File, error) {
 	return f, nil
 }
 
-func notRegular(path string) error { return fmt.Errorf("%w: %s is no regular file", ErrUnsafe, path) }
+func notRegular(path string) error {
+	return fmt.Errorf("%w: %s is not a regular file", ErrUnsafe, path)
+}

@@ -39,53 +39,57 @@ func TestBadInput(t *testing.T) {
 		words string // with DIR for the folder
 	}{
 		{"not in the lock", func(t *testing.T, p place) { change(t, p, func(e *Locked) { e.Name = "other" }) }, ErrNotLocked,
-			"DIR/assignors.lock does not name it; read what it does, and lock it with \"assignctl plugin lock --lock DIR/assignors.lock PATH\""},
+			"DIR/assignors.lock does not list it; review the plugin, then lock it with \"assignctl plugin lock " +
+				"--lock DIR/assignors.lock PATH\""},
 		{"not for this platform", func(t *testing.T, p place) {
 			change(t, p, func(e *Locked) { e.SHA256 = map[string]string{"plan9/mips": sumOf("a"), "linux/s390x": sumOf("b")} })
-		}, ErrNotLocked, "sticky is locked for linux/s390x, plan9/mips, not for " + Platform() + ": lock its executable for that too"},
+		}, ErrNotLocked, "sticky is locked for linux/s390x, plan9/mips, not for " + Platform() +
+			": lock an executable for that platform too"},
 		{"another protocol", func(t *testing.T, p place) { change(t, p, func(e *Locked) { e.Protocol = 2 }) }, ErrStart,
-			"speaks version 2 of the plugin protocol, and this host speaks version 1: build it"},
+			"plugin protocol version 2, but this host uses version 1: rebuild it"},
 		{"no file", func(t *testing.T, p place) { check(t, os.Remove(p.path)) }, ErrNotFound, "no assignor-sticky in DIR"},
 		{"in two folders", func(t *testing.T, p place) {
 			other := folder(t)
 			executable(t, other, "sticky")
 			p.cfg.Folders = append(p.cfg.Folders, other)
-		}, ErrUnsafe, "there are several of that name, and one is wanted: DIR/assignor-sticky, "},
+		}, ErrUnsafe, "several executables have this name; keep only one of: DIR/assignor-sticky, "},
 		{"a link out of the folder", func(t *testing.T, p place) {
 			check(t, os.Remove(p.path), os.Symlink(executable(t, folder(t), "sticky"), p.path))
-		}, ErrUnsafe, "DIR/assignor-sticky is a link to "},
+		}, ErrUnsafe, "DIR/assignor-sticky links to "},
 		{"a link to a folder beside it", func(t *testing.T, p place) {
 			sub := filepath.Join(filepath.Dir(p.dir), "plugins-of-others")
 			check(t, os.Mkdir(sub, 0o755), os.Remove(p.path), os.Symlink("../plugins-of-others/assignor-sticky", p.path))
 			executable(t, sub, "sticky")
-		}, ErrUnsafe, "which is not in the folder: copy that into it"},
+		}, ErrUnsafe, "which is outside the folder: copy the file into the folder"},
 		{"a link to a folder for everybody", func(t *testing.T, p place) {
 			sub := filepath.Join(p.dir, "v1")
 			check(t, os.Mkdir(sub, 0o755), os.Remove(p.path), os.Symlink("v1/assignor-sticky", p.path))
 			executable(t, sub, "sticky")
 			check(t, os.Chmod(sub, 0o777))
-		}, ErrUnsafe, "everybody may write to the folder DIR/v1: chmod o-w DIR/v1"},
+		}, ErrUnsafe, "the folder DIR/v1 is world-writable: chmod o-w DIR/v1"},
 		{"a link to nothing", func(t *testing.T, p place) { check(t, os.Remove(p.path), os.Symlink("nowhere", p.path)) }, os.ErrNotExist, "DIR/nowhere"},
 		{"a link to itself", func(t *testing.T, p place) {
 			check(t, os.Remove(p.path), os.Symlink("assignor-sticky", p.path))
 		}, nil, "too many links"},
 		{"a folder for everybody", func(t *testing.T, p place) { check(t, os.Chmod(p.dir, 0o777)) }, ErrUnsafe,
-			"everybody may write to the folder DIR: chmod o-w DIR"},
+			"the folder DIR is world-writable: chmod o-w DIR"},
 		{"a sticky folder for everybody", func(t *testing.T, p place) { check(t, os.Chmod(p.dir, 0o777|os.ModeSticky)) }, ErrUnsafe,
-			"everybody may write to the folder DIR: chmod o-w DIR"},
+			"the folder DIR is world-writable: chmod o-w DIR"},
 		{"in a folder for everybody", func(t *testing.T, p place) { check(t, os.Chmod(filepath.Dir(p.dir), 0o777)) }, ErrUnsafe, "chmod o-w "},
 		{"a file for everybody", func(t *testing.T, p place) { write(t, p.path, "#!/bin/sh\n", 0o757) }, ErrUnsafe,
-			"everybody may write to DIR/assignor-sticky: chmod o-w DIR/assignor-sticky"},
-		{"a folder", func(t *testing.T, p place) { check(t, os.Remove(p.path), os.Mkdir(p.path, 0o755)) }, ErrUnsafe, "DIR/assignor-sticky is no regular file"},
-		{"a pipe", func(t *testing.T, p place) { check(t, os.Remove(p.path), syscall.Mkfifo(p.path, 0o755)) }, ErrUnsafe, "DIR/assignor-sticky is no regular file"},
+			"DIR/assignor-sticky is world-writable: chmod o-w DIR/assignor-sticky"},
+		{"a folder", func(t *testing.T, p place) { check(t, os.Remove(p.path), os.Mkdir(p.path, 0o755)) }, ErrUnsafe,
+			"DIR/assignor-sticky is not a regular file"},
+		{"a pipe", func(t *testing.T, p place) { check(t, os.Remove(p.path), syscall.Mkfifo(p.path, 0o755)) },
+			ErrUnsafe, "DIR/assignor-sticky is not a regular file"},
 		{"not executable", func(t *testing.T, p place) { write(t, p.path, "#!/bin/sh\n", 0o644) }, ErrUnsafe,
 			"DIR/assignor-sticky is not executable: chmod +x DIR/assignor-sticky"},
 		{"too large", func(t *testing.T, p place) {
 			write(t, p.path, "#!/bin/sh\n", 0o755)
 			check(t, os.Truncate(p.path, maxExecutable+1))
-		}, ErrUnsafe, "and an executable may have 1073741824"},
+		}, ErrUnsafe, "the maximum for an executable is 1073741824"},
 		{"another file", func(t *testing.T, p place) { write(t, p.path, "#!/bin/sh\n", 0o755) }, ErrChanged,
-			"if that is meant, lock it again with \"assignctl plugin lock\""},
+			"if the change is intended, lock it again with \"assignctl plugin lock\""},
 		{"that of another platform", func(t *testing.T, p place) {
 			other := "#!/bin/sh\nexit 7\n"
 			write(t, p.path, other, 0o755)
@@ -180,7 +184,9 @@ func TestNamesAreNoPaths(t *testing.T) {
 	}
 	defer c.Close()
 	for _, name := range []string{"", ".", "..", "../sticky", "/sticky", "a/b", `a\b`, "sticky/", "x/../sticky", "Sticky", "sticky\x00", "sticky\n", "-x", "x-", strings.Repeat("x", 64)} {
-		if _, err := c.Load(name); !errors.Is(err, ErrUnsafe) || !strings.Contains(err.Error(), "no name of a plugin: up to 63 small letters, digits") {
+		if _, err := c.Load(name); !errors.Is(err, ErrUnsafe) || !strings.Contains(err.Error(),
+			"invalid plugin name") ||
+			!strings.Contains(err.Error(), "use up to 63 lowercase letters and digits") {
 			t.Errorf("%q: %v", name, err)
 		}
 	}

@@ -10,7 +10,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// ProtocolVersion is the version of the protocol between hosts and plugins that this package speaks.
+// ProtocolVersion is the version of the host-plugin protocol that this package
+// implements.
 const ProtocolVersion = 1
 
 // handshake tells a plugin that a host has started it, and nobody from a shell. It is no secret.

@@ -118,7 +118,8 @@ func (i *image) identity() (platform, sum string, err error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if !i.intact() {
-		return "", "", fmt.Errorf("%w: while it ran it changed, or removed, the copy of its file that it was started from", ErrChanged)
+		return "", "", fmt.Errorf("%w: the plugin modified or removed the private copy of its executable while it ran",
+			ErrChanged)
 	}
 	return Sum(i.copied)
 }

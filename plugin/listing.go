@@ -15,16 +15,17 @@ import (
 	"strings"
 )
 
-// Found is a plugin that is in a folder, in the lock file, or in both.
+// Found describes a plugin that is in a folder, in the lock file, or in both.
 type Found struct {
 	Name   string
-	Path   string  // of its executable, "" if there is none, or several
-	Locked *Locked // what the lock says of it, nil if nothing
-	Err    error   // why it would not run, nil if it would
+	Path   string  // the executable's path; "" unless there is exactly one
+	Locked *Locked // the lock file entry, or nil
+	Err    error   // why the plugin cannot run, or nil
 }
 
-// Find lists the plugins of the folders and of the lock file by name, and checks those that are locked by their sha256. It starts none. A lock file or
-// a folder that does not exist has none.
+// Find lists the plugins in the folders and in the lock file, sorted by name.
+// It verifies the SHA-256 of each locked plugin, but starts none. A missing
+// lock file or folder counts as empty.
 func Find(cfg Config) ([]Found, error) {
 	cfg = cfg.withDefaults()
 	lock, err := ReadLock(cfg.Lock)
@@ -98,12 +99,14 @@ func verify(cfg Config, lock *Lock, name string) (path string, err error) {
 	return path, entry.compare(path, hash.Sum(nil))
 }
 
-// Describe starts the executable at a path, whatever it is, has it say what it is and pass a self-test, and returns what a lock file would say
-// of it. environment lists what it gets of the host's environment, by name. Of the configuration, Lock and Folders are not used.
+// Describe runs the executable at path, without checking it against a lock
+// file. It reads the plugin's description, runs a self-test, and returns a lock
+// file entry. environment names the host's environment variables to pass to the
+// plugin. cfg.Lock and cfg.Folders are ignored.
 func Describe(ctx context.Context, cfg Config, path string, environment ...string) (Locked, error) {
 	name, ok := strings.CutPrefix(filepath.Base(path), FilePrefix)
 	if !ok {
-		return Locked{}, fmt.Errorf("%w: %s has to be called %sNAME to be found as a plugin", ErrUnsafe, path, FilePrefix)
+		return Locked{}, fmt.Errorf("%w: %s must be named %sNAME to be found as a plugin", ErrUnsafe, path, FilePrefix)
 	}
 	if err := checkName(name); err != nil {
 		return Locked{}, err

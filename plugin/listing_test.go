@@ -177,12 +177,12 @@ func TestSumKnowsPlatforms(t *testing.T) {
 		{string(windows), "windows/amd64"},
 		{"\xca\xfe\xba\xbe\x00\x00\x00\x02", "lipo -thin"},
 		{"", "empty"},
-		{"MZ", "not known"},
-		{"MZ" + strings.Repeat("\xff", 62), "not known"},
-		{"\x7fELF", "not known"},
-		{elfHead(2, 1, 77, 62), "not known"},
-		{elfHead(2, 1, 0, 7777), "not known"},
-		{"hello", "no executable"},
+		{"MZ", "unknown platform"},
+		{"MZ" + strings.Repeat("\xff", 62), "unknown platform"},
+		{"\x7fELF", "unknown platform"},
+		{elfHead(2, 1, 77, 62), "unknown platform"},
+		{elfHead(2, 1, 0, 7777), "unknown platform"},
+		{"hello", "not a Linux, macOS or Windows executable"},
 	} {
 		path := filepath.Join(t.TempDir(), "x")
 		write(t, path, c.content, 0o755)

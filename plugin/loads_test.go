@@ -90,7 +90,8 @@ func TestSpoiled(t *testing.T) {
 		"no bit to be run":       {"#!/bin/sh\n", "#!/bin/sh\n", 0o644, ErrUnsafe, "is not executable: chmod +x"},
 		"for everybody to write": {"#!/bin/sh\n", "#!/bin/sh\n", 0o757, ErrUnsafe, "chmod o-w"},
 		"gone":                   {"#!/bin/sh\n", "", 0, ErrNotFound, "assignor-p: no such file"},
-		"for another platform":   {foreign, foreign, 0o755, ErrStart, "it is an executable for linux/riscv64, and this is " + Platform()},
+		"for another platform": {foreign, foreign, 0o755, ErrStart,
+			"it is an executable for linux/riscv64, but this platform is " + Platform()},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newStage(t)
@@ -144,12 +145,15 @@ func TestNotExecuted(t *testing.T) {
 		want  error
 		cause string
 	}{
-		"no executable":       {"x", 0o755, ErrStart, "exec format error"},
-		"another platform":    {"\x7fELF\x02\x01\x01" + strings.Repeat("\x00", 9) + "\x02\x00\xb7\x00" + strings.Repeat("\x00", 60), 0o755, ErrStart, "exec format error"},
-		"no interpreter":      {"#!/no/such/interpreter\n", 0o755, ErrStart, "the interpreter in its first line may be missing"},
-		"no bit to be run":    {"#!/bin/sh\n", 0o644, ErrUnsafe, "chmod +x"},
-		"script that ends":    {"#!/bin/sh\necho the cause >&2\nexit 9\n", 0o755, ErrStart, "it ended: exit status 9 before it was ready; it wrote: the cause"},
-		"script that is mute": {"#!/bin/sh\n", 0o755, ErrStart, "it ended with status 0"},
+		"no executable": {"x", 0o755, ErrStart, "exec format error"},
+		"another platform": {"\x7fELF\x02\x01\x01" + strings.Repeat("\x00", 9) + "\x02\x00\xb7\x00" +
+			strings.Repeat("\x00", 60), 0o755, ErrStart, "exec format error"},
+		"no interpreter": {"#!/no/such/interpreter\n", 0o755, ErrStart,
+			"the interpreter in its first line may be missing"},
+		"no bit to be run": {"#!/bin/sh\n", 0o644, ErrUnsafe, "chmod +x"},
+		"script that ends": {"#!/bin/sh\necho the cause >&2\nexit 9\n", 0o755, ErrStart,
+			"it exited: exit status 9 before it was ready; it wrote: the cause"},
+		"script that is mute": {"#!/bin/sh\n", 0o755, ErrStart, "it exited with status 0"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(folder(t), FilePrefix+"x")

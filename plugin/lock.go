@@ -14,34 +14,39 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// DefaultLock is what a lock file is called.
+// DefaultLock is the default name of the lock file.
 const DefaultLock = "assignors.lock"
 
 // LockVersion is the version of lock files that this package writes, and the newest that it reads.
 const LockVersion = 1
 
-// A Lock is what a lock file says: which plugins may run. See [ReadLock].
+// A Lock is the content of a lock file, which lists the plugins that may run.
+// See [ReadLock].
 type Lock struct {
-	Version int      `yaml:"version"` // of the file's format
-	Plugins []Locked `yaml:"plugins"` // by name
+	Version int      `yaml:"version"` // the version of the file format
+	Plugins []Locked `yaml:"plugins"` // sorted by name
 }
 
-// Locked is one plugin that may run, as it has described itself when it was locked.
+// Locked is a lock file entry. It records how a plugin described itself when it
+// was locked.
 type Locked struct {
-	Name    string `yaml:"name"`    // its executable is "assignor-" and this
-	Version string `yaml:"version"` // its own
+	Name    string `yaml:"name"`    // the executable is named assignor-NAME
+	Version string `yaml:"version"` // the plugin's own version
 
-	Protocol     int    `yaml:"protocol"`                // of the plugin protocol
-	Assignor     string `yaml:"assignor"`                // its name on Kafka's wire
+	Protocol     int    `yaml:"protocol"`                // the plugin protocol version
+	Assignor     string `yaml:"assignor"`                // the Kafka protocol name
 	Rebalance    string `yaml:"rebalance"`               // "eager" or "cooperative"
-	UserData     bool   `yaml:"user-data,omitempty"`     // it sends data with joins
-	OnAssignment bool   `yaml:"on-assignment,omitempty"` // it is told of assignments
+	UserData     bool   `yaml:"user-data,omitempty"`     // it implements UserData
+	OnAssignment bool   `yaml:"on-assignment,omitempty"` // it implements OnAssignment
 
-	// Signals names what is measured for it, sorted: see [strategy.SignalUser].
+	// Signals lists the signals that the plugin uses, sorted. See
+	// [strategy.SignalUser].
 	Signals []string `yaml:"signals,omitempty,flow"`
-	// Environment lists what it gets of the host's environment, by name.
+	// Environment names the host's environment variables that the plugin
+	// receives.
 	Environment []string `yaml:"environment,omitempty,flow"`
-	// SHA256 is that of its executable, in hexadecimal, by platform, or for "any" of a script's.
+	// SHA256 maps each platform to the executable's SHA-256, in hexadecimal. A
+	// script uses the platform "any".
 	SHA256 map[string]string `yaml:"sha256"`
 }
 
@@ -60,13 +65,13 @@ func (p *Locked) check() error {
 	}
 	switch {
 	case !wireName.MatchString(p.Assignor):
-		return fmt.Errorf("its assignor's name %q is not one of 1 to 249 letters, digits, \".\", \"_\" and \"-\"", p.Assignor)
+		return fmt.Errorf("invalid assignor name %q: use 1 to 249 letters, digits, \".\", \"_\" and \"-\"", p.Assignor)
 	case p.Rebalance != strategy.ProtocolEager.String() && p.Rebalance != strategy.ProtocolCooperative.String():
-		return fmt.Errorf("rebalance is %q, and has to be eager or cooperative", p.Rebalance)
+		return fmt.Errorf("invalid rebalance value %q: use eager or cooperative", p.Rebalance)
 	case p.Protocol < 1:
-		return errors.New("it does not say which version of the plugin protocol it speaks, as in \"protocol: 1\"")
+		return errors.New("the plugin protocol version is missing; add \"protocol: 1\"")
 	case !versionText.MatchString(p.Version):
-		return fmt.Errorf("its version %q is not one of 1 to 64 printable characters of ASCII without spaces", p.Version)
+		return fmt.Errorf("invalid version %q: use 1 to 64 printable ASCII characters without spaces", p.Version)
 	case len(p.SHA256) == 0:
 		return errors.New("it has no sha256")
 	}
@@ -75,10 +80,10 @@ func (p *Locked) check() error {
 	}
 	for _, platform := range slices.Sorted(maps.Keys(p.SHA256)) {
 		if platform != AnyPlatform && !platformName.MatchString(platform) {
-			return fmt.Errorf("%q is no platform such as %s, or %q", platform, Platform(), AnyPlatform)
+			return fmt.Errorf("invalid platform %q: use a name such as %s, or %q", platform, Platform(), AnyPlatform)
 		}
 		if !hexSum.MatchString(p.SHA256[platform]) {
-			return fmt.Errorf("the sha256 for %s is not 64 hexadecimal digits in small letters", platform)
+			return fmt.Errorf("the sha256 for %s is not 64 lowercase hexadecimal digits", platform)
 		}
 	}
 	for i, v := range p.Environment {
@@ -86,25 +91,29 @@ func (p *Locked) check() error {
 		case slices.Contains(p.Environment[:i], v):
 			return fmt.Errorf("the environment variable %s is listed twice", v)
 		case !variableName.MatchString(v):
-			return fmt.Errorf("%q is no name of an environment variable", v)
+			return fmt.Errorf("invalid environment variable name %q", v)
 		case strings.HasPrefix(v, "PLUGIN_"), strings.HasPrefix(v, handshake.MagicCookieKey):
-			return fmt.Errorf("the environment variable %s is one that the host sets, and cannot be passed on", v)
+			return fmt.Errorf("the environment variable %s is reserved for the host and cannot be passed on", v)
 		}
 	}
 	return nil
 }
 
-// ValidName says whether a plugin can be called that: up to 63 small letters, digits, and "-", "_" or "." between them.
+// ValidName reports whether name is a valid plugin name. A name has up to 63
+// characters: lowercase letters and digits, with "-", "_" or "." allowed
+// between them.
 func ValidName(name string) bool { return pluginWord.MatchString(name) }
 
 func checkName(name string) error {
 	if !ValidName(name) {
-		return fmt.Errorf("%w: %q is no name of a plugin: up to 63 small letters, digits, and \"-\", \"_\", \".\" between them", ErrUnsafe, name)
+		return fmt.Errorf("%w: invalid plugin name %q: use up to 63 lowercase letters and digits, with \"-\", \"_\" "+
+			"or \".\" between them", ErrUnsafe, name)
 	}
 	return nil
 }
 
-// Find returns what is locked under a name.
+// Find returns the entry for the named plugin, and reports whether there is
+// one.
 func (l *Lock) Find(name string) (Locked, bool) {
 	for _, p := range l.Plugins {
 		if p.Name == name {
@@ -127,7 +136,8 @@ func (l *Lock) entry(name, path string) (*Locked, error) {
 		return nil, err
 	}
 	if p.Protocol != ProtocolVersion {
-		return nil, fmt.Errorf("%w: it is locked as one that speaks version %d of the plugin protocol, and this host speaks version %d: build it with a version of assignkit that fits and lock it again, or upgrade the host",
+		return nil, fmt.Errorf("%w: it is locked for plugin protocol version %d, but this host uses version %d: "+
+			"rebuild it with a matching assignkit version and lock it again, or upgrade the host",
 			ErrStart, p.Protocol, ProtocolVersion)
 	}
 	return &p, nil
@@ -144,7 +154,8 @@ func (p *Locked) compare(path string, is []byte) error {
 			return fmt.Errorf("%w: %s is the executable for %s, and this is %s: install the one for this platform", ErrChanged, path, platform, Platform())
 		}
 	}
-	return fmt.Errorf("%w: the sha256 of %s is %x, and %x is locked; if that is meant, lock it again with \"assignctl plugin lock\"", ErrChanged, path, is, expected)
+	return fmt.Errorf("%w: the sha256 of %s is %x, but the lock file has %x; if the change is intended, lock it "+
+		"again with \"assignctl plugin lock\"", ErrChanged, path, is, expected)
 }
 
 // sum returns the sha256 for a platform, or that for any, as bytes.
@@ -154,14 +165,17 @@ func (p *Locked) sum(platform string) ([]byte, error) {
 		sum, ok = p.SHA256[AnyPlatform]
 	}
 	if !ok {
-		return nil, fmt.Errorf("%w: %s is locked for %s, not for %s: lock its executable for that too", ErrNotLocked, p.Name,
+		return nil, fmt.Errorf("%w: %s is locked for %s, not for %s: lock an executable for that platform too",
+			ErrNotLocked, p.Name,
 			strings.Join(slices.Sorted(maps.Keys(p.SHA256)), ", "), platform)
 	}
 	return hex.DecodeString(sum)
 }
 
-// Add enters a plugin. What was locked under its name is replaced, but for the sums of other platforms if it is of the same version and says
-// the same of itself. A script replaces the sums of all platforms, as it runs on each.
+// Add adds an entry, replacing any entry with the same name. If both have the
+// same version and description, the checksums for other platforms are kept. A
+// script replaces the checksums of all platforms, because it runs on all of
+// them.
 func (l *Lock) Add(p Locked) {
 	p.SHA256 = maps.Clone(p.SHA256)
 	p.Environment, p.Signals = slices.Clone(p.Environment), slices.Clone(p.Signals)

@@ -29,8 +29,8 @@ const lockHead = `# The assignor plugins that may run here, by what they are: a 
 # Made by "assignctl plugin lock". Read in review what it changes.
 `
 
-// ReadLock reads a lock file. An error of its content is an [ErrLock]. A lock file that everybody may write to, or put another in the place of, is
-// refused with [ErrUnsafe].
+// ReadLock reads a lock file. It returns [ErrLock] if the content is invalid,
+// and [ErrUnsafe] if any user could modify or replace the file.
 func ReadLock(path string) (*Lock, error) {
 	f, err := openNow(path)
 	if err != nil {
@@ -87,9 +87,10 @@ func parseLock(data []byte) (*Lock, error) {
 	}
 	switch {
 	case version.Version > LockVersion:
-		return nil, fmt.Errorf("it is of version %d, and this program reads version %d: use a newer one", version.Version, LockVersion)
+		return nil, fmt.Errorf("it has format version %d, but this program reads version %d: upgrade the program",
+			version.Version, LockVersion)
 	case version.Version < 1:
-		return nil, errors.New("it does not say of which version it is; a lock file begins with \"version: 1\"")
+		return nil, errors.New("the format version is missing; a lock file begins with \"version: 1\"")
 	}
 	l := &Lock{}
 	if err := yaml.Load(data, l, lockLimits, yaml.WithKnownFields()); err != nil {
@@ -111,10 +112,10 @@ func checkDocument(data []byte) error {
 		return notYAML(err)
 	}
 	if err := loader.Load(&yaml.Node{}); !errors.Is(err, io.EOF) {
-		return errors.New("something follows its end, after \"---\"")
+		return errors.New("it has a second YAML document, after \"---\"")
 	}
 	if len(document.Content) != 1 || document.Content[0].Kind != yaml.MappingNode {
-		return errors.New("it is no lock file, which begins with \"version: 1\"")
+		return errors.New("it is not a lock file, which begins with \"version: 1\"")
 	}
 	return plain(&document)
 }
@@ -136,15 +137,15 @@ func notYAML(err error) error {
 func plain(n *yaml.Node) error {
 	switch {
 	case n.Kind == yaml.AliasNode, n.Anchor != "":
-		return fmt.Errorf("line %d: anchors and aliases are not understood in lock files: write out what they stand for", n.Line)
+		return fmt.Errorf("line %d: anchors and aliases are not supported in lock files: write the values out", n.Line)
 	case n.Style&yaml.TaggedStyle != 0:
-		return fmt.Errorf("line %d: tags are not understood in lock files", n.Line)
+		return fmt.Errorf("line %d: tags are not supported in lock files", n.Line)
 	case n.Kind == yaml.MappingNode && len(n.Content)/2 > maxFields:
 		return fmt.Errorf("line %d: more than %d fields", n.Line, maxFields)
 	case n.Kind == yaml.SequenceNode && len(n.Content) > maxPlugins:
-		return fmt.Errorf("line %d: a list of more than %d", n.Line, maxPlugins)
+		return fmt.Errorf("line %d: a list has more than %d items", n.Line, maxPlugins)
 	case n.Kind == yaml.ScalarNode && n.Tag == "!!merge":
-		return fmt.Errorf("line %d: \"<<\" is not understood in lock files", n.Line)
+		return fmt.Errorf("line %d: \"<<\" is not supported in lock files", n.Line)
 	}
 	for _, inner := range n.Content {
 		if err := plain(inner); err != nil {
@@ -170,8 +171,9 @@ func (l *Lock) check() error {
 	return nil
 }
 
-// Write writes the lock to a file, in one step: who reads it has it whole, as it was or as it is. What is written does not depend on the order of plugins.
-// A lock that could not be read again is not written: the error is an [ErrLock], or an [ErrUnsafe] if everybody may write to the folder.
+// Write replaces the file at path atomically, with the plugins sorted by name.
+// It refuses to write a file that [ReadLock] would reject. The error is then
+// [ErrLock], or [ErrUnsafe] if the folder is world-writable.
 func (l *Lock) Write(path string) error {
 	data, err := l.encode()
 	if err != nil {

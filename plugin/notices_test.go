@@ -57,7 +57,7 @@ func TestNoticesHang(t *testing.T) {
 	if _, err := a.UserData(nil); !errors.Is(err, ErrUnresponsive) {
 		t.Error(err)
 	}
-	if len(s.log.all("an old one was left out")) == 0 {
+	if len(s.log.all("dropped the oldest assignment notification")) == 0 {
 		t.Error("nothing says that notices were left out")
 	}
 	_ = a.Close()

@@ -88,7 +88,7 @@ func (o *output) end() {
 }
 
 func (o *output) reportDropped(lines int) {
-	o.log.Warn("the plugin writes too much; lines were dropped", "lines", lines)
+	o.log.Warn("plugin output exceeds the rate limit; dropped lines", "lines", lines)
 }
 
 // read takes lines until r ends. Each goes to see first, which may be nil; those it returns true for go no further. Of a line that is too long, what see

@@ -29,7 +29,8 @@ func TestOutputDrops(t *testing.T) {
 		t.Errorf("the tail is %q", tail)
 	}
 	o.line(now.Add(time.Second), "later")
-	if said := book.all("lines were dropped"); len(said) != 1 || !strings.Contains(said[0], "level=WARN") || !strings.Contains(said[0], "lines=800") {
+	if said := book.all("dropped lines"); len(said) != 1 || !strings.Contains(said[0], "level=WARN") ||
+		!strings.Contains(said[0], "lines=800") {
 		t.Error(said)
 	}
 	if len(book.all("later")) != 1 {
@@ -40,7 +41,7 @@ func TestOutputDrops(t *testing.T) {
 	}
 	o.end()
 	o.end()
-	if said := book.all("lines were dropped"); len(said) != 2 || !strings.Contains(said[1], "lines=2") {
+	if said := book.all("dropped lines"); len(said) != 2 || !strings.Contains(said[1], "lines=2") {
 		t.Error(said)
 	}
 }

@@ -13,10 +13,12 @@ import (
 	"runtime"
 )
 
-// AnyPlatform stands in a lock file for a plugin that is a script, which runs wherever its interpreter does.
+// AnyPlatform is the platform name that a lock file uses for a script, which
+// runs wherever its interpreter does.
 const AnyPlatform = "any"
 
-// Platform returns the platform that this program runs on, as a lock file names it: "linux/amd64".
+// Platform returns the current platform as a lock file names it, such as
+// "linux/amd64".
 func Platform() string { return runtime.GOOS + "/" + runtime.GOARCH }
 
 // platformOf says which platform an executable is for, by its first bytes.
@@ -40,12 +42,12 @@ func platformOf(f io.ReaderAt) (string, error) {
 	case n >= 8 && binary.LittleEndian.Uint32(head) == macho.Magic64:
 		os, arch = "darwin", machoArch[macho.Cpu(binary.LittleEndian.Uint32(head[4:]))]
 	case n >= 8 && binary.BigEndian.Uint32(head) == macho.MagicFat:
-		return "", errors.New("it has several executables in one file, for several platforms; take them apart with lipo -thin")
+		return "", errors.New("it is a universal binary for several platforms; extract one with lipo -thin")
 	default:
-		return "", errors.New("it is no executable: neither of Linux, macOS or Windows, nor a script with an interpreter in its first line")
+		return "", errors.New("it is not a Linux, macOS or Windows executable, or a script that begins with #!")
 	}
 	if os == "" || arch == "" {
-		return "", errors.New("it is an executable for a platform that is not known")
+		return "", errors.New("it is an executable for an unknown platform")
 	}
 	return os + "/" + arch, nil
 }
@@ -108,7 +110,7 @@ func fileKind(path string) string {
 	defer f.Close() //nolint:errcheck // only read
 	switch platform, err := platformOf(f); {
 	case err != nil:
-		return fmt.Sprintf("nothing to run (%s)", err)
+		return fmt.Sprintf("not runnable (%s)", err)
 	case platform == AnyPlatform:
 		return "a script"
 	default:

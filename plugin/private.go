@@ -65,7 +65,7 @@ func (p *private) socketDir() (string, error) {
 			return dir, nil
 		}
 	}
-	return "", unusable(fmt.Errorf("the path %s is %d bytes too long for sockets in it, and none of %v is writable",
+	return "", unusable(fmt.Errorf("the path %s is %d bytes too long for a socket, and none of %v is writable",
 		filepath.Dir(p.path), len(p.path)-maxFolder, shortBases))
 }
 
@@ -131,7 +131,7 @@ func notCopied(to string, err error) error {
 }
 
 func unusable(err error) error {
-	return fmt.Errorf("%w: %w: set Private, or TMPDIR, to another one", ErrPrivate, err)
+	return fmt.Errorf("%w: %w: set Private, or TMPDIR, to another folder", ErrPrivate, err)
 }
 
 // make makes the folder unless there is one, and removes those of hosts that have died.

@@ -38,7 +38,7 @@ func TestLongPrivateFolder(t *testing.T) {
 
 	defer func(bases []string) { shortBases = bases }(shortBases)
 	shortBases = []string{filepath.Join(dir, "none")}
-	if err := use(cfg); !errors.Is(err, ErrPrivate) || !strings.Contains(err.Error(), "bytes too long for sockets") {
+	if err := use(cfg); !errors.Is(err, ErrPrivate) || !strings.Contains(err.Error(), "bytes too long for a socket") {
 		t.Errorf("without a short folder: %v", err)
 	}
 }

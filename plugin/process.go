@@ -69,7 +69,7 @@ func (l *launch) start(ctx context.Context) (*process, error) {
 	defer cancel()
 	tlsConfig, certificate, err := newCertificate(time.Now())
 	if err != nil {
-		return nil, fmt.Errorf("%w: making a certificate: %w", ErrStart, err)
+		return nil, fmt.Errorf("%w: creating a certificate: %w", ErrStart, err)
 	}
 	id := rand.Text()
 	p := &process{out: l.out, timeout: l.timeout, runner: newRunner(l.path, id, l.memory, l.out)}
@@ -161,7 +161,8 @@ func (p *process) whyNot(ctx context.Context, l *launch, err error) error {
 	shake := p.runner.shaken()
 	switch {
 	case shake != nil && shake.version != ProtocolVersion:
-		return fmt.Errorf("it speaks version %d of the plugin protocol, and this host version %d: build it with a version of assignkit that fits, or upgrade the host", shake.version, ProtocolVersion)
+		return fmt.Errorf("it uses plugin protocol version %d, but this host uses version %d: rebuild it with a "+
+			"matching assignkit version, or upgrade the host", shake.version, ProtocolVersion)
 	case p.runner.ID() == "":
 		return notExecuted(l.path, err)
 	case errors.Is(err, context.DeadlineExceeded):
@@ -185,7 +186,7 @@ func notExecuted(path string, err error) error {
 	}
 	switch {
 	case errors.Is(err, syscall.ENOEXEC):
-		return fmt.Errorf("%w: it is %s, and this is %s", err, fileKind(path), Platform())
+		return fmt.Errorf("%w: it is %s, but this platform is %s", err, fileKind(path), Platform())
 	case errors.Is(err, syscall.EACCES):
 		return fmt.Errorf("%w: the folder that plugins are copied to may be mounted noexec; set another one with Config.Private or TMPDIR", err)
 	case errors.Is(err, syscall.ENOENT):

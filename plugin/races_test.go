@@ -204,7 +204,7 @@ func TestClose(t *testing.T) {
 			if _, err := a.UserData(nil); !errors.Is(err, ErrClosed) {
 				t.Error(err)
 			}
-			if alarms := s.log.all("does not go away"); len(alarms) > 0 {
+			if alarms := s.log.all("process did not exit"); len(alarms) > 0 {
 				t.Error(alarms)
 			}
 			s.gone(t)

@@ -90,7 +90,7 @@ func (r *runner) run(started chan<- error) {
 	pid := r.cmd.Process.Pid
 	r.began(pid, pipes.stdinIn)
 	if err := limitMemory(pid, r.memory); err != nil {
-		r.out.log.Warn("the plugin's memory cannot be limited", "error", err)
+		r.out.log.Warn("limiting the plugin's memory failed", "error", err)
 	}
 	stopWatchdog, err := startWatchdog(pid, r.id)
 	if err != nil {
@@ -241,11 +241,11 @@ func (r *runner) how() string {
 	r.mu.Unlock()
 	switch {
 	case r.waited == nil:
-		return "it ended with status 0"
+		return "it exited with status 0"
 	case killed && !r.cmd.ProcessState.Exited():
 		return ""
 	}
-	return "it ended: " + r.waited.Error()
+	return "it exited: " + r.waited.Error()
 }
 
 // The rest is what go-plugin asks for.
@@ -273,7 +273,8 @@ func (r *runner) ID() string {
 func (r *runner) PluginToHost(network, address string) (string, string, error) {
 	dir := r.socketDir()
 	if network != "unix" || filepath.Dir(filepath.Clean(address)) != dir {
-		return "", "", fmt.Errorf("it listens at %s %s, and has to at a Unix socket in $PLUGIN_UNIX_SOCKET_DIR", network, address)
+		return "", "", fmt.Errorf("it listens on %s %s, but must use a Unix socket in $PLUGIN_UNIX_SOCKET_DIR",
+			network, address)
 	}
 	return network, address, nil
 }

@@ -25,7 +25,7 @@ func selfTest(ctx context.Context, p *process, timeout time.Duration) error {
 		}
 		again, err := tryGroup(ctx, p, g, timeout)
 		if err == nil && !reflect.DeepEqual(a, again) {
-			err = errors.New("the same group was answered in two ways")
+			err = errors.New("two calls for the same group returned different assignments")
 		}
 		if err != nil {
 			return fmt.Errorf("group number %d, %s, again: %w", i+1, g.Name, err)
@@ -59,17 +59,19 @@ func testGroups() []*strategy.Group {
 		return m
 	}
 	return []*strategy.Group{
-		{Name: "one that begins", Generation: 1, Leader: "a", Topics: topics, Members: []strategy.Member{
+		{Name: "a new group", Generation: 1, Leader: "a", Topics: topics, Members: []strategy.Member{
 			member("a", both), member("b", both), member("c", both[:1]),
 		}},
-		{Name: "one that a member joins", Generation: 2, Leader: "a", Topics: topics, Members: []strategy.Member{
+		{Name: "a group that a member joins", Generation: 2, Leader: "a", Topics: topics, Members: []strategy.Member{
 			member("a", both, strategy.TopicPartitions{Topic: "orders", Partitions: []int32{0, 1, 2}}, strategy.TopicPartitions{Topic: "payments", Partitions: []int32{0, 1}}),
 			member("b", both, strategy.TopicPartitions{Topic: "orders", Partitions: []int32{3, 4, 5}}, strategy.TopicPartitions{Topic: "payments", Partitions: []int32{2}}),
 			member("c", both),
 		}},
-		{Name: "one with odd claims", Generation: 3, Leader: "b", Topics: slices.Clone(topics), Members: []strategy.Member{
-			member("b", both, strategy.TopicPartitions{Topic: "orders", Partitions: []int32{5, 0, 17}}, strategy.TopicPartitions{Topic: "gone", Partitions: []int32{1}}),
-			member("a", both, strategy.TopicPartitions{Topic: "orders", Partitions: []int32{0}}),
-		}},
+		{Name: "a group with inconsistent claims",
+			Generation: 3, Leader: "b", Topics: slices.Clone(topics), Members: []strategy.Member{
+				member("b", both, strategy.TopicPartitions{Topic: "orders", Partitions: []int32{5, 0, 17}},
+					strategy.TopicPartitions{Topic: "gone", Partitions: []int32{1}}),
+				member("a", both, strategy.TopicPartitions{Topic: "orders", Partitions: []int32{0}}),
+			}},
 	}
 }

@@ -18,22 +18,33 @@ import (
 // closeTime is what an assignor's Close may take when the plugin ends.
 const closeTime = 300 * time.Millisecond
 
-// Serve is the whole main of a plugin: it answers a host's calls with an assignor, and returns or ends the process when the host ends it
-// or is gone. Started by hand it says what it is and exits with 1.
+// Serve is a plugin's entire main function. It serves the host's calls with a.
+// When the host stops the plugin or dies, Serve returns or exits the process.
+// If the executable is run by hand, Serve prints a short explanation and exits
+// with status 1. It panics if a is nil.
 //
-// The assignor is asked from several goroutines at once, as [strategy.Assignor] says. An optional [strategy.Notifier],
-// [strategy.UserDataProvider] or [strategy.SignalUser], which must always name the same signals, is offered to the host, and [Versioner] asked; an assignor with units ([strategy.UnitProvider]) that is
-// to rebalance cooperatively has to be served as [strategy.Cooperative], as units do not go over the wire. One that is an [io.Closer]
-// is closed at the end, which may take 300 ms. A panic becomes an error of the call, with its stack in the log.
+// The assignor is called concurrently, as [strategy.Assignor] describes. If it
+// panics, the call fails and the stack is logged. Its optional interfaces work
+// as follows:
 //
-// Serve panics without an assignor. It sets slog's default logger: what is logged reaches the log of the host with its level. What is printed to standard output or
-// standard error is logged there line by line.
+//   - [strategy.Notifier], [strategy.UserDataProvider] and [Versioner] are
+//     exposed to the host.
+//   - [strategy.SignalUser] is exposed too, and must always return the same
+//     signals.
+//   - [strategy.UnitProvider] is not exposed. To rebalance cooperatively with
+//     units, wrap a in [strategy.Cooperative] before serving it.
+//   - An [io.Closer] is closed at shutdown, and has 300 ms to return.
+//
+// Serve replaces slog's default logger, so log records reach the host's log
+// with their level. Standard output and standard error are logged there line by
+// line.
 func Serve(a strategy.Assignor) {
 	if a == nil {
 		panic("plugin: Serve: no assignor")
 	}
 	if os.Getenv(handshake.MagicCookieKey) != handshake.MagicCookieValue {
-		fmt.Fprintf(os.Stderr, "%[1]s is an assignor plugin (%[2]s), which a host starts. To have it used, lock it:\n  assignctl plugin lock %[1]s\n",
+		fmt.Fprintf(os.Stderr, "%[1]s is an assignor plugin (%[2]s) and must be started by a host. To use it, lock "+
+			"it:\n  assignctl plugin lock %[1]s\n",
 			filepath.Base(os.Args[0]), a.Name())
 		os.Exit(1)
 	}

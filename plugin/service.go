@@ -19,8 +19,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Versioner is an optional interface of an assignor that is served: its version, for people, as in "1.4.0". Without it the version
-// is that of the main module, as go build -ldflags or a tag has set it.
+// Versioner is an optional interface through which a served assignor reports a
+// human-readable version, such as "1.4.0". The default is the main module's
+// version from the build information, or "0.0.0" if there is none.
 type Versioner interface{ Version() string }
 
 // Messages of sizes in between are compressed. The largest are not, as bytes that do not compress would then be more than a message may have.
@@ -80,7 +81,7 @@ func (s *service) Assign(ctx context.Context, r *pluginproto.AssignRequest) (_ *
 	defer answerPanic(&err)
 	g, err := wire.Group(r)
 	if err != nil {
-		return nil, status.Errorf(codes.InvalidArgument, "the group makes no sense: %v", err)
+		return nil, status.Errorf(codes.InvalidArgument, "invalid group: %v", err)
 	}
 	a, err := s.assignor.Assign(ctx, g)
 	if err != nil {
@@ -88,14 +89,15 @@ func (s *service) Assign(ctx context.Context, r *pluginproto.AssignRequest) (_ *
 	}
 	answer, err := wire.AssignResponse(g, &a)
 	if err != nil {
-		return nil, status.Errorf(codes.Internal, "the answer is invalid: %v", err)
+		return nil, status.Errorf(codes.Internal, "the assignment is invalid: %v", err)
 	}
 	switch size := proto.Size(answer); {
 	case size > wire.MaxMessage:
-		return nil, status.Errorf(codes.ResourceExhausted, "the answer has %d bytes, and %d is the most", size, wire.MaxMessage)
+		return nil, status.Errorf(codes.ResourceExhausted, "the response has %d bytes, and the maximum is %d",
+			size, wire.MaxMessage)
 	case compresses(size):
 		if err := grpc.SetSendCompressor(ctx, gzip.Name); err != nil {
-			return nil, status.Errorf(codes.Internal, "compressing the answer: %v", err)
+			return nil, status.Errorf(codes.Internal, "compressing the response: %v", err)
 		}
 	}
 	return answer, nil
@@ -105,7 +107,7 @@ func (s *service) OnAssignment(_ context.Context, r *pluginproto.OnAssignmentReq
 	defer answerPanic(&err)
 	received, err := wire.Received(r)
 	if err != nil {
-		return nil, status.Errorf(codes.InvalidArgument, "the assignment makes no sense: %v", err)
+		return nil, status.Errorf(codes.InvalidArgument, "invalid assignment: %v", err)
 	}
 	strategy.Notify(s.assignor, received)
 	return &pluginproto.OnAssignmentResponse{}, nil

@@ -84,7 +84,8 @@ func TestOtherSignals(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = a.Assign(t.Context(), testGroups()[0])
-	if !errors.Is(err, ErrChanged) || !strings.Contains(err.Error(), "looking at heat, lag, uptime, where the lock says") {
+	if !errors.Is(err, ErrChanged) || !strings.Contains(err.Error(),
+		"with signals heat, lag, uptime, but the lock file has") {
 		t.Error(err)
 	}
 	entry.Signals = nil
@@ -103,10 +104,10 @@ func TestSignalsThatCannotBe(t *testing.T) {
 		signals []string
 		says    string
 	}{
-		{"too many", many, "it looks at 65 signals or more, and 64 are the most"},
-		{"no name", []string{"lag", ""}, `the name of its signal "" is not one of`},
-		{"odd bytes", []string{"\x1b[2J"}, `the name of its signal "?[2J" is not one of`},
-		{"a long name", []string{strings.Repeat("x", 1<<20)}, "is not one of 1 to 249"},
+		{"too many", many, "too many signals: at least 65, and the maximum is 64"},
+		{"no name", []string{"lag", ""}, `invalid signal name ""`},
+		{"odd bytes", []string{"\x1b[2J"}, `invalid signal name "?[2J"`},
+		{"a long name", []string{strings.Repeat("x", 1<<20)}, "use 1 to 249"},
 	} {
 		err := described(&pluginproto.DescribeResponse{Name: "x", Version: "1", Signals: c.signals}).check()
 		if err == nil || !strings.Contains(err.Error(), c.says) || len(err.Error()) > 1000 {

@@ -64,8 +64,9 @@ func TestSizes(t *testing.T) {
 		{"compressed", compressAbove + 100, 1, ""},
 		{"the answer compressed", 1 << 20, 5, ""},
 		{"just below the limit", most - 100, 1, ""},
-		{"the group above the limit", most, 1, "assign: larger than a message may be: the group of 1 members and 2 partitions has 671089"},
-		{"the answer above the limit", 1 << 20, 65, "assign: larger than a message may be: the answer has 681574"},
+		{"the group above the limit", most, 1,
+			"assign: message too large: the request for 1 members and 2 partitions has 671089"},
+		{"the answer above the limit", 1 << 20, 65, "assign: message too large: the response has 681574"},
 		{"a small group again", 10, 1, ""},
 	} {
 		g := sending(c.size, c.times)

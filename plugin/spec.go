@@ -14,28 +14,32 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Definition returns what "plugin:NAME" stands for in specifications, for a host to register:
+// Definition returns the definition of the "plugin:NAME" specification, for a
+// host to register:
 //
 //	strategy.Register("plugin", plugin.Definition(plugin.Config{}))
 //
-// NAME is a plugin of the lock file. The parameters lock, folder and timeout are used in place of what the configuration says, and a fallback is
-// another specification, percent-encoded where it has an "&" of its own, whose assignor is asked where the plugin fails:
+// NAME is a plugin in the lock file. The parameters lock, folder and timeout
+// override cfg. The parameter fallback is the specification of an assignor to
+// use if the plugin fails. Percent-encode any "&" in it.
 //
 //	plugin:pinned?lock=plugins/assignors.lock&fallback=sticky
 //
-// Assignors of one lock file and folder that are in use at the same time share a catalog, and so a process for each plugin, which ends when
-// the last of them is closed by [strategy.Close]. A plugin that is not locked, or not there, is an error of [strategy.Parse]; none is
-// started before it is asked. [ReloadAll] upgrades them.
+// Open assignors with the same lock file and folder share a catalog, and so
+// share one process per plugin. The process stops when [strategy.Close] closes
+// the last of them. [strategy.Parse] fails if the plugin is missing or not
+// locked. Plugins start on first use, and [ReloadAll] upgrades them.
 func Definition(cfg Config) strategy.Definition {
 	opened := &sharing{cfg: cfg}
 	return strategy.Definition{
-		Summary:  "an assignor in a process of its own: a plugin that a lock file names",
+		Summary:  "runs a plugin listed in a lock file, in a separate process",
 		Argument: "NAME",
 		Parameters: []strategy.Parameter{
-			{Name: "fallback", Summary: "the SPEC that is asked where the plugin fails"},
-			{Name: "folder", Summary: "where its executable is", Default: "that of the lock file"},
+			{Name: "fallback", Summary: "the SPEC to use if the plugin fails"},
+			{Name: "folder", Summary: "the folder with the executable", Default: "the lock file's folder"},
 			{Name: "lock", Summary: "the lock file", Default: filepath.ToSlash(cfg.withDefaults().Lock)},
-			{Name: "timeout", Summary: "milliseconds that a call may take", Kind: strategy.KindInt, Default: strconv.FormatInt(cfg.withDefaults().CallTimeout.Milliseconds(), 10)},
+			{Name: "timeout", Summary: "time limit for a call, in milliseconds",
+				Kind: strategy.KindInt, Default: strconv.FormatInt(cfg.withDefaults().CallTimeout.Milliseconds(), 10)},
 		},
 		New: opened.parsed,
 	}
@@ -67,7 +71,8 @@ func (s *sharing) parsed(spec strategy.Spec) (strategy.Assignor, error) {
 func (s *sharing) load(spec strategy.Spec) (*Assignor, error) {
 	ms := spec.Int("timeout", 1)
 	if ms <= 0 || ms > math.MaxInt32 {
-		return nil, fmt.Errorf("%w: timeout=%d is not within 1..%d milliseconds; leave it out for what the host's configuration says", strategy.ErrSpec, ms, math.MaxInt32)
+		return nil, fmt.Errorf("%w: timeout=%d is not within 1..%d milliseconds; omit it to use the host's default",
+			strategy.ErrSpec, ms, math.MaxInt32)
 	}
 	cfg := s.cfg
 	cfg.Lock = spec.Value("lock", cfg.Lock)
@@ -154,8 +159,9 @@ func (o *openCatalogs) leave(c *sharedCatalog) error {
 	return c.catalog.Close()
 }
 
-// ReloadAll has every catalog that assignors made from specifications use read its lock file again, as [Catalog.Reload] does, and upgrades its
-// plugins. The errors of all are joined; a plugin that could not be upgraded goes on as it was.
+// ReloadAll calls [Catalog.Reload] on every catalog that was opened through a
+// specification, and joins the errors. A plugin that cannot be upgraded keeps
+// running its old version.
 func ReloadAll(ctx context.Context) error {
 	catalogs.mu.Lock()
 	list := slices.Clone(catalogs.list)

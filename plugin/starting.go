@@ -59,7 +59,7 @@ func (s *supervisor) enter() (*process, *attempt, error) {
 	}
 	if s.starting == nil {
 		if left := s.backoff.left(time.Now()); left > 0 {
-			return nil, nil, s.fail("start", fmt.Errorf("%w, for %s, after %d failures, the last of which was: %w",
+			return nil, nil, s.fail("start", fmt.Errorf("%w by %s after %d failures; the last one was: %w",
 				ErrBackoff, left.Round(time.Millisecond), s.backoff.failures, s.cause))
 		}
 		a := &attempt{image: s.image, done: make(chan struct{}), out: newOutput(s.log, &s.spell)}

@@ -6,32 +6,34 @@ import (
 	"time"
 )
 
-// Stats is how a plugin does.
+// Stats holds a plugin's state and counters.
 type Stats struct {
 	Plugin  string
-	Version string // of the last process, "" before the first
-	Running bool   // there is a process
-	Starts  int64  // processes that got ready
-	Answers int64  // calls that it answered, if with an error
-	// Failures counts crashes, calls without an answer in time, answers that make no sense or are larger than a message, and starts that failed.
+	Version string // the version of the latest process; "" before the first start
+	Running bool   // a process is running
+	Starts  int64  // processes that became ready
+	Answers int64  // calls that got a response, including error responses
+	// Failures counts crashes, timeouts, invalid or oversized responses, and
+	// failed starts.
 	Failures        int64
-	Causes          Causes // of the failures, which they add up to
+	Causes          Causes // Failures, split by cause
 	LastFailure     string // "" if there was none
 	LastFailureTime time.Time
-	// Retry is when it may be started again, in the past if it may.
+	// Retry is the earliest time at which the plugin may be restarted. It is in
+	// the past if there is no backoff.
 	Retry time.Time
 
-	Assigns    int64         // calls of Assign that are over, with or without an answer
-	AssignTime time.Duration // of all of them together, starts of the plugin that they waited for included
+	Assigns    int64         // finished Assign calls, successful or not
+	AssignTime time.Duration // their total duration, including waits for the plugin to start
 }
 
-// Causes counts failures by what they were.
+// Causes counts failures by cause.
 type Causes struct {
-	Refused      int64 // the executable is not there, not locked, not the one that was locked, or not safe to run
-	Start        int64 // it did not get ready
-	Crash        int64 // it ended
-	Unresponsive int64 // it did not answer in time
-	Answer       int64 // its answer made no sense, or was larger than a message may be
+	Refused      int64 // the executable is missing, not locked, changed or unsafe
+	Start        int64 // the plugin did not become ready
+	Crash        int64 // the process exited
+	Unresponsive int64 // a call timed out
+	Answer       int64 // a response was invalid or too large
 	Other        int64
 }
 

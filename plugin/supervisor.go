@@ -66,7 +66,7 @@ func (s *supervisor) call(ctx context.Context, op string, f func(context.Context
 		}
 		err = s.ask(ctx, p, op, f)
 		if err == nil && crash != nil {
-			s.log.Warn("the plugin crashed, and has answered when it was asked again", "op", op, "cause", crash.Err, "wrote", crash.Stderr)
+			s.log.Warn("plugin crashed; the retry succeeded", "op", op, "cause", crash.Err, "wrote", crash.Stderr)
 		}
 		if crash != nil || !errors.Is(err, ErrCrashed) || ctx.Err() != nil {
 			return err
@@ -159,7 +159,7 @@ func (s *supervisor) reportEnd(p *process) {
 	}
 	p.unreported = nil
 	s.mu.Unlock()
-	s.log.Warn("plugin ended; it is started anew when it is asked", "cause", cause, "wrote", p.out.last())
+	s.log.Warn("plugin exited; it restarts on the next call", "cause", cause, "wrote", p.out.last())
 }
 
 // answered releases p, which works.
@@ -261,7 +261,7 @@ func (s *supervisor) close() {
 	select {
 	case <-done:
 	case <-time.After(clearTime):
-		s.log.Error("the plugin's process does not go away")
+		s.log.Error("plugin process did not exit")
 	}
 }
 

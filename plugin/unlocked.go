@@ -8,9 +8,11 @@ import (
 	"strings"
 )
 
-// Unlocked starts the executable at a path as a plugin, whatever it is, and returns it as an assignor: for the tests of its author. It reads
-// no lock file and trusts the caller. Of the configuration, Lock and Folders are not used; environment lists what the
-// plugin gets of the host's environment, by name. Who calls it closes the assignor.
+// Unlocked starts the executable at path as a plugin and returns it as an
+// assignor. It is meant for a plugin's own tests: it reads no lock file and
+// trusts the executable. environment names the host's environment variables to
+// pass to the plugin. cfg.Lock and cfg.Folders are ignored. The caller must
+// close the assignor.
 func Unlocked(ctx context.Context, cfg Config, path string, environment ...string) (*Assignor, error) {
 	a, _, err := startUnlocked(ctx, cfg, path, environment)
 	return a, err

@@ -108,19 +108,27 @@ func TestUpgradesThatFail(t *testing.T) {
 	}{
 		{name: "crashes at start", next: script{fault: "crash at start"}, want: ErrStart, words: "exit status 3 before it was ready; it wrote: out of luck"},
 		{name: "hangs at start", next: script{fault: "hang at start"}, time: 300 * time.Millisecond, want: ErrStart, words: "it was not ready yet"},
-		{name: "crashes when asked", next: script{fault: "crash"}, want: ErrCrashed, words: "self-test: group number 1, one that begins: the plugin crashed"},
+		{name: "crashes when asked", next: script{fault: "crash"}, want: ErrCrashed,
+			words: "self-test: group number 1, a new group: the plugin crashed"},
 		{
 			name: "hangs when asked", next: script{fault: "hang"}, time: 4 * time.Second,
 			want: ErrUnresponsive, words: "self-test: group number 1",
 		},
-		{name: "answers with an error", next: script{fault: "error"}, words: "self-test: group number 1, one that begins: no such tenant"},
+		{name: "answers with an error", next: script{fault: "error"},
+			words: "self-test: group number 1, a new group: no such tenant"},
 		{name: "answers with nothing", next: script{fault: "nothing"}, words: "self-test: group number 1"},
-		{name: "is another version", entry: func(e *Locked) { e.Version = "3" }, want: ErrChanged, words: `of version "2", eager, where the lock says "sticky" of version "3"`},
-		{name: "has another name", next: script{name: "other"}, entry: func(e *Locked) { e.Assignor = "sticky" }, want: ErrChanged, words: `it says that it is "other"`},
+		{name: "is another version", entry: func(e *Locked) { e.Version = "3" }, want: ErrChanged,
+			words: `version "2", eager, but the lock file has "sticky" version "3"`},
+		{name: "has another name", next: script{name: "other"}, entry: func(e *Locked) { e.Assignor = "sticky" },
+			want: ErrChanged, words: `the plugin reports "other"`},
 		{name: "is another file", entry: func(e *Locked) { e.SHA256[AnyPlatform] = sumOf("a") }, want: ErrChanged, words: "lock it again"},
-		{name: "changes its name in use", next: script{name: "other"}, want: ErrChanged, words: "it is eager other now and was eager sticky, which cannot change while it is in use: give it another name"},
-		{name: "changes its protocol in use", entry: func(e *Locked) { e.Rebalance = "cooperative" }, want: ErrChanged, words: "cooperative sticky now and was eager sticky"},
-		{name: "speaks another version of the protocol", entry: func(e *Locked) { e.Protocol = 2 }, want: ErrStart, words: "version 2 of the plugin protocol"},
+		{name: "changes its name in use", next: script{name: "other"}, want: ErrChanged,
+			words: "it is now eager other but was eager sticky, which cannot change while it is in use: give the " +
+				"plugin another name"},
+		{name: "changes its protocol in use", entry: func(e *Locked) { e.Rebalance = "cooperative" }, want: ErrChanged,
+			words: "now cooperative sticky but was eager sticky"},
+		{name: "speaks another version of the protocol", entry: func(e *Locked) { e.Protocol = 2 }, want: ErrStart,
+			words: "plugin protocol version 2"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if ranInSubprocess(t) {

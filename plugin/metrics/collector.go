@@ -11,40 +11,45 @@ import (
 // prefix begins the names of all metrics.
 const prefix = "assignkit_plugin_"
 
-// A Collector is the metrics of a catalog's plugins. It is a [prometheus.Collector], made by [New] and safe for concurrent use.
+// A Collector is a [prometheus.Collector] for the plugins of a catalog. Create
+// one with [New]. It is safe for concurrent use.
 type Collector struct {
 	catalog *plugin.Catalog
 
 	info, running, starts, answers, failures, lastFailure, backoff, assign *prometheus.Desc
 }
 
-// New returns a collector, which is registered like any other. One process has one catalog; with several, register each collector with
-// [prometheus.WrapRegistererWith] and a label that tells them apart.
+// New returns a collector for catalog. If a process has several catalogs,
+// register each collector through [prometheus.WrapRegistererWith] with a
+// distinguishing label.
 func New(catalog *plugin.Catalog) *Collector {
 	desc := func(name, help string, by ...string) *prometheus.Desc {
 		return prometheus.NewDesc(prefix+name, help, append([]string{"plugin"}, by...), nil)
 	}
 	return &Collector{
-		catalog:     catalog,
-		info:        desc("info", "1, with the version of the process that was started last.", "version"),
-		running:     desc("running", "1 if there is a process of the plugin, 0 if not: it is started when it is asked something."),
-		starts:      desc("starts_total", "Processes of the plugin that got ready."),
-		answers:     desc("answers_total", "Calls that the plugin has answered, if with an error."),
-		failures:    desc("failures_total", "Times that the plugin crashed, did not answer in time, answered nonsense or could not be started, by cause.", "cause"),
-		lastFailure: desc("last_failure_timestamp_seconds", "When it last did."),
-		backoff:     desc("backoff_seconds", "Time for which the plugin is still left alone after failures, 0 if it may be started."),
-		assign:      desc("assign_duration_seconds", "Time that calls of Assign took, with or without an answer, starts of the plugin included."),
+		catalog: catalog,
+		info:    desc("info", "Always 1, labelled with the version of the latest plugin process.", "version"),
+		running: desc("running", "1 if the plugin process is running, otherwise 0. Plugins start on first use."),
+		starts:  desc("starts_total", "Plugin processes that became ready."),
+		answers: desc("answers_total", "Calls that got a response from the plugin, including error responses."),
+		failures: desc("failures_total", "Plugin crashes, timeouts, invalid responses and failed starts, by cause.",
+			"cause"),
+		lastFailure: desc("last_failure_timestamp_seconds", "Time of the plugin's last failure."),
+		backoff:     desc("backoff_seconds", "Time until the plugin may be restarted after failures, or 0."),
+		assign: desc("assign_duration_seconds",
+			"Duration of Assign calls, successful or not, including plugin starts."),
 	}
 }
 
-// Describe is for the registry.
+// Describe implements [prometheus.Collector].
 func (m *Collector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{m.info, m.running, m.starts, m.answers, m.failures, m.lastFailure, m.backoff, m.assign} {
 		out <- d
 	}
 }
 
-// Collect is for the registry. It asks no plugin, and waits for nothing.
+// Collect implements [prometheus.Collector]. It does not call or wait for any
+// plugin.
 func (m *Collector) Collect(out chan<- prometheus.Metric) {
 	now := time.Now()
 	for _, s := range m.catalog.Stats() {

@@ -1,11 +1,15 @@
-// Package metrics shows Prometheus how assignor plugins do: whether they run, how often they were started, have answered and failed, and why.
+// Package metrics exports Prometheus metrics for assignor plugins: whether they
+// are running, and counts of their starts, responses and failures.
 //
 //	catalog, err := plugin.Open(plugin.Config{})
 //	err = prometheus.Register(metrics.New(catalog))
 //
-// All names begin with assignkit_plugin_; docs/monitoring.md lists them with what they mean. Every series has the label plugin, its name. Every value
-// of every other label is from a closed set, but for version, which is that of the lock file.
+// All metric names begin with assignkit_plugin_, and docs/monitoring.md
+// describes them. Every series has a plugin label with the plugin's name. The
+// version label comes from the lock file. All other labels have a fixed set of
+// values.
 //
-// All of it is read from the catalog whenever metrics are read. Series of a plugin are there while somebody uses it; its counters begin anew when
-// it is used again after that. What is not known is left out, not 0.
+// Values are read from the catalog at each scrape. A plugin's series exist only
+// while it is in use, and its counters restart at zero if it is loaded again.
+// Unknown values are omitted instead of being reported as 0.
 package metrics

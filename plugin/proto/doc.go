@@ -1,8 +1,11 @@
-// Package pluginproto is the protocol between hosts and assignor plugins, generated from assignkit/plugin/v1/assignor.proto, which
-// documents it. Programs in Go do not need it: package plugin has both sides. It is here for hosts and plugins of another kind.
+// Package pluginproto is the gRPC protocol between hosts and assignor plugins.
+// It is generated from assignkit/plugin/v1/assignor.proto, which documents the
+// protocol. Use it to implement your own host or plugin runtime. Most Go
+// programs need only package plugin, which implements both sides.
 //
-// What belongs here: the definition, what is generated from it, and v1.binpb, the protocol as it was released, which later ones have to be
-// compatible with. The script check holds all three against each other.
+// The file v1.binpb holds the released protocol, with which later versions must
+// stay compatible. The script named check verifies the definition against that
+// file and the generated code.
 package pluginproto
 
 //go:generate buf generate

@@ -1,9 +1,7 @@
-// Package python has what assignor plugins in Python are made of: the package assignkit_plugin, which serves an assignor, and the
-// requirements that it has of an interpreter's environment. A project has a copy of both; "assignctl plugin init --language python"
-// makes it.
-//
-// What belongs here: Python that every such plugin needs, and its tests. Hosts are package plugin's and do not know in which language a
-// plugin is.
+// Package python embeds the files that a Python assignor plugin needs: the
+// assignkit_plugin package, which serves an assignor, and its pip requirements.
+// "assignctl plugin init --language python" copies both into a project. A host
+// runs a Python plugin like any other; see package plugin.
 package python
 
 import "embed"

@@ -185,8 +185,8 @@ func TestHostIsTold(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	for what, args := range map[string][]string{
-		"there is no lock file": {"--lock", filepath.Join(t.TempDir(), "none.lock")},
-		"does not name it":      {"--lock", s.lock(), "--plugin", "other"},
+		"none.lock does not exist": {"--lock", filepath.Join(t.TempDir(), "none.lock")},
+		"does not list it":         {"--lock", s.lock(), "--plugin", "other"},
 	} {
 		if err := host(context.Background(), args, io.Discard); err == nil || !strings.Contains(err.Error(), what) {
 			t.Errorf("%q: %v", args, err)

@@ -37,7 +37,7 @@ func TestHungPlugin(t *testing.T) {
 	}
 	g.settles(goldTopic, "gold-1")
 
-	const line = `msg="assignor failed, asking the next"`
+	const line = `msg="assignor failed; trying the next"`
 	log := s.log()
 	if n := strings.Count(log, line); n != 1 {
 		t.Fatalf("%d lines say that the plugin failed", n)

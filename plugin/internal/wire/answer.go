@@ -63,7 +63,7 @@ func AssignResponse(g *strategy.Group, a *strategy.Assignment) (*pluginproto.Ass
 	}
 	for _, id := range slices.Sorted(maps.Keys(a.UserData)) {
 		if _, ok := w.members[id]; !ok {
-			return nil, fmt.Errorf("user data for member %q, who is not of the group", id)
+			return nil, fmt.Errorf("user data for member %q, which is not in the group", id)
 		}
 	}
 	return r, nil
@@ -88,7 +88,8 @@ func (w *answerWriter) owners(a *strategy.Assignment) ([]int32, error) {
 		for i := range list {
 			t := w.topics.find(list[i].Topic)
 			if t < 0 {
-				return nil, fmt.Errorf("member %q is given partitions of topic %q, which is not of the group", id, list[i].Topic)
+				return nil, fmt.Errorf("member %q is given partitions of topic %q, which is not in the group", id,
+					list[i].Topic)
 			}
 			of := owners[w.base[t]:w.base[t+1]]
 			for _, p := range list[i].Partitions {
@@ -105,7 +106,7 @@ func (w *answerWriter) owners(a *strategy.Assignment) ([]int32, error) {
 	if seen < len(a.Members) {
 		for _, id := range slices.Sorted(maps.Keys(a.Members)) {
 			if _, ok := w.members[id]; !ok {
-				return nil, fmt.Errorf("member %q is given something, and is not of the group", id)
+				return nil, fmt.Errorf("member %q is given something, and is not in the group", id)
 			}
 		}
 	}
@@ -130,7 +131,8 @@ func (w *answerWriter) unassigned(list []strategy.Unassigned) (*pluginproto.Unas
 		if u.For != "" {
 			m, ok := w.members[u.For]
 			if !ok {
-				return nil, fmt.Errorf("partition %d of topic %q waits for member %q, who is not of the group", u.Partition, u.Topic, u.For)
+				return nil, fmt.Errorf("partition %d of topic %q waits for member %q, which is not in the group",
+					u.Partition, u.Topic, u.For)
 			}
 			c.ForMembers = set(c.ForMembers, len(list), i, m+1)
 		}
@@ -157,7 +159,7 @@ func set(column []int32, length, i int, v int32) []int32 {
 func (w *answerWriter) number(topic string, partition int32) (int32, error) {
 	t := w.topics.find(topic)
 	if t < 0 {
-		return 0, fmt.Errorf("topic %q is said to be unassigned, and is not of the group", topic)
+		return 0, fmt.Errorf("topic %q is said to be unassigned, and is not in the group", topic)
 	}
 	if n := w.base[t+1] - w.base[t]; partition < 0 || partition >= n {
 		return 0, fmt.Errorf("partition %d of topic %q is said to be unassigned, and the topic has %d", partition, topic, n)

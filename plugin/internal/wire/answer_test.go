@@ -122,7 +122,7 @@ func TestAnswersWithoutRoom(t *testing.T) {
 		{"a partition for two", strategy.Assignment{Members: map[string][]strategy.TopicPartitions{"a": {list("t", 1)}, "b": {list("t", 0, 1)}}},
 			`partition 1 of topic "t" is given to member "a" and to member "b"`},
 		{"a partition twice", given("a", list("t", 1, 1)), `partition 1 of topic "t" is given to member "a" and to member "a"`},
-		{"a stranger", given("x", list("t", 1)), `member "x" is given something, and is not of the group`},
+		{"a stranger", given("x", list("t", 1)), `member "x" is given something, and is not in the group`},
 		{"a stranger who gets nothing", given("x"), `member "x"`},
 		{"another topic", given("a", list("gone", 1)), `member "a" is given partitions of topic "gone"`},
 		{"a partition too many", given("a", list("t", 3)), `member "a" is given partition 3 of topic "t", which has 3`},
