@@ -10,7 +10,8 @@ import (
 
 var _ strategy.Explainer = Assignor{}
 
-// Explain says that a partition is in a member's stretch of its topic. Loads are told beside it, though nobody looks at them.
+// Explain explains a partition's placement by the member's range of the topic.
+// It also reports loads, although they do not affect the assignment.
 func (a Assignor) Explain(_ context.Context, g *strategy.Group, answer *strategy.Assignment, of strategy.TopicPartition) (strategy.Explanation, error) {
 	e, err := strategy.Derive(g, answer, of, strategy.Terms{Assignor: a.Name(), Count: true})
 	holder := e.Holder()
@@ -35,10 +36,12 @@ func (a Assignor) Explain(_ context.Context, g *strategy.Group, answer *strategy
 	part := make([]int32, t.Group.Topics[topic].Partitions)
 	if cut := a.cut(part, readers); part[of.Partition] != readers[place] {
 		e.Decided = strategy.ObjectiveRacks
-		e.Why = fmt.Sprintf("%s has %s-%d because of racks: without them the stretches of %s would go by the order of members%s, and this one to %s.",
+		e.Why = fmt.Sprintf("%s has %s-%d because of racks. Without racks, %s would be split into ranges in member "+
+			"order%s, and this partition would go to %s.",
 			holder.Member, e.Topic, e.Partition, e.Topic, cut, t.Group.Members[part[of.Partition]].ID)
 	} else {
-		e.Why = fmt.Sprintf("%s has %s-%d because it is in its stretch: %s is number %d of the %d members that the %d partitions of %s are divided among in order%s. Who had it before, and loads, play no role.",
+		e.Why = fmt.Sprintf("%s has %s-%d because it is in its range: %s is number %d of the %d members that share "+
+			"the %d partitions of %s in order%s. Previous owners and loads are ignored.",
 			holder.Member, e.Topic, e.Partition, holder.Member, place+1, len(readers), len(part), e.Topic, cut)
 	}
 	holder.Says = e.Why
@@ -49,8 +52,8 @@ func (a Assignor) Explain(_ context.Context, g *strategy.Group, answer *strategy
 func (a Assignor) cut(part, readers []int32) string {
 	if a.Even {
 		cutEven(part, readers)
-		return ", as evenly as can be"
+		return ", as evenly as possible"
 	}
 	cutChunks(part, readers)
-	return fmt.Sprintf(", %d to each as long as there are any", (len(part)+len(readers)-1)/len(readers))
+	return fmt.Sprintf(", %d each until none are left", (len(part)+len(readers)-1)/len(readers))
 }

@@ -1,12 +1,15 @@
-// Package rangeassign divides each topic by itself: its partitions in order, its subscribers in order, and to each subscriber one
-// stretch of partitions. Partition n of two topics that have the same size and the same subscribers thus goes to the same member.
+// Package rangeassign assigns each topic separately. It sorts the partitions
+// and the subscribers, and gives each subscriber one contiguous range. So if
+// two topics have the same size and subscribers, partition n of both goes to
+// the same member.
 //
-// There are two ways to cut, both registered by importing the package: "range" cuts chunks of ⌈P/C⌉, "range-even" is what Kafka's
-// own clients have done since 0.9. The price of either is that the first members get the surplus of every topic; package sticky has
-// none of that.
+// Importing the package registers two variants. With P partitions and C
+// subscribers, "range" uses chunks of ⌈P/C⌉. "range-even" splits evenly, as
+// Kafka's own clients have done since 0.9, and is rack-aware.
 //
-// What belongs here: the two ways to cut, and Kafka's rack-aware variant of the second. Neither looks at what members own, at
-// weights or at capacities.
+// Both variants give the extra partitions of every topic to the first members;
+// package sticky avoids that imbalance. Both ignore current ownership, weights
+// and capacities.
 package rangeassign
 
 import (
@@ -20,20 +23,28 @@ import (
 // wireName is the protocol name of either variant unless it is given one of its own. It is that of Kafka's clients.
 const wireName = "range"
 
-// Assignor assigns by ranges. The zero value cuts chunks: of P partitions and C subscribers, with N = ⌈P/C⌉, the subscriber
-// with index i gets i·N to min((i+1)·N, P)−1, so the last ones may get fewer than others, or none.
+// Assignor assigns contiguous ranges of partitions. The zero value uses chunks
+// of N = ⌈P/C⌉, for P partitions and C subscribers. Subscriber i gets
+// partitions i·N to min((i+1)·N, P)−1, so the last subscribers may get fewer or
+// none.
 //
-// A draining member gets partitions only of topics that nobody else subscribes to, or nobody else but draining members.
+// A draining member gets partitions of a topic only if all its subscribers are
+// draining.
 //
-// It is safe for concurrent use and keeps nothing between calls.
+// An Assignor is stateless and safe for concurrent use.
 type Assignor struct {
-	// Even divides as Kafka does: every subscriber gets ⌊P/C⌋, and the first P mod C of them one more. Where members name their
-	// racks and the racks of partitions are known, as many partitions as the even division allows go to members in one of their
-	// racks (KIP-881); topics of the same size and subscribers are kept together, in racks that suit them all.
+	// Even splits topics as Kafka does: every subscriber gets ⌊P/C⌋ partitions,
+	// and the first P mod C subscribers get one more.
+	//
+	// If the racks of members and partitions are known, partitions go to
+	// members in a replica's rack as far as the even split allows (KIP-881).
+	// Topics with the same size and subscribers stay co-partitioned, in racks
+	// that suit them all.
 	Even bool
 
-	// Wire is the protocol name; empty means "range", that of Kafka's clients. In a group whose members offer both variants under one name, the leader
-	// decides which is used.
+	// Wire is the protocol name. The default is "range", as in Kafka's clients.
+	// If a group's members use both variants under one name, the leader's
+	// variant applies.
 	Wire string
 }
 
@@ -47,7 +58,8 @@ func (a Assignor) Name() string {
 	return a.Wire
 }
 
-// Assign divides g. Its only errors are the [*strategy.GroupError] of a malformed group, and ctx's.
+// Assign assigns the partitions of g. It fails only with ctx's error, or with a
+// [*strategy.GroupError] if the group is invalid.
 func (a Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	if err := ctx.Err(); err != nil {
 		return strategy.Assignment{}, err
@@ -140,12 +152,13 @@ func init() {
 			New: func(s strategy.Spec) (strategy.Assignor, error) {
 				name := s.Value(wire.Name, "")
 				if strings.HasPrefix(name, "cooperative-") {
-					return nil, errors.New(`wire: a name that begins with "cooperative-" is for the parameter cooperative to make`)
+					return nil, errors.New(`wire: the prefix "cooperative-" is reserved; set the parameter ` +
+						`cooperative instead`)
 				}
 				return Assignor{Even: even, Wire: name}, nil
 			},
 		})
 	}
 	register("range", "each topic in chunks of ⌈P/C⌉ partitions, members in order", false)
-	register("range-even", "each topic in even stretches, as Kafka's own range assignor; rack-aware", true)
+	register("range-even", "each topic in even ranges, like Kafka's range assignor; rack-aware", true)
 }

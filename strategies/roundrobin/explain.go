@@ -9,7 +9,8 @@ import (
 
 var _ strategy.Explainer = Assignor{}
 
-// Explain says that a partition goes to whose turn it is. Loads are told beside it, though nobody looks at them.
+// Explain explains a partition's placement by the round-robin order. It also
+// reports loads, although they do not affect the assignment.
 func (a Assignor) Explain(_ context.Context, g *strategy.Group, answer *strategy.Assignment, of strategy.TopicPartition) (strategy.Explanation, error) {
 	e, err := strategy.Derive(g, answer, of, strategy.Terms{Assignor: a.Name(), Count: true})
 	holder := e.Holder()
@@ -20,7 +21,8 @@ func (a Assignor) Explain(_ context.Context, g *strategy.Group, answer *strategy
 	case strategy.ObjectiveSubscription, strategy.ObjectiveDraining:
 	default:
 		e.Decided = strategy.ObjectiveOrder
-		e.Why = fmt.Sprintf("%s has %s-%d because it was its turn: partitions are dealt in their order to the members in theirs. Who had it before, and loads, play no role.",
+		e.Why = fmt.Sprintf("%s has %s-%d because it was its turn: partitions go to the members one by one, in "+
+			"order. Previous owners and loads are ignored.",
 			holder.Member, e.Topic, e.Partition)
 		holder.Says = e.Why
 	}

@@ -1,7 +1,7 @@
-// Package roundrobin deals the partitions of all topics over one circle of members, as Kafka's assignor of that name does. It is
-// registered as "roundrobin" by importing the package.
-//
-// What belongs here: that assignor. It looks neither at what members own nor at weights, capacities or racks.
+// Package roundrobin assigns the partitions of all topics to the members in
+// turn, like Kafka's round-robin assignor. It ignores current ownership,
+// weights, capacities and racks. Importing the package registers it as
+// "roundrobin".
 package roundrobin
 
 import (
@@ -11,21 +11,26 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Assignor deals topics by name, and their partitions by number, to the members in order, over and over; it goes on where it
-// stopped from one topic to the next and passes over members that do not subscribe. Where all subscribe to the same topics, any two members differ
-// by one partition at most; otherwise they may differ by more than they have to.
+// Assignor sorts partitions by topic name and number, and assigns them to the
+// members in turn. The rotation continues from one topic to the next, and skips
+// members that do not subscribe. If all members have the same subscription,
+// their partition counts differ by at most one. Otherwise the result may be
+// less even than is possible.
 //
-// A draining member is passed over for topics that a member which is not draining subscribes to as well.
+// A draining member gets partitions of a topic only if all its subscribers are
+// draining.
 //
-// The zero value is ready for use, safe for concurrent use, and keeps nothing between calls.
+// The zero value is ready to use. An Assignor is stateless and safe for
+// concurrent use.
 type Assignor struct{}
 
 var _ strategy.Assignor = Assignor{}
 
-// Name returns "roundrobin", the name on the wire, that of Kafka's clients.
+// Name returns "roundrobin", the protocol name that Kafka's clients use.
 func (Assignor) Name() string { return "roundrobin" }
 
-// Assign deals the partitions of g. Its only errors are the [*strategy.GroupError] of a malformed group, and ctx's.
+// Assign assigns the partitions of g. It fails only with ctx's error, or with a
+// [*strategy.GroupError] if the group is invalid.
 func (Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	if err := ctx.Err(); err != nil {
 		return strategy.Assignment{}, err
@@ -64,7 +69,7 @@ func deal(part, readers []int32, next int32) int32 {
 
 func init() {
 	strategy.Register("roundrobin", strategy.Definition{
-		Summary: "partitions of all topics dealt one by one over the members in order, as Kafka's own",
+		Summary: "all partitions to the members in turn, like Kafka's round-robin assignor",
 		New:     func(strategy.Spec) (strategy.Assignor, error) { return Assignor{}, nil },
 	})
 }

@@ -10,38 +10,69 @@ import (
 	"github.com/assignkit/assignkit/internal/expression"
 )
 
-// Config is the rules. The zero value but for a Name decides as the sticky assignor does, without its Host.
+// Config holds a set of rules. With only Name set, the rules behave like the
+// sticky assignor without its Host option.
 //
-// Expressions are those of docs/rules.md, "" for none. They are compiled by [New], which says what is wrong with them.
+// Eligible, Weight, Capacity, Prefer, Together and Limit are expressions, as
+// described in docs/rules.md. An empty string means no rule. [New] compiles
+// them and reports any errors.
+//
+// If both Tolerance and Hysteresis are disabled, the solver balances as well as
+// it can, however many partitions move. A cooperative group may then need
+// several rounds to become stable. The same is true with MaxMoves, which
+// applies to each round separately.
 type Config struct {
-	Name string // what the rules are called: small letters, digits, and - _ . between them
-	Wire string // the protocol name on the wire, the same for all members that are to understand each other; "": Name
+	// Name identifies the rules. It consists of lowercase letters and digits,
+	// with "-", "_" or "." allowed between them.
+	Name string
+	// Wire is the protocol name, which must be the same on all members. The
+	// default is Name.
+	Wire string
 
-	Eligible string // true or false: may this member have this partition? "": yes, if it subscribes to the topic
-	Weight   string // a number from 0: how heavy is this partition? "": each is 1
-	Capacity string // a number from 0: how much can this member carry, relative to others? 0: nothing. "": as configured, [strategy.Member.Share]
-	Prefer   string // a number within ±MaxPreference: how much is this member to be preferred for this partition? "": no preference
-	Together string // a number or text: partitions of equal ones go to one member, in a cooperative group at one moment. "": each alone
-	Limit    string // a number from 0: how many partitions may this member have at most? Fractions are cut off. "": any number
+	// Eligible returns true if the member may own the partition. By default,
+	// every subscriber may.
+	Eligible string
+	// Weight returns the partition's weight, 0 or more. The default is 1.
+	Weight string
+	// Capacity returns the member's capacity relative to others, 0 or more. A
+	// capacity of 0 means that it should get nothing. The default is
+	// [strategy.Member.Share].
+	Capacity string
+	// Prefer returns a score within ±MaxPreference for giving the partition to
+	// the member. Higher scores are preferred. By default, there is no
+	// preference.
+	Prefer string
+	// Together returns a number or a string. Partitions with equal values go to
+	// one member, and in a cooperative group they move at the same time. By
+	// default, each partition moves alone.
+	Together string
+	// Limit returns the maximum number of partitions for the member, 0 or more,
+	// rounded down. By default, there is no limit.
+	Limit string
 
-	// With neither tolerance nor hysteresis, balance is as good as it can be made, whatever moves. A cooperative group may then need several
-	// rounds to settle, as it may with a bound of moves: each round moves as much again.
-
-	// Tolerance is the share of its target by which a member may be off and gives nothing up: 0.02 is two percent. 0: 0.02; negative: none.
+	// Tolerance is the fraction by which a member's load may differ from its
+	// target before it gives up partitions. The default is 0.02, or two
+	// percent. A negative value disables it.
 	Tolerance float64
-	// Hysteresis is by which share weights differ from one rebalance to the next without meaning anything. 0: 0.2; negative: none.
+	// Hysteresis is the fraction by which weights may change between rebalances
+	// and still count as noise. The default is 0.2. A negative value disables
+	// it.
 	Hysteresis float64
-	// MaxMoves bounds the partitions that move in one rebalance though their owners could keep them. 0: no bound; negative: none may.
+	// MaxMoves limits how many partitions one rebalance takes from owners that
+	// could keep them. 0 means no limit. A negative value allows no such moves.
 	MaxMoves int
 
-	// Budget bounds the evaluation of expressions, in steps of about 100 nanoseconds. 0: 500 million.
+	// Budget limits the evaluation of expressions, in steps of about 100
+	// nanoseconds. The default is 500 million.
 	Budget int64
-	// Logger is told, once for each kind, of labels that are missing or are no numbers, and of rules that contradict each other, at level
-	// Warn. Nil: slog.Default().
+	// Logger receives warnings about missing or non-numeric labels and about
+	// conflicting rules. Each kind of warning is logged once. The default is
+	// slog.Default().
 	Logger *slog.Logger
 }
 
-// MaxPreference is the largest number that Prefer may give, and its negative the smallest. It counts in thousandths.
+// MaxPreference is the largest absolute value that Prefer may return. Scores
+// are rounded to thousandths.
 const MaxPreference = 1000
 
 // Bounds of numbers in a Config.
@@ -54,7 +85,7 @@ const (
 // places is where a file has each field, to be told in errors. Config in code has none.
 type places map[string]expression.Position
 
-// New compiles rules. Its error lists all that is wrong with them.
+// New compiles rules. The error lists every problem found.
 func New(c Config) (*Assignor, error) { return compile(c, nil) }
 
 // compile is New for a config that may have been read from a file.
@@ -110,19 +141,23 @@ func (c *Config) check(at places) (errs []error) {
 		errs = append(errs, &expression.Error{Position: at.of(field), Problem: fmt.Sprintf(format, args...)})
 	}
 	if !validName(c.Name) {
-		fail("name", "%.40q is no name: small letters, digits, and - _ . between them, at most %d", c.Name, maxName)
+		fail("name",
+			"invalid name %.40q: use lowercase letters and digits, with - _ . between them, up to %d characters",
+			c.Name, maxName)
 	}
 	if c.Wire != "" && !validName(c.Wire) {
-		fail("wire", "%.40q is no name: small letters, digits, and - _ . between them, at most %d", c.Wire, maxName)
+		fail("wire",
+			"invalid name %.40q: use lowercase letters and digits, with - _ . between them, up to %d characters",
+			c.Wire, maxName)
 	}
 	if c.MaxMoves > math.MaxInt32 {
 		fail("max_moves", "%d is more than %d", c.MaxMoves, math.MaxInt32)
 	}
 	if math.IsNaN(c.Tolerance) || c.Tolerance > maxOption {
-		fail("tolerance", "%v is not a share of at most %d", c.Tolerance, maxOption)
+		fail("tolerance", "invalid fraction %v: the maximum is %d", c.Tolerance, maxOption)
 	}
 	if math.IsNaN(c.Hysteresis) || c.Hysteresis > maxOption {
-		fail("hysteresis", "%v is not a share of at most %d", c.Hysteresis, maxOption)
+		fail("hysteresis", "invalid fraction %v: the maximum is %d", c.Hysteresis, maxOption)
 	}
 	return errs
 }

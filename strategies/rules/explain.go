@@ -18,9 +18,12 @@ var (
 	_ strategy.Explainer = (*File)(nil)
 )
 
-// Explain evaluates the rules and decides again, and says what each rule gives for the partition, and which step of the work put it where it is.
-// Where a partition stays though loads would be more even without, it decides again without tolerance and without the bound of
-// moves, to tell which of them it is. So it may take as long as three calls of Assign.
+// Explain evaluates the rules and solves the assignment again. It reports each
+// rule's value for the partition, and the solver step that placed it.
+//
+// If the partition stays although moving it would improve balance, Explain also
+// solves without the tolerance and without the move limit to find the cause. So
+// it may take as long as three calls of Assign.
 func (a *Assignor) Explain(ctx context.Context, g *strategy.Group, answer *strategy.Assignment, of strategy.TopicPartition) (strategy.Explanation, error) {
 	t, err := strategy.Tabulate(g)
 	if err != nil {
@@ -50,13 +53,13 @@ func (a *Assignor) Explain(ctx context.Context, g *strategy.Group, answer *strat
 			x.correct()
 			holder.Says = e.Why
 		} else {
-			e.Notes = append(e.Notes, "the rules give another answer now than the one explained")
+			e.Notes = append(e.Notes, "the rules now produce a different assignment from the one being explained")
 		}
 	}
 	return e, ctx.Err()
 }
 
-// Explain is that of the rules of the last Assign.
+// Explain calls [Assignor.Explain] with the most recently loaded rules.
 func (f *File) Explain(ctx context.Context, g *strategy.Group, answer *strategy.Assignment, of strategy.TopicPartition) (strategy.Explanation, error) {
 	f.mu.Lock()
 	a := f.rules
@@ -237,7 +240,8 @@ func brief(n float64) string {
 func (x *explainer) eligibleSays() {
 	for m := range x.e.Members {
 		if c := &x.e.Members[m]; c.Barred == strategy.ObjectiveEligibility {
-			c.Says = fmt.Sprintf("%s may not have %s-%d: eligible is false for them: %s.", c.Member, x.e.Topic, x.e.Partition,
+			c.Says = fmt.Sprintf("%s may not have %s-%d, because the eligible rule is false: %s.",
+				c.Member, x.e.Topic, x.e.Partition,
 				strings.Join(strings.Fields(x.config.Eligible), " "))
 		}
 	}

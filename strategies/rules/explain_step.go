@@ -21,9 +21,11 @@ func (x *explainer) correct() {
 	m := &x.got.Moves[k]
 	switch m.Reason {
 	case weighted.Joined:
-		x.say(strategy.ObjectiveTogether, "%s has %s, as what moves along with it is there.", x.name(x.holder), x.partition())
+		x.say(strategy.ObjectiveTogether, "%s has %s, because it has the partitions that must stay together with it.",
+			x.name(x.holder), x.partition())
 	case weighted.Made:
-		x.say(strategy.ObjectiveLimit, "%s gets %s, which made room for another partition that only fits where it was, within the limit.", x.name(x.holder), x.partition())
+		x.say(strategy.ObjectiveLimit, "%s gets %s. Under the limit, this made room for another partition that fits "+
+			"only with the previous owner.", x.name(x.holder), x.partition())
 	case weighted.Shed, weighted.Swapped, weighted.Chained, weighted.Divided:
 		x.say(strategy.ObjectiveBalance, "%s moves from %s to %s, as %s had more than its share%s.%s", x.partition(), x.name(m.Giver), x.name(m.To), x.name(m.Member),
 			how(m.Reason), x.loads(m))
@@ -34,7 +36,7 @@ func (x *explainer) correct() {
 	default:
 		if x.e.Decided == strategy.ObjectiveUnknown {
 			x.e.Decided = strategy.ObjectiveBalance
-			x.e.Why += " Those without owner are placed the heaviest first, and all of them were considered together."
+			x.e.Why += " Unowned partitions are placed together, heaviest first."
 		}
 	}
 }
@@ -43,11 +45,11 @@ func (x *explainer) correct() {
 func how(r weighted.Reason) string {
 	switch r {
 	case weighted.Swapped:
-		return ", and got something lighter for it"
+		return ", and got a lighter partition in return"
 	case weighted.Chained:
-		return ", and who got it passed something on in turn"
+		return ", and the new owner passed on another partition"
 	case weighted.Divided:
-		return ", and all that the two have was divided anew"
+		return ", and the partitions of both members were redistributed"
 	}
 	return ""
 }
@@ -81,7 +83,8 @@ func (x *explainer) loads(m *weighted.Move) string {
 	if m.Giver < 0 {
 		return ""
 	}
-	return fmt.Sprintf(" In that step the load of %s went from %s to %s, and that of %s from %s to %s.", x.name(m.Giver),
+	return fmt.Sprintf(" In that step the load of %s went from %s to %s, and the load of %s from %s to %s.",
+		x.name(m.Giver),
 		number(m.GiverLoad[0]), number(m.GiverLoad[1]), x.name(m.To), number(m.ToLoad[0]), number(m.ToLoad[1]))
 }
 
@@ -103,26 +106,31 @@ func (x *explainer) stays() {
 		x.e.Why += " " + fmt.Sprintf(format, args...)
 	}
 	if x.got.Stopped != "" {
-		add(strategy.ObjectiveBudget, "The solver's budget of work ended before that was found.")
+		add(strategy.ObjectiveBudget, "The solver's work budget ran out before it found that move.")
 		return
 	}
 	if o.MaxMoves != 0 {
 		switch to, moves, others := elsewhere(func(o *weighted.Options) { o.MaxMoves = 0 }); {
 		case moves:
-			add(strategy.ObjectiveMaxMoves, "max_moves is %d; without that bound %s would get it.", max(0, o.MaxMoves), x.name(to))
+			add(strategy.ObjectiveMaxMoves, "max_moves is %d; without that limit %s would get it.",
+				max(0, o.MaxMoves), x.name(to))
 			return
 		case others > 0:
-			add(strategy.ObjectiveMaxMoves, "max_moves is %d; without that bound others would move and this one would stay, %d more in all.", max(0, o.MaxMoves), others)
+			add(strategy.ObjectiveMaxMoves,
+				"max_moves is %d; without that limit this partition would still stay, but %d more would move.",
+				max(0, o.MaxMoves), others)
 			return
 		}
 	}
 	if to, moves, _ := elsewhere(func(o *weighted.Options) { o.Strict = true }); moves {
-		add(strategy.ObjectiveTolerance, "The difference is within what tolerance and hysteresis leave alone; with neither, %s would get it.", x.name(to))
+		add(strategy.ObjectiveTolerance,
+			"The difference is within the tolerance and hysteresis; without them, %s would get it.", x.name(to))
 		return
 	}
 	if x.p.Prefer == nil && o.MaxMoves == 0 {
-		add(strategy.ObjectiveBalance, "Solved without tolerance it stays as well: what counts is the highest load, which this would not lower.")
+		add(strategy.ObjectiveBalance,
+			"It also stays without tolerance, because moving it would not lower the highest load.")
 		return
 	}
-	add(strategy.ObjectiveMovement, "Solved without tolerance it stays as well: what evens the loads are other moves.")
+	add(strategy.ObjectiveMovement, "It also stays without tolerance, because other moves even out the loads.")
 }

@@ -10,12 +10,17 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// File is an assignor by the rules in a file, which may be replaced while it is in use: Assign and Signals look whether the file has changed.
-// A file that cannot be read, is wrong, or has another wire name leaves the rules as they were, and is reported once. What cannot be read is
-// tried again each time. So members of a group may go by different versions for a while; which one counts is up to the leader. What is no
-// regular file, such as a pipe, is read by [Open] only.
+// File is an assignor that reads its rules from a file, and reloads them when
+// the file changes. The specification "rules:FILE" creates one. It is safe for
+// concurrent use.
 //
-// It is safe for concurrent use. "rules:FILE" in a specification makes one.
+// Assign and Signals check the file for changes. If it is unreadable, is
+// invalid, or has a different wire name, the old rules stay in effect and the
+// problem is logged once. An unreadable file is retried on every call. A file
+// that is not regular, such as a pipe, is read only once, by [Open].
+//
+// Members of a group may briefly have different versions of the rules. The
+// leader's version decides.
 type File struct {
 	path   string
 	logger *slog.Logger
@@ -33,8 +38,8 @@ func same(a, b os.FileInfo) bool {
 	return os.SameFile(a, b) && a.ModTime().Equal(b.ModTime()) && a.Size() == b.Size()
 }
 
-// Open reads rules from a file. logger is told of what is wrong with later versions and of what [Config.Logger] is told of; nil is
-// slog.Default().
+// Open reads rules from a file. logger receives reload errors and the warnings
+// described at [Config.Logger]. If it is nil, slog.Default() is used.
 func Open(path string, logger *slog.Logger) (*File, error) {
 	seen, err := stat(path)
 	f := &File{path: path, logger: logger, piped: err != nil, seen: seen}
@@ -51,12 +56,13 @@ func Open(path string, logger *slog.Logger) (*File, error) {
 func stat(path string) (os.FileInfo, error) {
 	info, err := os.Stat(path)
 	if err == nil && !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("%s is no regular file", path)
+		return nil, fmt.Errorf("%s is not a regular file", path)
 	}
 	return info, err
 }
 
-// LogTo has another logger told from now on, nil being slog.Default(): "rules:FILE" in a specification names none.
+// LogTo replaces the logger; nil means slog.Default(). Use it for a File
+// created from a "rules:FILE" specification, which cannot name a logger.
 func (f *File) LogTo(logger *slog.Logger) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -67,14 +73,14 @@ func (f *File) LogTo(logger *slog.Logger) {
 	}
 }
 
-// Name returns the wire name, which stays what it was when the file was opened.
+// Name returns the protocol name, which is fixed when the file is opened.
 func (f *File) Name() string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.rules.Name()
 }
 
-// Assign decides by the file as it is now, see [Assignor].
+// Assign reloads the file if it has changed, and calls [Assignor.Assign].
 func (f *File) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	f.mu.Lock()
 	f.renew()
@@ -84,7 +90,7 @@ func (f *File) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignme
 	return a.Assign(ctx, g)
 }
 
-// Unit returns what [Assignor.Unit] does, by the rules of the last Assign.
+// Unit calls [Assignor.Unit] with the rules that the last Assign used.
 func (f *File) Unit(g *strategy.Group, t *strategy.Topic, partition int32) string {
 	f.mu.Lock()
 	a := f.used
@@ -124,7 +130,8 @@ func (f *File) renew() {
 	f.seen, f.unread = now, ""
 	a, err := Parse(f.path, text)
 	if err == nil && a.Name() != f.rules.Name() {
-		err = fmt.Errorf("%s: the wire name is %q now, and was %q; members have to be started anew for that", f.path, a.Name(), f.rules.Name())
+		err = fmt.Errorf("%s: the wire name is now %q but was %q; restart the members to change it",
+			f.path, a.Name(), f.rules.Name())
 	}
 	if err != nil {
 		f.refuse(err)
@@ -132,11 +139,12 @@ func (f *File) renew() {
 	}
 	a.reports.logger = f.logger
 	f.rules = a
-	f.log().Info("rules have changed", slog.String("rules", a.config.Name), slog.String("file", f.path))
+	f.log().Info("rules reloaded", slog.String("rules", a.config.Name), slog.String("file", f.path))
 }
 
 func (f *File) refuse(err error) {
-	f.log().Warn("rules have changed and cannot be used, so the old ones stay", slog.String("rules", f.rules.config.Name), slog.Any("error", err))
+	f.log().Warn("reloading rules failed; keeping the old rules",
+		slog.String("rules", f.rules.config.Name), slog.Any("error", err))
 }
 
 func (f *File) log() *slog.Logger {

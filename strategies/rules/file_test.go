@@ -37,13 +37,14 @@ func TestFileIsReplaced(t *testing.T) {
 		want, say string
 	}{
 		{func() {}, "a[2] b[1] limit[0]", ""},
-		{func() { write("name: r\neligible: member.id == \"b\"\n") }, "a[] b[0 1 2]", "rules have changed"},
+		{func() { write("name: r\neligible: member.id == \"b\"\n") }, "a[] b[0 1 2]", "rules reloaded"},
 		{func() { write("name: r\neligible: member.idd == \"a\"\n") }, "a[] b[0 1 2]", `member has no \"idd\"`},
 		{func() {}, "a[] b[0 1 2]", ""},
-		{func() { write("name: r\nwire: other\n") }, "a[] b[0 1 2]", `the wire name is \"other\" now`},
-		{func() { _ = os.Remove(path) }, "a[] b[0 1 2]", "so the old ones stay"},
+		{func() { write("name: r\nwire: other\n") }, "a[] b[0 1 2]", `the wire name is now \"other\"`},
+		{func() { _ = os.Remove(path) }, "a[] b[0 1 2]", "keeping the old rules"},
 		{func() {}, "a[] b[0 1 2]", ""},
-		{func() { write("name: r\ntogether: partition.topic\neligible: member.id == \"a\"") }, "a[0 1 2] b[]", "rules have changed"},
+		{func() { write("name: r\ntogether: partition.topic\neligible: member.id == \"a\"") }, "a[0 1 2] b[]",
+			"rules reloaded"},
 	} {
 		step.change()
 		told.Reset()

@@ -60,20 +60,21 @@ func TestFileCannotBeRead(t *testing.T) {
 		change    func()
 		want, say string
 	}{
-		{"pipe", func() { must(os.Remove(path)); must(syscall.Mkfifo(path, 0o600)) }, all, "is no regular file"},
+		{"pipe", func() { must(os.Remove(path)); must(syscall.Mkfifo(path, 0o600)) }, all, "is not a regular file"},
 		{"folder", func() { must(os.Remove(path)); must(os.Mkdir(path, 0o700)) }, all, ""},
-		{"loop", func() { must(os.Remove(path)); must(os.Symlink(path, path)) }, all, "so the old ones stay"},
-		{"file", func() { must(os.Remove(path)); write(path, "name: r\neligible: member.id == \"b\"\n") }, justB, "rules have changed"},
+		{"loop", func() { must(os.Remove(path)); must(os.Symlink(path, path)) }, all, "keeping the old rules"},
+		{"file", func() { must(os.Remove(path)); write(path, "name: r\neligible: member.id == \"b\"\n") }, justB,
+			"rules reloaded"},
 		{"another of the same size and time", func() {
 			info, err := os.Stat(path)
 			must(err)
 			write(path+".new", "name: r\neligible: member.id == \"a\"\n")
 			must(os.Chtimes(path+".new", info.ModTime(), info.ModTime()))
 			must(os.Rename(path+".new", path))
-		}, justA, "rules have changed"},
+		}, justA, "rules reloaded"},
 		{"secret", func() { write(path, "name: r\neligible: member.id != \"a\"\n"); must(os.Chmod(path, 0)) }, justA, "permission denied"},
 		{"secret as before", func() {}, justA, ""},
-		{"no secret any more", func() { must(os.Chmod(path, 0o600)) }, justB, "rules have changed"},
+		{"no secret any more", func() { must(os.Chmod(path, 0o600)) }, justB, "rules reloaded"},
 	}
 	if os.Geteuid() == 0 { // nothing is secret to it
 		steps = steps[:5]

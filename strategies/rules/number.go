@@ -43,7 +43,8 @@ var number = expression.Function{
 func (r *reports) signal(signals map[string]float64, name string, otherwise float64) float64 {
 	x, ok := signals[name]
 	if !ok {
-		r.once("signal "+name+" missing", "a signal that a rule reads is not known", slog.String("signal", name), slog.Float64("taken", otherwise))
+		r.once("signal "+name+" missing", "a signal that a rule reads is missing; using the default",
+			slog.String("signal", name), slog.Float64("taken", otherwise))
 		return otherwise
 	}
 	return x
@@ -52,12 +53,13 @@ func (r *reports) signal(signals map[string]float64, name string, otherwise floa
 func (r *reports) label(labels map[string]string, name string, otherwise float64) float64 {
 	text, ok := labels[name]
 	if !ok {
-		r.once("label "+name+" missing", "a member does not have a label that a rule reads as a number", slog.String("label", name), slog.Float64("taken", otherwise))
+		r.once("label "+name+" missing", "a label that a rule reads as a number is missing; using the default",
+			slog.String("label", name), slog.Float64("taken", otherwise))
 		return otherwise
 	}
 	x, err := strconv.ParseFloat(text, 64)
 	if err != nil || math.IsNaN(x) || math.IsInf(x, 0) {
-		r.once("label "+name+" bad", "a member has a label that is no number where a rule reads one",
+		r.once("label "+name+" bad", "a label that a rule reads as a number is not numeric; using the default",
 			slog.String("label", name), slog.String("value", fmt.Sprintf("%.64s", text)), slog.Float64("taken", otherwise))
 		return otherwise
 	}

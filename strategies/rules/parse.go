@@ -18,10 +18,10 @@ import (
 	"github.com/assignkit/assignkit/internal/suggest"
 )
 
-// MaxFile is how many bytes a file of rules may have.
+// MaxFile is the maximum size of a rules file, in bytes.
 const MaxFile = 64 << 10
 
-// Load reads and compiles a file of rules.
+// Load reads and compiles a rules file.
 func Load(path string) (*Assignor, error) {
 	text, err := read(path)
 	if err != nil {
@@ -40,8 +40,9 @@ func read(path string) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(f, MaxFile+1))
 }
 
-// Parse compiles the text of a file of rules. file is how errors name it. Its error lists all that is wrong, each with its line and
-// column. What nobody knows is refused, as rules that are understood only in part decide something else than what was meant.
+// Parse compiles the text of a rules file. file is the name used in errors,
+// which give the line and column of each problem. Unknown fields are rejected,
+// because ignoring part of the rules would change their meaning.
 func Parse(file string, text []byte) (*Assignor, error) {
 	p := parser{file: file, at: places{}}
 	if len(text) > MaxFile {
@@ -94,13 +95,13 @@ func (p *parser) load(text []byte) (*yaml.Node, error) {
 	var document, second yaml.Node
 	switch err := loader.Load(&document); {
 	case errors.Is(err, io.EOF):
-		return nil, p.fail(1, 1, "is empty; rules have a name at least")
+		return nil, p.fail(1, 1, "is empty; a rules file needs at least a name")
 	case err != nil:
 		return nil, p.notYAML(err)
 	}
 	switch err := loader.Load(&second); {
 	case err == nil:
-		return nil, p.fail(second.Line, second.Column, "a second document; rules are one")
+		return nil, p.fail(second.Line, second.Column, "unexpected second YAML document; a rules file has only one")
 	case !errors.Is(err, io.EOF):
 		return nil, p.notYAML(err)
 	}
@@ -111,7 +112,8 @@ func (p *parser) load(text []byte) (*yaml.Node, error) {
 }
 
 // quotes is the hint for what most often goes wrong with expressions in YAML.
-const quotes = "an expression that has \": \" or \" #\" in it, or begins with one of \" ' [ { ! & * > | % @ `, has to be quoted or to stand in a block behind |"
+const quotes = "quote an expression, or put it in a | block, if it contains \": \" or \" #\" or begins with one of " +
+	"\" ' [ { ! & * > | % @ `"
 
 func (p *parser) notYAML(err error) error {
 	var e *yaml.LoadError
@@ -133,7 +135,7 @@ func (p *parser) notYAML(err error) error {
 // mapping hands each value of a mapping to the function of its key.
 func (p *parser) mapping(n *yaml.Node, what string, fields map[string]func(*yaml.Node) error) error {
 	if n.Kind != yaml.MappingNode || n.Anchor != "" || n.Style&yaml.TaggedStyle != 0 {
-		return p.fail(n.Line, n.Column, "%s have to be fields with values, such as name: my-rules", what)
+		return p.fail(n.Line, n.Column, "%s must be a mapping of fields to values, such as name: my-rules", what)
 	}
 	names := make([]string, 0, len(fields))
 	for name := range fields {
@@ -145,14 +147,14 @@ func (p *parser) mapping(n *yaml.Node, what string, fields map[string]func(*yaml
 		key, value := n.Content[i], n.Content[i+1]
 		set := fields[key.Value]
 		if key.Kind != yaml.ScalarNode || set == nil {
-			hint := "there are " + strings.Join(names, ", ")
+			hint := "choose from " + strings.Join(names, ", ")
 			if best := suggest.Nearest(key.Value, names); best != "" {
 				hint = fmt.Sprintf("did you mean %q?", best)
 			}
 			return p.fail(key.Line, key.Column, "%s have no field %.40q; %s", what, key.Value, hint)
 		}
 		if line, twice := seen[key.Value]; twice {
-			return p.fail(key.Line, key.Column, "%s is there twice, first in line %d", key.Value, line)
+			return p.fail(key.Line, key.Column, "duplicate field %s, first defined in line %d", key.Value, line)
 		}
 		seen[key.Value] = key.Line
 		if value.Kind == yaml.AliasNode || value.Anchor != "" || value.Style&yaml.TaggedStyle != 0 {
@@ -170,7 +172,7 @@ func (p *parser) mapping(n *yaml.Node, what string, fields map[string]func(*yaml
 func (p *parser) text(to *string) func(*yaml.Node) error {
 	return func(n *yaml.Node) error {
 		if n.Kind != yaml.ScalarNode {
-			return p.fail(n.Line, n.Column, "a word is wanted")
+			return p.fail(n.Line, n.Column, "expected a string")
 		}
 		*to = n.Value
 		return nil
@@ -181,7 +183,7 @@ func (p *parser) text(to *string) func(*yaml.Node) error {
 func (p *parser) expression(field string, to *string) func(*yaml.Node) error {
 	return func(n *yaml.Node) error {
 		if n.Kind != yaml.ScalarNode {
-			return p.fail(n.Line, n.Column, "%s: an expression is wanted, this is a list or a mapping; %s", field, quotes)
+			return p.fail(n.Line, n.Column, "%s: expected an expression, not a list or a mapping; %s", field, quotes)
 		}
 		if strings.TrimSpace(n.Value) == "" || n.ShortTag() == "!!null" {
 			return p.fail(n.Line, n.Column, "%s: the expression is empty; leave the field out if there is no rule", field)
@@ -209,7 +211,7 @@ func (p *parser) whole(field string, to *int) func(*yaml.Node) error {
 	return func(n *yaml.Node) error {
 		x, err := strconv.ParseInt(n.Value, 10, 32)
 		if n.Kind != yaml.ScalarNode || err != nil || x < 0 {
-			return p.fail(n.Line, n.Column, "%s: %.40q is no whole number from 0 to 2147483647", field, n.Value)
+			return p.fail(n.Line, n.Column, "%s: %.40q is not an integer from 0 to 2147483647", field, n.Value)
 		}
 		if *to = int(x); x == 0 {
 			*to = -1 // none, where 0 in a Config stands for the default
@@ -223,7 +225,8 @@ func (p *parser) optionFields() map[string]func(*yaml.Node) error {
 		return func(n *yaml.Node) error {
 			x, err := strconv.ParseFloat(n.Value, 64)
 			if n.Kind != yaml.ScalarNode || err != nil || !(x >= 0 && x <= maxOption) {
-				return p.fail(n.Line, n.Column, "%s: %.40q is no number from 0 to %d; 0.05 is five percent", field, n.Value, maxOption)
+				return p.fail(n.Line, n.Column, "%s: %.40q is not a number from 0 to %d; 0.05 is five percent",
+					field, n.Value, maxOption)
 			}
 			if *to = x; x == 0 {
 				*to = -1

@@ -16,23 +16,31 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Assignor decides by rules. Make one with [New], [Parse] or [Load], or a [File]. It is safe for concurrent use, and remembers nothing between calls
-// but what it has reported already.
+// Assignor assigns partitions by rules. Create one with [New], [Parse] or
+// [Load], or use a [File]. It is safe for concurrent use. Its only state is the
+// set of warnings that it has already logged.
 //
-// Objectives, each among what those before it leave:
+// Its objectives, in order of priority, are:
 //
-//  1. A member has only partitions that it is eligible for, as many as the limit allows at most; partitions together go to one member, unless no
-//     member may have them all, which is reported.
-//  2. Load over capacity as even as the tolerance and hysteresis ask for.
-//  3. Least weight that moves, and no more than the bound of moves.
-//  4. Preference, for partitions that are placed anyway.
+//  1. Members get only partitions for which they are eligible, up to their
+//     limit. Partitions that belong together go to one member. If no member may
+//     own them all, they are split and a warning is logged.
+//  2. Load/capacity ratios are even, within the tolerance and hysteresis.
+//  3. As little weight as possible moves, and no more partitions than MaxMoves.
+//  4. Partitions that need a new owner go to the preferred member.
 //
-// Without rules but a capacity, and with equal weights, the answer is that of the sticky assignor. With weights it is near the best there
-// is, see internal/balance/weighted.
+// With equal weights and no rule other than capacity, the result matches the
+// sticky assignor. With unequal weights it is close to optimal; see
+// internal/balance/weighted.
 //
-// A partition that no member is eligible for is unassigned as [strategy.ReasonIneligible], one that is beyond all limits as
-// [strategy.ReasonLimit], unless a reader of its topic has nothing at all: that one is not eligible for it. A rule that gives no number, an infinite one, or one out of range ends Assign with an error that says for which
-// member and partition; nothing is guessed. A label that number() does not find is no error.
+// A partition with no eligible member is unassigned with
+// [strategy.ReasonIneligible]. If all eligible members are at their limit, the
+// reason is [strategy.ReasonLimit]. But if a subscriber of the topic has no
+// partitions at all, the reason is ReasonIneligible in that case too.
+//
+// Assign fails if a numeric rule returns a value that is not a number, is
+// infinite, or is out of range. The error names the member and partition. A
+// label that number() does not find is not an error.
 type Assignor struct {
 	config  Config
 	reports *reports
@@ -42,12 +50,12 @@ type Assignor struct {
 
 func init() {
 	strategy.Register("rules", strategy.Definition{
-		Summary:  "by rules in a file: who may have what, weights, capacities, preferences",
+		Summary:  "rules from a file: eligibility, weights, capacities, preferences",
 		Argument: "FILE",
 		New: func(s strategy.Spec) (strategy.Assignor, error) {
 			f, err := Open(s.Argument, nil)
 			if errors.Is(err, fs.ErrNotExist) && !filepath.IsAbs(s.Argument) {
-				return nil, fmt.Errorf("%w; give the path of a file of rules, from the working directory", err)
+				return nil, fmt.Errorf("%w; give the path of a rules file, relative to the working directory", err)
 			}
 			if err != nil {
 				return nil, err
@@ -57,10 +65,10 @@ func init() {
 	})
 }
 
-// Name returns the rules' name on the wire.
+// Name returns the protocol name, [Config.Wire].
 func (a *Assignor) Name() string { return a.config.Wire }
 
-// Assign decides, see [Assignor].
+// Assign assigns the partitions of g by the objectives listed at [Assignor].
 func (a *Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	if err := ctx.Err(); err != nil {
 		return strategy.Assignment{}, err
@@ -87,7 +95,7 @@ func (a *Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assi
 	answer.Stopped = r.Stopped
 	answer.Unassigned = unassigned(t, &r)
 	if len(r.Split) > 0 {
-		a.reports.once("split", "partitions are to stay together that no member may have together, so they are assigned one by one",
+		a.reports.once("split", "no member may own all partitions of a together group; assigning them separately",
 			slog.Int("units", len(r.Split)), slog.String("group", g.Name))
 	}
 	return answer, nil
@@ -114,7 +122,8 @@ func unassigned(t *strategy.Table, r *weighted.Result) (list []strategy.Unassign
 	return list
 }
 
-// Unit returns what together gives for a partition, so that a cooperative group hands over at one moment what belongs together.
+// Unit returns the value of the together rule for a partition. In a cooperative
+// group, partitions with equal values move at the same time.
 func (a *Assignor) Unit(g *strategy.Group, t *strategy.Topic, partition int32) string {
 	if a.together == nil {
 		return ""

@@ -276,11 +276,12 @@ func TestReports(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	want := `level=WARN msg="a member does not have a label that a rule reads as a number" rules=odd label=y taken=0
-level=WARN msg="a member has a label that is no number where a rule reads one" rules=odd label=x value=many taken=2
-level=WARN msg="all capacities are 0, so each member counts alike" rules=odd group=g
-level=WARN msg="a signal that weights depend on is not known of a topic, so each partition of all topics weighs 1" rules=odd signal=lag topic=t
-level=WARN msg="partitions are to stay together that no member may have together, so they are assigned one by one" rules=odd units=1 group=g
+	want := `level=WARN msg="a label that a rule reads as a number is missing; using the default" ` +
+		`rules=odd label=y taken=0
+level=WARN msg="a label that a rule reads as a number is not numeric; using the default" rules=odd label=x value=many taken=2
+level=WARN msg="all capacities are 0; treating all members as equal" rules=odd group=g
+level=WARN msg="topic lacks a signal that the weight rule needs; all partitions of all topics count as 1" rules=odd signal=lag topic=t
+level=WARN msg="no member may own all partitions of a together group; assigning them separately" rules=odd units=1 group=g
 `
 	if b.String() != want {
 		t.Errorf("told:\n%s", b.String())

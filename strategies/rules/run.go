@@ -87,7 +87,8 @@ func (r *run) capacities(p *weighted.Problem) error {
 		some = some || list[m] > 0 || members[m].Draining
 	}
 	if !some && len(members) > 0 {
-		r.reports.once("capacity", "all capacities are 0, so each member counts alike", slog.String("group", r.t.Group.Name))
+		r.reports.once("capacity", "all capacities are 0; treating all members as equal",
+			slog.String("group", r.t.Group.Name))
 	}
 	p.Capacity = scaleCapacities(list)
 	return nil

@@ -7,9 +7,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Signals names what the rules look at of what is measured, see [strategy.SignalUser]: partition.lag, partition.rate, partition.active,
-// member.uptime and group.uptime, and the entries of partition.signals and member.signals whose names are written out. An entry whose name is
-// computed is not among them, so it is there only if something else has it measured.
+// Signals returns the signals that the rules use; see [strategy.SignalUser]. It
+// detects partition.lag, partition.rate, partition.active, member.uptime and
+// group.uptime. It also detects entries of partition.signals and member.signals
+// with literal names. A signal with a computed name is not detected, so it is
+// available only if something else requests it.
 func (a *Assignor) Signals() []string {
 	var names []string
 	for _, p := range []*expression.Program{a.eligible, a.weight, a.capacity, a.prefer, a.together, a.limit} {
@@ -30,7 +32,7 @@ func (a *Assignor) Signals() []string {
 	return slices.Compact(names)
 }
 
-// Signals names what the rules look at, as [Assignor.Signals] does, by the file as it is now.
+// Signals reloads the file if it has changed, and calls [Assignor.Signals].
 func (f *File) Signals() []string { return f.latest().Signals() }
 
 var (

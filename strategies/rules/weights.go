@@ -50,12 +50,14 @@ func (r *run) unmeasured() (missing bool) {
 			continue
 		}
 		if weights && len(t.Weights) == 0 {
-			r.reports.once("weights", "weights of a topic are not known, so each of its partitions counts as 1", slog.String("topic", t.Name))
+			r.reports.once("weights", "topic has no weights; each of its partitions counts as 1",
+				slog.String("topic", t.Name))
 		}
 		for _, name := range signals {
 			if len(t.Signals[name]) == 0 {
 				missing = true
-				r.reports.once("signal "+name+" unknown", "a signal that weights depend on is not known of a topic, so each partition of all topics weighs 1",
+				r.reports.once("signal "+name+" unknown",
+					"topic lacks a signal that the weight rule needs; all partitions of all topics count as 1",
 					slog.String("signal", name), slog.String("topic", t.Name))
 			}
 		}

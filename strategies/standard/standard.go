@@ -1,8 +1,9 @@
-// Package standard registers the assignors that come with the project, for programs that find assignors by name:
+// Package standard registers the built-in assignors, for programs that look up
+// assignors by name:
 //
 //	import _ "github.com/assignkit/assignkit/strategies/standard"
 //
-// What belongs here: imports. A program that needs one assignor imports that one instead.
+// A program that needs only one assignor can import its package instead.
 package standard
 
 import (

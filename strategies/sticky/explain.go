@@ -9,8 +9,10 @@ import (
 
 var _ strategy.Explainer = Assignor{}
 
-// Explain says which of the objectives listed at [Assignor] puts a partition where it is. As the sum of load²/capacity is least, no move of a
-// partition by itself makes loads more even, unless an objective before it, the tolerance or the budget speaks against it.
+// Explain reports which of the objectives listed at [Assignor] decided a
+// partition's placement. Because the sum of load²/capacity is minimal, no
+// single move improves balance. The exceptions are moves prevented by a higher
+// objective, the tolerance or the budget.
 func (a Assignor) Explain(_ context.Context, g *strategy.Group, answer *strategy.Assignment, of strategy.TopicPartition) (strategy.Explanation, error) {
 	e, err := strategy.Derive(g, answer, of, strategy.Terms{
 		Assignor: a.Name(), Count: true, Ties: []strategy.Objective{strategy.ObjectiveRacks, strategy.ObjectiveSpread},
@@ -26,15 +28,17 @@ func (a Assignor) Explain(_ context.Context, g *strategy.Group, answer *strategy
 	}
 	switch {
 	case answer.Stopped != "":
-		say(strategy.ObjectiveBudget, "The budget of work ended before that was found.")
+		say(strategy.ObjectiveBudget, "The solver's work budget ran out before it found that move.")
 	case a.Host != "":
-		say(strategy.ObjectiveHosts, "Loads of hosts, by the label %s, are as even as can be, which comes first; or other partitions move with it.", a.Host)
+		say(strategy.ObjectiveHosts,
+			"Either balancing the hosts (by the label %s) takes priority, or other partitions move with it.", a.Host)
 	case a.Tolerance > 0:
-		say(strategy.ObjectiveTolerance, "Loads may be off by %d, as that saves moves.", a.Tolerance)
+		say(strategy.ObjectiveTolerance, "The tolerance lets loads be off by %d to save moves.", a.Tolerance)
 	case e.Fate == strategy.FatePlaced || e.Fate == strategy.FateForced:
-		say(strategy.ObjectiveOrder, "Racks, the spread of each topic and the order of partitions decide over all partitions together, not over this one alone.")
+		say(strategy.ObjectiveOrder,
+			"Racks, topic spread and partition order are optimized across all partitions, not for this one alone.")
 	default:
-		say(strategy.ObjectiveMovement, "It is one of several moves that together are the fewest.")
+		say(strategy.ObjectiveMovement, "It is part of the smallest set of moves that balances the group.")
 	}
 	return e, nil
 }

@@ -1,8 +1,10 @@
-// Package sticky assigns partitions as evenly as subscriptions and capacities allow, and among all such ways moves the fewest
-// partitions. Both are proven optimal, not approximated; see [Assignor] for what is optimised in which order.
+// Package sticky assigns partitions as evenly as subscriptions and capacities
+// allow. Among all such assignments, it picks one that moves the fewest
+// partitions. Both results are exact optima, not approximations. [Assignor]
+// lists the objectives in order.
 //
-// The package turns names into numbers and back. The solving is internal/balance's, which knows no Kafka; what members claim to
-// own is judged by [strategy.Tabulate].
+// [strategy.Tabulate] decides current ownership, and the solver is in
+// internal/balance.
 package sticky
 
 import (
@@ -15,38 +17,51 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Assignor is the sticky assignor. Its zero value is ready for use, safe for concurrent use, and keeps no state.
+// Assignor is the sticky assignor. The zero value is ready to use. It is
+// stateless and safe for concurrent use.
 //
-// Objectives, each among the assignments that are best by those before it:
+// Its objectives, in order of priority, are:
 //
-//  1. Draining members get only what no other may have.
-//  2. Least Σ load²/capacity, which with equal capacities makes every convex measure of skew least: a semi-matching as Harvey, Ladner, Lovász and Tamir
-//     call it, decreasingly minimal in the words of Frank and Murota.
-//  3. With Host: hosts' summed loads as even as can be.
-//  4. Fewest partitions that a subscribed owner loses. A cooperative group settles in one follow-up round at most.
-//  5. Fewest partitions away from the racks of their replicas, where racks are known.
-//  6. Each topic's partitions as even over its members as the above allows.
-//  7. The order of topics, partitions and members.
+//  1. Draining members get only partitions that no other member can take.
+//  2. Σ load²/capacity is minimal. With equal capacities, this minimizes every
+//     convex measure of skew. Harvey, Ladner, Lovász and Tamir call the result
+//     an optimal semi-matching; Frank and Murota call it decreasingly minimal.
+//  3. If Host is set, the total loads of the hosts are as even as possible.
+//  4. As few partitions as possible move away from owners that still subscribe.
+//     A cooperative group becomes stable after at most one follow-up round.
+//  5. As few partitions as possible are outside their replicas' racks, where
+//     racks are known.
+//  6. Each topic is spread as evenly as possible over its subscribers.
+//  7. The order of topics, partitions and members breaks remaining ties.
 //
-// 1 to 4 are exact unless the budget ends; 5 and 6 are exact in small groups and improved while the budget lasts in large ones.
-// Weights of partitions are not looked at: each counts as one.
+// Objectives 1 to 4 are solved exactly unless the budget runs out. Objectives 5
+// and 6 are exact in small groups; in large ones they are improved until the
+// budget runs out. Partition weights are ignored: each partition counts as one.
 type Assignor struct {
-	// Tolerance allows each load to differ from an optimal one by this many partitions where that saves moves. 0: balance first.
+	// Tolerance lets each load differ from its optimum by this many partitions
+	// if that saves moves. With 0, balance always takes priority.
 	Tolerance int32
-	// Budget bounds the work, in steps of the solver, so that it ends at the same place on every machine. 0: about 100
-	// milliseconds' worth; negative: no bound. What it was doing when the budget ended is in [strategy.Assignment.Stopped].
+	// Budget limits the solver's work. It counts steps instead of time, so the
+	// result is the same on every machine. The default is about 100
+	// milliseconds of work, and a negative value means no limit. If the budget
+	// runs out, [strategy.Assignment.Stopped] names the unfinished objective.
 	Budget int64
-	// Host is the label that tells members of one host. "": hosts play no role, nor do they for a member without that label.
+	// Host names the member label that identifies a member's host. If it is
+	// empty, hosts are not balanced. Members without the label are left out of
+	// host balancing.
 	Host string
 }
 
 func init() {
 	strategy.Register("sticky", strategy.Definition{
-		Summary: "balanced, then fewest moves, both exact; then racks and spread of each topic",
+		Summary: "optimal balance, then fewest moves, then racks and topic spread",
 		Parameters: []strategy.Parameter{
-			{Name: "tolerance", Kind: strategy.KindInt, Default: "0", Summary: "how far a load may be from the best to save moves"},
-			{Name: "host", Kind: strategy.KindText, Default: "none", Summary: "label of members that share a host, to balance hosts as well"},
-			{Name: "budget", Kind: strategy.KindInt, Default: strconv.Itoa(balance.DefaultBudget), Summary: "bound of the solver's work, in steps"},
+			{Name: "tolerance", Kind: strategy.KindInt, Default: "0", Summary: "how far a load may be from the " +
+				"optimum to save moves"},
+			{Name: "host", Kind: strategy.KindText, Default: "none", Summary: "member label that names the host, to " +
+				"balance hosts too"},
+			{Name: "budget", Kind: strategy.KindInt, Default: strconv.Itoa(balance.DefaultBudget),
+				Summary: "limit on the solver's work, in steps"},
 		},
 		New: func(s strategy.Spec) (strategy.Assignor, error) {
 			return Assignor{
@@ -56,7 +71,7 @@ func init() {
 	})
 }
 
-// Name returns "sticky", the name on the wire.
+// Name returns the protocol name, "sticky".
 func (Assignor) Name() string { return "sticky" }
 
 // Assign returns an assignment that is best by the objectives listed at [Assignor].
