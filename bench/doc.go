@@ -1,12 +1,13 @@
-// Package bench shows what assignors make of groups in which members come and go: a [Workload] is a group and what happens to it, drawn
-// from a seed; [Run] has an assignor answer after each thing that happens, and says how even that is, what moves, and how much more than
-// the exact minimum. A [Suite] runs many workloads under many assignors with many seeds.
+// Package bench compares assignors on groups whose membership changes. A
+// [Workload] generates a group and its events from a seed. [Run] calls an
+// assignor after each event, and reports balance, moves, and how far the moves
+// exceed the exact minimum. A [Suite] runs many workloads with many assignors
+// and seeds.
 //
-// [Profiles] are churn as it is told of groups in production; [Grid] is groups of all sizes, described by a [Shape]. Whoever wants another
-// workload writes a value of that type, or makes one of a scenario.
+// [Profiles] models churn that has been reported from production groups. [Grid]
+// covers groups of many sizes, each described by a [Shape]. To add a workload,
+// fill in a Workload, or convert a scenario with [Of].
 //
-// What belongs here: workloads, running them, what is counted. What does not: what an event does to a group and how it is assigned
-// (package simulation), how good one answer is (package strategy), tables and files (the command bench).
-//
-// Everything but time and memory is determined by the workload, the seed and the assignor, on every machine.
+// Apart from time and memory, all results depend only on the workload, the seed
+// and the assignor. They are the same on every machine.
 package bench

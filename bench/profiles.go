@@ -7,8 +7,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Profiles returns churn as it is told of groups in production. Times are virtual; what a seed draws is how long pods are down, which of
-// them go, and when.
+// Profiles returns workloads that model churn reported from production groups.
+// Time is simulated. The seed determines which pods stop, when they stop, and
+// how long they are down.
 func Profiles() []Workload {
 	const deploys = "engineering-notes.com, kafka-rebalance-static-membership"
 	list := make([]Workload, 0, 20)

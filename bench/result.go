@@ -8,41 +8,48 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Result is what an assignor made of a workload with one seed. Its JSON form is a line of the command bench.
+// A Result is the outcome of running one workload with one assignor and seed.
+// "assignctl bench" prints its JSON form as one line.
 type Result struct {
 	Workload string `json:"workload"`
-	Strategy string `json:"strategy"` // as it was specified
+	Strategy string `json:"strategy"` // the strategy's specification
 	Seed     uint64 `json:"seed"`
 
 	Total Total  `json:"total"`
 	Steps []Step `json:"steps,omitempty"` // the first is the start
 
-	Asserted []*simulation.Assertion `json:"-"` // nil if nothing was
-	Failed   []simulation.Failure    `json:"-"` // of these, by step
+	Asserted []*simulation.Assertion `json:"-"` // the assertions that were checked, or nil
+	Failed   []simulation.Failure    `json:"-"` // the failed assertions, ordered by step
 
-	Simulation *simulation.Result `json:"-"` // of the same steps, with groups, answers and moves; only if they are kept, see [Options]
+	// Simulation holds each step's group, assignment and moves. It is set only
+	// with [Options.Keep].
+	Simulation *simulation.Result `json:"-"`
 }
 
-// A Step is what came of one thing that happened.
+// A Step is the outcome of one event.
 type Step struct {
-	Event string  `json:"event"` // what happened: "start", "leave pod-3; join pod-7~2"
-	At    float64 `json:"at"`    // when, in seconds from the start; 0 where that is not known
-	// By names who has answered, if that is another than the assignor that is measured: nothing in the step is its doing.
+	Event string  `json:"event"` // such as "start" or "leave pod-3; join pod-7~2"
+	At    float64 `json:"at"`    // seconds from the start, or 0 if unknown
+	// By names the assignor that handled the step, if it was not the one being
+	// measured.
 	By string `json:"by,omitempty"`
 
-	Metrics   strategy.Metrics `json:"metrics"`
-	Moved     int              `json:"moved"`     // partitions that somebody had and somebody else, or nobody, has now
-	Rounds    int              `json:"rounds"`    // rebalances that it took, 0 if there was none
-	Disturbed int              `json:"disturbed"` // members that were there before and had something, and now have something else
-	Stopped   string           `json:"stopped,omitempty"`
+	Metrics strategy.Metrics `json:"metrics"`
+	Moved   int              `json:"moved"`  // partitions that left their previous owner
+	Rounds  int              `json:"rounds"` // rebalances in this step; may be 0
+	// Disturbed counts the members that had partitions before the step and
+	// whose assignment changed.
+	Disturbed int    `json:"disturbed"`
+	Stopped   string `json:"stopped,omitempty"`
 
 	Cost
 }
 
-// Cost is what answering took: all calls of a step, or of a workload. It is not deterministic, and 0 unless it is asked for.
+// Cost is the time and memory that the assignor's calls used in a step or a
+// workload. It is not deterministic, and is zero unless [Options.Time] is set.
 type Cost struct {
 	Nanoseconds int64  `json:"ns,omitempty"`
-	Allocs      uint64 `json:"allocs,omitempty"` // by this process; a plugin is another one
+	Allocs      uint64 `json:"allocs,omitempty"` // in this process only, so plugins are excluded
 	Bytes       uint64 `json:"bytes,omitempty"`
 }
 
@@ -52,16 +59,16 @@ func (c *Cost) add(x Cost) {
 	c.Bytes += x.Bytes
 }
 
-// Total is all steps of a workload in one, but those that another assignor has answered: sums of what moves, and the worst of how even
-// it is after any of them.
+// Total summarizes the steps of a workload, except those that another assignor
+// handled. Move counts are sums. Balance figures are the worst of any step.
 type Total struct {
 	Steps     int `json:"steps"`
 	Rounds    int `json:"rounds"`
-	FollowUps int `json:"follow_ups"` // of the rounds, those after the first of a step
+	FollowUps int `json:"follow_ups"` // rounds after the first of each step
 	Most      int `json:"most_rounds"`
 
 	Voluntary        int `json:"voluntary"`
-	VoluntaryMinimum int `json:"voluntary_minimum"` // of the steps with a rebalance
+	VoluntaryMinimum int `json:"voluntary_minimum"` // summed over the steps with a rebalance
 	Excess           int `json:"excess"`
 	Forced           int `json:"forced"`
 	Placed           int `json:"placed"`
@@ -73,12 +80,15 @@ type Total struct {
 	CV          float64 `json:"cv"`
 	Regret      float64 `json:"regret"`
 	RegretRatio float64 `json:"regret_ratio"`
-	Bound       bool    `json:"bound,omitempty"` // minimum, excess and regret are against a bound in some step
-	TopicSkew   int     `json:"topic_skew"`
-	Unassigned  int     `json:"unassigned"`
-	RackMisses  int     `json:"rack_misses"`
-	Misplaced   int     `json:"misplaced,omitempty"`
-	Stopped     int     `json:"stopped,omitempty"` // steps in which the assignor's budget of work ended
+	// Bound is true if any step used a lower bound for minimum, excess and
+	// regret.
+	Bound      bool `json:"bound,omitempty"`
+	TopicSkew  int  `json:"topic_skew"`
+	Unassigned int  `json:"unassigned"`
+	RackMisses int  `json:"rack_misses"`
+	Misplaced  int  `json:"misplaced,omitempty"`
+	// steps in which the assignor's work budget ran out
+	Stopped int `json:"stopped,omitempty"`
 
 	Cost
 }

@@ -10,22 +10,27 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Options say what [Run] does beside what it always does. The zero value is nothing.
+// Options enables optional features of [Run]. The zero value enables none.
 type Options struct {
-	// Time has the calls of the assignor measured. That is not deterministic, and what is allocated is that of the whole process:
-	// nothing else should run in it.
+	// Time measures the duration and allocations of the assignor's calls. The
+	// figures are not deterministic. Allocations are counted for the whole
+	// process, so nothing else should run in it.
 	Time bool
-	// Keep has the result keep the group and the answer of each step, which takes memory in proportion to steps and partitions.
+	// Keep stores each step's group and assignment in the result. Memory use is
+	// proportional to steps times partitions.
 	Keep bool
-	// Assertions have to hold after each step that the assignor answers, beside those of the workload's own scenario.
+	// Assertions are checked after each step that the measured assignor
+	// handles, in addition to the scenario's own.
 	Assertions []*simulation.Assertion
 }
 
-// Run runs a workload with a seed. spec is what the result and errors call a. It does not close a, and may run several times at once,
-// with one assignor as well.
+// Run runs a workload with one seed. spec identifies the assignor a in the
+// result and in errors. Run does not close a. It is safe for concurrent use,
+// even with the same assignor.
 //
-// Errors are those of the workload, of [simulation.Run] and of [simulation.Assert], and say which workload and seed it was. Assertions
-// that fail are not errors: the result has them.
+// It returns errors from the workload, [simulation.Run] and
+// [simulation.Assert], prefixed with the workload and seed. Failed assertions
+// are not errors; they are listed in [Result.Failed].
 func Run(ctx context.Context, w Workload, seed uint64, spec string, a strategy.Assignor, o Options) (*Result, error) {
 	r, err := run(ctx, w, seed, spec, a, o)
 	if err != nil {

@@ -13,11 +13,11 @@ import (
 // Subscriptions says which topics members read.
 type Subscriptions string
 
-// The subscriptions there are.
+// The subscription patterns.
 const (
 	Equal    Subscriptions = "equal"    // every member reads every topic
 	Half     Subscriptions = "half"     // each member reads each topic with probability 1/2
-	Disjoint Subscriptions = "disjoint" // five parts of the members read a part of the topics each
+	Disjoint Subscriptions = "disjoint" // five sets of members each read their own topics
 	Nested   Subscriptions = "nested"   // the first member reads one topic, each later one a few more
 )
 
@@ -26,13 +26,20 @@ const parts = 5
 
 // A Shape describes a group by numbers.
 type Shape struct {
-	Topics, Partitions int // partitions of each topic; of skewed topics, the mean
+	// Topics is the number of topics. Partitions is the number per topic, or
+	// the mean if Skewed is set.
+	Topics, Partitions int
 	Members            int
 	Subscriptions      Subscriptions
-	Skewed             bool   `json:",omitempty"` // a tenth of the topics have half of all partitions
-	Racks              int    `json:",omitempty"` // members are spread over so many racks, and each partition is in two of them; 0: none are known
-	Capacities         int32  // members have 0 (draining) up to this capacity at random; 0: all have 1
-	Seed               uint64 `json:",omitempty"` // another one gives other ids, and where there is chance, other members
+	Skewed             bool `json:",omitempty"` // a tenth of the topics have half of all partitions
+	// Racks is the number of racks that members are spread over. Each partition
+	// is in two of them. 0 means that racks are unknown.
+	Racks int `json:",omitempty"`
+	// Capacities gives each member a random capacity from 0 (draining) up to
+	// this value. If it is 0, all members have capacity 1.
+	Capacities int32
+	// Seed determines member ids and all random choices.
+	Seed uint64 `json:",omitempty"`
 }
 
 // String names the shape, as in half/topics=100/partitions=10000/members=100.
@@ -53,12 +60,20 @@ func (s Shape) String() string {
 	return name
 }
 
-// Phases are the states that a group is assigned from, in this order.
+// Phases lists the starting states for an assignment, in order. See
+// [Shape.Group].
 var Phases = []string{"fresh", "stable", "join", "join-many", "leave", "leave-many", "growth", "arbitrary"}
 
-// Group returns a group of this shape in a phase: "fresh" owns nothing; "stable" owns what a gives it; in "join" one member more is
-// there, in "leave" one less; in "join-many" and "leave-many" it is a fifth of the members; in "growth" a tenth of the topics have twice
-// as many partitions; in "arbitrary" every partition is owned by any member that reads it. Unknown phases are an error.
+// Group returns a group of this shape in the given phase:
+//
+//   - "fresh": no member owns any partition.
+//   - "stable": members own what the assignor a gave them.
+//   - "join", "leave": one member has joined or left the stable group.
+//   - "join-many", "leave-many": a fifth of the members have joined or left.
+//   - "growth": a tenth of the topics have doubled their partitions.
+//   - "arbitrary": each partition is owned by a random subscriber.
+//
+// An unknown phase is an error.
 func (s Shape) Group(ctx context.Context, phase string, a strategy.Assignor) (*strategy.Group, error) {
 	m := newMaker(s)
 	fresh := m.fresh()
@@ -69,7 +84,7 @@ func (s Shape) Group(ctx context.Context, phase string, a strategy.Assignor) (*s
 		return arbitrary(fresh, s.Seed)
 	}
 	if !slices.Contains(Phases, phase) {
-		return nil, fmt.Errorf("bench: no phase %q; there are %v", phase, Phases)
+		return nil, fmt.Errorf("bench: unknown phase %q; choose from %v", phase, Phases)
 	}
 	answer, err := a.Assign(ctx, fresh)
 	if err != nil {
@@ -84,8 +99,9 @@ func (s Shape) Group(ctx context.Context, phase string, a strategy.Assignor) (*s
 	return g.Canonical(), nil
 }
 
-// Workload has a group of this shape go through all phases but "arbitrary", one after the other: each begins with what the assignor that
-// is measured made of the one before. A seed takes the place of s.Seed.
+// Workload returns a workload that takes a group of this shape through all
+// phases except "arbitrary". Each phase starts from the measured assignor's
+// result for the previous one. The run's seed replaces s.Seed.
 func (s Shape) Workload() Workload {
 	return Workload{
 		Name: "grid/" + s.String(), Summary: s.describe(), Source: "apache/kafka PR 23491",
@@ -244,7 +260,8 @@ func (m *maker) change(phase string, g *strategy.Group) simulation.Change {
 	return c
 }
 
-// Own returns the group after an assignment, in which each member owns what a gives it. It shares memory with both.
+// Own returns the group in the next generation, with each member owning the
+// partitions that a assigns to it. The result shares memory with g and a.
 func Own(g *strategy.Group, a *strategy.Assignment) *strategy.Group {
 	next := *g
 	next.Members = slices.Clone(g.Members)
@@ -273,8 +290,10 @@ func arbitrary(g *strategy.Group, seed uint64) (*strategy.Group, error) {
 	return Own(t.Group, &a), nil
 }
 
-// Grid returns the shapes that groups are compared on: members, topics and partitions in all are independent of each other, topics equal or
-// skewed, subscriptions equal, disjoint or nested; and some with racks.
+// Grid returns the standard shapes for comparing assignors. They combine
+// different numbers of members, topics and total partitions. Topic sizes are
+// equal or skewed, and subscriptions are equal, disjoint or nested. A few
+// shapes have racks.
 func Grid() []Shape {
 	var list []Shape
 	for _, subscriptions := range []Subscriptions{Equal, Disjoint, Nested} {

@@ -9,33 +9,35 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Strategy is an assignor and how it was named.
+// A Strategy is an assignor and its specification.
 type Strategy struct {
 	Spec     string
 	Assignor strategy.Assignor
 }
 
-// A Suite is many runs: each workload under each strategy with each seed.
+// A Suite runs every combination of its workloads, strategies and seeds.
 type Suite struct {
 	Workloads  []Workload
 	Strategies []Strategy
-	First      uint64 // seed
-	Seeds      int    // how many, from First on; 0 counts as 1
+	First      uint64 // the first seed
+	Seeds      int    // the number of consecutive seeds; 0 counts as 1
 
-	// Parallel is how many runs go on at a time; 0 is one for each processor. It makes no difference to the results. With Options.Time
-	// it is always one.
+	// Parallel is the number of concurrent runs, and does not affect the
+	// results. The default is one per processor. With Options.Time, it is
+	// always 1.
 	Parallel int
-	Options  Options // of each run
+	Options  Options // applied to each run
 }
 
-// Runs returns how many runs the suite is.
+// Runs returns the number of runs in the suite.
 func (s *Suite) Runs() int { return len(s.Workloads) * len(s.Strategies) * s.seeds() }
 
 func (s *Suite) seeds() int { return max(1, s.Seeds) }
 
-// Run makes all runs and hands the results to each, one at a time and in order: by workload, of one by strategy, of these by seed. It
-// ends with the first error in that order, be it that of [Run] or of each. When it returns, no run goes on but that of an assignor
-// which does not heed its context.
+// Run executes all runs and passes their results to each, one at a time.
+// Results are ordered by workload, then strategy, then seed. Run stops at the
+// first error in that order, whether from [Run] or from each. When it returns,
+// nothing is still running, except an assignor that ignores its context.
 func (s *Suite) Run(ctx context.Context, each func(*Result) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

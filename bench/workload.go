@@ -7,36 +7,43 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Workload is a group and what happens to it, as far as it is not up to a seed. It is not changed once it is in use, and may be run
-// several times at once.
+// A Workload generates a group and its events from a seed. It must not be
+// modified once it is in use. Concurrent runs can share it.
 type Workload struct {
-	Name    string // what it is chosen by, such as rolling/static; those that have all before a slash in common are shown together
+	// Name selects the workload, such as rolling/static. Workloads with the
+	// same prefix before a slash are shown together.
+	Name    string
 	Summary string // one line, without a full stop
-	Source  string // where its figures are from; "": they are ours
+	Source  string // the source of its figures, or "" if this project chose them
 
-	// New makes what happens with a seed: always the same with the same seed.
+	// New generates the sequence for a seed. The same seed always gives the
+	// same sequence.
 	New func(seed uint64) (*Sequence, error)
 }
 
-// A Sequence is what happens in a workload with one seed.
+// A Sequence is the scenario that a workload generates for one seed.
 type Sequence struct {
 	Scenario *simulation.Scenario
 
-	// At says when each event of the scenario happens, from the start on; the times do not fall. Nil: that is not known. Where an event is
-	// made of several steps, nil is the only choice.
+	// At holds the time of each event, measured from the start, in
+	// non-decreasing order. It is nil if the times are unknown. It must be nil
+	// if any event has several steps.
 	At []time.Duration
 
-	// Other returns who answers about a group in place of the assignor that is measured, nil where that one does. It is for groups whose
-	// members do not offer that assignor yet, and depends on nothing but the group. Nil: there is no other.
+	// Other, if not nil, returns the assignor to use for g instead of the
+	// measured one, or nil to use the measured one. It models groups whose
+	// members do not all offer the measured assignor yet. Its result must
+	// depend only on g.
 	Other func(g *strategy.Group) strategy.Assignor
 }
 
-// Of returns the workload in which a scenario happens, whatever the seed.
+// Of returns a workload that runs the scenario s for every seed.
 func Of(name, summary string, s *simulation.Scenario) Workload {
 	return Workload{Name: name, Summary: summary, New: func(uint64) (*Sequence, error) { return &Sequence{Scenario: s}, nil }}
 }
 
-// All returns every workload that comes with this package: [Profiles], then those of [Grid].
+// All returns every built-in workload: first [Profiles], then one for each
+// shape in [Grid].
 func All() []Workload {
 	list := Profiles()
 	for _, s := range Grid() {

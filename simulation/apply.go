@@ -22,7 +22,7 @@ type change struct {
 // changes lists the steps of an event.
 func (t *state) changes(number int, e Event) ([]change, error) {
 	if e == nil {
-		return nil, &EventError{Event: number, Text: "nil", Problem: "there is no event"}
+		return nil, &EventError{Event: number, Text: "nil", Problem: "the event is nil"}
 	}
 	list, err := e.changes(t)
 	if err != nil {
@@ -210,7 +210,7 @@ func (t *state) create(list []strategy.Topic) error {
 			return err
 		}
 		if _, ok := slices.BinarySearch(t.topicNames, n.Name); ok || seen[n.Name] {
-			return fail(n.Name, "topic %q is there already", n.Name)
+			return fail(n.Name, "topic %q already exists", n.Name)
 		}
 		seen[n.Name] = true
 		if total += int64(n.Partitions); total > strategy.MaxPartitions {
@@ -261,7 +261,8 @@ func (t *state) grow(to map[string]int32) error {
 		}
 		topic, n := &topics[i], to[name]
 		if n <= topic.Partitions {
-			return fail(name, "topic %q has %d partitions, and can only become more than that: not %d", name, topic.Partitions, n)
+			return fail(name, "topic %q has %d partitions; the new count must be larger, not %d", name,
+				topic.Partitions, n)
 		}
 		if total += int64(n - topic.Partitions); n > strategy.MaxPartitions || total > strategy.MaxPartitions {
 			return fail(name, "topic %q: more than %d partitions in all", name, strategy.MaxPartitions)

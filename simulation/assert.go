@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/internal/expression"
 )
 
-// Limits of assertions.
+// Limits on assertions.
 const (
 	MaxAssertions = 1000
 	MaxChecks     = 1_000_000 // steps times assertions
@@ -20,14 +20,16 @@ const (
 	maxSource = 200  // characters of an expression that a failure repeats
 )
 
-// An Assertion is what has to be so after each step: an expression such as "skew <= 1". docs/simulate.md lists what it may speak of.
-// It is not changed once made, and may be used several times at once.
+// An Assertion is a condition that must hold after each step, such as "skew <=
+// 1". docs/simulate.md lists the available variables. An Assertion is immutable
+// and safe for concurrent use.
 type Assertion struct {
 	program *expression.Program
 	text    string // in one line
 }
 
-// ParseAssertion checks an expression and compiles it. The error shows where in it the fault is, over several lines.
+// ParseAssertion compiles an expression. A compile error spans several lines
+// and points to the problem.
 func ParseAssertion(source string) (*Assertion, error) {
 	return compileAssertion(source, expression.Position{})
 }
@@ -58,20 +60,20 @@ func inWords(e *expression.Error) {
 			return "a list"
 		}
 		fields = typeNames.FindStringSubmatch(name)[2]
-		return "something with fields"
+		return "an object"
 	}))
 	switch {
 	case e.Hint != "":
 	case strings.Contains(e.Problem, `Operator("=")`):
-		e.Hint = "== compares"
+		e.Hint = "use == to compare"
 	case list:
-		e.Hint = "len(members) and len(partitions) are how many there are"
+		e.Hint = "use len(members) or len(partitions) for a count"
 	case fields == "step":
-		e.Hint = "step.number is its number"
+		e.Hint = "use step.number for the step's number"
 	case fields == "moved":
-		e.Hint = "moved.total is how many there are"
+		e.Hint = "use moved.total for a count"
 	case strings.HasSuffix(e.Problem, "is not callable"):
-		e.Hint = "max, min and mean are measures of the step here"
+		e.Hint = "max, min and mean are the step's metrics here, not functions"
 	}
 }
 
@@ -81,15 +83,18 @@ func (a *Assertion) String() string { return a.text }
 // A Failure is an assertion that does not hold after a step.
 type Failure struct {
 	Step      int    // 0 is the start
-	Event     string // as in [Step]
-	Assertion int    // which of those that were checked, from 0
+	Event     string // the step's event; see [Step]
+	Assertion int    // the index of the assertion
 	Source    string // the expression, in one line
-	// Problem is one line: the values that the expression has looked at, or why it has no result. Of many failures, later ones have none.
+	// Problem is one line that gives the values the expression used, or the
+	// reason why it could not be evaluated. If there are many failures, it is
+	// empty for the later ones.
 	Problem string
-	Broken  bool // it has no result, as that of an index beyond a list
+	Broken  bool // evaluation failed, for example on an index out of range
 }
 
-// String says what failed at which step, in one line. Of a long expression it has the beginning.
+// String describes the failure and its step in one line. It truncates a long
+// expression.
 func (f *Failure) String() string {
 	text := "does not hold"
 	if f.Broken {
@@ -105,19 +110,22 @@ func (f *Failure) String() string {
 	return fmt.Sprintf("step %d (%s): %s %s", f.Step, oneLine(f.Event), source, text)
 }
 
-// Assert checks assertions after every step of a result, the start as well, and returns those that fail, by step, and of one step in
-// the order of the assertions. It changes neither, and may run several times at once.
+// Assert checks the assertions after every step of r, including the start. It
+// returns the failures ordered by step, then by assertion. It does not modify
+// its arguments, and is safe for concurrent use.
 //
-// The error is that of ctx, or says that there is too much to check: more than [MaxAssertions] or [MaxChecks], or loops within loops
-// of an expression that take more than seconds.
+// It returns an error if ctx is done or there is too much to check. That means
+// more than [MaxAssertions] or [MaxChecks], or nested loops that would run for
+// more than a few seconds.
 func Assert(ctx context.Context, r *Result, assertions []*Assertion) ([]Failure, error) {
 	switch {
 	case len(assertions) == 0:
 		return nil, nil
 	case len(assertions) > MaxAssertions:
-		return nil, fmt.Errorf("%d assertions; %d are allowed", len(assertions), MaxAssertions)
+		return nil, fmt.Errorf("too many assertions: %d, and the maximum is %d", len(assertions), MaxAssertions)
 	case len(assertions)*len(r.Steps) > MaxChecks:
-		return nil, fmt.Errorf("%d assertions after each of %d steps; %d checks are allowed", len(assertions), len(r.Steps), MaxChecks)
+		return nil, fmt.Errorf("too many checks: %d assertions after each of %d steps, and the maximum is %d checks",
+			len(assertions), len(r.Steps), MaxChecks)
 	}
 	return assert(ctx, r, assertions, budget(r, len(assertions)))
 }
@@ -142,7 +150,7 @@ func assert(ctx context.Context, r *Result, assertions []*Assertion, budget int6
 			case ctx.Err() != nil:
 				return nil, ctx.Err()
 			case errors.Is(err, expression.ErrBudget):
-				err = errors.New("takes too long: loops within loops are to look at less")
+				err = errors.New("takes too long: reduce its nested loops")
 				fallthrough
 			case err != nil:
 				return nil, fmt.Errorf("%s: step %d (%s): %s %w", r.Strategy, i, f.Event, f.Source, err)

@@ -31,10 +31,10 @@ func (v *variables) owner(topic string, number int) (id, words string, err error
 		if !all[topic] {
 			return "", "", fmt.Errorf("no topic %q at any step%s", clip(topic), nearest(topic, sorted(slices.Collect(maps.Keys(all)))))
 		}
-		return "", "nobody, as the topic is not there", nil
+		return "", "nobody, because the topic does not exist", nil
 	}
 	if number < 0 || number >= int(v.table.Group.Topics[n].Partitions) {
-		return "", "nobody, as the partition is not there", nil
+		return "", "nobody, because the partition does not exist", nil
 	}
 	if id = v.idOf(int(v.owners[v.table.Base(n)+number])); id == "" {
 		return "", "nobody", nil

@@ -112,21 +112,24 @@ func TestAssertionsFail(t *testing.T) {
 	}
 	want := []string{
 		`step 0 (start): skew <= 4 && max < 100 does not hold: max is 6, skew is 5`,
-		`step 0 (start): all(members, .load < 6) does not hold: members are 3 (b has load 6 with 3 partitions, a-9 has load 1, a-10 has load 1)`,
+		`step 0 (start): all(members, .load < 6) does not hold: members has 3 entries (b has load 6 with 3 ` +
+			`partitions, a-9 has load 1, a-10 has load 1)`,
 		`step 0 (start): owner("paymnets", 0) == "" cannot be evaluated: no topic "paymnets" at any step; did you mean "payments"?`,
 		`step 0 (start): members[7].load > 1 cannot be evaluated: index out of range: 7 (array length is 3)`,
 		`step 0 (start): owner("orders", 0) != "" does not hold: owner("orders", 0) is nobody`,
 		`step 1 (set a-9: capacity 0): skew <= 4 && max < 100 does not hold: max is 6.5, skew is 5.5`,
 		`step 1 (set a-9: capacity 0): moved.voluntary < 1 does not hold: moved.voluntary is 1`,
-		`step 1 (set a-9: capacity 0): all(members, .load < 6) does not hold: members are 3 (b has load 6.5 with 4 partitions, a-10 has load 1, a-9 has load 0)`,
+		`step 1 (set a-9: capacity 0): all(members, .load < 6) does not hold: members has 3 entries (b has load ` +
+			`6.5 with 4 partitions, a-10 has load 1, a-9 has load 0)`,
 		`step 1 (set a-9: capacity 0): owner("paymnets", 0) == "" cannot be evaluated: no topic "paymnets" at any step; did you mean "payments"?`,
 		`step 1 (set a-9: capacity 0): members[7].load > 1 cannot be evaluated: index out of range: 7 (array length is 3)`,
 		`step 1 (set a-9: capacity 0): owner("orders", 0) != "" does not hold: owner("orders", 0) is nobody`,
-		`step 2 (delete payments): owner("payments", 0) == "b" does not hold: owner("payments", 0) is nobody, as the topic is not there`,
+		`step 2 (delete payments): owner("payments", 0) == "b" does not hold: owner("payments", 0) is nobody, ` +
+			`because the topic does not exist`,
 		`step 2 (delete payments): owner("paymnets", 0) == "" cannot be evaluated: no topic "paymnets" at any step; did you mean "payments"?`,
 		`step 2 (delete payments): members[7].load > 1 cannot be evaluated: index out of range: 7 (array length is 3)`,
 		`step 2 (delete payments): owner("orders", 0) != "" does not hold: owner("orders", 0) is nobody`,
-		`step 2 (delete payments): len(partitions) > 4 does not hold: partitions are 4, 1 of them with nobody`,
+		`step 2 (delete payments): len(partitions) > 4 does not hold: partitions has 4 entries, 1 of them unassigned`,
 		`step 2 (delete payments): skew < 100 && bound does not hold: skew is 0, bound is false`,
 		`step 2 (delete payments): step.number < 2 || step.event == "" does not hold: step.number is 2, step.event is "delete payments"`,
 	}
@@ -211,10 +214,12 @@ func TestAssertLimits(t *testing.T) {
 	for i := range r.Steps {
 		r.Steps[i].Group = &strategy.Group{}
 	}
-	if _, err := Assert(t.Context(), r, append(many, one[0])); err == nil || !strings.Contains(err.Error(), "1001 assertions; 1000 are allowed") {
+	if _, err := Assert(t.Context(), r, append(many, one[0])); err == nil || !strings.Contains(err.Error(),
+		"1001, and the maximum is 1000") {
 		t.Error(err)
 	}
-	if _, err := Assert(t.Context(), r, many); err == nil || !strings.Contains(err.Error(), "1000000 checks are allowed") {
+	if _, err := Assert(t.Context(), r, many); err == nil || !strings.Contains(err.Error(),
+		"the maximum is 1000000 checks") {
 		t.Error(err)
 	}
 	failures, err := Assert(t.Context(), r, one)
@@ -232,7 +237,8 @@ func TestAssertLimits(t *testing.T) {
 func TestAssertTakesTooLong(t *testing.T) {
 	r, loops := runAsserted(t), parseAll(t, "all(partitions, any(partitions, .number < 0) || all(partitions, .number >= 0))")
 	_, err := assert(t.Context(), r, loops, 20)
-	if err == nil || err.Error() != "table: step 0 (start): "+loops[0].String()+" takes too long: loops within loops are to look at less" {
+	if err == nil || err.Error() != "table: step 0 (start): "+loops[0].String()+" takes too long: reduce its "+
+		"nested loops" {
 		t.Error(err)
 	}
 }

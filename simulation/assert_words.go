@@ -84,9 +84,9 @@ func (v *variables) membersInWords() string {
 	if more := len(list) - maxShown; more > 0 {
 		parts = append(parts, fmt.Sprintf("%d more have no larger load", more))
 	}
-	return fmt.Sprintf("members are %d (%s)", len(list), strings.Join(parts, ", "))
+	return fmt.Sprintf("members has %d entries (%s)", len(list), strings.Join(parts, ", "))
 }
 
 func (v *variables) partitionsInWords() string {
-	return fmt.Sprintf("partitions are %d, %d of them with nobody", len(v.Partitions), v.Unassigned)
+	return fmt.Sprintf("partitions has %d entries, %d of them unassigned", len(v.Partitions), v.Unassigned)
 }

@@ -10,20 +10,25 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Change is whatever happens to a group between two rebalances, all at once. The history of a real group is made of it; files of
-// scenarios cannot name it. Topics change first, then members leave, change and join, so that one may leave and join.
+// Change combines everything that happens to a group between two rebalances.
+// The recorded history of a real group consists of Change events; scenario
+// files cannot contain them. Topics change first. Then members leave, are
+// updated and join, in that order, so one member can both leave and join.
 type Change struct {
-	Label string            // what to say before what happens, such as "generation 7"; may be empty
-	Leave []string          // ids, not patterns
-	Set   []strategy.Member // what members say about themselves from now on; their claims and instance ids stay what they are
-	Join  []strategy.Member // as in Join
-	// Topics are all topics from now on; nil: as before. They may also have fewer partitions.
+	Label string   // an optional prefix for the description, such as "generation 7"
+	Leave []string // ids, not patterns
+	// Set holds new metadata for existing members. Their claims and instance
+	// ids do not change.
+	Set  []strategy.Member
+	Join []strategy.Member // as in Join
+	// Topics, if not nil, replaces all topics. Partition counts may shrink.
 	Topics []strategy.Topic
 }
 
 var _ Event = Change{}
 
-// String describes the event as far as that is possible without the group.
+// String describes the event. It does not detail topic changes, because those
+// depend on the group's state.
 func (e Change) String() string {
 	topics := ""
 	if e.Topics != nil {

@@ -49,7 +49,7 @@ func TestChangeThatCannotBe(t *testing.T) {
 		`no member "y"`:                      {Set: []strategy.Member{{ID: "y"}}},
 		`member "member-1" is named twice`:   {Leave: []string{"member-1"}, Set: []strategy.Member{{ID: "member-1"}}},
 		`member "member-2" is in the group`:  {Leave: []string{"member-1"}, Join: []strategy.Member{{ID: "member-2"}}},
-		`topic "t" is there already`:         {Topics: []strategy.Topic{{Name: "t"}, {Name: "t"}}},
+		`topic "t" already exists`:           {Topics: []strategy.Topic{{Name: "t"}, {Name: "t"}}},
 		`topic "t" has -1 partitions`:        {Topics: []strategy.Topic{{Name: "t", Partitions: -1}}},
 		`capacity -1 is not within`:          {Set: []strategy.Member{{ID: "member-1", Capacity: -1}}},
 		`has racks for 1 of 2 partitions`:    {Topics: []strategy.Topic{{Name: "t", Partitions: 2, Racks: [][]string{nil}}}},
@@ -91,7 +91,8 @@ func TestPlayBack(t *testing.T) {
 		t.Errorf("%+v", step)
 	}
 	var e *RunError
-	if _, err := PlayBack(context.Background(), s, "recorded", answers[:1]); !errors.As(err, &e) || e.Step != 1 || !strings.Contains(err.Error(), "no answer is recorded") {
+	if _, err := PlayBack(context.Background(), s, "recorded", answers[:1]); !errors.As(err, &e) || e.Step != 1 ||
+		!strings.Contains(err.Error(), "no assignment is recorded") {
 		t.Errorf("an answer too few: %v", err)
 	}
 	answers[1][1].Members["stranger"] = nil

@@ -19,14 +19,14 @@ func sorted(names []string) []string {
 func (d *decoder) fields(n *node, what string, known map[string]func(v *node) error) error {
 	names := sorted(slices.Collect(maps.Keys(known)))
 	if n.kind != mapping {
-		return d.at(n, "%s is a mapping of %s, not %s", what, strings.Join(names, ", "), n)
+		return d.at(n, "%s must be a mapping of %s, not %s", what, strings.Join(names, ", "), n)
 	}
 	for _, p := range n.pairs {
 		decode, ok := known[p.key.text]
 		if !ok {
 			hint := nearest(p.key.text, names)
 			if hint == "" {
-				hint = "; there are " + strings.Join(names, ", ")
+				hint = "; choose from " + strings.Join(names, ", ")
 			}
 			return d.at(p.key, "%s has no field %q%s", what, clip(p.key.text), hint)
 		}
@@ -41,13 +41,13 @@ func (d *decoder) fields(n *node, what string, known map[string]func(v *node) er
 func (d *decoder) name(n *node, what string) (string, error) {
 	switch {
 	case n.kind != scalar:
-		return "", d.at(n, "%s is a word, not %s", what, n)
+		return "", d.at(n, "%s must be a string, not %s", what, n)
 	case n.text == "":
 		return "", d.at(n, "%s is empty", what)
 	case len(n.text) > MaxName:
 		return "", d.at(n, "%s is longer than %d bytes", what, MaxName)
 	case strings.ContainsFunc(n.text, unicode.IsControl):
-		return "", d.at(n, "%s %q has characters that cannot be shown", what, clip(n.text))
+		return "", d.at(n, "%s %q contains control characters", what, clip(n.text))
 	}
 	return n.text, nil
 }
@@ -86,15 +86,15 @@ func isCount(n *node) bool {
 // number decodes a whole number within bounds.
 func (d *decoder) number(n *node, what string, least, most int64) (int64, error) {
 	if n.kind != scalar || n.quoted {
-		return 0, d.at(n, "%s is a whole number, not %s", what, n)
+		return 0, d.at(n, "%s must be an integer, not %s", what, n)
 	}
 	text := n.text
 	digits := strings.TrimPrefix(text, "-")
 	if digits == "" || strings.Trim(digits, "0123456789") != "" {
-		return 0, d.at(n, "%s is a whole number, not %s", what, n)
+		return 0, d.at(n, "%s must be an integer, not %s", what, n)
 	}
 	if len(digits) > 1 && digits[0] == '0' {
-		return 0, d.at(n, "%s is a whole number without leading zeros, not %s", what, n)
+		return 0, d.at(n, "%s must be an integer without leading zeros, not %s", what, n)
 	}
 	x, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || x < least || x > most {
@@ -105,7 +105,7 @@ func (d *decoder) number(n *node, what string, least, most int64) (int64, error)
 
 func (d *decoder) topicList(n *node) ([]strategy.Topic, error) {
 	if n.kind != mapping {
-		return nil, d.at(n, "topics is a mapping of names to numbers of partitions, not %s", n)
+		return nil, d.at(n, "topics must be a mapping of names to partition counts, not %s", n)
 	}
 	out := make([]strategy.Topic, 0, len(n.pairs))
 	for _, p := range n.pairs {

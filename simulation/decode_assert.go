@@ -18,9 +18,9 @@ func (d *decoder) assertions(n *node) ([]*Assertion, error) {
 		switch item.kind {
 		case scalar:
 		case mapping: // as YAML takes "a ? b : c" to be
-			return nil, d.at(item, "an assertion is an expression, not %s; one with a colon in it has to be quoted", item)
+			return nil, d.at(item, "an assertion must be an expression, not %s; quote it if it contains a colon", item)
 		default:
-			return nil, d.at(item, "an assertion is an expression, not %s", item)
+			return nil, d.at(item, "an assertion must be an expression, not %s", item)
 		}
 		at, indent, exact := d.textAt(item)
 		a, err := compileAssertion(item.text, at)

@@ -14,7 +14,7 @@ func (d *decoder) events(n *node) ([]Event, error) {
 		return nil, nil
 	}
 	if n.kind != list {
-		return nil, d.at(n, "events is a list, not %s", n)
+		return nil, d.at(n, "events must be a list, not %s", n)
 	}
 	if len(n.items) >= MaxSteps {
 		return nil, d.at(n, "more than %d steps in all", MaxSteps)
@@ -48,25 +48,26 @@ func (d *decoder) event(n *node) (Event, error) {
 	d.begin(n)
 	switch {
 	case n.kind != mapping:
-		return nil, d.at(n, "an event is one of %s with what it is about, not %s", strings.Join(names, ", "), n)
+		return nil, d.at(n, "an event must be one of %s, followed by a value, not %s", strings.Join(names, ", "), n)
 	case len(n.pairs) != 1:
 		second := n
 		if len(n.pairs) > 1 {
 			second = n.pairs[1].key
 		}
-		return nil, d.at(second, "an event is one of %s; this has %d fields", strings.Join(names, ", "), len(n.pairs))
+		return nil, d.at(second, "an event must have exactly one of %s; this has %d fields",
+			strings.Join(names, ", "), len(n.pairs))
 	}
 	p := n.pairs[0]
 	decode, ok := eventKinds[p.key.text]
 	if !ok {
 		hint := nearest(p.key.text, names)
 		if hint == "" {
-			hint = "; there are " + strings.Join(names, ", ")
+			hint = "; choose from " + strings.Join(names, ", ")
 		}
 		return nil, d.at(p.key, "no event %q%s", clip(p.key.text), hint)
 	}
 	if p.value.kind == null {
-		return nil, d.at(p.value, "%s does not say what it is about", p.key.text)
+		return nil, d.at(p.value, "%s needs a value", p.key.text)
 	}
 	return decode(d, p.value)
 }
@@ -80,7 +81,8 @@ func (d *decoder) patterns(n *node, what string) ([]string, error) {
 	out := make([]string, len(list))
 	for i, item := range list {
 		if isCount(item) {
-			return nil, d.at(item, "%s takes ids or patterns of members, not a number; an id such as this has to be quoted", what)
+			return nil, d.at(item,
+				"%s takes member ids or patterns, not a number; quote an id that looks like a number", what)
 		}
 		p, err := d.name(item, "a pattern")
 		if err != nil {
@@ -129,16 +131,16 @@ func (d *decoder) deploy(n *node) (Event, error) {
 	case err != nil:
 		return nil, err
 	case e.Members == nil:
-		return nil, d.at(n, "deploy does not say which members")
+		return nil, d.at(n, "deploy needs the field members")
 	case unavailable != nil && e.MaxUnavailable == 0 && e.Surge == 0:
-		return nil, d.at(unavailable, "deploy with max_unavailable 0 and without surge would never replace anybody")
+		return nil, d.at(unavailable, "deploy with max_unavailable 0 and no surge would never replace a member")
 	}
 	return e, nil
 }
 
 func (d *decoder) grow(n *node) (Event, error) {
 	if n.kind != mapping || len(n.pairs) == 0 {
-		return nil, d.at(n, "grow is a mapping of topics to their new numbers of partitions, not %s", n)
+		return nil, d.at(n, "grow must be a mapping of topics to their new partition counts, not %s", n)
 	}
 	e := Grow{Topics: make(map[string]int32, len(n.pairs))}
 	for _, p := range n.pairs {
@@ -197,7 +199,7 @@ func (d *decoder) set(n *node) (Event, error) {
 	case err != nil:
 		return nil, err
 	case e.Members == nil:
-		return nil, d.at(n, "set does not say which member")
+		return nil, d.at(n, "set needs the field member")
 	}
 	return e, nil
 }

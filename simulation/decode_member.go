@@ -18,7 +18,7 @@ func (d *decoder) members(n *node, start bool) ([]strategy.Member, error) {
 	items := n.items
 	if n.kind != list {
 		if start {
-			return nil, d.at(n, "members is a list or a number, not %s", n)
+			return nil, d.at(n, "members must be a list or a number, not %s", n)
 		}
 		items = []*node{n}
 		if n.kind == scalar && !n.quoted { // "a, b" is two members, as with --join
@@ -91,7 +91,7 @@ func (d *decoder) capacity(n *node) (int32, error) {
 // subscription decodes the topics that a member reads, which must be there at some time.
 func (d *decoder) subscription(n *node) ([]string, error) {
 	if n.kind == null {
-		return nil, d.at(n, "topics says nothing; a member without topics reads all, and none with topics: []")
+		return nil, d.at(n, "topics has no value; omit it to subscribe to all topics, or write topics: [] for none")
 	}
 	topics, err := d.names(n, "a topic's name")
 	if err != nil {
@@ -103,12 +103,12 @@ func (d *decoder) subscription(n *node) ([]string, error) {
 
 func (d *decoder) labels(n *node) (map[string]string, error) {
 	if n.kind != mapping {
-		return nil, d.at(n, "labels is a mapping of names to words, not %s", n)
+		return nil, d.at(n, "labels must be a mapping of names to strings, not %s", n)
 	}
 	labels := make(map[string]string, len(n.pairs))
 	for _, p := range n.pairs {
 		if p.value.kind != scalar {
-			return nil, d.at(p.value, "label %s is a word, not %s", clip(p.key.text), p.value)
+			return nil, d.at(p.value, "label %s must be a string, not %s", clip(p.key.text), p.value)
 		}
 		labels[p.key.text] = p.value.text
 	}
@@ -118,12 +118,12 @@ func (d *decoder) labels(n *node) (map[string]string, error) {
 // owned decodes claims. Numbers that the topic does not have are let pass, as claims may be stale.
 func (d *decoder) owned(n *node) ([]strategy.TopicPartitions, error) {
 	if n.kind != mapping {
-		return nil, d.at(n, "owned is a mapping of topics to lists of partitions, not %s", n)
+		return nil, d.at(n, "owned must be a mapping of topics to lists of partitions, not %s", n)
 	}
 	var out []strategy.TopicPartitions
 	for _, p := range n.pairs {
 		if p.value.kind != list {
-			return nil, d.at(p.value, "what is owned of %s is a list of partitions, not %s", clip(p.key.text), p.value)
+			return nil, d.at(p.value, "owned partitions of %s must be a list, not %s", clip(p.key.text), p.value)
 		}
 		numbers := make([]int32, len(p.value.items))
 		for i, item := range p.value.items {
@@ -153,7 +153,7 @@ func (d *decoder) uptime(n *node) (time.Duration, error) {
 			return t, nil
 		}
 	}
-	return 0, d.at(n, "uptime is a duration such as 10m, or a number of seconds, not %s", n)
+	return 0, d.at(n, "uptime must be a duration such as 10m, or a number of seconds, not %s", n)
 }
 
 func (d *decoder) memberSignals(n *node) (map[string]float64, error) {

@@ -28,7 +28,7 @@ func (d *decoder) topic(name string, n *node) (strategy.Topic, error) {
 		return t, err
 	}
 	if partitions == nil {
-		return t, d.at(n, "topic %q does not say how many partitions it has", name)
+		return t, d.at(n, "topic %q needs the field partitions", name)
 	}
 	if racks != nil {
 		if t.Racks, err = facts(d, racks, "racks", &t, (*decoder).racks); err != nil {
@@ -55,7 +55,7 @@ func (d *decoder) topic(name string, n *node) (strategy.Topic, error) {
 func facts[T any](d *decoder, n *node, what string, t *strategy.Topic, decode func(*decoder, *node) (T, error)) ([]T, error) {
 	switch {
 	case n.kind != list:
-		return nil, d.at(n, "%s is a list with an item for each partition, not %s", what, n)
+		return nil, d.at(n, "%s must be a list with an item for each partition, not %s", what, n)
 	case len(n.items) == 0 || t.Partitions == 0:
 		return nil, nil
 	case len(n.items) > int(t.Partitions):
@@ -80,7 +80,7 @@ func facts[T any](d *decoder, n *node, what string, t *strategy.Topic, decode fu
 
 func (d *decoder) racks(n *node) ([]string, error) {
 	if n.kind != list {
-		return nil, d.at(n, "the racks of a partition are a list, not %s", n)
+		return nil, d.at(n, "the racks of a partition must be a list, not %s", n)
 	}
 	return d.names(n, "a rack")
 }
@@ -89,7 +89,7 @@ func (d *decoder) weight(n *node) (float64, error) {
 	if w, ok := float(n); ok && w >= 0 && w <= strategy.MaxWeight {
 		return w, nil
 	}
-	return 0, d.at(n, "a weight is a number within 0..%v, not %s", strategy.MaxWeight, n)
+	return 0, d.at(n, "a weight must be a number within 0..%v, not %s", strategy.MaxWeight, n)
 }
 
 // float is the number that a value is, if it is one.
@@ -124,7 +124,7 @@ func (d *decoder) topicSignals(n *node, t *strategy.Topic) (map[string][]float64
 // byName decodes a mapping of names of signals.
 func (d *decoder) byName(n *node, f func(name string, v *node) error) error {
 	if n.kind != mapping {
-		return d.at(n, "signals is a mapping of names to what was measured, not %s", n)
+		return d.at(n, "signals must be a mapping of names to values, not %s", n)
 	}
 	for _, p := range n.pairs {
 		name, err := d.name(p.key, "a signal's name")
@@ -142,18 +142,18 @@ func (d *decoder) signal(n *node) (float64, error) {
 	if x, ok := float(n); ok && isSignal(x) {
 		return x, nil
 	}
-	return 0, d.at(n, "a signal is a number within ±%v, not %s", strategy.MaxWeight, n)
+	return 0, d.at(n, "a signal must be a number within ±%v, not %s", strategy.MaxWeight, n)
 }
 
 // measure decodes what is known of topics from now on.
 func (d *decoder) measure(n *node) (Event, error) {
 	if n.kind != mapping || len(n.pairs) == 0 {
-		return nil, d.at(n, "measure is a mapping of topics to their weights and signals, not %s", n)
+		return nil, d.at(n, "measure must be a mapping of topics to their weights and signals, not %s", n)
 	}
 	e := Measure{Topics: make(map[string]Measured, len(n.pairs))}
 	for _, p := range n.pairs {
 		var m Measured
-		err := d.fields(p.value, "what is measured", map[string]func(v *node) error{
+		err := d.fields(p.value, "a measurement", map[string]func(v *node) error{
 			"weights": func(v *node) (err error) { m.Weights, err = d.numbers(v, "weights", (*decoder).weight); return err },
 			"signals": func(v *node) error {
 				m.Signals = map[string]Numbers{}
@@ -198,5 +198,6 @@ func (d *decoder) numbers(n *node, what string, decode func(*decoder, *node) (fl
 		}
 		return Numbers{Some: some}, nil
 	}
-	return Numbers{}, d.at(n, "%s is a list with an item for each partition, or a mapping of some partitions, not %s", what, n)
+	return Numbers{}, d.at(n,
+		"%s must be a list with an item for each partition, or a mapping of partitions to values, not %s", what, n)
 }

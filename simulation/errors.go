@@ -5,13 +5,14 @@ import (
 	"strings"
 )
 
-// SyntaxError says what is wrong with a scenario file, and where: what is not YAML, what a scenario does not have, and what makes
-// no sense, such as an event on a member that is not there.
+// SyntaxError reports a problem in a scenario file, with its position. It
+// covers invalid YAML, unknown fields, and impossible events such as the
+// departure of an unknown member.
 type SyntaxError struct {
 	File         string
-	Line, Column int    // from 1; Line is 0 for what is wrong with the file as a whole
+	Line, Column int    // 1-based; Line is 0 if the error concerns the whole file
 	Problem      string // one line
-	Excerpt      string // the line at fault as it stands in the file, "" if there is none
+	Excerpt      string // the offending line from the file, or ""
 }
 
 // Error returns file:line:column: problem, one line.
@@ -22,9 +23,9 @@ func (e *SyntaxError) Error() string {
 	return fmt.Sprintf("%s:%d:%d: %s", e.File, e.Line, e.Column, e.Problem)
 }
 
-// EventError says which event of a scenario cannot happen.
+// EventError reports an event that cannot be applied to the group.
 type EventError struct {
-	Event   int    // from 1, 0 is the start
+	Event   int    // 1-based; 0 is the start
 	Text    string // the event
 	Problem string
 
@@ -38,12 +39,13 @@ func (e *EventError) Error() string {
 	return fmt.Sprintf("event %d (%s): %s", e.Event, e.Text, e.Problem)
 }
 
-// RunError says at which step a strategy failed. It unwraps to the assignor's own error, a
-// [*strategy.PanicError], the [*strategy.InvalidError] of an answer that breaks the rules, or an [*UnsettledError].
+// RunError reports the step at which a strategy failed. It unwraps to the
+// assignor's own error, a [*strategy.PanicError], a [*strategy.InvalidError] or
+// an [*UnsettledError].
 type RunError struct {
 	Strategy string
 	Step     int    // 0 is the start
-	Event    string // as in [Step]
+	Event    string // the step's event; see [Step]
 	Err      error
 }
 
@@ -55,8 +57,8 @@ func (e *RunError) Unwrap() error { return e.Err }
 
 // UnsettledError names the partitions that a cooperative assignor still withheld in the last of [MaxRounds] rounds.
 type UnsettledError struct {
-	Partitions []string // topic-number, in order; the first few
-	More       int      // how many beside them
+	Partitions []string // the first few partitions, sorted, each as "topic-number"
+	More       int      // the number of partitions that are not listed
 }
 
 func (e *UnsettledError) Error() string {

@@ -11,11 +11,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// An Event is something that happens to a group: [Join], [Leave], [Deploy], [Restart], [Grow], [Create], [Delete],
-// [Set], [Measure] or [Change].
+// An Event is something that happens to a group: [Join], [Leave], [Deploy],
+// [Restart], [Grow], [Create], [Delete], [Set], [Measure] or [Change].
 //
-// Where an event names members it takes patterns: a member's id, or one with * for any characters, ? for any one and [abc] or [a-z] for
-// one of several. A pattern that nobody matches is an error.
+// Events select members by id or by glob pattern. In a pattern, * matches any
+// characters, ? matches one character, and [abc] or [a-z] matches one from a
+// set. A pattern that matches no member is an error.
 type Event interface {
 	// String describes the event in one line, such as "join billing-3".
 	String() string
@@ -24,52 +25,58 @@ type Event interface {
 	changes(s *state) ([]change, error)
 }
 
-// Join has members join, all at once.
+// Join adds members to the group in one step.
 type Join struct {
-	// Members are those that join, as in [Scenario]: with Topics nil they read all topics. They may come with claims.
+	// Members lists the new members. As in [Scenario], a member with nil Topics
+	// subscribes to all topics. Members may join with ownership claims.
 	Members []strategy.Member
-	// Count, instead of Members, is how many join, named by [NewMembers].
+	// Count is used if Members is empty. It adds that many members, named by
+	// [NewMembers].
 	Count int
 }
 
-// Leave has all members that match leave for good, at once.
+// Leave permanently removes all matching members in one step.
 type Leave struct{ Members []string }
 
-// Deploy has all members that match replaced, a few at a time, in the order of their ids (billing-2 before billing-10). Each leave
-// and each join is a step.
+// Deploy replaces all matching members in batches, in natural id order
+// (billing-2 before billing-10). Each leave and each join is a separate step.
 //
-// In a batch, first the replacements of Surge members join, then Surge + MaxUnavailable members leave, then the remaining replacements
-// join. Static members are restarted in place also where Surge would have their replacement join first, as two members
-// of one instance id cannot be; their steps are without a rebalance.
+// In each batch, Surge replacements join first. Then Surge + MaxUnavailable
+// members leave, and the remaining replacements join. Static members always
+// restart in place, because two members cannot share an instance id. Their
+// steps cause no rebalance.
 type Deploy struct {
 	Members        []string
 	Surge          int
 	MaxUnavailable int // 0 counts as 1 if Surge is 0 as well
 }
 
-// Restart has all members that match go and come back at once. Static ones keep their id and their partitions, others do not say for
-// how long they have been running.
+// Restart stops and restarts all matching members in one step. Static members
+// keep their id and partitions. Dynamic members come back with a new id, no
+// partitions and no uptime.
 type Restart struct{ Members []string }
 
-// Grow has topics get more partitions. Racks, weights and signals repeat the pattern that they had.
+// Grow adds partitions to topics. Racks, weights and signals are extended by
+// repeating their existing pattern.
 type Grow struct{ Topics map[string]int32 } // the new number of partitions
 
-// Create has topics come into being.
+// Create adds topics.
 type Create struct{ Topics []strategy.Topic }
 
-// Delete has topics go. Members stay subscribed to them, in case they are created again.
+// Delete removes topics. Members stay subscribed to them, in case they are
+// created again.
 type Delete struct{ Topics []string }
 
-// Set has all members that match say something else about themselves from now on, with a rebalance.
+// Set changes the metadata of all matching members and triggers a rebalance.
 type Set struct {
 	Members  []string
-	Capacity *int32            // 0 is draining; nil: as before
-	Rack     *string           // nil: as before
-	Topics   []string          // nil: as before; empty and not nil: none
-	Labels   map[string]string // added to those before, or in their place
+	Capacity *int32            // 0 means draining; nil means unchanged
+	Rack     *string           // nil means unchanged
+	Topics   []string          // nil means unchanged; empty means no topics
+	Labels   map[string]string // merged into the existing labels
 
-	Uptime  *time.Duration     // nil: as before
-	Signals map[string]float64 // added to those before, or in their place
+	Uptime  *time.Duration     // nil means unchanged
+	Signals map[string]float64 // merged into the existing signals
 }
 
 func (e Join) String() string {

@@ -14,17 +14,19 @@ func checkTopic(n *strategy.Topic) error {
 	case n.Name == "":
 		return fail("", "a topic has no name")
 	case n.Partitions < 0 || n.Partitions > strategy.MaxPartitions:
-		return fail(n.Name, "topic %q has %d partitions; 0 to %d can be", n.Name, n.Partitions, strategy.MaxPartitions)
+		return fail(n.Name, "topic %q has %d partitions; the valid range is 0 to %d",
+			n.Name, n.Partitions, strategy.MaxPartitions)
 	case len(n.Racks) != 0 && len(n.Racks) != int(n.Partitions):
 		return fail(n.Name, "topic %q has racks for %d of %d partitions", n.Name, len(n.Racks), n.Partitions)
 	case len(n.Weights) != 0 && len(n.Weights) != int(n.Partitions):
 		return fail(n.Name, "topic %q has weights for %d of %d partitions", n.Name, len(n.Weights), n.Partitions)
 	case len(n.LeaderRacks) != 0 && len(n.LeaderRacks) != int(n.Partitions):
-		return fail(n.Name, "topic %q has leaders' racks for %d of %d partitions", n.Name, len(n.LeaderRacks), n.Partitions)
+		return fail(n.Name, "topic %q has leader racks for %d of %d partitions",
+			n.Name, len(n.LeaderRacks), n.Partitions)
 	}
 	for p, w := range n.Weights {
 		if !(w >= 0) || math.IsInf(w, 1) {
-			return fail(n.Name, "topic %q: partition %d weighs %v", n.Name, p, w)
+			return fail(n.Name, "topic %q: partition %d has invalid weight %v", n.Name, p, w)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(n.Signals)) {

@@ -9,19 +9,24 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Measure has something else known of the partitions of topics from now on, with a rebalance.
+// Measure updates the weights and signals of topics and triggers a rebalance.
 type Measure struct{ Topics map[string]Measured }
 
-// Measured is what is known of a topic's partitions from now on. What it does not name stays as it was.
+// Measured holds new weights and signals for a topic's partitions. Anything
+// that it omits is unchanged.
 type Measured struct {
 	Weights Numbers
 	Signals map[string]Numbers // by name
 }
 
-// Numbers are what partitions of a topic have. The zero value has nothing to say.
+// Numbers holds per-partition values for a topic. The zero value sets none.
 type Numbers struct {
-	All  []float64         // of all partitions: a shorter list repeats, and one that is empty and not nil makes it unknown
-	Some map[int32]float64 // instead of All: of some partitions, while the others keep theirs
+	// All sets the values of all partitions. A shorter list is repeated. An
+	// empty, non-nil list marks the values as unknown.
+	All []float64
+	// Some is used if All is nil. It sets the values of the listed partitions
+	// and leaves the others unchanged.
+	Some map[int32]float64
 }
 
 func (n Numbers) isZero() bool { return n.All == nil && n.Some == nil }
@@ -45,7 +50,7 @@ func (e Measure) changes(*state) ([]change, error) {
 	}
 	for _, topic := range slices.Sorted(maps.Keys(e.Topics)) {
 		if m := e.Topics[topic]; m.Weights.isZero() && len(m.Signals) == 0 {
-			return nil, fail(topic, "topic %q: says nothing that is measured; there are signals, weights", topic)
+			return nil, fail(topic, "topic %q: nothing to measure; set signals or weights", topic)
 		}
 	}
 	return []change{{text: e.String(), topics: func(t *state) error { return t.measure(e.Topics) }}}, nil
@@ -89,7 +94,8 @@ func (t *state) enter(topic *strategy.Topic, m Measured) (err error) {
 	maps.Copy(signals, topic.Signals)
 	for _, name := range slices.Sorted(maps.Keys(m.Signals)) {
 		if m.Signals[name].All == nil && len(signals[name]) == 0 {
-			return fail(topic.Name, "topic %q: signal %q is not known of its partitions so far; list it for all of them first", topic.Name, name)
+			return fail(topic.Name, "topic %q: signal %q has no values yet; list it for all partitions first",
+				topic.Name, name)
 		}
 		list, err := t.numbers(topic, fmt.Sprintf("signal %q", name), m.Signals[name], signals[name])
 		if err != nil {
@@ -121,7 +127,8 @@ func (t *state) numbers(topic *strategy.Topic, what string, n Numbers, before []
 	list := slices.Clone(before)
 	for _, p := range slices.Sorted(maps.Keys(n.Some)) {
 		if p < 0 || int(p) >= size {
-			return nil, fail(topic.Name, "topic %q: %s of partition %d, of which there are %d", topic.Name, what, p, size)
+			return nil, fail(topic.Name, "topic %q: cannot set %s of partition %d: the topic has %d partitions",
+				topic.Name, what, p, size)
 		}
 		list[p] = n.Some[p]
 	}

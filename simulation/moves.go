@@ -12,9 +12,11 @@ import (
 type MoveKind uint8
 
 const (
-	// MoveVoluntary means that its owner is still there and subscribes to the topic, and loses it.
+	// MoveVoluntary means that the previous owner is still in the group and
+	// still subscribes to the topic.
 	MoveVoluntary MoveKind = iota
-	// MoveForced means that its owner has gone, or does not subscribe to the topic any more.
+	// MoveForced means that the previous owner has left or no longer subscribes
+	// to the topic.
 	MoveForced
 )
 
@@ -26,7 +28,7 @@ func (k MoveKind) String() string {
 	return "voluntary"
 }
 
-// MarshalText returns what String does.
+// MarshalText returns the same text as String.
 func (k MoveKind) MarshalText() ([]byte, error) { return []byte(k.String()), nil }
 
 // UnmarshalText is the inverse of MarshalText.
@@ -37,21 +39,22 @@ func (k *MoveKind) UnmarshalText(text []byte) error {
 	case "forced":
 		*k = MoveForced
 	default:
-		return fmt.Errorf("kind %q: voluntary or forced is wanted", text)
+		return fmt.Errorf("invalid kind %q: must be voluntary or forced", text)
 	}
 	return nil
 }
 
-// A Move is a partition that somebody owned before a step, and somebody else, or nobody, owns after it.
+// A Move is a partition that loses its owner in a step. It gets a new owner or
+// becomes unassigned.
 type Move struct {
 	Topic     string
 	Partition int32
 	Kind      MoveKind
-	From      string // a member's id
-	To        string // "" is nobody
+	From      string // the previous owner's id
+	To        string // the new owner's id, or "" if unassigned
 }
 
-// MarshalJSON writes null for nobody.
+// MarshalJSON encodes the move, with null for an empty To.
 func (m Move) MarshalJSON() ([]byte, error) {
 	var to *string
 	if m.To != "" {

@@ -9,9 +9,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// NewMembers returns n further members, which read all topics. Their ids go on counting where those of existing ones end: after
-// billing-1 and billing-2 come billing-3 and billing-4. Where existing ids are not numbered so, it is member-1, member-2 and so on; of
-// several series the longest is continued. It is what a count means in the members and join of a scenario.
+// NewMembers returns n new members that subscribe to all topics. A scenario
+// uses it when members or join is given as a count.
+//
+// The new ids continue the numbering of existing ones: billing-1 and billing-2
+// are followed by billing-3. If there are several numbered series, the longest
+// is continued. If there is none, the ids are member-1, member-2 and so on.
 func NewMembers(existing []strategy.Member, n int) []strategy.Member {
 	taken := make(map[string]bool, len(existing))
 	for i := range existing {

@@ -9,12 +9,16 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// PlayBack is [Run] with answers that were given in reality, so that they can be compared with what a strategy would have answered. name is what
-// the result and errors call them. rounds has, for each step of s, the answers of its rebalances, at least one.
+// PlayBack is like [Run], but replays recorded assignments instead of calling
+// an assignor. Use it to compare a real group with a simulated strategy. name
+// identifies the recording in the result and in errors. rounds holds the
+// assignments of each step of s, at least one per step.
 //
-// What really happened may break rules that a strategy has to keep: members may have lost what the simulation takes them to own, what was
-// withheld may not have been handed out when the next thing happened, or partitions may have been forgotten. An answer that makes no
-// sense, with members, topics or partitions that are not there, or a partition twice, is a [*RunError].
+// PlayBack tolerates rule violations that occur in real groups. For example, a
+// member may have lost partitions, a withheld partition may still be unassigned
+// at the next event, or partitions may be missing. It returns a [*RunError] if
+// an assignment names an unknown member, topic or partition, or lists a
+// partition twice.
 func PlayBack(ctx context.Context, s *Scenario, name string, rounds [][]strategy.Assignment) (*Result, error) {
 	return (&runner{played: true, recorded: rounds}).run(ctx, s, name)
 }
@@ -23,7 +27,7 @@ func PlayBack(ctx context.Context, s *Scenario, name string, rounds [][]strategy
 func (r *runner) playBack(step *Step) error {
 	at := len(r.result.Steps)
 	if at >= len(r.recorded) || len(r.recorded[at]) == 0 {
-		return errors.New("no answer is recorded")
+		return errors.New("no assignment is recorded")
 	}
 	for i := range r.recorded[at] {
 		a := r.recorded[at][i] // a copy: lists are shared in it

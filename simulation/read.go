@@ -6,12 +6,13 @@ import (
 	"io"
 )
 
-// Read reads a scenario from YAML. file is how errors name it. What is wrong with the scenario, down to events on members that are
-// not there by then, is a [*SyntaxError]; an error of r is returned as it is.
+// Read reads a scenario from YAML. file is the name used in errors. Any problem
+// in the scenario, including an event that names an absent member, is a
+// [*SyntaxError]. An error from r is returned unchanged.
 //
-// It is strict: fields and topics that nobody knows, numbers where a name is due and the like are errors, as a scenario that is
-// understood only in part shows something else than what was meant. Anchors, aliases, merge keys and tags are refused, as are several
-// documents in one file.
+// Parsing is strict, because ignoring part of a scenario would change its
+// meaning. Unknown fields, unknown topics and values of the wrong type are
+// errors. So are anchors, aliases, merge keys, tags and multiple documents.
 func Read(file string, r io.Reader) (*Scenario, error) {
 	src, err := load(file, r)
 	if err != nil {
@@ -81,7 +82,7 @@ func (d *decoder) references() error {
 			for name := range d.topics {
 				names = append(names, name)
 			}
-			return d.at(n, "no topic %q, now or later%s", clip(n.text), nearest(n.text, sorted(names)))
+			return d.at(n, "no topic %q at any step%s", clip(n.text), nearest(n.text, sorted(names)))
 		}
 	}
 	return nil
@@ -90,7 +91,7 @@ func (d *decoder) references() error {
 // scenario decodes the whole file.
 func (d *decoder) scenario(root *node) (*Scenario, error) {
 	if root == nil || root.kind == null {
-		return nil, &SyntaxError{File: d.file, Problem: "is empty: a scenario has at least topics"}
+		return nil, &SyntaxError{File: d.file, Problem: "is empty: a scenario needs at least the field topics"}
 	}
 	s := &Scenario{}
 	d.begin(root)

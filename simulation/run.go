@@ -8,41 +8,52 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// MaxRounds is how often a cooperative assignor is asked until nothing is withheld any more. Two rounds are enough for any event.
+// MaxRounds is the maximum number of rounds in a cooperative rebalance. Two
+// rounds are enough for any event.
 const MaxRounds = 5
 
-// A Result is what a strategy made of a scenario.
+// A Result is the outcome of running a scenario with one strategy.
 type Result struct {
-	Strategy string // as it was specified
+	Strategy string // the strategy's specification
 	Steps    []Step // the first is the start
 }
 
-// A Step is the group after one event, or after one leave or join of a deploy. Steps share memory with each other and with the
-// assignor's answers, so nothing in them may be changed.
+// A Step is the state of the group after one event, or after one leave or join
+// of a deploy. Steps share memory with each other and with the assignor's
+// results, so they must not be modified.
 type Step struct {
-	// Event is what happened: "start", "join billing-3", "deploy 1/6: leave billing-1".
+	// Event describes the step, such as "start", "join billing-3" or "deploy
+	// 1/6: leave billing-1".
 	Event string
-	// Group is what the assignor was asked about, in canonical order: the members after the event, with what they owned before.
+	// Group is the assignor's input, in canonical order. It holds the members
+	// after the event, with the partitions that they owned before it.
 	Group *strategy.Group
-	// Assignment is the answer of the last round. Without a round it is what it was before, or that of an empty group: nothing.
+	// Assignment is the result of the last round. If the step had no rebalance,
+	// it is the previous assignment, or empty if the group is empty.
 	Assignment strategy.Assignment
-	// Moved compares the state before the step with Assignment, in the order of topics and partitions. Partitions that nobody owned
-	// before are not in it, nor those of topics that are gone.
+	// Moved lists the partitions whose owner changed in this step, sorted by
+	// topic and partition. It omits partitions that had no owner, and those of
+	// deleted topics.
 	Moved []Move
-	// Metrics are those of Assignment. Forced is the number of forced moves in Moved, also of partitions whose owner has left and those
-	// that nobody gets; Placed counts only what really nobody owned.
+	// Metrics measures Assignment. Unlike in [strategy.Measure], Forced counts
+	// every forced move in Moved, even if the owner has left or the partition
+	// is now unassigned. Placed counts only partitions that had no owner.
 	Metrics strategy.Metrics
-	// Rounds is how many rebalances it took: 1, 2 with a follow-up, 0 if the group is empty or the broker does not rebalance.
+	// Rounds is the number of rebalances in the step: usually 1, or 2 with a
+	// follow-up round. It is 0 if the group is empty or the broker does not
+	// rebalance.
 	Rounds int
 	// WithheldFirst is how many partitions the first round withheld.
 	WithheldFirst int
 }
 
-// Run applies the events of a scenario and has a answer after each. spec is how the result and errors name a. Run does not close a, does
-// not change s, and may run several times at once.
+// Run applies the events of a scenario and calls the assignor a after each.
+// spec identifies a in the result and in errors. Run does not close a or modify
+// s, and is safe for concurrent use.
 //
-// The error is a [*EventError] for a scenario that cannot happen, and otherwise a [*RunError]: the assignor failed or panicked, its
-// answer is invalid, a cooperative one does not settle, or ctx has ended.
+// It returns an [*EventError] if the scenario is impossible. It returns a
+// [*RunError] if ctx is done, or if the assignor fails, panics, returns an
+// invalid assignment or keeps withholding partitions.
 func Run(ctx context.Context, s *Scenario, spec string, a strategy.Assignor) (*Result, error) {
 	return (&runner{assignor: a}).run(ctx, s, spec)
 }

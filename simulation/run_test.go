@@ -43,9 +43,12 @@ func TestFaults(t *testing.T) {
 		}}, "spec: step 1 (join member-4): panic: too many\nmembers"},
 		{"nothing", broken{assign: func(g *strategy.Group) (strategy.Assignment, error) {
 			return strategy.Assignment{}, nil
-		}}, `spec: step 0 (start): invalid assignment (9 violations); complete: t-0: nobody gets it, and no reason is given; ` +
-			`complete: t-1: nobody gets it, and no reason is given; complete: t-2: nobody gets it, and no reason is given; ` +
-			`complete: t-3: nobody gets it, and no reason is given; complete: t-4: nobody gets it, and no reason is given; and 4 more`},
+		}}, `spec: step 0 (start): invalid assignment (9 violations); complete: t-0: is not assigned, and not ` +
+			`listed in Unassigned; ` +
+			`complete: t-1: is not assigned, and not listed in Unassigned; complete: t-2: is not assigned, and ` +
+			`not listed in Unassigned; ` +
+			`complete: t-3: is not assigned, and not listed in Unassigned; complete: t-4: is not assigned, and ` +
+			`not listed in Unassigned; and 4 more`},
 		{"takes what is owned", broken{coop: true, assign: func(g *strategy.Group) (strategy.Assignment, error) {
 			return deal(g, false)
 		}}, `spec: step 1 (join member-4): invalid assignment (3 violations); owned: t-3, member "member-4": is still owned by "member-1"; ` +
@@ -145,10 +148,12 @@ func TestEventErrors(t *testing.T) {
 		want   string
 	}{
 		{func(s *Scenario) { s.Group.Topics = nil }, "start: there are no topics"},
-		{func(s *Scenario) { s.Group.Topics[0].Partitions = -1 }, `start: topic "t" has -1 partitions; 0 to 33554432 can be`},
+		{func(s *Scenario) { s.Group.Topics[0].Partitions = -1 },
+			`start: topic "t" has -1 partitions; the valid range is 0 to 33554432`},
 		{func(s *Scenario) { s.Group.Topics[0].Weights = []float64{1} }, `start: topic "t" has weights for 1 of 6 partitions`},
 		{func(s *Scenario) { s.Group.Topics[0].Racks = make([][]string, 7) }, `start: topic "t" has racks for 7 of 6 partitions`},
-		{func(s *Scenario) { s.Group.Topics[0].LeaderRacks = make([]string, 7) }, `start: topic "t" has leaders' racks for 7 of 6 partitions`},
+		{func(s *Scenario) { s.Group.Topics[0].LeaderRacks = make([]string, 7) },
+			`start: topic "t" has leader racks for 7 of 6 partitions`},
 		{func(s *Scenario) { s.Group.Topics[0].Signals = map[string][]float64{"lag": nil} }, `start: topic "t" has signal "lag" for 0 of 6 partitions`},
 		{func(s *Scenario) {
 			s.Group.Topics[0].Signals = map[string][]float64{"lag": {0, math.NaN(), 0, 0, 0, 0}}
@@ -158,20 +163,25 @@ func TestEventErrors(t *testing.T) {
 		{func(s *Scenario) { s.Events[1] = Measure{} }, "event 2 (measure ): names no topics"},
 		{func(s *Scenario) {
 			s.Events[1] = Measure{map[string]Measured{"t": {Weights: Numbers{Some: map[int32]float64{-1: 1}}}}}
-		}, `event 2 (measure weights of t): topic "t": weights of partition -1, of which there are 6`},
+		}, `event 2 (measure weights of t): topic "t": cannot set weights of partition -1: the topic has 6 partitions`},
 		{func(s *Scenario) { s.Group.Topics[0].Name = "" }, "start: a topic has no name"},
 		{func(s *Scenario) { s.Group.Members[1].ID = "" }, "start: a member has no id"},
 		{func(s *Scenario) { s.Group.Members[1].ID = "member-1" }, `start: member "member-1" is in the group already`},
 		{func(s *Scenario) { s.Group.Members[1].Capacity = -1 }, `start: member "member-2": capacity -1 is not within 0..1048575`},
-		{func(s *Scenario) { s.Group.Members[1].Generation = 1<<31 - 1 }, "start: generation 2147483647 is beyond 1073741824"},
-		{func(s *Scenario) { s.Events[0] = nil }, "event 1 (nil): there is no event"},
-		{func(s *Scenario) { s.Events[0] = Join{Count: -1} }, "event 1 (join -1): -1 members cannot join; 0 to 100000 can"},
+		{func(s *Scenario) { s.Group.Members[1].Generation = 1<<31 - 1 },
+			"start: generation 2147483647 exceeds the maximum, 1073741824"},
+		{func(s *Scenario) { s.Events[0] = nil }, "event 1 (nil): the event is nil"},
+		{func(s *Scenario) { s.Events[0] = Join{Count: -1} },
+			"event 1 (join -1): cannot join -1 members; the valid range is 0 to 100000"},
 		{func(s *Scenario) { s.Events[0] = Leave{} }, "event 1 (leave ): names no members"},
 		{func(s *Scenario) { s.Events[1] = Deploy{Members: []string{"*"}, Surge: -1} }, "event 2 (deploy *): surge -1 and max_unavailable 0: neither can be negative"},
 		{func(s *Scenario) { s.Events[1] = Grow{} }, "event 2 (grow ): names no topics"},
-		{func(s *Scenario) { s.Events[1] = Create{[]strategy.Topic{{Name: "u", Partitions: 1 << 30}}} }, `event 2 (create u with 1073741824): topic "u" has 1073741824 partitions; 0 to 33554432 can be`},
+		{func(s *Scenario) { s.Events[1] = Create{[]strategy.Topic{{Name: "u", Partitions: 1 << 30}}} },
+			`event 2 (create u with 1073741824): topic "u" has 1073741824 partitions; the valid range is 0 to ` +
+				`33554432`},
 		{func(s *Scenario) { s.Events[1] = Delete{[]string{"u"}} }, `event 2 (delete u): no topic "u"; did you mean "t"?`},
-		{func(s *Scenario) { s.Events[1] = Set{Members: []string{"*"}} }, "event 2 (set *: ): sets nothing; there are capacity, labels, rack, signals, topics, uptime"},
+		{func(s *Scenario) { s.Events[1] = Set{Members: []string{"*"}} },
+			"event 2 (set *: ): sets nothing; choose from capacity, labels, rack, signals, topics, uptime"},
 	} {
 		s := small()
 		c.change(s)

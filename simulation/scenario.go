@@ -6,13 +6,16 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Limits of a scenario. They keep a wrong number from exhausting memory or patience.
+// Limits on a scenario. They keep a wrong number from using excessive memory or
+// time.
 const (
-	MaxMembers = 100_000    // at any time
-	MaxSteps   = 100_000    // with each leave and each join of a deploy
-	MaxFile    = 16 << 20   // bytes
-	MaxName    = 1024       // bytes in a member's id, a topic's name or a pattern of a file
-	MaxSize    = 40_000_000 // partitions of all steps together: a [Result] keeps each step's assignment and moves
+	MaxMembers = 100_000  // at any time
+	MaxSteps   = 100_000  // counting each leave and join of a deploy
+	MaxFile    = 16 << 20 // bytes
+	MaxName    = 1024     // bytes in a member id, topic name or pattern in a file
+	// MaxSize limits the partitions summed over all steps, because a [Result]
+	// keeps each step's assignment and moves.
+	MaxSize = 40_000_000
 
 	maxEffort  = 1 << 24   // members and partitions' facts that all events together look at, see state.spend
 	maxFacts   = 1 << 22   // partitions whose racks, weights or signals a file lists
@@ -20,7 +23,8 @@ const (
 	maxSigns   = 2_000_000 // line ends, commas, colons, quotes and brackets of a file
 )
 
-// A Scenario is a group as it stands at the start, and what happens to it. It is built by [Read], or in code:
+// A Scenario is a group's initial state and the events that happen to it. Load
+// one with [Read], or build it in code:
 //
 //	s := &simulation.Scenario{
 //		Group: strategy.Group{
@@ -30,20 +34,25 @@ const (
 //		Events: []simulation.Event{simulation.Join{Count: 1}, simulation.Leave{Members: []string{"member-1"}}},
 //	}
 //
-// [Run] never changes it, so one scenario may be run several times at once.
+// [Run] never modifies a scenario, so concurrent runs can share one.
 type Scenario struct {
-	// Group is the start. A member's claims (Owned) are what it owned before the first step. A member whose Topics is nil reads all
-	// topics, also those created later; empty and not nil, it reads none. Order does not matter.
+	// Group is the initial state, in any order. A member's Owned lists its
+	// partitions before the first step. A member with nil Topics subscribes to
+	// all topics, including those created later. A member with empty, non-nil
+	// Topics subscribes to none.
 	Group strategy.Group
 
-	Strategies []string // specifications that the scenario names, for the caller to parse; may be empty
+	// Strategies lists the specifications that the scenario names, for the
+	// caller to parse. It may be empty.
+	Strategies []string
 	Events     []Event
-	Assertions []*Assertion // what has to be so after each step, for [Assert]; [Run] does not look at them
+	Assertions []*Assertion // conditions for [Assert]; [Run] ignores them
 
 	strategiesAt []string // file:line:column of each of Strategies, if they were read
 }
 
-// StrategyError adds to an error about Strategies[i] where the file names that strategy, if s was read from one.
+// StrategyError prefixes err with the file position of Strategies[i]. If s was
+// not read from a file, it returns err unchanged.
 func (s *Scenario) StrategyError(i int, err error) error {
 	if i >= len(s.strategiesAt) {
 		return err
@@ -51,15 +60,17 @@ func (s *Scenario) StrategyError(i int, err error) error {
 	return fmt.Errorf("%s: %w", s.strategiesAt[i], err)
 }
 
-// Check returns the [*EventError] of the first thing that cannot happen in s: a duplicate member, an event on a member or topic that is
-// not there, more steps than [MaxSteps]. [Run] and [Read] check for themselves.
+// Check returns an [*EventError] for the first problem in s. Examples are a
+// duplicate member, an event that names an unknown member or topic, or more
+// than [MaxSteps] steps. [Run] and [Read] do this check themselves.
 func (s *Scenario) Check() error {
 	_, _, err := s.rehearse()
 	return err
 }
 
-// Size returns the number of partitions of all steps together, or the error of [Scenario.Check]. What [Run] keeps, and the time that it
-// takes, are proportional to it.
+// Size returns the number of partitions summed over all steps, or the error
+// from [Scenario.Check]. The time and memory that [Run] needs are proportional
+// to it.
 func (s *Scenario) Size() (int64, error) {
 	_, size, err := s.rehearse()
 	return size, err

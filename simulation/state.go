@@ -67,7 +67,7 @@ func newState(s *Scenario) (*state, error) {
 		t.generation = max(t.generation, t.members[i].Generation)
 	}
 	if t.generation > maxGeneration {
-		return nil, wrap(fail("", "generation %d is beyond %d", t.generation, maxGeneration))
+		return nil, wrap(fail("", "generation %d exceeds the maximum, %d", t.generation, maxGeneration))
 	}
 	return t, nil
 }
@@ -122,13 +122,16 @@ func (t *state) afford(n int64) error {
 }
 
 func tooManyMembers() error {
-	return fail("", "too large: steps times members come to more than %d up to here; fewer members, or larger batches of a deploy, make it smaller", maxEffort)
+	return fail("", "scenario too large: steps times members exceed %d at this point; use fewer members, or larger "+
+		"deploy batches", maxEffort)
 }
 
 // keep counts a step.
 func (t *state) keep() error {
 	if t.size += t.partitions; t.size > MaxSize {
-		return fail("", "too large: steps times partitions come to more than %d up to here; fewer steps, or fewer partitions, make it smaller", MaxSize)
+		return fail("",
+			"scenario too large: steps times partitions exceed %d at this point; use fewer steps or partitions",
+			MaxSize)
 	}
 	return nil
 }

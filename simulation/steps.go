@@ -26,7 +26,7 @@ func (e Join) changes(s *state) ([]change, error) {
 	members := e.Members
 	if len(members) == 0 {
 		if e.Count < 0 || e.Count > MaxMembers {
-			return nil, fail("", "%d members cannot join; 0 to %d can", e.Count, MaxMembers)
+			return nil, fail("", "cannot join %d members; the valid range is 0 to %d", e.Count, MaxMembers)
 		}
 		if err := s.spend(len(s.members) + e.Count); err != nil {
 			return nil, err
@@ -163,7 +163,7 @@ func (e Delete) changes(s *state) ([]change, error) {
 
 func (e Set) changes(s *state) ([]change, error) {
 	if e.Capacity == nil && e.Rack == nil && e.Topics == nil && len(e.Labels) == 0 && e.Uptime == nil && len(e.Signals) == 0 {
-		return nil, fail("", "sets nothing; there are capacity, labels, rack, signals, topics, uptime")
+		return nil, fail("", "sets nothing; choose from capacity, labels, rack, signals, topics, uptime")
 	}
 	found, err := s.match(e.Members)
 	if err != nil {

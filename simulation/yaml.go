@@ -36,7 +36,7 @@ func (s *source) parse() (*node, error) {
 	}
 	switch err := loader.Load(&second); {
 	case err == nil:
-		return nil, s.fail(second.Line, second.Column, "a second document; a scenario is one")
+		return nil, s.fail(second.Line, second.Column, "unexpected second YAML document; a scenario file has only one")
 	case !errors.Is(err, io.EOF):
 		return nil, s.notYAML(err)
 	}
@@ -62,7 +62,7 @@ func (s *source) notYAML(err error) error {
 	case strings.Contains(message, "exceeded max depth"):
 		return s.fail(at.Line, at.Column, "is nested more than %d deep", maxNesting)
 	case strings.Contains(message, "cannot start any token") && strings.HasPrefix(strings.TrimLeft(s.line(at.Line), " "), "\t"):
-		message = "a tab cannot indent; spaces can"
+		message = "tabs cannot be used for indentation; use spaces"
 	case e.ContextMsg != "" && e.ContextMark.Line > 0:
 		message = fmt.Sprintf("%s that begins in line %d, column %d: %s", e.ContextMsg, e.ContextMark.Line, e.ContextMark.Column, message)
 	}
@@ -104,7 +104,7 @@ func (s *source) node(y *yaml.Node) (*node, error) {
 			n.kind, n.text = null, ""
 		}
 	default:
-		return nil, s.at(n, "is not YAML that scenarios are made of")
+		return nil, s.at(n, "unsupported kind of YAML node")
 	}
 	return n, nil
 }
@@ -122,10 +122,10 @@ func (s *source) pairs(n *node, content []*yaml.Node) error {
 			return err
 		}
 		if key.kind != scalar {
-			return s.at(key, "a key is a word, not %s", key)
+			return s.at(key, "a key must be a string, not %s", key)
 		}
 		if line, twice := lines[key.text]; twice {
-			return s.at(key, "%s is there twice, first in line %d", clip(key.text), line)
+			return s.at(key, "duplicate key %s, first defined in line %d", clip(key.text), line)
 		}
 		lines[key.text] = key.line
 		value, err := s.node(content[i+1])
