@@ -68,7 +68,7 @@ func kafkaSignals(t *testing.T, c *realCluster) {
 	if n := asked(); n > 0 {
 		t.Fatalf("%d rebalances were asked for while nothing lagged", n)
 	}
-	if told.count("a member does not have a label that a rule reads as a number") == 0 {
+	if told.count("a label that a rule reads as a number is missing; using the default") == 0 {
 		t.Error("nobody is told that a member has no label")
 	}
 	c.produce(t, topic, 0, 3000)

@@ -30,8 +30,8 @@ protocol        -
 PARAMETER    VALUE         DEFAULT  SUMMARY
 mode         strict|loose  strict   how literally it is taken
 limit        number        -        most partitions of a member
-cooperative  bool          false    what another member still owns waits for a
-                                    second round
+cooperative  bool          false    assign a partition in a second round if
+                                    another member still owns it
 `
 	if out.String() != want {
 		t.Errorf("it printed\n%s", out)

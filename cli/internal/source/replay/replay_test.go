@@ -368,9 +368,9 @@ func TestNonsense(t *testing.T) {
 	g.join("a", "b")
 	g.rebalance()
 	for says, list := range map[string][]strategy.TopicPartitions{
-		"is with \"a\" already": {{Topic: "orders", Partitions: []int32{0, 1}}},
-		"has no partition 7":    {{Topic: "orders", Partitions: []int32{7}}},
-		"is not a topic":        {{Topic: "other", Partitions: []int32{0}}},
+		"is already assigned to \"a\"": {{Topic: "orders", Partitions: []int32{0, 1}}},
+		"has no partition 7":           {{Topic: "orders", Partitions: []int32{7}}},
+		"is not a topic":               {{Topic: "other", Partitions: []int32{0}}},
 	} {
 		g.lines[0].Answer = &strategy.Assignment{Members: map[string][]strategy.TopicPartitions{"a": {{Topic: "orders", Partitions: []int32{0}}}, "b": list}}
 		p := past(t, g.lines...)
