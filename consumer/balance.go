@@ -16,31 +16,43 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// BalanceStrategy makes an assignor a strategy for a plain [sarama.ConsumerGroup], for programs that stay on that. It goes into
-// Consumer.Group.Rebalance.GroupStrategies of a [sarama.Config]. For a nil assignor it returns nil, which Sarama refuses.
+// BalanceStrategy adapts an assignor for a plain [sarama.ConsumerGroup]. Put the
+// result into Consumer.Group.Rebalance.GroupStrategies of a [sarama.Config]. For a
+// nil assignor it returns nil, which Sarama refuses.
 //
-// The strategy has the assignor's name on the wire and its protocol. To run a group cooperatively, give it [strategy.Cooperative] of an
-// assignor, in a list in which every strategy is cooperative; Sarama runs a mixed list eagerly. Cooperative groups need Version 2.4 at
-// least, and 3.2 for members to say how old their claims are.
+// The strategy has the assignor's name and rebalance protocol. For a cooperative
+// group, wrap the assignor in [strategy.Cooperative], and list only cooperative
+// strategies: Sarama runs a mixed list eagerly. Cooperative groups need Version
+// 2.4, and 3.2 for members to send the generation of their owned partitions.
 //
-// Where the assignor panics, fails, takes longer than 5 s or answers what [strategy.Validate] rejects, the
-// last resort of [strategy.Fallback] answers, and slog.Default() is told. A [*strategy.FallbackAssignor] is taken as it is, with its own time
-// limits and logger. A time limit should stay well below Consumer.Group.Session.Timeout, as Sarama sends no heartbeats meanwhile.
+// If the assignor panics, fails, takes more than 5 s or returns an invalid
+// assignment, the last resort of [strategy.Fallback] is used and slog.Default()
+// logs it. A [*strategy.FallbackAssignor] keeps its own timeouts and logger. Keep
+// timeouts well below Consumer.Group.Session.Timeout, as Sarama sends no
+// heartbeats meanwhile.
 //
-// Make a strategy of its own for each ConsumerGroup. One that is shared is free of data races and its answers are right, but
-// members of eager "sticky" then claim each other's partitions, which are moved more than they need to, and what an assignor
-// sends to members may not arrive. The assignor may be shared.
+// Make one strategy for each ConsumerGroup; the assignor may be shared. A shared
+// strategy is free of data races and its assignments are valid. But eager "sticky"
+// members then claim each other's partitions, which causes needless moves, and an
+// assignor's user data may not arrive.
 //
-// When they join, members send what the assignor's [strategy.UserDataProvider] says, packed as this project's consumers do. Members without one
-// send what Kafka's own do under the name "cooperative-sticky", their generation, and otherwise nothing. Under the name "sticky" all send
-// what Kafka's own do, the partitions they had before, and nothing of the assignor's. So eager members of other names do not say
-// what they had. Consumer.Group.Member.UserData is never sent.
+// # User data
 //
-// Sarama keeps to itself what the group is called, who leads it, which generation is made, the members' instance ids, and the racks of
-// partitions: the assignor finds them empty, [strategy.NoGeneration], and static members in the order of their member ids. The racks of
-// members are known, where they say them; Sarama's do not. A [strategy.Notifier] is not told the group and the member. A member whose
-// metadata Sarama cannot read ends the leader's session before any strategy is asked. Nothing is measured, so that assignors see no signals,
-// see [Signals], and nobody's uptime.
+// Members send the data of the assignor's [strategy.UserDataProvider], in the same
+// envelope as a [Consumer]. Without a provider, they send their generation under
+// the name "cooperative-sticky", as Kafka's clients do, and otherwise nothing.
+// Under the name "sticky" they always send their previous partitions in Kafka's
+// format, and no assignor data. Eager members with other names do not report their
+// previous partitions. Consumer.Group.Member.UserData is never sent.
+//
+// # What the assignor does not see
+//
+// Sarama does not reveal the group's name, leader or generation, instance ids, or
+// the racks of partitions. Those are empty or [strategy.NoGeneration], and static
+// members are ordered by member id. Members' racks are known if they send them,
+// which Sarama's do not. There are no signals and no uptimes. A
+// [strategy.Notifier] gets no group or member id. If Sarama cannot decode a
+// member's metadata, the leader's session ends before any strategy is called.
 func BalanceStrategy(a strategy.Assignor) sarama.BalanceStrategy {
 	if a == nil {
 		return nil

@@ -10,12 +10,14 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// SetCapacity changes how much the member can take, relative to others, and asks for a rebalance in which that counts. 0 has it drain, as
-// [Consumer.Drain] does, without waiting for that; any other number ends draining. Several changes of this kind within a tenth of a second, and
-// those of [Consumer.Subscribe], are one rebalance.
+// SetCapacity changes the member's capacity relative to other members, and
+// triggers a rebalance. Capacity 0 drains the member like [Consumer.Drain], but
+// without waiting. Any other value ends draining. Changes within 100 ms, including
+// those by [Consumer.Subscribe], share one rebalance.
 //
-// It returns when the member knows, not when the group does. It fails, and changes nothing, with [ErrSticky] if the member offers an assignor that
-// cannot be told, and where the number is negative or more than [strategy.MaxCapacity]. While the member ends it has no effect.
+// It returns before the group has rebalanced, and has no effect during shutdown.
+// It fails if n is negative or above [strategy.MaxCapacity], and with [ErrSticky]
+// if an assignor's wire format has no room for capacities.
 func (c *Consumer) SetCapacity(n int32) error {
 	if err := checkDescription(nil, n); err != nil {
 		return err
@@ -27,8 +29,8 @@ func (c *Consumer) SetCapacity(n int32) error {
 	return explain(m.loop.SetCapacity(n))
 }
 
-// SetLabels changes what the member says about itself, as SetCapacity changes its capacity: labels take the place of all that it had. They are
-// copied.
+// SetLabels replaces all of the member's labels with a copy of labels. It triggers
+// a rebalance and fails as [Consumer.SetCapacity] does.
 func (c *Consumer) SetLabels(labels map[string]string) error {
 	if err := checkDescription(labels, 0); err != nil {
 		return err
@@ -43,7 +45,7 @@ func (c *Consumer) SetLabels(labels map[string]string) error {
 // checkDescription refuses what members cannot be described by.
 func checkDescription(labels map[string]string, capacity int32) error {
 	if capacity < 0 || capacity > strategy.MaxCapacity {
-		return fmt.Errorf("consumer: Capacity is %d; it is from 1 to %d", capacity, strategy.MaxCapacity)
+		return fmt.Errorf("consumer: Capacity is %d; it must be from 1 to %d", capacity, strategy.MaxCapacity)
 	}
 	u := protocol.UserData{Labels: labels}
 	if _, err := u.AppendBinary(nil); err != nil {
@@ -52,11 +54,15 @@ func checkDescription(labels map[string]string, capacity int32) error {
 	return nil
 }
 
-// Drain asks the group to give the member's partitions to others, who go on with them while this member finishes what it has in work,
-// and waits until it has none left or ctx ends. The member stays in the group without partitions; Close it then. Only assignors of this project
-// know what draining is: where another program's leads the group, Drain may wait for ever. It fails at once with [ErrSticky] if the
-// member offers an assignor that cannot be told, and with [ErrUndrained] when [Consumer.SetCapacity] ends it. In a handler or a callback of this
-// consumer, which it would wait for, it fails at once and asks for nothing: SetCapacity(0) does not wait.
+// Drain moves all of the member's partitions to other members, and waits until it
+// owns none or ctx ends. The member stays in the group; call Close next. Only
+// assignkit's assignors know draining, so Drain may wait forever if another client
+// leads the group.
+//
+// It fails with [ErrSticky] if an assignor's wire format has no room for draining,
+// and with [ErrUndrained] if [Consumer.SetCapacity] ends it. In a handler or
+// callback it would wait for itself, so it fails at once. Use SetCapacity(0)
+// there.
 func (c *Consumer) Drain(ctx context.Context) error {
 	if calledBack() {
 		return errDrainInside
@@ -68,5 +74,5 @@ func (c *Consumer) Drain(ctx context.Context) error {
 	return explain(m.loop.Drain(ctx))
 }
 
-// errDrainInside refuses to wait for who waits.
-var errDrainInside = errors.New("consumer: Drain waits for handlers and callbacks to return, so it cannot be called in one; SetCapacity(0) begins to drain without waiting")
+var errDrainInside = errors.New("consumer: Drain cannot be called in a handler or callback, " +
+	"as it waits for them; SetCapacity(0) drains without waiting")

@@ -35,7 +35,7 @@ func testSetCapacity(t *testing.T) {
 		b.waitOwned(step.others)
 	}
 	for _, bad := range []int32{-1, strategy.MaxCapacity + 1} {
-		if err := a.SetCapacity(bad); err == nil || !strings.Contains(err.Error(), "it is from 1 to") {
+		if err := a.SetCapacity(bad); err == nil || !strings.Contains(err.Error(), "must be from 1 to") {
 			t.Errorf("%d: %v", bad, err)
 		}
 	}

@@ -17,43 +17,60 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Config says what to consume and how. Group, Brokers, and Topics or Pattern are needed; everything else has a default, which is that of the zero
-// value. It is copied by [New]; what its slices, maps and interfaces refer to must not be changed afterwards.
+// Config configures a [Consumer]. Group, Brokers, and Topics or Pattern are
+// required. Every other field has a default, which its zero value selects. [New]
+// copies the struct; do not change its slices, maps or interfaces afterwards.
 type Config struct {
-	Brokers []string // addresses to begin with, host:port
-	Group   string   // the group's name, Kafka's group.id
-	Topics  []string // one that does not exist yet is waited for
-	Pattern Pattern  // further topics, those that it picks; see [Consumer.Subscribe] for changing both
+	Brokers []string // bootstrap addresses, host:port
+	Group   string   // Kafka's group.id
+	Topics  []string // the consumer waits for those that do not exist
+	Pattern Pattern  // selects further topics; see also [Consumer.Subscribe]
 
-	// Assignors can decide who gets what, the most wanted first; the group uses the first that all its members have. The group runs
-	// cooperatively only if all of them are cooperative. What one of them answers is validated; where it fails, panics or takes longer
-	// than AssignTimeout, another answer takes its place. Nil: sticky, cooperative.
+	// Assignors lists the assignors that this member offers, the preferred one
+	// first. The group uses one that all members offer. It rebalances
+	// cooperatively only if all of them are cooperative. If an assignor fails,
+	// panics, times out or returns an invalid assignment, a fallback is used. Nil:
+	// cooperative sticky.
 	Assignors []strategy.Assignor
-	// AssignTimeout bounds the making of a plan, when this member leads the group. A [*strategy.FallbackAssignor] shares it out among its own
-	// assignors, and logs to Logger if it has none. Others wait for the plan, and the brokers for no longer than RebalanceTimeout. 0: 10 s, or a third of RebalanceTimeout if
-	// that is less.
+	// AssignTimeout limits how long the leader computes an assignment. A
+	// [*strategy.FallbackAssignor] divides it among its assignors, and logs to
+	// Logger if it has no logger. The whole group waits meanwhile, for at most
+	// RebalanceTimeout. 0: 10 s, or a third of RebalanceTimeout if that is less.
 	AssignTimeout time.Duration
 
 	Callbacks callbacks.Callbacks // may be nil
-	// RetryAssign says what happens when OnAssign fails: false ends Run with its error; true revokes the partitions and assigns them
-	// again, a little later each time, until it succeeds, they are gone, or the end begins.
+	// RetryAssign says what follows an error of OnAssign. False ends Run with that
+	// error. True calls OnRevoke and then OnAssign again, with a growing delay,
+	// until it succeeds, the partitions are gone, or shutdown begins.
 	RetryAssign bool
 
-	// InstanceID makes the member a static one: it keeps its partitions through a restart. Every process needs one of its own.
+	// InstanceID is Kafka's group.instance.id. It makes the member static, so that
+	// it keeps its partitions through a restart. Each process needs its own.
 	InstanceID   string
-	LeaveOnClose LeaveOnClose      // what the group is told at the end
-	Rack         string            // where the member is, for assignors that look at racks, and to read from replicas nearby. "": RackID of Sarama
-	Labels       map[string]string // for assignors that look at them; see [ErrSticky] and [Consumer.SetLabels]
-	Capacity     int32             // how much this member can take, relative to others; see [ErrSticky] and [Consumer.SetCapacity]. 0: 1
+	LeaveOnClose LeaveOnClose // LeaveOnClose says whether shutdown leaves the group.
+	// Rack is the member's rack, for rack-aware assignors and for fetching from a
+	// nearby replica. "": Sarama's RackID
+	Rack string
+	// Labels describe the member to assignors. See [ErrSticky] and
+	// [Consumer.SetLabels].
+	Labels map[string]string
+	// Capacity is the member's share of the load, relative to other members. See
+	// [ErrSticky] and [Consumer.SetCapacity]. 0: 1
+	Capacity int32
 
-	SessionTimeout    time.Duration // silence after which the group gives the member up; brokers bound it (6 s to 30 min by default). 0: 45 s
-	RebalanceTimeout  time.Duration // how long the group waits for a member to give up what it has to, callbacks included. 0: 60 s
-	HeartbeatInterval time.Duration // between two heartbeats. 0: 3 s
+	// SessionTimeout is how long the group waits for a heartbeat before it removes
+	// the member. Brokers allow 6 s to 30 min by default. 0: 45 s
+	SessionTimeout time.Duration
+	// RebalanceTimeout is how long the group waits for a member to revoke
+	// partitions and rejoin, callbacks included. 0: 60 s
+	RebalanceTimeout  time.Duration
+	HeartbeatInterval time.Duration // HeartbeatInterval is the time between heartbeats. 0: 3 s
 
-	// Signals is how it is measured what assignors look at while the group runs.
+	// Signals configures the measuring of values that assignors use, such as lag.
 	Signals Signals
 
-	// HandOver is how partitions move between members of a cooperative group. It is on by default.
+	// HandOver configures how partitions move in a cooperative group. It is on by
+	// default.
 	HandOver HandOver
 
 	Commits        CommitMode    // who commits. 0: CommitAuto
@@ -63,34 +80,42 @@ type Config struct {
 	// value is the earliest record. Partitions that were added after the group
 	// began to read their topic always start at the earliest.
 	Start callbacks.Start
-	// OutOfRange says where to go on when the offset to read does not exist (any more). It is always reported.
+	// OutOfRange says where to resume when the offset to read is not in the log.
+	// That is always reported.
 	OutOfRange OutOfRange
 
-	Failure FailurePolicy // of a handler; not for Poll
+	Failure FailurePolicy // what follows a handler's error; not for Poll
 
-	// RevokeTimeout bounds how long a revoked partition's handler may go on with the record that it is in. Then its context is cancelled, and if
-	// it does not return within a second, the partition is lost. 0: half of RebalanceTimeout.
+	// RevokeTimeout is how long a revoked partition's handler may take to finish
+	// its record. Then its context is cancelled. If it does not return within
+	// another second, the partition is lost. 0: half of RebalanceTimeout.
 	RevokeTimeout time.Duration
-	// StuckAfter is how long a handler may work on one call, or a loop go without polling while records wait, before it is reported as stuck, which
-	// makes the member not ready. 0: 5 minutes.
+	// StuckAfter is how long one handler call may take, or records may wait for a
+	// Poll, before the consumer reports it and is not ready. 0: 5 minutes.
 	StuckAfter time.Duration
-	// StalledAfter is how long a partition may stay unread without any error: its broker does not answer, or keeps back what it has. Then its
-	// reading is begun anew, which is reported; until it is read, the member is not ready. It has to be longer than a broker may wait
-	// for records, Consumer.MaxWaitTime of Sarama's configuration. 0: 30 s.
+	// StalledAfter is how long a partition's fetch may get neither a response nor
+	// an error. Then the consumer restarts the fetch and reports it, and is not
+	// ready until the fetch recovers. It must be longer than Sarama's
+	// Consumer.MaxWaitTime. 0: 30 s.
 	StalledAfter time.Duration
-	// LeaveWhenStuck ends Run with a [*StuckError] when a handler is stuck, so that somebody else gets the member's partitions.
+	// LeaveWhenStuck ends Run with a [*StuckError] when a handler is stuck, so
+	// that other members get the partitions.
 	LeaveWhenStuck bool
-	// CloseTimeout bounds the end: handlers, callbacks, last commits, leaving the group. 0: 30 s.
+	// CloseTimeout limits shutdown: handlers, callbacks, the last commits and
+	// leaving the group. 0: 30 s.
 	CloseTimeout time.Duration
 
-	// Sentinel leaves the group for the member if its process dies, so that others take over at once and not after SessionTimeout. Nil: nobody
-	// does. Package consumer/sentinel has one.
+	// Sentinel leaves the group for the member if its process dies, so that others
+	// take over at once. Package consumer/sentinel has one. Nil: they take over
+	// after SessionTimeout.
 	Sentinel Sentinel
-	// Nudge has members tell each other to look for a rebalance, instead of waiting for their next heartbeat.
+	// Nudge lets members notify each other of a rebalance, instead of waiting for
+	// the next heartbeat.
 	Nudge Nudge
 
-	// TopicInterval is the time between two looks for new topics and partitions, and after which the coordinator is asked again for committed
-	// offsets of topics that it has refused to tell. 0: 10 s.
+	// TopicInterval is the time between metadata refreshes, which find new topics
+	// and partitions. Requests for committed offsets that the coordinator has
+	// refused are retried as often. 0: 10 s.
 	TopicInterval time.Duration
 
 	// PartitionBuffer bounds the bytes that are prefetched for one partition,
@@ -100,51 +125,58 @@ type Config struct {
 	// each. See also [ErrBatchTooLarge]. 0: 256 MiB.
 	Buffer int64
 
-	Observer Observer     // is told what happens; may be nil
+	Observer Observer     // receives events; may be nil
 	Logger   *slog.Logger // nil: slog.Default()
-	// Trace is written a JSON line for every rebalance, in one call of Write each, as assignctl simulate --trace reads them; see
-	// docs/history.md. May be nil. Assignors that are [Specified] are named in it by what they were made of.
+	// Trace receives one JSON line for each rebalance, each in one Write, for
+	// assignctl simulate --trace. See docs/history.md and [Specified]. May be nil.
 	Trace io.Writer
 
-	// Sarama has the connections' settings (TLS, SASL, proxy, client id, rack, version, timeouts) and those of fetching. It is copied. What
-	// it says beside that is honoured as well, where Config has no value of its own, or refused: see [SaramaError]. Nil: Sarama's
-	// defaults, with the newest version.
+	// Sarama has the settings for connections (TLS, SASL, proxy, client id, rack,
+	// version, timeouts) and for fetching. It is copied. [SaramaError] lists which
+	// other fields are used and which are refused. Nil: Sarama's defaults, with
+	// the newest version.
 	Sarama *sarama.Config
 }
 
-// HandOver is how partitions move: announced by the leader, processed by their old owner until the new one has read ahead, so that
-// they are not away meanwhile; see docs/deploys.md. Close moves a member's partitions away in the same manner before it leaves. Members of
-// other libraries, and members that have it off, are in the group as ever.
+// HandOver configures how partitions move without a pause. The leader announces a
+// move one round ahead. The new owner prefetches while the old owner keeps
+// processing. Close hands partitions over in the same way before the member
+// leaves. Other clients, and members that turn it off, can be in the same group.
+// See docs/deploys.md.
 type HandOver struct {
 	Off bool // move partitions by the plain cooperative protocol
-	// After is the time between the assignment that announces a move and the round that makes it, for the new owner to connect and read
-	// ahead; Grace is how much longer the old owner goes on while others join that round. They are those of the member that leads. 0: 400 ms
-	// and 60 ms.
+	// After is the time from the announcement to the round that makes the move,
+	// in which the new owner prefetches. Grace is how much longer the old owner
+	// keeps processing while others join that round. The leader's values apply.
+	// 0: 400 ms and 60 ms.
 	After, Grace time.Duration
 }
 
-// LeaveOnClose says whether a member that ends in good order leaves its group. One that ends because it was told wrong, by OnAssign or by its
-// assignor, leaves if it is not static.
+// LeaveOnClose says whether a member leaves its group on shutdown. After a failure
+// of OnAssign or of the assignor, a member leaves unless it is static.
 type LeaveOnClose uint8
 
-// The choices there are.
+// Values of [Config.LeaveOnClose].
 const (
-	// LeaveByKind has dynamic members leave, whose partitions go to others at once, and static ones stay unless they have drained: they keep their
-	// partitions for when they are back.
+	// LeaveByKind makes a dynamic member leave, so that its partitions move at
+	// once. A static member stays and keeps its partitions for its restart, unless
+	// it has drained.
 	LeaveByKind LeaveOnClose = iota
-	// LeaveAlways has static members leave, too, as is right for the last time that one runs.
+	// LeaveAlways makes a static member leave too. Use it when the member will not
+	// come back.
 	LeaveAlways
-	// LeaveNever has dynamic members stay, too: the group keeps their place, and gives their partitions to nobody, until their session times out or
-	// it rebalances for another reason. Until then nobody reads them, also not the same program started again, which is another member.
+	// LeaveNever makes a dynamic member stay too. Nobody reads its partitions
+	// until its session times out or the group rebalances for another reason. A
+	// restarted process is a new member, and does not get them sooner.
 	LeaveNever
 )
 
 // CommitMode says who commits.
 type CommitMode uint8
 
-// The modes there are.
+// Values of [Config.Commits].
 const (
-	CommitAuto   CommitMode = iota // the consumer: at intervals, before partitions go, and at the end
+	CommitAuto   CommitMode = iota // the consumer: at intervals, and before each revocation
 	CommitManual                   // the application
 )
 
@@ -153,10 +185,10 @@ const (
 // except with OutOfRangeFail; see [LogTruncated].
 type OutOfRange uint8
 
-// The ways there are.
+// Values of [Config.OutOfRange].
 const (
-	OutOfRangeEarliest OutOfRange = iota // at the first record there is: misses none that is there
-	OutOfRangeLatest                     // at the next record to come
+	OutOfRangeEarliest OutOfRange = iota // at the earliest record, so none is skipped
+	OutOfRangeLatest                     // at the end of the log
 	OutOfRangeFail                       // nowhere: Run ends with an error
 )
 
@@ -171,7 +203,8 @@ func (c *Config) validate() error {
 	}
 	for _, b := range c.Brokers {
 		if _, _, err := net.SplitHostPort(b); err != nil {
-			errs = append(errs, fmt.Errorf("consumer: Brokers: %q is no address; host:port is wanted, as in localhost:9092", b))
+			errs = append(errs, fmt.Errorf("consumer: Brokers: invalid address %q; use host:port, as in localhost:9092",
+				b))
 		}
 	}
 	subscription, err := c.Pattern.subscription(c.Topics)
@@ -211,17 +244,19 @@ func (c *Config) validate() error {
 			*d.value = d.zero
 		}
 		if *d.value < d.least {
-			errs = append(errs, fmt.Errorf("consumer: %s is %v; the least is %v", d.name, *d.value, d.least))
+			errs = append(errs, fmt.Errorf("consumer: %s is %v; the minimum is %v", d.name, *d.value, d.least))
 		}
 	}
 	if c.HeartbeatInterval > 0 && c.SessionTimeout > 0 && c.HeartbeatInterval >= c.SessionTimeout {
-		errs = append(errs, fmt.Errorf("consumer: HeartbeatInterval %v has to be shorter than SessionTimeout %v, a third of it or less", c.HeartbeatInterval, c.SessionTimeout))
+		errs = append(errs, fmt.Errorf("consumer: HeartbeatInterval %v must be shorter than SessionTimeout %v, "+
+			"ideally a third of it or less", c.HeartbeatInterval, c.SessionTimeout))
 	}
 	if wait := c.saramaConfig().Consumer.MaxWaitTime; c.StalledAfter > 0 && c.StalledAfter <= wait {
-		errs = append(errs, fmt.Errorf("consumer: StalledAfter is %v; it has to be longer than the %v that a broker may wait for records", c.StalledAfter, wait))
+		errs = append(errs, fmt.Errorf("consumer: StalledAfter is %v; it must be longer than Consumer.MaxWaitTime, %v",
+			c.StalledAfter, wait))
 	}
 	if c.PartitionBuffer < 0 || c.Buffer < 0 {
-		errs = append(errs, errors.New("consumer: PartitionBuffer and Buffer are numbers of bytes, not negative"))
+		errs = append(errs, errors.New("consumer: PartitionBuffer and Buffer must not be negative"))
 	}
 	if c.Callbacks == nil {
 		c.Callbacks = callbacks.Funcs{}
@@ -262,18 +297,18 @@ func (c *Config) checkAssignors() error {
 func (c *Config) checkChoices() error {
 	var errs []error
 	if c.Commits > CommitManual {
-		errs = append(errs, fmt.Errorf("consumer: Commits is %d, which is no CommitMode", c.Commits))
+		errs = append(errs, fmt.Errorf("consumer: invalid Commits value %d", c.Commits))
 	}
 	if c.OutOfRange > OutOfRangeFail {
-		errs = append(errs, fmt.Errorf("consumer: OutOfRange is %d, which is no such way", c.OutOfRange))
+		errs = append(errs, fmt.Errorf("consumer: invalid OutOfRange value %d", c.OutOfRange))
 	}
 	if c.LeaveOnClose > LeaveNever {
-		errs = append(errs, fmt.Errorf("consumer: LeaveOnClose is %d, which is no such choice", c.LeaveOnClose))
+		errs = append(errs, fmt.Errorf("consumer: invalid LeaveOnClose value %d", c.LeaveOnClose))
 	}
 	errs = append(errs, checkDescription(c.Labels, c.Capacity))
 	if c.Start.From == callbacks.FromCommitted {
 		if c.Start != (callbacks.Start{}) {
-			errs = append(errs, errors.New("consumer: Start has an offset or a time, but says from committed"))
+			errs = append(errs, errors.New("consumer: Start has an offset or a time, but its From is FromCommitted"))
 		}
 		c.Start.From = callbacks.FromEarliest
 	}

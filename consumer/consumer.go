@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Consumer is one member of a group. It is made by [New] and runs once: by Run, RunBatches or [Consumer.Poll]. Its methods are safe for concurrent use.
+// A Consumer is one member of a group. Make it with [New], and run it once: with
+// Run, RunBatches or [Consumer.Poll]. Its methods are safe for concurrent use.
 type Consumer struct {
 	cfg Config
 
@@ -22,7 +23,8 @@ type Consumer struct {
 	endErr  error         // of Run
 }
 
-// New checks the configuration, all of it, and connects to nothing yet.
+// New validates the configuration and reports all errors in it. It does not
+// connect yet.
 func New(cfg Config) (*Consumer, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
@@ -30,12 +32,15 @@ func New(cfg Config) (*Consumer, error) {
 	return &Consumer{cfg: cfg, ended: make(chan struct{})}, nil
 }
 
-// Run joins the group and has records processed by h until ctx ends, [Consumer.Close] is called, or something happens that trying again
-// does not mend. In the first two cases it returns nil, unless something was lost on the way out: an error of the last commits, or
-// [ErrUnclean]. When it returns, no handler or callback runs, but those that [ErrUnclean] is about.
+// Run joins the group and passes records to h. It returns when ctx ends,
+// [Consumer.Close] is called, or a permanent error occurs. In the first two cases
+// it returns nil, unless the last commits failed or shutdown timed out
+// ([ErrUnclean]). After it has returned, no handler or callback is running, except
+// those that ErrUnclean reports.
 //
-// It does not return because brokers cannot be reached, once one of them was: it goes on when they are back. If none answers in the first ten
-// seconds, Run returns why; a dial that is under way then may use all of Net.DialTimeout.
+// If no broker responds in the first ten seconds, Run returns the reason. A dial
+// that is under way then may use all of Net.DialTimeout. Once a broker has
+// responded, Run waits out any outage.
 func (c *Consumer) Run(ctx context.Context, h Handler) error {
 	if h == nil {
 		return errors.New("consumer: Run needs a handler")
@@ -43,7 +48,7 @@ func (c *Consumer) Run(ctx context.Context, h Handler) error {
 	return c.run(ctx, &c.cfg, recordsTo(h))
 }
 
-// RunBatches is Run with a handler of batches.
+// RunBatches is Run with a handler that takes batches.
 func (c *Consumer) RunBatches(ctx context.Context, h BatchHandler) error {
 	if h == nil {
 		return errors.New("consumer: RunBatches needs a handler")
@@ -84,7 +89,7 @@ func (c *Consumer) startLocked(ctx context.Context, cfg *Config, d delivery) (ru
 	}
 }
 
-// Stop ends Run, or Poll, as [Consumer.Close] does, and does not wait for it.
+// Stop begins the same shutdown as [Consumer.Close], and does not wait for it.
 func (c *Consumer) Stop() {
 	c.mu.Lock()
 	c.closing = true
@@ -95,10 +100,14 @@ func (c *Consumer) Stop() {
 	}
 }
 
-// Close ends Run in good order: handlers finish the record that they are in, what was processed is committed, OnRevoke runs for everything
-// that is owned, the group is left. It waits until Run has returned, and returns the same error; CloseTimeout bounds that. Called by
-// a handler or a callback of this consumer, it does not wait, as they have to return first, and returns nil. Who polls says first what has
-// become of the records in hand, see [Consumer.Poll]; they are waited for otherwise.
+// Close shuts the consumer down. Handlers finish their current record, processed
+// offsets are committed, OnRevoke runs for all partitions, and the member leaves
+// the group. Close waits for Run to return, for at most CloseTimeout, and returns
+// Run's error.
+//
+// Called from a handler or callback, it returns nil without waiting. If you use
+// [Consumer.Poll], first call Processed or GiveBack; otherwise Close waits for the
+// records that you hold.
 func (c *Consumer) Close() error {
 	c.Stop()
 	c.mu.Lock()
@@ -123,7 +132,8 @@ func (c *Consumer) running() (*member, error) {
 	return c.member, nil
 }
 
-// Owned returns the partitions that the member owns, as its callbacks were told: sorted, nil if there are none.
+// Owned returns the partitions that the member owns, as its callbacks see them.
+// The list is sorted, and nil if there are none.
 func (c *Consumer) Owned() []strategy.TopicPartitions {
 	m, err := c.running()
 	if err != nil {
@@ -142,7 +152,8 @@ func (c *Consumer) endedBy() error {
 	return ErrNotRunning
 }
 
-// Rejoin asks the group for a rebalance, as an input of an assignor has changed, say. The reason is told to the brokers, who log it.
+// Rejoin triggers a rebalance, for example after an input of the assignor has
+// changed. The broker logs the reason.
 func (c *Consumer) Rejoin(reason string) error {
 	m, err := c.running()
 	if err != nil {

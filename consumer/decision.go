@@ -10,22 +10,25 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Decision is what a member decided for a generation as its group's leader, and from what. It may be kept, and used on any goroutine; nothing
-// in it may be changed.
+// A Decision is an assignment that this member computed as the group's leader,
+// with its input. Any goroutine may keep and read it, but must not change it.
 type Decision struct {
-	Group      *strategy.Group      // as the assignor saw it, with claims and signals
-	Assignment *strategy.Assignment // what it answered
-	// Assignor is what answered: its specification if it is [Specified], else its name, and "last resort" where no assignor gave an answer
-	// that could be used.
+	Group      *strategy.Group      // the assignor's input, with signals
+	Assignment *strategy.Assignment // the assignor's result
+	// Assignor names the assignor that decided: its specification if it is
+	// [Specified], or else its name. It is "last resort" if all assignors failed.
 	Assignor string
-	Failures []strategy.Failure // of the assignors that were asked before it, in turn
+	Failures []strategy.Failure // of the assignors that were tried first, in order
 
 	by strategy.Assignor // nil: the last resort
 }
 
-// Explain says why a partition is where it is by this decision, as [strategy.Explain] does. It asks the assignor that decided, and so may
-// take as long as a few plans: do not call it in [Observer.Observe], but on a goroutine of your own, and before the assignor is closed.
-// Failures are among the notes. Its error for a partition that the group does not have is a [*strategy.GroupError].
+// Explain says why a partition was assigned as it was, like [strategy.Explain].
+// The notes include the failures. An unknown partition is a
+// [*strategy.GroupError].
+//
+// It runs the assignor a few more times. So call it on your own goroutine, not in
+// [Observer.Observe], and before the assignor is closed.
 func (d *Decision) Explain(ctx context.Context, of strategy.TopicPartition) (e strategy.Explanation, err error) {
 	switch {
 	case d.Group == nil || d.Assignment == nil:
@@ -40,7 +43,7 @@ func (d *Decision) Explain(ctx context.Context, of strategy.TopicPartition) (e s
 	}
 	var notes []string
 	for _, f := range d.Failures {
-		notes = append(notes, fmt.Sprintf("%s gave no answer that could be used (%s): %v", f.Assignor, f.Cause, f.Err))
+		notes = append(notes, fmt.Sprintf("%s returned no usable assignment (%s): %v", f.Assignor, f.Cause, f.Err))
 	}
 	e.Notes = append(notes, e.Notes...)
 	return e, nil

@@ -1,5 +1,7 @@
-// Package consumer runs a member of a Kafka consumer group: it is given partitions by the group's assignor, reads them, hands the records to
-// a handler, commits what was processed, and tells the application when partitions come and go.
+// Package consumer runs a member of a Kafka consumer group. It reads the
+// partitions that the group assigns to it, passes their records to a handler,
+// commits offsets, and tells the application when partitions are assigned, revoked
+// or lost.
 //
 //	c, err := consumer.New(consumer.Config{
 //		Brokers:   []string{"localhost:9092"},
@@ -9,28 +11,40 @@
 //	})
 //	err = c.Run(ctx, func(ctx context.Context, m *consumer.Message) error { ... })
 //
-// [Consumer.Poll] is for who has a loop of their own in place of a handler.
+// Use [Consumer.Poll] to write your own loop instead of a handler, and [Reader] to
+// read partitions without a group.
 //
-// It speaks Kafka's classic group protocol over connections of Sarama's, of its own for each purpose: one for joining and heartbeats, one for
-// commits, others for reading. So no rebalance waits for records, and no record waits for a rebalance.
+// The consumer speaks Kafka's classic group protocol. It uses separate connections
+// for membership, commits and fetches, so rebalances and records never wait for
+// each other.
 //
 // # Goroutines
 //
-// Each partition has a goroutine on which its handler runs, record after record. Handlers of different partitions run concurrently. Callbacks
-// run one at a time, on a goroutine that is none of these; what they may rely on is said in package callbacks. Heartbeats, commits and
-// reading ahead go on whatever a handler or a callback does. The methods of a [Consumer] may be called from any goroutine, at any
-// time; also from handlers and callbacks, but for waiting there for what cannot come before they return.
+// Each partition has a goroutine that calls the handler for one record after
+// another. Different partitions are handled concurrently. Callbacks run one at a
+// time on another goroutine; package callbacks lists their guarantees. Heartbeats,
+// commits and prefetching continue while a handler or callback runs.
 //
-// # What is committed
+// Any goroutine may call the methods of a [Consumer], including a handler or
+// callback. It must not wait there for something that needs it to return first.
 //
-// With [CommitAuto], an offset is committed when every record before it has been processed: the handler has returned nil for it, or its
-// failure was dealt with as [FailurePolicy] says; or who polls has said so. So a crash repeats records and loses none. Committed offsets of a partition do
-// not go back while the member has it, unless the application seeks. Commits that meet a coordinator that is away, or a rebalance, are kept and sent again; a commit of a later
-// offset takes the place of an earlier one.
+// # Commits
 //
-// # The end
+// With [CommitAuto], an offset is committed once all records before it are
+// processed. A record is processed when the handler returns nil, when the
+// [FailurePolicy] skips or dead-letters it, or when the caller of Poll says so. A
+// crash can therefore repeat records, but loses none.
 //
-// When the context of Run ends, so do the handlers' contexts. [Consumer.Close] lets handlers finish the record that they are in. Both
-// then commit, run OnRevoke for everything that is owned, and leave the group, within [Config.CloseTimeout]. A static member stays in the
-// group, so that it finds its partitions again when it comes back within the session timeout, unless [Config.LeaveOnClose] says otherwise.
+// While the member owns a partition, its committed offset goes back only after a
+// seek or a truncation of the log. A commit that meets a rebalance or an
+// unavailable coordinator is retried, unless a later offset replaces it.
+//
+// # Shutdown
+//
+// Cancelling Run's context cancels the handlers' contexts. [Consumer.Close] lets
+// handlers finish their current record instead. Both then commit, call OnRevoke
+// for all partitions and leave the group, within [Config.CloseTimeout].
+//
+// A static member stays in the group, unless [Config.LeaveOnClose] says otherwise.
+// It gets its partitions back if it restarts within the session timeout.
 package consumer

@@ -16,13 +16,18 @@ const (
 	instanceVariable = "ASSIGNKIT_INSTANCE_ID"
 )
 
-// FromEnvironment sets what often is known only where a process runs, from variables of its environment: Rack from ASSIGNKIT_RACK; Labels, all of
-// them, from ASSIGNKIT_LABELS, as in zone=north,tier=gold; Capacity from ASSIGNKIT_CAPACITY, a number from 1 on; InstanceID from
-// ASSIGNKIT_INSTANCE_ID. A field whose variable is not there or empty stays as it is, so whoever calls it decides by the order what goes
-// first. No other function of this package looks at the environment.
+// FromEnvironment sets fields of cfg from environment variables:
 //
-// Space around labels, keys and values does not count. A comma cannot be part of a label, and = not of a key. An error names the variables that make no
-// sense; then nothing is changed.
+//   - Rack from ASSIGNKIT_RACK.
+//   - Labels from ASSIGNKIT_LABELS, as in zone=north,tier=gold. They replace all
+//     labels. Spaces around keys and values are ignored. A label cannot contain
+//     a comma, and a key cannot contain "=".
+//   - Capacity from ASSIGNKIT_CAPACITY, which must be 1 or more.
+//   - InstanceID from ASSIGNKIT_INSTANCE_ID.
+//
+// An unset or empty variable leaves its field alone. If a variable is invalid, the
+// error names it and cfg is unchanged. Nothing else in this package reads the
+// environment.
 func FromEnvironment(cfg *Config) error {
 	own := *cfg
 	var errs []error
@@ -41,7 +46,8 @@ func FromEnvironment(cfg *Config) error {
 	if text := os.Getenv(capacityVariable); text != "" {
 		n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 32)
 		if err != nil || n < 1 || checkDescription(nil, int32(n)) != nil {
-			errs = append(errs, fmt.Errorf("consumer: %s is %q; it is a number, 1 or more", capacityVariable, text))
+			errs = append(errs, fmt.Errorf("consumer: %s is %q; it must be a number, 1 or more", capacityVariable,
+				text))
 		}
 		own.Capacity = int32(n)
 	}
@@ -62,7 +68,7 @@ func parseLabels(text string) (map[string]string, error) {
 		case !ok || key == "":
 			return nil, fmt.Errorf("%q is not KEY=VALUE", strings.TrimSpace(part))
 		case twice:
-			return nil, fmt.Errorf("%q is there twice", key)
+			return nil, fmt.Errorf("%q is set twice", key)
 		}
 		labels[key] = value
 	}

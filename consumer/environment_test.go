@@ -31,14 +31,14 @@ func TestFromEnvironment(t *testing.T) {
 		{"LABELS", "zone", `"zone" is not KEY=VALUE`},
 		{"LABELS", "a=b,", `"" is not KEY=VALUE`},
 		{"LABELS", "=b", "is not KEY=VALUE"},
-		{"LABELS", "a=b,a=c", `"a" is there twice`},
+		{"LABELS", "a=b,a=c", `"a" is set twice`},
 		{"LABELS", "a=" + strings.Repeat("x", 513), `label "a"`},
 		{"LABELS", "a=\xff", `label "a"`},
-		{"CAPACITY", "many", "it is a number, 1 or more"},
-		{"CAPACITY", "0", "it is a number, 1 or more"},
-		{"CAPACITY", "-1", "it is a number, 1 or more"},
-		{"CAPACITY", "1048577", "it is a number, 1 or more"},
-		{"CAPACITY", "4294967297", "it is a number, 1 or more"},
+		{"CAPACITY", "many", "must be a number, 1 or more"},
+		{"CAPACITY", "0", "must be a number, 1 or more"},
+		{"CAPACITY", "-1", "must be a number, 1 or more"},
+		{"CAPACITY", "1048577", "must be a number, 1 or more"},
+		{"CAPACITY", "4294967297", "must be a number, 1 or more"},
 	} {
 		t.Run(test.variable+"="+test.value[:min(len(test.value), 8)], func(t *testing.T) {
 			t.Setenv("ASSIGNKIT_"+test.variable, test.value)

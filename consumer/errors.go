@@ -20,28 +20,36 @@ import (
 )
 
 var (
-	// ErrRan is returned by Run and RunBatches if one of them or Poll was called before, and by Poll if one of them was: a consumer runs once.
-	ErrRan = errors.New("consumer: ran before; make another one with New")
-	// ErrPolling is returned by Poll while another call of it is under way.
-	ErrPolling = errors.New("consumer: another Poll is under way; poll by one goroutine at a time")
-	// ErrNotRunning is returned where something is asked of a consumer that does not run, or not any more.
+	// ErrRan is returned by a second Run or RunBatches, or when they are mixed
+	// with Poll. A consumer runs only once.
+	ErrRan = errors.New("consumer: already ran; make a new one with New")
+	// ErrPolling is returned by Poll while another Poll is running.
+	ErrPolling = errors.New("consumer: another Poll is running; poll from one goroutine at a time")
+	// ErrNotRunning is returned by methods that need a running consumer.
 	ErrNotRunning = shutdown.ErrNotRunning
 	// ErrFenced ends Run when another process has taken over the member's instance id.
 	ErrFenced = errors.New("consumer: another process has joined the group with this instance id; give every process its own")
-	// ErrGroupUnauthorized ends Run when the brokers do not let the user join the group.
+	// ErrGroupUnauthorized ends Run when the user may not join the group.
 	ErrGroupUnauthorized = groupclient.ErrUnauthorized
-	// ErrNoCommonAssignor ends Run when the group's members have no assignor in common with this one.
-	ErrNoCommonAssignor = errors.New("consumer: the group's other members offer none of this member's assignors, or are no consumers; give them one in common")
+	// ErrNoCommonAssignor ends Run when the group's members offer none of this
+	// member's assignors.
+	ErrNoCommonAssignor = errors.New("consumer: the group's other members offer none of this member's assignors, " +
+		"or are not consumers; give them one in common")
 	// ErrSession ends Run when the brokers do not allow the session timeout.
 	ErrSession = errors.New("consumer: the brokers refuse the session timeout; see their group.min.session.timeout.ms and group.max.session.timeout.ms")
-	// ErrGroupFull ends Run when the group may have no more members.
+	// ErrGroupFull ends Run when the group has reached its maximum size.
 	ErrGroupFull = errors.New("consumer: the group is full; see the brokers' group.max.size")
-	// ErrUnclean is part of what Run returns when the end took longer than [Config.CloseTimeout]: what was not finished by then was given up.
+	// ErrUnclean is part of Run's error when shutdown exceeded
+	// [Config.CloseTimeout] and abandoned unfinished work.
 	ErrUnclean = shutdown.ErrUnclean
-	// ErrUndrained is returned by [Consumer.Drain] when the member has been given capacity meanwhile.
+	// ErrUndrained is returned by [Consumer.Drain] if the member is given capacity
+	// meanwhile.
 	ErrUndrained = loop.ErrDrainEnded
-	// ErrSticky is returned by [New], and by [Consumer.Drain], [Consumer.SetCapacity] and [Consumer.SetLabels], where something is to be told to an assignor that cannot hear it.
-	ErrSticky = errors.New("consumer: Labels, Capacity and draining cannot be had beside an assignor whose name on the wire is \"sticky\": its format is Kafka's own, and has no room for them; offer an assignor of another name, such as sticky?cooperative")
+	// ErrSticky refuses labels, a capacity or draining if an assignor has the
+	// protocol name "sticky". Kafka's format for that name has no room for them.
+	ErrSticky = errors.New("consumer: Labels, Capacity and draining do not work with an assignor " +
+		"whose protocol name is \"sticky\", as Kafka's format for it has no room for them; " +
+		"use another one, such as sticky?cooperative")
 	// ErrNotOwned is the error of a commit for a partition that the member does not have, or has lost.
 	ErrNotOwned = callbacks.ErrNotOwned
 	// ErrSought is the error of committing a message that was delivered before a
@@ -76,7 +84,8 @@ func (e *HandlerError) Error() string {
 // Unwrap returns the cause.
 func (e *HandlerError) Unwrap() error { return e.Err }
 
-// A StuckError is about a handler that does not return, or a loop that does not poll.
+// A StuckError describes a handler that does not return, or a loop that does not
+// poll.
 type StuckError struct {
 	Partition strategy.TopicPartition
 	Offset    int64         // of the record, or of the first of a batch
@@ -86,12 +95,13 @@ type StuckError struct {
 
 func (e *StuckError) Error() string {
 	if e.polled {
-		return fmt.Sprintf("records of %s wait for the next Poll since %v, from offset %d on", name(e.Partition), e.For.Round(time.Millisecond), e.Offset)
+		return fmt.Sprintf("records of %s have waited %v for the next Poll, from offset %d",
+			name(e.Partition), e.For.Round(time.Millisecond), e.Offset)
 	}
 	return fmt.Sprintf("the handler of %s has been working at offset %d for %v", name(e.Partition), e.Offset, e.For.Round(time.Millisecond))
 }
 
-// A ReadError is about a partition that cannot be read, which ends Run.
+// A ReadError ends Run when a partition cannot be read any further.
 type ReadError struct {
 	Partition strategy.TopicPartition
 	Offset    int64 // of the record that would have been next, -1 if that is not known
@@ -132,7 +142,7 @@ func explain(err error) error {
 	if e, ok := known[code]; ok {
 		return fmt.Errorf("%w (%w)", e, sarama.KError(code))
 	}
-	return fmt.Errorf("consumer: the group's coordinator refuses: %w", sarama.KError(code))
+	return fmt.Errorf("consumer: the group coordinator returned an error: %w", sarama.KError(code))
 }
 
 func name(p strategy.TopicPartition) string { return partition.Name(p) }

@@ -11,41 +11,47 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 )
 
-// A FailurePolicy says what to do when a handler returns an error or panics, which is then a [*strategy.PanicError]. The zero value ends Run, with the
-// record not committed.
+// A FailurePolicy says what to do when a handler returns an error or panics. A
+// panic becomes a [*strategy.PanicError]. The zero value ends Run without
+// committing the record.
 //
-// A record is tried Retries times more, on its partition's goroutine: the partition waits, others go on. Then DeadLetter is given it, if
-// there is one, and if that returns nil the record counts as processed. Otherwise Then decides.
+// First the record is retried up to Retries times. Its partition waits meanwhile,
+// and the others continue. Next it goes to DeadLetter, if that is set, and counts
+// as processed if DeadLetter returns nil. Otherwise Then decides.
 //
-// A batch is retried whole. With DeadLetter or ThenSkip, the handler then gets
-// its parts, in order, until only the records that fail are left. Each of those
-// is treated as above. A [*RecordError] names the record and saves the search.
+// A batch is retried whole. With DeadLetter or ThenSkip, the handler then gets its
+// parts, in order, until only the records that fail are left. Each of those is
+// treated as above. A [*RecordError] names the record and saves the search.
 type FailurePolicy struct {
-	Retries    int           // how often to try again. Negative: until it succeeds, or the partition goes
-	Backoff    time.Duration // before the first retry, doubled before each further one. 0: 100 ms
-	MaxBackoff time.Duration // 0: 10 s
+	// Retries is how often to retry. Negative: until the record succeeds or the
+	// partition is revoked.
+	Retries int
+	// Backoff is the wait before the first retry. It doubles each time. 0: 100 ms
+	Backoff    time.Duration
+	MaxBackoff time.Duration // MaxBackoff limits that wait. 0: 10 s
 
-	// DeadLetter stores a record that could not be processed somewhere else. It runs on the partition's goroutine, with the handler's
-	// context. May be nil.
+	// DeadLetter stores a failed record elsewhere. It runs on the partition's
+	// goroutine, with the handler's context. May be nil.
 	DeadLetter func(ctx context.Context, m *Message, err error) error
 	Then       Then // what happens to a record that still fails. 0: Run ends
 }
 
-// Then is what to do with a record that could not be processed, by a [FailurePolicy].
+// Then is the last step of a [FailurePolicy].
 type Then uint8
 
-// What there is.
+// Actions for a record that still fails after retries and dead-lettering.
 const (
-	ThenStop Then = iota // end Run with a [*HandlerError]; whoever gets the partition next tries again
-	ThenSkip             // go on; the record counts as processed
+	ThenStop Then = iota // end Run with a [*HandlerError]; the next owner retries
+	ThenSkip             // continue; the record counts as processed
 )
 
 func (f *FailurePolicy) check() error {
 	switch {
 	case f.Then > ThenSkip:
-		return fmt.Errorf("consumer: Failure.Then is %d; there are ThenStop and ThenSkip", f.Then)
+		return fmt.Errorf("consumer: invalid Failure.Then value %d; use ThenStop or ThenSkip", f.Then)
 	case f.Retries < 0 && (f.DeadLetter != nil || f.Then == ThenSkip):
-		return errors.New("consumer: Failure.Retries is negative, which is for ever: DeadLetter and ThenSkip would never come")
+		return errors.New("consumer: a negative Failure.Retries retries forever, so DeadLetter and ThenSkip never " +
+			"apply")
 	}
 	return nil
 }

@@ -1,142 +1,171 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
+	"slices"
 
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-func logEvent(log *slog.Logger, e Event) {
-	level, text, attrs := logLine(e)
-	log.LogAttrs(context.Background(), level, text, attrs...)
+// logEvent logs an event, followed by further key-value pairs.
+func logEvent(log *slog.Logger, e Event, more ...any) {
+	for _, describe := range []func(Event) logLine{groupLine, processingLine, readingLine} {
+		if l := describe(e); l.text != "" {
+			log.Log(context.Background(), l.level, l.text, slices.Concat(l.args, more)...)
+			return
+		}
+	}
+	log.Info("event", "event", e)
 }
 
-// logLine returns how an event is logged.
-func logLine(e Event) (level slog.Level, text string, attrs []slog.Attr) {
+// A logLine is how an event is logged. The zero value is none.
+type logLine struct {
+	level slog.Level
+	text  string
+	args  []any
+}
+
+func line(level slog.Level, text string, args ...any) logLine { return logLine{level, text, args} }
+
+// withError adds an error, unless it is nil.
+func (l logLine) withError(err error) logLine {
+	if err != nil {
+		l.args = append(l.args, "error", err)
+	}
+	return l
+}
+
+// troubleLine is for an event whose nil error means recovery.
+func troubleLine(err error, failed, recovered string, args ...any) logLine {
+	if err == nil {
+		return line(slog.LevelInfo, recovered, args...)
+	}
+	return line(slog.LevelWarn, failed, args...).withError(err)
+}
+
+// plainReasons reword the reasons of some causes for the log. Traces store the
+// reasons themselves, so those cannot change.
+var plainReasons = map[string]string{
+	"announced":         "second round: moving the partitions that the first announced",
+	"follow_up":         "second round: reassigning the revoked partitions",
+	"follow_up_missing": "the expected second round did not start",
+	"interrupted":       "the previous rebalance was interrupted",
+	"leaving":           "handing over partitions before leaving",
+}
+
+func groupLine(e Event) logLine {
 	switch e := e.(type) {
 	case RebalanceBegan:
-		return slog.LevelInfo, "rebalance began", []slog.Attr{slog.Int("generation", int(e.Generation)), slog.String("reason", e.Reason)}
-	case PartitionsUnassigned:
-		return slog.LevelWarn, "the assignor left partitions without an owner", []slog.Attr{
-			slog.Int("generation", int(e.Generation)), slog.String("assignor", e.Assignor),
-			slog.Int("count", strategy.Count(e.Partitions)), slog.String("partitions", partition.Names(e.Partitions)),
-			slog.Any("reasons", e.Reasons),
-		}
-	case AssignorReplaced:
-		attrs = []slog.Attr{slog.Int("generation", int(e.Generation)), slog.String("assignor", e.Assignor)}
-		if !e.Replaced {
-			return slog.LevelInfo, "the members' assignor assigns the group again", attrs
-		}
-		return slog.LevelWarn, "the broker assigns the group and ignores the configured assignor, " +
-			"because a member uses group.protocol=consumer (KIP-848)", attrs
+		return line(slog.LevelInfo, "rebalance began",
+			"generation", e.Generation, "reason", cmp.Or(plainReasons[e.Cause], e.Reason))
 	case RebalanceEnded:
 		if e.ByBroker {
 			e.Assignor = "broker"
 		}
-		return slog.LevelInfo, "rebalance ended", []slog.Attr{
-			slog.Int("generation", int(e.Generation)), slog.String("assignor", e.Assignor), slog.Bool("leader", e.Leader), slog.String("reason", e.Reason),
-			slog.Duration("joined", e.Joined), slog.Duration("took", e.Took),
-			slog.Int("assigned", strategy.Count(e.Assigned)), slog.Int("added", strategy.Count(e.Added)), slog.Int("removed", strategy.Count(e.Removed)),
+		return line(slog.LevelInfo, "rebalance ended",
+			"member", e.MemberID, "generation", e.Generation, "assignor", e.Assignor, "leader", e.Leader,
+			"reason", cmp.Or(plainReasons[e.Cause], e.Reason), "joined", e.Joined, "took", e.Took)
+	case PartitionsUnassigned:
+		return line(slog.LevelWarn, "the assignor left partitions without an owner",
+			"generation", e.Generation, "assignor", e.Assignor, "count", strategy.Count(e.Partitions),
+			"partitions", partition.Names(e.Partitions), "reasons", e.Reasons)
+	case AssignorReplaced:
+		args := []any{"generation", e.Generation, "assignor", e.Assignor}
+		if !e.Replaced {
+			return line(slog.LevelInfo, "the members' assignor assigns the group again", args...)
 		}
+		return line(slog.LevelWarn, "the broker assigns the group and ignores the configured assignor, "+
+			"because a member uses group.protocol=consumer (KIP-848)", args...)
 	case CallbackReturned:
-		level = slog.LevelDebug
+		l := line(slog.LevelDebug, "callback returned",
+			"callback", e.Callback, "partitions", partition.Ranges(e.Partitions), "took", e.Took)
 		if e.Err != nil {
-			level = slog.LevelError
+			l.level, l.text = slog.LevelError, "callback failed"
 		}
-		return level, "callback returned", append(failure(e.Err), slog.String("callback", e.Callback), slog.Int("partitions", strategy.Count(e.Partitions)), slog.Duration("took", e.Took))
+		return l.withError(e.Err)
 	case CallbackBlocked:
-		return slog.LevelWarn, "callback blocks the group", []slog.Attr{slog.String("callback", e.Callback), slog.Duration("for", e.For), slog.Duration("left", e.Left)}
-	case CommitReturned: // a failure is returned to the application, or logged as CommitFailed
-		return slog.LevelDebug, "commit returned", append(failure(e.Err), slog.Int("partitions", len(e.Offsets)), slog.Bool("automatic", e.Automatic), slog.Duration("took", e.Took))
-	case CommitFailed:
-		return slog.LevelError, "commit failed", failure(e.Err)
-	case HandlerFailed:
-		if attrs = failure(e.Err.Err); e.Err.Records > 0 {
-			attrs = append(attrs, slog.Int("records", e.Err.Records))
-		}
-		return slog.LevelError, "handler failed", append(attrs, slog.String("topic", e.Err.Partition.Topic),
-			slog.Int("partition", int(e.Err.Partition.Partition)),
-			slog.Int64("offset", e.Err.Offset), slog.Int("attempt", e.Attempt), slog.String("next", e.Next))
-	case HandlerStuck:
-		return slog.LevelError, "handler does not return", append(failure(e.Err), slog.Bool("lost", e.Lost))
-	case HandlerCancelled:
-		return slog.LevelWarn, "handler was cancelled, as its partition is revoked", []slog.Attr{slog.String("partition", name(e.Partition)), slog.Int64("offset", e.Offset),
-			slog.Duration("after", e.After)}
-	case PollerSlow:
-		return slog.LevelWarn, "poll was too slow for a partition that is revoked", []slog.Attr{slog.String("partition", name(e.Partition)), slog.Int64("offset", e.Offset),
-			slog.Duration("after", e.After), slog.Duration("held", e.Held)}
-	case HandlerReturned:
-		return slog.LevelInfo, "handler returned after all", []slog.Attr{slog.String("partition", name(e.Partition))}
+		return line(slog.LevelWarn, "callback blocks the group", "callback", e.Callback, "for", e.For, "left", e.Left)
+	case SignalTrouble:
+		return troubleLine(e.Err, "measuring a signal failed", "measuring a signal recovered", "signal", e.Signal)
+	case SignalMissing:
+		return line(slog.LevelWarn, "assigning without a signal", "generation", e.Generation, "signal", e.Signal,
+			"topics", len(e.Topics), "partial_topics", len(e.Partly), "members", len(e.Members)).withError(e.Err)
+	case SentinelTrouble:
+		return troubleLine(e.Err, "the member is not guarded by a sentinel",
+			"the member is guarded by a sentinel again")
+	case CoordinatorLost:
+		return line(slog.LevelWarn, "group coordinator unavailable").withError(e.Err)
+	case CoordinatorFound:
+		return line(slog.LevelInfo, "group coordinator available again", "after", e.Away)
 	}
-	return otherLine(e)
+	return logLine{}
 }
 
-func otherLine(e Event) (level slog.Level, text string, attrs []slog.Attr) {
+func processingLine(e Event) logLine {
+	switch e := e.(type) {
+	case CommitReturned: // a failure is returned to the application, or logged as CommitFailed
+		return line(slog.LevelDebug, "commit returned",
+			"partitions", len(e.Offsets), "automatic", e.Automatic, "took", e.Took).withError(e.Err)
+	case CommitFailed:
+		return line(slog.LevelError, "commit failed", "error", e.Err)
+	case HandlerFailed:
+		l := line(slog.LevelError, "handler failed", "topic", e.Err.Partition.Topic, "partition",
+			e.Err.Partition.Partition,
+			"offset", e.Err.Offset, "attempt", e.Attempt, "next", e.Next)
+		if e.Err.Records > 0 {
+			l.args = append(l.args, "records", e.Err.Records)
+		}
+		return l.withError(e.Err.Err)
+	case HandlerStuck:
+		return line(slog.LevelError, "handler is stuck", "lost", e.Lost, "error", e.Err)
+	case HandlerCancelled:
+		return line(slog.LevelWarn, "handler cancelled: it delayed a revocation for too long",
+			"partition", name(e.Partition), "offset", e.Offset, "after", e.After)
+	case PollerSlow:
+		return line(slog.LevelWarn, "polled records delayed a revocation for too long",
+			"partition", name(e.Partition), "offset", e.Offset, "after", e.After, "held", e.Held)
+	case HandlerReturned:
+		return line(slog.LevelInfo, "stuck handler returned", "partition", name(e.Partition))
+	}
+	return logLine{}
+}
+
+func readingLine(e Event) logLine {
 	switch e := e.(type) {
 	case OffsetOutOfRange:
-		return slog.LevelError, "offset out of range", []slog.Attr{slog.String("partition", name(e.Partition)), slog.Int64("wanted", e.Wanted),
-			slog.Int64("start", e.Start), slog.Int64("end", e.End), slog.Int64("next", e.Next)}
+		return line(slog.LevelError, "offset out of range",
+			"partition", name(e.Partition), "wanted", e.Wanted, "start", e.Start, "end", e.End, "next", e.Next)
 	case LogTruncated:
-		return slog.LevelWarn, "log truncated", []slog.Attr{
-			slog.String("partition", name(e.Partition)), slog.Int64("wanted", e.Wanted),
-			slog.Int64("diverged", e.Diverged), slog.Int64("next", e.Next),
-		}
+		return line(slog.LevelWarn, "log truncated",
+			"partition", name(e.Partition), "wanted", e.Wanted, "diverged", e.Diverged, "next", e.Next)
 	case Throttled:
-		return slog.LevelDebug, "fetch throttled", []slog.Attr{
-			slog.Int("broker", int(e.Broker)), slog.Duration("for", e.For),
-		}
+		return line(slog.LevelDebug, "fetch throttled", "broker", e.Broker, "for", e.For)
 	case ReadTrouble:
-		if e.Err == nil {
-			return slog.LevelInfo, "partition can be read again", []slog.Attr{slog.String("partition", name(e.Partition))}
-		}
-		return slog.LevelWarn, "partition cannot be read", append(failure(e.Err), slog.String("partition", name(e.Partition)))
+		return troubleLine(e.Err, "partition fetch failed", "partition fetch recovered", "partition", name(e.Partition))
 	case LeaderMoved:
-		return slog.LevelInfo, "leader moved", []slog.Attr{slog.String("partition", name(e.Partition)), slog.Int("from", int(e.From)), slog.Int("to", int(e.To)),
-			slog.Int("epoch", int(e.Epoch))}
+		return line(slog.LevelInfo, "partition leader moved",
+			"partition", name(e.Partition), "from", e.From, "to", e.To, "epoch", e.Epoch)
 	case FetchRestarted:
-		return slog.LevelWarn, "partition was not read; its reading begins anew", []slog.Attr{slog.String("partition", name(e.Partition)),
-			slog.Duration("for", e.For), slog.Int64("next", e.Next)}
+		return line(slog.LevelWarn, "partition fetch stalled; restarting it",
+			"partition", name(e.Partition), "for", e.For, "next", e.Next)
 	case TopicMissing:
-		return slog.LevelWarn, "topic does not exist; waiting for it", []slog.Attr{slog.String("topic", e.Topic)}
+		return line(slog.LevelWarn, "topic does not exist; waiting for it", "topic", e.Topic)
 	case TopicFound:
-		return slog.LevelInfo, "topic found", []slog.Attr{slog.String("topic", e.Topic), slog.Int("partitions", int(e.Partitions))}
+		return line(slog.LevelInfo, "topic found", "topic", e.Topic, "partitions", e.Partitions)
 	case TopicRecreated:
-		return slog.LevelWarn, "topic was deleted and made anew", []slog.Attr{slog.String("topic", e.Topic), slog.Int("partitions", int(e.Partitions))}
+		return line(slog.LevelWarn, "topic was deleted and recreated", "topic", e.Topic, "partitions", e.Partitions)
 	case TopicsMatched:
+		removed := partition.FirstFew(e.Removed)
 		if len(e.Topics) == 0 {
-			return slog.LevelWarn, "no topic matches the pattern; waiting for one", []slog.Attr{slog.String("removed",
-				partition.FirstFew(e.Removed))}
+			return line(slog.LevelWarn, "no topic matches the pattern; waiting for one", "removed", removed)
 		}
-		return slog.LevelInfo, "topics match the pattern", []slog.Attr{slog.Int("topics", len(e.Topics)),
-			slog.String("added", partition.FirstFew(e.Added)), slog.String("removed", partition.FirstFew(e.Removed))}
+		return line(slog.LevelInfo, "topics match the pattern",
+			"topics", len(e.Topics), "added", partition.FirstFew(e.Added), "removed", removed)
 	case RangeEnded:
-		return slog.LevelInfo, "partition read to its end", []slog.Attr{slog.String("partition", name(e.Partition)), slog.Int64("next", e.Next)}
-	case SignalTrouble:
-		if e.Err == nil {
-			return slog.LevelInfo, "signal can be measured again", []slog.Attr{slog.String("signal", e.Signal)}
-		}
-		return slog.LevelWarn, "signal cannot be measured", append(failure(e.Err), slog.String("signal", e.Signal))
-	case SignalMissing:
-		return slog.LevelWarn, "the plan is made without a signal", append(failure(e.Err), slog.Int("generation", int(e.Generation)), slog.String("signal", e.Signal),
-			slog.Int("topics", len(e.Topics)), slog.Int("in part", len(e.Partly)), slog.Int("members", len(e.Members)))
-	case SentinelTrouble:
-		if e.Err == nil {
-			return slog.LevelInfo, "the member is guarded by a sentinel again", nil
-		}
-		return slog.LevelWarn, "the member is not guarded by a sentinel", failure(e.Err)
-	case CoordinatorLost:
-		return slog.LevelWarn, "the group's coordinator is away", failure(e.Err)
-	case CoordinatorFound:
-		return slog.LevelInfo, "the group's coordinator is back", []slog.Attr{slog.Duration("away", e.Away)}
+		return line(slog.LevelInfo, "partition read to its end", "partition", name(e.Partition), "next", e.Next)
 	}
-	return slog.LevelInfo, "event", []slog.Attr{slog.Any("event", e)}
-}
-
-func failure(err error) []slog.Attr {
-	if err == nil {
-		return nil
-	}
-	return []slog.Attr{slog.Any("error", err)}
+	return logLine{}
 }

@@ -10,35 +10,41 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Handler processes a record. It is called on the goroutine of the record's partition, in the order of offsets, for one record at a time. Nil
-// says that the record is processed. What happens after an error or a panic is for [FailurePolicy] to say.
+// A Handler processes one record. It runs on the goroutine of the record's
+// partition, in offset order. Returning nil marks the record as processed. The
+// [FailurePolicy] decides what follows an error or a panic.
 //
-// The context ends when the partition is lost, when a revoked partition's bound for draining is over, and with the context of Run. An
-// error of a handler whose context has ended is no failure: the record counts as not processed.
+// The context ends when the partition is lost, when a revocation exceeds
+// RevokeTimeout, or when Run's context ends. An error after that is no failure;
+// the record just counts as not processed.
 type Handler func(ctx context.Context, m *Message) error
 
-// BatchHandler processes records of one partition, several hundred at a time at most, as many as have come. Nil says that all of them are processed, an
-// error that none is. A [*RecordError] names the record that failed. Everything else is as with [Handler].
+// A BatchHandler processes up to several hundred records of one partition.
+// Returning nil marks all of them as processed, and an error none. A
+// [*RecordError] names the record that failed. Otherwise it behaves like a
+// [Handler].
 type BatchHandler func(ctx context.Context, b *Batch) error
 
-// A Message is a record, made by a consumer or [MessageOf]: one that was made otherwise has no [Place]. It may be kept.
+// A Message is a record. You may keep it after the handler returns. Only messages
+// from a consumer or from [MessageOf] have a [Place].
 type Message struct {
 	*Place
 	Offset     int64
-	Key, Value []byte // nil if the record has none; must not be written to
+	Key, Value []byte // nil if absent; do not change them
 
 	timestamp int64                   // in milliseconds since 1970
 	headers   *[]*sarama.RecordHeader // nil if there are none, which is what most have
 }
 
-// A Place is what the messages of a partition have in common.
+// A Place is the topic and partition of a message.
 type Place struct {
 	Topic     string
 	Partition int32
 	lease     lease
 }
 
-// Timestamp returns when the record was made, or when the broker has appended it, as the topic is configured.
+// Timestamp returns the record's create time or log append time, depending on the
+// topic's configuration.
 func (m *Message) Timestamp() time.Time { return time.UnixMilli(m.timestamp) }
 
 // Headers returns the record's headers, in their order. They must not be changed.
@@ -49,14 +55,15 @@ func (m *Message) Headers() []*sarama.RecordHeader {
 	return *m.headers
 }
 
-// Sarama returns the message as Sarama's consumers would have it. It is made anew by each call.
+// Sarama returns a new copy of the message in Sarama's type.
 func (m *Message) Sarama() *sarama.ConsumerMessage {
 	return &sarama.ConsumerMessage{
 		Topic: m.Topic, Partition: m.Partition, Offset: m.Offset, Key: m.Key, Value: m.Value, Headers: m.Headers(), Timestamp: m.Timestamp(),
 	}
 }
 
-// MessageOf makes a message of Sarama's, as tests of handlers need. Its Commit fails with [ErrNotRunning], as that of a message without a [Place] does.
+// MessageOf converts a Sarama message, for tests of handlers. Committing the
+// result fails with [ErrNotRunning].
 func MessageOf(m *sarama.ConsumerMessage) *Message {
 	headers := m.Headers
 	return &Message{
@@ -70,10 +77,12 @@ func (m *Message) At() strategy.TopicPartition {
 	return strategy.TopicPartition{Topic: m.Topic, Partition: m.Partition}
 }
 
-// Offsets returns the message's offset and the one behind it, which is what to store when it is processed.
+// Offsets returns the message's offset and the next one. Store the next one once
+// the message is processed.
 func (m *Message) Offsets() (first, next int64) { return m.Offset, m.Offset + 1 }
 
-// Commit commits this message and all before it in its partition, and waits for the answer. See [Consumer.Commit].
+// Commit commits the offset after this message, and waits for the response. See
+// [Consumer.Commit].
 func (m *Message) Commit(ctx context.Context) error {
 	if m.Place == nil || m.lease.sink == nil {
 		return ErrNotRunning
@@ -81,7 +90,8 @@ func (m *Message) Commit(ctx context.Context) error {
 	return m.lease.sink.commit(ctx, commit.Offsets{m.At(): {Offset: m.Offset + 1}}, m.lease.epoch)
 }
 
-// A Batch is records of one partition, in the order of offsets. It may be kept.
+// A Batch holds records of one partition, in offset order. You may keep it after
+// the handler returns.
 type Batch struct {
 	Topic     string
 	Partition int32
@@ -93,12 +103,14 @@ func (b *Batch) At() strategy.TopicPartition {
 	return strategy.TopicPartition{Topic: b.Topic, Partition: b.Partition}
 }
 
-// Offsets returns the offset of the first message and the one behind the last, which is what to store when the batch is processed.
+// Offsets returns the first message's offset and the offset after the last
+// message. Store the second once the batch is processed.
 func (b *Batch) Offsets() (first, next int64) {
 	return b.Messages[0].Offset, b.Messages[len(b.Messages)-1].Offset + 1
 }
 
-// Commit commits this batch and all before it in its partition, and waits for the answer. See [Consumer.Commit].
+// Commit commits the offset after this batch, and waits for the response. See
+// [Consumer.Commit].
 func (b *Batch) Commit(ctx context.Context) error {
 	return b.Messages[len(b.Messages)-1].Commit(ctx)
 }

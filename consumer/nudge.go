@@ -7,18 +7,22 @@ import (
 	"net/netip"
 )
 
-// Nudge has members of a group tell each other, by datagrams (UDP), when they begin a rebalance or have left: a member that closes or drains, say, and
-// the sentinel of one that has died. Members then send a heartbeat at once and learn of the rebalance, which they otherwise do at their next
-// one. It needs no more than that some datagrams arrive; members that cannot be reached, and those of other libraries, wait for their heartbeat as ever.
+// Nudge lets the members of a group notify each other of a rebalance by UDP. A
+// member sends nudges when it starts a rebalance or has left, and so does the
+// sentinel of a crashed member. The others then send a heartbeat at once instead
+// of at their next interval. Lost datagrams do no harm: those members, and those
+// of other clients, find out at their next heartbeat.
 //
-// The address is told to the group's leader, and by it to up to 64 members, together with a key that the leader makes up, anew with each
-// assignment. Whoever may describe the group can read both. All that a nudge can do is to have a heartbeat sent early, five a second at most.
+// The leader sends the addresses to up to 64 members, with a key that changes in
+// each generation. Anyone who may describe the group can read both. A nudge can
+// only trigger an early heartbeat, at most five times a second.
 type Nudge struct {
-	// Listen is where to listen, host:port; 127.0.0.1:0 for members on one machine. "": the member neither listens nor nudges. A static member needs a
-	// port of its own, not 0, as what it says of itself has to be the same after a restart for the group to need no rebalance.
+	// Listen is the host:port to listen on, such as 127.0.0.1:0 for members on one
+	// machine. "": no nudges. A static member needs a fixed port, or each restart
+	// triggers a rebalance.
 	Listen string
-	// Advertise is the address at which others reach this member, if that is not where it listens: an IP address and a port; with port 0
-	// it is the one that is listened at.
+	// Advertise is the IP address and port at which others reach this member, if
+	// that differs from Listen. Port 0 means the listening port.
 	Advertise string
 }
 
@@ -32,7 +36,7 @@ func (n *Nudge) validate() error {
 	}
 	host, _, err := net.SplitHostPort(n.Listen)
 	if err != nil {
-		return fmt.Errorf("consumer: Nudge.Listen: %q is no address; host:port is wanted, as in 127.0.0.1:0", n.Listen)
+		return fmt.Errorf("consumer: Nudge.Listen: invalid address %q; use host:port, as in 127.0.0.1:0", n.Listen)
 	}
 	if n.Advertise == "" {
 		if ip, err := netip.ParseAddr(host); host == "" || err == nil && ip.IsUnspecified() {
@@ -41,7 +45,7 @@ func (n *Nudge) validate() error {
 		return nil
 	}
 	if _, err := netip.ParseAddrPort(n.Advertise); err != nil {
-		return fmt.Errorf("consumer: Nudge.Advertise: %w; an IP address and a port are wanted, as in 10.0.0.7:9777", err)
+		return fmt.Errorf("consumer: Nudge.Advertise: %w; use an IP address and port, as in 10.0.0.7:9777", err)
 	}
 	return nil
 }

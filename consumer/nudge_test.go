@@ -129,11 +129,11 @@ func TestNudgeConfig(t *testing.T) {
 		{"0.0.0.0:9777", "10.0.0.7:9777", ""},
 		{":9777", "10.0.0.7:0", ""},
 		{"", "10.0.0.7:1", "Nudge.Advertise needs Nudge.Listen"},
-		{"9777", "", `"9777" is no address`},
+		{"9777", "", `invalid address "9777"`},
 		{":9777", "", "set Nudge.Advertise"},
 		{"0.0.0.0:0", "", "set Nudge.Advertise"},
 		{"[::]:0", "", "set Nudge.Advertise"},
-		{"127.0.0.1:0", "some-host:9777", "an IP address and a port are wanted"},
+		{"127.0.0.1:0", "some-host:9777", "use an IP address and port"},
 	} {
 		cfg := config([]string{"127.0.0.1:1"}, "g", "orders")
 		cfg.Nudge = consumer.Nudge{Listen: test.listen, Advertise: test.advertise}

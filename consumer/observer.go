@@ -8,9 +8,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// An Observer is told what happens in a consumer. Observe is called on goroutines of the consumer, not concurrently, and must not block:
-// what it waits for, the group may be waiting for too. Everything that it is told is written to [Config.Logger] as well.
-// An event may be kept, and must not be changed.
+// An Observer receives a consumer's events. Observe is called for one event at a
+// time, on a goroutine of the consumer, and must not block. It may keep an event,
+// but must not change it. Events are also logged to [Config.Logger].
 type Observer interface {
 	Observe(e Event)
 }
@@ -21,7 +21,7 @@ type ObserverFunc func(e Event)
 // Observe calls f.
 func (f ObserverFunc) Observe(e Event) { f(e) }
 
-// An Event is one of these. More may come: pass over those that you do not know.
+// An Event is one of these types. More may be added, so ignore unknown ones.
 //
 //   - Of the group: [RebalanceBegan], [RebalanceEnded], [CallbackReturned], [CallbackBlocked], [AssignorFailed], [CoordinatorLost],
 //     [CoordinatorFound], [SignalTrouble], [SignalMissing], [SentinelTrouble], [PartitionsUnassigned],
@@ -35,20 +35,21 @@ type Event interface{ event() }
 // RebalanceBegan says that the member is about to join a new generation of its group.
 type RebalanceBegan struct {
 	Generation int32  // the one that ends; -1 at first
-	Cause      string // its kind of reason, as far as this member knows: a word of the table in docs/monitoring.md
-	Reason     string // in words for a log
+	Cause      string // the kind of reason; docs/monitoring.md lists them
+	Reason     string // the reason as free text
 }
 
-// RebalanceEnded says that a rebalance is over for this member: the assignment was received, and the callbacks it asked for have
-// returned. There is one for each generation that the member was part of, also if nothing changed. Generations that go by while one callback runs end
-// when it has returned, so their times overlap, and what they change is Added and Removed of the last one.
+// RebalanceEnded says that the member has received its assignment and its
+// callbacks have returned. There is one for each generation, even if nothing
+// changed. If several generations pass during one callback, they all end when it
+// returns, and the last one has their changes in Added and Removed.
 type RebalanceEnded struct {
 	Generation int32
 	MemberID   string
-	Assignor   string // its name on the wire
+	Assignor   string // its protocol name
 	Leader     bool   // this member's assignor decided
-	LeaderID   string // whose did
-	Cause      string // as RebalanceBegan had it, and Reason too
+	LeaderID   string // the member id of the leader
+	Cause      string // as in RebalanceBegan, and so is Reason
 	Reason     string
 	Began      time.Time
 	Joined     time.Duration // until the assignment was received
@@ -68,12 +69,13 @@ type CallbackReturned struct {
 	Err        error
 }
 
-// CallbackBlocked says that a callback has been running for half of the time that the group waits for the member, or past all of it.
+// CallbackBlocked says that a callback has run for half of RebalanceTimeout, or
+// for all of it.
 type CallbackBlocked struct {
 	Callback   string
 	Partitions []strategy.TopicPartitions
 	For        time.Duration
-	Left       time.Duration // until the group puts the member out; not positive if it may have already
+	Left       time.Duration // until the group may remove the member; can be negative
 }
 
 // CommitReturned reports the result of a commit, automatic or not, and how long it took. Offsets that are committed in a transaction are not reported.
@@ -88,34 +90,37 @@ type CommitReturned struct {
 	Err       error         // a [*callbacks.CommitError] if partitions were refused
 }
 
-// CommitFailed says that offsets were not committed and that this will not be tried again.
+// CommitFailed says that a commit has failed and will not be retried.
 type CommitFailed struct{ Err *callbacks.CommitError }
 
 // HandlerFailed says that a handler failed.
 type HandlerFailed struct {
 	Err     *HandlerError
-	Attempt int    // from 1
-	Next    string // what is done about it: retry, split (a batch), dead letter, skip, stop
+	Attempt int // from 1
+	// what follows: retry, split (a batch), dead letter, skip or stop
+	Next string
 }
 
-// HandlerStuck says that a handler does not return: it has been working for longer than StuckAfter, or, if Lost is set, longer than
-// a revoked partition may take. With [Consumer.Poll] it is who polls that does not return, with records of this partition in hand or waiting.
+// HandlerStuck says that a handler has run for longer than StuckAfter or, if Lost
+// is set, longer than a revocation allows. With [Consumer.Poll], it says that
+// records are held or waiting and the application does not poll.
 type HandlerStuck struct {
 	Err  *StuckError
 	Lost bool
 }
 
-// HandlerCancelled says that a revoked partition's handler had all the time that [Config.RevokeTimeout] and the group leave it, and that its context was
-// cancelled. What it did not finish, whoever gets the partition does again.
+// HandlerCancelled says that a revoked partition's handler ran out of time, and
+// that its context was cancelled. See [Config.RevokeTimeout]. The next owner
+// processes the unfinished records again.
 type HandlerCancelled struct {
 	Partition strategy.TopicPartition
 	Offset    int64         // of the record, or of the first of a batch
 	After     time.Duration // the time it had
 }
 
-// PollerSlow says that records of a revoked partition, which [Consumer.Poll] has returned, were in the application's hand for all the time that
-// [Config.RevokeTimeout] and the group leave it. The partition is lost for that, unless there is another Poll within a second. Whoever gets it processes
-// them again.
+// PollerSlow says that the application held polled records of a revoked partition
+// for too long. See [Config.RevokeTimeout]. Unless it polls within a second, the
+// partition is lost, and the next owner processes the records again.
 type PollerSlow struct {
 	Partition strategy.TopicPartition
 	Offset    int64         // of the first of them
@@ -131,8 +136,8 @@ type OffsetOutOfRange struct {
 	Partition strategy.TopicPartition
 	Wanted    int64
 	Start     int64 // first offset of the log
-	End       int64 // behind the last
-	Next      int64 // where reading goes on, -1 if it does not
+	End       int64 // the offset after the last
+	Next      int64 // where reading resumes; -1 if it does not
 }
 
 // LogTruncated says that a new leader's log lacks records that were read or
@@ -153,50 +158,55 @@ type Throttled struct {
 	For    time.Duration
 }
 
-// ReadTrouble says that a partition cannot be read for now, or, with a nil Err, that it can again.
+// ReadTrouble says that a partition cannot be read at present or, with a nil Err,
+// that it has recovered.
 type ReadTrouble struct {
 	Partition strategy.TopicPartition
 	Err       error
 }
 
-// LeaderMoved says that another broker leads a partition than before. Reading goes on there.
+// LeaderMoved says that a partition has a new leader, from which fetching
+// continues.
 type LeaderMoved struct {
 	Partition strategy.TopicPartition
 	From, To  int32 // node ids of brokers
 	Epoch     int32 // of the new leader; -1 if brokers do not say
 }
 
-// BrokerTrouble says that a broker cannot be read from for now, or, with a nil Err, that it can again. Its partitions may be read from others
-// meanwhile; those that cannot be are told by [ReadTrouble].
+// BrokerTrouble says that fetching from a broker fails or, with a nil Err, that it
+// has recovered. [ReadTrouble] reports the partitions that no other broker can
+// serve.
 type BrokerTrouble struct {
 	Broker int32  // its node id
 	Addr   string // host:port
 	Err    error
 }
 
-// FetchRestarted says that a partition that is owned was not read for too long, without any error, and that its reading was begun anew. See
-// [Config.StalledAfter].
+// FetchRestarted says that a partition's fetch stalled without an error, and was
+// restarted. See [Config.StalledAfter].
 type FetchRestarted struct {
 	Partition strategy.TopicPartition
-	For       time.Duration // since it was read last, or began to be
-	Next      int64         // the offset that was waited for, -1 if it was still looked for
+	For       time.Duration // since the last response, or since the fetch began
+	Next      int64         // the offset it waited for; -1 if that was not known yet
 }
 
-// TopicMissing says that a subscribed topic does not exist. It is waited for.
+// TopicMissing says that a subscribed topic does not exist. The consumer waits for
+// it.
 type TopicMissing struct{ Topic string }
 
-// TopicFound says that a subscribed topic that did not exist, does.
+// TopicFound says that a missing topic now exists.
 type TopicFound struct {
 	Topic      string
 	Partitions int32
 }
 
-// TopicsMatched says which topics [Config.Pattern] picks: at first, also if these are none, and whenever that has changed. While there is none and
-// nothing else is subscribed to, the member is part of its group without partitions, and waits. The lists are sorted.
+// TopicsMatched lists the topics that [Config.Pattern] selects: once at the start,
+// even if there are none, and after each change. A member without topics stays in
+// its group and waits. The lists are sorted.
 type TopicsMatched struct{ Topics, Added, Removed []string }
 
-// TopicRecreated says that a subscribed topic was deleted and made anew. What the member had of the one before is lost; the new one is read
-// from its beginning.
+// TopicRecreated says that a subscribed topic was deleted and created again. The
+// old topic's partitions are lost, and the new one is read from its beginning.
 type TopicRecreated struct {
 	Topic      string
 	Partitions int32
@@ -205,10 +215,10 @@ type TopicRecreated struct {
 // RangeEnded says that a [Reader] has read a partition to the end of its range.
 type RangeEnded struct {
 	Partition strategy.TopicPartition
-	Next      int64 // offset behind what was handled
+	Next      int64 // the offset after the handled records
 }
 
-// AssignorFailed says that an assignor's answer was not used, and that another took its place.
+// AssignorFailed says that an assignor failed, and that a fallback was used.
 type AssignorFailed struct{ Failure strategy.Failure }
 
 // PartitionsUnassigned says that this member, as the leader, has left subscribed
@@ -230,30 +240,34 @@ type AssignorReplaced struct {
 	Replaced   bool
 }
 
-// SignalTrouble says that a signal cannot be measured for now, wholly or in part, or, with a nil Err, that it can again. See [Config.Signals].
+// SignalTrouble says that measuring a signal fails, wholly or in part, or with a
+// nil Err that it has recovered. See [Config.Signals].
 type SignalTrouble struct {
 	Signal string
 	Err    error
 }
 
-// SignalMissing says that this member, as the leader, made a plan without a signal that the assignor looks at, as it was not measured in time.
+// SignalMissing says that the leader computed an assignment without a signal that
+// the assignor uses, because it was not measured in time.
 type SignalMissing struct {
 	Generation int32
 	Signal     string
-	Topics     []string // that go without
-	Partly     []string // in which partitions that are not known count as the others do on average
-	Members    []string // that go without
-	Err        error    // why, if something has gone wrong
+	Topics     []string // that have no values
+	Partly     []string // topics whose missing partitions got the average value
+	Members    []string // that have no value
+	Err        error    // the cause, if there was an error
 }
 
-// SentinelTrouble says that nobody would leave the group for this member if its process died, or, with a nil Err, that somebody would again. See
-// [Config.Sentinel].
+// SentinelTrouble says that no sentinel guards the member or, with a nil Err, that
+// one does again. See [Config.Sentinel].
 type SentinelTrouble struct{ Err error }
 
-// CoordinatorLost says that the group's coordinator cannot be reached, does not answer or has moved, which Err tells. Nothing is lost by that.
+// CoordinatorLost says that the group coordinator is unreachable, silent or has
+// moved; Err says which. The member keeps its partitions.
 type CoordinatorLost struct{ Err error }
 
-// CoordinatorFound says that it, or its successor, answers again.
+// CoordinatorFound says that a coordinator responds again. Away is how long the
+// outage lasted.
 type CoordinatorFound struct{ Away time.Duration }
 
 func (RebalanceBegan) event()   {}

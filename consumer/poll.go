@@ -5,38 +5,45 @@ import (
 	"fmt"
 )
 
-// Poll returns records that are there, no more than most in all, for an application that has a loop of its own. It does not wait for more than one
-// to come: it returns as soon as there is any, or when ctx ends. With a ctx that has ended it returns at once.
+// Poll returns up to most records, for an application with its own loop. It
+// returns as soon as any record is available, or when ctx ends.
 //
-// The records are grouped by partition: a batch for each, in the order of offsets. Who has waited longest comes first, and where there are more
-// than most, partitions share it evenly. An error comes without records:
+// There is one batch for each partition, in offset order. The partition that has
+// waited longest comes first. If more than most records are available, partitions
+// share the limit evenly. An error comes without records:
 //
-//   - ctx's cause if it has ended and nothing was there. It ends this call and nothing else.
-//   - [ErrNotRunning], with what ended the consumer if that was a failure. Nothing of it runs any more, and nothing more will come.
-//   - [ErrPolling] if another Poll is under way; [ErrRan] if the consumer's records are Run's.
+//   - The cause of ctx, if it ended and no record was available. That ends only
+//     this call.
+//   - [ErrNotRunning], with the failure if there was one. The consumer has
+//     stopped for good.
+//   - [ErrPolling] during another Poll, and [ErrRan] if Run was called.
 //
-// # Who runs
+// # Background work
 //
-// The first Poll joins the group, and does not wait for that longer than for anything else. From then on the consumer works on goroutines of its
-// own, until it fails or [Consumer.Close] or [Consumer.Stop] is called, one of which has to be; no context of Poll ends it, only values of the first one's are
-// seen by callbacks. Heartbeats, rebalances, callbacks and automatic commits do not wait for the next Poll.
+// The first Poll starts to join the group. From then on the consumer runs on its
+// own goroutines until it fails or you call [Consumer.Close] or [Consumer.Stop],
+// which you must. No Poll's context stops it; callbacks see only the values of the
+// first one. Heartbeats, rebalances, callbacks and automatic commits do not wait
+// for the next Poll.
 //
-// # What was returned is in hand
+// # Held records
 //
-// The records that a Poll has returned are in the application's hand until it polls again, by which it says that they are processed. Or it says so by
-// [Consumer.Processed], as before Close; or that they are not, by [Consumer.GiveBack]. With [CommitAuto] that is what is committed; with
-// [CommitManual] the application commits as it likes. [FailurePolicy] is about handlers: it has no say here.
+// You hold the returned records until the next Poll, which marks them as
+// processed. [Consumer.Processed] does the same without polling, and
+// [Consumer.GiveBack] marks them as not processed. [CommitAuto] commits processed
+// records. [FailurePolicy] does not apply.
 //
-// A partition of which records are in hand is revoked when they no longer are, as OnRevoke runs after the last record. That is waited for as for a
-// handler: for RevokeTimeout at most, which [PollerSlow] tells; then the partition is lost. A loop that does not poll for StuckAfter, although
-// something is in hand or waits for it, is told as [HandlerStuck], and makes the member not ready.
+// A revocation waits until you no longer hold the partition's records, for at most
+// RevokeTimeout. After that the consumer reports [PollerSlow] and the partition is
+// lost. If you do not poll for StuckAfter while records are held or waiting, it
+// reports [HandlerStuck] and is not ready.
 //
-// # How it ends
+// # Shutdown
 //
-// Close waits for what is in hand, as for a handler. So who polls says of it what there is to say, and closes:
+// Close waits for held records, so release them first:
 //
 //	defer c.Close()
-//	defer c.GiveBack() // what an error or a panic has left in hand
+//	defer c.GiveBack() // records that an error or a panic has left unprocessed
 //	for {
 //		batches, err := c.Poll(ctx, 500)
 //		if err != nil {
@@ -45,11 +52,11 @@ import (
 //		...
 //	}
 //
-// Another goroutine that wants the end calls Stop. Poll then goes on to return what the member still has to process, until its partitions are with
-// others, and [ErrNotRunning] after that.
+// To shut down from another goroutine, call Stop. Poll keeps returning records
+// until other members have the partitions, and then returns [ErrNotRunning].
 func (c *Consumer) Poll(ctx context.Context, most int) ([]*Batch, error) {
 	if most < 1 {
-		return nil, fmt.Errorf("consumer: Poll of %d records; the least is 1", most)
+		return nil, fmt.Errorf("consumer: Poll of %d records; the minimum is 1", most)
 	}
 	p, err := c.polling(ctx)
 	if err != nil {
@@ -58,12 +65,13 @@ func (c *Consumer) Poll(ctx context.Context, most int) ([]*Batch, error) {
 	return p.poll(ctx, most)
 }
 
-// Processed says of the records that Poll has returned last that they are processed, as the next Poll would. If nothing is in hand, or a Poll is
-// under way, nothing happens.
+// Processed marks the records of the last Poll as processed, as the next Poll
+// would. It does nothing if no records are held or a Poll is running.
 func (c *Consumer) Processed() { c.release(true) }
 
-// GiveBack says of the records that Poll has returned last that they are not processed and will not be, not now: the next Poll returns them again,
-// or whoever has their partitions by then gets them. If nothing is in hand, or a Poll is under way, nothing happens.
+// GiveBack marks the records of the last Poll as not processed. The next Poll
+// returns them again, or their partitions' next owner gets them. It does nothing
+// if no records are held or a Poll is running.
 func (c *Consumer) GiveBack() { c.release(false) }
 
 func (c *Consumer) release(processed bool) {

@@ -9,7 +9,8 @@ import (
 // maxQueued bounds what waits for an observer that is too slow.
 const maxQueued = 10_000
 
-// A queue calls functions one after another on a goroutine of its own, so that who adds one never waits.
+// A queue calls functions in order on its own goroutine, so that adding one never
+// blocks.
 type queue struct {
 	mu      sync.Mutex
 	waiting []func()

@@ -11,35 +11,42 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 )
 
-// A Range is partitions of a topic and what of them a [Reader] reads.
+// A Range says which partitions of a topic a [Reader] reads, from where and to
+// where.
 type Range struct {
-	Topic      string  // required
-	Partitions []int32 // nil: all that the topic has, and if the range has no end, those that it gets later, from their beginning
-	// From is where to begin. The zero Start is the offset that [ReaderConfig.Group] has committed; where it has none, or there is no Group, the
-	// earliest record. An offset that is behind the end of the log is an error, of [ErrRange].
+	Topic string // required
+	// Partitions lists the partitions to read. Nil means all. If the range has no
+	// end, that includes partitions added later, from their beginning.
+	Partitions []int32
+	// From is where to begin. The zero value is the committed offset of
+	// [ReaderConfig.Group], or else the earliest record. An offset beyond the end
+	// of the log fails with [ErrRange].
 	From callbacks.Start
-	To   End // where to end; zero: nowhere
+	To   End // where to end; the zero value never ends
 }
 
-// An End says where a range ends: before which record.
+// An End says before which record a range ends.
 type End struct {
 	To     To        // the kind of end
-	Offset int64     // of ToOffset: that of the first record that is not read any more
-	Time   time.Time // of ToTimestamp: the first record with this time or a later one is not read any more
+	Offset int64     // for ToOffset: the first offset that is not read
+	Time   time.Time // for ToTimestamp: reading ends at the first record this late
 }
 
 // To is a kind of [End].
 type To int
 
-// The kinds there are.
+// Kinds of [End].
 const (
-	ToNever To = iota // what comes is read as well
-	// ToNow is the end of the log when the reader begins: what there is, and no more. Where only committed records are read, what is behind
-	// the first record of an open transaction is not there yet.
+	ToNever To = iota // keep reading new records
+	// ToNow is the end of the log when the reader starts. With read-committed
+	// isolation, that is the first record of an open transaction.
 	ToNow
-	// ToTimestamp may be in the future: then the range ends before the first record of that time, or when that time has come, at what there is.
+	// ToTimestamp may be in the future. The range then ends before the first
+	// record of that time, or at the end of the log when that time has come.
 	ToTimestamp
-	ToOffset // may be behind the end of the log: then records up to it are waited for
+	// ToOffset may be beyond the end of the log. The reader then waits for the
+	// records.
+	ToOffset
 )
 
 func (t To) String() string {
@@ -50,11 +57,11 @@ func (t To) String() string {
 	return names[t]
 }
 
-// Check refuses what cannot be meant, such as an offset without ToOffset.
+// Check rejects an invalid end, such as an offset without ToOffset.
 func (e End) Check() error {
 	switch {
 	case e.To < ToNever || e.To > ToOffset:
-		return fmt.Errorf("%s is no kind of end", e.To)
+		return fmt.Errorf("invalid kind of end %s", e.To)
 	case e.To != ToOffset && e.Offset != 0:
 		return fmt.Errorf("offset %d is set, but the end is %s", e.Offset, e.To)
 	case e.To != ToTimestamp && !e.Time.IsZero():
@@ -136,11 +143,14 @@ func overlap(ranges []Range) error {
 }
 
 var (
-	// ErrRange is what a [RangeError] is about if no log could have the range, or not the one that there is.
+	// ErrRange is the cause of a [RangeError] for a range that is invalid or does
+	// not fit the log.
 	ErrRange = ranges.ErrInvalid
-	// ErrNoPartition is what a [RangeError] is about if the topic or the partition does not exist, and is not to be waited for.
+	// ErrNoPartition is the cause of a [RangeError] for a missing topic or
+	// partition, without WaitMissing.
 	ErrNoPartition = ranges.ErrNoPartition
-	// ErrTopicGone is what a [RangeError] is about if the topic was deleted while it was read, or deleted and made anew.
+	// ErrTopicGone is the cause of a [RangeError] for a topic that was deleted or
+	// recreated while it was read.
 	ErrTopicGone = ranges.ErrTopicGone
 )
 

@@ -13,19 +13,22 @@ import (
 )
 
 var (
-	// ErrIncomplete is part of what [Reader.Run] returns when it ended before a range that has an end was read to it.
+	// ErrIncomplete is part of [Reader.Run]'s error if it returns before a range's
+	// end is reached.
 	ErrIncomplete = errors.New("consumer: a range was not read to its end")
-	// ErrGroupHasMembers refuses commits of a [Reader] under the name of a group that has members: only they may commit then.
+	// ErrGroupHasMembers refuses a [Reader]'s commit for a group that has members.
+	// Only they may commit.
 	ErrGroupHasMembers = commit.ErrGroupHasMembers
-	// ErrNoGroup is returned where a [Reader] is to commit that has no Group to commit for.
+	// ErrNoGroup is the error of a commit by a [Reader] that has no Group.
 	ErrNoGroup = errors.New("consumer: there is no group to commit offsets for; set ReaderConfig.Group")
 )
 
-// A Reader reads chosen partitions, without being a member of a group: what of them, and to where, its [Range] says. It is made by [NewReader]
-// and runs once. Its methods are safe for concurrent use.
+// A Reader reads chosen partitions without joining a group. Each [Range] says
+// which partitions, from where and to where. Make it with [NewReader], and run it
+// once. Its methods are safe for concurrent use.
 //
-// Each partition has a goroutine, on which its records are handled one after another, in order. A partition that is slow, failing or
-// full stops no other.
+// Each partition has a goroutine that handles its records in order. A slow or
+// failing partition does not hold up the others.
 type Reader struct {
 	cfg  ReaderConfig
 	base *Config // what a member would have of it
@@ -39,7 +42,8 @@ type Reader struct {
 	endErr  error         // of Run
 }
 
-// NewReader checks the configuration, all of it, and connects to nothing yet.
+// NewReader validates the configuration and reports all errors in it. It does not
+// connect yet.
 func NewReader(cfg ReaderConfig) (*Reader, error) {
 	base, err := cfg.validate()
 	if err != nil {
@@ -48,13 +52,16 @@ func NewReader(cfg ReaderConfig) (*Reader, error) {
 	return &Reader{cfg: cfg, base: base, ended: make(chan struct{})}, nil
 }
 
-// Run has records handled by h until all ranges are read to their ends, ctx ends, [Reader.Close] is called, or something happens that trying
-// again does not mend. It returns nil in the first case, and in the next two if no range has an end that was not reached: else
-// [ErrIncomplete], with the context's cause. An error may also be one of the last commit, or [ErrUnclean]. When it returns, no handler runs, but
-// those that [ErrUnclean] is about.
+// Run passes records to h. It returns nil when all ranges are read to their ends.
+// It also returns when ctx ends, [Reader.Close] is called, or a permanent error
+// occurs. If a range's end was not reached after cancelling or closing, the error
+// is [ErrIncomplete], with the context's cause.
 //
-// It does not return because brokers cannot be reached, once one of them was: it goes on when they are back. If none answers in the first ten
-// seconds, Run returns why.
+// The error may also come from the last commit, or be [ErrUnclean]. After Run has
+// returned, no handler is running, except those that ErrUnclean reports.
+//
+// If no broker responds in the first ten seconds, Run returns the reason. Once a
+// broker has responded, Run waits out any outage.
 func (r *Reader) Run(ctx context.Context, h Handler) error {
 	if h == nil {
 		return errors.New("consumer: Run needs a handler")
@@ -62,7 +69,7 @@ func (r *Reader) Run(ctx context.Context, h Handler) error {
 	return r.start(ctx, recordsTo(h))
 }
 
-// RunBatches is Run with a handler of batches.
+// RunBatches is Run with a handler that takes batches.
 func (r *Reader) RunBatches(ctx context.Context, h BatchHandler) error {
 	if h == nil {
 		return errors.New("consumer: RunBatches needs a handler")
@@ -92,7 +99,7 @@ func (r *Reader) start(ctx context.Context, deliver handlerDelivery) error {
 	return err
 }
 
-// Stop ends Run as [Reader.Close] does, and does not wait for it.
+// Stop begins the same shutdown as [Reader.Close], and does not wait for it.
 func (r *Reader) Stop() {
 	r.mu.Lock()
 	r.closing = true
@@ -103,9 +110,10 @@ func (r *Reader) Stop() {
 	}
 }
 
-// Close ends Run in good order: handlers finish the record that they are in, and what was handled is committed, if there is a Group. It waits
-// until Run has returned, and returns the same error; CloseTimeout bounds that. Called by a handler of this reader, it does not wait, as that
-// has to return first, and returns nil.
+// Close shuts the reader down. Handlers finish their current record, and with a
+// Group the handled offsets are committed. Close waits for Run to return, for at
+// most CloseTimeout, and returns Run's error. Called from a handler, it returns
+// nil without waiting.
 func (r *Reader) Close() error {
 	r.Stop()
 	r.mu.Lock()
@@ -120,15 +128,17 @@ func (r *Reader) Close() error {
 	return r.endErr
 }
 
-// A Progress is how reading of one partition is doing.
+// Progress is a snapshot of how far a reader has come in one partition.
 type Progress struct {
-	PartitionStats       // Position is -1 while it is not known where to begin
-	First          int64 // offset at which its range begins, -1 while that is not known
-	Last           int64 // offset at which it ends, which is not read any more; -1 if it has no end, or that is not known yet
-	Done           bool  // it was read to its end
+	PartitionStats       // Position is -1 while the start is unknown
+	First          int64 // the first offset of the range; -1 while unknown
+	// the offset after the range; -1 if it has no end, or while unknown
+	Last int64
+	Done bool // it was read to its end
 }
 
-// Left returns how many offsets are to be read yet: to the end of the range, or if it has none, of the log; and whether that is known. As with
+// Left returns how many offsets remain to the end of the range, and whether that
+// is known. Without an end, it counts to the end of the log. Like
 // [PartitionStats.Lag], it is an upper bound of the records.
 func (p *Progress) Left() (offsets int64, known bool) {
 	switch {
@@ -140,8 +150,8 @@ func (p *Progress) Left() (offsets int64, known bool) {
 	return max(0, p.Last-p.Position), true
 }
 
-// Progress returns how the reader is doing, or did: of each partition, in their order. It asks nobody and answers at once, at any time. It is
-// nil before Run.
+// Progress returns the progress of each partition, sorted. It returns at once,
+// also after Run, and is nil before Run.
 func (r *Reader) Progress() []Progress {
 	r.mu.Lock()
 	run := r.run
@@ -156,12 +166,12 @@ func (r *Reader) Progress() []Progress {
 	return list
 }
 
-// StateReading is what [Stats] has as the State of a [Reader] while it runs.
+// StateReading is the State in the [Stats] of a running [Reader].
 const StateReading = "reading"
 
-// Stats returns how the reader is doing, as a member's does: the partitions that it reads are what it owns, until they are read to their ends, and
-// Topics are those of which something is left to read. It has no member id and no generation. It asks nobody and answers at once, at any
-// time: it is for metrics and the like.
+// Stats returns the reader's current state, in the same form as a member's. Owned
+// and Topics list what is not yet read to its end. There is no member id or
+// generation. It sends no request and returns at once, so it suits metrics.
 func (r *Reader) Stats() Stats {
 	s := Stats{Group: r.cfg.Group, Generation: strategy.NoGeneration, State: membership.Down.String()}
 	r.mu.Lock()
@@ -197,8 +207,9 @@ func (r *Reader) Stats() Stats {
 	return s
 }
 
-// CaughtUp says whether all is handled that the partitions had when their reading began, or their ranges: it is true when OnCaughtUp is called for
-// the last of them, and not any more when a partition comes, or a topic is made anew, until that is handled too.
+// CaughtUp reports whether every partition has handled the records that existed
+// when its reading began, or has reached the end of its range. A new partition or
+// a recreated topic makes it false again until that has caught up too.
 func (r *Reader) CaughtUp() bool {
 	r.mu.Lock()
 	run := r.run
@@ -206,10 +217,15 @@ func (r *Reader) CaughtUp() bool {
 	return run != nil && run.ranges.CaughtUp()
 }
 
-// Commit commits offsets, each that of the next record to handle, and waits until the coordinator has answered or ctx ends. An error is a
-// [*callbacks.CommitError] with an error for each partition that failed, such as [ErrGroupHasMembers], or [ErrNotOwned] for one that is not
-// read; those of the others are committed. Or it is [ErrNoGroup] or ErrNotRunning, or ctx's: then the offsets may have been committed or not. Offsets
-// may go back.
+// Commit commits offsets, and waits for the coordinator's response or the end of
+// ctx. Each offset is that of the next record to handle, and may be lower than the
+// committed one.
+//
+// If some partitions fail, the error is a [*callbacks.CommitError] that names
+// them, and the others are committed. Its causes include [ErrGroupHasMembers], and
+// [ErrNotOwned] for a partition that is not read. Other errors are [ErrNoGroup]
+// and [ErrNotRunning]. If the error is that of ctx, the offsets may or may not
+// have been committed.
 func (r *Reader) Commit(ctx context.Context, offsets map[strategy.TopicPartition]callbacks.Offset) error {
 	r.mu.Lock()
 	run, running := r.run, r.running

@@ -28,7 +28,7 @@ func TestReaderConfig(t *testing.T) {
 	}{
 		{"nothing", consumer.ReaderConfig{}, "set ReaderConfig.Brokers"},
 		{"no ranges", readerConfig([]string{"a:1"}), "set ReaderConfig.Ranges"},
-		{"no address", readerConfig([]string{"a"}, consumer.Range{Topic: "t"}), `"a" is no address`},
+		{"no address", readerConfig([]string{"a"}, consumer.Range{Topic: "t"}), `invalid address "a"`},
 		{"no topic", readerConfig([]string{"a:1"}, consumer.Range{}), "invalid topic name"},
 		{"empty list", readerConfig([]string{"a:1"}, consumer.Range{Topic: "t", Partitions: []int32{}}), "nil is all of them"},
 		{"negative partition", readerConfig([]string{"a:1"}, consumer.Range{Topic: "t", Partitions: []int32{-3}}), "counted from 0"},
@@ -40,7 +40,7 @@ func TestReaderConfig(t *testing.T) {
 		{"no time", readerConfig([]string{"a:1"}, consumer.Range{Topic: "t", To: consumer.End{To: consumer.ToTimestamp}}), "no time is set"},
 		{"time without", readerConfig([]string{"a:1"}, consumer.Range{Topic: "t", To: consumer.End{Time: time.Now()}}), "the end is never"},
 		{"offset without", readerConfig([]string{"a:1"}, consumer.Range{Topic: "t", To: consumer.End{To: consumer.ToNow, Offset: 3}}), "the end is now"},
-		{"no kind", readerConfig([]string{"a:1"}, consumer.Range{Topic: "t", To: consumer.End{To: 9}}), "To(9) is no kind"},
+		{"no kind", readerConfig([]string{"a:1"}, consumer.Range{Topic: "t", To: consumer.End{To: 9}}), "kind of end To(9)"},
 		{"backwards", readerConfig([]string{"a:1"}, consumer.Range{Topic: "t", Partitions: one, From: fromOffset(7), To: toOffset(3)}), "it ends at offset 3, before it begins at 7"},
 		{"back in time", readerConfig([]string{"a:1"}, consumer.Range{Topic: "t", From: fromTime(time.Unix(9, 0)), To: toTime(time.Unix(5, 0))}), "before it begins at"},
 		{"latest to now", readerConfig([]string{"a:1"}, consumer.Range{Topic: "t", From: latest, To: now}), "nothing is between"},
@@ -48,7 +48,7 @@ func TestReaderConfig(t *testing.T) {
 			c := readerConfig([]string{"a:1"}, consumer.Range{Topic: "t"})
 			c.OutOfRange, c.Commits, c.Buffer, c.CloseTimeout, c.StalledAfter, c.Failure.Then = 9, 9, -1, -1, time.Millisecond, 9
 			return c
-		}(), "OutOfRange is 9"},
+		}(), "OutOfRange value 9"},
 	} {
 		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
 			_, err := consumer.NewReader(test.cfg)

@@ -14,19 +14,22 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// ReaderConfig says what a [Reader] reads and how. Brokers and Ranges are needed; everything else has a default, which is that of the zero
-// value. It is copied by [NewReader]; what its slices, maps and interfaces refer to must not be changed afterwards.
+// ReaderConfig configures a [Reader]. Brokers and Ranges are required. Every other
+// field has a default, which its zero value selects. [NewReader] copies the
+// struct; do not change its slices, maps or interfaces afterwards.
 type ReaderConfig struct {
-	Brokers []string // addresses to begin with, host:port
-	Ranges  []Range  // no partition is in two of them
+	Brokers []string // bootstrap addresses, host:port
+	Ranges  []Range  // they must not share a partition
 
-	// WaitMissing says what to do about topics and partitions that do not exist: false ends Run with a [*RangeError]; true waits for them, and
-	// reports that. A topic that is deleted while it is read is waited for as well, and read from its beginning when it is there again, if its
-	// range has no end. One with an end cannot come to it any more: that ends Run in any case.
+	// WaitMissing says what to do about topics and partitions that do not exist.
+	// False ends Run with a [*RangeError]. True reports them and waits, and also
+	// reads a recreated topic again from its beginning. Deleting a topic whose
+	// range has an end always ends Run.
 	WaitMissing bool
 
-	// Group is a name under which offsets are committed to Kafka, and found again, without being a member of that group. Coordinators allow that
-	// while the group has no members: see [ErrGroupHasMembers]. "": none are.
+	// Group is a group id under which the reader commits and finds offsets,
+	// without joining. Kafka allows that only while the group has no members; see
+	// [ErrGroupHasMembers]. "": no commits.
 	Group          string
 	Commits        CommitMode    // who commits, if there is a Group
 	CommitInterval time.Duration // between automatic commits. 0: 1 s
@@ -36,28 +39,32 @@ type ReaderConfig struct {
 	// ends instead.
 	OutOfRange OutOfRange
 
-	Failure FailurePolicy // of a handler
+	Failure FailurePolicy // what follows a handler's error
 
-	// OnCaughtUp is called when all is handled that a partition had when its reading began, on its goroutine, unless the range ends before that.
+	// OnCaughtUp is called on a partition's goroutine once all records that
+	// existed when its reading began are handled, unless the range ends earlier.
 	// May be nil.
 	OnCaughtUp func(at strategy.TopicPartition)
-	// OnDeleted is called on a partition's goroutine when its topic was deleted, or made anew, while it was read: what was handled is of a topic
-	// that is not there any more. What comes next begins from the start, and is followed by another OnCaughtUp. May be nil.
+	// OnDeleted is called on a partition's goroutine when its topic was deleted or
+	// recreated. The records handled so far belong to the old topic. Reading then
+	// starts over, and OnCaughtUp is called again. May be nil.
 	OnDeleted func(at strategy.TopicPartition)
 
-	StuckAfter    time.Duration // how long a handler may work on one call before it is reported as stuck. 0: 5 min
+	StuckAfter    time.Duration // when a handler call is reported as stuck. 0: 5 min
 	StalledAfter  time.Duration // as in [Config]. 0: 30 s
-	CloseTimeout  time.Duration // bounds the end: handlers and the last commit. 0: 30 s
-	TopicInterval time.Duration // between two looks for new, deleted and grown topics. 0: 10 s
+	CloseTimeout  time.Duration // limits shutdown: handlers and the last commit. 0: 30 s
+	TopicInterval time.Duration // between metadata refreshes. 0: 10 s
 
-	PartitionBuffer int64 // bytes of records of one partition read ahead. 0: 4 MiB
+	PartitionBuffer int64 // bytes prefetched for one partition. 0: 4 MiB
 	Buffer          int64 // of all partitions together. 0: 256 MiB
 
-	Observer Observer     // is told what happens; may be nil
+	Observer Observer     // receives events; may be nil
 	Logger   *slog.Logger // nil: slog.Default()
 
-	// Sarama has the connections' settings and those of fetching: Consumer.Fetch.Default is how many bytes of a partition are asked for at a
-	// time. It is copied; what is honoured and refused, [SaramaError] says. Of Consumer.Group only ResetInvalidOffsets is looked at. Nil: Sarama's
+	// Sarama has the settings for connections and for fetching.
+	// Consumer.Fetch.Default is how many bytes of a partition one fetch asks for.
+	// It is copied; [SaramaError] lists which fields are used and which are
+	// refused. Of Consumer.Group, only ResetInvalidOffsets applies. Nil: Sarama's
 	// defaults, with the newest version.
 	Sarama *sarama.Config
 }
@@ -70,7 +77,8 @@ func (c *ReaderConfig) validate() (*Config, error) {
 	}
 	for _, b := range c.Brokers {
 		if _, _, err := net.SplitHostPort(b); err != nil {
-			errs = append(errs, fmt.Errorf("consumer: Brokers: %q is no address; host:port is wanted, as in localhost:9092", b))
+			errs = append(errs, fmt.Errorf("consumer: Brokers: invalid address %q; use host:port, as in localhost:9092",
+				b))
 		}
 	}
 	if len(c.Ranges) == 0 {
@@ -81,13 +89,13 @@ func (c *ReaderConfig) validate() (*Config, error) {
 	}
 	errs = append(errs, overlap(c.Ranges))
 	if c.Commits > CommitManual {
-		errs = append(errs, fmt.Errorf("consumer: Commits is %d, which is no CommitMode", c.Commits))
+		errs = append(errs, fmt.Errorf("consumer: invalid Commits value %d", c.Commits))
 	}
 	if c.OutOfRange > OutOfRangeFail {
-		errs = append(errs, fmt.Errorf("consumer: OutOfRange is %d, which is no such way", c.OutOfRange))
+		errs = append(errs, fmt.Errorf("consumer: invalid OutOfRange value %d", c.OutOfRange))
 	}
 	if c.PartitionBuffer < 0 || c.Buffer < 0 {
-		errs = append(errs, errors.New("consumer: PartitionBuffer and Buffer are numbers of bytes, not negative"))
+		errs = append(errs, errors.New("consumer: PartitionBuffer and Buffer must not be negative"))
 	}
 	base := &Config{
 		Brokers: c.Brokers, Group: c.Group, Commits: c.Commits, CommitInterval: c.CommitInterval, OutOfRange: c.OutOfRange, Failure: c.Failure,
@@ -110,11 +118,12 @@ func (c *ReaderConfig) validate() (*Config, error) {
 	} {
 		*d.value = cmp.Or(*d.value, d.zero)
 		if *d.value < d.least {
-			errs = append(errs, fmt.Errorf("consumer: %s is %v; the least is %v", d.name, *d.value, d.least))
+			errs = append(errs, fmt.Errorf("consumer: %s is %v; the minimum is %v", d.name, *d.value, d.least))
 		}
 	}
 	if wait := base.saramaConfig().Consumer.MaxWaitTime; base.StalledAfter <= wait {
-		errs = append(errs, fmt.Errorf("consumer: StalledAfter is %v; it has to be longer than the %v that a broker may wait for records", base.StalledAfter, wait))
+		errs = append(errs, fmt.Errorf("consumer: StalledAfter is %v; it must be longer than Consumer.MaxWaitTime, %v",
+			base.StalledAfter, wait))
 	}
 	c.Ranges = slices.Clone(c.Ranges)
 	for i := range c.Ranges {

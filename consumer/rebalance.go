@@ -1,11 +1,15 @@
 package consumer
 
 import (
+	"cmp"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/leader"
 	"github.com/assignkit/assignkit/consumer/internal/loop"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/internal/format/trace"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -35,7 +39,8 @@ func (r *rebalanceReporter) init(m *member) {
 
 func (r *rebalanceReporter) began(b *loop.Rebalance) {
 	m := r.member
-	m.observe(RebalanceBegan{Generation: b.Previous, Cause: b.Cause, Reason: b.Reason})
+	m.observe(RebalanceBegan{Generation: b.Previous, Cause: b.Cause, Reason: b.Reason},
+		"member", cmp.Or(m.loop.Status().MemberID, "none"))
 	if f, ok := m.delivery.(rebalanceFollower); ok {
 		f.rebalanceBegan(m)
 	}
@@ -66,7 +71,7 @@ func (r *rebalanceReporter) ended(b *loop.Rebalance) {
 		r.byBroker = e.ByBroker
 		m.observe(AssignorReplaced{Generation: e.Generation, Assignor: e.Assignor, Replaced: e.ByBroker})
 	}
-	m.observe(e)
+	m.observe(e, r.ownership(b)...)
 	if d := e.Decision; d != nil {
 		if e, some := unassigned(d.Assignment, e.Generation, d.Assignor); some {
 			m.observe(e)
@@ -78,11 +83,28 @@ func (r *rebalanceReporter) ended(b *loop.Rebalance) {
 	r.record(&e, b.Plan)
 }
 
+// ownership returns log attributes for what the member processes now. Until an
+// announced move is made, that includes partitions assigned to others.
+func (r *rebalanceReporter) ownership(b *loop.Rebalance) []any {
+	owned := r.member.table.Owned()
+	args := []any{"owned", partition.Ranges(owned)}
+	var leaving []strategy.TopicPartition
+	for p := range callbacks.Each(owned) {
+		if _, stays := slices.BinarySearchFunc(b.Assigned, p, strategy.TopicPartition.Compare); !stays {
+			leaving = append(leaving, p)
+		}
+	}
+	if len(leaving) > 0 {
+		args = append(args, "handing_over", partition.Ranges(strategy.ByTopic(leaving)))
+	}
+	return args
+}
+
 // record writes a trace line on the observer's goroutine, as the writer may be
 // slow.
 func (r *rebalanceReporter) record(e *RebalanceEnded, plan *leader.Plan) {
 	r.mu.Lock()
-	callbacks := r.callbacks
+	calls := r.callbacks
 	r.callbacks = nil
 	r.mu.Unlock()
 	if r.trace == nil {
@@ -94,7 +116,7 @@ func (r *rebalanceReporter) record(e *RebalanceEnded, plan *leader.Plan) {
 		Mode: m.loop.Status().Protocol.String(), Reason: e.Reason, Member: e.MemberID, Instance: m.cfg.InstanceID,
 		Leader: e.Leader, LeaderID: e.LeaderID,
 		JoinedMS: trace.Milliseconds(e.Joined), TookMS: trace.Milliseconds(e.Took),
-		Assigned: e.Assigned, Added: e.Added, Removed: e.Removed, Callbacks: callbacks,
+		Assigned: e.Assigned, Added: e.Added, Removed: e.Removed, Callbacks: calls,
 	}
 	m.events.add(func() {
 		if plan != nil {

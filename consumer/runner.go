@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -44,6 +45,8 @@ type runner struct {
 	problems  readiness.Problems
 	positions partition.Positions
 	watchdog  partition.Watchdog
+
+	connectWarning sync.Once
 }
 
 // init connects to nothing. Unless it fails, the caller must call close.
@@ -55,7 +58,7 @@ func (r *runner) init(cfg *Config, report func(fetch.Report)) (err error) {
 	r.gate, r.registry = conn.NewGate(conn.DialerOf(r.conf)), &conn.Registry{Registry: r.conf.MetricRegistry}
 	r.conf.Net.Proxy.Enable, r.conf.Net.Proxy.Dialer, r.conf.MetricRegistry = true, r.gate, r.registry
 	r.brokers = conn.NewDirectory(nil)
-	r.metadata = topics.NewCache(r.conf, r.brokers)
+	r.metadata = topics.NewCache(r.conf, r.brokers, r.connectFailed)
 	if r.fetcher, err = fetch.New(r.fetchConfig(report)); err != nil {
 		return err
 	}
@@ -116,11 +119,25 @@ func (r *runner) connect(ctx context.Context, fetchMetadata func(context.Context
 	}
 	r.brokers.SetSeeds(seeds)
 	defer context.AfterFunc(ctx, func() { r.gate.Shut(context.Cause(ctx)) })()
+	defer time.AfterFunc(slowConnect, func() {
+		r.log.Warn("no broker has responded yet", "brokers", strings.Join(r.cfg.Brokers, ","), "after", slowConnect)
+	}).Stop()
 	if err := fetchMetadata(ctx); err != nil {
 		return fmt.Errorf("consumer: none of the brokers %s can be used: %w",
 			strings.Join(r.cfg.Brokers, ", "), conn.ExplainOpen(err, r.conf))
 	}
 	return nil
+}
+
+// slowConnect is how long the first connection may be silent before that is logged.
+const slowConnect = 2 * time.Second
+
+// connectFailed logs the first failure to reach a broker. Run keeps trying.
+func (r *runner) connectFailed(err error) {
+	r.connectWarning.Do(func() {
+		r.log.Warn("connecting to the brokers failed; retrying",
+			"brokers", strings.Join(r.cfg.Brokers, ","), "error", conn.ExplainOpen(err, r.conf))
+	})
 }
 
 // disconnect breaks all connections. It closes the fetcher first, which would
@@ -146,8 +163,8 @@ func (r *runner) close() {
 }
 
 // observe logs an event and gives it to the observer. It does not block.
-func (r *runner) observe(e Event) {
-	logEvent(r.log, e)
+func (r *runner) observe(e Event, logArgs ...any) {
+	logEvent(r.log, e, logArgs...)
 	r.notify(e)
 }
 

@@ -131,7 +131,8 @@ func (c *saramaClaim) serve() {
 // noteLast logs what a ConsumeClaim returns that had to return.
 func (c *saramaClaim) noteLast(err error) {
 	if err != nil && !errors.Is(err, context.Canceled) {
-		c.session.member.log.Warn("ConsumeClaim returned an error, after its partition had to go", "partition",
+		c.session.member.log.Warn("ConsumeClaim returned an error after its revocation",
+			"partition",
 			name(c.at), "error", err)
 	}
 }

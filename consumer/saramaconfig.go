@@ -48,7 +48,7 @@ func (e *SaramaError) Error() string {
 	for i, f := range e.Fields {
 		parts[i] = fmt.Sprintf("%s (%s)", f.Name, f.Instead)
 	}
-	return "consumer: Config.Sarama has what cannot be honoured: " + strings.Join(parts, "; ")
+	return "consumer: Config.Sarama has unsupported settings: " + strings.Join(parts, "; ")
 }
 
 // fromSarama takes over what Sarama's configuration says and Config does not, and refuses what cannot be honoured.
@@ -101,12 +101,13 @@ func refused(s, zero *sarama.Config) error {
 		{len(g.Member.UserData) > 0, "Consumer.Group.Member.UserData", "what is sent is the assignor's; see strategy.UserDataProvider, or set Config.Labels"},
 		{s.Consumer.Retry.BackoffFunc != nil, "Consumer.Retry.BackoffFunc", "set Consumer.Retry.Backoff"},
 		{s.Consumer.Retry.Max != zero.Consumer.Retry.Max, "Consumer.Retry.Max", "reading is tried until it succeeds"},
-		{s.Consumer.Fetch.Max != 0, "Consumer.Fetch.Max", "records larger than Fetch.Default are read all the same; set Config.PartitionBuffer"},
+		{s.Consumer.Fetch.Max != 0, "Consumer.Fetch.Max", "larger records are read anyway; set Config.PartitionBuffer"},
 		{s.Consumer.MaxProcessingTime != zero.Consumer.MaxProcessingTime, "Consumer.MaxProcessingTime", "a slow handler stops nobody else; set Config.StuckAfter"},
 		{s.Consumer.Return.Errors, "Consumer.Return.Errors", "there is no channel of errors; set Config.Observer"},
 		{s.Consumer.Offsets.CommitInterval != 0, "Consumer.Offsets.CommitInterval", "set Config.CommitInterval"},
 		{s.Consumer.Offsets.Retention != 0, "Consumer.Offsets.Retention", "brokers decide since Kafka 2.1: offsets.retention.minutes"},
-		{s.Consumer.Offsets.Retry.Max != zero.Consumer.Offsets.Retry.Max, "Consumer.Offsets.Retry.Max", "commits are sent until they are answered"},
+		{s.Consumer.Offsets.Retry.Max != zero.Consumer.Offsets.Retry.Max, "Consumer.Offsets.Retry.Max",
+			"commits are retried until they get a response"},
 		{s.ChannelBufferSize != zero.ChannelBufferSize, "ChannelBufferSize", "set Config.PartitionBuffer, in bytes"},
 		{!s.ApiVersionsRequest, "ApiVersionsRequest", "versions are always agreed on with the brokers"},
 	} {
@@ -127,7 +128,7 @@ func checkVersion(s, zero *sarama.Config) error {
 		return nil
 	}
 	if !s.Version.IsAtLeast(sarama.V2_4_0_0) {
-		return fmt.Errorf("consumer: Config.Sarama.Version is %v; the least is 2.4.0", s.Version)
+		return fmt.Errorf("consumer: Config.Sarama.Version is %v; the minimum is 2.4.0", s.Version)
 	}
 	return nil
 }

@@ -23,13 +23,15 @@ type SaramaGroup struct {
 	between *func() // a pointer keeps the type comparable
 }
 
-// SaramaHandler has a handler that was written for a sarama.ConsumerGroup work on a [Consumer]:
+// SaramaHandler runs a handler that was written for a sarama.ConsumerGroup on a
+// [Consumer]:
 //
 //	c, err := consumer.New(consumer.Config{Brokers: brokers, Group: "billing", Topics: []string{"orders"}})
 //	err = consumer.SaramaHandler(handler).Run(ctx, c)
 //
-// There is no loop around Run, as there is around Consume: it goes on through all rebalances. Give what
-// your loop does between two calls of Consume to [SaramaGroup.BetweenSessions].
+// Run continues through all rebalances, so it needs no loop around it. If your
+// loop does something between two calls of Consume, give that to
+// [SaramaGroup.BetweenSessions].
 //
 // # Sessions
 //
@@ -37,38 +39,44 @@ type SaramaGroup struct {
 // group, each rebalance ends one and begins another. In a cooperative group one
 // goes on while partitions come and go, and Claims and GenerationID change.
 //
-// Setup runs before the first claim of a session. MarkOffset and ResetOffset in
-// it set where a claim starts; for partitions that a cooperative session gains
-// later, use OnAssign. Cleanup runs when all ConsumeClaims have returned,
-// before the partitions go and before the last marks are committed.
-// Config.Callbacks are called as well, before Setup and after Cleanup.
+// Setup runs before the first claim of a session. MarkOffset and ResetOffset in it
+// set where a claim starts; for partitions that a cooperative session gains later,
+// use OnAssign. Cleanup runs when all ConsumeClaims have returned, before the
+// partitions are revoked and the last marks are committed. Config.Callbacks are
+// called as well, before Setup and after Cleanup. The context of Setup's session
+// ends with the session.
 //
-// ConsumeClaim runs on a goroutine of its own for each partition, from its assignment until it is revoked or lost or Run ends: then Messages is closed
-// and the context of the session that ConsumeClaim was given ends. It has [Config.RevokeTimeout] to return. If it does not, marks in the partition count no
-// more, and the partition is not claimed here again before it has; Cleanup waits for that too. The context of the session that Setup
-// was given ends with the session.
+// Each partition's ConsumeClaim runs on its own goroutine, until the partition is
+// revoked or lost or Run ends. Then Messages is closed, the context of its session
+// ends, and it has [Config.RevokeTimeout] to return. If it takes longer, its marks
+// are ignored. Cleanup and the partition's next claim on this member wait for it.
 //
-// Messages has no buffer: a record is taken out of it when the handler receives it. InitialOffset is where the partition starts: the offset that
-// OnAssign has set, or the committed one, or that of [Config.Start]. The earliest and the latest are sarama.OffsetOldest and OffsetNewest, as
-// with Sarama; a start by time is not seen in it, it is OffsetOldest too.
+// Messages has no buffer. InitialOffset is where the partition starts: the offset
+// that OnAssign set, the committed offset, or [Config.Start]. As with Sarama, it
+// may be sarama.OffsetOldest or OffsetNewest. A start by time also appears as
+// OffsetOldest.
 //
-// # What is committed
+// # Commits
 //
-// Only what was marked. Marks are committed every CommitInterval, before their
-// partitions go, and by the session's Commit, which waits for the response. With
-// [CommitManual], or Sarama's AutoCommit turned off, only Commit commits them.
+// Only marked offsets are committed: every CommitInterval, before a revocation,
+// and by the session's Commit, which waits for the response. With [CommitManual],
+// or Sarama's AutoCommit turned off, only Commit commits them.
 //
-// ResetOffset takes a mark back, also below what is committed. So does a
-// truncation of the log. Marks of partitions that are not claimed, and of
-// sessions that have ended, are ignored.
-// Revocation.Positions is empty: what was handled, only marks tell.
+// ResetOffset moves a mark back, even below the committed offset. So does a
+// truncation of the log. Marks of unclaimed partitions and of ended sessions are
+// ignored. Revocation.Positions is empty, as only marks say what was processed.
 //
 // # Failures
 //
-// A ConsumeClaim that returns before its partition goes has failed: with its error, a [*strategy.PanicError], or
-// sarama.ErrSessionConsumeClaimExited. [Config.Failure] says what to do: Retries calls it again, with the records from the mark on; then Run ends with
-// a [*HandlerError]. Sarama's way, to go on for ever, is Retries: -1. Tries are counted from the last mark. DeadLetter and ThenSkip are refused, as nobody
-// knows which record it is about. An error of Setup is one of OnAssign, after Cleanup; see [Config.RetryAssign]. One of Cleanup is reported.
+// A ConsumeClaim that returns while its partition is still owned has failed: with
+// its error, a [*strategy.PanicError], or sarama.ErrSessionConsumeClaimExited.
+// [Config.Failure] decides what follows. Each retry calls it again with the
+// records from the mark on, and a new mark resets the count. After the last retry,
+// Run ends with a [*HandlerError]. To retry forever like Sarama, set Retries to
+// -1. DeadLetter and ThenSkip are refused, because the failed record is unknown.
+//
+// An error of Setup counts as an error of OnAssign, after Cleanup has run; see
+// [Config.RetryAssign]. An error of Cleanup is reported.
 func SaramaHandler(h sarama.ConsumerGroupHandler) *SaramaGroup { return &SaramaGroup{handler: h} }
 
 // BetweenSessions returns a group that calls f after one session's Cleanup and
@@ -82,7 +90,8 @@ func (g *SaramaGroup) BetweenSessions(f func()) *SaramaGroup {
 	return &SaramaGroup{handler: g.handler, between: &f}
 }
 
-// Run is [Consumer.Run] with the handler. It may be called for several consumers, also at a time if the handler can bear that.
+// Run is [Consumer.Run] with the handler. You may call it for several consumers,
+// also concurrently if the handler allows that.
 func (g *SaramaGroup) Run(ctx context.Context, c *Consumer) error {
 	switch {
 	case g.handler == nil:
@@ -90,7 +99,8 @@ func (g *SaramaGroup) Run(ctx context.Context, c *Consumer) error {
 	case c == nil:
 		return errors.New("consumer: SaramaHandler needs a consumer; make one with New")
 	case c.cfg.Failure.DeadLetter != nil || c.cfg.Failure.Then == ThenSkip:
-		return errors.New("consumer: Failure.DeadLetter and ThenSkip cannot be had with SaramaHandler; handle records that fail in ConsumeClaim")
+		return errors.New("consumer: Failure.DeadLetter and ThenSkip do not work with SaramaHandler; " +
+			"handle failed records in ConsumeClaim")
 	}
 	cfg := c.cfg
 	r := &saramaRun{
@@ -371,7 +381,7 @@ func (r *saramaRun) giveUp(c *saramaClaim) {
 		m := c.session.member
 		m.observe(HandlerReturned{Partition: c.at})
 		if err := r.endIfOver(c.session); err != nil {
-			m.log.Error("a session ended late", "error", err)
+			m.log.Error("ending a session after its late claim failed", "error", err)
 		}
 	})
 }

@@ -8,15 +8,20 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Pause has no further records of partitions delivered. What a handler has in work, or Poll has returned, is finished; what was read ahead stays,
-// within PartitionBuffer. The member keeps the partitions, commits for them, and takes part in rebalances as ever.
+// Pause stops the delivery of the partitions' records. A record in flight is
+// finished, and prefetched records are kept, up to PartitionBuffer. The member
+// still owns the partitions, commits for them and takes part in rebalances.
 //
-// It lasts until [Consumer.Resume], or until the partition goes away, and is over when it comes back: in an eager group, every rebalance ends
-// it. A partition may be paused as soon as OnAssign is told of it; then nothing of it is delivered. When Pause has returned, no handler is called
-// any more with a record of the partitions, and no Poll that begins returns one; a ConsumeClaim of Sarama's may get one more.
+// After Pause has returned, no handler is called with their records, and no new
+// Poll returns any. Sarama's ConsumeClaim may get one more. You can pause a
+// partition in OnAssign, before its first record.
 //
-// If any of the partitions is not the member's, none is paused, and the error has a [*callbacks.PartitionError] with [ErrNotOwned] for
-// each of those. Pausing what is paused changes nothing.
+// A pause lasts until [Consumer.Resume], or until the partition is revoked or
+// lost. In an eager group, every rebalance therefore ends it. Pausing twice
+// changes nothing.
+//
+// If the member does not own one of the partitions, none is paused. The error then
+// has a [*callbacks.PartitionError] with [ErrNotOwned] for each such partition.
 func (c *Consumer) Pause(partitions ...strategy.TopicPartition) error {
 	m, err := c.running()
 	if err != nil {
@@ -25,8 +30,8 @@ func (c *Consumer) Pause(partitions ...strategy.TopicPartition) error {
 	return m.table.Pause(partitions, true)
 }
 
-// Resume ends [Consumer.Pause], with the record after the last one that was delivered. Resuming what is not paused changes nothing; errors are
-// as with Pause.
+// Resume continues delivery after [Consumer.Pause], with the next record. Resuming
+// a partition that is not paused changes nothing. It fails as Pause does.
 func (c *Consumer) Resume(partitions ...strategy.TopicPartition) error {
 	m, err := c.running()
 	if err != nil {
@@ -35,16 +40,20 @@ func (c *Consumer) Resume(partitions ...strategy.TopicPartition) error {
 	return m.table.Pause(partitions, false)
 }
 
-// Seek goes on with a partition somewhere else: at an offset, the earliest record, the latest, or a time. A record in work is finished first. When
-// Seek has returned, no handler is called any more with a record of before, and no Poll that begins returns one. A pause stays.
+// Seek repositions a partition: to an offset, the earliest or latest record, or a
+// time. A record in flight is finished first. After Seek has returned, no handler
+// and no new Poll gets a record from the old position. A paused partition stays
+// paused.
 //
-// Everything before the new place counts as processed, and nothing behind it, also for commits: the next automatic commit is of the new place,
-// and goes back if that is lower than what the group has committed; so may the next commit of the application's. Committing a message from before
-// the seek is refused with [ErrSought]. To seek commits nothing by itself with [CommitManual]. Otherwise the new
-// place is committed even if the partition is revoked at once, or by Close.
+// All records before the new position count as processed, and none after it. The
+// next commit may therefore be lower than the committed offset. With [CommitAuto],
+// the new position is committed even if a revocation or Close follows at once.
+// With [CommitManual], Seek commits nothing. Committing a message from before the
+// seek fails with [ErrSought].
 //
-// If the partition is not the member's, or is about to go, the error is a [*callbacks.PartitionError] with [ErrNotOwned]. In OnAssign it may be sought already;
-// what that sets with SetStart is passed over then. Seek cannot be had with [SaramaHandler]: there is ResetOffset.
+// Seek works in OnAssign, where it overrides SetStart. If the partition is not
+// owned or is being revoked, the error is a [*callbacks.PartitionError] with
+// [ErrNotOwned]. With [SaramaHandler], use the session's ResetOffset instead.
 func (c *Consumer) Seek(partition strategy.TopicPartition, to callbacks.Start) error {
 	m, err := c.running()
 	if err != nil {
@@ -54,18 +63,22 @@ func (c *Consumer) Seek(partition strategy.TopicPartition, to callbacks.Start) e
 		return fmt.Errorf("consumer: seeking in %s: %w", name(partition), err)
 	}
 	if to.From == callbacks.FromCommitted {
-		return fmt.Errorf("consumer: seeking in %s: an offset, a time, the earliest or the latest is wanted, not what is committed", name(partition))
+		return fmt.Errorf("consumer: seeking in %s: FromCommitted is not allowed; "+
+			"use an offset, a time, the earliest or the latest", name(partition))
 	}
 	if m.usesMarks() {
-		return errors.New("consumer: Seek cannot be had with SaramaHandler; use ResetOffset of the session")
+		return errors.New("consumer: Seek does not work with SaramaHandler; use the session's ResetOffset")
 	}
 	return m.table.Seek(partition, to)
 }
 
-// Position returns the offset of the next record of a partition to be delivered: behind what a handler has in work, or Poll has returned. It is
-// -1 while that is not known: before reading has begun, or while the brokers have still to say what earliest, latest or the time is.
-// [PartitionStats] has the offset behind what is processed, too, by which [Consumer.Lag] counts. If the partition is not the member's, the error is
-// a [*callbacks.PartitionError] with [ErrNotOwned].
+// Position returns the offset of the next record to deliver. That comes after the
+// records in flight; [PartitionStats] has the offset after the processed ones. It
+// is -1 before reading has begun, and while the offset of a start or seek is being
+// looked up.
+//
+// If the partition is not owned, the error is a [*callbacks.PartitionError] with
+// [ErrNotOwned].
 func (c *Consumer) Position(partition strategy.TopicPartition) (int64, error) {
 	m, err := c.running()
 	if err != nil {
@@ -74,8 +87,8 @@ func (c *Consumer) Position(partition strategy.TopicPartition) (int64, error) {
 	return m.table.Position(partition)
 }
 
-// Lag returns [PartitionStats.Lag] of one partition: how many offsets of it are left to process, if that is known. It is not for a partition
-// that is not the member's.
+// Lag returns [PartitionStats.Lag] for one partition. The lag of a partition that
+// the member does not own is unknown.
 func (c *Consumer) Lag(partition strategy.TopicPartition) (offsets int64, known bool) {
 	m, err := c.running()
 	if err != nil {

@@ -11,41 +11,48 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/loop"
 )
 
-// A Sentinel is somebody outside this process who leaves the group for a member when the process has died, so that others take over at once
-// and not after [Config.SessionTimeout]. Package consumer/sentinel has one; see docs/deploys.md.
+// A Sentinel is another process that leaves the group for a member whose process
+// has died. Other members then take over at once, not after
+// [Config.SessionTimeout]. Package consumer/sentinel has one; see docs/deploys.md.
 type Sentinel interface {
-	// Check returns what keeps it from guarding a member that connects to brokers as conf says. [New] asks, and fails with it.
+	// Check returns an error if the sentinel cannot guard a member with these
+	// connection settings. [New] calls it, and fails with that error.
 	Check(conf *sarama.Config) error
-	// Guard begins to guard a member that has not joined its group yet. What goes wrong is reported, and keeps nobody from joining.
+	// Guard starts to guard a member, before it joins its group. A failure is
+	// reported, and does not keep the member from joining.
 	Guard(m Guarded) Guard
 }
 
-// Guarded is what a sentinel is told of a member in the beginning.
+// Guarded describes a member to its sentinel.
 type Guarded struct {
 	Group          string
 	InstanceID     string         // "" for a dynamic member
-	Sarama         *sarama.Config // how it connects to brokers; not to be changed
-	SessionTimeout time.Duration  // how long the group remembers the member by itself
-	// Report tells that the member is not guarded for now, or with nil that it is again. It may be called from any goroutine, does not
-	// block, and does nothing once Goodbye has returned.
+	Sarama         *sarama.Config // its connection settings; do not change them
+	SessionTimeout time.Duration  // when the group would remove it anyway
+	// Report says that the member is unguarded for now, or with nil that it is
+	// guarded again. Any goroutine may call it. It does not block, and does
+	// nothing after Goodbye has returned.
 	Report func(err error)
 }
 
-// A Guard is a sentinel's eye on one member. The consumer calls one method at a time.
+// A Guard is a sentinel's handle for one member. The consumer calls one method at
+// a time.
 type Guard interface {
-	// Tell says who is to be taken out of the group. It returns when whoever guards the member knows, or will find out however
-	// this process ends; or after a tenth of a second, lest the member waits.
+	// Tell says which member to remove if the process dies. It returns once the
+	// sentinel is sure to get that, or after 100 ms at most.
 	Tell(w Will)
-	// Goodbye ends the guard: nobody is to be taken out of the group. It returns within seconds, and leaves nothing behind.
+	// Goodbye ends the guard, so that no member is removed. It returns within
+	// seconds and releases all resources.
 	Goodbye()
 }
 
-// A Will is what is to be done when the member's process dies.
+// A Will tells a sentinel what to do if the member's process dies.
 type Will struct {
-	MemberID    string   // "": nothing is
-	Coordinator string   // its address, host:port, as known last; "" if it is not
-	Brokers     []string // who may know the coordinator: addresses, host:port
-	// Peers are other members' addresses at which they are told to look for a rebalance, with a key that they know; see [Config.Nudge].
+	MemberID    string   // the member to remove; "" for none
+	Coordinator string   // its last known host:port; "" if unknown
+	Brokers     []string // where to look for the coordinator, host:port
+	// Peers are the members to nudge, and PeerKey is the key that they accept. See
+	// [Config.Nudge].
 	Peers   []netip.AddrPort
 	PeerKey [8]byte
 }

@@ -11,49 +11,64 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Signals is how it is measured what assignors look at, see [strategy.SignalUser]. The member that leads the group measures, and only
-// what the assignor looks at that the group uses; where it looks at nothing, nothing is done. The consumer measures by itself, of partitions,
+// Signals configures how the group's leader measures the values that assignors
+// use; see [strategy.SignalUser]. It measures only the signals of the group's
+// assignor. Two partition signals are built in:
 //
-//   - [strategy.SignalLag]: offsets from what the group has committed to the end of the log, of which only committed records count where only
-//     these are read. Of a partition of which nothing is committed, from where [Config.Start] has it begin: the whole log by default;
-//   - [strategy.SignalRate]: offsets that came in a second, since the measurement before.
+//   - [strategy.SignalLag] is the number of offsets from the committed offset to
+//     the end of the log. Without a committed offset, it counts from
+//     [Config.Start]. With read-committed isolation, open transactions do not
+//     count.
+//   - [strategy.SignalRate] is the number of new offsets per second since the
+//     previous measurement.
 //
-// Members tell [strategy.SignalUptime] by themselves, where one of their own assignors looks at it.
+// Members report [strategy.SignalUptime] themselves, if one of their assignors
+// uses it.
 //
-// No plan waits for a measurement longer than Timeout. What is not known by then the assignor does not see, and decides without, which is told
-// as [SignalMissing]. The rounds of one rebalance see the same numbers, while these are not older than MaxAge.
+// An assignment waits at most Timeout for a measurement. The assignor then runs
+// without the missing values, which is reported as [SignalMissing]. All rounds of
+// one rebalance see the same values, unless they are older than MaxAge.
 //
-// While the group is at peace, the leader tries after each measurement what the assignor would answer now. If that moves a partition, two
-// times in a row, it asks the group for a rebalance; so what is worth a rebalance is up to the assignor. A change of
-// [strategy.SignalActive] need not show twice. For each try, Assign is called with the group as it is by then, and nobody is told the answer. If
-// it does not return in its time, nothing more is tried until the group is assigned anew.
+// While the group is stable, the leader runs the assignor after each measurement,
+// and discards the result. If that would move a partition twice in a row, it
+// triggers a rebalance. A change of [strategy.SignalActive] needs only one such
+// trial. If a trial times out, there are no more until the next assignment.
 type Signals struct {
-	// Measure has the application's own signals. One with the name "lag" or "rate" is measured in place of the consumer's.
+	// Measure lists the application's own signals. One named "lag" or "rate"
+	// replaces the built-in one.
 	Measure []Signal
 	// Interval is the time between two measurements. 0: 30 s
 	Interval time.Duration
-	// Timeout is how long a plan waits for a measurement at most, if what was measured before does not do. 0: 1 s, or a sixth of
-	// RebalanceTimeout if that is less.
+	// Timeout is how long an assignment waits for a measurement, if earlier values
+	// are missing or too old. 0: 1 s, or a sixth of RebalanceTimeout if that is
+	// less.
 	Timeout time.Duration
-	// MaxAge is how old a measurement may be to be used. 0: twice Interval
+	// MaxAge is how long a measured value stays usable. 0: twice Interval
 	MaxAge time.Duration
-	// HoldDown is the least time between two rebalances that this member asks for because of signals. 0: 5 min. Negative: it asks for none, and
-	// signals only count when the group rebalances anyway. After each that is not followed by a try that moves nothing it is twice as long as
-	// before, up to 64 times.
+	// HoldDown is the minimum time between two rebalances that signals trigger. It
+	// doubles, up to 64 times, after each such rebalance that does not settle the
+	// group. Negative: signals trigger none, and count only in other rebalances.
+	// 0: 5 min
 	HoldDown time.Duration
 }
 
-// A Signal is one that the application measures, by one of two functions. The member that leads calls it, and never concurrently with itself, on
-// a goroutine of its own, when a plan needs it and after each Interval. ctx ends when the answer would come too late, or is not needed
-// any more; a function that does not return then is not called again until it does. Errors, panics and answers that make no sense
-// are told as [SignalTrouble], and the last good answer is used as long as it is not too old. Members of one process that share a function may
-// call it at the same time.
+// A Signal is a value that the application measures, with one of two functions.
+// The leader calls the function on its own goroutine, after each Interval and when
+// an assignment needs it. One member never makes two calls at once, but members
+// that share a function may.
+//
+// The context ends when the result would be too late or is no longer needed. A
+// function that does not return then is not called again until it does. Errors,
+// panics and invalid values are reported as [SignalTrouble], and the last good
+// values are used until MaxAge.
 type Signal struct {
 	Name string // as assignors know it, such as [strategy.SignalActive]
 
-	// Partitions returns a number for each partition, by topic. Topics that are left out go without the signal. Numbers are finite.
+	// Partitions returns a finite number for each partition, by topic. Topics that
+	// it leaves out have no value.
 	Partitions func(ctx context.Context, topics []strategy.Topic) (map[string][]float64, error)
-	// Members returns a number for each member, by its ID. Members that are left out go without the signal. Numbers are finite.
+	// Members returns a finite number for each member, by id. Members that it
+	// leaves out have no value.
 	Members func(ctx context.Context, members []strategy.Member) (map[string]float64, error)
 }
 
@@ -68,11 +83,13 @@ func (s *Signals) validate(rebalance time.Duration) error {
 		case seen[m.Name]:
 			errs = append(errs, fmt.Errorf("consumer: Signals.Measure has two signals with the name %q", m.Name))
 		case m.Name == strategy.SignalUptime:
-			errs = append(errs, fmt.Errorf("consumer: Signals.Measure: members tell %q by themselves; give the signal another name", m.Name))
+			errs = append(errs, fmt.Errorf("consumer: Signals.Measure: members report %q themselves; give the "+
+				"signal another name", m.Name))
 		case (m.Partitions == nil) == (m.Members == nil):
 			errs = append(errs, fmt.Errorf("consumer: Signals.Measure: %q needs one of Partitions and Members", m.Name))
 		case m.Members != nil && (m.Name == strategy.SignalLag || m.Name == strategy.SignalRate || m.Name == strategy.SignalActive):
-			errs = append(errs, fmt.Errorf("consumer: Signals.Measure: %q is of partitions, and would not be measured of them; give the signal of members another name", m.Name))
+			errs = append(errs, fmt.Errorf("consumer: Signals.Measure: %q names a partition signal; "+
+				"give the member signal another name", m.Name))
 		}
 		seen[m.Name] = true
 	}
@@ -88,7 +105,8 @@ func (s *Signals) validate(rebalance time.Duration) error {
 			*d.value = d.zero
 		}
 		if *d.value < time.Millisecond {
-			errs = append(errs, fmt.Errorf("consumer: Signals.%s is %v; the least is %v", d.name, *d.value, time.Millisecond))
+			errs = append(errs, fmt.Errorf("consumer: Signals.%s is %v; the minimum is %v", d.name, *d.value,
+				time.Millisecond))
 		}
 	}
 	if s.HoldDown == 0 {

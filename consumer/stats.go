@@ -8,35 +8,43 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Stats is how a member, or a [Reader], is doing, as seen at one moment.
+// Stats is a snapshot of the state of a [Consumer] or a [Reader].
 type Stats struct {
 	Group      string
-	Topics     []string // subscribed to, those of the pattern included, sorted; not to be changed
-	Member     string   // its name in the group; "" while it has none
-	Generation int32    // of the assignment that it applied last; -1 without one
-	// State is what the member does about the group: down, discovering, revoking, joining, assigning, syncing, stable, rediscovering,
-	// leaving, ended. Before Run it is down; after it, ended. That of a [Reader] is down, reading or ended.
+	Topics     []string // subscribed or matched, sorted; do not change it
+	Member     string   // the member id; "" while there is none
+	Generation int32    // of the latest applied assignment; -1 without one
+	// State is down, discovering, revoking, joining, assigning, syncing, stable,
+	// rediscovering, leaving or ended. It is down before Run and ended after it. A
+	// [Reader] is down, reading or ended.
 	State string
 
 	Owned      []strategy.TopicPartitions // as [Consumer.Owned] returns it
-	Partitions []PartitionStats           // those of them that are read, in order
+	Partitions []PartitionStats           // the owned partitions that are being read, sorted
 }
 
-// PartitionStats is how reading and processing of one partition is doing.
+// PartitionStats is a snapshot of one partition's progress.
 type PartitionStats struct {
 	Partition strategy.TopicPartition
-	Position  int64     // offset behind the last record processed, gaps behind it included; -1 while it is not known where to begin
-	Committed int64     // offset that the group is known to have committed; -1 if none is
-	End       int64     // offset behind the last record that can be read, as of the last answer of a broker; -1 before the first one
-	Answered  time.Time // when a broker answered last without an error; zero before the first time
-	Buffered  int64     // bytes of records read ahead and in work, about
-	Err       error     // why it cannot be read for now
+	// Position is the offset after the last processed record and any gap that
+	// follows it. It is -1 while the start is unknown.
+	Position int64
+	// Committed is the group's committed offset as far as it is known, or -1.
+	Committed int64
+	// End is the offset after the last readable record, as of the latest fetch. It
+	// is -1 before the first fetch.
+	End      int64
+	Answered time.Time // Answered is the time of the last successful fetch, or zero.
+	Buffered int64     // roughly the bytes prefetched or in flight
+	Err      error     // why the partition cannot be read at present
 }
 
-// Lag returns how many offsets are between Position and End, and whether both are known. It is never negative. It is an upper bound of
-// the records that wait: where compaction has removed some, or transactions were aborted, offsets are left without records. They
-// are passed over when they are reached, so that a partition that has nothing left to read has a lag of 0. Where only committed records
-// are read, those of transactions that are still open, and what is behind them, do not count.
+// Lag returns End minus Position, never less than 0, and whether both are known.
+//
+// It is an upper bound of the waiting records, because compaction and aborted
+// transactions leave offsets without records. A partition with nothing left to
+// read has a lag of 0. With read-committed isolation, records from the first open
+// transaction on do not count.
 func (p *PartitionStats) Lag() (offsets int64, known bool) {
 	if p.Position < 0 || p.End < 0 {
 		return 0, false
@@ -44,7 +52,8 @@ func (p *PartitionStats) Lag() (offsets int64, known bool) {
 	return max(0, p.End-p.Position), true
 }
 
-// Stats returns how the member is doing. It asks nobody and answers at once, at any time: it is for metrics and the like.
+// Stats returns the member's current state. It sends no request and returns at
+// once, so it suits metrics.
 func (c *Consumer) Stats() Stats {
 	s := Stats{Group: c.cfg.Group, Topics: c.cfg.Topics, Generation: strategy.NoGeneration, State: membership.Down.String()}
 	c.mu.Lock()

@@ -7,17 +7,19 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 
-// A Pattern picks topics by their names, those to come as well. Its zero value picks none.
+// A Pattern selects topics by name, including those created later. The zero value
+// selects none.
 //
-// Expressions are RE2's, as package regexp has them, and are about the whole name, as in Java and in Kafka's
-// own protocol: "orders" is
-// that topic only, "orders.*" all that begin so. A topic that is internal to Kafka, or whose name begins
-// with two underscores, is never
-// picked; name it in Topics if it is wanted. Nor is one that the user may not see, and what is not seen any
-// more is given up.
+// Expressions use the RE2 syntax of package regexp and must match the whole name,
+// as in Java. So "orders" selects only that topic, and "orders.*" all that begin
+// with it.
+//
+// A pattern never selects an internal topic or one whose name begins with two
+// underscores; name those in Topics. It does not select topics that the user may
+// not see, and drops a topic whose ACL is removed.
 type Pattern struct {
-	Match   []string // a topic is picked if one of these matches,
-	Exclude []string // and none of these does
+	Match   []string // a topic is selected if one of these matches
+	Exclude []string // unless one of these matches too
 }
 
 // subscription checks the pattern together with topic names.
@@ -25,15 +27,18 @@ func (p Pattern) subscription(names []string) (*topics.Subscription, error) {
 	return topics.NewSubscription(names, p.Match, p.Exclude)
 }
 
-// Subscribe changes what the running member reads: these topics and those of the pattern, in place of all that it read before. It stays in its
-// group. Partitions of topics that it gives up are revoked as in any rebalance, and are processed until then.
+// Subscribe replaces the running member's subscription with these topics and the
+// pattern. The member stays in its group. Partitions of dropped topics are
+// processed until the next rebalance revokes them. Handlers and callbacks may call
+// it.
 //
-// A change waits for a tenth of a second, and with it all that are made meanwhile become one rebalance; of several Subscribes, the last one
-// counts. While a rebalance is under way or a callback runs, it waits for the end of that as well. It may be called in handlers and callbacks.
+// It returns before the group has rebalanced. The change waits 100 ms for further
+// changes, and for a running rebalance or callback to end. The last call wins.
 //
-// It returns when the change is noted, not when the group has heard of it. What is no name of a topic and no regular expression is refused, and
-// changes nothing, as is a subscription to nothing. Topics that are not there yet are waited for. New topics start as [Config.Start] says,
-// unless they come to be later.
+// An invalid topic name or expression, or an empty subscription, is an error and
+// changes nothing. The member waits for topics that do not exist. A topic that
+// exists already starts at [Config.Start]; one that is created later starts at its
+// earliest record.
 func (c *Consumer) Subscribe(topics []string, p Pattern) error {
 	s, err := p.subscription(topics)
 	if err != nil {
@@ -52,9 +57,10 @@ func (c *Consumer) Subscribe(topics []string, p Pattern) error {
 	return nil
 }
 
-// RefreshTopics has topics looked at now, and some times within the two seconds that follow, as a broker may hear of a new topic later than
-// who has made it. It returns when the member knows what is there, which starts a rebalance if that matters; or with an error, if no broker tells
-// before ctx ends. Other members of the group look when they hear of the rebalance.
+// RefreshTopics refreshes topic metadata now, and a few more times in the next two
+// seconds, as a broker may learn of a new topic late. A change that affects the
+// assignment triggers a rebalance, in which the other members refresh too. It
+// returns an error if no broker responds before ctx ends.
 func (c *Consumer) RefreshTopics(ctx context.Context) error {
 	m, err := c.running()
 	if err != nil {

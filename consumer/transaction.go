@@ -16,14 +16,18 @@ import (
 // generationPoll is how often a member between two generations is asked again.
 const generationPoll = 10 * time.Millisecond
 
-// TransactionOffsets returns what Sarama's AddOffsetsToTxnWithGroupMetadata is to be called with for a producer's transaction to commit
-// offsets of this member's: under the name and the generation with which it has their partitions at this moment. Once the group
-// is in another generation, or has put the member out, its coordinator refuses them, and the transaction has to be aborted. So old answers
-// do no harm, and where one is refused it is asked for another. Package transact does all of that.
+// TransactionOffsets returns the arguments for Sarama's
+// AddOffsetsToTxnWithGroupMetadata, so that a producer's transaction can commit
+// this member's offsets. Package transact does this for you.
 //
-// An error is a [*callbacks.CommitError] where some of the partitions are not the member's, with [ErrNotOwned] for each; then nothing
-// is returned for the others either. In a rebalance it waits for the assignment; if ctx ends meanwhile, the error is ctx's. It is
-// [ErrNotRunning] where the consumer does not run. It may be called in handlers and callbacks.
+// The result carries the current member id and generation. If either changes, the
+// coordinator rejects it and the transaction must be aborted, so a stale result
+// does no harm. Call it again for the next transaction.
+//
+// During a rebalance it waits for the assignment or the end of ctx. If a partition
+// is not owned, it returns no offsets and a [*callbacks.CommitError] with
+// [ErrNotOwned]. Outside Run the error is [ErrNotRunning]. Handlers and callbacks
+// may call it.
 func (c *Consumer) TransactionOffsets(ctx context.Context, offsets map[strategy.TopicPartition]callbacks.Offset) (map[string][]*sarama.PartitionOffsetMetadata, *sarama.ConsumerGroupMetadata, error) {
 	m, err := c.running()
 	if err != nil {
@@ -76,9 +80,10 @@ func (t *txnOffsets) fill(m *member, offsets commit.Offsets) error {
 	return failed.Err()
 }
 
-// Committed returns what the group has committed of partitions, whoever has them; those without an offset are missing. Offsets in
-// transactions that are not finished are waited for. It asks until the coordinator has answered or ctx ends, whose error it is then, and fails
-// sooner only where asking again is no use: where the user may not read the group, say. It is [ErrNotRunning] where the consumer does not run.
+// Committed returns the group's committed offsets of any partitions, owned or not.
+// Partitions without one are left out. It waits for open transactions, and retries
+// until ctx ends, except after a permanent error such as a missing ACL. Outside
+// Run the error is [ErrNotRunning].
 func (c *Consumer) Committed(ctx context.Context, partitions []strategy.TopicPartition) (map[strategy.TopicPartition]callbacks.Offset, error) {
 	m, err := c.running()
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"time"
@@ -74,6 +75,7 @@ func (m *Manager) callAssign(ctx context.Context, c Change, offsets partition.Of
 	for _, added := range a.Added {
 		a.TopicIDs[added.Topic] = m.opts.Topics.ID(added.Topic)
 	}
+	m.logChange(slog.LevelInfo, "partitions assigned", &a.Event, a.Added)
 	ctx, cancel := m.withCallbackDeadline(ctx, c.Deadline)
 	err := m.call("assign", a.Added, func() error { return m.opts.Callbacks.Assigned(ctx, a) })
 	cancel()

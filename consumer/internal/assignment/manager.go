@@ -3,6 +3,7 @@
 package assignment
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"sync"
@@ -103,6 +104,14 @@ func (m *Manager) remove(parts []strategy.TopicPartition) []strategy.TopicPartit
 		m.opts.Committer.Forget(p)
 	}
 	return owned
+}
+
+// logChange logs a change of ownership, before its callback runs.
+func (m *Manager) logChange(
+	level slog.Level, text string, e *callbacks.Event, parts []strategy.TopicPartitions, more ...any,
+) {
+	args := []any{"member", e.Member, "generation", e.Generation, "partitions", partition.Ranges(parts)}
+	m.opts.Log.Log(context.Background(), level, text, append(args, more...)...)
 }
 
 var callbackNames = map[string]string{"assign": "OnAssign", "revoke": "OnRevoke", "lost": "OnLost"}

@@ -2,6 +2,7 @@ package assignment
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -155,6 +156,7 @@ func (m *Manager) callRevoke(
 			r.Positions[w.At] = next
 		}
 	}
+	m.logChange(slog.LevelInfo, "partitions revoked", &r.Event, r.Removed)
 	_ = m.call("revoke", r.Removed, func() error { return m.opts.Callbacks.Revoked(ctx, r) }) // call reports it
 	r.End()
 }
@@ -181,6 +183,7 @@ func (m *Manager) callLost(
 	defer cancel()
 	defer context.AfterFunc(m.opts.Shutdown.Callbacks, cancel)()
 	l := &callbacks.Loss{Event: m.event(generation), Removed: strategy.ByTopic(parts), Reason: reason, Err: cause}
+	m.logChange(slog.LevelWarn, "partitions lost", &l.Event, l.Removed, "reason", reason)
 	_ = m.call("lost", l.Removed, func() error { return m.opts.Callbacks.Lost(ctx, l) }) // call reports it
 }
 

@@ -94,6 +94,7 @@ type Loop struct {
 
 	// The rest belongs to the loop's goroutine.
 	parts      Parts
+	memberID   string // the latest, also after the group has dropped it
 	wakeAt     membership.Time
 	end        *membership.End
 	failure    error // why Run ends
@@ -164,6 +165,9 @@ func (l *Loop) Run(ctx context.Context, parts Parts) Result {
 	}
 	if l.end.Left {
 		parts.Nudger.send() // the others can take over now
+		l.opts.Log.Info("left the group", "member", l.memberID)
+	} else {
+		l.opts.Log.Info("stopped without leaving the group", "member", l.memberID)
 	}
 	return Result{Failure: l.failure, Refusal: l.end.Err, Late: l.opts.Shutdown.Overdue()}
 }
@@ -228,7 +232,7 @@ func (l *Loop) Stopped() bool { return l.stopped.Load() }
 func (l *Loop) Fail(err error) {
 	l.Post(func() {
 		if l.setFailure(err) {
-			l.opts.Log.Error("consumer failed; shutting down", "error", err)
+			l.opts.Log.Error("consumer failed", "error", err)
 		}
 		l.leave("it failed", true)
 	})
@@ -254,8 +258,12 @@ func (l *Loop) SeekLost(p strategy.TopicPartition, err error) {
 
 // leave begins shutdown. Unless it is prompt, partitions are handed over first.
 func (l *Loop) leave(reason string, prompt bool) {
-	if l.end == nil {
-		l.opts.Shutdown.Begin()
-		l.step(membership.Leave{Reason: reason, Farewell: l.opts.AlwaysLeave, Stay: l.opts.NeverLeave, Prompt: prompt})
+	if l.end != nil {
+		return
 	}
+	if !l.opts.Shutdown.HasBegun() {
+		l.opts.Log.Info("shutting down", "member", l.memberID, "reason", reason)
+		l.opts.Shutdown.Begin()
+	}
+	l.step(membership.Leave{Reason: reason, Farewell: l.opts.AlwaysLeave, Stay: l.opts.NeverLeave, Prompt: prompt})
 }

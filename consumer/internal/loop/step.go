@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -24,7 +25,7 @@ func (l *Loop) try(in membership.Input) (refusal error) {
 	p := &l.parts
 	out := p.Machine.Step(l.now(), in)
 	status := p.Machine.Status()
-	l.wakeAt = out.Wake
+	l.wakeAt, l.memberID = out.Wake, cmp.Or(status.MemberID, l.memberID)
 	l.status.Store(&status)
 	for _, lane := range out.Close {
 		p.Client.Break(lane)

@@ -9,11 +9,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
@@ -128,27 +126,6 @@ type Stats struct {
 	Answered  time.Time
 	Buffered  int64
 	Err       error
-}
-
-// Name formats a partition for messages, as Kafka does.
-func Name(p strategy.TopicPartition) string { return fmt.Sprintf("%s-%d", p.Topic, p.Partition) }
-
-// Names formats the first few partitions of a list.
-func Names(list []strategy.TopicPartitions) string {
-	var names []string
-	for p := range callbacks.Each(list) {
-		names = append(names, Name(p))
-	}
-	return FirstFew(names)
-}
-
-// FirstFew joins the first five names, and counts the rest.
-func FirstFew(names []string) string {
-	const most = 5
-	if len(names) <= most {
-		return strings.Join(names, " ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], " "), len(names)-most)
 }
 
 // Unreadable is the readiness problem of a partition whose fetch fails.

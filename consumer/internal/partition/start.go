@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 
@@ -68,6 +69,13 @@ func (t *Table) SetStarts(
 	parts []strategy.TopicPartition, offsets Offsets,
 	set map[strategy.TopicPartition]callbacks.Start, onReset callbacks.ResetFunc,
 ) {
+	uncommitted := map[callbacks.Start][]strategy.TopicPartition{}
+	defer func() {
+		byKind := func(a, b callbacks.Start) int { return int(a.From - b.From) }
+		for _, start := range slices.SortedFunc(maps.Keys(uncommitted), byKind) {
+			t.opts.logUncommitted(start, uncommitted[start]...)
+		}
+	}()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, p := range parts {
@@ -80,12 +88,26 @@ func (t *Table) SetStarts(
 			}
 			e.start, e.refusal = Start{}, fmt.Errorf("the committed offset of group %s: %w", t.opts.Group, why)
 		}
+		if !ok && e.refusal == nil && set[p].From == callbacks.FromCommitted {
+			uncommitted[e.start.Start] = append(uncommitted[e.start.Start], p)
+		}
 		if e.start.Resumed {
 			t.opts.resumeAt(p, o.Offset)
 		} else if !ok || e.start.Start != AtOffset(o.Offset) { // else the committed leader epoch applies
 			t.opts.Positions.Begin(p, NoOffset, NoOffset)
 		}
 	}
+}
+
+// logUncommitted logs where partitions without a committed offset start.
+func (o *Options) logUncommitted(start callbacks.Start, parts ...strategy.TopicPartition) {
+	args := []any{"partitions", Ranges(strategy.ByTopic(parts)), "start", start.From.String()}
+	if start.From == callbacks.FromOffset {
+		args = append(args, "offset", start.Offset)
+	} else if start.From == callbacks.FromTimestamp {
+		args = append(args, "timestamp", start.Time)
+	}
+	o.Log.Info("no committed offset; using the default start", args...)
 }
 
 // resumeAt refuses commits below the offset at which a partition resumes. They
@@ -121,6 +143,8 @@ func (w *Worker) awaitStart() bool {
 				w.Committed.Store(r.Offset)
 				w.Positions.Begin(w.At, r.Offset, r.leaderEpoch)
 				opts.resumeAt(w.At, r.Offset)
+			} else {
+				opts.logUncommitted(r.Start.Start, w.At)
 			}
 		case <-w.changed:
 		case <-w.Reading.Done():

@@ -51,10 +51,11 @@ type Cache struct {
 	nodes   map[int32]string   // broker addresses
 }
 
-// NewCache returns an empty cache. It connects to nothing.
-func NewCache(conf *sarama.Config, brokers *conn.Directory) *Cache {
+// NewCache returns an empty cache. It connects to nothing. Until a broker has
+// responded, it calls connectFailed for each attempt that it retries.
+func NewCache(conf *sarama.Config, brokers *conn.Directory, connectFailed func(error)) *Cache {
 	return &Cache{
-		client: newClient(conf, brokers), soon: wait.NewSignal(),
+		client: newClient(conf, brokers, connectFailed), soon: wait.NewSignal(),
 		known: map[string]Topic{}, missing: map[string]bool{}, absent: map[string]absence{},
 	}
 }

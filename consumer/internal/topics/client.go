@@ -35,16 +35,20 @@ type client struct {
 	brokers  *conn.Directory
 	expected func() map[string]Topic // set by the watcher
 
+	connectFailed func(error)
+
 	connectTime atomic.Int64 // nanoseconds that the first request took, with its dial
 
 	busy  chan struct{} // held while asker is used
 	asker *conn.Asker
 }
 
-func newClient(conf *sarama.Config, brokers *conn.Directory) *client {
+func newClient(conf *sarama.Config, brokers *conn.Directory, connectFailed func(error)) *client {
 	own := *conf
 	own.Version = sarama.MaxVersion // older versions of the request return no topic ids
-	return &client{conf: &own, brokers: brokers, busy: make(chan struct{}, 1), asker: newAsker(&own)}
+	return &client{
+		conf: &own, brokers: brokers, connectFailed: connectFailed, busy: make(chan struct{}, 1), asker: newAsker(&own),
+	}
 }
 
 func newAsker(conf *sarama.Config) *conn.Asker {
@@ -76,11 +80,14 @@ func (c *client) fetch(ctx context.Context, names []string, keep filter) (snapsh
 		if errors.Is(err, sarama.ErrSASLAuthenticationFailed) {
 			return snapshot{}, err // retries would fail too, and may lock the user out
 		}
+		if c.connectTime.Load() == 0 && ctx.Err() == nil {
+			c.connectFailed(err)
+		}
 		if !wait.Sleep(ctx, min(c.backoff(retries), time.Until(deadline))) {
-			return snapshot{}, errors.Join(context.Cause(ctx), err)
+			return snapshot{}, fmt.Errorf("%w; gave up: %w", err, context.Cause(ctx))
 		}
 		if !time.Now().Before(deadline) {
-			return snapshot{}, errors.Join(context.DeadlineExceeded, err)
+			return snapshot{}, fmt.Errorf("%w; gave up after %v: %w", err, limit, context.DeadlineExceeded)
 		}
 	}
 }
@@ -126,7 +133,7 @@ func request(names []string, keep filter) func(*sarama.Broker) (snapshot, error)
 			err = errors.New("it knows no brokers yet")
 		}
 		if err != nil {
-			return snapshot{}, fmt.Errorf("broker %s: %w", b.Addr(), err)
+			return snapshot{}, fmt.Errorf("broker %s: %w", b.Addr(), conn.AfterOpen(err))
 		}
 		s := decode(resp, keep)
 		s.names = names

@@ -36,7 +36,7 @@ func newReader(t *testing.T, waitMissing bool, r ranges.Range) *reader {
 			Found: func(string, int32) {},
 		}},
 	})
-	cache := topics.NewCache(sarama.NewConfig(), nil)
+	cache := topics.NewCache(sarama.NewConfig(), nil, nil)
 	reader.Static = topics.NewStatic(cache, []string{r.Topic}, 0, slog.New(slog.DiscardHandler), reader.set)
 	return reader
 }

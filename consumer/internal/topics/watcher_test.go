@@ -33,7 +33,7 @@ func newFixture(t *testing.T, names []string, p expressions) *fixture {
 	t.Helper()
 	f := &fixture{t: t}
 	note := func(format string, args ...any) { f.events = append(f.events, fmt.Sprintf(format, args...)) }
-	f.Watcher = NewWatcher(NewCache(sarama.NewConfig(), nil), Options{
+	f.Watcher = NewWatcher(NewCache(sarama.NewConfig(), nil, nil), Options{
 		Subscription: subscription(t, names, p),
 		Events: Events{
 			Missing:     func(topic string) { note("TopicMissing{%s}", topic) },

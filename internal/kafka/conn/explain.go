@@ -10,29 +10,45 @@ import (
 	"github.com/IBM/sarama"
 )
 
-// Explain says what may be behind an error of a connection that does not say it.
+// Explain adds the likely cause to a connection error that does not name it.
 func Explain(err error) error {
 	_, plain := errors.AsType[tls.RecordHeaderError](err)
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	switch {
 	case plain:
-		return fmt.Errorf("%w (that port takes connections without TLS: turn Net.TLS off, or use the port for TLS)", err)
+		return fmt.Errorf("%w (that port does not use TLS: turn Net.TLS off, or use the TLS port)", err)
 	case untrusted:
-		return fmt.Errorf("%w (Net.TLS.Config has no authority, or not the name, that the broker's certificate is for)", err)
+		return fmt.Errorf("%w (Net.TLS.Config lacks the authority or the name of the broker's certificate)", err)
 	case errors.Is(err, sarama.ErrSASLAuthenticationFailed):
-		return fmt.Errorf("%w (the broker refuses the login: check Net.SASL)", err)
+		return fmt.Errorf("%w (the broker rejected the credentials: check Net.SASL)", err)
 	}
 	return err
 }
 
-// ExplainOpen is [Explain] for an error of a new connection. Brokers close those on which something else is spoken, after at most
-// a few bytes.
+// openedError is the failure of a request on a connection that was opened.
+type openedError struct{ error }
+
+func (e openedError) Unwrap() error { return e.error }
+
+// AfterOpen marks the error of a request on an open connection, for
+// [ExplainOpen]. Opening includes ApiVersions, so the TLS settings fit the port.
+func AfterOpen(err error) error { return openedError{err} }
+
+// ExplainOpen is [Explain] for a first connection. A broker closes one that uses
+// the wrong security protocol: at once if TLS does not fit, and after ApiVersions
+// if SASL is missing.
 func ExplainOpen(err error, conf *sarama.Config) error {
-	if !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) && !errors.Is(err, syscall.ECONNRESET) {
+	_, opened := errors.AsType[openedError](err)
+	switch {
+	case !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) && !errors.Is(err, syscall.ECONNRESET):
 		return Explain(err)
+	case opened && !conf.Net.SASL.Enable:
+		return fmt.Errorf("%w (the broker closed the connection: the port may require SASL; see Net.SASL)", err)
+	case opened:
+		return err
+	case conf.Net.TLS.Enable:
+		return fmt.Errorf("%w (the broker closed the connection at once: "+
+			"the port may not use TLS, or may require a client certificate)", err)
 	}
-	if conf.Net.TLS.Enable {
-		return fmt.Errorf("%w (it was closed at once: is that the port for TLS, and does it want a certificate?)", err)
-	}
-	return fmt.Errorf("%w (it was closed at once: does that port want TLS?)", err)
+	return fmt.Errorf("%w (the broker closed the connection at once: the port may require TLS; see Net.TLS)", err)
 }

@@ -1,0 +1,114 @@
+package consumer_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+)
+
+// A logText collects what the default handler would print.
+type logText struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (l *logText) Write(b []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(b)
+}
+
+func (l *logText) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
+}
+
+func logTo(cfg *consumer.Config) *logText {
+	l := &logText{}
+	cfg.Logger = slog.New(slog.NewTextHandler(l, nil))
+	return l
+}
+
+// hasInOrder checks that lines match the expressions, in that order.
+func (l *logText) hasInOrder(t *testing.T, lines ...string) {
+	t.Helper()
+	rest := l.String()
+	for _, line := range lines {
+		at := regexp.MustCompile(line).FindStringIndex(rest)
+		if at == nil {
+			t.Fatalf("no further line matches %s:\n%s", line, l)
+		}
+		rest = rest[at[1]:]
+	}
+}
+
+func TestLogFollowsAMember(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		addrs := startCluster(t, embedded.Topic{Name: "orders", Partitions: 6}).Addrs()
+		cfg := config(addrs, "g", "orders")
+		cfg.Start = callbacks.Start{From: callbacks.FromLatest}
+		log := logTo(&cfg)
+		a := start(t, "a", cfg, nil)
+		a.waitOwned(6)
+		start(t, "b", config(addrs, "g", "orders"), nil).waitOwned(3)
+		a.closes()
+		const member = ` group=g member=\S{10,} `
+		log.hasInOrder(t,
+			`"rebalance began" group=g generation=-1 reason="joining for the first time" member=none`,
+			`"partitions assigned"`+member+`generation=1 partitions=orders:0-5\n`,
+			`"no committed offset; using the default start" group=g partitions=orders:0-5 start=latest\n`,
+			`"rebalance ended"`+member+`generation=1 .* took=\S+ owned=orders:0-5\n`,
+			`"rebalance ended"`+member+`generation=2 .* owned=orders:0-5 handing_over=orders:[\d,-]+\n`,
+			`"partitions revoked"`+member+`generation=2 partitions=orders:[\d,-]+\n`,
+			`"shutting down"`+member+`reason=closed\n`,
+			`"partitions revoked"`+member+`generation=\d partitions=orders:[\d,-]+\n`,
+			`"left the group" group=g member=\S{10,}\n`,
+		)
+	})
+}
+
+// The warning comes long before Run gives up, and names the likely cause.
+func TestFirstConnectionIsLogged(t *testing.T) {
+	sasl, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser("PLAIN", "user", "secret"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(sasl.Close)
+	for addr, want := range map[string]string{
+		embeddedtest.Nobody(t): "connection refused",
+		sasl.ListenAddrs()[0]:  "may require SASL",
+	} {
+		cfg := config([]string{addr}, "g", "orders")
+		log := logTo(&cfg)
+		a := start(t, "a", cfg, nil)
+		a.polls("a warning", func() bool { return strings.Contains(log.String(), "retrying") })
+		log.hasInOrder(t, `WARN msg="connecting to the brokers failed; retrying".*`+want)
+		if len(a.result) > 0 || strings.Contains(log.String(), "TLS") {
+			t.Errorf("Run has returned, or TLS is blamed:\n%s", log)
+		}
+	}
+}
+
+func TestConnectErrorBeginsWithItsCause(t *testing.T) {
+	cfg := config([]string{embeddedtest.Nobody(t)}, "g", "orders")
+	cfg.Sarama = embeddedtest.NewConfig()
+	cfg.Sarama.Metadata.Timeout = 200 * time.Millisecond
+	err := start(t, "a", cfg, nil).ended()
+	if text := err.Error(); !errors.Is(err, context.DeadlineExceeded) ||
+		strings.Index(text, "deadline exceeded") < strings.Index(text, "connecting to broker") {
+		t.Errorf("Run returned %v", err)
+	}
+}
