@@ -4,10 +4,11 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 func TestMain(m *testing.M) {
-	embeddedtest.Overlap()
-	embeddedtest.CollectLess()
+	tune.Parallel(16)
+	tune.LessGC()
 	embeddedtest.Main(m)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer/sentinel"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // roleVariable has the test binary play a program, in processes of its own that can be killed.
@@ -20,6 +21,6 @@ func TestMain(m *testing.M) {
 		play(role)
 		os.Exit(0)
 	}
-	embeddedtest.Overlap()
+	tune.Parallel(16)
 	embeddedtest.Main(m)
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/transact"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -262,6 +263,6 @@ var asProcess = func() {}
 
 func TestMain(m *testing.M) {
 	asProcess()
-	embeddedtest.Overlap()
+	tune.Parallel(16)
 	embeddedtest.Main(m)
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/IBM/sarama"
 
 	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
-	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 	// The first meter of go-metrics starts a goroutine that waits for a real
 	// ticker. Inside a bubble, that goroutine would stop the clock.
 	startMeters()
-	embeddedtest.CollectLess()
+	tune.LessGC()
 	m.Run()
 }
 

@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 	// The first meter starts a goroutine that waits for a ticker for ever. It
 	// must not be in a bubble.
 	metrics.NewMeter().Stop()
-	embeddedtest.CollectLess()
+	tune.LessGC()
 	os.Exit(m.Run())
 }
 
