@@ -61,7 +61,7 @@ type options struct {
 	records          int
 	settings         settings
 	deploys          settings // of scenarios that restart many members
-	json             bool
+	json, summary    bool
 	markdown, chart  string
 	check            bool
 	requireJava      bool
@@ -108,6 +108,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	f.StringVar(&o.brokers, "brokers", "", "`1, 3 or both`: on how many; default: assignkit on both, others on 1")
 	f.BoolVar(&o.quick, "quick", false, "one run, few records, fast heartbeats, and unless told otherwise assignkit only, on one broker, without "+strings.Join(tooLong, " and ")+": a minute, to see that everything works")
 	f.BoolVar(&o.json, "json", false, "print JSON instead of tables")
+	f.BoolVar(&o.summary, "summary", false, "print only ratios of joins, leaves and throughput, as Markdown")
 	f.StringVar(&o.markdown, "markdown", "", "also write a page of Markdown to this `file`")
 	f.StringVar(&o.chart, "chart", "", "also draw how long partitions are silent in joins, as SVG, to this `file`")
 	f.BoolVar(&o.check, "check", false, "exit with 1 if a target is missed")
@@ -125,6 +126,9 @@ func parse(args []string, stderr io.Writer) (options, error) {
 		if *chosen == "" {
 			*chosen = "^" + ours + "$"
 		}
+	}
+	if o.json && o.summary {
+		return o, errors.New("-json and -summary exclude each other")
 	}
 	if o.times < 0 {
 		return o, errors.New("-n must not be negative")
@@ -148,11 +152,14 @@ func parse(args []string, stderr io.Writer) (options, error) {
 // write prints what was measured, and writes the files that were asked for. One that cannot be written does not keep the others away.
 func write(o *options, r *Report, stdout io.Writer) error {
 	var errs []error
-	if o.json {
+	switch {
+	case o.json:
 		e := json.NewEncoder(stdout)
 		e.SetIndent("", "  ")
 		errs = append(errs, e.Encode(r))
-	} else {
+	case o.summary:
+		errs = append(errs, r.writeSummary(stdout))
+	default:
 		errs = append(errs, r.writeText(stdout))
 	}
 	if o.chart != "" {

@@ -252,26 +252,33 @@ func (r *Report) writeMarkdown(w io.Writer, picture string) error {
 	if picture != "" {
 		fmt.Fprintf(w, "\n![%s](%s)\n", chartTitle, picture)
 	}
-	clean := strings.NewReplacer("\n", " ", "|", `\|`)
 	for _, t := range r.tables() {
 		fmt.Fprintf(w, "\n## %s\n\n", t.title)
 		if t.note != "" {
 			fmt.Fprintf(w, "%s\n\n", t.note)
 		}
-		fmt.Fprintf(w, "| %s |\n|%s\n", strings.Join(t.head, " | "), strings.Repeat("---|", len(t.head)))
-		for _, cells := range t.rows {
-			for i := range cells {
-				if cells[i] = clean.Replace(cells[i]); cells[i] == missed {
-					cells[i] = "**missed**"
-				}
-			}
-			if _, err := fmt.Fprintf(w, "| %s |\n", strings.Join(cells, " | ")); err != nil {
-				return err
+		if err := t.writeMarkdown(w); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *table) writeMarkdown(w io.Writer) error {
+	clean := strings.NewReplacer("\n", " ", "|", `\|`)
+	fmt.Fprintf(w, "| %s |\n|%s\n", strings.Join(t.head, " | "), strings.Repeat("---|", len(t.head)))
+	for _, cells := range t.rows {
+		for i := range cells {
+			if cells[i] = clean.Replace(cells[i]); cells[i] == missed {
+				cells[i] = "**missed**"
 			}
 		}
-		for _, p := range t.problems {
-			fmt.Fprintf(w, "\n%s\n", clean.Replace(p))
+		if _, err := fmt.Fprintf(w, "| %s |\n", strings.Join(cells, " | ")); err != nil {
+			return err
 		}
+	}
+	for _, p := range t.problems {
+		fmt.Fprintf(w, "\n%s\n", clean.Replace(p))
 	}
 	return nil
 }

@@ -37,8 +37,10 @@ func silence(t *testing.T, p Protocol, before int, change Change) time.Duration 
 	return all[100]
 }
 
-// TestMeasured holds medians against those that docs/benchmarks.md has of clients on a real broker: how long partitions that move are silent when a third
-// member joins, and when one of three leaves. What is processed there comes each 10 ms, and the reader outside the group waits 35 to 100 ms for it.
+// TestMeasured compares medians with those in bench/results.md, from a real
+// broker: how long moved partitions pause when a third member joins, and when one
+// of three leaves. There a record comes every 10 ms, and the reader outside the
+// group waits 35 to 100 ms for it.
 func TestMeasured(t *testing.T) {
 	for _, m := range []struct {
 		protocol Protocol

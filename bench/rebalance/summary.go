@@ -1,0 +1,94 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+)
+
+// writeSummary writes the figures that docs/benchmarks.md shows, as ratios. It
+// fails if a client did, so that a summary never leaves out a peer silently.
+func (r *Report) writeSummary(w io.Writer) error {
+	for _, t := range []table{r.pauseSummary(), r.costSummary()} {
+		if len(t.problems) > 0 {
+			return fmt.Errorf("no summary: %s", strings.Join(t.problems, "; "))
+		}
+		if len(t.rows) > 0 {
+			if err := t.writeMarkdown(w); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// pauseSummary has a row for each client, with its median pauses as multiples of
+// ours.
+func (r *Report) pauseSummary() table {
+	t := table{head: []string{"client"}}
+	var clients []string
+	cells := map[string][]string{}
+	for _, scenario := range []string{"join", "leave"} {
+		rows := slices.DeleteFunc(slices.Clone(r.Rows),
+			func(row Row) bool { return row.Scenario != scenario || row.Brokers != 1 })
+		own := slices.IndexFunc(rows, func(row Row) bool { return row.Client == ours })
+		if own < 0 {
+			continue
+		}
+		t.head = append(t.head, scenario+": moved", scenario+": kept")
+		for i := range rows {
+			row := &rows[i]
+			if row.Problem != "" {
+				t.problems = append(t.problems, row.Client+" failed: "+row.Problem)
+			}
+			if cells[row.Client] == nil {
+				clients = append(clients, row.Client)
+			}
+			for _, of := range []func(*Run) []float64{ofMoved, ofKept} {
+				cells[row.Client] = append(cells[row.Client], multiple(row.collect(of), rows[own].collect(of)))
+			}
+		}
+	}
+	for _, client := range clients {
+		t.rows = append(t.rows, append([]string{client}, cells[client]...))
+	}
+	return t
+}
+
+func multiple(pauses, own []float64) string {
+	if len(pauses) == 0 || len(own) == 0 {
+		return none
+	}
+	return fmt.Sprintf("%.1f × (%.0f ms)", median(pauses)/median(own), median(pauses))
+}
+
+// costSummary has a row for each shape, with our CPU time relative to the peers'.
+func (r *Report) costSummary() table {
+	t := table{head: []string{"records", "Run ÷ franz-go", "RunBatches ÷ franz-go", "Run ÷ Sarama"}}
+	pairs := [][2]string{{recordReader, franzReader}, {batchReader, franzReader}, {recordReader, "sarama ConsumerGroup"}}
+	for i, s := range shapes {
+		loads := r.Loads
+		if i > 0 {
+			loads = r.shape(s.name).Loads
+		}
+		if len(loads) == 0 {
+			continue
+		}
+		row := []string{s.title}
+		for _, pair := range pairs {
+			cell := none
+			if ratio, ok := medianRatio(loads, pair[0], pair[1], ofCPU); ok {
+				cell = fmt.Sprintf("%.2f ×", ratio)
+			}
+			row = append(row, cell)
+		}
+		t.rows = append(t.rows, row)
+		for _, l := range loads {
+			if l.Problem != "" {
+				t.problems = append(t.problems, l.Client+" failed: "+l.Problem)
+			}
+		}
+	}
+	return t
+}

@@ -1,0 +1,30 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestSummary(t *testing.T) {
+	r := &Report{
+		Rows: []Row{
+			{Scenario: "join", Brokers: 1, Client: ours, Runs: []Run{{Moved: []float64{40}, Kept: []float64{50}}}},
+			{Scenario: "join", Brokers: 1, Client: "peer", Runs: []Run{{Moved: []float64{100}, Kept: []float64{25}}}},
+			{Scenario: "join", Brokers: 3, Client: "left out", Runs: []Run{{Moved: []float64{1}}}},
+		},
+		Loads: []Load{{Client: recordReader, CPU: []float64{100}}, {Client: franzReader, CPU: []float64{400}}},
+	}
+	var b strings.Builder
+	if err := r.writeSummary(&b); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"| peer | 2.5 × (100 ms) | 0.5 × (25 ms) |", "| 100 B, 8 partitions | 0.25 × | – | – |"} {
+		if !strings.Contains(b.String(), want) || strings.Contains(b.String(), "left out") {
+			t.Errorf("want %q, and only one broker:\n%s", want, &b)
+		}
+	}
+	r.Rows[1].Problem = "it hangs"
+	if err := r.writeSummary(&b); err == nil || !strings.Contains(err.Error(), "peer failed: it hangs") {
+		t.Errorf("with a failed peer: %v", err)
+	}
+}
