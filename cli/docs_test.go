@@ -24,7 +24,7 @@ func page(t *testing.T, name string) string {
 	return string(text)
 }
 
-// Every scenario in the docs runs, and its assertions hold. A YAML block with a
+// Every scenario in docs/simulate.md runs, and its assertions hold. A YAML block with a
 // name field is a rules file, and must parse.
 func TestScenariosInDocs(t *testing.T) {
 	standard, err := strategy.Parse("sticky")
@@ -32,34 +32,29 @@ func TestScenariosInDocs(t *testing.T) {
 		t.Fatal(err)
 	}
 	asserted := false
-	for _, name := range []string{"README.md", "docs/simulate.md"} {
-		blocks := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(page(t, name), -1)
-		if len(blocks) == 0 {
-			t.Fatalf("there is no scenario in %s", name)
-		}
-		for _, b := range blocks {
-			if regexp.MustCompile("(?m)^name: ").MatchString(b[1]) {
-				if _, err := rules.Parse(name, []byte(b[1])); err != nil {
-					t.Error(err)
-				}
-				continue
-			}
-			s, err := simulation.Read(name, strings.NewReader(b[1]))
-			if err != nil {
+	const name = "docs/simulate.md"
+	for _, b := range regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(page(t, name), -1) {
+		if regexp.MustCompile("(?m)^name: ").MatchString(b[1]) {
+			if _, err := rules.Parse(name, []byte(b[1])); err != nil {
 				t.Error(err)
-				continue
 			}
-			r, err := simulation.Run(t.Context(), s, "sticky", standard)
-			if err != nil {
-				t.Errorf("%s: %v", name, err)
-				continue
-			}
-			failures, err := simulation.Assert(t.Context(), r, s.Assertions)
-			if err != nil || len(failures) > 0 {
-				t.Errorf("%s: %v, %+v", name, err, failures)
-			}
-			asserted = asserted || len(s.Assertions) > 0
+			continue
 		}
+		s, err := simulation.Read(name, strings.NewReader(b[1]))
+		if err != nil {
+			t.Error(err)
+			continue
+		}
+		r, err := simulation.Run(t.Context(), s, "sticky", standard)
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
+			continue
+		}
+		failures, err := simulation.Assert(t.Context(), r, s.Assertions)
+		if err != nil || len(failures) > 0 {
+			t.Errorf("%s: %v, %+v", name, err, failures)
+		}
+		asserted = asserted || len(s.Assertions) > 0
 	}
 	if !asserted {
 		t.Error("no scenario has assertions")

@@ -1,0 +1,59 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/strategy"
+	"github.com/assignkit/assignkit/strategy/strategytest"
+)
+
+func TestReadmeShowsThisProgram(t *testing.T) {
+	readme, err := os.ReadFile("../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	source, err := os.ReadFile("main.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, block, _ := strings.Cut(string(readme), "```go\n")
+	if block, _, _ = strings.Cut(block, "```"); block == "" || !strings.Contains(string(source), block) {
+		t.Errorf("main.go lacks the README's code:\n%s", block)
+	}
+}
+
+func TestContract(t *testing.T) { strategytest.Run(t, func() strategy.Assignor { return modulo{} }) }
+
+func TestConsume(t *testing.T) {
+	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
+	r, w, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func(stdout *os.File) { os.Stdout = stdout }(os.Stdout)
+	os.Stdout = w
+	stop, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	result := make(chan error, 1)
+	go func() {
+		result <- consume(stop, cluster.Addrs())
+		_ = w.Close()
+	}()
+	var lines []string
+	for s := bufio.NewScanner(r); s.Scan(); {
+		if lines = append(lines, s.Text()); len(lines) == 2 {
+			cancel()
+		}
+	}
+	want := []string{"load state for [{orders [0]}]", "orders 0 0", "save state for [{orders [0]}]"}
+	if err := <-result; err != nil || !slices.Equal(lines, want) {
+		t.Errorf("printed %q, returned %v", lines, err)
+	}
+}
