@@ -13,7 +13,8 @@
 // messaging. They are listed in docs/monitoring.md.
 //
 // The package is a separate module, so only programs that import it depend on
-// OpenTelemetry. It is experimental because the conventions are still changing.
+// OpenTelemetry. The conventions are not stable yet, but the compatibility
+// promises in docs/releases.md cover this package.
 package tracing
 
 import (
