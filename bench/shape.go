@@ -18,7 +18,7 @@ const (
 	Equal    Subscriptions = "equal"    // every member reads every topic
 	Half     Subscriptions = "half"     // each member reads each topic with probability 1/2
 	Disjoint Subscriptions = "disjoint" // five sets of members each read their own topics
-	Nested   Subscriptions = "nested"   // the first member reads one topic, each later one a few more
+	Nested   Subscriptions = "nested"   // each member reads the previous member's topics, and may add more
 )
 
 // parts is how many parts [Disjoint] members fall into, as far as there are topics and members.

@@ -101,7 +101,8 @@ type ResetFunc func(ctx context.Context, r Reset) error
 // OnReset registers f for the added partitions, for as long as the member owns
 // them. Code that stores offsets or skips repeated ones needs it. The host calls
 // f on the partition's goroutine, after the last old record and before the first
-// new one. An error is retried as a handler's is, and then ends the consumer.
+// new one. An error is retried like a handler's error, and then stops the
+// consumer.
 //
 // OnReset fails with [ErrEnded] once the callback has returned. It may be called
 // concurrently.

@@ -25,7 +25,8 @@ func TestErrors(t *testing.T) {
 	if !ok || e.Plugin != "rawempty" || e.Op != "assign" || strings.TrimSpace(e.Stderr) != "the cause" {
 		t.Errorf("%+v", e)
 	}
-	want := "plugin rawempty: assign: the plugin's response is invalid: owners of 0 partitions, where the group has " +
+	want := "plugin rawempty: assign: the plugin's response is invalid: the owner list has 0 partitions, but the " +
+		"group has " +
 		"4; it wrote: the cause"
 	if err.Error() != want {
 		t.Errorf("%s, want %s", err, want)

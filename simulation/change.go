@@ -20,7 +20,7 @@ type Change struct {
 	// Set holds new metadata for existing members. Their claims and instance
 	// ids do not change.
 	Set  []strategy.Member
-	Join []strategy.Member // as in Join
+	Join []strategy.Member // new members, as in [Join.Members]
 	// Topics, if not nil, replaces all topics. Partition counts may shrink.
 	Topics []strategy.Topic
 }

@@ -65,7 +65,8 @@ func (e *StoredError) Error() string {
 // The member has reloaded its [Claim]. If it has also told the consumer to read
 // again from there, the error wraps [callbacks.ErrRepositioned]. Otherwise seek
 // to Stored, or restart the consumer. Later records are refused until the lost
-// ones come again. If Kafka no longer has them, [Member.Rewind] to Expected.
+// ones are delivered again. If Kafka no longer has them, call [Member.Rewind]
+// with Expected.
 type BehindError struct {
 	Partition strategy.TopicPartition
 	Stored    int64 // the offset in the database, -1 if there is none

@@ -198,7 +198,7 @@ func TestTLS(t *testing.T) {
 	_ = stdin.Close()
 	_, _ = io.Copy(io.Discard, stdout)
 	if err := cmd.Wait(); err != nil {
-		t.Errorf("it exited: %v", err)
+		t.Errorf("it ended: %v", err)
 	}
 }
 

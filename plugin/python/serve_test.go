@@ -107,8 +107,8 @@ serve(lambda group: eval(group.name), name="evaluates")
 `)
 	for _, c := range []struct{ answer, want string }{
 		{`{"m000": {"tenant000.topic": [0, 1, 2]}}`, ""},
-		{`{"m009": {}}`, "the answer names member 'm009', which is not in the group"},
-		{`{"m000": {"nope": [0]}}`, "the answer names topic 'nope', which is not in the group"},
+		{`{"m009": {}}`, "the answer names member 'm009', who is not of the group"},
+		{`{"m000": {"nope": [0]}}`, "the answer names topic 'nope', which is not of the group"},
 		{`{"m000": {"tenant000.topic": [3]}}`, "the answer names partition 3 of topic 'tenant000.topic', which has 3"},
 		{`{"m000": {"tenant000.topic": [-1]}}`, "the answer names partition -1 of topic 'tenant000.topic', which has 3"},
 		{`{"m000": {"tenant000.topic": [1]}, "m001": {"tenant000.topic": [1]}}`, "partition 1 of topic 'tenant000.topic' is given away twice"},

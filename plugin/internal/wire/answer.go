@@ -106,7 +106,7 @@ func (w *answerWriter) owners(a *strategy.Assignment) ([]int32, error) {
 	if seen < len(a.Members) {
 		for _, id := range slices.Sorted(maps.Keys(a.Members)) {
 			if _, ok := w.members[id]; !ok {
-				return nil, fmt.Errorf("member %q is given something, and is not in the group", id)
+				return nil, fmt.Errorf("member %q has an assignment, but is not in the group", id)
 			}
 		}
 	}
@@ -159,10 +159,11 @@ func set(column []int32, length, i int, v int32) []int32 {
 func (w *answerWriter) number(topic string, partition int32) (int32, error) {
 	t := w.topics.find(topic)
 	if t < 0 {
-		return 0, fmt.Errorf("topic %q is said to be unassigned, and is not in the group", topic)
+		return 0, fmt.Errorf("topic %q is listed as unassigned, but is not in the group", topic)
 	}
 	if n := w.base[t+1] - w.base[t]; partition < 0 || partition >= n {
-		return 0, fmt.Errorf("partition %d of topic %q is said to be unassigned, and the topic has %d", partition, topic, n)
+		return 0, fmt.Errorf("partition %d of topic %q is listed as unassigned, but the topic has %d", partition, topic,
+			n)
 	}
 	return w.base[t] + partition, nil
 }
@@ -172,12 +173,14 @@ func (w *answerWriter) number(topic string, partition int32) (int32, error) {
 func Assignment(t *strategy.Table, r *pluginproto.AssignResponse) (strategy.Assignment, error) {
 	members := t.Group.Members
 	if len(r.Owners) != t.Len() {
-		return strategy.Assignment{}, fmt.Errorf("owners of %d partitions, where the group has %d", len(r.Owners), t.Len())
+		return strategy.Assignment{}, fmt.Errorf("the owner list has %d partitions, but the group has %d",
+			len(r.Owners), t.Len())
 	}
 	for i, o := range r.Owners {
 		if o < 0 || int(o) > len(members) {
 			p := t.Name(i)
-			return strategy.Assignment{}, fmt.Errorf("partition %d of topic %q is given to member number %d of %d", p.Partition, p.Topic, int64(o)-1, len(members))
+			return strategy.Assignment{}, fmt.Errorf("partition %d of topic %q is given to invalid member index "+
+				"%d (count %d)", p.Partition, p.Topic, int64(o)-1, len(members))
 		}
 		r.Owners[i] = o - 1 // the message is ours
 	}
@@ -192,7 +195,8 @@ func Assignment(t *strategy.Table, r *pluginproto.AssignResponse) (strategy.Assi
 	}
 	for _, m := range slices.Sorted(maps.Keys(r.UserData)) {
 		if m < 0 || int(m) >= len(members) {
-			return strategy.Assignment{}, fmt.Errorf("user data for member number %d of %d", m, len(members))
+			return strategy.Assignment{}, fmt.Errorf("user data for invalid member index %d (count %d)", m,
+				len(members))
 		}
 		a.UserData[members[m].ID] = r.UserData[m]
 	}
@@ -248,7 +252,8 @@ func unassignedAt(t *strategy.Table, c *pluginproto.Unassigned, i int) (u strate
 	if len(c.ForMembers) > 0 && c.ForMembers[i] != 0 {
 		m := int64(c.ForMembers[i]) - 1
 		if m < 0 || m >= int64(len(t.Group.Members)) {
-			return u, fmt.Errorf("partition %d of topic %q waits for member number %d of %d", u.Partition, u.Topic, m, len(t.Group.Members))
+			return u, fmt.Errorf("partition %d of topic %q waits for invalid member index %d (count %d)", u.Partition,
+				u.Topic, m, len(t.Group.Members))
 		}
 		u.For = t.Group.Members[m].ID
 	}
@@ -265,7 +270,7 @@ func unassignedAt(t *strategy.Table, c *pluginproto.Unassigned, i int) (u strate
 // place names a partition by its number, which another process sent.
 func place(t *strategy.Table, number int64) (strategy.TopicPartition, error) {
 	if number < 0 || number >= int64(t.Len()) {
-		return strategy.TopicPartition{}, fmt.Errorf("partition number %d of %d", number, t.Len())
+		return strategy.TopicPartition{}, fmt.Errorf("invalid partition index %d (count %d)", number, t.Len())
 	}
 	return t.Name(int(number)), nil
 }

@@ -89,7 +89,8 @@ func describe(t *strategy.Topic, d *pluginproto.TopicDetail, racks []string) (er
 	}
 	for p, n := range d.LeaderRacks {
 		if n < 0 || int(n) > len(racks) {
-			return fmt.Errorf("leaders' racks of topic %q: name number %d of %d", t.Name, int64(n)-1, len(racks))
+			return fmt.Errorf("leaders' racks of topic %q: invalid name index %d (count %d)", t.Name, int64(n)-1,
+				len(racks))
 		}
 		if n > 0 {
 			t.LeaderRacks[p] = racks[n-1]
@@ -176,7 +177,7 @@ func Group(r *pluginproto.AssignRequest) (*strategy.Group, error) {
 	}
 	for _, d := range r.Details {
 		if d.Topic < 0 || int(d.Topic) >= len(g.Topics) {
-			return nil, fmt.Errorf("details of topic number %d of %d", d.Topic, len(g.Topics))
+			return nil, fmt.Errorf("details of invalid topic index %d (count %d)", d.Topic, len(g.Topics))
 		}
 		if err := describe(&g.Topics[d.Topic], d, racks); err != nil {
 			return nil, err
@@ -203,7 +204,7 @@ func Group(r *pluginproto.AssignRequest) (*strategy.Group, error) {
 
 func member(m *pluginproto.Member, topics []string, lists [][]string) (to strategy.Member, err error) {
 	if m.Subscription < 0 || int(m.Subscription) >= len(lists) {
-		return to, fmt.Errorf("subscription number %d of %d", m.Subscription, len(lists))
+		return to, fmt.Errorf("invalid subscription index %d (count %d)", m.Subscription, len(lists))
 	}
 	to = strategy.Member{
 		ID: raw(m.Id), InstanceID: raw(m.InstanceId), Rack: raw(m.Rack), Topics: lists[m.Subscription],
@@ -233,16 +234,16 @@ func partitions(c *pluginproto.Partitions, topics []string) ([]strategy.TopicPar
 	for i, t := range c.Topics {
 		n := int(c.Counts[i])
 		if t < 0 || int(t) >= len(topics) {
-			return nil, fmt.Errorf("topic number %d of %d", t, len(topics))
+			return nil, fmt.Errorf("invalid topic index %d (count %d)", t, len(topics))
 		}
 		if n < 0 || n > len(rest) {
-			return nil, fmt.Errorf("%d partitions of topic %q, where %d are left", n, topics[t], len(rest))
+			return nil, fmt.Errorf("%d partitions of topic %q, but only %d are left", n, topics[t], len(rest))
 		}
 		out[i] = strategy.TopicPartitions{Topic: topics[t], Partitions: rest[:n:n]}
 		rest = rest[n:]
 	}
 	if len(rest) > 0 {
-		return nil, fmt.Errorf("%d partitions of no topic", len(rest))
+		return nil, fmt.Errorf("%d partitions belong to no topic", len(rest))
 	}
 	if len(out) == 0 {
 		return nil, nil
@@ -262,12 +263,12 @@ func runs(counts, numbers []int32, list []string) ([][]string, error) {
 	out := make([][]string, len(counts))
 	for i, n := range counts {
 		if n < 0 || int(n) > len(all) {
-			return nil, fmt.Errorf("%d of partition %d, where %d are left", n, i, len(all))
+			return nil, fmt.Errorf("%d entries for partition %d, but only %d are left", n, i, len(all))
 		}
 		out[i], all = all[:n:n], all[n:]
 	}
 	if len(all) > 0 {
-		return nil, fmt.Errorf("%d of no partition", len(all))
+		return nil, fmt.Errorf("%d entries belong to no partition", len(all))
 	}
 	return out, nil
 }
@@ -277,7 +278,7 @@ func pick(numbers []int32, list []string) ([]string, error) {
 	out := make([]string, len(numbers))
 	for i, n := range numbers {
 		if n < 0 || int(n) >= len(list) {
-			return nil, fmt.Errorf("name number %d of %d", n, len(list))
+			return nil, fmt.Errorf("invalid name index %d (count %d)", n, len(list))
 		}
 		out[i] = list[n]
 	}

@@ -28,7 +28,7 @@ func own(g *strategy.Group, column []int32) error {
 		return err
 	}
 	if total := int(base[len(g.Topics)]); len(column) != total {
-		return fmt.Errorf("owners of %d partitions, where the group has %d", len(column), total)
+		return fmt.Errorf("the owner list has %d partitions, but the group has %d", len(column), total)
 	}
 	writers, numbers, err := newWriters(g, base, column)
 	if err != nil {
@@ -77,7 +77,8 @@ func newWriters(g *strategy.Group, base, column []int32) (writers []writer, numb
 				continue
 			}
 			if o < 0 || int(o) > len(writers) {
-				return nil, nil, fmt.Errorf("partition %d of topic %q is owned by member number %d of %d", p, g.Topics[t].Name, int64(o)-1, len(writers))
+				return nil, nil, fmt.Errorf("partition %d of topic %q is owned by invalid member index %d (count %d)",
+					p, g.Topics[t].Name, int64(o)-1, len(writers))
 			}
 			w := &writers[o-1]
 			w.counts++
