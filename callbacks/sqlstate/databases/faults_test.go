@@ -249,7 +249,8 @@ func TestMemberOfTwoGroups(t *testing.T) {
 		}
 		a := assignment(orders(0))
 		a.Group = "other"
-		if err := m.Assigned(t.Context(), a); err == nil || !strings.Contains(err.Error(), "each consumer needs its own Member") {
+		if err := m.Assigned(t.Context(), a); err == nil ||
+			!strings.Contains(err.Error(), "each consumer needs its own Member") {
 			t.Errorf("the other group's assignment: %v", err)
 		}
 	})
