@@ -27,9 +27,10 @@ func TestBadSignals(t *testing.T) {
 		measure func(ctx context.Context) (map[string][]float64, error)
 		says    string
 	}{
-		"error":     {func(context.Context) (map[string][]float64, error) { return nil, errors.New("no luck") }, "no luck"},
-		"panic":     {func(context.Context) (map[string][]float64, error) { panic("bad day") }, "bad day"},
-		"nothing":   {func(context.Context) (map[string][]float64, error) { return nil, nil }, "nothing about topic orders"},
+		"error": {func(context.Context) (map[string][]float64, error) { return nil, errors.New("no luck") }, "no luck"},
+		"panic": {func(context.Context) (map[string][]float64, error) { panic("bad day") }, "bad day"},
+		"nothing": {func(context.Context) (map[string][]float64, error) { return nil, nil },
+			"no values for topic orders"},
 		"too short": {func(context.Context) (map[string][]float64, error) { return map[string][]float64{"orders": {1}}, nil }, "1 numbers for the 2 partitions"},
 		"NaN": {func(context.Context) (map[string][]float64, error) {
 			return map[string][]float64{"orders": {1, math.NaN()}}, nil

@@ -36,7 +36,7 @@ func newSession(conn net.Conn, ended chan struct{}, kill func() error) *session 
 	}
 	go s.write()
 	go func() {
-		s.ready <- sentinelproto.ReadAnswer(conn)
+		s.ready <- sentinelproto.ReadResponse(conn)
 		if byStream {
 			_, _ = conn.Read(make([]byte, 1)) // nothing more is said
 			close(s.ended)

@@ -47,7 +47,8 @@ class RoundRobin:
 
 serve(RoundRobin)
 `)
-	strategytest.Options{Patience: time.Minute}.Run(t, func() strategy.Assignor { return pythontest.Kept{Assignor: a} })
+	strategytest.Options{Patience: time.Minute}.Run(t,
+		func() strategy.Assignor { return pythontest.Shared{Assignor: a} })
 }
 
 // TestLogs has what a plugin says in the host's log, with its level.

@@ -57,5 +57,6 @@ func TestTemplate(t *testing.T) {
 	if a.Name() != "little-one" {
 		t.Errorf("its name is %q", a.Name())
 	}
-	strategytest.Options{Patience: time.Minute}.Run(t, func() strategy.Assignor { return pythontest.Kept{Assignor: a} })
+	strategytest.Options{Patience: time.Minute}.Run(t,
+		func() strategy.Assignor { return pythontest.Shared{Assignor: a} })
 }

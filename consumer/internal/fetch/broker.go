@@ -2,11 +2,11 @@ package fetch
 
 import "time"
 
-// A broker has the lanes to one Kafka broker.
+// A broker has the loops to one Kafka broker.
 type broker struct {
 	fetcher                        *Fetcher
 	node                           int32
-	offsets, backlog, poll, bridge *lane
+	offsets, backlog, poll, bridge *requestLoop
 	spare                          []*link
 
 	down        bool      // reported as unreachable
@@ -19,8 +19,9 @@ func (f *Fetcher) broker(node int32) *broker {
 	b := f.brokers[node]
 	if b == nil {
 		b = &broker{fetcher: f, node: node}
-		b.offsets = newLane(b, (*lane).findOffsets)
-		b.backlog, b.poll, b.bridge = newLane(b, (*lane).fetch), newLane(b, (*lane).fetch), newLane(b, (*lane).fetch)
+		b.offsets = newRequestLoop(b, (*requestLoop).findOffsets)
+		b.backlog, b.poll, b.bridge = newRequestLoop(b, (*requestLoop).fetch),
+			newRequestLoop(b, (*requestLoop).fetch), newRequestLoop(b, (*requestLoop).fetch)
 		b.poll.session = newSession()
 		f.brokers[node] = b
 	}

@@ -14,8 +14,8 @@ func (f *Fetcher) share() int64 { return max(1, f.cfg.Buffer/8/int64(max(1, len(
 
 // maxBytes returns the size limit for the next response.
 func (f *Fetcher) maxBytes() int32 {
-	// Other lanes may have requests in flight, or start some.
-	return int32(min(int64(f.cfg.MaxBytes), max(f.free()/int64(max(4, f.lanes)), f.share())))
+	// Other loops may have requests in flight, or start some.
+	return int32(min(int64(f.cfg.MaxBytes), max(f.free()/int64(max(4, f.loops)), f.share())))
 }
 
 // hasRoom reports whether the partition may be fetched. An empty one always may.

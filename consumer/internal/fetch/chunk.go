@@ -54,7 +54,7 @@ func checkRecords(raw []byte) recordSet {
 
 // newChunk takes the valid batches from the requested offset on. It returns nil
 // if there are none. It needs no mutex.
-func newChunk(a *ask, readCommitted bool) *chunk {
+func newChunk(a *partitionRequest, readCommitted bool) *chunk {
 	r, raw, start := a.response, a.set.raw[:a.set.valid], Position{a.offset, unknown}
 	var epochs []epochStart
 	end := start

@@ -64,7 +64,7 @@ func (c *Config) validate() error {
 		return errors.New("fetch: Sarama and Brokers are required")
 	}
 	if c.OutOfRange > Fail {
-		return fmt.Errorf("fetch: %d is no way to go on", c.OutOfRange)
+		return fmt.Errorf("fetch: invalid OutOfRange value %d", c.OutOfRange)
 	}
 	err := errors.Join(
 		orDefault("MinBytes", &c.MinBytes, 1),
@@ -93,7 +93,7 @@ func (c *Config) validate() error {
 
 func orDefault[N int32 | int64 | time.Duration](name string, n *N, zero N) error {
 	if *n < 0 {
-		return fmt.Errorf("fetch: %s is %v, which is negative", name, *n)
+		return fmt.Errorf("fetch: invalid %s %v; it cannot be negative", name, *n)
 	}
 	if *n == 0 {
 		*n = zero

@@ -1,21 +1,23 @@
-// Package fetch prefetches the records of partitions and hands them out in
-// batches. It knows leaders, positions, errors and buffers, and nothing of
-// groups, handlers or commits.
+// Package fetch prefetches partitions' records and delivers them in batches. It
+// handles leaders, positions, errors and buffering, but not groups, handlers or
+// commits.
 //
-// Each broker has up to four lanes. A lane has one request in flight, on a
-// connection that it borrows for that time:
+// Each broker has up to four request loops. A loop has one request in flight at
+// a time, and borrows a connection for it:
 //
-//   - The offsets lane finds start offsets and detects truncated logs.
-//   - The backlog lane fetches partitions that are new or behind. The broker
-//     responds at once.
-//   - The poll lane waits for records of partitions that have caught up, in an
+//   - The offsets loop resolves start offsets and detects log truncation.
+//   - The backlog loop fetches partitions that are new or lagging. The broker
+//     responds immediately.
+//   - The poll loop long-polls partitions that have caught up, in an
 //     incremental fetch session.
-//   - The bridge lane polls briefly for partitions that caught up while a poll
-//     was in flight, until the next poll includes them.
+//   - The bridge loop briefly polls partitions that caught up during a long
+//     poll, until the next long poll includes them.
 //
-// So a partition that is full or failing is in no request, and a new one never
-// waits for a long poll. Fetcher.route picks a partition's lane.
+// As a result, a new partition never waits for a long poll. Partitions that are
+// failing or have a full buffer are left out of all requests. Fetcher.route
+// picks the loop for a partition.
 //
-// One mutex guards the fetcher, its brokers, lanes and partitions. Unexported
-// methods expect it to be held, unless they lock it or say otherwise.
+// One mutex guards the fetcher and its brokers, loops and partitions.
+// Unexported methods expect it to be held, unless they lock it or say
+// otherwise.
 package fetch

@@ -19,7 +19,7 @@ var (
 	ErrNoLeader = errors.New("the partition has no leader")
 	// ErrNoRecords is the trouble of a partition whose leader says that there is more to read, and has nothing: for good if what is left was
 	// compacted away, or for now.
-	ErrNoRecords = errors.New("there are no records")
+	ErrNoRecords = errors.New("fetch returned no records")
 
 	// ErrOutOfRange ends a partition whose offset is not in the log, with [Fail].
 	ErrOutOfRange = errors.New("the offset is not in the log")
@@ -30,7 +30,7 @@ var (
 	// ErrTooLarge ends a partition whose next record batch exceeds a limit.
 	ErrTooLarge = records.ErrTooLarge
 	// ErrUnauthorized is the trouble of a partition that the user may not read, for now.
-	ErrUnauthorized = errors.New("not authorised to read the topic")
+	ErrUnauthorized = errors.New("not authorized to read the topic")
 )
 
 // A PartitionError ends a partition: it cannot be read any further. It does not name the partition, as whoever is told of it has that.

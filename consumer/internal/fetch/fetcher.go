@@ -24,7 +24,7 @@ type Fetcher struct {
 	topics   map[string]*topic   // the latest metadata
 	lost     map[*Partition]bool // waiting for metadata
 	find     chan struct{}       // signals that a partition is lost
-	lanes    int                 // running, of all brokers
+	loops    int                 // running, of all brokers
 	buffered int64               // bytes of all partitions
 	starved  []*Partition        // waiting for other partitions to free Buffer
 	ballast  ballast
@@ -58,7 +58,7 @@ func (f *Fetcher) Open(at strategy.TopicPartition, start callbacks.Start, epoch 
 		return nil, fmt.Errorf("fetch: %s-%d: %w", at.Topic, at.Partition, err)
 	}
 	if start.From == callbacks.FromCommitted {
-		return nil, fmt.Errorf("fetch: %s-%d: the committed offset is the group's to find", at.Topic, at.Partition)
+		return nil, fmt.Errorf("fetch: %s-%d: the caller must resolve the committed offset", at.Topic, at.Partition)
 	}
 	p := newPartition(f, at, start, epoch)
 	if f.cfg.TopicID != nil {
@@ -81,8 +81,9 @@ func (f *Fetcher) Open(at strategy.TopicPartition, start callbacks.Start, epoch 
 	return p, nil
 }
 
-// Close ends all partitions and connections, and waits until nothing runs any more. What is under way is not waited for, but a Report that
-// does not return is.
+// Close ends all partitions and connections, and waits until nothing runs any
+// more. What is under way is not waited for, but a Report that does not return
+// is.
 func (f *Fetcher) Close() {
 	f.mu.Lock()
 	f.closed = true

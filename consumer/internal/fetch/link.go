@@ -13,7 +13,7 @@ import (
 // idle is how long an unused connection is kept.
 const idle = 10 * time.Second
 
-// A link is a connection to a broker. A lane borrows one for each round, so a
+// A link is a connection to a broker. A loop borrows one for each round, so a
 // partition usually starts, catches up and polls on a single connection.
 type link struct {
 	*transport.Conn
@@ -30,7 +30,7 @@ func (k *link) close() {
 
 // connect borrows a link to the broker's present address, or makes one. It is
 // called without the mutex.
-func (l *lane) connect() error {
+func (l *requestLoop) connect() error {
 	b := l.broker
 	f, addr := b.fetcher, b.addr()
 	f.mu.Lock()
@@ -64,8 +64,8 @@ func (l *lane) connect() error {
 	return nil
 }
 
-// release gives the lane's link back, or closes it after a failure.
-func (l *lane) release(failed bool) {
+// release gives the loop's link back, or closes it after a failure.
+func (l *requestLoop) release(failed bool) {
 	k := l.link
 	switch l.link = nil; {
 	case k == nil:
@@ -78,7 +78,7 @@ func (l *lane) release(failed bool) {
 	}
 }
 
-// closeSpare closes the links that no lane uses.
+// closeSpare closes the links that no loop uses.
 func (b *broker) closeSpare() {
 	for _, k := range b.spare {
 		k.close()
@@ -89,7 +89,7 @@ func (b *broker) closeSpare() {
 // cut breaks all established connections.
 func (b *broker) cut() {
 	b.closeSpare()
-	for _, l := range []*lane{b.offsets, b.backlog, b.poll, b.bridge} {
+	for _, l := range []*requestLoop{b.offsets, b.backlog, b.poll, b.bridge} {
 		if l.link != nil {
 			l.link.cut(conn.ErrCut)
 		}

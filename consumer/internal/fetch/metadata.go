@@ -117,11 +117,11 @@ func (f *Fetcher) askMetadata(
 		return nil, err
 	case response.ErrorCode == errRebootstrapRequired:
 		f.cfg.Brokers.Replace(nil)
-		return nil, fmt.Errorf("broker %s asks to start again from the bootstrap addresses", c.Addr())
+		return nil, fmt.Errorf("broker %s requires a rebootstrap", c.Addr())
 	case response.ErrorCode != 0:
 		return nil, fmt.Errorf("broker %s: %w", c.Addr(), sarama.KError(response.ErrorCode))
 	case len(response.Brokers) == 0:
-		return nil, fmt.Errorf("broker %s knows no brokers yet", c.Addr())
+		return nil, fmt.Errorf("metadata from broker %s lists no brokers", c.Addr())
 	}
 	return response, nil
 }
@@ -196,7 +196,7 @@ func leaderError(code sarama.KError) error {
 }
 
 var (
-	errRecreated = fmt.Errorf("%w: its topic has another id now", ErrMissing)
+	errRecreated = fmt.Errorf("%w: the topic was recreated with a new ID", ErrMissing)
 	errStale     = errors.New("metadata has an older leader epoch than the partition's last one")
 )
 

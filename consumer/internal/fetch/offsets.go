@@ -12,26 +12,27 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A query is a partition in the offsets lane, as it was when the round began.
+// A query is a partition in the offsets loop, as it was when the round began.
 type query struct {
-	ticket
+	queueEntry
 	leaderEpoch, positionEpoch int32
 	timestamp                  int64      // of its start
 	found                      []Position // one for each request
 	err                        error
 }
 
-// findOffsets does one round of the offsets lane: it checks positions for
+// findOffsets does one round of the offsets loop: it checks positions for
 // truncation, resolves starts, and resets positions that are out of range.
-func (l *lane) findOffsets() {
+func (l *requestLoop) findOffsets() {
 	f := l.broker.fetcher
 	all := l.drain()
 	var unchecked, starting, outside []*query
 	f.mu.Lock()
-	all = slices.DeleteFunc(all, func(t ticket) bool { return !t.valid() })
-	slices.SortFunc(all, func(a, b ticket) int { return a.at.Compare(b.at) })
+	all = slices.DeleteFunc(all, func(t queueEntry) bool { return !t.valid() })
+	slices.SortFunc(all, func(a, b queueEntry) int { return a.at.Compare(b.at) })
 	for _, t := range all {
-		q := &query{ticket: t, leaderEpoch: t.leaderEpoch, positionEpoch: t.next.Epoch, timestamp: timestamp(t.start)}
+		q := &query{queueEntry: t, leaderEpoch: t.leaderEpoch, positionEpoch: t.next.Epoch,
+			timestamp: timestamp(t.start)}
 		switch {
 		case t.next.Offset == unknown:
 			starting = append(starting, q)
@@ -76,7 +77,7 @@ func (l *lane) findOffsets() {
 }
 
 // apply calls then for each query that succeeded, and retries the others.
-func (l *lane) apply(queries []*query, then func(*query)) {
+func (l *requestLoop) apply(queries []*query, then func(*query)) {
 	for _, q := range queries {
 		switch {
 		case !q.valid():
@@ -135,7 +136,7 @@ func record(queries []*query, results map[strategy.TopicPartition]result) {
 
 // epochEnds asks where the epoch of each position ends in the leader's log. It
 // is called without the mutex.
-func (l *lane) epochEnds(queries []*query) error {
+func (l *requestLoop) epochEnds(queries []*query) error {
 	r := kmsg.NewPtrOffsetForLeaderEpochRequest()
 	r.Version, r.ReplicaID = l.link.Version(kmsg.OffsetForLeaderEpoch), -1
 	if len(queries) == 0 || r.Version < 0 {
@@ -170,7 +171,7 @@ func (l *lane) epochEnds(queries []*query) error {
 
 // listOffsets asks for one offset of each partition. It is called without the
 // mutex.
-func (l *lane) listOffsets(queries []*query, timestamp int64, committed bool) error {
+func (l *requestLoop) listOffsets(queries []*query, timestamp int64, committed bool) error {
 	if len(queries) == 0 {
 		return nil
 	}

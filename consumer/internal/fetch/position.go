@@ -94,7 +94,8 @@ func (p *Partition) resume(start, end, latest Position) {
 	case start.Offset <= report.Wanted && report.Wanted <= end.Offset: // a new leader was catching up
 		p.outOfRange = false
 		if p.failures >= maxMissed {
-			p.troubled(fmt.Errorf("broker %d refuses offset %d, although its log has it", p.leader, report.Wanted))
+			p.troubled(fmt.Errorf("broker %d rejected offset %d, although it is within the log", p.leader,
+				report.Wanted))
 		}
 		f.retry(p)
 		return
@@ -103,7 +104,7 @@ func (p *Partition) resume(start, end, latest Position) {
 	case f.cfg.OutOfRange == Fail:
 		report.Next = unknown
 		f.report(report)
-		p.fail(report.Wanted, fmt.Errorf("%w: %d to %d", ErrOutOfRange, start.Offset, end.Offset))
+		p.fail(report.Wanted, fmt.Errorf("%w: the valid range is %d to %d", ErrOutOfRange, start.Offset, end.Offset))
 		return
 	}
 	report.Next = to.Offset

@@ -8,24 +8,25 @@ import (
 // throttle pauses fetching, as the broker asks (KIP-219).
 func (b *broker) throttle(d time.Duration) {
 	until := time.Now().Add(d)
-	// Lanes are throttled at the same time; count that time once.
+	// Loops are throttled at the same time; count that time once.
 	if extra := min(d, until.Sub(b.mutedUntil)); extra > 0 {
 		b.mutedUntil = until
 		b.fetcher.report(Throttled{Broker: b.node, Addr: b.addr(), For: extra})
 	}
 }
 
-// An allowance shrinks a lane's responses until they fit a quota. A broker
-// withholds a response that would exceed the quota. The largest one takes
-// nearly all of it, so other traffic of the same client can block it for ever.
-type allowance struct {
+// A quotaLimit shrinks a loop's responses until they fit the client's quota. A
+// broker withholds a response that would exceed the quota. A response of the
+// maximum size needs nearly the whole quota, so the client's other traffic
+// could block it forever.
+type quotaLimit struct {
 	limit     int64 // bytes; 0 for none
 	last      int64 // size of the last response with records
 	throttled bool  // the previous response was
 }
 
 // observe notes a response, and the limit that its request had.
-func (a *allowance) observe(asked int32, size int64, throttled bool) {
+func (a *quotaLimit) observe(asked int32, size int64, throttled bool) {
 	switch {
 	case size > 0:
 		a.last, a.throttled, a.limit = size, false, min(2*a.limit, math.MaxInt32)
@@ -39,7 +40,7 @@ func (a *allowance) observe(asked int32, size int64, throttled bool) {
 	}
 }
 
-func (a *allowance) apply(maxBytes int32) int32 {
+func (a *quotaLimit) apply(maxBytes int32) int32 {
 	if a.limit == 0 {
 		return maxBytes
 	}

@@ -97,8 +97,8 @@ func log(l *slog.Logger, r Report) {
 	switch r, ok := r.(BrokerTrouble); {
 	case !ok:
 	case r.Err == nil:
-		l.Info("broker can be read from again", "broker", r.Broker, "addr", r.Addr)
+		l.Info("broker fetch recovered", "broker", r.Broker, "addr", r.Addr)
 	default:
-		l.Warn("broker cannot be read from", "broker", r.Broker, "addr", r.Addr, "error", r.Err)
+		l.Warn("broker fetch failed", "broker", r.Broker, "addr", r.Addr, "error", r.Err)
 	}
 }

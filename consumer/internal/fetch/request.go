@@ -20,13 +20,13 @@ const (
 type round struct {
 	request *kmsg.FetchRequest
 	wait    time.Duration
-	asks    []*ask       // named in the request, in order
-	index   map[key]*ask // all that the response may name
-	sets    []recordSet  // of the response's partitions, in order
+	asks    []*partitionRequest       // named in the request, in order
+	index   map[key]*partitionRequest // all that the response may name
+	sets    []recordSet               // of the response's partitions, in order
 }
 
 // fetch sends one fetch request and handles the response.
-func (l *lane) fetch() {
+func (l *requestLoop) fetch() {
 	f := l.broker.fetcher
 	f.mu.Lock()
 	muted := time.Until(l.broker.mutedUntil)
@@ -47,12 +47,12 @@ func (l *lane) fetch() {
 	began := time.Now()
 	response, err := do[*kmsg.FetchResponse](l, r.request, r.wait)
 	if err != nil {
-		l.failed(ticketsOf(r.asks), err)
+		l.failed(entriesOf(r.asks), err)
 		return
 	}
 	news := l.answered(r, response)
 	// A broker that ignores the wait, or keeps refusing the session, must not
-	// make the lane spin.
+	// make the loop spin.
 	if left := r.wait - time.Since(began); news || left < r.wait/2 {
 		l.early = 0
 	} else if l.early++; l.early > 2 {
@@ -60,16 +60,16 @@ func (l *lane) fetch() {
 	}
 }
 
-func ticketsOf(asks []*ask) []ticket {
-	list := make([]ticket, len(asks))
+func entriesOf(asks []*partitionRequest) []queueEntry {
+	list := make([]queueEntry, len(asks))
 	for i, a := range asks {
-		list[i] = a.ticket
+		list[i] = a.queueEntry
 	}
 	return list
 }
 
 // collect builds the next request, or returns nil if it would be empty.
-func (l *lane) collect() *round {
+func (l *requestLoop) collect() *round {
 	f := l.broker.fetcher
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -88,7 +88,7 @@ func (l *lane) collect() *round {
 		s.update(r.request, r.asks)
 		r.index = s.asks
 	} else {
-		r.index = make(map[key]*ask, len(r.asks))
+		r.index = make(map[key]*partitionRequest, len(r.asks))
 		for _, a := range r.asks {
 			r.index[a.key] = a
 		}
@@ -106,14 +106,14 @@ func (l *lane) collect() *round {
 	return r
 }
 
-func lacksID(t ticket) bool { return t.topicID == topicID{} }
+func lacksID(t queueEntry) bool { return t.topicID == topicID{} }
 
 // newRequest returns a request without partitions and without a session.
-func (l *lane) newRequest() *kmsg.FetchRequest {
+func (l *requestLoop) newRequest() *kmsg.FetchRequest {
 	f := l.broker.fetcher
 	r := kmsg.NewPtrFetchRequest()
 	r.Version, r.MinBytes, r.MaxBytes, r.SessionEpoch = l.link.Version(kmsg.Fetch), f.cfg.MinBytes, f.maxBytes(), -1
-	r.MaxBytes = l.allowance.apply(r.MaxBytes)
+	r.MaxBytes = l.quotaLimit.apply(r.MaxBytes)
 	if l == l.broker.backlog && r.MinBytes == 1 {
 		r.MinBytes = 0 // respond at once, except for a remote read
 	}
@@ -128,13 +128,13 @@ func (l *lane) newRequest() *kmsg.FetchRequest {
 
 // take takes the partitions for the next request from the queue, in order. Only
 // the first one that has records is sure to get some.
-func (l *lane) take(maxBytes int32) []ticket {
+func (l *requestLoop) take(maxBytes int32) []queueEntry {
 	f := l.broker.fetcher
 	most := len(l.queue)
 	if l == l.broker.backlog {
 		most = max(8, int(maxBytes/expected))
 	}
-	var list []ticket
+	var list []queueEntry
 	for len(l.queue) > 0 && len(list) < most {
 		switch t := l.queue[0]; {
 		case !t.valid():
@@ -151,12 +151,12 @@ func (l *lane) take(maxBytes int32) []ticket {
 }
 
 // addTo appends a partition to a request.
-func (l *lane) addTo(r *round, p *Partition) {
+func (l *requestLoop) addTo(r *round, p *Partition) {
 	if l.session != nil {
 		p.turn++ // takes it over from the bridge
 	}
-	a := &ask{
-		ticket: ticket{p, p.turn}, key: key{topic: p.at.Topic, partition: p.at.Partition},
+	a := &partitionRequest{
+		queueEntry: queueEntry{p, p.turn}, key: key{topic: p.at.Topic, partition: p.at.Partition},
 		offset: p.next.Offset, epoch: p.leaderEpoch, limit: max(p.fetcher.cfg.PartitionBytes, p.needs),
 	}
 	if r.request.Version >= firstWithTopicIDs {

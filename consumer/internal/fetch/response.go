@@ -25,7 +25,7 @@ const (
 )
 
 // failed handles a request that got no response.
-func (l *lane) failed(list []ticket, err error) {
+func (l *requestLoop) failed(list []queueEntry, err error) {
 	f := l.broker.fetcher
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -33,7 +33,7 @@ func (l *lane) failed(list []ticket, err error) {
 	l.release(true)
 	if l.session != nil {
 		l.session.epoch = 0
-		list = append(list, l.session.tickets()...)
+		list = append(list, l.session.entries()...)
 	}
 	tooLarge := l != l.broker.offsets && errors.Is(err, transport.ErrTooLarge)
 	if !tooLarge {
@@ -55,8 +55,8 @@ func (l *lane) failed(list []ticket, err error) {
 }
 
 // answered handles a response. It reports whether that brought anything, or
-// slows the lane down by itself.
-func (l *lane) answered(r *round, response *kmsg.FetchResponse) (news bool) {
+// slows the loop down by itself.
+func (l *requestLoop) answered(r *round, response *kmsg.FetchResponse) (news bool) {
 	f := l.broker.fetcher
 	named := l.match(r, response)
 	var size int64
@@ -68,7 +68,7 @@ func (l *lane) answered(r *round, response *kmsg.FetchResponse) (news bool) {
 			size += a.chunk.size
 		}
 	}
-	l.allowance.observe(r.request.MaxBytes, size, response.ThrottleMillis > 0)
+	l.quotaLimit.observe(r.request.MaxBytes, size, response.ThrottleMillis > 0)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	defer l.release(false)
@@ -98,7 +98,7 @@ func (l *lane) answered(r *round, response *kmsg.FetchResponse) (news bool) {
 
 // match pairs the response's partitions with their asks. It ignores those that
 // were not asked for or come twice.
-func (l *lane) match(r *round, response *kmsg.FetchResponse) (named []*ask) {
+func (l *requestLoop) match(r *round, response *kmsg.FetchResponse) (named []*partitionRequest) {
 	l.broker.fetcher.mu.Lock()
 	defer l.broker.fetcher.mu.Unlock()
 	sets := r.sets
@@ -116,8 +116,8 @@ func (l *lane) match(r *round, response *kmsg.FetchResponse) (named []*ask) {
 }
 
 // rejected handles an error of the whole request.
-func (l *lane) rejected(r *round, code sarama.KError) {
-	list := ticketsOf(r.asks)
+func (l *requestLoop) rejected(r *round, code sarama.KError) {
+	list := entriesOf(r.asks)
 	if s := l.session; s != nil {
 		s.epoch = 0
 		lost := code == sarama.ErrFetchSessionIDNotFound || code == sarama.ErrInvalidFetchSessionEpoch ||
@@ -125,7 +125,7 @@ func (l *lane) rejected(r *round, code sarama.KError) {
 		if lost && r.request.SessionEpoch != 0 {
 			return // the next request starts a new one
 		}
-		s.id, list = 0, s.tickets()
+		s.id, list = 0, s.entries()
 	}
 	for _, t := range list {
 		if t.valid() {
@@ -137,7 +137,7 @@ func (l *lane) rejected(r *round, code sarama.KError) {
 // settle routes the partitions of a response. Those that got records go last,
 // so that the others come first in the next request. Excused says that the
 // response may omit partitions, because it is throttled or may be full.
-func (l *lane) settle(asks []*ask, excused bool) {
+func (l *requestLoop) settle(asks []*partitionRequest, excused bool) {
 	f, now := l.broker.fetcher, time.Now()
 	var served []*Partition
 	for _, a := range asks {
@@ -167,15 +167,15 @@ func (l *lane) settle(asks []*ask, excused bool) {
 	}
 }
 
-// keep leaves a partition in the lane for the next request.
-func (l *lane) keep(p *Partition) {
+// keep leaves a partition in the loop for the next request.
+func (l *requestLoop) keep(p *Partition) {
 	if l.session == nil {
 		l.add(p)
 	}
 }
 
 // note takes over what a response says about the log and the replica to use.
-func (l *lane) note(a *ask, now time.Time) {
+func (l *requestLoop) note(a *partitionRequest, now time.Time) {
 	f, r := l.broker.fetcher, a.response
 	a.highWatermark, a.readable, a.logStart, a.answered = r.HighWatermark, r.HighWatermark, r.LogStartOffset, now
 	if f.cfg.ReadCommitted && r.LastStableOffset >= 0 {
@@ -188,7 +188,7 @@ func (l *lane) note(a *ask, now time.Time) {
 
 // empty handles a partition that got no records. Owed says that the broker had
 // to send some if there are any: no partition before it got records.
-func (l *lane) empty(a *ask, owed bool) {
+func (l *requestLoop) empty(a *partitionRequest, owed bool) {
 	f, p := l.broker.fetcher, a.Partition
 	was := p.caughtUp
 	p.caughtUp = a.offset >= p.readable && p.source() == l.broker.node
@@ -214,7 +214,7 @@ func (l *lane) empty(a *ask, owed bool) {
 }
 
 // withheld handles a partition that got no records although it should have.
-func (l *lane) withheld(a *ask, cutOff bool) {
+func (l *requestLoop) withheld(a *partitionRequest, cutOff bool) {
 	f, p := l.broker.fetcher, a.Partition
 	switch p.missed++; {
 	case p.missed < maxMissed:
@@ -222,16 +222,16 @@ func (l *lane) withheld(a *ask, cutOff bool) {
 	case p.replica != nobody:
 		l.refused(p, ErrNoRecords)
 	case cutOff:
-		f.setback(p, fmt.Errorf("%w: broker %d sends only part of the batch at offset %d", ErrTooLarge, l.broker.node,
+		f.setback(p, fmt.Errorf("%w: broker %d sent only part of the batch at offset %d", ErrTooLarge, l.broker.node,
 			a.offset))
 	default:
-		f.setback(p, fmt.Errorf("%w: broker %d returns none from offset %d, although there are some before %d",
+		f.setback(p, fmt.Errorf("%w: broker %d returned nothing at offset %d, although the log is readable up to %d",
 			ErrNoRecords, l.broker.node, a.offset, p.readable))
 	}
 }
 
 // partitionError handles an error code of one partition.
-func (l *lane) partitionError(a *ask) {
+func (l *requestLoop) partitionError(a *partitionRequest) {
 	f, p := l.broker.fetcher, a.Partition
 	code, hint := sarama.KError(a.response.ErrorCode), a.response.CurrentLeader
 	err := fmt.Errorf("broker %d: %w", l.broker.node, code)
@@ -251,7 +251,7 @@ func (l *lane) partitionError(a *ask) {
 
 // damaged handles corrupt records. They are fetched again a few times, because
 // the damage may have happened on the way.
-func (l *lane) damaged(p *Partition, err error) {
+func (l *requestLoop) damaged(p *Partition, err error) {
 	if p.replica == nobody && p.failures >= patience && errors.Is(p.trouble, ErrCorrupt) {
 		p.fail(p.next.Offset, err)
 		return
@@ -260,7 +260,7 @@ func (l *lane) damaged(p *Partition, err error) {
 }
 
 // refused handles an error that another broker, or time, may cure.
-func (l *lane) refused(p *Partition, err error) {
+func (l *requestLoop) refused(p *Partition, err error) {
 	f := l.broker.fetcher
 	if p.replica == nobody {
 		f.relead(p, err)

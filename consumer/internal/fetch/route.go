@@ -11,12 +11,12 @@ import (
 const patience = 8
 
 // route starts the partition's next turn: it waits for metadata or buffer
-// space, or joins a lane.
+// space, or joins a loop.
 func (f *Fetcher) route(p *Partition) {
 	if p.err != nil {
 		return
 	}
-	var to *lane
+	var to *requestLoop
 	switch {
 	case p.leader == nobody:
 	case p.next.Offset == unknown || p.outOfRange || p.unchecked():
@@ -40,8 +40,8 @@ func (f *Fetcher) route(p *Partition) {
 }
 
 // move ends the partition's turn. It leaves its session, unless it stays in
-// that lane.
-func (p *Partition) move(to *lane) {
+// that loop.
+func (p *Partition) move(to *requestLoop) {
 	p.turn++
 	p.full = false
 	if to == nil || to.session == nil {

@@ -16,9 +16,10 @@ type key struct {
 	partition int32
 }
 
-// An ask is a partition in a fetch request, as it was when that was built.
-type ask struct {
-	ticket
+// A partitionRequest is one partition of a fetch request, with its state at the
+// time that the request was built.
+type partitionRequest struct {
+	queueEntry
 	key    key
 	offset int64
 	epoch  int32 // of the leader
@@ -34,14 +35,14 @@ type ask struct {
 type session struct {
 	id, epoch int32 // with epoch 0 the next request is a full one
 	byID      bool
-	asks      map[key]*ask
+	asks      map[key]*partitionRequest
 	keys      map[*Partition]key
 	forgotten map[key]bool
 	answered  time.Time
 }
 
 func newSession() *session {
-	return &session{asks: map[key]*ask{}, keys: map[*Partition]key{}, forgotten: map[key]bool{}}
+	return &session{asks: map[key]*partitionRequest{}, keys: map[*Partition]key{}, forgotten: map[key]bool{}}
 }
 
 func (s *session) remove(p *Partition) {
@@ -52,11 +53,11 @@ func (s *session) remove(p *Partition) {
 }
 
 // tickets returns the partitions that have not moved since they were added.
-func (s *session) tickets() []ticket {
-	var list []ticket
+func (s *session) entries() []queueEntry {
+	var list []queueEntry
 	for _, a := range s.asks {
 		if a.valid() {
-			list = append(list, a.ticket)
+			list = append(list, a.queueEntry)
 		}
 	}
 	return list
@@ -64,7 +65,7 @@ func (s *session) tickets() []ticket {
 
 // prepare returns the partitions that the next request must name: the changed
 // ones, or all of them if it starts a new session.
-func (s *session) prepare(changed []ticket, version int16) []ticket {
+func (s *session) prepare(changed []queueEntry, version int16) []queueEntry {
 	hasIDs := version >= firstWithTopicIDs
 	if s.byID && (!hasIDs || slices.ContainsFunc(changed, lacksID)) {
 		s.epoch = 0 // a session cannot mix ids and names
@@ -72,16 +73,16 @@ func (s *session) prepare(changed []ticket, version int16) []ticket {
 	if s.epoch != 0 {
 		return changed
 	}
-	all := append(s.tickets(), changed...)
+	all := append(s.entries(), changed...)
 	// Sorting by topic keeps the request small. It starves no partition, because
-	// one that gets no records moves to the backlog lane.
-	slices.SortFunc(all, func(a, b ticket) int { return a.at.Compare(b.at) })
+	// one that gets no records moves to the backlog loop.
+	slices.SortFunc(all, func(a, b queueEntry) int { return a.at.Compare(b.at) })
 	s.byID = hasIDs && !slices.ContainsFunc(all, lacksID)
 	return all
 }
 
 // update adds the asks, and puts the session's part into the request.
-func (s *session) update(r *kmsg.FetchRequest, asks []*ask) {
+func (s *session) update(r *kmsg.FetchRequest, asks []*partitionRequest) {
 	for _, a := range asks {
 		if a.session == s {
 			s.remove(a.Partition)

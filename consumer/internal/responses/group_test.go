@@ -141,7 +141,8 @@ func TestSyncGroup(t *testing.T) {
 			faults: one(odd("assignment cut off", func(_ *stage, r response) {
 				r.MemberAssignment = r.MemberAssignment[:min(9, len(r.MemberAssignment))]
 			})),
-			java: "throws", franz: "reports it and joins again", want: fatal, says: "assigned cannot be read",
+			java: "throws", franz: "reports it and joins again", want: fatal,
+			says: "decoding the leader's assignment failed",
 		}),
 	}.run(t)
 }

@@ -64,7 +64,7 @@ func TestConsumers(t *testing.T) {
 // join starts a member. What its Run returns is sent to result.
 func join(t *testing.T, brokers []string, a *plugin.Assignor, failures chan<- strategy.Failure) (c *consumer.Consumer, result chan error) {
 	t.Helper()
-	f := strategy.Fallback(pythontest.Kept{Assignor: a}, sticky.Assignor{})
+	f := strategy.Fallback(pythontest.Shared{Assignor: a}, sticky.Assignor{})
 	f.Timeout = time.Minute
 	f.OnFailure = func(f strategy.Failure) { failures <- f }
 	c, err := consumer.New(consumer.Config{

@@ -80,7 +80,7 @@ func (g *group) comeAndGo() {
 
 func (g *group) join() {
 	g.t.Helper()
-	a := strategy.Fallback(pythontest.Kept{Assignor: g.assignor}, sticky.Assignor{})
+	a := strategy.Fallback(pythontest.Shared{Assignor: g.assignor}, sticky.Assignor{})
 	a.OnFailure = func(f strategy.Failure) {
 		g.mu.Lock()
 		defer g.mu.Unlock()

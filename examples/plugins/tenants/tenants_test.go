@@ -16,7 +16,8 @@ import (
 
 func TestContract(t *testing.T) {
 	a := pythontest.Open(t, "tenants")
-	strategytest.Options{Patience: time.Minute}.Run(t, func() strategy.Assignor { return pythontest.Kept{Assignor: a} })
+	strategytest.Options{Patience: time.Minute}.Run(t,
+		func() strategy.Assignor { return pythontest.Shared{Assignor: a} })
 }
 
 // TestUnits runs the plugin's own tests.

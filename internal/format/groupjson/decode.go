@@ -26,7 +26,7 @@ func (d *decoder) decode(line []byte) (_ *strategy.Group, err error) {
 		return nil, err
 	}
 	if d.Peek() != '{' {
-		return nil, problem("wants an object with topics and members, not %s", d.Kind())
+		return nil, problem("expected an object with topics and members, not %s", d.Kind())
 	}
 	d.topics = map[string]int{}
 	if err := d.group(); err != nil {
@@ -55,7 +55,7 @@ type once map[string]bool
 
 func (o once) add(key string) error {
 	if o[key] {
-		return problem("stands twice")
+		return problem("appears twice")
 	}
 	o[key] = true
 	return nil
@@ -127,17 +127,17 @@ func (d *decoder) counts() error {
 			return problem("a topic has no name")
 		}
 		if _, ok := d.topics[name]; ok {
-			return within(jsonscan.Key(name), problem("stands twice"))
+			return within(jsonscan.Key(name), problem("appears twice"))
 		}
 		n, err := d.int()
 		switch {
 		case err != nil:
 			return within(jsonscan.Key(name), err)
 		case n < 0:
-			return within(jsonscan.Key(name), problem("%d is no number of partitions", n))
+			return within(jsonscan.Key(name), problem("invalid partition count %d", n))
 		}
 		if total += int(n); total > d.limit {
-			return within(jsonscan.Key(name), problem("more than %d partitions in all", d.limit))
+			return within(jsonscan.Key(name), problem("more than %d partitions in total", d.limit))
 		}
 		d.topics[name] = len(d.result.Topics)
 		d.result.Topics = append(d.result.Topics, strategy.Topic{Name: name, Partitions: n})
@@ -229,7 +229,7 @@ func (d *decoder) signals() error {
 				return err
 			}
 			if d.measured += int(t.Partitions); d.measured > d.limit {
-				return problem("more than %d numbers of signals in all", d.limit)
+				return problem("more than %d signal values in total", d.limit)
 			}
 			list, err = repeat(list, t.Partitions)
 			if len(list) > 0 {

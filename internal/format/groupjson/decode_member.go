@@ -12,7 +12,7 @@ func (d *decoder) members() error {
 	ids := map[string]int{}
 	return d.list(func(i int) error {
 		if d.Peek() != '{' {
-			return problem("wants an object with an id, not %s", d.Kind())
+			return problem("expected an object with an id, not %s", d.Kind())
 		}
 		m := strategy.Member{Generation: strategy.NoGeneration}
 		if err := d.member(&m); err != nil {
@@ -22,7 +22,7 @@ func (d *decoder) members() error {
 			return within("id", problem("is missing"))
 		}
 		if first, ok := ids[m.ID]; ok {
-			return within("id", problem("%q is members%s already", m.ID, jsonscan.Index(first)))
+			return within("id", problem("%q is already used by members%s", m.ID, jsonscan.Index(first)))
 		}
 		ids[m.ID] = i
 		d.result.Members = append(d.result.Members, m)
@@ -111,7 +111,7 @@ func (d *decoder) memberSignals() (map[string]float64, error) {
 	var signals map[string]float64
 	err := d.object(func(name string) error {
 		if _, ok := signals[name]; ok {
-			return within(jsonscan.Key(name), problem("stands twice"))
+			return within(jsonscan.Key(name), problem("appears twice"))
 		}
 		x, err := d.within(-strategy.MaxWeight)
 		if signals == nil {
@@ -171,7 +171,7 @@ func (d *decoder) labels() (map[string]string, error) {
 	var labels map[string]string
 	err := d.object(func(key string) error {
 		if _, ok := labels[key]; ok {
-			return within(jsonscan.Key(key), problem("stands twice"))
+			return within(jsonscan.Key(key), problem("appears twice"))
 		}
 		value, err := d.string()
 		if labels == nil {

@@ -1,14 +1,24 @@
-// Package groupjson is the project's notation for groups and answers: JSON, one object a line.
+// Package groupjson reads and writes groups and assignments as JSON, one object
+// per line. [Decode] reads a group. The Append functions write groups and
+// assignments in a deterministic order.
 //
-// A group has "topics" (name to number of partitions) and "members"; each member has an "id" and may have "topics", "owned" (topic to
-// partition numbers), "generation", "instance", "rack", "capacity" (1 unless it is given; 0 is a draining member), "labels", "uptime" (in
-// seconds) and "signals" (name to number). A group may also have "racks" (topic to a list of racks for each partition), "weights" (topic to a
-// number for each partition), "leader_racks" (topic to a rack for each partition) and "signals" (name to topic to a number for each
-// partition); lists that are shorter than the topic repeat. null is the same as nothing, and other fields are passed over.
+// A group has these fields:
 //
-// An answer has "assignment" (member to topic to partition numbers) and "unassigned" (reason to topic to partition numbers), or else
-// "error".
+//   - "topics": topic name to partition count (required)
+//   - "members": a list of members (required)
+//   - "racks": topic to a list of racks per partition
+//   - "weights": topic to a number per partition
+//   - "leader_racks": topic to a rack per partition
+//   - "signals": signal name to topic to a number per partition
 //
-// What belongs here: reading groups ([Decode]), writing groups and answers (Append functions), in an order that depends on nothing but
-// the content. What the lines are for, and which come from where, is for the commands to know.
+// A per-partition list repeats if it is shorter than the topic. A null value
+// counts as absent, and unknown fields are ignored.
+//
+// A member needs an "id". Its optional fields are "topics", "owned" (topic to
+// partition numbers), "generation", "instance", "rack", "capacity", "labels",
+// "uptime" (in seconds) and "signals" (name to number). The capacity defaults
+// to 1, and 0 marks a draining member.
+//
+// An assignor's result has "assignment" (member to topic to partition numbers)
+// and "unassigned" (reason to topic to partition numbers), or only "error".
 package groupjson

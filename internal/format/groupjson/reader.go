@@ -64,7 +64,7 @@ func (r *reader) object(f func(key string) error) error {
 		return nil
 	}
 	if !r.Bracket('{') {
-		return problem("wants an object, not %s", r.Kind())
+		return problem("expected an object, not %s", r.Kind())
 	}
 	for !r.Bracket('}') {
 		key, err := r.string()
@@ -84,7 +84,7 @@ func (r *reader) list(f func(i int) error) error {
 		return nil
 	}
 	if !r.Bracket('[') {
-		return problem("wants a list, not %s", r.Kind())
+		return problem("expected a list, not %s", r.Kind())
 	}
 	for i := 0; !r.Bracket(']'); i++ {
 		if err := f(i); err != nil {
@@ -97,7 +97,7 @@ func (r *reader) list(f func(i int) error) error {
 // string reads a string.
 func (r *reader) string() (string, error) {
 	if r.Peek() != '"' {
-		return "", problem("wants a string, not %s", r.Kind())
+		return "", problem("expected a string, not %s", r.Kind())
 	}
 	token := r.Token()
 	raw := token[1 : len(token)-1]
@@ -117,7 +117,7 @@ func (r *reader) string() (string, error) {
 	}
 	var s string
 	if err := json.Unmarshal(token, &s); err != nil {
-		return "", problem("%s is no string: %s", token, err)
+		return "", problem("%s is not a valid string: %s", token, err)
 	}
 	return s, nil
 }
@@ -133,15 +133,15 @@ func (r *reader) optional() (string, error) {
 // int reads a whole number that fits into 32 bits.
 func (r *reader) int() (int32, error) {
 	if r.Kind() != jsonscan.Number {
-		return 0, problem("wants a whole number, not %s", r.Kind())
+		return 0, problem("expected a whole number, not %s", r.Kind())
 	}
 	token := r.Token()
 	if bytes.ContainsAny(token, ".eE") {
-		return 0, problem("wants a whole number without fraction or exponent, not %s", clipped(token))
+		return 0, problem("expected a whole number without fraction or exponent, not %s", clipped(token))
 	}
 	n, err := strconv.ParseInt(string(token), 10, 32)
 	if err != nil {
-		return 0, problem("%s is beyond %d..%d", clipped(token), math.MinInt32, math.MaxInt32)
+		return 0, problem("%s is not within %d..%d", clipped(token), math.MinInt32, math.MaxInt32)
 	}
 	return int32(n), nil
 }
@@ -149,12 +149,12 @@ func (r *reader) int() (int32, error) {
 // float reads a number.
 func (r *reader) float() (float64, error) {
 	if r.Kind() != jsonscan.Number {
-		return 0, problem("wants a number, not %s", r.Kind())
+		return 0, problem("expected a number, not %s", r.Kind())
 	}
 	token := r.Token()
 	f, err := strconv.ParseFloat(string(token), 64)
 	if err != nil {
-		return 0, problem("%s is beyond what a number can be", clipped(token))
+		return 0, problem("%s is out of range for a number", clipped(token))
 	}
 	return f, nil
 }

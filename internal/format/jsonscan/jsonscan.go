@@ -1,7 +1,7 @@
-// Package jsonscan walks through text that is known to be valid JSON.
+// Package jsonscan scans text that is already known to be valid JSON.
 //
-// Decoding into structs would accept duplicate keys and keys in any case, would
-// not say where a value is wrong, and takes several times as long.
+// It replaces decoding into structs, which is several times slower, accepts
+// duplicate keys, ignores the case of keys and does not locate invalid values.
 package jsonscan
 
 import (

@@ -1,6 +1,7 @@
-// Package plaintext undoes what Windows, editors and chat programs do to a
-// text file. It uses only the standard library, so that every reader of users'
-// files can import it.
+// Package plaintext normalizes the line endings, Unicode spaces and invisible
+// characters that Windows, editors and chat programs add to text files. It
+// depends only on the standard library, so any package that reads users' files
+// can import it.
 package plaintext
 
 import (

@@ -202,7 +202,7 @@ func (d *decoder) partition() (int32, error) {
 	at := d.Start()
 	p, err := d.whole()
 	if err == nil && p < 0 {
-		err = problem(at, "%d is no partition", p)
+		err = problem(at, "invalid partition %d", p)
 	}
 	return p, err
 }

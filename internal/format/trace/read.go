@@ -35,9 +35,9 @@ func (e *Error) Unwrap() error { return e.Err }
 // The causes of an [Error] that a caller may want to tell from others.
 var (
 	// ErrVersion is of a line of a version that is not known. Nothing else is made of it.
-	ErrVersion = errors.New("is not known")
+	ErrVersion = errors.New("unsupported trace version")
 	// ErrCut is of a last line that is not whole: its writer ended while it wrote, or is writing it now. All lines before it have been read.
-	ErrCut = errors.New("the last line is not whole")
+	ErrCut = errors.New("the last line is incomplete")
 )
 
 // Read returns the lines of a trace, one at a time; file is how errors name it. It ends with the first error, which is an [*Error].
@@ -119,13 +119,13 @@ func invalid(text []byte, ended bool) *Error {
 	err := json.Unmarshal(text, &value)
 	var syntax *json.SyntaxError
 	if !errors.As(err, &syntax) {
-		return &Error{Err: fmt.Errorf("is no line of a trace: %w", err)}
+		return &Error{Err: fmt.Errorf("invalid trace line: %w", err)}
 	}
 	column := max(1, int(syntax.Offset))
 	if !ended && column >= len(text) && bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) {
 		return &Error{Column: column, Err: ErrCut}
 	}
-	return &Error{Column: column, Err: fmt.Errorf("is no line of a trace: %w", syntax)}
+	return &Error{Column: column, Err: fmt.Errorf("invalid trace line: %w", syntax)}
 }
 
 // head looks for the version and the kind, before anything else is made of a line: those of other versions may have any other field.
@@ -149,11 +149,11 @@ func head(text []byte, names *names) (version int32, is string, failed *Error) {
 	switch {
 	case err != nil && !errors.Is(err, errFound):
 		failed = d.located(err)
-		failed.Err = fmt.Errorf("is no line of a trace: %w", failed.Err)
+		failed.Err = fmt.Errorf("invalid trace line: %w", failed.Err)
 	case !found.has("v") && is == kind: // written by hand or by another program
 		version = Version
 	case !found.has("v"):
-		failed = &Error{Err: errors.New(`is no line of a trace: there is neither "v" nor "kind":"rebalance"`)}
+		failed = &Error{Err: errors.New(`invalid trace line: it has neither "v" nor "kind":"rebalance"`)}
 	}
 	return version, is, failed
 }
@@ -161,9 +161,10 @@ func head(text []byte, names *names) (version int32, is string, failed *Error) {
 // wrongVersion says what to do about a line of another version. There is no older one.
 func wrongVersion(version int32) error {
 	if version < Version {
-		return fmt.Errorf("version %d of traces %w: they begin with 1", version, ErrVersion)
+		return fmt.Errorf("%w %d; versions start at 1", ErrVersion, version)
 	}
-	return fmt.Errorf("version %d of traces %w here, only up to %d: read it with the release that wrote it, or a later one", version, ErrVersion, Version)
+	return fmt.Errorf("%w %d (the latest supported is %d); use the release that wrote it, or a later one",
+		ErrVersion, version, Version)
 }
 
 // errFound ends a look at a line early.

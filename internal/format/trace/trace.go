@@ -1,11 +1,13 @@
-// Package trace is the record of rebalances that a consumer writes and other commands read: JSON, one object a line, versioned.
-// docs/history.md has the format, field by field.
+// Package trace reads and writes rebalance traces. A trace is a versioned JSON
+// file with one object per line. docs/history.md describes its fields.
 //
-// Every member writes a line for every generation that it was part of. The line of the generation's leader has the group as its assignor was
-// asked and what it answered, in the notation of groupjson, so that it can be asked again. User data is not recorded; labels are. Lines with the
-// group may also be made of what a broker has kept.
+// Each member writes one line per generation that it joins. The leader's line
+// also holds the assignor's input and result in the format of package
+// groupjson, so the assignment can be replayed. Labels are recorded, but user
+// data is not. Lines with a group can also be built from a broker's stored
+// group metadata.
 //
-// What belongs here: the lines, writing and reading them. What they make together, the history of a group, is for package replay.
+// Package replay combines the lines into a group's history.
 package trace
 
 import (
@@ -92,7 +94,7 @@ func (r *Rebalance) SetPlan(g *strategy.Group, a *strategy.Assignment, took time
 }
 
 // ErrNotLeader is of a line that does not have the group, as another member's assignor was asked.
-var ErrNotLeader = errors.New("only the line of the leader has the group")
+var ErrNotLeader = errors.New("only the leader's trace line contains the group")
 
 // Strategy returns the group as it was when the leader's assignor was asked, or [ErrNotLeader].
 func (r *Rebalance) Strategy() (*strategy.Group, error) {

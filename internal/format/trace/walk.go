@@ -89,14 +89,14 @@ func (f *fields) add(key string) {
 	}
 }
 
-// A fault is what is wrong, and where.
-type fault struct {
+// A valueError describes an invalid JSON value and its position.
+type valueError struct {
 	at      int // bytes before it
 	path    string
 	problem string
 }
 
-func (f *fault) Error() string {
+func (f *valueError) Error() string {
 	if f.path == "" {
 		return f.problem
 	}
@@ -104,12 +104,12 @@ func (f *fault) Error() string {
 }
 
 func problem(at int, format string, args ...any) error {
-	return &fault{at: at, problem: fmt.Sprintf(format, args...)}
+	return &valueError{at: at, problem: fmt.Sprintf(format, args...)}
 }
 
 // within puts a step in front of the path of err.
 func within(step string, err error) error {
-	var f *fault
+	var f *valueError
 	if errors.As(err, &f) {
 		f.path = jsonscan.Prepend(step, f.path)
 	}
@@ -118,7 +118,7 @@ func within(step string, err error) error {
 
 // located is an error of this decoder as callers see it, but for the file and the line.
 func (d *decoder) located(err error) *Error {
-	var f *fault
+	var f *valueError
 	if errors.As(err, &f) {
 		return &Error{Column: f.at + 1, Err: f}
 	}
@@ -140,7 +140,7 @@ func (d *decoder) object(f func(key string) error) error {
 			return err
 		}
 		if seen.has(key) {
-			return within(step(key), problem(at, "stands twice"))
+			return within(step(key), problem(at, "appears twice"))
 		}
 		seen.add(key)
 		if err := f(key); err != nil {
@@ -189,7 +189,7 @@ func (d *decoder) begin(bracket byte, what string) (some bool, err error) {
 
 // wants is the error about the next value, which is of another kind.
 func (d *decoder) wants(what string) error {
-	return problem(d.Start(), "wants %s, not %s", what, d.Kind())
+	return problem(d.Start(), "expected %s, not %s", what, d.Kind())
 }
 
 // skip ignores a value. It returns an error to fit beside the other readers.
@@ -238,7 +238,7 @@ func (d *decoder) number() (float64, error) {
 	}
 	f, err := strconv.ParseFloat(n, 64)
 	if err != nil {
-		return 0, problem(at, "%.40s is beyond what a number can be", n)
+		return 0, problem(at, "%.40s is out of range for a number", n)
 	}
 	return f, nil
 }
@@ -251,7 +251,7 @@ func (d *decoder) whole() (int32, error) {
 	}
 	i, err := strconv.ParseInt(n, 10, 32)
 	if err != nil {
-		return 0, problem(at, "%.40s is no whole number within %d..%d", n, math.MinInt32, math.MaxInt32)
+		return 0, problem(at, "%.40s is not a whole number within %d..%d", n, math.MinInt32, math.MaxInt32)
 	}
 	return int32(i), nil
 }
@@ -264,7 +264,7 @@ func (d *decoder) time() (time.Time, error) {
 	s := strings.Trim(string(d.Token()), `"`) // a time needs no escapes
 	t, err := time.Parse(time.RFC3339Nano, s)
 	if err != nil {
-		return t, problem(at, "%.40q is no time such as 2026-01-02T15:04:05.6Z", s)
+		return t, problem(at, "%.40q is not a time such as 2026-01-02T15:04:05.6Z", s)
 	}
 	return t.UTC(), nil
 }

@@ -1,14 +1,17 @@
-// Package coordinator is the coordinator's side of Kafka's classic group protocol as a pure state machine: no goroutine, clock, I/O,
-// lock or randomness. One [Machine] is one broker's share of the work for one partition of the log in which groups are kept.
+// Package coordinator implements the coordinator side of Kafka's classic group
+// protocol as a pure state machine. It uses no goroutines, clock, I/O, locks or
+// randomness. One [Machine] coordinates the groups of one partition of the
+// group log (__consumer_offsets in Kafka).
 //
-// The driver's loop:
+// The caller's event loop must:
 //
-//  1. Call [Machine.Step] with what happened and the time, never concurrently.
-//  2. Append [Output.Append] to the log, durably.
+//  1. Call [Machine.Step] with each input and the time, never concurrently.
+//  2. Durably append [Output.Append] to the log.
 //  3. Only then send [Output.Replies].
-//  4. Step with [Tick] when [Output.Wake] has come.
+//  4. Step with [Tick] at [Output.Wake].
 //
-// A machine that is elected reads the whole log before it serves: step with [Elected], read, step with [Replayed]. What is not in the log
-// is forgotten with the machine: who waits in a join, ids that were handed out and not used yet, a generation that nobody has been given
-// an assignment in. That is as much as Kafka's own coordinator forgets.
+// A newly elected machine must read the whole log before it serves requests.
+// Step it with [Elected], read the log, and then step it with [Replayed]. As in
+// Kafka, a failover loses all state that is not in the log: pending joins,
+// unused member IDs and a generation that has no assignment yet.
 package coordinator

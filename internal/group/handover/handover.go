@@ -1,16 +1,21 @@
-// Package handover is what the leader of a cooperative group says about partitions that are to move, so that they are not away meanwhile.
+// Package handover computes the hints that let a cooperative group move
+// partitions with almost no pause in processing.
 //
-// A cooperative group moves a partition in two rounds: in the first it is withheld from its new owner and taken from the old one, in the second
-// it is handed out. The leader announces the second round along with the assignments of the first: when it is to be, and what it will bring
-// to whom. Members then
+// A cooperative group moves a partition in two rebalances. The first revokes it
+// from the old owner, and the second assigns it to the new one. With the first
+// assignment, the leader announces the time of the second rebalance and each
+// member's incoming partitions. Members then:
 //
-//   - read ahead what is to come to them;
-//   - join the second round at the time announced, if they give nothing up;
-//   - process what they are to give up until a little later, and join last, which completes the round at once.
+//   - prefetch their incoming partitions;
+//   - rejoin at the announced time, if they lose no partitions;
+//   - otherwise keep processing slightly longer and rejoin last, which
+//     completes the rebalance immediately.
 //
-// Answers to SyncGroup arrive together, so that the times need no common clock. What belongs here is what to announce. How members follow is
-// part of package membership, and that an assignor keeps to what was announced part of strategy.Cooperative. Members that do not follow,
-// as those of other libraries, are in the group as ever.
+// Times are relative to the SyncGroup response, which all members receive
+// together, so no shared clock is needed. Package membership implements the
+// members' side, and strategy.Cooperative makes the second assignment match the
+// announcement. Members that ignore the hints, such as other clients, work as
+// usual.
 package handover
 
 import (
@@ -65,7 +70,7 @@ func Announce(j *protocol.Join, g *strategy.Group, a *strategy.Assignment, timin
 		return nil // the assignment would not be there either
 	}
 	timing.fill()
-	s := survey{join: j, table: t, timing: timing, coming: map[string][]strategy.TopicPartition{}}
+	s := withheldPartitions{join: j, table: t, timing: timing, coming: map[string][]strategy.TopicPartition{}}
 	s.members()
 	for i := range a.Unassigned {
 		if u := &a.Unassigned[i]; u.Reason == strategy.ReasonWithheld {
@@ -75,8 +80,9 @@ func Announce(j *protocol.Join, g *strategy.Group, a *strategy.Assignment, timin
 	return s.hints(a)
 }
 
-// A survey is what a leader finds out about the partitions that it withholds.
-type survey struct {
+// withheldPartitions collects what the leader needs to announce about the
+// partitions that it leaves unassigned until the second rebalance.
+type withheldPartitions struct {
 	join   *protocol.Join
 	table  *strategy.Table
 	timing Timing
@@ -91,7 +97,7 @@ type survey struct {
 }
 
 // members looks at who is there.
-func (s *survey) members() {
+func (s *withheldPartitions) members() {
 	s.follows, s.releasing = map[string]bool{}, map[strategy.TopicPartition]bool{}
 	for i := range s.join.Members {
 		m := &s.join.Members[i]
@@ -106,7 +112,7 @@ func (s *survey) members() {
 }
 
 // look is about one partition that is withheld.
-func (s *survey) look(u *strategy.Unassigned) {
+func (s *withheldPartitions) look(u *strategy.Unassigned) {
 	p := strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}
 	if u.For != "" && s.follows[u.For] {
 		s.coming[u.For] = append(s.coming[u.For], p)
@@ -126,7 +132,7 @@ func (s *survey) look(u *strategy.Unassigned) {
 }
 
 // hints writes down what was found.
-func (s *survey) hints(a *strategy.Assignment) map[string]protocol.UserData {
+func (s *withheldPartitions) hints(a *strategy.Assignment) map[string]protocol.UserData {
 	f := &protocol.FollowUp{Grace: s.timing.Grace}
 	if s.foreign {
 		f.Grace = max(f.Grace, s.timing.Heartbeat)

@@ -4,8 +4,9 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// planned is a topic as a plan took it to be.
-type planned struct {
+// An assignedTopic is a topic's metadata as the leader used it to compute the
+// assignment.
+type assignedTopic struct {
 	TopicCount
 	seen bool // the machine was told of it, too: that it is not any more tells something then
 }
@@ -33,7 +34,7 @@ func (m *Machine) computed(in Computed) {
 		return
 	}
 	for _, t := range sortedCounts(in.Topics) {
-		m.plan = append(m.plan, planned{TopicCount: t})
+		m.plan = append(m.plan, assignedTopic{TopicCount: t})
 	}
 	m.watch()
 	if in.Withheld {

@@ -152,7 +152,7 @@ func (m *Machine) due() map[strategy.TopicPartition]dueOffset {
 }
 
 // committed settles what was answered, with all that it was the highest of; what may succeed later stays open.
-func (m *Machine) committed(f *flight, codes []wire.Code) {
+func (m *Machine) committed(f *inFlightRequest, codes []wire.Code) {
 	if f.void {
 		return
 	}
@@ -187,7 +187,7 @@ func (m *Machine) committed(f *flight, codes []wire.Code) {
 }
 
 // concluded remembers what is stored.
-func (m *Machine) concluded(f *flight, o wire.Offset, code wire.Code) {
+func (m *Machine) concluded(f *inFlightRequest, o wire.Offset, code wire.Code) {
 	p := o.TopicPartition
 	if f.lost.has(p) {
 		return
@@ -202,7 +202,7 @@ func (m *Machine) concluded(f *flight, o wire.Offset, code wire.Code) {
 
 // commitTrouble deals with a code that concerns the whole commit. A member that takes part in a round is healthy whatever a commit
 // says of generations: it commits again when it has the new one.
-func (m *Machine) commitTrouble(f *flight, code wire.Code) {
+func (m *Machine) commitTrouble(f *inFlightRequest, code wire.Code) {
 	if code == wire.None {
 		m.commitTries = 0
 		return

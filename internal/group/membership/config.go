@@ -77,7 +77,8 @@ var (
 	ErrNoGroup  = errors.New("membership: no group")
 	ErrNoOffers = errors.New("membership: no assignors")
 	// ErrSticky is also that of [Output.Refused].
-	ErrSticky = errors.New("membership: the wire name \"sticky\" has no room for labels, capacity or draining; offer an assignor of another name instead")
+	ErrSticky = errors.New("membership: the \"sticky\" protocol cannot carry labels, capacity or draining; " +
+		"use an assignor with another name")
 )
 
 func (c *Config) validate() error {
@@ -107,14 +108,16 @@ func (c *Config) validate() error {
 		{"longest retry", &c.RetryMax, time.Second},
 	} {
 		if *d.value < 0 {
-			errs = append(errs, fmt.Errorf("membership: the %s time of %v is negative", d.name, *d.value))
+			errs = append(errs, fmt.Errorf("membership: invalid %s duration %v; it cannot be negative", d.name,
+				*d.value))
 		}
 		if *d.value == 0 {
 			*d.value = d.zero
 		}
 	}
 	if c.Heartbeat >= c.Session {
-		errs = append(errs, fmt.Errorf("membership: a heartbeat each %v is too seldom for sessions of %v", c.Heartbeat, c.Session))
+		errs = append(errs, fmt.Errorf("membership: heartbeat interval %v must be shorter than session timeout %v",
+			c.Heartbeat, c.Session))
 	}
 	return errors.Join(errs...)
 }

@@ -17,8 +17,8 @@ import (
 //
 // A member that leaves does the same with all it has. It says that it is draining, and its farewell takes the place of its join.
 
-// next is the round that was announced.
-type next struct {
+// An announcedRound is the follow-up rebalance that the leader has announced.
+type announcedRound struct {
 	since Time          // when it was announced; 0 if none was
 	at    Time          // when to join it; 0 if the group does not know yet when it will be
 	grace time.Duration // how much later to join a round in which something is to be given up
@@ -71,7 +71,7 @@ func (m *Machine) mayCome(p strategy.TopicPartition) bool {
 
 // schedule notes when the next round is to be. A leader may be wrong: it must not keep the group waiting for long.
 func (m *Machine) schedule(f *protocol.FollowUp) {
-	m.next = next{since: max(m.now, 1), grace: min(f.Grace, m.cfg.Rebalance/4)}
+	m.next = announcedRound{since: max(m.now, 1), grace: min(f.Grace, m.cfg.Rebalance/4)}
 	if f.After > 0 {
 		m.next.at = m.now + min(f.After, m.cfg.Rebalance/2)
 		return

@@ -25,7 +25,7 @@ func (m *Machine) advanceJoining() {
 		m.becomeLeaving(leaving{farewell: m.cfg.InstanceID == "", reason: "bad subscription", err: err})
 		return
 	}
-	m.again, m.gatherBy, m.lookBy, m.plan, m.overdue, m.next = Reason{}, 0, 0, nil, 0, next{}
+	m.again, m.gatherBy, m.lookBy, m.plan, m.overdue, m.next = Reason{}, 0, 0, nil, 0, announcedRound{}
 	m.drainTold = m.draining
 	m.nameless = m.memberID == "" && m.cfg.InstanceID != ""
 	m.baseline = m.subscribed()

@@ -78,7 +78,7 @@ func (m *Machine) unnamed() bool {
 }
 
 // syncedLate deals with the answer to a sync, and says whether that is all.
-func (m *Machine) syncedLate(f *flight, code wire.Code) bool {
+func (m *Machine) syncedLate(f *inFlightRequest, code wire.Code) bool {
 	if code == wire.RebalanceInProgress {
 		m.contact = max(m.contact, f.sent)
 		m.adopt(m.round)
@@ -88,7 +88,7 @@ func (m *Machine) syncedLate(f *flight, code wire.Code) bool {
 }
 
 // roundOver deals with a generation that is refused, and says whether there is another to try.
-func (m *Machine) roundOver(f *flight) bool {
+func (m *Machine) roundOver(f *inFlightRequest) bool {
 	if m.completing { // the round is over; perhaps the group is back in the generation before
 		m.completing = false
 		return m.generation != strategy.NoGeneration

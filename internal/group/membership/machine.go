@@ -40,15 +40,15 @@ type Machine struct {
 	cancelled  bool // running was told to end
 	refused    set  // in a running Revoke, and lost meanwhile
 	unsettled  bool
-	retained   set  // not assigned any more, and worked on until next.at; see handover.go
-	coming     set  // promised for the round to come
-	ahead      set  // to be read ahead, as it was said last
-	aheadMoved bool // it may be something else by now
-	next       next // round that was announced
-	revokeTook Time // how long the last Revoke took
-	commitTook Time // how long commits took lately
-	claimed    set  // in the last join that was sent
-	previous   set  // the last assignment, for assignors that claim after giving up
+	retained   set            // not assigned any more, and worked on until next.at; see handover.go
+	coming     set            // promised for the round to come
+	ahead      set            // to be read ahead, as it was said last
+	aheadMoved bool           // it may be something else by now
+	next       announcedRound // round that was announced
+	revokeTook Time           // how long the last Revoke took
+	commitTook Time           // how long commits took lately
+	claimed    set            // in the last join that was sent
+	previous   set            // the last assignment, for assignors that claim after giving up
 
 	// What it wants.
 	topics    []string
@@ -70,12 +70,12 @@ type Machine struct {
 	vanished  set                 // of what it has or is assigned: seen to be deleted
 	baseline  []TopicCount        // of subscribed topics when the last join was sent
 	overdue   Time                // when the follow-up of the member's plan should have come, 0 for none to come
-	plan      []planned           // that the member made as the leader of round
+	plan      []assignedTopic     // that the member made as the leader of round
 
 	// Requests and times.
 	requests    uint64 // IDs given
 	callbacks   uint64
-	flights     [slots]*flight
+	flights     [slots]*inFlightRequest
 	contact     Time // when the last request was sent that the coordinator has answered: the session lasts at least from then
 	calm        Time // when one was sent whose answer told of no rebalance
 	heartbeatAt Time
@@ -89,8 +89,9 @@ type Machine struct {
 	commits     []*commit
 	asked       uint64                                  // commits that were
 	high        map[strategy.TopicPartition]wire.Offset // committed by this member since it has the partition
-	doubtful    map[strategy.TopicPartition]int64       // what a commit asked for whose connection broke; see commit_doubt.go
-	confirmAt   Time
+	// what a commit asked for whose connection broke; see commit_unknown.go
+	doubtful  map[strategy.TopicPartition]int64
+	confirmAt Time
 
 	leave   leaving
 	parting *leaving // leave, once its partitions are handed over

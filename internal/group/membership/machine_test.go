@@ -86,9 +86,9 @@ func TestConfig(t *testing.T) {
 		}
 	}
 	for want, cfg := range map[string]Config{
-		"the longest retry time of -1ns is negative":                    {RetryMax: -1},
-		"a heartbeat each 45s is too seldom for sessions of 45s":        {Heartbeat: 45 * time.Second},
-		"the session time of -1ns is negative\nmembership: a heartbeat": {Session: -1},
+		"invalid longest retry duration -1ns":                             {RetryMax: -1},
+		"heartbeat interval 45s must be shorter than session timeout 45s": {Heartbeat: 45 * time.Second},
+		"duration -1ns; it cannot be negative\nmembership: heartbeat":     {Session: -1},
 	} {
 		cfg.Group, cfg.Offers = "g", []Offer{{Name: "range"}}
 		if _, err := New(cfg); err == nil || !strings.Contains(err.Error(), want) {

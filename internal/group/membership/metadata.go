@@ -43,7 +43,7 @@ func (m *Machine) offers() ([]wire.Offer, error) {
 			out[i].Metadata, err = s.AppendBinary(nil)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("membership: what to say to assignor %q: %w", o.Name, err)
+			return nil, fmt.Errorf("membership: encoding the subscription for assignor %q: %w", o.Name, err)
 		}
 		out[i].Name = o.Name
 	}

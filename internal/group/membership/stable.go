@@ -52,7 +52,7 @@ func (m *Machine) nudged() {
 }
 
 // beaten is told how the group is. An answer that is about another generation than the present one says nothing.
-func (m *Machine) beaten(f *flight, code wire.Code) {
+func (m *Machine) beaten(f *inFlightRequest, code wire.Code) {
 	present := m.generation
 	if m.completing {
 		present = m.round

@@ -10,7 +10,7 @@ import (
 )
 
 // synced is given the assignment, or told why there is none.
-func (m *Machine) synced(f *flight, r wire.SyncReply) {
+func (m *Machine) synced(f *inFlightRequest, r wire.SyncReply) {
 	m.completing = false
 	if m.state == Leaving && m.syncedLate(f, r.Code) {
 		return
@@ -38,7 +38,8 @@ func (m *Machine) synced(f *flight, r wire.SyncReply) {
 	}
 	a, err := protocol.DecodeAssignment(r.Assignment)
 	if err != nil {
-		err = fmt.Errorf("group %s, generation %d: what the leader assigned cannot be read: %w", m.cfg.Group, m.round, err)
+		err = fmt.Errorf("group %s, generation %d: decoding the leader's assignment failed: %w", m.cfg.Group,
+			m.round, err)
 		m.enter(m.round)
 		m.becomeLeaving(leaving{farewell: m.cfg.InstanceID == "", reason: "bad assignment", err: err})
 		return

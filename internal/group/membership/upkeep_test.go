@@ -261,7 +261,7 @@ func TestAssignFailsWhileHandingOver(t *testing.T) {
 // How long others are kept waiting for a Revoke: as long as the last one took, or what commits take of late, but not for one that takes long.
 func TestPatience(t *testing.T) {
 	const ms = time.Millisecond
-	all := next{since: 1} // announced to members who all follow
+	all := announcedRound{since: 1} // announced to members who all follow
 	r := newRig(t, Config{HandOver: true})
 	r.stable()
 	r.m.next = all
@@ -305,15 +305,15 @@ func TestPatience(t *testing.T) {
 func TestPulse(t *testing.T) {
 	r := newRig(t, Config{HandOver: true})
 	for _, c := range []struct {
-		next next
+		next announcedRound
 		now  Time
 		want time.Duration
 	}{
-		{next{}, time.Minute, 3 * time.Second},
-		{next{since: time.Minute}, time.Minute, 30 * time.Millisecond},
-		{next{since: time.Minute}, time.Minute + 20*time.Second, 200 * time.Millisecond},
-		{next{since: 1}, time.Hour, 3 * time.Second},
-		{next{since: time.Minute, at: time.Hour}, time.Minute, 3 * time.Second},
+		{announcedRound{}, time.Minute, 3 * time.Second},
+		{announcedRound{since: time.Minute}, time.Minute, 30 * time.Millisecond},
+		{announcedRound{since: time.Minute}, time.Minute + 20*time.Second, 200 * time.Millisecond},
+		{announcedRound{since: 1}, time.Hour, 3 * time.Second},
+		{announcedRound{since: time.Minute, at: time.Hour}, time.Minute, 3 * time.Second},
 	} {
 		r.m.next, r.m.now = c.next, c.now
 		if got := r.m.pulse(); got != c.want {

@@ -1,6 +1,8 @@
-// Package nudge has members of a group tell each other to look now whether there is a rebalance, instead of at their next heartbeat. A nudge is a
-// datagram that may be lost, late, or sent by anybody: it says nothing but "look", a key keeps strangers out, and who is nudged decides how
-// often to look.
+// Package nudge lets group members notify each other of a rebalance, so that
+// they need not wait for their next heartbeat. A nudge is a datagram that only
+// asks the receiver to send a heartbeat. It may be lost, late or forged. A
+// shared key filters out strangers, and the receiver limits how often it
+// reacts.
 package nudge
 
 import (

@@ -1,20 +1,24 @@
-// Package protocol reads and writes the bytes that members of a classic consumer group exchange inside Kafka's own requests: what a
-// member says when it joins ([Subscription]), what it is given ([Assignment]), the user data in both, and the work of the leader
-// between the two ([DecodeJoin], [Join.EncodeAssignments]).
+// Package protocol encodes and decodes the consumer protocol: the payloads of
+// JoinGroup and SyncGroup that are opaque to the broker. These are the
+// [Subscription], the [Assignment] and the user data in both. The leader uses
+// [DecodeJoin] and [Join.EncodeAssignments] to process a whole group.
 //
-// What belongs here: formats that are opaque to the broker, and nothing but their bytes. What does not: requests and responses of
-// Kafka's protocol and the connections they travel on, when a member joins or syncs, what an assignor decides, and whether a claim
-// holds, which is for [strategy.Tabulate] to say.
+// The package does not send requests, decide when to join or compute
+// assignments. [strategy.Tabulate] decides whether a member's claim to a
+// partition is valid.
 //
-// # Tolerance
+// # Compatibility
 //
-// A group is made of programs of several kinds and ages, and what one of them writes must not stop the others. Readers therefore take
-// what can be understood: versions above the newest known are read as that one, bytes behind the last known field are passed over. What
-// cannot be understood is a [*DecodeError], and the leader sets only that member aside. Writers are strict: they write what Java 4.3
-// writes, byte for byte, and refuse what has no place in the format.
+// A group can mix clients and versions, and one member's metadata must not
+// break the others. Decoders are therefore lenient: they read a newer version
+// as the latest known one and ignore trailing bytes. Invalid input gives a
+// [*DecodeError], and the leader excludes only that member. Encoders are
+// strict. Their output matches the Java 4.3 client byte for byte, and they
+// reject values that the format cannot hold.
 //
 // # Memory
 //
-// Lengths are checked against the bytes that are there before anything is allocated for them, so a reader allocates no more than a
-// small multiple of its input. User data is never copied: it is part of the input, which must not be changed while it is in use.
+// Decoders check each length against the remaining input before they allocate,
+// so they allocate at most a small multiple of the input size. Decoded user
+// data aliases the input, which must not be modified while it is in use.
 package protocol

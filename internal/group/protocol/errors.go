@@ -8,7 +8,7 @@ import (
 // What can be wrong with the bytes of a [DecodeError].
 var (
 	// ErrTruncated means: the bytes end before the field does, or a length reaches past their end.
-	ErrTruncated = errors.New("the bytes end too early")
+	ErrTruncated = errors.New("unexpected end of data")
 	// ErrLength means: a length is negative where there is no such length.
 	ErrLength = errors.New("the length is negative")
 	// ErrVersion means: the version is below 0, so the bytes are no such format at all.
@@ -21,7 +21,7 @@ var (
 
 var (
 	// ErrLimit means: something is larger than its format allows. Writers return it, and readers of [UserData].
-	ErrLimit = errors.New("beyond the limit")
+	ErrLimit = errors.New("limit exceeded")
 	// ErrNoMetadata is what the leader remarks about a member that joined without metadata. Such a member reads nothing.
 	ErrNoMetadata = errors.New("the member sent no metadata")
 )

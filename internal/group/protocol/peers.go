@@ -38,7 +38,7 @@ func (p *Peers) size() int {
 
 func (p *Peers) check() error {
 	if len(p.Addrs) > MaxPeers {
-		return fmt.Errorf("%d peers; %d is the most: %w", len(p.Addrs), MaxPeers, ErrLimit)
+		return fmt.Errorf("%d peers; the maximum is %d: %w", len(p.Addrs), MaxPeers, ErrLimit)
 	}
 	return nil
 }

@@ -201,7 +201,7 @@ func (u *UserData) measure() (s userDataSizes, err error) {
 	}
 	s.assignor = len(u.Assignor)
 	if all := s.all(); all > MaxUserData {
-		return s, fmt.Errorf("%d bytes; %d is the most: %w", all, MaxUserData, ErrLimit)
+		return s, fmt.Errorf("%d bytes; the maximum is %d: %w", all, MaxUserData, ErrLimit)
 	}
 	return s, nil
 }
@@ -232,7 +232,7 @@ func (u *UserData) measureLists(s *userDataSizes) (err error) {
 // checkLabels returns an error for the first label, by key, that may not be there.
 func (u *UserData) checkLabels() error {
 	if len(u.Labels) > MaxLabels {
-		return fmt.Errorf("%d labels; %d is the most: %w", len(u.Labels), MaxLabels, ErrLimit)
+		return fmt.Errorf("%d labels; the maximum is %d: %w", len(u.Labels), MaxLabels, ErrLimit)
 	}
 	for _, key := range slices.Sorted(maps.Keys(u.Labels)) {
 		if err := checkLabel(key, u.Labels[key]); err != nil {

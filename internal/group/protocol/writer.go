@@ -15,7 +15,7 @@ import (
 
 func sizeText(what, s string) (int, error) {
 	if len(s) > math.MaxInt16 {
-		return 0, fmt.Errorf("%s of %d bytes; %d is the most: %w", what, len(s), math.MaxInt16, ErrLimit)
+		return 0, fmt.Errorf("%s of %d bytes; the maximum is %d: %w", what, len(s), math.MaxInt16, ErrLimit)
 	}
 	return 2 + len(s), nil
 }

@@ -1,6 +1,8 @@
-// Package wire has the requests and replies of Kafka's classic group protocol as plain values, without the bytes around them: what the
-// machines of membership and coordinator exchange, and what a driver turns into a client library's messages. Values are not changed
-// once they are sent.
+// Package wire defines the requests and responses of Kafka's classic group
+// protocol as plain values, without their encoding. The state machines in
+// packages membership and coordinator exchange these values, and the event loop
+// converts them to a client library's messages. A value must not be modified
+// after it is sent.
 package wire
 
 import (

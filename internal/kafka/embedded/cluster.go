@@ -196,7 +196,7 @@ func (c *Cluster) send(topic string, partition int32, records []*sarama.Record) 
 	}
 	block := resp.GetBlock(topic, partition)
 	if block == nil {
-		return errors.New("no answer")
+		return errors.New("the response does not include the partition")
 	}
 	if block.Err != sarama.ErrNoError {
 		return block.Err

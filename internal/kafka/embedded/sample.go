@@ -24,7 +24,7 @@ var sampleGroups = []Group{
 }
 
 // samplePast is a bad night: one member goes and comes again and again, and then the job ends.
-var samplePast = Past{Group: "nightly", Topic: sampleTopics[0], Generations: []Generation{
+var sampleStoredGroup = StoredGroup{Group: "nightly", Topic: sampleTopics[0], Generations: []Generation{
 	{41, 120 * time.Minute, []string{"job-1-7c", "job-2-e0", "job-3-51"}},
 	{42, 131 * time.Minute, []string{"job-1-7c", "job-2-e0", "job-3-51", "job-4-9a"}},
 	{43, 134 * time.Minute, []string{"job-1-7c", "job-2-e0", "job-3-51"}},
@@ -54,7 +54,7 @@ func (c *Cluster) fill(ctx context.Context) error {
 	if err := c.Create(ctx, sampleTopics...); err != nil {
 		return err
 	}
-	if err := c.Store(ctx, samplePast); err != nil {
+	if err := c.Store(ctx, sampleStoredGroup); err != nil {
 		return err
 	}
 	members, end := context.WithCancel(context.Background()) // they outlive ctx

@@ -14,7 +14,7 @@ import (
 // Why a record cannot be decoded.
 var (
 	// ErrUnknown means: its key or value has a version that is not known here, as a newer Kafka writes.
-	ErrUnknown = errors.New("a version that is not known")
+	ErrUnknown = errors.New("unsupported version")
 	// ErrMalformed means: its bytes do not have the format that their version says.
 	ErrMalformed = errors.New("malformed")
 )

@@ -1,5 +1,6 @@
-// Package grouplog knows how Kafka keeps groups in the topic __consumer_offsets: which partition a group is in, and what a record there says.
+// Package grouplog decodes the keys and values of the topic __consumer_offsets,
+// and computes which of its partitions stores a group.
 //
-// What belongs here: hashes, keys, values. What does not: asking a cluster, which is for package live, reading the topic, which is for
-// package stored, and the bytes that members send each other, which package protocol reads.
+// It does no I/O. Package live queries a cluster, package stored reads the
+// topic, and package protocol decodes subscriptions and assignments.
 package grouplog

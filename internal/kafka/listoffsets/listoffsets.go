@@ -1,5 +1,6 @@
-// Package listoffsets asks leaders of partitions for offsets of their logs: where these begin and end, and where a time is. It is one request and its
-// answers, of whatever version; over which connection, and what to do about errors, is for who asks.
+// Package listoffsets builds a ListOffsets request and decodes its response, in
+// any version. It finds a partition's start offset, end offset or the offset
+// for a timestamp. The caller provides the connection and handles errors.
 package listoffsets
 
 import (
@@ -27,15 +28,15 @@ func (r *Request) Ask(p strategy.TopicPartition, at int64) {
 	r.asked, r.at = append(r.asked, p), append(r.at, at)
 }
 
-// An Answer is what the leader says of one partition.
-type Answer struct {
+// A Response is the leader's result for one partition.
+type Response struct {
 	Offset int64 // -1 if there is no record of that time or a later one
 	Err    error // [sarama.ErrIncompleteResponse] if the answer lacks the partition, or a [sarama.KError]
 }
 
 // Send asks a broker, which has an answer for each partition, in their order; an error is one of the connection, or of all. Brokers before
 // Kafka 0.10.1 know of no times but the ends.
-func (r *Request) Send(b *sarama.Broker) ([]Answer, error) {
+func (r *Request) Send(b *sarama.Broker) ([]Response, error) {
 	request := sarama.NewOffsetRequest(r.Version)
 	if r.Committed {
 		request.IsolationLevel = sarama.ReadCommitted
@@ -47,26 +48,26 @@ func (r *Request) Send(b *sarama.Broker) ([]Answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	answers := make([]Answer, len(r.asked))
+	answers := make([]Response, len(r.asked))
 	for i, p := range r.asked {
-		answers[i] = answerIn(resp, resp.GetBlock(p.Topic, p.Partition))
+		answers[i] = responseIn(resp, resp.GetBlock(p.Topic, p.Partition))
 	}
 	return answers, nil
 }
 
 // answerIn reads a partition's answer, which before version 1 is a list.
-func answerIn(resp *sarama.OffsetResponse, block *sarama.OffsetResponseBlock) Answer {
+func responseIn(resp *sarama.OffsetResponse, block *sarama.OffsetResponseBlock) Response {
 	switch {
 	case block == nil:
-		return Answer{Offset: -1, Err: sarama.ErrIncompleteResponse}
+		return Response{Offset: -1, Err: sarama.ErrIncompleteResponse}
 	case block.Err != sarama.ErrNoError:
-		return Answer{Offset: -1, Err: block.Err}
+		return Response{Offset: -1, Err: block.Err}
 	case resp.Version > 0:
-		return Answer{Offset: block.Offset}
+		return Response{Offset: block.Offset}
 	case len(block.Offsets) == 0:
-		return Answer{Offset: -1}
+		return Response{Offset: -1}
 	}
-	return Answer{Offset: block.Offsets[0]}
+	return Response{Offset: block.Offsets[0]}
 }
 
 // elsewhere are codes that say that another broker is to be asked.

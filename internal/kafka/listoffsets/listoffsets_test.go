@@ -57,7 +57,7 @@ func TestAnswers(t *testing.T) {
 		{"a list", 0, &sarama.OffsetResponseBlock{Offsets: []int64{7, 3}}, 7, nil},
 		{"an empty list", 0, &sarama.OffsetResponseBlock{}, -1, nil},
 	} {
-		got := answerIn(&sarama.OffsetResponse{Version: test.version}, test.block)
+		got := responseIn(&sarama.OffsetResponse{Version: test.version}, test.block)
 		if got.Offset != test.want || !errors.Is(got.Err, test.err) {
 			t.Errorf("%s: %+v", test.name, got)
 		}

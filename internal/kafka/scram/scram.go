@@ -1,4 +1,5 @@
-// Package scram has SCRAM logins for Sarama, which leaves them to its users.
+// Package scram implements the SCRAM client that Sarama needs for SASL
+// authentication but does not include.
 package scram
 
 import (

@@ -24,7 +24,7 @@ const (
 const reason = "the member's process has died; its sentinel leaves the group for it"
 
 // leave takes the member out of its group. It tries until that has succeeded, is no use, or ctx ends.
-func (k *keeper) leave(ctx context.Context) error {
+func (k *sentinel) leave(ctx context.Context) error {
 	coordinator := k.member.Coordinator
 	var last error
 	for wait := leastWait; ; wait = min(2*wait, mostWait) {
@@ -42,7 +42,7 @@ func (k *keeper) leave(ctx context.Context) error {
 }
 
 // attempt asks once. It reports whether asking again is no use.
-func (k *keeper) attempt(ctx context.Context, coordinator string) (done bool, err error) {
+func (k *sentinel) attempt(ctx context.Context, coordinator string) (done bool, err error) {
 	if coordinator == "" {
 		if coordinator, err = k.find(ctx); err != nil {
 			return errors.Is(err, sarama.ErrGroupAuthorizationFailed), err
@@ -74,7 +74,7 @@ func (k *keeper) attempt(ctx context.Context, coordinator string) (done bool, er
 	return kind == wire.Final, fmt.Errorf("leaving group %s: %w", k.hello.Group, code)
 }
 
-func (k *keeper) request() *sarama.LeaveGroupRequest {
+func (k *sentinel) request() *sarama.LeaveGroupRequest {
 	r := &sarama.LeaveGroupRequest{Version: 4, GroupId: k.hello.Group, MemberId: k.member.ID}
 	member := sarama.MemberIdentity{MemberId: k.member.ID}
 	if k.hello.Instance != "" {
@@ -89,7 +89,7 @@ func (k *keeper) request() *sarama.LeaveGroupRequest {
 }
 
 // find asks brokers for the coordinator.
-func (k *keeper) find(ctx context.Context) (string, error) {
+func (k *sentinel) find(ctx context.Context) (string, error) {
 	addrs := slices.Clone(k.member.Brokers)
 	if k.member.Coordinator != "" && !slices.Contains(addrs, k.member.Coordinator) {
 		addrs = append(addrs, k.member.Coordinator)
@@ -101,11 +101,11 @@ func (k *keeper) find(ctx context.Context) (string, error) {
 	})
 	switch {
 	case err != nil:
-		return "", fmt.Errorf("asking for the coordinator: %w", err)
+		return "", fmt.Errorf("finding the coordinator: %w", err)
 	case resp.Err != sarama.ErrNoError:
-		return "", fmt.Errorf("asking for the coordinator: %w", resp.Err)
+		return "", fmt.Errorf("finding the coordinator: %w", resp.Err)
 	case resp.Coordinator == nil || resp.Coordinator.ID() < 0:
-		return "", fmt.Errorf("asking for the coordinator: %w", sarama.ErrConsumerCoordinatorNotAvailable)
+		return "", fmt.Errorf("finding the coordinator: %w", sarama.ErrConsumerCoordinatorNotAvailable)
 	}
 	return resp.Coordinator.Addr(), nil
 }

@@ -56,8 +56,9 @@ func (t Token) String() string { return "token" }
 // GoString is for %#v.
 func (t Token) GoString() string { return t.String() }
 
-// An Answer goes from the sentinel to the member, once, when it has understood the Hello.
-type Answer struct {
+// A Response is the sentinel's only message to the member. It is sent in reply
+// to the Hello.
+type Response struct {
 	Ready   bool
 	Problem string `json:",omitempty"`
 }
@@ -87,18 +88,19 @@ func lines(r io.Reader) *bufio.Scanner {
 	return s
 }
 
-// ReadAnswer reads the sentinel's.
-func ReadAnswer(r io.Reader) error {
+// ReadResponse reads the sentinel's [Response] and returns an error unless the
+// sentinel is ready.
+func ReadResponse(r io.Reader) error {
 	in := lines(r)
 	if !in.Scan() {
 		return errors.Join(in.Err(), io.ErrUnexpectedEOF)
 	}
-	var a Answer
+	var a Response
 	if err := json.Unmarshal(in.Bytes(), &a); err != nil {
-		return fmt.Errorf("the sentinel's answer: %w", err)
+		return fmt.Errorf("reading the sentinel's response: %w", err)
 	}
 	if !a.Ready {
-		return fmt.Errorf("the sentinel says: %s", a.Problem)
+		return fmt.Errorf("the sentinel reported: %s", a.Problem)
 	}
 	return nil
 }
@@ -107,7 +109,7 @@ func ReadAnswer(r io.Reader) error {
 type tokens struct{ latest *Token }
 
 // errNoToken is why a login fails.
-var errNoToken = errors.New("the member has not told a token")
+var errNoToken = errors.New("the member has not sent an OAuth token")
 
 // Token makes it a [sarama.AccessTokenProvider].
 func (t *tokens) Token() (*sarama.AccessToken, error) {

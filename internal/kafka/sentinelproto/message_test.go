@@ -42,7 +42,7 @@ func keep(t *testing.T, messages ...*sentinelproto.Message) sentinelproto.Outcom
 	near, far := net.Pipe()
 	out := make(chan sentinelproto.Outcome, 1)
 	go func() { out <- sentinelproto.Keep(t.Context(), far) }()
-	go func() { _ = sentinelproto.ReadAnswer(near) }()
+	go func() { _ = sentinelproto.ReadResponse(near) }()
 	for _, m := range messages {
 		line, err := sentinelproto.Encode(m)
 		if err != nil {
@@ -242,14 +242,14 @@ func TestKeepUnderstandsNothing(t *testing.T) {
 	}
 }
 
-func TestReadAnswer(t *testing.T) {
+func TestReadResponse(t *testing.T) {
 	for text, want := range map[string]string{
 		`{"Ready":true}` + "\n":       "",
 		`{"Problem":"no way"}` + "\n": "no way",
 		"":                            io.ErrUnexpectedEOF.Error(),
 		"what?\n":                     "invalid character",
 	} {
-		err := sentinelproto.ReadAnswer(strings.NewReader(text))
+		err := sentinelproto.ReadResponse(strings.NewReader(text))
 		if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
 			t.Errorf("%q: %v", text, err)
 		}

@@ -55,10 +55,10 @@ func SettingsOf(conf *sarama.Config, roots []byte) (Settings, Problems) {
 		Version: conf.Version.String(), ClientID: conf.ClientID, KeepAlive: conf.Net.KeepAlive,
 		Dial: conf.Net.DialTimeout, Read: conf.Net.ReadTimeout, Write: conf.Net.WriteTimeout,
 	}
-	problems.add(conf.Net.Proxy.Enable, "Net.Proxy", "its dialer lives in this process only: leave it out, and route the connections otherwise")
+	problems.add(conf.Net.Proxy.Enable, "Net.Proxy", "a dialer cannot be passed to another process; connect without it")
 	if a := conf.Net.LocalAddr; a != nil {
 		_, tcp := a.(*net.TCPAddr)
-		problems.add(!tcp, "Net.LocalAddr", "a *net.TCPAddr can be told")
+		problems.add(!tcp, "Net.LocalAddr", "only a *net.TCPAddr is supported")
 		s.LocalAddr = a.String()
 	}
 	if conf.Net.TLS.Enable {
@@ -69,7 +69,8 @@ func SettingsOf(conf *sarama.Config, roots []byte) (Settings, Problems) {
 			Mechanism: login.Mechanism, Version: login.Version, Handshake: login.Handshake, AuthIdentity: login.AuthIdentity,
 			User: login.User, Password: login.Password, ScramAuthzID: login.SCRAMAuthzID,
 		}
-		problems.add(!tellable(login.Mechanism), "Net.SASL.Mechanism", fmt.Sprintf("%s needs what lives in this process only; PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and OAUTHBEARER can be told", login.Mechanism))
+		problems.add(!tellable(login.Mechanism), "Net.SASL.Mechanism",
+			fmt.Sprintf("%s is not supported; use PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER", login.Mechanism))
 	}
 	return s, problems
 }

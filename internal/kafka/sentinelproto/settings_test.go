@@ -97,15 +97,20 @@ func TestProblems(t *testing.T) {
 		{"a local socket", func(c *sarama.Config) { c.Net.LocalAddr = &net.UnixAddr{Name: "x", Net: "unix"} }, nil, "Net.LocalAddr ("},
 		{"Kerberos", func(c *sarama.Config) { c.Net.SASL.Enable, c.Net.SASL.Mechanism = true, sarama.SASLTypeGSSAPI }, nil, "Net.SASL.Mechanism (GSSAPI"},
 		{"tokens", func(c *sarama.Config) { c.Net.SASL.Enable, c.Net.SASL.Mechanism = true, sarama.SASLTypeOAuth }, nil, ""},
-		{"a pool", func(c *sarama.Config) { c.Net.TLS.Enable, c.Net.TLS.Config = true, &tls.Config{RootCAs: pool} }, nil, "RootCAs (a pool does not say"},
-		{"another pool", func(c *sarama.Config) { c.Net.TLS.Enable, c.Net.TLS.Config = true, &tls.Config{RootCAs: pool} }, others, "RootCAs (a pool does not say"},
+		{"a pool", func(c *sarama.Config) { c.Net.TLS.Enable, c.Net.TLS.Config = true, &tls.Config{RootCAs: pool} },
+			nil, "RootCAs (a certificate pool cannot be read"},
+		{"another pool", func(c *sarama.Config) {
+			c.Net.TLS.Enable, c.Net.TLS.Config = true,
+				&tls.Config{RootCAs: pool}
+		}, others, "RootCAs (a certificate pool cannot be read"},
 		{"a pool that is told", func(c *sarama.Config) { c.Net.TLS.Enable, c.Net.TLS.Config = true, &tls.Config{RootCAs: pool} }, roots, ""},
 		{"callbacks", func(c *sarama.Config) {
 			c.Net.TLS.Enable, c.Net.TLS.Config = true, &tls.Config{
 				VerifyConnection:     func(tls.ConnectionState) error { return nil },
 				GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return nil, nil },
 			}
-		}, nil, "GetClientCertificate (it cannot be told: use Certificates and RootCAs); Net.TLS.Config.VerifyConnection ("},
+		}, nil, "GetClientCertificate (not supported; use Certificates and RootCAs); " +
+			"Net.TLS.Config.VerifyConnection ("},
 		{"a key elsewhere", func(c *sarama.Config) {
 			elsewhere := own
 			elsewhere.PrivateKey = struct{}{}

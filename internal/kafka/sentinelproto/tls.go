@@ -36,7 +36,8 @@ func tlsOf(c *tls.Config, roots []byte, problems *Problems) *TLS {
 	t.CipherSuites, t.Curves, t.NextProtos = c.CipherSuites, c.CurvePreferences, c.NextProtos
 	if c.RootCAs != nil {
 		own, err := pool(roots)
-		problems.add(err != nil || !own.Equal(c.RootCAs), "Net.TLS.Config.RootCAs", "a pool does not say what is in it: set Roots to the same authorities, in PEM")
+		problems.add(err != nil || !own.Equal(c.RootCAs), "Net.TLS.Config.RootCAs",
+			"a certificate pool cannot be read; set Roots to the same certificates, in PEM")
 		t.Roots = roots
 	}
 	for _, f := range []struct {
@@ -46,11 +47,12 @@ func tlsOf(c *tls.Config, roots []byte, problems *Problems) *TLS {
 		{c.GetClientCertificate != nil, "GetClientCertificate"}, {c.VerifyPeerCertificate != nil, "VerifyPeerCertificate"},
 		{c.VerifyConnection != nil, "VerifyConnection"}, {c.EncryptedClientHelloConfigList != nil, "EncryptedClientHelloConfigList"},
 	} {
-		problems.add(f.is, "Net.TLS.Config."+f.name, "it cannot be told: use Certificates and RootCAs")
+		problems.add(f.is, "Net.TLS.Config."+f.name, "not supported; use Certificates and RootCAs")
 	}
 	for i := range c.Certificates {
 		key, err := x509.MarshalPKCS8PrivateKey(c.Certificates[i].PrivateKey)
-		problems.add(err != nil, fmt.Sprintf("Net.TLS.Config.Certificates[%d]", i), "its key cannot be read: give one that is in memory")
+		problems.add(err != nil, fmt.Sprintf("Net.TLS.Config.Certificates[%d]", i),
+			"the private key cannot be exported; use an in-memory key")
 		t.Certificates = append(t.Certificates, Certificate{c.Certificates[i].Certificate, key})
 	}
 	return t

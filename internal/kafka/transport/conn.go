@@ -109,7 +109,8 @@ func Do[R kmsg.Response](ctx context.Context, c *Conn, request kmsg.Request, tim
 
 func (c *Conn) do(ctx context.Context, request kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
 	if request.GetVersion() < 0 {
-		return nil, fmt.Errorf("%w: none fits both the broker and Version %v", sarama.ErrUnsupportedVersion,
+		return nil, fmt.Errorf("%w: no version is supported by both the broker and Version %v",
+			sarama.ErrUnsupportedVersion,
 			c.conf.Version)
 	}
 	if wait := time.Until(c.mutedUntil); wait > 0 {

@@ -33,7 +33,7 @@ type body struct {
 // read reads the response to a request.
 func (c *Conn) read(request kmsg.Request, timeout time.Duration) *body {
 	var head [8]byte
-	socket := patientReader{c, timeout}
+	socket := deadlineReader{c, timeout}
 	_, err := io.ReadFull(socket, head[:])
 	size, correlation := int32(binary.BigEndian.Uint32(head[:])), int32(binary.BigEndian.Uint32(head[4:]))
 	switch {
@@ -154,14 +154,14 @@ func (b *body) tags() {
 	}
 }
 
-// A patientReader renews the deadline with each read, so that a slow link does
-// not count as a silent one.
-type patientReader struct {
+// A deadlineReader renews the deadline on each read, so that a slow connection
+// does not time out while data still arrives.
+type deadlineReader struct {
 	conn    *Conn
 	timeout time.Duration
 }
 
-func (r patientReader) Read(b []byte) (int, error) {
+func (r deadlineReader) Read(b []byte) (int, error) {
 	// Only a closed connection refuses the deadline, and Read reports that.
 	_ = r.conn.socket.SetReadDeadline(time.Now().Add(r.timeout))
 	return r.conn.socket.Read(b)

@@ -14,7 +14,7 @@ import (
 // authenticate lends the connection to a sarama.Broker for its SASL exchange.
 // On the wire, re-authentication looks the same as the first time.
 func (c *Conn) authenticate(ctx context.Context) error {
-	lent := &loan{Conn: c.socket}
+	lent := &borrowedConn{Conn: c.socket}
 	conf := sarama.NewConfig() // with its own metric registry, which Close empties
 	conf.Net, conf.ClientID = c.conf.Net, c.conf.ClientID
 	conf.Net.TLS.Enable, conf.Net.TLS.Config = false, nil
@@ -49,23 +49,24 @@ func (c *Conn) authenticate(ctx context.Context) error {
 	return nil
 }
 
-// A loan is a connection that Sarama cannot close. It records the last
-// response, because Sarama does not export the session's lifetime.
-type loan struct {
+// A borrowedConn is a connection that Sarama can use but not close. It records
+// the last response, because Sarama does not export the SASL session's
+// lifetime.
+type borrowedConn struct {
 	net.Conn
 	response []byte
 }
 
-func (l *loan) Dial(_, _ string) (net.Conn, error) { return l, nil }
+func (l *borrowedConn) Dial(_, _ string) (net.Conn, error) { return l, nil }
 
-func (l *loan) Close() error { return nil }
+func (l *borrowedConn) Close() error { return nil }
 
-func (l *loan) Write(b []byte) (int, error) {
+func (l *borrowedConn) Write(b []byte) (int, error) {
 	l.response = nil
 	return l.Conn.Write(b)
 }
 
-func (l *loan) Read(b []byte) (int, error) {
+func (l *borrowedConn) Read(b []byte) (int, error) {
 	n, err := l.Conn.Read(b)
 	l.response = append(l.response, b[:n]...)
 	return n, err

@@ -1,5 +1,5 @@
-// Package embeddedtest is what tests on an embedded cluster share: starting it, connections that break, and waiting. What a test does on
-// the cluster stays with the test.
+// Package embeddedtest has helpers for tests that use an embedded cluster:
+// starting the cluster, breaking connections and waiting for conditions.
 package embeddedtest
 
 import (

@@ -13,10 +13,11 @@ type checker interface {
 	started(p *Process, tp strategy.TopicPartition) error // delivery of a partition
 }
 
-// silent is a checker that only says something where it says so.
-type silent struct{}
+// A noopChecker reports nothing. Checkers embed it and override the methods
+// that they need.
+type noopChecker struct{}
 
-func (silent) after(*World) error                              { return nil }
-func (silent) begun(*Process, *membership.Callback) error      { return nil }
-func (silent) ended(*Process, *membership.Callback) error      { return nil }
-func (silent) started(*Process, strategy.TopicPartition) error { return nil }
+func (noopChecker) after(*World) error                              { return nil }
+func (noopChecker) begun(*Process, *membership.Callback) error      { return nil }
+func (noopChecker) ended(*Process, *membership.Callback) error      { return nil }
+func (noopChecker) started(*Process, strategy.TopicPartition) error { return nil }

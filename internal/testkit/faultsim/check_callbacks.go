@@ -17,11 +17,12 @@ type callbackChecker struct {
 type paired struct {
 	running bool
 	state   map[strategy.TopicPartition]membership.Kind // Assign: had one; Revoke or Lost: in one that runs; none: not announced
-	lost    map[strategy.TopicPartition]tenure          // the last time
+	lost    map[strategy.TopicPartition]ownership       // the last time
 }
 
-// A tenure is as whom a process has a partition.
-type tenure struct {
+// An ownership is the member ID and generation under which a process owns a
+// partition.
+type ownership struct {
 	member     string
 	generation int32
 }
@@ -31,7 +32,8 @@ func (c *callbackChecker) of(p *Process) *paired {
 		c.procs = map[*Process]*paired{}
 	}
 	if c.procs[p] == nil {
-		c.procs[p] = &paired{state: map[strategy.TopicPartition]membership.Kind{}, lost: map[strategy.TopicPartition]tenure{}}
+		c.procs[p] = &paired{state: map[strategy.TopicPartition]membership.Kind{},
+			lost: map[strategy.TopicPartition]ownership{}}
 	}
 	return c.procs[p]
 }
@@ -57,7 +59,7 @@ func (c *callbackChecker) begun(p *Process, call *membership.Callback) error {
 		return fmt.Errorf("%s: %v of nothing", p.Name, call.Kind)
 	}
 	member, _, _ := p.Machine.Identity()
-	as := tenure{member, call.Generation}
+	as := ownership{member, call.Generation}
 	for _, tp := range call.Partitions {
 		if call.Kind == membership.Assign && s.lost[tp] == as {
 			return fmt.Errorf("%s: has %s-%d again in generation %d, in which it has lost it", p.Name, tp.Topic, tp.Partition, call.Generation)

@@ -11,7 +11,7 @@ import (
 // or a commit is carried out that its own member abandoned with a connection, or made for the topic before. [World.Unsettled] demands that this
 // be mended.
 type offsetChecker struct {
-	silent
+	noopChecker
 	read int // records of the log
 	last map[strategy.TopicPartition]stored
 }

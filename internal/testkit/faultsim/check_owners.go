@@ -8,7 +8,7 @@ import (
 
 // ownerChecker looks for two members that work on one partition and may both commit. In a strict world, for two that work on it at all.
 type ownerChecker struct {
-	silent
+	noopChecker
 	owner map[strategy.TopicPartition]*Process
 }
 

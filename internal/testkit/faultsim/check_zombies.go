@@ -9,7 +9,7 @@ import (
 
 // zombieChecker looks for a process that is cut off from the group, works on, and should have noticed: its session has ended, also where a
 // join was under way when it was cut off, for which the connection waits longer.
-type zombieChecker struct{ silent }
+type zombieChecker struct{ noopChecker }
 
 func (zombieChecker) after(w *World) error {
 	for _, p := range w.procs {

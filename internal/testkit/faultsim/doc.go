@@ -1,9 +1,10 @@
-// Package faultsim runs a group's members and coordinators in virtual time, on a
-// network that delays, breaks and loses messages, and checks the invariants
-// after every event. A history is one run; its seed decides everything in it.
+// Package faultsim is a fault-injection simulation of a consumer group. It runs
+// members and coordinators in virtual time, on a network that delays and loses
+// messages, and checks invariants after every event. A run, called a history,
+// is fully determined by its seed.
 //
-// The network does only what TCP allows. On one connection, messages arrive in
-// order and once, or the connection breaks. A request that was in flight may
-// then still be carried out later, and its response is lost. There is no order
-// between connections.
+// The network behaves like TCP. On one connection, messages arrive once and in
+// order, or the connection breaks. After a break, the broker may still apply an
+// in-flight request, but its response is lost. Messages on different
+// connections are not ordered.
 package faultsim

@@ -20,7 +20,7 @@ type Plan struct {
 // NewPlan draws a history from its seed. One in five has no faults, and is judged strictly.
 func NewPlan(seed uint64) *Plan {
 	p := &Plan{Seed: seed, Strict: seed%5 == 0, Lies: seed%10 == 7}
-	d := newDraw(seed, p.Strict)
+	d := newGenerator(seed, p.Strict)
 	p.Setup = append(p.Setup, fmt.Sprintf("topic t %d", 1+d.below(7)))
 	if d.two = d.below(3) == 0; d.two {
 		p.Setup = append(p.Setup, fmt.Sprintf("topic u %d", 1+d.below(4)))

@@ -41,16 +41,17 @@ type Process struct {
 	app            application
 }
 
-// An own assignor is eager and not Java's: what members had before they gave it up it learns from this project's user data.
-type own struct{ strategy.Assignor }
+// A customAssignor is an eager assignor with a name that Java does not use. It
+// learns members' previous partitions from this project's user data.
+type customAssignor struct{ strategy.Assignor }
 
-func (o own) Name() string { return "own-" + o.Assignor.Name() }
+func (o customAssignor) Name() string { return "own-" + o.Assignor.Name() }
 
 // assignors are those that processes may offer.
 var assignors = func() map[string]strategy.Assignor {
 	all := map[string]strategy.Assignor{}
 	for _, a := range []strategy.Assignor{strategy.Cooperative(sticky.Assignor{}), sticky.Assignor{}, rangeassign.Assignor{Even: true},
-		strategy.Cooperative(rangeassign.Assignor{Even: true}), own{sticky.Assignor{}}} {
+		strategy.Cooperative(rangeassign.Assignor{Even: true}), customAssignor{sticky.Assignor{}}} {
 		all[a.Name()] = a
 	}
 	return all
@@ -215,7 +216,7 @@ func (p *Process) plan(c *membership.Compute) membership.Computed {
 	answer, err := a.Assign(context.Background(), group)
 	in.Withheld = answer.Withholds()
 	if err == nil {
-		if err := p.w.promises.planned(p.w, group, &answer); err != nil && !p.w.opts.Lies {
+		if err := p.w.announcements.planned(p.w, group, &answer); err != nil && !p.w.opts.Lies {
 			p.w.fault("%v", err)
 		}
 		var hints map[string]protocol.UserData

@@ -50,11 +50,11 @@ type World struct {
 	lying    bool
 	killNext bool // the coordinator dies when the group is next in killIn
 
-	lines    []string // since they were last taken
-	checks   []checker
-	offsets  *offsetChecker
-	promises promiseChecker
-	faults   []error
+	lines         []string // since they were last taken
+	checks        []checker
+	offsets       *offsetChecker
+	announcements announcementChecker
+	faults        []error
 }
 
 // NewWorld returns a world with a coordinator and without clients.
@@ -67,7 +67,7 @@ func NewWorld(opts Options) *World {
 	}
 	w := &World{opts: opts, rng: rand.New(rand.NewPCG(opts.Seed, 1)), topics: map[string]topic{}, pending: map[uint64]origin{}, leader: -1, lying: opts.Lies}
 	w.offsets = newOffsetChecker()
-	w.checks = []checker{&ownerChecker{}, &callbackChecker{}, w.offsets, &zombieChecker{}, &endingChecker{}}
+	w.checks = []checker{&ownerChecker{}, &callbackChecker{}, w.offsets, &zombieChecker{}, &shutdownChecker{}}
 	for i := range opts.Brokers {
 		w.brokers = append(w.brokers, newBroker(w, i))
 	}

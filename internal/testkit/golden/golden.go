@@ -1,5 +1,5 @@
-// Package golden compares what tests get with files that say what it has to be, and rewrites the files. What a test gets, and how it is
-// written, stays with the test.
+// Package golden compares test output with golden files, and can update the
+// files.
 package golden
 
 import (

@@ -1,8 +1,10 @@
-// Package pythontest builds assignor plugins in Python for tests, and finds the interpreter that runs them: "python3" in the folder that
-// ASSIGNKIT_PYTHON names (that of a virtual environment is its bin), or else in PATH.
+// Package pythontest builds Python assignor plugins for tests and finds their
+// interpreter. It looks for python3 in the directory named by ASSIGNKIT_PYTHON,
+// such as a virtual environment's bin, or else in PATH.
 //
-// What belongs here: what tests of several packages share. Such tests carry the build tag python, as they need Python and what
-// plugin/python/requirements.txt lists; the package itself compiles everywhere.
+// Tests that use it need Python and the packages in
+// plugin/python/requirements.txt, so they use the build tag python. The package
+// itself compiles everywhere.
 package pythontest
 
 import (
@@ -90,11 +92,12 @@ func Open(t *testing.T, name string) *plugin.Assignor {
 	return a
 }
 
-// Kept is not closed by who is given it, so that it need not start for each rule of the contract anew.
-type Kept struct{ *plugin.Assignor }
+// Shared wraps a plugin so that its users cannot close it. One plugin process
+// can then serve all the contract checks.
+type Shared struct{ *plugin.Assignor }
 
 // Close leaves the plugin running.
-func (Kept) Close() error { return nil }
+func (Shared) Close() error { return nil }
 
 // Write writes a plugin whose main is a text, builds it, and returns its path.
 func Write(t *testing.T, name, main string) string {

@@ -1,4 +1,4 @@
-// Package tune sets how much time and memory the tests of a package take.
+// Package tune adjusts the time and memory that a package's tests use.
 package tune
 
 import (

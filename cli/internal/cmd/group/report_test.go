@@ -26,14 +26,15 @@ func uneven() *live.Group {
 				Labels: map[string]string{"tier": "gold", "az": "1"}, Owned: []strategy.TopicPartitions{{Topic: "orders", Partitions: []int32{0, 1, 2, 4}}},
 			},
 			{ID: "b-2", InstanceID: "static-2", ClientID: "app", Host: "10.0.0.2", Pattern: "ord.*", Topics: []string{"orders"}, Epoch: 7, Owned: []strategy.TopicPartitions{{Topic: "orders", Partitions: []int32{5}}}},
-			{ID: "b-3", Host: "10.0.0.3", Epoch: 6, SetAside: true, Problem: "subscription: topics at byte 2: the bytes end too early"},
+			{ID: "b-3", Host: "10.0.0.3", Epoch: 6, SetAside: true,
+				Problem: "subscription: topics at byte 2: unexpected end of data"},
 			{ID: "b-4", Topics: []string{"orders"}, Epoch: 7, Draining: true},
 		},
 		Topics: []live.Topic{{
 			Name: "orders", Subscribed: true, Owner: []int32{0, 0, 0, -1, 0, 1}, Committed: []int64{5, 5, -1, 5, 5, 5}, End: []int64{9, 5, 7, 8, -1, 4},
 			Racks: [][]string{{"z1", "z2"}, {"z1"}, {"z1"}, nil, {"z1"}, {"z2"}},
 		}},
-		Remarks: []string{`member "b-3" is set aside: subscription: topics at byte 2: the bytes end too early`},
+		Remarks: []string{`member "b-3" is set aside: subscription: topics at byte 2: unexpected end of data`},
 	}
 }
 
@@ -59,8 +60,8 @@ GROUP-EPOCH          7
 6 partitions of 1 topic, lag 7 and unknown of 2; loads 0..2; 0..2 once every
   partition is consumed
 NOBODY CONSUMES orders:3
-remark: member "b-3" is set aside: subscription: topics at byte 2: the bytes end
-  too early
+remark: member "b-3" is set aside: subscription: topics at byte 2: unexpected
+  end of data
 
 CONSUMER-ID  GROUP-INSTANCE-ID  HOST       CLIENT-ID  CAPACITY  #PARTITIONS  LAG  ASSIGNMENT
 b-2          static-2           10.0.0.2   app               1            1    0  orders:5
@@ -96,7 +97,8 @@ func TestDocument(t *testing.T) {
 		`"unconsumed":{"orders":[3]},"members":[` +
 		`{"id":"b-10","client_id":"app","host":"10.0.0.10","rack":"z1","epoch":7,"topics":["orders"],"capacity":2,"labels":{"az":"1","tier":"gold"},"partitions":4,"lag":4,"assignment":{"orders":[0,1,2,4]}},` +
 		`{"id":"b-2","instance":"static-2","client_id":"app","host":"10.0.0.2","epoch":7,"topics":["orders"],"pattern":"ord.*","partitions":1,"lag":0,"assignment":{"orders":[5]}},` +
-		`{"id":"b-3","client_id":"","host":"10.0.0.3","epoch":6,"topics":[],"partitions":0,"lag":0,"assignment":{},"set_aside":true,"problem":"subscription: topics at byte 2: the bytes end too early"},` +
+		`{"id":"b-3","client_id":"","host":"10.0.0.3","epoch":6,"topics":[],"partitions":0,"lag":0,"assignment":{},` +
+		`"set_aside":true,"problem":"subscription: topics at byte 2: unexpected end of data"},` +
 		`{"id":"b-4","client_id":"","host":"","epoch":7,"topics":["orders"],"capacity":0,"partitions":0,"lag":0,"assignment":{}}],` +
 		`"topics":[{"topic":"orders","subscribed":true,"partitions":[` +
 		`{"partition":0,"member":"b-10","committed":5,"end":9,"lag":4,"racks":["z1","z2"]},` +
@@ -105,7 +107,7 @@ func TestDocument(t *testing.T) {
 		`{"partition":3,"member":null,"committed":5,"end":8,"lag":3},` +
 		`{"partition":4,"member":"b-10","committed":5,"end":null,"lag":null,"racks":["z1"]},` +
 		`{"partition":5,"member":"b-2","committed":5,"end":4,"lag":0,"racks":["z2"]}]}],` +
-		`"remarks":["member \"b-3\" is set aside: subscription: topics at byte 2: the bytes end too early"]}` + "\n"
+		`"remarks":["member \"b-3\" is set aside: subscription: topics at byte 2: unexpected end of data"]}` + "\n"
 	if got := render(t, uneven(), output.JSON, false); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}

@@ -24,7 +24,8 @@ func TestMain(m *testing.M) { embeddedtest.Main(m) }
 func cluster(t *testing.T, generations ...embedded.Generation) *embedded.Cluster {
 	t.Helper()
 	c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: grouplog.Topic, Partitions: 3})
-	if err := c.Store(t.Context(), embedded.Past{Group: "g", Topic: embedded.Topic{Name: "t", Partitions: 2}, Generations: generations}); err != nil {
+	if err := c.Store(t.Context(), embedded.StoredGroup{Group: "g", Topic: embedded.Topic{Name: "t", Partitions: 2},
+		Generations: generations}); err != nil {
 		t.Fatal(err)
 	}
 	return c

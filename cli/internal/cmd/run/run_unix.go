@@ -40,7 +40,7 @@ func run(o *options) error {
 	signal.Notify(signals, append(forwarded, unix.SIGCHLD)...)
 	defer signal.Stop(signals)
 
-	door, err := sentinelproto.NewDoor()
+	door, err := sentinelproto.NewListener()
 	if err != nil {
 		return fmt.Errorf("run: %w", err)
 	}
@@ -145,7 +145,7 @@ func exitCode(cmd *exec.Cmd, err error) int {
 // sentinels are those of all members that came through the door.
 type sentinels struct {
 	options *options
-	door    *sentinelproto.Door
+	door    *sentinelproto.Listener
 	running sync.WaitGroup
 	dead    context.Context // ends when no more is to be tried
 	giveUp  context.CancelFunc

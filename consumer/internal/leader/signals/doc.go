@@ -1,9 +1,12 @@
-// Package signals keeps what was measured of a group while it runs, decides what of it an assignor is shown, and when a change of it is worth
-// a rebalance. It asks nobody and has no clock: package consumer measures, and says what time it is.
+// Package signals stores the measurements, such as lag, that an assignor can
+// use. It decides which values the assignor sees and when a change justifies a
+// rebalance. It does no I/O and has no clock: the caller supplies the
+// measurements and the time.
 //
-// A [Store] has the newest number of each signal, for each partition or member; [Rates] makes rates of offsets, [Lag] lags; a [Trigger] keeps
-// a group from rebalancing at every turn. None is safe for concurrent use. What they keep is bounded by the [Scope]: a few words for each
-// signal of a partition.
+// A [Store] holds the latest value of each signal per partition or member.
+// [Rates] and [Lag] derive rates and lag from offsets. A [Trigger] limits how
+// often signals cause a rebalance. None of the types is safe for concurrent
+// use. Memory use is a few words per signal and partition in the [Scope].
 package signals
 
 import "time"

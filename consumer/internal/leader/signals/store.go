@@ -110,8 +110,8 @@ func (s *Store) Follow(scope Scope, other *Store) {
 
 // Errors of answers that make no sense.
 var (
-	errNumber = errors.New("is no number that a signal may have")
-	errLength = errors.New("a number for each partition is wanted")
+	errNumber = errors.New("is not a valid signal value")
+	errLength = errors.New("expected one value per partition")
 )
 
 func check(x float64) error {
@@ -156,7 +156,7 @@ func (s *Store) PutTopics(now Time, signal string, answer map[string][]float64) 
 		list, ok := answer[t.Name]
 		switch {
 		case !ok:
-			errs = append(errs, fmt.Errorf("nothing about topic %s", t.Name))
+			errs = append(errs, fmt.Errorf("no values for topic %s", t.Name))
 			continue
 		case len(list) != int(t.Partitions):
 			errs = append(errs, fmt.Errorf("%d numbers for the %d partitions of topic %s: %w", len(list), t.Partitions, t.Name, errLength))
@@ -188,7 +188,7 @@ func (s *Store) PutMembers(now Time, signal string, answer map[string]float64) e
 		id := s.scope.Members[i].ID
 		x, ok := answer[id]
 		if !ok {
-			errs = append(errs, fmt.Errorf("nothing about member %s", id))
+			errs = append(errs, fmt.Errorf("no value for member %s", id))
 			continue
 		}
 		if err := check(x); err != nil {

@@ -150,11 +150,13 @@ func TestBadAnswers(t *testing.T) {
 	}
 	s := New(time.Minute)
 	s.Narrow(scope())
-	if err := s.PutTopics(0, "lag", map[string][]float64{"audit": {1}}); err == nil || !strings.Contains(err.Error(), "nothing about topic orders") {
+	if err := s.PutTopics(0, "lag", map[string][]float64{"audit": {1}}); err == nil ||
+		!strings.Contains(err.Error(), "no values for topic orders") {
 		t.Errorf("a topic is not there: %v", err)
 	}
 	err := s.PutMembers(0, "cpu", map[string]float64{"a": math.NaN()})
-	if _, cpu, _ := shown(s, 0); !errors.Is(err, errNumber) || !strings.Contains(err.Error(), "nothing about member b") || len(cpu) > 0 {
+	if _, cpu, _ := shown(s, 0); !errors.Is(err, errNumber) ||
+		!strings.Contains(err.Error(), "no value for member b") || len(cpu) > 0 {
 		t.Errorf("%v, cpu %v", err, cpu)
 	}
 	many := Scope{OfPartitions: []string{"lag"}}

@@ -37,7 +37,7 @@ groups:
         rebalance_timeout_ms: 0
         topics: []
         assignment: {}
-        problem: "assignment: version at byte 0: the bytes end too early"
+        problem: "assignment: version at byte 0: unexpected end of data"
       - id: m1
         client_id: ""
         host: "/10.0.0.1"
@@ -90,7 +90,7 @@ logs:
   end: 8
   records: 8
   unknown:
-    "key of version 99: a version that is not known": 1
+    "key of version 99: unsupported version": 1
   malformed: 1
   misplaced: 1
   misplaced_groups:
@@ -108,6 +108,6 @@ logs:
 remarks:
 - "group \"billing\" does not exist, or may not be described; this is where it would be"
 - "group \"biling\" does not exist, or may not be described; this is where it would be"
-- "partition 9: skipped 1 record: key of version 99: a version that is not known; a newer Kafka has written it"
+- "partition 9: skipped 1 record: key of version 99: unsupported version; a newer Kafka has written it"
 - "partition 9: skipped 1 record that cannot be decoded"
 - "partition 9 holds 1 record of groups that belong into other partitions of 50: \"coord-g2\"; the number of partitions was changed, and what they had committed before is lost from view"

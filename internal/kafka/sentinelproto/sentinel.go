@@ -25,7 +25,7 @@ type Outcome struct {
 // returns when that is done, or the member's session is over anyway, or ctx has ended meanwhile. ctx does not end the reading; a deadline of
 // the stream's does, for members that are to live on without a sentinel.
 func Keep(ctx context.Context, stream io.ReadWriter) Outcome {
-	k := keeper{}
+	k := sentinel{}
 	goodbye, err := k.read(stream)
 	out := Outcome{Group: k.hello.Group, Member: k.member.ID, Died: !goodbye, Err: err}
 	if goodbye || err != nil || k.conf == nil || k.member.ID == "" {
@@ -40,8 +40,8 @@ func Keep(ctx context.Context, stream io.ReadWriter) Outcome {
 	return out
 }
 
-// A keeper is what a sentinel knows.
-type keeper struct {
+// A sentinel holds the latest state received from its member.
+type sentinel struct {
 	hello  Hello
 	member Member
 	tokens tokens
@@ -50,13 +50,13 @@ type keeper struct {
 
 // read takes messages until the stream ends. That it ends with an error means no more than that it ends: the member's end is closed. But a
 // deadline is this end's own, and says nothing about the member: it is as if it had said goodbye.
-func (k *keeper) read(stream io.ReadWriter) (goodbye bool, err error) {
+func (k *sentinel) read(stream io.ReadWriter) (goodbye bool, err error) {
 	in := lines(stream)
 	for in.Scan() {
 		var m Message
 		if err := json.Unmarshal(in.Bytes(), &m); err != nil {
 			answer(stream, err)
-			return false, fmt.Errorf("a message that makes no sense: %w", err)
+			return false, fmt.Errorf("invalid sentinel message: %w", err)
 		}
 		switch {
 		case m.Goodbye:
@@ -76,9 +76,9 @@ func (k *keeper) read(stream io.ReadWriter) (goodbye bool, err error) {
 }
 
 // greet takes what stays over.
-func (k *keeper) greet(h *Hello) (err error) {
+func (k *sentinel) greet(h *Hello) (err error) {
 	if h.Version != Version {
-		return fmt.Errorf("version %d of the messages; this is %d", h.Version, Version)
+		return fmt.Errorf("unsupported sentinel protocol version %d; expected %d", h.Version, Version)
 	}
 	k.hello = *h
 	k.conf, err = h.Settings.Config(&k.tokens)
@@ -87,7 +87,7 @@ func (k *keeper) greet(h *Hello) (err error) {
 
 // answer tells the member. If it is gone already, that is found out by reading on.
 func answer(w io.Writer, problem error) {
-	a := Answer{Ready: problem == nil}
+	a := Response{Ready: problem == nil}
 	if problem != nil {
 		a.Problem = problem.Error()
 	}

@@ -13,14 +13,15 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/grouplog"
 )
 
-// A Past is a group that read one topic with Kafka's range assignor, and has no members on this cluster.
-type Past struct {
+// A StoredGroup is the history of a group that has no live members. The group
+// consumed one topic with Kafka's range assignor.
+type StoredGroup struct {
 	Group       string
 	Topic       Topic
 	Generations []Generation
 }
 
-// A Generation is one of a [Past].
+// A Generation is one generation of a [StoredGroup].
 type Generation struct {
 	Number  int32
 	At      time.Duration // after the time of the sample records
@@ -28,7 +29,7 @@ type Generation struct {
 }
 
 // Store writes what a coordinator would have stored of a group, as the fake stores nothing. The cluster has to have [grouplog.Topic].
-func (c *Cluster) Store(ctx context.Context, p Past) error {
+func (c *Cluster) Store(ctx context.Context, p StoredGroup) error {
 	key := kmsg.GroupMetadataKey{Version: 2, Group: p.Group}
 	for _, g := range p.Generations {
 		if err := ctx.Err(); err != nil {

@@ -13,45 +13,46 @@ import (
 // gather lets partitions that arrive together share a request.
 const gather = 500 * time.Microsecond
 
-// A lane sends one kind of request to a broker, one at a time. It has a
-// goroutine while it has work.
-type lane struct {
+// A requestLoop sends one kind of request to a broker, one at a time. Its
+// goroutine runs only while there is work.
+type requestLoop struct {
 	broker *broker
 	// send does one round of work. It is called without the mutex.
-	send func(*lane)
+	send func(*requestLoop)
 
-	queue    []ticket
-	session  *session // of the poll lane, else nil
+	queue    []queueEntry
+	session  *session // of the poll loop, else nil
 	running  bool
 	inFlight bool
-	link     *link // during a round; only the lane's goroutine changes it
+	link     *link // during a round; only the loop's goroutine changes it
 
-	timeout   conn.Timeout
-	allowance allowance
-	early     int // responses in a row that came early and empty; for the lane's goroutine
+	timeout    conn.Timeout
+	quotaLimit quotaLimit
+	early      int // responses in a row that came early and empty; for the loop's goroutine
 }
 
-// A ticket is a partition's place in a lane, for one turn.
-type ticket struct {
+// A queueEntry is a partition's place in a loop's queue. It is valid until the
+// partition is routed again.
+type queueEntry struct {
 	*Partition
 	issued uint64
 }
 
-func (t ticket) valid() bool { return t.issued == t.turn }
+func (t queueEntry) valid() bool { return t.issued == t.turn }
 
-func newLane(b *broker, send func(*lane)) *lane {
+func newRequestLoop(b *broker, send func(*requestLoop)) *requestLoop {
 	cfg := &b.fetcher.cfg
-	return &lane{broker: b, send: send, timeout: conn.Timeout{Min: cfg.Timeout, Max: cfg.Sarama.Net.ReadTimeout}}
+	return &requestLoop{broker: b, send: send, timeout: conn.Timeout{Min: cfg.Timeout, Max: cfg.Sarama.Net.ReadTimeout}}
 }
 
 // add queues a partition for the next request.
-func (l *lane) add(p *Partition) {
+func (l *requestLoop) add(p *Partition) {
 	b := l.broker
 	f := b.fetcher
-	l.queue = append(l.queue, ticket{p, p.turn})
+	l.queue = append(l.queue, queueEntry{p, p.turn})
 	if !l.running && !f.closed {
 		l.running = true
-		f.lanes++
+		f.loops++
 		f.running.Go(l.run)
 	}
 	// A larger MinBytes says that waiting is acceptable.
@@ -60,28 +61,28 @@ func (l *lane) add(p *Partition) {
 	}
 }
 
-func (l *lane) run() {
+func (l *requestLoop) run() {
 	l.broker.fetcher.sleep(gather)
 	for l.hasWork() {
 		l.send(l)
 	}
 }
 
-// hasWork reports whether there is a partition to ask for. If not, the lane's
+// hasWork reports whether there is a partition to ask for. If not, the loop's
 // goroutine must end.
-func (l *lane) hasWork() bool {
+func (l *requestLoop) hasWork() bool {
 	f := l.broker.fetcher
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	l.queue = slices.DeleteFunc(l.queue, func(t ticket) bool { return !t.valid() })
+	l.queue = slices.DeleteFunc(l.queue, func(t queueEntry) bool { return !t.valid() })
 	if l.running = len(l.queue) > 0 || l.session != nil && len(l.session.asks) > 0; !l.running {
-		f.lanes--
+		f.loops--
 	}
 	return l.running
 }
 
 // drain empties the queue.
-func (l *lane) drain() []ticket {
+func (l *requestLoop) drain() []queueEntry {
 	l.broker.fetcher.mu.Lock()
 	defer l.broker.fetcher.mu.Unlock()
 	queue := l.queue
@@ -91,7 +92,7 @@ func (l *lane) drain() []ticket {
 
 // do sends a request that the broker may hold for wait. It is called without
 // the mutex.
-func do[R kmsg.Response](l *lane, request kmsg.Request, wait time.Duration) (R, error) {
+func do[R kmsg.Response](l *requestLoop, request kmsg.Request, wait time.Duration) (R, error) {
 	began := time.Now()
 	response, err := transport.Do[R](l.link.ctx, l.link.Conn, request, wait+l.timeout.Get())
 	l.timeout.Observe(time.Since(began)-wait, err)

@@ -7,14 +7,15 @@ import (
 	"github.com/assignkit/assignkit/internal/group/membership"
 )
 
-// endingChecker checks that who is to leave ends in time, whatever the network does: when the time for that is over, nothing is waited for but
-// the callback that runs, and one for what is lost with it.
-type endingChecker struct {
-	silent
+// shutdownChecker checks that a leaving member shuts down in time, whatever the
+// network does. After the deadline, it may wait only for the running callback
+// and one final Lost callback.
+type shutdownChecker struct {
+	noopChecker
 	since map[*Process]time.Duration
 }
 
-func (c *endingChecker) after(w *World) error {
+func (c *shutdownChecker) after(w *World) error {
 	for _, p := range w.procs {
 		if !p.alive || p.leftAt == 0 && p.Machine.State() != membership.Leaving {
 			delete(c.since, p)

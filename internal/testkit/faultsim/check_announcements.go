@@ -9,15 +9,16 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// promiseChecker looks for partitions that were announced to a member and then given to another, though the group has not changed. What is
-// announced is read ahead, which would have been in vain.
-type promiseChecker struct {
-	silent
-	last promises
+// announcementChecker checks that a partition announced to a member is assigned
+// to that member, unless the group has changed. Otherwise its prefetch is
+// wasted.
+type announcementChecker struct {
+	noopChecker
+	last announcements
 }
 
-// promises are what a leader said in a round.
-type promises struct {
+// announcements holds what a leader announced in one rebalance.
+type announcements struct {
 	generation int32
 	group      string // who was in it, and what for
 	coming     map[strategy.TopicPartition]string
@@ -35,8 +36,9 @@ func (p *Process) received(a *membership.Assigned) {
 }
 
 // planned compares a plan with what was announced before.
-func (c *promiseChecker) planned(w *World, g *strategy.Group, answer *strategy.Assignment) error {
-	now := promises{generation: g.Generation, group: describeGroup(g), coming: map[strategy.TopicPartition]string{}}
+func (c *announcementChecker) planned(w *World, g *strategy.Group, answer *strategy.Assignment) error {
+	now := announcements{generation: g.Generation, group: describeGroup(g),
+		coming: map[strategy.TopicPartition]string{}}
 	for _, u := range answer.Unassigned {
 		if u.For != "" {
 			now.coming[strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}] = u.For

@@ -11,8 +11,8 @@ import (
 	"github.com/assignkit/assignkit/internal/group/protocol"
 )
 
-// A draw makes choices from a seed.
-type draw struct {
+// A generator makes random choices from a seed.
+type generator struct {
 	rng    *rand.Rand
 	strict bool
 	names  int
@@ -24,13 +24,13 @@ type draw struct {
 	pattern bool // most processes subscribe only to topics that there are, which come and go
 }
 
-func newDraw(seed uint64, strict bool) *draw {
-	return &draw{rng: rand.New(rand.NewPCG(seed, 2)), strict: strict}
+func newGenerator(seed uint64, strict bool) *generator {
+	return &generator{rng: rand.New(rand.NewPCG(seed, 2)), strict: strict}
 }
 
-func (d *draw) below(n int) int { return d.rng.IntN(n) }
+func (d *generator) below(n int) int { return d.rng.IntN(n) }
 
-func (d *draw) one(of ...string) string { return of[d.below(len(of))] }
+func (d *generator) one(of ...string) string { return of[d.below(len(of))] }
 
 // pools are what the processes of one history may offer: all the same, or different assignors of which they have one in common.
 var pools = [][][]string{
@@ -43,14 +43,14 @@ var pools = [][][]string{
 
 // eager says whether some process may run eager. It cannot join while a callback runs, so callbacks must not be slower than the group's
 // patience, or the group would never settle.
-func (d *draw) eager() bool {
+func (d *generator) eager() bool {
 	return slices.ContainsFunc(d.offers, func(names []string) bool {
 		return slices.ContainsFunc(names, func(name string) bool { return !strings.HasPrefix(name, "cooperative-") })
 	})
 }
 
 // spec draws a process. A strict history's callbacks are never slower than the group's patience.
-func (d *draw) spec() Spec {
+func (d *generator) spec() Spec {
 	d.names++
 	s := Spec{Name: fmt.Sprintf("m%d", d.names), Offers: d.offers[d.below(len(d.offers))], Seed: d.rng.Uint64(), Callback: time.Duration(1+d.below(50)) * time.Millisecond}
 	if d.below(3) == 0 {
@@ -84,7 +84,7 @@ func (d *draw) spec() Spec {
 }
 
 // says draws what a process says of itself, and when.
-func (d *draw) says(s *Spec) {
+func (d *generator) says(s *Spec) {
 	s.Pattern = d.pattern && (s.Instance == "" || !slices.Contains(s.Offers, protocol.StickyName)) && d.below(5) > 0
 	if d.below(3) == 0 {
 		s.Gather = time.Duration(d.below(400)) * time.Millisecond
@@ -98,7 +98,7 @@ func (d *draw) says(s *Spec) {
 }
 
 // odd draws what a process does wrong.
-func (d *draw) odd(s *Spec) {
+func (d *generator) odd(s *Spec) {
 	switch d.below(40) {
 	case 0:
 		s.FailAssign = true
@@ -112,7 +112,7 @@ func (d *draw) odd(s *Spec) {
 }
 
 // trouble draws a command that changes something, or a fault.
-func (d *draw) trouble() string {
+func (d *generator) trouble() string {
 	some := fmt.Sprintf("#%d", d.below(100))
 	kinds := 26
 	if d.strict {
@@ -149,7 +149,7 @@ func (d *draw) trouble() string {
 }
 
 // fault draws one.
-func (d *draw) fault(some string) string {
+func (d *generator) fault(some string) string {
 	switch d.below(13) {
 	case 0:
 		return "kill " + some
@@ -180,7 +180,7 @@ func (d *draw) fault(some string) string {
 }
 
 // onTopic draws the end of a topic, or that there is one again.
-func (d *draw) onTopic() string {
+func (d *generator) onTopic() string {
 	name := "t"
 	switch {
 	case d.pattern:
@@ -200,7 +200,7 @@ func (d *draw) onTopic() string {
 }
 
 // changes draws how one process is told to read other topics and to take other shares, one after another, while others come and go.
-func (d *draw) changes() (list []string) {
+func (d *generator) changes() (list []string) {
 	some := fmt.Sprintf("#%d", d.below(100))
 	for range 2 + d.below(5) {
 		switch d.below(6) {
@@ -219,7 +219,7 @@ func (d *draw) changes() (list []string) {
 }
 
 // lateCommit draws a commit that its broker holds while its connection breaks and the member goes on.
-func (d *draw) lateCommit() []string {
+func (d *generator) lateCommit() []string {
 	list := []string{"hold m1 Commit", "run 400ms", "break m1 offsets", fmt.Sprintf("run %dms", d.below(1200)), "unblock"}
 	if d.below(2) == 0 {
 		list = slices.Insert(list, 4, "idle")
@@ -229,7 +229,7 @@ func (d *draw) lateCommit() []string {
 
 // upgrade draws how all processes go over to other offers one after another, in two rounds: first those that have the old and the new ones
 // in common, then the new ones alone; and perhaps back.
-func (d *draw) upgrade(names int) (commands []string) {
+func (d *generator) upgrade(names int) (commands []string) {
 	old := d.one("sticky", "range")
 	d.offers = [][]string{{old}}
 	bounces := []string{"cooperative-sticky," + old, "cooperative-sticky"}

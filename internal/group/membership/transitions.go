@@ -60,7 +60,7 @@ func (m *Machine) becomeLeaving(l leaving) {
 	if m.parting != nil {
 		l.deadline = m.parting.deadline
 	}
-	m.leave, m.parting, m.next = l, nil, next{}
+	m.leave, m.parting, m.next = l, nil, announcedRound{}
 	m.release()
 	m.coming = nil
 	m.assign(nil)

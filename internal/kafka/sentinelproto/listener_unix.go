@@ -11,15 +11,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A Door is a socket by which programs that this process starts, and programs that those start, hand it streams of their members: it is the
-// sentinel of all of them. A stream ends with the process whose it is, whoever else has the socket.
-type Door struct {
+// A Listener is a socket through which child processes, and their descendants,
+// pass one stream per member to this process. This process is then the sentinel
+// for all of those members. A stream ends when its own process exits, even if
+// other processes still hold the socket.
+type Listener struct {
 	conn *net.UnixConn
 	far  *os.File
 }
 
-// NewDoor opens one.
-func NewDoor() (*Door, error) {
+// NewListener opens a listener.
+func NewListener() (*Listener, error) {
 	near, far, err := Pair(unix.SOCK_DGRAM)
 	if err != nil {
 		return nil, err
@@ -30,14 +32,15 @@ func NewDoor() (*Door, error) {
 		_ = far.Close()
 		return nil, err
 	}
-	return &Door{conn: conn.(*net.UnixConn), far: far}, nil
+	return &Listener{conn: conn.(*net.UnixConn), far: far}, nil
 }
 
 // Far is what a program gets to inherit.
-func (d *Door) Far() *os.File { return d.far }
+func (d *Listener) Far() *os.File { return d.far }
 
-// Next waits for a stream. It fails once the door is closed. What is no stream is passed over.
-func (d *Door) Next() (net.Conn, error) {
+// Next waits for a stream and skips messages that carry none. It fails once the
+// listener is closed.
+func (d *Listener) Next() (net.Conn, error) {
 	for {
 		conn, err := d.next()
 		if err == nil || errors.Is(err, net.ErrClosed) || errors.Is(err, os.ErrDeadlineExceeded) {
@@ -46,7 +49,7 @@ func (d *Door) Next() (net.Conn, error) {
 	}
 }
 
-func (d *Door) next() (net.Conn, error) {
+func (d *Listener) next() (net.Conn, error) {
 	oob := make([]byte, unix.CmsgSpace(4*4))
 	_, n, _, _, err := d.conn.ReadMsgUnix(make([]byte, 16), oob)
 	if err != nil {
@@ -77,10 +80,10 @@ func (d *Door) next() (net.Conn, error) {
 }
 
 // CloseAt has Next fail at a time. What came before is still let through.
-func (d *Door) CloseAt(at time.Time) { _ = d.conn.SetReadDeadline(at) }
+func (d *Listener) CloseAt(at time.Time) { _ = d.conn.SetReadDeadline(at) }
 
 // Close closes the door. Streams that came through it stay.
-func (d *Door) Close() error { return errors.Join(d.conn.Close(), d.far.Close()) }
+func (d *Listener) Close() error { return errors.Join(d.conn.Close(), d.far.Close()) }
 
 // Give hands one end of a stream to whoever has the door at the other end of a socket.
 func Give(socket int, stream *os.File) error {

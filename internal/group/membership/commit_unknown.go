@@ -19,7 +19,7 @@ import (
 const several = -1
 
 // doubt notes what a commit asked for that will not be answered.
-func (m *Machine) doubt(f *flight) {
+func (m *Machine) doubt(f *inFlightRequest) {
 	if f.void || m.cfg.bug == "no doubt" {
 		return
 	}

@@ -7,8 +7,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A flight is a request that waits for its answer, in one of these slots: one of each may be under way.
-type flight struct {
+// An inFlightRequest is a request that awaits its response. Each of the slots
+// below holds at most one.
+type inFlightRequest struct {
 	id         uint64
 	lane       Lane
 	body       wire.Request
@@ -38,12 +39,13 @@ func (m *Machine) send(slot int, lane Lane, generation int32, wait time.Duration
 		panic("membership: two requests in one slot: " + wire.Describe(body))
 	}
 	m.requests++
-	m.flights[slot] = &flight{id: m.requests, lane: lane, body: body, memberID: m.memberID, generation: generation, sent: m.now, deadline: m.now + wait}
+	m.flights[slot] = &inFlightRequest{id: m.requests, lane: lane, body: body, memberID: m.memberID,
+		generation: generation, sent: m.now, deadline: m.now + wait}
 	m.out.Requests = append(m.out.Requests, Request{ID: m.requests, Lane: lane, Node: m.node, Body: body})
 }
 
 // landed takes the flight with this ID out of its slot; nil if it was given up.
-func (m *Machine) landed(id uint64) *flight {
+func (m *Machine) landed(id uint64) *inFlightRequest {
 	for slot, f := range m.flights {
 		if f != nil && f.id == id {
 			m.flights[slot] = nil
