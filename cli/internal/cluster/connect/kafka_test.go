@@ -4,6 +4,9 @@ package connect_test
 
 import (
 	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -13,9 +16,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/IBM/sarama"
 	"github.com/spf13/cobra"
 
 	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
+	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
@@ -39,6 +44,7 @@ func TestKafkaLogins(t *testing.T) {
 	}
 	token, expired := unsigned(t, "token", time.Now().Add(time.Hour)), unsigned(t, "expired", time.Now().Add(-time.Hour))
 	addr, plain, ca := c.SecureAddrs()[0], c.Addrs()[0], c.Authority.File
+	t.Run("the consumer names the missing layer", func(t *testing.T) { consumerHints(t, addr, ca) })
 	login := func(mechanism, file string) []string {
 		return []string{"--sasl", mechanism, "--sasl-user", "alice", "--sasl-password-file", file}
 	}
@@ -93,6 +99,32 @@ func TestKafkaLogins(t *testing.T) {
 				t.Errorf("without an ACL: %v", err)
 			}
 			t.Log(err)
+		})
+	}
+}
+
+// consumerHints connects a consumer to a port that needs both TLS and SASL. It is
+// here because this test has such a broker.
+func consumerHints(t *testing.T, addr, caFile string) {
+	ca, err := os.ReadFile(caFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for hint, useTLS := range map[string]bool{"may require TLS": false, "may require SASL": true} {
+		conf := sarama.NewConfig()
+		conf.Metadata.Timeout = 5 * time.Second
+		conf.Net.TLS.Enable, conf.Net.TLS.Config = useTLS, &tls.Config{RootCAs: x509.NewCertPool()}
+		conf.Net.TLS.Config.RootCAs.AppendCertsFromPEM(ca)
+		t.Run(hint, func(t *testing.T) {
+			t.Parallel()
+			c, err := consumer.New(consumer.Config{Brokers: []string{addr}, Group: "g", Topics: []string{"t"},
+				Sarama: conf})
+			if err == nil {
+				err = c.Run(t.Context(), func(context.Context, *consumer.Message) error { return nil })
+			}
+			if err == nil || !strings.Contains(err.Error(), hint) {
+				t.Errorf("Run returned %v", err)
+			}
 		})
 	}
 }
