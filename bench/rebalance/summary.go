@@ -66,7 +66,8 @@ func multiple(pauses, own []float64) string {
 // costSummary has a row for each shape, with our CPU time relative to the peers'.
 func (r *Report) costSummary() table {
 	t := table{head: []string{"records", "Run ÷ franz-go", "RunBatches ÷ franz-go", "Run ÷ Sarama"}}
-	pairs := [][2]string{{recordReader, franzReader}, {batchReader, franzReader}, {recordReader, "sarama ConsumerGroup"}}
+	pairs := [][2]string{{recordReader, franzReader}, {batchReader, franzReader},
+		{recordReader, "sarama ConsumerGroup"}}
 	for i, s := range shapes {
 		loads := r.Loads
 		if i > 0 {

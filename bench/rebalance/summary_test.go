@@ -18,7 +18,8 @@ func TestSummary(t *testing.T) {
 	if err := r.writeSummary(&b); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"| peer | 2.5 × (100 ms) | 0.5 × (25 ms) |", "| 100 B, 8 partitions | 0.25 × | – | – |"} {
+	for _, want := range []string{"| peer | 2.5 × (100 ms) | 0.5 × (25 ms) |",
+		"| 100 B, 8 partitions | 0.25 × | – | – |"} {
 		if !strings.Contains(b.String(), want) || strings.Contains(b.String(), "left out") {
 			t.Errorf("want %q, and only one broker:\n%s", want, &b)
 		}

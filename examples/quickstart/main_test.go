@@ -32,7 +32,8 @@ func TestReadmeShowsThisProgram(t *testing.T) {
 func TestContract(t *testing.T) { strategytest.Run(t, func() strategy.Assignor { return modulo{} }) }
 
 func TestConsume(t *testing.T) {
-	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
+	cluster := embeddedtest.Start(t, embedded.Options{},
+		embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	r, w, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)

@@ -2,6 +2,7 @@
 package surface
 
 import (
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -19,6 +20,7 @@ const root, module = "../../..", "github.com/assignkit/assignkit/"
 // errors.Is, each type ...Error in one that calls errors.As or errors.AsType. Of internal packages as well.
 func TestErrorsAreAskedFor(t *testing.T) {
 	declared, asked := map[string]bool{}, map[string]bool{}
+	aliases := map[string]string{} // a test for a re-exported error counts for the original
 	err := filepath.WalkDir(root, func(file string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() && file != root && strings.HasPrefix(d.Name(), ".") {
 			return filepath.SkipDir
@@ -37,7 +39,7 @@ func TestErrorsAreAskedFor(t *testing.T) {
 		if strings.HasSuffix(file, "_test.go") {
 			ask(parsed, module+filepath.ToSlash(dir), asked)
 		} else {
-			declare(parsed, module+filepath.ToSlash(dir), declared)
+			declare(parsed, module+filepath.ToSlash(dir), declared, aliases)
 		}
 		return nil
 	})
@@ -47,6 +49,9 @@ func TestErrorsAreAskedFor(t *testing.T) {
 	if len(declared) == 0 {
 		t.Error("no errors were found")
 	}
+	for alias, original := range aliases {
+		asked[original] = asked[original] || asked[alias]
+	}
 	for name := range declared {
 		if !asked[name] {
 			t.Errorf("no test asks for %s: have the code return it, and find it with errors.Is or errors.AsType", name)
@@ -55,15 +60,20 @@ func TestErrorsAreAskedFor(t *testing.T) {
 }
 
 // declare adds the exported errors that a file of a package declares.
-func declare(file *ast.File, pkg string, names map[string]bool) {
+func declare(file *ast.File, pkg string, names map[string]bool, aliases map[string]string) {
+	imports := importsOf(file)
 	for _, d := range file.Decls {
 		switch d := d.(type) {
 		case *ast.GenDecl:
 			for _, s := range d.Specs {
 				if v, ok := s.(*ast.ValueSpec); ok && d.Tok == token.VAR {
-					for _, id := range v.Names {
-						if sentinel(id.Name) {
-							names[pkg+"."+id.Name] = true
+					for i, id := range v.Names {
+						if !sentinel(id.Name) {
+							continue
+						}
+						names[pkg+"."+id.Name] = true
+						if from, ok := v.Values[i].(*ast.SelectorExpr); ok {
+							aliases[pkg+"."+id.Name] = imports[fmt.Sprint(from.X)] + "." + from.Sel.Name
 						}
 					}
 				}
@@ -80,8 +90,8 @@ func sentinel(name string) bool {
 	return len(name) > 3 && strings.HasPrefix(name, "Err") && ast.IsExported(name[3:])
 }
 
-// ask adds what the functions of a test file name that ask for errors.
-func ask(file *ast.File, pkg string, names map[string]bool) {
+// importsOf returns the paths of a file's imports, by name.
+func importsOf(file *ast.File) map[string]string {
 	imports := map[string]string{}
 	for _, i := range file.Imports {
 		at, _ := strconv.Unquote(i.Path.Value)
@@ -91,6 +101,12 @@ func ask(file *ast.File, pkg string, names map[string]bool) {
 		}
 		imports[name] = at
 	}
+	return imports
+}
+
+// ask adds what the functions of a test file name that ask for errors.
+func ask(file *ast.File, pkg string, names map[string]bool) {
+	imports := importsOf(file)
 	for _, d := range file.Decls {
 		f, ok := d.(*ast.FuncDecl)
 		if !ok {
