@@ -18,14 +18,18 @@ var eventFlags = []struct {
 	name, usage string
 	parse       func(string) (simulation.Event, error)
 }{
-	{"join", "members join: how many, or their `NAMES`", join},
-	{"leave", "members leave: `NAMES`", patterns(func(p []string) simulation.Event { return simulation.Leave{Members: p} })},
-	{"restart", "members restart at once: `NAMES`", patterns(func(p []string) simulation.Event { return simulation.Restart{Members: p} })},
-	{"deploy", "members are replaced one by one: `NAMES`[,surge=N][,max-unavailable=N]; with --static they come back as themselves", deploy},
-	{"grow", "topics grow: `TOPIC=N`,... to N partitions", grow},
-	{"create", "topics are created: `TOPIC=N`,... with N partitions", create},
-	{"delete", "topics are deleted: `TOPICS`", patterns(func(p []string) simulation.Event { return simulation.Delete{Topics: p} })},
-	{"set", "members change: `NAME:KEY=VALUE`,... of capacity (0 drains), rack, uptime (10m), label.KEY, signal.KEY", set},
+	{"join", "add members: a number, or their `NAMES`", join},
+	{"leave", "remove the members `NAMES`",
+		patterns(func(p []string) simulation.Event { return simulation.Leave{Members: p} })},
+	{"restart", "restart the members `NAMES`, all at once",
+		patterns(func(p []string) simulation.Event { return simulation.Restart{Members: p} })},
+	{"deploy", "replace members one by one: `NAMES`[,surge=N][,max-unavailable=N]; with --static they keep their " +
+		"identity", deploy},
+	{"grow", "grow topics to N partitions: `TOPIC=N`,...", grow},
+	{"create", "create topics with N partitions: `TOPIC=N`,...", create},
+	{"delete", "delete the `TOPICS`", patterns(func(p []string) simulation.Event { return simulation.Delete{Topics: p} })},
+	{"set", "change a member: `NAME:KEY=VALUE`,... where KEY is capacity (0 drains it), rack, " +
+		"uptime (such as 10m), label.KEY or signal.KEY", set},
 }
 
 // AddEventFlags adds the flags that make something happen.

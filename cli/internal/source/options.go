@@ -47,14 +47,17 @@ type Options struct {
 func (o *Options) AddGroupFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.Func("topics", "the group's topics: `TOPIC=N`,... with N partitions", o.addTopics)
-	flags.Func("members", "the group's members: how many, or their `NAMES`", o.addMembers)
-	flags.BoolVar(&o.Static, "static", false, "the members of --members are static: they have instance ids")
+	flags.Func("members", "the group's members: a number, or their `NAMES`", o.addMembers)
+	flags.BoolVar(&o.Static, "static", false, "make the members of --members static (give them instance IDs)")
 	flags.StringVar(&o.Import, "import", "",
 		"read the group from `FILE`: output of Kafka's tools, rpk or kafkactl, or a trace")
 	flags.StringVar(&o.Trace, "trace", "", "replay the trace in `FILE`")
-	flags.StringVarP(&o.Group, "group", "g", "", "the `NAME` of the group, with --brokers; with --import or --trace, if there are several")
-	flags.StringVar(&o.Subscriptions, "subscriptions", "", "with --import: members read `all|owned` topics (default all)")
-	flags.StringVar(&o.Weights, "weights", "", "with --brokers, --import and --trace: partitions weigh their `lag|none` (default lag, where any lags)")
+	flags.StringVarP(&o.Group, "group", "g", "",
+		"the `NAME` of the group; required with --brokers, and if --import or --trace has several groups")
+	flags.StringVar(&o.Subscriptions, "subscriptions", "",
+		"with --import: assume that members subscribe to `all|owned` topics (default all)")
+	flags.StringVar(&o.Weights, "weights", "",
+		"with --brokers, --import or --trace: partition weights, `lag|none` (default lag, if there is any)")
 	_ = cmd.RegisterFlagCompletionFunc("weights", cobra.FixedCompletions([]string{"lag", "none"}, cobra.ShellCompDirectiveNoFileComp))
 	_ = cmd.RegisterFlagCompletionFunc("subscriptions", cobra.FixedCompletions([]string{"all", "owned"}, cobra.ShellCompDirectiveNoFileComp))
 }

@@ -33,7 +33,7 @@ var brokerNames = map[string]strategy.Assignor{
 // KafkaNamesHelp is the part of a command's help about these names.
 const KafkaNamesHelp = `Kafka's own names work too: RangeAssignor (range-even), RoundRobinAssignor,
 StickyAssignor, and CooperativeStickyAssignor or cooperative-sticky. In
-previews, uniform and broker-range model what a broker does for KIP-848 groups.`
+previews, uniform and broker-range model the broker's assignors (KIP-848).`
 
 // parseClient is [strategy.Parse] that also accepts Kafka's names for client
 // assignors. A registered name wins.

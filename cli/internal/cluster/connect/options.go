@@ -25,8 +25,10 @@ type Options struct {
 // AddFlags adds the flags to a command. They are the same for all.
 func AddFlags(cmd *cobra.Command, o *Options) {
 	o.flags.addFlags(cmd)
-	cmd.Flags().StringVar(&o.profile, "profile", "", "connect as the profile `NAME` says, but for what other flags do (default $ASSIGNKIT_PROFILE)")
-	cmd.Flags().StringVar(&o.file, "config", "", "profiles are in `FILE` (default: assignkit/config.yaml where the system keeps configuration)")
+	cmd.Flags().StringVar(&o.profile, "profile", "",
+		"use the connection profile `NAME`; other flags override it (default $ASSIGNKIT_PROFILE)")
+	cmd.Flags().StringVar(&o.file, "config", "",
+		"read profiles from `FILE` (default: assignkit/config.yaml in the user's configuration directory)")
 	cmd.Flags().StringVar(&o.commandConfig, "command-config", "",
 		"read brokers, TLS and SASL settings from a Java client.properties `FILE`; other flags override it")
 	_ = cmd.RegisterFlagCompletionFunc("profile", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {

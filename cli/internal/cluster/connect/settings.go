@@ -85,19 +85,26 @@ func (s settings) secures() bool {
 func (s *settings) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.Var(&value{kind: "list", set: func(text string) (err error) { s.brokers, err = addresses(text); return err }},
-		"brokers", "where the cluster is: `HOST:PORT`,... or embedded, a cluster with sample data in this process (default $ASSIGNKIT_BROKERS)")
-	addBool(flags, &s.tls, "tls", "speak TLS; any of the --tls- flags turns it on")
-	flags.StringVar(&s.tlsCA, "tls-ca", "", "trust the authorities in `FILE` (PEM) instead of the system's")
-	flags.StringVar(&s.tlsCert, "tls-cert", "", "show the certificate in `FILE` (PEM) to brokers that ask for one")
-	flags.StringVar(&s.tlsKey, "tls-key", "", "the private key of --tls-cert, in `FILE` (PEM)")
-	flags.StringVar(&s.tlsServerName, "tls-server-name", "", "the `NAME` that certificates of brokers are for, if it is not their host's")
-	addBool(flags, &s.tlsInsecure, "tls-insecure", "accept any certificate, also that of an attacker")
-	flags.Var(&value{kind: "mechanism", set: s.setMechanism}, "sasl", "log in with `MECHANISM`: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER")
-	flags.StringVar(&s.user, "sasl-user", "", "log in as `NAME`")
-	flags.StringVar(&s.passwordFile, "sasl-password-file", "", "the password is in `FILE` (default: in $ASSIGNKIT_SASL_PASSWORD)")
-	flags.StringVar(&s.tokenFile, "sasl-token-file", "", "the token for OAUTHBEARER is in `FILE`, which is read at each login")
-	flags.Var(&value{kind: "duration", set: s.setTimeout}, "timeout", "wait for connections and answers no longer than `DURATION` (default 10s)")
-	flags.Var(&value{kind: "version", set: s.setVersion}, "kafka-version", "use nothing newer than what Kafka `VERSION` understands (default: what the brokers do)")
+		"brokers", "bootstrap brokers, `HOST:PORT`,...; \"embedded\" starts an in-process cluster with sample data "+
+			"(default $ASSIGNKIT_BROKERS)")
+	addBool(flags, &s.tls, "tls", "connect with TLS; implied by any --tls-* flag")
+	flags.StringVar(&s.tlsCA, "tls-ca", "", "trust the CA certificates in `FILE` (PEM) instead of the system's")
+	flags.StringVar(&s.tlsCert, "tls-cert", "", "client certificate `FILE` (PEM), for mutual TLS")
+	flags.StringVar(&s.tlsKey, "tls-key", "", "private key `FILE` (PEM) for --tls-cert")
+	flags.StringVar(&s.tlsServerName, "tls-server-name", "",
+		"verify broker certificates against `NAME` instead of the host name")
+	addBool(flags, &s.tlsInsecure, "tls-insecure", "skip certificate verification; open to man-in-the-middle attacks")
+	flags.Var(&value{kind: "mechanism", set: s.setMechanism}, "sasl",
+		"SASL `MECHANISM`: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER")
+	flags.StringVar(&s.user, "sasl-user", "", "SASL user `NAME`")
+	flags.StringVar(&s.passwordFile, "sasl-password-file", "",
+		"read the SASL password from `FILE` (default: use $ASSIGNKIT_SASL_PASSWORD)")
+	flags.StringVar(&s.tokenFile, "sasl-token-file", "",
+		"read the OAUTHBEARER token from `FILE` at each authentication")
+	flags.Var(&value{kind: "duration", set: s.setTimeout}, "timeout",
+		"wait at most `DURATION` for a connection or a response (default 10s)")
+	flags.Var(&value{kind: "version", set: s.setVersion}, "kafka-version",
+		"use only requests that Kafka `VERSION` supports (default: the brokers' version)")
 
 	_ = cmd.RegisterFlagCompletionFunc("sasl", cobra.FixedCompletions(mechanisms, cobra.ShellCompDirectiveNoFileComp))
 	_ = cmd.RegisterFlagCompletionFunc("brokers", cobra.FixedCompletions([]string{Embedded}, cobra.ShellCompDirectiveNoFileComp))

@@ -33,19 +33,21 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	opts := &options{io: io}
 	cmd := &cobra.Command{
 		Use:   "assign --strategy SPEC [FILE|-]...",
-		Short: "Answer groups with assignments, one a line",
-		Long: `Read groups as JSON, one a line, and answer each with an assignment, one a line,
-as soon as it is read. Every answer is checked. What is wrong with a group or
-with an answer is the answer to that line, and the exit code is then 1.
+		Short: "Compute assignments for groups given as JSON lines",
+		Long: `Read groups as JSON, one per line, and print an assignment for each as soon as
+it is read. Every assignment is validated. If a group or its assignment is
+invalid, the output line holds the error instead, and the exit code is 1.
 
-A group is
+An input line looks like this:
 
   {"topics": {"orders": 12}, "members": [{"id": "a", "topics": ["orders"]}]}
 
-Members may have owned (topic to numbers), generation, instance, rack, capacity,
-labels, uptime (seconds) and signals (name to number); the group may have racks,
-weights and leader_racks by topic, and signals by name and topic.
-An answer is one of
+Optional member fields are owned (partition numbers by topic), generation,
+instance, rack, capacity, labels, uptime (seconds) and signals (numbers by
+name). Optional group fields are racks, weights and leader_racks (each by topic)
+and signals (by name and topic).
+
+An output line is one of:
 
   {"assignment": {"a": {"orders": [0, 1]}}, "unassigned": {}}
   {"error": "..."}`,
@@ -61,8 +63,10 @@ An answer is one of
 			return run(cmd.Context(), opts)
 		},
 	}
-	cmd.Flags().StringVarP(&opts.strategy, "strategy", "s", "", "the strategy: a `SPEC` such as sticky or range?wire=chunks")
-	cmd.Flags().BoolVar(&opts.cooperative, "cooperative", false, "withhold what others still own, as for incremental rebalancing")
+	cmd.Flags().StringVarP(&opts.strategy, "strategy", "s", "",
+		"the strategy, as a `SPEC` such as sticky or range?wire=chunks")
+	cmd.Flags().BoolVar(&opts.cooperative, "cooperative", false,
+		"withhold partitions that another member still owns, as cooperative rebalancing does")
 	output.AddFlag(cmd, &opts.format, output.JSON, output.Table, output.Wide, output.YAML)
 	specs.CompleteFlag(cmd, "strategy", false)
 	return cmd

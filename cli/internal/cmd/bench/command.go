@@ -42,28 +42,28 @@ type options struct {
 	empty string // a flag that is given and says nothing
 }
 
-const long = `Show what strategies make of workloads: groups in which members come and
-go, as they do in production, drawn from seeds. Each workload runs under each
-strategy with each seed; tables have the median over the seeds, and behind it
-the worst in parentheses where that is another.
+const long = `Compare strategies on workloads. A workload is a group whose members join and
+leave as they do in production, generated from a random seed. Each workload runs
+once for each strategy and seed. Tables show the median over the seeds, with the
+worst seed in parentheses if it differs.
 
-A workload is chosen by its name, by the beginning of names up to a slash
-(rolling, grid/nested), or by a pattern ('rolling/*/one'); profiles are those
-that tell of production, grid those that are groups of all sizes, and all is
-both. --list has them. It may also be a file: a scenario as simulate reads it,
-or the trace of a consumer. In these nothing is drawn: every seed gives the
-same.
+Select workloads by name, by a prefix that ends before a slash (rolling,
+grid/nested) or by a pattern ('rolling/*/one'). "profiles" selects the
+production-like workloads, "grid" selects groups of many sizes, and "all"
+selects both. --list shows the names. A workload can also be a scenario file or
+a consumer's trace. Files are not random, so every seed gives the same result.
 
-All that is printed is the same on every machine, but for what --time adds.
-Results go into a file with -o json, and --compare tells what has become of
-them since:
+The output is the same on every machine, except for the columns of --time. To
+detect regressions, save the results with -o json and compare with them later:
 
   assignctl bench -o json > before.json
   assignctl bench --compare before.json
 
---assert is an expression that has to be true after each step of each workload,
-as in simulate; the assertions of a scenario are checked as well. What fails is
-told after all is printed, and the exit code is 3.
+--assert takes an expression that must be true after every step of every
+workload, as in simulate. A scenario's own assertions are checked too. Failed
+assertions are listed after the normal output, and the exit code is 3.
+
+The tables have these columns:
 
 `
 
@@ -83,7 +83,7 @@ func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) erro
 	}
 	cmd := &cobra.Command{
 		Use:     "bench",
-		Short:   "Compare strategies over churn as it is in production",
+		Short:   "Compare strategies on production-like workloads",
 		Long:    long + explain(),
 		Example: example,
 		Args:    cobra.NoArgs,
@@ -102,18 +102,21 @@ func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) erro
 func (o *options) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.FuncP("workload", "w", "`NAMES`, patterns, files of workloads, or profiles, grid, all (default profiles)", func(s string) error { return add(&o.workloads, s) })
-	flags.FuncP("strategy", "s", "strategies to compare: `SPEC`,... (default sticky,range,roundrobin)", func(s string) error { return add(&o.strategies, s) })
-	flags.IntVar(&o.seeds, "seeds", 5, "how many seeds each workload is drawn from")
-	flags.Uint64Var(&o.first, "seed", 1, "the first `SEED`; the others count on")
-	flags.BoolVar(&o.time, "time", false, "measure the time and the memory that strategies take, one run at a time")
-	flags.Func("assert", "what has to be so after each step: `EXPR`, such as 'excess == 0'; else exit code 3", o.addAssertion)
-	flags.StringVar(&o.junit, "junit", "", "write what was asserted to `FILE`, as JUnit XML")
-	flags.StringVar(&o.html, "html", "", "write tables, and charts of all steps, to `FILE`, as a page for a browser")
-	flags.StringVar(&o.compare, "compare", "", "show what differs from the results in `FILE`, made by -o json")
-	flags.BoolVar(&o.failWorse, "fail-if-worse", false, "with --compare: exit code 3 if anything but time and memory is worse")
-	flags.BoolVar(&o.steps, "steps", false, "with -o json and csv: all steps, not only what they come to")
-	flags.BoolVar(&o.list, "list", false, "list the workloads and run none")
+	flags.FuncP("workload", "w", "workloads to run: `NAMES`, patterns, files, or profiles, grid or all (default "+
+		"profiles)", func(s string) error { return add(&o.workloads, s) })
+	flags.FuncP("strategy", "s", "compare these strategies: `SPEC`,... (default sticky,range,roundrobin)",
+		func(s string) error { return add(&o.strategies, s) })
+	flags.IntVar(&o.seeds, "seeds", 5, "number of seeds to run each workload with")
+	flags.Uint64Var(&o.first, "seed", 1, "the first `SEED`; further seeds count up from it")
+	flags.BoolVar(&o.time, "time", false, "measure each strategy's time and memory, one run at a time")
+	flags.Func("assert", "exit with 3 unless `EXPR`, such as 'excess == 0', is true after every step", o.addAssertion)
+	flags.StringVar(&o.junit, "junit", "", "write assertion results to `FILE` as JUnit XML")
+	flags.StringVar(&o.html, "html", "", "write an HTML report with tables and charts of all steps to `FILE`")
+	flags.StringVar(&o.compare, "compare", "", "show the differences from the results in `FILE`, saved with -o json")
+	flags.BoolVar(&o.failWorse, "fail-if-worse", false,
+		"with --compare: exit with 3 if any metric other than time or memory is worse")
+	flags.BoolVar(&o.steps, "steps", false, "with -o json or csv: print every step as well as the totals")
+	flags.BoolVar(&o.list, "list", false, "list the workloads without running them")
 	output.AddFlag(cmd, &o.format, output.Table, output.Wide, output.JSON, csvFormat)
 
 	specs.CompleteFlag(cmd, "strategy", true)
@@ -123,7 +126,8 @@ func (o *options) addFlags(cmd *cobra.Command) {
 // completeWorkloads lists what there is, behind what is written before the last comma.
 func completeWorkloads(_ *cobra.Command, _ []string, written string) ([]string, cobra.ShellCompDirective) {
 	before := written[:strings.LastIndexByte(written, ',')+1]
-	out := []string{before + all + "\teverything", before + profiles + "\tchurn as it is told of production", before + "grid\tgroups of all sizes"}
+	out := []string{before + all + "\teverything", before + profiles + "\tchurn as it is told of production", before +
+		"\tproduction-like workloads"}
 	for _, w := range bench.Profiles() {
 		out = append(out, before+w.Name+"\t"+w.Summary)
 	}

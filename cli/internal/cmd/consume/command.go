@@ -57,27 +57,27 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	o := &options{io: io}
 	cmd := &cobra.Command{
 		Use:   "consume [GROUP]",
-		Short: "Join a group, or read chosen partitions, and show what comes",
-		Long: `Join a consumer group as one of its members, with any strategy, and print the
-partitions that are assigned, revoked and lost, and the records. An interrupt
-leaves the group in good order, and so does reaching --count: both exit with 0.
+		Short: "Consume as a group member, or read specific partitions",
+		Long: `Join a consumer group with any strategy. Print the records, and the partitions
+that are assigned, revoked or lost. On an interrupt or after --count records,
+the member leaves the group cleanly and exits with 0.
 
-Commands given with --on-assign, --on-revoke and --on-lost are run by the shell
-with the partitions as JSON on their standard input, and waited for:
---on-revoke 'sleep 3' is a member that is slow to give partitions up. What they
-print goes to standard error. They do not see the variable with the password.
+--on-assign, --on-revoke and --on-lost run a shell command and wait for it. The
+command receives the partitions as JSON on standard input, and its output goes
+to standard error. The password variable is removed from its environment. For
+example, --on-revoke 'sleep 3' imitates a member that revokes slowly.
 
---explain tells after each rebalance why a partition is where it is, if this
-member leads the group and so has decided; else, who has. 'moved' stands for
-all partitions that are not with whom they were before.
+--explain prints after each rebalance why a partition went to its owner. Only
+the group leader knows that, so other members print the leader's ID instead.
+'--explain moved' covers all partitions that changed owner.
 
---partition reads chosen partitions instead, without a group: nobody else gets
-fewer, and nothing is committed. With --to it ends by itself when all of them
-have come to that point, and exits with 0; interrupted before, with 130.
+--partition reads specific partitions without joining a group. It commits
+nothing and does not affect other consumers. With --to, it exits with 0 when all
+partitions have reached that position, or with 130 if it is interrupted first.
 
-With a plugin among the strategies the signal HUP has lock files read again, and
-plugins upgraded that are locked anew. A plugin that fails to start stays as it
-was.`,
+If a strategy is a plugin, SIGHUP reloads the lock files and upgrades plugins
+whose entries have changed. If a new version fails to start, the old one stays
+in use.`,
 		Example: `  assignctl consume --brokers embedded --group mine --topics orders --count 3
   assignctl consume --brokers localhost:9092 --group billing --topics orders \
     --strategy 'sticky?cooperative' --on-revoke 'jq .partitions' -o json
@@ -103,27 +103,38 @@ was.`,
 	f := cmd.Flags()
 	f.SortFlags = false
 	f.StringVarP(&o.group, "group", "g", "", "the `NAME` of the group to join")
-	f.StringSliceVarP(&o.topics, "topics", "t", nil, "read these `TOPICS`, separated by commas; one that does not exist yet is waited for")
-	f.StringArrayVar(&o.patterns, "pattern", nil, "read all topics, those to come as well, whose whole name matches the regular expression `RE`; may be repeated")
-	f.StringArrayVar(&o.exclude, "exclude", nil, "but not those that match `RE`; may be repeated")
-	f.StringSliceVarP(&o.strategies, "strategy", "s", []string{"sticky?cooperative"}, "assign with `SPEC`, or the first of several that all members have")
-	f.VarP(&o.chosen, "partition", "p", "read `TOPIC:PARTITIONS` without a group, such as orders:3 or orders:0-3,7, or all of a TOPIC; may be repeated")
-	f.StringVar(&o.from, "from", "earliest", "where to `START` without a committed offset: earliest, latest, an offset, a time as in 2026-01-31T12:00:00Z, or how long ago, as in 10m")
-	f.StringVar(&o.to, "to", "", "with --partition: `END` before an offset or a time, given as for --from, or at what there is now (default: never)")
-	f.Int64VarP(&o.count, "count", "n", 0, "leave after `N` records; 0: never")
+	f.StringSliceVarP(&o.topics, "topics", "t", nil,
+		"consume these comma-separated `TOPICS`; waits for topics that do not exist yet")
+	f.StringArrayVar(&o.patterns, "pattern", nil,
+		"consume all current and future topics whose whole name matches the regular expression `RE`; may be repeated")
+	f.StringArrayVar(&o.exclude, "exclude", nil, "with --pattern: skip topics that match `RE`; may be repeated")
+	f.StringSliceVarP(&o.strategies, "strategy", "s", []string{"sticky?cooperative"},
+		"assign with `SPEC`; with several, the group uses the first that all members support")
+	f.VarP(&o.chosen, "partition", "p", "read `TOPIC:PARTITIONS` without a group, such as orders:3 or orders:0-3,7; "+
+		"TOPIC alone reads all partitions; may be repeated")
+	f.StringVar(&o.from, "from", "earliest", "where to `START` without a committed offset: earliest, latest, an "+
+		"offset, a timestamp such as 2026-01-31T12:00:00Z, or an age such as 10m")
+	f.StringVar(&o.to, "to", "", "with --partition: stop before `END`, which is an offset, a timestamp, an age or "+
+		"\"now\" (default: never stop)")
+	f.Int64VarP(&o.count, "count", "n", 0, "exit after `N` records; 0 means no limit")
 	f.BoolVar(&o.noRecords, "no-records", false, "do not print records")
-	f.StringVar(&o.commit, "commit", commitAuto, "commit offsets `HOW`: auto, sync (after each record), async (likewise, not waiting), none")
+	f.StringVar(&o.commit, "commit", commitAuto,
+		"commit `MODE`: auto, sync (after each record), async (after each record, without waiting) or none")
 	f.StringVar(&o.onAssign, "on-assign", "", "run `CMD` when partitions are assigned, before their first record")
-	f.StringVar(&o.onRevoke, "on-revoke", "", "run `CMD` when partitions are revoked, before anybody else gets them")
+	f.StringVar(&o.onRevoke, "on-revoke", "", "run `CMD` when partitions are revoked, before another member gets them")
 	f.StringVar(&o.onLost, "on-lost", "", "run `CMD` when partitions are lost")
-	f.StringVar(&o.static, "static", "", "be a static member with the instance `ID` (default $ASSIGNKIT_INSTANCE_ID)")
-	f.StringVar(&o.rack, "rack", "", "be in the `RACK` (default $ASSIGNKIT_RACK)")
-	f.StringSliceVar(&o.labels, "label", nil, "have a label, `KEY=VALUE`; may be repeated (default $ASSIGNKIT_LABELS, KEY=VALUE,...)")
-	f.Int32Var(&o.capacity, "capacity", 0, "take `N` times as much as a member with 1 (default $ASSIGNKIT_CAPACITY, or 1)")
-	f.DurationVar(&o.session, "session-timeout", 0, "silence after which the group gives the member up (default 45s)")
+	f.StringVar(&o.static, "static", "", "join as a static member with this instance `ID` (default "+
+		"$ASSIGNKIT_INSTANCE_ID)")
+	f.StringVar(&o.rack, "rack", "", "the member's `RACK` (default $ASSIGNKIT_RACK)")
+	f.StringSliceVar(&o.labels, "label", nil,
+		"a member label, `KEY=VALUE`; may be repeated (default $ASSIGNKIT_LABELS, KEY=VALUE,...)")
+	f.Int32Var(&o.capacity, "capacity", 0,
+		"take `N` times the load of a member with capacity 1 (default $ASSIGNKIT_CAPACITY, or 1)")
+	f.DurationVar(&o.session, "session-timeout", 0,
+		"time without heartbeats after which the coordinator removes the member (default 45s)")
 	f.DurationVar(&o.heartbeat, "heartbeat", 0, "time between heartbeats (default 3s)")
 	f.StringVar(&o.trace, "trace", "", "append a line of JSON for each rebalance to `FILE`")
-	f.Var(&o.explain, "explain", "tell why partitions are where they are: `moved`, or TOPIC:PARTITION; may be repeated")
+	f.Var(&o.explain, "explain", "explain the owner of TOPIC:PARTITION, or of all `moved` partitions; may be repeated")
 	output.AddFlag(cmd, &o.format, output.Table, output.JSON)
 	connect.AddFlags(cmd, &o.connect)
 	specs.CompleteFlag(cmd, "strategy", true)

@@ -28,26 +28,26 @@ type options struct {
 	format     output.Format
 }
 
-const long = `Show which broker coordinates a group, and why that one: the hash of the group's
-name, the partition of __consumer_offsets that it leads to, the leader of that
-partition, its replicas and those in sync, the coordinator that the cluster
-itself names, and whether that is the leader. Nothing is changed.
+const long = `Show which broker coordinates a group, and why. The hash of the group name
+selects a partition of __consumer_offsets, and that partition's leader is the
+coordinator. The table shows the hash, the partition and its replicas, and
+whether the cluster reports the same coordinator. Nothing is changed.
 
-Without --brokers or --profile no cluster is asked: hash and partition are
-computed for --partitions, which is 50 if nobody has set
+Without --brokers or --profile, the command works offline. It computes the
+partition for --partitions, which defaults to 50 like the broker setting
 offsets.topic.num.partitions.
 
-With a cluster its own number of partitions counts. Further numbers in
---partitions show what would become of the groups if it were changed: a group
-that is looked for in another partition has lost its committed offsets from
-view, as they stay where they were.
+With a cluster, it uses the cluster's partition count. --partitions then shows
+what would happen if that count changed. A group that maps to another partition
+can no longer find its committed offsets, because they stay in the old one.
 
---records reads the group's partition to its end and shows what is stored: the
-newest offset of each partition, and the group with its members.
+--records reads the group's partition to the end. It shows the latest committed
+offsets and the stored group metadata, including the members.
 
-It takes Describe on the group and on Topic __consumer_offsets; --records takes
-Read on that topic, by which all groups can be seen. It exits with 3 if the
-cluster names another broker than the leader of the group's partition.`
+Required ACLs: Describe on the group and on the topic __consumer_offsets.
+--records also requires Read on that topic, which exposes the data of all
+groups. The exit code is 3 if the reported coordinator is not the leader of the
+group's partition.`
 
 // NewCommand returns the command. runF is called in place of the command's work, if it is not nil.
 func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) error) *cobra.Command {
@@ -77,9 +77,10 @@ func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) erro
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.StringArrayVarP(&o.groups, "group", "g", nil, "the `NAME` of a group; may be given several times")
-	f.Var(&o.partitions, "partitions", "compute for these `NUMBERS` of partitions, separated by commas (default: the cluster's; without one, 50)")
-	f.BoolVar(&o.records, "records", false, "show what is stored of the groups")
+	f.StringArrayVarP(&o.groups, "group", "g", nil, "the `NAME` of a group; may be repeated")
+	f.Var(&o.partitions, "partitions", "partition counts of __consumer_offsets to compute for: comma-separated "+
+		"`NUMBERS` (default: the cluster's, or 50 offline)")
+	f.BoolVar(&o.records, "records", false, "show the groups' records in __consumer_offsets")
 	output.AddFlag(cmd, &o.format, output.Table, output.Wide, output.JSON, output.YAML)
 	connect.AddFlags(cmd, &o.connect)
 	_ = cmd.RegisterFlagCompletionFunc("partitions", cobra.NoFileCompletions)

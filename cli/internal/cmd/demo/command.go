@@ -45,25 +45,27 @@ const (
 // unwatched is how long the demo runs where nobody sees it on a terminal, unless it is told.
 const unwatched = 20 * time.Second
 
-const long = `Run consumer groups in this process, on a cluster in memory, and have members
-join, leave and die. Each strategy has a group of its own on the same topics,
-and all groups go through the same changes at the same moments. The members are
-real consumers that read real records; nothing is simulated.
+const long = `Run consumer groups against an in-memory cluster while members join, leave and
+crash. Each strategy has its own group on the same topics, and all groups go
+through the same changes at the same time. The members are real consumers that
+read real records; nothing is simulated.
 
-On a terminal the group of one strategy is shown, with who has what, and below
-it how all of them do:
+On a terminal, the screen shows one group's assignment, with statistics for all
+groups below it. The keys are:
 
-  1, 2, ...   show the group of this strategy
-  space       pause, or go on with, what happens by itself
-  a           have a member join
-  k           kill a member: it says nothing, and its session has to time out
-  l           have a member leave in good order
-  q, Ctrl-C   end
+  1, 2, ...   show the group of that strategy
+  space       pause or resume the automatic changes
+  a           add a member
+  k           kill a member, so that its session has to time out
+  l           make a member leave cleanly
+  q, Ctrl-C   quit
 
-Elsewhere a line is written for each change, and one for each group when it has
-come to rest. A gap is the longest time in which none of a partition's records
-was processed, though one comes every 25 ms. Of kills it is told apart: it is
-that of the session, 3 s, whatever the strategy.`
+Without a terminal, it prints a line for each change, and a line for each group
+once the group is stable again.
+
+Each partition receives a record every 25 ms. The gap is the longest time that a
+partition went unprocessed. Gaps after kills are reported separately, because
+they last for the session timeout (3 s) under every strategy.`
 
 // NewCommand returns the command; runF, if it is not nil, runs in place of what it does.
 func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) error) *cobra.Command {
@@ -73,7 +75,7 @@ func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) erro
 	}
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "Watch groups at work, on a cluster in this process",
+		Short: "Watch consumer groups rebalance on an in-memory cluster",
 		Long:  long,
 		Example: `  assignctl demo --duration 4s --pace 500ms
   assignctl demo --strategy 'sticky?cooperative,range' --topics orders=12 \
@@ -97,16 +99,19 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	o.strategies = []string{"sticky?cooperative", "sticky", "range"}
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.FuncP("strategy", "s", "a group for each of these strategies: `SPEC`,... (default "+strings.Join(o.strategies, ",")+")", o.setStrategies)
-	f.Func("topics", "what the groups read: `TOPIC=N`,... with N partitions (default orders=12,payments=6)", func(text string) (err error) {
-		o.topics, err = source.Topics(text)
-		return err
-	})
+	f.FuncP("strategy", "s", "run one group for each strategy: `SPEC`,... (default "+strings.Join(o.strategies,
+		",")+")", o.setStrategies)
+	f.Func("topics", "topics to consume: `TOPIC=N`,... with N partitions (default orders=12,payments=6)",
+		func(text string) (err error) {
+			o.topics, err = source.Topics(text)
+			return err
+		})
 	f.IntVar(&o.members, "members", 3, "the `NUMBER` of members that each group starts with")
-	f.DurationVar(&o.pace, "pace", 3*time.Second, "the time from when all groups are at rest to the next change")
-	f.DurationVar(&o.duration, "duration", 0, "end after this time (default: never on a terminal, else "+unwatched.String()+")")
-	f.Uint64Var(&o.seed, "seed", 1, "what happens is drawn from this `SEED`")
-	f.StringVar(&o.html, "html", "", "write what has happened to `FILE` at the end, as a page for a browser")
+	f.DurationVar(&o.pace, "pace", 3*time.Second, "time to wait before the next change, once all groups are stable")
+	f.DurationVar(&o.duration, "duration", 0,
+		"stop after this time (default: never on a terminal, otherwise "+unwatched.String()+")")
+	f.Uint64Var(&o.seed, "seed", 1, "random `SEED` for the changes")
+	f.StringVar(&o.html, "html", "", "write an HTML report to `FILE` on exit")
 	output.AddFlag(cmd, &o.format, output.Table, output.JSON)
 	specs.CompleteFlag(cmd, "strategy", true)
 }

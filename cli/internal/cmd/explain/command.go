@@ -37,19 +37,20 @@ type options struct {
 	format    output.Format
 }
 
-const long = `Tell why a partition is with the member that has it, under a strategy: who
-may have it, what it adds to a load, which objective decided, and for every
-member what would change if the partition moved there. --member asks why it is
-not with that one.
+const long = `Explain why a strategy assigns a partition to its owner. The output shows which
+members are eligible, the partition's load and the deciding objective. For each
+member, it shows what would change if the partition moved there. --member asks
+why a particular member did not get the partition.
 
-The group and what happens to it come from where 'assignctl simulate' takes
-them: flags, a scenario, a running cluster with --brokers and --group, --import
-or a trace. What is explained is the last step, or that of --step; 0 is the
-start. Of a running group that is what the strategy would do if it rebalanced
-now. Tables then default to the group's own strategy, JSON and YAML to sticky.
+The group and its events come from the same sources as in 'assignctl simulate':
+flags, a scenario, a running cluster (--brokers and --group), --import or a
+trace. The last step is explained, unless --step selects another; step 0 is the
+start. For a running group, it explains what the strategy would do in a
+rebalance now. Tables then default to the group's own strategy, JSON and YAML to
+sticky.
 
-Strategies that do not tell why they decide are explained by what follows from
-the group and their answer, and it is said that this is so.
+If a strategy does not report its reasons, the explanation is inferred from the
+group and the assignment, and the output says so.
 
 `
 
@@ -65,7 +66,7 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	opts := &options{Options: source.Options{IO: io}}
 	cmd := &cobra.Command{
 		Use:     "explain --topic TOPIC --partition N [GROUP|SCENARIO.yaml|CASES.jsonl|-]",
-		Short:   "Tell why a partition is with a member, and not with another",
+		Short:   "Explain why a partition is assigned to its owner",
 		Long:    long,
 		Example: example,
 		Args:    cobra.MaximumNArgs(1),
@@ -82,10 +83,12 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	flags.SortFlags = false
 	flags.StringVar(&opts.topic, "topic", "", "the partition's `TOPIC`, or TOPIC:PARTITION without --partition")
 	flags.Int32Var(&opts.partition, "partition", -1, "its `NUMBER`, from 0")
-	flags.StringVar(&opts.member, "member", "", "why `MEMBER` does not have it: an id, an instance id, or how only its id begins")
+	flags.StringVar(&opts.member, "member", "",
+		"explain why `MEMBER` is not the owner: a member ID, a unique prefix of one, or an instance ID")
 	flags.IntVar(&opts.step, "step", -1, "explain step `N`, 0 for the start (default the last)")
 	flags.Lookup("partition").DefValue, flags.Lookup("step").DefValue = "0", "0" // or help would offer -1, which stands for "not given"
-	flags.StringVarP(&opts.strategy, "strategy", "s", "", "the strategy: a `SPEC` (default: the scenario's first, else sticky)")
+	flags.StringVarP(&opts.strategy, "strategy", "s", "",
+		"the strategy, as a `SPEC` (default: the scenario's first, else sticky)")
 	opts.AddGroupFlags(cmd)
 	opts.AddEventFlags(cmd)
 	flags.BoolVar(&opts.full, "full", false, "show all members of large groups")

@@ -79,7 +79,7 @@ func newCheck(io *iostreams.Streams) *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.StringArrayVarP(&o.groups, "group", "g", nil, "the `NAME` of a group; may be given several times")
+	flags.StringArrayVarP(&o.groups, "group", "g", nil, "the `NAME` of a group; may be repeated")
 	flags.DurationVar(&o.watch, "watch", 0, "watch all groups for `DURATION`")
 	output.AddFlag(cmd, &o.format, output.Table, output.JSON, output.YAML)
 	connect.AddFlags(cmd, &o.connect)

@@ -29,19 +29,20 @@ type describeOptions struct {
 	format      output.Format
 }
 
-const describeLong = `Describe a group: its members and what each has, how far it is behind, what
-nobody consumes, and how even the loads are against the best there is.
+const describeLong = `Describe a consumer group: its members, their partitions and lag, partitions
+without an owner, and how the balance compares with the best possible.
 
-A line in front says what partitions have no owner although a member subscribes
-to their topic; of a group without members, that is all of them. Loads are
-numbers of partitions over capacity. "-" stands for what is not known: nothing
-is committed, or it may not be asked for.
+A line at the top lists partitions that have no owner although a member
+subscribes to their topic. In an empty group, that is every partition. A
+member's load is its partition count divided by its capacity. "-" marks an
+unknown value: no offset is committed, or an ACL is missing.
 
-During a rebalance, the members are shown while the command waits for its end.
-If it lasts longer than --wait, the exit code is 1. Members whose metadata
-cannot be understood are said to be set aside: a leader would give them nothing.
+During a rebalance, the command shows the members and waits for the rebalance to
+finish. If that takes longer than --wait, the exit code is 1. A member whose
+metadata cannot be decoded is marked "set aside", because a group leader would
+assign it no partitions.
 
-It takes Describe on the group and on its topics.`
+Required ACLs: Describe on the group and on its topics.`
 
 func newDescribe(io *iostreams.Streams, runF func(context.Context, *describeOptions) error) *cobra.Command {
 	opts := &describeOptions{io: io}
@@ -50,7 +51,7 @@ func newDescribe(io *iostreams.Streams, runF func(context.Context, *describeOpti
 	}
 	cmd := &cobra.Command{
 		Use:   "describe GROUP",
-		Short: "Show who has what in a group, its lag and how even it is",
+		Short: "Show a group's members, assignment, lag and balance",
 		Long:  describeLong,
 		Example: `  assignctl group describe billing --brokers embedded
   assignctl group describe billing --brokers embedded --assert-owned
@@ -81,11 +82,12 @@ func newDescribe(io *iostreams.Streams, runF func(context.Context, *describeOpti
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.StringVarP(&opts.group, "group", "g", "", "the `NAME` of the group, in place of the argument")
-	flags.BoolVar(&opts.assertOwned, "assert-owned", false, "exit with 3 if a partition has no owner, or the group no members")
-	flags.DurationVar(&opts.watch, "watch", 0, "look again and again, every `DURATION`, until interrupted")
+	flags.StringVarP(&opts.group, "group", "g", "", "the `NAME` of the group, as an alternative to the argument")
+	flags.BoolVar(&opts.assertOwned, "assert-owned", false,
+		"exit with 3 if a partition has no owner or the group has no members")
+	flags.DurationVar(&opts.watch, "watch", 0, "refresh every `DURATION` until interrupted")
 	flags.Lookup("watch").NoOptDefVal = "2s"
-	flags.DurationVar(&opts.wait, "wait", 30*time.Second, "wait at most `DURATION` for a group that rebalances")
+	flags.DurationVar(&opts.wait, "wait", 30*time.Second, "wait at most `DURATION` for a rebalance to finish")
 	flags.BoolVar(&opts.full, "full", false, "show large groups in full")
 	output.AddFlag(cmd, &opts.format, output.Table, output.Wide, output.JSON, output.YAML)
 	connect.AddFlags(cmd, &opts.connect)

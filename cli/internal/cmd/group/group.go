@@ -18,8 +18,8 @@ import (
 func NewCommand(io *iostreams.Streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "group",
-		Short: "Show the consumer groups of a cluster, and remove members",
-		Long:  "Show the consumer groups of a cluster. Only remove-member changes anything.",
+		Short: "Inspect a cluster's consumer groups, or remove members",
+		Long:  "Inspect a cluster's consumer groups. Only remove-member changes anything.",
 		Example: `  assignctl group list --brokers embedded
   assignctl group check --brokers embedded
   assignctl group describe billing --brokers embedded`,

@@ -24,13 +24,15 @@ func newList(io *iostreams.Streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List the groups of a cluster",
-		Long: `List the groups of all brokers: their coordinators, the strategies that their
-members have agreed on, states and numbers of members.
+		Long: `List the groups on all brokers, with each group's coordinator, assignment
+strategy, state and number of members.
 
-Groups of the type classic are assigned by one of their members, those of the
-type consumer by the broker. PROTOCOL says what the members are: consumers, or
-such as the workers of Kafka Connect. It takes Describe on the groups; a
-cluster leaves out groups that may not be described.`,
+TYPE is classic if a member computes the assignment, and consumer if the broker
+does (KIP-848). PROTOCOL is the kind of client, such as consumer, or connect for
+Kafka Connect workers.
+
+Required ACLs: Describe on the groups. Brokers omit groups that you are not
+authorized to describe.`,
 		Example: `  assignctl group list --brokers embedded
   assignctl group list --brokers embedded -o json`,
 		Args: cobra.NoArgs,

@@ -33,24 +33,24 @@ type removeOptions struct {
 	format    output.Format
 }
 
-const removeLong = `Remove members from a group, so that it gives their partitions to others at
-once. That is for static members whose processes do not come back: they stay in
-the group, with their partitions, until their session ends.
+const removeLong = `Remove members from a group, so that their partitions are reassigned at once.
+Use it for static members that will not restart. Otherwise they keep their
+partitions until their session times out.
 
-A static member is named by its instance id, whatever its member id is by now; a
-dynamic one by its member id. All have to be in the group, or nobody is removed.
-A member that is alive notices and joins again, with no more harm than records
-that are processed twice: stop it first, or scale the deployment down.
+Name a static member by its instance ID and a dynamic member by its member ID.
+If any named member is not in the group, no member is removed. A member that is
+still running will rejoin, and at worst some records are processed twice. Stop
+it first, or scale the deployment down.
 
---list shows the static members and --dry-run who would be removed. Otherwise the
-question is asked whether to go on; without a terminal that takes --yes.
+--list shows the static members, and --dry-run shows which members would be
+removed. Otherwise the command asks for confirmation. Without a terminal, --yes
+is required.
 
-A group that rebalances, as it does while it waits for a member that is dead, is
-taken as it is after three seconds: how many partitions a member has is not known
-then.
+A group may be rebalancing, for example while it waits for a dead member. The
+command then continues after three seconds, without the partition counts.
 
-It takes Describe and Read on the group, and Describe on its topics. It exits
-with 1 if a member could not be removed.`
+Required ACLs: Describe and Read on the group, and Describe on its topics. The
+exit code is 1 if a member could not be removed.`
 
 // restTime is how long a group is waited for that rebalances.
 const restTime = 3 * time.Second
@@ -62,7 +62,7 @@ func newRemoveMember(io *iostreams.Streams, runF func(context.Context, *removeOp
 	}
 	cmd := &cobra.Command{
 		Use:   "remove-member GROUP",
-		Short: "Remove members from a group, or list its static ones",
+		Short: "Remove members from a group, or list its static members",
 		Long:  removeLong,
 		Example: `  assignctl group remove-member --brokers embedded --group shipping --list
   assignctl group remove-member --brokers embedded --group shipping \
@@ -82,9 +82,9 @@ func newRemoveMember(io *iostreams.Streams, runF func(context.Context, *removeOp
 	f.StringVarP(&o.group, "group", "g", "", "the `NAME` of the group")
 	f.StringSliceVar(&o.instances, "instance", nil, "remove the static members with these instance `IDS`, separated by commas")
 	f.StringSliceVar(&o.members, "member", nil, "remove the members with these member `IDS`, separated by commas")
-	f.BoolVar(&o.list, "list", false, "list the static members, and remove nobody")
-	f.BoolVar(&o.dryRun, "dry-run", false, "show who would be removed, and remove nobody")
-	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask")
+	f.BoolVar(&o.list, "list", false, "list the static members without removing any")
+	f.BoolVar(&o.dryRun, "dry-run", false, "show which members would be removed, without removing them")
+	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	output.AddFlag(cmd, &o.format, output.Table, output.JSON, output.YAML)
 	connect.AddFlags(cmd, &o.connect)
 	return cmd

@@ -35,30 +35,30 @@ type options struct {
 	now        func() time.Time
 }
 
-const long = `Show what happened to a group, generation by generation: when each came about
-and why, who came, left, was lost or changed, what was assigned by whom, what
-moved and whether it had to, and how even it was. It marks members that come
-back again and again, generations that follow each other too fast, members
-without partitions, and moves that could have been avoided. Nothing is changed.
+const long = `Show a group's past rebalances, one row per generation. For each one, it shows
+the time and cause, membership changes, the assignor, the partitions that moved
+and the balance. It flags members that keep rejoining, rebalance storms, idle
+members and avoidable moves. Nothing in the cluster is changed.
 
-With --brokers or --profile it reads the group's records in __consumer_offsets:
-as many generations as Kafka has not compacted away, of any client and of both
-protocols. Logs of brokers, which --broker-log names, tell beside that why
-generations came about, and how members went; traces tell it from the members'
-side. Both tell something without a cluster as well.
+With --brokers or --profile, it reads the group's records in __consumer_offsets.
+This works for any client and for both group protocols, as far back as log
+compaction allows. Broker logs (--broker-log) add why each rebalance started and
+how members left. Traces (--trace) add the members' view. Logs and traces also
+work without a cluster.
 
---save writes the history as a trace, for replay; with --anonymise the trace has
-no names in it.
+--save writes the history as a trace for 'assignctl replay'. --anonymise
+replaces the names in that trace.
 
-It takes Describe and Read on Topic __consumer_offsets, by which all groups can
-be seen, and for names of topics of the consumer protocol Describe on them.`
+Required ACLs: Describe and Read on the topic __consumer_offsets, which exposes
+the data of all groups. Under the consumer protocol (KIP-848), looking up topic
+names also requires Describe on those topics.`
 
 // NewCommand returns the command.
 func NewCommand(io *iostreams.Streams) *cobra.Command {
 	o := &options{io: io, now: time.Now}
 	cmd := &cobra.Command{
 		Use:   "history [GROUP]",
-		Short: "Show what happened to a group, generation by generation, and why",
+		Short: "Show a group's past rebalances and their causes",
 		Long:  long,
 		Example: `  assignctl history nightly --brokers embedded
   assignctl history --group nightly --brokers embedded --last 5 -o wide
@@ -81,16 +81,21 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.StringVarP(&o.group, "group", "g", "", "the `NAME` of the group, if it is not the argument")
-	f.StringArrayVar(&o.logs, "broker-log", nil, "read a broker's log from `FILE`; may be given several times, - is standard input")
-	f.Var(&o.zone, "log-zone", "the time `ZONE` of logs whose times have none, such as UTC, Local or Europe/Berlin (default UTC)")
-	f.StringArrayVar(&o.traces, "trace", nil, "read what members recorded from `FILE`; may be given several times, - is standard input")
-	f.Var(&o.since, "since", "only generations since a `TIME`: an age such as 24h, or 2026-12-01T03:00:00Z")
-	f.IntVar(&o.last, "last", 0, "only the newest `N` generations (default: all; of these, a table shows 20)")
+	f.StringVarP(&o.group, "group", "g", "", "the `NAME` of the group, as an alternative to the argument")
+	f.StringArrayVar(&o.logs, "broker-log", nil,
+		"read a broker log from `FILE` (- for standard input); may be repeated")
+	f.Var(&o.zone, "log-zone", "the time `ZONE` for log timestamps without one, such as UTC, Local or Europe/Berlin "+
+		"(default UTC)")
+	f.StringArrayVar(&o.traces, "trace", nil,
+		"read a consumer trace from `FILE` (- for standard input); may be repeated")
+	f.Var(&o.since, "since", "only generations since `TIME`: an age such as 24h, or a timestamp such as "+
+		"2026-12-01T03:00:00Z")
+	f.IntVar(&o.last, "last", 0, "only the latest `N` generations (default: all, but the table shows the latest 20)")
 	f.StringVar(&o.save, "save", "", "write a trace to `FILE`")
 	f.BoolVar(&o.anonymise, "anonymise", false, "replace all names in the trace of --save")
-	f.StringVar(&o.html, "html", "", "write a page with charts to `FILE`")
-	f.Int32Var(&o.partitions, "partitions", 0, "how many `PARTITIONS` __consumer_offsets has, if it may not be described")
+	f.StringVar(&o.html, "html", "", "write an HTML report with charts to `FILE`")
+	f.Int32Var(&o.partitions, "partitions", 0,
+		"the number of `PARTITIONS` of __consumer_offsets, if you lack the Describe ACL on it")
 	output.AddFlag(cmd, &o.format, output.Table, output.Wide, output.JSON, output.YAML)
 	connect.AddFlags(cmd, &o.connect)
 	for _, name := range []string{"log-zone", "since", "last", "partitions"} {

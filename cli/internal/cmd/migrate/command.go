@@ -26,21 +26,22 @@ type options struct {
 // maxMembers bounds a group, as each restart asks every member.
 const maxMembers = 200
 
-const long = `Preview a change of strategy over a rolling deploy: members are restarted one by
-one, each with the new list of strategies in place of the old one. At each step
-it is shown which strategy the group's coordinator chooses, while the member is
-away and when it is back, and how many members are cooperative: those that keep
-their partitions through a rebalance, as all strategies in their lists are.
+const long = `Preview a rolling deploy that changes a group's list of strategies. Members
+restart one at a time with the new list. Each step shows the strategy that the
+coordinator chooses while the member is down, and after it has rejoined.
 
-Of the strategies that all members have, each member votes for the first in its
-list. A member that has none in common with all others is refused, with
-INCONSISTENT_GROUP_PROTOCOL. Then this deploy cannot be done: what to do instead
-is said, and the exit code is 3.
+Each step also counts the cooperative members, which keep their partitions
+during a rebalance. A member is cooperative if all strategies in its list are.
 
-Several --to are deploys one after the other. Strategies are written as for
-simulate. Other clients' are cooperative-sticky, or a class of Kafka's such as
-RangeAssignor, or a name on the wire with how it rebalances, as in mine=eager
-and mine=cooperative.`
+The coordinator considers only strategies that all members support, and each
+member votes for the first of those in its list. A member that shares no
+strategy with the others is rejected with INCONSISTENT_GROUP_PROTOCOL. The
+command then suggests a safe sequence of deploys and exits with 3.
+
+Repeat --to for consecutive deploys. Name strategies as in simulate. For other
+clients' assignors, use cooperative-sticky, a Kafka class name such as
+RangeAssignor, or the assignor's name and rebalance protocol, such as mine=eager
+or mine=cooperative.`
 
 // NewCommand returns the command.
 func NewCommand(io *iostreams.Streams) *cobra.Command {
@@ -59,10 +60,10 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.StringVar(&o.from, "from", "", "the `STRATEGIES` that members have, most wanted first, separated by commas")
-	f.StringArrayVar(&o.to, "to", nil, "the `STRATEGIES` that they are restarted with; several times for several deploys")
+	f.StringVar(&o.from, "from", "", "the members' current `STRATEGIES`, comma-separated, preferred first")
+	f.StringArrayVar(&o.to, "to", nil, "the members' `STRATEGIES` after the deploy; repeat for consecutive deploys")
 	f.IntVar(&o.members, "members", 3, "the `NUMBER` of members")
-	f.BoolVar(&o.static, "static", false, "members have instance ids: they do not leave the group when they restart")
+	f.BoolVar(&o.static, "static", false, "use static members, which do not leave the group when they restart")
 	output.AddFlag(cmd, &o.format, output.Table, output.Wide, output.JSON, output.YAML)
 	for _, name := range []string{"from", "to", "members"} {
 		_ = cmd.RegisterFlagCompletionFunc(name, cobra.NoFileCompletions)

@@ -44,9 +44,9 @@ func newInit(io *iostreams.Streams) *cobra.Command {
 	opts := &initOptions{io: io}
 	cmd := &cobra.Command{
 		Use:   "init NAME",
-		Short: "Write the project of a new plugin, with its test",
-		Long: `Write the project of a new plugin, in Go or Python: an assignor that works, its
-test, and a README that says how to build it. Nothing is overwritten.`,
+		Short: "Create a new plugin project, with a test",
+		Long: `Create a plugin project in Go or Python. It contains a working assignor, a test
+and a README with build instructions. Existing files are never overwritten.`,
 		Example: `  assignctl plugin init pinned
   assignctl plugin init tenants --language python --dir plugins/tenants`,
 		Args: cobra.ExactArgs(1),
@@ -60,9 +60,9 @@ test, and a README that says how to build it. Nothing is overwritten.`,
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.StringVar(&opts.language, "language", "go", "the `LANGUAGE` that it is written in: "+strings.Join(languages(), ", "))
-	f.StringVar(&opts.dir, "dir", "", "the `DIR` to write it to (default assignor-NAME)")
-	f.StringVar(&opts.replace, "replace", "", "of Go: build it with the sources of this project in `DIR`")
+	f.StringVar(&opts.language, "language", "go", "the plugin's `LANGUAGE`: "+strings.Join(languages(), ", "))
+	f.StringVar(&opts.dir, "dir", "", "create the project in `DIR` (default assignor-NAME)")
+	f.StringVar(&opts.replace, "replace", "", "Go only: build against the assignkit source code in `DIR`")
 	_ = cmd.RegisterFlagCompletionFunc("language", cobra.FixedCompletions(languages(), cobra.ShellCompDirectiveNoFileComp))
 	return cmd
 }

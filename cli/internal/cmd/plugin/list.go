@@ -19,19 +19,18 @@ func newList(io *iostreams.Streams) *cobra.Command {
 	opts := &listOptions{io: io}
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "List the plugins that are locked, or there",
-		Long: `List the plugins that a lock file names, and those that are in its folder, with
-what the lock file says of them. STATE is whether they would run here. None is
-started.
+		Short: "List locked and installed plugins",
+		Long: `List the plugins in a lock file, and any other plugins in its directory. No
+plugin is started. STATE shows whether a plugin can run on this machine:
 
-  ok                     it is what was locked
-  not locked             the lock file does not name it
-  not for this platform  it is locked, but not for this platform
-  missing                it is locked, but there is no executable
-  changed                the executable is not the one that was locked
-  unsafe                 others could change it, or it is no executable
+  ok                     the executable matches the lock file
+  not locked             the lock file has no entry for it
+  not for this platform  it is locked for other platforms only
+  missing                it is locked, but the executable was not found
+  changed                the executable's SHA-256 differs from the lock file
+  unsafe                 other users can modify it, or it is not an executable
 
--o wide shows why.`,
+-o wide adds the details.`,
 		Example: `  assignctl plugin list
   assignctl plugin list --lock plugins/assignors.lock -o wide`,
 		Args: noPlace("list"),

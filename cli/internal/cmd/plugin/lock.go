@@ -40,21 +40,22 @@ func newLock(io *iostreams.Streams, runF func(context.Context, *lockOptions) err
 	}
 	cmd := &cobra.Command{
 		Use:   "lock PATH...",
-		Short: "Allow executables to run as plugins, by their sha256",
-		Long: `Allow executables to run as plugins: start each, have it say what it is and
-assign a few groups, print what it will be allowed, and enter it into the lock
-file, which belongs into version control. All are locked, or none.
+		Short: "Allow executables to run as plugins, by pinning their SHA-256",
+		Long: `Allow executables to run as plugins. The command starts each executable, reads
+its description and tests it on a few groups. It then prints the plugin's
+permissions and adds it to the lock file. If one executable fails, none is
+locked. Commit the lock file to version control.
 
-The lock file is assignors.lock beside the executables, where programs look for
-them, unless --lock names another.
+The default lock file is assignors.lock next to the executables, which is where
+programs look for them. --lock selects another file.
 
-An executable for another platform cannot be started here. Its sha256 is added
-to the entry of the plugin of its name, which has to be there: lock the one for
-this platform first, or in the same command. --version makes sure what it is an
-executable of.
+An executable for another platform cannot be started, so only its SHA-256 is
+added to the entry of the plugin with the same name. Lock the executable for
+this platform first, or in the same command. --version checks that the entry has
+the version you expect.
 
-Of the environment a plugin sees the variables that --env names, and no others.
-A script in Python needs --env PATH, to find its interpreter and packages.`,
+A plugin sees only the environment variables named with --env. A Python script
+needs --env PATH to find its interpreter and packages.`,
 		Example: `  assignctl plugin lock plugins/assignor-pinned
   assignctl plugin lock --lock plugins/assignors.lock --version 1.2.0 \
     plugins/assignor-pinned build/darwin-arm64/assignor-pinned
@@ -69,12 +70,12 @@ A script in Python needs --env PATH, to find its interpreter and packages.`,
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.StringVar(&opts.lock, "lock", "", "the lock `FILE` (default: assignors.lock beside the executables)")
-	f.StringArrayVar(&opts.env, "env", nil, "let the plugins see the environment variable `NAME`; may be repeated")
-	f.StringVar(&opts.version, "version", "", "refuse a plugin that is not of this `VERSION`")
-	f.StringArrayVar(&opts.remove, "remove", nil, "take the plugin `NAME` out of the lock file; may be repeated")
+	f.StringVar(&opts.lock, "lock", "", "the lock `FILE` (default: assignors.lock next to the executables)")
+	f.StringArrayVar(&opts.env, "env", nil, "pass the environment variable `NAME` to the plugins; may be repeated")
+	f.StringVar(&opts.version, "version", "", "fail unless the plugin has this `VERSION`")
+	f.StringArrayVar(&opts.remove, "remove", nil, "remove the plugin `NAME` from the lock file; may be repeated")
 	addTimeouts(f, &opts.startTimeout, &opts.timeout)
-	f.BoolVar(&opts.dryRun, "dry-run", false, "print what would be locked, and write nothing")
+	f.BoolVar(&opts.dryRun, "dry-run", false, "print the changes without writing the lock file")
 	return cmd
 }
 

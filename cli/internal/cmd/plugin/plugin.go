@@ -21,16 +21,16 @@ import (
 func NewCommand(io *iostreams.Streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "plugin",
-		Short: "Make, lock and check assignors that are executables of their own",
-		Long: `Make, lock and check plugins: assignors that are executables of their own.
+		Short: "Create, lock and test assignor plugins",
+		Long: `Create, lock and test plugins. A plugin is an assignor in a separate executable.
 
-A plugin NAME is the executable assignor-NAME. A program runs it only if a lock
-file, assignors.lock, names it with the sha256 of its file. Wherever a strategy
-is named, it is
+The executable of the plugin NAME is called assignor-NAME. It runs only if the
+lock file, assignors.lock, lists it with its SHA-256. Select it as a strategy
+with this specification:
 
   plugin:NAME[?lock=FILE&folder=DIR&fallback=SPEC&timeout=MILLISECONDS]
 
-A plugin may do on the machine whatever its user may: lock what you trust.`,
+A plugin runs with all of the user's permissions. Lock only plugins you trust.`,
 		Example: `  assignctl plugin init pinned
   assignctl plugin lock plugins/assignor-pinned
   assignctl plugin list --lock plugins/assignors.lock`,
@@ -51,7 +51,8 @@ type place struct {
 
 func (p *place) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&p.lock, "lock", "", "the lock `FILE` (default assignors.lock)")
-	flags.StringArrayVar(&p.folders, "folder", nil, "look for executables in `DIR`, which may be repeated (default: the lock file's folder)")
+	flags.StringArrayVar(&p.folders, "folder", nil,
+		"look for executables in `DIR`; may be repeated (default: the lock file's directory)")
 }
 
 // noPlace refuses arguments of a command that looks at a whole place, and says how that is named.

@@ -35,14 +35,14 @@ func newTest(io *iostreams.Streams) *cobra.Command {
 	opts := &testOptions{io: io}
 	cmd := &cobra.Command{
 		Use:   "test PATH|NAME",
-		Short: "Hold a plugin to the rules that every assignor has to keep",
-		Long: `Have a plugin, in whatever language it is written, answer some hundred groups,
-and hold it to the rules that every assignor has to keep: answers are complete,
-do not depend on the order of anything, and so on. A rule that is broken is
-shown with a group that "assignctl assign" reads; the exit code is then 3.
+		Short: "Test a plugin against the rules that every assignor must follow",
+		Long: `Run a plugin, written in any language, on a few hundred groups, and check the
+rules that every assignor must follow. For example, an assignment must be
+complete and must not depend on the order of the input. Each violation is shown
+with a group that "assignctl assign" can read, and the exit code is then 3.
 
-A PATH has a "/" or begins with "assignor-", and is run as it is, locked or not.
-A NAME is taken from the lock file.`,
+An argument that contains "/" or begins with "assignor-" is a PATH, and is run
+even if it is not locked. Any other argument is a NAME from the lock file.`,
 		Example: `  assignctl plugin test plugins/assignor-pinned
   assignctl plugin test pinned --lock plugins/assignors.lock`,
 		Args: cobra.ExactArgs(1),
@@ -64,10 +64,12 @@ A NAME is taken from the lock file.`,
 	f := cmd.Flags()
 	f.SortFlags = false
 	opts.place.addFlags(f)
-	f.StringArrayVar(&opts.env, "env", nil, "let a PATH see the environment variable `NAME`; may be repeated")
+	f.StringArrayVar(&opts.env, "env", nil,
+		"pass the environment variable `NAME` to a plugin given by PATH; may be repeated")
 	addTimeouts(f, &opts.startTimeout, &opts.rules.Patience)
-	f.BoolVar(&opts.rules.Ineligible, "ineligible", false, "it may leave partitions that it finds no member eligible for")
-	f.BoolVar(&opts.rules.Limit, "limit", false, "it may leave partitions because it limits what members have")
+	f.BoolVar(&opts.rules.Ineligible, "ineligible", false,
+		"allow unassigned partitions for which no member is eligible")
+	f.BoolVar(&opts.rules.Limit, "limit", false, "allow unassigned partitions when members have reached a limit")
 	f.BoolVar(&opts.full, "full", false, "show large groups in full")
 	return cmd
 }

@@ -13,8 +13,8 @@ import (
 
 // addTimeouts adds the flags of the commands that start a plugin.
 func addTimeouts(flags *pflag.FlagSet, start, call *time.Duration) {
-	flags.DurationVar(call, "timeout", 5*time.Second, "what one call may take")
-	flags.DurationVar(start, "start-timeout", 5*time.Second, "how long the plugin may take to start")
+	flags.DurationVar(call, "timeout", 5*time.Second, "time limit for each call to the plugin")
+	flags.DurationVar(start, "start-timeout", 5*time.Second, "time limit for starting the plugin")
 }
 
 func checkTimeouts(start, call time.Duration) error {

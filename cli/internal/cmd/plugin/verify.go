@@ -19,10 +19,10 @@ func newVerify(io *iostreams.Streams) *cobra.Command {
 	opts := &verifyOptions{io: io}
 	cmd := &cobra.Command{
 		Use:   "verify",
-		Short: "Check that every locked plugin is there, and is what was locked",
-		Long: `Check that every plugin of the lock file is there, for this platform, and is
-what was locked, by its sha256. None is started. If one is not, the exit code
-is 3. A deployment can ask this before it goes on.`,
+		Short: "Check that every locked plugin is present and unchanged",
+		Long: `Check that every plugin in the lock file is present for this platform and has
+the locked SHA-256. No plugin is started. The exit code is 3 if any plugin fails
+the check, so a deployment script can stop early.`,
 		Example: `  assignctl plugin verify --lock plugins/assignors.lock
   assignctl plugin verify --lock assignors.lock --folder plugins`,
 		Args: noPlace("verify"),

@@ -35,24 +35,22 @@ type options struct {
 	format output.Format
 }
 
-const long = `Have what happened to a group happen again under other strategies, and compare.
+const long = `Replay a group's recorded rebalances under other strategies and compare them.
 
-A trace is what members of a group have recorded of its rebalances, with
-consume --trace or consumer.Config.Trace, or what history --save has written.
-Who left, joined or said something else about itself in each generation, and
-what became of topics, happens again under each strategy; "recorded" is what
-really happened, measured in the same way. There is a row for each generation in
-which something changed, and one for all together, in brackets against what was
-recorded.
+The input is a trace, written by consume --trace, consumer.Config.Trace or
+history --save. Each strategy goes through the same changes: members that
+joined, left or changed their metadata, and topics that changed. The row
+"recorded" shows what really happened, measured in the same way.
 
-A generation in which nothing changed is a further round of the one before it.
-simulate --trace shows in addition who has what in the end, and can have
-further things happen.
+The first table has a step for each generation in which something changed. A
+generation without changes counts as another round of the previous step. The
+second table has the totals, with the difference from "recorded" in parentheses.
+To see the final assignment or to add more events, use simulate --trace.
 
---assert is as in simulate, about each strategy and not about what was recorded.
+--assert works as in simulate. It checks each strategy, but not "recorded".
 
---anonymise replaces the names in the trace before anything is made of it, and
---save writes that trace, to be passed on.
+--anonymise replaces the names in the trace before the replay. --save writes the
+anonymised trace to a file that you can share.
 
 ` + protocols.Help + `
 `
@@ -68,7 +66,7 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	opts := &options{Options: source.Options{IO: io}}
 	cmd := &cobra.Command{
 		Use:     "replay TRACE.jsonl|- [GROUP]",
-		Short:   "Show what other strategies would have made of what happened",
+		Short:   "Replay recorded rebalances under other strategies",
 		Long:    long + columns(),
 		Example: example,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -94,16 +92,18 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 func (o *options) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.FuncP("strategy", "s", "strategies to compare: `SPEC`,... (default sticky)", o.addStrategies)
-	flags.StringVarP(&o.Group, "group", "g", "", "the `NAME` of the group, if there are several in the trace")
-	flags.StringVar(&o.Weights, "weights", "", "partitions weigh their `lag|none`, where it is recorded (default lag)")
+	flags.FuncP("strategy", "s", "compare these strategies: `SPEC`,... (default sticky)", o.addStrategies)
+	flags.StringVarP(&o.Group, "group", "g", "", "the `NAME` of the group, if the trace has several")
+	flags.StringVar(&o.Weights, "weights", "",
+		"partition weights, `lag|none`; lag applies where it was recorded (default lag)")
 	o.protocols.AddFlags(cmd)
 	flags.BoolVar(&o.Anonymise, "anonymise", false, "replace the names of the group, its members, topics, racks and labels")
-	flags.StringVar(&o.save, "save", "", "with --anonymise: write the trace without names to `FILE`")
-	flags.Func("assert", "what has to be so after each step: `EXPR`, such as 'moved.excess == 0'; else exit code 3", o.addAssertion)
-	flags.StringVar(&o.junit, "junit", "", "write what was asserted to `FILE`, as JUnit XML")
-	flags.StringVar(&o.html, "html", "", "write charts and tables of all steps to `FILE`, as a page for a browser")
-	flags.BoolVar(&o.full, "full", false, "show all of many steps")
+	flags.StringVar(&o.save, "save", "", "with --anonymise: write the anonymised trace to `FILE`")
+	flags.Func("assert", "exit with 3 unless `EXPR`, such as 'moved.excess == 0', is true after every step",
+		o.addAssertion)
+	flags.StringVar(&o.junit, "junit", "", "write assertion results to `FILE` as JUnit XML")
+	flags.StringVar(&o.html, "html", "", "write an HTML report with charts and tables of all steps to `FILE`")
+	flags.BoolVar(&o.full, "full", false, "show every step of a long trace")
 	output.AddFlag(cmd, &o.format, output.Table, output.Wide, output.JSON, output.YAML)
 	_ = cmd.RegisterFlagCompletionFunc("weights", cobra.FixedCompletions([]string{"lag", "none"}, cobra.ShellCompDirectiveNoFileComp))
 	specs.CompleteFlag(cmd, "strategy", true)

@@ -16,24 +16,26 @@ import (
 func exitCodes() *cobra.Command {
 	return &cobra.Command{
 		Use:   "exit-codes",
-		Short: "What the program returns",
-		Long: `What the program returns:
+		Short: "Exit codes and their meanings",
+		Long: `Exit codes:
 
-  0    it did what was asked
-  1    something went wrong: a file cannot be read, an assignor failed, the
-       output cannot be written
-  2    the command line is wrong; nothing was done
-  3    what was asserted or checked is not so, as by simulate --assert, bench
-       --assert, group check, group describe --assert-owned, coordinator,
-       migrate, plugin verify and plugin test
-  130  it was interrupted
+  0    success
+  1    an error, such as an unreadable file, a failed assignor or a failed write
+  2    invalid command line; nothing was done
+  3    an assertion or check failed in simulate --assert, bench --assert, group
+       check, group describe --assert-owned, coordinator, migrate, plugin verify
+       or plugin test
+  130  interrupted
 
-On errors nothing is printed on standard output, except by commands that answer
-line by line, and where a check fails: then all is printed as usual. Of bench
-what is done when it is interrupted is printed as well, and group describe shows
-the members of a group whose rebalance does not end. If whoever reads the output
-closes it, the program ends quietly, with 141 where the system has no signal for
-that.`,
+After an error, standard output is empty, with these exceptions:
+
+  - Commands that print line by line keep the lines already printed.
+  - After a failed assertion or check, the normal output is printed in full.
+  - An interrupted bench prints the runs that have finished.
+  - If a rebalance does not finish, group describe still prints the members.
+
+If standard output is a pipe and its reader closes it, the program exits
+silently. On systems without SIGPIPE, the exit code is then 141.`,
 	}
 }
 
@@ -41,7 +43,7 @@ that.`,
 func helpCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "help [COMMAND]",
-		Short: "Help about any command or topic",
+		Short: "Show help for a command or topic",
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 			var names []string
 			if at, _, err := cmd.Root().Find(args); err == nil {

@@ -66,10 +66,10 @@ func trimmed(err error) error {
 func NewCommand(io *iostreams.Streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   io.Name,
-		Short: "Shows what a partition assignor would do, before it does it",
-		Long: `assignctl shows which member of a Kafka consumer group would read which
-partition under an assignor, and what would move when members come and go,
-before anything happens, with a cluster or without.`,
+		Short: "Preview, inspect and explain Kafka partition assignments",
+		Long: `assignctl previews how an assignor distributes partitions in a Kafka consumer
+group, and which partitions move when members join or leave. It works with or
+without a cluster.`,
 		Example: `  assignctl simulate --topics orders=12 --members 3 --join 1 \
     --strategy range,sticky
   assignctl strategies

@@ -23,20 +23,20 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	o := &options{io: io}
 	cmd := &cobra.Command{
 		Use:   "run -- COMMAND [ARG]...",
-		Short: "Run a program, and leave its consumer groups when it dies",
-		Long: `Run a program, and be the sentinel of the consumers in it: when it dies without
-having said goodbye, killed, crashed or out of memory, its members leave their
-groups at once, and others take over without waiting for the session timeout.
+		Short: "Run a program, and leave its consumer groups if it crashes",
+		Long: `Run a program and act as the sentinel for its consumers. A sentinel is a process
+that sends LeaveGroup for consumers that crash, are killed or run out of memory.
+Other members then take over without waiting for the session timeout.
 
-It is for containers, whose first process a sentinel does not outlive otherwise.
-Consumers in the program, and in programs that it starts, find the sentinel by
-themselves: they need Config.Sentinel of package consumer, and nothing else.
+Use this command in containers, where a separate sentinel would be killed when
+the first process exits. Consumers in the program and its child processes find
+the sentinel automatically; they only need to set consumer.Config.Sentinel.
 
-Signals are passed on, and the exit code is the program's: 128 and the number of
-the signal that has killed it, 127 if there is no such program, 126 if it cannot
-be executed. As process 1 it also collects orphans that have ended, as an init
-does. What the program prints is its own; a line on standard error tells of
-members that were taken out of their groups.`,
+Signals are forwarded to the program, and its exit code is passed on. The exit
+code is 128+N if signal N killed the program, 127 if the program was not found,
+and 126 if it cannot be executed. As PID 1, this command also reaps orphaned
+processes. The program's output is unchanged. Each member that is removed from
+its group is reported on standard error.`,
 		Example: `  assignctl run -- true
   assignctl run -- sh -c 'exit 0'`,
 		Args: func(_ *cobra.Command, args []string) error {
@@ -56,7 +56,8 @@ members that were taken out of their groups.`,
 	f := cmd.Flags()
 	f.SortFlags = false
 	f.SetInterspersed(false) // what is behind the command is the command's
-	f.DurationVar(&o.leave, "leave-timeout", 10*time.Second, "how long to try to leave groups, when the program has died")
-	f.BoolVarP(&o.quiet, "quiet", "q", false, "do not tell of members that were taken out")
+	f.DurationVar(&o.leave, "leave-timeout", 10*time.Second,
+		"how long to keep trying to leave the groups after the program dies")
+	f.BoolVarP(&o.quiet, "quiet", "q", false, "do not report removed members")
 	return cmd
 }

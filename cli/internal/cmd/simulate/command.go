@@ -43,51 +43,52 @@ type options struct {
 	format output.Format
 }
 
-const long = `Show what strategies would do to a group over a series of events: who
-reads what, what moves, how even it is.
+const long = `Simulate a series of events in a consumer group. For each strategy, show which
+member owns which partitions, which partitions move and how even the load is.
 
-The group comes from flags, a scenario (YAML or JSON), cases (JSON), a running
-cluster (--brokers and --group), or --import. That reads the output of
-kafka-consumer-groups --describe, rpk group describe, kafkactl describe
-consumer-group, kafka-topics --describe and group describe -o json. "-" is
-standard input.
+The group comes from flags, a scenario file (YAML or JSON), a file of test cases
+(JSON), a running cluster (--brokers and --group) or --import. --import reads
+the output of kafka-consumer-groups --describe, rpk group describe, kafkactl
+describe consumer-group, kafka-topics --describe and assignctl group describe
+-o json. The file name "-" means standard input.
 
---trace has what was recorded by a consumer's members happen again, under each
-strategy, and shows "recorded", what really happened, beside them. --import
-takes a trace as well: its group as the last rebalance has left it.
+--trace replays recorded rebalances under each strategy. The row "recorded"
+shows what really happened. --import also accepts a trace, and then starts from
+the group as it was after the last rebalance.
 
 A live or imported group is previewed with its own strategy, and with sticky too
 if that does better. In JSON, YAML and assertions the default is always sticky;
-the group's own strategy is a further result, marked "own_strategy". Tables
-count partitions; MAX-LAG and MIN-LAG are the largest and smallest lag of a
+the group's own strategy is an extra result, marked "own_strategy". Tables
+count partitions; MAX-LAG and MIN-LAG are the highest and lowest lag of a
 member. New members subscribe to all topics. Nothing in the cluster is changed.
 
-Events from flags happen in the order of the command line, after those of the
-scenario. Members are named one by one or, but for those that join, by patterns
-such as 'billing-*'.
+Events from flags run in command-line order, after the scenario's events. Select
+existing members by name, or with a pattern such as 'billing-*'.
 
-A deploy replaces members, each by a new one with an id of its own, unless they
-are static: then they come back as themselves, and nothing moves. Compare
+A deploy replaces each member with a new one that has a new ID. Static members
+keep their identity, so no partitions move. Compare:
 
   --members 3 --deploy 'member-*'
   --members 3 --deploy 'member-*' --static
 
---assert, and assert: in a scenario, are expressions that have to be true after
-each step, the start as well, such as
+An assertion (--assert, or assert: in a scenario) is an expression that must be
+true after every step, including the start. For example:
 
   skew <= 1
   all(members, .load <= 10)
   owner("payments", 0) == "billing-1"
   step.number == 0 || moved.voluntary <= 3
 
-They may use the measures by their names in JSON, and moved, members,
-partitions, owner(), step and strategy: docs/simulate.md. What fails is told
-after all is printed, and the exit code is 3.
+Assertions can use the metrics under their JSON names, as well as moved,
+members, partitions, owner(), step and strategy; see docs/simulate.md. Failed
+assertions are listed after the normal output, and the exit code is 3.
 
 ` + protocols.Help + `
---failover has the coordinator die in each of five phases of the first rebalance
-after the start, and tells what its successor reads, what members see, and how
-long all takes: docs/protocols.md.
+--failover kills the coordinator in each of five phases of the first rebalance
+after the start. It shows the state that the new coordinator loads, what the
+members see and how long recovery takes; see docs/protocols.md.
+
+The table of steps has these columns:
 
 `
 
@@ -116,9 +117,10 @@ func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) erro
 	}
 	cmd := &cobra.Command{
 		Use:   "simulate [GROUP|SCENARIO.yaml|CASES.jsonl|-]",
-		Short: "Show what strategies would do as members come and go",
+		Short: "Simulate how strategies assign partitions as a group changes",
 		Long: long + report.MeasureHelp(false) +
-			"\nWith -o wide also, where they are not 0 throughout:\n\n" + report.MeasureHelp(true),
+			"\n-o wide adds these columns, unless they are 0 in every row. UNASSIGNED is\nshown in the default table " +
+			"too:\n\n" + report.MeasureHelp(true),
 		Example: example,
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -139,15 +141,16 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	flags.SortFlags = false
 	o.AddGroupFlags(cmd)
 	flags.FuncP("strategy", "s",
-		"strategies to compare: `SPEC`,... (default: the scenario's or the group's, else sticky)", o.addStrategies)
+		"compare these strategies: `SPEC`,... (default: the scenario's or the group's, else sticky)", o.addStrategies)
 	o.AddEventFlags(cmd)
-	flags.Func("what-if", "compare numbers of members: `members=FROM..TO`", o.whatIf.parse)
-	flags.Func("assert", "what has to be so after each step: `EXPR`, such as 'skew <= 1'; else exit code 3", o.addAssertion)
-	flags.Func("explain", "tell also why a partition is where it is in the end: `TOPIC:PARTITION`", o.question.parse)
-	flags.StringVar(&o.junit, "junit", "", "write what was asserted to `FILE`, as JUnit XML")
-	flags.StringVar(&o.html, "html", "", "write charts and tables of all steps to `FILE`, as a page for a browser")
+	flags.Func("what-if", "compare group sizes: `members=FROM..TO`", o.whatIf.parse)
+	flags.Func("assert", "exit with 3 unless `EXPR`, such as 'skew <= 1', is true after every step", o.addAssertion)
+	flags.Func("explain", "also explain the final owner of `TOPIC:PARTITION`", o.question.parse)
+	flags.StringVar(&o.junit, "junit", "", "write assertion results to `FILE` as JUnit XML")
+	flags.StringVar(&o.html, "html", "", "write an HTML report with charts and tables of all steps to `FILE`")
 	o.protocols.AddFlags(cmd)
-	flags.BoolVar(&o.failover, "failover", false, "tell what becomes of the first rebalance after the start if its coordinator dies")
+	flags.BoolVar(&o.failover, "failover", false,
+		"simulate a coordinator failure during the first rebalance after the start")
 	flags.BoolVar(&o.full, "full", false, "show large groups in full")
 	output.AddFlag(cmd, &o.format, output.Table, output.Wide, output.JSON, output.YAML)
 	o.AddClusterFlags(cmd)

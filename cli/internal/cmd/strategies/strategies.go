@@ -27,14 +27,14 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	opts := &options{io: io}
 	cmd := &cobra.Command{
 		Use:   "strategies [NAME]",
-		Short: "List the strategies that can be named, or describe one",
-		Long: `List the strategies that can be named, or describe one with its parameters.
+		Short: "List the available strategies, or describe one",
+		Long: `List the available strategies, or describe one strategy and its parameters.
 
-Wherever a strategy is named, it is by a specification:
+Commands select a strategy with a specification (SPEC) of this form:
 
   NAME[:ARGUMENT][?PARAMETER=VALUE&...]
 
-Every strategy takes the parameter cooperative, for incremental rebalancing.
+Every strategy accepts the parameter cooperative, for incremental rebalancing.
 
 ` + specs.KafkaNamesHelp,
 		Example: `  assignctl strategies

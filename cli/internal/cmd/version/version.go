@@ -48,7 +48,7 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:               "version",
-		Short:             "Say which build this is",
+		Short:             "Print the version and build information",
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(*cobra.Command, []string) error {

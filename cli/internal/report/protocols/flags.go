@@ -29,22 +29,23 @@ type Options struct {
 }
 
 // Help explains --protocol and --timing, for a command's long text.
-const Help = `--protocol runs each step in virtual time and tells what it costs. eager,
-cooperative and handover run the consumer's own state machines. zookeeper
-(Kafka 0.8) and consumer (KIP-848) are models with assignors of their own:
-consumer uses Kafka's range if the strategy is a range, and else a uniform one.
+const Help = `--protocol simulates each step's rebalance in virtual time and reports its cost.
+eager, cooperative and handover run the consumer's real state machines.
+zookeeper (Kafka 0.8) and consumer (KIP-848) are models with built-in assignors.
+consumer uses Kafka's range assignor for a range strategy, otherwise uniform.
 
---timing says how long things take: heartbeat, session, rebalance, round-trip,
-revoke, assign, plan, start, poll, watch, stale, backoff, takeover; retries, a
-number; phases, aligned or own. docs/protocols.md says what each is.
+--timing sets these durations: heartbeat, session, rebalance, round-trip,
+revoke, assign, plan, start, poll, watch, stale, backoff and takeover. It also
+sets retries (a number) and phases (aligned or own). See docs/protocols.md.
 `
 
 // AddFlags adds --protocol, --timing, --seed and --crash.
 func (o *Options) AddFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.Func("protocol", "tell what each step costs under protocols: `NAME`,... of zookeeper, eager, cooperative, handover, consumer", o.add)
-	flags.Func("timing", "how long things take: `KEY=VALUE`,... such as heartbeat=3s,round-trip=2ms", o.time)
-	flags.Func("seed", "with --protocol: seed `N` of random moments, such as members' heartbeats", o.seed)
+	flags.Func("protocol", "report each step's cost under these protocols: `NAME`,... (zookeeper, eager, "+
+		"cooperative, handover, consumer)", o.add)
+	flags.Func("timing", "set simulated durations: `KEY=VALUE`,... such as heartbeat=3s,round-trip=2ms", o.time)
+	flags.Func("seed", "with --protocol: random seed `N` for timings such as members' heartbeats", o.seed)
 	flags.BoolVar(&o.Crash, "crash", false, "with --protocol: members crash instead of leaving, so their sessions have to time out")
 	_ = cmd.RegisterFlagCompletionFunc("protocol", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 		return names(), cobra.ShellCompDirectiveNoFileComp
