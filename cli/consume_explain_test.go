@@ -89,7 +89,8 @@ func TestConsumeExplain(t *testing.T) {
 	endOther()
 	end()
 
-	if text := follows.String(); !strings.Contains(text, "explain assignctl-") || !strings.Contains(text, " leads and knows why; this member does not  generation 2\n") {
+	if text := follows.String(); !strings.Contains(text, "run it on the group leader, assignctl-") ||
+		!strings.Contains(text, "  generation 2\n") {
 		t.Errorf("the second member says:\n%s", text)
 	}
 	asked, moved, withheld := 0, map[int32]int{}, 0

@@ -63,7 +63,7 @@ func TestKafkaCoordinator(t *testing.T) {
 	s := startSuite(t, kafkatest.Config{Brokers: 3, Properties: map[string]string{"offsets.topic.num.partitions": "50"}})
 	s.populate(t)
 	before := s.ok(t, "coordinator", "-g", "early")
-	if !strings.Contains(before, "the cluster has no topic __consumer_offsets") {
+	if !strings.Contains(before, "the topic __consumer_offsets does not exist yet") {
 		t.Errorf("nobody has asked for a coordinator yet:\n%s", before)
 	}
 	topics, err := s.outside.Topics()
@@ -222,7 +222,7 @@ func (s *suite) testStoredMembers(t *testing.T) {
 		}
 	}
 	if text := s.ok(t, "coordinator", "-g", "classic", "-g", "next", "--records", "-o", "wide"); !strings.Contains(text, "2 members, assigned by sticky") ||
-		!strings.Contains(text, "It is of the consumer protocol") {
+		!strings.Contains(text, "The group uses the consumer protocol") {
 		t.Error(text)
 	}
 }
@@ -270,7 +270,8 @@ func (s *suite) testMorePartitions(t *testing.T, flags []string) {
 			contradicted++
 		}
 	}
-	if after.Partitions != 53 || contradicted == 0 || a.code != exitAssertion || !strings.Contains(a.errs, "the number of partitions was changed and the brokers have not been restarted since") {
+	if after.Partitions != 53 || contradicted == 0 || a.code != exitAssertion ||
+		!strings.Contains(a.errs, "the partition count was changed and the brokers have not been restarted since") {
 		t.Errorf("%d of %d: exit code %d: %s", contradicted, after.Partitions, a.code, a.errs)
 	}
 
@@ -318,9 +319,11 @@ func TestKafkaCoordinatorACLs(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s.fails(t, "Describe on Topic __consumer_offsets; an administrator adds it with kafka-acls", "coordinator", "-g", "billing")
+	s.fails(t, "Describe on Topic __consumer_offsets; an administrator can add it with kafka-acls", "coordinator", "-g",
+		"billing")
 	out := s.ok(t, "coordinator", "-g", "billing", "--partitions", "4", "-o", "wide")
-	if !strings.Contains(out, `group "billing": the cluster names no coordinator: bob is not allowed to: an ACL is missing: Describe on Group billing`) {
+	if !strings.Contains(out, `group "billing": the cluster reports no coordinator: `+
+		"bob is not authorized: missing ACL: Describe on Group billing") {
 		t.Error(out)
 	}
 	allow(sarama.AclOperationDescribe, sarama.AclResourceTopic, "__consumer_offsets")
@@ -329,7 +332,8 @@ func TestKafkaCoordinatorACLs(t *testing.T) {
 		return a.code == exitOK && strings.Contains(a.out, " yes\n") && !strings.Contains(a.out, "remark")
 	},
 		"coordinator", "-g", "billing", "-o", "wide")
-	s.fails(t, "Read on Topic __consumer_offsets; an administrator adds it with kafka-acls", "coordinator", "-g", "billing", "--records")
+	s.fails(t, "Read on Topic __consumer_offsets; an administrator can add it with kafka-acls", "coordinator", "-g",
+		"billing", "--records")
 	allow(sarama.AclOperationRead, sarama.AclResourceTopic, "__consumer_offsets")
 	s.until(t, func(a answer) bool { return a.code == exitOK && strings.Contains(a.out, "OffsetCommit") }, "coordinator", "-g", "billing", "--records", "-o", "wide")
 }

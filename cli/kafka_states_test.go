@@ -70,7 +70,7 @@ func (s *suite) waits(t *testing.T, group, state string, settle func()) {
 	}
 	began := time.Now()
 	a := s.run(t, "group", "describe", group, "-o", "json", "--wait", "1s")
-	want := fmt.Sprintf("group %q is rebalancing (%s) and has not come to rest within 1s", group, state)
+	want := fmt.Sprintf("group %q is rebalancing (%s) and did not become stable within 1s", group, state)
 	if d := decoded[described](t, a.out); a.code != exitError || !strings.Contains(a.errs, want) ||
 		len(d.Members) != 2 {
 		t.Errorf("%+v\nwanted %q and two members", a, want)
@@ -119,11 +119,12 @@ func (s *suite) testEmpty(t *testing.T) {
 		t.Errorf("no row of left in\n%s", out)
 	}
 	a := s.run(t, "group", "describe", "left", "--assert-owned")
-	if want := "assignctl: group left has no members; nobody consumes orders:0-6 payments:0-3\n"; a.code != exitAssertion || a.errs != want ||
+	const want = "assignctl: group left has no members; partitions without an owner: orders:0-6 payments:0-3\n"
+	if a.code != exitAssertion || a.errs != want ||
 		!strings.Contains(a.out, "the group has no members\nNOBODY CONSUMES orders:0-6 payments:0-3\n") {
 		t.Errorf("exit code %d, %s%s", a.code, a.errs, a.out)
 	}
-	s.fails(t, "group left has no members; have some join with --join N", "simulate", "--group", "left")
+	s.fails(t, "group left has no members; add some with --join N", "simulate", "--group", "left")
 	r := decoded[simulated](t, s.ok(t, "simulate", "--group", "left", "--join", "2", "-o", "json")).Results[0]
 	if last := r.Steps[len(r.Steps)-1]; last.Metrics.Members != 2 || last.Metrics.Partitions != 11 || len(last.Unassigned) != 0 {
 		t.Errorf("%+v", r)
@@ -149,7 +150,8 @@ func (s *suite) testAssertOwned(t *testing.T) {
 		t.Fatal(err)
 	}
 	a := s.until(t, func(a answer) bool { return a.code != exitOK }, "group", "describe", "grown", "--assert-owned")
-	if want := "assignctl: group grown: nobody consumes 3 partitions: grown:2-4\n"; a.code != exitAssertion || a.errs != want || !strings.Contains(a.out, "\nNOBODY CONSUMES grown:2-4\n") {
+	if want := "assignctl: group grown has 3 partitions without an owner: grown:2-4\n"; a.code != exitAssertion ||
+		a.errs != want || !strings.Contains(a.out, "\nNOBODY CONSUMES grown:2-4\n") {
 		t.Errorf("exit code %d, %s%s", a.code, a.errs, a.out)
 	}
 	r := decoded[simulated](t, s.ok(t, "simulate", "--group", "grown", "-o", "json")).Results[0]

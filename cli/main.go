@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime/debug"
+	"strings"
 	"syscall"
 	"time"
 
@@ -93,6 +94,8 @@ func report(err error, streams Streams) int {
 		code = exitUsage
 	case errors.As(err, &assertion):
 		code = exitAssertion
+	case strings.HasPrefix(err.Error(), context.DeadlineExceeded.Error()):
+		err = fmt.Errorf("the command timed out: %w", err) // the caller of Main set a deadline
 	}
 	fmt.Fprintf(streams.Err, "%s: %s\n", streams.name(), output.CleanText(plugin.Message(err)))
 	return code

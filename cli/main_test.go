@@ -99,7 +99,7 @@ func TestProgramName(t *testing.T) {
 			"version":                    "NAME devel",
 			"simulate --help":            "| \\\n    NAME simulate --import -",
 			"assign --help":              "  NAME assign --strategy range groups.jsonl",
-			"help":                       "NAME shows which member",
+			"help":                       "NAME previews how an assignor",
 			"completion bash":            "__start_NAME",
 			"simulate --import - --join": "NAME: ",
 		} {
@@ -160,5 +160,13 @@ func TestErrorsAreClean(t *testing.T) {
 		if strings.ContainsAny(errs.String(), "\x1b\u009b") {
 			t.Errorf("%q: %q", args, errs.String())
 		}
+	}
+}
+
+func TestDeadlineIsNamed(t *testing.T) {
+	var stderr strings.Builder
+	code := report(context.DeadlineExceeded, Streams{Err: &stderr})
+	if want := "assignctl: the command timed out: "; code != exitError || !strings.HasPrefix(stderr.String(), want) {
+		t.Errorf("exit code %d and %q, want %d and the prefix %q", code, stderr.String(), exitError, want)
 	}
 }

@@ -50,7 +50,7 @@ func TestRunTakesOver(t *testing.T) {
 	if code := p.cmd.ProcessState.ExitCode(); code != 128+9 {
 		t.Errorf("exit code %d", code)
 	}
-	if text := p.stderr.String(); !strings.Contains(text, "of group g died and was taken out\n") {
+	if text := p.stderr.String(); !strings.Contains(text, "of group g died and was removed from the group\n") {
 		t.Errorf("it says %q", text)
 	}
 }

@@ -20,5 +20,5 @@ func UnknownCommand(cmd *cobra.Command, args []string) error {
 			names = append(names, c.Name())
 		}
 	}
-	return Usage("unknown command %q; there are %s", args[0], strings.Join(names, ", "))
+	return Usage("unknown command %q; available commands: %s", args[0], strings.Join(names, ", "))
 }

@@ -10,11 +10,11 @@ func GroupArgument(cmd *cobra.Command, args []string) error {
 	case len(args) == 0:
 		return nil
 	case len(args) > 1:
-		return Usage("one group at a time: %q is one too many", args[1])
+		return Usage("unexpected argument %q; give only one group", args[1])
 	case args[0] == "":
-		return Usage("the name of the group is empty")
+		return Usage("the group name is empty")
 	case flag.Changed && flag.Value.String() != args[0]:
-		return Usage("two groups are named: %q, and %q with --group", args[0], flag.Value)
+		return Usage("conflicting group names: %q and --group %q; give only one", args[0], flag.Value)
 	}
 	return cmd.Flags().Set("group", args[0])
 }

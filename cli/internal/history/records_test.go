@@ -176,7 +176,9 @@ func TestTraceIsCut(t *testing.T) {
 }
 
 func TestTraceOfOthers(t *testing.T) {
-	for text, says := range map[string]string{"": "it is empty", `{"v":1,"kind":"rebalance","time":"2026-12-01T10:00:00Z","group":"b","generation":1,"member":"m"}` + "\n": "there are b"} {
+	for text, says := range map[string]string{"": "it is empty",
+		`{"v":1,"kind":"rebalance","time":"2026-12-01T10:00:00Z","group":"b","generation":1,"member":"m"}` +
+			"\n": "available groups: b"} {
 		_, _, err := history.ReadTrace("t.jsonl", strings.NewReader(text), "a")
 		if !errors.Is(err, history.ErrNotTraced) || !strings.HasSuffix(err.Error(), says) {
 			t.Errorf("%v", err)

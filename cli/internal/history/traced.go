@@ -15,7 +15,7 @@ import (
 )
 
 // ErrNotTraced means: a trace has nothing about the group.
-var ErrNotTraced = errors.New("there is no line about the group")
+var ErrNotTraced = errors.New("the trace has no line about the group")
 
 // ReadTrace reads what a trace tells of a group: a snapshot of each line of a leader, and notes of all. file is how errors name the trace; they are
 // [*trace.Error], [*replay.SizeError], or [ErrNotTraced] with the groups that are there. A last line that is cut off is left out: then the
@@ -54,7 +54,7 @@ func ReadTrace(file string, in io.Reader, group string) ([]*Snapshot, []*Note, e
 	if len(notes) == 0 {
 		there := "it is empty"
 		if len(others) > 0 {
-			there = "there are " + strings.Join(slices.Sorted(maps.Keys(others)), ", ")
+			there = "available groups: " + strings.Join(slices.Sorted(maps.Keys(others)), ", ")
 		}
 		return nil, nil, fmt.Errorf("%s: %w %q; %s", file, ErrNotTraced, group, there)
 	}

@@ -102,7 +102,7 @@ func CheckFiles(names []string) error {
 	for _, name := range names {
 		if name == Stdin {
 			if stdin {
-				return cmdutil.Usage("standard input is named twice")
+				return cmdutil.Usage("standard input is given twice")
 			}
 			stdin = true
 			continue
@@ -125,9 +125,9 @@ func CheckOutputs(read []string, written ...string) error {
 		switch {
 		case name == "":
 		case slices.ContainsFunc(read, same):
-			return cmdutil.Usage("%s is read, and would be overwritten; name another file to write", name)
+			return cmdutil.Usage("%s is an input and would be overwritten; choose another output file", name)
 		case slices.ContainsFunc(written[:i], same):
-			return cmdutil.Usage("%s is named for two outputs; give each a file of its own", name)
+			return cmdutil.Usage("%s is given for two outputs; use a separate file for each", name)
 		}
 	}
 	return nil

@@ -24,7 +24,7 @@ func WriteFile(path string, write func(io.Writer) error) error {
 		err = b.Flush()
 	}
 	if err = errors.Join(err, f.Chmod(mode), f.Close()); err != nil {
-		return fmt.Errorf("%s cannot be written: %w", target, err)
+		return fmt.Errorf("cannot write %s: %w", target, err)
 	}
 	return os.Rename(f.Name(), target)
 }
@@ -52,7 +52,7 @@ func beside(path string) (f *os.File, target string, mode fs.FileMode, err error
 	}
 	f, err = os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*")
 	if in, ok := errors.AsType[*fs.PathError](err); ok { // nobody knows the name that was tried
-		err = fmt.Errorf("%s cannot be written: %w", path, in.Err)
+		err = fmt.Errorf("cannot write %s: %w", path, in.Err)
 	}
 	return f, path, mode, err
 }

@@ -52,7 +52,8 @@ func TestWriteFile(t *testing.T) {
 	if err := WriteFile(dir, text("x")); err == nil || !strings.Contains(err.Error(), "is not a file") {
 		t.Error(err)
 	}
-	if err := WriteFile(filepath.Join(dir, "none", "a.html"), text("x")); !errors.Is(err, os.ErrNotExist) || !strings.HasPrefix(err.Error(), filepath.Join(dir, "none", "a.html")+" cannot be written") {
+	if err := WriteFile(filepath.Join(dir, "none", "a.html"), text("x")); !errors.Is(err, os.ErrNotExist) ||
+		!strings.HasPrefix(err.Error(), "cannot write "+filepath.Join(dir, "none", "a.html")) {
 		t.Error(err)
 	}
 }

@@ -52,7 +52,7 @@ func (v *formatValue) Type() string { return "format" }
 
 func (v *formatValue) Set(s string) error {
 	if !slices.Contains(v.formats, Format(s)) {
-		return fmt.Errorf("there are %s", v.list())
+		return fmt.Errorf("must be one of %s", v.list())
 	}
 	*v.target = Format(s)
 	return nil

@@ -23,19 +23,19 @@ func (c *Change) check(has func(id string) bool) error {
 	gone := slices.Concat(c.Leave, c.Crash)
 	for _, id := range gone {
 		if !has(id) {
-			return fmt.Errorf("%w: no member %q that could go", ErrChange, id)
+			return fmt.Errorf("%w: cannot remove unknown member %q", ErrChange, id)
 		}
 	}
 	for i := range c.Set {
 		if id := c.Set[i].ID; !has(id) || slices.Contains(gone, id) {
-			return fmt.Errorf("%w: no member %q that could change", ErrChange, id)
+			return fmt.Errorf("%w: cannot change unknown member %q", ErrChange, id)
 		}
 	}
 	seen := map[string]bool{}
 	for i := range c.Join {
 		id := c.Join[i].ID
 		if seen[id] || has(id) && !slices.Contains(gone, id) {
-			return fmt.Errorf("%w: a member %q is there already", ErrChange, id)
+			return fmt.Errorf("%w: member %q already exists", ErrChange, id)
 		}
 		seen[id] = true
 	}

@@ -66,7 +66,7 @@ func (c Config) withDefaults() (Config, error) {
 		heartbeat = 5 * time.Second
 	case Eager, Cooperative, HandOver:
 	default:
-		return c, fmt.Errorf("%w: no protocol %q; there are %q", ErrConfig, c.Protocol, Protocols())
+		return c, fmt.Errorf("%w: unknown protocol %q; valid protocols: %q", ErrConfig, c.Protocol, Protocols())
 	}
 	for _, d := range []struct {
 		name  string
@@ -100,7 +100,8 @@ func (c Config) withDefaults() (Config, error) {
 		c.Retries = 4
 	}
 	if c.Heartbeat >= c.Session && c.Protocol != ZooKeeper {
-		return c, fmt.Errorf("%w: a heartbeat each %v is too seldom for sessions of %v", ErrConfig, c.Heartbeat, c.Session)
+		return c, fmt.Errorf("%w: a heartbeat interval of %v is too long for a session timeout of %v", ErrConfig,
+			c.Heartbeat, c.Session)
 	}
 	return c, nil
 }

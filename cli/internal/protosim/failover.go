@@ -51,10 +51,11 @@ type Message struct {
 // Failover has members be a group, and a change happen to it during which the coordinator dies in a phase and another takes over.
 func Failover(ctx context.Context, cfg Config, topics []strategy.Topic, a strategy.Assignor, members []strategy.Member, change Change, phase Phase, takeover time.Duration) (*Story, error) {
 	if !cfg.Protocol.Classic() {
-		return nil, fmt.Errorf("%w: %s has no rebalance whose coordinator could die; %s, %s and %s have", ErrConfig, cfg.Protocol, Eager, Cooperative, HandOver)
+		return nil, fmt.Errorf("%w: coordinator failover is not supported for %s; use %s, %s or %s", ErrConfig,
+			cfg.Protocol, Eager, Cooperative, HandOver)
 	}
 	if takeover < 0 {
-		return nil, fmt.Errorf("%w: a take-over in %v", ErrConfig, takeover)
+		return nil, fmt.Errorf("%w: invalid takeover time %v", ErrConfig, takeover)
 	}
 	enact := func(f *fate) (*classic, Cost, error) {
 		g, err := New(cfg, topics, a)
@@ -135,7 +136,7 @@ func notable(body any) string {
 		return "JoinGroup: " + r.Code.String()
 	case wire.SyncReply:
 		if r.Code == wire.None {
-			return "SyncGroup: its partitions"
+			return "SyncGroup: assignment"
 		}
 	case wire.FindCoordinatorReply:
 		if r.Code == wire.None {

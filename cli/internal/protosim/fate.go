@@ -121,6 +121,7 @@ func (b *broker) die(state coordinator.State) {
 	c.after(f.takeover, func() {
 		b.node++
 		b.elect()
-		c.note("coordinator", "", fmt.Sprintf("a successor has read generation %d with %d members", f.behind.Generation, len(f.behind.Members)), c.now, c.now)
+		c.note("coordinator", "", fmt.Sprintf("the new coordinator loaded generation %d with %d members",
+			f.behind.Generation, len(f.behind.Members)), c.now, c.now)
 	})
 }

@@ -23,9 +23,10 @@ type life interface {
 
 // Errors that [Group.Apply] and [Failover] wrap.
 var (
-	ErrChange    = errors.New("protosim: a change that cannot be")
-	ErrNoPhase   = errors.New("protosim: the change sets off no rebalance with a phase")
-	ErrUnsettled = errors.New("the group does not settle within the work allowed (timings that do not fit each other, or an assignor that keeps moving partitions)")
+	ErrChange    = errors.New("protosim: invalid change")
+	ErrNoPhase   = errors.New("protosim: the rebalance does not reach this phase")
+	ErrUnsettled = errors.New("the group did not become stable within the simulation's limit (the timings conflict, " +
+		"or the assignor keeps moving partitions)")
 )
 
 // New returns a group in which nobody is. An assignor decides who gets what, asked as the group's leader would; [ZooKeeper] and [Consumer]

@@ -136,7 +136,8 @@ func suited(p Protocol, a strategy.Assignor) (strategy.Assignor, error) {
 	case p == Eager && cooperative:
 		w, ok := a.(strategy.Wrapper)
 		if !ok || strategy.ProtocolOf(w.Unwrap()) == strategy.ProtocolCooperative {
-			return nil, fmt.Errorf("%w: assignor %q is cooperative by itself; the eager protocol needs one that is not", ErrConfig, a.Name())
+			return nil, fmt.Errorf("%w: assignor %q is always cooperative, so it cannot use the eager protocol",
+				ErrConfig, a.Name())
 		}
 		return w.Unwrap(), nil
 	case p != Eager && !cooperative:

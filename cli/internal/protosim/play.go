@@ -30,7 +30,7 @@ func Play(ctx context.Context, cfg Config, r *simulation.Result, a strategy.Assi
 	for i := range r.Steps {
 		after := visible(cfg.Protocol, r.Steps[i].Group)
 		if len(after.Members) > MaxMembers {
-			return nil, fmt.Errorf("%w: %d members; up to %d are enacted", ErrConfig, len(after.Members), MaxMembers)
+			return nil, fmt.Errorf("%w: %d members; the maximum is %d", ErrConfig, len(after.Members), MaxMembers)
 		}
 		past.goal = &r.Steps[i].Assignment
 		c := difference(before, after, crash)

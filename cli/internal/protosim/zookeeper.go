@@ -93,7 +93,7 @@ func (r *registry) enact(ctx context.Context, change *Change) (Cost, error) {
 			return cost, ctx.Err()
 		}
 		if n > maxEvents*(len(r.order)+1) || !r.next(r.now+24*time.Hour) {
-			return cost, fmt.Errorf("%w: %d events are under way after %v", ErrUnsettled, r.events, r.now-began)
+			return cost, fmt.Errorf("%w: %d events are pending after %v", ErrUnsettled, r.events, r.now-began)
 		}
 	}
 	cost.Settle, cost.Requests = r.now-began, r.ops

@@ -17,7 +17,7 @@ const Many = 40
 // that members' claims come from.
 func EventText(results []*simulation.Result, i int, names *output.Names) string {
 	if i == 0 && slices.ContainsFunc(results, func(r *simulation.Result) bool { return len(r.Steps[0].Moved) > 0 }) {
-		return "start: takes over from the assignment found"
+		return "start: rebalance from the current owners"
 	}
 	return names.Within(results[0].Steps[i].Event)
 }

@@ -27,7 +27,8 @@ var eventFlags = []struct {
 		"identity", deploy},
 	{"grow", "grow topics to N partitions: `TOPIC=N`,...", grow},
 	{"create", "create topics with N partitions: `TOPIC=N`,...", create},
-	{"delete", "delete the `TOPICS`", patterns(func(p []string) simulation.Event { return simulation.Delete{Topics: p} })},
+	{"delete", "delete the `TOPICS`",
+		patterns(func(p []string) simulation.Event { return simulation.Delete{Topics: p} })},
 	{"set", "change a member: `NAME:KEY=VALUE`,... where KEY is capacity (0 drains it), rack, " +
 		"uptime (such as 10m), label.KEY or signal.KEY", set},
 }
@@ -64,7 +65,7 @@ func join(text string) (simulation.Event, error) {
 	case names != nil:
 		return simulation.Join{Members: named(names)}, nil
 	case n == 0:
-		return nil, fmt.Errorf("nobody joins")
+		return nil, fmt.Errorf("at least one member must join")
 	}
 	return simulation.Join{Count: n}, nil
 }
@@ -111,7 +112,7 @@ func deploy(text string) (simulation.Event, error) {
 		case "max-unavailable", "max_unavailable":
 			e.MaxUnavailable = int(n)
 		default:
-			return nil, fmt.Errorf("%q: there are surge and max-unavailable", key)
+			return nil, fmt.Errorf("unknown option %q; use surge or max-unavailable", key)
 		}
 	}
 	if len(e.Members) == 0 {
@@ -139,7 +140,7 @@ func set(text string) (simulation.Event, error) {
 		case !ok:
 			return nil, fmt.Errorf("%q is not KEY=VALUE", item)
 		case strings.Contains(key, ":") && !isLabel:
-			return nil, fmt.Errorf("%q: another member needs --set again: --set %s:... --set %s", item, text[:colon], item)
+			return nil, fmt.Errorf("%q: repeat --set for each member: --set %s:... --set %s", item, text[:colon], item)
 		case isLabel && label != "":
 			if e.Labels == nil {
 				e.Labels = map[string]string{}
@@ -183,7 +184,7 @@ func setOne(e *simulation.Set, key, value string) error {
 		}
 		e.Signals[signal] = x
 	default:
-		return fmt.Errorf("%q: there are capacity, rack, uptime, label.NAME and signal.NAME", key)
+		return fmt.Errorf("unknown key %q; use capacity, rack, uptime, label.NAME or signal.NAME", key)
 	}
 	return nil
 }

@@ -120,7 +120,7 @@ func (o *Options) readCases(file string, text []byte) ([]Subject, error) {
 		subjects = append(subjects, Subject{Name: cmp.Or(name, where), Scenario: simulation.Scenario{Group: *group}})
 	}
 	if len(subjects) == 0 {
-		return nil, fmt.Errorf("%s: there are no cases in it", file)
+		return nil, fmt.Errorf("%s: no cases found", file)
 	}
 	return subjects, nil
 }

@@ -36,12 +36,13 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Subject, error
 	if err := o.checkImported(file, name, g); err != nil {
 		return nil, err
 	}
-	subscriptions, assumed := kafkacli.AllTopics, "every member reads all of these topics"
+	subscriptions, assumed := kafkacli.AllTopics, "every member subscribes to all of these topics"
 	counts := ", and no topic has more partitions than shown"
 	if o.Subscriptions == "owned" {
-		subscriptions, assumed = kafkacli.OwnedTopics, "members read only the topics that they have partitions of"
+		subscriptions, assumed = kafkacli.OwnedTopics, "members subscribe only to the topics in which they own "+
+			"partitions"
 	} else if o.Subscriptions == "" && g.ShowsSubscriptions() {
-		subscriptions, assumed, counts = kafkacli.ShownTopics, "members that join read all of these topics", ""
+		subscriptions, assumed, counts = kafkacli.ShownTopics, "new members subscribe to all of these topics", ""
 	}
 	group := g.Strategy(subscriptions)
 	size, loads := o.take(&group)
@@ -75,7 +76,7 @@ func (o *Options) choose(file string, groups []kafkacli.Group) (*kafkacli.Group,
 	}
 	switch {
 	case o.Group != "":
-		return nil, fmt.Errorf("%s: there is no group %q in it; there are %s", file, o.Group, strings.Join(names, ", "))
+		return nil, fmt.Errorf("%s: no group %q; available groups: %s", file, o.Group, strings.Join(names, ", "))
 	case len(groups) > 1:
 		return nil, cmdutil.Usage("%s has several groups: %s; choose one with --group", file, strings.Join(names, ", "))
 	}
@@ -90,16 +91,16 @@ func (o *Options) checkImported(file, name string, g *kafkacli.Group) error {
 	}
 	switch {
 	case g.Rebalancing:
-		return fmt.Errorf("%s: %s is rebalancing; ask again in a moment", file, name)
+		return fmt.Errorf("%s: %s is rebalancing; try again in a moment", file, name)
 	case len(g.Members) > 0:
 		return nil
 	case len(g.Topics) == 0 && g.MembersUnknown:
 		return fmt.Errorf("%s: only the state of %s is shown; describe its offsets or members as well", file, name)
 	case len(g.Topics) == 0:
-		return fmt.Errorf("%s: %s has no active members, and its partitions are not shown; "+
-			"describe it without --members, and have members join with --join N", file, name)
+		return fmt.Errorf("%s: %s has no active members, and its partitions are not shown; describe it without "+
+			"--members, and add members with --join N", file, name)
 	case len(o.Events) == 0 && !o.AnyMembers:
-		return fmt.Errorf("%s: %s %s; have some join with --join N", file, name, members)
+		return fmt.Errorf("%s: %s %s; add some with --join N", file, name, members)
 	case g.MembersUnknown:
 		o.Say(fmt.Sprintf("%s: %s: %s %s, so it starts empty", o.IO.Name, output.Clean(file), name, members))
 	}

@@ -60,7 +60,7 @@ func (o *Options) take(g *strategy.Group) (size, loads string) {
 			weighNothing(t)
 		}
 		if t.Weights != nil && (o.Weights != "" || !o.Counts) {
-			loads = "; loads are lags (--weights none counts partitions), while sticky balances counts of partitions, not lags"
+			loads = "; loads are lags, but sticky balances partition counts (--weights none uses counts as loads)"
 		}
 	}
 	size = fmt.Sprintf("%s of %s, %s", output.Count(partitions, "partition"), output.Count(len(g.Topics), "topic"), output.Count(len(g.Members), "member"))
@@ -86,11 +86,11 @@ func (o *Options) liveNote(where string, g *live.Group, group *strategy.Group) s
 		note += ", strategy " + output.Clean(g.Protocol)
 	}
 	if n := strategy.Count(g.Unconsumed()); n > 0 && len(g.Members) > 0 {
-		note += fmt.Sprintf("; nobody consumes %d of them", n)
+		note += fmt.Sprintf("; partitions without an owner: %d", n)
 	}
 	mixed := slices.ContainsFunc(group.Members, func(m strategy.Member) bool { return !slices.Equal(m.Topics, group.Members[0].Topics) })
 	if mixed && slices.ContainsFunc(o.Events, func(e simulation.Event) bool { _, joins := e.(simulation.Join); return joins }) {
-		note += "; assumed: who joins reads all of these topics"
+		note += "; assumed: new members subscribe to all of these topics"
 	}
 	return note + loads
 }
@@ -104,7 +104,7 @@ func (o *Options) checkLive(g *live.Group) error {
 	case len(g.Topics) == 0:
 		return fmt.Errorf("group %s has no members and no committed offsets, so there is nothing to assign", name)
 	case len(o.Events) == 0 && !o.AnyMembers:
-		return fmt.Errorf("group %s has no members; have some join with --join N", name)
+		return fmt.Errorf("group %s has no members; add some with --join N", name)
 	}
 	return nil
 }

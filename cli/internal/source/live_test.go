@@ -27,8 +27,10 @@ func TestLiveNote(t *testing.T) {
 	}
 	check("assignctl: group billing read from h:1: 3 partitions of 1 topic, 2 members, strategy range")
 	g.Members[1].Topics, g.Topics[0].Owner[1], g.Topics[0].End[0] = nil, strategy.NoOwner, 4
-	check("assignctl: group billing read from h:1: 3 partitions of 1 topic, 2 members, strategy range; nobody consumes 1 of them; " +
-		"assumed: who joins reads all of these topics; loads are lags (--weights none counts partitions), while sticky balances counts of partitions, not lags")
+	check("assignctl: group billing read from h:1: 3 partitions of 1 topic, 2 members, strategy range; partitions " +
+		"without an owner: 1; " +
+		"assumed: new members subscribe to all of these topics; loads are lags, but sticky balances partition counts " +
+		"(--weights none uses counts as loads)")
 	o.Events = nil
 	g.Type, g.Protocol, g.Topics[0].Owner[1], g.Topics[0].End[0] = live.Consumer, "uniform", 1, 1
 	check("assignctl: group billing read from h:1: 3 partitions of 1 topic, 2 members; " +
@@ -43,7 +45,7 @@ func TestCheckLive(t *testing.T) {
 		t.Error(err)
 	}
 	g.Topics = []live.Topic{{Name: "t", Owner: []int32{-1}}}
-	if err := o.checkLive(g); err == nil || err.Error() != "group g has no members; have some join with --join N" {
+	if err := o.checkLive(g); err == nil || err.Error() != "group g has no members; add some with --join N" {
 		t.Error(err)
 	}
 	o.Events = []simulation.Event{simulation.Join{Count: 1}}

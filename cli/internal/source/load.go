@@ -45,10 +45,10 @@ func (o *Options) Load(ctx context.Context) ([]Subject, error) {
 			}
 		}
 		if len(s.Group.Topics) == 0 && len(s.Events) == 0 {
-			return nil, fmt.Errorf("%sthere are no topics, so there is nothing to assign", Prefix(subjects[i].Name))
+			return nil, fmt.Errorf("%sthe group has no topics to assign", Prefix(subjects[i].Name))
 		}
 		if len(s.Group.Members) == 0 && len(s.Events) == 0 && !o.AnyMembers {
-			return nil, fmt.Errorf("%sthere are no members, so there is nobody to assign to", Prefix(subjects[i].Name))
+			return nil, fmt.Errorf("%sthe group has no members to assign partitions to", Prefix(subjects[i].Name))
 		}
 	}
 	return subjects, nil

@@ -137,42 +137,41 @@ func (o *Options) Check() error {
 	case o.Empty != "":
 		return cmdutil.Usage("--%s is empty", o.Empty)
 	case o.File != "" && o.Import != "":
-		return cmdutil.Usage("a scenario and --import are two groups; one is wanted")
+		return cmdutil.Usage("a scenario file cannot be used with --import; give only one group")
 	case o.File != "" && byFlags:
-		return cmdutil.Usage("--topics and --members make a group of their own; %s is one already. Events can "+
-			"change it: --join, --create, ...", o.File)
+		return cmdutil.Usage("--topics and --members cannot be used with %s; change its group with events such as "+
+			"--join or --create", o.File)
 	case o.Import != "" && byFlags:
-		return cmdutil.Usage("--topics and --members make a group of their own; --import is one already. Events " +
-			"can change it: --join, --create, ...")
+		return cmdutil.Usage("--topics and --members cannot be used with --import; change the imported group with " +
+			"events such as --join or --create")
 	case o.Trace != "" && (o.File != "" || o.Import != "" || cluster || byFlags):
-		return cmdutil.Usage("--trace is a group and what happened to it; another one is not wanted. Further " +
-			"events can follow: --join, --create, ...")
+		return cmdutil.Usage("--trace already defines the group and cannot be used with another source; add events " +
+			"such as --join or --create to extend it")
 	case cluster && o.Import != "":
-		return cmdutil.Usage("--brokers and --import are two groups; one is wanted")
+		return cmdutil.Usage("--brokers cannot be used with --import; give only one group")
 	case cluster && o.File != "" && o.Group != "" && filepath.Ext(o.File) == "":
-		return cmdutil.Usage("two groups are named: %q, and %q with --group", o.File, o.Group)
+		return cmdutil.Usage("conflicting group names: %q and --group %q; give only one", o.File, o.Group)
 	case cluster && o.File != "":
-		return cmdutil.Usage("--brokers and %s are two groups; one is wanted", o.File)
+		return cmdutil.Usage("--brokers cannot be used with %s; give only one group", o.File)
 	case cluster && byFlags:
-		return cmdutil.Usage("--topics and --members make a group of their own; --brokers is for one that runs. " +
-			"Events can change it: --join, --create, ...")
+		return cmdutil.Usage("--topics and --members cannot be used with --brokers; change the live group with " +
+			"events such as --join or --create")
 	case cluster && o.Group == "":
-		return cmdutil.Usage("--group is missing: which group of the cluster; group list has them")
+		return cmdutil.Usage("--group is missing; 'group list' shows the groups")
 	case cluster && o.Subscriptions != "":
-		return cmdutil.Usage("--subscriptions says what to make of --import; a cluster tells what members read")
+		return cmdutil.Usage("--subscriptions applies only to --import; a cluster reports the real subscriptions")
 	case o.Static && o.Members == nil:
-		return cmdutil.Usage("--static says what the members of --members are, which is missing")
+		return cmdutil.Usage("--static requires --members")
 	case o.Import == "" && o.Trace == "" && !cluster && (o.Group != "" || o.Weights != ""), o.Import == "" && !cluster && o.Subscriptions != "":
-		return cmdutil.Usage("--group, --subscriptions and --weights are about the group of --brokers, --import or " +
-			"--trace, which is missing")
+		return cmdutil.Usage("--group, --subscriptions and --weights require --brokers, --import or --trace")
 	case o.Weights != "" && o.Weights != "lag" && o.Weights != "none":
-		return cmdutil.Usage("--weights %s: there are lag, none", o.Weights)
+		return cmdutil.Usage("--weights %s: must be lag or none", o.Weights)
 	case o.Subscriptions != "" && o.Subscriptions != "all" && o.Subscriptions != "owned":
-		return cmdutil.Usage("--subscriptions %s: there are all, owned", o.Subscriptions)
+		return cmdutil.Usage("--subscriptions %s: must be all or owned", o.Subscriptions)
 	case o.File != "" || o.Import != "" || o.Trace != "" || cluster:
 		return nil
 	case o.Topics == nil && o.Members == nil:
-		return cmdutil.Usage("no group to simulate: name a scenario, or give --topics and --members, --brokers and " +
+		return cmdutil.Usage("no group to simulate; give a scenario file, --topics and --members, --brokers and " +
 			"--group, or --import")
 	case o.Topics == nil:
 		return cmdutil.Usage("--topics is missing")

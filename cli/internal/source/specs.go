@@ -40,11 +40,11 @@ func topics(text string) ([]strategy.Topic, error) {
 		n, err := strconv.ParseInt(number, 10, 64) // beyond its range: the nearest within it
 		switch {
 		case err != nil && !isRange(err):
-			return nil, fmt.Errorf("%s=%s: the number of partitions is not a number", name, number)
+			return nil, fmt.Errorf("%s=%s: the partition count must be a number", name, number)
 		case n < 1:
-			return nil, fmt.Errorf("%s=%s: a topic has at least 1 partition", name, number)
+			return nil, fmt.Errorf("%s=%s: a topic needs at least 1 partition", name, number)
 		case n > strategy.MaxPartitions:
-			return nil, fmt.Errorf("%s=%s: at most %d partitions are possible", name, number, strategy.MaxPartitions)
+			return nil, fmt.Errorf("%s=%s: the maximum is %d partitions", name, number, strategy.MaxPartitions)
 		}
 		for _, other := range out[:i] {
 			if other.Name == name {
@@ -84,11 +84,11 @@ func countOrNames(text string) (int, []string, error) {
 		n, err := strconv.Atoi(text)
 		switch {
 		case err != nil && !isRange(err):
-			return 0, nil, fmt.Errorf("%q is neither a number nor names", text)
+			return 0, nil, fmt.Errorf("%q is neither a number nor a list of names", text)
 		case n < 0:
-			return 0, nil, fmt.Errorf("%s: there cannot be fewer than 0 members", text)
+			return 0, nil, fmt.Errorf("%s: the number of members must not be negative", text)
 		case n > simulation.MaxMembers:
-			return 0, nil, fmt.Errorf("%s: at most %d members are possible", text, simulation.MaxMembers)
+			return 0, nil, fmt.Errorf("%s: the maximum is %d members", text, simulation.MaxMembers)
 		}
 		return n, nil, nil
 	}

@@ -35,14 +35,13 @@ func isTrace(in *bufio.Reader) bool {
 // importTrace reads a group out of a trace: as its last rebalance has left it.
 func (o *Options) importTrace(file string, text io.Reader) ([]Subject, error) {
 	if o.Subscriptions != "" {
-		return nil, cmdutil.Usage("--subscriptions says what to make of the text of kafka-consumer-groups; a trace " +
-			"tells what members read")
+		return nil, cmdutil.Usage("--subscriptions does not apply to a trace, which records the real subscriptions")
 	}
 	p, err := o.readPast(file, text, o.Group)
 	if err != nil {
 		return nil, err
 	}
-	o.Say(fmt.Sprintf("%s: group %s as generation %d has left it, recorded at %s; --trace shows how it came there",
+	o.Say(fmt.Sprintf("%s: group %s as of generation %d, recorded at %s; use --trace to replay the earlier generations",
 		o.IO.Name, output.Clean(p.Group), p.Last, p.To.Format(time.RFC3339)))
 	origin := &Origin{}
 	if n := len(p.Assignors); n > 0 {
@@ -75,7 +74,7 @@ func (o *Options) replayTrace(ctx context.Context, file string, text io.Reader) 
 	switch {
 	case len(o.Events) > 0: // only strategies know what would happen next
 	case p.Answers == nil:
-		o.Say(fmt.Sprintf("%s: what really happened is not shown: the trace lacks an answer", o.IO.Name))
+		o.Say(fmt.Sprintf("%s: cannot show the recorded result: an assignment is missing from the trace", o.IO.Name))
 	default:
 		s.Recorded, err = simulation.PlayBack(ctx, &p.Scenario, RecordedName, p.Answers)
 		var run *simulation.RunError
@@ -83,7 +82,7 @@ func (o *Options) replayTrace(ctx context.Context, file string, text io.Reader) 
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
 		case errors.As(err, &run):
-			o.Say(fmt.Sprintf("%s: what really happened is not shown: the trace makes no sense in step %d (%s): %s",
+			o.Say(fmt.Sprintf("%s: cannot show the recorded result: the trace is inconsistent in step %d (%s): %s",
 				o.IO.Name,
 				run.Step, output.Clean(run.Event), output.Clean(run.Err.Error())))
 		case err != nil:
@@ -107,7 +106,7 @@ func (o *Options) readPast(file string, text io.Reader, group string) (*replay.P
 		unweigh(p)
 	}
 	if p.Cut != nil {
-		o.Say(fmt.Sprintf("%s: %s: left out", o.IO.Name, output.Clean(p.Cut.Error())))
+		o.Say(fmt.Sprintf("%s: %s; skipped", o.IO.Name, output.Clean(p.Cut.Error())))
 	}
 	return p, nil
 }
@@ -121,7 +120,7 @@ func (o *Options) Note(p *replay.Past) string {
 func (o *Options) pastNote(p *replay.Past) string {
 	names := make([]string, len(p.Assignors))
 	for i, name := range p.Assignors {
-		names[i] = cmp.Or(output.Clean(name), "an assignor that is not named")
+		names[i] = cmp.Or(output.Clean(name), "an unnamed assignor")
 	}
 	which := fmt.Sprintf("%d generations, %d to %d, from %s to %s", p.Generations, p.First, p.Last, p.From.Format(time.RFC3339), p.To.Format(time.RFC3339))
 	if p.Generations == 1 {
@@ -133,19 +132,21 @@ func (o *Options) pastNote(p *replay.Past) string {
 		switch source {
 		case "":
 		case trace.SourceRecords:
-			sources = append(sources, "what a broker has stored")
+			sources = append(sources, "a broker's stored records")
 		default:
 			sources = append(sources, "a broker's "+output.Clean(source))
 		}
 	}
 	if len(sources) > 0 {
-		note += "; known from " + strings.Join(sources, " and ")
+		note += "; reconstructed from " + strings.Join(sources, " and ")
 	}
 	if p.Backwards > 0 {
-		note += fmt.Sprintf("; clocks go backwards in %s, so their order is that of their numbers", output.Count(p.Backwards, "generation"))
+		note += fmt.Sprintf("; timestamps go backwards in %s, so they are ordered by generation number",
+			output.Count(p.Backwards, "generation"))
 	}
 	if p.Missing > 0 {
-		note += fmt.Sprintf("; %d between them are missing, as nothing was assigned or their leaders do not record: what happened in them shows in the next one", p.Missing)
+		note += fmt.Sprintf("; %d in between are missing (no assignment, or the leader was not tracing), so their "+
+			"changes appear in the next one", p.Missing)
 	}
 	return note
 }

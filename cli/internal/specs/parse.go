@@ -32,7 +32,8 @@ func usage(a strategy.Assignor, err error) (strategy.Assignor, error) {
 func OfScenario(s *simulation.Scenario, i int) (strategy.Assignor, error) {
 	head, parameters, _ := strings.Cut(s.Strategies[i], "?")
 	if strings.HasPrefix(head, "plugin:") && parameters != "" && parameters != "cooperative" {
-		return nil, s.StrategyError(i, errors.New("a scenario may name a plugin, but not its lock file or limits; if you trust them, give them with --strategy"))
+		return nil, s.StrategyError(i, errors.New("a scenario may name a plugin, but may not set its lock file or "+
+			"limits; if you trust those settings, give them with --strategy"))
 	}
 	a, err := parseAny(s.Strategies[i])
 	if err != nil {

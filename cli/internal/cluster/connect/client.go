@@ -19,7 +19,7 @@ type Client struct {
 	cluster *embedded.Cluster // nil for a real one
 }
 
-var errCut = errors.New("the connections were cut")
+var errCut = errors.New("the connections were closed")
 
 // Addrs returns the addresses that the client was told. Which brokers there are, [sarama.Client.Brokers] tells.
 func (c *Client) Addrs() []string {

@@ -115,7 +115,7 @@ func TestCommandConfigAdvice(t *testing.T) {
 	open, guarded := fake(t), fake(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "a", "other"))
 	for _, test := range []struct{ addr, text, flags, want string }{
 		{open, "security.protocol=SASL_SSL\n" + login + options, "", "set security.protocol=SASL_PLAINTEXT in "},
-		{open, "security.protocol=PLAINTEXT", "--tls", "leave --tls out"},
+		{open, "security.protocol=PLAINTEXT", "--tls", "remove --tls"},
 		{guarded, "security.protocol=SASL_PLAINTEXT\n" + login + options, "", "security.protocol=SASL_PLAINTEXT in "},
 		{open, "security.protocl=SSL", "", "did you mean security.protocol?"},
 		{open, "security.protocol=SASL_SSL\n" + login + "\n" + options, "", "backslash"},

@@ -38,7 +38,7 @@ func (c *configFile) read(text []byte) (map[string]settings, error) {
 		return nil, c.notYAML(err)
 	}
 	if document.Kind != yaml.DocumentNode || len(document.Content) != 1 {
-		return nil, fmt.Errorf("%s: is empty; it should have profiles", c.path)
+		return nil, fmt.Errorf("%s: the file is empty; expected a \"profiles\" key", c.path)
 	}
 	profiles := map[string]settings{}
 	err := c.mapping(document.Content[0], "the file", keys{
@@ -68,7 +68,8 @@ func (c *configFile) profile(n *yaml.Node) (settings, error) {
 				"password_file": c.file(&s.passwordFile),
 				"token_file":    c.file(&s.tokenFile),
 				"password": func(n *yaml.Node) error {
-					return c.at(n, "passwords do not belong here: use password_file, or set ASSIGNKIT_SASL_PASSWORD")
+					return c.at(n, "passwords are not allowed in this file; use password_file, or set "+
+						"ASSIGNKIT_SASL_PASSWORD")
 				},
 			})
 		},
@@ -125,7 +126,8 @@ func (c *configFile) mapping(n *yaml.Node, what string, known keys) error {
 			if near := suggest.Nearest(key.Value, all); near != "" {
 				return c.at(key, "%s has no key %q; did you mean %s?", what, key.Value, near)
 			}
-			return c.at(key, "%s has no such key; there are %s", what, strings.Join(all, ", ")) // it may be password=...
+			// it may be password=...
+			return c.at(key, "unknown key in %s; valid keys: %s", what, strings.Join(all, ", "))
 		}
 		return take(value)
 	})
@@ -134,7 +136,7 @@ func (c *configFile) mapping(n *yaml.Node, what string, known keys) error {
 // each goes through the keys and values of a mapping. All errors are reported.
 func (c *configFile) each(n *yaml.Node, what string, take func(key, value *yaml.Node) error) error {
 	if n.Kind != yaml.MappingNode {
-		return c.at(n, "%s should be keys and values, not %s", what, kind(n))
+		return c.at(n, "%s must be a mapping, not %s", what, kind(n))
 	}
 	seen := map[string]int{}
 	var errs []error
@@ -142,9 +144,9 @@ func (c *configFile) each(n *yaml.Node, what string, take func(key, value *yaml.
 		key, value := n.Content[i], n.Content[i+1]
 		switch {
 		case key.Kind != yaml.ScalarNode:
-			errs = append(errs, c.at(key, "a key should be a word, not %s", kind(key)))
+			errs = append(errs, c.at(key, "a key must be a string, not %s", kind(key)))
 		case seen[key.Value] > 0:
-			errs = append(errs, c.at(key, "key %q is there twice, first in line %d", key.Value, seen[key.Value]))
+			errs = append(errs, c.at(key, "duplicate key %q, first used in line %d", key.Value, seen[key.Value]))
 		default:
 			seen[key.Value] = key.Line
 			errs = append(errs, take(key, value))
@@ -157,7 +159,7 @@ func (c *configFile) each(n *yaml.Node, what string, take func(key, value *yaml.
 func (c *configFile) checked(set func(string) error) func(*yaml.Node) error {
 	return func(n *yaml.Node) error {
 		if n.Kind != yaml.ScalarNode || n.ShortTag() == "!!null" {
-			return c.at(n, "should be a text, not %s", kind(n))
+			return c.at(n, "must be a string, not %s", kind(n))
 		}
 		if err := set(n.Value); err != nil {
 			return c.at(n, "%w", err)
@@ -183,7 +185,7 @@ func (c *configFile) yesNo(to **bool) func(*yaml.Node) error {
 	return func(n *yaml.Node) error {
 		var b bool
 		if n.ShortTag() != "!!bool" || n.Decode(&b) != nil {
-			return c.at(n, "should be true or false, not %s", kind(n))
+			return c.at(n, "must be true or false, not %s", kind(n))
 		}
 		*to = &b
 		return nil
@@ -194,7 +196,7 @@ func (c *configFile) yesNo(to **bool) func(*yaml.Node) error {
 func kind(n *yaml.Node) string {
 	switch n.Kind {
 	case yaml.MappingNode:
-		return "keys and values"
+		return "a mapping"
 	case yaml.SequenceNode:
 		return "a list"
 	case yaml.AliasNode:
@@ -204,7 +206,7 @@ func kind(n *yaml.Node) string {
 	case "!!null":
 		return "nothing"
 	case "!!bool":
-		return "true or false"
+		return "a boolean"
 	case "!!int", "!!float":
 		return "a number"
 	}
@@ -219,11 +221,11 @@ func (c *configFile) at(n *yaml.Node, format string, args ...any) error {
 func (c *configFile) notYAML(err error) error {
 	var e *yaml.LoadError
 	if !errors.As(err, &e) {
-		return fmt.Errorf("%s: is not YAML: %w", c.path, err)
+		return fmt.Errorf("%s: invalid YAML: %w", c.path, err)
 	}
 	message := strings.TrimPrefix(e.Message, "yaml: ")
 	if before, _, ok := strings.Cut(message, "anchor '"); ok { // which may be a password that begins with * or &
-		message = before + "anchor; quote a text that begins with * or &"
+		message = before + "anchor; quote a string that begins with * or &"
 	}
 	at := e.Mark
 	if at.Line == 0 {

@@ -114,7 +114,8 @@ func (t *target) race(ctx context.Context, secured *tls.Config) (*Client, error)
 	}
 	for i, err := range errs {
 		if err == nil { // there was no time left for it
-			errs[i] = broker(t.brokers[i], ErrSilent, nil, "was not tried: %s (--timeout) were over", t.timeout)
+			errs[i] = broker(t.brokers[i], ErrSilent, nil, "was not tried: the timeout of %s (--timeout) had expired",
+				t.timeout)
 		}
 	}
 	return nil, allFailed(errs)
@@ -132,7 +133,7 @@ func (t *target) attempt(ctx context.Context, until time.Time, secured *tls.Conf
 	}
 	if !stop() { // it is too late, and the gate is being shut
 		_ = client.Close()
-		return nil, broker(addr, ErrSilent, context.Cause(ctx), "does not answer within %s (--timeout)", t.timeout)
+		return nil, broker(addr, ErrSilent, context.Cause(ctx), "did not respond within %s (--timeout)", t.timeout)
 	}
 	return client, nil
 }
@@ -155,7 +156,7 @@ func (t *target) connect(
 // explainClient is about a broker that the probe found nothing wrong with.
 func (p *prober) explainClient(err error) error {
 	if p.late(err) {
-		return p.silent(err, "does not answer within %s (--timeout)")
+		return p.silent(err, "did not respond within %s (--timeout)")
 	}
 	return broker(p.addr, ErrUnreachable, err, "cannot be used: %s", reason(err))
 }

@@ -108,42 +108,66 @@ func TestDialErrors(t *testing.T) {
 		kind error
 		says string
 	}{
-		"nobody there":    {embeddedtest.Nobody(t), nil, ErrUnreachable, "cannot be reached: connection refused"},
-		"unknown host":    {"nosuch.invalid:9092", nil, ErrUnreachable, "cannot be found: "},
-		"hangs":           {listen(t, hang), []string{"--timeout", "300ms"}, ErrSilent, "accepts the connection but does not answer within 300ms (--timeout): is it a Kafka broker, and should there be --tls?"},
-		"hangs with TLS":  {listen(t, hang), []string{"--timeout", "300ms", "--tls"}, ErrSilent, "does not shake hands within 300ms"},
-		"hangs after TLS": {tlsListen(t, good, hang), []string{"--timeout", "500ms", "--tls-ca", ca.File}, ErrSilent, "does not answer within 500ms (--timeout): is it a Kafka broker?"},
-		"HTTP":            {listen(t, say("HTTP/1.1 400 Bad Request\r\n\r\n")), nil, ErrNotKafka, "is an HTTP server, not a Kafka broker"},
-		"HTTP, with TLS":  {listen(t, say("HTTP/1.0 400 Bad Request\r\n\r\n")), []string{"--tls"}, ErrNotKafka, "is an HTTP server"},
-		"SSH":             {listen(t, say("SSH-2.0-OpenSSH_9.6\r\n")), nil, ErrNotKafka, `is not a Kafka broker: it answers "SSH-2.0-OpenSSH_9.6\r\n"`},
-		"short garbage":   {listen(t, say("no")), nil, ErrNotKafka, `it answers "no"`},
-		"size only":       {listen(t, say("\x00\x00\x00\x08\x00\x00\x00\x01")), nil, ErrUnreachable, "closes the connection without an answer"},
-		"garbage inside":  {listen(t, say("\x00\x00\x00\x06\x00\x00\x00\x01zz")), nil, ErrNotKafka, "is not a Kafka broker"},
-		"SSH, with TLS":   {listen(t, say("SSH-2.0-OpenSSH_9.6\r\n")), []string{"--tls"}, ErrNoTLS, "does not speak TLS: leave --tls out"},
-		"closes":          {listen(t, say("")), nil, ErrUnreachable, "closes the connection without an answer"},
-		"closes, TLS":     {listen(t, say("")), []string{"--tls"}, ErrNoTLS, "closes the connection in the TLS handshake"},
-		"needs TLS":       {fake(t, kfake.TLS(good)), nil, ErrWantsTLS, "expects TLS: add --tls"},
-		"closes, is TLS":  {quietTLS(t, good), nil, ErrWantsTLS, "expects TLS: add --tls"},
-		"has no TLS":      {fake(t), []string{"--tls", "--timeout", "1s"}, ErrNoTLS, "does not speak TLS: leave --tls out"},
-		"unknown CA":      {fake(t, kfake.TLS(good)), []string{"--tls"}, ErrCertificate, `is signed by "CN=test authority", which is not trusted: give the authority's with --tls-ca`},
-		"another CA":      {fake(t, kfake.TLS(good)), []string{"--tls-ca", other.File}, ErrCertificate, "which is not trusted"},
+		"nobody there": {embeddedtest.Nobody(t), nil, ErrUnreachable, "cannot be reached: connection refused"},
+		"unknown host": {"nosuch.invalid:9092", nil, ErrUnreachable, "cannot be resolved: "},
+		"hangs": {listen(t, hang), []string{"--timeout", "300ms"}, ErrSilent, "accepted the connection but " +
+			"did not respond within 300ms (--timeout); check that it is a Kafka broker; if it uses TLS, add --tls"},
+		"hangs with TLS": {listen(t, hang), []string{"--timeout", "300ms", "--tls"}, ErrSilent,
+			"did not complete the TLS handshake within 300ms"},
+		"hangs after TLS": {tlsListen(t, good, hang), []string{"--timeout", "500ms", "--tls-ca", ca.File}, ErrSilent,
+			"did not respond within 500ms (--timeout); check that it is a Kafka broker"},
+		"HTTP": {listen(t, say("HTTP/1.1 400 Bad Request\r\n\r\n")), nil, ErrNotKafka,
+			"is an HTTP server, not a Kafka broker"},
+		"HTTP, with TLS": {listen(t, say("HTTP/1.0 400 Bad Request\r\n\r\n")), []string{"--tls"}, ErrNotKafka,
+			"is an HTTP server"},
+		"SSH": {listen(t, say("SSH-2.0-OpenSSH_9.6\r\n")), nil, ErrNotKafka,
+			`is not a Kafka broker: it responded with "SSH-2.0-OpenSSH_9.6\r\n"`},
+		"short garbage": {listen(t, say("no")), nil, ErrNotKafka, `it responded with "no"`},
+		"size only": {listen(t, say("\x00\x00\x00\x08\x00\x00\x00\x01")), nil, ErrUnreachable,
+			"closed the connection without a response"},
+		"garbage inside": {listen(t, say("\x00\x00\x00\x06\x00\x00\x00\x01zz")), nil, ErrNotKafka,
+			"is not a Kafka broker"},
+		"SSH, with TLS": {listen(t, say("SSH-2.0-OpenSSH_9.6\r\n")), []string{"--tls"}, ErrNoTLS,
+			"does not use TLS: remove --tls"},
+		"closes": {listen(t, say("")), nil, ErrUnreachable, "closed the connection without a response"},
+		"closes, TLS": {listen(t, say("")), []string{"--tls"}, ErrNoTLS,
+			"closed the connection during the TLS handshake"},
+		"needs TLS":      {fake(t, kfake.TLS(good)), nil, ErrWantsTLS, "expects TLS: add --tls"},
+		"closes, is TLS": {quietTLS(t, good), nil, ErrWantsTLS, "expects TLS: add --tls"},
+		"has no TLS":     {fake(t), []string{"--tls", "--timeout", "1s"}, ErrNoTLS, "does not use TLS: remove --tls"},
+		"unknown CA": {fake(t, kfake.TLS(good)), []string{"--tls"}, ErrCertificate,
+			`signed by "CN=test authority", which is not a trusted CA: give the CA certificate with --tls-ca`},
+		"another CA": {fake(t, kfake.TLS(good)), []string{"--tls-ca", other.File}, ErrCertificate,
+			"which is not a trusted CA"},
 		"another name": {
 			fake(t, kfake.TLS(serverTLS(t, ca.Issue(t, "named", time.Time{}, "kafka.example")))),
-			[]string{"--tls-ca", ca.File}, ErrCertificate, "shows a certificate for kafka.example, not for 127.0.0.1: give the name with --tls-server-name",
+			[]string{"--tls-ca", ca.File}, ErrCertificate, "has a certificate for kafka.example, not for 127.0.0.1; " +
+				"if it is the right cluster, set that name with --tls-server-name",
 		},
 		"expired": {
 			fake(t, kfake.TLS(serverTLS(t, ca.Issue(t, "old", time.Now().Add(-24*time.Hour), "127.0.0.1")))),
-			[]string{"--tls-ca", ca.File}, ErrCertificate, "shows a certificate that is valid from ",
+			[]string{"--tls-ca", ca.File}, ErrCertificate, "has a certificate that is valid only from ",
 		},
-		"wants ours":        {fake(t, kfake.TLS(mutual)), []string{"--tls-ca", ca.File}, ErrCertificate, "asks for a certificate of ours"},
-		"does not like it":  {fake(t, kfake.TLS(mutual)), []string{"--tls-ca", ca.File, "--tls-cert", foreign.Cert, "--tls-key", foreign.Key}, ErrCertificate, "does not accept the certificate in " + foreign.Cert},
-		"wants a login":     {fake(t, users...), nil, ErrMechanism, "wants a login with PLAIN or SCRAM-SHA-256 or SCRAM-SHA-512: --sasl"},
-		"other mechanism":   {fake(t, users...), []string{"--sasl", "OAUTHBEARER", "--sasl-token-file", token}, ErrMechanism, "does not know OAUTHBEARER; it offers PLAIN, SCRAM-SHA-256, SCRAM-SHA-512: --sasl"},
-		"wants no login":    {noLogin(t), []string{"--sasl", "PLAIN", "--sasl-user", "alice", "--sasl-password-file", password}, ErrMechanism, "wants no login: leave --sasl out"},
-		"wrong PLAIN":       {fake(t, users...), []string{"--sasl", "PLAIN", "--sasl-user", "alice", "--sasl-password-file", password}, ErrCredentials, `refuses the login of "alice" with PLAIN: `},
-		"wrong SCRAM":       {fake(t, users...), []string{"--sasl", "SCRAM-SHA-512", "--sasl-user", "alice", "--sasl-password-file", password}, ErrCredentials, `refuses the login of "alice" with SCRAM-SHA-512: `},
-		"wrong SCRAM user":  {fake(t, users...), []string{"--sasl", "SCRAM-SHA-256", "--sasl-user", "bob", "--sasl-password-file", password}, ErrCredentials, `refuses the login of "bob"`},
-		"hangs at metadata": {silentMetadata(t), []string{"--timeout", "400ms"}, ErrSilent, "does not answer within 400ms"},
+		"wants ours": {fake(t, kfake.TLS(mutual)), []string{"--tls-ca", ca.File}, ErrCertificate,
+			"requires a client certificate"},
+		"does not like it": {fake(t, kfake.TLS(mutual)), []string{"--tls-ca", ca.File, "--tls-cert", foreign.Cert,
+			"--tls-key", foreign.Key}, ErrCertificate, "rejected the client certificate in " + foreign.Cert},
+		"wants a login": {fake(t, users...), nil, ErrMechanism,
+			"requires SASL authentication with PLAIN or SCRAM-SHA-256 or SCRAM-SHA-512: add --sasl"},
+		"other mechanism": {fake(t, users...), []string{"--sasl", "OAUTHBEARER", "--sasl-token-file", token},
+			ErrMechanism, "does not support the SASL mechanism OAUTHBEARER, only PLAIN, SCRAM-SHA-256, " +
+				"SCRAM-SHA-512: choose one with --sasl"},
+		"wants no login": {noLogin(t), []string{"--sasl", "PLAIN", "--sasl-user", "alice", "--sasl-password-file",
+			password}, ErrMechanism, "does not use SASL on this port: remove --sasl"},
+		"wrong PLAIN": {fake(t, users...), []string{"--sasl", "PLAIN", "--sasl-user", "alice",
+			"--sasl-password-file", password}, ErrCredentials, `rejected SASL authentication of "alice" with PLAIN: `},
+		"wrong SCRAM": {fake(t, users...),
+			[]string{"--sasl", "SCRAM-SHA-512", "--sasl-user", "alice", "--sasl-password-file", password},
+			ErrCredentials, `rejected SASL authentication of "alice" with SCRAM-SHA-512: `},
+		"wrong SCRAM user": {fake(t, users...), []string{"--sasl", "SCRAM-SHA-256", "--sasl-user", "bob",
+			"--sasl-password-file", password}, ErrCredentials, `rejected SASL authentication of "bob"`},
+		"hangs at metadata": {silentMetadata(t), []string{"--timeout", "400ms"}, ErrSilent,
+			"did not respond within 400ms"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -211,6 +235,31 @@ func noLogin(t *testing.T) string {
 	})
 }
 
+// A broker that has responded to ApiVersions has the right TLS settings, so a
+// failed Metadata request points to SASL.
+func TestMissingSASLIsNotBlamedOnTLS(t *testing.T) {
+	hangsUp := controlled(t, kmsg.Metadata.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+		return nil, io.EOF, true
+	})
+	for name, addr := range map[string]string{
+		"offers SASL": fake(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "secret")),
+		"hangs up":    hangsUp,
+		"is silent":   silentMetadata(t),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			_, _, err := dial(t, t.Context(), "--brokers", addr, "--timeout", "2s")
+			if err == nil {
+				t.Fatal("connected")
+			}
+			text := strings.ToLower(err.Error())
+			if !strings.Contains(text, "add --sasl") || strings.Contains(text, "tls") {
+				t.Errorf("got %q, want advice on SASL and none on TLS", err)
+			}
+		})
+	}
+}
+
 // silentMetadata answers who it is and then nothing.
 func silentMetadata(t *testing.T) string {
 	return listen(t, func(conn net.Conn) {
@@ -251,15 +300,20 @@ func TestDial(t *testing.T) {
 		args  []string
 		warns string
 	}{
-		"plain":             {fake(t), nil, ""},
-		"2.4":               {fake(t, kfake.MaxVersions(kversion.V2_4_0())), nil, ""},
-		"2.4, as 2.4":       {fake(t, kfake.MaxVersions(kversion.V2_4_0())), []string{"--kafka-version", "2.4"}, ""},
-		"4.0":               {fake(t, kfake.MaxVersions(kversion.V4_0_0())), nil, ""},
-		"TLS":               {fake(t, kfake.TLS(serverTLS(t, pair))), []string{"--tls-ca", ca.File}, ""},
-		"mTLS":              {fake(t, kfake.TLS(mutual)), []string{"--tls-ca", ca.File, "--tls-cert", client.Cert, "--tls-key", client.Key}, ""},
-		"another name":      {fake(t, kfake.TLS(named)), []string{"--tls-ca", ca.File, "--tls-server-name", "kafka.example"}, ""},
-		"any certificate":   {fake(t, kfake.TLS(named)), []string{"--tls-insecure"}, "assignctl: warning: --tls-insecure: any certificate is accepted; whoever is in between can read and change everything, the login included\n"},
-		"PLAIN":             {fake(t, users...), login("plain"), "assignctl: warning: PLAIN without --tls sends the secret readable\n"},
+		"plain":       {fake(t), nil, ""},
+		"2.4":         {fake(t, kfake.MaxVersions(kversion.V2_4_0())), nil, ""},
+		"2.4, as 2.4": {fake(t, kfake.MaxVersions(kversion.V2_4_0())), []string{"--kafka-version", "2.4"}, ""},
+		"4.0":         {fake(t, kfake.MaxVersions(kversion.V4_0_0())), nil, ""},
+		"TLS":         {fake(t, kfake.TLS(serverTLS(t, pair))), []string{"--tls-ca", ca.File}, ""},
+		"mTLS": {fake(t, kfake.TLS(mutual)),
+			[]string{"--tls-ca", ca.File, "--tls-cert", client.Cert, "--tls-key", client.Key}, ""},
+		"another name": {fake(t, kfake.TLS(named)), []string{"--tls-ca", ca.File, "--tls-server-name", "kafka.example"},
+			""},
+		"any certificate": {fake(t, kfake.TLS(named)), []string{"--tls-insecure"}, "assignctl: warning: " +
+			"--tls-insecure accepts any certificate; an attacker on the network can read and change all traffic, " +
+			"including credentials\n"},
+		"PLAIN": {fake(t, users...), login("plain"),
+			"assignctl: warning: PLAIN without --tls sends the credentials unencrypted\n"},
 		"PLAIN, TLS":        {fake(t, append(users, kfake.TLS(serverTLS(t, pair)))...), append(login("PLAIN"), "--tls-ca", ca.File), ""},
 		"SCRAM-SHA-256":     {fake(t, users...), login("SCRAM-SHA-256"), ""},
 		"SCRAM-SHA-512":     {fake(t, users...), login("SCRAM-SHA-512"), ""},
@@ -329,7 +383,8 @@ func TestDialNoneOfSeveral(t *testing.T) {
 		t.Fatal(err)
 	}
 	lines := strings.Split(err.Error(), "\n")
-	if len(lines) != 4 || lines[0] != "none of 3 brokers can be used:" || !strings.Contains(lines[1], first) || !strings.Contains(lines[2], second) || !strings.Contains(lines[3], third) {
+	if len(lines) != 4 || lines[0] != "cannot connect to any of the 3 brokers:" || !strings.Contains(lines[1], first) ||
+		!strings.Contains(lines[2], second) || !strings.Contains(lines[3], third) {
 		t.Error(err)
 	}
 }

@@ -9,13 +9,13 @@ import (
 // What an [*Error] can be about, for errors.Is.
 var (
 	ErrUnreachable = errors.New("no broker can be reached")      // refused, unknown host, no route, closed at once
-	ErrSilent      = errors.New("a broker does not answer")      // within the timeout
+	ErrSilent      = errors.New("a broker does not respond")     // within the timeout
 	ErrNotKafka    = errors.New("not a Kafka broker")            // something else answers
 	ErrWantsTLS    = errors.New("a broker expects TLS")          // and was spoken to without
-	ErrNoTLS       = errors.New("a broker does not speak TLS")   // and was spoken to with it
+	ErrNoTLS       = errors.New("a broker does not use TLS")     // and was spoken to with it
 	ErrCertificate = errors.New("a certificate is not accepted") // the broker's by us, or ours by the broker
-	ErrMechanism   = errors.New("a SASL mechanism does not fit") // the broker wants another one, or one at all, or none
-	ErrCredentials = errors.New("a login is refused")            // user, password or token
+	ErrMechanism   = errors.New("SASL mechanism mismatch")       // the broker wants another one, or one at all, or none
+	ErrCredentials = errors.New("SASL authentication failed")    // user, password or token
 	ErrDenied      = errors.New("an ACL is missing")             // logged in, but not allowed to
 )
 
@@ -48,7 +48,7 @@ func allFailed(errs []error) error {
 		return errs[0]
 	}
 	var text strings.Builder
-	fmt.Fprintf(&text, "none of %d brokers can be used:", len(errs))
+	fmt.Fprintf(&text, "cannot connect to any of the %d brokers:", len(errs))
 	for _, err := range errs {
 		fmt.Fprintf(&text, "\n  %v", err)
 	}

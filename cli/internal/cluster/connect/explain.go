@@ -61,9 +61,9 @@ func (c *Client) Explain(err error, needs ...Access) error {
 	case errors.As(err, &dial):
 		return c.unreachable(dial, err)
 	case silent(err) && errors.As(err, &op) && op.Addr != nil:
-		return broker(op.Addr.String(), ErrSilent, err, "does not answer within %s (--timeout)", c.target.timeout)
+		return broker(op.Addr.String(), ErrSilent, err, "did not respond within %s (--timeout)", c.target.timeout)
 	case errors.Is(err, sarama.ErrOutOfBrokers):
-		return &Error{Kind: ErrUnreachable, Cause: err, Text: "no broker can be reached any more: " + reason(err)}
+		return &Error{Kind: ErrUnreachable, Cause: err, Text: "lost the connection to all brokers: " + reason(err)}
 	}
 	return err
 }
@@ -82,11 +82,13 @@ func (c *Client) denied(err error, resource Resource, needs []Access) error {
 		who = "the user of this connection"
 	}
 	if len(missing) == 0 {
-		return &Error{Kind: ErrDenied, Cause: err, Text: fmt.Sprintf("%s is not allowed to: an ACL on %s is missing", who, resource)}
+		return &Error{Kind: ErrDenied, Cause: err,
+			Text: fmt.Sprintf("%s is not authorized: missing ACL on %s", who, resource)}
 	}
-	text := fmt.Sprintf("%s is not allowed to: an ACL is missing: %s", who, strings.Join(missing, ", "))
+	text := fmt.Sprintf("%s is not authorized: missing ACL: %s", who, strings.Join(missing, ", "))
 	if c.target.user != "" {
-		text += fmt.Sprintf("; an administrator adds it with kafka-acls --add --allow-principal User:%s %s", who, commands[0])
+		text += fmt.Sprintf("; an administrator can add it with kafka-acls --add --allow-principal User:%s %s", who,
+			commands[0])
 	}
 	return &Error{Kind: ErrDenied, Cause: err, Text: text}
 }
@@ -98,7 +100,8 @@ func (c *Client) unreachable(dial *dialError, err error) error {
 		kind = ErrSilent
 	}
 	if dial.addr == c.addr {
-		return broker(dial.addr, kind, err, "cannot be reached any more: %s", bare(dial.err))
+		return broker(dial.addr, kind, err, "is no longer reachable: %s", bare(dial.err))
 	}
-	return broker(dial.addr, kind, err, "cannot be reached: %s; that address comes from the cluster (advertised.listeners), and it has to be reachable from here", bare(dial.err))
+	return broker(dial.addr, kind, err, "cannot be reached: %s; the cluster advertises this address "+
+		"(advertised.listeners), so it must be reachable from this machine", bare(dial.err))
 }

@@ -27,7 +27,8 @@ func TestExplainDenied(t *testing.T) {
 		t.Fatalf("the fake lets alice in: %v", err)
 	}
 	err = c.Explain(err, Access{"Describe", Group, "billing"}, Access{"Describe", Topic, "orders"})
-	want := "alice is not allowed to: an ACL is missing: Describe on Group billing; an administrator adds it with kafka-acls --add --allow-principal User:alice --operation Describe --group billing"
+	want := "alice is not authorized: missing ACL: Describe on Group billing; an administrator can add it with " +
+		"kafka-acls --add --allow-principal User:alice --operation Describe --group billing"
 	if !errors.Is(err, ErrDenied) || !errors.Is(err, sarama.ErrGroupAuthorizationFailed) || err.Error() != want {
 		t.Errorf("%v", err)
 	}
@@ -43,11 +44,15 @@ func TestExplain(t *testing.T) {
 		needs []Access
 	}{
 		{sarama.ErrTopicAuthorizationFailed, ErrDenied, "Read on Topic t, Describe on Topic u;", []Access{{"Read", Topic, "t"}, {"Describe", Topic, "u"}}},
-		{fmt.Errorf("listing: %w", sarama.ErrClusterAuthorizationFailed), ErrDenied, "Describe on Cluster; an administrator adds it with kafka-acls --add --allow-principal User:alice --operation Describe --cluster", []Access{{"Describe", Cluster, ""}}},
-		{sarama.ErrTopicAuthorizationFailed, ErrDenied, "alice is not allowed to: an ACL on Topic is missing", nil},
-		{&dialError{"b:1", io.ErrUnexpectedEOF}, ErrUnreachable, "the broker at b:1 cannot be reached: unexpected EOF; that address comes from the cluster (advertised.listeners)", nil},
-		{&dialError{"a:1", io.ErrUnexpectedEOF}, ErrUnreachable, "the broker at a:1 cannot be reached any more", nil},
-		{sarama.Wrap(sarama.ErrOutOfBrokers, io.EOF), ErrUnreachable, "no broker can be reached any more: the connection was closed", nil},
+		{fmt.Errorf("listing: %w", sarama.ErrClusterAuthorizationFailed), ErrDenied, "Describe on Cluster; an " +
+			"administrator can add it with kafka-acls --add --allow-principal User:alice --operation Describe " +
+			"--cluster", []Access{{"Describe", Cluster, ""}}},
+		{sarama.ErrTopicAuthorizationFailed, ErrDenied, "alice is not authorized: missing ACL on Topic", nil},
+		{&dialError{"b:1", io.ErrUnexpectedEOF}, ErrUnreachable, "the broker at b:1 cannot be reached: unexpected " +
+			"EOF; the cluster advertises this address (advertised.listeners)", nil},
+		{&dialError{"a:1", io.ErrUnexpectedEOF}, ErrUnreachable, "the broker at a:1 is no longer reachable", nil},
+		{sarama.Wrap(sarama.ErrOutOfBrokers, io.EOF), ErrUnreachable,
+			"lost the connection to all brokers: the connection was closed", nil},
 		{other, other, "something else", nil},
 		{context.Canceled, context.Canceled, "context canceled", nil},
 	}
@@ -86,7 +91,8 @@ func TestExplainSilent(t *testing.T) {
 		return c
 	}
 	short, long := open("300ms"), open("1m")
-	if err := ask(short); !errors.Is(err, ErrSilent) || !strings.Contains(err.Error(), addr+" does not answer within 300ms") {
+	if err := ask(short); !errors.Is(err, ErrSilent) ||
+		!strings.Contains(err.Error(), addr+" did not respond within 300ms") {
 		t.Error(err)
 	}
 	go long.Cut()

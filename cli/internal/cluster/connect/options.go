@@ -95,8 +95,8 @@ func (o *Options) resolve(warn io.Writer) (*target, error) {
 	case len(t.brokers) == 0 && o.commandConfig != "":
 		return nil, cmdutil.Usage("%s has no bootstrap.servers; give --brokers HOST:PORT", o.commandConfig)
 	case len(t.brokers) == 0:
-		return nil, cmdutil.Usage("no cluster is named: give --brokers HOST:PORT or --profile NAME, or set "+
-			"ASSIGNKIT_BROKERS or ASSIGNKIT_PROFILE; --brokers %s needs no cluster", Embedded)
+		return nil, cmdutil.Usage("no cluster given; use --brokers HOST:PORT or --profile NAME, or set "+
+			"ASSIGNKIT_BROKERS or ASSIGNKIT_PROFILE; to try it without a cluster, use --brokers %s", Embedded)
 	case t.embedded():
 		return t, o.flags.checkEmbedded()
 	}
@@ -115,7 +115,7 @@ func (t *target) embedded() bool { return slices.Equal(t.brokers, []string{Embed
 // checkEmbedded refuses flags that say how to connect to a real cluster. A profile may say so; it is not asked.
 func (s settings) checkEmbedded() error {
 	if s.tls != nil && *s.tls || s.secures() || s.mechanism != "" && s.mechanism != noSASL || s.user != "" || s.passwordFile != "" || s.tokenFile != "" {
-		return cmdutil.Usage("--brokers %s has neither TLS nor logins; leave the --tls and --sasl flags out", Embedded)
+		return cmdutil.Usage("--brokers %s does not support TLS or SASL; remove the --tls and --sasl flags", Embedded)
 	}
 	return nil
 }
@@ -126,15 +126,15 @@ func (t *target) checkTLS(flags settings) error {
 		on := t.secures()
 		t.tls = &on
 	case !*t.tls && flags.secures():
-		return cmdutil.Usage("--tls=false contradicts the other --tls- flags")
+		return cmdutil.Usage("--tls=false cannot be used with other --tls-* flags")
 	}
 	switch {
 	case !*t.tls:
 		return nil
 	case t.tlsKey != "" && t.tlsCert == "":
-		return cmdutil.Usage("--tls-key needs --tls-cert, the certificate that the key is for")
+		return cmdutil.Usage("--tls-key requires --tls-cert, the client certificate")
 	case t.tlsCert != "" && t.tlsKey == "":
-		return cmdutil.Usage("--tls-cert needs --tls-key, the private key of the certificate")
+		return cmdutil.Usage("--tls-cert requires --tls-key, the certificate's private key")
 	}
 	return nil
 }
@@ -155,12 +155,12 @@ func (t *target) checkSASL(passwordFlag bool) error {
 		return nil
 	case "":
 		if t.user != "" || t.passwordFile != "" || t.tokenFile != "" {
-			return cmdutil.Usage("a login needs its mechanism: --sasl %s", strings.Join(mechanisms[:4], "|"))
+			return cmdutil.Usage("the SASL mechanism is missing; add --sasl %s", strings.Join(mechanisms[:4], "|"))
 		}
 		return nil
 	case oauthBearer:
 		if t.tokenFile == "" {
-			return cmdutil.Usage("--sasl %s needs --sasl-token-file, the file that its token is in", t.mechanism)
+			return cmdutil.Usage("--sasl %s needs --sasl-token-file", t.mechanism)
 		}
 		_, err := tokenFile(t.tokenFile).Token() // so that a bad file is found before anything is connected
 		return err
@@ -187,13 +187,14 @@ func (t *target) warn(w io.Writer) {
 		return
 	}
 	if *t.tls && t.tlsInsecure != nil && *t.tlsInsecure {
-		fmt.Fprintln(w, "assignctl: warning: --tls-insecure: any certificate is accepted; whoever is in between can read and change everything, the login included")
+		fmt.Fprintln(w, "assignctl: warning: --tls-insecure accepts any certificate; an attacker on the network can "+
+			"read and change all traffic, including credentials")
 	}
 	if !*t.tls && (t.mechanism == plain || t.mechanism == oauthBearer) {
 		how := "without --tls"
 		if t.tlsFile != "" {
 			how = "with " + protocolSetting(false, t.fileLogin()) + " in " + t.tlsFile
 		}
-		fmt.Fprintf(w, "assignctl: warning: %s %s sends the secret readable\n", t.mechanism, how)
+		fmt.Fprintf(w, "assignctl: warning: %s %s sends the credentials unencrypted\n", t.mechanism, how)
 	}
 }

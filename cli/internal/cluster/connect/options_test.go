@@ -99,29 +99,29 @@ func TestPrecedence(t *testing.T) {
 func TestUsageErrors(t *testing.T) {
 	password := write(t, "password", "pw")
 	tests := []struct{ args, says string }{
-		{"", "no cluster is named: give --brokers HOST:PORT or --profile NAME"},
-		{"--brokers a", `"a" has no port; HOST:PORT is wanted, as in a:9092`},
+		{"", "no cluster given; use --brokers HOST:PORT or --profile NAME"},
+		{"--brokers a", `"a" has no port; expected HOST:PORT, such as a:9092`},
 		{"--brokers http://a:1", "is a URL"},
 		{"--brokers a:1,,b:1", "an address is empty"},
 		{"--brokers ::1:9092", "IPv6 addresses go in brackets"},
 		{"--brokers a:99999", "with a port from 1 to 65535"},
-		{"--brokers a:1,embedded", "cannot be one of several brokers"},
-		{"--brokers embedded --tls", "has neither TLS nor logins"},
-		{"--brokers a:1 --tls=maybe", "there are true, false"},
-		{"--brokers a:1 --tls=false --tls-ca x", "--tls=false contradicts"},
-		{"--brokers a:1 --tls-key x", "--tls-key needs --tls-cert"},
-		{"--brokers a:1 --tls-cert x", "--tls-cert needs --tls-key"},
-		{"--brokers a:1 --sasl SCRAM-SHA512", `there is no mechanism "SCRAM-SHA512"; did you mean SCRAM-SHA-512?`},
-		{"--brokers a:1 --sasl GSSAPIXYZ", "there are PLAIN, SCRAM-SHA-256"},
-		{"--brokers a:1 --sasl-user x", "a login needs its mechanism"},
+		{"--brokers a:1,embedded", "cannot be combined with other brokers"},
+		{"--brokers embedded --tls", "does not support TLS or SASL"},
+		{"--brokers a:1 --tls=maybe", "must be true or false"},
+		{"--brokers a:1 --tls=false --tls-ca x", "--tls=false cannot be used with"},
+		{"--brokers a:1 --tls-key x", "--tls-key requires --tls-cert"},
+		{"--brokers a:1 --tls-cert x", "--tls-cert requires --tls-key"},
+		{"--brokers a:1 --sasl SCRAM-SHA512", `unknown SASL mechanism "SCRAM-SHA512"; did you mean SCRAM-SHA-512?`},
+		{"--brokers a:1 --sasl GSSAPIXYZ", "valid mechanisms: PLAIN, SCRAM-SHA-256"},
+		{"--brokers a:1 --sasl-user x", "the SASL mechanism is missing"},
 		{"--brokers a:1 --sasl PLAIN", "needs --sasl-user"},
 		{"--brokers a:1 --sasl PLAIN --sasl-user x", "set ASSIGNKIT_SASL_PASSWORD, or give --sasl-password-file"},
 		{"--brokers a:1 --sasl OAUTHBEARER", "needs --sasl-token-file"},
-		{"--brokers a:1 --timeout 5", "is not a time"},
-		{"--brokers a:1 --timeout 0s", "is not a time"},
-		{"--brokers a:1 --kafka-version 2.3", "2.4.0 is the oldest"},
-		{"--brokers a:1 --kafka-version new", "is not a version of Kafka"},
-		{"--config " + password, "name one of them with --profile"},
+		{"--brokers a:1 --timeout 5", "is not a duration"},
+		{"--brokers a:1 --timeout 0s", "is not a duration"},
+		{"--brokers a:1 --kafka-version 2.3", "the oldest supported version is 2.4.0"},
+		{"--brokers a:1 --kafka-version new", "is not a Kafka version"},
+		{"--config " + password, "--config requires --profile"},
 	}
 	for _, test := range tests {
 		o, err := parse(t, strings.Fields(test.args)...)
@@ -142,29 +142,33 @@ func TestConfigErrors(t *testing.T) {
 		says []string // after the name of the file
 	}{
 		{"", []string{": no documents in stream"}},
-		{"profiles:\n", []string{":1:10: profiles should be keys and values, not nothing"}},
+		{"profiles:\n", []string{":1:10: profiles must be a mapping, not nothing"}},
 		{"profile:\n  a: {}\n", []string{`:1:1: the file has no key "profile"; did you mean profiles?`}},
-		{"profiles:\n  a:\n    broker: [x:1]\n    tls: [1]\n", []string{`:3:5: a profile has no key "broker"; did you mean brokers?`, ":4:10: tls should be keys and values, not a list"}},
+		{"profiles:\n  a:\n    broker: [x:1]\n    tls: [1]\n",
+			[]string{`:3:5: a profile has no key "broker"; did you mean brokers?`,
+				":4:10: tls must be a mapping, not a list"}},
 		{"profiles:\n  a: {brokers: [x]}\n", []string{`:2:16: "x" has no port`}},
-		{"profiles:\n  a: {brokers: [[x:1]]}\n", []string{":2:17: should be a text, not a list"}},
-		{"profiles:\n  a: {tls: hunter2}\n", []string{":2:12: should be true or false, not a text"}},
-		{"profiles:\n  a: {tls: {insecure: 1}}\n", []string{":2:23: should be true or false, not a number"}},
-		{"profiles:\n  a:\n    sasl: {mechanism: PLAIN, user: u, password: hunter2}\n", []string{":3:49: passwords do not belong here: use password_file"}},
-		{"profiles:\n  a: {sasl: {password: *hunter2}}\n", []string{":2:24: unknown anchor; quote a text"}},
-		{"profiles:\n  a: {sasl: {password=hunter2: x}}\n", []string{":2:14: sasl has no such key; there are mechanism, password_file"}},
-		{"profiles:\n  a: {brokers: 'sasl://me:hunter2@x:1'}\n", []string{":2:16: an address has a login in it"}},
-		{"profiles:\n  a: {sasl: hunter2}\n", []string{":2:13: sasl should be keys and values, not a text"}},
-		{"profiles:\n  a: {sasl: {mechanism: GSS}}\n", []string{`:2:25: there is no mechanism "GSS"`}},
-		{"profiles:\n  a: {timeout: 10}\n", []string{":2:16: \"10\" is not a time"}},
+		{"profiles:\n  a: {brokers: [[x:1]]}\n", []string{":2:17: must be a string, not a list"}},
+		{"profiles:\n  a: {tls: hunter2}\n", []string{":2:12: must be true or false, not a text"}},
+		{"profiles:\n  a: {tls: {insecure: 1}}\n", []string{":2:23: must be true or false, not a number"}},
+		{"profiles:\n  a:\n    sasl: {mechanism: PLAIN, user: u, password: hunter2}\n",
+			[]string{":3:49: passwords are not allowed in this file; use password_file"}},
+		{"profiles:\n  a: {sasl: {password: *hunter2}}\n", []string{":2:24: unknown anchor; quote a string"}},
+		{"profiles:\n  a: {sasl: {password=hunter2: x}}\n",
+			[]string{":2:14: unknown key in sasl; valid keys: mechanism, password_file"}},
+		{"profiles:\n  a: {brokers: 'sasl://me:hunter2@x:1'}\n", []string{":2:16: an address contains credentials"}},
+		{"profiles:\n  a: {sasl: hunter2}\n", []string{":2:13: sasl must be a mapping, not a text"}},
+		{"profiles:\n  a: {sasl: {mechanism: GSS}}\n", []string{`:2:25: unknown SASL mechanism "GSS"`}},
+		{"profiles:\n  a: {timeout: 10}\n", []string{":2:16: \"10\" is not a duration"}},
 		{"profiles:\n  a: {kafka_version: 1.0.0}\n", []string{":2:22: 1.0.0 is too old"}},
-		{"profiles:\n  a: {}\n  a: {}\n", []string{`:3:3: key "a" is there twice`}},
-		{"profiles:\n  ? [x]\n  : {}\n", []string{":2:5: a key should be a word"}},
+		{"profiles:\n  a: {}\n  a: {}\n", []string{`:3:3: duplicate key "a"`}},
+		{"profiles:\n  ? [x]\n  : {}\n", []string{":2:5: a key must be a string"}},
 		{"profiles: {a: {}}\n---\nprofiles: {}\n", []string{":"}},
 		{"profiles: [", []string{":2:1: "}},
 		{"profiles:\n\ta: {}\n", []string{":2:"}},
-		{"profiles: {b: &x {}, c: *x}\n", []string{":1:25: a profile should be keys and values, not an alias"}},
-		{"profiles: {proud: {}}\n", []string{`: there is no profile "prod" in it; did you mean proud?`}},
-		{"profiles: {somewhere: {}, else: {}}\n", []string{`: there is no profile "prod" in it; there are else, somewhere`}},
+		{"profiles: {b: &x {}, c: *x}\n", []string{":1:25: a profile must be a mapping, not an alias"}},
+		{"profiles: {proud: {}}\n", []string{`: no profile "prod"; did you mean proud?`}},
+		{"profiles: {somewhere: {}, else: {}}\n", []string{`: no profile "prod"; available profiles: else, somewhere`}},
 		{"profiles: " + strings.Repeat("[", 500000), []string{":"}},
 		{strings.Repeat("# too long\n", 100000), []string{" is larger than 1024 KiB"}},
 	}
@@ -198,7 +202,7 @@ func TestConfigPath(t *testing.T) {
 		t.Fatal(err)
 	}
 	path := filepath.Join(dir, "assignkit", "config.yaml")
-	if _, err := o.resolve(nil); err == nil || !strings.Contains(err.Error(), "profile lab: there is no file "+path) {
+	if _, err := o.resolve(nil); err == nil || !strings.Contains(err.Error(), "profile lab: the file "+path) {
 		t.Error(err)
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
@@ -242,7 +246,9 @@ func TestRedaction(t *testing.T) {
 }
 
 func TestSecretFiles(t *testing.T) {
-	for text, says := range map[string]string{"": "is empty", "\n": "is empty", "hunter2\nmore\n": "has more than one line", "hunter2" + strings.Repeat("x", maxSecret): "is larger than 64 KiB", "hunter2\x01": "bytes that are not text"} {
+	for text, says := range map[string]string{"": "is empty", "\n": "is empty", "hunter2\nmore\n": "a single line " +
+		"of text", "hunter2" + strings.Repeat("x",
+		maxSecret): "is larger than 64 KiB", "hunter2\x01": "a single line of text"} {
 		_, err := readSecret("password", write(t, "password", text))
 		if err == nil || !strings.Contains(err.Error(), says) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%.20q: %v", text, err)

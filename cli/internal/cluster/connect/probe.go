@@ -54,11 +54,13 @@ func (p *prober) probe() error {
 	}
 	switch shake := resp.(*kmsg.SASLHandshakeResponse); shake.ErrorCode {
 	case unsupportedMechanism:
-		return broker(p.addr, ErrMechanism, nil, "does not know %s; it offers %s: %s", p.target.mechanism,
-			strings.Join(shake.SupportedMechanisms, ", "), advice(p.target.saslFile, "--sasl", "sasl.mechanism"))
+		return broker(p.addr, ErrMechanism, nil, "does not support the SASL mechanism %s, only %s: %s",
+			p.target.mechanism,
+			strings.Join(shake.SupportedMechanisms, ", "),
+			advice(p.target.saslFile, "choose one with --sasl", "sasl.mechanism"))
 	case illegalState:
-		return broker(p.addr, ErrMechanism, nil, "wants no login: %s",
-			advice(p.target.saslFile, "leave --sasl out", protocolSetting(p.secured != nil, false)))
+		return broker(p.addr, ErrMechanism, nil, "does not use SASL on this port: %s",
+			advice(p.target.saslFile, "remove --sasl", protocolSetting(p.secured != nil, false)))
 	}
 	return p.login()
 }
@@ -91,10 +93,11 @@ func (p *prober) login() error {
 	case errors.As(err, &dial):
 		return p.explainDial(err)
 	case p.late(err):
-		return p.silent(err, "does not answer to the login within %s (--timeout)")
+		return p.silent(err, "did not complete SASL authentication within %s (--timeout)")
 	case p.target.mechanism == sarama.SASLTypeGSSAPI: // the KDC may have failed, not the broker
 		return broker(p.addr, ErrCredentials, err,
-			"needs a Kerberos login, which failed: %s; check sasl.jaas.config, krb5.conf and the KDC", reason(err))
+			"requires Kerberos authentication, which failed: %s; check sasl.jaas.config, krb5.conf and the KDC",
+			reason(err))
 	}
 	hint := "check --sasl-user and the password"
 	if p.target.mechanism == oauthBearer && p.target.tokenFile != "" {
@@ -106,7 +109,8 @@ func (p *prober) login() error {
 	if p.target.user != "" {
 		as = fmt.Sprintf(" of %q", p.target.user)
 	}
-	return broker(p.addr, ErrCredentials, err, "refuses the login%s with %s: %s; %s", as, p.target.mechanism, reason(err), hint)
+	return broker(p.addr, ErrCredentials, err, "rejected SASL authentication%s with %s: %s; %s", as, p.target.mechanism,
+		reason(err), hint)
 }
 
 // open dials and, if there is a configuration, shakes hands.
@@ -156,17 +160,18 @@ func (p *prober) shakeHands(conn net.Conn, over *tls.Conn) error {
 	return err
 }
 
-var errPlain = errors.New("it answers without TLS")
+var errPlain = errors.New("the broker responds without TLS")
 
 func (p *prober) explainDial(err error) error {
 	if p.late(err) {
-		return p.silent(err, "does not accept the connection within %s (--timeout): is the address right, and is there a firewall?")
+		return p.silent(err, "did not accept the connection within %s (--timeout); check the address and any firewall")
 	}
 	var dns *net.DNSError
 	if errors.As(err, &dns) {
-		return broker(p.addr, ErrUnreachable, err, "cannot be found: %s: is the name right?", bare(err))
+		return broker(p.addr, ErrUnreachable, err, "cannot be resolved: %s; check the host name", bare(err))
 	}
-	return broker(p.addr, ErrUnreachable, err, "cannot be reached: %s: is it running, and is the address right?", bare(err))
+	return broker(p.addr, ErrUnreachable, err,
+		"cannot be reached: %s; check the address and that the broker is running", bare(err))
 }
 
 // explainAnswer is about a first request that was not answered as brokers do.
@@ -174,7 +179,8 @@ func (p *prober) explainAnswer(err error) error {
 	var other *notKafkaError
 	switch {
 	case p.late(err):
-		return p.silent(err, "accepts the connection but does not answer within %s (--timeout): is it a Kafka broker%s?", p.perhapsTLS())
+		return p.silent(err, "accepted the connection but did not respond within %s (--timeout); check that it is a "+
+			"Kafka broker%s", p.perhapsTLS())
 	case errors.As(err, &other) && other.tls():
 		return broker(p.addr, ErrWantsTLS, err, "expects TLS: %s", p.target.switchTLS("add --tls"))
 	case errors.As(err, &other):
@@ -184,37 +190,44 @@ func (p *prober) explainAnswer(err error) error {
 	case p.secured != nil && alertOf(err) != 0:
 		return p.explainTLS(err) // TLS 1.3 looks at our certificate after its handshake
 	case closed(err):
-		return broker(p.addr, ErrUnreachable, err, "closes the connection without an answer: is it a Kafka broker, and is the port right?")
+		return broker(p.addr, ErrUnreachable, err,
+			"closed the connection without a response; check that the port belongs to a Kafka broker")
 	}
 	return broker(p.addr, ErrUnreachable, err, "cannot be used: %s", bare(err))
 }
 
-// explainNoLogin is about a broker that answers who it is, and then nothing.
+// explainNoLogin explains a failed Metadata request on a connection without
+// SASL. The broker has already responded to ApiVersions, so the TLS settings
+// are right and must not be blamed.
 func (p *prober) explainNoLogin(err error) error {
+	fix := advice(p.target.saslFile, "add --sasl", protocolSetting(p.secured != nil, true)+" and sasl.*")
+	if p.late(err) {
+		return p.silent(err, "did not respond within %s (--timeout) to a Metadata request; if it requires SASL, %s",
+			fix)
+	}
 	if !closed(err) {
-		return p.explainAnswer(err)
+		return broker(p.addr, ErrUnreachable, err, "failed a Metadata request: %s", bare(err))
 	}
 	conn, dialled := p.open(p.secured)
 	if dialled != nil {
 		return dialled
 	}
 	defer func() { _ = conn.Close() }() // nothing is written that matters
-	resp, asked := ask(conn, handshake(""), 1)
-	if asked != nil {
-		return p.explainAnswer(err)
+	if resp, asked := ask(conn, handshake(""), 1); asked == nil {
+		if offered := resp.(*kmsg.SASLHandshakeResponse).SupportedMechanisms; len(offered) > 0 {
+			return broker(p.addr, ErrMechanism, err, "requires SASL authentication with %s: %s",
+				strings.Join(offered, " or "), fix)
+		}
 	}
-	if offered := resp.(*kmsg.SASLHandshakeResponse).SupportedMechanisms; len(offered) > 0 {
-		return broker(p.addr, ErrMechanism, err, "wants a login with %s: %s", strings.Join(offered, " or "),
-			advice(p.target.saslFile, "--sasl", protocolSetting(p.secured != nil, true)+" and sasl.*"))
-	}
-	return p.explainAnswer(err)
+	return broker(p.addr, ErrUnreachable, err,
+		"closed the connection on a Metadata request; it probably requires SASL: %s", fix)
 }
 
 func (p *prober) notKafka(first []byte) error {
 	if strings.HasPrefix(string(first), "HTTP/") {
-		return broker(p.addr, ErrNotKafka, nil, "is an HTTP server, not a Kafka broker: is the port right?")
+		return broker(p.addr, ErrNotKafka, nil, "is an HTTP server, not a Kafka broker; check the port")
 	}
-	return broker(p.addr, ErrNotKafka, nil, "is not a Kafka broker: it answers %q: is the port right?", first)
+	return broker(p.addr, ErrNotKafka, nil, "is not a Kafka broker: it responded with %q; check the port", first)
 }
 
 // late reports that an error comes from the time being over: the deadline of the connection, or the gate that was shut at the same moment.
@@ -229,9 +242,9 @@ func (p *prober) silent(cause error, text string, args ...any) error {
 
 func (p *prober) perhapsTLS() string {
 	if p.secured == nil && p.target.tlsFile != "" {
-		return ", and should you " + p.target.switchTLS("")
+		return "; if it uses TLS, " + p.target.switchTLS("")
 	} else if p.secured == nil {
-		return ", and should there be --tls"
+		return "; if it uses TLS, add --tls"
 	}
 	return ""
 }

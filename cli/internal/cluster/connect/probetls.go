@@ -51,15 +51,17 @@ func (p *prober) explainTLS(err error) error {
 	case errors.As(err, &record) && strings.HasPrefix(string(record.RecordHeader[:]), "HTTP"):
 		return p.notKafka([]byte("HTTP/"))
 	case errors.As(err, &record), errors.Is(err, errPlain):
-		return broker(p.addr, ErrNoTLS, err, "does not speak TLS: %s", p.target.switchTLS("leave --tls out"))
+		return broker(p.addr, ErrNoTLS, err, "does not use TLS: %s", p.target.switchTLS("remove --tls"))
 	case p.late(err):
-		return p.silent(err, "accepts the connection but does not shake hands within %s (--timeout): does it speak TLS?")
+		return p.silent(err, "accepted the connection but did not complete the TLS handshake within %s (--timeout); "+
+			"check that the port uses TLS")
 	case closed(err) && p.speaksPlain():
-		return broker(p.addr, ErrNoTLS, err, "does not speak TLS: %s", p.target.switchTLS("leave --tls out"))
+		return broker(p.addr, ErrNoTLS, err, "does not use TLS: %s", p.target.switchTLS("remove --tls"))
 	case closed(err):
-		return broker(p.addr, ErrNoTLS, err, "closes the connection in the TLS handshake: does it speak TLS, and is the port right?")
+		return broker(p.addr, ErrNoTLS, err,
+			"closed the connection during the TLS handshake; check that the port is right and uses TLS")
 	}
-	return broker(p.addr, ErrCertificate, err, "does not agree on TLS: %s", bare(err))
+	return broker(p.addr, ErrCertificate, err, "failed the TLS handshake: %s", bare(err))
 }
 
 // explainCertificate is about the broker's.
@@ -73,16 +75,18 @@ func (p *prober) explainCertificate(err *tls.CertificateVerificationError) error
 		if len(err.UnverifiedCertificates) > 0 {
 			by = fmt.Sprintf(" by %q", err.UnverifiedCertificates[len(err.UnverifiedCertificates)-1].Issuer)
 		}
-		return broker(p.addr, ErrCertificate, err, "shows a certificate that is signed%s, which is not trusted: %s",
-			by, advice(p.target.tlsFile, "give the authority's with --tls-ca", "ssl.truststore.location"))
+		return broker(p.addr, ErrCertificate, err, "has a certificate signed%s, which is not a trusted CA: %s",
+			by, advice(p.target.tlsFile, "give the CA certificate with --tls-ca", "ssl.truststore.location"))
 	case errors.As(err, &host):
-		return broker(p.addr, ErrCertificate, err, "shows a certificate for %s, not for %s: give the name with --tls-server-name if that is the same cluster",
+		return broker(p.addr, ErrCertificate, err,
+			"has a certificate for %s, not for %s; if it is the right cluster, set that name with --tls-server-name",
 			subjects(host.Certificate), host.Host)
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		return broker(p.addr, ErrCertificate, err, "shows a certificate that is valid from %s to %s only: the broker needs a new one, or this machine's clock is wrong",
+		return broker(p.addr, ErrCertificate, err,
+			"has a certificate that is valid only from %s to %s; renew it, or check this machine's clock",
 			invalid.Cert.NotBefore.Format("2006-01-02"), invalid.Cert.NotAfter.Format("2006-01-02"))
 	}
-	return broker(p.addr, ErrCertificate, err, "shows a certificate that is not valid: %v", err.Err)
+	return broker(p.addr, ErrCertificate, err, "has an invalid certificate: %v", err.Err)
 }
 
 // subjects says what a certificate is for.
@@ -104,15 +108,16 @@ func (p *prober) explainAlert(err error) error {
 	case alertUnknownCA, alertCertificateUnknown, alertCertificateExpired, alertCertificateRequired, alertBadCertificate, alertHandshakeFailure:
 		if ours {
 			return broker(p.addr, ErrCertificate, err,
-				"does not accept the certificate in %s (%s): is it the right one, "+
-					"and does the broker trust who signed it?",
+				"rejected the client certificate in %s (%s); check that it is the right one and that the broker "+
+					"trusts its CA",
 				cmp.Or(p.target.tlsCert, "ssl.keystore"), bare(err))
 		}
 	}
 	switch alert {
 	case alertCertificateRequired, alertBadCertificate, alertHandshakeFailure:
-		return broker(p.addr, ErrCertificate, err, "asks for a certificate of ours, or does not agree on TLS (%s): %s",
+		return broker(p.addr, ErrCertificate, err,
+			"requires a client certificate, or rejected the TLS settings (%s): %s",
 			bare(err), advice(p.target.tlsFile, "give --tls-cert and --tls-key", "ssl.keystore.location"))
 	}
-	return broker(p.addr, ErrCertificate, err, "does not agree on TLS: %s", bare(err))
+	return broker(p.addr, ErrCertificate, err, "failed the TLS handshake: %s", bare(err))
 }

@@ -23,7 +23,7 @@ func (o *Options) configPath() (string, error) {
 	if !filepath.IsAbs(dir) {
 		var err error
 		if dir, err = os.UserConfigDir(); err != nil {
-			return "", fmt.Errorf("%w; name the file of profiles with --config", err)
+			return "", fmt.Errorf("%w; give the profile file with --config", err)
 		}
 	}
 	return filepath.Join(dir, "assignkit", "config.yaml"), nil
@@ -37,7 +37,7 @@ func (o *Options) readProfile() (settings, error) {
 	}
 	if name == "" {
 		if o.file != "" {
-			return settings{}, cmdutil.Usage("--config is a file of profiles: name one of them with --profile")
+			return settings{}, cmdutil.Usage("--config requires --profile, to select one of the file's profiles")
 		}
 		return settings{}, nil
 	}
@@ -47,7 +47,7 @@ func (o *Options) readProfile() (settings, error) {
 	}
 	profiles, err := readConfig(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return settings{}, fmt.Errorf("profile %s: there is no file %s; see --config", name, path)
+		return settings{}, fmt.Errorf("profile %s: the file %s does not exist; give another with --config", name, path)
 	}
 	if err != nil {
 		return settings{}, err
@@ -56,9 +56,9 @@ func (o *Options) readProfile() (settings, error) {
 	if !ok {
 		all := names(profiles)
 		if near := suggest.Nearest(name, all); near != "" {
-			return settings{}, fmt.Errorf("%s: there is no profile %q in it; did you mean %s?", path, name, near)
+			return settings{}, fmt.Errorf("%s: no profile %q; did you mean %s?", path, name, near)
 		}
-		return settings{}, fmt.Errorf("%s: there is no profile %q in it; there are %s", path, name, strings.Join(all, ", "))
+		return settings{}, fmt.Errorf("%s: no profile %q; available profiles: %s", path, name, strings.Join(all, ", "))
 	}
 	return profile, nil
 }

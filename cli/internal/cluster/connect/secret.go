@@ -43,14 +43,14 @@ func (s Secret) LogValue() slog.Value { return slog.StringValue(redacted) }
 func readSecret(what, path string) (Secret, error) {
 	text, err := readSmall(path, maxSecret)
 	if err != nil {
-		return Secret{}, fmt.Errorf("the %s: %w", what, err)
+		return Secret{}, fmt.Errorf("reading the %s: %w", what, err)
 	}
 	secret := strings.TrimSuffix(strings.TrimSuffix(string(text), "\n"), "\r")
 	switch {
 	case secret == "":
-		return Secret{}, fmt.Errorf("the %s: %s is empty", what, path)
+		return Secret{}, fmt.Errorf("reading the %s: %s is empty", what, path)
 	case strings.ContainsAny(secret, "\r\n\x00\x01"):
-		return Secret{}, fmt.Errorf("the %s: %s has more than one line, or bytes that are not text", what, path)
+		return Secret{}, fmt.Errorf("reading the %s: %s must contain a single line of text", what, path)
 	}
 	return NewSecret(secret), nil
 }

@@ -136,7 +136,7 @@ func (o *optional) Set(text string) error {
 		*o.at = &b
 		return nil
 	}
-	return cmdutil.Usage("there are true, false")
+	return cmdutil.Usage("must be true or false")
 }
 
 func addBool(flags *pflag.FlagSet, at **bool, name, usage string) {

@@ -29,7 +29,8 @@ func (t *target) tlsConfig() (*tls.Config, error) {
 		}
 		conf.RootCAs = x509.NewCertPool()
 		if !conf.RootCAs.AppendCertsFromPEM(text) {
-			return nil, fmt.Errorf("--tls-ca: there is no certificate in %s; PEM is wanted, with lines such as -----BEGIN CERTIFICATE-----", t.tlsCA)
+			return nil, fmt.Errorf("--tls-ca: no certificate found in %s; expected PEM, with a line -----BEGIN "+
+				"CERTIFICATE-----", t.tlsCA)
 		}
 	}
 	if t.tlsCert != "" {

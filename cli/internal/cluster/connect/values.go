@@ -29,7 +29,7 @@ func addresses(text string) ([]string, error) {
 		}
 	}
 	if len(list) > 1 && slices.Contains(list, Embedded) {
-		return nil, fmt.Errorf("%s is a cluster of its own and cannot be one of several brokers", Embedded)
+		return nil, fmt.Errorf("%s cannot be combined with other brokers", Embedded)
 	}
 	return list, nil
 }
@@ -39,18 +39,18 @@ func address(text string) (string, error) {
 		return text, nil
 	}
 	if text == "" {
-		return "", errors.New("an address is empty; HOST:PORT is wanted")
+		return "", errors.New("an address is empty; expected HOST:PORT")
 	}
 	if strings.Contains(text, "@") { // what is before it may be a password
-		return "", errors.New("an address has a login in it; HOST:PORT is wanted, and --sasl-user")
+		return "", errors.New("an address contains credentials; use HOST:PORT, and give the user with --sasl-user")
 	}
 	if _, rest, ok := strings.Cut(text, "://"); ok {
-		return "", fmt.Errorf("%q is a URL; brokers are HOST:PORT, as in %s", text, rest)
+		return "", fmt.Errorf("%q is a URL; expected HOST:PORT, such as %s", text, rest)
 	}
 	host, port, err := net.SplitHostPort(text)
 	if err != nil {
 		if !strings.Contains(text, ":") {
-			return "", fmt.Errorf("%q has no port; HOST:PORT is wanted, as in %s:9092", text, text)
+			return "", fmt.Errorf("%q has no port; expected HOST:PORT, such as %s:9092", text, text)
 		}
 		return "", fmt.Errorf("%q is not HOST:PORT; IPv6 addresses go in brackets, as in [::1]:9092", text)
 	}
@@ -68,15 +68,15 @@ func (s *settings) setMechanism(text string) error {
 		}
 	}
 	if near := suggest.Nearest(strings.ToUpper(text), mechanisms); near != "" {
-		return fmt.Errorf("there is no mechanism %q; did you mean %s?", text, near)
+		return fmt.Errorf("unknown SASL mechanism %q; did you mean %s?", text, near)
 	}
-	return fmt.Errorf("there is no mechanism %q; there are %s", text, strings.Join(mechanisms, ", "))
+	return fmt.Errorf("unknown SASL mechanism %q; valid mechanisms: %s", text, strings.Join(mechanisms, ", "))
 }
 
 func (s *settings) setTimeout(text string) error {
 	d, err := time.ParseDuration(text)
 	if err != nil || d < time.Millisecond || d > time.Hour {
-		return fmt.Errorf("%q is not a time from 1ms to 1h, such as 5s", text)
+		return fmt.Errorf("%q is not a duration between 1ms and 1h, such as 5s", text)
 	}
 	s.timeout = d
 	return nil
@@ -103,9 +103,9 @@ func kafkaVersion(text string) (sarama.KafkaVersion, error) {
 	v, err := sarama.ParseKafkaVersion(full)
 	switch {
 	case err != nil:
-		return v, fmt.Errorf("%q is not a version of Kafka, such as 3.6.0", text)
+		return v, fmt.Errorf("%q is not a Kafka version, such as 3.6.0", text)
 	case !v.IsAtLeast(oldest):
-		return v, fmt.Errorf("%s is too old; %s is the oldest that works", text, oldest)
+		return v, fmt.Errorf("%s is too old; the oldest supported version is %s", text, oldest)
 	}
 	return v, nil
 }

@@ -15,7 +15,7 @@ const maxAnswer = 16 << 20
 // notKafkaError has the first bytes of an answer that no broker gives.
 type notKafkaError struct{ first []byte }
 
-func (e *notKafkaError) Error() string { return fmt.Sprintf("answers %q", e.first) }
+func (e *notKafkaError) Error() string { return fmt.Sprintf("responded with %q", e.first) }
 
 // tls reports that what answered speaks TLS: the bytes are an alert or a handshake.
 func (e *notKafkaError) tls() bool {

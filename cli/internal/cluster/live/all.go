@@ -105,7 +105,7 @@ func (v *Survey) list(s *session) (failed []Result, err error) {
 	v.coordinators, v.others = map[string]Broker{}, map[string]string{}
 	for _, b := range brokers {
 		if b.err != nil {
-			err := fmt.Errorf("broker %d does not list its groups: %w", b.broker.ID, b.err)
+			err := fmt.Errorf("listing the groups of broker %d failed: %w", b.broker.ID, b.err)
 			failed = append(failed, Result{Name: AnyGroup, Err: err})
 			continue
 		}

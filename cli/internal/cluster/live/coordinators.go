@@ -91,7 +91,7 @@ func (s *session) place(p *Placement) error {
 	}
 	p.Partitions, p.Unknown = nil, nil
 	if len(meta.Topics) != 1 {
-		return fmt.Errorf("the cluster answers about %d topics, not about %s", len(meta.Topics), grouplog.Topic)
+		return fmt.Errorf("the metadata response has %d topics instead of only %s", len(meta.Topics), grouplog.Topic)
 	}
 	t := meta.Topics[0]
 	switch {
@@ -110,7 +110,8 @@ func (s *session) place(p *Placement) error {
 	}
 	for _, of := range t.Partitions {
 		if of.ID < 0 || int(of.ID) >= len(p.Partitions) {
-			return fmt.Errorf("the cluster answers about partition %d of %s, which has %d", of.ID, grouplog.Topic, len(t.Partitions))
+			return fmt.Errorf("the metadata response has partition %d of %s, but the partition count is %d", of.ID,
+				grouplog.Topic, len(t.Partitions))
 		}
 		r := Replicated{Replicas: of.Replicas, InSync: slices.Sorted(slices.Values(of.Isr))}
 		if b, ok := brokers[of.Leader]; ok {

@@ -178,7 +178,7 @@ func (g *Group) classicMembers(d *sarama.GroupDescription) {
 		given, err := protocol.DecodeAssignment(d.Members[said.ID].MemberAssignment)
 		if err != nil {
 			m.Problem = err.Error()
-			g.Remarks = append(g.Remarks, fmt.Sprintf("member %q: what it has is not known: %v", m.ID, err))
+			g.Remarks = append(g.Remarks, fmt.Sprintf("member %q: cannot decode its assignment: %v", m.ID, err))
 		}
 		m.Owned = tidy(given.Partitions)
 		g.Members = append(g.Members, m)

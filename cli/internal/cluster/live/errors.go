@@ -39,7 +39,7 @@ const maxNamed = 10
 func noGroup(name string, others []string) error {
 	e := &GroupError{Group: name, Kind: ErrNoGroup, Text: "does not exist"}
 	if len(others) == 0 {
-		e.Text += "; there are no groups, or none that may be described"
+		e.Text += "; the cluster has no groups that you are authorized to describe"
 		return e
 	}
 	if near := suggest.Nearest(name, others); near != "" {
@@ -58,9 +58,9 @@ func noGroup(name string, others []string) error {
 		list += fmt.Sprintf(" and %d more", rest)
 	}
 	if strings.HasSuffix(e.Text, "?") {
-		e.Text += " There are " + list
+		e.Text += " Available groups: " + list
 	} else {
-		e.Text += "; there are " + list
+		e.Text += "; available groups: " + list
 	}
 	return e
 }
@@ -80,11 +80,12 @@ func quoteOdd(name string) string {
 func Rebalancing(name, state string, waited time.Duration) error {
 	text := "is rebalancing (" + state + ")"
 	if waited > 0 {
-		text += fmt.Sprintf(" and has not come to rest within %s", waited)
+		text += fmt.Sprintf(" and did not become stable within %s", waited)
 	}
-	return &GroupError{Group: name, State: state, Kind: ErrRebalancing, Text: text + "; ask again in a moment"}
+	return &GroupError{Group: name, State: state, Kind: ErrRebalancing, Text: text + "; try again in a moment"}
 }
 
 func notConsumers(name, what string) error {
-	return &GroupError{Group: name, Kind: ErrNotConsumers, Text: fmt.Sprintf("is of type %q: its members are no consumers with partitions of their own", what)}
+	return &GroupError{Group: name, Kind: ErrNotConsumers,
+		Text: fmt.Sprintf("is of type %q, not a consumer group", what)}
 }

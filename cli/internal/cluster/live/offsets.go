@@ -57,7 +57,7 @@ func (g *Group) takeOffsets(fetched *sarama.OffsetFetchResponseGroup) error {
 	case fetched.Err == sarama.ErrNoError:
 	case fetched.Err == sarama.ErrGroupIDNotFound: // nothing was ever committed, or the group is gone by now
 	case notReady(fetched.Err): // it moved just now
-		g.Remarks = append(g.Remarks, "committed offsets are not known: the coordinator has moved")
+		g.Remarks = append(g.Remarks, "committed offsets are unknown: the coordinator has moved")
 		return nil
 	default:
 		return fetched.Err
@@ -210,7 +210,7 @@ func (e *ends) askLeader(leader int32, list []strategy.TopicPartition) {
 	for i, tp := range list {
 		switch a := answers[i]; {
 		case errors.Is(a.Err, sarama.ErrIncompleteResponse):
-			e.fail(errors.New("the leader does not mention them"), tp)
+			e.fail(errors.New("missing from the leader's response"), tp)
 		case a.Err == nil:
 			e.found[tp] = a.Offset
 		case listoffsets.Elsewhere(a.Err):
@@ -238,7 +238,7 @@ func (e *ends) enter(g *Group) {
 	}
 	for _, reason := range slices.Sorted(maps.Keys(failed)) {
 		g.Remarks = append(g.Remarks,
-			fmt.Sprintf("the log ends of %d partitions are not known: %s", failed[reason], reason))
+			fmt.Sprintf("the log end offsets of %d partitions are unknown: %s", failed[reason], reason))
 	}
 }
 

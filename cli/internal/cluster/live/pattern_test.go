@@ -29,7 +29,8 @@ func TestMatchPatterns(t *testing.T) {
 			t.Errorf("member %s reads %q, not %q", g.Members[i].ID, got, want)
 		}
 	}
-	if len(g.Remarks) != 1 || !strings.HasPrefix(g.Remarks[0], `member "c": what its pattern matches is not known: `) {
+	if len(g.Remarks) != 1 || !strings.HasPrefix(g.Remarks[0],
+		`member "c": cannot determine which topics its pattern matches: `) {
 		t.Errorf("%q", g.Remarks)
 	}
 }
@@ -93,7 +94,7 @@ func TestOwnersAreBounded(t *testing.T) {
 	if n := g.Partitions(); n > maxUncounted+10 || g.Topics[0].Owner[1] != 0 || len(g.Topics[0].Owner) != 2 || g.Topics[1].Owner[1] != 0 {
 		t.Errorf("%d partitions", n)
 	}
-	if len(g.Remarks) != 6 || !strings.HasSuffix(g.Remarks[5], " more partitions are assigned twice or are not there") {
+	if len(g.Remarks) != 6 || !strings.HasSuffix(g.Remarks[5], " more partitions are assigned twice or do not exist") {
 		t.Errorf("%q", g.Remarks)
 	}
 }

@@ -94,7 +94,8 @@ workers classic connect sessioned Stable 1
 		t.Errorf("got\n%swant\n%s", got.String(), want)
 	}
 	_, err = live.Read(t.Context(), client, "workers", live.Options{})
-	if !errors.Is(err, live.ErrNotConsumers) || err.Error() != `group "workers" is of type "connect": its members are no consumers with partitions of their own` {
+	if !errors.Is(err, live.ErrNotConsumers) ||
+		err.Error() != `group "workers" is of type "connect", not a consumer group` {
 		t.Error(err)
 	}
 }
@@ -105,11 +106,13 @@ func TestNoGroup(t *testing.T) {
 	_, err := live.Read(t.Context(), client, "biling", live.Options{})
 	var e *live.GroupError
 	if !errors.Is(err, live.ErrNoGroup) || !errors.As(err, &e) || e.Group != "biling" ||
-		err.Error() != `group "biling" does not exist; did you mean "billing"? There are audit, billing, shipping` {
+		err.Error() != `group "biling" does not exist; did you mean "billing"? `+
+			"Available groups: audit, billing, shipping" {
 		t.Error(err)
 	}
 	_, err = live.Read(t.Context(), client, "something else", live.Options{})
-	if err == nil || err.Error() != `group "something else" does not exist; there are audit, billing, shipping` {
+	if err == nil ||
+		err.Error() != `group "something else" does not exist; available groups: audit, billing, shipping` {
 		t.Error(err)
 	}
 	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListGroups}, TopLevel: true, Err: kerr.ClusterAuthorizationFailed, Count: -1})
@@ -165,7 +168,7 @@ func TestOddMetadata(t *testing.T) {
 		got = strings.ReplaceAll(got, id, fmt.Sprintf("member-%d", i+1))
 	}
 	for _, want := range []string{
-		" reads nosuch t, has t[0 2 7]\n", `" has t:7, which is not there`, "has t[0], set aside, subscription: ",
+		" reads nosuch t, has t[0 2 7]\n", `" owns t:7, which does not exist`, "has t[0], set aside, subscription: ",
 		`remark: member "member-2" is set aside: subscription: `, `remark: topic "nosuch" does not exist, though a member subscribes to it`,
 		"nobody: t[1]\n", "t:0 is assigned twice, to member ", "  nosuch (gone)\n",
 	} {
@@ -188,7 +191,8 @@ func TestOddMetadata(t *testing.T) {
 	// A member without metadata, and one whose assignment is cut off.
 	together(t, c, "odder", "range", [2][]byte{nil, subscription(t, protocol.Subscription{Topics: []string{"u"}})}, [2][]byte{nil, {0, 0, 0, 0, 0, 9}})
 	got = show(read(t, client, "odder"))
-	for _, want := range []string{"set aside, the member sent no metadata", ": what it has is not known: assignment: ", "nobody: u[0]"} {
+	for _, want := range []string{"set aside, the member sent no metadata",
+		": cannot decode its assignment: assignment: ", "nobody: u[0]"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%s is missing in\n%s", want, got)
 		}
@@ -201,7 +205,8 @@ func TestDenied(t *testing.T) {
 	c, client := sample(t)
 	h := c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: "payments", Err: kerr.TopicAuthorizationFailed, Count: -1})
 	g := read(t, client, "billing")
-	if len(g.Remarks) != 1 || !strings.Contains(g.Remarks[0], `topic "payments" may not be described: an ACL is missing: Describe on Topic payments`) {
+	if len(g.Remarks) != 1 || !strings.Contains(g.Remarks[0],
+		`topic "payments" cannot be described: missing ACL: Describe on Topic payments`) {
 		t.Errorf("%q", g.Remarks)
 	}
 	if p := g.Topics[1]; !p.Denied || len(p.Owner) != 6 || p.Owner[5] < 0 || p.End[0] != live.Unknown || p.Lag(0) != live.Unknown {
@@ -213,7 +218,7 @@ func TestDenied(t *testing.T) {
 	h.Remove()
 	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "payments", Err: kerr.TopicAuthorizationFailed, Count: -1})
 	g = read(t, client, "billing")
-	if len(g.Remarks) != 1 || !strings.Contains(g.Remarks[0], "the log ends of 6 partitions are not known: ") {
+	if len(g.Remarks) != 1 || !strings.Contains(g.Remarks[0], "the log end offsets of 6 partitions are unknown: ") {
 		t.Errorf("%q", g.Remarks)
 	}
 	c.Fake().Fault(kfake.Fault{Group: "billing", Err: kerr.GroupAuthorizationFailed, Count: -1})
@@ -265,14 +270,15 @@ func TestRebalance(t *testing.T) {
 	_, err := live.Read(t.Context(), client, "g", live.Options{Wait: 200 * time.Millisecond})
 	var e *live.GroupError
 	if !errors.As(err, &e) || !errors.Is(err, live.ErrRebalancing) || e.State != "PreparingRebalance" ||
-		err.Error() != `group "g" is rebalancing (PreparingRebalance) and has not come to rest within 200ms; ask again in a moment` {
+		err.Error() != `group "g" is rebalancing (PreparingRebalance) `+
+			"and did not become stable within 200ms; try again in a moment" {
 		t.Error(err)
 	}
 	if took := time.Since(began); took < 200*time.Millisecond || took > 5*time.Second {
 		t.Errorf("took %v", took)
 	}
 	_, err = live.Read(t.Context(), client, "g", live.Options{Wait: -1})
-	if err == nil || err.Error() != `group "g" is rebalancing (PreparingRebalance); ask again in a moment` {
+	if err == nil || err.Error() != `group "g" is rebalancing (PreparingRebalance); try again in a moment` {
 		t.Error(err)
 	}
 
@@ -310,7 +316,7 @@ func TestHangingCoordinator(t *testing.T) {
 	})
 	began := time.Now()
 	_, err := live.Read(t.Context(), client, "billing", live.Options{})
-	if !errors.Is(err, connect.ErrSilent) || !strings.Contains(err.Error(), "does not answer within 300ms") {
+	if !errors.Is(err, connect.ErrSilent) || !strings.Contains(err.Error(), "did not respond within 300ms") {
 		t.Error(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
@@ -337,7 +343,8 @@ func TestThrottled(t *testing.T) {
 		return resp, nil, true
 	})
 	_, err := live.Read(t.Context(), client, "billing", live.Options{})
-	if err == nil || !strings.Contains(err.Error(), c.Addrs()[0]+" takes no request for 900ms: it asks for a pause") {
+	if err == nil || !strings.Contains(err.Error(),
+		c.Addrs()[0]+" is throttling requests for more than 900ms (--timeout); check its quotas") {
 		t.Error(err)
 	}
 }
@@ -350,7 +357,7 @@ func TestUnreadable(t *testing.T) {
 		return &garbled{}, nil, true
 	})
 	_, err := live.Read(t.Context(), client, "billing", live.Options{})
-	if err == nil || !strings.Contains(err.Error(), c.Addrs()[0]+" gives an answer that cannot be read") {
+	if err == nil || !strings.Contains(err.Error(), "cannot decode the response of the broker at "+c.Addrs()[0]) {
 		t.Error(err)
 	}
 	c.Fake().ControlKey(int16(kmsg.DescribeGroups), func(kmsg.Request) (kmsg.Response, error, bool) {
@@ -358,7 +365,7 @@ func TestUnreadable(t *testing.T) {
 		return nil, context.Canceled, true
 	})
 	_, err = live.Read(t.Context(), client, "billing", live.Options{})
-	if err == nil || !strings.Contains(err.Error(), c.Addrs()[0]+" closes the connection") {
+	if err == nil || !strings.Contains(err.Error(), c.Addrs()[0]+" closed the connection") {
 		t.Error(err)
 	}
 }

@@ -22,7 +22,7 @@ type Removal struct {
 }
 
 // ErrGone means that a member was not in its group any more when it was to be removed.
-var ErrGone = errors.New("it is not in the group any more, or has another id by now")
+var ErrGone = errors.New("the member has left the group or has a new id")
 
 // Remove removes members from a group of the classic protocol, all at once, so that it rebalances once. A member that is alive finds out with its
 // next heartbeat and joins again. Static ones are removed by their instance id, whoever has it by then, others by their member id.
@@ -65,7 +65,7 @@ func Remove(ctx context.Context, client *connect.Client, group string, members [
 // removals matches what was answered with what was asked. Coordinators answer in the order of the request.
 func removals(members []Member, resp *sarama.LeaveGroupResponse) ([]Removal, error) {
 	if len(resp.Members) != len(members) {
-		return nil, fmt.Errorf("the coordinator answers for %d members of %d", len(resp.Members), len(members))
+		return nil, fmt.Errorf("the coordinator's response covers %d of %d members", len(resp.Members), len(members))
 	}
 	out := make([]Removal, len(members))
 	for i := range members {

@@ -59,11 +59,13 @@ func patiently[T any](s *session, b *sarama.Broker, send func(*sarama.Broker) (T
 	_, unreadable := errors.AsType[sarama.PacketDecodingError](err)
 	switch {
 	case errors.Is(err, conn.ErrCut):
-		err = fmt.Errorf("the broker at %s takes no request for %v: it asks for a pause, as with a quota (--timeout)", b.Addr(), most)
+		err = fmt.Errorf("the broker at %s is throttling requests for more than %v (--timeout); check its quotas",
+			b.Addr(), most)
 	case hungUp(err):
-		err = fmt.Errorf("the broker at %s closes the connection: %w", b.Addr(), err)
+		err = fmt.Errorf("the broker at %s closed the connection: %w", b.Addr(), err)
 	case unreadable || errors.Is(err, sarama.ErrInsufficientData):
-		err = fmt.Errorf("the broker at %s gives an answer that cannot be read: %w; try an older --kafka-version", b.Addr(), err)
+		err = fmt.Errorf("cannot decode the response of the broker at %s: %w; try an older --kafka-version", b.Addr(),
+			err)
 	}
 	return answer, err
 }

@@ -117,7 +117,8 @@ func (g *Group) matchPatterns(meta *sarama.MetadataResponse) {
 		if !ok {
 			re, err := regexp.Compile("^(?:" + m.Pattern + ")$")
 			if err != nil {
-				g.Remarks = append(g.Remarks, fmt.Sprintf("member %q: what its pattern matches is not known: %v", m.ID, err))
+				g.Remarks = append(g.Remarks,
+					fmt.Sprintf("member %q: cannot determine which topics its pattern matches: %v", m.ID, err))
 			}
 			for _, t := range meta.Topics {
 				if err == nil && !t.IsInternal && re.MatchString(t.Name) {
@@ -149,7 +150,7 @@ func (g *Group) describeTopic(t *Topic, meta *sarama.TopicMetadata, racks map[in
 		return 0
 	case errors.Is(meta.Err, sarama.ErrTopicAuthorizationFailed):
 		t.Denied = true
-		remark("may not be described: an ACL is missing: Describe on Topic %s; its partitions are those that members have", t.Name)
+		remark("cannot be described: missing ACL: Describe on Topic %s; only its assigned partitions are shown", t.Name)
 		return 0
 	case meta.Err != sarama.ErrNoError && !errors.Is(meta.Err, sarama.ErrLeaderNotAvailable):
 		remark("cannot be described: %v", meta.Err)
@@ -219,7 +220,7 @@ func (g *Group) owners() {
 			for _, p := range tp.Partitions {
 				if missing := int(p) + 1 - len(t.Owner); missing > 0 {
 					if uncounted += missing; t.counted || uncounted > maxUncounted {
-						odd.add("member %q has %s:%d, which is not there", m.ID, t.Name, p)
+						odd.add("member %q owns %s:%d, which does not exist", m.ID, t.Name, p)
 						continue
 					}
 					t.grow(p)
@@ -252,7 +253,7 @@ func (o *oddities) add(format string, args ...any) {
 
 func (o *oddities) remarks() []string {
 	if o.more > 0 {
-		o.first = append(o.first, fmt.Sprintf("%d more partitions are assigned twice or are not there", o.more))
+		o.first = append(o.first, fmt.Sprintf("%d more partitions are assigned twice or do not exist", o.more))
 	}
 	return o.first
 }

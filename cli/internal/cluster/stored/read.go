@@ -18,7 +18,7 @@ import (
 )
 
 // ErrSilent means: nothing of a partition came for so long that reading was given up.
-var ErrSilent = errors.New("no records arrive from a partition")
+var ErrSilent = errors.New("timed out waiting for records")
 
 // An Entry is one record as it was read.
 type Entry struct {

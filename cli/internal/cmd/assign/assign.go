@@ -86,7 +86,7 @@ func run(ctx context.Context, opts *options) (err error) {
 		a = strategy.Cooperative(a)
 	}
 	if opts.io.InTerminal && slices.Contains(opts.files, input.Stdin) {
-		fmt.Fprintf(opts.io.Err, "%s: reading groups from the terminal, one JSON object a line\n", opts.io.Name)
+		fmt.Fprintf(opts.io.Err, "%s: reading groups from the terminal, one JSON object per line\n", opts.io.Name)
 	}
 	w := &answerer{opts: opts, assignor: a, warner: output.Warner{Name: opts.io.Name, To: opts.io.Err}}
 	for _, file := range opts.files {
@@ -95,7 +95,7 @@ func run(ctx context.Context, opts *options) (err error) {
 		}
 	}
 	if w.failed > 0 {
-		return fmt.Errorf("%d of %s failed; see the answers", w.failed, output.Count(w.answered, "group"))
+		return fmt.Errorf("%d of %s failed; see the errors in the output", w.failed, output.Count(w.answered, "group"))
 	}
 	return nil
 }

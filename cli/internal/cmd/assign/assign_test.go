@@ -45,7 +45,7 @@ func TestFaultsStayInTheirLine(t *testing.T) {
 	}
 	streams, out, _ := iostreams.Test(in.String())
 	err := run(context.Background(), &options{io: streams, files: []string{"-"}, strategy: "odd", format: "json"})
-	if err == nil || err.Error() != "3 of 5 groups failed; see the answers" {
+	if err == nil || err.Error() != "3 of 5 groups failed; see the errors in the output" {
 		t.Errorf("the error is %v", err)
 	}
 	_ = streams.Out.Flush()

@@ -85,18 +85,18 @@ func readBaseline(name string, in io.Reader) (*baseline, error) {
 			Total    *bench.Total `json:"total"`
 		}
 		if err := json.Unmarshal(text, &r); err != nil {
-			return fail("is not a line of bench -o json: %w", err)
+			return fail("not a result from bench -o json: %w", err)
 		}
 		switch {
 		case r.Workload == nil || r.Strategy == nil || r.Seed == nil || r.Total == nil:
-			return fail("is not a line of bench -o json: these have workload, strategy, seed and total")
+			return fail("not a result from bench -o json: workload, strategy, seed or total is missing")
 		case !b.add(key{*r.Workload, *r.Strategy}, *r.Seed, *r.Total):
-			return fail("%s, %s, seed %d is there a second time",
+			return fail("duplicate result for %s, %s, seed %d",
 				output.Clean(*r.Workload), output.Clean(*r.Strategy), *r.Seed)
 		}
 	}
 	if len(b.order) == 0 {
-		return nil, fmt.Errorf("%s: there are no results in it", name)
+		return nil, fmt.Errorf("%s: no results found", name)
 	}
 	return b, nil
 }

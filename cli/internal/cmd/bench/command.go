@@ -177,26 +177,26 @@ func (o *options) check(cmd *cobra.Command) error {
 	case o.empty != "":
 		return cmdutil.Usage("--%s is empty", o.empty)
 	case o.html == "-":
-		return cmdutil.Usage("--html takes the name of a file; what is printed has the tables")
+		return cmdutil.Usage("--html needs a file name; it cannot write to standard output")
 	case o.seeds < 1 || o.seeds > maxSeeds:
-		return cmdutil.Usage("--seeds %d: 1 to %d are possible", o.seeds, maxSeeds)
+		return cmdutil.Usage("--seeds %d: must be between 1 and %d", o.seeds, maxSeeds)
 	case o.steps && !lines:
-		return cmdutil.Usage("--steps is for -o json and csv; simulate shows the steps of a scenario")
+		return cmdutil.Usage("--steps requires -o json or -o csv; to see a scenario's steps in a table, use simulate")
 	case o.compare != "" && o.format == csvFormat:
-		return cmdutil.Usage("--compare prints a table, or JSON; -o csv has results")
+		return cmdutil.Usage("--compare cannot be used with -o csv; use -o table or -o json")
 	case o.compare != "" && o.steps:
-		return cmdutil.Usage("--compare is about what all steps come to; --steps adds nothing to it")
+		return cmdutil.Usage("--compare cannot be used with --steps; it compares totals only")
 	case o.failWorse && o.compare == "":
-		return cmdutil.Usage("--fail-if-worse: worse than what? --compare says it")
+		return cmdutil.Usage("--fail-if-worse requires --compare")
 	case o.list && o.format == csvFormat:
-		return cmdutil.Usage("--list prints a table, or JSON")
+		return cmdutil.Usage("--list cannot be used with -o csv; use -o table or -o json")
 	}
 	if !o.list {
 		return input.CheckOutputs(append([]string{o.compare}, o.workloads...), o.html, o.junit)
 	}
 	for _, name := range []string{"strategy", "seeds", "seed", "time", "assert", "junit", "html", "compare", "steps"} {
 		if cmd.Flags().Changed(name) {
-			return cmdutil.Usage("--list runs nothing, so --%s has no place in it", name)
+			return cmdutil.Usage("--list cannot be used with --%s", name)
 		}
 	}
 	return nil

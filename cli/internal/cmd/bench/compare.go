@@ -162,7 +162,8 @@ func (c *contrast) err(name string) error {
 			continue
 		}
 		if n++; n <= maxTold {
-			told = append(told, fmt.Sprintf("%s: %s: %s was %s and is %s", d.Workload, d.Strategy, d.Figure, d.figure.format(d.Before), d.figure.format(d.Now)))
+			told = append(told, fmt.Sprintf("%s: %s: %s changed from %s to %s", d.Workload, d.Strategy, d.Figure,
+				d.figure.format(d.Before), d.figure.format(d.Now)))
 		}
 	}
 	if n == 0 {
@@ -186,7 +187,7 @@ func (c *comparing) report(r *contrast) (dst []byte) {
 	g := &output.Grid{Columns: []output.Column{
 		{Title: "STRATEGY"}, {Title: "FIGURE"}, {Title: "BEFORE", Right: true}, {Title: "NOW", Right: true}, {Title: "CHANGE", Right: true}, {Title: "VERDICT"},
 	}}
-	g.Legend = output.Legend{"FIGURE": "the metric that differs; assignctl bench --help defines each one"}
+	g.Legend = output.Legend{"FIGURE": "the metric that differs; bench --help defines each one"}
 	at := ""
 	for i := range r.differences {
 		d := &r.differences[i]
@@ -199,7 +200,7 @@ func (c *comparing) report(r *contrast) (dst []byte) {
 	}
 	name := output.Clean(c.before.name)
 	if len(r.differences) == 0 {
-		say("nothing differs from %s in %s", name, output.Count(r.runs, "run"))
+		say("no differences from %s in %s", name, output.Count(r.runs, "run"))
 	} else {
 		dst = append(g.Append(dst, paper), '\n')
 		var parts []string
@@ -214,7 +215,7 @@ func (c *comparing) report(r *contrast) (dst []byte) {
 	for _, x := range []struct {
 		text string
 		list []key
-	}{{"only in " + name, r.missing}, {"not in " + name, r.added}, {"with other seeds in " + name, r.apart}} {
+	}{{"only in " + name, r.missing}, {"not in " + name, r.added}, {"run with different seeds in " + name, r.apart}} {
 		if len(x.list) > 0 {
 			say("%s: %s", x.text, keys(x.list))
 		}

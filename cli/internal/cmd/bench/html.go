@@ -82,7 +82,7 @@ func caseOf(results []*bench.Result) (c page.Case, err error) {
 		s := &results[0].Steps[i]
 		event := s.Event
 		if s.By != "" {
-			event += " (answered by " + s.By + ")"
+			event += " (assigned by " + s.By + ")"
 		}
 		c.Events = append(c.Events, event)
 	}
@@ -99,7 +99,7 @@ func (b *book) write() error {
 			return err
 		}
 	}
-	b.data.Title, b.data.Command = "Strategies over churn", b.io.Command()
+	b.data.Title, b.data.Command = "Strategy benchmark", b.io.Command()
 	b.data.Facts = []string{b.facts()}
 	if len(b.suite.Workloads) > 1 {
 		b.data.Tables = []page.Table{b.ofAll()}
@@ -114,9 +114,10 @@ func (b *book) write() error {
 func (b *book) facts() string {
 	text := output.Count(len(b.suite.Workloads), "workload")
 	if b.suite.Seeds <= 1 {
-		return fmt.Sprintf("%s, drawn from seed %d.", text, b.suite.First)
+		return fmt.Sprintf("%s, generated from seed %d.", text, b.suite.First)
 	}
-	return fmt.Sprintf("%s, drawn from seeds %d to %d. Tables have the median over the seeds and the worst of them, charts the steps with seed %[2]d.",
+	return fmt.Sprintf("%s, generated from seeds %d to %d. Tables show the median and the worst seed. Charts show "+
+		"the steps for seed %[2]d.",
 		text, b.suite.First, b.suite.First+uint64(b.suite.Seeds)-1)
 }
 
@@ -125,8 +126,8 @@ func (b *book) ofAll() page.Table {
 	t := page.Table{Caption: "All workloads and seeds", Columns: []page.Column{
 		{Title: "Strategy"},
 		{Title: "Runs", Help: "Workloads times seeds."},
-		{Title: "Even", Help: "Runs that were as even as can be after every step."},
-		{Title: "No excess", Help: "Runs in which nothing moved without need."},
+		{Title: "Even", Help: "Runs with the best possible balance after every step."},
+		{Title: "Runs without unnecessary moves.", Help: "Runs in which nothing moved without need."},
 		{Title: "Voluntary", Help: b.help("voluntary")},
 		{Title: "Excess", Help: b.help("excess")},
 		{Title: "Rounds", Help: b.help("rounds")},

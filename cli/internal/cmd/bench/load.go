@@ -120,10 +120,12 @@ func unknown(known []bench.Workload, name string) error {
 		}
 	}
 	if near := suggest.Nearest(name, names); near != "" {
-		return cmdutil.Usage("no workload %q; did you mean %q? --list has them; a file ends in .yaml or .jsonl", name,
+		return cmdutil.Usage("unknown workload %q; did you mean %q? --list shows the names; a workload file must end "+
+			"in .yaml or .jsonl", name,
 			near)
 	}
-	return cmdutil.Usage("no workload %q; --list has them; a file ends in .yaml or .jsonl", name)
+	return cmdutil.Usage("unknown workload %q; --list shows the names; a workload file must end in .yaml or .jsonl",
+		name)
 }
 
 // group is what workloads that are shown together have in common: what stands before the first slash.
@@ -152,7 +154,7 @@ func (o *options) open(file string) (bench.Workload, error) {
 		if err != nil {
 			return bench.Workload{}, err
 		}
-		summary := fmt.Sprintf("what a trace has recorded of group %s, generations %d to %d", output.Clean(p.Group), p.First, p.Last)
+		summary := fmt.Sprintf("trace of group %s, generations %d to %d", output.Clean(p.Group), p.First, p.Last)
 		return checked(bench.Of(file, summary, &p.Scenario), &p.Scenario)
 	}
 	text, err := io.ReadAll(in)
@@ -160,7 +162,7 @@ func (o *options) open(file string) (bench.Workload, error) {
 		return bench.Workload{}, err
 	}
 	if text = plaintext.Unfence(text); source.IsCases(file, text) {
-		return bench.Workload{}, fmt.Errorf("%s: is not a trace; cases, to which nothing happens, are for simulate", file)
+		return bench.Workload{}, fmt.Errorf("%s: not a trace; for cases without events, use simulate", file)
 	}
 	s, err := simulation.Read(file, bytes.NewReader(text))
 	if err != nil {

@@ -55,7 +55,7 @@ func run(ctx context.Context, o *options) (err error) {
 	switch {
 	case err == nil:
 	case ctx.Err() != nil: // what is done is worth having
-		fmt.Fprintf(o.io.Err, "%s: %d of %s are done\n", o.io.Name, done, output.Count(s.Runs(), "run"))
+		fmt.Fprintf(o.io.Err, "%s: finished %d of %s\n", o.io.Name, done, output.Count(s.Runs(), "run"))
 		return errors.Join(ctx.Err(), w.end())
 	default:
 		return err
@@ -209,7 +209,7 @@ func (o *options) checkJUnit(s *bench.Suite) error {
 			return err
 		}
 	}
-	return cmdutil.Usage("--junit reports on assertions, and there are none: --assert adds one")
+	return cmdutil.Usage("--junit requires at least one assertion; add one with --assert")
 }
 
 func (o *options) writeJUnit(v *verdicts) error {

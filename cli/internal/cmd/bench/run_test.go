@@ -52,7 +52,7 @@ func TestInterrupted(t *testing.T) {
 		if !errors.Is(err, context.Canceled) {
 			t.Fatalf("%s: %v", format, err)
 		}
-		m := regexp.MustCompile(`^assignctl: (\d+) of 50 runs are done\n$`).FindStringSubmatch(errs.String())
+		m := regexp.MustCompile(`^assignctl: finished (\d+) of 50 runs\n$`).FindStringSubmatch(errs.String())
 		if m == nil || m[1] == "50" {
 			t.Errorf("%s: it says %q", format, errs)
 			continue

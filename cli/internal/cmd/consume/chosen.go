@@ -24,14 +24,14 @@ const maxChosen = 100_000
 func (c *choices) Set(text string) error {
 	topic, list, some := strings.Cut(text, ":")
 	if topic == "" || some && list == "" {
-		return fmt.Errorf("%q is not TOPIC:PARTITIONS, such as orders:3 or orders:0-3,7, nor TOPIC, for all of them", text)
+		return fmt.Errorf("%q is not TOPIC or TOPIC:PARTITIONS, such as orders:3 or orders:0-3,7", text)
 	}
 	at := slices.IndexFunc(*c, func(k choice) bool { return k.topic == topic })
 	if at < 0 {
 		*c = append(*c, choice{topic: topic, has: map[int32]bool{}})
 		at = len(*c) - 1
 	} else if !some || (*c)[at].partitions == nil {
-		return fmt.Errorf("all partitions of %s are asked for, and then some", topic)
+		return fmt.Errorf("topic %s is given both as a whole and with partition numbers", topic)
 	}
 	if !some {
 		return nil
@@ -56,13 +56,13 @@ func (c *choice) add(part string) error {
 	case err != nil:
 		return err
 	case last < first:
-		return fmt.Errorf("%s ends before it begins", part)
+		return fmt.Errorf("range %s ends before it begins", part)
 	case last-first >= maxChosen-int64(len(c.partitions)):
-		return fmt.Errorf("with %s it is more than %d partitions", part, maxChosen)
+		return fmt.Errorf("%s brings the total to more than %d partitions", part, maxChosen)
 	}
 	for n := first; n <= last; n++ {
 		if c.has[int32(n)] {
-			return fmt.Errorf("partition %d is asked for twice", n)
+			return fmt.Errorf("partition %d is listed twice", n)
 		}
 		c.has[int32(n)] = true
 		c.partitions = append(c.partitions, int32(n))
@@ -74,7 +74,7 @@ func (c *choice) add(part string) error {
 func partition(text string) (int64, error) {
 	n, err := strconv.ParseUint(text, 10, 31)
 	if err != nil {
-		return 0, fmt.Errorf("%q is not the number of a partition", text)
+		return 0, fmt.Errorf("%q is not a partition number", text)
 	}
 	return int64(n), nil
 }

@@ -144,22 +144,22 @@ in use.`,
 func (o *options) check() error {
 	switch {
 	case o.group == "" && len(o.chosen) == 0:
-		return cmdutil.Usage("--group is missing: the name of the group to join; or --partition, to read without one")
+		return cmdutil.Usage("--group is missing; give the group to join, or use --partition to read without a group")
 	case len(o.topics) == 0 && len(o.patterns) == 0 && len(o.chosen) == 0:
-		return cmdutil.Usage("--topics is missing: what to read; or give --pattern")
+		return cmdutil.Usage("--topics is missing; give the topics to consume, or use --pattern")
 	case o.capacity < 0:
-		return cmdutil.Usage("--capacity %d: the least is 1", o.capacity)
+		return cmdutil.Usage("--capacity %d: the minimum is 1", o.capacity)
 	case o.count < 0:
-		return cmdutil.Usage("--count %d: a number of records cannot be negative", o.count)
+		return cmdutil.Usage("--count %d: must not be negative", o.count)
 	}
 	switch o.commit {
 	case commitAuto, commitSync, commitAsync, commitNone:
 	default:
-		return cmdutil.Usage("--commit %s: there are auto, sync, async and none", o.commit)
+		return cmdutil.Usage("--commit %s: must be auto, sync, async or none", o.commit)
 	}
 	for _, l := range o.labels {
 		if key, _, ok := strings.Cut(l, "="); !ok || key == "" {
-			return cmdutil.Usage("--label %s: is not KEY=VALUE", l)
+			return cmdutil.Usage("--label %s: must be KEY=VALUE", l)
 		}
 	}
 	if _, err := start(o.from, time.Now()); err != nil {

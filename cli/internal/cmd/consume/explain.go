@@ -88,7 +88,8 @@ func (s *session) ask(e *consumer.RebalanceEnded) {
 	select {
 	case s.asked <- e:
 	default:
-		s.problem(fmt.Sprintf("generation %d is not explained: too many before it still are", e.Generation))
+		s.problem(fmt.Sprintf("skipped the explanation of generation %d: too many earlier ones are still in progress",
+			e.Generation))
 	}
 }
 
@@ -168,7 +169,8 @@ func (p *printer) leader(e *consumer.RebalanceEnded) error {
 	if e.ByBroker {
 		return p.text("explain the broker assigns the group (KIP-848)  generation %d", e.Generation)
 	}
-	return p.text("explain %s leads and knows why; this member does not  generation %d", output.Clean(e.LeaderID), e.Generation)
+	return p.text("explain not available here; run it on the group leader, %s  generation %d", output.Clean(e.LeaderID),
+		e.Generation)
 }
 
 // explanation tells why a partition is where it is.
@@ -178,7 +180,7 @@ func (p *printer) explanation(e *consumer.RebalanceEnded, x *strategy.Explanatio
 	}
 	text := output.Clean(strings.TrimSpace(x.Why))
 	if x.Derived {
-		text += " (" + output.Clean(x.Assignor) + " does not tell: concluded from its answer)"
+		text += " (" + output.Clean(x.Assignor) + " does not report its reasons; inferred from the assignment)"
 	}
 	return p.text("explain %s:%d %s, decided by %s: %s  generation %d", output.Clean(x.Topic), x.Partition, x.Fate, output.Clean(string(x.Decided)), text, e.Generation)
 }
@@ -188,7 +190,8 @@ func (p *printer) more(e *consumer.RebalanceEnded, n int) error {
 	if p.json {
 		return p.print(&line{Event: "explain", Member: e.MemberID, Generation: &e.Generation, More: n})
 	}
-	return p.text("explain ... and %d more whose owner changed; --explain TOPIC:PARTITION asks for one  generation %d", n, e.Generation)
+	return p.text("explain ... and %d more that changed owner; select one with --explain TOPIC:PARTITION  "+
+		"generation %d", n, e.Generation)
 }
 
 // text prints a line behind the time.

@@ -16,7 +16,7 @@ type point struct {
 }
 
 // errNoPoint says that a text is neither.
-var errNoPoint = errors.New("no offset and no time")
+var errNoPoint = errors.New("not an offset or a time")
 
 // parsePoint reads an offset, a time, or how long ago that was.
 func parsePoint(text string, now time.Time) (point, error) {
@@ -28,7 +28,7 @@ func parsePoint(text string, now time.Time) (point, error) {
 	}
 	if ago, err := time.ParseDuration(text); err == nil {
 		if ago < 0 {
-			return point{}, errors.New("how long ago cannot be negative")
+			return point{}, errors.New("an age cannot be negative")
 		}
 		return point{time: now.Add(-ago)}, nil
 	}
@@ -48,7 +48,8 @@ func start(text string, now time.Time) (callbacks.Start, error) {
 	}
 	switch p, err := parsePoint(text, now); {
 	case errors.Is(err, errNoPoint):
-		return callbacks.Start{}, errors.New("there are earliest, latest, an offset, a time as in 2026-01-31T12:00:00Z, and how long ago, as in 10m")
+		return callbacks.Start{}, errors.New("must be earliest, latest, an offset, a timestamp such as " +
+			"2026-01-31T12:00:00Z, or an age such as 10m")
 	case err != nil:
 		return callbacks.Start{}, err
 	case p.time.IsZero():
@@ -68,7 +69,8 @@ func end(text string, now time.Time) (consumer.End, error) {
 	}
 	switch p, err := parsePoint(text, now); {
 	case errors.Is(err, errNoPoint):
-		return consumer.End{}, errors.New("there are now, an offset, a time as in 2026-01-31T12:00:00Z, and how long ago, as in 10m")
+		return consumer.End{}, errors.New("must be now, an offset, a timestamp such as 2026-01-31T12:00:00Z, or an " +
+			"age such as 10m")
 	case err != nil:
 		return consumer.End{}, err
 	case p.time.IsZero():

@@ -50,5 +50,5 @@ func (s *session) reload(ctx context.Context) {
 		s.problem(fmt.Sprintf("reloading plugins: %v", err))
 		return
 	}
-	fmt.Fprintf(s.options.io.Err, "%s: plugins are reloaded: they are what the lock files say\n", s.options.io.Name)
+	fmt.Fprintf(s.options.io.Err, "%s: reloaded the plugins from their lock files\n", s.options.io.Name)
 }

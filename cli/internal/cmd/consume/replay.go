@@ -26,8 +26,7 @@ var ofMembers = []string{
 func (o *options) checkReplay(changed func(string) bool) error {
 	if len(o.chosen) == 0 {
 		if changed("to") {
-			return cmdutil.Usage("--to ends at a point of a partition: choose some with --partition, such as " +
-				"--partition orders:3")
+			return cmdutil.Usage("--to requires --partition, such as --partition orders:3")
 		}
 		return nil
 	}
@@ -39,9 +38,9 @@ func (o *options) checkReplay(changed func(string) bool) error {
 	}
 	switch {
 	case len(wrong) == 1 && wrong[0] == "--topics":
-		return cmdutil.Usage("--topics and --partition do not go together: --partition TOPIC is all of a topic")
+		return cmdutil.Usage("--topics cannot be used with --partition; --partition TOPIC reads a whole topic")
 	case len(wrong) > 0:
-		return cmdutil.Usage("--partition reads without a group, and so without %s; leave one or the other out",
+		return cmdutil.Usage("--partition reads without a group, so it cannot be used with %s",
 			strings.Join(wrong, ", "))
 	}
 	now := time.Now()

@@ -48,7 +48,8 @@ func run(ctx context.Context, o *options) error {
 	err = s.consumer.Run(ctx, s.handle)
 	explained()
 	if errors.Is(err, consumer.ErrNoCommonAssignor) {
-		err = fmt.Errorf("%w; 'assignctl group describe' shows theirs, and --strategy names this member's", err)
+		err = fmt.Errorf("%w; see the group's strategy with 'assignctl group describe', and set this member's with "+
+			"--strategy", err)
 	}
 	return errors.Join(s.failed(), err)
 }

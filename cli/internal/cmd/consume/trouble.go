@@ -15,23 +15,26 @@ func trouble(e consumer.Event) string {
 			return e.Err.Error()
 		}
 	case consumer.CallbackBlocked:
-		return fmt.Sprintf("the callback for %s has been running for %v; the group waits %v more", e.Callback, e.For.Round(time.Millisecond), e.Left.Round(time.Millisecond))
+		return fmt.Sprintf("the callback for %s has been running for %v; the group will wait another %v", e.Callback,
+			e.For.Round(time.Millisecond), e.Left.Round(time.Millisecond))
 	case consumer.CommitFailed:
 		return e.Err.Error()
 	case consumer.OffsetOutOfRange:
-		return fmt.Sprintf("%s-%d has no offset %d any more, but %d to %d; going on at %d", e.Partition.Topic, e.Partition.Partition, e.Wanted, e.Start, e.End, e.Next)
+		return fmt.Sprintf("%s-%d: offset %d is out of range (%d to %d); continuing at %d", e.Partition.Topic,
+			e.Partition.Partition, e.Wanted, e.Start, e.End, e.Next)
 	case consumer.ReadTrouble:
 		if e.Err != nil {
-			return fmt.Sprintf("%s-%d cannot be read for now: %v", e.Partition.Topic, e.Partition.Partition, e.Err)
+			return fmt.Sprintf("fetching %s-%d failed; retrying: %v", e.Partition.Topic, e.Partition.Partition, e.Err)
 		}
 	case consumer.BrokerTrouble:
 		if e.Err != nil {
-			return fmt.Sprintf("broker %d at %s cannot be read from for now: %v", e.Broker, e.Addr, e.Err)
+			return fmt.Sprintf("fetching from broker %d at %s failed; retrying: %v", e.Broker, e.Addr, e.Err)
 		}
 	case consumer.FetchRestarted:
-		return fmt.Sprintf("%s-%d was not read for %v; its reading begins anew", e.Partition.Topic, e.Partition.Partition, e.For.Round(time.Millisecond))
+		return fmt.Sprintf("%s-%d was not fetched for %v; restarting the fetch", e.Partition.Topic,
+			e.Partition.Partition, e.For.Round(time.Millisecond))
 	case consumer.TopicRecreated:
-		return fmt.Sprintf("topic %s was deleted and made anew", e.Topic)
+		return fmt.Sprintf("topic %s was deleted and recreated", e.Topic)
 	case consumer.TopicMissing:
 		return fmt.Sprintf("topic %s does not exist; waiting for it", e.Topic)
 	case consumer.TopicsMatched:
@@ -39,9 +42,10 @@ func trouble(e consumer.Event) string {
 			return "no topic matches --pattern; waiting for one"
 		}
 	case consumer.AssignorFailed:
-		return fmt.Sprintf("strategy %s: %v; %s decides instead", e.Failure.Assignor, e.Failure.Err, e.Failure.Next)
+		return fmt.Sprintf("strategy %s failed: %v; falling back to %s", e.Failure.Assignor, e.Failure.Err,
+			e.Failure.Next)
 	case consumer.CoordinatorLost:
-		return fmt.Sprintf("the group's coordinator is away: %v", e.Err)
+		return fmt.Sprintf("the group coordinator is unavailable: %v", e.Err)
 	}
 	return ""
 }

@@ -89,20 +89,20 @@ func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) erro
 
 func (o *options) check() error {
 	if len(o.groups) == 0 {
-		return cmdutil.Usage("--group is missing: the name of a group, which need not exist")
+		return cmdutil.Usage("--group is missing; give a group name (the group need not exist)")
 	}
 	for i, name := range o.groups {
 		switch {
 		case name == "":
-			return cmdutil.Usage("--group: the name of a group is empty")
+			return cmdutil.Usage("--group: the group name is empty")
 		case !utf8.ValidString(name):
-			return cmdutil.Usage("--group %q is not UTF-8, as names of groups are", name)
+			return cmdutil.Usage("--group %q is not valid UTF-8", name)
 		case slices.Contains(o.groups[:i], name):
 			return cmdutil.Usage("--group %q is given twice", name)
 		}
 	}
 	if o.records && !o.connect.Given() {
-		return cmdutil.Usage("--records reads from a cluster: give --brokers or --profile")
+		return cmdutil.Usage("--records requires a cluster; give --brokers or --profile")
 	}
 	return nil
 }
@@ -115,7 +115,7 @@ func (c *counts) Set(text string) error {
 	for word := range strings.SplitSeq(text, ",") {
 		n, err := strconv.ParseInt(strings.TrimSpace(word), 10, 32)
 		if err != nil || n < 1 {
-			return fmt.Errorf("%q is no number of partitions, such as 50", word)
+			return fmt.Errorf("invalid partition count %q; use a positive number such as 50", word)
 		}
 		if slices.Contains(*c, int32(n)) {
 			return fmt.Errorf("%d is given twice", n)

@@ -141,7 +141,8 @@ func TestNobodyAskedYet(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(got, "\nbilling  -109829509          9\n") || !strings.Contains(got, "has no topic __consumer_offsets") || !strings.Contains(got, "; 50 are assumed") {
+	if !strings.Contains(got, "\nbilling  -109829509          9\n") ||
+		!strings.Contains(got, "__consumer_offsets does not exist yet") || !strings.Contains(got, "; assuming 50") {
 		t.Errorf("got:\n%s", got)
 	}
 	got, err = execute("-g", "billing", "--brokers", c.Addrs()[0], "--partitions", "4,50", "-o", "json")
@@ -149,7 +150,8 @@ func TestNobodyAskedYet(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := `{"partitions":4,"groups":[{"group":"billing","hash":-109829509,"partition":1,"changes":[{"partitions":50,"partition":9,"lost":true}],` +
-		`"cluster":{"leader":null,"replicas":[],"in_sync":[],"coordinator":null,"agrees":null,"listed":false}}],"remarks":["the cluster has no`
+		`"cluster":{"leader":null,"replicas":[],"in_sync":[],"coordinator":null,"agrees":null,"listed":false}}],` +
+		`"remarks":["the topic __consumer_offsets does not exist`
 	if !strings.HasPrefix(got, want) {
 		t.Errorf("got:\n%s", got)
 	}
@@ -167,7 +169,8 @@ func TestContradiction(t *testing.T) {
 	embeddedtest.Move(t, c, grouplog.Topic, 0, 0)
 	got, err := execute("-g", "billing", "--brokers", c.Addrs()[0], "-o", "wide")
 	var wrong *cmdutil.AssertionError
-	if !errors.As(err, &wrong) || !strings.Contains(err.Error(), `broker 1 is named as the coordinator of group "billing", and broker 0 leads its partition 0`) {
+	if !errors.As(err, &wrong) || !strings.Contains(err.Error(),
+		`broker 1 is reported as the coordinator of group "billing", but broker 0 leads its partition 0`) {
 		t.Errorf("%v", err)
 	}
 	if !strings.Contains(got, "ADDR (1)  NO\n") {
@@ -181,12 +184,14 @@ func TestDenied(t *testing.T) {
 	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: grouplog.Topic, Err: kerr.TopicAuthorizationFailed, Count: -1})
 	for _, args := range [][]string{{}, {"--records", "--partitions", "50"}} {
 		out, err := execute(append(args, "-g", "billing", "--brokers", c.Addrs()[0])...)
-		if !errors.Is(err, connect.ErrDenied) || !strings.Contains(err.Error(), "Describe on Topic __consumer_offsets; without it, --partitions says how many there are") || out != "" {
+		if !errors.Is(err, connect.ErrDenied) || !strings.Contains(err.Error(), "Describe on Topic "+
+			"__consumer_offsets; alternatively, give the partition count with --partitions") || out != "" {
 			t.Errorf("%q: %v\n%s", args, err, out)
 		}
 	}
 	got, err := execute("-g", "billing", "--brokers", c.Addrs()[0], "--partitions", "50,100")
-	if err != nil || !strings.Contains(got, "billing  -109829509      9       9       -  -         -        ADDR (0)  -\n") || !strings.Contains(got, "50 are assumed") {
+	if err != nil || !strings.Contains(got, "billing  -109829509      9       9       -  -         -        ADDR "+
+		"(0)  -\n") || !strings.Contains(got, "assuming 50") {
 		t.Errorf("%v\n%s", err, got)
 	}
 }

@@ -66,14 +66,15 @@ func (o *options) ask(ctx context.Context, client *connect.Client, a *answer) er
 	a.cluster = cluster
 	switch n := int32(len(cluster.Partitions)); {
 	case cluster.Unknown != nil && (len(o.partitions) == 0 || o.records):
-		return fmt.Errorf("%w; without it, --partitions says how many there are", cluster.Unknown)
+		return fmt.Errorf("%w; alternatively, give the partition count with --partitions", cluster.Unknown)
 	case cluster.Unknown != nil:
-		a.remark("the cluster's number of partitions is not known, %d are assumed: %v", a.counts[0], cluster.Unknown)
+		a.remark("the partition count of __consumer_offsets is unknown, assuming %d: %v", a.counts[0], cluster.Unknown)
 	case n == 0:
 		if len(a.counts) == 0 {
 			a.counts = []int32{grouplog.DefaultPartitions}
 		}
-		a.remark("the cluster has no topic %s, as nobody has asked for a coordinator yet: brokers make it then, with offsets.topic.num.partitions partitions; %d are assumed",
+		a.remark("the topic %s does not exist yet; brokers create it on the first coordinator lookup, with "+
+			"offsets.topic.num.partitions partitions; assuming %d",
 			grouplog.Topic, a.counts[0])
 		return nil
 	default:
@@ -92,16 +93,18 @@ func (a *answer) missing(names []string) {
 		g := &a.cluster.Groups[i]
 		switch {
 		case g.Err != nil:
-			a.remark("group %q: the cluster names no coordinator: %v", g.Group, g.Err)
+			a.remark("group %q: the cluster reports no coordinator: %v", g.Group, g.Err)
 		case !g.Listed:
-			text := fmt.Sprintf("group %q does not exist, or may not be described; this is where it would be", g.Group)
+			text := fmt.Sprintf("group %q does not exist, or you are not authorized to describe it; the table shows "+
+				"where it would be stored", g.Group)
 			if near := suggest.Nearest(g.Group, names); near != "" {
 				text += fmt.Sprintf("; did you mean %q?", near)
 			}
 			a.remark("%s", text)
 		}
 		if at := a.cluster.Of(g.Group); at != nil && at.Leader == nil {
-			a.remark("partition %d, of group %q, has no leader: its replicas are down, and the group stands still", a.partition(i, 0), g.Group)
+			a.remark("partition %d, which stores group %q, has no leader; the group is unavailable until a replica "+
+				"is back", a.partition(i, 0), g.Group)
 		}
 	}
 }
@@ -134,17 +137,20 @@ func (a *answer) read(ctx context.Context, client *connect.Client) error {
 func (a *answer) remarkContents(c *contents) {
 	d := c.digest
 	for _, what := range sortedKeys(d.Unknown) {
-		a.remark("partition %d: skipped %s: %s; a newer Kafka has written it", c.Partition, output.Count(d.Unknown[what], "record"), what)
+		a.remark("partition %d: skipped %s: %s; written by a newer Kafka version", c.Partition,
+			output.Count(d.Unknown[what], "record"), what)
 	}
 	if d.Malformed > 0 {
 		a.remark("partition %d: skipped %s that cannot be decoded", c.Partition, output.Count(d.Malformed, "record"))
 	}
 	if d.Misplaced > 0 {
-		a.remark("partition %d holds %s of groups that belong into other partitions of %d: %s; the number of partitions was changed, and what they had committed before is lost from view",
+		a.remark("partition %d holds %s of groups that map to other partitions (of %d): %s; the partition count was "+
+			"changed, so these groups cannot find their earlier commits",
 			c.Partition, output.Count(d.Misplaced, "record"), a.counts[0], quoted(d.MisplacedNames()))
 	}
 	if d.Dropped > 0 {
-		a.remark("partition %d: %s of the groups are not shown: there are too many", c.Partition, output.Count(d.Dropped, "record"))
+		a.remark("partition %d: too many records; %s of these groups not shown", c.Partition,
+			output.Count(d.Dropped, "record"))
 	}
 }
 
@@ -204,13 +210,14 @@ func (a *answer) contradiction() error {
 	for i := range a.cluster.Groups {
 		if agrees, known := a.cluster.Agrees(i); known && !agrees {
 			g := &a.cluster.Groups[i]
-			errs = append(errs, fmt.Errorf("broker %d is named as the coordinator of group %q, and broker %d leads its partition %d",
+			errs = append(errs, fmt.Errorf("broker %d is reported as the coordinator of group %q, but broker %d "+
+				"leads its partition %d",
 				g.Broker.ID, g.Group, a.cluster.Of(g.Group).Leader.ID, a.partition(i, 0)))
 		}
 	}
 	if len(errs) == 0 {
 		return nil
 	}
-	return cmdutil.Assertion("%v\nask again in a moment, as leaders move; if it stays so, the number of partitions "+
-		"was changed and the brokers have not been restarted since", errors.Join(errs...))
+	return cmdutil.Assertion("%v\nleadership may be moving, so try again; if the mismatch persists, the partition "+
+		"count was changed and the brokers have not been restarted since", errors.Join(errs...))
 }

@@ -21,12 +21,14 @@ func (r *report) stored(dst []byte, name string, c *contents) []byte {
 	g := c.digest.Group(name)
 	log := fmt.Sprintf("%s of %s-%d, from offset %d to %d", output.Count(c.Records, "record"), grouplog.Topic, c.Partition, c.Start, c.End)
 	if g.Empty() {
-		return r.say(dst, output.Bold, fmt.Sprintf("%s has none of the %s: it never existed, or all of it was deleted and compacted away", output.Clean(name), log))
+		return r.say(dst, output.Bold, fmt.Sprintf("%s has none of the %s: the group never existed, or it was "+
+			"deleted and compacted away", output.Clean(name), log))
 	}
 	dst = r.say(dst, output.Bold, fmt.Sprintf("%s has %d of the %s: %s", output.Clean(name), total(g.Records), log, kinds(g.Records)))
 	switch h := g.State; {
 	case g.Records[grouplog.ConsumerGroup] > 0 && (h == nil || h.Record.Deleted): // converting a group deletes its classic record
-		dst = r.say(dst, output.Plain, "It is of the consumer protocol: the command history puts these records together to members and their targets.")
+		dst = r.say(dst, output.Plain, "The group uses the consumer protocol; the history command shows its members "+
+			"and their target assignments.")
 	case h != nil:
 		dst = r.say(dst, output.Plain, state(h))
 		if h.Record.State != nil && len(h.Record.State.Members) > 0 {
@@ -72,7 +74,7 @@ func state(h *stored.Held) string {
 	if !s.Since.IsZero() {
 		text += ", since " + stamp(s.Since)
 	}
-	return text + fmt.Sprintf(": the record at offset %d.", h.Offset)
+	return text + fmt.Sprintf(" (record at offset %d).", h.Offset)
 }
 
 // members lists those of a classic group, in the order of their names.

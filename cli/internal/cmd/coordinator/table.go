@@ -126,15 +126,17 @@ func (r *report) brokers(i int) []output.Cell {
 // change says what another number of partitions would do to the groups.
 func (r *report) change(dst []byte, count int) []byte {
 	movers := r.movers(count)
-	with := fmt.Sprintf("With %d partitions in place of %d, ", r.counts[count], r.counts[0])
+	with := fmt.Sprintf("With %d partitions instead of %d, ", r.counts[count], r.counts[0])
 	if len(movers) == 0 {
-		return r.say(dst, output.Plain, with+"all of these groups stay where they are.")
+		return r.say(dst, output.Plain, with+"all of these groups map to the same partitions as now.")
 	}
-	text := "the group would be looked for in another partition."
+	text := "the group would map to another partition."
 	if len(r.groups) > 1 {
-		text = fmt.Sprintf("%d of %d groups would be looked for in another partition: %s.", len(movers), len(r.groups), named(movers))
+		text = fmt.Sprintf("%d of %d groups would map to another partition: %s.", len(movers), len(r.groups),
+			named(movers))
 	}
-	text += " What is committed stays where it is and is lost from view: for the cluster nothing would be committed, and members would begin where auto.offset.reset says."
+	text += " Committed offsets stay in the old partition, where the coordinator would not find them. Consumers " +
+		"would restart according to auto.offset.reset."
 	return r.say(dst, output.Plain, with+text)
 }
 

@@ -139,18 +139,18 @@ func (o *options) check(hasDuration bool) error {
 	case o.empty:
 		return cmdutil.Usage("--html is empty")
 	case o.html == "-":
-		return cmdutil.Usage("--html takes the name of a file; what is printed has the tables")
+		return cmdutil.Usage("--html needs a file name; it cannot write to standard output")
 	case o.members < 1 || o.members > maxMembers:
-		return cmdutil.Usage("--members %d: 1 to %d are possible", o.members, maxMembers)
+		return cmdutil.Usage("--members %d: must be between 1 and %d", o.members, maxMembers)
 	case len(o.strategies) > maxStrategies:
-		return cmdutil.Usage("--strategy names %d; at most %d are possible", len(o.strategies), maxStrategies)
+		return cmdutil.Usage("--strategy lists %d strategies; the maximum is %d", len(o.strategies), maxStrategies)
 	case partitions > maxPartitions:
-		return cmdutil.Usage("--topics has %d partitions; at most %d are possible here", partitions, maxPartitions)
+		return cmdutil.Usage("--topics has %d partitions; the maximum for the demo is %d", partitions, maxPartitions)
 	case o.pace < minPace:
-		return cmdutil.Usage("--pace %v: the least is %v", o.pace, minPace)
+		return cmdutil.Usage("--pace %v: the minimum is %v", o.pace, minPace)
 	case hasDuration && o.duration <= 0:
-		return cmdutil.Usage("--duration %v: it has to be positive; without it the demo runs until it is "+
-			"interrupted on a terminal, and for 20s elsewhere", o.duration)
+		return cmdutil.Usage("--duration %v: must be positive; omit it to run until interrupted on a terminal, or "+
+			"for 20s otherwise", o.duration)
 	case !hasDuration && !o.live():
 		o.duration = unwatched
 	}

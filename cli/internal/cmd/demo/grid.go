@@ -95,7 +95,7 @@ func (v *view) titles(columns int) row {
 			b.WriteString(left(output.Fit(output.Clean(v.topics[i].Name), 8), 9))
 		}
 	default:
-		fmt.Fprintf(&b, "%s, +: got by the last change", output.Count(len(v.owners), "partition"))
+		fmt.Fprintf(&b, "%s, +: gained in the last change", output.Count(len(v.owners), "partition"))
 	}
 	return row{{Text: strings.TrimRight(b.String(), " "), Style: output.Title}}
 }

@@ -19,14 +19,15 @@ func (s *show) writeHTML() error {
 		whole = min(whole, len(s.steps[i]))
 	}
 	d := &page.Data{Title: "Demo", Command: s.options.io.Command(), Facts: []string{
-		"Members were real consumers on a cluster in one process: what they had, when all were at rest after each change. A gap is the longest time in which no record of some partition was processed.",
+		"The members were real consumers on an in-memory cluster. Each step shows the assignment once the group was " +
+			"stable after a change. A gap is the longest time that any partition went unprocessed.",
 	}}
 	if s.dropped > 0 {
 		d.Facts = append(d.Facts, fmt.Sprintf("Charts begin after the first %s.", output.Count(s.dropped, "change")))
 	}
 	if whole == 0 {
 		d.Tables = []page.Table{s.table()}
-		d.Facts = append(d.Facts, "It ended before all groups were at rest for the first time.")
+		d.Facts = append(d.Facts, "The demo ended before all groups had become stable.")
 	} else {
 		var results []*simulation.Result
 		for i, g := range s.groups {
@@ -49,18 +50,20 @@ func (s *show) writeHTML() error {
 func (s *show) table() page.Table {
 	t := page.Table{Caption: "Strategies", Columns: []page.Column{
 		{Title: "Strategy"},
-		{Title: "Changes", Help: "Those after which the group was at rest, without the start."},
+		{Title: "Changes", Help: "Changes after which the group became stable, not counting the start."},
 		{Title: "Moves", Help: "Partitions that changed owner, voluntary and forced."},
-		{Title: "Voluntary", Help: "Partitions that move although their owner could keep them."},
+		{Title: "Voluntary", Help: "Partitions moved although their owner could have kept them."},
 		{Title: "Excess", Help: "Voluntary moves above the minimum."},
-		{Title: "Forced", Help: "Partitions whose owner is gone or no longer wants them."},
-		{Title: "Rebalances", Help: "How many it takes."},
-		{Title: "Worst skew", Help: "The largest skew when the group was at rest, after the start as well."},
-		{Title: "Longest gap, ms", Help: "The longest time in which no record of some partition was processed, after joins and leaves."},
-		{Title: "Killed, ms", Help: "The same after a member was killed, which the group hears of by its silence."},
-		{Title: "Longest until rest, ms", Help: "From a change until all partitions were read by who is to have them."},
+		{Title: "Forced", Help: "Partitions moved because their owner left or unsubscribed."},
+		{Title: "Rebalances", Help: "Number of rebalances."},
+		{Title: "The highest skew of the stable group, including the start.",
+			Help: "The largest skew when the group was at rest, after the start as well."},
+		{Title: "Longest gap, ms", Help: "The longest time that any partition went unprocessed after a join or leave."},
+		{Title: "Killed, ms", Help: "The longest gap after a member was killed, including the session timeout."},
+		{Title: "Longest until stable, ms",
+			Help: "Time from a change until every partition was consumed by its new owner."},
 		{Title: "Records"},
-		{Title: "Repeated", Help: "Records that were processed before, by a member that died before it committed them."},
+		{Title: "Repeated", Help: "Records processed again because a member died before committing them."},
 	}}
 	for i, g := range s.groups {
 		sum := &s.sums[i]

@@ -127,7 +127,7 @@ func (r *report) rest(s *show, i int, o *outcome) error {
 	}
 	text += "skew " + output.Number(m.Skew)
 	if o.late {
-		text += ", not at rest"
+		text += ", not stable"
 	}
 	return r.print(s, text+", in "+seconds(o.took), doc)
 }

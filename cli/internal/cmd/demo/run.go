@@ -216,11 +216,11 @@ func (s *show) ask(kind string) {
 	case kind == join && len(members) < maxMembers:
 		s.queue = append(s.queue, change{join, free(members)})
 	case kind == join:
-		s.report.note(s, fmt.Sprintf("%d members are enough", maxMembers))
+		s.report.note(s, fmt.Sprintf("the limit is %d members", maxMembers))
 	case len(members) > 1:
 		s.queue = append(s.queue, change{kind, s.script.pick(members)})
 	default:
-		s.report.note(s, "the last member stays")
+		s.report.note(s, "cannot remove the last member")
 	}
 }
 

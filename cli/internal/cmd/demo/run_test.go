@@ -208,14 +208,14 @@ func TestKeys(t *testing.T) {
 		until string
 		press string
 	}{
-		{"at rest", "2a"},
+		{"stable", "2a"},
 		{"range  ", "x"},
 		{"member-3", " "},
 		{"paused", "k"},
 		{"killed", ""},
 		{"paused", "l"},
 		{"paused", "kkk"},
-		{"the last member stays", "q"},
+		{"cannot remove the last member", "q"},
 	}
 	f = newFake(func(screen string) error {
 		if stage < len(steps) && strings.Contains(screen, steps[stage].until) {
@@ -277,21 +277,21 @@ func TestClosesOnTheWayOut(t *testing.T) {
 
 func TestCommandLine(t *testing.T) {
 	for line, want := range map[string]string{
-		"--members 0":                    "--members 0: 1 to 20 are possible",
-		"--members 21":                   "--members 21: 1 to 20",
+		"--members 0":                    "--members 0: must be between 1 and 20",
+		"--members 21":                   "--members 21: must be between 1 and 20",
 		"--members many":                 "invalid argument",
 		"--topics orders":                "is not TOPIC=PARTITIONS",
-		"--topics orders=1001":           "at most 1000 are possible",
-		"--pace 1ms":                     "the least is 100ms",
-		"--duration 0s":                  "has to be positive",
-		"--duration -1s":                 "has to be positive",
+		"--topics orders=1001":           "the maximum for the demo is 1000",
+		"--pace 1ms":                     "the minimum is 100ms",
+		"--duration 0s":                  "must be positive",
+		"--duration -1s":                 "must be positive",
 		"--strategy nosuch":              "nosuch",
 		"--strategy sticky,sticky":       "listed twice",
-		"--strategy a,b,c,d,e,f,g,h,i,j": "at most 9",
-		"--html -":                       "takes the name of a file",
+		"--strategy a,b,c,d,e,f,g,h,i,j": "the maximum is 9",
+		"--html -":                       "needs a file name",
 		"--html=":                        "--html is empty",
 		"--seed -1":                      "invalid argument",
-		"-o yaml":                        "there are table, json",
+		"-o yaml":                        "must be one of table, json",
 		"more":                           "unknown command",
 	} {
 		streams, _, _ := iostreams.Test("")
@@ -309,7 +309,7 @@ func TestPageCannotBeWritten(t *testing.T) {
 	streams, _, _ := iostreams.Test("")
 	for _, path := range []string{t.TempDir(), filepath.Join(t.TempDir(), "no", "page.html")} {
 		err := perform(t.Context(), command(t, streams, "--html", path), nil)
-		if err == nil || !strings.Contains(err.Error(), "--html: "+path) {
+		if err == nil || !strings.HasPrefix(err.Error(), "--html: ") || !strings.Contains(err.Error(), path) {
 			t.Errorf("%v", err)
 		}
 	}

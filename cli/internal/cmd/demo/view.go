@@ -122,7 +122,7 @@ func (v *view) state() string {
 	case text == "" && v.paused:
 		text = "paused"
 	case text == "":
-		text = "at rest"
+		text = "stable"
 	case v.paused:
 		text += ", then paused"
 	}

@@ -109,11 +109,11 @@ func (o *options) check(cmd *cobra.Command) error {
 	case o.Empty != "":
 		return cmdutil.Usage("--%s is empty", o.Empty)
 	case o.topic == "":
-		return cmdutil.Usage("--topic is missing: of which topic is the partition?")
+		return cmdutil.Usage("--topic is missing; give the partition's topic")
 	case !numbered && strings.Contains(o.topic, ":"):
 		return cmdutil.Usage("--topic %w", err)
 	case !numbered:
-		return cmdutil.Usage("--partition is missing: which one of %s?", output.Clean(o.topic))
+		return cmdutil.Usage("--partition is missing; give a partition number of %s", output.Clean(o.topic))
 	case o.partition < 0:
 		return cmdutil.Usage("--partition %d: partitions are numbered from 0", o.partition)
 	case cmd.Flags().Changed("step") && o.step < 0:
@@ -129,7 +129,7 @@ func run(ctx context.Context, o *options) (err error) {
 		return err
 	}
 	if len(subjects) > 1 {
-		return fmt.Errorf("explain takes one case; there are %d", len(subjects))
+		return fmt.Errorf("explain accepts only one case, but the input has %d", len(subjects))
 	}
 	scenario := &subjects[0].Scenario
 	// Documents keep the default, as scripts rely on it.
@@ -152,7 +152,7 @@ func run(ctx context.Context, o *options) (err error) {
 		return err
 	}
 	if o.step >= len(result.Steps) {
-		return cmdutil.Usage("--step %d: there are steps 0, the start, to %d", o.step, len(result.Steps)-1)
+		return cmdutil.Usage("--step %d: must be between 0 (the start) and %d", o.step, len(result.Steps)-1)
 	}
 	if o.step < 0 {
 		o.step = len(result.Steps) - 1

@@ -15,13 +15,13 @@ func balanceText(c *live.Balance) string {
 	text := "loads " + loads(c.Max, c.Min)
 	switch {
 	case c.Even:
-		return text + ", as even as can be"
+		return text + ", optimally balanced"
 	case c.Moves == 0: // what nobody has is all there is to place
 		return text + fmt.Sprintf("; %s once every partition is consumed", loads(c.BestMax, c.BestMin))
 	}
 	text += fmt.Sprintf("; %s is possible with %s", loads(c.BestMax, c.BestMin), output.Count(c.Moves, "move"))
 	if c.Estimated {
-		text += ", or nearly so"
+		text += ", or close to it"
 	}
 	return text
 }

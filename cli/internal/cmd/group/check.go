@@ -59,7 +59,7 @@ func newCheck(io *iostreams.Streams) *cobra.Command {
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if o.groups = append(o.groups, args...); slices.Contains(o.groups, "") {
-				return cmdutil.Usage("the name of a group is empty")
+				return cmdutil.Usage("the group name is empty")
 			}
 			if cmd.Flags().Changed("watch") && o.watch < 2*minWatch {
 				return cmdutil.Usage("--watch %s: the minimum is %s", o.watch, 2*minWatch)

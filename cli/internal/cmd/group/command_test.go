@@ -29,14 +29,15 @@ func TestDescribeOptions(t *testing.T) {
 		"billing --assert-owned --full":  "billing table wait 30s watch 0s assert full",
 		"billing --wait 0 -o wide":       "billing wide wait 0s watch 0s",
 		"--brokers h:1 billing -o yaml":  "billing yaml wait 30s watch 0s",
-		"billing --watch --assert-owned": "usage: --watch and --assert-owned contradict each other: one goes on, the other ends with an answer",
-		"billing --watch=1ms":            "usage: --watch 1ms: at least 100ms lie between two looks",
-		"billing --watch=0s":             "usage: --watch 0s: at least 100ms lie between two looks",
-		"billing --watch 5s":             "usage: a time goes to --watch with an equals sign: --watch=5s",
-		"billing --wait -1s":             "usage: --wait -1s: is negative",
-		"":                               "usage: the name of a group is missing; group list has them",
-		"billing audit":                  `usage: one group at a time: "audit" is one too many`,
-		"billing -o xml":                 `error: invalid argument "xml" for "-o, --output" flag: there are table, wide, json, yaml`,
+		"billing --watch --assert-owned": "usage: --watch cannot be used with --assert-owned",
+		"billing --watch=1ms":            "usage: --watch 1ms: the minimum is 100ms",
+		"billing --watch=0s":             "usage: --watch 0s: the minimum is 100ms",
+		"billing --watch 5s":             "usage: --watch needs an equals sign before its interval: --watch=5s",
+		"billing --wait -1s":             "usage: --wait -1s: must not be negative",
+		"":                               "usage: the group name is missing; 'group list' shows the groups",
+		"billing audit":                  `usage: unexpected argument "audit"; give only one group`,
+		"billing -o xml": `error: invalid argument "xml" for "-o, --output" flag: ` +
+			"must be one of table, wide, json, yaml",
 	} {
 		streams, _, _ := iostreams.Test("")
 		got := ""
@@ -66,7 +67,7 @@ func TestDescribeOptions(t *testing.T) {
 func TestUnknownCommand(t *testing.T) {
 	for args, want := range map[string]string{
 		"lst":     `unknown command "lst"; did you mean "list"?`,
-		"explain": `unknown command "explain"; there are check, describe, list, remove-member`,
+		"explain": `unknown command "explain"; available commands: check, describe, list, remove-member`,
 	} {
 		streams, _, _ := iostreams.Test("")
 		root := &cobra.Command{Use: "assignctl"}

@@ -60,9 +60,9 @@ func newDescribe(io *iostreams.Streams, runF func(context.Context, *describeOpti
 			switch {
 			case len(args) > 0 && len(args) < 3 && cmd.Flags().Changed("watch") && isDuration(args[len(args)-1]) &&
 				(len(args) == 2 || opts.group != ""):
-				return cmdutil.Usage("a time goes to --watch with an equals sign: --watch=%s", args[len(args)-1])
+				return cmdutil.Usage("--watch needs an equals sign before its interval: --watch=%s", args[len(args)-1])
 			case len(args) == 0 && opts.group == "":
-				return cmdutil.Usage("the name of a group is missing; group list has them")
+				return cmdutil.Usage("the group name is missing; 'group list' shows the groups")
 			}
 			return cmdutil.GroupArgument(cmd, args)
 		},
@@ -70,12 +70,11 @@ func newDescribe(io *iostreams.Streams, runF func(context.Context, *describeOpti
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case opts.assertOwned && cmd.Flags().Changed("watch"):
-				return cmdutil.Usage("--watch and --assert-owned contradict each other: one goes on, the other " +
-					"ends with an answer")
+				return cmdutil.Usage("--watch cannot be used with --assert-owned")
 			case cmd.Flags().Changed("watch") && opts.watch < minWatch:
-				return cmdutil.Usage("--watch %s: at least %s lie between two looks", opts.watch, minWatch)
+				return cmdutil.Usage("--watch %s: the minimum is %s", opts.watch, minWatch)
 			case opts.wait < 0:
-				return cmdutil.Usage("--wait %s: is negative", opts.wait)
+				return cmdutil.Usage("--wait %s: must not be negative", opts.wait)
 			}
 			return runF(cmd.Context(), opts)
 		},
@@ -173,9 +172,10 @@ func assertOwned(g *live.Group) error {
 	case len(g.Members) == 0 && len(free) == 0:
 		return cmdutil.Assertion("group %s has no members", name)
 	case len(g.Members) == 0:
-		return cmdutil.Assertion("group %s has no members; nobody consumes %s", name, output.Partitions("", free))
+		return cmdutil.Assertion("group %s has no members; partitions without an owner: %s", name,
+			output.Partitions("", free))
 	case len(free) > 0:
-		return cmdutil.Assertion("group %s: nobody consumes %s: %s", name,
+		return cmdutil.Assertion("group %s has %s without an owner: %s", name,
 			output.Count(strategy.Count(free), "partition"), output.Partitions("", free))
 	}
 	return nil

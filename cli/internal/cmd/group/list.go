@@ -64,7 +64,7 @@ func runList(ctx context.Context, o *listOptions) error {
 
 func appendList(dst []byte, groups []live.Summary, p output.Paper) []byte {
 	if len(groups) == 0 {
-		return append(dst, "there are no groups, or none that may be described\n"...)
+		return append(dst, "no groups found; groups that you are not authorized to describe are hidden\n"...)
 	}
 	g := output.Grid{Columns: []output.Column{{Title: "GROUP"}, {Title: "COORDINATOR"}, {Title: "TYPE"}, {Title: "PROTOCOL"},
 		{Title: "ASSIGNMENT-STRATEGY"}, {Title: "STATE"}, {Title: "#MEMBERS", Right: true}}}

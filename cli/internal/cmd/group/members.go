@@ -99,7 +99,7 @@ func (r *report) membersWith(repeats bool) *output.Grid {
 		g.Row(row...)
 	}
 	if rest := len(members) - len(shown); rest > 0 {
-		g.Heading(fmt.Sprintf("... and %s, none further behind; --full shows them", output.Count(rest, "more member")))
+		g.Heading(fmt.Sprintf("... and %s with no higher lag; --full shows them", output.Count(rest, "more member")))
 	}
 	return g
 }

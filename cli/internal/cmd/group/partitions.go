@@ -62,7 +62,8 @@ func (r *report) topicGrid() *output.Grid {
 	heading := "--full shows each partition"
 	if len(shown) > many {
 		slices.SortStableFunc(shown, func(a, b *live.Topic) int { return cmp.Compare(b.TotalLag(), a.TotalLag()) })
-		heading = fmt.Sprintf("... and %s, none further behind; --full shows each partition", output.Count(len(shown)-most, "more topic"))
+		heading = fmt.Sprintf("... and %s with no higher lag; --full shows each partition",
+			output.Count(len(shown)-most, "more topic"))
 		shown = shown[:most]
 	}
 	for _, t := range shown {

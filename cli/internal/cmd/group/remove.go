@@ -94,15 +94,15 @@ func (o *removeOptions) check() error {
 	chosen := len(o.members)+len(o.instances) > 0
 	switch {
 	case o.group == "":
-		return cmdutil.Usage("--group is missing: the name of the group; group list has them")
+		return cmdutil.Usage("--group is missing; 'group list' shows the groups")
 	case o.list && (chosen || o.dryRun || o.yes):
-		return cmdutil.Usage("--list only lists: leave --instance, --member, --dry-run and --yes out")
+		return cmdutil.Usage("--list cannot be used with --instance, --member, --dry-run or --yes")
 	case !o.list && !chosen:
-		return cmdutil.Usage("nobody is named: give --instance or --member; --list shows the static members")
+		return cmdutil.Usage("no member to remove; give --instance or --member (--list shows the static members)")
 	case o.dryRun && o.yes:
-		return cmdutil.Usage("--dry-run and --yes contradict each other")
+		return cmdutil.Usage("--dry-run cannot be used with --yes")
 	case chosen && !o.dryRun && !o.yes && !o.io.InTerminal:
-		return cmdutil.Usage("there is no terminal to ask at: give --yes, or --dry-run to see who would be removed")
+		return cmdutil.Usage("cannot ask for confirmation without a terminal; give --yes, or --dry-run for a preview")
 	}
 	for _, id := range append(append([]string(nil), o.members...), o.instances...) {
 		if id == "" {
@@ -197,7 +197,7 @@ func missing(g *live.Group, what string, wanted, there []string, hint string, ot
 }
 
 // errDeclined is what becomes of a question that is not answered with yes.
-var errDeclined = errors.New("nobody was removed")
+var errDeclined = errors.New("no member was removed")
 
 // confirm asks whether to go on, after showing whom it is about.
 func (o *removeOptions) confirm(ctx context.Context, g *live.Group, chosen []live.Member) error {

@@ -100,7 +100,7 @@ func (r *report) summary() string {
 	g := r.group
 	text := fmt.Sprintf("%s of %s, lag %d", output.Count(g.Partitions(), "partition"), output.Count(len(g.Topics), "topic"), r.lag)
 	if n := r.unknown(); n > 0 {
-		text += fmt.Sprintf(" and unknown of %d", n)
+		text += fmt.Sprintf(" (partitions with unknown lag: %d)", n)
 	}
 	if c := balanceText(r.comparison); c != "" && !g.Moving() {
 		text += "; " + c

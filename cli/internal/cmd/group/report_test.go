@@ -57,8 +57,8 @@ STATE                Stable
 GROUP-EPOCH          7
 #MEMBERS             4
 
-6 partitions of 1 topic, lag 7 and unknown of 2; loads 0..2; 0..2 once every
-  partition is consumed
+6 partitions of 1 topic, lag 7 (partitions with unknown lag: 2); loads 0..2;
+  0..2 once every partition is consumed
 NOBODY CONSUMES orders:3
 remark: member "b-3" is set aside: subscription: topics at byte 2: unexpected
   end of data
@@ -138,8 +138,10 @@ func TestLargeReport(t *testing.T) {
 	got := render(t, large(100), output.Table, false)
 	for _, want := range []string{
 		"NOBODY CONSUMES 100 partitions of 100 topics; --full lists them\n", "... and 90 more remarks; --full shows them\n",
-		"m-99 ", "... and 90 more members, none further behind; --full shows them\n", "topic-99            2      1   99  0: 99\n",
-		"... and 90 more topics, none further behind; --full shows each partition\n", "lag 4950; loads 1..1; 2..2 once every partition is\n  consumed",
+		"m-99 ", "... and 90 more members with no higher lag; --full shows them\n",
+		"topic-99            2      1   99  0: 99\n",
+		"... and 90 more topics with no higher lag; --full shows each partition\n",
+		"lag 4950; loads 1..1; 2..2 once every partition is\n  consumed",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is missing in\n%s", want, got)
@@ -173,7 +175,7 @@ func TestComparison(t *testing.T) {
 	}{
 		{group(0, 0, 0, 0, 0, 1, 1, 1, 1, 2, 2, 2), "loads 3..5; 4..4 is possible with 1 move"},
 		{group(0, 0, 0, 0, 0, 0, 1, 1, 1, 1, 2, 2), "loads 2..6; 4..4 is possible with 2 moves"},
-		{group(0, 0, 1, 1, 2, 2, 2), "loads 2..3, as even as can be"},
+		{group(0, 0, 1, 1, 2, 2, 2), "loads 2..3, optimally balanced"},
 		{group(0, 1, -1), "loads 0..1; 1..1 once every partition is consumed"},
 		{&live.Group{Name: "g"}, ""},
 	} {
@@ -192,9 +194,10 @@ func TestAssertOwned(t *testing.T) {
 		want  string
 	}{
 		{full, ""},
-		{uneven(), "group billing: nobody consumes 1 partition: orders:3"},
+		{uneven(), "group billing has 1 partition without an owner: orders:3"},
 		{&live.Group{Name: "g"}, "group g has no members"},
-		{&live.Group{Name: "g", Topics: []live.Topic{{Name: "t", Owner: []int32{-1, -1, -1}}}}, "group g has no members; nobody consumes t:0-2"},
+		{&live.Group{Name: "g", Topics: []live.Topic{{Name: "t", Owner: []int32{-1, -1, -1}}}},
+			"group g has no members; partitions without an owner: t:0-2"},
 	} {
 		err := assertOwned(c.group)
 		var assertion *cmdutil.AssertionError

@@ -69,7 +69,7 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				if o.group != "" && o.group != args[0] {
-					return cmdutil.Usage("two groups are named: %q and --group %q; give one", args[0], o.group)
+					return cmdutil.Usage("conflicting group names: %q and --group %q; give only one", args[0], o.group)
 				}
 				o.group = args[0]
 			}
@@ -107,23 +107,24 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 func (o *options) check(last bool) error {
 	switch {
 	case o.group == "":
-		return cmdutil.Usage("--group is missing: give the name of a group, with it or as the argument")
+		return cmdutil.Usage("the group name is missing; give it as an argument or with --group")
 	case !utf8.ValidString(o.group):
-		return cmdutil.Usage("--group %q is not UTF-8, as names of groups are", o.group)
+		return cmdutil.Usage("--group %q is not valid UTF-8", o.group)
 	case !o.connect.Given() && len(o.logs)+len(o.traces) == 0:
-		return cmdutil.Usage("there is nothing to read from: give --brokers, --profile, --broker-log or --trace")
+		return cmdutil.Usage("no source to read from; give --brokers, --profile, --broker-log or --trace")
 	case last && o.last < 1:
-		return cmdutil.Usage("--last %d: it is a number of generations, such as 5", o.last)
+		return cmdutil.Usage("--last %d: must be a positive number of generations, such as 5", o.last)
 	case o.anonymise && (o.save == "" || o.html != ""):
-		return cmdutil.Usage("--anonymise is for the trace of --save alone; replay makes tables and pages of that")
+		return cmdutil.Usage("--anonymise applies only to --save; for anonymised tables or HTML, run replay on the " +
+			"saved trace")
 	case o.save == "-" || o.html == "-":
-		return cmdutil.Usage("--save and --html take the name of a file; what is printed has the tables")
+		return cmdutil.Usage("--save and --html need a file name; they cannot write to standard output")
 	case o.zone.Location != nil && len(o.logs) == 0:
 		return cmdutil.Usage("--log-zone has no effect without --broker-log")
 	case o.partitions > 0 && !o.connect.Given():
 		return cmdutil.Usage("--partitions has no effect without --brokers or --profile")
 	case o.partitions < 0:
-		return cmdutil.Usage("--partitions %d is no number of partitions, such as 50", o.partitions)
+		return cmdutil.Usage("--partitions %d: must be a positive number, such as 50", o.partitions)
 	}
 	read := slices.Concat(o.logs, o.traces)
 	if err := cmp.Or(input.CheckFiles(read), input.CheckOutputs(read, o.save, o.html)); err != nil {
@@ -146,7 +147,7 @@ type zone struct{ *time.Location }
 // Set takes a zone's name, as the flag does.
 func (z *zone) Set(text string) (err error) {
 	if z.Location, err = time.LoadLocation(text); err != nil || text == "" {
-		return fmt.Errorf("%q is no time zone that this machine knows, such as UTC, Local or Europe/Berlin", text)
+		return fmt.Errorf("unknown time zone %q; use a name such as UTC, Local or Europe/Berlin", text)
 	}
 	return nil
 }
@@ -178,7 +179,7 @@ func (s *since) Set(text string) error {
 	}
 	ago, err := time.ParseDuration(text)
 	if err != nil || ago <= 0 {
-		return fmt.Errorf("%q is no time, such as 24h for a day ago, or 2026-12-01T03:00:00Z", text)
+		return fmt.Errorf("invalid time %q; use an age such as 24h or a timestamp such as 2026-12-01T03:00:00Z", text)
 	}
 	*s = since{ago: ago}
 	return nil

@@ -59,8 +59,9 @@ func TestOddRecords(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	says(t, c, "skipped 2 records", "a newer Kafka", "skipped 1 record that cannot be decoded", "known from generation 7 on, 2025-01-01T01:00:00.000Z",
-		"earlier than the one before, by up to 59m0s", "deleted")
+	says(t, c, "skipped 2 records", "a newer Kafka", "skipped 1 record that cannot be decoded",
+		"starts at generation 7, 2025-01-01T01:00:00.000Z",
+		"with a timestamp earlier than the previous one, by up to 59m0s", "deleted")
 	if got, _ := execute(t, c); strings.Contains(got, "\x1b") {
 		t.Errorf("a member's id steers the terminal: %q", got)
 	}
@@ -73,7 +74,8 @@ func TestMuchIsSummedUp(t *testing.T) {
 		members = append(members, fmt.Sprintf("m%02d-1", n))
 		list = append(list, embedded.Generation{Number: n + 1, At: time.Duration(n) * time.Second, Members: members})
 	}
-	says(t, cluster(t, list...), "storm: 30 generations from generation 1 to 30, in 29s, 60 a minute", "idle: and 23 more", "10 generations before these")
+	says(t, cluster(t, list...), "storm: 30 generations from generation 1 to 30, in 29s, 60 a minute",
+		"idle: and 23 more", "10 earlier generations not shown")
 }
 
 func TestDenied(t *testing.T) {

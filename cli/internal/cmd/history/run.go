@@ -95,11 +95,11 @@ func (o *options) askOf(ctx context.Context, client *connect.Client, a *answer) 
 	n := int32(len(cluster.Partitions))
 	switch {
 	case cluster.Unknown != nil && o.partitions == 0:
-		return fmt.Errorf("%w; without it, --partitions says how many there are", cluster.Unknown)
+		return fmt.Errorf("%w; alternatively, give the partition count with --partitions", cluster.Unknown)
 	case cluster.Unknown != nil:
 		n = o.partitions
 	case n == 0:
-		a.remark("the cluster has no topic %s: there has never been a group", grouplog.Topic)
+		a.remark("the topic %s does not exist, so this cluster has never had a group", grouplog.Topic)
 		return nil
 	}
 	records := history.NewRecords(o.group, 0)
@@ -122,12 +122,12 @@ func (o *options) askOf(ctx context.Context, client *connect.Client, a *answer) 
 	var dropped int
 	a.snapshots, dropped = records.Snapshots()
 	if dropped > 0 {
-		a.remark("the oldest %s left out: there are too many, or they are too large", output.Count(dropped, "generation"))
+		a.remark("omitted the oldest %s: the history is too large", output.Count(dropped, "generation"))
 	}
 	a.remarkLog()
 	if _, listed := slices.BinarySearch(names, o.group); !listed && len(a.snapshots) == 0 {
 		if near := suggest.Nearest(o.group, names); near != "" {
-			a.remark("there is a group %q", near)
+			a.remark("did you mean group %q?", near)
 		}
 	}
 	return nil
@@ -153,7 +153,8 @@ func (l *logRead) add(e *stored.Entry, group string) {
 
 func (a *answer) remarkLog() {
 	for _, what := range slices.Sorted(maps.Keys(a.log.unknown)) {
-		a.remark("partition %d: skipped %s: %s; a newer Kafka has written it", a.log.Partition, output.Count(a.log.unknown[what], "record"), what)
+		a.remark("partition %d: skipped %s: %s; written by a newer Kafka version", a.log.Partition,
+			output.Count(a.log.unknown[what], "record"), what)
 	}
 	if a.log.malformed > 0 {
 		a.remark("partition %d: skipped %s that cannot be decoded", a.log.Partition, output.Count(a.log.malformed, "record"))
@@ -170,7 +171,7 @@ func (o *options) readTraces(ctx context.Context, a *answer) error {
 			return err
 		})
 		if errors.Is(err, trace.ErrCut) {
-			a.remark("%v: left out", err)
+			a.remark("%v; skipped", err)
 		} else if err != nil {
 			return err
 		}
@@ -191,20 +192,21 @@ func (o *options) readLogs(ctx context.Context, a *answer) error {
 		}
 	}
 	if l.Unclear > 0 {
-		a.remark("%s of the logs about the group could not be understood, the first at %s", output.Count(l.Unclear, "line"), l.First)
+		a.remark("could not parse %s about the group in the logs, the first at %s", output.Count(l.Unclear, "line"),
+			l.First)
 	}
 	if l.Undated > 0 {
-		a.remark("%d of these had no date and time in a known form, such as 2026-12-01 03:31:49", l.Undated)
+		a.remark("%d of these had no timestamp in a known format, such as 2026-12-01 03:31:49", l.Undated)
 	}
 	if l.UnknownZone != "" {
 		a.remark("times marked %s are read in the zone %s; name their zone with --log-zone, such as Europe/Berlin",
 			l.UnknownZone, o.zone.location())
 	}
 	if l.YearAssumed {
-		a.remark("times without a year are taken to be of the last twelve months")
+		a.remark("timestamps without a year are assumed to be from the last twelve months")
 	}
 	if l.Dropped > 0 {
-		a.remark("%s of the logs about the group left out: there are too many", output.Count(l.Dropped, "line"))
+		a.remark("skipped %s about the group: the logs have too many", output.Count(l.Dropped, "line"))
 	}
 	notes := l.Notes()
 	switch n := len(notes); {
@@ -212,7 +214,7 @@ func (o *options) readLogs(ctx context.Context, a *answer) error {
 		a.remark("the logs name no generation in %s about the group; give a longer excerpt",
 			output.Count(l.Understood, "line"))
 	case n == 0 && l.Unclear == 0:
-		a.remark("the logs tell nothing of the group: of %s none is about it", output.Count(l.Lines, "line"))
+		a.remark("the logs do not mention the group (%s read)", output.Count(l.Lines, "line"))
 	case n > 0 && !notes[n-1].Held && len(a.snapshots) == 0:
 		a.remark("the rebalance to generation %d began at %s and does not complete in the logs",
 			notes[n-1].Generation, stamp(notes[n-1].Time))
@@ -239,17 +241,20 @@ func (o *options) read(ctx context.Context, name string, with func(name string, 
 
 // nothing says why there is nothing to tell.
 func (a *answer) nothing(group string) error {
-	text := fmt.Sprintf("nothing is known of group %q", group)
+	text := fmt.Sprintf("found no history of group %q", group)
 	if l := a.log; l != nil {
 		where := fmt.Sprintf("%s-%d", grouplog.Topic, l.Partition)
 		switch {
 		case l.ofGroup == 0:
-			text += fmt.Sprintf(": %s has no record of it among %d; it never existed, or all of it was deleted and compacted away", where, l.Records)
+			text += fmt.Sprintf(": %s has no record of it among %d; the group never existed, or it was deleted and "+
+				"compacted away", where, l.Records)
 		case l.commits == l.ofGroup:
-			text += fmt.Sprintf(" but offsets, %s in %s: it never had members; who commits them assigns partitions by hand, or the members are gone and compacted away",
+			text += fmt.Sprintf(", only committed offsets (%s in %s); either its consumers assign partitions "+
+				"manually, or its membership records were compacted away",
 				output.Count(l.commits, "record"), where)
 		default:
-			text += fmt.Sprintf(": of its %s in %s none tells of a generation", output.Count(l.ofGroup, "record"), where)
+			text += fmt.Sprintf(": none of its %s in %s describes a generation", output.Count(l.ofGroup, "record"),
+				where)
 		}
 	}
 	return errors.New(strings.Join(append([]string{text}, a.remarks...), "\n"))
@@ -263,11 +268,11 @@ func (a *answer) remarkHistory() {
 		begins = 2 // the first member that joins makes it 2, of Kafka 4.3
 	}
 	if first.Generation > begins && !first.Deleted {
-		what := "what the sources tell begins there"
+		what := "the sources have nothing earlier"
 		if a.log != nil {
-			what = "what was stored before was compacted away"
+			what = "earlier records were compacted away"
 		}
-		a.remark("the history is known from generation %d on, %s: %s", first.Generation, stamp(first.Time), what)
+		a.remark("the history starts at generation %d, %s: %s", first.Generation, stamp(first.Time), what)
 	}
 	backwards, most := 0, time.Duration(0)
 	for _, g := range a.Generations {
@@ -277,7 +282,8 @@ func (a *answer) remarkHistory() {
 		}
 	}
 	if backwards > 0 {
-		a.remark("%s earlier than the one before, by up to %v: the clocks of brokers differ, or one was set back; order is that of the log",
+		a.remark("%s with a timestamp earlier than the previous one, by up to %v; broker clocks differ or were set "+
+			"back, so rows are in log order",
 			output.Count(backwards, "generation"), most)
 	}
 	problems := map[string]bool{}
@@ -290,7 +296,8 @@ func (a *answer) remarkHistory() {
 	}
 	if len(problems) > 0 {
 		id := slices.Min(slices.Collect(maps.Keys(problems)))
-		a.remark("what %s said or was given cannot be decoded, such as %q", output.Count(len(problems), "member"), id)
+		a.remark("cannot decode the subscription or assignment of %s, such as %q",
+			output.Count(len(problems), "member"), id)
 	}
 }
 
@@ -310,7 +317,7 @@ func (o *options) write(a *answer) error {
 			return fmt.Errorf("--save: %w", err)
 		}
 		if lines == 0 {
-			a.remark("%s is empty: no generation has members whose topics are known", o.save)
+			a.remark("%s is empty: no generation has members with known subscriptions", o.save)
 		}
 	}
 	if o.html == "" {

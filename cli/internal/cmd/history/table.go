@@ -65,7 +65,7 @@ func (r *report) append(dst []byte) []byte {
 	dst = grid.Append(append(dst, '\n'), r.paper)
 	if r.hidden > 0 {
 		dst = r.say(dst, output.Faint, output.Count(r.hidden,
-			"generation")+" before these; --last or -o wide shows more.")
+			"earlier generation")+" not shown; --last or -o wide shows more.")
 	}
 	dst = legend.Append(dst, r.paper, grid)
 	for i := len(r.list) - 1; i >= 0; i-- {
@@ -100,18 +100,21 @@ func sentences(a *answer) []string {
 	told := a.Told()
 	name := output.Clean(a.Group)
 	if len(told) == 0 {
-		return []string{fmt.Sprintf("%s had no generation in that time; the last one known is of %s.", name, stamp(a.Generations[len(a.Generations)-1].Time))}
+		return []string{fmt.Sprintf("%s had no rebalance in that period; its last known generation is from %s.", name,
+			stamp(a.Generations[len(a.Generations)-1].Time))}
 	}
 	s := a.Summarise()
-	first := fmt.Sprintf("%s: %s from %s to %s, of the %s protocol.", name, output.Count(s.Generations, "generation"), stamp(s.From), stamp(s.To), protocols(told))
+	first := fmt.Sprintf("%s: %s from %s to %s, using the %s protocol.", name,
+		output.Count(s.Generations, "generation"), stamp(s.From), stamp(s.To), protocols(told))
 	if s.Missing > 0 {
-		first += fmt.Sprintf(" Of %d more between them nothing is known.", s.Missing)
+		first += fmt.Sprintf(" No data for %d more in between.", s.Missing)
 	}
 	var words []string
 	for _, c := range []struct {
 		n    int
 		what string
-	}{{s.Joined, "came"}, {s.Returned, "came back"}, {s.Left, "left"}, {s.Lost, "lost"}, {s.Gone, "gone (left or lost)"}} {
+	}{{s.Joined, "joined"}, {s.Returned, "rejoined"}, {s.Left, "left"}, {s.Lost, "lost"}, {s.Gone,
+		"gone (left or lost)"}} {
 		if c.n > 0 {
 			words = append(words, fmt.Sprintf("%d %s", c.n, c.what))
 		}
@@ -159,7 +162,8 @@ func flagged(f history.Flag) string {
 	between := fmt.Sprintf("from generation %d to %d, in %v", f.From.Generation, f.To.Generation, max(0, took))
 	switch f.Kind {
 	case history.Flapping:
-		return fmt.Sprintf("flapping: %s came back %s %s", output.Clean(f.Member), output.Count(f.Times, "time"), between)
+		return fmt.Sprintf("flapping: %s rejoined %s %s", output.Clean(f.Member), output.Count(f.Times, "time"),
+			between)
 	case history.Storm:
 		text := fmt.Sprintf("storm: %s %s", output.Count(f.Times, "generation"), between)
 		if f.Rate > 0 {
@@ -167,10 +171,12 @@ func flagged(f history.Flag) string {
 		}
 		return text
 	case history.Idle:
-		return fmt.Sprintf("idle: %s has no partition, for %s, since %s", output.Clean(f.Member), output.Count(f.Times, "generation"), stamp(f.From.Time))
+		return fmt.Sprintf("idle: %s has had no partitions for %s, since %s", output.Clean(f.Member),
+			output.Count(f.Times, "generation"), stamp(f.From.Time))
 	}
 	m := &f.From.Metrics
-	return fmt.Sprintf("avoidable: %s moved beyond need; at worst, in generation %d, %d moved where %d would have done", output.Count(f.Times, "partition"), f.From.Generation, m.Voluntary, m.VoluntaryMinimum)
+	return fmt.Sprintf("avoidable: %s moved unnecessarily; the worst was generation %d, where %d moved and %d would "+
+		"have been enough", output.Count(f.Times, "partition"), f.From.Generation, m.Voluntary, m.VoluntaryMinimum)
 }
 
 // generations has a line for each.
@@ -216,8 +222,10 @@ func (r *report) when(t time.Time) string {
 
 // causes are those that a sentence is needed for.
 var causes = map[history.Cause]string{
-	history.Deleted: "deleted", history.Made: "made, without members", history.Emptied: "the last members went", history.First: "the first that is known",
-	history.Switched: "another assignor", history.Round: "a further round, for what was withheld", history.Unknown: "nothing visible has changed",
+	history.Deleted: "deleted", history.Made: "created without members", history.Emptied: "the last members left",
+	history.First:    "first known generation",
+	history.Switched: "assignor changed", history.Round: "follow-up rebalance for withheld partitions",
+	history.Unknown: "no visible change",
 }
 
 // maxNames is how many members a line names.
@@ -245,10 +253,10 @@ func why(g *history.Generation, names *output.Names) string {
 		words = append(words, "reason: "+reason(g, names))
 	}
 	if g.Anew {
-		words = append(words, "made anew")
+		words = append(words, "group recreated")
 	}
 	if g.Missing > 0 {
-		words = append(words, fmt.Sprintf("%d before it are not known", g.Missing))
+		words = append(words, fmt.Sprintf("no data for the %d before it", g.Missing))
 	}
 	return strings.Join(words, "; ")
 }
@@ -282,7 +290,7 @@ func members(g *history.Generation, names *output.Names) (words []string) {
 	for _, a := range g.Joined {
 		what := "joined"
 		if a.Returned {
-			what = "came back"
+			what = "rejoined"
 		}
 		lists[what] = append(lists[what], names.Show(a.ID))
 	}
@@ -299,7 +307,7 @@ func members(g *history.Generation, names *output.Names) (words []string) {
 	for _, m := range g.Changed {
 		lists["changed"] = append(lists["changed"], names.Show(m.ID)+" ("+output.Clean(m.What)+")")
 	}
-	for _, what := range []string{"joined", "came back", "left", "lost", "gone", "changed"} {
+	for _, what := range []string{"joined", "rejoined", "left", "lost", "gone", "changed"} {
 		list := lists[what]
 		if len(list) == 0 {
 			continue

@@ -74,12 +74,11 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 func run(ctx context.Context, o *options) error {
 	switch {
 	case o.from == "":
-		return cmdutil.Usage("--from is missing: the strategies that members have now, such as --from range")
+		return cmdutil.Usage("--from is missing; give the members' current strategies, such as --from range")
 	case len(o.to) == 0:
-		return cmdutil.Usage("--to is missing: the strategies that members are to have, such as --to " +
-			"cooperative-sticky,range")
+		return cmdutil.Usage("--to is missing; give the members' new strategies, such as --to cooperative-sticky,range")
 	case o.members < 1 || o.members > maxMembers:
-		return cmdutil.Usage("--members %d: there are 1 to %d", o.members, maxMembers)
+		return cmdutil.Usage("--members %d: must be between 1 and %d", o.members, maxMembers)
 	}
 	var lists [][]strategyName
 	for i, text := range append([]string{o.from}, o.to...) {

@@ -112,7 +112,7 @@ func (g *group) settle() error {
 			return nil
 		}
 	}
-	return errors.New("the group does not come to rest")
+	return errors.New("the group does not become stable")
 }
 
 // hear takes in the answers to joins, and says whether none is missing.

@@ -37,7 +37,8 @@ func TestNames(t *testing.T) {
 			t.Errorf("%s: %+v, %s, want %s", item, n, got, want)
 		}
 	}
-	if _, err := parse([]string{"range", "range-even"}); err == nil || !strings.Contains(err.Error(), `the same name on the wire, "range"`) {
+	if _, err := parse([]string{"range", "range-even"}); err == nil ||
+		!strings.Contains(err.Error(), `the same wire name, "range"`) {
 		t.Errorf("%v", err)
 	}
 }

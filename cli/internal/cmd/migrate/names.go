@@ -34,7 +34,8 @@ func parse(items []string) ([]strategyName, error) {
 		}
 		for _, other := range list {
 			if other.wire == name.wire {
-				return nil, fmt.Errorf("%s and %s have the same name on the wire, %q: a member can offer only one of them", other.spec, item, name.wire)
+				return nil, fmt.Errorf("%s and %s have the same wire name, %q; a member can offer only one of them",
+					other.spec, item, name.wire)
 			}
 		}
 		list = append(list, name)
@@ -56,7 +57,8 @@ func parseName(item string) (strategyName, error) {
 	a, err := strategy.Parse(item)
 	if err != nil {
 		if errors.Is(err, strategy.ErrUnknownStrategy) {
-			err = fmt.Errorf("%w; another client's is written with how it rebalances: %s=eager or %s=cooperative", err, item, item)
+			err = fmt.Errorf("%w; for another client's assignor, add its rebalance protocol: %s=eager or "+
+				"%s=cooperative", err, item, item)
 		}
 		return strategyName{}, err
 	}

@@ -34,7 +34,7 @@ func preview(ctx context.Context, lists [][]strategyName, members int, static bo
 	g := newGroup(lists[0], members, static)
 	for _, x := range g.members {
 		if code := g.enter(x); code != wire.None {
-			return nil, fmt.Errorf("before the deploy: a member is refused: %w", code)
+			return nil, fmt.Errorf("a member is rejected before the deploy: %w", code)
 		}
 	}
 	if err := g.settle(); err != nil {
@@ -74,7 +74,7 @@ func (g *group) restart(i int, list []strategyName) (s step, err error) {
 	case wire.InconsistentGroupProtocol:
 		s.refused = true
 	default:
-		return s, fmt.Errorf("member %d is refused: %w", i+1, code)
+		return s, fmt.Errorf("member %d is rejected: %w", i+1, code)
 	}
 	if err := g.settle(); err != nil {
 		return s, err
@@ -128,8 +128,9 @@ func (m *migration) failure() error {
 	for _, list := range m.instead() {
 		flags = append(flags, "--to '"+specs(list)+"'")
 	}
-	return cmdutil.Assertion("deploy %d fails: %s is refused with INCONSISTENT_GROUP_PROTOCOL\nin place of it take "+
-		"two deploys, the second when the first is over: %s", s.deploy, name(s.member), strings.Join(flags, " "))
+	return cmdutil.Assertion("deploy %d fails: %s is rejected with INCONSISTENT_GROUP_PROTOCOL\nuse two deploys "+
+		"instead, and finish the first before starting the second: %s", s.deploy, name(s.member),
+		strings.Join(flags, " "))
 }
 
 func name(member int) string { return fmt.Sprintf("member-%d", member) }
@@ -145,23 +146,25 @@ func (m *migration) remarks() []string {
 		where := fmt.Sprintf("deploy %d, %s: ", s.deploy, name(s.member))
 		switch {
 		case s.refused:
-			out = append(out, where+fmt.Sprintf("refused with INCONSISTENT_GROUP_PROTOCOL: it offers %s, and the others have no such name in common. It does not come back, and the group goes on without it",
+			out = append(out, where+fmt.Sprintf("rejected with INCONSISTENT_GROUP_PROTOCOL: it offers %s, but no "+
+				"such strategy is supported by all other members. The group continues without it",
 				names(m.lists[s.deploy])))
 			continue
 		case s.then != was.then && s.away == s.then:
-			out = append(out, where+fmt.Sprintf("%s takes the place of %s as soon as it is away", s.then, was.then))
+			out = append(out, where+fmt.Sprintf("%s replaces %s as soon as this member stops", s.then, was.then))
 		case s.then != was.then:
-			out = append(out, where+fmt.Sprintf("%s takes the place of %s when it is back", s.then, was.then))
+			out = append(out, where+fmt.Sprintf("%s replaces %s when this member rejoins", s.then, was.then))
 		case s.away != "" && s.away != s.then:
-			out = append(out, where+fmt.Sprintf("%s for as long as it is away", s.away))
+			out = append(out, where+fmt.Sprintf("the group uses %s while this member is down", s.away))
 		}
 		switch full := m.members; {
 		case s.cooperative == full && was.cooperative < full:
-			out = append(out, where+"the group is cooperative from here on: members keep what they have through rebalances")
+			out = append(out, where+"the group is now cooperative: members keep their partitions during rebalances")
 		case s.cooperative == 0 && was.cooperative > 0:
-			out = append(out, where+"the group is eager from here on: each rebalance takes everything from everybody")
+			out = append(out, where+"the group is now eager: each rebalance revokes all partitions")
 		case was.cooperative == full || was.cooperative == 0 && s.cooperative > 0:
-			out = append(out, where+"members are eager and cooperative beside each other from here on; the eager ones give everything up in each rebalance")
+			out = append(out, where+"the group now mixes eager and cooperative members; the eager ones revoke all "+
+				"their partitions in each rebalance")
 		}
 	}
 	return out
@@ -173,7 +176,8 @@ func (m *migration) namesakes(deploy int) []string {
 	for _, n := range m.lists[deploy] {
 		for _, o := range m.lists[deploy-1] {
 			if n.wire == o.wire && n.spec != o.spec {
-				out = append(out, fmt.Sprintf("deploy %d: %s and %s have the same name on the wire, %s; until all members are restarted it depends on which of them leads who decides",
+				out = append(out, fmt.Sprintf("deploy %d: %s and %s have the same wire name, %s; until all members "+
+					"have restarted, the strategy in effect depends on which member is the leader",
 					deploy, o.spec, n.spec, n.wire))
 			}
 		}

@@ -27,7 +27,7 @@ func appendChanges(dst []byte, before, after *host.Lock, names []string) []byte 
 		is, there := after.Find(name)
 		switch {
 		case !there:
-			dst = fmt.Appendf(dst, "%s %s: not allowed any more\n", was.Name, output.Clean(was.Version))
+			dst = fmt.Appendf(dst, "%s %s: removed from the lock file\n", was.Name, output.Clean(was.Version))
 			continue
 		case !known:
 			dst = fmt.Appendf(dst, "%s %s: new\n", is.Name, output.Clean(is.Version))
@@ -63,16 +63,16 @@ func changed(was, is host.Locked) string {
 		case !had:
 			what = append(what, p+" is new")
 		case !has:
-			what = append(what, p+" is not locked any more")
+			what = append(what, p+" is no longer locked")
 		case sum != old:
-			what = append(what, p+" has another sha256")
+			what = append(what, p+" has a new sha256")
 		}
 	}
 	if len(what) == 0 && !reflect.DeepEqual(was, is) {
 		what = append(what, "changed")
 	}
 	if len(what) == 0 {
-		return "as it was"
+		return "unchanged"
 	}
 	return strings.Join(what, ", ")
 }
@@ -90,13 +90,13 @@ func appendAllowed(dst []byte, p host.Locked) []byte {
 func kind(p host.Locked) string {
 	text := p.Assignor + ", " + p.Rebalance
 	if p.UserData {
-		text += ", sends data with joins"
+		text += ", sends user data when joining"
 	}
 	if p.OnAssignment {
-		text += ", is told of assignments"
+		text += ", is notified of assignments"
 	}
 	if len(p.Signals) > 0 {
-		text += ", looks at " + strings.Join(p.Signals, ", ")
+		text += ", uses the signals " + strings.Join(p.Signals, ", ")
 	}
 	return text
 }

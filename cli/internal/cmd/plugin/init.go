@@ -80,12 +80,12 @@ func languages() []string {
 func (o *initOptions) check() error {
 	switch {
 	case !host.ValidName(o.name):
-		return cmdutil.Usage("%q is no name of a plugin: up to 63 small letters, digits, and \"-\", \"_\", \".\" "+
-			"between them", o.name)
+		return cmdutil.Usage("invalid plugin name %q; use up to 63 lowercase letters and digits, with \"-\", \"_\" "+
+			"or \".\" between them", o.name)
 	case !slices.Contains(languages(), o.language):
-		return cmdutil.Usage("--language %s: there are %s", o.language, strings.Join(languages(), ", "))
+		return cmdutil.Usage("--language %s: must be one of %s", o.language, strings.Join(languages(), ", "))
 	case o.replace != "" && o.language != "go":
-		return cmdutil.Usage("--replace is for plugins in Go")
+		return cmdutil.Usage("--replace applies only to Go plugins")
 	}
 	return nil
 }
@@ -105,7 +105,7 @@ func runInit(o *initOptions) error {
 			return err
 		}
 		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err != nil {
-			return cmdutil.Usage("--replace %s: there is no module: %w", o.replace, err)
+			return cmdutil.Usage("--replace %s: no Go module found: %w", o.replace, err)
 		}
 		v.Replace, v.Version = filepath.ToSlash(dir), "v0.0.0"
 	}
@@ -120,13 +120,14 @@ func runInit(o *initOptions) error {
 	if err := write(dir, files); err != nil {
 		return err
 	}
-	text := fmt.Appendf(nil, "%s has the plugin %s:\n", output.Clean(dir), o.name)
+	text := fmt.Appendf(nil, "Created %s for the plugin %s:\n", output.Clean(dir), o.name)
 	for _, f := range files {
 		text = fmt.Appendf(text, "  %s\n", f.name)
 	}
-	text = append(text, "README.md says how to build, test and lock it.\n"...)
+	text = append(text, "README.md explains how to build, test and lock it.\n"...)
 	if o.language == "go" && v.Version == "" {
-		text = append(text, "This program is no release that it could be built with: --replace DIR has it built\nwith the sources in a folder.\n"...)
+		text = append(text, "This program is not a released version, so the plugin cannot download a\nmatching "+
+			"assignkit. To build against a local copy, use --replace DIR.\n"...)
 	}
 	_, err = o.io.Out.Write(text)
 	return err
@@ -188,7 +189,7 @@ func write(dir string, files []file) error {
 	case err != nil:
 		return err
 	case len(entries) > 0:
-		return fmt.Errorf("%s has files already, which are not overwritten: --dir names another folder", dir)
+		return fmt.Errorf("%s is not empty; choose another directory with --dir", dir)
 	}
 	for _, f := range files {
 		to := filepath.Join(dir, filepath.FromSlash(f.name))

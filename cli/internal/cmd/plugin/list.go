@@ -60,7 +60,7 @@ func runList(o *listOptions) error {
 
 func appendList(dst []byte, found []host.Found, wide bool, p output.Paper) []byte {
 	if len(found) == 0 {
-		return append(dst, "there are no plugins: none is locked, and no file is called assignor-NAME\n"...)
+		return append(dst, "no plugins found: none is locked, and no file is named assignor-NAME\n"...)
 	}
 	g := output.Grid{Columns: []output.Column{{Title: "NAME"}, {Title: "VERSION"}, {Title: "ASSIGNOR"}, {Title: "REBALANCE"}, {Title: "PLATFORMS"}, {Title: "STATE", Fold: true}}}
 	g.Legend = legend

@@ -85,11 +85,11 @@ func (o *lockOptions) check() error {
 		return err
 	}
 	if len(o.paths) == 0 && len(o.remove) == 0 {
-		return cmdutil.Usage("no plugin is named: say which executables to lock")
+		return cmdutil.Usage("no plugin given; name the executables to lock")
 	}
 	for _, path := range o.paths {
 		if !strings.HasPrefix(filepath.Base(path), host.FilePrefix) {
-			return cmdutil.Usage("%s is not called %sNAME, as executables of plugins are", path, host.FilePrefix)
+			return cmdutil.Usage("%s: a plugin executable must be named %sNAME", path, host.FilePrefix)
 		}
 	}
 	if o.lock != "" {
@@ -99,7 +99,7 @@ func (o *lockOptions) check() error {
 	for i, path := range o.paths {
 		beside := filepath.Join(filepath.Dir(path), host.DefaultLock)
 		if i > 0 && beside != o.lock {
-			return cmdutil.Usage("the executables are in several folders: say with --lock which file to lock them in")
+			return cmdutil.Usage("the executables are in different directories; choose the lock file with --lock")
 		}
 		o.lock = beside
 	}
@@ -122,14 +122,14 @@ func runLock(ctx context.Context, o *lockOptions) error {
 	text := appendChanges(nil, before, l, o.touched())
 	switch {
 	case o.dryRun:
-		text = fmt.Appendf(text, "%s is not written: --dry-run\n", o.lock)
+		text = fmt.Appendf(text, "%s was not written (--dry-run)\n", o.lock)
 	case reflect.DeepEqual(before.Plugins, l.Plugins):
-		text = fmt.Appendf(text, "%s is as it was\n", o.lock)
+		text = fmt.Appendf(text, "%s is unchanged\n", o.lock)
 	default:
 		if err := l.Write(o.lock); err != nil {
-			return fmt.Errorf("%s was not written: %w", o.lock, err)
+			return fmt.Errorf("cannot write %s: %w", o.lock, err)
 		}
-		text = fmt.Appendf(text, "%s is written: %s\n", o.lock, output.Count(len(l.Plugins), "plugin"))
+		text = fmt.Appendf(text, "wrote %s: %s\n", o.lock, output.Count(len(l.Plugins), "plugin"))
 		text = o.appendSpecs(text)
 	}
 	_, err = o.io.Out.Write(text)
@@ -151,7 +151,7 @@ func (o *lockOptions) appendSpecs(dst []byte) []byte {
 			add("folder", dir)
 		}
 		if platform, _, err := host.Sum(path); err == nil && (platform == host.Platform() || platform == host.AnyPlatform) {
-			dst = fmt.Appendf(dst, "%s is the strategy %s\n", nameOf(path), spec)
+			dst = fmt.Appendf(dst, "to use %s, select the strategy %s\n", nameOf(path), spec)
 		}
 	}
 	return dst
@@ -171,7 +171,7 @@ func (o *lockOptions) touched() []string {
 func (o *lockOptions) change(ctx context.Context, l *host.Lock) error {
 	for _, name := range o.remove {
 		if _, ok := l.Find(name); !ok {
-			return fmt.Errorf("%s does not name the plugin %q", o.lock, name)
+			return fmt.Errorf("%s has no plugin %q", o.lock, name)
 		}
 		l.Plugins = slices.DeleteFunc(l.Plugins, func(p host.Locked) bool { return p.Name == name })
 	}
@@ -191,15 +191,15 @@ func (o *lockOptions) change(ctx context.Context, l *host.Lock) error {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case err != nil:
-			return fmt.Errorf("%s is not locked: %w", path, hint(err, path, o.env))
+			return fmt.Errorf("cannot lock %s: %w", path, hint(err, path, o.env))
 		case o.version != "" && p.Version != o.version:
-			return fmt.Errorf("%s is not locked: it is of version %s, not %s", path, p.Version, o.version)
+			return fmt.Errorf("cannot lock %s: its version is %s, not %s", path, p.Version, o.version)
 		}
 		l.Add(p)
 	}
 	for _, f := range others {
 		if err := o.addForeign(l, f); err != nil {
-			return fmt.Errorf("%s is not locked: %w", f.path, err)
+			return fmt.Errorf("cannot lock %s: %w", f.path, err)
 		}
 	}
 	return nil
@@ -213,10 +213,12 @@ func (o *lockOptions) addForeign(l *host.Lock, f foreign) error {
 	p, ok := l.Find(name)
 	switch {
 	case !ok:
-		return fmt.Errorf("it is for %s and cannot be started here, and %s says nothing of a plugin %q yet: lock its executable for %s first, or where it can be started",
+		return fmt.Errorf("it is built for %s and cannot run here, and %s has no plugin %q yet; lock the executable "+
+			"for %s first, or run this command on its own platform",
 			f.platform, o.lock, name, host.Platform())
 	case o.version != "" && p.Version != o.version:
-		return fmt.Errorf("it is for %s and cannot be started here, and %s has version %s of %q, not %s", f.platform, o.lock, p.Version, name, o.version)
+		return fmt.Errorf("it is built for %s and cannot run here, and %s has version %s of %q, not %s", f.platform,
+			o.lock, p.Version, name, o.version)
 	}
 	p.SHA256 = map[string]string{f.platform: f.sum}
 	l.Add(p) // keeps the sums of other platforms
@@ -233,9 +235,9 @@ func nameOf(path string) string {
 func hint(err error, path string, env []string) error {
 	switch {
 	case startTimedOut(err):
-		return fmt.Errorf("%w\nif it is only slow to start, raise --start-timeout", err)
+		return fmt.Errorf("%w\nif the plugin needs more time to start, raise --start-timeout", err)
 	case errors.Is(err, host.ErrUnresponsive):
-		return fmt.Errorf("%w\nif it is only slow, raise --timeout", err)
+		return fmt.Errorf("%w\nif the plugin needs more time, raise --timeout", err)
 	}
 	if !errors.Is(err, host.ErrStart) || slices.Contains(env, "PATH") {
 		return err
@@ -243,9 +245,10 @@ func hint(err error, path string, env []string) error {
 	if platform, _, sumErr := host.Sum(path); sumErr != nil || platform != host.AnyPlatform {
 		return err
 	}
-	return fmt.Errorf("%w\nit is a script and sees no PATH: --env PATH has it find the interpreter and packages that you use", err)
+	return fmt.Errorf("%w\nthe plugin is a script and runs without PATH; add --env PATH so that it finds your "+
+		"interpreter and packages", err)
 }
 
 func noLock(path string) error {
-	return fmt.Errorf("there is no lock file %s: say with --lock where it is, or make it with \"plugin lock\"", path)
+	return fmt.Errorf("lock file %s does not exist; give its path with --lock, or create it with \"plugin lock\"", path)
 }

@@ -14,15 +14,16 @@ import (
 
 func TestLockOptions(t *testing.T) {
 	for args, want := range map[string]string{
-		"a/assignor-x":                         "[a/assignor-x] in a/assignors.lock",
-		"assignor-x":                           "[assignor-x] in assignors.lock",
-		"a/assignor-x ./a/assignor-y":          "[a/assignor-x ./a/assignor-y] in a/assignors.lock",
-		"a/assignor-x b/assignor-y":            "usage: the executables are in several folders: say with --lock which file to lock them in",
+		"a/assignor-x":                "[a/assignor-x] in a/assignors.lock",
+		"assignor-x":                  "[assignor-x] in assignors.lock",
+		"a/assignor-x ./a/assignor-y": "[a/assignor-x ./a/assignor-y] in a/assignors.lock",
+		"a/assignor-x b/assignor-y": "usage: the executables are in different directories; choose the " +
+			"lock file with --lock",
 		"a/assignor-x b/assignor-y --lock c/d": "[a/assignor-x b/assignor-y] in c/d",
 		"--remove x":                           "[] in assignors.lock without [x]",
 		"assignor-x --env A --env B --version 1.0.0 --dry-run": "[assignor-x] in assignors.lock with [A B] of 1.0.0 dry",
-		"":        "usage: no plugin is named: say which executables to lock",
-		"a/b":     "usage: a/b is not called assignor-NAME, as executables of plugins are",
+		"":        "usage: no plugin given; name the executables to lock",
+		"a/b":     "usage: a/b: a plugin executable must be named assignor-NAME",
 		"--no":    "unknown flag: --no",
 		"--env":   "flag needs an argument: --env",
 		"a --env": "flag needs an argument: --env",
@@ -68,13 +69,18 @@ func TestChanges(t *testing.T) {
 	}
 	same := func(*host.Locked) {}
 	for want, change := range map[string]func(*host.Locked){
-		"as it was":                                      same,
-		"version was 1.0.0":                              func(p *host.Locked) { p.Version = "1.1.0" },
-		"assignor was x, eager":                          func(p *host.Locked) { p.Rebalance, p.UserData = "cooperative", true },
-		"environment was empty":                          func(p *host.Locked) { p.Environment = []string{"A"} },
-		"linux/amd64 has another sha256":                 func(p *host.Locked) { p.SHA256["linux/amd64"] = "bb" },
-		"linux/arm64 is new":                             func(p *host.Locked) { p.SHA256["linux/arm64"] = "bb" },
-		"any is new, linux/amd64 is not locked any more": func(p *host.Locked) { p.SHA256 = map[string]string{"any": "bb"} },
+		"unchanged":         same,
+		"version was 1.0.0": func(p *host.Locked) { p.Version = "1.1.0" },
+		"assignor was x, eager": func(p *host.Locked) {
+			p.Rebalance, p.UserData = "cooperative",
+				true
+		},
+		"environment was empty":        func(p *host.Locked) { p.Environment = []string{"A"} },
+		"linux/amd64 has a new sha256": func(p *host.Locked) { p.SHA256["linux/amd64"] = "bb" },
+		"linux/arm64 is new":           func(p *host.Locked) { p.SHA256["linux/arm64"] = "bb" },
+		"any is new, linux/amd64 is no longer locked": func(p *host.Locked) {
+			p.SHA256 = map[string]string{"any": "bb"}
+		},
 	} {
 		if got := changed(entry(same), entry(change)); got != want {
 			t.Errorf("%q, not %q", got, want)

@@ -67,8 +67,8 @@ func noPlace(command string) cobra.PositionalArgs {
 		} else if info.IsDir() {
 			lock = filepath.Join(lock, host.DefaultLock)
 		}
-		return cmdutil.Usage("%s takes no argument; plugins are where their lock file is: assignctl plugin %s "+
-			"--lock %s, and --folder DIR if their executables are not beside it",
+		return cmdutil.Usage("%s takes no argument; name the lock file instead: assignctl plugin %s --lock %s (add "+
+			"--folder DIR if the executables are elsewhere)",
 			command, command, lock)
 	}
 }

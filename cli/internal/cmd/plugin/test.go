@@ -55,7 +55,8 @@ even if it is not locked. Any other argument is a NAME from the lock file.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.what = args[0]
 			if !opts.byPath() && len(opts.env) > 0 {
-				return cmdutil.Usage("--env is for a PATH; what %s sees of the environment is in the lock file",
+				return cmdutil.Usage("--env applies only to a plugin given by PATH; the lock file sets the "+
+					"environment of %s",
 					opts.what)
 			}
 			return runTest(cmd.Context(), opts)
@@ -95,7 +96,7 @@ func runTest(ctx context.Context, o *testOptions) error {
 		return err
 	}
 	if o.byPath() {
-		fmt.Fprintf(o.io.Err, "%s: %s is run as it is, whether it is locked or not\n", o.io.Name, output.Clean(o.what))
+		fmt.Fprintf(o.io.Err, "%s: running %s without checking the lock file\n", o.io.Name, output.Clean(o.what))
 	}
 	var failure error // of a start
 	next := func() strategy.Assignor {

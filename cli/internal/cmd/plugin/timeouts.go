@@ -20,9 +20,9 @@ func addTimeouts(flags *pflag.FlagSet, start, call *time.Duration) {
 func checkTimeouts(start, call time.Duration) error {
 	switch {
 	case call <= 0:
-		return cmdutil.Usage("--timeout %v: it has to be positive", call)
+		return cmdutil.Usage("--timeout %v: must be positive", call)
 	case start <= 0:
-		return cmdutil.Usage("--start-timeout %v: it has to be positive", start)
+		return cmdutil.Usage("--start-timeout %v: must be positive", start)
 	}
 	return nil
 }

@@ -63,7 +63,7 @@ func runVerify(o *verifyOptions) error {
 		return err
 	}
 	if bad > 0 {
-		return cmdutil.Assertion("%d of %s would not run", bad, output.Count(locked, "plugin"))
+		return cmdutil.Assertion("%d of %s failed verification", bad, output.Count(locked, "plugin"))
 	}
 	return nil
 }

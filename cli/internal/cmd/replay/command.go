@@ -133,11 +133,11 @@ func (o *options) check() error {
 	case o.Empty != "" || o.Trace == "":
 		return o.Check()
 	case o.html == "-":
-		return cmdutil.Usage("--html takes the name of a file; what is printed has the tables")
+		return cmdutil.Usage("--html needs a file name; it cannot write to standard output")
 	case o.save == "-" || o.save != "" && !o.Anonymise:
-		return cmdutil.Usage("--save takes the name of a file for the trace that --anonymise makes")
+		return cmdutil.Usage("--save requires --anonymise and a file name")
 	case o.junit != "" && len(o.assertions) == 0:
-		return cmdutil.Usage("--junit reports on assertions, and there are none: --assert adds one")
+		return cmdutil.Usage("--junit requires at least one assertion; add one with --assert")
 	}
 	return cmp.Or(o.protocols.Check(false), o.Check(), input.CheckOutputs([]string{o.Trace}, o.save, o.html, o.junit))
 }

@@ -24,7 +24,8 @@ func (o *options) writeHTML(r *replayed) error {
 	}
 	d.Add(c)
 	if costs := slices.Concat(r.costs...); len(costs) > 0 {
-		d.Tables = append(d.Tables, protocols.Table("What the steps after the start cost, by protocol", costs))
+		d.Tables = append(d.Tables, protocols.Table("Rebalance cost by protocol, over the steps after the start",
+			costs))
 	}
 	if err := output.WriteFile(o.html, func(w io.Writer) error { return page.Write(w, d) }); err != nil {
 		return fmt.Errorf("--html: %w", err)

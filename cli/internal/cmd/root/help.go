@@ -60,7 +60,7 @@ func helpCommand() *cobra.Command {
 				for _, c := range topics(at) {
 					names = append(names, c.Name())
 				}
-				hint := "there is help about " + cmp.Or(strings.Join(names, ", "), at.Name())
+				hint := "available topics: " + cmp.Or(strings.Join(names, ", "), at.Name())
 				if near := suggest.Nearest(rest[len(rest)-1], names); near != "" {
 					hint = fmt.Sprintf("did you mean %q?", near)
 				}

@@ -41,14 +41,14 @@ its group is reported on standard error.`,
   assignctl run -- sh -c 'exit 0'`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 || args[0] == "" {
-				return cmdutil.Usage("the program to run is missing: run -- COMMAND")
+				return cmdutil.Usage("the program to run is missing; use run -- COMMAND")
 			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.command = args
 			if o.leave < 0 {
-				return cmdutil.Usage("--leave-timeout %s: is negative", o.leave)
+				return cmdutil.Usage("--leave-timeout %s: must not be negative", o.leave)
 			}
 			return run(o)
 		},

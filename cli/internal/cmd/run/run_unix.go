@@ -185,9 +185,10 @@ func (s *sentinels) guard(conn net.Conn) {
 	if s.options.quiet || !out.Died || out.Member == "" {
 		return
 	}
-	text := fmt.Sprintf("member %s of group %s died and was taken out", out.Member, out.Group)
+	text := fmt.Sprintf("member %s of group %s died and was removed from the group", out.Member, out.Group)
 	if !out.Left {
-		text = fmt.Sprintf("member %s of group %s died, and could not be taken out: %v", out.Member, out.Group, out.Err)
+		text = fmt.Sprintf("member %s of group %s died, and removing it from the group failed: %v", out.Member,
+			out.Group, out.Err)
 	}
 	fmt.Fprintf(s.options.io.Err, "%s: %s\n", s.options.io.Name, output.Clean(text))
 }

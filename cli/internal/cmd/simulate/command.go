@@ -176,28 +176,27 @@ func (o *options) check() error {
 	o.AnyMembers, o.Counts = o.whatIf.asked(), !o.structured()
 	switch {
 	case o.Empty == "" && o.whatIf.asked() && o.Trace != "":
-		return cmdutil.Usage("--what-if compares groups at rest; --import %s has the group as the trace ends", o.Trace)
+		return cmdutil.Usage("--what-if cannot be used with --trace; use --import %s to start from the end of the "+
+			"trace", o.Trace)
 	case o.Empty == "" && o.whatIf.asked() && len(o.Events) > 0:
-		return cmdutil.Usage("--what-if compares groups at rest; events have no place in it")
+		return cmdutil.Usage("--what-if cannot be used with events such as --join; it compares group sizes only")
 	case o.Empty == "" && o.whatIf.asked() && (len(o.assertions) > 0 || o.junit != ""):
-		return cmdutil.Usage("--assert and --junit are about steps; --what-if has none")
+		return cmdutil.Usage("--what-if cannot be used with --assert or --junit")
 	case o.Empty == "" && o.whatIf.asked() && o.question.of != nil:
-		return cmdutil.Usage("--explain is about the last step; --what-if has none")
+		return cmdutil.Usage("--what-if cannot be used with --explain")
 	case o.Empty == "" && o.whatIf.asked() && o.html != "":
-		return cmdutil.Usage("--html draws steps; --what-if has none")
+		return cmdutil.Usage("--what-if cannot be used with --html")
 	case o.Empty == "" && o.whatIf.asked() && len(o.protocols.Protocols) > 0:
-		return cmdutil.Usage("--protocol is about steps; --what-if has none")
+		return cmdutil.Usage("--what-if cannot be used with --protocol")
 	case o.Empty == "" && o.failover && (o.whatIf.asked() || len(o.assertions) > 0 || o.junit != "" || o.question.of != nil):
-		return cmdutil.Usage("--failover tells of one rebalance; --what-if, --assert, --junit and --explain have " +
-			"no place in it")
+		return cmdutil.Usage("--failover cannot be used with --what-if, --assert, --junit or --explain")
 	case o.Empty == "" && o.failover &&
 		slices.ContainsFunc(o.protocols.Protocols, func(p protosim.Protocol) bool { return !p.Classic() }):
-		return cmdutil.Usage("--failover is about rebalances whose coordinator may die in between: those of eager, " +
-			"cooperative and handover")
+		return cmdutil.Usage("--failover supports only the protocols eager, cooperative and handover")
 	case o.Empty == "" && o.protocols.Check(o.failover) != nil:
 		return o.protocols.Check(o.failover)
 	case o.html == "-":
-		return cmdutil.Usage("--html takes the name of a file; what is printed has the tables")
+		return cmdutil.Usage("--html needs a file name; it cannot write to standard output")
 	}
 	return cmp.Or(o.Check(), input.CheckOutputs([]string{o.File, o.Import, o.Trace}, o.html, o.junit))
 }

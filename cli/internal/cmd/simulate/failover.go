@@ -29,7 +29,7 @@ type failover struct {
 // runFailover is the command with --failover.
 func (o *options) runFailover(ctx context.Context, r *runner, subjects []source.Subject) error {
 	if len(subjects) > 1 {
-		return fmt.Errorf("--failover takes one case; there are %d", len(subjects))
+		return fmt.Errorf("--failover accepts only one case, but the input has %d", len(subjects))
 	}
 	var all []failover
 	for _, c := range r.strategies {
@@ -39,8 +39,7 @@ func (o *options) runFailover(ctx context.Context, r *runner, subjects []source.
 		}
 		step := firstRebalance(result)
 		if step == 0 {
-			return cmdutil.Usage("--failover is about the first rebalance after the start, and there is none: " +
-				"--join 1 makes one")
+			return cmdutil.Usage("--failover needs a rebalance after the start; add an event such as --join 1")
 		}
 		before := &result.Steps[step-1]
 		for _, p := range o.failoverProtocols() {

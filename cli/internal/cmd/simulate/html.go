@@ -25,7 +25,7 @@ func (b *book) add(out *outcomes) error {
 	}
 	c.Summary = report.SummaryTable(out.results)
 	if costs := slices.Concat(out.costs...); len(costs) > 0 {
-		caption := "What rebalances cost, by protocol"
+		caption := "Rebalance cost by protocol"
 		if out.name != "" {
 			caption += ": " + out.name
 		}

@@ -91,7 +91,8 @@ func (r *runner) afford(subjects []source.Subject) error {
 			results++
 		}
 		if total += size * int64(results); total > simulation.MaxSize {
-			return fmt.Errorf("%stoo large: partitions times steps times strategies come to more than %d; compare fewer strategies, or simulate fewer steps",
+			return fmt.Errorf("%ssimulation too large: partitions times steps times strategies exceeds %d; use fewer "+
+				"strategies or steps",
 				source.Prefix(subjects[i].Name), simulation.MaxSize)
 		}
 	}
@@ -204,7 +205,7 @@ func run(ctx context.Context, o *options) (err error) {
 	r.book.wanted, r.book.data.Facts = o.html != "", r.notes
 	if r.verdicts.Keep = o.junit != ""; r.verdicts.Keep &&
 		!slices.ContainsFunc(subjects, func(s source.Subject) bool { return len(s.Scenario.Assertions) > 0 }) {
-		return cmdutil.Usage("--junit reports on assertions, and there are none: --assert adds one")
+		return cmdutil.Usage("--junit requires at least one assertion; add one with --assert")
 	}
 	if err := o.print(ctx, r, subjects); err != nil {
 		return err
@@ -256,7 +257,7 @@ func (o *options) finish(ctx context.Context, r *runner) error {
 
 func (o *options) runWhatIf(ctx context.Context, r *runner, subjects []source.Subject) error {
 	if len(subjects) > 1 {
-		return fmt.Errorf("--what-if takes one case; there are %d", len(subjects))
+		return fmt.Errorf("--what-if accepts only one case, but the input has %d", len(subjects))
 	}
 	r.counts = r.counts && !o.structured()
 	list, err := r.whatIf(ctx, &subjects[0].Scenario.Group, o.whatIf)

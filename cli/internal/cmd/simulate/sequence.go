@@ -63,7 +63,7 @@ func sequence(s *protosim.Story) *diagram {
 		}
 	}
 	if asked > 0 {
-		text := fmt.Sprintf("no coordinator: members ask %d times", (asked+1)/2)
+		text := fmt.Sprintf("no coordinator: members retry %d times", (asked+1)/2)
 		row := diagramRow{d.rows[at-1].at, coordinator, coordinator, text}
 		d.rows = append(d.rows[:at:at], append([]diagramRow{row}, d.rows[at:]...)...)
 	}

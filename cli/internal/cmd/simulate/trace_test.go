@@ -13,8 +13,8 @@ func TestTraceCut(t *testing.T) {
 	const line = `{"v":1,"kind":"rebalance","time":"2026-01-02T03:00:01Z","group":"g","generation":1,"assignor":"range","member":"a","leader":true,` +
 		`"asked":{"topics":{"t":1},"members":[{"id":"a","topics":["t"]}]},"answer":{"assignment":{"a":{"t":[0]}}}}` + "\n"
 	for args, want := range map[string]string{
-		"--trace -":  "assignctl: standard input:2:40: the last line is incomplete: left out\n",
-		"--import -": "assignctl: standard input:2:40: the last line is incomplete: left out\n",
+		"--trace -":  "assignctl: standard input:2:40: the last line is incomplete; skipped\n",
+		"--import -": "assignctl: standard input:2:40: the last line is incomplete; skipped\n",
 	} {
 		streams, out, errs := iostreams.Test(line + line[:40])
 		cmd := NewCommand(streams, nil)

@@ -38,9 +38,9 @@ func (c *counts) parse(text string) error {
 	case err1 != nil || err2 != nil:
 		return fmt.Errorf("%q is not members=FROM..TO", text)
 	case from < 1 || to < from:
-		return fmt.Errorf("%q: a range from 1 upwards is wanted", text)
+		return fmt.Errorf("%q: the range must be ascending and start at 1 or higher", text)
 	case to > simulation.MaxMembers || to-from >= maxCounts:
-		return fmt.Errorf("%q: at most %d numbers up to %d are compared", text, maxCounts, simulation.MaxMembers)
+		return fmt.Errorf("%q: the limits are %d group sizes and %d members", text, maxCounts, simulation.MaxMembers)
 	}
 	c.from, c.to = from, to
 	return nil
@@ -120,7 +120,7 @@ func (r *runner) affordWhatIf(group *strategy.Group, c counts) error {
 	numbers := int64(c.to - c.from + 1)
 	work := int64(len(r.strategies)) * (numbers*partitions + 20*numbers*int64(c.from+c.to)/2)
 	if work > simulation.MaxSize {
-		return fmt.Errorf("--what-if members=%d..%d: too much work with %s and %d strategies; a narrower range is wanted",
+		return fmt.Errorf("--what-if members=%d..%d: too large for %s and %d strategies; use a narrower range",
 			c.from, c.to, output.Count(int(partitions), "partition"), len(r.strategies))
 	}
 	return nil

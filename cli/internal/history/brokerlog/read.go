@@ -16,7 +16,7 @@ import (
 const maxEvents = 1 << 20
 
 // ErrFormat means: a file is no log of a broker, or is in a format that is not known.
-var ErrFormat = errors.New("is no line of a broker's log")
+var ErrFormat = errors.New("not a broker log line")
 
 // ErrClientLog means that a Kafka client wrote the file.
 var ErrClientLog = errors.New("this is a client's log; give the server.log of the broker that coordinates the group " +
@@ -31,7 +31,8 @@ type Error struct {
 }
 
 func (e *Error) Error() string {
-	return fmt.Sprintf("%s:%d: %v, such as %q: %q", e.File, e.Line, e.Err, "[2026-12-01 03:31:49,307] INFO ...", e.Text)
+	return fmt.Sprintf("%s:%d: %v (expected a line such as %q): %q", e.File, e.Line, e.Err,
+		"[2026-12-01 03:31:49,307] INFO ...", e.Text)
 }
 
 // Unwrap returns the cause.

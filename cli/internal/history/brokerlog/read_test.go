@@ -107,7 +107,8 @@ func TestForeign(t *testing.T) {
 	l := brokerlog.New("g", time.UTC)
 	err := l.Read("access.log", strings.NewReader("\n127.0.0.1 - - GET /\nmore\n"))
 	var wrong *brokerlog.Error
-	if !errors.Is(err, brokerlog.ErrFormat) || !errors.As(err, &wrong) || wrong.Line != 2 || !strings.HasPrefix(err.Error(), "access.log:2: is no line of a broker's log") {
+	if !errors.Is(err, brokerlog.ErrFormat) || !errors.As(err, &wrong) || wrong.Line != 2 ||
+		!strings.HasPrefix(err.Error(), "access.log:2: not a broker log line") {
 		t.Errorf("%v", err)
 	}
 	text := "java.lang.Exception\n\tat somewhere\n" +

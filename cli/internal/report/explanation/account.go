@@ -39,7 +39,8 @@ func Of(ctx context.Context, r *simulation.Result, a strategy.Assignor, step int
 		return nil, err
 	}
 	if len(s.Group.Members) == 0 {
-		return nil, fmt.Errorf("step %d (%s) leaves no members, so nobody has %s-%d", step, output.Clean(s.Event), output.Clean(of.Topic), of.Partition)
+		return nil, fmt.Errorf("step %d (%s) leaves no members, so %s-%d has no owner", step, output.Clean(s.Event),
+			output.Clean(of.Topic), of.Partition)
 	}
 	answer := &s.Assignment
 	if s.WithheldFirst > 0 && a != nil { // the answer of the first round says more: who has to give up what
@@ -111,7 +112,7 @@ func meant(written string, names []string) string {
 	for i := range names {
 		names[i] = output.Clean(names[i])
 	}
-	return "; there are " + strings.Join(names, ", ") + more
+	return "; available: " + strings.Join(names, ", ") + more
 }
 
 // since finds the step by which a partition came to who has it after a step, -1 if it was there before all of them.

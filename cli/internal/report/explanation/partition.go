@@ -16,7 +16,7 @@ func ParsePartition(text string) (strategy.TopicPartition, error) {
 	}
 	n, err := strconv.ParseUint(text[colon+1:], 10, 31)
 	if err != nil {
-		return strategy.TopicPartition{}, fmt.Errorf("%q: %q is not the number of a partition", text, text[colon+1:])
+		return strategy.TopicPartition{}, fmt.Errorf("%q: %q is not a partition number", text, text[colon+1:])
 	}
 	return strategy.TopicPartition{Topic: text[:colon], Partition: int32(n)}, nil
 }

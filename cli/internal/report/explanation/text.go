@@ -50,12 +50,14 @@ func (x *Account) Append(dst []byte, v View) []byte {
 	line(output.Plain, fmt.Sprintf("decided by: %s", x.Decided))
 	switch {
 	case x.recorded:
-		line(output.Plain, "Why it was decided is not recorded: all this is concluded from what was.")
+		line(output.Plain, "The trace does not record the reasons, so this explanation is inferred from the "+
+			"assignment.")
 	case x.Derived:
-		line(output.Plain, x.Assignor+" does not tell why it decides: all this is concluded from its answer.")
+		line(output.Plain, x.Assignor+" does not report its reasons, so this explanation is inferred from the "+
+			"assignment.")
 	}
 	if n := len(x.Together); n > 0 {
-		line(output.Plain, "moves along with it: "+output.Partitions("", strategy.ByTopic(x.Together)))
+		line(output.Plain, "partitions that move with it: "+output.Partitions("", strategy.ByTopic(x.Together)))
 	}
 	for _, note := range x.Notes {
 		line(output.Plain, names.Within(note))
@@ -71,7 +73,7 @@ func (x *Account) title() string {
 	}
 	by := "strategy " + x.Strategy
 	if x.recorded {
-		by = "as it was " + x.Strategy
+		by = "as " + x.Strategy
 	}
 	return fmt.Sprintf("%s-%d after %s, %s: %s", x.Topic, x.Partition, when, by, x.Fate)
 }
@@ -80,20 +82,20 @@ func (x *Account) title() string {
 func (x *Account) history(steps bool) string {
 	switch {
 	case x.Left != "":
-		return fmt.Sprintf("%s had it before, and is not a member any more.", x.Left)
+		return fmt.Sprintf("Its previous owner, %s, has left the group.", x.Left)
 	case x.Since == nil || len(x.events) == 1:
 		return ""
 	case *x.Since < 0:
-		return fmt.Sprintf("%s has had it since before the start.", x.Owner)
+		return fmt.Sprintf("%s has owned it since before the start.", x.Owner)
 	}
 	when := "the start"
 	if *x.Since > 0 {
 		when = fmt.Sprintf("step %d (%s)", *x.Since, x.events[*x.Since])
 	}
 	if steps {
-		return fmt.Sprintf("%s has had it since %s; --step %d explains that.", x.Owner, when, *x.Since)
+		return fmt.Sprintf("%s has owned it since %s; --step %d explains why.", x.Owner, when, *x.Since)
 	}
-	return fmt.Sprintf("%s has had it since %s.", x.Owner, when)
+	return fmt.Sprintf("%s has owned it since %s.", x.Owner, when)
 }
 
 // grid lists members: who has the partition, who had it, who is asked about, then the others.

@@ -94,7 +94,7 @@ func movesChart(columns []column, s *scale, atStart int) *chart {
 func skewChart(columns []column, s *scale) *chart {
 	c := &chart{Kind: "skew", Title: "Skew", Columns: len(columns), Height: chartHeight, Top: measured(s.skew)}
 	if s.optimum {
-		c.Title = "Skew, and that of the optimum"
+		c.Title = "Skew, compared with the optimum"
 	}
 	y := func(skew float64) float64 { return chartHeight - 1 - (chartHeight-2)*skew/math.Max(s.skew, 1e-9) }
 	var area, lines artist

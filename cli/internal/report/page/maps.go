@@ -81,7 +81,8 @@ func (h *history) members(c *Case, rows int, highest float64) (*heatmap, [][]int
 	m := &heatmap{Kind: "members", Title: "Load of members", Columns: h.columns, Rows: rows, RowHeight: rowHeight(rows)}
 	at := split(len(c.Members), rows)
 	if rows < len(c.Members) {
-		m.Note = fmt.Sprintf("%s in %s rows: each has the largest load in it.", count(len(c.Members), "member"), grouped(rows))
+		m.Note = fmt.Sprintf("%s in %s rows. Each row shows the highest load among its members.",
+			count(len(c.Members), "member"), grouped(rows))
 	}
 	var pen, strip artist
 	labels := memberLabels(c.Members)
@@ -163,9 +164,10 @@ func (h *history) partitions(c *Case, rows int) (*heatmap, []band, [][]int64) {
 	order := h.order(all)
 	at := split(all, rows)
 	if all > fewPartitions {
-		m.Note = fmt.Sprintf("%s, those with the same owners over time together", count(all, "partition"))
+		m.Note = fmt.Sprintf("%s, grouped by their sequence of owners", count(all, "partition"))
 		if rows < all {
-			m.Note += fmt.Sprintf(", in %s rows of about %s: each has the colour of who owns most of it", grouped(rows), grouped((all+rows/2)/rows))
+			m.Note += fmt.Sprintf(", in %s rows of about %s. Each row has the colour of the member that owns most of "+
+				"its partitions", grouped(rows), grouped((all+rows/2)/rows))
 		}
 		m.Note += "."
 	}

@@ -89,20 +89,23 @@ var stepColumns = []Column{
 	colStep:       {Title: "Step"},
 	colEvent:      {Title: "Event"},
 	colMembers:    {Title: "Members"},
-	colPartitions: {Title: "Partitions", Help: "Partitions of topics that somebody reads."},
-	colMax:        {Title: "Max", Help: "The largest load: a member's partitions, or their weight, over its capacity."},
-	colMin:        {Title: "Min", Help: "The smallest load."},
-	colSkew:       {Title: "Skew", Help: "The difference of the largest and the smallest load."},
-	colOptimum:    {Title: "Optimum", Help: "The skew of an assignment without regret; not known where partitions have weights."},
-	colRegret:     {Title: "Regret", Help: "How far the squares of the loads lie above the least possible: 0 is optimal. With ≤ it is measured against a bound."},
-	colMoves:      {Title: "Moves", Help: "Partitions that changed owner, voluntary and forced."},
-	colVoluntary:  {Title: "Voluntary", Help: "Partitions that move although their owner could keep them."},
-	colMinimum:    {Title: "Minimum", Help: "The fewest voluntary moves that make the loads as even as can be; not known where partitions have weights."},
+	colPartitions: {Title: "Partitions", Help: "Partitions of topics that have a subscriber."},
+	colMax:        {Title: "Max", Help: "Highest member load: partitions or weight, divided by capacity."},
+	colMin:        {Title: "Min", Help: "Lowest member load."},
+	colSkew:       {Title: "Skew", Help: "Highest minus lowest member load."},
+	colOptimum: {Title: "Optimum", Help: "The skew of an optimally balanced assignment; unknown for weighted " +
+		"partitions."},
+	colRegret: {Title: "Regret", Help: "Sum of squared loads minus its optimum; 0 is the best possible balance. " +
+		"≤ marks a comparison with a lower bound."},
+	colMoves:     {Title: "Moves", Help: "Partitions that changed owner, voluntary and forced."},
+	colVoluntary: {Title: "Voluntary", Help: "Partitions moved although their owner could have kept them."},
+	colMinimum: {Title: "Minimum", Help: "Fewest voluntary moves needed for the best possible balance; unknown " +
+		"for weighted partitions."},
 	colExcess:     {Title: "Excess", Help: "Voluntary moves above the minimum."},
-	colForced:     {Title: "Forced", Help: "Partitions whose owner is gone or no longer wants them."},
-	colPlaced:     {Title: "Placed", Help: "Partitions that nobody had before."},
-	colRounds:     {Title: "Rebalances", Help: "How many it takes."},
-	colUnassigned: {Title: "Unassigned", Help: "Partitions that nobody gets, though somebody reads the topic."},
+	colForced:     {Title: "Forced", Help: "Partitions moved because their owner left or unsubscribed."},
+	colPlaced:     {Title: "Placed", Help: "Partitions assigned that had no owner before."},
+	colRounds:     {Title: "Rebalances", Help: "Number of rebalances."},
+	colUnassigned: {Title: "Unassigned", Help: "Partitions of subscribed topics that have no owner."},
 }
 
 // readouts are the measures that stand beside a strategy's name for the step that is chosen.

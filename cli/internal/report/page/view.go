@@ -168,13 +168,13 @@ func cut(t *Table, rows *int) *Table {
 func missing(undrawn, left int) string {
 	text := ""
 	if undrawn > 0 {
-		text = fmt.Sprintf("There is no room for charts of %s.", count(undrawn, "further case"))
+		text = fmt.Sprintf("Charts are omitted for %s to limit the size of the page.", count(undrawn, "further case"))
 	}
 	if left > 0 {
 		if text != "" {
 			text += " "
 		}
-		text += fmt.Sprintf("There is no room for %s at all.", count(left, "further case"))
+		text += fmt.Sprintf("The page omits %s entirely.", count(left, "further case"))
 	}
 	return text
 }
@@ -218,11 +218,12 @@ func (v *caseView) draw(c *Case, room *plan) scriptCase {
 	}
 	v.Columns = len(at) - 1
 	if v.Facts = c.facts(columns[0]); c.stripped {
-		v.Facts += " Members and partitions are drawn only where there are fewer cases and strategies."
+		v.Facts += " Member and partition maps are drawn only for reports with fewer cases and strategies."
 	}
 	v.Event = columns[0][v.Columns-1].title(len(c.Events) - 1)
 	if v.Columns < len(c.Events) {
-		v.Steps = fmt.Sprintf("%s are drawn in %s columns: of each, moves are summed up, evenness is the worst, and owners are the last.",
+		v.Steps = fmt.Sprintf("%s are drawn in %s columns. Each column shows the total moves, the worst balance and "+
+			"the last owners of its steps.",
 			count(len(c.Events), "step"), grouped(v.Columns))
 	}
 	data := v.script(c, columns[0])
@@ -262,7 +263,8 @@ func rowNames(members []string, rows int) []string {
 	for i := range names {
 		names[i] = output.Clean(members[at[i]])
 		if n := at[i+1] - at[i]; n > 1 {
-			names[i] = fmt.Sprintf("the fullest of %s members, %s to %s", grouped(n), names[i], output.Clean(members[at[i+1]-1]))
+			names[i] = fmt.Sprintf("the most loaded of %s members, %s to %s", grouped(n), names[i],
+				output.Clean(members[at[i+1]-1]))
 		}
 	}
 	return names
@@ -285,7 +287,8 @@ func (v *caseView) series(i int, c *Case, columns []column, h *history, s *scale
 		return sv, data
 	}
 	members, loads := h.members(c, memberRows, s.load)
-	members.About = fmt.Sprintf("%s over %s. The table of members has the numbers of the step that is chosen.", count(len(c.Members), "member"), count(len(c.Events), "step"))
+	members.About = fmt.Sprintf("%s over %s. The table of members shows the numbers for the selected step.",
+		count(len(c.Members), "member"), count(len(c.Events), "step"))
 	sv.Maps, data.Loads = append(sv.Maps, members), loads
 	if partitionRows > 0 {
 		owners, bands, runs := h.partitions(c, partitionRows)

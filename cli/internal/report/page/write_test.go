@@ -181,10 +181,13 @@ func TestTooMuch(t *testing.T) {
 		want string
 	}{
 		{&Data{Cases: []Case{shuffled(5000, 3, 10, 1)}}, "5000 steps are drawn in 240 columns"},
-		{&Data{Cases: []Case{shuffled(2, 1200, 1300, 1)}}, "1200 members in 500 rows: each has the largest load in it."},
-		{&Data{Cases: []Case{shuffled(2, 12, 1300, 1)}}, "1300 partitions, those with the same owners over time together, in 250 rows of about 5: each has"},
-		{&Data{Cases: []Case{shuffled(2, 2, 200, 1)}}, "200 partitions, those with the same owners over time together.<"},
-		{&Data{Cases: append([]Case{shuffled(2, 2, 2, maxSeries)}, small().Cases...)}, "There is no room for charts of 1 further case. There is no room for 1 further case at all."},
+		{&Data{Cases: []Case{shuffled(2, 1200, 1300, 1)}},
+			"1200 members in 500 rows. Each row shows the highest load among its members."},
+		{&Data{Cases: []Case{shuffled(2, 12, 1300, 1)}},
+			"1300 partitions, grouped by their sequence of owners, in 250 rows of about 5. Each row has"},
+		{&Data{Cases: []Case{shuffled(2, 2, 200, 1)}}, "200 partitions, grouped by their sequence of owners.<"},
+		{&Data{Cases: append([]Case{shuffled(2, 2, 2, maxSeries)}, small().Cases...)}, "Charts are omitted for 1 " +
+			"further case to limit the size of the page. The page omits 1 further case entirely."},
 	} {
 		if got := write(t, x.data); !strings.Contains(got, x.want) {
 			t.Errorf("it does not say %q", x.want)
@@ -194,7 +197,8 @@ func TestTooMuch(t *testing.T) {
 	for i := range maxMapped + 1 {
 		many.Add(shuffled(i+1, 5, 7, 1))
 	}
-	if got := write(t, &many); strings.Count(got, "Members and partitions are drawn only where there are fewer") != maxMapped+1 || strings.Contains(got, `data-kind="members"`) ||
+	if got := write(t, &many); strings.Count(got, "maps are drawn only for reports with fewer") != maxMapped+1 ||
+		strings.Contains(got, `data-kind="members"`) ||
 		strings.Count(got, `data-kind="skew"`) != maxMapped+1 {
 		t.Error("of many cases not just measures are drawn")
 	}
@@ -203,7 +207,8 @@ func TestTooMuch(t *testing.T) {
 		c.Summary = small().Cases[0].Summary
 		many.Add(c)
 	}
-	if got := write(t, &many); !strings.Contains(got, fmt.Sprintf("There is no room for charts of %d further cases.", maxMapped+1)) || many.Cases[maxSeries].Series != nil {
+	if got := write(t, &many); !strings.Contains(got, fmt.Sprintf("Charts are omitted for %d further cases to limit",
+		maxMapped+1)) || many.Cases[maxSeries].Series != nil {
 		t.Error("of very many cases too many are kept")
 	}
 	rows := small()

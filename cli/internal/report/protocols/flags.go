@@ -59,7 +59,7 @@ func (o *Options) Check(failover bool) error {
 		set = append(set, "--crash")
 	}
 	if len(o.Protocols) == 0 && !failover && len(set) > 0 {
-		return cmdutil.Usage("%s says how to enact steps, and nothing is enacted: --protocol does that", set[0])
+		return cmdutil.Usage("%s has no effect without --protocol", set[0])
 	}
 	for _, key := range o.keys {
 		switch {
@@ -68,7 +68,7 @@ func (o *Options) Check(failover bool) error {
 		case failover && heeds(protosim.Cooperative, key):
 		case !slices.ContainsFunc(o.Protocols, func(p protosim.Protocol) bool { return heeds(p, key) }):
 			others := slices.DeleteFunc(names(), func(name string) bool { return !heeds(protosim.Protocol(name), key) })
-			return cmdutil.Usage("--timing %s has no effect here; it is for --protocol %s", key,
+			return cmdutil.Usage("--timing %s has no effect here; it applies to --protocol %s", key,
 				strings.Join(others, ","))
 		}
 	}
@@ -113,18 +113,18 @@ func (o *Options) add(text string) error {
 }
 
 func unknown(what, name string, known []string) error {
-	hint := "there are " + strings.Join(known, ", ")
+	hint := "valid values: " + strings.Join(known, ", ")
 	if near := suggest.Nearest(name, known); near != "" {
 		hint = fmt.Sprintf("did you mean %q?", near)
 	}
-	return fmt.Errorf("no %s %q; %s", what, output.Clean(name), hint)
+	return fmt.Errorf("unknown %s %q; %s", what, output.Clean(name), hint)
 }
 
 func (o *Options) seed(text string) error {
 	o.set = append(o.set, "--seed")
 	var err error
 	if o.Config.Seed, err = strconv.ParseUint(text, 10, 64); err != nil {
-		return fmt.Errorf("%q is no number from 0 upwards", text)
+		return fmt.Errorf("%q is not a non-negative integer", text)
 	}
 	return nil
 }
@@ -151,13 +151,13 @@ func (o *Options) time(text string) error {
 		o.keys = append(o.keys, key)
 		if key == "phases" {
 			if c.Aligned = value == "aligned"; value != "aligned" && value != "own" {
-				return fmt.Errorf("phases=%s: aligned or own is wanted", value)
+				return fmt.Errorf("phases=%s: must be aligned or own", value)
 			}
 			continue
 		}
 		if key == "retries" {
 			if c.Retries, err = strconv.Atoi(value); err != nil || c.Retries < 1 || c.Retries > 1000 {
-				return fmt.Errorf("retries=%s: a number from 1 to 1000 is wanted", value)
+				return fmt.Errorf("retries=%s: must be a number between 1 and 1000", value)
 			}
 			continue
 		}
@@ -172,7 +172,7 @@ func (o *Options) time(text string) error {
 		}
 		d, err := time.ParseDuration(value)
 		if err != nil || d <= 0 || d > longest {
-			return fmt.Errorf("%s=%s: a time such as 3s or 200ms is wanted, above 0 and 30m at most", key, value)
+			return fmt.Errorf("%s=%s: must be a positive duration of at most 30m, such as 3s or 200ms", key, value)
 		}
 		*target = d
 	}

@@ -219,7 +219,7 @@ func (m *merger) idleMembers() {
 	switch {
 	case err != nil || idle == 0 || m.MembersUnknown:
 	case idle < 0 || idle > maxIdle || m.rows[assignmentRows] != nil || m.rows[countRows] != nil:
-		m.note("the group is said to have %d members, but %d are shown; only these are used", size, len(m.Members))
+		m.note("the input reports %d members but lists %d; only the listed ones are used", size, len(m.Members))
 	default:
 		m.note("the group has %d members and %d own partitions; the others are added as idle-N", size, len(m.Members))
 		for i := 1; len(m.Members) < size; i++ {
@@ -260,7 +260,7 @@ func (m *merger) countPartitions() error {
 		index[name], m.Topics = i, append(m.Topics, Topic{Name: name, Partitions: counts[name]})
 	}
 	if missing := m.total - before - len(shown); missing > 0 && len(shown) > 0 && len(m.Members) > 0 {
-		m.note("no row shows %d of the %d partitions; they are taken to have no owner", missing, m.total-before)
+		m.note("no row shows %d of the %d partitions; assuming that they have no owner", missing, m.total-before)
 	}
 	for _, r := range slices.Concat(m.rows[lagRows], m.rows[ownerRows]) {
 		if !m.hasLags || r.partitions == nil {

@@ -57,7 +57,8 @@ type SizeError struct {
 }
 
 func (e *SizeError) Error() string {
-	return fmt.Sprintf("%s: group %q is too large: %s of all generations come to more than %d at generation %d; fewer generations make it smaller",
+	return fmt.Sprintf("%s: group %q is too large: the %s of all generations exceed %d at generation %d; use a trace "+
+		"with fewer generations",
 		e.File, e.Group, e.What, e.Most, e.Generation)
 }
 
@@ -71,11 +72,11 @@ type GroupError struct {
 func (e *GroupError) Error() string {
 	switch {
 	case len(e.Groups) == 0:
-		return e.File + ": there is no line of a group's leader in it; the member that assigns has to record as well"
+		return e.File + ": the trace has no line from a group leader; enable tracing on the leader too"
 	case e.Wanted == "":
 		return fmt.Sprintf("%s: has several groups: %s", e.File, strings.Join(e.Groups, ", "))
 	}
-	return fmt.Sprintf("%s: there is no group %q in it; there are %s", e.File, e.Wanted, strings.Join(e.Groups, ", "))
+	return fmt.Sprintf("%s: no group %q; available groups: %s", e.File, e.Wanted, strings.Join(e.Groups, ", "))
 }
 
 // Read reads what a trace tells of a group, "" being the only one in it. file is how errors name the trace; they are [*trace.Error],

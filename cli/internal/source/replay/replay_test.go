@@ -251,7 +251,8 @@ func TestTooLarge(t *testing.T) {
 	}
 	_, err := replay.Read("t", bytes.NewReader(text(t, lines...)), "")
 	var e *replay.SizeError
-	if !errors.As(err, &e) || e.What != "partitions" || !strings.Contains(err.Error(), `t: group "g" is too large: partitions of all generations come to more than 40000000 at generation`) {
+	if !errors.As(err, &e) || e.What != "partitions" || !strings.Contains(err.Error(),
+		`t: group "g" is too large: the partitions of all generations exceed 40000000 at generation`) {
 		t.Errorf("%v", err)
 	}
 }
@@ -332,7 +333,7 @@ func TestChoice(t *testing.T) {
 	}
 	for wanted, says := range map[string]string{
 		"":      "t: has several groups: audit, billing",
-		"other": `t: there is no group "other" in it; there are audit, billing`,
+		"other": `t: no group "other"; available groups: audit, billing`,
 	} {
 		_, err := replay.Read("t", bytes.NewReader(both), wanted)
 		var e *replay.GroupError
@@ -340,7 +341,8 @@ func TestChoice(t *testing.T) {
 			t.Errorf("%q: %v", wanted, err)
 		}
 	}
-	if _, err := replay.Read("t", strings.NewReader("\n"), ""); err == nil || !strings.HasPrefix(err.Error(), "t: there is no line of a group's leader in it") {
+	if _, err := replay.Read("t", strings.NewReader("\n"), ""); err == nil ||
+		!strings.HasPrefix(err.Error(), "t: the trace has no line from a group leader") {
 		t.Errorf("of nothing: %v", err)
 	}
 }
