@@ -1,10 +1,11 @@
-// Package cli is the program assignctl as a function, for programs that add assignors of their own to it:
+// Package cli provides assignctl as a function, so that a program can add its
+// own assignors to it:
 //
 //	func init() { strategy.Register("pinned", ...) }
 //	func main() { os.Exit(cli.Main(context.Background(), os.Args[1:], cli.OS())) }
 //
-// Such programs import strategies/standard as well, for the assignors that come with
-// the project. The commands are in cli/internal.
+// Such a program also imports strategies/standard for the built-in assignors.
+// The commands are in cli/internal.
 package cli
 
 import (

@@ -1,12 +1,14 @@
-// Package history tells what happened to a consumer group, generation by generation: who came, who went, what moved, whether it had to, and what
-// of it looks like trouble. It takes snapshots of the group, from records that a coordinator stored or from lines of a trace, and notes on
-// why generations came about, from the logs of brokers.
+// Package history reconstructs a consumer group's past generations. For each,
+// it finds the members that joined or left, the partitions that moved and
+// whether they had to. It also flags suspicious patterns.
 //
-// What belongs here: putting records together to snapshots, comparing them, measuring, flags. What does not: reading a topic (stored), the
-// bytes of records (grouplog), lines of logs (brokerlog), printing.
+// Its inputs are snapshots of the group, from a coordinator's records or from a
+// trace, and rebalance reasons from broker logs. Package stored reads the
+// topic, grouplog decodes its records and brokerlog parses the logs.
 //
 // # Memory
 //
-// Of each generation the members and their partitions are kept, those that did not change once for all generations that have them; what has
-// moved is found out anew by who asks ([History.Walk]). Where a limit is reached the oldest generations are dropped, and counted.
+// Each generation keeps its members and their partitions. Unchanged members are
+// shared between generations. Moves are recomputed on demand ([History.Walk]).
+// When a limit is reached, the oldest generations are dropped and counted.
 package history

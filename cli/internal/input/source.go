@@ -1,5 +1,6 @@
-// Package input opens and reads what the command line names: files, and standard input as "-". It knows lines and their lengths, but
-// not what they mean.
+// Package input opens the files that a command line names, with "-" for
+// standard input. It splits them into lines and enforces size limits, but does
+// not interpret them.
 package input
 
 import (

@@ -1,5 +1,5 @@
-// Package iostreams is where commands read and write: the three streams of a process with what is known about the terminal
-// behind them. It decides nothing about what is written.
+// Package iostreams provides the standard streams of a command, and the
+// properties of the terminal that they are connected to.
 package iostreams
 
 import (

@@ -1,5 +1,6 @@
-// Package output has what the commands' output has in common: the formats, tables that fit a terminal, names that are too long for
-// one, lists of partitions, YAML. It knows nothing about what is shown, except that partitions have topics and numbers.
+// Package output has the formatting that all commands share: output formats,
+// tables that fit a terminal, legends, shortened names, partition lists and
+// YAML.
 package output
 
 import (

@@ -77,11 +77,11 @@ func (g *Grid) widths() []int {
 }
 
 // Append writes the table and, below it, the legend of its columns.
-func (g *Grid) Append(dst []byte, p Paper) []byte {
+func (g *Grid) Append(dst []byte, p Terminal) []byte {
 	return g.Legend.Append(g.appendRows(dst, p), p, g)
 }
 
-func (g *Grid) appendRows(dst []byte, p Paper) []byte {
+func (g *Grid) appendRows(dst []byte, p Terminal) []byte {
 	widths := g.widths()
 	last := len(widths) - 1
 	if g.Columns[last].Fold && p.Width > 0 {
@@ -105,7 +105,7 @@ func (g *Grid) appendRows(dst []byte, p Paper) []byte {
 }
 
 // groups writes the titles that stand over several columns, if there are any.
-func (g *Grid) groups(dst []byte, widths []int, p Paper) []byte {
+func (g *Grid) groups(dst []byte, widths []int, p Terminal) []byte {
 	var b strings.Builder
 	named := false
 	for i := 0; i < len(widths); {
@@ -127,7 +127,7 @@ func (g *Grid) groups(dst []byte, widths []int, p Paper) []byte {
 }
 
 // folded writes a row, on several lines if its last cell has too much text for one.
-func (g *Grid) folded(dst []byte, widths []int, cells []Cell, p Paper) []byte {
+func (g *Grid) folded(dst []byte, widths []int, cells []Cell, p Terminal) []byte {
 	last := len(g.Columns) - 1
 	if !g.Columns[last].Fold || len(cells) <= last || width(cells[last].Text) <= widths[last] {
 		return g.line(dst, widths, cells, p)
@@ -145,7 +145,7 @@ func (g *Grid) folded(dst []byte, widths []int, cells []Cell, p Paper) []byte {
 }
 
 // line writes one line, without spaces at its end.
-func (g *Grid) line(dst []byte, widths []int, cells []Cell, p Paper) []byte {
+func (g *Grid) line(dst []byte, widths []int, cells []Cell, p Terminal) []byte {
 	pending := 0
 	for i, c := range cells {
 		if i > 0 {

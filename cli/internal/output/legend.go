@@ -12,7 +12,7 @@ type Legend map[string]string
 // Append writes an empty line and the explanations of the columns that the
 // grids have, in column order. It writes nothing if there are none. Call it
 // directly to print one legend below several tables.
-func (l Legend) Append(dst []byte, p Paper, grids ...*Grid) []byte {
+func (l Legend) Append(dst []byte, p Terminal, grids ...*Grid) []byte {
 	var texts []string
 	titles := map[string][]string{}
 	for _, g := range grids {

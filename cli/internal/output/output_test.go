@@ -125,7 +125,7 @@ func TestGrid(t *testing.T) {
 	g.Heading("a line across")
 	g.Row(Cell{Text: "日本"}, Cell{}, Cell{Text: "-", Style: Faint})
 	var text []byte
-	for _, p := range []Paper{{}, {Width: 40}, {Width: 40, Color: true}, {Width: 10}} {
+	for _, p := range []Terminal{{}, {Width: 40}, {Width: 40, Color: true}, {Width: 10}} {
 		text = append(g.Append(text, p), '\n')
 	}
 	golden.Check(t, "testdata/grid.txt", text)

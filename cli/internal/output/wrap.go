@@ -5,9 +5,10 @@ import "strings"
 // indent stands before the lines that a text goes on in.
 const indent = "  "
 
-// Wrap writes a text whose pieces have styles of their own, broken at spaces into lines that fit the paper. A word that is longer
-// than a line stands alone.
-func (p Paper) Wrap(dst []byte, pieces ...Cell) []byte {
+// Wrap writes a text whose pieces have styles of their own, broken at spaces
+// into lines that fit the terminal. A word that is longer than a line stands
+// alone.
+func (p Terminal) Wrap(dst []byte, pieces ...Cell) []byte {
 	var line phrase
 	column := 0
 	for i, word := range splitWords(pieces) {
@@ -52,7 +53,7 @@ func (l *phrase) space(next []Cell) {
 	l.add(Cell{Text: " ", Style: style})
 }
 
-func (l *phrase) append(dst []byte, p Paper) []byte {
+func (l *phrase) append(dst []byte, p Terminal) []byte {
 	for _, piece := range *l {
 		dst = p.append(dst, piece)
 	}

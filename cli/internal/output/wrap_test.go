@@ -21,12 +21,12 @@ func TestWrap(t *testing.T) {
 		{5, []Cell{{}}, ""},
 	}
 	for _, test := range tests {
-		if got := string(Paper{Width: test.columns}.Wrap(nil, test.pieces...)); got != test.want {
+		if got := string(Terminal{Width: test.columns}.Wrap(nil, test.pieces...)); got != test.want {
 			t.Errorf("%v in %d columns: %q, not %q", test.pieces, test.columns, got, test.want)
 		}
 	}
 	// Colour takes no room, and none is left behind at the end of a line.
-	got := string(Paper{Width: 7, Color: true}.Wrap(nil, Cell{Text: "a "}, Cell{Text: "good end", Style: Good}))
+	got := string(Terminal{Width: 7, Color: true}.Wrap(nil, Cell{Text: "a "}, Cell{Text: "good end", Style: Good}))
 	if want := "a \x1b[32mgood\x1b[m\n  \x1b[32mend\x1b[m"; got != want {
 		t.Errorf("in colour: %q, not %q", got, want)
 	}

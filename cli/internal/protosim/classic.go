@@ -67,7 +67,7 @@ func (c *classic) become(topics []strategy.Topic) {
 // maxEvents bounds what one change may set off, for each member: more is a loop.
 const maxEvents = 20_000
 
-// apply implements life.
+// apply implements simulator.
 func (c *classic) apply(ctx context.Context, change *Change) (Cost, error) {
 	if err := change.check(func(id string) bool { return c.members[id] != nil }); err != nil {
 		return Cost{}, err
@@ -226,7 +226,7 @@ func (c *classic) describe() string {
 	return fmt.Sprintf("after %v the group is %s", c.now, c.broker.machine.Describe())
 }
 
-// owned implements life.
+// owned implements simulator.
 func (c *classic) owned() []strategy.Member {
 	var list []strategy.Member
 	for _, p := range c.order {

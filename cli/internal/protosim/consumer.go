@@ -88,7 +88,7 @@ func serverAssignor(a strategy.Assignor) strategy.Assignor {
 	return sticky.Assignor{}
 }
 
-// apply implements life.
+// apply implements simulator.
 func (s *server) apply(ctx context.Context, change *Change) (Cost, error) {
 	if err := change.check(func(id string) bool { return s.members[id] != nil }); err != nil {
 		return Cost{}, err
@@ -293,7 +293,7 @@ func (s *server) settled() bool {
 	return true
 }
 
-// owned implements life.
+// owned implements simulator.
 func (s *server) owned() []strategy.Member {
 	var list []strategy.Member
 	for _, c := range s.order {

@@ -31,11 +31,11 @@ type Story struct {
 // A Witness is what a member has seen of it.
 type Witness struct {
 	Member string
-	Seen   []Sight
+	Seen   []Observation
 }
 
-// A Sight is something that happened to a member.
-type Sight struct {
+// An Observation is an event that one member saw during a failover.
+type Observation struct {
 	At   time.Duration
 	Text string
 }
@@ -62,7 +62,7 @@ func Failover(ctx context.Context, cfg Config, topics []strategy.Topic, a strate
 		if err != nil {
 			return nil, Cost{}, err
 		}
-		c := g.life.(*classic)
+		c := g.simulator.(*classic)
 		if _, err := c.apply(ctx, &Change{Join: members}); err != nil {
 			return nil, Cost{}, err
 		}
@@ -105,7 +105,7 @@ func (c *classic) note(from, to, text string, sent, arrives time.Duration) {
 // sees keeps what a member sees, if somebody wants to know.
 func (p *process) sees(text string) {
 	if p.c.messages != nil && !p.gone {
-		p.seen = append(p.seen, Sight{At: p.c.now - p.c.began, Text: text})
+		p.seen = append(p.seen, Observation{At: p.c.now - p.c.began, Text: text})
 	}
 }
 

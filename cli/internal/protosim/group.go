@@ -10,11 +10,12 @@ import (
 
 // A Group is a consumer group that lives under one protocol. It is not safe for concurrent use.
 type Group struct {
-	life life
+	simulator simulator
 }
 
-// A life enacts changes. Its first one is the start: all members join a group that is new.
-type life interface {
+// A simulator applies changes to a group under one protocol. Its first change
+// is the start, in which all members join a new group.
+type simulator interface {
 	// apply has a change happen and lets time pass until the group has settled.
 	apply(ctx context.Context, c *Change) (Cost, error)
 	// owned is who has what, members in order of their ids.
@@ -53,7 +54,7 @@ func New(cfg Config, topics []strategy.Topic, a strategy.Assignor) (*Group, erro
 
 // Apply has a change happen and returns what it has cost. The error is ctx's, the assignor's, or that of a change that cannot be: a
 // member that is there already, or is not there.
-func (g *Group) Apply(ctx context.Context, c Change) (Cost, error) { return g.life.apply(ctx, &c) }
+func (g *Group) Apply(ctx context.Context, c Change) (Cost, error) { return g.simulator.apply(ctx, &c) }
 
 // Owned returns who has what, as members would claim it, in the order of their ids.
-func (g *Group) Owned() []strategy.Member { return g.life.owned() }
+func (g *Group) Owned() []strategy.Member { return g.simulator.owned() }

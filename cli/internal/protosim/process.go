@@ -24,7 +24,7 @@ type process struct {
 	calls bool                      // a callback runs
 	gone  bool
 	older bool // than the change at hand
-	seen  []Sight
+	seen  []Observation
 }
 
 // launch starts a process.

@@ -62,7 +62,7 @@ func newRegistry(cfg Config, topics []strategy.Topic) *registry {
 	return r
 }
 
-// apply implements life.
+// apply implements simulator.
 func (r *registry) apply(ctx context.Context, change *Change) (Cost, error) {
 	if err := change.check(func(id string) bool { return r.members[id] != nil }); err != nil {
 		return Cost{}, err
@@ -347,7 +347,7 @@ func (r *registry) unwanted() {
 	r.ledger.read(r.topics, func(topic string) bool { return read[topic] }, r.now)
 }
 
-// owned implements life.
+// owned implements simulator.
 func (r *registry) owned() []strategy.Member {
 	var list []strategy.Member
 	for _, w := range r.order {

@@ -11,7 +11,7 @@ import (
 // AppendCosts writes what the steps of results cost under each protocol, if somebody asked.
 func AppendCosts(
 	dst []byte, results []*simulation.Result, costs [][]protocols.Costs, names *output.Names, wide bool,
-	paper output.Paper,
+	term output.Terminal,
 ) []byte {
 	all := slices.Concat(costs...)
 	if len(all) == 0 {
@@ -21,5 +21,5 @@ func AppendCosts(
 	for i := range events {
 		events[i] = EventText(results, i, names)
 	}
-	return protocols.Append(append(dst, '\n'), all, events, wide, paper)
+	return protocols.Append(append(dst, '\n'), all, events, wide, term)
 }

@@ -10,13 +10,14 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// An aspect is what a measure is about. Measures of one stay together where a table does not fit the paper.
+// An aspect is what a measure is about. Measures of one stay together where a
+// table does not fit the terminal.
 type aspect uint8
 
 const (
 	evenness aspect = iota
 	moving
-	faults
+	violations
 )
 
 // A measure is a column of the table of steps.
@@ -53,12 +54,12 @@ var measures = []measure{
 	{"PLACED", "partitions assigned that had no owner before", moving, true,
 		count(func(s *simulation.Step) int { return s.Metrics.Placed })},
 	{"ROUNDS", "number of rebalances", moving, false, count(func(s *simulation.Step) int { return s.Rounds })},
-	{"UNASSIGNED", "partitions of subscribed topics that have no owner", faults,
-		true, trouble(func(s *simulation.Step) int { return s.Metrics.Unassigned })},
-	{"RACK MISSES", "partitions with no replica in their owner's rack", faults, true,
+	{"UNASSIGNED", "partitions of subscribed topics that have no owner", violations,
+		true, badCount(func(s *simulation.Step) int { return s.Metrics.Unassigned })},
+	{"RACK MISSES", "partitions with no replica in their owner's rack", violations, true,
 		count(func(s *simulation.Step) int { return s.Metrics.RackMisses })},
-	{"MISPLACED", "partitions on a draining member that another member could take", faults, true,
-		trouble(func(s *simulation.Step) int { return s.Metrics.Misplaced })},
+	{"MISPLACED", "partitions on a draining member that another member could take", violations, true,
+		badCount(func(s *simulation.Step) int { return s.Metrics.Misplaced })},
 }
 
 // MeasureHelp is the part of the command's help about measures that are shown only in the format wide, or always.
@@ -127,8 +128,8 @@ func count(f func(*simulation.Step) int) func(*simulation.Step) output.Cell {
 	return func(s *simulation.Step) output.Cell { return output.Cell{Text: strconv.Itoa(f(s))} }
 }
 
-// trouble is a count that had better be 0.
-func trouble(f func(*simulation.Step) int) func(*simulation.Step) output.Cell {
+// badCount returns a count that is highlighted unless it is 0.
+func badCount(f func(*simulation.Step) int) func(*simulation.Step) output.Cell {
 	return func(s *simulation.Step) output.Cell {
 		c := count(f)(s)
 		if f(s) > 0 {

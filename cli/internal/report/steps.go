@@ -22,16 +22,16 @@ type StepTable struct {
 }
 
 // Append writes the table and its legend.
-func (t *StepTable) Append(dst []byte, paper output.Paper) []byte {
+func (t *StepTable) Append(dst []byte, term output.Terminal) []byte {
 	t.shown = selectSteps(len(t.Results[0].Steps), len(t.Results), t.Full)
 	columns := shownMeasures(t.Results, t.Titles, t.Wide)
 	if t.Lag {
 		at := slices.IndexFunc(columns, func(m measure) bool { return m.about != evenness })
 		columns = slices.Insert(columns, at, lagMeasures(t.Results[0].Steps[0].Group)...)
 	}
-	dst = Legend().Append(t.appendRows(dst, columns, paper), paper, t.grid(columns, true))
+	dst = Legend().Append(t.appendRows(dst, columns, term), term, t.grid(columns, true))
 	if slices.ContainsFunc(t.Results, bounded) {
-		dst = append(paper.Wrap(dst, output.Cell{Text: BoundNote, Style: output.Faint}), '\n')
+		dst = append(term.Wrap(dst, output.Cell{Text: BoundNote, Style: output.Faint}), '\n')
 	}
 	return dst
 }
@@ -44,11 +44,11 @@ func bounded(r *simulation.Result) bool {
 // appendRows writes the table. If it is too wide, each step becomes a heading
 // above its rows. If it is still too wide, it is split into one table for each
 // aspect.
-func (t *StepTable) appendRows(dst []byte, columns []measure, paper output.Paper) []byte {
+func (t *StepTable) appendRows(dst []byte, columns []measure, term output.Terminal) []byte {
 	for _, headings := range []bool{false, true} {
 		g := t.grid(columns, headings)
-		if paper.Width == 0 || g.Width() <= paper.Width {
-			return g.Append(dst, paper)
+		if term.Width == 0 || g.Width() <= term.Width {
+			return g.Append(dst, term)
 		}
 	}
 	for from := 0; from < len(columns); {
@@ -59,7 +59,7 @@ func (t *StepTable) appendRows(dst []byte, columns []measure, paper output.Paper
 		if from > 0 {
 			dst = append(dst, '\n')
 		}
-		dst = t.grid(columns[from:to], true).Append(dst, paper)
+		dst = t.grid(columns[from:to], true).Append(dst, term)
 		from = to
 	}
 	return dst

@@ -12,7 +12,7 @@ import (
 
 // AppendSummary writes what there is to say about one strategy over all steps. Of an assignment it looks at that of the last step, and at where any
 // has stopped.
-func AppendSummary(dst []byte, r *simulation.Result, paper output.Paper) []byte {
+func AppendSummary(dst []byte, r *simulation.Result, term output.Terminal) []byte {
 	start, events := &r.Steps[0], r.Steps[1:]
 	last := &r.Steps[len(r.Steps)-1]
 	total := Sum(events)
@@ -45,7 +45,7 @@ func AppendSummary(dst []byte, r *simulation.Result, paper output.Paper) []byte 
 	if text := stopped(r.Steps); text != "" {
 		pieces = append(pieces, output.Cell{Text: "; "}, output.Cell{Text: text, Style: output.Changed})
 	}
-	return append(paper.Wrap(dst, pieces...), '\n')
+	return append(term.Wrap(dst, pieces...), '\n')
 }
 
 // stopped says where a strategy had to leave something undone.

@@ -21,7 +21,7 @@ import (
 )
 
 // readFile reads a scenario, or cases.
-func (o *Options) readFile(file string, in *bufio.Reader) ([]Subject, error) {
+func (o *Options) readFile(file string, in *bufio.Reader) ([]Case, error) {
 	if trace.Is(in) {
 		return nil, fmt.Errorf("%s: looks like a trace: read it with --trace, "+
 			"or with --import to start from its end", file)
@@ -31,11 +31,11 @@ func (o *Options) readFile(file string, in *bufio.Reader) ([]Subject, error) {
 		return nil, err
 	}
 	text := plaintext.Unfence(whole)
-	var subjects []Subject
+	var inputs []Case
 	if IsCases(file, text) {
-		subjects, err = o.readCases(file, text)
+		inputs, err = o.readCases(file, text)
 	} else if s, problem := simulation.Read(file, bytes.NewReader(text)); problem == nil {
-		subjects = []Subject{{Scenario: *s}}
+		inputs = []Case{{Scenario: *s}}
 	} else {
 		err = problem
 	}
@@ -43,7 +43,7 @@ func (o *Options) readFile(file string, in *bufio.Reader) ([]Subject, error) {
 		return nil, fmt.Errorf("%s: looks like the output of kafka-consumer-groups or a similar tool: "+
 			"read it with --import", file)
 	}
-	return subjects, err
+	return inputs, err
 }
 
 // caseHead has the fields of a JSON object that tell a case from a scenario.
@@ -87,10 +87,10 @@ func IsCases(file string, text []byte) bool {
 	return !namedYAML || !isScenario()
 }
 
-func (o *Options) readCases(file string, text []byte) ([]Subject, error) {
+func (o *Options) readCases(file string, text []byte) ([]Case, error) {
 	objects := input.NewObjects(bytes.NewReader(text), maxInput)
 	warner := output.Warner{Name: o.IO.Name, To: o.IO.Err}
-	var subjects []Subject
+	var inputs []Case
 	for {
 		object, err := objects.Next()
 		if errors.Is(err, io.EOF) {
@@ -117,10 +117,10 @@ func (o *Options) readCases(file string, text []byte) ([]Subject, error) {
 			}
 		}
 		name, _ := head.Name.(string)
-		subjects = append(subjects, Subject{Name: cmp.Or(name, where), Scenario: simulation.Scenario{Group: *group}})
+		inputs = append(inputs, Case{Name: cmp.Or(name, where), Scenario: simulation.Scenario{Group: *group}})
 	}
-	if len(subjects) == 0 {
+	if len(inputs) == 0 {
 		return nil, fmt.Errorf("%s: no cases found", file)
 	}
-	return subjects, nil
+	return inputs, nil
 }

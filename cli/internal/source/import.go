@@ -14,7 +14,7 @@ import (
 
 // importGroup reads a group from the output of a Kafka tool, or from a trace.
 // It tells the user what it assumes where the text is silent.
-func (o *Options) importGroup(file string, text *bufio.Reader) ([]Subject, error) {
+func (o *Options) importGroup(file string, text *bufio.Reader) ([]Case, error) {
 	if isTrace(text) {
 		return o.importTrace(file, text)
 	}
@@ -60,7 +60,7 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Subject, error
 		origin.Hint = " If members read different topics, add --subscriptions owned. If some are static, " +
 			"include the output of --members."
 	}
-	return []Subject{{Scenario: simulation.Scenario{Group: group}, Origin: origin}}, nil
+	return []Case{{Scenario: simulation.Scenario{Group: group}, Origin: origin}}, nil
 }
 
 // choose returns the group that --group names, or the only one.

@@ -20,7 +20,7 @@ func (o *Options) FromCluster() bool {
 }
 
 // liveGroup reads the group from a cluster, and says what was read.
-func (o *Options) liveGroup(ctx context.Context) ([]Subject, error) {
+func (o *Options) liveGroup(ctx context.Context) ([]Case, error) {
 	client, err := o.Connect.Dial(ctx, o.IO.Err)
 	if err != nil {
 		return nil, err
@@ -42,12 +42,12 @@ func (o *Options) liveGroup(ctx context.Context) ([]Subject, error) {
 	for _, m := range g.Members {
 		origin.addClient(m.ID, cmp.Or(m.InstanceID, m.ClientID))
 	}
-	return []Subject{{Scenario: simulation.Scenario{Group: group}, Origin: origin}}, nil
+	return []Case{{Scenario: simulation.Scenario{Group: group}, Origin: origin}}, nil
 }
 
 // Say writes a note to standard error.
 func (o *Options) Say(note string) {
-	fmt.Fprintf(o.IO.Err, "%s\n", output.Paper{Width: o.IO.Width}.Wrap(nil, output.Cell{Text: note}))
+	fmt.Fprintf(o.IO.Err, "%s\n", output.Terminal{Width: o.IO.Width}.Wrap(nil, output.Cell{Text: note}))
 }
 
 // take has a group weigh its partitions as --weights says, and returns what to say of its size and of its loads.

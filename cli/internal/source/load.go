@@ -19,8 +19,9 @@ const maxInput = 64 << 20
 // maxTrace is how many bytes of a trace are read. Most of them is not kept.
 const maxTrace = 1 << 30
 
-// A Subject is one scenario to look at, and what to call it where there are several.
-type Subject struct {
+// A Case is a loaded scenario, with the name that identifies it when the input
+// has several.
+type Case struct {
 	Name      string
 	Scenario  simulation.Scenario
 	Recorded  *simulation.Result // what really happened in it, nil where that is not known
@@ -31,27 +32,27 @@ type Subject struct {
 
 // Load returns what the command line names, at least one, with the events of its flags. What people have to know about it, such as what
 // was assumed, goes to standard error.
-func (o *Options) Load(ctx context.Context) ([]Subject, error) {
-	subjects, err := o.source(ctx)
+func (o *Options) Load(ctx context.Context) ([]Case, error) {
+	inputs, err := o.source(ctx)
 	if err != nil {
 		return nil, err
 	}
-	for i := range subjects {
-		s := &subjects[i].Scenario
+	for i := range inputs {
+		s := &inputs[i].Scenario
 		s.Events = append(s.Events[:len(s.Events):len(s.Events)], o.Events...)
-		if origin := subjects[i].Origin; origin != nil {
+		if origin := inputs[i].Origin; origin != nil {
 			for k, e := range s.Events {
 				s.Events[k] = origin.resolve(e)
 			}
 		}
 		if len(s.Group.Topics) == 0 && len(s.Events) == 0 {
-			return nil, fmt.Errorf("%sthe group has no topics to assign", Prefix(subjects[i].Name))
+			return nil, fmt.Errorf("%sthe group has no topics to assign", Prefix(inputs[i].Name))
 		}
 		if len(s.Group.Members) == 0 && len(s.Events) == 0 && !o.AnyMembers {
-			return nil, fmt.Errorf("%sthe group has no members to assign partitions to", Prefix(subjects[i].Name))
+			return nil, fmt.Errorf("%sthe group has no members to assign partitions to", Prefix(inputs[i].Name))
 		}
 	}
-	return subjects, nil
+	return inputs, nil
 }
 
 // Prefix is what an error about a case begins with: its name, if it has one.
@@ -62,14 +63,17 @@ func Prefix(name string) string {
 	return output.Clean(name) + ": "
 }
 
-func (o *Options) source(ctx context.Context) ([]Subject, error) {
+func (o *Options) source(ctx context.Context) ([]Case, error) {
 	switch {
 	case o.FromCluster():
 		return o.liveGroup(ctx)
 	case o.Import != "":
 		return o.read(o.Import, maxInput, o.importGroup)
 	case o.Trace != "":
-		return o.read(o.Trace, maxTrace, func(file string, in *bufio.Reader) ([]Subject, error) { return o.replayTrace(ctx, file, in) })
+		return o.read(o.Trace, maxTrace, func(file string, in *bufio.Reader) ([]Case,
+			error) {
+			return o.replayTrace(ctx, file, in)
+		})
 	case o.File != "":
 		return o.read(o.File, maxInput, o.readFile)
 	}
@@ -79,11 +83,11 @@ func (o *Options) source(ctx context.Context) ([]Subject, error) {
 			members[i].InstanceID = members[i].ID
 		}
 	}
-	return []Subject{{Scenario: simulation.Scenario{Group: strategy.Group{Topics: o.Topics, Members: members}}}}, nil
+	return []Case{{Scenario: simulation.Scenario{Group: strategy.Group{Topics: o.Topics, Members: members}}}}, nil
 }
 
 // read opens a file and has f read it, by the name that messages give it, up to so many bytes.
-func (o *Options) read(name string, most int64, f func(file string, in *bufio.Reader) ([]Subject, error)) ([]Subject, error) {
+func (o *Options) read(name string, most int64, f func(file string, in *bufio.Reader) ([]Case, error)) ([]Case, error) {
 	src, err := input.Open(name, o.IO.In)
 	if err != nil {
 		return nil, err

@@ -70,7 +70,7 @@ func (origin *Origin) resolve(e simulation.Event) simulation.Event {
 // Model returns the specification of the strategy that models the group's own,
 // and whether it reproduces the present assignment. If the input does not name
 // the group's strategy, only one that does counts. Without a model, spec is "".
-func (s *Subject) Model(ctx context.Context) (spec string, reproduces bool) {
+func (s *Case) Model(ctx context.Context) (spec string, reproduces bool) {
 	specs := s.Origin.modelSpecs()
 	for _, spec := range specs {
 		// An error here comes again, with its context, when the strategy is run.

@@ -33,7 +33,7 @@ func isTrace(in *bufio.Reader) bool {
 }
 
 // importTrace reads a group out of a trace: as its last rebalance has left it.
-func (o *Options) importTrace(file string, text io.Reader) ([]Subject, error) {
+func (o *Options) importTrace(file string, text io.Reader) ([]Case, error) {
 	if o.Subscriptions != "" {
 		return nil, cmdutil.Usage("--subscriptions does not apply to a trace, which records the real subscriptions")
 	}
@@ -47,12 +47,12 @@ func (o *Options) importTrace(file string, text io.Reader) ([]Subject, error) {
 	if n := len(p.Assignors); n > 0 {
 		origin.Protocol = p.Assignors[n-1]
 	}
-	return []Subject{{Scenario: simulation.Scenario{Group: p.Now}, Origin: origin}}, nil
+	return []Case{{Scenario: simulation.Scenario{Group: p.Now}, Origin: origin}}, nil
 }
 
 // replayTrace has what happened to a group happen again. Beside the strategies stands what was recorded, as long as nothing is to happen
 // after it.
-func (o *Options) replayTrace(ctx context.Context, file string, text io.Reader) ([]Subject, error) {
+func (o *Options) replayTrace(ctx context.Context, file string, text io.Reader) ([]Case, error) {
 	var plain, anonymous bytes.Buffer
 	if o.Anonymise {
 		text = io.TeeReader(text, &plain)
@@ -70,7 +70,7 @@ func (o *Options) replayTrace(ctx context.Context, file string, text io.Reader) 
 		}
 	}
 	o.Say(o.pastNote(p))
-	s := Subject{Scenario: p.Scenario, Past: p, Anonymous: anonymous.Bytes()}
+	s := Case{Scenario: p.Scenario, Past: p, Anonymous: anonymous.Bytes()}
 	switch {
 	case len(o.Events) > 0: // only strategies know what would happen next
 	case p.Answers == nil:
@@ -89,7 +89,7 @@ func (o *Options) replayTrace(ctx context.Context, file string, text io.Reader) 
 			return nil, err
 		}
 	}
-	return []Subject{s}, nil
+	return []Case{s}, nil
 }
 
 // readPast reads what a trace tells of a group, "" being the only one.

@@ -55,7 +55,8 @@ func (r *remarks) Handle(_ context.Context, record slog.Record) error {
 	if r.io.ErrTerminal {
 		start = "\r\x1b[K" // progress may stand in the line
 	}
-	_, err := fmt.Fprintf(r.io.Err, "%s%s\n", start, output.Paper{Width: r.io.Width}.Wrap(nil, output.Cell{Text: text}))
+	_, err := fmt.Fprintf(r.io.Err, "%s%s\n", start,
+		output.Terminal{Width: r.io.Width}.Wrap(nil, output.Cell{Text: text}))
 	return err
 }
 

@@ -1,10 +1,12 @@
-// Package connect connects commands to a Kafka cluster: the flags that say which cluster and how, which are the same for every command,
-// the profiles in the configuration file behind them, and a client that is connected or an error that says what to do.
+// Package connect connects commands to a Kafka cluster. It defines the
+// connection flags that all commands share, reads profiles, and returns either
+// a connected client or an error that suggests a fix.
 //
-// What belongs here: where brokers are, TLS, logins, timeouts, and what went wrong on the way to a broker. What does not: what is asked
-// of a cluster once there is a connection; commands do that with the [Client], and put what fails through [Client.Explain].
+// It covers broker addresses, TLS, SASL and timeouts. Commands send their own
+// requests with the [Client], and pass failures to [Client.Explain].
 //
-// A configuration file has all that flags can say, by profile. Names of files in it are relative to it:
+// A profile in the configuration file can set everything that the flags can.
+// Paths in it are relative to that file:
 //
 //	profiles:
 //	  production:
@@ -14,8 +16,9 @@
 //	    timeout: 5s
 //	    kafka_version: 3.6.0
 //
-// --command-config takes the place of a profile; package clientprops reads it.
+// --command-config replaces a profile; package clientprops reads that file.
 //
-// Passwords and tokens come from the environment or from files, never from the command line or the configuration file, and are in no
-// error and in nothing that is printed; see [Secret].
+// Passwords and tokens come from the environment or from files, never from the
+// command line or the configuration file. They never appear in errors or other
+// output; see [Secret].
 package connect

@@ -1,18 +1,20 @@
-// Package live reads the consumer groups of a running cluster, whatever client their members use: who is in them, who has which
-// partition, how far each is behind, and what is odd.
+// Package live reads the consumer groups of a running cluster, whichever client
+// their members use. It reports members, assignments, lag and anomalies.
 //
-// What belongs here: the requests that ask a cluster about its groups, and what their answers mean together. What does not: how to connect,
-// which is for package connect, the bytes that members send each other, which package protocol reads, and what an assignor would make of
-// a group. Nothing here changes anything in a cluster.
+// Package connect provides the connection, and package protocol decodes
+// subscriptions and assignments. Only removing members changes the cluster.
 //
-// # Where it comes from
+// # Requests
 //
-// Groups of the consumer protocol (KIP-848) are asked for by ConsumerGroupDescribe, all others by DescribeGroups. A classic group's
-// broker knows only bytes that members sent: subscriptions and assignments are decoded here, and what does not decode sets only that member
-// aside. Which generation such a group is in no request tells. Offsets that are committed come from the coordinator, ends of logs from the
-// leaders, each asked once for all its partitions.
+// Groups of the consumer protocol (KIP-848) are read with
+// ConsumerGroupDescribe, all others with DescribeGroups. For a classic group
+// the broker returns the members' raw bytes. If those cannot be decoded, only
+// the affected member is set aside. No request returns a classic group's
+// generation. Committed offsets come from the coordinator. Log end offsets come
+// from the partition leaders, with one request per leader.
 //
 // # Permissions
 //
-// Describe on the group and on its topics. Topics that may not be described are remarked, and shown as far as the group tells of them.
+// Reading needs Describe on the group and on its topics. A topic without that
+// ACL gets a remark, and only what the group reveals about it is shown.
 package live

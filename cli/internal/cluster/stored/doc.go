@@ -1,7 +1,9 @@
-// Package stored reads groups out of the topic __consumer_offsets of a running cluster, record by record, and keeps what is in force.
+// Package stored reads groups from the __consumer_offsets topic of a running
+// cluster. It reads a partition to its end and keeps the latest record of each
+// key. It changes nothing in the cluster.
 //
-// What belongs here: reading a partition of that topic to its end, and the newest record of each key. What does not: what the bytes of a record
-// mean, which package grouplog knows, and asking coordinators, which is for package live. Nothing here changes anything in a cluster.
+// Package grouplog decodes the records, and package live queries coordinators.
 //
-// It takes Read on the topic, which lets its holder see every group: brokers give it to nobody by themselves.
+// Reading needs the Read ACL on the topic. That ACL exposes every group, and
+// brokers do not grant it by default.
 package stored

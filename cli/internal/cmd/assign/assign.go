@@ -1,4 +1,5 @@
-// Package assign is the command that answers groups with assignments, line by line, so that other programs can ask an assignor.
+// Package assign implements the assign command. It prints an assignment for
+// each input line, so that other programs can call an assignor.
 package assign
 
 import (
@@ -88,7 +89,7 @@ func run(ctx context.Context, opts *options) (err error) {
 	if opts.io.InTerminal && slices.Contains(opts.files, input.Stdin) {
 		fmt.Fprintf(opts.io.Err, "%s: reading groups from the terminal, one JSON object per line\n", opts.io.Name)
 	}
-	w := &answerer{opts: opts, assignor: a, warner: output.Warner{Name: opts.io.Name, To: opts.io.Err}}
+	w := &lineAssigner{opts: opts, assignor: a, warner: output.Warner{Name: opts.io.Name, To: opts.io.Err}}
 	for _, file := range opts.files {
 		if err := w.file(ctx, file); err != nil {
 			return err
@@ -100,8 +101,8 @@ func run(ctx context.Context, opts *options) (err error) {
 	return nil
 }
 
-// An answerer answers the lines of all files.
-type answerer struct {
+// A lineAssigner prints an assignment or an error for each input line.
+type lineAssigner struct {
 	opts             *options
 	assignor         strategy.Assignor
 	warner           output.Warner
@@ -109,7 +110,7 @@ type answerer struct {
 	line             []byte // kept to be used again
 }
 
-func (w *answerer) file(ctx context.Context, name string) error {
+func (w *lineAssigner) file(ctx context.Context, name string) error {
 	src, err := input.Open(name, w.opts.io.In)
 	if err != nil {
 		return err
@@ -141,7 +142,7 @@ func (w *answerer) file(ctx context.Context, name string) error {
 }
 
 // answer writes the answer to one line, or what was wrong with it.
-func (w *answerer) answer(ctx context.Context, where string, line []byte, problem error) error {
+func (w *lineAssigner) answer(ctx context.Context, where string, line []byte, problem error) error {
 	var answer strategy.Assignment
 	if problem == nil {
 		answer, problem = w.assign(ctx, where, line)
@@ -172,7 +173,7 @@ func (w *answerer) answer(ctx context.Context, where string, line []byte, proble
 }
 
 // assign decodes, assigns and checks. A panic of the assignor is its answer to this group only.
-func (w *answerer) assign(ctx context.Context, where string, line []byte) (answer strategy.Assignment, err error) {
+func (w *lineAssigner) assign(ctx context.Context, where string, line []byte) (answer strategy.Assignment, err error) {
 	group, warnings, err := groupjson.Inspect(line)
 	if err != nil {
 		return strategy.Assignment{}, err

@@ -9,16 +9,16 @@ import (
 )
 
 // table shows one answer to people.
-func (w *answerer) table(where string, answer *strategy.Assignment, problem error) []byte {
-	paper := output.Paper{Width: w.opts.io.Width, Color: w.opts.io.Color}
+func (w *lineAssigner) table(where string, answer *strategy.Assignment, problem error) []byte {
+	term := output.Terminal{Width: w.opts.io.Width, Color: w.opts.io.Color}
 	var text []byte
 	if w.answered > 1 {
 		text = append(text, '\n')
 	}
-	text = paper.Append(text, output.Bold, where)
+	text = term.Append(text, output.Bold, where)
 	if problem != nil {
 		text = append(text, ": "...)
-		text = paper.Append(text, output.Bad, output.Clean(problem.Error()))
+		text = term.Append(text, output.Bad, output.Clean(problem.Error()))
 		return append(text, '\n')
 	}
 	text = append(text, '\n')
@@ -27,9 +27,9 @@ func (w *answerer) table(where string, answer *strategy.Assignment, problem erro
 		ids = append(ids, id)
 	}
 	slices.SortFunc(ids, output.CompareNames)
-	names := output.ShortNames(ids, paper.Width)
+	names := output.ShortNames(ids, term.Width)
 	if w.opts.format == output.Wide {
-		names, paper.Width = output.FullNames(), 0
+		names, term.Width = output.FullNames(), 0
 	}
 	g := output.Grid{Columns: []output.Column{{Title: "MEMBER"}, {Title: "#PARTITIONS", Right: true}, {Title: "ASSIGNMENT", Fold: true}}}
 	for _, id := range ids {
@@ -40,5 +40,5 @@ func (w *answerer) table(where string, answer *strategy.Assignment, problem erro
 		g.Row(output.Cell{Text: "-", Style: output.Faint}, output.Cell{Text: string(u.Reason), Style: output.Changed},
 			output.Cell{Text: output.Clean(u.Topic) + ":" + strconv.Itoa(int(u.Partition))})
 	}
-	return g.Append(text, paper)
+	return g.Append(text, term)
 }

@@ -1,5 +1,6 @@
-// Package bench is the command that shows what strategies make of workloads: groups in which members come and go. It finds the workloads
-// that are asked for, has package bench run them, and prints what came of it, or what differs from an earlier time.
+// Package bench implements the bench command. It selects workloads, runs them
+// with the public package bench, and prints the results or their differences
+// from saved results.
 package bench
 
 import (

@@ -179,9 +179,9 @@ func (c *contrast) err(name string) error {
 
 // report is the differences for people.
 func (c *comparing) report(r *contrast) (dst []byte) {
-	paper := c.paper()
+	term := c.term()
 	say := func(format string, args ...any) {
-		dst = append(paper.Wrap(dst, output.Cell{Text: fmt.Sprintf(format, args...)}), '\n')
+		dst = append(term.Wrap(dst, output.Cell{Text: fmt.Sprintf(format, args...)}), '\n')
 	}
 	counts := map[verdict]int{}
 	g := &output.Grid{Columns: []output.Column{
@@ -202,7 +202,7 @@ func (c *comparing) report(r *contrast) (dst []byte) {
 	if len(r.differences) == 0 {
 		say("no differences from %s in %s", name, output.Count(r.runs, "run"))
 	} else {
-		dst = append(g.Append(dst, paper), '\n')
+		dst = append(g.Append(dst, term), '\n')
 		var parts []string
 		for _, v := range []verdict{better, worse, mixed, other} {
 			if n := counts[v]; n > 0 {

@@ -38,13 +38,13 @@ func (o *options) printList(list []bench.Workload) error {
 	}
 	var text []byte
 	if named > 0 {
-		text = profiles.Append(text, o.paper())
+		text = profiles.Append(text, o.term())
 	}
 	if named > 0 && sized > 0 {
 		text = append(text, '\n')
 	}
 	if sized > 0 {
-		text = grid.Append(text, o.paper())
+		text = grid.Append(text, o.term())
 	}
 	_, err := o.io.Out.Write(text)
 	return err
@@ -59,14 +59,14 @@ func (o *options) printWide(list []bench.Workload) error {
 		}
 		g.Row(row...)
 	}
-	_, err := o.io.Out.Write(g.Append(nil, o.paper()))
+	_, err := o.io.Out.Write(g.Append(nil, o.term()))
 	return err
 }
 
-// paper is what tables are written on.
-func (o *options) paper() output.Paper {
+// term is what tables are written on.
+func (o *options) term() output.Terminal {
 	if o.format == output.Wide {
-		return output.Paper{Color: o.io.Color}
+		return output.Terminal{Color: o.io.Color}
 	}
-	return output.Paper{Width: o.io.Width, Color: o.io.Color}
+	return output.Terminal{Width: o.io.Width, Color: o.io.Color}
 }

@@ -39,24 +39,24 @@ func (t *tables) end() error {
 	if len(t.rows) == 0 {
 		return nil
 	}
-	paper := t.paper()
+	term := t.term()
 	var grids []*output.Grid
 	if len(t.suite.Workloads) > 1 {
 		grids = append(grids, t.summary())
 	}
 	for _, workloads := range t.groups() {
-		grids = append(grids, t.groupGrid(workloads, paper))
+		grids = append(grids, t.groupGrid(workloads, term))
 	}
 	var text []byte
 	for i, g := range grids {
 		if i > 0 {
 			text = append(text, '\n')
 		}
-		text = g.Append(text, paper)
+		text = g.Append(text, term)
 	}
-	text = legend().Append(text, paper, grids...)
+	text = legend().Append(text, term, grids...)
 	for _, note := range t.notes() {
-		text = append(paper.Wrap(text, output.Cell{Text: note, Style: output.Faint}), '\n')
+		text = append(term.Wrap(text, output.Cell{Text: note, Style: output.Faint}), '\n')
 	}
 	_, err := t.io.Out.Write(text)
 	return err
@@ -153,10 +153,10 @@ func (t *tables) notes() (list []string) {
 
 // groupGrid returns the table of a group of workloads. If it is too wide, the
 // worst seed gets its own row below the medians.
-func (t *tables) groupGrid(workloads []bench.Workload, paper output.Paper) *output.Grid {
+func (t *tables) groupGrid(workloads []bench.Workload, term output.Terminal) *output.Grid {
 	shown := t.shown(workloads)
 	g := t.grid(workloads, shown, false)
-	if paper.Width > 0 && g.Width() > paper.Width {
+	if term.Width > 0 && g.Width() > term.Width {
 		g = t.grid(workloads, shown, true)
 	}
 	return g

@@ -1,4 +1,5 @@
-// Package consume has the command that joins a group with any strategy, or reads chosen partitions, and shows what happens there.
+// Package consume implements the consume command. It joins a group with any
+// strategy, or reads specific partitions, and prints records and events.
 package consume
 
 import (

@@ -147,7 +147,7 @@ func (r *replay) observe(e consumer.Event) {
 	if ended, ok := e.(consumer.RangeEnded); ok {
 		r.keep(r.printer.end(&ended))
 	}
-	if text := trouble(e); text != "" {
+	if text := warning(e); text != "" {
 		r.keep(r.printer.problem(text))
 	}
 }

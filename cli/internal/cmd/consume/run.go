@@ -220,7 +220,7 @@ func (s *session) observe(e consumer.Event) {
 	if ended, ok := e.(consumer.RebalanceEnded); ok {
 		s.ask(&ended)
 	}
-	if text := trouble(e); text != "" {
+	if text := warning(e); text != "" {
 		s.problem(text)
 	}
 }

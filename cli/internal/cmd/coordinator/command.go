@@ -1,5 +1,6 @@
-// Package coordinator has the command coordinator: which broker coordinates a group, why that one, and what it keeps of the group. Package
-// grouplog computes, packages live and stored ask a cluster; what is here decides how it looks.
+// Package coordinator implements the coordinator command, which shows a group's
+// coordinator and stored records. Package grouplog computes the partition, and
+// packages live and stored query the cluster. This package formats the output.
 package coordinator
 
 import (

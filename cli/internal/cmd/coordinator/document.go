@@ -101,7 +101,7 @@ type offsetDoc struct {
 	Metadata    string `json:"metadata,omitempty"`
 }
 
-func document(a *answer) doc {
+func document(a *findings) doc {
 	d := doc{Partitions: a.counts[0], Groups: make([]groupDoc, len(a.groups)), Remarks: append([]string{}, a.remarks...)}
 	for i, name := range a.groups {
 		g := groupDoc{Group: name, Hash: grouplog.Hash(name), Partition: a.partition(i, 0)}

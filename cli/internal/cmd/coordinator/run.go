@@ -16,8 +16,8 @@ import (
 	"github.com/assignkit/assignkit/internal/suggest"
 )
 
-// An answer is all there is to show.
-type answer struct {
+// findings holds everything that the command prints.
+type findings struct {
 	groups  []string
 	counts  []int32         // of partitions: what is, then what might be
 	cluster *live.Placement // nil offline
@@ -32,7 +32,7 @@ type contents struct {
 }
 
 func run(ctx context.Context, o *options) error {
-	a := &answer{groups: o.groups, counts: o.partitions}
+	a := &findings{groups: o.groups, counts: o.partitions}
 	if !o.connect.Given() {
 		if len(a.counts) == 0 {
 			a.counts = []int32{grouplog.DefaultPartitions}
@@ -58,7 +58,7 @@ func run(ctx context.Context, o *options) error {
 }
 
 // ask fills an answer in from a cluster.
-func (o *options) ask(ctx context.Context, client *connect.Client, a *answer) error {
+func (o *options) ask(ctx context.Context, client *connect.Client, a *findings) error {
 	cluster, names, err := live.Coordinators(ctx, client, o.groups)
 	if err != nil {
 		return err
@@ -88,7 +88,7 @@ func (o *options) ask(ctx context.Context, client *connect.Client, a *answer) er
 }
 
 // missing remarks what is odd about groups: they are not there, or have no coordinator.
-func (a *answer) missing(names []string) {
+func (a *findings) missing(names []string) {
 	for i := range a.cluster.Groups {
 		g := &a.cluster.Groups[i]
 		switch {
@@ -110,7 +110,7 @@ func (a *answer) missing(names []string) {
 }
 
 // read reads the groups' partitions, each once.
-func (a *answer) read(ctx context.Context, client *connect.Client) error {
+func (a *findings) read(ctx context.Context, client *connect.Client) error {
 	byPartition := map[int32][]string{}
 	var order []int32
 	for i, name := range a.groups {
@@ -134,7 +134,7 @@ func (a *answer) read(ctx context.Context, client *connect.Client) error {
 }
 
 // remarkContents says what is odd about a partition.
-func (a *answer) remarkContents(c *contents) {
+func (a *findings) remarkContents(c *contents) {
 	d := c.digest
 	for _, what := range sortedKeys(d.Unknown) {
 		a.remark("partition %d: skipped %s: %s; written by a newer Kafka version", c.Partition,
@@ -174,17 +174,17 @@ func quoted(names []string) string {
 	return text
 }
 
-func (a *answer) remark(format string, args ...any) {
+func (a *findings) remark(format string, args ...any) {
 	a.remarks = append(a.remarks, fmt.Sprintf(format, args...))
 }
 
 // partition is where group i is, by one of the numbers of partitions.
-func (a *answer) partition(i, count int) int32 {
+func (a *findings) partition(i, count int) int32 {
 	return grouplog.Partition(a.groups[i], a.counts[count])
 }
 
 // movers lists the groups that would be looked for in another partition.
-func (a *answer) movers(count int) (names []string) {
+func (a *findings) movers(count int) (names []string) {
 	for i, name := range a.groups {
 		if a.partition(i, count) != a.partition(i, 0) {
 			names = append(names, name)
@@ -194,7 +194,7 @@ func (a *answer) movers(count int) (names []string) {
 }
 
 // contents returns the partition that a group was read from, nil if none was.
-func (a *answer) contents(i int) *contents {
+func (a *findings) contents(i int) *contents {
 	p := a.partition(i, 0)
 	for _, c := range a.logs {
 		if c.Partition == p {
@@ -205,7 +205,7 @@ func (a *answer) contents(i int) *contents {
 }
 
 // contradiction is an error where the cluster names others than those that were found.
-func (a *answer) contradiction() error {
+func (a *findings) contradiction() error {
 	var errs []error
 	for i := range a.cluster.Groups {
 		if agrees, known := a.cluster.Agrees(i); known && !agrees {

@@ -32,11 +32,11 @@ func (r *report) stored(dst []byte, name string, c *contents) []byte {
 	case h != nil:
 		dst = r.say(dst, output.Plain, state(h))
 		if h.Record.State != nil && len(h.Record.State.Members) > 0 {
-			dst = r.members(h.Record.State).Append(append(dst, '\n'), r.paper)
+			dst = r.members(h.Record.State).Append(append(dst, '\n'), r.term)
 		}
 	}
 	if len(g.Commits) > 0 {
-		dst = r.offsets(g).Append(append(dst, '\n'), r.paper)
+		dst = r.offsets(g).Append(append(dst, '\n'), r.term)
 	}
 	return dst
 }
@@ -89,7 +89,7 @@ func (r *report) members(s *grouplog.GroupValue) *output.Grid {
 		for i := range list {
 			all[i] = list[i].ID
 		}
-		names = output.ShortNames(all, r.paper.Width)
+		names = output.ShortNames(all, r.term.Width)
 	}
 	for i := range list {
 		m := &list[i]

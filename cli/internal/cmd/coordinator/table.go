@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/grouplog"
 )
 
-func (o *options) print(a *answer) error {
+func (o *options) print(a *findings) error {
 	if o.format == output.JSON || o.format == output.YAML {
 		doc, err := output.EncodeJSON(document(a))
 		if err != nil {
@@ -20,9 +20,9 @@ func (o *options) print(a *answer) error {
 		}
 		return output.Print(o.io.Out, o.format, doc)
 	}
-	r := &report{answer: a, paper: output.Paper{Color: o.io.Color}, wide: o.format == output.Wide}
+	r := &report{findings: a, term: output.Terminal{Color: o.io.Color}, wide: o.format == output.Wide}
 	if !r.wide {
-		r.paper.Width = o.io.Width
+		r.term.Width = o.io.Width
 	}
 	_, err := o.io.Out.Write(r.append(nil))
 	return err
@@ -30,13 +30,13 @@ func (o *options) print(a *answer) error {
 
 // A report is what is said to people.
 type report struct {
-	*answer
-	paper output.Paper
-	wide  bool
+	*findings
+	term output.Terminal
+	wide bool
 }
 
 func (r *report) append(dst []byte) []byte {
-	dst = r.table().Append(dst, r.paper)
+	dst = r.table().Append(dst, r.term)
 	for k := range r.counts[1:] {
 		dst = r.change(append(dst, '\n'), k+1)
 	}
@@ -55,7 +55,7 @@ func (r *report) append(dst []byte) []byte {
 }
 
 func (r *report) say(dst []byte, style output.Style, text string) []byte {
-	return append(r.paper.Wrap(dst, output.Cell{Text: text, Style: style}), '\n')
+	return append(r.term.Wrap(dst, output.Cell{Text: text, Style: style}), '\n')
 }
 
 // table has a line for each group.

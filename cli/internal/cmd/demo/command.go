@@ -1,5 +1,6 @@
-// Package demo has the command that shows groups at work: a cluster in this process, a producer, and members that come and go by a script.
-// Members are consumers of package consumer, so what is shown is what they did.
+// Package demo implements the demo command. It runs an in-process cluster, a
+// producer, and members that join and leave according to a script. The members
+// are real consumers from package consumer.
 package demo
 
 import (

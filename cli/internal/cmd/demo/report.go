@@ -155,7 +155,7 @@ func seconds(d time.Duration) string { return fmt.Sprintf("%.2fs", d.Seconds()) 
 // end tells what all came to.
 func (r *report) end(s *show) error {
 	if r.format != output.JSON {
-		text := append([]byte{'\n'}, summary(s).Append(nil, output.Paper{Width: r.io.Width, Color: r.io.Color})...)
+		text := append([]byte{'\n'}, summary(s).Append(nil, output.Terminal{Width: r.io.Width, Color: r.io.Color})...)
 		return r.write(text)
 	}
 	for i, g := range s.groups {

@@ -29,7 +29,7 @@ func (s *show) draw(c console) error {
 
 // paint is the text of rows for a screen, from its corner on. What was there is written over, so that nothing flickers.
 func paint(rows []row, color bool) []byte {
-	p := output.Paper{Color: color}
+	p := output.Terminal{Color: color}
 	var b bytes.Buffer
 	b.WriteString("\x1b[H")
 	var line []byte

@@ -1,5 +1,5 @@
-// Package explain is the command that tells why a partition is with a member: after which step, by which objective, and what would change if
-// another member had it.
+// Package explain implements the explain command. It shows why a partition has
+// its owner, and what would change if another member owned it.
 package explain
 
 import (
@@ -124,16 +124,16 @@ func (o *options) check(cmd *cobra.Command) error {
 
 // run is the command.
 func run(ctx context.Context, o *options) (err error) {
-	subjects, err := o.Load(ctx)
+	inputs, err := o.Load(ctx)
 	if err != nil {
 		return err
 	}
-	if len(subjects) > 1 {
-		return fmt.Errorf("explain accepts only one case, but the input has %d", len(subjects))
+	if len(inputs) > 1 {
+		return fmt.Errorf("explain accepts only one case, but the input has %d", len(inputs))
 	}
-	scenario := &subjects[0].Scenario
+	scenario := &inputs[0].Scenario
 	// Documents keep the default, as scripts rely on it.
-	if s := &subjects[0]; s.Origin != nil && s.Origin.Protocol != "" && o.strategy == "" &&
+	if s := &inputs[0]; s.Origin != nil && s.Origin.Protocol != "" && o.strategy == "" &&
 		o.format != output.JSON && o.format != output.YAML {
 		var reproduces bool
 		if o.strategy, reproduces = s.Model(ctx); !reproduces {
@@ -172,7 +172,8 @@ func run(ctx context.Context, o *options) (err error) {
 		}
 		return output.Print(o.IO.Out, o.format, doc)
 	}
-	v := explanation.View{Paper: output.Paper{Width: o.IO.Width, Color: o.IO.Color}, Wide: o.format == output.Wide,
+	v := explanation.View{Terminal: output.Terminal{Width: o.IO.Width, Color: o.IO.Color},
+		Wide: o.format == output.Wide,
 		Full: o.full, Steps: true}
 	_, err = o.IO.Out.Write(account.Append(nil, v))
 	return err

@@ -166,7 +166,7 @@ func (o *checkOptions) print(doc *checkDocument) error {
 		for i := range cells {
 			cells[i].Text = output.Clean(cells[i].Text)
 		}
-		text = append(paper(o.io, o.format).Wrap(text, cells...), '\n')
+		text = append(term(o.io, o.format).Wrap(text, cells...), '\n')
 	}
 	for i, f := range doc.Findings {
 		line(output.Cell{Text: "group " + f.Group, Style: output.Bold}, output.Cell{Text: ": "},

@@ -1,5 +1,6 @@
-// Package group has the commands about the consumer groups of a cluster: list, check and describe, which show them, and
-// remove-member. They ask package live, and decide only how it looks.
+// Package group implements the group commands: list, check, describe and
+// remove-member. Package live queries the cluster; this package formats the
+// output.
 package group
 
 import (
@@ -47,9 +48,9 @@ func connected(ctx context.Context, io *iostreams.Streams, o *connect.Options, w
 	return err
 }
 
-// paper is what tables of a format are written on.
-func paper(io *iostreams.Streams, format output.Format) output.Paper {
-	p := output.Paper{Color: io.Color}
+// term is what tables of a format are written on.
+func term(io *iostreams.Streams, format output.Format) output.Terminal {
+	p := output.Terminal{Color: io.Color}
 	if format == output.Table {
 		p.Width = io.Width
 	}

@@ -57,12 +57,12 @@ func runList(ctx context.Context, o *listOptions) error {
 			}
 			return output.Print(o.io.Out, o.format, doc)
 		}
-		_, err = o.io.Out.Write(appendList(nil, groups, paper(o.io, o.format)))
+		_, err = o.io.Out.Write(appendList(nil, groups, term(o.io, o.format)))
 		return err
 	})
 }
 
-func appendList(dst []byte, groups []live.Summary, p output.Paper) []byte {
+func appendList(dst []byte, groups []live.Summary, p output.Terminal) []byte {
 	if len(groups) == 0 {
 		return append(dst, "no groups found; groups that you are not authorized to describe are hidden\n"...)
 	}

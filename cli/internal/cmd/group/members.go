@@ -65,10 +65,10 @@ var memberColumns = []struct {
 }
 
 // memberGrid lists the members, of large groups those that are furthest behind. Columns that repeat the ids give way if the table is
-// wider than the paper.
+// wider than the terminal.
 func (r *report) memberGrid() *output.Grid {
 	g := r.membersWith(true)
-	if r.paper.Width > 0 && g.Width() > r.paper.Width {
+	if r.term.Width > 0 && g.Width() > r.term.Width {
 		g = r.membersWith(false)
 	}
 	return g

@@ -204,7 +204,7 @@ func (o *removeOptions) confirm(ctx context.Context, g *live.Group, chosen []liv
 	if o.yes {
 		return nil
 	}
-	text := removeGrid(g, outcomes(chosen, "")).Append(nil, paper(o.io, output.Table))
+	text := removeGrid(g, outcomes(chosen, "")).Append(nil, term(o.io, output.Table))
 	partitions, known := 0, true
 	for i := range chosen {
 		n, ok := count(g, &chosen[i])
@@ -278,7 +278,7 @@ func (o *removeOptions) print(g *live.Group, list []outcome) error {
 		_, err := fmt.Fprintf(o.io.Out, "group %s has no static members\n", output.Clean(g.Name))
 		return err
 	}
-	_, err := o.io.Out.Write(removeGrid(g, list).Append(nil, paper(o.io, o.format)))
+	_, err := o.io.Out.Write(removeGrid(g, list).Append(nil, term(o.io, o.format)))
 	return err
 }
 

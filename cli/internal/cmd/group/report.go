@@ -27,35 +27,36 @@ type report struct {
 	names      *output.Names
 	full       bool
 	wide       bool
-	paper      output.Paper
+	term       output.Terminal
 }
 
 func newReport(g *live.Group, c *live.Balance, o *describeOptions) *report {
-	r := &report{group: g, comparison: c, full: o.full, wide: o.format == output.Wide, paper: paper(o.io, o.format), names: output.FullNames()}
+	r := &report{group: g, comparison: c, full: o.full, wide: o.format == output.Wide, term: term(o.io, o.format),
+		names: output.FullNames()}
 	r.lags, r.lag = g.Lags()
 	if !r.wide {
 		ids := make([]string, len(g.Members))
 		for i := range g.Members {
 			ids[i] = g.Members[i].ID
 		}
-		r.names = output.ShortNames(ids, r.paper.Width)
+		r.names = output.ShortNames(ids, r.term.Width)
 	}
 	return r
 }
 
 func (r *report) append(dst []byte) []byte {
-	dst = r.head().Append(dst, r.paper)
+	dst = r.head().Append(dst, r.term)
 	dst = r.say(append(dst, '\n'), output.Plain, r.summary())
 	dst = r.standOut(dst)
 	if len(r.group.Members) > 0 {
-		dst = r.memberGrid().Append(append(dst, '\n'), r.paper)
+		dst = r.memberGrid().Append(append(dst, '\n'), r.term)
 	}
 	if len(r.group.Topics) > 0 && !hidesOwners(r.group) {
 		dst = append(dst, '\n')
 		if r.large() {
-			dst = r.topicGrid().Append(dst, r.paper)
+			dst = r.topicGrid().Append(dst, r.term)
 		} else {
-			dst = r.partitionGrid().Append(dst, r.paper)
+			dst = r.partitionGrid().Append(dst, r.term)
 		}
 	}
 	return dst
@@ -65,7 +66,7 @@ func (r *report) append(dst []byte) []byte {
 func hidesOwners(g *live.Group) bool { return g.Moving() && g.Type == live.Classic }
 
 func (r *report) say(dst []byte, style output.Style, text string) []byte {
-	return append(r.paper.Wrap(dst, output.Cell{Text: text, Style: style}), '\n')
+	return append(r.term.Wrap(dst, output.Cell{Text: text, Style: style}), '\n')
 }
 
 // head is the group itself, under the titles of kafka-consumer-groups --state.
@@ -80,7 +81,7 @@ func (r *report) head() *output.Grid {
 	grid.Columns = append(grid.Columns, output.Column{Title: "#MEMBERS", Right: true})
 	row = append(row, output.Cell{Text: strconv.Itoa(len(g.Members))})
 	grid.Row(row...)
-	if r.paper.Width > 0 && grid.Width() > r.paper.Width {
+	if r.term.Width > 0 && grid.Width() > r.term.Width {
 		return upright(grid.Columns, row)
 	}
 	return grid

@@ -66,7 +66,7 @@ func (o *describeOptions) showLook(text []byte, problem error) error {
 			fmt.Fprintf(o.io.Err, "%s: %s\n", o.io.Name, problemText)
 			return nil
 		}
-		text = append(paper(o.io, o.format).Wrap(nil, output.Cell{Text: problemText, Style: output.Bad}), '\n')
+		text = append(term(o.io, o.format).Wrap(nil, output.Cell{Text: problemText, Style: output.Bad}), '\n')
 	}
 	switch {
 	case o.format == output.YAML:

@@ -1,5 +1,6 @@
-// Package history has the command history: what happened to a group, generation by generation. Package history beside it finds that out, and
-// packages live and stored ask a cluster; what is here decides how it looks.
+// Package history implements the history command, which shows a group's past
+// generations. Package cli/internal/history builds the history, and packages
+// live and stored query the cluster. This package formats the output.
 package history
 
 import (

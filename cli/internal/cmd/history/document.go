@@ -134,7 +134,7 @@ type moveDoc struct {
 }
 
 // writeJSON writes one document, generation after generation: of a long history it is larger than what it is made of.
-func writeJSON(w io.Writer, a *answer) error {
+func writeJSON(w io.Writer, a *findings) error {
 	head, err := output.EncodeJSON(document(a))
 	if err != nil {
 		return err
@@ -161,7 +161,7 @@ func writeJSON(w io.Writer, a *answer) error {
 	return b.Flush()
 }
 
-func writeYAML(w io.Writer, a *answer) error {
+func writeYAML(w io.Writer, a *findings) error {
 	var b bytes.Buffer
 	if err := writeJSON(&b, a); err != nil {
 		return err
@@ -169,7 +169,7 @@ func writeYAML(w io.Writer, a *answer) error {
 	return output.Print(w, output.YAML, json.RawMessage(b.Bytes()))
 }
 
-func document(a *answer) doc {
+func document(a *findings) doc {
 	s := a.Summarise()
 	d := doc{Group: a.Group, Flags: []flagDoc{}, Remarks: append([]string{}, a.remarks...), Summary: summaryDoc{
 		Generations: s.Generations, Missing: s.Missing, Joined: s.Joined, Returned: s.Returned, Left: s.Left, Lost: s.Lost, Gone: s.Gone,

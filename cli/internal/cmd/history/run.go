@@ -26,8 +26,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// An answer is all there is to show.
-type answer struct {
+// findings holds everything that the command prints.
+type findings struct {
 	*history.History
 	log     *logRead // nil without a cluster
 	remarks []string
@@ -46,7 +46,7 @@ type logRead struct {
 }
 
 func run(ctx context.Context, o *options) error {
-	a := &answer{}
+	a := &findings{}
 	if o.connect.Given() {
 		if err := o.ask(ctx, a); err != nil {
 			return err
@@ -74,7 +74,7 @@ func run(ctx context.Context, o *options) error {
 }
 
 // ask reads the group's records from a cluster.
-func (o *options) ask(ctx context.Context, a *answer) error {
+func (o *options) ask(ctx context.Context, a *findings) error {
 	client, err := o.connect.Dial(ctx, o.io.Err)
 	if err != nil {
 		return err
@@ -87,7 +87,7 @@ func (o *options) ask(ctx context.Context, a *answer) error {
 	return err
 }
 
-func (o *options) askOf(ctx context.Context, client *connect.Client, a *answer) error {
+func (o *options) askOf(ctx context.Context, client *connect.Client, a *findings) error {
 	cluster, names, err := live.Coordinators(ctx, client, []string{o.group})
 	if err != nil {
 		return err
@@ -151,7 +151,7 @@ func (l *logRead) add(e *stored.Entry, group string) {
 	}
 }
 
-func (a *answer) remarkLog() {
+func (a *findings) remarkLog() {
 	for _, what := range slices.Sorted(maps.Keys(a.log.unknown)) {
 		a.remark("partition %d: skipped %s: %s; written by a newer Kafka version", a.log.Partition,
 			output.Count(a.log.unknown[what], "record"), what)
@@ -162,7 +162,7 @@ func (a *answer) remarkLog() {
 }
 
 // readTraces reads what members recorded.
-func (o *options) readTraces(ctx context.Context, a *answer) error {
+func (o *options) readTraces(ctx context.Context, a *findings) error {
 	sources := [][]*history.Snapshot{a.snapshots}
 	for _, name := range o.traces {
 		err := o.read(ctx, name, func(name string, in io.Reader) error {
@@ -181,7 +181,7 @@ func (o *options) readTraces(ctx context.Context, a *answer) error {
 }
 
 // readLogs reads what brokers logged. Their reasons go before those of members.
-func (o *options) readLogs(ctx context.Context, a *answer) error {
+func (o *options) readLogs(ctx context.Context, a *findings) error {
 	if len(o.logs) == 0 {
 		return nil
 	}
@@ -240,7 +240,7 @@ func (o *options) read(ctx context.Context, name string, with func(name string, 
 }
 
 // nothing says why there is nothing to tell.
-func (a *answer) nothing(group string) error {
+func (a *findings) nothing(group string) error {
 	text := fmt.Sprintf("found no history of group %q", group)
 	if l := a.log; l != nil {
 		where := fmt.Sprintf("%s-%d", grouplog.Topic, l.Partition)
@@ -261,7 +261,7 @@ func (a *answer) nothing(group string) error {
 }
 
 // remarkHistory says what is odd about the history as a whole.
-func (a *answer) remarkHistory() {
+func (a *findings) remarkHistory() {
 	first := a.Generations[0]
 	begins := int32(1)
 	if first.Protocol == history.Consumer {
@@ -301,12 +301,12 @@ func (a *answer) remarkHistory() {
 	}
 }
 
-func (a *answer) remark(format string, args ...any) {
+func (a *findings) remark(format string, args ...any) {
 	a.remarks = append(a.remarks, fmt.Sprintf(format, args...))
 }
 
 // write writes the files that are wanted.
-func (o *options) write(a *answer) error {
+func (o *options) write(a *findings) error {
 	if o.save != "" {
 		lines := 0
 		err := output.WriteFile(o.save, func(w io.Writer) (err error) {
@@ -333,7 +333,7 @@ func (o *options) write(a *answer) error {
 	return nil
 }
 
-func (o *options) writeTrace(w io.Writer, a *answer) (lines int, err error) {
+func (o *options) writeTrace(w io.Writer, a *findings) (lines int, err error) {
 	if !o.anonymise {
 		return a.WriteTrace(w)
 	}
@@ -345,7 +345,7 @@ func (o *options) writeTrace(w io.Writer, a *answer) (lines int, err error) {
 }
 
 // page shows the history as the steps of a simulation are shown.
-func (o *options) page(a *answer) (*page.Data, error) {
+func (o *options) page(a *findings) (*page.Data, error) {
 	r := &simulation.Result{Strategy: "recorded"}
 	err := a.Groups(func(g *history.Generation, asked *strategy.Group, given *strategy.Assignment) error {
 		if len(asked.Topics) > 0 {

@@ -14,16 +14,16 @@ import (
 // shown is how many generations a table has, if nobody says.
 const shown = 20
 
-func (o *options) print(a *answer) error {
+func (o *options) print(a *findings) error {
 	switch o.format {
 	case output.JSON:
 		return writeJSON(o.io.Out, a)
 	case output.YAML:
 		return writeYAML(o.io.Out, a)
 	}
-	r := &report{answer: a, paper: output.Paper{Color: o.io.Color}, wide: o.format == output.Wide}
+	r := &report{findings: a, term: output.Terminal{Color: o.io.Color}, wide: o.format == output.Wide}
 	if !r.wide {
-		r.paper.Width = o.io.Width
+		r.term.Width = o.io.Width
 	}
 	r.list = a.Told()
 	if more := len(r.list) - shown; more > 0 && o.last == 0 && !r.wide {
@@ -35,8 +35,8 @@ func (o *options) print(a *answer) error {
 
 // A report is what is said to people.
 type report struct {
-	*answer
-	paper  output.Paper
+	*findings
+	term   output.Terminal
 	wide   bool
 	list   []*history.Generation // that are shown
 	hidden int
@@ -44,14 +44,14 @@ type report struct {
 }
 
 func (r *report) append(dst []byte) []byte {
-	for i, text := range sentences(r.answer) {
+	for i, text := range sentences(r.findings) {
 		style := output.Plain
 		if i == 0 {
 			style = output.Bold
 		}
 		dst = r.say(dst, style, text)
 	}
-	for _, text := range flags(r.answer, r.wide) {
+	for _, text := range flags(r.findings, r.wide) {
 		dst = r.say(dst, output.Bad, text)
 	}
 	for _, text := range r.remarks {
@@ -62,23 +62,23 @@ func (r *report) append(dst []byte) []byte {
 	}
 	r.shorten()
 	grid := r.generations()
-	dst = grid.Append(append(dst, '\n'), r.paper)
+	dst = grid.Append(append(dst, '\n'), r.term)
 	if r.hidden > 0 {
 		dst = r.say(dst, output.Faint, output.Count(r.hidden,
 			"earlier generation")+" not shown; --last or -o wide shows more.")
 	}
-	dst = legend.Append(dst, r.paper, grid)
+	dst = legend.Append(dst, r.term, grid)
 	for i := len(r.list) - 1; i >= 0; i-- {
 		if g := r.list[i]; len(g.Members) > 0 {
 			dst = r.say(append(dst, '\n'), output.Bold, fmt.Sprintf("Generation %d, %s:", g.Generation, output.Count(len(g.Members), "member")))
-			return r.members(g).Append(dst, r.paper)
+			return r.members(g).Append(dst, r.term)
 		}
 	}
 	return dst
 }
 
 func (r *report) say(dst []byte, style output.Style, text string) []byte {
-	return append(r.paper.Wrap(dst, output.Cell{Text: text, Style: style}), '\n')
+	return append(r.term.Wrap(dst, output.Cell{Text: text, Style: style}), '\n')
 }
 
 // shorten finds out what of ids can be left out.
@@ -92,11 +92,11 @@ func (r *report) shorten() {
 		all = append(all, ids(g)...)
 	}
 	slices.Sort(all)
-	r.names = output.ShortNames(slices.Compact(all), r.paper.Width)
+	r.names = output.ShortNames(slices.Compact(all), r.term.Width)
 }
 
 // sentences sum up.
-func sentences(a *answer) []string {
+func sentences(a *findings) []string {
 	told := a.Told()
 	name := output.Clean(a.Group)
 	if len(told) == 0 {
@@ -141,7 +141,7 @@ func protocols(told []*history.Generation) string {
 const maxFlags = 5
 
 // flags says what is flagged.
-func flags(a *answer, all bool) (list []string) {
+func flags(a *findings, all bool) (list []string) {
 	found := a.Flags()
 	seen := map[history.FlagKind]int{}
 	for i, f := range found {

@@ -1,5 +1,6 @@
-// Package migrate has the command migrate: what a group's assignor is at each step of a rolling deploy that changes it. The votes are those of package
-// coordinator's machine, which is asked by requests as a broker is.
+// Package migrate implements the migrate command, which shows a group's
+// assignor at each step of a rolling deploy. It sends requests to the state
+// machine of package coordinator, which counts the votes as a broker does.
 package migrate
 
 import (

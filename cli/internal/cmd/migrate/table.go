@@ -15,7 +15,7 @@ func (o *options) print(m *migration) error {
 		}
 		return output.Print(o.io.Out, o.format, doc)
 	}
-	p := output.Paper{Color: o.io.Color}
+	p := output.Terminal{Color: o.io.Color}
 	if o.format == output.Table {
 		p.Width = o.io.Width
 	}

@@ -54,11 +54,11 @@ func runList(o *listOptions) error {
 		}
 		return output.Print(o.io.Out, o.format, doc)
 	}
-	_, err = o.io.Out.Write(appendList(nil, found, o.format == output.Wide, paper(o.io, o.format)))
+	_, err = o.io.Out.Write(appendList(nil, found, o.format == output.Wide, term(o.io, o.format)))
 	return err
 }
 
-func appendList(dst []byte, found []host.Found, wide bool, p output.Paper) []byte {
+func appendList(dst []byte, found []host.Found, wide bool, p output.Terminal) []byte {
 	if len(found) == 0 {
 		return append(dst, "no plugins found: none is locked, and no file is named assignor-NAME\n"...)
 	}

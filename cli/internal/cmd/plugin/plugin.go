@@ -1,5 +1,6 @@
-// Package plugin has the commands about assignors that are executables of their own: plugin init, lock, verify, list and test. It also has the
-// program's specifications name plugins. What plugins are, and how they are run, is up to the public package of that name, called host here.
+// Package plugin implements the plugin commands: init, lock, verify, list and
+// test. It also registers plugins for use in strategy specifications. The
+// public package plugin, imported here as host, runs them.
 package plugin
 
 import (
@@ -88,9 +89,9 @@ func (p *place) read() (*host.Lock, error) {
 	return l, err
 }
 
-// paper is what tables of a format are written on.
-func paper(io *iostreams.Streams, format output.Format) output.Paper {
-	p := output.Paper{Color: io.Color}
+// term is what tables of a format are written on.
+func term(io *iostreams.Streams, format output.Format) output.Terminal {
+	p := output.Terminal{Color: io.Color}
 	if format == output.Table {
 		p.Width = io.Width
 	}

@@ -146,7 +146,7 @@ func (o *testOptions) appendRule(dst []byte, name, demand string, faults []*stra
 	if len(faults) == 0 {
 		return fmt.Appendf(dst, "ok    %s\n", name)
 	}
-	p := output.Paper{Width: o.io.Width, Color: o.io.Color}
+	p := output.Terminal{Width: o.io.Width, Color: o.io.Color}
 	dst = append(p.Wrap(dst, output.Cell{Text: fmt.Sprintf("FAIL  %s: %s", name, demand), Style: output.Bold}), '\n')
 	for _, f := range faults {
 		for line := range strings.SplitSeq(f.Detail, "\n") {

@@ -57,7 +57,7 @@ func runVerify(o *verifyOptions) error {
 	}
 	text := []byte("no plugin is locked\n")
 	if locked > 0 {
-		text = g.Append(nil, paper(o.io, output.Table))
+		text = g.Append(nil, term(o.io, output.Table))
 	}
 	if _, err := o.io.Out.Write(text); err != nil {
 		return err

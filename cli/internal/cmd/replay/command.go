@@ -1,5 +1,6 @@
-// Package replay is the command that has what happened to a group happen again under other strategies, and sets what they do beside what was
-// recorded. It differs from simulate in what it looks at: not who has what, but what each generation costs, and all together.
+// Package replay implements the replay command. It runs a trace under other
+// strategies and compares them with the recorded result. Unlike simulate, it
+// shows the cost of each generation and the totals, not the assignments.
 package replay
 
 import (

@@ -18,7 +18,7 @@ func (o *options) writeHTML(r *replayed) error {
 		return err
 	}
 	c.Summary = report.SummaryTable(r.results)
-	d := &page.Data{Title: "Replay", Command: o.IO.Command(), Facts: []string{o.Note(r.subject.Past) + "."}}
+	d := &page.Data{Title: "Replay", Command: o.IO.Command(), Facts: []string{o.Note(r.loaded.Past) + "."}}
 	if o.Anonymise {
 		d.Command = "" // it names files and the group
 	}

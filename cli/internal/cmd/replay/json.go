@@ -52,7 +52,7 @@ type failure struct {
 }
 
 func (r *replayed) document() ([]byte, error) {
-	p := r.subject.Past
+	p := r.loaded.Past
 	d := document{Trace: facts{
 		Group: p.Group, Generations: p.Generations, Missing: p.Missing, Backwards: p.Backwards, First: p.First, Last: p.Last, From: p.From, To: p.To,
 		Assignors: p.Assignors,

@@ -19,7 +19,7 @@ import (
 
 // A replayed group is what became of it under each strategy, behind what was recorded if that is known.
 type replayed struct {
-	subject  *source.Subject
+	loaded   *source.Case
 	results  []*simulation.Result
 	failed   [][]simulation.Failure // of each result; nil where nothing was asserted
 	costs    [][]protocols.Costs    // of each result, under each protocol
@@ -28,11 +28,11 @@ type replayed struct {
 
 // run is the command.
 func run(ctx context.Context, o *options) (err error) {
-	subjects, err := o.Load(ctx)
+	inputs, err := o.Load(ctx)
 	if err != nil {
 		return err
 	}
-	r := &replayed{subject: &subjects[0]}
+	r := &replayed{loaded: &inputs[0]}
 	r.verdicts.Keep = o.junit != ""
 	list := o.strategies
 	if len(list) == 0 {
@@ -52,13 +52,13 @@ func run(ctx context.Context, o *options) (err error) {
 		assignors = append(assignors, a)
 	}
 	specs.Attend(o.IO, assignors...)
-	if r.subject.Recorded != nil {
-		if err := r.add(ctx, o, r.subject.Recorded, nil, nil); err != nil {
+	if r.loaded.Recorded != nil {
+		if err := r.add(ctx, o, r.loaded.Recorded, nil, nil); err != nil {
 			return err
 		}
 	}
 	for i, a := range assignors {
-		result, err := simulation.Run(ctx, &r.subject.Scenario, list[i], a)
+		result, err := simulation.Run(ctx, &r.loaded.Scenario, list[i], a)
 		if err != nil {
 			return err
 		}
@@ -103,7 +103,8 @@ func strip(r *simulation.Result) {
 // print prints what came of it, behind the files of --save, --junit and --html: if one cannot be written, nothing is printed.
 func (o *options) print(r *replayed) error {
 	if o.save != "" {
-		if err := output.WriteFile(o.save, func(w io.Writer) error { _, err := w.Write(r.subject.Anonymous); return err }); err != nil {
+		if err := output.WriteFile(o.save,
+			func(w io.Writer) error { _, err := w.Write(r.loaded.Anonymous); return err }); err != nil {
 			return fmt.Errorf("--save: %w", err)
 		}
 	}
@@ -130,22 +131,22 @@ func (o *options) print(r *replayed) error {
 
 // appendReport writes what people read: each step, all of them together, and what there is to say about each strategy.
 func (o *options) appendReport(dst []byte, r *replayed) []byte {
-	paper := output.Paper{Width: o.IO.Width, Color: o.IO.Color}
+	term := output.Terminal{Width: o.IO.Width, Color: o.IO.Color}
 	names := output.FullNames()
 	if o.format != output.Wide {
-		names = output.ShortNames(members(&r.subject.Scenario), paper.Width)
+		names = output.ShortNames(members(&r.loaded.Scenario), term.Width)
 	}
 	steps := &report.StepTable{Results: r.results, Names: names, Titles: titles, Wide: o.format == output.Wide,
 		Full: o.full}
-	dst = append(steps.Append(dst, paper), '\n')
+	dst = append(steps.Append(dst, term), '\n')
 	if len(r.results[0].Steps) > 1 {
-		dst = append(paper.Wrap(dst, output.Cell{Text: "totals over all changes:", Style: output.Bold}), '\n')
-		dst = append(sumTable(r).Append(dst, paper), '\n')
+		dst = append(term.Wrap(dst, output.Cell{Text: "totals over all changes:", Style: output.Bold}), '\n')
+		dst = append(sumTable(r).Append(dst, term), '\n')
 	}
 	for _, result := range r.results {
-		dst = report.AppendSummary(dst, result, paper)
+		dst = report.AppendSummary(dst, result, term)
 	}
-	return report.AppendCosts(dst, r.results, r.costs, names, o.format == output.Wide, paper)
+	return report.AppendCosts(dst, r.results, r.costs, names, o.format == output.Wide, term)
 }
 
 // members are the ids of all that are there at any time.

@@ -97,7 +97,7 @@ func sumTable(r *replayed) *output.Grid {
 			row = append(row, c.cell(&s, recorded))
 		}
 		g.Row(row...)
-		if result == r.subject.Recorded {
+		if result == r.loaded.Recorded {
 			recorded = &s
 			g.Legend["MOVED"] += `; in parentheses, the difference from "recorded"`
 		}

@@ -1,5 +1,5 @@
-// Package root puts the commands together. It knows what they are called and how they are found; what each does is in a package
-// of its own.
+// Package root builds the command tree. Each command is implemented in its own
+// package.
 package root
 
 import (

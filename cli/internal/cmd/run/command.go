@@ -1,4 +1,5 @@
-// Package run has the command that runs a program and is the sentinel of the consumers in it.
+// Package run implements the run command. It runs a program and acts as the
+// sentinel of its consumers: it leaves their groups if the program dies.
 package run
 
 import (

@@ -18,7 +18,7 @@ func (o *options) addAssertion(text string) error {
 
 // assert checks one case's results, but for what was recorded: that has happened, and no strategy is to blame.
 // Nor is a real group's own strategy checked, as assertions are about the default.
-func (r *runner) assert(ctx context.Context, s *source.Subject, out *outcomes) error {
+func (r *runner) assert(ctx context.Context, s *source.Case, out *outcomes) error {
 	if len(s.Scenario.Assertions) == 0 {
 		return nil
 	}

@@ -1,5 +1,5 @@
-// Package simulate is the command that shows what strategies would do to a group over a series of events. It reads the group and
-// the events from where the command line says, has package simulation run them, and prints the result.
+// Package simulate implements the simulate command. It loads a group and its
+// events, runs them with package simulation, and prints the result.
 package simulate
 
 import (

@@ -32,11 +32,11 @@ func (q *question) explain(
 }
 
 // appendExplained writes what was asked about each strategy, below all else.
-func (o *options) appendExplained(dst []byte, c *outcomes, paper output.Paper) []byte {
+func (o *options) appendExplained(dst []byte, c *outcomes, term output.Terminal) []byte {
 	for _, x := range c.explained {
 		if x != nil {
 			dst = x.Append(append(dst, '\n'),
-				explanation.View{Paper: paper, Wide: o.format == output.Wide, Full: o.full})
+				explanation.View{Terminal: term, Wide: o.format == output.Wide, Full: o.full})
 		}
 	}
 	return dst

@@ -27,13 +27,13 @@ type failover struct {
 }
 
 // runFailover is the command with --failover.
-func (o *options) runFailover(ctx context.Context, r *runner, subjects []source.Subject) error {
-	if len(subjects) > 1 {
-		return fmt.Errorf("--failover accepts only one case, but the input has %d", len(subjects))
+func (o *options) runFailover(ctx context.Context, r *runner, inputs []source.Case) error {
+	if len(inputs) > 1 {
+		return fmt.Errorf("--failover accepts only one case, but the input has %d", len(inputs))
 	}
 	var all []failover
 	for _, c := range r.strategies {
-		result, err := simulation.Run(ctx, &subjects[0].Scenario, c.spec, c.assignor)
+		result, err := simulation.Run(ctx, &inputs[0].Scenario, c.spec, c.assignor)
 		if err != nil {
 			return err
 		}
@@ -110,14 +110,14 @@ func reads(s *protosim.Story) string {
 }
 
 func (o *options) appendFailover(dst []byte, all []failover) []byte {
-	paper := o.paper()
+	term := o.term()
 	for i := range all {
 		f := &all[i]
 		if i > 0 {
 			dst = append(dst, '\n')
 		}
 		title := fmt.Sprintf("%s, %s, %s: the coordinator dies", output.Clean(f.event), output.Clean(f.strategy), f.protocol)
-		dst = append(paper.Wrap(dst, output.Cell{Text: title, Style: output.Bold}), '\n')
+		dst = append(term.Wrap(dst, output.Cell{Text: title, Style: output.Bold}), '\n')
 		g := &output.Grid{Columns: []output.Column{
 			{Title: "DIES WHEN"}, {Title: "AFTER", Right: true}, {Title: "SUCCESSOR READS"}, {Title: "SETTLED", Right: true}, {Title: "LONGEST GAP", Right: true},
 			{Title: "ENDS IN", Right: true},
@@ -132,18 +132,19 @@ func (o *options) appendFailover(dst []byte, all []failover) []byte {
 		if i == len(all)-1 || o.format == output.Wide {
 			g.Legend = failoverLegend
 		}
-		dst = g.Append(dst, paper)
+		dst = g.Append(dst, term)
 		if o.format != output.Wide {
 			continue
 		}
 		for _, s := range f.stories {
 			dst = append(dst, '\n')
-			dst = append(paper.Wrap(dst, output.Cell{Text: "when " + phaseText[s.Phase] + ":", Style: output.Bold}), '\n')
-			dst = sequence(s).append(dst, paper)
+			dst = append(term.Wrap(dst, output.Cell{Text: "when " + phaseText[s.Phase] + ":", Style: output.Bold}),
+				'\n')
+			dst = sequence(s).append(dst, term)
 		}
 	}
 	if o.format != output.Wide {
-		dst = append(paper.Wrap(append(dst, '\n'), output.Cell{Text: "-o wide lists every request and response; " +
+		dst = append(term.Wrap(append(dst, '\n'), output.Cell{Text: "-o wide lists every request and response; " +
 			"--html draws them", Style: output.Faint}), '\n')
 	}
 	return dst
@@ -200,11 +201,11 @@ type readDocument struct {
 }
 
 type witnessDocument struct {
-	Member string          `json:"member"`
-	Seen   []sightDocument `json:"seen"`
+	Member string                `json:"member"`
+	Seen   []observationDocument `json:"seen"`
 }
 
-type sightDocument struct {
+type observationDocument struct {
 	At   float64 `json:"at_ms"`
 	What string  `json:"what"`
 }
@@ -219,9 +220,9 @@ func failoverDocuments(all []failover) []failoverDocument {
 			d := phaseDocument{Phase: s.Phase, Died: protocols.Milliseconds(s.Died), State: s.State.String(), Reads: readDocument{s.Read.Generation, len(s.Read.Members)},
 				Cost: protocols.Document(f.protocol, &s.Cost), Final: s.Final}
 			for _, w := range s.Members {
-				seen := []sightDocument{}
-				for _, sight := range w.Seen {
-					seen = append(seen, sightDocument{protocols.Milliseconds(sight.At), sight.Text})
+				seen := []observationDocument{}
+				for _, observation := range w.Seen {
+					seen = append(seen, observationDocument{protocols.Milliseconds(observation.At), observation.Text})
 				}
 				d.Members = append(d.Members, witnessDocument{w.Member, seen})
 			}

@@ -71,7 +71,7 @@ func (p placed) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignm
 
 // joinerNote says how much the number of moves varies with the position of the
 // joiners, or returns "" if it does not.
-func joinerNote(ctx context.Context, c *candidate, of *source.Subject) (string, error) {
+func joinerNote(ctx context.Context, c *candidate, of *source.Case) (string, error) {
 	s := &of.Scenario
 	random := of.Origin.BrokerAssigned && s.Group.Members[0].InstanceID == ""
 	named := slices.ContainsFunc(s.Events, func(e simulation.Event) bool {

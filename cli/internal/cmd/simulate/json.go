@@ -16,12 +16,12 @@ import (
 )
 
 // printJSON runs all cases and prints them in one document. A case's results are written down and dropped before the next one runs.
-func (o *options) printJSON(ctx context.Context, r *runner, subjects []source.Subject) error {
+func (o *options) printJSON(ctx context.Context, r *runner, inputs []source.Case) error {
 	var d document
 	d.last = append(d.last, `{"results":[`...)
 	first := true
-	for i := range subjects {
-		cases, err := r.run(ctx, &subjects[i])
+	for i := range inputs {
+		cases, err := r.run(ctx, &inputs[i])
 		if err != nil {
 			return err
 		}

@@ -25,7 +25,7 @@ type ownStrategy struct {
 }
 
 // findOwn returns the model of a real group's strategy, or nil if there is none.
-func findOwn(ctx context.Context, s *source.Subject) (*candidate, error) {
+func findOwn(ctx context.Context, s *source.Case) (*candidate, error) {
 	spec, reproduces := s.Model(ctx)
 	if spec == "" {
 		return nil, ctx.Err()
@@ -60,7 +60,7 @@ func inexact(spec string, g *strategy.Group) string {
 // previewOwn adds the group's own strategy to a runner that has the default.
 // Tables show it first, and the default only if that does better or is asserted.
 // JSON and YAML keep the default first, because scripts read it there.
-func (o *options) previewOwn(ctx context.Context, r *runner, s *source.Subject) error {
+func (o *options) previewOwn(ctx context.Context, r *runner, s *source.Case) error {
 	own, err := findOwn(ctx, s)
 	if err != nil {
 		return err
@@ -82,7 +82,7 @@ func (o *options) previewOwn(ctx context.Context, r *runner, s *source.Subject) 
 			"add --strategy "+own.spec+".")
 	}
 	if o.structured() {
-		if r.afford([]source.Subject{*s}) != nil {
+		if r.afford([]source.Case{*s}) != nil {
 			r.strategies = r.strategies[:1]
 			r.notes = []string{"the group's own strategy is left out: the result would be too large"}
 		}
@@ -119,7 +119,7 @@ func defaultIsBetter(ctx context.Context, r *runner, s *simulation.Scenario) (bo
 }
 
 // ownNote says how far the preview of a real group can be trusted.
-func ownNote(own *candidate, s *source.Subject) string {
+func ownNote(own *candidate, s *source.Case) string {
 	const name = "Name it with --strategy, or add the output of --describe --state."
 	protocol := output.Clean(s.Origin.Protocol)
 	switch {
@@ -172,7 +172,7 @@ func (o *options) warnOfRange(ctx context.Context, s *simulation.Scenario) error
 }
 
 // prepareReal sets the runner up for a live or imported group.
-func (o *options) prepareReal(ctx context.Context, r *runner, s *source.Subject) error {
+func (o *options) prepareReal(ctx context.Context, r *runner, s *source.Case) error {
 	r.counts, o.clients = o.Weights == "", s.Origin.Clients
 	weighted := slices.ContainsFunc(s.Scenario.Group.Topics, func(t strategy.Topic) bool { return t.Weights != nil })
 	if r.counts && weighted && !o.structured() && len(s.Scenario.Assertions) > 0 {
@@ -210,9 +210,9 @@ func (o *options) prepareReal(ctx context.Context, r *runner, s *source.Subject)
 }
 
 // appendNotes writes the notes on a real group below the tables.
-func (r *runner) appendNotes(dst []byte, paper output.Paper) []byte {
+func (r *runner) appendNotes(dst []byte, term output.Terminal) []byte {
 	for _, note := range r.notes {
-		dst = append(paper.Wrap(append(dst, '\n'), output.Cell{Text: note}), '\n')
+		dst = append(term.Wrap(append(dst, '\n'), output.Cell{Text: note}), '\n')
 	}
 	return dst
 }

@@ -12,26 +12,26 @@ import (
 // appendReport writes one case as text: the steps with their metrics, the
 // assignment before and after, and a summary of each strategy.
 func (o *options) appendReport(dst []byte, c *outcomes) []byte {
-	paper := o.paper()
+	term := o.term()
 	if c.name != "" {
-		dst = paper.Wrap(dst, output.Cell{Text: "case " + output.Clean(c.name), Style: output.Bold})
+		dst = term.Wrap(dst, output.Cell{Text: "case " + output.Clean(c.name), Style: output.Bold})
 		dst = append(dst, "\n\n"...)
 	}
-	names := o.names(c.results[0], paper)
+	names := o.names(c.results[0], term)
 	steps := &report.StepTable{Results: c.results, Names: names, Wide: o.format == output.Wide, Full: o.full,
 		Lag: c.lag}
-	dst = steps.Append(dst, paper)
+	dst = steps.Append(dst, term)
 	dst = append(dst, '\n')
-	dst = o.appendChanges(dst, c.results, names, paper)
+	dst = o.appendChanges(dst, c.results, names, term)
 	for _, r := range c.results {
-		dst = report.AppendSummary(dst, r, paper)
+		dst = report.AppendSummary(dst, r, term)
 	}
-	dst = report.AppendCosts(dst, c.results, c.costs, names, o.format == output.Wide, paper)
-	return o.appendExplained(dst, c, paper)
+	dst = report.AppendCosts(dst, c.results, c.costs, names, o.format == output.Wide, term)
+	return o.appendExplained(dst, c, term)
 }
 
 // names decides how to show the members that there are at any time.
-func (o *options) names(r *simulation.Result, paper output.Paper) *output.Names {
+func (o *options) names(r *simulation.Result, term output.Terminal) *output.Names {
 	if o.format == output.Wide {
 		return output.FullNames()
 	}
@@ -41,5 +41,5 @@ func (o *options) names(r *simulation.Result, paper output.Paper) *output.Names 
 			ids[id] = true
 		}
 	}
-	return output.ShortNames(slices.Collect(maps.Keys(ids)), paper.Width).Prefixed(o.clients)
+	return output.ShortNames(slices.Collect(maps.Keys(ids)), term.Width).Prefixed(o.clients)
 }

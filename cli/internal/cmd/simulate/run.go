@@ -79,21 +79,21 @@ func (r *runner) close() error {
 }
 
 // afford refuses what all strategies together would have to keep in memory until it is printed.
-func (r *runner) afford(subjects []source.Subject) error {
+func (r *runner) afford(inputs []source.Case) error {
 	total := int64(0)
-	for i := range subjects {
-		size, err := subjects[i].Scenario.Size()
+	for i := range inputs {
+		size, err := inputs[i].Scenario.Size()
 		if err != nil {
-			return fmt.Errorf("%s%w", source.Prefix(subjects[i].Name), err)
+			return fmt.Errorf("%s%w", source.Prefix(inputs[i].Name), err)
 		}
 		results := len(r.strategies)
-		if subjects[i].Recorded != nil {
+		if inputs[i].Recorded != nil {
 			results++
 		}
 		if total += size * int64(results); total > simulation.MaxSize {
 			return fmt.Errorf("%ssimulation too large: partitions times steps times strategies exceeds %d; use fewer "+
 				"strategies or steps",
-				source.Prefix(subjects[i].Name), simulation.MaxSize)
+				source.Prefix(inputs[i].Name), simulation.MaxSize)
 		}
 	}
 	return nil
@@ -112,7 +112,7 @@ type outcomes struct {
 }
 
 // run runs a case with every strategy.
-func (r *runner) run(ctx context.Context, s *source.Subject) (*outcomes, error) {
+func (r *runner) run(ctx context.Context, s *source.Case) (*outcomes, error) {
 	out := &outcomes{name: s.Name}
 	if s.Recorded != nil {
 		account, err := r.question.explain(ctx, s.Recorded, nil)
@@ -173,54 +173,54 @@ func (r *runner) own(result *simulation.Result) *ownStrategy {
 
 // run is the command.
 func run(ctx context.Context, o *options) (err error) {
-	subjects, err := o.Load(ctx)
+	inputs, err := o.Load(ctx)
 	if err != nil {
 		return err
 	}
-	for i := range subjects {
-		s := &subjects[i].Scenario
+	for i := range inputs {
+		s := &inputs[i].Scenario
 		s.Assertions = append(s.Assertions[:len(s.Assertions):len(s.Assertions)], o.assertions...)
 	}
-	r, err := newRunner(o.strategies, &subjects[0].Scenario)
+	r, err := newRunner(o.strategies, &inputs[0].Scenario)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, r.close()) }()
 	specs.Attend(o.IO, r.assignors()...)
 	r.question, r.protocols = o.question, &o.protocols
-	if subjects[0].Origin != nil {
-		if err := o.prepareReal(ctx, r, &subjects[0]); err != nil {
+	if inputs[0].Origin != nil {
+		if err := o.prepareReal(ctx, r, &inputs[0]); err != nil {
 			return err
 		}
 	}
 	if o.whatIf.asked() {
-		return o.runWhatIf(ctx, r, subjects)
+		return o.runWhatIf(ctx, r, inputs)
 	}
-	if err := r.afford(subjects); err != nil {
+	if err := r.afford(inputs); err != nil {
 		return err
 	}
 	if o.failover {
-		return o.runFailover(ctx, r, subjects)
+		return o.runFailover(ctx, r, inputs)
 	}
 	r.book.wanted, r.book.data.Facts = o.html != "", r.notes
 	if r.verdicts.Keep = o.junit != ""; r.verdicts.Keep &&
-		!slices.ContainsFunc(subjects, func(s source.Subject) bool { return len(s.Scenario.Assertions) > 0 }) {
+		!slices.ContainsFunc(inputs, func(s source.Case) bool { return len(s.Scenario.Assertions) > 0 }) {
 		return cmdutil.Usage("--junit requires at least one assertion; add one with --assert")
 	}
-	if err := o.print(ctx, r, subjects); err != nil {
+	if err := o.print(ctx, r, inputs); err != nil {
 		return err
 	}
 	return r.verdicts.Err()
 }
 
 // print runs all cases and prints what comes of them, behind the files of --junit and --html: if one cannot be written, nothing is printed.
-func (o *options) print(ctx context.Context, r *runner, subjects []source.Subject) error {
+func (o *options) print(ctx context.Context, r *runner, inputs []source.Case) error {
 	if o.structured() {
-		return o.printJSON(ctx, r, subjects)
+		return o.printJSON(ctx, r, inputs)
 	}
 	var text []byte
-	for i := range subjects {
-		cases, err := r.run(ctx, &subjects[i])
+	for i := range inputs {
+		cases, err := r.run(ctx, &inputs[i])
 		if err == nil {
 			cases, err = r.shown(cases)
 		}
@@ -235,7 +235,7 @@ func (o *options) print(ctx context.Context, r *runner, subjects []source.Subjec
 	if err := o.finish(ctx, r); err != nil {
 		return err
 	}
-	_, err := o.IO.Out.Write(r.appendNotes(text, o.paper()))
+	_, err := o.IO.Out.Write(r.appendNotes(text, o.term()))
 	return err
 }
 
@@ -255,12 +255,12 @@ func (o *options) finish(ctx context.Context, r *runner) error {
 	return o.writeHTML(&r.book)
 }
 
-func (o *options) runWhatIf(ctx context.Context, r *runner, subjects []source.Subject) error {
-	if len(subjects) > 1 {
-		return fmt.Errorf("--what-if accepts only one case, but the input has %d", len(subjects))
+func (o *options) runWhatIf(ctx context.Context, r *runner, inputs []source.Case) error {
+	if len(inputs) > 1 {
+		return fmt.Errorf("--what-if accepts only one case, but the input has %d", len(inputs))
 	}
 	r.counts = r.counts && !o.structured()
-	list, err := r.whatIf(ctx, &subjects[0].Scenario.Group, o.whatIf)
+	list, err := r.whatIf(ctx, &inputs[0].Scenario.Group, o.whatIf)
 	if err != nil {
 		return err
 	}
@@ -271,9 +271,11 @@ func (o *options) runWhatIf(ctx context.Context, r *runner, subjects []source.Su
 		}
 		return output.Print(o.IO.Out, o.format, doc)
 	}
-	_, err = o.IO.Out.Write(r.appendNotes(appendWhatIf(nil, withoutNoBetter(list), o.paper()), o.paper()))
+	_, err = o.IO.Out.Write(r.appendNotes(appendWhatIf(nil, withoutNoBetter(list), o.term()), o.term()))
 	return err
 }
 
-// paper is what tables are written on.
-func (o *options) paper() output.Paper { return output.Paper{Width: o.IO.Width, Color: o.IO.Color} }
+// term is what tables are written on.
+func (o *options) term() output.Terminal {
+	return output.Terminal{Width: o.IO.Width, Color: o.IO.Color}
+}

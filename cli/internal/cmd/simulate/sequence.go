@@ -71,14 +71,14 @@ func sequence(s *protosim.Story) *diagram {
 }
 
 // append writes the diagram: a line of life for each lane, arrows between them, what is said behind them.
-func (d *diagram) append(dst []byte, paper output.Paper) []byte {
+func (d *diagram) append(dst []byte, term output.Terminal) []byte {
 	const width = 10
 	var b strings.Builder
 	fmt.Fprintf(&b, "%10s ", "")
 	for _, name := range d.lanes {
 		fmt.Fprintf(&b, "%-*s", width, output.Fit(output.Clean(name), width-1))
 	}
-	dst = append(paper.Wrap(dst, output.Cell{Text: strings.TrimRight(b.String(), " "), Style: output.Title}), '\n')
+	dst = append(term.Wrap(dst, output.Cell{Text: strings.TrimRight(b.String(), " "), Style: output.Title}), '\n')
 	for _, r := range d.rows {
 		line := []rune(strings.Repeat("    |     ", len(d.lanes)))
 		from, to := r.from*width+4, r.to*width+4

@@ -16,8 +16,8 @@ type tables struct {
 	partitions *output.Grid // nil in large groups
 }
 
-// fit says whether they are no wider than the paper.
-func (t *tables) fit(p output.Paper) bool {
+// fit says whether they are no wider than the terminal.
+func (t *tables) fit(p output.Terminal) bool {
 	if p.Width == 0 {
 		return true
 	}
@@ -29,7 +29,7 @@ func (t *tables) fit(p output.Paper) bool {
 	return true
 }
 
-func (t *tables) append(dst []byte, p output.Paper) []byte {
+func (t *tables) append(dst []byte, p output.Terminal) []byte {
 	dst = append(p.Wrap(dst, output.Cell{Text: t.title, Style: output.Bold}), '\n')
 	for _, g := range []*output.Grid{t.loads, t.members, t.partitions} {
 		if g != nil {

@@ -10,14 +10,15 @@ import (
 )
 
 // appendChanges writes who has what before and after: the members, and of small groups each partition. Several strategies stand side
-// by side where the paper is wide enough.
-func (o *options) appendChanges(dst []byte, results []*simulation.Result, names *output.Names, paper output.Paper) []byte {
+// by side where the terminal is wide enough.
+func (o *options) appendChanges(dst []byte, results []*simulation.Result, names *output.Names,
+	term output.Terminal) []byte {
 	members := make([][]change, len(results))
 	for k, r := range results {
 		members[k] = changes(r)
 	}
 	v := view{
-		results: results, members: members, names: names, full: o.full, whole: o.format == output.Wide, paper: paper,
+		results: results, members: members, names: names, full: o.full, whole: o.format == output.Wide, term: term,
 		fresh: len(results[0].Steps) == 1 && len(before(results[0])) == 0,
 	}
 	if v.showPartitions() {
@@ -25,8 +26,8 @@ func (o *options) appendChanges(dst []byte, results []*simulation.Result, names 
 	}
 	if len(results) > 1 {
 		grids := v.sideBySide()
-		if grids.fit(paper) {
-			return grids.append(dst, paper)
+		if grids.fit(term) {
+			return grids.append(dst, term)
 		}
 	}
 	return v.stacked(dst)
@@ -41,7 +42,7 @@ type view struct {
 	fresh      bool // nobody had anything before
 	full       bool // large groups as well
 	whole      bool // long lists as well
-	paper      output.Paper
+	term       output.Terminal
 }
 
 // title says what the tables are about.
@@ -66,13 +67,13 @@ func (v *view) stacked(dst []byte) []byte {
 		if len(v.results) > 1 {
 			heading = output.Clean(r.Strategy) + ", " + heading
 		}
-		dst = append(v.paper.Wrap(dst, output.Cell{Text: heading, Style: output.Bold}), '\n')
+		dst = append(v.term.Wrap(dst, output.Cell{Text: heading, Style: output.Bold}), '\n')
 		if v.large() {
-			dst = append(v.loadGrid(k).Append(dst, v.paper), '\n')
+			dst = append(v.loadGrid(k).Append(dst, v.term), '\n')
 		}
-		dst = append(v.memberGrid(k).Append(dst, v.paper), '\n')
+		dst = append(v.memberGrid(k).Append(dst, v.term), '\n')
 		if v.partitions != nil {
-			dst = append(v.partitionGrid(k).Append(dst, v.paper), '\n')
+			dst = append(v.partitionGrid(k).Append(dst, v.term), '\n')
 		}
 	}
 	return dst

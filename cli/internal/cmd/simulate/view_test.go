@@ -46,7 +46,7 @@ orders:1   a -> - (limit)  a -> - (limit)
 `},
 	} {
 		if got := string(o.appendChanges(nil, test.results, output.FullNames(),
-			output.Paper{Width: 80})); got != test.want {
+			output.Terminal{Width: 80})); got != test.want {
 			t.Errorf("%d strategies:\n%s", len(test.results), got)
 		}
 	}

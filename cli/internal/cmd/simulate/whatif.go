@@ -153,26 +153,27 @@ func withoutNoBetter(list []comparison) []comparison {
 	return list[:1]
 }
 
-// appendWhatIf writes the strategies side by side if the paper is wide enough, else one below the other.
-func appendWhatIf(dst []byte, list []comparison, paper output.Paper) []byte {
+// appendWhatIf writes the strategies side by side if the terminal is wide
+// enough, else one below the other.
+func appendWhatIf(dst []byte, list []comparison, term output.Terminal) []byte {
 	grid := whatIfGrid(list)
-	if len(list) == 1 || paper.Width == 0 || grid.Width() <= paper.Width {
-		dst = grid.Append(dst, paper)
+	if len(list) == 1 || term.Width == 0 || grid.Width() <= term.Width {
+		dst = grid.Append(dst, term)
 	} else {
 		for k := range list {
 			if k > 0 {
 				dst = append(dst, '\n')
 			}
-			dst = whatIfGrid(list[k:k+1]).Append(dst, paper)
+			dst = whatIfGrid(list[k:k+1]).Append(dst, term)
 		}
 	}
 	legend := report.Legend()
 	legend["IDLE"] = "members without partitions"
 	legend["UNASSIGNED"] = "partitions that have no owner"
 	legend["HELPS"] = "lower MAX, or fewer unassigned partitions, than in any smaller group"
-	dst = append(legend.Append(dst, paper, grid), '\n')
+	dst = append(legend.Append(dst, term, grid), '\n')
 	for k := range list {
-		dst = append(paper.Wrap(dst, output.Cell{Text: list[k].summary()}), '\n')
+		dst = append(term.Wrap(dst, output.Cell{Text: list[k].summary()}), '\n')
 	}
 	return dst
 }

@@ -50,21 +50,21 @@ func (e *entry) spec() string {
 	return e.Name + ":" + e.Argument
 }
 
-func appendAll(dst []byte, list []entry, paper output.Paper) []byte {
+func appendAll(dst []byte, list []entry, term output.Terminal) []byte {
 	g := output.Grid{Columns: []output.Column{{Title: "NAME"}, {Title: "WIRE NAME"}, {Title: "PROTOCOL"}, {Title: "SUMMARY", Fold: true}}}
 	g.Legend = output.Legend{"WIRE NAME": "assignor name that members send to the coordinator"}
 	for i := range list {
 		e := &list[i]
 		g.Row(output.Cell{Text: e.spec()}, output.Cell{Text: dash(e.Wire)}, output.Cell{Text: dash(e.Protocol)}, output.Cell{Text: e.Summary})
 	}
-	return g.Append(dst, paper)
+	return g.Append(dst, term)
 }
 
-func appendOne(dst []byte, e *entry, paper output.Paper) []byte {
+func appendOne(dst []byte, e *entry, term output.Terminal) []byte {
 	facts := output.Grid{Columns: []output.Column{{Title: e.spec()}, {Title: e.Summary, Fold: true}}}
 	facts.Row(output.Cell{Text: "wire name"}, output.Cell{Text: dash(e.Wire)})
 	facts.Row(output.Cell{Text: "protocol"}, output.Cell{Text: dash(e.Protocol)})
-	dst = append(facts.Append(dst, paper), '\n')
+	dst = append(facts.Append(dst, term), '\n')
 	g := output.Grid{Columns: []output.Column{{Title: "PARAMETER"}, {Title: "VALUE"}, {Title: "DEFAULT"}, {Title: "SUMMARY", Fold: true}}}
 	for _, p := range e.Parameters {
 		value := p.Kind
@@ -77,7 +77,7 @@ func appendOne(dst []byte, e *entry, paper output.Paper) []byte {
 		}
 		g.Row(output.Cell{Text: p.Name}, output.Cell{Text: value}, output.Cell{Text: dash(p.Default)}, output.Cell{Text: p.Summary})
 	}
-	return g.Append(dst, paper)
+	return g.Append(dst, term)
 }
 
 func dash(text string) string {

@@ -1,4 +1,5 @@
-// Package strategies is the command that lists the assignors that specifications can name.
+// Package strategies implements the strategies command, which lists the
+// registered assignors.
 package strategies
 
 import (
@@ -87,15 +88,15 @@ func run(opts *options) error {
 		}
 		return output.Print(opts.io.Out, opts.format, doc)
 	}
-	paper := output.Paper{Color: opts.io.Color}
+	term := output.Terminal{Color: opts.io.Color}
 	if opts.format == output.Table {
-		paper.Width = opts.io.Width
+		term.Width = opts.io.Width
 	}
 	var text []byte
 	if opts.name != "" {
-		text = appendOne(nil, &list[0], paper)
+		text = appendOne(nil, &list[0], term)
 	} else {
-		text = appendAll(nil, list, paper)
+		text = appendAll(nil, list, term)
 	}
 	_, err := opts.io.Out.Write(text)
 	return err

@@ -1,4 +1,4 @@
-// Package version is the command that says which build this is.
+// Package version implements the version command.
 package version
 
 import (

@@ -1,7 +1,7 @@
-// Package brokerlog reads what the logs of brokers say of one group: why its
-// generations came about, and how members left. It knows the messages of group
-// coordinators from Kafka 0.10 to 4.3, of both protocols, in any log layout
-// that gives each message a date and a time.
+// Package brokerlog extracts one group's events from broker logs: why each
+// rebalance started, and how members left. It understands the coordinator
+// messages of Kafka 0.10 to 4.3, for both group protocols. Any log layout works
+// if each message has a date and a time.
 //
-// What belongs here: lines. What does not: what they mean for a group's history, which is for package history.
+// It only parses lines; package history interprets them.
 package brokerlog

@@ -16,10 +16,10 @@ const many, most = 40, 10
 
 // A View says how an account is to be shown.
 type View struct {
-	Paper output.Paper
-	Wide  bool // all columns, names in full
-	Full  bool // large groups as well
-	Steps bool // other steps can be asked for with --step
+	Terminal output.Terminal
+	Wide     bool // all columns, names in full
+	Full     bool // large groups as well
+	Steps    bool // other steps can be asked for with --step
 }
 
 // Append writes the account for people: the answer first, then the members, then what else there is to know.
@@ -30,10 +30,10 @@ func (x *Account) Append(dst []byte, v View) []byte {
 		for i := range x.Members {
 			ids[i] = x.Members[i].Member
 		}
-		names = output.ShortNames(ids, v.Paper.Width)
+		names = output.ShortNames(ids, v.Terminal.Width)
 	}
 	line := func(style output.Style, text string) {
-		dst = append(v.Paper.Wrap(dst, output.Cell{Text: text, Style: style}), '\n')
+		dst = append(v.Terminal.Wrap(dst, output.Cell{Text: text, Style: style}), '\n')
 	}
 	line(output.Bold, names.Within(x.title()))
 	line(output.Plain, names.Within(x.Why))
@@ -45,7 +45,7 @@ func (x *Account) Append(dst []byte, v View) []byte {
 		line(output.Plain, names.Within(c.Says))
 	}
 	dst = append(dst, '\n')
-	dst = x.grid(names, v).Append(dst, v.Paper)
+	dst = x.grid(names, v).Append(dst, v.Terminal)
 	dst = append(dst, '\n')
 	line(output.Plain, fmt.Sprintf("decided by: %s", x.Decided))
 	switch {

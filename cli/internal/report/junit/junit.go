@@ -1,5 +1,4 @@
-// Package junit writes what was checked in the form in which systems of continuous integration read results of tests: JUnit's XML. What a
-// check is, commands decide.
+// Package junit writes the results of checks as JUnit XML, for CI systems.
 package junit
 
 import (
@@ -110,14 +109,15 @@ func (t *tally) attrs() []xml.Attr {
 
 // testcase is a case in the file.
 type testcase struct {
-	XMLName xml.Name `xml:"testcase"`
-	Class   string   `xml:"classname,attr"`
-	Name    string   `xml:"name,attr"`
-	Failure *problem `xml:"failure"`
-	Error   *problem `xml:"error"`
+	XMLName xml.Name       `xml:"testcase"`
+	Class   string         `xml:"classname,attr"`
+	Name    string         `xml:"name,attr"`
+	Failure *failureDetail `xml:"failure"`
+	Error   *failureDetail `xml:"error"`
 }
 
-type problem struct {
+// failureDetail is the failure or error element of a test case.
+type failureDetail struct {
 	Message string `xml:"message,attr"`
 	Text    string `xml:",chardata"`
 }
@@ -131,7 +131,7 @@ func (s *Suite) encode(e *xml.Encoder) error {
 	}
 	for c := range s.Cases {
 		t := testcase{Class: s.Name, Name: c.Name}
-		switch p := (&problem{Message: c.Message, Text: c.Text}); c.Outcome {
+		switch p := (&failureDetail{Message: c.Message, Text: c.Text}); c.Outcome {
 		case Failed:
 			t.Failure = p
 		case Broken:

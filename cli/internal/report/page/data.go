@@ -1,7 +1,8 @@
-// Package page writes what commands have found out as one file of HTML, for a browser, a ticket or a printer: tables, and charts of
-// who had what, step by step. The file needs nothing else, asks no network for anything, and is the same for the same data.
+// Package page writes a command's results as a single HTML file, with tables
+// and charts of the assignment at each step. The file is self-contained, makes
+// no network requests, and is identical for identical data.
 //
-// It knows members, partitions and measures, and not how they came about: a command makes [Data] of its results.
+// Each command converts its results to [Data].
 package page
 
 import (

@@ -2,7 +2,8 @@ package page
 
 import "strconv"
 
-// A path is shapes of one class. Colours come with the class, so that they can be others on dark pages and on paper.
+// A path is shapes of one class. Colours come with the class, so that they can
+// be others on dark pages and on terminal.
 type path struct {
 	Class string
 	D     string // the shapes

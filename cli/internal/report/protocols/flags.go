@@ -1,5 +1,5 @@
-// Package protocols has what commands share that tell what rebalances cost under group protocols: flags, enacting the steps of a result,
-// tables and JSON.
+// Package protocols has the shared code for reporting rebalance costs by
+// protocol: the flags, the simulation of a result's steps, tables and JSON.
 package protocols
 
 import (

@@ -50,7 +50,7 @@ func cells(c *protosim.Cost) []output.Cell {
 }
 
 // Append writes what protocols cost: all steps after the start together, and each by itself where that is wanted.
-func Append(dst []byte, all []Costs, events []string, wide bool, paper output.Paper) []byte {
+func Append(dst []byte, all []Costs, events []string, wide bool, term output.Terminal) []byte {
 	if len(all) == 0 {
 		return dst
 	}
@@ -63,20 +63,20 @@ func Append(dst []byte, all []Costs, events []string, wide bool, paper output.Pa
 		several = several || all[i].Strategy != all[0].Strategy
 	}
 	from := min(1, len(events)-1)
-	dst = append(paper.Wrap(dst, output.Cell{Text: title, Style: output.Bold}), '\n')
+	dst = append(term.Wrap(dst, output.Cell{Text: title, Style: output.Bold}), '\n')
 	total := grid(all, several, func(c *Costs) protosim.Cost { return Sum(c.Steps[from:]) })
 	total.Legend = output.Legend{}
 	for _, c := range columns {
 		total.Legend[c.short] = c.help
 	}
-	dst = append(total.Append(dst, paper), '\n')
+	dst = append(total.Append(dst, term), '\n')
 	for i := range all {
-		dst = remarks(dst, &all[i], Sum(all[i].Steps[from:]), paper)
+		dst = remarks(dst, &all[i], Sum(all[i].Steps[from:]), term)
 	}
 	if wide && len(events) > 2 {
 		for step := 1; step < len(events); step++ {
-			dst = append(paper.Wrap(dst, output.Cell{Text: output.Clean(events[step]) + ":", Style: output.Bold}), '\n')
-			dst = append(grid(all, several, func(c *Costs) protosim.Cost { return c.Steps[step] }).Append(dst, paper),
+			dst = append(term.Wrap(dst, output.Cell{Text: output.Clean(events[step]) + ":", Style: output.Bold}), '\n')
+			dst = append(grid(all, several, func(c *Costs) protosim.Cost { return c.Steps[step] }).Append(dst, term),
 				'\n')
 		}
 	}
@@ -104,15 +104,15 @@ func grid(all []Costs, several bool, cost func(*Costs) protosim.Cost) *output.Gr
 }
 
 // remarks says what no column does.
-func remarks(dst []byte, c *Costs, sum protosim.Cost, paper output.Paper) []byte {
+func remarks(dst []byte, c *Costs, sum protosim.Cost, term output.Terminal) []byte {
 	if sum.GaveUp > 0 {
 		text := fmt.Sprintf("%s: %s gave up and own nothing until the next change", c.Protocol,
 			output.Count(sum.GaveUp, "member"))
-		dst = append(paper.Wrap(dst, output.Cell{Text: text, Style: output.Bad}), '\n')
+		dst = append(term.Wrap(dst, output.Cell{Text: text, Style: output.Bad}), '\n')
 	}
 	if sum.Orphaned > 0 {
 		text := fmt.Sprintf("%s: %s without an owner at the end", c.Protocol, output.Count(sum.Orphaned, "partition"))
-		dst = append(paper.Wrap(dst, output.Cell{Text: text, Style: output.Bad}), '\n')
+		dst = append(term.Wrap(dst, output.Cell{Text: text, Style: output.Bad}), '\n')
 	}
 	return dst
 }

@@ -1,5 +1,6 @@
-// Package verdict has what became of assertions about what strategies do: checking them, the error that tells which failed, and a report in JUnit's
-// XML. What an assertion may say is for package simulation.
+// Package verdict checks assertions about simulation results. It reports
+// failures as an error and as JUnit XML. Package simulation defines the
+// assertion language.
 package verdict
 
 import (
@@ -14,8 +15,8 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// maxTold is how many failures an error tells; the JUnit file and JSON have all.
-const maxTold = 50
+// maxListed is how many failures an error tells; the JUnit file and JSON have all.
+const maxListed = 50
 
 // Verdicts are what became of the assertions of all cases.
 type Verdicts struct {
@@ -23,11 +24,12 @@ type Verdicts struct {
 
 	suites           []junit.Suite
 	checks, failures int
-	told             []told // of the failures, the first ones
-	settled          int    // of these, those of earlier cases
+	listed           []failure // of the failures, the first ones
+	settled          int       // of these, those of earlier cases
 }
 
-type told struct {
+// A failure is a failed assertion, as the error lists it.
+type failure struct {
 	step int
 	text string
 }
@@ -47,9 +49,9 @@ func (v *Verdicts) Check(ctx context.Context, subject string, r *simulation.Resu
 	}
 	v.checks += len(r.Steps) * len(assertions)
 	v.failures += len(failures)
-	for i := range failures[:min(len(failures), maxTold)] {
+	for i := range failures[:min(len(failures), maxListed)] {
 		f := &failures[i]
-		v.told = append(v.told, told{f.Step, fmt.Sprintf("%s%s: %s", subject, r.Strategy, f)})
+		v.listed = append(v.listed, failure{f.Step, fmt.Sprintf("%s%s: %s", subject, r.Strategy, f)})
 	}
 	if v.Keep {
 		v.suites = append(v.suites, newSuite(subject, r, assertions, failures))
@@ -59,9 +61,9 @@ func (v *Verdicts) Check(ctx context.Context, subject string, r *simulation.Resu
 
 // Settle ends a case, of which all results have been checked. Of its failures those of the first steps are told first.
 func (v *Verdicts) Settle() {
-	slices.SortStableFunc(v.told[v.settled:], func(a, b told) int { return cmp.Compare(a.step, b.step) })
-	v.told = v.told[:min(len(v.told), maxTold)]
-	v.settled = len(v.told)
+	slices.SortStableFunc(v.listed[v.settled:], func(a, b failure) int { return cmp.Compare(a.step, b.step) })
+	v.listed = v.listed[:min(len(v.listed), maxListed)]
+	v.settled = len(v.listed)
 }
 
 // newSuite has a check for each step and assertion of a strategy's result.
@@ -96,10 +98,10 @@ func (v *Verdicts) Err() error {
 		return nil
 	}
 	var b strings.Builder
-	for i := range v.told {
-		b.WriteString("\n  " + v.told[i].text)
+	for i := range v.listed {
+		b.WriteString("\n  " + v.listed[i].text)
 	}
-	if n := v.failures - len(v.told); n > 0 {
+	if n := v.failures - len(v.listed); n > 0 {
 		fmt.Fprintf(&b, "\n  and %d more", n)
 	}
 	return cmdutil.Assertion("%d of %d checks failed:%s", v.failures, v.checks, b.String())

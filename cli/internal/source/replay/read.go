@@ -1,9 +1,10 @@
-// Package replay makes a scenario of a trace: what happened to a group, so that strategies can be asked what they would have made of it, and
-// what its own assignor made of it.
+// Package replay converts a trace to a scenario, so that other strategies can
+// be run on it. It also extracts the recorded assignments for comparison.
 //
-// Only lines of leaders count: they have the group. Between two of them members may have left, joined or said something else about
-// themselves, and topics may have changed; that is an event. A generation in which nothing of this happened is a further round of the one
-// before it, as cooperative groups need one.
+// It uses only the lines of group leaders, because those describe the whole
+// group. Any change to members or topics between two such lines becomes an
+// event. A generation without changes counts as another round of the previous
+// step, as in a cooperative rebalance.
 package replay
 
 import (

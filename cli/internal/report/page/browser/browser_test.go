@@ -1,7 +1,9 @@
-// Package browser has a browser look at pages: that it draws them, shows the numbers that JSON has, asks no network for anything, can be
-// used with the keyboard, and that axe finds nothing serious. A module of its own, as nothing else needs what drives a browser.
+// Package browser tests HTML reports in a real browser. It checks that they
+// render, match the JSON output, make no network requests, work with the
+// keyboard, and have no serious axe findings. It is a separate module, because
+// nothing else needs a browser driver.
 //
-// It wants Chromium, and axe-core as npm ci puts it beside this file.
+// It needs Chromium, and axe-core installed in this directory with npm ci.
 package browser
 
 import (

@@ -2,8 +2,9 @@ package output
 
 import "github.com/charmbracelet/x/ansi"
 
-// Paper is what is written on: how wide it is, 0 for without limit, and whether it takes colour.
-type Paper struct {
+// Terminal holds the settings for text output: the width in columns (0 for no
+// limit) and whether to use colour.
+type Terminal struct {
 	Width int
 	Color bool
 }
@@ -33,11 +34,11 @@ var styles = map[Style]ansi.Style{
 }
 
 // Append writes one text in its style.
-func (p Paper) Append(dst []byte, style Style, text string) []byte {
+func (p Terminal) Append(dst []byte, style Style, text string) []byte {
 	return p.append(dst, Cell{Text: text, Style: style})
 }
 
-func (p Paper) append(dst []byte, c Cell) []byte {
+func (p Terminal) append(dst []byte, c Cell) []byte {
 	style, ok := styles[c.Style]
 	if !p.Color || !ok || c.Text == "" {
 		return append(dst, c.Text...)

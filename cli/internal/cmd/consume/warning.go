@@ -7,8 +7,9 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// trouble says what an event is about that somebody who looks on should know of, "" for others.
-func trouble(e consumer.Event) string {
+// warning returns the message to print for an event, or "" if the user need not
+// know about it.
+func warning(e consumer.Event) string {
 	switch e := e.(type) {
 	case consumer.CallbackReturned:
 		if e.Err != nil {
