@@ -89,7 +89,7 @@ func TestConsumeExplain(t *testing.T) {
 	endOther()
 	end()
 
-	if text := follows.String(); !strings.Contains(text, "run it on the group leader, assignctl-") ||
+	if text := follows.String(); !strings.Contains(text, "only the group leader, assignctl-") ||
 		!strings.Contains(text, "  generation 2\n") {
 		t.Errorf("the second member says:\n%s", text)
 	}

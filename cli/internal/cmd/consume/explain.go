@@ -169,7 +169,7 @@ func (p *printer) leader(e *consumer.RebalanceEnded) error {
 	if e.ByBroker {
 		return p.text("explain the broker assigns the group (KIP-848)  generation %d", e.Generation)
 	}
-	return p.text("explain not available here; run it on the group leader, %s  generation %d", output.Clean(e.LeaderID),
+	return p.text("explain only the group leader, %s, knows the reasons  generation %d", output.Clean(e.LeaderID),
 		e.Generation)
 }
 
