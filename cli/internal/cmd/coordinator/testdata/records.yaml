@@ -37,7 +37,7 @@ groups:
         rebalance_timeout_ms: 0
         topics: []
         assignment: {}
-        problem: "assignment: version at byte 0: the bytes end too early"
+        problem: "assignment: version at byte 0: unexpected end of data"
       - id: m1
         client_id: ""
         host: "/10.0.0.1"
@@ -90,7 +90,7 @@ logs:
   end: 8
   records: 8
   unknown:
-    "key of version 99: a version that is not known": 1
+    "key of version 99: unsupported version": 1
   malformed: 1
   misplaced: 1
   misplaced_groups:
@@ -108,6 +108,6 @@ logs:
 remarks:
 - "group \"billing\" does not exist, or you are not authorized to describe it; the table shows where it would be stored"
 - "group \"biling\" does not exist, or you are not authorized to describe it; the table shows where it would be stored"
-- "partition 9: skipped 1 record: key of version 99: a version that is not known; written by a newer Kafka version"
+- "partition 9: skipped 1 record: key of version 99: unsupported version; written by a newer Kafka version"
 - "partition 9: skipped 1 record that cannot be decoded"
 - "partition 9 holds 1 record of groups that map to other partitions (of 50): \"coord-g2\"; the partition count was changed, so these groups cannot find their earlier commits"
