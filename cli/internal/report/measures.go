@@ -86,8 +86,9 @@ func Legend() output.Legend {
 // BoundNote explains the cells of a result whose optimum is unknown.
 const BoundNote = `"<=" and "-": the exact optimum is unknown, as with weighted partitions`
 
-// shownMeasures returns those that a table of the results has: those with these titles, nil being those that are not wide, and if it is a wide one
-// the others that say something.
+// shownMeasures returns those that a table of the results has: those with these
+// titles, nil being those that are not wide, and if it is a wide one the others
+// that say something.
 func shownMeasures(results []*simulation.Result, titles []string, wide bool) []measure {
 	columns := slices.DeleteFunc(slices.Clone(measures), func(m measure) bool {
 		shown := !m.wide

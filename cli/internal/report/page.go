@@ -11,7 +11,8 @@ import (
 func SummaryTable(results []*simulation.Result) page.Table {
 	t := page.Table{Caption: "Strategies", Columns: []page.Column{
 		{Title: "Strategy"},
-		{Title: "Moves", Help: "Partitions that changed owner, voluntary and forced. In the summary: in all steps after the start."},
+		{Title: "Moves", Help: "Partitions that changed owner, voluntary and forced. In the summary: in all steps " +
+			"after the start."},
 		{Title: "Voluntary", Help: "Partitions moved although their owner could have kept them."},
 		{Title: "Minimum", Help: "Fewest voluntary moves needed for the best possible balance; unknown for weighted " +
 			"partitions."},
@@ -40,7 +41,8 @@ func SummaryTable(results []*simulation.Result) page.Table {
 			excess += r.Steps[i+1].Metrics.Excess
 		}
 		row := []page.Cell{page.Text(r.Strategy)}
-		for _, n := range []int{sums.Moves(), sums.Voluntary, sums.VoluntaryMinimum, excess, sums.Forced, sums.Placed, sums.Rounds} {
+		for _, n := range []int{sums.Moves(), sums.Voluntary, sums.VoluntaryMinimum, excess, sums.Forced, sums.Placed,
+			sums.Rounds} {
 			row = append(row, page.Number(float64(n)))
 		}
 		const minimum, over = 3, 4
@@ -60,7 +62,8 @@ func SummaryTable(results []*simulation.Result) page.Table {
 		if takeover {
 			row = slices.Insert(row, 1, page.Number(float64(len(r.Steps[0].Moved))))
 		}
-		t.Rows = append(t.Rows, append(row, page.Number(ever.Max), page.Number(ever.Skew), page.Number(last.Skew), regret, unassigned))
+		t.Rows = append(t.Rows, append(row, page.Number(ever.Max), page.Number(ever.Skew), page.Number(last.Skew),
+			regret, unassigned))
 	}
 	return t
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// maxInput is how many bytes of cases or of another program's text are read: what comes of all of it is kept until the end.
+// maxInput is how many bytes of cases or of another program's text are read:
+// what comes of all of it is kept until the end.
 const maxInput = 64 << 20
 
 // maxTrace is how many bytes of a trace are read. Most of them is not kept.
@@ -22,16 +23,18 @@ const maxTrace = 1 << 30
 // A Case is a loaded scenario, with the name that identifies it when the input
 // has several.
 type Case struct {
-	Name      string
-	Scenario  simulation.Scenario
-	Recorded  *simulation.Result // what really happened in it, nil where that is not known
-	Past      *replay.Past       // what a trace tells, nil if it comes from elsewhere. Its scenario is Scenario before flags add events
-	Anonymous []byte             // the trace without its names, if that was asked for
-	Origin    *Origin            // nil unless the group is live or imported
+	Name     string
+	Scenario simulation.Scenario
+	Recorded *simulation.Result // what really happened in it, nil where that is not known
+	// what a trace tells, nil if it comes from elsewhere. Its scenario is Scenario before flags add events
+	Past      *replay.Past
+	Anonymous []byte  // the trace without its names, if that was asked for
+	Origin    *Origin // nil unless the group is live or imported
 }
 
-// Load returns what the command line names, at least one, with the events of its flags. What people have to know about it, such as what
-// was assumed, goes to standard error.
+// Load returns what the command line names, at least one, with the events of
+// its flags. What people have to know about it, such as what was assumed, goes
+// to standard error.
 func (o *Options) Load(ctx context.Context) ([]Case, error) {
 	inputs, err := o.source(ctx)
 	if err != nil {

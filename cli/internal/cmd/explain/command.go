@@ -86,7 +86,8 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	flags.StringVar(&opts.member, "member", "",
 		"explain why `MEMBER` is not the owner: a member ID, a unique prefix of one, or an instance ID")
 	flags.IntVar(&opts.step, "step", -1, "explain step `N`, 0 for the start (default the last)")
-	flags.Lookup("partition").DefValue, flags.Lookup("step").DefValue = "0", "0" // or help would offer -1, which stands for "not given"
+	// or help would offer -1, which stands for "not given"
+	flags.Lookup("partition").DefValue, flags.Lookup("step").DefValue = "0", "0"
 	flags.StringVarP(&opts.strategy, "strategy", "s", "",
 		"the strategy, as a `SPEC` (default: the scenario's first, else sticky)")
 	opts.AddGroupFlags(cmd)

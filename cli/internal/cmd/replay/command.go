@@ -98,7 +98,8 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	flags.StringVar(&o.Weights, "weights", "",
 		"partition weights, `lag|none`; lag applies where it was recorded (default lag)")
 	o.protocols.AddFlags(cmd)
-	flags.BoolVar(&o.Anonymise, "anonymise", false, "replace the names of the group, its members, topics, racks and labels")
+	flags.BoolVar(&o.Anonymise, "anonymise", false,
+		"replace the names of the group, its members, topics, racks and labels")
 	flags.StringVar(&o.save, "save", "", "with --anonymise: write the anonymised trace to `FILE`")
 	flags.Func("assert", "exit with 3 unless `EXPR`, such as 'moved.excess == 0', is true after every step",
 		o.addAssertion)
@@ -106,7 +107,8 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	flags.StringVar(&o.html, "html", "", "write an HTML report with charts and tables of all steps to `FILE`")
 	flags.BoolVar(&o.full, "full", false, "show every step of a long trace")
 	output.AddFlag(cmd, &o.format, output.Table, output.Wide, output.JSON, output.YAML)
-	_ = cmd.RegisterFlagCompletionFunc("weights", cobra.FixedCompletions([]string{"lag", "none"}, cobra.ShellCompDirectiveNoFileComp))
+	_ = cmd.RegisterFlagCompletionFunc("weights",
+		cobra.FixedCompletions([]string{"lag", "none"}, cobra.ShellCompDirectiveNoFileComp))
 	specs.CompleteFlag(cmd, "strategy", true)
 }
 

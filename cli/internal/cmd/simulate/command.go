@@ -188,7 +188,8 @@ func (o *options) check() error {
 		return cmdutil.Usage("--what-if cannot be used with --html")
 	case o.Empty == "" && o.whatIf.asked() && len(o.protocols.Protocols) > 0:
 		return cmdutil.Usage("--what-if cannot be used with --protocol")
-	case o.Empty == "" && o.failover && (o.whatIf.asked() || len(o.assertions) > 0 || o.junit != "" || o.question.of != nil):
+	case o.Empty == "" && o.failover && (o.whatIf.asked() || len(o.assertions) > 0 || o.junit != "" ||
+		o.question.of != nil):
 		return cmdutil.Usage("--failover cannot be used with --what-if, --assert, --junit or --explain")
 	case o.Empty == "" && o.failover &&
 		slices.ContainsFunc(o.protocols.Protocols, func(p protosim.Protocol) bool { return !p.Classic() }):

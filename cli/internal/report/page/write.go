@@ -31,7 +31,8 @@ func fingerprint(part string) string {
 }
 
 // Write writes the page. The same data gives the same bytes. Of what there is too much of, steps, rows and series, it shows less, and says so;
-// docs/simulate.md has the bounds. Errors are those of w, and what does not fit together in d: a step of a member that is not there.
+// docs/simulate.md has the bounds. Errors are those of w, and what does not fit
+// together in d: a step of a member that is not there.
 func Write(w io.Writer, d *Data) error {
 	p, data, err := build(d)
 	if err != nil {
