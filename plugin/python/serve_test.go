@@ -108,14 +108,18 @@ serve(lambda group: eval(group.name), name="evaluates")
 `)
 	for _, c := range []struct{ answer, want string }{
 		{`{"m000": {"tenant000.topic": [0, 1, 2]}}`, ""},
-		{`{"m009": {}}`, "the answer names member 'm009', who is not of the group"},
-		{`{"m000": {"nope": [0]}}`, "the answer names topic 'nope', which is not of the group"},
-		{`{"m000": {"tenant000.topic": [3]}}`, "the answer names partition 3 of topic 'tenant000.topic', which has 3"},
-		{`{"m000": {"tenant000.topic": [-1]}}`, "the answer names partition -1 of topic 'tenant000.topic', which has 3"},
-		{`{"m000": {"tenant000.topic": [1]}, "m001": {"tenant000.topic": [1]}}`, "partition 1 of topic 'tenant000.topic' is given away twice"},
-		{`Answer({}, unassigned={"tenant000.topic": {0: "whim"}})`, "'whim' is no reason; there are ('withheld'"},
-		{`Answer({}, unassigned={"tenant000.topic": {7: "limit"}})`, "the answer names partition 7"},
-		{`Answer({}, user_data={"m009": b""})`, "the answer names member 'm009'"},
+		{`{"m009": {}}`, "the assignment contains unknown member 'm009'"},
+		{`{"m000": {"nope": [0]}}`, "the assignment contains unknown topic 'nope'"},
+		{`{"m000": {"tenant000.topic": [3]}}`,
+			"the assignment contains partition 3 of topic 'tenant000.topic', which has 3 partitions"},
+		{`{"m000": {"tenant000.topic": [-1]}}`,
+			"the assignment contains partition -1 of topic 'tenant000.topic', which has 3 partitions"},
+		{`{"m000": {"tenant000.topic": [1]}, "m001": {"tenant000.topic": [1]}}`,
+			"partition 1 of topic 'tenant000.topic' is assigned twice"},
+		{`Answer({}, unassigned={"tenant000.topic": {0: "whim"}})`,
+			"unknown reason 'whim'; valid reasons are ('withheld'"},
+		{`Answer({}, unassigned={"tenant000.topic": {7: "limit"}})`, "the assignment contains partition 7"},
+		{`Answer({}, user_data={"m009": b""})`, "the assignment contains unknown member 'm009'"},
 		{`None`, "'NoneType'"},
 		{`{"m000": {"tenant000.topic": ["0"]}}`, "TypeError"},
 	} {
@@ -196,7 +200,8 @@ func TestTooLarge(t *testing.T) {
 from assignkit_plugin import Answer, serve
 serve(lambda group: Answer({}, user_data={"m000": bytes(64 << 20)}), name="large")
 `)
-	if _, err := a.Assign(t.Context(), groupOf(1, 1, 1)); !errors.Is(err, plugin.ErrTooLarge) || !strings.Contains(err.Error(), "67108864 is the most") {
+	if _, err := a.Assign(t.Context(), groupOf(1, 1, 1)); !errors.Is(err, plugin.ErrTooLarge) ||
+		!strings.Contains(err.Error(), "the limit is 67108864") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -1,25 +1,29 @@
-"""Assignors in Python, as plugins of assignkit.
+"""Write assignkit assignor plugins in Python.
 
-A plugin's main is
+A plugin's main module calls serve:
 
     from assignkit_plugin import serve
     serve(MyAssignor())
 
-with an object that has
+The assignor is an object with these attributes and methods:
 
-    name                  the assignor's name on Kafka's wire, which never changes
-    version               its own version, for people; "0.0.0" if there is none
-    cooperative           True if it withholds what other members still own; eager if there is none
-    assign(group)         decides: a plan, {member's id: {topic: [partition, ...]}}, or an Answer
-    user_data(topics)     optional: bytes to send along when a member joins
-    on_assignment(given)  optional: what a member has been given, as an Assignment
-    signals()             optional: names of what it looks at of Topic.signals and Member.signals, such as ["lag"], and "uptime" if it
-                          looks at Member.uptime: always the same. Nothing else is measured for it
+    name                  The assignor's name in the Kafka protocol. It must never change.
+    version               Optional. The plugin's version, for display. Defaults to "0.0.0".
+    cooperative           Optional. True if assign withholds partitions that other members still own.
+                          Defaults to False, which selects the eager protocol.
+    assign(group)         Returns the assignment, as {member_id: {topic: [partition, ...]}} or as an Answer.
+    user_data(topics)     Optional. Returns bytes to send when a member joins.
+    on_assignment(given)  Optional. Receives a member's Assignment.
+    signals()             Optional. Returns the keys of Topic.signals and Member.signals that assign reads, such
+                          as ["lag"]. Include "uptime" to read Member.uptime. Always return the same names;
+                          only these signals are collected.
 
-assign has to be deterministic, whatever the order of members and topics, and to keep no state. Calls come from several threads at
-once. An exception is an error of the call: the host logs it, with its traceback, and asks another assignor.
+assign must be deterministic, independent of the order of members and topics, and keep no state between calls.
+Methods are called concurrently from several threads. An exception fails the call: the host logs the traceback and
+falls back to another assignor.
 
-Importing this package in a process that a host has started sends what is printed to standard error, as standard output is the host's.
+In a process that a host started, importing this package redirects standard output to standard error, because the
+host uses standard output for the handshake.
 """
 
 import os
@@ -35,7 +39,7 @@ _stdout = None
 
 
 def _claim_stdout():
-    """Keeps standard output for the handshake, so that nothing that is printed gets into it."""
+    """Reserves standard output for the handshake and redirects printed output to standard error."""
     global _stdout
     _stdout = os.dup(1)
     os.dup2(2, 1)
@@ -48,10 +52,12 @@ if os.environ.get(COOKIE[0]) == COOKIE[1]:
 
 
 def serve(assignor, name=None, version=None):
-    """Answers a host's calls with an assignor until the host ends it or is gone. It does not return.
+    """Serves the assignor until the host stops the plugin or exits. Never returns.
 
-    assignor is an object as above, a class of such, or a function for assign alone; name and version say what it does not say itself.
-    Started by hand the process says what it is and exits with 1.
+    assignor is an object as described in the package docstring, a class of such objects, or just an assign function.
+    name and version override the assignor's attributes; a plain function needs name.
+
+    If the process was not started by a host, serve prints how to use the plugin and exits with status 1.
     """
     from .service import Service
 
@@ -59,7 +65,7 @@ def serve(assignor, name=None, version=None):
     if _stdout is None:
         program = os.path.basename(sys.argv[0])
         sys.exit(
-            f"{program} is an assignor plugin ({service.name}), which a host starts. To have it used, lock it:\n"
+            f"{program} is an assignor plugin ({service.name}) and must be started by a host. To use it, lock it:\n"
             f"  assignctl plugin lock --env PATH {program}"
         )
     from .process import run

@@ -1,7 +1,8 @@
-"""Builds a plugin's one file: python3 -m assignkit_plugin.build plugins/assignor-NAME
+"""Builds a plugin as a single file: python3 -m assignkit_plugin.build plugins/assignor-NAME
 
-It is a zipapp of the *.py in the working directory, tests left out, and of this package. The same sources give the same bytes. What they import
-beside that is the interpreter's: requirements.txt.
+The file is a zipapp that contains this package and the *.py files in the working directory, except test_*.py.
+The same sources always produce the same bytes. Other dependencies are not bundled: install them for the
+interpreter that runs the plugin (see requirements.txt).
 """
 
 import hashlib
@@ -14,14 +15,14 @@ SHEBANG = b"#!/usr/bin/env python3\n"
 
 
 def archive(folder: pathlib.Path) -> bytes:
-    """The zipapp of a folder."""
+    """Returns the zipapp for a directory."""
     package = pathlib.Path(__file__).parent
     files = {f.name: f for f in folder.glob("*.py") if not f.name.startswith("test_")}
     files |= {f"{package.name}/{f.name}": f for f in package.glob("*.py")}
     if "__main__.py" not in files:
-        raise SystemExit(f"{folder} has no __main__.py, which is what the file runs")
+        raise SystemExit(f"{folder} has no __main__.py; the plugin needs it as its entry point")
     out = io.BytesIO()
-    with zipfile.ZipFile(out, "w", zipfile.ZIP_STORED) as z:  # stored, as compressors differ
+    with zipfile.ZipFile(out, "w", zipfile.ZIP_STORED) as z:  # uncompressed, for reproducible bytes
         for name in sorted(files):
             entry = zipfile.ZipInfo(name, date_time=(1980, 1, 1, 0, 0, 0))
             entry.create_system, entry.external_attr = 3, 0o644 << 16

@@ -1,4 +1,4 @@
-"""Messages of the plugin protocol, which are in columns, as the objects of module group, and back. What came is checked on the way."""
+"""Converts between the plugin protocol's columnar messages and the classes in group.py, and validates requests."""
 
 from __future__ import annotations
 
@@ -10,16 +10,16 @@ MAX_MESSAGE = 64 << 20
 
 
 class Malformed(ValueError):
-    """A message that refers to what it does not have."""
+    """A request is inconsistent, for example because an index is out of range."""
 
 
 def group(request: pb.AssignRequest) -> Group:
-    """The group of a request."""
+    """Decodes the group in a request."""
     names, sizes = list(request.topics), list(request.partition_counts)
     if len(sizes) > len(names):
-        raise Malformed(f"{len(sizes)} counts of partitions for {len(names)} topics")
+        raise Malformed(f"{len(sizes)} partition counts for {len(names)} topics")
     if any(n < 0 for n in sizes) or sum(sizes) > MAX_MESSAGE:
-        raise Malformed("an impossible number of partitions")
+        raise Malformed("a partition count is negative or the total is too large")
     topics = [Topic(name, n) for name, n in zip(names, sizes)]
     racks = list(request.racks)
     for d in request.details:
@@ -30,23 +30,25 @@ def group(request: pb.AssignRequest) -> Group:
         topic.signals = {s.name: list(s.values) for s in d.signals}
         for column in (topic.weights, topic.racks, topic.leader_racks, *topic.signals.values()):
             if len(column) not in (0, topic.partitions):
-                raise Malformed(f"{len(column)} details of topic {topic.name!r}, which has {topic.partitions} partitions")
+                raise Malformed(
+                    f"topic {topic.name!r} has {topic.partitions} partitions but details for {len(column)}"
+                )
     subscriptions = [[_at(names, t, "topic") for t in s.topics] for s in request.subscriptions]
     owned = _owned(topics, len(request.members), list(request.owners))
     members = [_member(m, names, subscriptions, of) for m, of in zip(request.members, owned)]
     if len({m.id for m in members}) < len(members):
-        raise Malformed("two members of one id")
+        raise Malformed("duplicate member id")
     return Group(request.group, request.generation, request.leader, topics, members)
 
 
 def _owned(topics: list[Topic], members: int, owners: list[int]) -> list[Partitions]:
-    """What each member owns beyond doubt, of the column that says so for each partition."""
+    """Returns each member's undisputed partitions, decoded from AssignRequest.owners."""
     owned: list[Partitions] = [{} for _ in range(members)]
     total = sum(t.partitions for t in topics)
     if owners and len(owners) != total:
-        raise Malformed(f"owners of {len(owners)} partitions, where the group has {total}")
+        raise Malformed(f"owners has {len(owners)} entries, but the group has {total} partitions")
     if owners and not 0 <= min(owners) <= max(owners) <= members:
-        raise Malformed(f"owners from {min(owners)} to {max(owners)}, where there are {members} members")
+        raise Malformed(f"owners range from {min(owners)} to {max(owners)}, but the group has {members} members")
     start = 0
     for t in topics:
         for p, owner in enumerate(owners[start : start + t.partitions]):
@@ -78,9 +80,9 @@ def _member(m: pb.Member, names: list[str], subscriptions: list[list[str]], owne
 
 
 def partitions(columns: pb.Partitions, names: list[str]) -> Partitions:
-    """Partitions by topic; names are those that the columns refer to."""
+    """Decodes partitions by topic. names is the topic list that the indexes refer to."""
     if len(columns.topics) != len(columns.counts):
-        raise Malformed(f"{len(columns.counts)} counts of partitions for {len(columns.topics)} topics")
+        raise Malformed(f"{len(columns.counts)} partition counts for {len(columns.topics)} topics")
     out: Partitions = {}
     for topic, run in zip(columns.topics, _runs(columns.counts, list(columns.partitions))):
         out.setdefault(_at(names, topic, "topic"), []).extend(run)
@@ -88,21 +90,21 @@ def partitions(columns: pb.Partitions, names: list[str]) -> Partitions:
 
 
 def assignment(request: pb.OnAssignmentRequest) -> Assignment:
-    """What a member has been given."""
+    """Decodes a member's assignment."""
     given = partitions(request.partitions, list(request.topics))
     return Assignment(request.group, request.generation, request.member, given, request.user_data)
 
 
 def _at(values, index: int, what: str):
     if not 0 <= index < len(values):
-        raise Malformed(f"{what} number {index} of {len(values)}")
+        raise Malformed(f"{what} index {index} is out of range for {len(values)} entries")
     return values[index]
 
 
 def _runs(counts, values: list) -> list[list]:
-    """Cuts a list into lists of the given lengths."""
+    """Splits a list into lists of the given lengths."""
     if any(n < 0 for n in counts) or sum(counts) != len(values):
-        raise Malformed(f"lists of {sum(counts)} in all, where there are {len(values)}")
+        raise Malformed(f"counts are negative or do not match the values: total {sum(counts)}, {len(values)} values")
     out, start = [], 0
     for n in counts:
         out.append(values[start : start + n])
@@ -111,7 +113,7 @@ def _runs(counts, values: list) -> list[list]:
 
 
 def response(g: Group, answer: Answer | dict[str, Partitions]) -> pb.AssignResponse:
-    """An answer in columns. One that they have no room for is a ValueError: the rest is for the host to validate."""
+    """Encodes an assignment. Raises ValueError if it cannot be encoded; the host validates everything else."""
     if not isinstance(answer, Answer):
         answer = Answer(answer)
     writer = _Writer(g)
@@ -126,11 +128,11 @@ def response(g: Group, answer: Answer | dict[str, Partitions]) -> pb.AssignRespo
 
 
 class _Writer:
-    """Looks up the numbers of members and partitions."""
+    """Maps members and partitions to their indexes in the protocol."""
 
     def __init__(self, g: Group):
         self.members = {m.id: i for i, m in enumerate(g.members)}
-        self.topics: dict[str, tuple[int, int]] = {}  # first number and how many
+        self.topics: dict[str, tuple[int, int]] = {}  # index of the first partition, partition count
         self.total = 0
         for t in g.topics:
             self.topics[t.name] = (self.total, t.partitions)
@@ -138,16 +140,16 @@ class _Writer:
 
     def member(self, member: str) -> int:
         if member not in self.members:
-            raise ValueError(f"the answer names member {member!r}, who is not of the group")
+            raise ValueError(f"the assignment contains unknown member {member!r}")
         return self.members[member]
 
     def numbers(self, topic: str, numbers) -> list[int]:
         if topic not in self.topics:
-            raise ValueError(f"the answer names topic {topic!r}, which is not of the group")
+            raise ValueError(f"the assignment contains unknown topic {topic!r}")
         base, size = self.topics[topic]
         for p in numbers:
             if not 0 <= p < size:
-                raise ValueError(f"the answer names partition {p} of topic {topic!r}, which has {size}")
+                raise ValueError(f"the assignment contains partition {p} of topic {topic!r}, which has {size} partitions")
         return [base + p for p in numbers]
 
     def owners(self, plan: dict[str, Partitions]) -> list[int]:
@@ -157,7 +159,7 @@ class _Writer:
             for topic, numbers in lists.items():
                 for i in self.numbers(topic, numbers):
                     if owners[i]:
-                        raise ValueError(f"partition {i - self.topics[topic][0]} of topic {topic!r} is given away twice")
+                        raise ValueError(f"partition {i - self.topics[topic][0]} of topic {topic!r} is assigned twice")
                     owners[i] = owner
         return owners
 
@@ -166,6 +168,6 @@ class _Writer:
         for topic, of in sorted(reasons.items()):
             for p, reason in sorted(of.items()):
                 if reason not in REASONS:
-                    raise ValueError(f"{reason!r} is no reason; there are {REASONS}")
+                    raise ValueError(f"unknown reason {reason!r}; valid reasons are {REASONS}")
                 found.append((self.numbers(topic, [p])[0], reason))
         return found

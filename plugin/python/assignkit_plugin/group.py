@@ -1,4 +1,4 @@
-"""What an assignor is told and what it answers, as plain objects."""
+"""Data classes for an assignor's input and output."""
 
 from __future__ import annotations
 
@@ -16,47 +16,51 @@ class Topic:
 
     name: str
     partitions: int
-    weights: list[float] = field(default_factory=list)  # how heavy each partition is; empty if all count as 1
-    racks: list[list[str]] = field(default_factory=list)  # of the replicas of each partition; empty if unknown
-    leader_racks: list[str] = field(default_factory=list)  # of the leader of each partition, "" where it is not known; empty if none is
-    signals: dict[str, list[float]] = field(default_factory=dict)  # what was measured of each partition, by name, such as "lag"
+    weights: list[float] = field(default_factory=list)  # weight of each partition; empty if all are 1
+    racks: list[list[str]] = field(default_factory=list)  # replica racks of each partition; empty if unknown
+    # The rack of each partition's leader, or "" if unknown. Empty if all are unknown.
+    leader_racks: list[str] = field(default_factory=list)
+    signals: dict[str, list[float]] = field(default_factory=dict)  # per-partition values by name, such as "lag"
 
 
 @dataclass
 class Member:
-    """A member of the group, with what it said when it joined.
+    """A group member, with the metadata that it sent when it joined.
 
-    What it claims to own may be stale, or claimed by another one as well: Group.keepers decides whose it is.
+    Its owned partitions may be stale or also claimed by another member. Group.keepers resolves such conflicts.
     """
 
     id: str
-    topics: list[str]  # its subscription, which may name topics that the group does not have
+    topics: list[str]  # subscribed topics; may include topics that are not in Group.topics
     owned: Partitions = field(default_factory=dict)
-    generation: int = -1  # of its last assignment, -1 if it had none
-    instance_id: str = ""  # of a static member
+    generation: int = -1  # generation of its last assignment, or -1 if it had none
+    instance_id: str = ""  # set for a static member
     rack: str = ""
-    releasing: Partitions = field(default_factory=dict)  # what of it the member is giving up already
-    expecting: Partitions = field(default_factory=dict)  # what it was promised
-    capacity: int = 1  # its share relative to others
-    draining: bool = False  # it is to keep only what no other may have
+    releasing: Partitions = field(default_factory=dict)  # owned partitions that it is already releasing
+    expecting: Partitions = field(default_factory=dict)  # partitions promised to it in an earlier round
+    capacity: int = 1  # its share of the load relative to other members
+    draining: bool = False  # if True, it should keep only partitions that no other member can take
     labels: dict[str, str] = field(default_factory=dict)
-    user_data: bytes = b""  # what user_data returned on its side
-    uptime: float = 0.0  # seconds that it has been running, 0 if it does not say
-    signals: dict[str, float] = field(default_factory=dict)  # what was measured of the member, by name
+    user_data: bytes = b""  # the result of user_data() in the member's process
+    uptime: float = 0.0  # in seconds; 0 if not reported
+    signals: dict[str, float] = field(default_factory=dict)  # the member's measurements, by name
 
 
 @dataclass
 class Group:
-    """A group in canonical order: topics by name, static members by instance id, then the others by id. It must not be changed."""
+    """A consumer group. Do not modify it.
+
+    Topics are sorted by name. Static members come first, sorted by instance id, followed by the others, sorted by id.
+    """
 
     name: str
-    generation: int  # the one that is being formed
+    generation: int  # the generation that this rebalance creates
     leader: str
     topics: list[Topic]
     members: list[Member]
 
     def subscribers(self) -> dict[str, list[Member]]:
-        """For each topic those who subscribe to it, in the order of members."""
+        """Returns each topic's subscribers, in member order."""
         found: dict[str, list[Member]] = {t.name: [] for t in self.topics}
         for m in self.members:
             for topic in set(m.topics):
@@ -65,10 +69,10 @@ class Group:
         return found
 
     def keepers(self) -> dict[str, list[str | None]]:
-        """For each partition of each topic the id of the member that owns it and may go on owning it, or None.
+        """Returns, by topic and partition, the id of the current owner if it may keep the partition, or None.
 
-        Of several claims that of the highest generation holds, in that one by a member that subscribes to the topic; of several
-        such ones none.
+        If several members claim a partition, the highest generation wins. Within a generation, a member that
+        subscribes to the topic wins. If there is still a tie, nobody wins.
         """
         best: dict[str, list] = {t.name: [None] * t.partitions for t in self.topics}
         for m in self.members:
@@ -88,17 +92,17 @@ class Group:
 
 @dataclass
 class Answer:
-    """A plan with what there is to say beside it."""
+    """The result of assign: the assignment and optional details."""
 
-    members: dict[str, Partitions]  # by member id; who is not named gets nothing
-    unassigned: dict[str, dict[int, str]] = field(default_factory=dict)  # by topic and partition one of REASONS
-    user_data: dict[str, bytes] = field(default_factory=dict)  # by member id, sent to it
-    stopped: str = ""  # the objective at which a budget of work ran out
+    members: dict[str, Partitions]  # by member id; omitted members get no partitions
+    unassigned: dict[str, dict[int, str]] = field(default_factory=dict)  # topic -> partition -> one of REASONS
+    user_data: dict[str, bytes] = field(default_factory=dict)  # by member id; sent with the member's assignment
+    stopped: str = ""  # the objective being optimized when the work budget ran out, or ""
 
 
 @dataclass
 class Assignment:
-    """What a member has been given."""
+    """The partitions and user data that one member received."""
 
     group: str
     generation: int

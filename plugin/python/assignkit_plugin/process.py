@@ -1,4 +1,4 @@
-"""A plugin's process: the handshake of go-plugin, mutual TLS, the end, and the log."""
+"""Runs the plugin process: go-plugin handshake, mutual TLS, shutdown and logging."""
 
 from __future__ import annotations
 
@@ -25,9 +25,9 @@ THREADS = 8
 
 
 def run(service, stdout: int) -> None:
-    """Serves until standard input ends, and then ends the process. stdout is where the host reads the handshake."""
+    """Serves until standard input closes, then exits. stdout is the file descriptor for the handshake."""
     faulthandler.enable()
-    signal.signal(signal.SIGINT, signal.SIG_IGN)  # meant for the host, which ends its plugins itself
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # the host handles Ctrl-C and stops its plugins
     threading.Thread(target=_end_with_host, daemon=True).start()
     handler = logging.StreamHandler(sys.stderr)
     handler.setFormatter(JSONLines())
@@ -35,7 +35,7 @@ def run(service, stdout: int) -> None:
 
     host, folder = os.environ.get("PLUGIN_CLIENT_CERT"), os.environ.get("PLUGIN_UNIX_SOCKET_DIR")
     if not host or not folder:
-        sys.exit("the host has set no PLUGIN_CLIENT_CERT or no PLUGIN_UNIX_SOCKET_DIR, and a plugin needs both")
+        sys.exit("the host must set both PLUGIN_CLIENT_CERT and PLUGIN_UNIX_SOCKET_DIR")
     key, certificate = _certificate()
     pem = certificate.public_bytes(serialization.Encoding.PEM)
     credentials = grpc.ssl_server_credentials([(key, pem)], root_certificates=host.encode(), require_client_auth=True)
@@ -51,14 +51,14 @@ def run(service, stdout: int) -> None:
 
 
 def _end_with_host() -> None:
-    """Ends the process when standard input does, which the host holds open for as long as it wants the plugin, and lives."""
+    """Exits when standard input closes, which happens when the host stops the plugin or dies."""
     while os.read(0, 4096):
         pass
     os._exit(0)
 
 
 def _certificate() -> tuple[bytes, x509.Certificate]:
-    """A certificate that lives as long as the process, and its key as PEM."""
+    """Returns a PEM private key and a self-signed certificate for this process."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, "localhost")])
     now = datetime.datetime.now(datetime.timezone.utc)
@@ -69,7 +69,7 @@ def _certificate() -> tuple[bytes, x509.Certificate]:
         .issuer_name(name)
         .public_key(key.public_key())
         .serial_number(x509.random_serial_number())
-        .not_valid_before(now - datetime.timedelta(hours=1))  # clocks step
+        .not_valid_before(now - datetime.timedelta(hours=1))  # allow for clock adjustments
         .not_valid_after(now + datetime.timedelta(days=30 * 365))
         .add_extension(x509.SubjectAlternativeName([x509.DNSName("localhost")]), critical=False)
         .add_extension(x509.ExtendedKeyUsage(usages), critical=False)
@@ -81,7 +81,7 @@ def _certificate() -> tuple[bytes, x509.Certificate]:
 
 
 class JSONLines(logging.Formatter):
-    """Log records as lines that hosts read, in the form of go-hclog. They cut off lines above 8 KiB, so these stay below."""
+    """Formats log records as go-hclog JSON lines, kept under the 8 KiB at which the host truncates a line."""
 
     PLAIN = frozenset(vars(logging.makeLogRecord({})))
     LEVELS = ((logging.ERROR, "error"), (logging.WARNING, "warn"), (logging.INFO, "info"), (logging.NOTSET, "debug"))
@@ -93,7 +93,7 @@ class JSONLines(logging.Formatter):
             "@message": record.getMessage()[:2000],
             "@timestamp": moment.isoformat(timespec="microseconds").replace("+00:00", "Z"),
         }
-        for key, value in vars(record).items():  # what was given as extra
+        for key, value in vars(record).items():  # fields passed with extra=
             if key not in self.PLAIN and key not in fields and len(fields) < 12:
                 fields[key] = str(value)[:200]
         if record.exc_info:

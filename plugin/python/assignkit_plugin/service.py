@@ -1,4 +1,4 @@
-"""The plugin protocol's service, answered by an assignor."""
+"""Implements the plugin protocol's gRPC service by calling an assignor."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ log = logging.getLogger("assignkit_plugin")
 
 
 class Failed(Exception):
-    """An error of a call: a gRPC status."""
+    """A failed call, with its gRPC status code."""
 
     def __init__(self, code: grpc.StatusCode, message: str):
         super().__init__(message)
@@ -23,7 +23,7 @@ class Failed(Exception):
 
 
 class Service:
-    """Answers calls by asking an assignor. Calls run concurrently."""
+    """Forwards gRPC calls to an assignor. Calls run concurrently."""
 
     def __init__(self, assignor, name=None, version=None):
         if isinstance(assignor, type):
@@ -36,10 +36,13 @@ class Service:
         self._on_assignment = getattr(assignor, "on_assignment", None)
         self._signals = getattr(assignor, "signals", None)
         if not isinstance(self.name, str) or not callable(self._assign):
-            raise TypeError(f"serve needs a name and a function, or an object with name and assign, and has {assignor!r}")
+            raise TypeError(f"serve needs a function and a name, or an object with name and assign; got {assignor!r}")
 
     def add_to(self, server: grpc.Server) -> None:
-        """Registers the service. Hosts need none of go-plugin's own: they end plugins by their standard input, and ask nothing else."""
+        """Registers the service.
+
+        go-plugin's own services are not needed: the host stops a plugin by closing its standard input.
+        """
         handlers = {
             "Describe": _handler(self.describe, pb.DescribeRequest),
             "Assign": _handler(self.assign, pb.AssignRequest),
@@ -62,7 +65,7 @@ class Service:
     def _looks_at(self) -> list[str]:
         names = [] if self._signals is None else self._signals()
         if isinstance(names, str):
-            raise TypeError(f"signals has to return a list of names, and returned {names!r}")
+            raise TypeError(f"signals must return a list of names; got {names!r}")
         return sorted(set(names))
 
     def assign(self, request: pb.AssignRequest) -> pb.AssignResponse:
@@ -94,17 +97,18 @@ def _handler(method, request_type):
 
 
 def _answer(method, request) -> bytes:
-    """Calls a method and encodes what it returns. Whatever it raises is a Failed."""
+    """Calls a method and serializes its result. Converts every exception to Failed."""
     try:
         answer = method(request)
         size = answer.ByteSize()
         if size > columns.MAX_MESSAGE:
-            raise Failed(grpc.StatusCode.RESOURCE_EXHAUSTED, f"the answer has {size} bytes, and {columns.MAX_MESSAGE} is the most")
+            message = f"the response is {size} bytes; the limit is {columns.MAX_MESSAGE}"
+            raise Failed(grpc.StatusCode.RESOURCE_EXHAUSTED, message)
         return answer.SerializeToString()
     except Failed:
         raise
     except columns.Malformed as error:
-        raise Failed(grpc.StatusCode.INVALID_ARGUMENT, f"the request makes no sense: {error}") from error
-    except BaseException as error:  # also SystemExit: the process is the host's to end
+        raise Failed(grpc.StatusCode.INVALID_ARGUMENT, f"invalid request: {error}") from error
+    except BaseException as error:  # includes SystemExit: only the host stops the process
         log.exception("the assignor failed")
         raise Failed(grpc.StatusCode.INTERNAL, f"{type(error).__name__}: {error}"[:1000]) from error
