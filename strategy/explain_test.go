@@ -45,7 +45,7 @@ func TestDerive(t *testing.T) {
 	}{
 		{"kept as any move is worse", six, []Member{reads("a", "t", 0, 1, 2), reads("b", "t", 3, 4, 5)},
 			gives(map[string][]int32{"a": {0, 1, 2}, "b": {3, 4, 5}}), 0, Terms{}, FateKept, ObjectiveBalance,
-			"b, would have 4 partitions with it, compared with 2 partitions for a without it"},
+			"b would have 4 partitions and a would have 2 partitions"},
 		{"kept as a move gains nothing", six, []Member{reads("a", "t", 0, 1, 2), reads("b", "t", 3, 4), reads("c", "u")},
 			gives(map[string][]int32{"a": {0, 1, 2}, "b": {3, 4}}), 0, Terms{}, FateKept, ObjectiveMovement,
 			"moving it to b would not make loads more even"},
@@ -53,25 +53,32 @@ func TestDerive(t *testing.T) {
 			gives(map[string][]int32{"a": {0, 1, 2, 3}, "b": {4}}), 0, Terms{}, FateKept, ObjectiveUnknown, "though loads would be more even with b"},
 		{"kept as nobody else may have it", six, []Member{reads("a", "t", 0), reads("b", "u"), drains(reads("c", "t"))},
 			gives(map[string][]int32{"a": {0}}), 0, Terms{}, FateKept, ObjectiveDraining,
-			"no other member may have it (1 does not subscribe to t, 1 is draining)"},
+			"no other member can take it (1 does not subscribe to t, 1 is draining)"},
 		{"kept as nobody else subscribes", six, []Member{reads("a", "t", 0), reads("b", "u")},
 			gives(map[string][]int32{"a": {0}}), 0, Terms{}, FateKept, ObjectiveSubscription, "(1 does not subscribe to t)"},
 		{"moved for balance", six, []Member{reads("a", "t", 0, 1, 2, 3, 4, 5), reads("b", "t")},
-			gives(map[string][]int32{"a": {0, 1, 2}, "b": {3, 4, 5}}), 3, Terms{}, FateMoved, ObjectiveBalance, "t-3 moves from a to b, so that loads are more even: with it a would have 4 partitions, and has 3"},
+			gives(map[string][]int32{"a": {0, 1, 2}, "b": {3, 4, 5}}), 3, Terms{}, FateMoved, ObjectiveBalance,
+			"t-3 moves from a to b to even out loads. Without the move, a would have 4 partitions instead of 3"},
 		{"moved for nothing", six, []Member{reads("a", "t", 0, 1, 2), reads("b", "t")},
-			gives(map[string][]int32{"a": {0}, "b": {1, 2}}), 1, Terms{}, FateMoved, ObjectiveUnknown, "loads would be as even if it had stayed"},
+			gives(map[string][]int32{"a": {0}, "b": {1, 2}}), 1, Terms{}, FateMoved, ObjectiveUnknown,
+			"loads would be equally even if it had stayed"},
 		{"moved from one that drains", six, []Member{drains(reads("a", "t", 0)), reads("b", "t")},
 			gives(map[string][]int32{"b": {0}}), 0, Terms{}, FateMoved, ObjectiveDraining, "moves from a, which is draining, to b"},
 		{"moved from one that may not have it", six, []Member{reads("a", "t", 0), reads("b", "t"), reads("c", "t")},
-			gives(map[string][]int32{"b": {0}}), 0, Terms{Barred: []Objective{ObjectiveEligibility, "", ""}}, FateMoved, ObjectiveEligibility, "which is not eligible by the rules"},
+			gives(map[string][]int32{"b": {0}}), 0, Terms{Barred: []Objective{ObjectiveEligibility, "", ""}}, FateMoved,
+			ObjectiveEligibility, "which is not eligible under the rules"},
 		{"forced", six, []Member{{ID: "a", Topics: []string{"u"}, Owned: []TopicPartitions{{"t", []int32{0}}}, Generation: 1}, reads("b", "t"), reads("c", "t")},
-			gives(map[string][]int32{"b": {0}, "c": {1}}), 0, Terms{}, FateForced, ObjectiveBalance, "b gets t-0, as a does not subscribe to t any more"},
+			gives(map[string][]int32{"b": {0}, "c": {1}}), 0, Terms{}, FateForced, ObjectiveBalance,
+			"a no longer subscribes to t, so b gets t-0"},
 		{"placed with the least loaded", six, []Member{reads("a", "t", 0, 1), reads("b", "t")},
-			gives(map[string][]int32{"a": {0, 1}, "b": {2}}), 2, Terms{}, FatePlaced, ObjectiveBalance, "b gets t-2, which nobody owned"},
+			gives(map[string][]int32{"a": {0, 1}, "b": {2}}), 2, Terms{}, FatePlaced, ObjectiveBalance,
+			"b gets t-2, which had no owner"},
 		{"placed by order", six, []Member{reads("a", "t"), reads("b", "t")},
-			gives(map[string][]int32{"a": {0}}), 0, Terms{}, FatePlaced, ObjectiveOrder, "the order of partitions and members decides"},
+			gives(map[string][]int32{"a": {0}}), 0, Terms{}, FatePlaced, ObjectiveOrder,
+			"the order of partitions and members breaks the tie"},
 		{"placed in its rack", racked, []Member{inRack(reads("a", "t"), "x"), inRack(reads("b", "t"), "y")},
-			gives(map[string][]int32{"a": {0}}), 0, Terms{Ties: []Objective{ObjectiveRacks}}, FatePlaced, ObjectiveRacks, "a is in a rack of the partition"},
+			gives(map[string][]int32{"a": {0}}), 0, Terms{Ties: []Objective{ObjectiveRacks}}, FatePlaced,
+			ObjectiveRacks, "a is in the same rack as a replica"},
 		{"placed where few of its topic are", []Topic{{Name: "t", Partitions: 3}, {Name: "u", Partitions: 1}}, []Member{reads("a", "t u"), reads("b", "t u")},
 			&Assignment{Members: map[string][]TopicPartitions{"a": {{"t", []int32{0}}, {"u", []int32{0}}}, "b": {{"t", []int32{1}}}}}, 0,
 			Terms{Ties: []Objective{ObjectiveRacks, ObjectiveSpread}}, FatePlaced, ObjectiveSpread, "a has fewer partitions of t"},
@@ -80,9 +87,11 @@ func TestDerive(t *testing.T) {
 		{"disputed", six, []Member{reads("a", "t", 0), reads("b", "t", 0), reads("c", "t")},
 			gives(map[string][]int32{"c": {0}}), 0, Terms{}, FatePlaced, ObjectiveOrder, "which two members claimed"},
 		{"nobody may have it", six, []Member{reads("a", "t")},
-			gives(nil, Unassigned{Topic: "t", Reason: ReasonIneligible}), 0, Terms{}, FateUnassigned, ObjectiveEligibility, "no member may have it"},
+			gives(nil, Unassigned{Topic: "t", Reason: ReasonIneligible}), 0, Terms{}, FateUnassigned,
+			ObjectiveEligibility, "no member is eligible"},
 		{"limit", six, []Member{reads("a", "t")},
-			gives(nil, Unassigned{Topic: "t", Reason: ReasonLimit}), 0, Terms{}, FateUnassigned, ObjectiveLimit, "as the limit allows"},
+			gives(nil, Unassigned{Topic: "t", Reason: ReasonLimit}), 0, Terms{}, FateUnassigned, ObjectiveLimit,
+			"has reached its partition limit"},
 		{"only draining", six, []Member{drains(reads("a", "t"))},
 			gives(nil, Unassigned{Topic: "t", Reason: ReasonDraining}), 0, Terms{}, FateUnassigned, ObjectiveDraining, "only draining members"},
 		{"nobody reads it", six, []Member{reads("a", "u")}, gives(nil), 0, Terms{}, FateUnassigned, ObjectiveSubscription, "no member subscribes to t"},
@@ -122,7 +131,8 @@ func TestDeriveLoads(t *testing.T) {
 	if a.Load != 6 || a.LoadThen != 2 || b.Load != 1 || b.Ratio != 0.5 || b.LoadThen != 5 || b.RatioThen != 2.5 || b.Effect != EffectBetter {
 		t.Errorf("%+v\n%+v", *a, *b)
 	}
-	if want := "With t-0, b would have weight 5 at capacity 2 instead of 1, and a weight 2 at capacity 1 instead of 6: loads would be more even than they are."; b.Says != want {
+	if want := "If b took t-0, it would have weight 5 at capacity 2 instead of 1, " +
+		"and a would have weight 2 at capacity 1 instead of 6. Loads would be more even."; b.Says != want {
 		t.Error(b.Says)
 	}
 }
@@ -167,7 +177,7 @@ func TestExplainCooperative(t *testing.T) {
 	}
 	e := explain()
 	if e.Fate != FateWithheld || e.For != "b" || e.Before != "a" || e.Owner != "" || !e.Derived || e.Decided != ObjectiveBalance ||
-		!strings.Contains(e.Why, "a still owns it and gives it up first; b gets it in the next round") {
+		!strings.Contains(e.Why, "a still owns it and must revoke it first; b gets it in the next round") {
 		t.Errorf("%+v", e)
 	}
 	g.Members[0].Owned[0].Partitions, g.Members[1].Expecting = []int32{0}, []TopicPartitions{{"t", []int32{1}}}

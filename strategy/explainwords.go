@@ -35,40 +35,45 @@ func (e *Explanation) sentence(d *derivation) string {
 		}
 		return fmt.Sprintf("%s moves from %s to %s%s.", name, from.Member, holder, e.relief(d))
 	case before >= 0:
-		return fmt.Sprintf("%s gets %s, as %s does not subscribe to %s any more%s.", holder, name, e.Members[before].Member, e.Topic, e.because(d))
+		return fmt.Sprintf("%s no longer subscribes to %s, so %s gets %s%s.",
+			e.Members[before].Member, e.Topic, holder, name, e.because(d))
 	case before == Disputed:
 		return fmt.Sprintf("%s gets %s, which two members claimed%s.", holder, name, e.because(d))
 	}
-	return fmt.Sprintf("%s gets %s, which nobody owned%s.", holder, name, e.because(d))
+	return fmt.Sprintf("%s gets %s, which had no owner%s.", holder, name, e.because(d))
 }
 
 // because compares the holder with its alternatives.
 func (e *Explanation) because(d *derivation) string {
 	holder := &e.Members[d.holder]
 	if d.others < 0 {
-		return ": no other member may have it" + e.tally(holder.Member)
+		return ": no other member can take it" + e.tally(holder.Member)
 	}
 	other := &e.Members[d.others]
 	switch e.Decided {
 	case ObjectiveBalance:
-		return fmt.Sprintf(": any other eligible member would make loads less even. The best alternative, %s, would "+
-			"have %s with it, compared with %s for %s without it",
-			other.Member, e.amount(other.LoadThen, other.Capacity), e.amount(holder.LoadThen, holder.Capacity), holder.Member)
+		return fmt.Sprintf(": giving it to any other eligible member would make loads less even. If it went to %s, "+
+			"the best alternative, %s would have %s and %s would have %s",
+			other.Member, other.Member, e.amount(other.LoadThen, other.Capacity),
+			holder.Member, e.amount(holder.LoadThen, holder.Capacity))
 	case ObjectiveMovement:
 		return fmt.Sprintf(": moving it to %s would not make loads more even", other.Member)
 	case ObjectivePreference:
-		return fmt.Sprintf(": %s would be as good for balance, and %s is preferred", other.Member, holder.Member)
+		return fmt.Sprintf(": loads would be equally even with %s, but %s is preferred", other.Member, holder.Member)
 	case ObjectiveRacks:
-		return fmt.Sprintf(": %s would be as good for balance, and %s is in a rack of the partition", other.Member, holder.Member)
+		return fmt.Sprintf(": loads would be equally even with %s, but %s is in the same rack as a replica",
+			other.Member, holder.Member)
 	case ObjectiveSpread:
-		return fmt.Sprintf(": %s would be as good for balance, and %s has fewer partitions of %s", other.Member, holder.Member, e.Topic)
+		return fmt.Sprintf(": loads would be equally even with %s, but %s has fewer partitions of %s",
+			other.Member, holder.Member, e.Topic)
 	case ObjectiveOrder:
-		return fmt.Sprintf(": %s would be as good, and the order of partitions and members decides", other.Member)
+		return fmt.Sprintf(": %s would be equally good, so the order of partitions and members breaks the tie",
+			other.Member)
 	}
 	if other.Effect == EffectBetter {
 		return fmt.Sprintf(", though loads would be more even with %s", other.Member)
 	}
-	return fmt.Sprintf(", though %s would be as good", other.Member)
+	return fmt.Sprintf(", though %s would be equally good", other.Member)
 }
 
 // relief compares the owner before with the holder.
@@ -76,12 +81,14 @@ func (e *Explanation) relief(d *derivation) string {
 	from, to := &e.Members[d.others], &e.Members[d.holder]
 	switch from.Effect {
 	case EffectWorse:
-		return fmt.Sprintf(", so that loads are more even: with it %s would have %s, and has %s; without it %s would have %s, and has %s", from.Member,
-			e.amount(from.LoadThen, from.Capacity), figure(from.Load), to.Member, e.amount(to.LoadThen, to.Capacity), figure(to.Load))
+		return fmt.Sprintf(" to even out loads. Without the move, %s would have %s instead of %s, "+
+			"and %s would have %s instead of %s",
+			from.Member, e.amount(from.LoadThen, from.Capacity), figure(from.Load),
+			to.Member, e.amount(to.LoadThen, to.Capacity), figure(to.Load))
 	case EffectBetter:
 		return ", though loads would be more even if it had stayed"
 	}
-	return ", though loads would be as even if it had stayed"
+	return ", though loads would be equally even if it had stayed"
 }
 
 // lacking is why nobody has the partition.
@@ -89,20 +96,20 @@ func (e *Explanation) lacking() string {
 	name := e.name()
 	switch e.Decided {
 	case ObjectiveSubscription:
-		return fmt.Sprintf("Nobody gets %s: no member subscribes to %s.", name, e.Topic)
+		return fmt.Sprintf("%s is unassigned: no member subscribes to %s.", name, e.Topic)
 	case ObjectiveEligibility:
-		return fmt.Sprintf("Nobody gets %s: no member may have it by the rules of %s.", name, e.Assignor)
+		return fmt.Sprintf("%s is unassigned: no member is eligible under the rules of %s.", name, e.Assignor)
 	case ObjectiveLimit:
-		return fmt.Sprintf("Nobody gets %s: every member that may have it has as many partitions as the limit allows.", name)
+		return fmt.Sprintf("%s is unassigned: every eligible member has reached its partition limit.", name)
 	case ObjectiveDraining:
-		return fmt.Sprintf("Nobody gets %s: only draining members may have it.", name)
+		return fmt.Sprintf("%s is unassigned: only draining members are eligible.", name)
 	case ObjectiveDispute:
-		return fmt.Sprintf("Nobody gets %s yet: two members claim it, and both have to give it up first.", name)
+		return fmt.Sprintf("%s is not assigned yet: two members claim it, and both must revoke it first.", name)
 	}
 	if e.Fate == FateWithheld && e.Before != "" {
-		return fmt.Sprintf("Nobody gets %s yet: %s still owns it, and gives it up first.", name, e.Before)
+		return fmt.Sprintf("%s is not assigned yet: %s still owns it and must revoke it first.", name, e.Before)
 	}
-	return fmt.Sprintf("Nobody gets %s, and %s does not say why.", name, e.Assignor)
+	return fmt.Sprintf("%s is unassigned, and %s gives no reason.", name, e.Assignor)
 }
 
 // about is what a member is to the partition.
@@ -112,19 +119,20 @@ func (e *Explanation) about(c *Candidate) string {
 	case holder != nil && holder.Member == c.Member:
 		return e.Why
 	case c.Barred != "":
-		return fmt.Sprintf("%s may not have %s: it %s.", c.Member, e.name(), e.barrier(c.Barred))
+		return fmt.Sprintf("%s cannot take %s: it %s.", c.Member, e.name(), e.barrier(c.Barred))
 	case holder == nil:
-		return fmt.Sprintf("%s subscribes to %s, and does not get %s.", c.Member, e.Topic, e.name())
+		return fmt.Sprintf("%s subscribes to %s but does not get %s.", c.Member, e.Topic, e.name())
 	}
-	result := "as even as they are, so a move would gain nothing"
+	result := "equally even, so the move would gain nothing"
 	switch c.Effect {
 	case EffectWorse:
-		result = "less even than they are"
+		result = "less even"
 	case EffectBetter:
-		result = "more even than they are"
+		result = "more even"
 	}
-	return fmt.Sprintf("With %s, %s would have %s instead of %s, and %s %s instead of %s: loads would be %s.", e.name(), c.Member,
-		e.amount(c.LoadThen, c.Capacity), figure(c.Load), holder.Member, e.amount(holder.LoadThen, holder.Capacity), figure(holder.Load), result)
+	return fmt.Sprintf("If %s took %s, it would have %s instead of %s, and %s would have %s instead of %s. "+
+		"Loads would be %s.", c.Member, e.name(), e.amount(c.LoadThen, c.Capacity), figure(c.Load),
+		holder.Member, e.amount(holder.LoadThen, holder.Capacity), figure(holder.Load), result)
 }
 
 // barrier is why a member may not have the partition, to stand behind "it" or "which".
@@ -133,15 +141,15 @@ func (e *Explanation) barrier(o Objective) string {
 	case ObjectiveSubscription:
 		return "does not subscribe to " + e.Topic
 	case ObjectiveEligibility:
-		return "is not eligible by the rules of " + e.Assignor
+		return "is not eligible under the rules of " + e.Assignor
 	case ObjectiveTogether:
-		return "may not have all that moves along with it"
+		return "cannot take all the partitions that must stay together"
 	case ObjectiveLimit:
-		return "has as many partitions as the limit allows"
+		return "has reached its partition limit"
 	case ObjectiveDraining:
 		return "is draining"
 	}
-	return "may not have it (" + string(o) + ")"
+	return "is excluded (" + string(o) + ")"
 }
 
 // tally counts why members other than the holder may not have the partition.
@@ -152,6 +160,7 @@ func (e *Explanation) tally(holder string) string {
 			count[c.Barred]++
 		}
 	}
+	const together = "cannot take all the partitions that must stay together"
 	var parts []string
 	for _, x := range []struct {
 		bar       Objective
@@ -159,8 +168,8 @@ func (e *Explanation) tally(holder string) string {
 	}{
 		{ObjectiveSubscription, "does not subscribe to " + e.Topic, "do not subscribe to " + e.Topic},
 		{ObjectiveEligibility, "is not eligible", "are not eligible"},
-		{ObjectiveTogether, "may not have all that moves along", "may not have all that moves along"},
-		{ObjectiveLimit, "is at the limit", "are at the limit"},
+		{ObjectiveTogether, together, together},
+		{ObjectiveLimit, "is at the partition limit", "are at the partition limit"},
 		{ObjectiveDraining, "is draining", "are draining"},
 	} {
 		switch n := count[x.bar]; n {
@@ -218,11 +227,14 @@ func (e *Explanation) sayWithheld() {
 	}
 	switch {
 	case e.With != nil:
-		e.Why += fmt.Sprintf(" It waits for %s, which moves along with it and is still owned by another member; %s gets both in the next round.", nameOf(*e.With), holder.Member)
+		e.Why += fmt.Sprintf(" It must move together with %s, which another member still owns; "+
+			"%s gets both in the next round.", nameOf(*e.With), holder.Member)
 	case e.Before == "":
-		e.Why += fmt.Sprintf(" Both that claim it give it up first; %s gets it in the next round.", holder.Member)
+		e.Why += fmt.Sprintf(" Both members that claim it must revoke it first; %s gets it in the next round.",
+			holder.Member)
 	default:
-		e.Why += fmt.Sprintf(" %s still owns it and gives it up first; %s gets it in the next round.", e.Before, holder.Member)
+		e.Why += fmt.Sprintf(" %s still owns it and must revoke it first; %s gets it in the next round.",
+			e.Before, holder.Member)
 	}
 	holder.Says = e.Why
 }

@@ -94,13 +94,14 @@ type Program struct {
 // Compile checks a source and compiles it. An error is an [*Error]. It takes no longer than milliseconds, whatever the source is.
 func Compile(source string, o Options) (p *Program, err error) {
 	if len(source) > MaxSource {
-		return nil, &Error{Position: o.At, Problem: fmt.Sprintf("the expression has %d bytes, %d are allowed", len(source), MaxSource)}
+		problem := fmt.Sprintf("the expression is %d bytes long; the limit is %d", len(source), MaxSource)
+		return nil, &Error{Position: o.At, Problem: problem}
 	}
 	if strings.TrimSpace(source) == "" {
-		return nil, &Error{Position: o.At, Problem: "the expression is empty", Hint: fmt.Sprintf("%s is wanted", o.Want)}
+		return nil, &Error{Position: o.At, Problem: "the expression is empty", Hint: "expected " + o.Want.String()}
 	}
 	if !utf8.ValidString(source) {
-		return nil, &Error{Position: o.At, Problem: "the expression is not UTF-8"}
+		return nil, &Error{Position: o.At, Problem: "the expression is not valid UTF-8"}
 	}
 	if e := checkNesting(source, o.At); e != nil {
 		return nil, e
@@ -266,7 +267,7 @@ func (k Kind) check(t reflect.Type, fromText string) (problem, hint string) {
 	case k == Key && (number || t.Kind() == reflect.Bool || t.Kind() == reflect.String):
 		return "", ""
 	}
-	problem = fmt.Sprintf("this gives %s; %s is wanted", typeName(t), k)
+	problem = fmt.Sprintf("expected %s, got %s", k, typeName(t))
 	switch {
 	case k == Number && t.Kind() == reflect.Bool:
 		hint = "did you mean (...) ? 1 : 0?"
@@ -275,7 +276,7 @@ func (k Kind) check(t reflect.Type, fromText string) (problem, hint string) {
 	case k == Bool && number:
 		hint = "did you mean (...) > 0?"
 	case k == Bool && t.Kind() == reflect.String:
-		hint = "compare it with something, as in (...) == \"x\""
+		hint = "use a comparison, as in (...) == \"x\""
 	}
 	return problem, hint
 }
@@ -300,7 +301,7 @@ func typeName(t reflect.Type) string {
 	}
 	switch {
 	case t.Kind() == reflect.Bool:
-		return "true or false"
+		return "a boolean"
 	case isNumber(t):
 		return "a number"
 	case t.Kind() == reflect.String:
@@ -310,7 +311,7 @@ func typeName(t reflect.Type) string {
 	case t.Kind() == reflect.Map:
 		return "a mapping"
 	case t.Kind() == reflect.Struct:
-		return "something with fields"
+		return "an object"
 	}
 	return t.String()
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // ErrBudget is found in the error of an evaluation that takes more steps than its evaluator has, or than [MaxSteps].
-var ErrBudget = errors.New("the budget of steps is spent")
+var ErrBudget = errors.New("evaluation exceeded its step budget")
 
 // DefaultBudget is how many steps an [Evaluator] has if nothing else is said: an evaluation is one, and each element that a loop
 // looks at. A step takes about 100 nanoseconds.
@@ -117,12 +117,12 @@ func (p *Program) failed(err error) error {
 }
 
 func (p *Program) wrong(what string) error {
-	return fault(p.source, p.at, 1, 0, fmt.Sprintf("this gave %s; %s is wanted", what, p.want), "")
+	return fault(p.source, p.at, 1, 0, fmt.Sprintf("expected %s, got %s", p.want, what), "")
 }
 
 // Unfit is the error for a number that this program gave and that its caller has no use for; wanted says what would be of use.
 func (p *Program) Unfit(x float64, wanted string) error {
-	return fault(p.source, p.at, 1, 0, fmt.Sprintf("this gave %v; %s is wanted", x, wanted), "")
+	return fault(p.source, p.at, 1, 0, fmt.Sprintf("expected %s, got %v", wanted, x), "")
 }
 
 // Bool evaluates a program that was compiled for Bool.
@@ -196,13 +196,13 @@ func number(result any) (float64, bool) {
 func shown(result any) string {
 	switch x := result.(type) {
 	case nil:
-		return "nothing"
+		return "nil"
 	case float64:
 		switch {
 		case math.IsNaN(x):
-			return "no number (such as 0/0)"
+			return "NaN (as from 0/0)"
 		case math.IsInf(x, 0):
-			return "an infinite number (such as 1/0)"
+			return "infinity (as from 1/0)"
 		}
 		return fmt.Sprint(x)
 	}

@@ -26,29 +26,31 @@ func explain(message string, o Options) (problem, hint string) {
 			names = append(names, f.Name)
 		}
 		if slices.Contains(o.Elsewhere, m[1]) {
-			return fmt.Sprintf("%q is not to be looked at here", m[1]), "there are " + strings.Join(fields(reflect.TypeOf(o.Env)), ", ")
+			available := strings.Join(fields(reflect.TypeOf(o.Env)), ", ")
+			return fmt.Sprintf("%q cannot be used here", m[1]), "available names: " + available
 		}
 		return fmt.Sprintf("unknown name %q", m[1]), meant(m[1], names, fields(reflect.TypeOf(o.Env)))
 	}
 	if m := unknownField.FindStringSubmatch(message); m != nil {
-		if plain := map[string]string{"float64": "a number", "int": "a number", "string": "text", "bool": "what is true or false"}[m[1]]; plain != "" {
-			return fmt.Sprintf("%s has no fields, so no %q", plain, m[2]), ""
+		scalars := map[string]string{"float64": "a number", "int": "a number", "string": "text", "bool": "a boolean"}
+		if plain := scalars[m[1]]; plain != "" {
+			return fmt.Sprintf("cannot read field %q: %s has no fields", m[2], plain), ""
 		}
 		name, t := owner(reflect.TypeOf(o.Env), "", m[1], 0)
 		if t != nil {
-			return fmt.Sprintf("%s has no %q", name, m[2]), meant(m[2], fields(t), fields(t))
+			return fmt.Sprintf("%s has no field %q", name, m[2]), meant(m[2], fields(t), fields(t))
 		}
 	}
 	if m := arguments.FindStringSubmatch(message); m != nil {
 		for _, f := range o.Functions {
 			if f.Name == m[1] {
-				return fmt.Sprintf("the arguments of %s do not fit", f.Name), "it is called as " + f.Usage
+				return "invalid arguments to " + f.Name, "usage: " + f.Usage
 			}
 		}
 	}
 	if m := mismatch.FindStringSubmatch(message); m != nil {
 		types := plainTypes(m[2])
-		return fmt.Sprintf("%s does not go with %s", m[1], types), conversion(m[1], types, o.fromText())
+		return fmt.Sprintf("cannot apply %s to %s", m[1], types), conversion(m[1], types, o.fromText())
 	}
 	switch {
 	case strings.HasSuffix(message, "integer divide by zero"), message == errZeroDivisor.Error():
@@ -63,7 +65,7 @@ func explain(message string, o Options) (problem, hint string) {
 		return plainTypes(message), conversion(operator, plainTypes(message), o.fromText())
 	}
 	if message == "unexpected token EOF" {
-		return "the expression ends too early", "a bracket or an operand is missing"
+		return "unexpected end of expression", "a bracket or an operand is missing"
 	}
 	return strings.ReplaceAll(plainTypes(message), "compilation failed: ", ""), ""
 }
@@ -74,13 +76,13 @@ func conversion(operator, types, fromText string) string {
 	text, number := strings.Contains(types, "text"), strings.Contains(types, "number")
 	switch {
 	case text && number:
-		return "make a number of text with " + fromText + ", or text of a number with string(...)"
-	case text && strings.Contains(types, "true or false"):
+		return "convert text to a number with " + fromText + ", or a number to text with string(...)"
+	case text && strings.Contains(types, "boolean"):
 		return `compare text with text, as in (...) == "true"`
 	case operator == "%":
 		return "% takes whole numbers; use int(...)"
 	case text && (operator == "in" || operator == "contains"):
-		return "write x in list for an element, and text contains x for a part of a text"
+		return "use \"x in list\" to find an element, or \"text contains x\" to find a substring"
 	}
 	return ""
 }
@@ -88,7 +90,8 @@ func conversion(operator, types, fromText string) string {
 // plainTypes replaces the names of Go's types that the compiler may mention.
 func plainTypes(text string) string {
 	for _, pair := range [][2]string{
-		{"float64", "number"}, {"int", "number"}, {"string", "text"}, {"bool", "true or false"}, {"interface {}", "anything"}, {"unknown", "anything"},
+		{"float64", "number"}, {"int", "number"}, {"string", "text"}, {"bool", "boolean"},
+		{"interface {}", "anything"}, {"unknown", "anything"},
 	} {
 		text = regexp.MustCompile(`\b`+regexp.QuoteMeta(pair[0])+`(?:\b|$)`).ReplaceAllString(text, pair[1])
 	}
@@ -100,7 +103,7 @@ func meant(written string, names, listed []string) string {
 	if best := suggest.Nearest(written, names); best != "" {
 		return fmt.Sprintf("did you mean %q?", best)
 	}
-	return "there are " + strings.Join(listed, ", ")
+	return "available names: " + strings.Join(listed, ", ")
 }
 
 // fields lists the names that expressions know the fields of a struct by, sorted.

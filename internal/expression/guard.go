@@ -95,7 +95,7 @@ func (g *guard) Visit(n *ast.Node) {
 	switch node := (*n).(type) {
 	case *ast.IdentifierNode:
 		if node.Value == "$env" {
-			g.refuse(node, "$env is not allowed", "name the variable itself")
+			g.refuse(node, "$env is not allowed", "use the variable's name directly")
 		}
 		g.looks[node.Value]++
 	case *ast.VariableDeclaratorNode:
@@ -109,7 +109,7 @@ func (g *guard) Visit(n *ast.Node) {
 	case *ast.PairNode:
 		g.element(node.Value)
 	case *ast.BytesNode:
-		g.refuse(node, "bytes are not allowed", `write text, "..."`)
+		g.refuse(node, "byte literals are not allowed", `use quoted text, as in "abc"`)
 	case *ast.CallNode:
 		g.call(node)
 	case *ast.BuiltinNode:
@@ -165,7 +165,7 @@ func path(n ast.Node) string {
 // element checks what a list or a mapping is made of.
 func (g *guard) element(n ast.Node) {
 	if !isScalar(n.Type()) && !written(n) {
-		g.refuse(n, "a list or mapping is made of numbers, text, true and false, or is written out", "")
+		g.refuse(n, "elements of a list or mapping must be numbers, text, booleans or literals", "")
 	}
 }
 
@@ -221,11 +221,11 @@ func (g *guard) builtin(n *ast.BuiltinNode) {
 		}
 	case "string":
 		if len(n.Arguments) == 1 && !isScalar(n.Arguments[0].Type()) {
-			g.refuse(n, "string takes a number, text, or true or false", "")
+			g.refuse(n, "string takes a number, text or a boolean", "")
 		}
 	case "map":
 		if body, ok := n.Arguments[len(n.Arguments)-1].(*ast.PredicateNode); ok && !isScalar(body.Node.Type()) {
-			g.refuse(n, "map has to give a number, text, or true or false for each element", "")
+			g.refuse(n, "map must return a number, text or a boolean for each element", "")
 		}
 	}
 }
@@ -242,7 +242,7 @@ func (g *guard) binary(node *ast.BinaryNode) {
 			g.mismatch(node, node.Left, list.Nodes[0])
 		}
 		if t := node.Right.Type(); t.Kind() == reflect.Pointer || t.Kind() == reflect.Struct {
-			g.refuse(node, "in does not look at fields", "test the field with != nil")
+			g.refuse(node, `"in" cannot test whether an object has a field`, "test the field with != nil")
 		}
 		if r, ok := node.Right.(*ast.BinaryNode); ok && r.Operator == ".." && g.offset == r.Location().From && g.problem == rangeProblem {
 			g.problem = ""
@@ -255,7 +255,7 @@ func (g *guard) binary(node *ast.BinaryNode) {
 func (g *guard) mismatch(n *ast.BinaryNode, left, right ast.Node) {
 	if differ(left, right) {
 		types := typeName(presentType(left)) + " and " + typeName(presentType(right))
-		g.refuse(n, n.Operator+" does not go with "+types, conversion(n.Operator, types, g.fromText))
+		g.refuse(n, "cannot apply "+n.Operator+" to "+types, conversion(n.Operator, types, g.fromText))
 	}
 }
 
@@ -272,14 +272,15 @@ func presentType(n ast.Node) reflect.Type {
 	return n.Type()
 }
 
-const rangeProblem = "a range stands behind \"in\" only"
+const rangeProblem = `a range is allowed only after "in"`
 
 // span notes a range as a problem, which it is not if it turns out to stand behind "in".
 func (g *guard) span(n *ast.BinaryNode) {
 	from, ok := n.Left.(*ast.IntegerNode)
 	to, too := n.Right.(*ast.IntegerNode)
 	if !ok || !too || to.Value-from.Value > maxRange || to.Value-from.Value < 0 {
-		g.refuse(n, fmt.Sprintf("a range has its bounds written out, rising, at most %d apart", maxRange), "compare with < and <= instead")
+		g.refuse(n, fmt.Sprintf("range bounds must be integer literals, in ascending order and at most %d apart",
+			maxRange), "compare with < and <= instead")
 		return
 	}
 	g.refuse(n, rangeProblem, "")

@@ -134,7 +134,7 @@ func (m missing) computed(n ast.Node) {
 		return ok && node.Node.Type().Kind() == reflect.Map && isScalar(node.Type())
 	}
 	if ast.Find(n, entry) != nil {
-		m.refuse(n, "this is never nil, even if a value in it is missing",
+		m.refuse(n, "this result is never nil, even if a value that it uses is missing",
 			`put ?? or != nil directly after that value, as in lower(value ?? "default")`)
 	}
 }

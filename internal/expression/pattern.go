@@ -35,7 +35,7 @@ func (p *patterns) Visit(n *ast.Node) {
 	}
 	text, ok := node.Right.(*ast.StringNode)
 	if !ok {
-		p.problem, p.hint = "the pattern of matches has to be written out", `as in x matches "^a.*"`
+		p.problem, p.hint = `the pattern after "matches" must be a literal`, `for example, x matches "^a.*"`
 		p.offset = node.Location().From
 		return
 	}
@@ -43,7 +43,7 @@ func (p *patterns) Visit(n *ast.Node) {
 	if parsed, err := syntax.Parse(text.Value, syntax.Perl); err != nil {
 		p.problem = err.Error()
 	} else if weigh(parsed) > maxPattern {
-		p.problem, p.hint = "the pattern is too large", "use smaller numbers of repetitions"
+		p.problem, p.hint = "the pattern is too large", "use smaller repetition counts"
 	}
 }
 

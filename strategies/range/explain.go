@@ -40,9 +40,9 @@ func (a Assignor) Explain(_ context.Context, g *strategy.Group, answer *strategy
 			"order%s, and this partition would go to %s.",
 			holder.Member, e.Topic, e.Partition, e.Topic, cut, t.Group.Members[part[of.Partition]].ID)
 	} else {
-		e.Why = fmt.Sprintf("%s has %s-%d because it is in its range: %s is number %d of the %d members that share "+
-			"the %d partitions of %s in order%s. Previous owners and loads are ignored.",
-			holder.Member, e.Topic, e.Partition, holder.Member, place+1, len(readers), len(part), e.Topic, cut)
+		e.Why = fmt.Sprintf("%s has %s-%d because the partition is in its range. The %d partitions of %s are split "+
+			"into ranges in member order%s, and %s is member %d of %d. Previous owners and loads are ignored.",
+			holder.Member, e.Topic, e.Partition, len(part), e.Topic, cut, holder.Member, place+1, len(readers))
 	}
 	holder.Says = e.Why
 	return e, nil

@@ -240,7 +240,7 @@ func brief(n float64) string {
 func (x *explainer) eligibleSays() {
 	for m := range x.e.Members {
 		if c := &x.e.Members[m]; c.Barred == strategy.ObjectiveEligibility {
-			c.Says = fmt.Sprintf("%s may not have %s-%d, because the eligible rule is false: %s.",
+			c.Says = fmt.Sprintf("%s cannot take %s-%d because the eligible rule is false: %s.",
 				c.Member, x.e.Topic, x.e.Partition,
 				strings.Join(strings.Fields(x.config.Eligible), " "))
 		}

@@ -24,13 +24,14 @@ func (x *explainer) correct() {
 		x.say(strategy.ObjectiveTogether, "%s has %s, because it has the partitions that must stay together with it.",
 			x.name(x.holder), x.partition())
 	case weighted.Made:
-		x.say(strategy.ObjectiveLimit, "%s gets %s. Under the limit, this made room for another partition that fits "+
-			"only with the previous owner.", x.name(x.holder), x.partition())
+		x.say(strategy.ObjectiveLimit, "%s gets %s. This keeps the previous owner within its limit while it takes "+
+			"another partition that fits nowhere else.", x.name(x.holder), x.partition())
 	case weighted.Shed, weighted.Swapped, weighted.Chained, weighted.Divided:
-		x.say(strategy.ObjectiveBalance, "%s moves from %s to %s, as %s had more than its share%s.%s", x.partition(), x.name(m.Giver), x.name(m.To), x.name(m.Member),
-			how(m.Reason), x.loads(m))
+		x.say(strategy.ObjectiveBalance, "%s moves from %s to %s because %s had more than its share.%s%s",
+			x.partition(), x.name(m.Giver), x.name(m.To), x.name(m.Member), how(m.Reason), x.loads(m))
 	case weighted.Pulled:
-		x.say(strategy.ObjectiveBalance, "%s moves from %s to %s, as %s had less than its share.%s", x.partition(), x.name(m.Giver), x.name(m.To), x.name(m.Member), x.loads(m))
+		x.say(strategy.ObjectiveBalance, "%s moves from %s to %s because %s had less than its share.%s",
+			x.partition(), x.name(m.Giver), x.name(m.To), x.name(m.Member), x.loads(m))
 	case weighted.Returned:
 		x.say(strategy.ObjectiveMovement, "%s goes to %s, so that another partition can stay with its owner.", x.partition(), x.name(m.To))
 	default:
@@ -45,11 +46,11 @@ func (x *explainer) correct() {
 func how(r weighted.Reason) string {
 	switch r {
 	case weighted.Swapped:
-		return ", and got a lighter partition in return"
+		return " It got a lighter partition in return."
 	case weighted.Chained:
-		return ", and the new owner passed on another partition"
+		return " The new owner passed another partition on."
 	case weighted.Divided:
-		return ", and the partitions of both members were redistributed"
+		return " The partitions of both members were redistributed."
 	}
 	return ""
 }

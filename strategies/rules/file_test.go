@@ -38,7 +38,7 @@ func TestFileIsReplaced(t *testing.T) {
 	}{
 		{func() {}, "a[2] b[1] limit[0]", ""},
 		{func() { write("name: r\neligible: member.id == \"b\"\n") }, "a[] b[0 1 2]", "rules reloaded"},
-		{func() { write("name: r\neligible: member.idd == \"a\"\n") }, "a[] b[0 1 2]", `member has no \"idd\"`},
+		{func() { write("name: r\neligible: member.idd == \"a\"\n") }, "a[] b[0 1 2]", `member has no field \"idd\"`},
 		{func() {}, "a[] b[0 1 2]", ""},
 		{func() { write("name: r\nwire: other\n") }, "a[] b[0 1 2]", `the wire name is now \"other\"`},
 		{func() { _ = os.Remove(path) }, "a[] b[0 1 2]", "keeping the old rules"},

@@ -229,17 +229,22 @@ func TestBadResults(t *testing.T) {
 		config rules.Config
 		want   string
 	}{
-		{rules.Config{Weight: `1 / partition.number`}, `for partition t-0: 1:1: weight: this gave an infinite number (such as 1/0)`},
-		{rules.Config{Weight: `partition.number / partition.number`}, `no number (such as 0/0)`},
-		{rules.Config{Weight: `-partition.number`}, `for partition t-1: 1:1: weight: this gave -1; a number from 0 to 1e+100 is wanted`},
-		{rules.Config{Weight: `1e200`}, `weight: this gave 1e+200`},
-		{rules.Config{Limit: `group.members - 3`}, `for member "a": 1:1: limit: this gave -1; a number from 0 is wanted`},
-		{rules.Config{Capacity: `-1`}, `for member "a": 1:1: capacity: this gave -1; a number from 0 is wanted`},
-		{rules.Config{Capacity: `1 / (group.members - 2)`}, `for member "a": 1:1: capacity: this gave an infinite number`},
-		{rules.Config{Prefer: `1001`}, `for member "a", partition t-0: 1:1: prefer: this gave 1001; a number from -1000 to 1000 is wanted`},
+		{rules.Config{Weight: `1 / partition.number`},
+			`for partition t-0: 1:1: weight: expected a number, got infinity (as from 1/0)`},
+		{rules.Config{Weight: `partition.number / partition.number`}, `NaN (as from 0/0)`},
+		{rules.Config{Weight: `-partition.number`},
+			`for partition t-1: 1:1: weight: expected a number from 0 to 1e+100, got -1`},
+		{rules.Config{Weight: `1e200`}, `weight: expected a number from 0 to 1e+100, got 1e+200`},
+		{rules.Config{Limit: `group.members - 3`},
+			`for member "a": 1:1: limit: expected a number of at least 0, got -1`},
+		{rules.Config{Capacity: `-1`}, `for member "a": 1:1: capacity: expected a number of at least 0, got -1`},
+		{rules.Config{Capacity: `1 / (group.members - 2)`},
+			`for member "a": 1:1: capacity: expected a number, got infinity`},
+		{rules.Config{Prefer: `1001`},
+			`for member "a", partition t-0: 1:1: prefer: expected a number from -1000 to 1000, got 1001`},
 		{rules.Config{Eligible: `partition.racks[0] == "x"`}, `for member "a", partition t-0: 1:16: eligible: index out of range`},
 		{rules.Config{Together: `split(partition.topic, ".")[2]`}, `for partition t-0: 1:28: together: index out of range`},
-		{rules.Config{Eligible: `partition.number > 0`, Budget: 2}, `the budget of steps is spent`},
+		{rules.Config{Eligible: `partition.number > 0`, Budget: 2}, `evaluation exceeded its step budget`},
 	} {
 		_, err := mustNew(t, c.config).Assign(t.Context(), group(map[string]string{"a": "1", "b": "2"}, 1, 1, 1))
 		if err == nil || !strings.Contains(err.Error(), c.want) {

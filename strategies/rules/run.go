@@ -59,7 +59,7 @@ func check(rule *expression.Program, x, least, most float64) error {
 	case x >= least && x <= most:
 		return nil
 	case most == math.MaxFloat64:
-		return rule.Unfit(x, fmt.Sprintf("a number from %v", least))
+		return rule.Unfit(x, fmt.Sprintf("a number of at least %v", least))
 	}
 	return rule.Unfit(x, fmt.Sprintf("a number from %v to %v", least, most))
 }

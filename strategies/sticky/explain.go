@@ -33,7 +33,7 @@ func (a Assignor) Explain(_ context.Context, g *strategy.Group, answer *strategy
 		say(strategy.ObjectiveHosts,
 			"Either balancing the hosts (by the label %s) takes priority, or other partitions move with it.", a.Host)
 	case a.Tolerance > 0:
-		say(strategy.ObjectiveTolerance, "The tolerance lets loads be off by %d to save moves.", a.Tolerance)
+		say(strategy.ObjectiveTolerance, "The tolerance allows an imbalance of %d to avoid moves.", a.Tolerance)
 	case e.Fate == strategy.FatePlaced || e.Fate == strategy.FateForced:
 		say(strategy.ObjectiveOrder,
 			"Racks, topic spread and partition order are optimized across all partitions, not for this one alone.")
