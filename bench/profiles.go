@@ -35,12 +35,12 @@ func Profiles() []Workload {
 	simple("surge", deploys+"; Kubernetes Deployments default to a maxSurge of 25%",
 		"40 members, 200 partitions: a deploy starts 25% extra pods and stops old pods as new ones become ready", surge)
 	simple("autoscale/any", "kedacore/keda #7517, #7577",
-		"126 partitions: the group scales from 20 to 60 members and back within a day", autoscaleAny)
+		"20 to 60 members, 126 partitions: the group scales up and back down within a day", autoscaleAny)
 	simple("autoscale/divisors", "kedacore/keda #7517, #7577",
-		"126 partitions: the group scales from 21 to 63 members and back within a day, using only sizes "+
+		"21 to 63 members, 126 partitions: the group scales up and back down within a day, using only sizes "+
 			"that divide 126", autoscaleDivisors)
 	simple("crash", "SOSP'21, Shard Manager; OSDI'23, Conveyor",
-		"40 members, 200 partitions: a year with one crash per 1,000 planned stops, each detected by "+
+		"40 members, 200 partitions: a year with one crash per thousand planned stops, each detected by "+
 			"a session timeout", crashes)
 	simple("flapper", "ClickHouse/ClickHouse #33433",
 		"20 members, 200 partitions: one member leaves and rejoins every 8 to 9 s", flapper)

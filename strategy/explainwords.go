@@ -52,9 +52,9 @@ func (e *Explanation) because(d *derivation) string {
 	other := &e.Members[d.others]
 	switch e.Decided {
 	case ObjectiveBalance:
-		return fmt.Sprintf(": giving it to any other eligible member would make loads less even. If it went to %s, "+
-			"the best alternative, %s would have %s and %s would have %s",
-			other.Member, other.Member, e.amount(other.LoadThen, other.Capacity),
+		return fmt.Sprintf(": giving it to any other eligible member would make loads less even. "+
+			"In the best alternative, %s would have %s and %s would have %s",
+			other.Member, e.amount(other.LoadThen, other.Capacity),
 			holder.Member, e.amount(holder.LoadThen, holder.Capacity))
 	case ObjectiveMovement:
 		return fmt.Sprintf(": moving it to %s would not make loads more even", other.Member)
