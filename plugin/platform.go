@@ -44,7 +44,7 @@ func platformOf(f io.ReaderAt) (string, error) {
 	case n >= 8 && binary.BigEndian.Uint32(head) == macho.MagicFat:
 		return "", errors.New("it is a universal binary for several platforms; extract one with lipo -thin")
 	default:
-		return "", errors.New("it is not a Linux, macOS or Windows executable, or a script that begins with #!")
+		return "", errors.New("it is not a Linux, macOS or Windows executable, or a script with a #! line")
 	}
 	if os == "" || arch == "" {
 		return "", errors.New("it is an executable for an unknown platform")

@@ -18,11 +18,10 @@ const (
 	RulePartition    Rule = "partition"    // every partition exists in its topic
 	RuleSubscription Rule = "subscription" // members get only topics that they subscribe to
 	RuleOnce         Rule = "once"         // no partition is listed twice
-	// every subscribed partition is assigned or in Unassigned
-	RuleComplete Rule = "complete"
-	RuleReason   Rule = "reason" // Unassigned has no assigned partition or false reason
-	RuleOrder    Rule = "order"  // lists are sorted and have no empty topics
-	RuleOwned    Rule = "owned"  // cooperative: no member gets a partition another owns
+	RuleComplete     Rule = "complete"     // each subscribed partition is assigned or in Unassigned
+	RuleReason       Rule = "reason"       // Unassigned has no assigned partition or false reason
+	RuleOrder        Rule = "order"        // lists are sorted and have no empty topics
+	RuleOwned        Rule = "owned"        // cooperative: no member gets a partition another owns
 )
 
 // A Violation describes one place where an assignment breaks a rule.

@@ -63,7 +63,7 @@ const maxName = 63 - len(versionSuffix)
 func checkName(field, name string) error {
 	switch {
 	case len(name) > maxName:
-		return fmt.Errorf("Config.%s is too long: %d bytes, the maximum is %d", field, len(name), maxName)
+		return fmt.Errorf("the name in Config.%s has %d bytes; the maximum is %d", field, len(name), maxName)
 	case !utf8.ValidString(name) || strings.ContainsRune(name, 0):
 		return fmt.Errorf("invalid Config.%s %q: must be valid UTF-8 without NUL bytes", field, name)
 	}

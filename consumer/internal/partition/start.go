@@ -104,7 +104,8 @@ func (o *Options) logUncommitted(start callbacks.Start, parts ...strategy.TopicP
 	args := []any{"partitions", Ranges(strategy.ByTopic(parts)), "start", start.From.String()}
 	if start.From == callbacks.FromOffset {
 		args = append(args, "offset", start.Offset)
-	} else if start.From == callbacks.FromTimestamp {
+	}
+	if start.From == callbacks.FromTimestamp {
 		args = append(args, "timestamp", start.Time)
 	}
 	o.Log.Info("no committed offset; using the default start", args...)

@@ -109,7 +109,8 @@ func TestDialErrors(t *testing.T) {
 		says string
 	}{
 		"nobody there": {embeddedtest.Nobody(t), nil, ErrUnreachable, "cannot be reached: connection refused"},
-		"unknown host": {"nosuch.invalid:9092", nil, ErrUnreachable, "cannot be resolved: "},
+		// The resolver rejects this name without asking a DNS server.
+		"unknown host": {"no..such:9092", nil, ErrUnreachable, "cannot be resolved: "},
 		"hangs": {listen(t, hang), []string{"--timeout", "300ms"}, ErrSilent, "accepted the connection but " +
 			"did not respond within 300ms (--timeout); check that it is a Kafka broker; if it uses TLS, add --tls"},
 		"hangs with TLS": {listen(t, hang), []string{"--timeout", "300ms", "--tls"}, ErrSilent,

@@ -110,7 +110,7 @@ func (x *Account) grid(names *output.Names, v View) *output.Grid {
 	if x.Loads != "partitions" {
 		unit = "WEIGHT"
 	}
-	g := &output.Grid{Columns: []output.Column{{Title: "MEMBER"}, {Title: "MAY HAVE IT"}}}
+	g := &output.Grid{Columns: []output.Column{{Title: "MEMBER"}, {Title: "ELIGIBLE"}}}
 	column := func(title, group string) {
 		g.Columns = append(g.Columns, output.Column{Title: title, Group: group, Right: true})
 	}
@@ -135,7 +135,7 @@ func (x *Account) grid(names *output.Names, v View) *output.Grid {
 		column("OF TOPIC", "")
 		column("RACK", "")
 	}
-	g.Columns = append(g.Columns, output.Column{Title: "LOADS THEN"})
+	g.Columns = append(g.Columns, output.Column{Title: "IF MOVED"})
 	g.Legend = legend
 	shown, rest := x.selected(v)
 	for _, c := range shown {
@@ -269,8 +269,8 @@ func summary(rest []*strategy.Candidate) string {
 
 // legend explains the columns of the table of members.
 var legend = output.Legend{
-	"RATIO":      "load divided by capacity",
-	"PREFER":     "the strategy's preference for this member; higher is better",
-	"OF TOPIC":   "the member's partitions of this topic",
-	"LOADS THEN": "the group's balance if the partition moved to this member",
+	"RATIO":    "load divided by capacity",
+	"PREFER":   "the strategy's preference for this member; higher is better",
+	"OF TOPIC": "the member's partitions of this topic",
+	"IF MOVED": "the group's balance if the partition moved to this member",
 }
