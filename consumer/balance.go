@@ -153,7 +153,7 @@ func (s *saramaStrategy) decode(members map[string]sarama.ConsumerGroupMemberMet
 	}
 	join := protocol.DecodeJoin(s.name, list)
 	for _, r := range join.Remarks {
-		slog.Warn("a member's metadata is odd", "assignor", s.name, "remark", r.String())
+		slog.Warn("a member sent unusual subscription metadata", "assignor", s.name, "remark", r.String())
 	}
 	return join, nil
 }
@@ -259,7 +259,7 @@ func listPartitions(topics map[string][]int32) []strategy.TopicPartitions {
 
 func (s *saramaStrategy) warn(what string, err error) {
 	if err != nil {
-		slog.Warn("user data is left out", "assignor", s.name, "of", what, "error", err)
+		slog.Warn("user data was not sent", "assignor", s.name, "of", what, "error", err)
 	}
 }
 

@@ -122,7 +122,7 @@ func overlap(ranges []Range) error {
 				continue
 			}
 			twice := func(p int32) error {
-				return &RangeError{Topic: a.Topic, Partition: p, Err: fmt.Errorf("%w: two ranges have it", ErrRange)}
+				return &RangeError{Topic: a.Topic, Partition: p, Err: fmt.Errorf("%w: it is in two ranges", ErrRange)}
 			}
 			if a.Partitions == nil || b.Partitions == nil {
 				errs = append(errs, twice(-1))

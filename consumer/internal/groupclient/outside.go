@@ -40,7 +40,8 @@ func (l *Client) CommitOutside(ctx context.Context, offsets []wire.Offset) ([]wi
 		}
 		select {
 		case <-ctx.Done():
-			err := fmt.Errorf("the coordinator has not answered to the commit of %d offsets: %w", len(left), context.Cause(ctx))
+			err := fmt.Errorf("the coordinator did not respond to a commit of %d offsets: %w", len(left),
+				context.Cause(ctx))
 			if last != nil {
 				err = fmt.Errorf("%w; before that: %w", err, last)
 			}

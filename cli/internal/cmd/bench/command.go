@@ -127,8 +127,10 @@ func (o *options) addFlags(cmd *cobra.Command) {
 // completeWorkloads lists what there is, behind what is written before the last comma.
 func completeWorkloads(_ *cobra.Command, _ []string, written string) ([]string, cobra.ShellCompDirective) {
 	before := written[:strings.LastIndexByte(written, ',')+1]
-	out := []string{before + all + "\teverything", before + profiles + "\tchurn as it is told of production", before +
-		"\tproduction-like workloads"}
+	out := []string{
+		before + all + "\teverything", before + profiles + "\tproduction-like workloads",
+		before + "grid\tgroups of all sizes",
+	}
 	for _, w := range bench.Profiles() {
 		out = append(out, before+w.Name+"\t"+w.Summary)
 	}

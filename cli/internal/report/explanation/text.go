@@ -135,7 +135,7 @@ func (x *Account) grid(names *output.Names, v View) *output.Grid {
 		column("OF TOPIC", "")
 		column("RACK", "")
 	}
-	g.Columns = append(g.Columns, output.Column{Title: "IF MOVED"})
+	g.Columns = append(g.Columns, output.Column{Title: "BALANCE"})
 	g.Legend = legend
 	shown, rest := x.selected(v)
 	for _, c := range shown {
@@ -272,5 +272,5 @@ var legend = output.Legend{
 	"RATIO":    "load divided by capacity",
 	"PREFER":   "the strategy's preference for this member; higher is better",
 	"OF TOPIC": "the member's partitions of this topic",
-	"IF MOVED": "the group's balance if the partition moved to this member",
+	"BALANCE":  "the group's balance if the partition moved to this member",
 }
