@@ -182,7 +182,7 @@ func listTopics(topics map[string][]int32) (list []strategy.Topic, sparse map[st
 func (s *saramaStrategy) AssignmentData(member string, topics map[string][]int32, generation int32) ([]byte, error) {
 	if s.name == protocol.StickyName { // some clients send this back when they join again
 		data, err := protocol.AppendSticky(nil, listPartitions(topics), generation)
-		s.warn("what a member is sent", err)
+		s.warn("assignment", err)
 		return data, nil
 	}
 	s.mu.Lock()
@@ -201,14 +201,14 @@ func (s *saramaStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
 			return nil, nil
 		}
 		data, err := protocol.AppendSticky(nil, last.Partitions, last.Generation)
-		s.warn("what was owned", err)
+		s.warn("owned partitions", err)
 		return data, nil
 	}
 	var own []byte
 	s.guard("UserData", func() {
 		var err error
 		own, err = strategy.UserDataFor(s.assignor, slices.Sorted(slices.Values(topics)))
-		s.warn("the assignor's user data", err)
+		s.warn("assignor", err)
 	})
 	if data := s.envelope(own); data != nil {
 		return data, nil
@@ -225,7 +225,7 @@ func (s *saramaStrategy) OnAssignment(assignment *sarama.ConsumerGroupMemberAssi
 	if s.name != protocol.StickyName {
 		r.UserData = assignment.UserData
 		if u, ok, err := protocol.DecodeUserData(assignment.UserData); ok {
-			s.warn("the leader's user data", err)
+			s.warn("leader", err)
 			r.UserData = u.Assignor
 		}
 	}
@@ -242,7 +242,7 @@ func (s *saramaStrategy) envelope(own []byte) []byte {
 	}
 	u := protocol.UserData{Assignor: own}
 	data, err := u.AppendBinary(nil)
-	s.warn("the assignor's user data", err)
+	s.warn("assignor", err)
 	return data
 }
 
@@ -259,7 +259,7 @@ func listPartitions(topics map[string][]int32) []strategy.TopicPartitions {
 
 func (s *saramaStrategy) warn(what string, err error) {
 	if err != nil {
-		slog.Warn("user data was not sent", "assignor", s.name, "of", what, "error", err)
+		slog.Warn("skipping invalid user data", "assignor", s.name, "part", what, "error", err)
 	}
 }
 

@@ -49,7 +49,7 @@ func troubleLine(err error, failed, recovered string, args ...any) logLine {
 // plainReasons reword the reasons of some causes for the log. Traces store the
 // reasons themselves, so those cannot change.
 var plainReasons = map[string]string{
-	"announced":         "second round: moving the partitions that the first announced",
+	"announced":         "second round: carrying out the announced moves",
 	"follow_up":         "second round: reassigning the revoked partitions",
 	"follow_up_missing": "the expected second round did not start",
 	"interrupted":       "the previous rebalance was interrupted",

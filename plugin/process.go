@@ -186,7 +186,7 @@ func notExecuted(path string, err error) error {
 	}
 	switch {
 	case errors.Is(err, syscall.ENOEXEC):
-		return fmt.Errorf("%w: it is %s, but this platform is %s", err, fileKind(path), Platform())
+		return fmt.Errorf("%w: the file is %s, but this host is %s", err, fileKind(path), Platform())
 	case errors.Is(err, syscall.EACCES):
 		return fmt.Errorf("%w: the folder that plugins are copied to may be mounted noexec; set another one with Config.Private or TMPDIR", err)
 	case errors.Is(err, syscall.ENOENT):

@@ -1,5 +1,6 @@
 // Command quickstart is the README's consumer. It reads the topic orders with an
-// assignor of its own, until Ctrl-C. Its arguments are the brokers' addresses.
+// assignor of its own, until Ctrl-C or SIGTERM. Its arguments are the brokers'
+// addresses.
 package main
 
 import (
@@ -8,6 +9,7 @@ import (
 	"log"
 	"os"
 	"os/signal"
+	"syscall"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
@@ -60,7 +62,7 @@ func consume(stop context.Context, brokers []string) error {
 }
 
 func main() {
-	stop, cancel := signal.NotifyContext(context.Background(), os.Interrupt)
+	stop, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := consume(stop, os.Args[1:])
 	if cancel(); err != nil {
 		log.Fatal(err)

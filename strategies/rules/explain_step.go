@@ -24,8 +24,8 @@ func (x *explainer) correct() {
 		x.say(strategy.ObjectiveTogether, "%s has %s, because it has the partitions that must stay together with it.",
 			x.name(x.holder), x.partition())
 	case weighted.Made:
-		x.say(strategy.ObjectiveLimit, "%s gets %s. This keeps the previous owner within its limit while it takes "+
-			"another partition that fits nowhere else.", x.name(x.holder), x.partition())
+		x.say(strategy.ObjectiveLimit, "%s gets %s, to make room within another member's limit for a partition "+
+			"that fits nowhere else.", x.name(x.holder), x.partition())
 	case weighted.Shed, weighted.Swapped, weighted.Chained, weighted.Divided:
 		x.say(strategy.ObjectiveBalance, "%s moves from %s to %s because %s had more than its share.%s%s",
 			x.partition(), x.name(m.Giver), x.name(m.To), x.name(m.Member), how(m.Reason), x.loads(m))

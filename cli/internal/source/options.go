@@ -53,7 +53,7 @@ func (o *Options) AddGroupFlags(cmd *cobra.Command) {
 		"read the group from `FILE`: output of Kafka's tools, rpk or kafkactl, or a trace")
 	flags.StringVar(&o.Trace, "trace", "", "replay the trace in `FILE`")
 	flags.StringVarP(&o.Group, "group", "g", "",
-		"the `NAME` of the group; required with --brokers, and if --import or --trace has several groups")
+		"the `NAME` of the group, for --brokers, or if --import or --trace has several groups")
 	flags.StringVar(&o.Subscriptions, "subscriptions", "",
 		"with --import: assume that members subscribe to `all|owned` topics (default all)")
 	flags.StringVar(&o.Weights, "weights", "",

@@ -358,9 +358,9 @@ func TestErrorsExplain(t *testing.T) {
 		want       string
 	}{
 		{"TLS with somebody who speaks plainly", "HTTP/1.1 400 Bad Request\r\n\r\n", &secure, "turn Net.TLS off"},
-		{"TLS with a broker's plain port", "", &secure, "is that the port for TLS"},
-		{"without TLS on a port for TLS", "", client.Config(), "does that port want TLS?"},
-		{"without TLS on a port for TLS that says so", "\x15\x03\x03\x00\x02\x02\x50", client.Config(), "does that port want TLS?"},
+		{"TLS with a broker's plain port", "", &secure, "may not use TLS"},
+		{"without TLS on a port for TLS", "", client.Config(), "may require TLS"},
+		{"without TLS on a port for TLS that says so", "\x15\x03\x03\x00\x02\x02\x50", client.Config(), "may require TLS"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			arrived := make(chan groupclient.Delivery, 10)

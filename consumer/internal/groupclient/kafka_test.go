@@ -73,7 +73,7 @@ func TestKafka(t *testing.T) {
 	t.Run("TLS on plaintext", func(t *testing.T) {
 		conf := kafkaConfig()
 		conf.Net.TLS.Enable, conf.Net.TLS.Config = true, &tls.Config{ServerName: "localhost", MinVersion: tls.VersionTLS12}
-		if got := refused(t, conf, c.Addrs()[0]); !strings.Contains(got, "is that the port for TLS") {
+		if got := refused(t, conf, c.Addrs()[0]); !strings.Contains(got, "may not use TLS") {
 			t.Error(got)
 		}
 	})
@@ -175,8 +175,8 @@ func TestKafkaSecure(t *testing.T) {
 		change func(*sarama.Config)
 	}{
 		{"check Net.SASL", func(conf *sarama.Config) { conf.Net.SASL.Password = "wr0ng-pw" }},
-		{"no authority", func(conf *sarama.Config) { conf.Net.TLS.Config.RootCAs = x509.NewCertPool() }},
-		{"does that port want TLS?", func(conf *sarama.Config) { conf.Net.TLS.Enable = false }},
+		{"lacks the authority", func(conf *sarama.Config) { conf.Net.TLS.Config.RootCAs = x509.NewCertPool() }},
+		{"may require TLS", func(conf *sarama.Config) { conf.Net.TLS.Enable = false }},
 	} {
 		conf := secure()
 		test.change(conf)

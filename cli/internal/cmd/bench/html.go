@@ -127,7 +127,7 @@ func (b *book) ofAll() page.Table {
 		{Title: "Strategy"},
 		{Title: "Runs", Help: "Workloads times seeds."},
 		{Title: "Even", Help: "Runs with the best possible balance after every step."},
-		{Title: "Runs without unnecessary moves.", Help: "Runs in which nothing moved without need."},
+		{Title: "No excess", Help: "Runs without unnecessary moves."},
 		{Title: "Voluntary", Help: b.help("voluntary")},
 		{Title: "Excess", Help: b.help("excess")},
 		{Title: "Rounds", Help: b.help("rounds")},

@@ -222,7 +222,7 @@ func (r *report) when(t time.Time) string {
 
 // causes are those that a sentence is needed for.
 var causes = map[history.Cause]string{
-	history.Deleted: "deleted", history.Made: "created without members", history.Emptied: "the last members left",
+	history.Deleted: "deleted", history.Made: "created without members", history.Emptied: "the group became empty",
 	history.First:    "first known generation",
 	history.Switched: "assignor changed", history.Round: "follow-up rebalance for withheld partitions",
 	history.Unknown: "no visible change",

@@ -3,7 +3,7 @@ package page
 import "strconv"
 
 // A path is shapes of one class. Colours come with the class, so that they can
-// be others on dark pages and on terminal.
+// be others on dark pages and in print.
 type path struct {
 	Class string
 	D     string // the shapes
