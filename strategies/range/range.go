@@ -159,6 +159,7 @@ func init() {
 			},
 		})
 	}
-	register("range", "each topic in chunks of ⌈P/C⌉ partitions, members in order", false)
-	register("range-even", "each topic in even ranges, like Kafka's range assignor; rack-aware", true)
+	register("range",
+		"gives each member, in order, a chunk of each topic; the chunk size is partitions / members, rounded up", false)
+	register("range-even", "splits each topic into even ranges, like Kafka's range assignor; rack-aware", true)
 }

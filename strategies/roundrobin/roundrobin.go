@@ -69,7 +69,7 @@ func deal(part, readers []int32, next int32) int32 {
 
 func init() {
 	strategy.Register("roundrobin", strategy.Definition{
-		Summary: "all partitions to the members in turn, like Kafka's round-robin assignor",
+		Summary: "assigns all partitions to the members in turn, like Kafka's round-robin assignor",
 		New:     func(strategy.Spec) (strategy.Assignor, error) { return Assignor{}, nil },
 	})
 }

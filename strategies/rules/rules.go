@@ -50,7 +50,7 @@ type Assignor struct {
 
 func init() {
 	strategy.Register("rules", strategy.Definition{
-		Summary:  "rules from a file: eligibility, weights, capacities, preferences",
+		Summary:  "follows a file of rules for eligibility, weights, capacities and preferences",
 		Argument: "FILE",
 		New: func(s strategy.Spec) (strategy.Assignor, error) {
 			f, err := Open(s.Argument, nil)

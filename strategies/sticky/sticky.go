@@ -54,12 +54,12 @@ type Assignor struct {
 
 func init() {
 	strategy.Register("sticky", strategy.Definition{
-		Summary: "optimal balance, then fewest moves, then racks and topic spread",
+		Summary: "optimizes balance first, then the number of moves, then rack locality and topic spread",
 		Parameters: []strategy.Parameter{
-			{Name: "tolerance", Kind: strategy.KindInt, Default: "0", Summary: "how far a load may be from the " +
-				"optimum to save moves"},
-			{Name: "host", Kind: strategy.KindText, Default: "none", Summary: "member label that names the host, to " +
-				"balance hosts too"},
+			{Name: "tolerance", Kind: strategy.KindInt, Default: "0", Summary: "saves moves by letting a member's " +
+				"load differ from the optimum by this many partitions"},
+			{Name: "host", Kind: strategy.KindText, Default: "none", Summary: "the member label that holds the host " +
+				"name; if set, load is also balanced across hosts"},
 			{Name: "budget", Kind: strategy.KindInt, Default: strconv.Itoa(balance.DefaultBudget),
 				Summary: "limit on the solver's work, in steps"},
 		},

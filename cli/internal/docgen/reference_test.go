@@ -102,11 +102,14 @@ func strategiesPage(t *testing.T) string {
 	must(t, json.Unmarshal(out.Bytes(), &listing))
 
 	var page strings.Builder
-	page.WriteString("# Strategies\n\n`--strategy` and `strategy.Parse` take `NAME[:ARGUMENT][?PARAMETER[=VALUE]&...]`, as in `sticky?cooperative`. Quote it in a shell.\n")
+	page.WriteString("# Strategies\n\n`--strategy` and `strategy.Parse` take " +
+		"`NAME[:ARGUMENT][?PARAMETER[=VALUE]&...]`, as in `sticky?cooperative`. " +
+		"In a shell, put the specification in quotes.\n")
 	for _, s := range listing.Strategies {
 		fmt.Fprintf(&page, "\n## %s\n\n`%s`: %s.\n\n", s.Name, strings.TrimSuffix(s.Name+":"+s.Argument, ":"), s.Summary)
 		if s.Wire != "" {
-			fmt.Fprintf(&page, "Without parameters it is %s, and its name on the wire is `%s`.\n\n", s.Protocol, s.Wire)
+			fmt.Fprintf(&page, "By default, this strategy uses %s rebalancing. "+
+				"Members send its name to the coordinator as `%s`.\n\n", s.Protocol, s.Wire)
 		}
 		page.WriteString("| parameter | value | default | meaning |\n|---|---|---|---|\n")
 		for _, p := range s.Parameters {

@@ -51,14 +51,14 @@ var measures = []measure{
 		unlessBound(func(s *simulation.Step) int { return s.Metrics.Excess })},
 	{"FORCED", "partitions moved because their owner left or unsubscribed", moving, false,
 		count(func(s *simulation.Step) int { return s.Metrics.Forced })},
-	{"PLACED", "partitions assigned that had no owner before", moving, true,
+	{"PLACED", "previously unowned partitions that got an owner", moving, true,
 		count(func(s *simulation.Step) int { return s.Metrics.Placed })},
 	{"ROUNDS", "number of rebalances", moving, false, count(func(s *simulation.Step) int { return s.Rounds })},
 	{"UNASSIGNED", "partitions of subscribed topics that have no owner", violations,
 		true, badCount(func(s *simulation.Step) int { return s.Metrics.Unassigned })},
 	{"RACK MISSES", "partitions with no replica in their owner's rack", violations, true,
 		count(func(s *simulation.Step) int { return s.Metrics.RackMisses })},
-	{"MISPLACED", "partitions on a draining member that another member could take", violations, true,
+	{"MISPLACED", "a draining member's partitions that another member could take", violations, true,
 		badCount(func(s *simulation.Step) int { return s.Metrics.Misplaced })},
 }
 

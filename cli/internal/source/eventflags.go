@@ -19,9 +19,9 @@ var eventFlags = []struct {
 	parse       func(string) (simulation.Event, error)
 }{
 	{"join", "add members: a number, or their `NAMES`", join},
-	{"leave", "remove the members `NAMES`",
+	{"leave", "remove the members with these `NAMES`",
 		patterns(func(p []string) simulation.Event { return simulation.Leave{Members: p} })},
-	{"restart", "restart the members `NAMES`, all at once",
+	{"restart", "restart the members with these `NAMES`, all at once",
 		patterns(func(p []string) simulation.Event { return simulation.Restart{Members: p} })},
 	{"deploy", "replace members one by one: `NAMES`[,surge=N][,max-unavailable=N]; with --static they keep their " +
 		"identity", deploy},

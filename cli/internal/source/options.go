@@ -46,18 +46,19 @@ type Options struct {
 // AddGroupFlags adds the flags that say which group it is.
 func (o *Options) AddGroupFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.Func("topics", "the group's topics: `TOPIC=N`,... with N partitions", o.addTopics)
+	flags.Func("topics", "the group's topics: `TOPIC=N`,... where N is the partition count", o.addTopics)
 	flags.Func("members", "the group's members: a number, or their `NAMES`", o.addMembers)
-	flags.BoolVar(&o.Static, "static", false, "make the members of --members static (give them instance IDs)")
+	flags.BoolVar(&o.Static, "static", false, "give instance IDs to the members in --members, which makes them static")
 	flags.StringVar(&o.Import, "import", "",
-		"read the group from `FILE`: output of Kafka's tools, rpk or kafkactl, or a trace")
+		"read the group from `FILE`, which holds a trace or the output of Kafka's tools, rpk or kafkactl")
 	flags.StringVar(&o.Trace, "trace", "", "replay the trace in `FILE`")
 	flags.StringVarP(&o.Group, "group", "g", "",
-		"the `NAME` of the group; required with --brokers, and if --import or --trace has several groups")
+		"the `NAME` of the group; required with --brokers, or if the --import or --trace file has several groups")
 	flags.StringVar(&o.Subscriptions, "subscriptions", "",
-		"with --import: assume that members subscribe to `all|owned` topics (default all)")
+		"with --import: assume that each member subscribes to all topics, or only to topics in which it owns "+
+			"partitions: `all|owned` (default all)")
 	flags.StringVar(&o.Weights, "weights", "",
-		"with --brokers, --import or --trace: partition weights, `lag|none` (default lag, if there is any)")
+		"with --brokers, --import or --trace: weight partitions by `lag|none` (default lag, if there is any)")
 	_ = cmd.RegisterFlagCompletionFunc("weights", cobra.FixedCompletions([]string{"lag", "none"}, cobra.ShellCompDirectiveNoFileComp))
 	_ = cmd.RegisterFlagCompletionFunc("subscriptions", cobra.FixedCompletions([]string{"all", "owned"}, cobra.ShellCompDirectiveNoFileComp))
 }

@@ -32,8 +32,9 @@ var brokerNames = map[string]strategy.Assignor{
 
 // KafkaNamesHelp is the part of a command's help about these names.
 const KafkaNamesHelp = `Kafka's own names work too: RangeAssignor (range-even), RoundRobinAssignor,
-StickyAssignor, and CooperativeStickyAssignor or cooperative-sticky. In
-previews, uniform and broker-range model the broker's assignors (KIP-848).`
+StickyAssignor, and CooperativeStickyAssignor or cooperative-sticky. Previews
+also accept uniform and broker-range, which are models of the broker's assignors
+(KIP-848).`
 
 // parseClient is [strategy.Parse] that also accepts Kafka's names for client
 // assignors. A registered name wins.

@@ -93,7 +93,8 @@ func (s *settings) addFlags(cmd *cobra.Command) {
 	flags.StringVar(&s.tlsKey, "tls-key", "", "private key `FILE` (PEM) for --tls-cert")
 	flags.StringVar(&s.tlsServerName, "tls-server-name", "",
 		"verify broker certificates against `NAME` instead of the host name")
-	addBool(flags, &s.tlsInsecure, "tls-insecure", "skip certificate verification; open to man-in-the-middle attacks")
+	addBool(flags, &s.tlsInsecure, "tls-insecure",
+		"skip certificate verification; this allows man-in-the-middle attacks")
 	flags.Var(&value{kind: "mechanism", set: s.setMechanism}, "sasl",
 		"SASL `MECHANISM`: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER")
 	flags.StringVar(&s.user, "sasl-user", "", "SASL user `NAME`")

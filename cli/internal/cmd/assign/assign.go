@@ -35,18 +35,20 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "assign --strategy SPEC [FILE|-]...",
 		Short: "Compute assignments for groups given as JSON lines",
-		Long: `Read groups as JSON, one per line, and print an assignment for each as soon as
-it is read. Every assignment is validated. If a group or its assignment is
+		Long: `Read groups as JSON, one per line. Print each group's assignment as soon as its
+line is read. Every assignment is validated. If a group or its assignment is
 invalid, the output line holds the error instead, and the exit code is 1.
 
 An input line looks like this:
 
   {"topics": {"orders": 12}, "members": [{"id": "a", "topics": ["orders"]}]}
 
-Optional member fields are owned (partition numbers by topic), generation,
-instance, rack, capacity, labels, uptime (seconds) and signals (numbers by
-name). Optional group fields are racks, weights and leader_racks (each by topic)
-and signals (by name and topic).
+A member can also have these fields: owned (partition numbers, keyed by topic),
+generation, instance, rack, capacity, labels, uptime (seconds) and signals
+(numbers, keyed by name).
+
+A group can also have these fields: racks, weights and leader_racks (each keyed
+by topic), and signals (keyed by name, then by topic).
 
 An output line is one of:
 

@@ -44,25 +44,27 @@ type options struct {
 }
 
 const long = `Compare strategies on workloads. A workload is a group whose members join and
-leave as they do in production, generated from a random seed. Each workload runs
-once for each strategy and seed. Tables show the median over the seeds, with the
-worst seed in parentheses if it differs.
+leave as they do in production. It is generated from a random seed. Each
+workload runs once for each strategy and seed. Tables show the median result of
+all seeds. If the worst result differs from the median, it follows in
+parentheses.
 
-Select workloads by name, by a prefix that ends before a slash (rolling,
-grid/nested) or by a pattern ('rolling/*/one'). "profiles" selects the
+Select workloads by full name, by the start of a name up to a slash (rolling,
+grid/nested), or by a pattern ('rolling/*/one'). "profiles" selects the
 production-like workloads, "grid" selects groups of many sizes, and "all"
 selects both. --list shows the names. A workload can also be a scenario file or
 a consumer's trace. Files are not random, so every seed gives the same result.
 
-The output is the same on every machine, except for the columns of --time. To
-detect regressions, save the results with -o json and compare with them later:
+The output is the same on every machine, except for the columns that --time
+adds. To detect regressions, save the results with -o json and compare a later
+run with that file:
 
   assignctl bench -o json > before.json
   assignctl bench --compare before.json
 
---assert takes an expression that must be true after every step of every
-workload, as in simulate. A scenario's own assertions are checked too. Failed
-assertions are listed after the normal output, and the exit code is 3.
+--assert takes an expression, as in simulate. In every workload, the expression
+must be true after each step. A scenario's own assertions are checked too.
+Failed assertions are listed after the normal output, and the exit code is 3.
 
 The tables have these columns:
 
@@ -103,8 +105,8 @@ func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) erro
 func (o *options) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.FuncP("workload", "w", "workloads to run: `NAMES`, patterns, files, or profiles, grid or all (default "+
-		"profiles)", func(s string) error { return add(&o.workloads, s) })
+	flags.FuncP("workload", "w", "workloads to run: `NAMES`, patterns, files, or the keywords profiles, grid and all "+
+		"(default profiles)", func(s string) error { return add(&o.workloads, s) })
 	flags.FuncP("strategy", "s", "compare these strategies: `SPEC`,... (default sticky,range,roundrobin)",
 		func(s string) error { return add(&o.strategies, s) })
 	flags.IntVar(&o.seeds, "seeds", 5, "number of seeds to run each workload with")

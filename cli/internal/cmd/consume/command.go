@@ -59,26 +59,27 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "consume [GROUP]",
 		Short: "Consume as a group member, or read specific partitions",
-		Long: `Join a consumer group with any strategy. Print the records, and the partitions
-that are assigned, revoked or lost. On an interrupt or after --count records,
-the member leaves the group cleanly and exits with 0.
+		Long: `Join a consumer group with any strategy. Print the records, and report when
+partitions are assigned, revoked or lost. On an interrupt or after --count
+records, the member leaves the group cleanly and exits with 0.
 
 --on-assign, --on-revoke and --on-lost run a shell command and wait for it. The
 command receives the partitions as JSON on standard input, and its output goes
-to standard error. The password variable is removed from its environment. For
-example, --on-revoke 'sleep 3' imitates a member that revokes slowly.
+to standard error. For example, --on-revoke 'sleep 3' imitates a member that
+revokes slowly. The shell command does not inherit $ASSIGNKIT_SASL_PASSWORD.
 
---explain prints after each rebalance why a partition went to its owner. Only
-the group leader knows that, so other members print the leader's ID instead.
-'--explain moved' covers all partitions that changed owner.
+After each rebalance, --explain prints why a partition went to its owner. Only
+the group leader knows the reason, so other members print the leader's ID
+instead. '--explain moved' covers all partitions that changed owner.
 
 --partition reads specific partitions without joining a group. It commits
-nothing and does not affect other consumers. With --to, it exits with 0 when all
-partitions have reached that position, or with 130 if it is interrupted first.
+nothing and does not affect other consumers. With --to, the command exits with 0
+once every partition has reached the given position. If you interrupt it before
+then, the exit code is 130.
 
-If a strategy is a plugin, SIGHUP reloads the lock files and upgrades plugins
-whose entries have changed. If a new version fails to start, the old one stays
-in use.`,
+If a strategy is a plugin, SIGHUP reloads the lock files. Each plugin whose lock
+entry has changed is then upgraded. If the new version fails to start, the old
+version stays in use.`,
 		Example: `  assignctl consume --brokers embedded --group mine --topics orders --count 3
   assignctl consume --brokers localhost:9092 --group billing --topics orders \
     --strategy 'sticky?cooperative' --on-revoke 'jq .partitions' -o json
@@ -110,10 +111,10 @@ in use.`,
 		"consume all current and future topics whose whole name matches the regular expression `RE`; may be repeated")
 	f.StringArrayVar(&o.exclude, "exclude", nil, "with --pattern: skip topics that match `RE`; may be repeated")
 	f.StringSliceVarP(&o.strategies, "strategy", "s", []string{"sticky?cooperative"},
-		"assign with `SPEC`; with several, the group uses the first that all members support")
+		"the strategy, as a `SPEC`; if you give several, the group uses the first strategy that all members support")
 	f.VarP(&o.chosen, "partition", "p", "read `TOPIC:PARTITIONS` without a group, such as orders:3 or orders:0-3,7; "+
 		"TOPIC alone reads all partitions; may be repeated")
-	f.StringVar(&o.from, "from", "earliest", "where to `START` without a committed offset: earliest, latest, an "+
+	f.StringVar(&o.from, "from", "earliest", "where to `START` if no offset is committed: earliest, latest, an "+
 		"offset, a timestamp such as 2026-01-31T12:00:00Z, or an age such as 10m")
 	f.StringVar(&o.to, "to", "", "with --partition: stop before `END`, which is an offset, a timestamp, an age or "+
 		"\"now\" (default: never stop)")
@@ -121,7 +122,7 @@ in use.`,
 	f.BoolVar(&o.noRecords, "no-records", false, "do not print records")
 	f.StringVar(&o.commit, "commit", commitAuto,
 		"commit `MODE`: auto, sync (after each record), async (after each record, without waiting) or none")
-	f.StringVar(&o.onAssign, "on-assign", "", "run `CMD` when partitions are assigned, before their first record")
+	f.StringVar(&o.onAssign, "on-assign", "", "run `CMD` when partitions are assigned, before consuming from them")
 	f.StringVar(&o.onRevoke, "on-revoke", "", "run `CMD` when partitions are revoked, before another member gets them")
 	f.StringVar(&o.onLost, "on-lost", "", "run `CMD` when partitions are lost")
 	f.StringVar(&o.static, "static", "", "join as a static member with this instance `ID` (default "+
@@ -130,12 +131,14 @@ in use.`,
 	f.StringSliceVar(&o.labels, "label", nil,
 		"a member label, `KEY=VALUE`; may be repeated (default $ASSIGNKIT_LABELS, KEY=VALUE,...)")
 	f.Int32Var(&o.capacity, "capacity", 0,
-		"take `N` times the load of a member with capacity 1 (default $ASSIGNKIT_CAPACITY, or 1)")
+		"the member's capacity: it takes `N` times as much load as a member with capacity 1 (default "+
+			"$ASSIGNKIT_CAPACITY, or 1)")
 	f.DurationVar(&o.session, "session-timeout", 0,
-		"time without heartbeats after which the coordinator removes the member (default 45s)")
+		"how long the coordinator waits for a heartbeat before it removes the member (default 45s)")
 	f.DurationVar(&o.heartbeat, "heartbeat", 0, "time between heartbeats (default 3s)")
 	f.StringVar(&o.trace, "trace", "", "append a line of JSON for each rebalance to `FILE`")
-	f.Var(&o.explain, "explain", "explain the owner of TOPIC:PARTITION, or of all `moved` partitions; may be repeated")
+	f.Var(&o.explain, "explain", "explain why TOPIC:PARTITION went to its owner; the value `moved` explains all "+
+		"moved partitions; may be repeated")
 	output.AddFlag(cmd, &o.format, output.Table, output.JSON)
 	connect.AddFlags(cmd, &o.connect)
 	specs.CompleteFlag(cmd, "strategy", true)

@@ -34,21 +34,24 @@ selects a partition of __consumer_offsets, and that partition's leader is the
 coordinator. The table shows the hash, the partition and its replicas, and
 whether the cluster reports the same coordinator. Nothing is changed.
 
-Without --brokers or --profile, the command works offline. It computes the
-partition for --partitions, which defaults to 50 like the broker setting
-offsets.topic.num.partitions.
+Without --brokers or --profile, the command works offline. It then takes the
+topic's partition count from --partitions. The default is 50, as for the broker
+setting offsets.topic.num.partitions.
 
-With a cluster, it uses the cluster's partition count. --partitions then shows
-what would happen if that count changed. A group that maps to another partition
-can no longer find its committed offsets, because they stay in the old one.
+With a cluster, the command uses the topic's actual partition count.
+--partitions then shows what would happen if that count changed. If a group then
+maps to a different partition, it cannot find its committed offsets, because
+they stay in the old partition.
 
 --records reads the group's partition to the end. It shows the latest committed
 offsets and the stored group metadata, including the members.
 
 Required ACLs: Describe on the group and on the topic __consumer_offsets.
---records also requires Read on that topic, which exposes the data of all
-groups. The exit code is 3 if the reported coordinator is not the leader of the
-group's partition.`
+--records also requires Read on that topic. This ACL exposes the data of all
+groups.
+
+The exit code is 3 if the cluster reports a coordinator that is not the leader
+of the group's partition.`
 
 // NewCommand returns the command. runF is called in place of the command's work, if it is not nil.
 func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) error) *cobra.Command {
@@ -79,8 +82,8 @@ func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) erro
 	f := cmd.Flags()
 	f.SortFlags = false
 	f.StringArrayVarP(&o.groups, "group", "g", nil, "the `NAME` of a group; may be repeated")
-	f.Var(&o.partitions, "partitions", "partition counts of __consumer_offsets to compute for: comma-separated "+
-		"`NUMBERS` (default: the cluster's, or 50 offline)")
+	f.Var(&o.partitions, "partitions", "assume that __consumer_offsets has this many partitions; takes "+
+		"comma-separated `NUMBERS` (default: the cluster's, or 50 offline)")
 	f.BoolVar(&o.records, "records", false, "show the groups' records in __consumer_offsets")
 	output.AddFlag(cmd, &o.format, output.Table, output.Wide, output.JSON, output.YAML)
 	connect.AddFlags(cmd, &o.connect)

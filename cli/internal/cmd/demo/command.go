@@ -54,19 +54,20 @@ read real records; nothing is simulated.
 On a terminal, the screen shows one group's assignment, with statistics for all
 groups below it. The keys are:
 
-  1, 2, ...   show the group of that strategy
+  1, 2, ...   show the first strategy's group, the second's, and so on
   space       pause or resume the automatic changes
   a           add a member
   k           kill a member, so that its session has to time out
   l           make a member leave cleanly
   q, Ctrl-C   quit
 
-Without a terminal, it prints a line for each change, and a line for each group
-once the group is stable again.
+Without a terminal, the command prints a line for each change. It then prints a
+line for each group, once that group is stable again.
 
 Each partition receives a record every 25 ms. The gap is the longest time that a
-partition went unprocessed. Gaps after kills are reported separately, because
-they last for the session timeout (3 s) under every strategy.`
+partition went unprocessed. When a member is killed, the gap lasts for the
+session timeout (3 s) under every strategy. Such gaps are therefore reported
+separately.`
 
 // NewCommand returns the command; runF, if it is not nil, runs in place of what it does.
 func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) error) *cobra.Command {
@@ -102,7 +103,7 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	f.SortFlags = false
 	f.FuncP("strategy", "s", "run one group for each strategy: `SPEC`,... (default "+strings.Join(o.strategies,
 		",")+")", o.setStrategies)
-	f.Func("topics", "topics to consume: `TOPIC=N`,... with N partitions (default orders=12,payments=6)",
+	f.Func("topics", "topics to consume: `TOPIC=N`,... where N is the partition count (default orders=12,payments=6)",
 		func(text string) (err error) {
 			o.topics, err = source.Topics(text)
 			return err

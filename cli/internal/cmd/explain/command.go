@@ -37,20 +37,22 @@ type options struct {
 	format    output.Format
 }
 
-const long = `Explain why a strategy assigns a partition to its owner. The output shows which
-members are eligible, the partition's load and the deciding objective. For each
-member, it shows what would change if the partition moved there. --member asks
-why a particular member did not get the partition.
+const long = `Explain why a strategy assigns a partition to its owner. The output shows the
+eligible members, the partition's load, and the objective that decided the
+owner. It also shows what would change if the partition moved to each other
+member. --member asks why a particular member did not get the partition.
 
 The group and its events come from the same sources as in 'assignctl simulate':
 flags, a scenario, a running cluster (--brokers and --group), --import or a
-trace. The last step is explained, unless --step selects another; step 0 is the
-start. For a running group, it explains what the strategy would do in a
-rebalance now. Tables then default to the group's own strategy, JSON and YAML to
-sticky.
+trace. The command explains the last step, unless --step selects another step.
+Step 0 is the start, before any event.
 
-If a strategy does not report its reasons, the explanation is inferred from the
-group and the assignment, and the output says so.
+For a running group, the command explains what the strategy would do if the
+group rebalanced now. By default, tables use the group's own strategy, while
+JSON and YAML use sticky.
+
+If a strategy does not report its reasons, the command infers them from the
+group and the assignment. The output then says that the reasons are inferred.
 
 `
 
@@ -81,10 +83,10 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.StringVar(&opts.topic, "topic", "", "the partition's `TOPIC`, or TOPIC:PARTITION without --partition")
-	flags.Int32Var(&opts.partition, "partition", -1, "its `NUMBER`, from 0")
+	flags.StringVar(&opts.topic, "topic", "", "the partition's `TOPIC`; give TOPIC:PARTITION to omit --partition")
+	flags.Int32Var(&opts.partition, "partition", -1, "the partition's `NUMBER`, counted from 0")
 	flags.StringVar(&opts.member, "member", "",
-		"explain why `MEMBER` is not the owner: a member ID, a unique prefix of one, or an instance ID")
+		"explain why `MEMBER` is not the owner; give a member ID, a unique member ID prefix, or an instance ID")
 	flags.IntVar(&opts.step, "step", -1, "explain step `N`, 0 for the start (default the last)")
 	// or help would offer -1, which stands for "not given"
 	flags.Lookup("partition").DefValue, flags.Lookup("step").DefValue = "0", "0"

@@ -29,24 +29,27 @@ type checkOptions struct {
 	connectFlags []string // as typed, for the commands that findings name
 }
 
-const checkLong = `Check all consumer groups of a cluster, or the named ones, and list the worst
-first. Each finding names the command that shows the details.
+const checkLong = `Check all consumer groups in a cluster, or only the groups that you name. The
+groups with the worst problems are listed first. Each finding names the command
+that shows the details.
 
   stuck       the group stays in a rebalance
   unowned     partitions have no owner, although a member subscribes to them
-  stalled     a member's offsets stand still while its lag grows
-  unstable    5 or more rebalances in 10 minutes, beyond those for scaling
+  stalled     a member's offsets do not advance while its lag grows
+  unstable    5 or more rebalances in 10 minutes, not counting scaling
   empty       the group has lag and no members
   unbalanced  partition counts could be more even
 
-A group that may be stuck or stalled is watched for up to 15 seconds. --watch
-watches all groups for a given time, which also finds stalls on quiet topics.
+If a group looks stuck or stalled, the command watches it for up to 15 seconds.
+With --watch, the command watches all groups for the time that you give. This
+also finds stalls on topics with little traffic.
 
-The exit code is 3 if there are findings. Otherwise it is 1 if a broker, a
-named group or every group could not be read.
+The exit code is 3 if there are findings. Without findings, the exit code is 1
+if the command could not query a broker, could not read a group that you named,
+or could not read any group at all.
 
-The check needs Describe on the groups and their topics. Counting past
-rebalances needs Read on the topic __consumer_offsets.`
+Required ACLs: Describe on the groups and their topics. To count past
+rebalances, the command also needs Read on the topic __consumer_offsets.`
 
 func newCheck(io *iostreams.Streams) *cobra.Command {
 	o := &checkOptions{io: io}

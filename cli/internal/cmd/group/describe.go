@@ -29,18 +29,20 @@ type describeOptions struct {
 	format      output.Format
 }
 
-const describeLong = `Describe a consumer group: its members, their partitions and lag, partitions
-without an owner, and how the balance compares with the best possible.
+const describeLong = `Describe a consumer group. Show each member's partitions and lag, and any
+partitions without an owner. Compare the group's balance with the best possible
+balance.
 
 A line at the top lists partitions that have no owner although a member
-subscribes to their topic. In an empty group, that is every partition. A
-member's load is its partition count divided by its capacity. "-" marks an
-unknown value: no offset is committed, or an ACL is missing.
+subscribes to their topic. If the group has no members, the line lists every
+partition. A member's load is its partition count divided by its capacity. "-"
+marks an unknown value: no offset is committed, or an ACL is missing.
 
 During a rebalance, the command shows the members and waits for the rebalance to
-finish. If that takes longer than --wait, the exit code is 1. A member whose
-metadata cannot be decoded is marked "set aside", because a group leader would
-assign it no partitions.
+finish. If the rebalance takes longer than --wait, the exit code is 1.
+
+If a member's metadata cannot be decoded, the member is marked "set aside". A
+group leader would assign no partitions to such a member.
 
 Required ACLs: Describe on the group and on its topics.`
 

@@ -27,9 +27,9 @@ func newList(io *iostreams.Streams) *cobra.Command {
 		Long: `List the groups on all brokers, with each group's coordinator, assignment
 strategy, state and number of members.
 
-TYPE is classic if a member computes the assignment, and consumer if the broker
-does (KIP-848). PROTOCOL is the kind of client, such as consumer, or connect for
-Kafka Connect workers.
+TYPE is "classic" if a member computes the assignment, or "consumer" if the
+broker computes it (KIP-848). PROTOCOL is the kind of client, such as
+"consumer". For Kafka Connect workers, PROTOCOL is "connect".
 
 Required ACLs: Describe on the groups. Brokers omit groups that you are not
 authorized to describe.`,

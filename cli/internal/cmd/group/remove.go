@@ -34,20 +34,21 @@ type removeOptions struct {
 }
 
 const removeLong = `Remove members from a group, so that their partitions are reassigned at once.
-Use it for static members that will not restart. Otherwise they keep their
-partitions until their session times out.
+Use this command for static members that will not restart. Unless you remove
+them, they keep their partitions until their sessions time out.
 
 Name a static member by its instance ID and a dynamic member by its member ID.
 If any named member is not in the group, no member is removed. A member that is
 still running will rejoin, and at worst some records are processed twice. Stop
-it first, or scale the deployment down.
+the member first, or scale the deployment down.
 
 --list shows the static members, and --dry-run shows which members would be
-removed. Otherwise the command asks for confirmation. Without a terminal, --yes
-is required.
+removed. Before it removes members, the command asks for confirmation. Without a
+terminal, --yes is required.
 
-A group may be rebalancing, for example while it waits for a dead member. The
-command then continues after three seconds, without the partition counts.
+A group may be rebalancing, for example while it waits for a dead member. In
+that case, the command waits three seconds and then continues without showing
+partition counts.
 
 Required ACLs: Describe and Read on the group, and Describe on its topics. The
 exit code is 1 if a member could not be removed.`

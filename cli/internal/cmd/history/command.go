@@ -36,23 +36,26 @@ type options struct {
 	now        func() time.Time
 }
 
-const long = `Show a group's past rebalances, one row per generation. For each one, it shows
-the time and cause, membership changes, the assignor, the partitions that moved
-and the balance. It flags members that keep rejoining, rebalance storms, idle
+const long = `Show a group's past rebalances, one row per generation. Each row shows the time,
+the cause, membership changes, the assignor, the partitions that moved and the
+balance. The command flags members that keep rejoining, rebalance storms, idle
 members and avoidable moves. Nothing in the cluster is changed.
 
-With --brokers or --profile, it reads the group's records in __consumer_offsets.
-This works for any client and for both group protocols, as far back as log
-compaction allows. Broker logs (--broker-log) add why each rebalance started and
-how members left. Traces (--trace) add the members' view. Logs and traces also
+With --brokers or --profile, the command reads the group's records in
+__consumer_offsets. This works for any client and for both group protocols. The
+history goes back as far as log compaction allows.
+
+Broker logs (--broker-log) show why each rebalance started and how members left.
+Traces (--trace) show each rebalance as the members saw it. Logs and traces also
 work without a cluster.
 
 --save writes the history as a trace for 'assignctl replay'. --anonymise
 replaces the names in that trace.
 
-Required ACLs: Describe and Read on the topic __consumer_offsets, which exposes
-the data of all groups. Under the consumer protocol (KIP-848), looking up topic
-names also requires Describe on those topics.`
+Required ACLs: Describe and Read on the topic __consumer_offsets. These ACLs
+expose the data of all groups. If the group uses the consumer protocol
+(KIP-848), the command also needs Describe on the group's topics to look up
+their names.`
 
 // NewCommand returns the command.
 func NewCommand(io *iostreams.Streams) *cobra.Command {
@@ -85,18 +88,18 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	f.StringVarP(&o.group, "group", "g", "", "the `NAME` of the group, as an alternative to the argument")
 	f.StringArrayVar(&o.logs, "broker-log", nil,
 		"read a broker log from `FILE` (- for standard input); may be repeated")
-	f.Var(&o.zone, "log-zone", "the time `ZONE` for log timestamps without one, such as UTC, Local or Europe/Berlin "+
-		"(default UTC)")
+	f.Var(&o.zone, "log-zone",
+		"the time `ZONE` to assume if a log timestamp has no zone, such as UTC, Local or Europe/Berlin (default UTC)")
 	f.StringArrayVar(&o.traces, "trace", nil,
 		"read a consumer trace from `FILE` (- for standard input); may be repeated")
 	f.Var(&o.since, "since", "only generations since `TIME`: an age such as 24h, or a timestamp such as "+
 		"2026-12-01T03:00:00Z")
 	f.IntVar(&o.last, "last", 0, "only the latest `N` generations (default: all, but the table shows the latest 20)")
 	f.StringVar(&o.save, "save", "", "write a trace to `FILE`")
-	f.BoolVar(&o.anonymise, "anonymise", false, "replace all names in the trace of --save")
+	f.BoolVar(&o.anonymise, "anonymise", false, "replace all names in the trace that --save writes")
 	f.StringVar(&o.html, "html", "", "write an HTML report with charts to `FILE`")
 	f.Int32Var(&o.partitions, "partitions", 0,
-		"the number of `PARTITIONS` of __consumer_offsets, if you lack the Describe ACL on it")
+		"how many `PARTITIONS` __consumer_offsets has; needed if you lack the Describe ACL on that topic")
 	output.AddFlag(cmd, &o.format, output.Table, output.Wide, output.JSON, output.YAML)
 	connect.AddFlags(cmd, &o.connect)
 	for _, name := range []string{"log-zone", "since", "last", "partitions"} {

@@ -28,21 +28,23 @@ type options struct {
 const maxMembers = 200
 
 const long = `Preview a rolling deploy that changes a group's list of strategies. Members
-restart one at a time with the new list. Each step shows the strategy that the
-coordinator chooses while the member is down, and after it has rejoined.
+restart one at a time with the new list. Each step shows which strategy the
+coordinator chooses, first while the member is down and then after the member
+has rejoined.
 
 Each step also counts the cooperative members, which keep their partitions
-during a rebalance. A member is cooperative if all strategies in its list are.
+during a rebalance. A member is cooperative if every strategy in its list is
+cooperative.
 
-The coordinator considers only strategies that all members support, and each
-member votes for the first of those in its list. A member that shares no
-strategy with the others is rejected with INCONSISTENT_GROUP_PROTOCOL. The
+The coordinator considers only the strategies that all members support. Each
+member votes for the first such strategy in its own list. A member that shares
+no strategy with the others is rejected with INCONSISTENT_GROUP_PROTOCOL. The
 command then suggests a safe sequence of deploys and exits with 3.
 
-Repeat --to for consecutive deploys. Name strategies as in simulate. For other
-clients' assignors, use cooperative-sticky, a Kafka class name such as
-RangeAssignor, or the assignor's name and rebalance protocol, such as mine=eager
-or mine=cooperative.`
+Repeat --to for consecutive deploys. Name strategies as in simulate. To name
+another client's assignor, use cooperative-sticky or a Kafka class name such as
+RangeAssignor. You can also give the assignor's name and its rebalance protocol,
+as in mine=eager or mine=cooperative.`
 
 // NewCommand returns the command.
 func NewCommand(io *iostreams.Streams) *cobra.Command {

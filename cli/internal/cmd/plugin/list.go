@@ -20,15 +20,16 @@ func newList(io *iostreams.Streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List locked and installed plugins",
-		Long: `List the plugins in a lock file, and any other plugins in its directory. No
-plugin is started. STATE shows whether a plugin can run on this machine:
+		Long: `List the plugins in a lock file, and any other plugins in the same directory as
+that file. No plugin is started. STATE shows whether a plugin can run on this
+machine:
 
   ok                     the executable matches the lock file
-  not locked             the lock file has no entry for it
-  not for this platform  it is locked for other platforms only
-  missing                it is locked, but the executable was not found
+  not locked             the lock file has no entry for the plugin
+  not for this platform  the plugin is locked for other platforms only
+  missing                the plugin is locked, but its executable was not found
   changed                the executable's SHA-256 differs from the lock file
-  unsafe                 other users can modify it, or it is not an executable
+  unsafe                 others can modify the file, or it is not an executable
 
 -o wide adds the details.`,
 		Example: `  assignctl plugin list

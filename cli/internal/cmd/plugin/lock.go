@@ -42,17 +42,19 @@ func newLock(io *iostreams.Streams, runF func(context.Context, *lockOptions) err
 		Use:   "lock PATH...",
 		Short: "Allow executables to run as plugins, by pinning their SHA-256",
 		Long: `Allow executables to run as plugins. The command starts each executable, reads
-its description and tests it on a few groups. It then prints the plugin's
-permissions and adds it to the lock file. If one executable fails, none is
-locked. Commit the lock file to version control.
+its description and tests it on a few groups. The command then prints the
+plugin's permissions and adds the plugin to the lock file. If any executable
+fails, nothing is locked. Commit the lock file to version control.
 
-The default lock file is assignors.lock next to the executables, which is where
-programs look for them. --lock selects another file.
+The default lock file is assignors.lock, in the same directory as the
+executables. Programs look for the executables in the lock file's directory.
+--lock selects another file.
 
-An executable for another platform cannot be started, so only its SHA-256 is
-added to the entry of the plugin with the same name. Lock the executable for
-this platform first, or in the same command. --version checks that the entry has
-the version you expect.
+The command cannot start an executable that was built for another platform. It
+only adds that executable's SHA-256 to the plugin's existing lock entry, which
+it finds by name. To create the entry, lock the executable for this platform
+first, or in the same command. --version checks that the entry has the version
+you expect.
 
 A plugin sees only the environment variables named with --env. A Python script
 needs --env PATH to find its interpreter and packages.`,

@@ -25,9 +25,9 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 		Short: "Create, lock and test assignor plugins",
 		Long: `Create, lock and test plugins. A plugin is an assignor in a separate executable.
 
-The executable of the plugin NAME is called assignor-NAME. It runs only if the
-lock file, assignors.lock, lists it with its SHA-256. Select it as a strategy
-with this specification:
+A plugin called NAME has the executable assignor-NAME. The executable runs only
+if its SHA-256 is listed in the lock file, assignors.lock. To use the plugin as
+a strategy, give this specification:
 
   plugin:NAME[?lock=FILE&folder=DIR&fallback=SPEC&timeout=MILLISECONDS]
 

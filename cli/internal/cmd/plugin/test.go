@@ -36,13 +36,16 @@ func newTest(io *iostreams.Streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "test PATH|NAME",
 		Short: "Test a plugin against the rules that every assignor must follow",
-		Long: `Run a plugin, written in any language, on a few hundred groups, and check the
-rules that every assignor must follow. For example, an assignment must be
-complete and must not depend on the order of the input. Each violation is shown
-with a group that "assignctl assign" can read, and the exit code is then 3.
+		Long: `Run a plugin on a few hundred groups, and check the rules that every assignor
+must follow. For example, an assignment must be complete and must not depend on
+the order of the input. The plugin can be written in any language.
 
-An argument that contains "/" or begins with "assignor-" is a PATH, and is run
-even if it is not locked. Any other argument is a NAME from the lock file.`,
+For each violation, the command prints an example group that "assignctl assign"
+can read. The exit code is then 3.
+
+An argument that contains "/" or begins with "assignor-" is a PATH. The
+executable at that path runs even if it is not locked. Any other argument is a
+NAME from the lock file.`,
 		Example: `  assignctl plugin test plugins/assignor-pinned
   assignctl plugin test pinned --lock plugins/assignors.lock`,
 		Args: cobra.ExactArgs(1),
@@ -69,7 +72,7 @@ even if it is not locked. Any other argument is a NAME from the lock file.`,
 		"pass the environment variable `NAME` to a plugin given by PATH; may be repeated")
 	addTimeouts(f, &opts.startTimeout, &opts.rules.Patience)
 	f.BoolVar(&opts.rules.Ineligible, "ineligible", false,
-		"allow unassigned partitions for which no member is eligible")
+		"allow a partition to stay unassigned if no member is eligible for it")
 	f.BoolVar(&opts.rules.Limit, "limit", false, "allow unassigned partitions when members have reached a limit")
 	f.BoolVar(&opts.full, "full", false, "show large groups in full")
 	return cmd

@@ -39,16 +39,18 @@ type options struct {
 const long = `Replay a group's recorded rebalances under other strategies and compare them.
 
 The input is a trace, written by consume --trace, consumer.Config.Trace or
-history --save. Each strategy goes through the same changes: members that
-joined, left or changed their metadata, and topics that changed. The row
-"recorded" shows what really happened, measured in the same way.
+history --save. Each strategy goes through the same recorded changes: joins,
+leaves, and changes to member metadata or topics. The row "recorded" shows what
+really happened, measured in the same way.
 
 The first table has a step for each generation in which something changed. A
 generation without changes counts as another round of the previous step. The
-second table has the totals, with the difference from "recorded" in parentheses.
-To see the final assignment or to add more events, use simulate --trace.
+second table has the totals. Parentheses show how each total differs from the
+row "recorded". To see the final assignment or to add more events, use
+simulate --trace.
 
---assert works as in simulate. It checks each strategy, but not "recorded".
+--assert works as in simulate. It checks each strategy, but not the row
+"recorded".
 
 --anonymise replaces the names in the trace before the replay. --save writes the
 anonymised trace to a file that you can share.
@@ -96,7 +98,7 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	flags.FuncP("strategy", "s", "compare these strategies: `SPEC`,... (default sticky)", o.addStrategies)
 	flags.StringVarP(&o.Group, "group", "g", "", "the `NAME` of the group, if the trace has several")
 	flags.StringVar(&o.Weights, "weights", "",
-		"partition weights, `lag|none`; lag applies where it was recorded (default lag)")
+		"weight partitions by `lag|none`; lag is used only where the trace recorded it (default lag)")
 	o.protocols.AddFlags(cmd)
 	flags.BoolVar(&o.Anonymise, "anonymise", false,
 		"replace the names of the group, its members, topics, racks and labels")

@@ -62,7 +62,7 @@ var sumColumns = []sumColumn{
 		func(s *sums) float64 { return float64(s.Excess) }, false, true},
 	{"FORCED", "partitions moved because their owner left or unsubscribed",
 		func(s *sums) float64 { return float64(s.Forced) }, false, false},
-	{"PLACED", "partitions assigned that had no owner before", func(s *sums) float64 { return float64(s.Placed) },
+	{"PLACED", "previously unowned partitions that got an owner", func(s *sums) float64 { return float64(s.Placed) },
 		false, false},
 	{"ROUNDS", "number of rebalances", func(s *sums) float64 { return float64(s.Rounds) }, true, false},
 	{"WORST SKEW", "highest skew after any step", func(s *sums) float64 { return s.WorstSkew }, false, false},

@@ -34,7 +34,7 @@ After an error, standard output is empty, with these exceptions:
   - An interrupted bench prints the runs that have finished.
   - If a rebalance does not finish, group describe still prints the members.
 
-If standard output is a pipe and its reader closes it, the program exits
+If standard output is a pipe and the reader closes the pipe, the program exits
 silently. On systems without SIGPIPE, the exit code is then 141.`,
 	}
 }

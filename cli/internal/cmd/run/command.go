@@ -24,20 +24,23 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	o := &options{io: io}
 	cmd := &cobra.Command{
 		Use:   "run -- COMMAND [ARG]...",
-		Short: "Run a program, and leave its consumer groups if it crashes",
+		Short: "Run a program, and send LeaveGroup for its consumers on a crash",
 		Long: `Run a program and act as the sentinel for its consumers. A sentinel is a process
 that sends LeaveGroup for consumers that crash, are killed or run out of memory.
 Other members then take over without waiting for the session timeout.
 
-Use this command in containers, where a separate sentinel would be killed when
-the first process exits. Consumers in the program and its child processes find
-the sentinel automatically; they only need to set consumer.Config.Sentinel.
+Use this command in containers. A separate sentinel would be killed there as
+soon as the container's first process exits. Consumers find the sentinel
+automatically, whether they run in the program or in its child processes. They
+only need to set consumer.Config.Sentinel.
 
-Signals are forwarded to the program, and its exit code is passed on. The exit
-code is 128+N if signal N killed the program, 127 if the program was not found,
-and 126 if it cannot be executed. As PID 1, this command also reaps orphaned
-processes. The program's output is unchanged. Each member that is removed from
-its group is reported on standard error.`,
+This command forwards signals to the program and exits with the program's exit
+code. The exit code is 128+N if signal N killed the program, 127 if the program
+was not found, and 126 if the program cannot be executed.
+
+When it runs as PID 1, this command also reaps orphaned processes. The program's
+output is unchanged. Whenever the sentinel removes a member from a group, it
+reports the removal on standard error.`,
 		Example: `  assignctl run -- true
   assignctl run -- sh -c 'exit 0'`,
 		Args: func(_ *cobra.Command, args []string) error {
@@ -58,7 +61,7 @@ its group is reported on standard error.`,
 	f.SortFlags = false
 	f.SetInterspersed(false) // what is behind the command is the command's
 	f.DurationVar(&o.leave, "leave-timeout", 10*time.Second,
-		"how long to keep trying to leave the groups after the program dies")
+		"how long to keep retrying LeaveGroup after the program dies")
 	f.BoolVarP(&o.quiet, "quiet", "q", false, "do not report removed members")
 	return cmd
 }

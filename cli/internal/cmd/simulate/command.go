@@ -47,26 +47,33 @@ const long = `Simulate a series of events in a consumer group. For each strategy
 member owns which partitions, which partitions move and how even the load is.
 
 The group comes from flags, a scenario file (YAML or JSON), a file of test cases
-(JSON), a running cluster (--brokers and --group) or --import. --import reads
-the output of kafka-consumer-groups --describe, rpk group describe, kafkactl
-describe consumer-group, kafka-topics --describe and assignctl group describe
--o json. The file name "-" means standard input.
+(JSON), a running cluster (--brokers and --group) or --import. The file name "-"
+means standard input. --import reads the output of these commands:
+
+  kafka-consumer-groups --describe
+  rpk group describe
+  kafkactl describe consumer-group
+  kafka-topics --describe
+  assignctl group describe -o json
 
 --trace replays recorded rebalances under each strategy. The row "recorded"
-shows what really happened. --import also accepts a trace, and then starts from
-the group as it was after the last rebalance.
+shows what really happened. --import also accepts a trace. The simulation then
+starts from the group's state after the last recorded rebalance.
 
-A live or imported group is previewed with its own strategy, and with sticky too
-if that does better. In JSON, YAML and assertions the default is always sticky;
-the group's own strategy is an extra result, marked "own_strategy". Tables
-count partitions; MAX-LAG and MIN-LAG are the highest and lowest lag of a
-member. New members subscribe to all topics. Nothing in the cluster is changed.
+For a live or imported group, tables show the strategy that the group uses. They
+also show sticky if sticky does better. JSON, YAML and assertions always default
+to sticky. JSON and YAML add the group's own strategy as an extra result, marked
+"own_strategy".
 
-Events from flags run in command-line order, after the scenario's events. Select
-existing members by name, or with a pattern such as 'billing-*'.
+For such a group, tables measure load by partition count. MAX-LAG and MIN-LAG
+show the highest and lowest lag per member. New members subscribe to all topics.
+Nothing in the cluster is changed.
 
-A deploy replaces each member with a new one that has a new ID. Static members
-keep their identity, so no partitions move. Compare:
+The scenario's events run first. Events given as flags follow, in command-line
+order. Select existing members by name, or with a pattern such as 'billing-*'.
+
+A deploy replaces each member with a new member that has a new ID. Static
+members keep their identity, so no partitions move. Compare:
 
   --members 3 --deploy 'member-*'
   --members 3 --deploy 'member-*' --static
@@ -79,14 +86,16 @@ true after every step, including the start. For example:
   owner("payments", 0) == "billing-1"
   step.number == 0 || moved.voluntary <= 3
 
-Assertions can use the metrics under their JSON names, as well as moved,
-members, partitions, owner(), step and strategy; see docs/simulate.md. Failed
-assertions are listed after the normal output, and the exit code is 3.
+An assertion refers to a metric by its JSON name. It can also use these names:
+moved, members, partitions, owner(), step and strategy. See docs/simulate.md.
+Failed assertions are listed after the normal output, and the exit code is 3.
 
 ` + protocols.Help + `
---failover kills the coordinator in each of five phases of the first rebalance
-after the start. It shows the state that the new coordinator loads, what the
-members see and how long recovery takes; see docs/protocols.md.
+--failover simulates a coordinator failure during a rebalance. It uses the first
+rebalance after the initial assignment. That rebalance runs five times, and the
+coordinator dies in a different phase each time. The output shows what state the
+new coordinator loads, what the members see and how long recovery takes. See
+docs/protocols.md.
 
 The table of steps has these columns:
 
@@ -145,12 +154,12 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	o.AddEventFlags(cmd)
 	flags.Func("what-if", "compare group sizes: `members=FROM..TO`", o.whatIf.parse)
 	flags.Func("assert", "exit with 3 unless `EXPR`, such as 'skew <= 1', is true after every step", o.addAssertion)
-	flags.Func("explain", "also explain the final owner of `TOPIC:PARTITION`", o.question.parse)
+	flags.Func("explain", "also explain why `TOPIC:PARTITION` went to its final owner", o.question.parse)
 	flags.StringVar(&o.junit, "junit", "", "write assertion results to `FILE` as JUnit XML")
 	flags.StringVar(&o.html, "html", "", "write an HTML report with charts and tables of all steps to `FILE`")
 	o.protocols.AddFlags(cmd)
 	flags.BoolVar(&o.failover, "failover", false,
-		"simulate a coordinator failure during the first rebalance after the start")
+		"simulate a coordinator failure in the first rebalance that follows the initial assignment")
 	flags.BoolVar(&o.full, "full", false, "show large groups in full")
 	output.AddFlag(cmd, &o.format, output.Table, output.Wide, output.JSON, output.YAML)
 	o.AddClusterFlags(cmd)

@@ -35,7 +35,8 @@ Commands select a strategy with a specification (SPEC) of this form:
 
   NAME[:ARGUMENT][?PARAMETER=VALUE&...]
 
-Every strategy accepts the parameter cooperative, for incremental rebalancing.
+Every strategy accepts the parameter "cooperative", which turns on incremental
+rebalancing.
 
 ` + specs.KafkaNamesHelp,
 		Example: `  assignctl strategies

@@ -30,9 +30,11 @@ type Options struct {
 
 // Help explains --protocol and --timing, for a command's long text.
 const Help = `--protocol simulates each step's rebalance in virtual time and reports its cost.
-eager, cooperative and handover run the consumer's real state machines.
-zookeeper (Kafka 0.8) and consumer (KIP-848) are models with built-in assignors.
-consumer uses Kafka's range assignor for a range strategy, otherwise uniform.
+The protocols eager, cooperative and handover run the real state machines of
+assignkit's consumer. The protocols zookeeper (Kafka 0.8) and consumer (KIP-848)
+are models with built-in assignors. If you select a range strategy, the consumer
+model uses Kafka's range assignor. If you select uniform, it uses uniform. For
+any other strategy, it uses sticky in place of Kafka's uniform assignor.
 
 --timing sets these durations: heartbeat, session, rebalance, round-trip,
 revoke, assign, plan, start, poll, watch, stale, backoff and takeover. It also
@@ -45,7 +47,8 @@ func (o *Options) AddFlags(cmd *cobra.Command) {
 	flags.Func("protocol", "report each step's cost under these protocols: `NAME`,... (zookeeper, eager, "+
 		"cooperative, handover, consumer)", o.add)
 	flags.Func("timing", "set simulated durations: `KEY=VALUE`,... such as heartbeat=3s,round-trip=2ms", o.time)
-	flags.Func("seed", "with --protocol: random seed `N` for timings such as members' heartbeats", o.seed)
+	flags.Func("seed",
+		"with --protocol: use the seed `N` for random timings, such as when members send heartbeats", o.seed)
 	flags.BoolVar(&o.Crash, "crash", false, "with --protocol: members crash instead of leaving, so their sessions have to time out")
 	_ = cmd.RegisterFlagCompletionFunc("protocol", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 		return names(), cobra.ShellCompDirectiveNoFileComp
