@@ -33,7 +33,7 @@ func TestReaderConfig(t *testing.T) {
 		{"empty list", readerConfig([]string{"a:1"}, consumer.Range{Topic: "t", Partitions: []int32{}}), "nil is all of them"},
 		{"negative partition", readerConfig([]string{"a:1"}, consumer.Range{Topic: "t", Partitions: []int32{-3}}), "counted from 0"},
 		{"twice", readerConfig([]string{"a:1"}, consumer.Range{Topic: "t", Partitions: []int32{1, 2, 1}}), "t-1: the range cannot be read: it is named twice"},
-		{"overlap", readerConfig([]string{"a:1"}, consumer.Range{Topic: "t", Partitions: []int32{1, 2}}, consumer.Range{Topic: "t", Partitions: []int32{2}}), "t-2: the range cannot be read: two ranges"},
+		{"overlap", readerConfig([]string{"a:1"}, consumer.Range{Topic: "t", Partitions: []int32{1, 2}}, consumer.Range{Topic: "t", Partitions: []int32{2}}), "t-2: the range cannot be read: it is in two ranges"},
 		{"all twice", readerConfig([]string{"a:1"}, consumer.Range{Topic: "t", Partitions: []int32{1, 2}}, consumer.Range{Topic: "t"}), "two ranges"},
 		{"negative from", readerConfig([]string{"a:1"}, consumer.Range{Topic: "t", From: fromOffset(-1)}), "its beginning: offset -1 is negative"},
 		{"negative to", readerConfig([]string{"a:1"}, consumer.Range{Topic: "t", To: toOffset(-1)}), "its end: offset -1 is negative"},

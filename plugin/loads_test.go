@@ -91,7 +91,7 @@ func TestSpoiled(t *testing.T) {
 		"for everybody to write": {"#!/bin/sh\n", "#!/bin/sh\n", 0o757, ErrUnsafe, "chmod o-w"},
 		"gone":                   {"#!/bin/sh\n", "", 0, ErrNotFound, "assignor-p: no such file"},
 		"for another platform": {foreign, foreign, 0o755, ErrStart,
-			"it is an executable for linux/riscv64, but this platform is " + Platform()},
+			"the file is an executable for linux/riscv64, but this host is " + Platform()},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newStage(t)
