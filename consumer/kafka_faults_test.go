@@ -111,7 +111,8 @@ func logins(t *testing.T, c *realCluster) {
 	}{
 		{"wrong password", c.SecureAddrs(), func(s *sarama.Config) { s.Net.SASL.Password = "wrong-pw" }, "SASL"},
 		{"unknown authority", c.SecureAddrs(), func(s *sarama.Config) { s.Net.TLS.Config.RootCAs = x509.NewCertPool() }, "certificate"},
-		{"plain on a TLS port", c.SecureAddrs(), func(s *sarama.Config) { s.Net.TLS.Enable = false }, "may require TLS"},
+		{"plain on a TLS port", c.SecureAddrs(), func(s *sarama.Config) { s.Net.TLS.Enable = false },
+			"may require TLS"},
 		{"TLS on a plain port", c.Addrs(), func(s *sarama.Config) { s.Net.SASL.Enable = false }, "may not use TLS"},
 		{"login on a plain port", c.Addrs(), func(s *sarama.Config) { s.Net.TLS.Enable = false }, "SASL"},
 		{"nobody listens", []string{"127.0.0.1:1"}, func(s *sarama.Config) { s.Net.SASL.Enable, s.Net.TLS.Enable = false, false }, "127.0.0.1:1"},

@@ -59,8 +59,10 @@ func (o *Options) AddGroupFlags(cmd *cobra.Command) {
 			"partitions: `all|owned` (default all)")
 	flags.StringVar(&o.Weights, "weights", "",
 		"with --brokers, --import or --trace: weight partitions by `lag|none` (default lag, if there is any)")
-	_ = cmd.RegisterFlagCompletionFunc("weights", cobra.FixedCompletions([]string{"lag", "none"}, cobra.ShellCompDirectiveNoFileComp))
-	_ = cmd.RegisterFlagCompletionFunc("subscriptions", cobra.FixedCompletions([]string{"all", "owned"}, cobra.ShellCompDirectiveNoFileComp))
+	_ = cmd.RegisterFlagCompletionFunc("weights",
+		cobra.FixedCompletions([]string{"lag", "none"}, cobra.ShellCompDirectiveNoFileComp))
+	_ = cmd.RegisterFlagCompletionFunc("subscriptions",
+		cobra.FixedCompletions([]string{"all", "owned"}, cobra.ShellCompDirectiveNoFileComp))
 }
 
 // AddClusterFlags adds those that say how to reach a cluster.
@@ -163,7 +165,8 @@ func (o *Options) Check() error {
 		return cmdutil.Usage("--subscriptions applies only to --import; a cluster reports the real subscriptions")
 	case o.Static && o.Members == nil:
 		return cmdutil.Usage("--static requires --members")
-	case o.Import == "" && o.Trace == "" && !cluster && (o.Group != "" || o.Weights != ""), o.Import == "" && !cluster && o.Subscriptions != "":
+	case o.Import == "" && o.Trace == "" && !cluster && (o.Group != "" || o.Weights != ""), o.Import == "" &&
+		!cluster && o.Subscriptions != "":
 		return cmdutil.Usage("--group, --subscriptions and --weights require --brokers, --import or --trace")
 	case o.Weights != "" && o.Weights != "lag" && o.Weights != "none":
 		return cmdutil.Usage("--weights %s: must be lag or none", o.Weights)

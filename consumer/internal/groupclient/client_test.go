@@ -360,7 +360,8 @@ func TestErrorsExplain(t *testing.T) {
 		{"TLS with somebody who speaks plainly", "HTTP/1.1 400 Bad Request\r\n\r\n", &secure, "turn Net.TLS off"},
 		{"TLS with a broker's plain port", "", &secure, "may not use TLS"},
 		{"without TLS on a port for TLS", "", client.Config(), "may require TLS"},
-		{"without TLS on a port for TLS that says so", "\x15\x03\x03\x00\x02\x02\x50", client.Config(), "may require TLS"},
+		{"without TLS on a port for TLS that says so", "\x15\x03\x03\x00\x02\x02\x50", client.Config(),
+			"may require TLS"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			arrived := make(chan groupclient.Delivery, 10)
