@@ -46,8 +46,9 @@ type Assignment struct {
 	// TopicIDs has Kafka's ids of the added topics. A recreated topic has a new
 	// id. An unknown id is zero, as with brokers before Kafka 2.8.
 	TopicIDs map[string][16]byte
-	// SeekFunc is the consumer's Seek, or nil if the host has none. It may be
-	// kept, and called for as long as the member owns the partition.
+	// SeekFunc is the consumer's Seek, or nil if the host has none. You may
+	// keep the function and call it for as long as the member owns the
+	// partition.
 	SeekFunc func(p strategy.TopicPartition, to Start) error
 
 	mu     sync.Mutex
@@ -84,25 +85,28 @@ func (a *Assignment) SetStart(p strategy.TopicPartition, s Start) error {
 	return nil
 }
 
-// A Reset says that a partition goes back to a lower offset, because its log has
-// become shorter than the position.
+// A Reset says that a partition goes back to a lower offset, because its log
+// now ends before the consumer's position.
 type Reset struct {
 	Partition strategy.TopicPartition
 	Next      int64 // the offset at which reading resumes
-	// Diverged says that the log is known to differ from Next on, so all records
-	// to come are new. Otherwise the offset was out of range, the consumer's
-	// policy chose Next, and records that were delivered may come again.
+	// Diverged is true if the log is known to have different records starting
+	// at offset Next. All records that follow are then new. If Diverged is
+	// false, the offset was out of range and the consumer's policy chose Next.
+	// Records that were already delivered may then be delivered again.
 	Diverged bool
 }
 
 // A ResetFunc handles a [Reset].
 type ResetFunc func(ctx context.Context, r Reset) error
 
-// OnReset registers f for the added partitions, for as long as the member owns
-// them. Code that stores offsets or skips repeated ones needs it. The host calls
-// f on the partition's goroutine, after the last old record and before the first
-// new one. An error is retried like a handler's error, and then stops the
-// consumer.
+// OnReset registers f to be called when an added partition goes back to a lower
+// offset; see [Reset]. The registration lasts as long as the member owns the
+// partition. Use OnReset if your code stores offsets or skips offsets that it
+// has already seen. The host calls f on the partition's goroutine, after the
+// last old record and before the first new one. If f returns an error, the host
+// retries it like a failed handler. If the retries fail too, the consumer
+// stops.
 //
 // OnReset fails with [ErrEnded] once the callback has returned. It may be called
 // concurrently.

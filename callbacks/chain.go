@@ -7,9 +7,9 @@ import (
 	"slices"
 )
 
-// Chain combines several callbacks into one, skipping nil entries. Assignments
-// call them in the given order. Revocations and losses call them in reverse
-// order, so that the first to set up is the last to clean up.
+// Chain combines several callbacks into one, skipping nil entries. On
+// assignment, the callbacks run in the given order. On revocation or loss, they
+// run in reverse order, so that the first to set up is the last to clean up.
 //
 // An error or panic in one callback does not stop the others. A panic becomes a
 // [*strategy.PanicError]. The errors are joined, each prefixed with its

@@ -32,26 +32,28 @@
 //     slow. Their handlers therefore run concurrently with callbacks. In an
 //     eager group, a member revokes all its partitions before it rejoins, so it
 //     retains none.
-//  5. Pairs. For each partition, every OnAssign is followed by exactly one
-//     OnRevoke or OnLost. This holds even if OnAssign failed, the host is
-//     closed, its context is cancelled, or the coordinator fails. Neither is
-//     called for a partition that was never passed to OnAssign.
+//  5. Paired calls. For each partition, every OnAssign is followed by exactly
+//     one OnRevoke or OnLost. This holds even if OnAssign failed, the host is
+//     closed, its context is cancelled, or the coordinator fails. OnRevoke and
+//     OnLost are never called for a partition that was not passed to OnAssign.
 //  6. Only on change. A callback runs only when partitions were added or
 //     removed. To see every generation, register an observer with the host. If
-//     OnAssign fails, no record of its partitions is delivered. The host stops
-//     or, if configured to retry, calls OnRevoke and then OnAssign again.
-//     Setting a start position in OnAssign discards prefetched records.
+//     OnAssign fails, no record of its partitions is delivered. The host then
+//     stops. If it is configured to retry, it instead calls OnRevoke and then
+//     OnAssign again. Setting a start position in OnAssign discards prefetched
+//     records.
 //  7. Bounded draining. If a handler is still running when the drain timeout
-//     expires, its context is cancelled. If it still does not return, its
-//     partition is lost (OnLost, [LossUndrained]) and the others are revoked as
-//     usual. This member does not restart the partition until the handler
-//     returns. A stuck handler is reported, and makes the member not ready.
+//     expires, its context is cancelled. If the handler still does not return,
+//     its partition is lost (OnLost, [LossUndrained]) and the other partitions
+//     are revoked as usual. This member does not restart the partition until
+//     the handler returns. A stuck handler is reported, and makes the member
+//     not ready.
 //
 // # What the application must do
 //
 //   - Return from a callback by the context's deadline. The group waits for its
-//     slowest member and removes one that is too slow. OnRevoke would then be
-//     running without owning the partitions. [Timeout] enforces a limit.
+//     slowest member and removes a member that is too slow. OnRevoke would then
+//     be running without owning the partitions. [Timeout] enforces a limit.
 //   - Do not wait in a callback for another callback, a record or the host's
 //     shutdown. These cannot happen until the callback returns.
 //   - Treat Added and Removed as changes. [Event.Current] is the full

@@ -42,7 +42,8 @@ func (e *PartitionError) Error() string {
 // Unwrap returns the cause.
 func (e *PartitionError) Unwrap() error { return e.Err }
 
-// ErrRepositioned marks a handler's error after a seek that makes its records
-// obsolete. The consumer continues at the new position. It does not retry, skip
-// or dead-letter the records.
+// ErrRepositioned tells the consumer that a seek has made the handler's records
+// obsolete. Wrap it in the error that the handler returns. The consumer then
+// continues at the new position. It does not retry, skip or dead-letter the
+// records.
 var ErrRepositioned = errors.New("reading continues at another offset")

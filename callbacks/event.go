@@ -15,9 +15,10 @@ type Event struct {
 	// Generation is the group generation that the event belongs to.
 	//
 	//   - For an assignment, it is the generation that added the partitions.
-	//   - For a revocation, it is the generation used to commit offsets. That
-	//     is the previous one if the member revokes everything before it
-	//     rejoins, and the new one if it revokes only reassigned partitions.
+	//   - For a revocation, it is the generation used to commit offsets. If the
+	//     member revokes everything before it rejoins, this is the previous
+	//     generation. If it revokes only reassigned partitions, this is the new
+	//     generation.
 	//   - For a loss, it is the last generation in which the member owned the
 	//     partitions.
 	Generation int32

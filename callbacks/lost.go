@@ -10,10 +10,10 @@ import (
 // ownership of partitions.
 type OnLost interface {
 	// Lost is called as soon as the host learns that partitions were lost.
-	// Their handlers have returned, except with [LossUndrained], where one may
-	// still be running with a cancelled context. Lost runs on a goroutine that
-	// neither sends heartbeats nor handles records. No other callback runs at
-	// the same time.
+	// Their handlers have returned, except with [LossUndrained], where a
+	// handler may still be running with a cancelled context. Lost runs on a
+	// goroutine that neither sends heartbeats nor handles records. No other
+	// callback runs at the same time.
 	//
 	// Another member may already be processing the partitions, so Lost should
 	// discard their state instead of saving it. The context's deadline is the

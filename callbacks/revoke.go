@@ -43,7 +43,7 @@ type Revocation struct {
 	// that as offset 0: committing 0 would rewind the group.
 	Positions map[strategy.TopicPartition]int64
 	// CommitFunc is the host's implementation of [Revocation.Commit]. It may be
-	// called concurrently. Each call has at least one offset, and only
+	// called concurrently. Each call has at least one offset, and names only
 	// partitions in Removed or Current. It returns a [*CommitError], or any
 	// other error if all partitions failed for the same reason. If CommitFunc
 	// is nil, commits fail with [errors.ErrUnsupported].

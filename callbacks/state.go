@@ -22,8 +22,9 @@ const defaultConcurrency = 8
 // or saved. The returned error joins one [*PartitionError] per failed
 // partition, in partition order.
 //
-// Once the context is done, the remaining partitions fail with its cause. They
-// are not loaded, or are dropped instead of saved.
+// Once the context is done, the remaining partitions fail with its cause. On
+// assignment, their values are not loaded. On revocation, their values are
+// dropped instead of saved.
 type PartitionState[S any] struct {
 	// Load creates or reads the value of a partition. It may set the
 	// partition's start position, for example to an offset stored with the

@@ -12,8 +12,8 @@ import (
 // goroutine, one call at a time.
 //
 // When the time is up, Timeout cancels the call's context and returns
-// [ErrTimeout] immediately. It cannot stop cb, which keeps its goroutine until
-// it returns. The result of that call is discarded, along with any start
+// [ErrTimeout] immediately. Timeout cannot stop cb, so the goroutine runs until
+// cb returns. The result of that call is discarded, along with any start
 // positions it set. Further attempts to set a start or commit fail with
 // [ErrEnded], but a commit in flight is not cancelled.
 //

@@ -40,8 +40,10 @@ const (
 // assignor need not look at its context, so it is not waited for longer. A command that is in the middle of something says so itself.
 const grace = 200 * time.Millisecond
 
-// Main runs the program with the arguments behind its name and returns its exit code. It ends when ctx does, or on SIGINT or
-// SIGTERM; a command that does not stop then is left behind, so the caller is expected to exit.
+// Main runs assignctl and returns its exit code. args holds the arguments after
+// the program name. Main also returns when ctx is done, or on SIGINT or
+// SIGTERM. A command that does not stop at that point keeps running in the
+// background, so the caller should exit.
 func Main(ctx context.Context, args []string, streams Streams) int {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()

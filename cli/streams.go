@@ -13,21 +13,22 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 )
 
-// Streams are where the program reads and writes, with the facts that it would otherwise have to look up itself. [OS] returns those of
-// the process.
+// Streams holds the program's input and output, and describes its terminal and
+// environment. [OS] returns the Streams of the current process.
 type Streams struct {
-	Name string // what the program calls itself; "" is assignctl
+	Name string // the program name shown in output. "": assignctl
 
 	In       io.Reader
 	Out, Err io.Writer
 
 	InTerminal  bool // In is a terminal
 	OutTerminal bool // Out is a terminal
-	ErrTerminal bool // Err is a terminal: progress of what takes long is shown there
-	Width       int  // columns of that terminal, 0 if it is none
+	ErrTerminal bool // Err is a terminal; slow commands show their progress there
+	Width       int  // the columns of Out; 0 if Out is not a terminal
 
-	// Getenv looks up COLUMNS, which goes before Width; NO_COLOR, CLICOLOR, CLICOLOR_FORCE and TERM, which say whether to use colour.
-	// Nil is an environment without any of them.
+	// Getenv looks up environment variables. COLUMNS overrides Width. NO_COLOR,
+	// CLICOLOR, CLICOLOR_FORCE and TERM decide whether output uses colour. If
+	// Getenv is nil, all of them count as unset.
 	Getenv func(string) string
 }
 

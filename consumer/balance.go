@@ -16,43 +16,48 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// BalanceStrategy adapts an assignor for a plain [sarama.ConsumerGroup]. Put the
-// result into Consumer.Group.Rebalance.GroupStrategies of a [sarama.Config]. For a
-// nil assignor it returns nil, which Sarama refuses.
+// BalanceStrategy adapts an assignor for a plain [sarama.ConsumerGroup]. Put
+// the result into Consumer.Group.Rebalance.GroupStrategies of a
+// [sarama.Config]. For a nil assignor, BalanceStrategy returns nil, which
+// Sarama rejects.
 //
-// The strategy has the assignor's name and rebalance protocol. For a cooperative
-// group, wrap the assignor in [strategy.Cooperative], and list only cooperative
-// strategies: Sarama runs a mixed list eagerly. Cooperative groups need Version
-// 2.4, and 3.2 for members to send the generation of their owned partitions.
+// The strategy has the assignor's name and rebalance protocol. For a
+// cooperative group, wrap the assignor in [strategy.Cooperative], and list only
+// cooperative strategies: Sarama runs a mixed list eagerly. Cooperative groups
+// need Sarama's Version to be 2.4 or later. From Version 3.2, members also send
+// the generation of their owned partitions.
 //
 // If the assignor panics, fails, takes more than 5 s or returns an invalid
-// assignment, the last resort of [strategy.Fallback] is used and slog.Default()
-// logs it. A [*strategy.FallbackAssignor] keeps its own timeouts and logger. Keep
-// timeouts well below Consumer.Group.Session.Timeout, as Sarama sends no
-// heartbeats meanwhile.
+// assignment, the strategy logs the failure to slog.Default(). It then uses the
+// last-resort assignor of [strategy.Fallback]. A [*strategy.FallbackAssignor]
+// keeps its own timeouts and logger. Keep timeouts well below
+// Consumer.Group.Session.Timeout, because Sarama sends no heartbeats while the
+// assignor runs.
 //
-// Make one strategy for each ConsumerGroup; the assignor may be shared. A shared
-// strategy is free of data races and its assignments are valid. But eager "sticky"
-// members then claim each other's partitions, which causes needless moves, and an
-// assignor's user data may not arrive.
+// Make one strategy for each ConsumerGroup; the assignor may be shared. Sharing
+// a strategy causes no data races or invalid assignments, but it has two
+// drawbacks. Eager "sticky" members claim each other's partitions, which causes
+// needless moves. Also, an assignor's user data may not arrive.
 //
 // # User data
 //
-// Members send the data of the assignor's [strategy.UserDataProvider], in the same
-// envelope as a [Consumer]. Without a provider, they send their generation under
-// the name "cooperative-sticky", as Kafka's clients do, and otherwise nothing.
-// Under the name "sticky" they always send their previous partitions in Kafka's
-// format, and no assignor data. Eager members with other names do not report their
-// previous partitions. Consumer.Group.Member.UserData is never sent.
+// Members send the data of the assignor's [strategy.UserDataProvider], in the
+// same envelope as a [Consumer]. Without a provider, members send no user data,
+// except that "cooperative-sticky" members send their generation, as Kafka's
+// clients do. With the protocol name "sticky", members always send their
+// previous partitions in Kafka's format, and no assignor data. Eager members
+// with other protocol names do not report their previous partitions.
+// Consumer.Group.Member.UserData is never sent.
 //
 // # What the assignor does not see
 //
-// Sarama does not reveal the group's name, leader or generation, instance ids, or
-// the racks of partitions. Those are empty or [strategy.NoGeneration], and static
-// members are ordered by member id. Members' racks are known if they send them,
-// which Sarama's do not. There are no signals and no uptimes. A
-// [strategy.Notifier] gets no group or member id. If Sarama cannot decode a
-// member's metadata, the leader's session ends before any strategy is called.
+// Sarama does not reveal the group's name, leader or generation, instance ids,
+// or the racks of partitions. The assignor sees empty values or
+// [strategy.NoGeneration] instead, and static members are ordered by member id.
+// A member's rack is known only if the member sends it, and Sarama members do
+// not. There are no signals and no uptimes. A [strategy.Notifier] gets no group
+// or member id. If Sarama cannot decode a member's metadata, the leader's
+// session ends before any strategy is called.
 func BalanceStrategy(a strategy.Assignor) sarama.BalanceStrategy {
 	if a == nil {
 		return nil

@@ -12,12 +12,13 @@ import (
 
 // SetCapacity changes the member's capacity relative to other members, and
 // triggers a rebalance. Capacity 0 drains the member like [Consumer.Drain], but
-// without waiting. Any other value ends draining. Changes within 100 ms, including
-// those by [Consumer.Subscribe], share one rebalance.
+// without waiting. Any other value cancels a drain. Changes made within 100 ms
+// of each other share one rebalance, including changes made by
+// [Consumer.Subscribe].
 //
-// It returns before the group has rebalanced, and has no effect during shutdown.
-// It fails if n is negative or above [strategy.MaxCapacity], and with [ErrSticky]
-// if an assignor's wire format has no room for capacities.
+// SetCapacity returns before the group has rebalanced, and has no effect during
+// shutdown. It fails if n is negative or above [strategy.MaxCapacity]. It fails
+// with [ErrSticky] if an assignor's wire format cannot carry capacities.
 func (c *Consumer) SetCapacity(n int32) error {
 	if err := checkDescription(nil, n); err != nil {
 		return err
@@ -29,8 +30,8 @@ func (c *Consumer) SetCapacity(n int32) error {
 	return explain(m.loop.SetCapacity(n))
 }
 
-// SetLabels replaces all of the member's labels with a copy of labels. It triggers
-// a rebalance and fails as [Consumer.SetCapacity] does.
+// SetLabels replaces all of the member's labels with a copy of labels. It
+// triggers a rebalance. For its errors, see [Consumer.SetCapacity].
 func (c *Consumer) SetLabels(labels map[string]string) error {
 	if err := checkDescription(labels, 0); err != nil {
 		return err
@@ -54,15 +55,15 @@ func checkDescription(labels map[string]string, capacity int32) error {
 	return nil
 }
 
-// Drain moves all of the member's partitions to other members, and waits until it
-// owns none or ctx ends. The member stays in the group; call Close next. Only
-// assignkit's assignors know draining, so Drain may wait forever if another client
-// leads the group.
+// Drain moves all of the member's partitions to other members, and waits until
+// the member owns none or ctx ends. The member stays in the group; call Close
+// next. Only assignkit's assignors support draining, so Drain may wait forever
+// if another client leads the group.
 //
-// It fails with [ErrSticky] if an assignor's wire format has no room for draining,
-// and with [ErrUndrained] if [Consumer.SetCapacity] ends it. In a handler or
-// callback it would wait for itself, so it fails at once. Use SetCapacity(0)
-// there.
+// Drain fails with [ErrSticky] if an assignor's wire format cannot mark a
+// member as draining. It fails with [ErrUndrained] if [Consumer.SetCapacity]
+// cancels the drain. In a handler or callback, Drain would deadlock, so it
+// fails at once. Use SetCapacity(0) there.
 func (c *Consumer) Drain(ctx context.Context) error {
 	if calledBack() {
 		return errDrainInside

@@ -7,23 +7,27 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Commit commits offsets, and waits for the coordinator's response or the end of
-// ctx. Each offset is that of the next record to process. Handlers and callbacks
-// may call it; OnRevoke has its own Commit.
+// Commit commits offsets, and waits until the coordinator responds or ctx is
+// done. Each offset is that of the next record to process. Handlers and
+// callbacks may call Commit. OnRevoke can also use
+// [callbacks.Revocation.Commit].
 //
 // If some partitions fail, the error is a [*callbacks.CommitError] that names
-// them, and the others are committed. If the error is that of ctx, the offsets may
-// or may not have been committed.
+// them, and the others are committed. If Commit returns ctx's error, the
+// offsets may or may not have been committed.
 //
-//   - A commit waits out a rebalance or an unavailable coordinator.
-//   - An offset that is not above an earlier commit of this ownership succeeds
-//     and changes nothing, unless it is the first since a [Consumer.Seek].
-//   - A commit that was requested before a seek, and not sent by then, fails
-//     with [ErrSought]. A reset to a lower offset counts as a seek.
-//   - An offset below the one at which the member resumed is left over from an
-//     earlier ownership. It fails with [ErrNotOwned].
-//   - An offset is moved past the offsets without records that follow it, such
-//     as transaction markers, so that the group's lag reaches 0.
+//   - During a rebalance or a coordinator outage, a commit waits until it can
+//     be sent.
+//   - A commit succeeds but changes nothing if the member has committed the
+//     same or a higher offset since it was assigned the partition. The first
+//     commit after [Consumer.Seek] is an exception.
+//   - A commit fails with [ErrSought] if a seek happens before the commit is
+//     sent. A reset to a lower offset counts as a seek.
+//   - A commit fails with [ErrNotOwned] if its offset is lower than the offset
+//     at which the member resumed the partition. Such an offset is left over
+//     from an earlier assignment.
+//   - If the following offsets hold no records, as with transaction markers,
+//     the consumer commits past them. This lets the group's lag reach 0.
 func (c *Consumer) Commit(ctx context.Context, offsets map[strategy.TopicPartition]callbacks.Offset) error {
 	m, err := c.running()
 	if err != nil {
@@ -32,12 +36,13 @@ func (c *Consumer) Commit(ctx context.Context, offsets map[strategy.TopicPartiti
 	return m.committer.Commit(ctx, offsets)
 }
 
-// CommitAsync is [Consumer.Commit] without waiting. It calls done, which may be
-// nil, once with the result. Those calls run one at a time on a goroutine of the
-// consumer, in the order of the responses, and must not block.
+// CommitAsync is [Consumer.Commit] without waiting. Unless done is nil, the
+// consumer calls it once with the result. The done functions run one at a time
+// on a goroutine of the consumer, in the order of the responses. They must not
+// block.
 //
-// If the consumer stops before the response, the error is [ErrNotRunning]. If it
-// is not running, done gets that error before CommitAsync returns.
+// If the consumer stops before the response, the error is [ErrNotRunning]. If
+// the consumer is not running, done gets that error before CommitAsync returns.
 func (c *Consumer) CommitAsync(offsets map[strategy.TopicPartition]callbacks.Offset, done func(error)) {
 	if done == nil {
 		done = func(error) {}

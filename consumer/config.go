@@ -23,31 +23,37 @@ import (
 type Config struct {
 	Brokers []string // bootstrap addresses, host:port
 	Group   string   // Kafka's group.id
-	Topics  []string // the consumer waits for those that do not exist
+	Topics  []string // topics to subscribe to; the consumer waits for missing ones
 	Pattern Pattern  // selects further topics; see also [Consumer.Subscribe]
 
-	// Assignors lists the assignors that this member offers, the preferred one
-	// first. The group uses one that all members offer. It rebalances
-	// cooperatively only if all of them are cooperative. If an assignor fails,
-	// panics, times out or returns an invalid assignment, a fallback is used. Nil:
-	// cooperative sticky.
+	// Assignors lists the assignors that this member offers, in order of
+	// preference. The group uses an assignor that all members offer. The member
+	// rebalances cooperatively only if all of its assignors are cooperative. If
+	// an assignor fails, panics, times out or returns an invalid assignment, a
+	// fallback is used. Nil: cooperative sticky.
 	Assignors []strategy.Assignor
-	// AssignTimeout limits how long the leader computes an assignment. A
-	// [*strategy.FallbackAssignor] divides it among its assignors, and logs to
-	// Logger if it has no logger. The whole group waits meanwhile, for at most
-	// RebalanceTimeout. 0: 10 s, or a third of RebalanceTimeout if that is less.
+	// AssignTimeout limits how long the leader may take to compute an
+	// assignment. The whole group waits for the assignment, for at most
+	// RebalanceTimeout. A [*strategy.FallbackAssignor] divides AssignTimeout
+	// among its assignors, and uses Logger unless it has its own. 0: 10 s, or a
+	// third of RebalanceTimeout if that is less.
 	AssignTimeout time.Duration
 
-	Callbacks callbacks.Callbacks // may be nil
-	// RetryAssign says what follows an error of OnAssign. False ends Run with that
-	// error. True calls OnRevoke and then OnAssign again, with a growing delay,
-	// until it succeeds, the partitions are gone, or shutdown begins.
+	// Callbacks are called when partitions are assigned, revoked or lost. May
+	// be nil.
+	Callbacks callbacks.Callbacks
+	// RetryAssign says what happens when OnAssign returns an error. If false,
+	// Run ends with that error. If true, the consumer calls OnRevoke and then
+	// retries OnAssign, with a growing delay. Retries stop when OnAssign
+	// succeeds, the member no longer owns the partitions, or shutdown begins.
 	RetryAssign bool
 
-	// InstanceID is Kafka's group.instance.id. It makes the member static, so that
-	// it keeps its partitions through a restart. Each process needs its own.
-	InstanceID   string
-	LeaveOnClose LeaveOnClose // LeaveOnClose says whether shutdown leaves the group.
+	// InstanceID is Kafka's group.instance.id. Setting it makes the member
+	// static: the member keeps its partitions across a restart. Each process
+	// needs its own id.
+	InstanceID string
+	// LeaveOnClose says whether the member leaves the group on shutdown.
+	LeaveOnClose LeaveOnClose
 	// Rack is the member's rack, for rack-aware assignors and for fetching from a
 	// nearby replica. "": Sarama's RackID
 	Rack string
@@ -66,89 +72,103 @@ type Config struct {
 	RebalanceTimeout  time.Duration
 	HeartbeatInterval time.Duration // HeartbeatInterval is the time between heartbeats. 0: 3 s
 
-	// Signals configures the measuring of values that assignors use, such as lag.
+	// Signals configures how the leader measures values that assignors use,
+	// such as lag.
 	Signals Signals
 
 	// HandOver configures how partitions move in a cooperative group. It is on by
 	// default.
 	HandOver HandOver
 
-	Commits        CommitMode    // who commits. 0: CommitAuto
-	CommitInterval time.Duration // between automatic commits. 0: 1 s
+	// Commits says whether the consumer or the application commits.
+	// 0: CommitAuto
+	Commits CommitMode
+	// CommitInterval is the time between automatic commits. 0: 1 s
+	CommitInterval time.Duration
 
-	// Start is where a partition without a committed offset starts; the zero
-	// value is the earliest record. Partitions that were added after the group
-	// began to read their topic always start at the earliest.
+	// Start is where a partition without a committed offset starts. The zero
+	// value is the earliest record. A partition that is added to a topic that
+	// the group already reads always starts at its earliest record.
 	Start callbacks.Start
-	// OutOfRange says where to resume when the offset to read is not in the log.
-	// That is always reported.
+	// OutOfRange says where to resume when the offset to read is not in the
+	// log. The consumer always reports such an offset.
 	OutOfRange OutOfRange
 
-	Failure FailurePolicy // what follows a handler's error; not for Poll
+	// Failure says what happens when a handler returns an error. It does not
+	// apply to Poll.
+	Failure FailurePolicy
 
-	// RevokeTimeout is how long a revoked partition's handler may take to finish
-	// its record. Then its context is cancelled. If it does not return within
-	// another second, the partition is lost. 0: half of RebalanceTimeout.
+	// RevokeTimeout is how long a revoked partition's handler may take to
+	// finish its record. After that, the handler's context is cancelled. If the
+	// handler does not return within another second, the partition is lost.
+	// 0: half of RebalanceTimeout.
 	RevokeTimeout time.Duration
-	// StuckAfter is how long one handler call may take, or records may wait for a
-	// Poll, before the consumer reports it and is not ready. 0: 5 minutes.
+	// StuckAfter is how long one handler call may take, or how long records may
+	// wait for a Poll. After that, the consumer reports [HandlerStuck] and is
+	// not ready. 0: 5 min.
 	StuckAfter time.Duration
-	// StalledAfter is how long a partition's fetch may get neither a response nor
-	// an error. Then the consumer restarts the fetch and reports it, and is not
-	// ready until the fetch recovers. It must be longer than Sarama's
-	// Consumer.MaxWaitTime. 0: 30 s.
+	// StalledAfter is how long a partition's fetch may go without a response or
+	// an error. After that, the consumer restarts the fetch and reports
+	// [FetchRestarted]. The consumer is not ready until the fetch recovers.
+	// StalledAfter must be longer than Sarama's Consumer.MaxWaitTime. 0: 30 s.
 	StalledAfter time.Duration
 	// LeaveWhenStuck ends Run with a [*StuckError] when a handler is stuck, so
 	// that other members get the partitions.
 	LeaveWhenStuck bool
-	// CloseTimeout limits shutdown: handlers, callbacks, the last commits and
-	// leaving the group. 0: 30 s.
+	// CloseTimeout limits the total time for shutdown, including handlers,
+	// callbacks, the last commits and leaving the group. 0: 30 s.
 	CloseTimeout time.Duration
 
-	// Sentinel leaves the group for the member if its process dies, so that others
-	// take over at once. Package consumer/sentinel has one. Nil: they take over
-	// after SessionTimeout.
+	// Sentinel is a helper process that sends LeaveGroup if the member's
+	// process dies, so that other members take over at once. Package
+	// consumer/sentinel implements it. Nil: other members take over after
+	// SessionTimeout.
 	Sentinel Sentinel
 	// Nudge lets members notify each other of a rebalance, instead of waiting for
 	// the next heartbeat.
 	Nudge Nudge
 
-	// TopicInterval is the time between metadata refreshes, which find new topics
-	// and partitions. Requests for committed offsets that the coordinator has
-	// refused are retried as often. 0: 10 s.
+	// TopicInterval is the time between metadata refreshes, which find new
+	// topics and partitions. If the coordinator rejects a request for committed
+	// offsets, the consumer retries it at the same interval. 0: 10 s.
 	TopicInterval time.Duration
 
 	// PartitionBuffer bounds the bytes that are prefetched for one partition,
 	// give or take one record batch. 0: 4 MiB.
 	PartitionBuffer int64
-	// Buffer bounds those of all partitions, give or take one record batch for
-	// each. See also [ErrBatchTooLarge]. 0: 256 MiB.
+	// Buffer bounds the bytes that are prefetched for all partitions together,
+	// give or take one record batch per partition. See also [ErrBatchTooLarge].
+	// 0: 256 MiB.
 	Buffer int64
 
 	Observer Observer     // receives events; may be nil
 	Logger   *slog.Logger // nil: slog.Default()
-	// Trace receives one JSON line for each rebalance, each in one Write, for
-	// assignctl simulate --trace. See docs/history.md and [Specified]. May be nil.
+	// Trace receives one JSON line per rebalance, in a single Write call. The
+	// lines are the input for assignctl simulate --trace. See docs/history.md
+	// and [Specified]. May be nil.
 	Trace io.Writer
 
-	// Sarama has the settings for connections (TLS, SASL, proxy, client id, rack,
-	// version, timeouts) and for fetching. It is copied. [SaramaError] lists which
-	// other fields are used and which are refused. Nil: Sarama's defaults, with
-	// the newest version.
+	// Sarama has the settings for connections (TLS, SASL, proxy, client id,
+	// rack, version, timeouts) and for fetching. The consumer copies it.
+	// [SaramaError] lists which other fields are used and which are rejected.
+	// Nil: Sarama's defaults, with the newest version.
 	Sarama *sarama.Config
 }
 
-// HandOver configures how partitions move without a pause. The leader announces a
-// move one round ahead. The new owner prefetches while the old owner keeps
+// HandOver configures how partitions move without a pause. The leader announces
+// a move one round ahead. The new owner prefetches while the old owner keeps
 // processing. Close hands partitions over in the same way before the member
-// leaves. Other clients, and members that turn it off, can be in the same group.
-// See docs/deploys.md.
+// leaves. The group may also contain other Kafka clients, and members that have
+// hand-over turned off. See docs/deploys.md.
 type HandOver struct {
-	Off bool // move partitions by the plain cooperative protocol
-	// After is the time from the announcement to the round that makes the move,
-	// in which the new owner prefetches. Grace is how much longer the old owner
-	// keeps processing while others join that round. The leader's values apply.
-	// 0: 400 ms and 60 ms.
+	// Off disables hand-over. Partitions then move by the plain cooperative
+	// protocol.
+	Off bool
+	// After is the time between the announcement of a move and the rebalance
+	// round that makes the move. The new owner prefetches during this time.
+	// Grace is how much longer the old owner keeps processing while other
+	// members join that round. The group uses the leader's values. 0: 400 ms
+	// and 60 ms.
 	After, Grace time.Duration
 }
 
@@ -171,25 +191,29 @@ const (
 	LeaveNever
 )
 
-// CommitMode says who commits.
+// CommitMode says whether the consumer or the application commits offsets.
 type CommitMode uint8
 
 // Values of [Config.Commits].
 const (
-	CommitAuto   CommitMode = iota // the consumer: at intervals, and before each revocation
-	CommitManual                   // the application
+	// CommitAuto makes the consumer commit at intervals and before each
+	// revocation.
+	CommitAuto CommitMode = iota
+	// CommitManual leaves all commits to the application.
+	CommitManual
 )
 
-// OutOfRange says where to resume when the offset to read is not in the log, as
-// after retention. A truncated log resumes where it diverges from what was read,
-// except with OutOfRangeFail; see [LogTruncated].
+// OutOfRange says where to resume when the offset to read is not in the log,
+// for example because retention has deleted it. If the log was truncated,
+// reading resumes at the first offset where the log differs from the records
+// already read. With [OutOfRangeFail], Run ends instead. See [LogTruncated].
 type OutOfRange uint8
 
 // Values of [Config.OutOfRange].
 const (
-	OutOfRangeEarliest OutOfRange = iota // at the earliest record, so none is skipped
-	OutOfRangeLatest                     // at the end of the log
-	OutOfRangeFail                       // nowhere: Run ends with an error
+	OutOfRangeEarliest OutOfRange = iota // resume at the earliest record, skipping none
+	OutOfRangeLatest                     // resume at the end of the log
+	OutOfRangeFail                       // end Run with an error
 )
 
 // validate fills defaults in, and reports all that is wrong.

@@ -38,9 +38,10 @@ func New(cfg Config) (*Consumer, error) {
 // ([ErrUnclean]). After it has returned, no handler or callback is running, except
 // those that ErrUnclean reports.
 //
-// If no broker responds in the first ten seconds, Run returns the reason. A dial
-// that is under way then may use all of Net.DialTimeout. Once a broker has
-// responded, Run waits out any outage.
+// If no broker responds in the first ten seconds, Run returns an error that
+// says why. A connection attempt that is in progress can delay that error by up
+// to Net.DialTimeout. Once a broker has responded, Run keeps retrying through
+// any outage.
 func (c *Consumer) Run(ctx context.Context, h Handler) error {
 	if h == nil {
 		return errors.New("consumer: Run needs a handler")
@@ -105,9 +106,9 @@ func (c *Consumer) Stop() {
 // the group. Close waits for Run to return, for at most CloseTimeout, and returns
 // Run's error.
 //
-// Called from a handler or callback, it returns nil without waiting. If you use
-// [Consumer.Poll], first call Processed or GiveBack; otherwise Close waits for the
-// records that you hold.
+// Inside a handler or callback, Close returns nil without waiting. If you use
+// [Consumer.Poll], first call Processed or GiveBack; otherwise Close waits for
+// the records that you hold.
 func (c *Consumer) Close() error {
 	c.Stop()
 	c.mu.Lock()
@@ -132,8 +133,8 @@ func (c *Consumer) running() (*member, error) {
 	return c.member, nil
 }
 
-// Owned returns the partitions that the member owns, as its callbacks see them.
-// The list is sorted, and nil if there are none.
+// Owned returns the partitions that the member owns, as reported to its
+// callbacks. The list is sorted, and nil if there are none.
 func (c *Consumer) Owned() []strategy.TopicPartitions {
 	m, err := c.running()
 	if err != nil {

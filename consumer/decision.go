@@ -15,20 +15,22 @@ import (
 type Decision struct {
 	Group      *strategy.Group      // the assignor's input, with signals
 	Assignment *strategy.Assignment // the assignor's result
-	// Assignor names the assignor that decided: its specification if it is
-	// [Specified], or else its name. It is "last resort" if all assignors failed.
+	// Assignor identifies the assignor that computed the assignment. The value
+	// is the assignor's specification if it implements [Specified], and
+	// otherwise its name. The value is "last resort" if all assignors failed.
 	Assignor string
-	Failures []strategy.Failure // of the assignors that were tried first, in order
+	// Failures lists the assignors that were tried first and failed, in order.
+	Failures []strategy.Failure
 
 	by strategy.Assignor // nil: the last resort
 }
 
 // Explain says why a partition was assigned as it was, like [strategy.Explain].
-// The notes include the failures. An unknown partition is a
-// [*strategy.GroupError].
+// The explanation's Notes include the failures. For an unknown partition,
+// Explain returns a [*strategy.GroupError].
 //
-// It runs the assignor a few more times. So call it on your own goroutine, not in
-// [Observer.Observe], and before the assignor is closed.
+// Explain runs the assignor a few more times, so call it on your own goroutine,
+// not in [Observer.Observe]. Call it before the assignor is closed.
 func (d *Decision) Explain(ctx context.Context, of strategy.TopicPartition) (e strategy.Explanation, err error) {
 	switch {
 	case d.Group == nil || d.Assignment == nil:
@@ -50,8 +52,9 @@ func (d *Decision) Explain(ctx context.Context, of strategy.TopicPartition) (e s
 }
 
 // Specified is an optional interface of an assignor that was made from a
-// specification; see [strategy.Parse]. [Config.Trace] records the specification,
-// or without this interface the assignor's name.
+// specification; see [strategy.Parse]. [Config.Trace] records the
+// specification. For an assignor without this interface, the trace records the
+// assignor's name.
 type Specified interface{ Spec() string }
 
 func specOf(a strategy.Assignor) string {

@@ -20,31 +20,36 @@
 //
 // # Goroutines
 //
-// Each partition has a goroutine that calls the handler for one record after
-// another. Different partitions are handled concurrently. Callbacks run one at a
-// time on another goroutine; package callbacks lists their guarantees. Heartbeats,
-// commits and prefetching continue while a handler or callback runs.
+// Each partition has a goroutine that calls the handler for one record at a
+// time. Different partitions are handled concurrently. Callbacks run one at a
+// time on another goroutine; package callbacks lists their guarantees.
+// Heartbeats, commits and prefetching continue while a handler or callback
+// runs.
 //
-// Any goroutine may call the methods of a [Consumer], including a handler or
-// callback. It must not wait there for something that needs it to return first.
+// You may call the methods of a [Consumer] from any goroutine, including from a
+// handler or callback. A handler or callback must not wait for anything that
+// can happen only after it returns.
 //
 // # Commits
 //
 // With [CommitAuto], an offset is committed once all records before it are
-// processed. A record is processed when the handler returns nil, when the
-// [FailurePolicy] skips or dead-letters it, or when the caller of Poll says so. A
-// crash can therefore repeat records, but loses none.
+// processed. A record counts as processed when the handler returns nil, or when
+// the [FailurePolicy] skips or dead-letters it. With Poll, the caller marks
+// records as processed. A crash can therefore repeat records, but loses none.
 //
-// While the member owns a partition, its committed offset goes back only after a
-// seek or a truncation of the log. A commit that meets a rebalance or an
-// unavailable coordinator is retried, unless a later offset replaces it.
+// While the member owns a partition, the committed offset decreases only after
+// a seek or a log truncation. If a commit fails because of a rebalance or an
+// unavailable coordinator, the consumer retries it, unless a later offset has
+// replaced it.
 //
 // # Shutdown
 //
-// Cancelling Run's context cancels the handlers' contexts. [Consumer.Close] lets
-// handlers finish their current record instead. Both then commit, call OnRevoke
-// for all partitions and leave the group, within [Config.CloseTimeout].
+// Cancelling Run's context cancels the handlers' contexts. [Consumer.Close]
+// lets handlers finish their current record instead. In both cases the consumer
+// then commits, calls OnRevoke for all partitions and leaves the group.
+// [Config.CloseTimeout] limits the whole shutdown.
 //
-// A static member stays in the group, unless [Config.LeaveOnClose] says otherwise.
-// It gets its partitions back if it restarts within the session timeout.
+// A static member stays in the group, unless [Config.LeaveOnClose] says
+// otherwise. The member gets its partitions back if it restarts within the
+// session timeout.
 package consumer

@@ -19,9 +19,9 @@ const (
 // FromEnvironment sets fields of cfg from environment variables:
 //
 //   - Rack from ASSIGNKIT_RACK.
-//   - Labels from ASSIGNKIT_LABELS, as in zone=north,tier=gold. They replace all
-//     labels. Spaces around keys and values are ignored. A label cannot contain
-//     a comma, and a key cannot contain "=".
+//   - Labels from ASSIGNKIT_LABELS, as in zone=north,tier=gold. These labels
+//     replace all existing ones. Spaces around keys and values are ignored. A
+//     label cannot contain a comma, and a key cannot contain "=".
 //   - Capacity from ASSIGNKIT_CAPACITY, which must be 1 or more.
 //   - InstanceID from ASSIGNKIT_INSTANCE_ID.
 //

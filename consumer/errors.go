@@ -20,8 +20,9 @@ import (
 )
 
 var (
-	// ErrRan is returned by a second Run or RunBatches, or when they are mixed
-	// with Poll. A consumer runs only once.
+	// ErrRan is returned by a second call of Run or RunBatches. It is also
+	// returned if you use both Poll and one of those methods. A consumer runs
+	// only once.
 	ErrRan = errors.New("consumer: already ran; make a new one with New")
 	// ErrPolling is returned by Poll while another Poll is running.
 	ErrPolling = errors.New("consumer: another Poll is running; poll from one goroutine at a time")
@@ -29,48 +30,57 @@ var (
 	ErrNotRunning = shutdown.ErrNotRunning
 	// ErrFenced ends Run when another process has taken over the member's instance id.
 	ErrFenced = errors.New("consumer: another process has joined the group with this instance id; give every process its own")
-	// ErrGroupUnauthorized ends Run when the user may not join the group.
+	// ErrGroupUnauthorized ends Run when the Kafka user is not authorized to
+	// join the group.
 	ErrGroupUnauthorized = groupclient.ErrUnauthorized
-	// ErrNoCommonAssignor ends Run when the group's members offer none of this
-	// member's assignors.
+	// ErrNoCommonAssignor ends Run when the group's other members offer none of
+	// this member's assignors.
 	ErrNoCommonAssignor = errors.New("consumer: the group's other members offer none of this member's assignors, " +
 		"or are not consumers; give them one in common")
 	// ErrSession ends Run when the brokers do not allow the session timeout.
 	ErrSession = errors.New("consumer: the brokers refuse the session timeout; see their group.min.session.timeout.ms and group.max.session.timeout.ms")
 	// ErrGroupFull ends Run when the group has reached its maximum size.
 	ErrGroupFull = errors.New("consumer: the group is full; see the brokers' group.max.size")
-	// ErrUnclean is part of Run's error when shutdown exceeded
+	// ErrUnclean is wrapped by Run's error if shutdown exceeded
 	// [Config.CloseTimeout] and abandoned unfinished work.
 	ErrUnclean = shutdown.ErrUnclean
-	// ErrUndrained is returned by [Consumer.Drain] if the member is given capacity
-	// meanwhile.
+	// ErrUndrained is returned by [Consumer.Drain] if a call of
+	// [Consumer.SetCapacity] cancels the drain.
 	ErrUndrained = loop.ErrDrainEnded
-	// ErrSticky refuses labels, a capacity or draining if an assignor has the
-	// protocol name "sticky". Kafka's format for that name has no room for them.
+	// ErrSticky is returned if you use labels, a capacity or draining with an
+	// assignor whose protocol name is "sticky". Kafka's wire format for that
+	// protocol cannot carry these settings.
 	ErrSticky = errors.New("consumer: Labels, Capacity and draining do not work with an assignor " +
 		"whose protocol name is \"sticky\", as Kafka's format for it has no room for them; " +
 		"use another one, such as sticky?cooperative")
-	// ErrNotOwned is the error of a commit for a partition that the member does not have, or has lost.
+	// ErrNotOwned is returned by a commit for a partition that the member does
+	// not own or has lost.
 	ErrNotOwned = callbacks.ErrNotOwned
-	// ErrSought is the error of committing a message that was delivered before a
-	// Seek, or before a reset to a lower offset. The commit would undo that.
+	// ErrSought is returned when you commit a message that was delivered before
+	// a Seek or before a reset to a lower offset. Such a commit would undo the
+	// seek or reset.
 	ErrSought = partition.ErrSeeked
-	// ErrLogTruncated ends Run with [OutOfRangeFail], in a [*ReadError]; see [LogTruncated].
+	// ErrLogTruncated ends Run if a log was truncated and the policy is
+	// [OutOfRangeFail]. It is wrapped in a [*ReadError]. See [LogTruncated].
 	ErrLogTruncated = fetch.ErrTruncated
-	// ErrBatchTooLarge ends Run, in a [*ReadError], at a record batch that is larger than
-	// sarama.MaxResponseSize or decompresses to more than 128 MiB. Set
-	// sarama.MaxDecompressedBatchSize for another limit.
+	// ErrBatchTooLarge ends Run if a record batch is larger than
+	// sarama.MaxResponseSize or decompresses to more than 128 MiB. It is
+	// wrapped in a [*ReadError]. To change the 128 MiB limit, set
+	// sarama.MaxDecompressedBatchSize.
 	ErrBatchTooLarge = fetch.ErrTooLarge
-	// ErrTopicUnauthorized is reported for a topic that the user may not read or see.
+	// ErrTopicUnauthorized is reported for a topic that the Kafka user is not
+	// authorized to read or describe.
 	ErrTopicUnauthorized = topics.ErrUnauthorized
 )
 
 // A HandlerError is a handler's failure that ends Run.
 type HandlerError struct {
 	Partition strategy.TopicPartition
-	Offset    int64 // of the record, or of the first of a batch
+	Offset    int64 // the offset of the record, or of a batch's first record
 	Err       error // what the handler returned, or a [*strategy.PanicError]
-	Records   int   // the size of the batch if the failing record is not known; else 0
+	// Records is the size of the batch if the failing record is unknown, and
+	// otherwise 0.
+	Records int
 }
 
 func (e *HandlerError) Error() string {
@@ -88,8 +98,8 @@ func (e *HandlerError) Unwrap() error { return e.Err }
 // poll.
 type StuckError struct {
 	Partition strategy.TopicPartition
-	Offset    int64         // of the record, or of the first of a batch
-	For       time.Duration // at least
+	Offset    int64         // the offset of the record, or of a batch's first record
+	For       time.Duration // it has been stuck for at least this long
 	polled    bool
 }
 
@@ -104,7 +114,7 @@ func (e *StuckError) Error() string {
 // A ReadError ends Run when a partition cannot be read any further.
 type ReadError struct {
 	Partition strategy.TopicPartition
-	Offset    int64 // of the record that would have been next, -1 if that is not known
+	Offset    int64 // the offset of the next record to read; -1 if unknown
 	Err       error
 }
 

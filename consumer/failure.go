@@ -15,20 +15,24 @@ import (
 // panic becomes a [*strategy.PanicError]. The zero value ends Run without
 // committing the record.
 //
-// First the record is retried up to Retries times. Its partition waits meanwhile,
-// and the others continue. Next it goes to DeadLetter, if that is set, and counts
-// as processed if DeadLetter returns nil. Otherwise Then decides.
+// First the record is retried up to Retries times. Its partition waits during
+// the retries, while other partitions continue. Next, if DeadLetter is set, it
+// receives the record. The record counts as processed if DeadLetter returns
+// nil. Otherwise the Then field decides what happens.
 //
-// A batch is retried whole. With DeadLetter or ThenSkip, the handler then gets its
-// parts, in order, until only the records that fail are left. Each of those is
-// treated as above. A [*RecordError] names the record and saves the search.
+// A failed batch is first retried as a whole. With DeadLetter or [ThenSkip],
+// the consumer then splits the batch to find the failing records, and passes
+// the parts to the handler in order. Each failing record is treated as
+// described above. To avoid this search, return a [*RecordError] that names the
+// record.
 type FailurePolicy struct {
-	// Retries is how often to retry. Negative: until the record succeeds or the
-	// partition is revoked.
+	// Retries is how many times a failed record is retried. If it is negative,
+	// retries continue until the record succeeds or the partition is revoked.
 	Retries int
 	// Backoff is the wait before the first retry. It doubles each time. 0: 100 ms
-	Backoff    time.Duration
-	MaxBackoff time.Duration // MaxBackoff limits that wait. 0: 10 s
+	Backoff time.Duration
+	// MaxBackoff is the longest wait between retries. 0: 10 s
+	MaxBackoff time.Duration
 
 	// DeadLetter stores a failed record elsewhere. It runs on the partition's
 	// goroutine, with the handler's context. May be nil.

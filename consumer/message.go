@@ -12,17 +12,18 @@ import (
 
 // A Handler processes one record. It runs on the goroutine of the record's
 // partition, in offset order. Returning nil marks the record as processed. The
-// [FailurePolicy] decides what follows an error or a panic.
+// [FailurePolicy] decides what happens after an error or a panic.
 //
 // The context ends when the partition is lost, when a revocation exceeds
-// RevokeTimeout, or when Run's context ends. An error after that is no failure;
-// the record just counts as not processed.
+// RevokeTimeout, or when Run's context ends. If the handler then returns an
+// error, the error does not count as a failure. The record only counts as not
+// processed.
 type Handler func(ctx context.Context, m *Message) error
 
-// A BatchHandler processes up to several hundred records of one partition.
-// Returning nil marks all of them as processed, and an error none. A
-// [*RecordError] names the record that failed. Otherwise it behaves like a
-// [Handler].
+// A BatchHandler processes up to several hundred records of one partition. If
+// it returns nil, all of the records count as processed. If it returns an
+// error, none do. Return a [*RecordError] to name the record that failed. In
+// other respects, a BatchHandler behaves like a [Handler].
 type BatchHandler func(ctx context.Context, b *Batch) error
 
 // A Message is a record. You may keep it after the handler returns. Only messages
@@ -77,8 +78,8 @@ func (m *Message) At() strategy.TopicPartition {
 	return strategy.TopicPartition{Topic: m.Topic, Partition: m.Partition}
 }
 
-// Offsets returns the message's offset and the next one. Store the next one once
-// the message is processed.
+// Offsets returns the message's offset and the offset after it. If you store
+// offsets yourself, store next once the message is processed.
 func (m *Message) Offsets() (first, next int64) { return m.Offset, m.Offset + 1 }
 
 // Commit commits the offset after this message, and waits for the response. See
@@ -104,7 +105,8 @@ func (b *Batch) At() strategy.TopicPartition {
 }
 
 // Offsets returns the first message's offset and the offset after the last
-// message. Store the second once the batch is processed.
+// message. If you store offsets yourself, store next once the batch is
+// processed.
 func (b *Batch) Offsets() (first, next int64) {
 	return b.Messages[0].Offset, b.Messages[len(b.Messages)-1].Offset + 1
 }

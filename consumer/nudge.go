@@ -7,22 +7,26 @@ import (
 	"net/netip"
 )
 
-// Nudge lets the members of a group notify each other of a rebalance by UDP. A
-// member sends nudges when it starts a rebalance or has left, and so does the
-// sentinel of a crashed member. The others then send a heartbeat at once instead
-// of at their next interval. Lost datagrams do no harm: those members, and those
-// of other clients, find out at their next heartbeat.
+// Nudge lets the members of a group notify each other of a rebalance by UDP.
+// Such a notification is called a nudge. A member sends nudges when it starts a
+// rebalance or has left the group. The sentinel of a crashed member sends them
+// too. A member that receives a nudge sends its next heartbeat at once. Lost
+// datagrams do no harm: a member that gets no nudge learns of the rebalance at
+// its next regular heartbeat. The same applies to members that use other Kafka
+// clients.
 //
-// The leader sends the addresses to up to 64 members, with a key that changes in
-// each generation. Anyone who may describe the group can read both. A nudge can
-// only trigger an early heartbeat, at most five times a second.
+// The leader sends the members each other's addresses, and a key that changes
+// in each generation. If more than 64 members listen for nudges, the leader
+// sends neither. Anyone who may describe the group can read the addresses and
+// the key. A nudge can only trigger an early heartbeat, at most five times a
+// second.
 type Nudge struct {
 	// Listen is the host:port to listen on, such as 127.0.0.1:0 for members on one
 	// machine. "": no nudges. A static member needs a fixed port, or each restart
 	// triggers a rebalance.
 	Listen string
-	// Advertise is the IP address and port at which others reach this member, if
-	// that differs from Listen. Port 0 means the listening port.
+	// Advertise is the IP address and port at which others reach this member,
+	// if they differ from Listen. Port 0 means the listening port.
 	Advertise string
 }
 

@@ -8,14 +8,15 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// An Observer receives a consumer's events. Observe is called for one event at a
-// time, on a goroutine of the consumer, and must not block. It may keep an event,
-// but must not change it. Events are also logged to [Config.Logger].
+// An Observer receives a consumer's events. Observe is called for one event at
+// a time, on a goroutine of the consumer, and must not block. The observer may
+// keep an event, but must not change it. Events are also logged to
+// [Config.Logger].
 type Observer interface {
 	Observe(e Event)
 }
 
-// ObserverFunc makes a function an [Observer].
+// ObserverFunc adapts a function to the [Observer] interface.
 type ObserverFunc func(e Event)
 
 // Observe calls f.
@@ -23,42 +24,51 @@ func (f ObserverFunc) Observe(e Event) { f(e) }
 
 // An Event is one of these types. More may be added, so ignore unknown ones.
 //
-//   - Of the group: [RebalanceBegan], [RebalanceEnded], [CallbackReturned], [CallbackBlocked], [AssignorFailed], [CoordinatorLost],
-//     [CoordinatorFound], [SignalTrouble], [SignalMissing], [SentinelTrouble], [PartitionsUnassigned],
-//     [AssignorReplaced].
-//   - Of processing: [HandlerFailed], [HandlerStuck], [HandlerCancelled], [HandlerReturned], [PollerSlow], [CommitReturned], [CommitFailed].
-//   - Of reading: [OffsetOutOfRange], [LogTruncated], [ReadTrouble], [BrokerTrouble],
-//     [Throttled], [LeaderMoved], [FetchRestarted], [TopicMissing], [TopicFound],
-//     [TopicRecreated], [TopicsMatched], [RangeEnded].
+//   - Group events: [RebalanceBegan], [RebalanceEnded], [CallbackReturned],
+//     [CallbackBlocked], [AssignorFailed], [CoordinatorLost],
+//     [CoordinatorFound], [SignalTrouble], [SignalMissing], [SentinelTrouble],
+//     [PartitionsUnassigned], [AssignorReplaced].
+//   - Processing events: [HandlerFailed], [HandlerStuck], [HandlerCancelled],
+//     [HandlerReturned], [PollerSlow], [CommitReturned], [CommitFailed].
+//   - Fetch and topic events: [OffsetOutOfRange], [LogTruncated],
+//     [ReadTrouble], [BrokerTrouble], [Throttled], [LeaderMoved],
+//     [FetchRestarted], [TopicMissing], [TopicFound], [TopicRecreated],
+//     [TopicsMatched], [RangeEnded].
 type Event interface{ event() }
 
 // RebalanceBegan says that the member is about to join a new generation of its group.
 type RebalanceBegan struct {
-	Generation int32  // the one that ends; -1 at first
+	Generation int32  // the generation that is ending; -1 before the first join
 	Cause      string // the kind of reason; docs/monitoring.md lists them
 	Reason     string // the reason as free text
 }
 
 // RebalanceEnded says that the member has received its assignment and its
-// callbacks have returned. There is one for each generation, even if nothing
-// changed. If several generations pass during one callback, they all end when it
-// returns, and the last one has their changes in Added and Removed.
+// callbacks have returned. The event is reported for every generation, even if
+// nothing changed. If several generations pass during one callback, their
+// events are all reported when the callback returns. The last event has the
+// combined changes in Added and Removed.
 type RebalanceEnded struct {
 	Generation int32
 	MemberID   string
-	Assignor   string // its protocol name
-	Leader     bool   // this member's assignor decided
+	Assignor   string // the assignor's protocol name
+	Leader     bool   // this member computed the assignment
 	LeaderID   string // the member id of the leader
-	Cause      string // as in RebalanceBegan, and so is Reason
-	Reason     string
-	Began      time.Time
-	Joined     time.Duration // until the assignment was received
-	Took       time.Duration // until the callbacks had returned
-	Assigned   []strategy.TopicPartitions
-	Added      []strategy.TopicPartitions
-	Removed    []strategy.TopicPartitions // revoked and lost
-	Decision   *Decision                  // what this member decided; nil if another leads
-	ByBroker   bool                       // the broker decided, and Assignor played no part; see [AssignorReplaced]
+	// Cause and Reason are the same as in [RebalanceBegan].
+	Cause    string
+	Reason   string
+	Began    time.Time
+	Joined   time.Duration // time from Began until the assignment was received
+	Took     time.Duration // time from Began until the callbacks had returned
+	Assigned []strategy.TopicPartitions
+	Added    []strategy.TopicPartitions
+	Removed  []strategy.TopicPartitions // revoked and lost
+	// Decision is the assignment that this member computed, or nil if another
+	// member is the leader.
+	Decision *Decision
+	// ByBroker is true if the broker computed the assignment without using
+	// Assignor. See [AssignorReplaced].
+	ByBroker bool
 }
 
 // CallbackReturned says how long a callback took.
@@ -69,25 +79,32 @@ type CallbackReturned struct {
 	Err        error
 }
 
-// CallbackBlocked says that a callback has run for half of RebalanceTimeout, or
-// for all of it.
+// CallbackBlocked says that a callback is taking too long. It is reported after
+// half of RebalanceTimeout, and again after the full timeout. It is also
+// reported when a callback returns [callbacks.ErrTimeout].
 type CallbackBlocked struct {
 	Callback   string
 	Partitions []strategy.TopicPartitions
 	For        time.Duration
-	Left       time.Duration // until the group may remove the member; can be negative
+	// Left is the time until the group may remove the member. It can be
+	// negative.
+	Left time.Duration
 }
 
 // CommitReturned reports the result of a commit, automatic or not, and how long it took. Offsets that are committed in a transaction are not reported.
 type CommitReturned struct {
-	// Context is the one that the application committed with, for its values, such as a trace; it may have ended. It is context.Background()
-	// for automatic commits and for [Consumer.CommitAsync].
-	Context   context.Context
-	Offsets   map[strategy.TopicPartition]callbacks.Offset // never empty
-	Automatic bool                                         // made by the consumer, see [CommitAuto]
+	// Context is the context that the application passed to the commit. Use it
+	// only for its values, such as a trace, because it may already be done. It
+	// is context.Background() for automatic commits and for
+	// [Consumer.CommitAsync].
+	Context context.Context
+	Offsets map[strategy.TopicPartition]callbacks.Offset // never empty
+	// Automatic is true if the consumer made the commit; see [CommitAuto].
+	Automatic bool
 	Began     time.Time
-	Took      time.Duration // including retries, and waiting for a rebalance or a coordinator
-	Err       error         // a [*callbacks.CommitError] if partitions were refused
+	// Took includes retries and any wait for a rebalance or a coordinator.
+	Took time.Duration
+	Err  error // a [*callbacks.CommitError] if partitions were refused
 }
 
 // CommitFailed says that a commit has failed and will not be retried.
@@ -96,14 +113,16 @@ type CommitFailed struct{ Err *callbacks.CommitError }
 // HandlerFailed says that a handler failed.
 type HandlerFailed struct {
 	Err     *HandlerError
-	Attempt int // from 1
-	// what follows: retry, split (a batch), dead letter, skip or stop
+	Attempt int // the number of the attempt, starting at 1
+	// Next is the consumer's next action: "retry", "split" (for a batch), "dead
+	// letter", "skip" or "stop".
 	Next string
 }
 
-// HandlerStuck says that a handler has run for longer than StuckAfter or, if Lost
-// is set, longer than a revocation allows. With [Consumer.Poll], it says that
-// records are held or waiting and the application does not poll.
+// HandlerStuck says that a handler has run for longer than StuckAfter. If Lost
+// is set, the handler has instead exceeded the time limit of a revocation. With
+// [Consumer.Poll], the event means that the application is not polling although
+// records are held or waiting.
 type HandlerStuck struct {
 	Err  *StuckError
 	Lost bool
@@ -114,18 +133,19 @@ type HandlerStuck struct {
 // processes the unfinished records again.
 type HandlerCancelled struct {
 	Partition strategy.TopicPartition
-	Offset    int64         // of the record, or of the first of a batch
-	After     time.Duration // the time it had
+	Offset    int64         // the offset of the record, or of a batch's first record
+	After     time.Duration // the time limit that was exceeded
 }
 
-// PollerSlow says that the application held polled records of a revoked partition
-// for too long. See [Config.RevokeTimeout]. Unless it polls within a second, the
-// partition is lost, and the next owner processes the records again.
+// PollerSlow says that the application held polled records of a revoked
+// partition for too long. See [Config.RevokeTimeout]. Unless the application
+// polls within a second, the partition is lost, and the next owner processes
+// the records again.
 type PollerSlow struct {
 	Partition strategy.TopicPartition
-	Offset    int64         // of the first of them
-	After     time.Duration // the time it had
-	Held      time.Duration // since Poll has returned them
+	Offset    int64         // the offset of the first held record
+	After     time.Duration // the time limit that was exceeded
+	Held      time.Duration // the time since Poll returned the records
 }
 
 // HandlerReturned says that a handler that was stuck has returned.
@@ -136,30 +156,32 @@ type OffsetOutOfRange struct {
 	Partition strategy.TopicPartition
 	Wanted    int64
 	Start     int64 // first offset of the log
-	End       int64 // the offset after the last
-	Next      int64 // where reading resumes; -1 if it does not
+	End       int64 // the offset after the log's last record
+	Next      int64 // the offset at which reading resumes; -1 if reading stops
 }
 
 // LogTruncated says that a new leader's log lacks records that were read or
-// committed, as after an unclean election. Their offsets now belong to other
-// records.
+// committed, for example after an unclean leader election. The offsets of the
+// missing records now belong to other records.
 type LogTruncated struct {
 	Partition strategy.TopicPartition
 	Wanted    int64 // the offset that would have been read next
 	Diverged  int64 // the first offset at which the logs differ
-	Next      int64 // where reading goes on: Diverged, or -1 with [OutOfRangeFail]
+	// Next is the offset at which reading resumes. It equals Diverged, or -1
+	// with [OutOfRangeFail].
+	Next int64
 }
 
 // Throttled says that a broker delays the next fetch to enforce a quota. The
 // member stays ready.
 type Throttled struct {
-	Broker int32  // its node id
+	Broker int32  // the broker's node id
 	Addr   string // host:port
 	For    time.Duration
 }
 
-// ReadTrouble says that a partition cannot be read at present or, with a nil Err,
-// that it has recovered.
+// ReadTrouble says that a partition cannot be read at present. A nil Err means
+// that the partition has recovered.
 type ReadTrouble struct {
 	Partition strategy.TopicPartition
 	Err       error
@@ -170,14 +192,14 @@ type ReadTrouble struct {
 type LeaderMoved struct {
 	Partition strategy.TopicPartition
 	From, To  int32 // node ids of brokers
-	Epoch     int32 // of the new leader; -1 if brokers do not say
+	Epoch     int32 // the new leader's epoch; -1 if the brokers do not report it
 }
 
-// BrokerTrouble says that fetching from a broker fails or, with a nil Err, that it
-// has recovered. [ReadTrouble] reports the partitions that no other broker can
-// serve.
+// BrokerTrouble says that fetches from a broker are failing. A nil Err means
+// that they have recovered. [ReadTrouble] reports the partitions that no other
+// broker can serve.
 type BrokerTrouble struct {
-	Broker int32  // its node id
+	Broker int32  // the broker's node id
 	Addr   string // host:port
 	Err    error
 }
@@ -186,8 +208,11 @@ type BrokerTrouble struct {
 // restarted. See [Config.StalledAfter].
 type FetchRestarted struct {
 	Partition strategy.TopicPartition
-	For       time.Duration // since the last response, or since the fetch began
-	Next      int64         // the offset it waited for; -1 if that was not known yet
+	// For is the time since the last response, or since the fetch began.
+	For time.Duration
+	// Next is the offset that the fetch was waiting for, or -1 if it was not
+	// known yet.
+	Next int64
 }
 
 // TopicMissing says that a subscribed topic does not exist. The consumer waits for
@@ -200,9 +225,9 @@ type TopicFound struct {
 	Partitions int32
 }
 
-// TopicsMatched lists the topics that [Config.Pattern] selects: once at the start,
-// even if there are none, and after each change. A member without topics stays in
-// its group and waits. The lists are sorted.
+// TopicsMatched lists the topics that [Config.Pattern] selects. It is reported
+// once at the start, even if no topic matches, and again after each change. A
+// member without topics stays in its group and waits. The lists are sorted.
 type TopicsMatched struct{ Topics, Added, Removed []string }
 
 // TopicRecreated says that a subscribed topic was deleted and created again. The
@@ -231,43 +256,44 @@ type PartitionsUnassigned struct {
 	Reasons    map[strategy.Reason]int // how many partitions for each reason
 }
 
-// AssignorReplaced says that the broker now assigns the group in place of the
-// members' assignor, or, if Replaced is false, that it no longer does. A broker
-// does so while any member uses the consumer protocol of KIP-848.
+// AssignorReplaced says that the broker has started or stopped computing the
+// group's assignments in place of the members' assignor. Replaced is true if it
+// has started. The broker computes the assignments while any member uses the
+// consumer protocol of KIP-848.
 type AssignorReplaced struct {
 	Generation int32
-	Assignor   string // the name on the wire of the members' assignor
+	Assignor   string // the protocol name of the members' assignor
 	Replaced   bool
 }
 
-// SignalTrouble says that measuring a signal fails, wholly or in part, or with a
-// nil Err that it has recovered. See [Config.Signals].
+// SignalTrouble says that a signal cannot be measured, or can be measured only
+// in part. A nil Err means that measuring has recovered. See [Config.Signals].
 type SignalTrouble struct {
 	Signal string
 	Err    error
 }
 
-// SignalMissing says that the leader computed an assignment without a signal that
-// the assignor uses, because it was not measured in time.
+// SignalMissing says that the leader computed an assignment without a signal
+// that the assignor uses, because the signal was not measured in time.
 type SignalMissing struct {
 	Generation int32
 	Signal     string
-	Topics     []string // that have no values
+	Topics     []string // topics that have no values
 	Partly     []string // topics whose missing partitions got the average value
-	Members    []string // that have no value
+	Members    []string // members that have no value
 	Err        error    // the cause, if there was an error
 }
 
-// SentinelTrouble says that no sentinel guards the member or, with a nil Err, that
-// one does again. See [Config.Sentinel].
+// SentinelTrouble says that no sentinel is guarding the member. A nil Err means
+// that the member is guarded again. See [Config.Sentinel].
 type SentinelTrouble struct{ Err error }
 
-// CoordinatorLost says that the group coordinator is unreachable, silent or has
-// moved; Err says which. The member keeps its partitions.
+// CoordinatorLost says that the group coordinator is unreachable, is not
+// responding or has moved. Err says which. The member keeps its partitions.
 type CoordinatorLost struct{ Err error }
 
-// CoordinatorFound says that a coordinator responds again. Away is how long the
-// outage lasted.
+// CoordinatorFound says that the group coordinator is responding again. Away is
+// how long the outage lasted.
 type CoordinatorFound struct{ Away time.Duration }
 
 func (RebalanceBegan) event()   {}

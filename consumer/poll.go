@@ -5,26 +5,29 @@ import (
 	"fmt"
 )
 
-// Poll returns up to most records, for an application with its own loop. It
-// returns as soon as any record is available, or when ctx ends.
+// Poll returns the next records, for an application with its own loop. The
+// argument most limits the number of records. Poll returns as soon as any
+// record is available, or when ctx ends.
 //
-// There is one batch for each partition, in offset order. The partition that has
-// waited longest comes first. If more than most records are available, partitions
-// share the limit evenly. An error comes without records:
+// The result has one batch per partition, with its records in offset order. The
+// partition that has waited longest comes first. If the available records
+// exceed the limit, the partitions share the limit evenly. Poll never returns
+// both records and an error. The errors are:
 //
-//   - The cause of ctx, if it ended and no record was available. That ends only
-//     this call.
-//   - [ErrNotRunning], with the failure if there was one. The consumer has
-//     stopped for good.
+//   - The cause of ctx, if ctx is done and no record is available. The consumer
+//     keeps running.
+//   - [ErrNotRunning], if the consumer has stopped permanently. If a failure
+//     stopped it, the error includes that failure.
 //   - [ErrPolling] during another Poll, and [ErrRan] if Run was called.
 //
 // # Background work
 //
-// The first Poll starts to join the group. From then on the consumer runs on its
-// own goroutines until it fails or you call [Consumer.Close] or [Consumer.Stop],
-// which you must. No Poll's context stops it; callbacks see only the values of the
-// first one. Heartbeats, rebalances, callbacks and automatic commits do not wait
-// for the next Poll.
+// The first Poll starts the consumer, which joins the group and runs on its own
+// goroutines. You must call [Consumer.Close] or [Consumer.Stop] when you are
+// done. Otherwise the consumer runs until it fails; cancelling a Poll's context
+// does not stop it. Callbacks see the context values of the first Poll only.
+// Heartbeats, rebalances, callbacks and automatic commits do not wait for the
+// next Poll.
 //
 // # Held records
 //
@@ -33,10 +36,10 @@ import (
 // [Consumer.GiveBack] marks them as not processed. [CommitAuto] commits processed
 // records. [FailurePolicy] does not apply.
 //
-// A revocation waits until you no longer hold the partition's records, for at most
-// RevokeTimeout. After that the consumer reports [PollerSlow] and the partition is
-// lost. If you do not poll for StuckAfter while records are held or waiting, it
-// reports [HandlerStuck] and is not ready.
+// A revocation waits until you no longer hold the partition's records, for at
+// most RevokeTimeout. After that the consumer reports [PollerSlow] and the
+// partition is lost. If records are held or waiting and you do not poll within
+// StuckAfter, the consumer reports [HandlerStuck] and is not ready.
 //
 // # Shutdown
 //
@@ -70,8 +73,8 @@ func (c *Consumer) Poll(ctx context.Context, most int) ([]*Batch, error) {
 func (c *Consumer) Processed() { c.release(true) }
 
 // GiveBack marks the records of the last Poll as not processed. The next Poll
-// returns them again, or their partitions' next owner gets them. It does nothing
-// if no records are held or a Poll is running.
+// returns them again. If their partition moves first, its next owner gets them.
+// GiveBack does nothing if no records are held or a Poll is running.
 func (c *Consumer) GiveBack() { c.release(false) }
 
 func (c *Consumer) release(processed bool) {

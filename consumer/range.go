@@ -15,21 +15,25 @@ import (
 // where.
 type Range struct {
 	Topic string // required
-	// Partitions lists the partitions to read. Nil means all. If the range has no
-	// end, that includes partitions added later, from their beginning.
+	// Partitions lists the partitions to read. Nil means all partitions. With
+	// nil and a range that has no end, the reader also reads partitions that
+	// are added later, from their beginning.
 	Partitions []int32
 	// From is where to begin. The zero value is the committed offset of
 	// [ReaderConfig.Group], or else the earliest record. An offset beyond the end
 	// of the log fails with [ErrRange].
 	From callbacks.Start
-	To   End // where to end; the zero value never ends
+	// To is where to stop. With the zero value, the range has no end.
+	To End
 }
 
-// An End says before which record a range ends.
+// An End says where a [Range] ends. The record at that position is not read.
 type End struct {
-	To     To        // the kind of end
-	Offset int64     // for ToOffset: the first offset that is not read
-	Time   time.Time // for ToTimestamp: reading ends at the first record this late
+	To     To    // the kind of end
+	Offset int64 // for ToOffset: the first offset that is not read
+	// Time is for ToTimestamp. Reading ends before the first record with this
+	// timestamp or a later one.
+	Time time.Time
 }
 
 // To is a kind of [End].
@@ -38,14 +42,17 @@ type To int
 // Kinds of [End].
 const (
 	ToNever To = iota // keep reading new records
-	// ToNow is the end of the log when the reader starts. With read-committed
-	// isolation, that is the first record of an open transaction.
+	// ToNow ends the range where the log ends when the reader starts. With
+	// read-committed isolation, the range ends before the first record of any
+	// open transaction.
 	ToNow
-	// ToTimestamp may be in the future. The range then ends before the first
-	// record of that time, or at the end of the log when that time has come.
+	// ToTimestamp ends the range at End.Time, which may be in the future. The
+	// range then ends before the first record with that timestamp or a later
+	// one. If the time arrives and there is no such record, the range ends at
+	// the end of the log.
 	ToTimestamp
-	// ToOffset may be beyond the end of the log. The reader then waits for the
-	// records.
+	// ToOffset ends the range before End.Offset, which may be beyond the end of
+	// the log. The reader then waits for the records.
 	ToOffset
 )
 
@@ -147,18 +154,19 @@ var (
 	// not fit the log.
 	ErrRange = ranges.ErrInvalid
 	// ErrNoPartition is the cause of a [RangeError] for a missing topic or
-	// partition, without WaitMissing.
+	// partition, unless [ReaderConfig.WaitMissing] is set.
 	ErrNoPartition = ranges.ErrNoPartition
 	// ErrTopicGone is the cause of a [RangeError] for a topic that was deleted or
 	// recreated while it was read.
 	ErrTopicGone = ranges.ErrTopicGone
 )
 
-// A RangeError says which part of a [Range] cannot be read, and why: Err is, or wraps, [ErrRange], [ErrNoPartition], [ErrTopicGone] or
+// A RangeError says which part of a [Range] cannot be read, and why. Err is or
+// wraps one of [ErrRange], [ErrNoPartition], [ErrTopicGone] or
 // [ErrTopicUnauthorized].
 type RangeError struct {
 	Topic     string
-	Partition int32 // -1: all of the range
+	Partition int32 // -1 if the error concerns the whole range
 	Err       error
 }
 

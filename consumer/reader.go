@@ -13,19 +13,20 @@ import (
 )
 
 var (
-	// ErrIncomplete is part of [Reader.Run]'s error if it returns before a range's
-	// end is reached.
+	// ErrIncomplete is wrapped by the error of [Reader.Run] if the reader stops
+	// before it reaches the end of a range.
 	ErrIncomplete = errors.New("consumer: a range was not read to its end")
-	// ErrGroupHasMembers refuses a [Reader]'s commit for a group that has members.
-	// Only they may commit.
+	// ErrGroupHasMembers is returned when a [Reader] commits for a group that
+	// has members. Only the members may commit for such a group.
 	ErrGroupHasMembers = commit.ErrGroupHasMembers
-	// ErrNoGroup is the error of a commit by a [Reader] that has no Group.
+	// ErrNoGroup is returned when a [Reader] without a Group commits.
 	ErrNoGroup = errors.New("consumer: there is no group to commit offsets for; set ReaderConfig.Group")
 )
 
-// A Reader reads chosen partitions without joining a group. Each [Range] says
-// which partitions, from where and to where. Make it with [NewReader], and run it
-// once. Its methods are safe for concurrent use.
+// A Reader reads chosen partitions without joining a group. Each [Range]
+// selects partitions and says where reading starts and ends. Create a Reader
+// with [NewReader]. It can run only once. Its methods are safe for concurrent
+// use.
 //
 // Each partition has a goroutine that handles its records in order. A slow or
 // failing partition does not hold up the others.
@@ -52,16 +53,16 @@ func NewReader(cfg ReaderConfig) (*Reader, error) {
 	return &Reader{cfg: cfg, base: base, ended: make(chan struct{})}, nil
 }
 
-// Run passes records to h. It returns nil when all ranges are read to their ends.
-// It also returns when ctx ends, [Reader.Close] is called, or a permanent error
-// occurs. If a range's end was not reached after cancelling or closing, the error
-// is [ErrIncomplete], with the context's cause.
+// Run passes records to h. It returns nil when all ranges are read to their
+// ends. It also returns when ctx ends, [Reader.Close] is called, or a permanent
+// error occurs. If you cancel ctx or call Close before a range is read to its
+// end, the error is [ErrIncomplete], together with the context's cause.
 //
 // The error may also come from the last commit, or be [ErrUnclean]. After Run has
 // returned, no handler is running, except those that ErrUnclean reports.
 //
-// If no broker responds in the first ten seconds, Run returns the reason. Once a
-// broker has responded, Run waits out any outage.
+// If no broker responds in the first ten seconds, Run returns an error that
+// says why. Once a broker has responded, Run keeps retrying through any outage.
 func (r *Reader) Run(ctx context.Context, h Handler) error {
 	if h == nil {
 		return errors.New("consumer: Run needs a handler")
@@ -110,10 +111,10 @@ func (r *Reader) Stop() {
 	}
 }
 
-// Close shuts the reader down. Handlers finish their current record, and with a
-// Group the handled offsets are committed. Close waits for Run to return, for at
-// most CloseTimeout, and returns Run's error. Called from a handler, it returns
-// nil without waiting.
+// Close shuts the reader down. Handlers finish their current record, and the
+// handled offsets are committed if the reader has a Group. Close waits for Run
+// to return, for at most CloseTimeout, and returns Run's error. Inside a
+// handler, Close returns nil without waiting.
 func (r *Reader) Close() error {
 	r.Stop()
 	r.mu.Lock()
@@ -128,18 +129,20 @@ func (r *Reader) Close() error {
 	return r.endErr
 }
 
-// Progress is a snapshot of how far a reader has come in one partition.
+// Progress is a snapshot of a reader's progress in one partition.
 type Progress struct {
 	PartitionStats       // Position is -1 while the start is unknown
 	First          int64 // the first offset of the range; -1 while unknown
-	// the offset after the range; -1 if it has no end, or while unknown
+	// Last is the offset after the range. It is -1 if the range has no end or
+	// the end is not known yet.
 	Last int64
-	Done bool // it was read to its end
+	Done bool // the partition was read to the end of the range
 }
 
-// Left returns how many offsets remain to the end of the range, and whether that
-// is known. Without an end, it counts to the end of the log. Like
-// [PartitionStats.Lag], it is an upper bound of the records.
+// Left returns how many offsets remain to the end of the range, and whether
+// that number is known. If the range has no end, Left counts to the end of the
+// log. Like [PartitionStats.Lag], the result is an upper bound on the number of
+// records.
 func (p *Progress) Left() (offsets int64, known bool) {
 	switch {
 	case p.Done:
@@ -150,8 +153,8 @@ func (p *Progress) Left() (offsets int64, known bool) {
 	return max(0, p.Last-p.Position), true
 }
 
-// Progress returns the progress of each partition, sorted. It returns at once,
-// also after Run, and is nil before Run.
+// Progress returns the progress of each partition, sorted. It does not block,
+// and still works after Run has returned. Before Run, it returns nil.
 func (r *Reader) Progress() []Progress {
 	r.mu.Lock()
 	run := r.run
@@ -166,12 +169,13 @@ func (r *Reader) Progress() []Progress {
 	return list
 }
 
-// StateReading is the State in the [Stats] of a running [Reader].
+// StateReading is the value of [Stats.State] while a [Reader] is running.
 const StateReading = "reading"
 
-// Stats returns the reader's current state, in the same form as a member's. Owned
-// and Topics list what is not yet read to its end. There is no member id or
-// generation. It sends no request and returns at once, so it suits metrics.
+// Stats returns the reader's current state, in the same form as a member's.
+// Owned and Topics list the partitions and topics that are not yet read to
+// their end. There is no member id or generation. Stats sends no request and
+// returns at once, so it suits metrics.
 func (r *Reader) Stats() Stats {
 	s := Stats{Group: r.cfg.Group, Generation: strategy.NoGeneration, State: membership.Down.String()}
 	r.mu.Lock()
@@ -207,9 +211,11 @@ func (r *Reader) Stats() Stats {
 	return s
 }
 
-// CaughtUp reports whether every partition has handled the records that existed
-// when its reading began, or has reached the end of its range. A new partition or
-// a recreated topic makes it false again until that has caught up too.
+// CaughtUp reports whether every partition has caught up. A partition has
+// caught up once the reader has handled all records that existed when reading
+// began, or has reached the end of the range. After a partition is added or a
+// topic is recreated, CaughtUp is false until the new partitions have caught up
+// too.
 func (r *Reader) CaughtUp() bool {
 	r.mu.Lock()
 	run := r.run
@@ -217,15 +223,15 @@ func (r *Reader) CaughtUp() bool {
 	return run != nil && run.ranges.CaughtUp()
 }
 
-// Commit commits offsets, and waits for the coordinator's response or the end of
-// ctx. Each offset is that of the next record to handle, and may be lower than the
-// committed one.
+// Commit commits offsets, and waits until the coordinator responds or ctx is
+// done. Each offset is that of the next record to handle, and may be lower than
+// the committed one.
 //
 // If some partitions fail, the error is a [*callbacks.CommitError] that names
-// them, and the others are committed. Its causes include [ErrGroupHasMembers], and
-// [ErrNotOwned] for a partition that is not read. Other errors are [ErrNoGroup]
-// and [ErrNotRunning]. If the error is that of ctx, the offsets may or may not
-// have been committed.
+// them, and the others are committed. A partition can fail with
+// [ErrGroupHasMembers], or with [ErrNotOwned] if the reader does not read it.
+// Other errors are [ErrNoGroup] and [ErrNotRunning]. If Commit returns ctx's
+// error, the offsets may or may not have been committed.
 func (r *Reader) Commit(ctx context.Context, offsets map[strategy.TopicPartition]callbacks.Offset) error {
 	r.mu.Lock()
 	run, running := r.run, r.running

@@ -19,53 +19,64 @@ import (
 // struct; do not change its slices, maps or interfaces afterwards.
 type ReaderConfig struct {
 	Brokers []string // bootstrap addresses, host:port
-	Ranges  []Range  // they must not share a partition
+	Ranges  []Range  // the ranges to read; no two may share a partition
 
-	// WaitMissing says what to do about topics and partitions that do not exist.
-	// False ends Run with a [*RangeError]. True reports them and waits, and also
-	// reads a recreated topic again from its beginning. Deleting a topic whose
-	// range has an end always ends Run.
+	// WaitMissing says what to do about topics and partitions that do not
+	// exist. If false, Run ends with a [*RangeError]. If true, the reader
+	// reports them and waits for them. It then also reads a recreated topic
+	// again from its beginning. Deleting a topic whose range has an end always
+	// ends Run.
 	WaitMissing bool
 
-	// Group is a group id under which the reader commits and finds offsets,
-	// without joining. Kafka allows that only while the group has no members; see
-	// [ErrGroupHasMembers]. "": no commits.
-	Group          string
-	Commits        CommitMode    // who commits, if there is a Group
-	CommitInterval time.Duration // between automatic commits. 0: 1 s
+	// Group is a group id under which the reader commits and fetches offsets,
+	// without joining the group. Kafka allows such commits only while the group
+	// has no members; see [ErrGroupHasMembers]. "": no commits.
+	Group string
+	// Commits says whether the reader or the application commits. It applies
+	// only if Group is set.
+	Commits CommitMode
+	// CommitInterval is the time between automatic commits. 0: 1 s
+	CommitInterval time.Duration
 
-	// OutOfRange says where to resume when the offset to read is not in the log.
-	// It is always reported. If a log is truncated before the end of a range, Run
-	// ends instead.
+	// OutOfRange says where to resume when the offset to read is not in the
+	// log. The reader always reports such an offset. If a log is truncated
+	// before the end of a range, Run ends instead.
 	OutOfRange OutOfRange
 
-	Failure FailurePolicy // what follows a handler's error
+	// Failure says what happens when a handler returns an error.
+	Failure FailurePolicy
 
-	// OnCaughtUp is called on a partition's goroutine once all records that
-	// existed when its reading began are handled, unless the range ends earlier.
-	// May be nil.
+	// OnCaughtUp is called when the reader has handled all records that a
+	// partition had when reading began. It is not called if the range ends
+	// earlier. It runs on the partition's goroutine. May be nil.
 	OnCaughtUp func(at strategy.TopicPartition)
 	// OnDeleted is called on a partition's goroutine when its topic was deleted or
 	// recreated. The records handled so far belong to the old topic. Reading then
 	// starts over, and OnCaughtUp is called again. May be nil.
 	OnDeleted func(at strategy.TopicPartition)
 
-	StuckAfter    time.Duration // when a handler call is reported as stuck. 0: 5 min
-	StalledAfter  time.Duration // as in [Config]. 0: 30 s
-	CloseTimeout  time.Duration // limits shutdown: handlers and the last commit. 0: 30 s
-	TopicInterval time.Duration // between metadata refreshes. 0: 10 s
+	// StuckAfter is how long a handler call may take before it is reported as
+	// stuck. 0: 5 min
+	StuckAfter time.Duration
+	// StalledAfter works like [Config.StalledAfter]. 0: 30 s
+	StalledAfter time.Duration
+	// CloseTimeout limits the total time for shutdown, including handlers and
+	// the last commit. 0: 30 s
+	CloseTimeout time.Duration
+	// TopicInterval is the time between metadata refreshes. 0: 10 s
+	TopicInterval time.Duration
 
 	PartitionBuffer int64 // bytes prefetched for one partition. 0: 4 MiB
-	Buffer          int64 // of all partitions together. 0: 256 MiB
+	Buffer          int64 // bytes prefetched for all partitions together. 0: 256 MiB
 
 	Observer Observer     // receives events; may be nil
 	Logger   *slog.Logger // nil: slog.Default()
 
 	// Sarama has the settings for connections and for fetching.
-	// Consumer.Fetch.Default is how many bytes of a partition one fetch asks for.
-	// It is copied; [SaramaError] lists which fields are used and which are
-	// refused. Of Consumer.Group, only ResetInvalidOffsets applies. Nil: Sarama's
-	// defaults, with the newest version.
+	// Consumer.Fetch.Default is how many bytes of a partition one fetch asks
+	// for. The reader copies the settings. [SaramaError] lists which fields are
+	// used and which are rejected. In Consumer.Group, only ResetInvalidOffsets
+	// applies. Nil: Sarama's defaults, with the newest version.
 	Sarama *sarama.Config
 }
 

@@ -9,9 +9,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Ready returns nil if the member is in its group and can make progress, and
-// otherwise every reason why not. It is for readiness probes, and returns at once.
-// Outside Run it returns [ErrNotRunning], with the error that ended Run.
+// Ready returns nil if the member is in its group and can make progress.
+// Otherwise it returns an error that lists every reason. Ready does not block,
+// so it suits readiness probes. Outside Run it returns [ErrNotRunning],
+// together with any error that ended Run.
 func (c *Consumer) Ready() error {
 	m, err := c.running()
 	if err != nil {
@@ -46,10 +47,10 @@ func (m *member) ready() error {
 	return errors.Join(errs...)
 }
 
-// Ready returns nil if the reader is running and can make progress on all of its
-// ranges, and otherwise every reason why not. It is for readiness probes, and
-// returns at once. Outside Run it returns [ErrNotRunning], with the error that
-// ended Run.
+// Ready returns nil if the reader is running and can make progress on all of
+// its ranges. Otherwise it returns an error that lists every reason. Ready does
+// not block, so it suits readiness probes. Outside Run it returns
+// [ErrNotRunning], together with any error that ended Run.
 func (r *Reader) Ready() error {
 	r.mu.Lock()
 	run, running, ended := r.run, r.running, r.endErr

@@ -22,13 +22,14 @@ const clientID = "assignkit"
 // These fields are honoured:
 //
 //   - ClientID, RackID, Version, MetricRegistry, and Net except MaxOpenRequests.
-//   - Of Metadata: RefreshFrequency (if below 10 s), Timeout, Retry.Backoff and
+//   - In Metadata: RefreshFrequency (if below 10 s), Timeout, Retry.Backoff and
 //     Retry.BackoffFunc.
-//   - Of Consumer: Fetch.Min, Fetch.Default, Fetch.MaxBytes, MaxWaitTime,
+//   - In Consumer: Fetch.Min, Fetch.Default, Fetch.MaxBytes, MaxWaitTime,
 //     IsolationLevel, Retry.Backoff and Interceptors.
-//   - Of Consumer, where Config has no value of its own: Group.InstanceId,
-//     Group.Session.Timeout, Group.Heartbeat.Interval, Group.Rebalance.Timeout,
-//     Group.ResetInvalidOffsets, Offsets.AutoCommit and Offsets.Initial.
+//   - In Consumer, unless the corresponding field of [Config] is set:
+//     Group.InstanceId, Group.Session.Timeout, Group.Heartbeat.Interval,
+//     Group.Rebalance.Timeout, Group.ResetInvalidOffsets, Offsets.AutoCommit
+//     and Offsets.Initial.
 //
 // A field that equals Sarama's default counts as unset. So reading starts at the
 // earliest record unless [Config.Start] says otherwise, and the version is the
@@ -37,7 +38,7 @@ const clientID = "assignkit"
 // created, and metadata requests are retried until they succeed.
 type SaramaError struct{ Fields []SaramaField }
 
-// A SaramaField is one such field.
+// A SaramaField is an unsupported field that a [SaramaError] reports.
 type SaramaField struct {
 	Name    string // as in "Consumer.Return.Errors"
 	Instead string // what to do instead

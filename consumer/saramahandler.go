@@ -30,37 +30,41 @@ type SaramaGroup struct {
 //	err = consumer.SaramaHandler(handler).Run(ctx, c)
 //
 // Run continues through all rebalances, so it needs no loop around it. If your
-// loop does something between two calls of Consume, give that to
+// loop does something between two calls of Consume, pass that code to
 // [SaramaGroup.BetweenSessions].
 //
 // # Sessions
 //
-// Sessions are as with Sarama, also for a member without partitions. In an eager
-// group, each rebalance ends one and begins another. In a cooperative group one
-// goes on while partitions come and go, and Claims and GenerationID change.
+// Sessions work as in Sarama, and even a member without partitions has a
+// session. In an eager group, each rebalance ends the session and begins a new
+// one. In a cooperative group, the session continues while partitions are added
+// and removed. Its Claims and GenerationID change accordingly.
 //
-// Setup runs before the first claim of a session. MarkOffset and ResetOffset in it
-// set where a claim starts; for partitions that a cooperative session gains later,
-// use OnAssign. Cleanup runs when all ConsumeClaims have returned, before the
-// partitions are revoked and the last marks are committed. Config.Callbacks are
-// called as well, before Setup and after Cleanup. The context of Setup's session
-// ends with the session.
+// Setup runs before the first claim of a session. Call MarkOffset or
+// ResetOffset in Setup to set where a claim starts. For partitions that a
+// cooperative session gains later, use OnAssign. Cleanup runs when all calls of
+// ConsumeClaim have returned, before the partitions are revoked and the last
+// marks are committed. Config.Callbacks are called as well, before Setup and
+// after Cleanup. The context of Setup's session ends with the session.
 //
-// Each partition's ConsumeClaim runs on its own goroutine, until the partition is
-// revoked or lost or Run ends. Then Messages is closed, the context of its session
-// ends, and it has [Config.RevokeTimeout] to return. If it takes longer, its marks
-// are ignored. Cleanup and the partition's next claim on this member wait for it.
+// Each partition's ConsumeClaim runs on its own goroutine, until the partition
+// is revoked or lost or Run ends. The Messages channel is then closed, and the
+// context of the claim's session ends. ConsumeClaim must return within
+// [Config.RevokeTimeout], or its marked offsets are ignored. Cleanup waits for
+// ConsumeClaim to return, and so does this member's next claim of the
+// partition.
 //
-// Messages has no buffer. InitialOffset is where the partition starts: the offset
-// that OnAssign set, the committed offset, or [Config.Start]. As with Sarama, it
-// may be sarama.OffsetOldest or OffsetNewest. A start by time also appears as
-// OffsetOldest.
+// The Messages channel is unbuffered. InitialOffset is where the partition
+// starts: the offset that OnAssign set, the committed offset, or
+// [Config.Start]. As with Sarama, it may be sarama.OffsetOldest or
+// OffsetNewest. A start by time also appears as OffsetOldest.
 //
 // # Commits
 //
 // Only marked offsets are committed: every CommitInterval, before a revocation,
-// and by the session's Commit, which waits for the response. With [CommitManual],
-// or Sarama's AutoCommit turned off, only Commit commits them.
+// and by the session's Commit, which waits for the response. With
+// [CommitManual], or if Sarama's AutoCommit is turned off, only Commit commits
+// them.
 //
 // ResetOffset moves a mark back, even below the committed offset. So does a
 // truncation of the log. Marks of unclaimed partitions and of ended sessions are
@@ -68,15 +72,18 @@ type SaramaGroup struct {
 //
 // # Failures
 //
-// A ConsumeClaim that returns while its partition is still owned has failed: with
-// its error, a [*strategy.PanicError], or sarama.ErrSessionConsumeClaimExited.
-// [Config.Failure] decides what follows. Each retry calls it again with the
-// records from the mark on, and a new mark resets the count. After the last retry,
-// Run ends with a [*HandlerError]. To retry forever like Sarama, set Retries to
-// -1. DeadLetter and ThenSkip are refused, because the failed record is unknown.
+// If ConsumeClaim returns while the member still owns its partition, the call
+// counts as failed. The error is the returned error, a [*strategy.PanicError]
+// after a panic, or otherwise sarama.ErrSessionConsumeClaimExited.
+// [Config.Failure] decides what happens next. Each retry calls ConsumeClaim
+// again, starting at the marked offset. Marking a new offset resets the retry
+// count. After the last retry, Run ends with a [*HandlerError]. To retry
+// forever like Sarama, set Retries to -1. DeadLetter and ThenSkip are refused,
+// because the failed record is unknown.
 //
-// An error of Setup counts as an error of OnAssign, after Cleanup has run; see
-// [Config.RetryAssign]. An error of Cleanup is reported.
+// If Setup returns an error, Cleanup runs, and the error is then treated like
+// an error from OnAssign. See [Config.RetryAssign]. An error from Cleanup is
+// reported.
 func SaramaHandler(h sarama.ConsumerGroupHandler) *SaramaGroup { return &SaramaGroup{handler: h} }
 
 // BetweenSessions returns a group that calls f after one session's Cleanup and
@@ -90,8 +97,9 @@ func (g *SaramaGroup) BetweenSessions(f func()) *SaramaGroup {
 	return &SaramaGroup{handler: g.handler, between: &f}
 }
 
-// Run is [Consumer.Run] with the handler. You may call it for several consumers,
-// also concurrently if the handler allows that.
+// Run is like [Consumer.Run], but uses the Sarama handler. You may call it for
+// several consumers. The calls may be concurrent if the handler is safe for
+// concurrent use.
 func (g *SaramaGroup) Run(ctx context.Context, c *Consumer) error {
 	switch {
 	case g.handler == nil:

@@ -10,15 +10,16 @@ import (
 
 // Pause stops the delivery of the partitions' records. A record in flight is
 // finished, and prefetched records are kept, up to PartitionBuffer. The member
-// still owns the partitions, commits for them and takes part in rebalances.
+// still owns the partitions, commits their offsets and takes part in
+// rebalances.
 //
-// After Pause has returned, no handler is called with their records, and no new
-// Poll returns any. Sarama's ConsumeClaim may get one more. You can pause a
-// partition in OnAssign, before its first record.
+// After Pause has returned, neither a handler nor a new Poll gets records of
+// these partitions. Sarama's ConsumeClaim may get one more record. You can
+// pause a partition in OnAssign, before its first record.
 //
 // A pause lasts until [Consumer.Resume], or until the partition is revoked or
-// lost. In an eager group, every rebalance therefore ends it. Pausing twice
-// changes nothing.
+// lost. In an eager group, every rebalance therefore ends the pause. Pausing
+// twice changes nothing.
 //
 // If the member does not own one of the partitions, none is paused. The error then
 // has a [*callbacks.PartitionError] with [ErrNotOwned] for each such partition.
@@ -30,8 +31,9 @@ func (c *Consumer) Pause(partitions ...strategy.TopicPartition) error {
 	return m.table.Pause(partitions, true)
 }
 
-// Resume continues delivery after [Consumer.Pause], with the next record. Resuming
-// a partition that is not paused changes nothing. It fails as Pause does.
+// Resume continues delivery after [Consumer.Pause], with the next record.
+// Resuming a partition that is not paused changes nothing. Resume returns the
+// same errors as Pause.
 func (c *Consumer) Resume(partitions ...strategy.TopicPartition) error {
 	m, err := c.running()
 	if err != nil {
@@ -45,11 +47,11 @@ func (c *Consumer) Resume(partitions ...strategy.TopicPartition) error {
 // and no new Poll gets a record from the old position. A paused partition stays
 // paused.
 //
-// All records before the new position count as processed, and none after it. The
-// next commit may therefore be lower than the committed offset. With [CommitAuto],
-// the new position is committed even if a revocation or Close follows at once.
-// With [CommitManual], Seek commits nothing. Committing a message from before the
-// seek fails with [ErrSought].
+// All records before the new position count as processed, and all later records
+// as not processed. The next commit may therefore be lower than the committed
+// offset. With [CommitAuto], the new position is committed even if a revocation
+// or Close follows at once. With [CommitManual], Seek commits nothing.
+// Committing a message from before the seek fails with [ErrSought].
 //
 // Seek works in OnAssign, where it overrides SetStart. If the partition is not
 // owned or is being revoked, the error is a [*callbacks.PartitionError] with
@@ -72,10 +74,10 @@ func (c *Consumer) Seek(partition strategy.TopicPartition, to callbacks.Start) e
 	return m.table.Seek(partition, to)
 }
 
-// Position returns the offset of the next record to deliver. That comes after the
-// records in flight; [PartitionStats] has the offset after the processed ones. It
-// is -1 before reading has begun, and while the offset of a start or seek is being
-// looked up.
+// Position returns the offset of the next record to deliver. This offset is
+// past any records in flight. For the offset after the processed records, see
+// [PartitionStats]. Position returns -1 before reading has begun, and while the
+// consumer looks up the offset for a start position or a seek.
 //
 // If the partition is not owned, the error is a [*callbacks.PartitionError] with
 // [ErrNotOwned].

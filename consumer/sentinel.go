@@ -11,45 +11,50 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/loop"
 )
 
-// A Sentinel is another process that leaves the group for a member whose process
-// has died. Other members then take over at once, not after
-// [Config.SessionTimeout]. Package consumer/sentinel has one; see docs/deploys.md.
+// A Sentinel is a helper process that sends LeaveGroup on behalf of a member
+// whose process has died. Other members then take over at once, not after
+// [Config.SessionTimeout]. Package consumer/sentinel implements it; see
+// docs/deploys.md.
 type Sentinel interface {
 	// Check returns an error if the sentinel cannot guard a member with these
 	// connection settings. [New] calls it, and fails with that error.
 	Check(conf *sarama.Config) error
-	// Guard starts to guard a member, before it joins its group. A failure is
-	// reported, and does not keep the member from joining.
+	// Guard starts to guard a member, before it joins its group. If guarding
+	// fails, the failure is reported but does not keep the member from joining.
 	Guard(m Guarded) Guard
 }
 
 // Guarded describes a member to its sentinel.
 type Guarded struct {
-	Group          string
-	InstanceID     string         // "" for a dynamic member
-	Sarama         *sarama.Config // its connection settings; do not change them
-	SessionTimeout time.Duration  // when the group would remove it anyway
-	// Report says that the member is unguarded for now, or with nil that it is
-	// guarded again. Any goroutine may call it. It does not block, and does
-	// nothing after Goodbye has returned.
+	Group      string
+	InstanceID string         // "" for a dynamic member
+	Sarama     *sarama.Config // the member's connection settings; do not change them
+	// SessionTimeout is how long the group takes to remove a dead member
+	// without a sentinel.
+	SessionTimeout time.Duration
+	// Report tells the consumer whether the member is guarded. Call it with an
+	// error when the sentinel stops guarding the member, and with nil when
+	// guarding resumes. Any goroutine may call Report. It does not block, and
+	// does nothing after Goodbye has returned.
 	Report func(err error)
 }
 
 // A Guard is a sentinel's handle for one member. The consumer calls one method at
 // a time.
 type Guard interface {
-	// Tell says which member to remove if the process dies. It returns once the
-	// sentinel is sure to get that, or after 100 ms at most.
+	// Tell sends the sentinel a [Will], which names the member to remove if the
+	// process dies. Tell blocks until delivery of the Will is guaranteed, but
+	// for no more than 100 ms.
 	Tell(w Will)
-	// Goodbye ends the guard, so that no member is removed. It returns within
-	// seconds and releases all resources.
+	// Goodbye stops guarding the member, so that the sentinel does not remove
+	// it. Goodbye returns within seconds and releases all resources.
 	Goodbye()
 }
 
 // A Will tells a sentinel what to do if the member's process dies.
 type Will struct {
 	MemberID    string   // the member to remove; "" for none
-	Coordinator string   // its last known host:port; "" if unknown
+	Coordinator string   // the coordinator's last known host:port; "" if unknown
 	Brokers     []string // where to look for the coordinator, host:port
 	// Peers are the members to nudge, and PeerKey is the key that they accept. See
 	// [Config.Nudge].

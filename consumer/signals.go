@@ -12,8 +12,8 @@ import (
 )
 
 // Signals configures how the group's leader measures the values that assignors
-// use; see [strategy.SignalUser]. It measures only the signals of the group's
-// assignor. Two partition signals are built in:
+// use; see [strategy.SignalUser]. The leader measures only the signals that the
+// group's assignor uses. Two partition signals are built in:
 //
 //   - [strategy.SignalLag] is the number of offsets from the committed offset to
 //     the end of the log. Without a committed offset, it counts from
@@ -29,13 +29,14 @@ import (
 // without the missing values, which is reported as [SignalMissing]. All rounds of
 // one rebalance see the same values, unless they are older than MaxAge.
 //
-// While the group is stable, the leader runs the assignor after each measurement,
-// and discards the result. If that would move a partition twice in a row, it
-// triggers a rebalance. A change of [strategy.SignalActive] needs only one such
-// trial. If a trial times out, there are no more until the next assignment.
+// While the group is stable, the leader does a trial run of the assignor after
+// each measurement, without applying the result. If two trials in a row would
+// move partitions, the leader triggers a rebalance. After a change of
+// [strategy.SignalActive], one such trial is enough. If a trial times out, the
+// leader runs no more trials until the next assignment.
 type Signals struct {
-	// Measure lists the application's own signals. One named "lag" or "rate"
-	// replaces the built-in one.
+	// Measure lists the application's own signals. A signal named "lag" or
+	// "rate" replaces the built-in signal of that name.
 	Measure []Signal
 	// Interval is the time between two measurements. 0: 30 s
 	Interval time.Duration
@@ -45,24 +46,25 @@ type Signals struct {
 	Timeout time.Duration
 	// MaxAge is how long a measured value stays usable. 0: twice Interval
 	MaxAge time.Duration
-	// HoldDown is the minimum time between two rebalances that signals trigger. It
-	// doubles, up to 64 times, after each such rebalance that does not settle the
-	// group. Negative: signals trigger none, and count only in other rebalances.
-	// 0: 5 min
+	// HoldDown is the minimum time between two rebalances that signals trigger.
+	// The time doubles after each such rebalance that does not settle the
+	// group, up to 64 times HoldDown. If HoldDown is negative, signals never
+	// trigger a rebalance, but other rebalances still use them. 0: 5 min
 	HoldDown time.Duration
 }
 
-// A Signal is a value that the application measures, with one of two functions.
-// The leader calls the function on its own goroutine, after each Interval and when
-// an assignment needs it. One member never makes two calls at once, but members
-// that share a function may.
+// A Signal is a value that the application measures. Set either Partitions or
+// Members to the function that measures it. The leader calls the function on a
+// separate goroutine, once per Interval and whenever an assignment needs the
+// value. A member never makes two calls at once, but members that share a
+// function may call it concurrently.
 //
-// The context ends when the result would be too late or is no longer needed. A
-// function that does not return then is not called again until it does. Errors,
-// panics and invalid values are reported as [SignalTrouble], and the last good
-// values are used until MaxAge.
+// The context ends when the result would be too late or is no longer needed. If
+// the function keeps running after that, it is not called again until it has
+// returned. Errors, panics and invalid values are reported as [SignalTrouble],
+// and the last good values are used until they are older than MaxAge.
 type Signal struct {
-	Name string // as assignors know it, such as [strategy.SignalActive]
+	Name string // the name that assignors use, such as [strategy.SignalActive]
 
 	// Partitions returns a finite number for each partition, by topic. Topics that
 	// it leaves out have no value.

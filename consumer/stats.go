@@ -11,9 +11,9 @@ import (
 // Stats is a snapshot of the state of a [Consumer] or a [Reader].
 type Stats struct {
 	Group      string
-	Topics     []string // subscribed or matched, sorted; do not change it
+	Topics     []string // subscribed or matched topics, sorted; do not change the slice
 	Member     string   // the member id; "" while there is none
-	Generation int32    // of the latest applied assignment; -1 without one
+	Generation int32    // the generation of the last applied assignment; -1 if none
 	// State is down, discovering, revoking, joining, assigning, syncing, stable,
 	// rediscovering, leaving or ended. It is down before Run and ended after it. A
 	// [Reader] is down, reading or ended.
@@ -26,10 +26,12 @@ type Stats struct {
 // PartitionStats is a snapshot of one partition's progress.
 type PartitionStats struct {
 	Partition strategy.TopicPartition
-	// Position is the offset after the last processed record and any gap that
-	// follows it. It is -1 while the start is unknown.
+	// Position is the offset after the last processed record. It skips any
+	// following offsets that hold no records. It is -1 while the start offset
+	// is unknown.
 	Position int64
-	// Committed is the group's committed offset as far as it is known, or -1.
+	// Committed is the group's last known committed offset, or -1 if none is
+	// known.
 	Committed int64
 	// End is the offset after the last readable record, as of the latest fetch. It
 	// is -1 before the first fetch.
@@ -39,12 +41,14 @@ type PartitionStats struct {
 	Err      error     // why the partition cannot be read at present
 }
 
-// Lag returns End minus Position, never less than 0, and whether both are known.
+// Lag returns End minus Position, but never less than 0. It also reports
+// whether both offsets are known.
 //
-// It is an upper bound of the waiting records, because compaction and aborted
-// transactions leave offsets without records. A partition with nothing left to
-// read has a lag of 0. With read-committed isolation, records from the first open
-// transaction on do not count.
+// The lag is an upper bound on the number of waiting records, because
+// compaction and aborted transactions leave offsets without records. A
+// partition with nothing left to read has a lag of 0. With read-committed
+// isolation, the lag excludes everything from the start of the first open
+// transaction.
 func (p *PartitionStats) Lag() (offsets int64, known bool) {
 	if p.Position < 0 || p.End < 0 {
 		return 0, false

@@ -10,16 +10,17 @@ import (
 // A Pattern selects topics by name, including those created later. The zero value
 // selects none.
 //
-// Expressions use the RE2 syntax of package regexp and must match the whole name,
-// as in Java. So "orders" selects only that topic, and "orders.*" all that begin
-// with it.
+// Expressions use the RE2 syntax of package regexp and must match the whole
+// name, as in Java. So "orders" selects only that topic, and "orders.*" selects
+// all topics whose names begin with "orders".
 //
-// A pattern never selects an internal topic or one whose name begins with two
-// underscores; name those in Topics. It does not select topics that the user may
-// not see, and drops a topic whose ACL is removed.
+// A pattern never selects an internal topic or a topic whose name begins with
+// two underscores. List such topics in [Config.Topics] instead. A pattern
+// selects only topics that the Kafka user is authorized to describe, and drops
+// a topic whose ACL is removed.
 type Pattern struct {
 	Match   []string // a topic is selected if one of these matches
-	Exclude []string // unless one of these matches too
+	Exclude []string // a topic is never selected if one of these matches
 }
 
 // subscription checks the pattern together with topic names.
@@ -27,18 +28,20 @@ func (p Pattern) subscription(names []string) (*topics.Subscription, error) {
 	return topics.NewSubscription(names, p.Match, p.Exclude)
 }
 
-// Subscribe replaces the running member's subscription with these topics and the
-// pattern. The member stays in its group. Partitions of dropped topics are
-// processed until the next rebalance revokes them. Handlers and callbacks may call
-// it.
+// Subscribe replaces the running member's subscription with these topics and
+// the pattern. The member stays in its group. Partitions of dropped topics are
+// processed until the next rebalance revokes them. Handlers and callbacks may
+// call Subscribe.
 //
-// It returns before the group has rebalanced. The change waits 100 ms for further
-// changes, and for a running rebalance or callback to end. The last call wins.
+// Subscribe returns before the group has rebalanced. The consumer waits 100 ms
+// for further changes before it applies the subscription. It also waits for any
+// running rebalance or callback to finish. If there are several calls, the last
+// one wins.
 //
-// An invalid topic name or expression, or an empty subscription, is an error and
-// changes nothing. The member waits for topics that do not exist. A topic that
-// exists already starts at [Config.Start]; one that is created later starts at its
-// earliest record.
+// An invalid topic name or expression, or an empty subscription, is an error
+// and changes nothing. The member waits for topics that do not exist. An
+// existing topic starts at [Config.Start]. A topic that is created later starts
+// at its earliest record.
 func (c *Consumer) Subscribe(topics []string, p Pattern) error {
 	s, err := p.subscription(topics)
 	if err != nil {
@@ -57,10 +60,11 @@ func (c *Consumer) Subscribe(topics []string, p Pattern) error {
 	return nil
 }
 
-// RefreshTopics refreshes topic metadata now, and a few more times in the next two
-// seconds, as a broker may learn of a new topic late. A change that affects the
-// assignment triggers a rebalance, in which the other members refresh too. It
-// returns an error if no broker responds before ctx ends.
+// RefreshTopics refreshes topic metadata now. It refreshes a few more times in
+// the next two seconds, because a broker may learn of a new topic late. A
+// change that affects the assignment triggers a rebalance, in which the other
+// members refresh too. RefreshTopics returns an error if no broker responds
+// before ctx is done.
 func (c *Consumer) RefreshTopics(ctx context.Context) error {
 	m, err := c.running()
 	if err != nil {

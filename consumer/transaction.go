@@ -20,14 +20,15 @@ const generationPoll = 10 * time.Millisecond
 // AddOffsetsToTxnWithGroupMetadata, so that a producer's transaction can commit
 // this member's offsets. Package transact does this for you.
 //
-// The result carries the current member id and generation. If either changes, the
-// coordinator rejects it and the transaction must be aborted, so a stale result
-// does no harm. Call it again for the next transaction.
+// The result carries the current member id and generation. If either changes,
+// the coordinator rejects the offsets, and you must abort the transaction. A
+// stale result therefore does no harm. Call TransactionOffsets again for each
+// transaction.
 //
-// During a rebalance it waits for the assignment or the end of ctx. If a partition
-// is not owned, it returns no offsets and a [*callbacks.CommitError] with
-// [ErrNotOwned]. Outside Run the error is [ErrNotRunning]. Handlers and callbacks
-// may call it.
+// During a rebalance, TransactionOffsets waits until the assignment arrives or
+// ctx is done. If a partition is not owned, it returns no offsets and a
+// [*callbacks.CommitError] with [ErrNotOwned]. Outside Run the error is
+// [ErrNotRunning]. Handlers and callbacks may call it.
 func (c *Consumer) TransactionOffsets(ctx context.Context, offsets map[strategy.TopicPartition]callbacks.Offset) (map[string][]*sarama.PartitionOffsetMetadata, *sarama.ConsumerGroupMetadata, error) {
 	m, err := c.running()
 	if err != nil {
@@ -80,10 +81,10 @@ func (t *txnOffsets) fill(m *member, offsets commit.Offsets) error {
 	return failed.Err()
 }
 
-// Committed returns the group's committed offsets of any partitions, owned or not.
-// Partitions without one are left out. It waits for open transactions, and retries
-// until ctx ends, except after a permanent error such as a missing ACL. Outside
-// Run the error is [ErrNotRunning].
+// Committed returns the group's committed offsets of any partitions, owned or
+// not. Partitions without a committed offset are left out. Committed waits for
+// open transactions. It retries until ctx is done or a permanent error occurs,
+// such as a missing ACL. Outside Run the error is [ErrNotRunning].
 func (c *Consumer) Committed(ctx context.Context, partitions []strategy.TopicPartition) (map[strategy.TopicPartition]callbacks.Offset, error) {
 	m, err := c.running()
 	if err != nil {

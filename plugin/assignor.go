@@ -123,9 +123,9 @@ func (a *Assignor) Spec() string { return "plugin:" + a.supervisor.name }
 // Stats returns the plugin's state and counters.
 func (a *Assignor) Stats() Stats { return a.supervisor.snapshot() }
 
-// Start starts the plugin unless it runs, and waits until it is ready. Assign
-// does so too, but within its own timeout. Call Start first for a plugin that
-// takes longer to start than a call may take.
+// Start starts the plugin if it is not running, and waits until it is ready.
+// Assign also starts the plugin, but the start then counts toward the call's
+// timeout. Call Start first if the plugin needs longer than that to start.
 func (a *Assignor) Start(ctx context.Context) error {
 	if a.closed.Load() {
 		return a.supervisor.fail("start", ErrClosed)

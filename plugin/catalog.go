@@ -12,9 +12,9 @@ import (
 	"sync"
 )
 
-// A Catalog loads the plugins that a lock file lists from folders of
-// executables. Assignors loaded under the same name share one process. A
-// Catalog is safe for concurrent use.
+// A Catalog loads plugins from folders of executables. It loads only the
+// plugins that its lock file lists. Assignors loaded under the same name share
+// one process. A Catalog is safe for concurrent use.
 type Catalog struct {
 	cfg     Config
 	private *private
@@ -56,9 +56,9 @@ func Open(cfg Config) (*Catalog, error) {
 }
 
 // Load returns the named plugin, whose executable is called assignor-NAME. The
-// plugin must be locked for this platform and be in one of the folders. Its
-// SHA-256 is checked, and its process started, on first use. The caller must
-// close the assignor.
+// plugin must be locked for this platform and be in one of the folders. On
+// first use, the host checks the plugin's SHA-256 and starts its process. The
+// caller must close the assignor.
 func (c *Catalog) Load(name string) (*Assignor, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -133,7 +133,8 @@ func Describe(ctx context.Context, cfg Config, path string, environment ...strin
 	return p, nil
 }
 
-// Sum returns the sha256 of an executable in hexadecimal, and the platform that it runs on: [AnyPlatform] for a script.
+// Sum returns the platform that an executable runs on, and its SHA-256 in
+// hexadecimal. For a script, the platform is [AnyPlatform].
 func Sum(path string) (platform, sum string, err error) {
 	f, err := openExecutable(path)
 	if err != nil {

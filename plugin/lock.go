@@ -172,10 +172,10 @@ func (p *Locked) sum(platform string) ([]byte, error) {
 	return hex.DecodeString(sum)
 }
 
-// Add adds an entry, replacing any entry with the same name. If both have the
-// same version and description, the checksums for other platforms are kept. A
-// script replaces the checksums of all platforms, because it runs on all of
-// them.
+// Add adds an entry, replacing any entry with the same name. If the old and new
+// entries have the same version and description, the checksums for other
+// platforms are kept. An entry for a script replaces all checksums, because a
+// script runs on every platform.
 func (l *Lock) Add(p Locked) {
 	p.SHA256 = maps.Clone(p.SHA256)
 	p.Environment, p.Signals = slices.Clone(p.Environment), slices.Clone(p.Signals)

@@ -18,10 +18,10 @@ import (
 // closeTime is what an assignor's Close may take when the plugin ends.
 const closeTime = 300 * time.Millisecond
 
-// Serve is a plugin's entire main function. It serves the host's calls with a.
-// When the host stops the plugin or dies, Serve returns or exits the process.
-// If the executable is run by hand, Serve prints a short explanation and exits
-// with status 1. It panics if a is nil.
+// Serve is a plugin's entire main function. It passes the host's calls to the
+// given assignor. When the host stops the plugin or dies, Serve returns or
+// exits the process. If the executable is run by hand, Serve prints a short
+// explanation and exits with status 1. It panics if a is nil.
 //
 // The assignor is called concurrently, as [strategy.Assignor] describes. If it
 // panics, the call fails and the stack is logged. Its optional interfaces work
@@ -32,7 +32,7 @@ const closeTime = 300 * time.Millisecond
 //   - [strategy.SignalUser] is exposed too, and must always return the same
 //     signals.
 //   - [strategy.UnitProvider] is not exposed. To rebalance cooperatively with
-//     units, wrap a in [strategy.Cooperative] before serving it.
+//     units, wrap the assignor in [strategy.Cooperative] before serving it.
 //   - An [io.Closer] is closed at shutdown, and has 300 ms to return.
 //
 // Serve replaces slog's default logger, so log records reach the host's log

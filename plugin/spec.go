@@ -25,10 +25,11 @@ import (
 //
 //	plugin:pinned?lock=plugins/assignors.lock&fallback=sticky
 //
-// Open assignors with the same lock file and folder share a catalog, and so
+// Assignors that use the same lock file and folder share a catalog, and so
 // share one process per plugin. The process stops when [strategy.Close] closes
-// the last of them. [strategy.Parse] fails if the plugin is missing or not
-// locked. Plugins start on first use, and [ReloadAll] upgrades them.
+// the last assignor that uses it. [strategy.Parse] fails if the plugin is
+// missing or not locked. Plugins start on first use, and [ReloadAll] upgrades
+// them.
 func Definition(cfg Config) strategy.Definition {
 	opened := &sharing{cfg: cfg}
 	return strategy.Definition{

@@ -87,8 +87,8 @@ type Failure struct {
 	Assertion int    // the index of the assertion
 	Source    string // the expression, in one line
 	// Problem is one line that gives the values the expression used, or the
-	// reason why it could not be evaluated. If there are many failures, it is
-	// empty for the later ones.
+	// reason why it could not be evaluated. If there are many failures, Problem
+	// is empty in the later failures.
 	Problem string
 	Broken  bool // evaluation failed, for example on an index out of range
 }

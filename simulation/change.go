@@ -12,8 +12,8 @@ import (
 
 // Change combines everything that happens to a group between two rebalances.
 // The recorded history of a real group consists of Change events; scenario
-// files cannot contain them. Topics change first. Then members leave, are
-// updated and join, in that order, so one member can both leave and join.
+// files cannot contain them. Topics change first. Then Leave, Set and Join are
+// applied, in that order, so one member can both leave and join.
 type Change struct {
 	Label string   // an optional prefix for the description, such as "generation 7"
 	Leave []string // ids, not patterns

@@ -47,9 +47,9 @@ type Step struct {
 	WithheldFirst int
 }
 
-// Run applies the events of a scenario and calls the assignor a after each.
-// spec identifies a in the result and in errors. Run does not close a or modify
-// s, and is safe for concurrent use.
+// Run applies the events of a scenario and calls the assignor after each event.
+// spec identifies the assignor in the result and in errors. Run does not close
+// the assignor or modify s, and is safe for concurrent use.
 //
 // It returns an [*EventError] if the scenario is impossible. It returns a
 // [*RunError] if ctx is done, or if the assignor fails, panics, returns an

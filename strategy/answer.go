@@ -116,9 +116,9 @@ func (t *Table) eachOf(list []TopicPartitions, f func(i int32)) {
 }
 
 // Owners is the inverse of [Table.Assignment]. For each partition number it
-// returns the member that a assigns it to, or [NoOwner]. If a partition is
-// assigned to several members, the last one wins; [Validate] reports such
-// duplicates.
+// returns the member that gets the partition in the assignment, or NoOwner. If
+// a partition is assigned to several members, the last one wins; [Validate]
+// reports such duplicates.
 func (t *Table) Owners(a *Assignment) []int32 {
 	owner := t.Unowned()
 	for m := range t.Group.Members {

@@ -7,18 +7,19 @@ import (
 )
 
 // Cooperative makes any assignor safe for cooperative rebalancing (KIP-429). If
-// a assigns a partition that another member still owns, the partition is
-// withheld for one round. Its owner revokes it, and it is assigned in the next
-// round. The returned assignor's name is a's name with the prefix
-// "cooperative-".
+// the wrapped assignor moves a partition that another member still owns, the
+// partition is withheld for one round. The owner revokes the partition, and the
+// next round assigns it. The returned assignor has the wrapped assignor's name
+// with the prefix "cooperative-".
 //
-// [Tabulate] decides ownership. So a stale claim neither blocks nor frees a
-// partition, and a disputed partition goes to no member.
+// [Tabulate] decides ownership. A stale ownership claim therefore has no
+// effect, and a disputed partition goes to no member.
 //
 // A member may list a partition in [Member.Expecting]. If that partition has no
-// owner, or its owner is releasing it, a sees it as already owned by the
-// expecting member. This keeps the promises of the previous round, and stops a
-// partition from moving back while it is being released.
+// owner, or its owner is releasing it, the wrapped assignor sees the expecting
+// member as its owner. This sends the partition to the member that the previous
+// round promised it to, and stops a partition from moving back while it is
+// being released.
 //
 // If a is a [UnitProvider], each unit is withheld as a whole. If a is already
 // cooperative, it is returned unchanged.

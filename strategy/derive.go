@@ -19,9 +19,9 @@ type Terms struct {
 	// Capacities holds each member's capacity, which is 0 for a draining
 	// member. If it is nil, [Member.Share] is used.
 	Capacities []float64
-	// Barred holds, for each member, the reason why it may not own the
-	// partition, apart from subscriptions and draining. Nil means that there
-	// are no such reasons.
+	// Barred holds, for each member, the reason why the member may not own the
+	// partition. It need not cover subscriptions and draining. Nil means that
+	// there are no such reasons.
 	Barred []Objective
 	// Together lists, in ascending order, the numbers of the partitions that
 	// move as a unit. It is ignored unless it includes the partition being

@@ -19,11 +19,12 @@ type Explainer interface {
 }
 
 // Explain explains the placement of one partition in answer, the assignment
-// that a returned for g. If a is an [Explainer], it supplies the explanation.
-// Otherwise Explain calls [Derive] and sets [Explanation.Derived].
+// that the assignor returned for g. If the assignor is an [Explainer], it
+// supplies the explanation. Otherwise Explain calls [Derive] and sets
+// [Explanation.Derived].
 //
 // Explain returns a [*GroupError] if the group is invalid or has no such
-// partition. A panic in a is returned as an error.
+// partition. A panic in the assignor is returned as an error.
 func Explain(ctx context.Context, a Assignor, g *Group, answer *Assignment, of TopicPartition) (e Explanation, err error) {
 	defer Recover(&err)
 	t, err := Tabulate(g)

@@ -5,19 +5,20 @@ package strategy
 type Explanation struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
-	// Assignor names the assignor that decided. After a fallback, this differs
-	// from the one that was called.
+	// Assignor names the assignor that decided. After a fallback, this is not
+	// the assignor that was called first.
 	Assignor string `json:"assignor"`
 
 	// Before is the previous owner, as [Tabulate] resolves the members' claims,
 	// or "" if there was none.
 	Before string `json:"before,omitempty"`
 	Owner  string `json:"owner,omitempty"` // the owner in the assignment, or ""
-	// For, with [FateWithheld], is the member that gets the partition in the
+	// For is the member that gets a withheld partition ([FateWithheld]) in the
 	// next round. It is "" if the assignor does not say.
 	For string `json:"for,omitempty"`
-	// With, with [FateWithheld], names another partition of the same unit. It
-	// is set if the partition is withheld only because that one is still owned.
+	// With is set if the partition is withheld ([FateWithheld]) only because
+	// another partition of the same unit is still owned. It names that other
+	// partition.
 	With *TopicPartition `json:"with,omitempty"`
 
 	Fate    Fate      `json:"fate"`
@@ -37,7 +38,8 @@ type Explanation struct {
 	// Weight is the load of the partition, including the partitions in
 	// Together.
 	Weight float64 `json:"weight"`
-	// Together lists the partitions that move along with it, sorted.
+	// Together lists the partitions that move along with this partition,
+	// sorted.
 	Together []TopicPartition `json:"together,omitempty"`
 
 	Members []Candidate `json:"members"` // every member of the group, in the order of [Member.Compare]
@@ -56,8 +58,8 @@ type Candidate struct {
 	Capacity   float64 `json:"capacity"` // 0 if the member is draining or has no capacity
 	Ratio      float64 `json:"ratio"`    // Load / Capacity, or 0 if Capacity is 0
 	// LoadThen and RatioThen are the values that Load and Ratio would have if
-	// the partition moved. They exclude the partition for its owner, and
-	// include it for every other member.
+	// the partition moved. For the owner, they are the values without the
+	// partition. For every other member, they are the values with it.
 	LoadThen  float64 `json:"load_then"`
 	RatioThen float64 `json:"ratio_then"`
 	// Effect says how the group's balance would change if only this partition

@@ -55,19 +55,19 @@ type FallbackAssignor struct {
 	OnFailure func(Failure)
 }
 
-// Fallback returns an assignor that tries first, and then each of then in
-// order. It moves on when an assignor panics, returns an error, times out, or
+// Fallback returns an assignor that tries the given assignors in order. It
+// moves on to the next when an assignor panics, returns an error, times out, or
 // returns an assignment that [Validate] rejects. If all fail, a built-in last
 // resort leaves partitions with their owners and gives the rest to the least
 // loaded members. Every failure is logged and reported; see [FallbackAssignor].
 //
-// The name, protocol and optional interfaces come from first. The other
-// assignors are adapted to its protocol by adding or removing the [Cooperative]
-// wrapper.
+// The name, protocol and optional interfaces come from the first assignor. The
+// other assignors are adapted to its protocol by adding or removing the
+// [Cooperative] wrapper.
 //
-// Each assignor gets its own copy of the group, because one that times out
-// could still modify it. An assignor that times out keeps its goroutine until
-// it returns, and its result is discarded.
+// Each assignor gets its own copy of the group, because an assignor that has
+// timed out could still modify the group. An assignor that times out keeps its
+// goroutine until it returns, and its result is discarded.
 func Fallback(first Assignor, then ...Assignor) *FallbackAssignor {
 	return &FallbackAssignor{First: first, Then: then}
 }

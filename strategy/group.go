@@ -89,7 +89,8 @@ type TopicPartitions struct {
 	Partitions []int32
 }
 
-// Equal says whether both have the same partitions of the same topic, in the same order.
+// Equal reports whether tp and other list the same partitions of the same
+// topic, in the same order.
 func (tp TopicPartitions) Equal(other TopicPartitions) bool {
 	return tp.Topic == other.Topic && slices.Equal(tp.Partitions, other.Partitions)
 }

@@ -19,8 +19,8 @@ type Metrics struct {
 	// 1/Members if one member has everything.
 	Jain float64 `json:"jain"`
 
-	// Regret is the amount by which Σ load²/capacity exceeds its minimum. A
-	// regret of 0 is optimal for every convex measure of skew.
+	// Regret is the amount by which Σ load²/capacity exceeds its minimum. If
+	// Regret is 0, the assignment is optimal by every convex measure of skew.
 	Regret      float64 `json:"regret"`
 	RegretRatio float64 `json:"regret_ratio"` // Regret divided by that minimum
 	// Bound is true if Regret and VoluntaryMinimum use a lower bound instead of
@@ -40,8 +40,8 @@ type Metrics struct {
 	Forced           int `json:"forced"`            // moved because the owner unsubscribed
 	Placed           int `json:"placed"`            // assigned, with no previous owner
 
-	// RackMisses counts the partitions whose owner is in none of their
-	// replicas' racks, where racks are known.
+	// RackMisses counts the partitions that have no replica in their owner's
+	// rack. It counts only cases where the racks are known.
 	RackMisses int `json:"rack_misses"`
 	// Misplaced counts the partitions on draining members that another member
 	// could take.

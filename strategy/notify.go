@@ -18,7 +18,8 @@ type Notifier interface {
 	OnAssignment(r Received)
 }
 
-// Notify calls a's OnAssignment method if a is a [Notifier].
+// Notify calls the assignor's OnAssignment method if the assignor is a
+// [Notifier].
 func Notify(a Assignor, r Received) {
 	if n, ok := As[Notifier](a); ok {
 		n.OnAssignment(r)

@@ -13,14 +13,15 @@ import (
 // parameters and its constructor.
 type Definition struct {
 	Summary string // one line, for listings
-	// a placeholder for the text after the colon, such as "FILE"; "" if none is
-	// allowed
+	// Argument is a placeholder for the text after the colon in a
+	// specification, such as "FILE". It is "" if the assignor takes no
+	// argument.
 	Argument   string
 	Parameters []Parameter // the parameters allowed after the question mark
 
-	// New creates an assignor. Each call of [Parse] calls it, possibly
-	// concurrently, after checking the specification against Argument and
-	// Parameters. The caller of Parse closes the assignor.
+	// New creates an assignor. [Parse] calls New each time, after checking the
+	// specification against Argument and Parameters. Calls may be concurrent.
+	// The caller of Parse closes the assignor.
 	New func(s Spec) (Assignor, error)
 }
 

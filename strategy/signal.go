@@ -23,9 +23,9 @@ type SignalUser interface {
 	Signals() []string
 }
 
-// SignalsOf returns the names of the signals that a uses, sorted and without
-// duplicates. For a [*FallbackAssignor], it includes the signals of all its
-// assignors.
+// SignalsOf returns the names of the signals that the assignor uses, sorted and
+// without duplicates. For a [*FallbackAssignor], it includes the signals of all
+// its assignors.
 func SignalsOf(a Assignor) []string {
 	var names []string
 	if u, ok := As[SignalUser](a); ok {

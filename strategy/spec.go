@@ -160,7 +160,8 @@ func (p *Parameter) check(value string) error {
 	return nil
 }
 
-// Value returns the value of a parameter, or otherwise if it is not set.
+// Value returns the value of a parameter. If the parameter is not set, Value
+// returns the second argument.
 func (s Spec) Value(parameter, otherwise string) string {
 	if v, ok := s.values[parameter]; ok {
 		return v
@@ -168,8 +169,8 @@ func (s Spec) Value(parameter, otherwise string) string {
 	return otherwise
 }
 
-// Int returns the value of a [KindInt] parameter, or otherwise if it is not
-// set.
+// Int returns the value of a KindInt parameter. If the parameter is not set,
+// Int returns the second argument.
 func (s Spec) Int(parameter string, otherwise int) int {
 	v, ok := s.values[parameter]
 	if !ok {

@@ -34,8 +34,8 @@ func (t *Table) Subscribers(topic int) []int32 {
 }
 
 // Readers returns the members that are eligible for a topic's partitions. These
-// are its subscribers that are not draining, or all subscribers if all are
-// draining. The caller must not modify the slice.
+// are the topic's subscribers that are not draining. If every subscriber is
+// draining, all of them are eligible. The caller must not modify the slice.
 func (t *Table) Readers(topic int) []int32 {
 	if t.reads.topics == nil {
 		return t.reads.ready

@@ -21,8 +21,8 @@ const (
 // (KAFKA-12984). Claims on partitions that the group does not have are ignored.
 type Table struct {
 	// Group is the group in canonical order. It shares memory with the
-	// original. Pass this group on if you have a table, because tabulating it
-	// again costs nothing.
+	// original. Pass this group to other functions instead of the original,
+	// because tabulating it again costs nothing.
 	Group *Group
 
 	own   Group   // what Group points to
@@ -124,8 +124,9 @@ func (t *Table) Topic(name string) (int, bool) {
 	return int(i), i >= 0
 }
 
-// Owner returns the current owner of partition number i, [NoOwner] or
-// [Disputed]. The owner may no longer subscribe to the topic.
+// Owner returns the current owner of partition number i. If there is no single
+// owner, it returns NoOwner or Disputed. The owner may no longer subscribe to
+// the topic.
 func (t *Table) Owner(i int) int {
 	if o := t.owner[i]; o > Disputed {
 		return int(o)
@@ -139,8 +140,9 @@ func (t *Table) Owner(i int) int {
 // subscribes to the topic, and [NoOwner] otherwise.
 func (t *Table) Keeper(i int) int { return max(NoOwner, int(t.owner[i])) }
 
-// Keepers returns [Table.Keeper] for every partition, except that any negative
-// value means no keeper. The caller must not modify the slice.
+// Keepers returns the result of [Table.Keeper] for every partition. A partition
+// without a keeper may have any negative value, not only NoOwner. The caller
+// must not modify the slice.
 func (t *Table) Keepers() []int32 { return t.owner }
 
 // Tidy reports whether [Table.Keepers] reflects a member's claims exactly. That

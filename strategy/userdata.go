@@ -14,8 +14,8 @@ type UserDataProvider interface {
 	UserData(topics []string) ([]byte, error)
 }
 
-// UserDataFor returns the user data that a sends when a member joins with the
-// given subscription, or nil if it sends none.
+// UserDataFor returns the user data that the assignor sends when a member joins
+// with the given subscription, or nil if it sends none.
 func UserDataFor(a Assignor, topics []string) ([]byte, error) {
 	if p, ok := As[UserDataProvider](a); ok {
 		return p.UserData(topics)

@@ -13,15 +13,16 @@ type Rule string
 
 // The rules that [Validate] checks.
 const (
-	RuleMember       Rule = "member"       // there is an entry for every member, and no other
+	RuleMember       Rule = "member"       // every member has an entry, and nobody else
 	RuleTopic        Rule = "topic"        // every topic is in the group
 	RulePartition    Rule = "partition"    // every partition exists in its topic
 	RuleSubscription Rule = "subscription" // members get only topics that they subscribe to
 	RuleOnce         Rule = "once"         // no partition is listed twice
 	RuleComplete     Rule = "complete"     // each subscribed partition is assigned or in Unassigned
-	RuleReason       Rule = "reason"       // Unassigned has no assigned partition or false reason
-	RuleOrder        Rule = "order"        // lists are sorted and have no empty topics
-	RuleOwned        Rule = "owned"        // cooperative: no member gets a partition another owns
+	// Unassigned lists only unassigned partitions, each with a true reason
+	RuleReason Rule = "reason"
+	RuleOrder  Rule = "order" // lists are sorted and have no empty topics
+	RuleOwned  Rule = "owned" // cooperative: no member gets a partition another owns
 )
 
 // A Violation describes one place where an assignment breaks a rule.
@@ -89,8 +90,9 @@ func (e *InvalidError) Breaks(r Rule) bool {
 // violations, or a [*GroupError] if the group is invalid.
 //
 // Validate cannot check an assignor's own eligibility rules or limits, so it
-// trusts those reasons. Withholding a partition under the eager protocol is a
-// violation, because no later round would assign it.
+// trusts an assignor that gives them as the [Reason] for an unassigned
+// partition. Withholding a partition under the eager protocol is a violation,
+// because no later round would assign it.
 func Validate(g *Group, a *Assignment, p Protocol) error {
 	t, err := Tabulate(g)
 	if err != nil {

@@ -16,9 +16,10 @@ import (
 // commit of the same records seemed to fail but succeeded, Do detects that and
 // returns nil.
 //
-// If that commit stored only some of the records, or the database has lost
-// earlier ones, Do repositions the consumer and fails: see [StoredError] and
-// [BehindError]. A Poll loop should then call GiveBack and poll again.
+// Do repositions the consumer and fails in two cases: the earlier commit stored
+// only some of the records, or the database has lost earlier records. See
+// [StoredError] and [BehindError]. A Poll loop should then call GiveBack and
+// poll again.
 //
 // f must not commit or roll back the transaction. If f panics, the transaction
 // is rolled back and the panic propagates.

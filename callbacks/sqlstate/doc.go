@@ -31,10 +31,11 @@
 //     epoch in each partition's row and reads the stored offset. It waits for
 //     transactions that are writing these offsets, so it sees every commit.
 //   - A member can write offsets only with the epoch of its own claim. If a
-//     process pauses and another member claims the partition, the first one's
-//     transaction is rolled back with a [*FencedError]. Kafka's generation and
-//     the member id are stored for information only. They are never compared,
-//     because a group that was empty for a while restarts at generation 1.
+//     process pauses and another member claims the partition, the paused
+//     process's transaction is rolled back with a [*FencedError]. Kafka's
+//     generation and the member id are stored for information only. They are
+//     never compared, because a group that was empty for a while restarts at
+//     generation 1.
 //   - Stored offsets never decrease, except through [Member.Rewind]. Records
 //     that are already stored are rejected with a [*StoredError]. So it is safe
 //     to retry a batch after a commit whose outcome is unknown.

@@ -41,11 +41,11 @@ func (e *FencedError) Is(target error) bool { return target == ErrFenced }
 // A StoredError rejects records that come before the stored offset, because
 // their results would be applied twice. The transaction was rolled back.
 //
-// If a commit that seemed to fail has stored them, the member moves the
-// consumer to Stored, and the error wraps [callbacks.ErrRepositioned].
-// Otherwise the partition is being read again, because its offset was out of
-// range or the application moved it back. To reprocess records on purpose, call
-// [Member.Rewind].
+// The records may have been stored by a commit that seemed to fail. In that
+// case the member moves the consumer to Stored, and the error wraps
+// [callbacks.ErrRepositioned]. Otherwise the partition is being read again,
+// because its offset was out of range or the application repositioned the
+// consumer. To reprocess records on purpose, call [Member.Rewind].
 type StoredError struct {
 	Partition   strategy.TopicPartition
 	First, Next int64 // the offset range of the rejected records
@@ -57,16 +57,17 @@ func (e *StoredError) Error() string {
 		"Member.Rewind to process them again", e.First, e.Next-1, name(e.Partition), e.Stored)
 }
 
-// A BehindError refuses records because earlier ones are missing: the stored
-// offset went back, or the database lost the member's claim. Causes are a
-// failover to a replica that lags, or a restored backup. The transaction was
-// rolled back.
+// A BehindError rejects records because earlier records are missing from the
+// database. Either the stored offset has decreased, or the database has lost
+// the member's claim. This can happen after a failover to a lagging replica, or
+// after a backup is restored. The transaction was rolled back.
 //
-// The member has reloaded its [Claim]. If it has also told the consumer to read
-// again from there, the error wraps [callbacks.ErrRepositioned]. Otherwise seek
-// to Stored, or restart the consumer. Later records are refused until the lost
-// ones are delivered again. If Kafka no longer has them, call [Member.Rewind]
-// with Expected.
+// The member has reloaded its [Claim]. If the member has also moved the
+// consumer back to the stored offset, the error wraps
+// [callbacks.ErrRepositioned]. Otherwise seek to Stored, or restart the
+// consumer. Later records are rejected until the lost records are delivered
+// again. If Kafka no longer has the lost records, call [Member.Rewind] with
+// Expected.
 type BehindError struct {
 	Partition strategy.TopicPartition
 	Stored    int64 // the offset in the database, -1 if there is none

@@ -20,8 +20,9 @@ import (
 // any error, Tx has rolled the transaction back.
 //
 // The member cannot see whether the caller commits. If the caller rolls back
-// after Tx and continues with later records, that looks like a lost write: the
-// records are read again once, with a [*BehindError].
+// after Tx and continues with later records, the member treats the rollback as
+// a lost write. It returns a [*BehindError], and the records are read again
+// once.
 //
 // Pass the handler's context, which is cancelled when the partition is lost.
 func (m *Member) Tx(ctx context.Context, tx *sql.Tx, done ...Records) error {

@@ -101,9 +101,10 @@ func (c *Cluster) close() {
 func (c *Cluster) Addrs() []string { return c.inside.Addrs() }
 
 // Prepare returns a copy of cfg that connects to the cluster, with TLS and SASL
-// disabled. It shortens the intervals and discards logs, unless cfg sets them.
-// It also adds a trace writer, through which the cluster learns that callbacks
-// have returned. An existing cfg.Trace still receives the trace.
+// disabled. It shortens any intervals that cfg leaves unset, and discards logs
+// unless cfg has a logger. It also adds a trace writer, through which the
+// cluster learns that callbacks have returned. An existing cfg.Trace still
+// receives the trace.
 func (c *Cluster) Prepare(cfg consumer.Config) consumer.Config {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -15,8 +15,8 @@ import (
 )
 
 // Wait polls condition on the test's goroutine until it returns true. On
-// timeout it fails the test with the description in what, such as "all orders
-// are billed".
+// timeout it fails the test. The argument what describes the condition in the
+// failure message, such as "all orders are billed".
 func (c *Cluster) Wait(t testing.TB, what string, condition func() bool) {
 	t.Helper()
 	c.await(t, what, func() (missing string) {

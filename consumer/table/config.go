@@ -59,7 +59,7 @@ type Config[K comparable, V any] struct {
 // A Change describes the insertion, update or deletion of one key.
 type Change[K comparable, V any] struct {
 	Key      K
-	Old, New V    // zero if the key had, or has, no value
+	Old, New V    // the values before and after; zero if there is none
 	Had, Has bool // whether the key had a value before, and has one after
 	// Partition and Offset identify the record that caused the change. Offset
 	// is -1 if the topic was deleted.

@@ -52,10 +52,11 @@ type Config struct {
 	// owner of its partitions. By default, brokers check for expired
 	// transactions every 10 s.
 	//
-	// A transaction normally takes milliseconds. If one exceeds Timeout, the
-	// session retries it as several smaller transactions. If the output of a
-	// single batch exceeds it, the session raises the timeout until Run
-	// returns. The default is 10 s, and the minimum is 1 s.
+	// A transaction normally takes milliseconds. If a transaction exceeds
+	// Timeout, the session retries it as several smaller transactions. If
+	// writing the output of a single batch exceeds Timeout, the session raises
+	// the timeout for the rest of Run. The default is 10 s, and the minimum is
+	// 1 s.
 	Timeout time.Duration
 }
 

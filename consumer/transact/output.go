@@ -42,10 +42,11 @@ func encoded(e sarama.Encoder) (sarama.Encoder, error) {
 // keys and values before it returns. Do not modify the underlying data until
 // Run returns.
 //
-// Produce accepts all of the messages or none, so ignoring its error loses
-// them. It returns a [*ProduceError] if a message is nil, has no topic, cannot
-// be encoded or is too large ([sarama.ErrMessageSizeTooLarge]). It returns
-// [ErrEnded] after the handler has returned.
+// Produce accepts all of the messages or none. If you ignore its error, all of
+// the messages are lost. Produce returns a [*ProduceError] if a message is nil,
+// has no topic, cannot be encoded or is too large
+// ([sarama.ErrMessageSizeTooLarge]). It returns [ErrEnded] after the handler
+// has returned.
 func (o *Output) Produce(messages ...*sarama.ProducerMessage) error {
 	taken := make([]*sarama.ProducerMessage, 0, len(messages))
 	var bytes int64

@@ -17,10 +17,10 @@ import (
 // described in docs/rules.md. An empty string means no rule. [New] compiles
 // them and reports any errors.
 //
-// If both Tolerance and Hysteresis are disabled, the solver balances as well as
-// it can, however many partitions move. A cooperative group may then need
-// several rounds to become stable. The same is true with MaxMoves, which
-// applies to each round separately.
+// If both Tolerance and Hysteresis are disabled, the solver finds the best
+// balance that it can, no matter how many partitions move. A cooperative group
+// may then need several rounds to become stable. The same is true with
+// MaxMoves, which applies to each round separately.
 type Config struct {
 	// Name identifies the rules. It consists of lowercase letters and digits,
 	// with "-", "_" or "." allowed between them.
@@ -35,7 +35,7 @@ type Config struct {
 	// Weight returns the partition's weight, 0 or more. The default is 1.
 	Weight string
 	// Capacity returns the member's capacity relative to others, 0 or more. A
-	// capacity of 0 means that it should get nothing. The default is
+	// capacity of 0 means that the member should get nothing. The default is
 	// [strategy.Member.Share].
 	Capacity string
 	// Prefer returns a score within ±MaxPreference for giving the partition to

@@ -36,7 +36,7 @@ import (
 // A partition with no eligible member is unassigned with
 // [strategy.ReasonIneligible]. If all eligible members are at their limit, the
 // reason is [strategy.ReasonLimit]. But if a subscriber of the topic has no
-// partitions at all, the reason is ReasonIneligible in that case too.
+// partitions at all, the reason is ReasonIneligible instead of ReasonLimit.
 //
 // Assign fails if a numeric rule returns a value that is not a number, is
 // infinite, or is out of range. The error names the member and partition. A
