@@ -106,9 +106,9 @@ func (c *Consumer) Stop() {
 // the group. Close waits for Run to return, for at most CloseTimeout, and returns
 // Run's error.
 //
-// If a handler or callback calls Close, Close returns nil without waiting. If
-// you use [Consumer.Poll], first call Processed or GiveBack; otherwise Close
-// waits for the records that you hold.
+// Inside a handler or callback, Close returns nil without waiting. If you use
+// [Consumer.Poll], first call Processed or GiveBack; otherwise Close waits for
+// the records that you hold.
 func (c *Consumer) Close() error {
 	c.Stop()
 	c.mu.Lock()

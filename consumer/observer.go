@@ -79,8 +79,9 @@ type CallbackReturned struct {
 	Err        error
 }
 
-// CallbackBlocked says that a callback is still running. It is reported after
-// half of RebalanceTimeout, and again after the full timeout.
+// CallbackBlocked says that a callback is taking too long. It is reported after
+// half of RebalanceTimeout, and again after the full timeout. It is also
+// reported when a callback returns [callbacks.ErrTimeout].
 type CallbackBlocked struct {
 	Callback   string
 	Partitions []strategy.TopicPartitions

@@ -113,8 +113,8 @@ func (r *Reader) Stop() {
 
 // Close shuts the reader down. Handlers finish their current record, and the
 // handled offsets are committed if the reader has a Group. Close waits for Run
-// to return, for at most CloseTimeout, and returns Run's error. If a handler
-// calls Close, Close returns nil without waiting.
+// to return, for at most CloseTimeout, and returns Run's error. Inside a
+// handler, Close returns nil without waiting.
 func (r *Reader) Close() error {
 	r.Stop()
 	r.mu.Lock()

@@ -42,9 +42,9 @@ type Guarded struct {
 // A Guard is a sentinel's handle for one member. The consumer calls one method at
 // a time.
 type Guard interface {
-	// Tell sends w to the sentinel. It names the member to remove if the
-	// process dies. Tell blocks until delivery is guaranteed, but for no more
-	// than 100 ms.
+	// Tell sends the sentinel a [Will], which names the member to remove if the
+	// process dies. Tell blocks until delivery of the Will is guaranteed, but
+	// for no more than 100 ms.
 	Tell(w Will)
 	// Goodbye stops guarding the member, so that the sentinel does not remove
 	// it. Goodbye returns within seconds and releases all resources.

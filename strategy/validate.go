@@ -90,9 +90,9 @@ func (e *InvalidError) Breaks(r Rule) bool {
 // violations, or a [*GroupError] if the group is invalid.
 //
 // Validate cannot check an assignor's own eligibility rules or limits, so it
-// accepts [ReasonIneligible] and [ReasonLimit] as given. Withholding a
-// partition under the eager protocol is a violation, because no later round
-// would assign it.
+// trusts an assignor that gives them as the [Reason] for an unassigned
+// partition. Withholding a partition under the eager protocol is a violation,
+// because no later round would assign it.
 func Validate(g *Group, a *Assignment, p Protocol) error {
 	t, err := Tabulate(g)
 	if err != nil {
