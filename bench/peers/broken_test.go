@@ -111,7 +111,7 @@ func TestBrokenPeersAreReported(t *testing.T) {
 		"panics":    {Panicked, "no members today"},
 		"crashes":   {Panicked, "panic: elsewhere"},
 		"fails":     {Failed, "cannot do it"},
-		"forgets":   {Invalid, "invalid assignment (12 violations); complete: topic-00000-0: nobody gets it"},
+		"forgets":   {Invalid, "invalid assignment (12 violations); complete: topic-00000-0: is not assigned"},
 		"doubles":   {Invalid, "once: topic-00000-0"},
 		"grabs":     {Invalid, "owned: topic-0000"},
 		"withholds": {Unending, "6 partitions are still withheld after 5 rounds"},
