@@ -19,7 +19,7 @@ const (
 	RuleSubscription Rule = "subscription" // members get only topics that they subscribe to
 	RuleOnce         Rule = "once"         // no partition is listed twice
 	RuleComplete     Rule = "complete"     // each subscribed partition is assigned or in Unassigned
-	// Unassigned lists only unassigned partitions, each with a true reason
+	// RuleReason: Unassigned lists only unassigned partitions, with true reasons.
 	RuleReason Rule = "reason"
 	RuleOrder  Rule = "order" // lists are sorted and have no empty topics
 	RuleOwned  Rule = "owned" // cooperative: no member gets a partition another owns
