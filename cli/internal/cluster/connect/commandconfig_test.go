@@ -112,7 +112,8 @@ func TestCommandConfigAdvice(t *testing.T) {
 	t.Parallel()
 	const login = "sasl.mechanism=PLAIN\nsasl.jaas.config=PlainLoginModule required"
 	const options = " username=a password=secret1;"
-	open, guarded := fake(t), fake(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "a", "other"))
+	open := plainOnly(t, say("")) // Kafka closes the connection on a ClientHello
+	guarded := fake(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "a", "other"))
 	for _, test := range []struct{ addr, text, flags, want string }{
 		{open, "security.protocol=SASL_SSL\n" + login + options, "", "set security.protocol=SASL_PLAINTEXT in "},
 		{open, "security.protocol=PLAINTEXT", "--tls", "remove --tls"},

@@ -135,7 +135,8 @@ func TestDialErrors(t *testing.T) {
 			"closed the connection during the TLS handshake"},
 		"needs TLS":      {fake(t, kfake.TLS(good)), nil, ErrWantsTLS, "expects TLS: add --tls"},
 		"closes, is TLS": {quietTLS(t, good), nil, ErrWantsTLS, "expects TLS: add --tls"},
-		"has no TLS":     {fake(t), []string{"--tls", "--timeout", "1s"}, ErrNoTLS, "does not use TLS: remove --tls"},
+		"has no TLS": {plainOnly(t, hang), []string{"--tls", "--timeout", "1s"}, ErrNoTLS,
+			"does not use TLS: remove --tls"},
 		"unknown CA": {fake(t, kfake.TLS(good)), []string{"--tls"}, ErrCertificate,
 			`signed by "CN=test authority", which is not a trusted CA: give the CA certificate with --tls-ca`},
 		"another CA": {fake(t, kfake.TLS(good)), []string{"--tls-ca", other.File}, ErrCertificate,
@@ -210,6 +211,32 @@ func quietTLS(t *testing.T, conf *tls.Config) string {
 			return
 		}
 		tls.Server(&prefixed{conn, first}, conf).Handshake()
+	})
+}
+
+// plainOnly is a broker without TLS that passes TLS connections to onTLS. kfake
+// itself reads a ClientHello as the size of a 369 MB request, and allocates it.
+func plainOnly(t *testing.T, onTLS func(net.Conn)) string {
+	addr := fake(t)
+	return listen(t, func(conn net.Conn) {
+		first := make([]byte, 1)
+		if _, err := io.ReadFull(conn, first); err != nil {
+			return
+		}
+		if first[0] == 0x16 {
+			onTLS(conn)
+			return
+		}
+		broker, err := net.Dial("tcp", addr)
+		if err != nil {
+			t.Error(err)
+			return
+		}
+		var responses sync.WaitGroup
+		responses.Go(func() { io.Copy(conn, broker) })
+		io.Copy(broker, &prefixed{conn, first})
+		broker.Close()
+		responses.Wait()
 	})
 }
 
