@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"regexp"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -18,32 +17,14 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// A logText collects what the default handler would print.
-type logText struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (l *logText) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(b)
-}
-
-func (l *logText) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.String()
-}
-
-func logTo(cfg *consumer.Config) *logText {
-	l := &logText{}
+func logTo(cfg *consumer.Config) *logged {
+	l := &logged{}
 	cfg.Logger = slog.New(slog.NewTextHandler(l, nil))
 	return l
 }
 
 // hasInOrder checks that lines match the expressions, in that order.
-func (l *logText) hasInOrder(t *testing.T, lines ...string) {
+func (l *logged) hasInOrder(t *testing.T, lines ...string) {
 	t.Helper()
 	rest := l.String()
 	for _, line := range lines {

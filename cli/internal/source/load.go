@@ -13,8 +13,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// maxInput is how many bytes of cases or of another program's text are read:
-// what comes of all of it is kept until the end.
+// maxInput is how many bytes of cases or of another program's text are read.
+// Everything parsed from them stays in memory.
 const maxInput = 64 << 20
 
 // maxTrace is how many bytes of a trace are read. Most of them is not kept.

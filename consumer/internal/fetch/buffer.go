@@ -59,7 +59,7 @@ func (f *Fetcher) charge(p *Partition, bytes int64) {
 func (p *Partition) push(c *chunk) {
 	p.queue = append(p.queue, c)
 	p.fetcher.charge(p, c.size)
-	signal(p.wake)
+	p.wake.Notify()
 }
 
 // drop frees all of the partition's records.

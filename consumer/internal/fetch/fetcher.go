@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 	"sync"
-	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -23,13 +23,13 @@ type Fetcher struct {
 	brokers  map[int32]*broker
 	topics   map[string]*topic   // the latest metadata
 	lost     map[*Partition]bool // waiting for metadata
-	find     chan struct{}       // signals that a partition is lost
+	find     wait.Signal         // signals that a partition is lost
 	loops    int                 // running, of all brokers
 	buffered int64               // bytes of all partitions
 	starved  []*Partition        // waiting for other partitions to free Buffer
 	ballast  ballast
 	reports  []Report
-	reported chan struct{} // signals new reports
+	reported wait.Signal // signals new reports
 }
 
 // New returns a fetcher that reads nothing yet.
@@ -40,7 +40,7 @@ func New(cfg Config) (*Fetcher, error) {
 	f := &Fetcher{
 		cfg: cfg, parts: map[strategy.TopicPartition]*Partition{}, brokers: map[int32]*broker{},
 		topics: map[string]*topic{}, lost: map[*Partition]bool{},
-		find: make(chan struct{}, 1), reported: make(chan struct{}, 1),
+		find: wait.NewSignal(), reported: wait.NewSignal(),
 	}
 	f.ended, f.end = context.WithCancel(context.Background())
 	f.running.Go(f.refreshMetadata)
@@ -96,22 +96,4 @@ func (f *Fetcher) Close() {
 	}
 	f.mu.Unlock()
 	f.running.Wait()
-}
-
-// sleep waits, unless the fetcher is closed. It is called without the mutex.
-func (f *Fetcher) sleep(d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-f.ended.Done():
-	}
-}
-
-// signal fills a channel that has room for one.
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }

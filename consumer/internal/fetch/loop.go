@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
@@ -62,7 +63,7 @@ func (l *requestLoop) add(p *Partition) {
 }
 
 func (l *requestLoop) run() {
-	l.broker.fetcher.sleep(gather)
+	wait.Sleep(l.broker.fetcher.ended, gather)
 	for l.hasWork() {
 		l.send(l)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
@@ -59,7 +60,7 @@ func (f *Fetcher) refreshMetadata() {
 		case <-replicas.C:
 			also = func(p *Partition) bool { return p.replica != nobody }
 		case <-f.find:
-			f.sleep(gather)
+			wait.Sleep(f.ended, gather)
 		}
 		names, failures := f.wanted(also)
 		if len(names) == 0 {

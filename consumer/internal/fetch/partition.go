@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -25,7 +26,7 @@ type Position struct {
 type Partition struct {
 	fetcher *Fetcher
 	at      strategy.TopicPartition
-	wake    chan struct{} // signals a chunk or an error
+	wake    wait.Signal // signals a chunk or an error
 
 	// turn counts the partition's moves. A queued request, a response or a timer
 	// of an earlier turn is void.
@@ -71,7 +72,7 @@ type Partition struct {
 
 func newPartition(f *Fetcher, at strategy.TopicPartition, start callbacks.Start, epoch int32) *Partition {
 	p := &Partition{
-		fetcher: f, at: at, wake: make(chan struct{}, 1), start: start,
+		fetcher: f, at: at, wake: wait.NewSignal(), start: start,
 		next: Position{unknown, unknown}, checked: unknown,
 		leader: nobody, last: nobody, replica: nobody, highWatermark: unknown, logStart: unknown, readable: unknown,
 	}

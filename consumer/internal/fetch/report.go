@@ -68,7 +68,7 @@ func (f *Fetcher) report(r Report) {
 		return
 	}
 	f.reports = append(f.reports, r)
-	signal(f.reported)
+	f.reported.Notify()
 }
 
 // reporter delivers reports until the fetcher is closed, and what was reported by then.

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 
 const (
@@ -32,7 +34,7 @@ func (l *requestLoop) fetch() {
 	muted := time.Until(l.broker.mutedUntil)
 	f.mu.Unlock()
 	if muted > 0 {
-		f.sleep(muted)
+		wait.Sleep(f.ended, muted)
 		return
 	}
 	if err := l.connect(); err != nil {
@@ -56,7 +58,7 @@ func (l *requestLoop) fetch() {
 	if left := r.wait - time.Since(began); news || left < r.wait/2 {
 		l.early = 0
 	} else if l.early++; l.early > 2 {
-		f.sleep(min(left, f.cfg.Backoff))
+		wait.Sleep(f.ended, min(left, f.cfg.Backoff))
 	}
 }
 

@@ -33,7 +33,7 @@ func (f *Fetcher) route(p *Partition) {
 		to.add(p)
 	case p.leader == nobody:
 		f.lost[p] = true
-		signal(f.find)
+		f.find.Notify()
 	default:
 		f.awaitRoom(p)
 	}
@@ -140,5 +140,5 @@ func (p *Partition) end(err error) {
 	delete(f.lost, p)
 	p.move(nil)
 	p.err = err
-	signal(p.wake)
+	p.wake.Notify()
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
@@ -20,7 +21,7 @@ import (
 type connection struct {
 	client  *Client
 	id      membership.Lane
-	wake    chan struct{} // has room for one
+	wake    wait.Signal
 	timeout *conn.Timeout
 
 	mu    sync.Mutex
@@ -31,17 +32,14 @@ type connection struct {
 }
 
 func newConnection(l *Client, id membership.Lane) *connection {
-	return &connection{client: l, id: id, wake: make(chan struct{}, 1), timeout: l.newTimeout(), stop: func() {}}
+	return &connection{client: l, id: id, wake: wait.NewSignal(), timeout: l.newTimeout(), stop: func() {}}
 }
 
 func (a *connection) add(r membership.Request) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.queue = append(a.queue, r)
-	select {
-	case a.wake <- struct{}{}:
-	default:
-	}
+	a.wake.Notify()
 }
 
 // cut breaks the connection without waiting.
