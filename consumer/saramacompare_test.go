@@ -2,6 +2,7 @@ package consumer_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -50,10 +51,11 @@ func (h *scripted) transcript() string {
 }
 
 func (h *scripted) call(name string, f func(session), s session) error {
-	h.note("%s %v", name, s.Claims()["orders"])
+	// Check first: a test may stop the member as soon as it sees the call.
 	if s.MemberID() == "" || s.GenerationID() < 1 || (s.Context().Err() != nil) != (name == "cleanup") {
 		h.note("member %q, generation %d, context %v", s.MemberID(), s.GenerationID(), s.Context().Err())
 	}
+	h.note("%s %v", name, s.Claims()["orders"])
 	if f != nil {
 		f(s)
 	}
@@ -115,7 +117,11 @@ func (b *bench) join(id string, h *scripted) (leave func()) {
 		run = func() error { // the loop of Sarama's example
 			defer g.Close()
 			for {
-				if err := g.Consume(ctx, []string{"orders"}, h); err != nil || ctx.Err() != nil {
+				err := g.Consume(ctx, []string{"orders"}, h)
+				if ctx.Err() != nil && errors.Is(err, context.Canceled) {
+					return nil // Sarama returns this if it is stopped during a join
+				}
+				if err != nil || ctx.Err() != nil {
 					return err
 				}
 				if h.between != nil {
