@@ -126,6 +126,7 @@ type Stats struct {
 	Answered  time.Time
 	Buffered  int64
 	Err       error
+	Pending   int
 }
 
 // Unreadable is the readiness problem of a partition whose fetch fails.
