@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 )
 
 // Chain combines several callbacks into one, skipping nil entries. On
 // assignment, the callbacks run in the given order. On revocation or loss, they
 // run in reverse order, so that the first to set up is the last to clean up.
+// Those with an [OnPrepare] prepare in order, and discard in reverse order.
 //
 // An error or panic in one callback does not stop the others. A panic becomes a
 // [*strategy.PanicError]. The errors are joined, each prefixed with its
@@ -47,6 +49,29 @@ func (c chain) Lost(ctx context.Context, l *Loss) error {
 		errs = append(errs, c.call(i, func() error { return cb.Lost(ctx, l) }))
 	}
 	return errors.Join(errs...)
+}
+
+func (c chain) preparer() OnPrepare {
+	if !slices.ContainsFunc(c, func(cb Callbacks) bool { return PreparerOf(cb) != nil }) {
+		return nil
+	}
+	each := func(order iter.Seq2[int, Callbacks], f func(OnPrepare) error) error {
+		var errs []error
+		for i, cb := range order {
+			if inner := PreparerOf(cb); inner != nil {
+				errs = append(errs, c.call(i, func() error { return f(inner) }))
+			}
+		}
+		return errors.Join(errs...)
+	}
+	return prepareFuncs{
+		prepare: func(ctx context.Context, p *Preparation) error {
+			return each(slices.All(c), func(inner OnPrepare) error { return inner.Preparing(ctx, p) })
+		},
+		discard: func(ctx context.Context, p *Preparation) error {
+			return each(slices.Backward(c), func(inner OnPrepare) error { return inner.Discarded(ctx, p) })
+		},
+	}
 }
 
 func (c chain) call(i int, f func() error) error {

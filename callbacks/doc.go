@@ -11,6 +11,9 @@
 //		),
 //	})
 //
+// The optional [OnPrepare] warms up a partition's next owner. It has rules of its
+// own; those below are about the other three.
+//
 // # What a host guarantees
 //
 //  1. Order. OnAssign runs once per rebalance with the added partitions, and

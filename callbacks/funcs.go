@@ -9,6 +9,11 @@ type Funcs struct {
 	OnAssign func(context.Context, *Assignment) error
 	OnRevoke func(context.Context, *Revocation) error
 	OnLost   func(context.Context, *Loss) error
+
+	// OnPrepare and OnDiscard are the two methods of [OnPrepare]. If OnPrepare
+	// is nil, no move waits for this member.
+	OnPrepare func(context.Context, *Preparation) error
+	OnDiscard func(context.Context, *Preparation) error
 }
 
 var _ Callbacks = Funcs{}
@@ -35,4 +40,11 @@ func (f Funcs) Lost(ctx context.Context, l *Loss) error {
 		return nil
 	}
 	return f.OnLost(ctx, l)
+}
+
+func (f Funcs) preparer() OnPrepare {
+	if f.OnPrepare == nil {
+		return nil
+	}
+	return prepareFuncs{f.OnPrepare, f.OnDiscard}
 }

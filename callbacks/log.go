@@ -22,6 +22,7 @@ import (
 //   - added or removed: the partitions, such as "orders[0-3,7] payments[1]";
 //     long lists are truncated
 //   - count: the number of partitions added or removed
+//   - partition, instead of those two, for an [OnPrepare] of cb
 //   - current: the number of partitions that the member now owns
 //   - took: the duration of the call
 //   - reason and cause, for a loss
@@ -63,6 +64,24 @@ func (l logging) Lost(ctx context.Context, x *Loss) error {
 	return l.call(ctx, line{"losing partitions", "partitions lost", slog.LevelWarn, attrs}, func() error {
 		return l.inner.Lost(ctx, x)
 	})
+}
+
+func (l logging) preparer() OnPrepare {
+	inner := PreparerOf(l.inner)
+	if inner == nil {
+		return nil
+	}
+	logged := func(before, after string, f prepareFunc) prepareFunc {
+		return func(ctx context.Context, p *Preparation) error {
+			attrs := append(eventAttrs(&p.Event),
+				slog.Any("partition", compact(strategy.ByTopic([]strategy.TopicPartition{p.Partition}))))
+			return l.call(ctx, line{before, after, slog.LevelInfo, attrs}, func() error { return f(ctx, p) })
+		}
+	}
+	return prepareFuncs{
+		prepare: logged("preparing a partition", "partition prepared", inner.Preparing),
+		discard: logged("discarding a prepared partition", "prepared partition discarded", inner.Discarded),
+	}
 }
 
 // A line is what is said of one call, before and after.

@@ -17,10 +17,10 @@ const defaultConcurrency = 8
 // before first use and do not change them afterwards. A PartitionState must not
 // be copied.
 //
-// Every value that Load returns without an error is passed to exactly one of
-// Save and Drop. If some partitions fail or panic, the others are still loaded
-// or saved. The returned error joins one [*PartitionError] per failed
-// partition, in partition order.
+// Every value that Load or Prepare returns without an error is passed to exactly
+// one of Save and Drop, unless CatchUp replaces it. If some partitions fail or
+// panic, the others are still loaded or saved. The returned error joins one
+// [*PartitionError] per failed partition, in partition order.
 //
 // Once the context is done, the remaining partitions fail with its cause. On
 // assignment, their values are not loaded. On revocation, their values are
@@ -31,6 +31,15 @@ type PartitionState[S any] struct {
 	// value. Calls for different partitions run concurrently. If Load is nil,
 	// the value is the zero S.
 	Load func(ctx context.Context, a *Assignment, p strategy.TopicPartition) (S, error)
+	// Prepare reads a partition's value before the partition moves here; see
+	// [OnPrepare]. To keep a partly read value when the context ends, return it
+	// without an error. After an error, Load runs as usual. Prepare may be nil.
+	Prepare func(ctx context.Context, p *Preparation) (S, error)
+	// CatchUp runs instead of Load if there is a prepared value. It applies what
+	// the old owner has changed since, and may set the start position. If it
+	// fails, the prepared value is dropped. If CatchUp is nil, the prepared value
+	// is used as it is.
+	CatchUp func(ctx context.Context, a *Assignment, p strategy.TopicPartition, prepared S) (S, error)
 	// Save stores the value of a revoked partition, and may commit offsets. The
 	// partition's handler has returned, and Get no longer finds the value.
 	// Calls for different partitions run concurrently. If Save is nil, values
@@ -42,11 +51,15 @@ type PartitionState[S any] struct {
 	// partition's handler may still be running. Drop may be nil.
 	Drop func(p strategy.TopicPartition, s S)
 	// Concurrency limits how many calls run at once. The default is 8. With 1,
-	// calls run one after another in partition order.
+	// calls run one after another in partition order. Calls of Prepare are
+	// counted separately, and have no order.
 	Concurrency int
 
 	mu   sync.RWMutex
 	held map[strategy.TopicPartition]S
+
+	prepared     map[strategy.TopicPartition]*preparedValue[S]
+	prepareSlots chan struct{}
 }
 
 var _ Callbacks = (*PartitionState[int])(nil)
@@ -67,15 +80,9 @@ func (s *PartitionState[S]) Assigned(ctx context.Context, a *Assignment) error {
 		if _, ok := s.Get(p); ok {
 			return ErrHeld
 		}
-		var value S
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		if s.Load != nil {
-			var err error
-			if value, err = s.Load(ctx, a, p); err != nil {
-				return err
-			}
+		value, err := s.load(ctx, a, p)
+		if err != nil {
+			return err
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -85,6 +92,17 @@ func (s *PartitionState[S]) Assigned(ctx context.Context, a *Assignment) error {
 		s.held[p] = value
 		return nil
 	})
+}
+
+func (s *PartitionState[S]) load(ctx context.Context, a *Assignment, p strategy.TopicPartition) (S, error) {
+	value, prepared := s.takePrepared(p)
+	switch {
+	case prepared:
+		return s.catchUp(ctx, a, p, value)
+	case ctx.Err() != nil || s.Load == nil:
+		return value, context.Cause(ctx)
+	}
+	return s.Load(ctx, a, p)
 }
 
 // Revoked saves the values of the revoked partitions.
@@ -132,12 +150,8 @@ func (s *PartitionState[S]) drop(p strategy.TopicPartition, value S) {
 
 // each calls f for each partition, up to Concurrency at a time, and joins the errors.
 func (s *PartitionState[S]) each(list []strategy.TopicPartitions, op string, f func(strategy.TopicPartition) error) error {
-	limit := s.Concurrency
-	if limit <= 0 {
-		limit = defaultConcurrency
-	}
 	errs := make([]error, strategy.Count(list))
-	slots := make(chan struct{}, limit)
+	slots := make(chan struct{}, s.concurrency())
 	var running sync.WaitGroup
 	i := 0
 	for p := range Each(list) {
@@ -152,6 +166,13 @@ func (s *PartitionState[S]) each(list []strategy.TopicPartitions, op string, f f
 	}
 	running.Wait()
 	return errors.Join(errs...)
+}
+
+func (s *PartitionState[S]) concurrency() int {
+	if s.Concurrency <= 0 {
+		return defaultConcurrency
+	}
+	return s.Concurrency
 }
 
 // about makes err, if there is one, an error about p.

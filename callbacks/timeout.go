@@ -1,10 +1,13 @@
 package callbacks
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // Timeout limits each call of cb to limit, or to the context's deadline if that
@@ -24,6 +27,9 @@ import (
 // assignments and revocations stay paired. A late revocation is delivered as a
 // [Loss] with [LossLate], because another member may own the partitions by
 // then.
+//
+// The limit also applies to an [OnPrepare] of cb, whose calls wait only for those
+// of the same partition. An assignment waits up to a second for them.
 func Timeout(cb Callbacks, limit time.Duration) Callbacks {
 	return &timeout{inner: cb, limit: limit}
 }
@@ -34,11 +40,55 @@ type timeout struct {
 
 	mu   sync.Mutex
 	last <-chan struct{} // closed when the call made last has returned
+
+	preparing map[strategy.TopicPartition]*timeout // orders each partition's OnPrepare calls
+}
+
+// prepareGrace is how long an assignment waits for an abandoned preparation.
+const prepareGrace = time.Second
+
+func (t *timeout) preparer() OnPrepare {
+	inner := PreparerOf(t.inner)
+	if inner == nil {
+		return nil
+	}
+	limited := func(f prepareFunc) prepareFunc {
+		return func(ctx context.Context, p *Preparation) error {
+			t.mu.Lock()
+			if t.preparing == nil {
+				t.preparing = map[strategy.TopicPartition]*timeout{}
+			}
+			own := cmp.Or(t.preparing[p.Partition], &timeout{limit: t.limit})
+			t.preparing[p.Partition] = own
+			t.mu.Unlock()
+			_, err := own.run(ctx, func(ctx context.Context, _ bool) error { return f(ctx, p) })
+			return err
+		}
+	}
+	return prepareFuncs{limited(inner.Preparing), limited(inner.Discarded)}
+}
+
+// awaitPreparing waits briefly for the abandoned preparations of partitions.
+func (t *timeout) awaitPreparing(ctx context.Context, parts []strategy.TopicPartitions) {
+	ctx, cancel := context.WithTimeout(ctx, prepareGrace)
+	defer cancel()
+	for p := range Each(parts) {
+		t.mu.Lock()
+		own := t.preparing[p]
+		delete(t.preparing, p)
+		t.mu.Unlock()
+		if own != nil {
+			_, _ = own.run(ctx, func(context.Context, bool) error { return nil })
+		}
+	}
 }
 
 func (t *timeout) Assigned(ctx context.Context, a *Assignment) error {
 	own := a.child()
-	inTime, err := t.run(ctx, func(ctx context.Context, _ bool) error { return t.inner.Assigned(ctx, own) })
+	inTime, err := t.run(ctx, func(ctx context.Context, _ bool) error {
+		t.awaitPreparing(ctx, own.Added)
+		return t.inner.Assigned(ctx, own)
+	})
 	starts := own.End()
 	if inTime {
 		a.adopt(starts, own.Resets())

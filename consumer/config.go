@@ -47,6 +47,9 @@ type Config struct {
 	// retries OnAssign, with a growing delay. Retries stop when OnAssign
 	// succeeds, the member no longer owns the partitions, or shutdown begins.
 	RetryAssign bool
+	// PrepareTimeout is how long a move waits for [callbacks.OnPrepare]. After
+	// that, the callback's context ends and the partition moves. 0: 2 min.
+	PrepareTimeout time.Duration
 
 	// InstanceID is Kafka's group.instance.id. Setting it makes the member
 	// static: the member keeps its partitions across a restart. Each process
@@ -93,6 +96,9 @@ type Config struct {
 	// OutOfRange says where to resume when the offset to read is not in the
 	// log. The consumer always reports such an offset.
 	OutOfRange OutOfRange
+
+	// Batch says when RunBatches delivers a batch.
+	Batch BatchLimits
 
 	// Failure says what happens when a handler returns an error. It does not
 	// apply to Poll.
@@ -255,6 +261,7 @@ func (c *Config) validate() error {
 		{"HeartbeatInterval", &c.HeartbeatInterval, 3 * time.Second, time.Millisecond},
 		{"CommitInterval", &c.CommitInterval, time.Second, time.Millisecond},
 		{"RevokeTimeout", &c.RevokeTimeout, c.RebalanceTimeout / 2, time.Millisecond},
+		{"PrepareTimeout", &c.PrepareTimeout, 2 * time.Minute, time.Millisecond},
 		{"HandOver.After", &c.HandOver.After, handover.After, time.Millisecond},
 		{"HandOver.Grace", &c.HandOver.Grace, handover.Grace, time.Millisecond},
 		{"StuckAfter", &c.StuckAfter, 5 * time.Minute, time.Millisecond},
@@ -339,5 +346,5 @@ func (c *Config) checkChoices() error {
 	if err := c.Start.Check(); err != nil {
 		errs = append(errs, fmt.Errorf("consumer: Start: %w", err))
 	}
-	return errors.Join(append(errs, c.Failure.check())...)
+	return errors.Join(append(errs, c.Failure.check(), c.Batch.check())...)
 }

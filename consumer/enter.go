@@ -70,6 +70,17 @@ func (e entering) Lost(ctx context.Context, l *callbacks.Loss) error {
 	return e.Callbacks.Lost(ctx, l)
 }
 
+// enteringPreparer is entering for OnPrepare. It returns a panic as an error.
+type enteringPreparer struct{ callbacks.OnPrepare }
+
+func (e enteringPreparer) Preparing(ctx context.Context, p *callbacks.Preparation) error {
+	return enterCode(func() error { return e.OnPrepare.Preparing(ctx, p) })
+}
+
+func (e enteringPreparer) Discarded(ctx context.Context, p *callbacks.Preparation) error {
+	return enterCode(func() error { return e.OnPrepare.Discarded(ctx, p) })
+}
+
 // enterCode is for what only returns an error: assignors, and handlers made for Sarama.
 func enterCode(f func() error) (err error) {
 	defer strategy.Recover(&err)

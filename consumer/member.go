@@ -139,6 +139,7 @@ func (m *member) wirePartitions() {
 func (m *member) wireAssignments() {
 	m.assignments = assignment.New(assignment.Options{
 		Group: m.cfg.Group, Callbacks: entering{m.cfg.Callbacks}, RetryAssign: m.cfg.RetryAssign,
+		Preparer: m.preparer(), PrepareTimeout: m.cfg.PrepareTimeout, Post: m.loop.Post,
 		RevokeTimeout: m.cfg.RevokeTimeout, RebalanceTimeout: m.cfg.RebalanceTimeout, SlowCallback: m.slowCallback(),
 		Table: m.table, Committer: m.committer, Topics: m.topics, Problems: &m.problems,
 		Shutdown: m.shutdown, Log: m.log,
@@ -147,6 +148,7 @@ func (m *member) wireAssignments() {
 		Events: assignment.Events{
 			CallbackBlocked:  func(e assignment.Blocked) { m.observe(CallbackBlocked(e)) },
 			CallbackReturned: func(e assignment.Returned) { m.rebalances.callbackReturned(CallbackReturned(e)) },
+			PreparerReturned: func(e assignment.Returned) { m.observe(CallbackReturned(e)) },
 			HandlerLate: func(p strategy.TopicPartition, offset int64, after time.Duration) {
 				m.observe(m.delivery.late(HandlerCancelled{Partition: p, Offset: offset, After: after}))
 			},
@@ -168,13 +170,25 @@ func (m *member) newMachine(nudgeAddr netip.AddrPort) (loop.Machine, error) {
 		Session: cfg.SessionTimeout, Rebalance: cfg.RebalanceTimeout, Heartbeat: cfg.HeartbeatInterval,
 		Leave: cfg.CloseTimeout, Dial: m.conf.Net.DialTimeout,
 		Request:  min(m.conf.Net.ReadTimeout, cfg.RebalanceTimeout/3),
-		HandOver: !cfg.HandOver.Off, Nudge: nudgeAddr, Gather: gatherTime,
+		HandOver: !cfg.HandOver.Off, Prepares: m.preparer() != nil, Nudge: nudgeAddr, Gather: gatherTime,
 		Look: min(joinRefreshTime, beforeJoin), UserData: min(leader.HookTimeout, beforeJoin),
 	}
 	for _, a := range cfg.Assignors {
 		c.Offers = append(c.Offers, membership.Offer{Name: a.Name(), Protocol: strategy.ProtocolOf(a)})
 	}
+	if c.Prepares && (cfg.HandOver.Off || isEager(cfg.Assignors)) {
+		m.log.Warn("OnPrepare will not be called; it needs hand-over and cooperative assignors")
+	}
 	return membership.New(c)
+}
+
+// preparer returns the application's OnPrepare, or nil. A delivery may have
+// wrapped the callbacks in m.cfg, so it asks the original ones.
+func (m *member) preparer() callbacks.OnPrepare {
+	if p := callbacks.PreparerOf(m.consumer.cfg.Callbacks); p != nil {
+		return enteringPreparer{p}
+	}
+	return nil
 }
 
 // run is [Consumer.Run]. The order of its shutdown steps matters.
@@ -182,10 +196,13 @@ func (m *member) run(ctx context.Context) error {
 	defer m.close()
 	defer m.shutdown.Release()
 	defer m.closeLoop()
-	if err := m.connect(ctx, m.topics.Start); err != nil {
-		if ctx.Err() != nil || m.loop.Stopped() {
-			return nil
-		}
+	connecting, connected := m.loop.UntilStopped(ctx)
+	err := m.connect(connecting, m.topics.Start)
+	connected()
+	if ctx.Err() != nil || m.loop.Stopped() {
+		return nil
+	}
+	if err != nil {
 		return err
 	}
 	nudger := m.loop.ListenForNudges(m.cfg.Nudge.Listen, m.cfg.Nudge.Advertise)
@@ -198,10 +215,10 @@ func (m *member) run(ctx context.Context) error {
 	var watchers sync.WaitGroup
 	watchers.Go(func() { m.topics.Run(watching) })
 	watchers.Go(func() { m.watchdog.Run(watching) })
-	err := m.runLoop(ctx, nudger)
+	err = m.runLoop(ctx, nudger)
 	m.closeLoop() // before the connections, whose goroutines may be posting to it
 	m.shutdown.CancelHandlers()
-	err = errors.Join(err, m.delivery.end(m))
+	err = errors.Join(err, m.delivery.end(m), m.assignments.AwaitPreparations())
 	unwatch()
 	m.disconnect()
 	watchers.Wait()

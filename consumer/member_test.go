@@ -59,7 +59,7 @@ func newMember(t *testing.T, name string, cfg consumer.Config) *member {
 	if inner == nil {
 		inner = callbacks.Funcs{}
 	}
-	cfg.Callbacks = callbacks.Funcs{
+	noting := callbacks.Funcs{
 		OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
 			m.note("assign", a.Added, 1)
 			return inner.Assigned(ctx, a)
@@ -76,6 +76,10 @@ func newMember(t *testing.T, name string, cfg consumer.Config) *member {
 			return inner.Lost(ctx, l)
 		},
 	}
+	if p := callbacks.PreparerOf(inner); p != nil {
+		noting.OnPrepare, noting.OnDiscard = p.Preparing, p.Discarded
+	}
+	cfg.Callbacks = noting
 	observer := cfg.Observer
 	cfg.Observer = consumer.ObserverFunc(func(e consumer.Event) {
 		m.mu.Lock()

@@ -73,7 +73,7 @@ type RebalanceEnded struct {
 
 // CallbackReturned says how long a callback took.
 type CallbackReturned struct {
-	Callback   string // assign, revoke or lost
+	Callback   string // assign, revoke, lost, prepare or discard
 	Partitions []strategy.TopicPartitions
 	Took       time.Duration
 	Err        error

@@ -13,7 +13,8 @@ import (
 
 // Values of labels. Whatever is none of them is counted as other.
 var (
-	callbackValues = []string{"assign", "revoke", lost, other}
+	callbackValues = []string{"assign", "revoke", lost, "prepare", "discard", other}
+	blockingValues = []string{"assign", "revoke", lost, other} // the group does not wait for the rest
 	changeValues   = []string{"assigned", "revoked", lost}
 	nextValues     = []string{"retry", "split", "dead_letter", "skip", "stop", other}
 	stuckValues    = []string{kept, lost}
@@ -82,7 +83,7 @@ func newEvents(labels prometheus.Labels) events {
 			"Callbacks that returned an error, panicked or were abandoned.", "callback", callbackValues),
 		callbackBlocked: many("callback_blocked_total",
 			"Reports of a callback blocking the group for at least half of the rebalance timeout.", "callback",
-			callbackValues),
+			blockingValues),
 		commitFailures: one("commit_failures_total",
 			"Automatic offset commits that failed and will not be retried, counted per partition."),
 		handlerFailures: many("handler_failures_total", "Handler failures, by the action taken next.", "next",
@@ -160,7 +161,7 @@ func (e *events) count(event consumer.Event) {
 	case consumer.CallbackReturned:
 		e.returned(&v)
 	case consumer.CallbackBlocked:
-		e.callbackBlocked.WithLabelValues(oneOf(v.Callback, callbackValues)).Inc()
+		e.callbackBlocked.WithLabelValues(oneOf(v.Callback, blockingValues)).Inc()
 	case consumer.CommitFailed:
 		if v.Err != nil {
 			e.commitFailures.Add(float64(len(v.Err.Failed)))

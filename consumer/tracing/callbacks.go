@@ -10,14 +10,15 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Callbacks wraps cb so that each call records a span named "assign", "revoke"
-// or "lost". Each span starts a new trace and is available from the callback's
-// context. If cb is nil, the spans only mark the assignment changes.
+// Callbacks wraps cb so that each call records a span named "assign", "revoke",
+// "lost", "prepare" or "discard". Each span starts a new trace and is available
+// from the callback's context. If cb is nil, the spans only mark the assignment
+// changes.
 func (t *Tracer) Callbacks(cb callbacks.Callbacks) callbacks.Callbacks {
 	if cb == nil {
 		cb = callbacks.Funcs{}
 	}
-	return callbacks.Funcs{
+	traced := callbacks.Funcs{
 		OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
 			return t.callback(ctx, "assign", change(a.Event, a.Added), func(ctx context.Context) error { return cb.Assigned(ctx, a) })
 		},
@@ -28,6 +29,20 @@ func (t *Tracer) Callbacks(cb callbacks.Callbacks) callbacks.Callbacks {
 			attrs := append(change(l.Event, l.Removed), reasonKey.String(string(l.Reason)))
 			return t.callback(ctx, "lost", attrs, func(ctx context.Context) error { return cb.Lost(ctx, l) })
 		},
+	}
+	if inner := callbacks.PreparerOf(cb); inner != nil {
+		traced.OnPrepare = t.preparation("prepare", inner.Preparing)
+		traced.OnDiscard = t.preparation("discard", inner.Discarded)
+	}
+	return traced
+}
+
+type prepareFunc = func(context.Context, *callbacks.Preparation) error
+
+func (t *Tracer) preparation(name string, f prepareFunc) prepareFunc {
+	return func(ctx context.Context, p *callbacks.Preparation) error {
+		attrs := change(p.Event, strategy.ByTopic([]strategy.TopicPartition{p.Partition}))
+		return t.callback(ctx, name, attrs, func(ctx context.Context) error { return f(ctx, p) })
 	}
 }
 

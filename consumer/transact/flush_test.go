@@ -24,7 +24,7 @@ func newResetFixture(t *testing.T) *resetFixture {
 	t.Helper()
 	g := newGathered(&Config{Interval: time.Hour, Records: 100, Bytes: 1 << 20})
 	a := &callbacks.Assignment{Added: []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{0, 1}}}}
-	if err := (guard{&Session{gathered: g, user: callbacks.Funcs{}}}).Assigned(t.Context(), a); err != nil {
+	if err := newGuard(&Session{gathered: g, user: callbacks.Funcs{}}).Assigned(t.Context(), a); err != nil {
 		t.Fatal(err)
 	}
 	if a.Resets() == nil {

@@ -13,7 +13,18 @@ import (
 const settling = time.Second
 
 // A guard is the session's callbacks, around the application's.
-type guard struct{ *Session }
+type guard struct {
+	*Session
+	callbacks.Funcs // only for the application's OnPrepare
+}
+
+func newGuard(s *Session) guard {
+	g := guard{Session: s}
+	if p := callbacks.PreparerOf(s.user); p != nil {
+		g.OnPrepare, g.OnDiscard = p.Preparing, p.Discarded
+	}
+	return g
+}
 
 func (g guard) Assigned(ctx context.Context, a *callbacks.Assignment) error {
 	g.gathered.enter(a.Added)

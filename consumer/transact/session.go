@@ -50,7 +50,7 @@ func New(cfg Config) (*Session, error) {
 	s.stopped, s.stop = context.WithCancel(context.Background())
 	s.budget, s.windows = newBudget(cfg.Timeout), windows{}
 	inner := cfg.Consumer
-	inner.Callbacks = guard{s}
+	inner.Callbacks = newGuard(s)
 	c, consumerErr := consumer.New(inner)
 	if err := errors.Join(err, consumerErr); err != nil {
 		return nil, err

@@ -20,6 +20,7 @@ import (
 // committed offsets until ctx ends, even past the deadline, because Run does not
 // end for an unavailable broker.
 func (m *Manager) Assign(ctx context.Context, c Change) error {
+	defer c.Prepared.settle(false)
 	offsets, err := m.fetchOffsets(ctx, c)
 	if err != nil {
 		return fmt.Errorf("consumer: fetching committed offsets: %w", err)
@@ -30,9 +31,10 @@ func (m *Manager) Assign(ctx context.Context, c Change) error {
 			return fmt.Errorf("consumer: fetching committed offsets: %w", err)
 		}
 	}
-	if ctx.Err() != nil {
+	if c.Prepared.await(ctx); ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	c.Prepared.settle(true)
 	m.opts.Table.Track(c.Partitions, offsets)
 	// Otherwise the next owner would resume at the outdated offsets.
 	m.opts.Committer.Overwrite(outdated, func(err error) {

@@ -22,6 +22,8 @@ import (
 type Options struct {
 	Group            string
 	Callbacks        callbacks.Callbacks
+	Preparer         callbacks.OnPrepare // may be nil; it must not panic
+	PrepareTimeout   time.Duration
 	RetryAssign      bool
 	RevokeTimeout    time.Duration
 	RebalanceTimeout time.Duration
@@ -35,6 +37,7 @@ type Options struct {
 	Shutdown  *shutdown.State
 	Log       *slog.Logger
 
+	Post       func(func()) bool // runs a function on the event loop
 	MemberID   func() string
 	LossReason func() callbacks.LossReason // of the latest loss
 	Seek       func(strategy.TopicPartition, callbacks.Start) error
@@ -46,6 +49,7 @@ type Options struct {
 type Events struct {
 	CallbackBlocked  func(Blocked)
 	CallbackReturned func(Returned)
+	PreparerReturned func(Returned) // OnPrepare or OnDiscard, which belong to no rebalance
 	// HandlerLate reports a handler whose context is cancelled for a revocation.
 	HandlerLate      func(p strategy.TopicPartition, offset int64, after time.Duration)
 	HandlerAbandoned func(p strategy.TopicPartition, offset int64)
@@ -73,12 +77,16 @@ type Change struct {
 	Partitions []strategy.TopicPartition
 	Deleted    []strategy.TopicPartition // those of Partitions whose topics are gone
 	Deadline   time.Time                 // zero for a loss
+	Prepared   *Claim                    // for an assignment
 }
 
 // A Manager applies changes. Call Assign, Revoke and Lose one at a time, outside
 // the event loop.
 type Manager struct {
 	opts Options
+
+	preparations map[strategy.TopicPartition]*preparation // each partition's latest; for the event loop
+	preparing    sync.WaitGroup
 
 	mu      sync.Mutex
 	deleted map[strategy.TopicPartition]topics.ID // lost with that topic, since the last Assign
@@ -87,7 +95,7 @@ type Manager struct {
 // New returns a manager of a member that owns nothing.
 func New(opts Options) *Manager {
 	opts.Callbacks = callbacks.Timeout(opts.Callbacks, 0)
-	return &Manager{opts: opts}
+	return &Manager{opts: opts, preparations: map[strategy.TopicPartition]*preparation{}}
 }
 
 func (m *Manager) event(generation int32) callbacks.Event {

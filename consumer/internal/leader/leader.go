@@ -140,7 +140,8 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 	stop()
 
 	plan := &Plan{
-		Group: join.Group(o.Group, req.Generation, req.Leader, found), assignor: assignor, started: join.Started,
+		Group:    handover.Pin(join, join.Group(o.Group, req.Generation, req.Leader, found)),
+		assignor: assignor, started: join.Started,
 	}
 	p.collector.addSignals(ctx, plan)
 	ctx, cancel = context.WithTimeout(ctx, o.AssignTimeout)
@@ -150,7 +151,8 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 		return result
 	}
 	result.Plan = plan
-	result.Assignments, result.Err = join.EncodeAssignments(req.Generation, &plan.Assignment, p.hints(join, plan))
+	sent, hints := p.arrange(join, plan)
+	result.Assignments, result.Err = join.EncodeAssignments(req.Generation, sent, hints)
 	return result
 }
 

@@ -93,18 +93,24 @@ func (p *Plan) withoutUptime() (ids []string) {
 	return ids
 }
 
-// hints returns what the leader sends each member beside its partitions:
-// announced moves, added partitions and whom to nudge.
-func (p *Planner) hints(join *protocol.Join, plan *Plan) (hints map[string]protocol.UserData) {
+// arrange returns the assignment to send, in which postponed moves have not
+// happened. It also returns what the leader sends each member beside its
+// partitions: announced and postponed moves, added partitions and whom to nudge.
+func (p *Planner) arrange(join *protocol.Join, plan *Plan) (*strategy.Assignment, map[string]protocol.UserData) {
+	sent, hints := &plan.Assignment, map[string]protocol.UserData(nil)
 	if timing := p.opts.HandOver; timing != nil {
-		hints = handover.Announce(join, plan.Group, &plan.Assignment, *timing)
+		p.opts.guard("arranging hand-overs", plan.Spec, func() error { // it asks the assignor for units
+			units, _ := strategy.As[strategy.UnitProvider](plan.DecidedBy)
+			sent, hints = handover.Arrange(join, plan.Group, &plan.Assignment, units, *timing)
+			return nil
+		})
 	}
 	if hints == nil {
 		hints = map[string]protocol.UserData{}
 	}
-	p.opts.Topics.ShareBaselines(&plan.Assignment, hints)
-	addPeers(join, &plan.Assignment, hints)
-	return hints
+	p.opts.Topics.ShareBaselines(sent, hints)
+	addPeers(join, sent, hints)
+	return sent, hints
 }
 
 // addPeers gives the members that listen for nudges each other's addresses and

@@ -85,12 +85,14 @@ type Parts struct {
 // A Loop runs one member. Exported methods are safe for concurrent use, unless
 // they say that they run on the loop.
 type Loop struct {
-	opts    Options
-	inbox   chan func()
-	done    chan struct{}
-	status  atomic.Pointer[membership.Status]
-	health  atomic.Pointer[health]
-	stopped atomic.Bool
+	opts   Options
+	inbox  chan func()
+	done   chan struct{}
+	status atomic.Pointer[membership.Status]
+	health atomic.Pointer[health]
+
+	stopping context.Context
+	stop     context.CancelFunc
 
 	// The rest belongs to the loop's goroutine.
 	parts      Parts
@@ -119,6 +121,7 @@ func New(opts Options) *Loop {
 		opts: opts, inbox: make(chan func(), 64), done: make(chan struct{}),
 		commits: map[uint64]func([]wire.Code){}, awaitNotify: func() {},
 	}
+	l.stopping, l.stop = context.WithCancel(context.Background())
 	l.status.Store(&membership.Status{Generation: strategy.NoGeneration})
 	l.health.Store(&health{})
 	return l
@@ -221,12 +224,19 @@ func (l *Loop) postStep(in membership.Input) { l.Post(func() { l.step(in) }) }
 
 // Stop begins shutdown. Partitions are handed over first.
 func (l *Loop) Stop() {
-	l.stopped.Store(true)
+	l.stop()
 	l.Post(func() { l.leave("closed", false) })
 }
 
 // Stopped reports whether Stop was called.
-func (l *Loop) Stopped() bool { return l.stopped.Load() }
+func (l *Loop) Stopped() bool { return l.stopping.Err() != nil }
+
+// UntilStopped returns a context that also ends when Stop is called.
+func (l *Loop) UntilStopped(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	unwatch := context.AfterFunc(l.stopping, cancel)
+	return ctx, func() { unwatch(); cancel() }
+}
 
 // Fail begins shutdown, after which Run reports err.
 func (l *Loop) Fail(err error) {

@@ -56,6 +56,10 @@ func (l *Loop) try(in membership.Input) (refusal error) {
 	if out.Coming != nil {
 		l.prefetch(*out.Coming, out.Callback)
 	}
+	if out.Prepare != nil {
+		p.Assignments.Prepare(status.Generation, *out.Prepare,
+			func(at strategy.TopicPartition) { l.step(membership.Prepared{Partition: at}) })
+	}
 	p.Table.Start(out.Start)
 	if out.Compute != nil {
 		l.compute(out.Compute)
@@ -108,6 +112,9 @@ func (l *Loop) runCallback(cb *membership.Callback) {
 	change := assignment.Change{Generation: cb.Generation, Partitions: cb.Partitions, Deleted: cb.Gone}
 	if cb.Deadline != membership.Never {
 		change.Deadline = l.opts.Shutdown.Deadline(l.opts.Started.Add(cb.Deadline))
+	}
+	if cb.Kind == membership.Assign {
+		change.Prepared = l.parts.Assignments.Claim(cb.Partitions)
 	}
 	l.callback, l.cancelCallback = cb, cancel
 	l.rebalances.callbacks = append(l.rebalances.callbacks, cb)

@@ -16,6 +16,11 @@
 // members' side, and strategy.Cooperative makes the second assignment match the
 // announcement. Members that ignore the hints, such as other clients, work as
 // usual.
+//
+// A new owner may want to prepare first. The leader then postpones the move: it
+// leaves the partition with its old owner, and tells the new one. That member
+// rejoins when it is prepared, and the move is announced as above. The leader
+// keeps no state, as members report their preparations in every join.
 package handover
 
 import (

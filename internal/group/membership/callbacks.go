@@ -77,6 +77,7 @@ func (m *Machine) reconcile() {
 			m.run(Revoke, gone, m.awaited()+m.cfg.Rebalance)
 		} else if added := m.assigned.minus(m.announced); len(added) > 0 {
 			m.announced, m.aheadMoved = m.announced.plus(added), true
+			m.endPreparing(added)
 			m.run(Assign, added, m.awaited()+m.cfg.Rebalance)
 		}
 	}

@@ -32,6 +32,9 @@ type Config struct {
 	// HandOver has the member do as the leader announces: it works on what it is to give up until others have joined, prepares for what is to
 	// come, and moves its partitions away before it leaves. It needs assignors that are all cooperative, and says nothing else.
 	HandOver bool
+	// Prepares asks the leader to postpone moves to this member until they are
+	// prepared. It needs HandOver. See [Output.Prepare].
+	Prepares bool
 
 	Session   time.Duration // silence after which the coordinator gives the member up; 45 s
 	Rebalance time.Duration // for leaving one assignment and joining the next; 60 s

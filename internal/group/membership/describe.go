@@ -89,6 +89,9 @@ func DescribeOutput(o *Output) []string {
 	if o.Coming != nil {
 		add("coming %s", DescribePartitions(*o.Coming))
 	}
+	if o.Prepare != nil {
+		add("prepare %s", DescribePartitions(*o.Prepare))
+	}
 	if len(o.Start) > 0 {
 		add("start %s", DescribePartitions(o.Start))
 	}

@@ -39,6 +39,7 @@ func (m *Machine) follow(given set, userData []byte) {
 	if hint.FollowUp != nil {
 		m.schedule(hint.FollowUp)
 	}
+	m.followPostponed(hint.Postponed)
 	if len(gives) == 0 || m.cfg.bug == "no follow-up" {
 		return
 	}
@@ -102,7 +103,7 @@ func (m *Machine) keeps() set { return m.assigned.plus(m.retained) }
 // followUp joins the round that was announced, or leaves in its place.
 func (m *Machine) followUp() {
 	switch {
-	case m.parting != nil && m.drainTold:
+	case m.parting != nil && m.drainTold && !m.preparation.outgoing:
 		m.becomeLeaving(*m.parting)
 	case len(m.retained) > 0:
 		m.becomeRevoking(Reason{FollowUp, "partitions were given up"}, m.now+m.patience())
@@ -159,11 +160,15 @@ const fastest = 30 * time.Millisecond
 
 // pulse is the time until the next heartbeat. While a round is awaited whose time nobody knows, it is noticed with a delay of a hundredth of
 // the time that it took to come.
+// A postponed move leaves no partition idle, so a tenth is enough for that.
 func (m *Machine) pulse() time.Duration {
-	if m.next.since == 0 || m.next.at > 0 {
-		return m.cfg.Heartbeat
+	switch {
+	case m.next.since > 0 && m.next.at == 0:
+		return min(max((m.now-m.next.since)/100, fastest), m.cfg.Heartbeat)
+	case m.preparation.since > 0:
+		return min(max((m.now-m.preparation.since)/10, preparedPulse), m.cfg.Heartbeat)
 	}
-	return min(max((m.now-m.next.since)/100, fastest), m.cfg.Heartbeat)
+	return m.cfg.Heartbeat
 }
 
 // beginParting has the partitions moved away.
@@ -181,7 +186,7 @@ func (m *Machine) part() {
 	if m.parting == nil {
 		return
 	}
-	lone := m.state == Stable && m.again == (Reason{}) && m.next.at == 0
+	lone := m.state == Stable && m.again == (Reason{}) && m.next.at == 0 && !m.preparation.outgoing
 	lost := m.generation == strategy.NoGeneration || m.state == Rediscovering || m.state == Discovering
 	late := m.now >= m.partBy && m.cfg.bug != "hands over for ever"
 	if lone || lost || late || len(m.announced) == len(m.lost) {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // Time is the time since some moment that the driver chooses. It never goes back.
@@ -114,6 +115,9 @@ type Leave struct {
 // soon after another share one heartbeat, after a pause.
 type Nudged struct{}
 
+// Prepared says that a partition of [Output.Prepare] may move now.
+type Prepared struct{ Partition strategy.TopicPartition }
+
 // Tick says that time has passed.
 type Tick struct{}
 
@@ -133,4 +137,5 @@ func (Rejoin) input()       {}
 func (Drain) input()        {}
 func (Leave) input()        {}
 func (Nudged) input()       {}
+func (Prepared) input()     {}
 func (Tick) input()         {}

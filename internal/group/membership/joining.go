@@ -26,7 +26,7 @@ func (m *Machine) advanceJoining() {
 		return
 	}
 	m.again, m.gatherBy, m.lookBy, m.plan, m.overdue, m.next = Reason{}, 0, 0, nil, 0, announcedRound{}
-	m.drainTold = m.draining
+	m.drainTold, m.preparation.reported = m.draining, m.preparation.done
 	m.nameless = m.memberID == "" && m.cfg.InstanceID != ""
 	m.baseline = m.subscribed()
 	m.send(slotGroup, Group, m.generation, m.cfg.Rebalance+slack, wire.Join{

@@ -50,6 +50,8 @@ type Machine struct {
 	claimed    set            // in the last join that was sent
 	previous   set            // the last assignment, for assignors that claim after giving up
 
+	preparation preparation
+
 	// What it wants.
 	topics    []string
 	userData  map[string][]byte
@@ -120,6 +122,7 @@ func (m *Machine) Step(now Time, in Input) Output {
 		m.expireSession() // an answer may prolong the session, or end a wait that was no part of it
 		m.settle()
 		m.readAhead()
+		m.putOutPreparing()
 		m.out.Drained = m.draining && m.parting == nil && m.state == Stable && m.again == (Reason{}) && len(m.assigned) == 0 && len(m.announced) == 0
 	}
 	m.out.Wake = m.wake()
@@ -164,6 +167,8 @@ func (m *Machine) take(in Input) {
 		m.leaveAsked(in)
 	case Nudged:
 		m.nudged()
+	case Prepared:
+		m.prepared(in)
 	case Tick:
 	default:
 		panic(fmt.Sprintf("membership: input %T", in))

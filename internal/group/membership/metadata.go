@@ -74,6 +74,12 @@ func (m *Machine) userDataOf(o *Offer, releasing set) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	if u.Preparation = m.describePreparation((protocol.MaxUserData - len(data)) / 2); !u.Fits(u.Assignor) {
+		u.Preparation = protocol.Preparation{}
+	}
+	if data, err = u.AppendBinary(data[:0]); err != nil {
+		return nil, err
+	}
 	room := protocol.MaxUserData - len(data)
 	if len(m.previous) > 0 && o.Protocol != strategy.ProtocolCooperative && !m.cfg.cooperative() {
 		u.Previous = &protocol.Previous{Generation: m.generation, Partitions: protocol.Fit(m.previous.lists(), room-4)}

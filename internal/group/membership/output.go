@@ -37,6 +37,11 @@ type Output struct {
 	// this output.
 	Coming *[]strategy.TopicPartition
 
+	// Prepare is set when the partitions to prepare have changed, and lists all of
+	// them. Each new one owes a [Prepared]. One that is no longer listed is called
+	// off, unless it is in the Assign of this output.
+	Prepare *[]strategy.TopicPartition
+
 	// Start begins the delivery of records of these partitions, whose Assign callback has ended.
 	Start []strategy.TopicPartition
 

@@ -28,10 +28,12 @@ const (
 	OtherGeneration Cause = "other_generation"
 	SignalsChanged  Cause = "signals"
 	Asked           Cause = "other"
+
+	PartitionsPrepared Cause = "prepared"
 )
 
 // Causes has all of them.
 var Causes = []Cause{
 	FirstJoin, GroupRebalances, FollowUp, Announced, FollowUpMissing, Interrupted, TopicsChanged, Subscribed, LeaderRestarted, Draining,
-	SaysOther, Parting, SessionExpired, UnknownMember, OtherGeneration, SignalsChanged, Asked,
+	SaysOther, Parting, SessionExpired, UnknownMember, OtherGeneration, SignalsChanged, PartitionsPrepared, Asked,
 }

@@ -63,6 +63,7 @@ func (m *Machine) becomeLeaving(l leaving) {
 	m.leave, m.parting, m.next = l, nil, announcedRound{}
 	m.release()
 	m.coming = nil
+	m.callOffPreparing()
 	m.assign(nil)
 	m.resetRetries()
 }
@@ -89,6 +90,7 @@ func (m *Machine) lose() {
 	m.missed, m.previous, m.coming, m.completing = false, nil, nil, false
 	clear(m.doubtful) // whatever is still under way is refused, as it names a generation or a member that is gone
 	m.loseSome(m.announced, last)
+	m.callOffPreparing()
 	m.assign(nil)
 	m.settleAll(wire.UnknownMemberID)
 	if f := m.flights[slotCommit]; f != nil {

@@ -11,10 +11,13 @@ import (
 func (m *Machine) want(r Reason) { m.again, m.gatherBy = r, 0 }
 
 // gather has it rebalance when [Config.Gather] has passed since the first change that is to be part of that, which is the reason.
-func (m *Machine) gather(r Reason) {
+func (m *Machine) gather(r Reason) { m.gatherFor(r, m.cfg.Gather) }
+
+func (m *Machine) gatherFor(r Reason, wait Time) {
 	if m.again == (Reason{}) {
-		m.again, m.gatherBy = r, m.now+m.cfg.Gather
+		m.again, m.gatherBy = r, Never
 	}
+	m.gatherBy = min(m.gatherBy, m.now+wait)
 }
 
 // awaitLook has the driver look at the topics before the next join.

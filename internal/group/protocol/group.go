@@ -34,6 +34,8 @@ type Join struct {
 	Started []time.Time
 	// Nudge says of each member where it hears nudges; zero if it does not.
 	Nudge []netip.AddrPort
+	// Preparations has what each member says about warming up.
+	Preparations []Preparation
 	// Remarks says what was odd, in the order of the members.
 	Remarks []Remark
 
@@ -72,6 +74,7 @@ func DecodeJoin(name string, members []JoinMember) *Join {
 		size += len(members[i].Metadata)
 	}
 	j := &Join{Members: make([]strategy.Member, len(members)), Follows: make([]bool, len(members)), Started: make([]time.Time, len(members)), Nudge: make([]netip.AddrPort, len(members)), heard: make([]uint64, len(members)), name: name, claims: make([][]byte, len(members))}
+	j.Preparations = make([]Preparation, len(members))
 	p := newPool(size)
 	for i := range members {
 		j.member(i, &members[i], p)
@@ -141,7 +144,7 @@ func (j *Join) userData(i int, p *pool) {
 		j.claims[i] = p.written(m.Owned)
 	}
 	m.Releasing, m.Expecting, j.Follows[i], j.Started[i] = u.Releasing, u.Expecting, u.Follows, u.Started
-	j.Nudge[i] = u.Nudge
+	j.Nudge[i], j.Preparations[i] = u.Nudge, u.Preparation
 }
 
 func (j *Join) remark(m *strategy.Member, err error) {

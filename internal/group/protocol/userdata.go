@@ -1,7 +1,7 @@
 // User data: what members and leaders of this project add to subscriptions and assignments.
 //
 //	version 1  labels, capacity, draining, follow-up, coming, releasing, previous, expecting, follows, started, heard,
-//	           nudge, peers, first added; the assignor's own part
+//	           nudge, peers, first added, preparation, postponed; the assignor's own part
 
 package protocol
 
@@ -58,6 +58,8 @@ const (
 //	12   nudge      address: uint8 4 or 16 | so many bytes | uint16 port
 //	13   peers      8 bytes of a key | addresses
 //	14   first added  as coming, with one partition for each topic
+//	15   preparation  uint8 1 if enabled, else 0 | running, as coming | done, as coming
+//	16   postponed  uint8 1 if outgoing, else 0 | incoming, as coming
 //
 // Readers pass over items with other tags, bytes behind what they know of a value (but labels and peers take all of theirs), and bytes behind the
 // assignor's part, so all three may grow within version 1. What another version contains is not known.
@@ -74,6 +76,8 @@ type UserData struct {
 
 	Nudge netip.AddrPort // where it hears nudges; zero: nowhere
 
+	Preparation Preparation
+
 	// Of the leader, in assignments.
 	FollowUp *FollowUp                  // the round that follows, nil if none does
 	Coming   []strategy.TopicPartitions // what the member is to get in it
@@ -82,6 +86,7 @@ type UserData struct {
 	// FirstAdded has the lowest partition of each topic that was added after
 	// the group began to read it. It need not exist yet.
 	FirstAdded []strategy.TopicPartitions
+	Postponed  *Postponed // nil if no move waits
 
 	// Assignor is what the assignor sends, nil for nothing.
 	Assignor []byte
@@ -121,6 +126,9 @@ const (
 	tagNudge      = 12
 	tagPeers      = 13
 	tagFirstAdded = 14
+
+	tagPreparation = 15
+	tagPostponed   = 16
 )
 
 // AppendBinary appends u to b, always in the same way for the same content. What is beyond the limits is refused with an error that
@@ -138,6 +146,7 @@ type userDataSizes struct {
 	keys                                               []string // of the labels, sorted
 	labels                                             int
 	coming, releasing, previous, expecting, firstAdded listSize
+	preparation                                        []byte // the encoded items
 	framework, assignor                                int
 }
 
@@ -199,6 +208,10 @@ func (u *UserData) measure() (s userDataSizes, err error) {
 	if err := u.measureLists(&s); err != nil {
 		return s, err
 	}
+	if s.preparation, err = u.encodePreparation(); err != nil {
+		return s, err
+	}
+	s.framework += len(s.preparation)
 	s.assignor = len(u.Assignor)
 	if all := s.all(); all > MaxUserData {
 		return s, fmt.Errorf("%d bytes; the maximum is %d: %w", all, MaxUserData, ErrLimit)
@@ -319,7 +332,7 @@ func (u *UserData) append(b []byte, s userDataSizes) []byte {
 		b = u.Peers.append(b)
 	}
 	list(tagFirstAdded, u.FirstAdded, s.firstAdded)
-	return appendBytes(b, u.Assignor)
+	return appendBytes(append(b, s.preparation...), u.Assignor)
 }
 
 // DecodeUserData reads user data. Assignor is part of data, nothing else is.
@@ -428,6 +441,10 @@ func (u *UserData) item(tag uint8, r *reader, p *pool) {
 		u.Peers = r.peers()
 	case tagFirstAdded:
 		u.FirstAdded = r.partitions("first added", p)
+	case tagPreparation:
+		u.Preparation = r.preparation(p)
+	case tagPostponed:
+		u.Postponed = r.postponed(p)
 	}
 }
 

@@ -1,0 +1,77 @@
+package callbacks
+
+import (
+	"context"
+	"errors"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// OnPrepare warms up a partition's next owner while the old owner keeps
+// processing. It is optional: implement it beside [Callbacks], or set
+// [Funcs.OnPrepare].
+//
+// Both methods are about one partition. They run concurrently with handlers,
+// and with callbacks for other partitions. Each call of Preparing is followed
+// by exactly one of Assigned and Discarded for its partition.
+type OnPrepare interface {
+	// Preparing is called when another member's partition is to move to this
+	// one. The partition moves when Preparing returns, fails, or reaches the
+	// host's time limit. An error is reported and has no other effect.
+	//
+	// The member does not own the partition yet. So Preparing must write
+	// nothing for it, and what it reads may be outdated by the time of
+	// Assigned. Preparing is not called if there is no old owner to wait for,
+	// so Assigned must also work without it.
+	//
+	// The context ends at the time limit, with the cause [ErrCalledOff] if the
+	// partition will not come, or with [ErrAssigned] if it comes early. Return
+	// promptly then: Assigned waits for at most a second.
+	Preparing(ctx context.Context, p *Preparation) error
+	// Discarded says that a partition will not come after all. It is called
+	// after Preparing has returned, even with an error, and gets the same
+	// argument. An error is reported and has no other effect.
+	Discarded(ctx context.Context, p *Preparation) error
+}
+
+// A Preparation is the argument of [OnPrepare]. Its Event describes the member
+// when the preparation began, so Current does not include the partition.
+type Preparation struct {
+	Event
+	Partition strategy.TopicPartition
+}
+
+// Causes for which the context of [OnPrepare.Preparing] is cancelled.
+var (
+	ErrCalledOff = errors.New("the partition's move was called off")
+	ErrAssigned  = errors.New("the partition was assigned before it was prepared")
+)
+
+// PreparerOf returns the [OnPrepare] of cb, or nil if it has none. It also finds
+// the one in [Funcs], [Chain], [Timeout], [Log] and [PartitionState].
+//
+// A wrapper of your own should pass preparations on only if this is not nil, as
+// each prepared move costs the group one more rebalance.
+func PreparerOf(cb Callbacks) OnPrepare {
+	switch cb := cb.(type) {
+	case OnPrepare:
+		return cb
+	case interface{ preparer() OnPrepare }:
+		return cb.preparer()
+	}
+	return nil
+}
+
+type prepareFunc = func(context.Context, *Preparation) error
+
+// prepareFuncs adapts functions to [OnPrepare]. Only discard may be nil.
+type prepareFuncs struct{ prepare, discard prepareFunc }
+
+func (f prepareFuncs) Preparing(ctx context.Context, p *Preparation) error { return f.prepare(ctx, p) }
+
+func (f prepareFuncs) Discarded(ctx context.Context, p *Preparation) error {
+	if f.discard == nil {
+		return nil
+	}
+	return f.discard(ctx, p)
+}

@@ -1,0 +1,176 @@
+package assignment
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A preparation is one partition's OnPrepare, and its OnDiscard if it does not
+// come. Both run on a goroutine of their own.
+type preparation struct {
+	cancel   context.CancelCauseFunc
+	assigned chan bool     // receives the outcome
+	returned chan struct{} // closed when OnPrepare has returned, or is skipped
+	ended    chan struct{}
+	wanted   bool // it belongs to the event loop
+}
+
+// Prepare sets the sorted partitions to prepare, and calls off all others. When
+// one may move, it posts a call of ready. It is for the event loop.
+func (m *Manager) Prepare(generation int32, parts []strategy.TopicPartition, ready func(strategy.TopicPartition)) {
+	for at, p := range m.preparations {
+		if _, stays := slices.BinarySearchFunc(parts, at, strategy.TopicPartition.Compare); p.wanted && !stays {
+			p.wanted = false
+			p.cancel(callbacks.ErrCalledOff)
+			p.assigned <- false
+		} else if wait.Closed(p.ended) {
+			delete(m.preparations, at)
+		}
+	}
+	event := m.event(generation)
+	var added []strategy.TopicPartition
+	for _, at := range parts {
+		previous := m.preparations[at]
+		if previous != nil && previous.wanted {
+			continue
+		}
+		ctx, cancel := context.WithCancelCause(m.opts.Shutdown.Callbacks)
+		p := &preparation{
+			cancel: cancel, wanted: true,
+			assigned: make(chan bool, 1), returned: make(chan struct{}), ended: make(chan struct{}),
+		}
+		m.preparations[at], added = p, append(added, at)
+		arg := &callbacks.Preparation{Event: event, Partition: at}
+		m.preparing.Go(func() {
+			m.prepare(ctx, p, previous, arg, func() {
+				m.opts.Post(func() {
+					if p.wanted {
+						ready(at)
+					}
+				})
+			})
+		})
+	}
+	if len(added) > 0 {
+		m.logChange(slog.LevelInfo, "preparing partitions", &event, strategy.ByTopic(added))
+	}
+}
+
+// prepare calls ready when OnPrepare returns or its time is up.
+func (m *Manager) prepare(ctx context.Context, p, previous *preparation, arg *callbacks.Preparation, ready func()) {
+	defer close(p.ended)
+	ctx, cancel := context.WithTimeoutCause(ctx, m.opts.PrepareTimeout,
+		fmt.Errorf("OnPrepare exceeded PrepareTimeout, %v: %w", m.opts.PrepareTimeout, context.DeadlineExceeded))
+	context.AfterFunc(ctx, func() {
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			m.opts.Log.Warn("OnPrepare exceeded PrepareTimeout; the partition moves anyway",
+				"partition", partition.Name(arg.Partition), "timeout", m.opts.PrepareTimeout)
+		}
+		ready()
+	})
+	if previous != nil {
+		<-previous.ended
+	}
+	called := ctx.Err() == nil
+	if called {
+		m.callPreparer("prepare", arg, func() error {
+			err := m.opts.Preparer.Preparing(ctx, arg)
+			if _, panicked := errors.AsType[*strategy.PanicError](err); errors.Is(ctx.Err(), context.Canceled) && !panicked {
+				return nil // it was interrupted, which is no failure
+			}
+			return err
+		})
+	}
+	cancel()
+	close(p.returned)
+	if !<-p.assigned && called {
+		ctx, cancel := context.WithTimeout(m.opts.Shutdown.Callbacks, m.opts.RebalanceTimeout)
+		defer cancel()
+		m.logChange(slog.LevelInfo, "prepared partitions discarded", &arg.Event, listOf(arg))
+		m.callPreparer("discard", arg, func() error { return m.opts.Preparer.Discarded(ctx, arg) })
+	}
+}
+
+// callPreparer survives a callback that ends its goroutine.
+func (m *Manager) callPreparer(kind string, arg *callbacks.Preparation, f func() error) {
+	began, err, done := time.Now(), errors.New("the callback exited its goroutine"), make(chan struct{})
+	go func() {
+		defer close(done)
+		err = f()
+	}()
+	<-done
+	m.opts.PreparerReturned(Returned{kind, listOf(arg), time.Since(began), err})
+}
+
+func listOf(p *callbacks.Preparation) []strategy.TopicPartitions {
+	return strategy.ByTopic([]strategy.TopicPartition{p.Partition})
+}
+
+// A Claim holds the preparations of partitions that are about to be assigned.
+type Claim struct {
+	taken []*preparation
+	busy  []<-chan struct{} // closed when a partition's callbacks have returned
+}
+
+// Claim interrupts the preparations of partitions. The caller must pass the
+// result to Assign. It is for the event loop.
+func (m *Manager) Claim(parts []strategy.TopicPartition) *Claim {
+	c := &Claim{}
+	for _, at := range parts {
+		switch p := m.preparations[at]; {
+		case p == nil:
+		case p.wanted:
+			p.wanted = false
+			p.cancel(callbacks.ErrAssigned)
+			c.taken, c.busy = append(c.taken, p), append(c.busy, p.returned)
+		default:
+			c.busy = append(c.busy, p.ended)
+		}
+	}
+	return c
+}
+
+// await waits briefly for the callbacks that OnAssign should not overlap.
+func (c *Claim) await(ctx context.Context) {
+	if len(c.busy) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, shutdown.Grace)
+	defer cancel()
+	for _, done := range c.busy {
+		select {
+		case <-done:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// settle says whether OnAssign is called. Later calls do nothing.
+func (c *Claim) settle(assigned bool) {
+	for _, p := range c.taken {
+		p.assigned <- assigned
+	}
+	c.taken = nil
+}
+
+// AwaitPreparations waits for OnPrepare and OnDiscard until the shutdown
+// deadline. Call it when the event loop has ended.
+func (m *Manager) AwaitPreparations() error {
+	done := wait.Done(&m.preparing)
+	select {
+	case <-done:
+		return nil
+	case <-m.opts.Shutdown.Callbacks.Done():
+		return shutdown.AwaitCancelled(done)
+	}
+}

@@ -1,0 +1,266 @@
+package consumer_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A warmUp records each partition's preparations and what ended them.
+type warmUp struct {
+	mu    sync.Mutex
+	calls map[strategy.TopicPartition][]string
+}
+
+// warmUpWith gives cfg an OnPrepare that calls f.
+func warmUpWith(cfg consumer.Config, f func(context.Context, *callbacks.Preparation) error) (consumer.Config, *warmUp) {
+	w := &warmUp{calls: map[strategy.TopicPartition][]string{}}
+	cfg.Callbacks = callbacks.Funcs{
+		OnPrepare: func(ctx context.Context, p *callbacks.Preparation) error {
+			w.note(p.Partition, "prepare")
+			defer func() { w.note(p.Partition, fmt.Sprint(context.Cause(ctx))) }()
+			return f(ctx, p)
+		},
+		OnDiscard: func(_ context.Context, p *callbacks.Preparation) error {
+			w.note(p.Partition, "discard")
+			return nil
+		},
+		OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
+			for p := range callbacks.Each(a.Added) {
+				w.note(p, "assign")
+			}
+			return nil
+		},
+	}
+	return cfg, w
+}
+
+func (w *warmUp) note(p strategy.TopicPartition, call string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.calls[p] = append(w.calls[p], call)
+}
+
+// await waits until n partitions have had exactly these calls.
+func (w *warmUp) await(t *testing.T, n int, calls ...string) {
+	t.Helper()
+	defer func() {
+		if t.Failed() {
+			t.Logf("calls: %q", w.calls)
+		}
+	}()
+	embeddedtest.Eventually(t, strings.Join(calls, ", "), func() bool {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		found := 0
+		for _, got := range w.calls {
+			if slices.Equal(got, calls) {
+				found++
+			}
+		}
+		return found == n
+	})
+}
+
+func takes(d time.Duration) func(context.Context, *callbacks.Preparation) error {
+	return func(ctx context.Context, _ *callbacks.Preparation) error {
+		select {
+		case <-time.After(d):
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// prepareGroup starts a member that owns four partitions. Its configuration has
+// Kafka's default heartbeat.
+func prepareGroup(t *testing.T) (*embedded.Cluster, consumer.Config, *member) {
+	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
+	cfg := config(cluster.Addrs(), "g", "orders")
+	cfg.HeartbeatInterval, cfg.CommitInterval, cfg.TopicInterval = 0, 0, 0
+	a := start(t, "a", cfg, nil)
+	a.waitOwned(4)
+	return cluster, cfg, a
+}
+
+func TestPrepareWhileOldOwnerProcesses(t *testing.T) {
+	for _, warm := range []time.Duration{0, 2 * time.Second, 90 * time.Second} { // the last exceeds RebalanceTimeout
+		embeddedtest.RunVirtual(t, warm.String(), func(t *testing.T) {
+			cluster, cfg, a := prepareGroup(t)
+			began := make(chan time.Time, 4)
+			cfg, w := warmUpWith(cfg, func(ctx context.Context, p *callbacks.Preparation) error {
+				began <- time.Now()
+				return takes(warm)(ctx, p)
+			})
+			b := start(t, "b", cfg, nil)
+			ready := (<-began).Add(warm)
+			time.Sleep(time.Until(ready))
+			for p := range int32(4) {
+				embeddedtest.Produce(t, cluster, "orders", p, 1)
+			}
+			a.waitRecords(4)
+			b.waitOwned(2)
+			if late := time.Since(ready); late > 700*time.Millisecond+warm/10 {
+				t.Errorf("the partitions moved %v after they were prepared", late)
+			}
+			w.await(t, 2, "prepare", "<nil>", "assign")
+			b.sees("the callback's event", func(e consumer.Event) bool {
+				r, ok := e.(consumer.CallbackReturned)
+				return ok && r.Callback == "prepare" && r.Took == warm && r.Err == nil
+			})
+			onceEach(t, 4, a, b)
+		})
+	}
+}
+
+func TestPrepareThatFails(t *testing.T) {
+	for name, f := range map[string]func(context.Context, *callbacks.Preparation) error{
+		"error":   func(context.Context, *callbacks.Preparation) error { return errors.New("no state") },
+		"panic":   func(context.Context, *callbacks.Preparation) error { panic("no state") },
+		"timeout": takes(time.Hour),
+	} {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			_, cfg, _ := prepareGroup(t)
+			cfg, _ = warmUpWith(cfg, f)
+			cfg.PrepareTimeout = 2 * time.Second
+			b := start(t, "b", cfg, nil)
+			b.waitOwned(2)
+			b.sees("the failure", func(e consumer.Event) bool {
+				r, ok := e.(consumer.CallbackReturned)
+				return ok && r.Callback == "prepare" && r.Err != nil
+			})
+			b.closes()
+		})
+	}
+}
+
+func TestPrepareThatIgnoresItsContext(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		_, cfg, _ := prepareGroup(t)
+		release := make(chan struct{})
+		defer close(release)
+		cfg, w := warmUpWith(cfg, func(context.Context, *callbacks.Preparation) error { <-release; return nil })
+		cfg.PrepareTimeout, cfg.CloseTimeout = time.Second, 6*time.Second
+		b := start(t, "b", cfg, nil)
+		w.await(t, 2, "prepare", "assign")
+		if err := b.close(); !errors.Is(err, consumer.ErrUnclean) {
+			t.Errorf("Close returned %v", err)
+		}
+	})
+}
+
+func TestPrepareHoldsUpNoOtherMove(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		_, plain, _ := prepareGroup(t)
+		var slow sync.Once
+		cfg, w := warmUpWith(plain, func(ctx context.Context, p *callbacks.Preparation) error {
+			warm := time.Duration(0)
+			slow.Do(func() { warm = time.Hour })
+			return takes(warm)(ctx, p)
+		})
+		b := start(t, "b", cfg, nil)
+		b.waitOwned(1)
+		w.await(t, 1, "prepare")
+		start(t, "c", plain, nil).waitOwned(1)
+	})
+}
+
+func TestPrepareInterrupted(t *testing.T) {
+	calledOff := []string{"prepare", callbacks.ErrCalledOff.Error(), "discard"}
+	early := []string{"prepare", callbacks.ErrAssigned.Error(), "assign"}
+	for name, c := range map[string]struct {
+		event func(t *testing.T, cfg consumer.Config, a, b *member)
+		calls []string
+	}{
+		"new owner closes": {func(_ *testing.T, _ consumer.Config, _, b *member) { b.closes() }, calledOff},
+		"new owner drains": {func(t *testing.T, _ consumer.Config, _, b *member) {
+			if err := b.Drain(t.Context()); err != nil {
+				t.Error(err)
+			}
+		}, calledOff},
+		"old owner is cancelled": {func(_ *testing.T, _ consumer.Config, a, _ *member) { a.cancel() }, early},
+	} {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			_, plain, a := prepareGroup(t)
+			cfg, w := warmUpWith(plain, takes(time.Hour))
+			b := start(t, "b", cfg, nil)
+			w.await(t, 2, "prepare")
+			c.event(t, plain, a, b)
+			w.await(t, 2, c.calls...)
+			if got := a.noted(); slices.Equal(c.calls, calledOff) && len(got) != 1 {
+				t.Errorf("the old owner's callbacks: %q", got)
+			}
+		})
+	}
+}
+
+func TestCloseWaitsForPrepare(t *testing.T) {
+	for warm, calls := range map[time.Duration][]string{
+		3 * time.Second: {"prepare", "<nil>", "assign"},
+		time.Hour:       {"prepare", callbacks.ErrAssigned.Error(), "assign"},
+	} {
+		embeddedtest.RunVirtual(t, warm.String(), func(t *testing.T) {
+			_, cfg, a := prepareGroup(t)
+			cfg, w := warmUpWith(cfg, func(ctx context.Context, p *callbacks.Preparation) error {
+				if len(p.Current) == 0 {
+					return errors.New("not needed for the first move")
+				}
+				return takes(warm)(ctx, p)
+			})
+			b := start(t, "b", cfg, nil)
+			b.waitOwned(2)
+			w.await(t, 2, "prepare", "<nil>", "assign")
+			w.mu.Lock()
+			clear(w.calls)
+			w.mu.Unlock()
+			began := time.Now()
+			a.closes()
+			if took := time.Since(began); took < min(warm, 10*time.Second) || took > 11*time.Second {
+				t.Errorf("Close took %v", took)
+			}
+			w.await(t, 2, calls...)
+		})
+	}
+}
+
+func TestPrepareIsSkipped(t *testing.T) {
+	embeddedtest.RunVirtual(t, "no old owner", func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
+		cfg, w := warmUpWith(config(cluster.Addrs(), "g", "orders"), takes(time.Hour))
+		start(t, "a", cfg, nil)
+		w.await(t, 4, "assign")
+	})
+	embeddedtest.RunVirtual(t, "a member without hand-over", func(t *testing.T) {
+		_, plain, _ := prepareGroup(t)
+		cfg, w := warmUpWith(plain, takes(time.Hour))
+		plain.HandOver.Off = true
+		start(t, "off", plain, nil).waitOwned(2)
+		start(t, "b", cfg, nil)
+		w.await(t, 1, "assign")
+	})
+}
+
+func TestCloseInPrepare(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		_, cfg, _ := prepareGroup(t)
+		var b *member
+		cfg, _ = warmUpWith(cfg, func(context.Context, *callbacks.Preparation) error { return b.Close() })
+		b = newMember(t, "b", cfg)
+		b.run(nil)
+		if err := b.ended(); err != nil {
+			t.Error(err)
+		}
+	})
+}

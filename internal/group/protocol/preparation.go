@@ -1,0 +1,60 @@
+package protocol
+
+import (
+	"encoding/binary"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Preparation is what a member says about warming up before a move. It is
+// written only if Known is set.
+type Preparation struct {
+	Known   bool // the member follows [Postponed]
+	Enabled bool // it wants to prepare its incoming partitions
+	// Running and Done are the partitions that it is preparing and has prepared.
+	Running, Done []strategy.TopicPartitions
+}
+
+// Postponed tells a member that some of the group's moves wait for a
+// preparation. A rebalance follows when one is done.
+type Postponed struct {
+	Outgoing bool                       // the member keeps a partition only until then
+	Incoming []strategy.TopicPartitions // the member is to prepare these
+}
+
+// encodePreparation returns the items for u's Preparation and Postponed.
+func (u *UserData) encodePreparation() (b []byte, err error) {
+	if p := u.Preparation; p.Known {
+		b, err = appendFlagAndLists(b, tagPreparation, p.Enabled, p.Running, p.Done)
+	}
+	if p := u.Postponed; p != nil && err == nil {
+		b, err = appendFlagAndLists(b, tagPostponed, p.Outgoing, p.Incoming)
+	}
+	return b, err
+}
+
+func appendFlagAndLists(b []byte, tag byte, flag bool, lists ...[]strategy.TopicPartitions) ([]byte, error) {
+	value := []byte{0}
+	if flag {
+		value[0] = 1
+	}
+	for _, list := range lists {
+		_, topics, err := sizePartitions(list)
+		if err != nil {
+			return nil, err
+		}
+		value = appendPartitions(value, list, topics)
+	}
+	return append(binary.BigEndian.AppendUint32(append(b, tag), uint32(len(value))), value...), nil
+}
+
+func (r *reader) preparation(p *pool) Preparation {
+	enabled := r.int8("preparation")&1 != 0
+	running := r.partitions("preparation", p)
+	return Preparation{Known: true, Enabled: enabled, Running: running, Done: r.partitions("preparation", p)}
+}
+
+func (r *reader) postponed(p *pool) *Postponed {
+	outgoing := r.int8("postponed")&1 != 0
+	return &Postponed{Outgoing: outgoing, Incoming: r.partitions("postponed", p)}
+}
