@@ -9,6 +9,7 @@
 //		Topics:    []string{"orders"},
 //		Callbacks: callbacks.Funcs{OnAssign: load, OnRevoke: save},
 //	})
+//	ctx = c.CloseOn(signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM))
 //	err = c.Run(ctx, func(ctx context.Context, m *consumer.Message) error { ... })
 //
 // Use [Consumer.Poll] to write your own loop instead of a handler, and [Reader] to
@@ -44,10 +45,11 @@
 //
 // # Shutdown
 //
-// Cancelling Run's context cancels the handlers' contexts. [Consumer.Close]
-// lets handlers finish their current record instead. In both cases the consumer
-// then commits, calls OnRevoke for all partitions and leaves the group.
-// [Config.CloseTimeout] limits the whole shutdown.
+// [Consumer.Close] keeps handling records until other members take the
+// partitions over, and [Consumer.CloseOn] does that on a signal. Cancelling
+// Run's context cancels the handlers' contexts instead, and hands nothing over.
+// In both cases the consumer then commits, calls OnRevoke for all partitions
+// and leaves the group. [Config.CloseTimeout] limits the whole shutdown.
 //
 // A static member stays in the group, unless [Config.LeaveOnClose] says
 // otherwise. The member gets its partitions back if it restarts within the

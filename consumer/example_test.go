@@ -35,7 +35,7 @@ func Example() {
 	err = c.Run(context.Background(), func(_ context.Context, m *consumer.Message) error {
 		fmt.Println(m.Offset, string(m.Value))
 		if m.Offset == 2 {
-			c.Stop() // a service does this on SIGTERM
+			c.Stop() // a service runs until a signal; see CloseOn
 		}
 		return nil
 	})

@@ -4,7 +4,10 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"os"
+	"os/signal"
 	"strings"
+	"syscall"
 
 	"github.com/assignkit/assignkit/callbacks/sqlstate"
 	"github.com/assignkit/assignkit/consumer"
@@ -34,6 +37,7 @@ func Example() {
 	if err != nil {
 		panic(err)
 	}
+	ctx = c.CloseOn(signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM))
 	err = c.RunBatches(ctx, func(ctx context.Context, b *consumer.Batch) error {
 		return member.Do(ctx, b, func(tx *sql.Tx) error {
 			for _, m := range b.Messages {

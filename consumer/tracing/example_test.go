@@ -4,6 +4,9 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"os"
+	"os/signal"
+	"syscall"
 
 	"github.com/IBM/sarama"
 	"go.opentelemetry.io/otel/propagation"
@@ -24,7 +27,8 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	err = c.Run(context.Background(), t.Handler(func(_ context.Context, m *consumer.Message) error {
+	ctx := c.CloseOn(signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM))
+	err = c.Run(ctx, t.Handler(func(_ context.Context, m *consumer.Message) error {
 		fmt.Printf("%s\n", m.Value)
 		return nil
 	}))

@@ -10,6 +10,7 @@
 //	if err != nil {
 //		return err
 //	}
+//	ctx = s.CloseOn(signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM))
 //	return s.Run(ctx, func(ctx context.Context, b *consumer.Batch, out *transact.Output) error {
 //		for i := range b.Messages {
 //			if err := out.Produce(bill(&b.Messages[i])); err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 )
 
 // A Handler transforms a batch of records from one partition and passes the
@@ -40,6 +41,7 @@ type Session struct {
 
 	stopped context.Context // ends with Stop
 	stop    context.CancelFunc
+	ended   chan struct{} // closed when Run has returned
 }
 
 // New validates cfg and returns a session. It reports all configuration errors
@@ -48,6 +50,7 @@ func New(cfg Config) (*Session, error) {
 	err := cfg.validate()
 	s := &Session{cfg: cfg, user: cfg.Consumer.Callbacks, gathered: newGathered(&cfg), id: cfg.Prefix + "-" + rand.Text()}
 	s.stopped, s.stop = context.WithCancel(context.Background())
+	s.ended = make(chan struct{})
 	s.budget, s.windows = newBudget(cfg.Timeout), windows{}
 	inner := cfg.Consumer
 	inner.Callbacks = newGuard(s)
@@ -71,6 +74,12 @@ func (s *Session) Stop() {
 	s.consumer.Stop()
 }
 
+// CloseOn calls [Session.Stop] when ctx ends, and returns the context to pass
+// to Run. It works like [consumer.Consumer.CloseOn].
+func (s *Session) CloseOn(ctx context.Context, stop context.CancelFunc) context.Context {
+	return shutdown.On(ctx, stop, s.Stop, s.ended)
+}
+
 // TransactionalID returns the session's transactional ID, as shown by Kafka's
 // tools.
 func (s *Session) TransactionalID() string { return s.id }
@@ -89,6 +98,7 @@ func (s *Session) Run(ctx context.Context, h Handler) error {
 	if !s.gathered.begin() {
 		return consumer.ErrRan
 	}
+	defer close(s.ended)
 	if err := s.begin(ctx); err != nil || s.producer == nil {
 		s.gathered.fail(err) // for Ready
 		return err

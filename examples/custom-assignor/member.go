@@ -28,14 +28,11 @@ func member(ctx context.Context, args []string, out io.Writer) error {
 	if *brokers == "" {
 		return showMembers(ctx, out)
 	}
-	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
-	defer stop()
 	r, err := newReader("member", strings.Split(*brokers, ","), strings.Split(*topics, ","), log.New(out, "", 0))
 	if err != nil {
 		return err
 	}
-	defer context.AfterFunc(ctx, func() { _ = r.Close() })() // hands over first, which the end of Run's context would not
-	return r.Run(context.WithoutCancel(ctx), r.handle)
+	return r.Run(r.CloseOn(signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)), r.handle)
 }
 
 // A reader is a consumer in a group that pinned assigns. It prints what it is given.

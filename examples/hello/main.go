@@ -10,8 +10,10 @@ import (
 	"io"
 	"log"
 	"os"
+	"os/signal"
 	"strings"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/assignkit/assignkit/consumer"
 )
@@ -34,6 +36,7 @@ func hello(ctx context.Context, brokers []string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	ctx = c.CloseOn(signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)) // hands over, then leaves
 	ctx, enough := context.WithCancel(ctx)
 	defer enough()
 	var seen atomic.Int32 // as each partition has a goroutine

@@ -20,9 +20,9 @@ func franzAfter(ctx context.Context, brokers []string, process func([]byte) erro
 		c.GiveBack() // after an error, the last poll must not be committed
 		err = errors.Join(err, c.Close())
 	}()
-	defer context.AfterFunc(ctx, c.Stop)() // the loop goes on until the partitions are handed over
+	polling := c.CloseOn(ctx, nil) // the loop goes on until the partitions are handed over
 	for {
-		batches, err := c.Poll(context.WithoutCancel(ctx), 500) // marks the previous poll as processed
+		batches, err := c.Poll(polling, 500) // marks the previous poll as processed
 		if errors.Is(err, consumer.ErrNotRunning) && ctx.Err() != nil {
 			return nil
 		}

@@ -21,8 +21,7 @@ func saramaBridge(ctx context.Context, brokers []string, process func([]byte) er
 	if err != nil {
 		return err
 	}
-	defer context.AfterFunc(ctx, c.Stop)()
-	return consumer.SaramaHandler(handler{process}).Run(context.WithoutCancel(ctx), c)
+	return consumer.SaramaHandler(handler{process}).Run(c.CloseOn(ctx, nil), c)
 }
 
 func saramaAfter(ctx context.Context, brokers []string, process func([]byte) error) error {
@@ -33,8 +32,8 @@ func saramaAfter(ctx context.Context, brokers []string, process func([]byte) err
 	if err != nil {
 		return err
 	}
-	defer context.AfterFunc(ctx, c.Stop)() // hands partitions over; cancelling Run would not
-	return c.Run(context.WithoutCancel(ctx), func(_ context.Context, m *consumer.Message) error {
+	ctx = c.CloseOn(ctx, nil) // hands partitions over; cancelling Run would not
+	return c.Run(ctx, func(_ context.Context, m *consumer.Message) error {
 		return process(m.Value) // nil marks the record
 	})
 }

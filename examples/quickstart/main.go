@@ -36,7 +36,7 @@ func (modulo) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment,
 	return t.Assignment(owner), nil
 }
 
-func consume(stop context.Context, brokers []string) error {
+func consume(ctx context.Context, brokers []string) error {
 	c, err := consumer.New(consumer.Config{
 		Brokers: brokers, Group: "billing", Topics: []string{"orders"},
 		Assignors: []strategy.Assignor{strategy.Cooperative(modulo{})},
@@ -54,17 +54,15 @@ func consume(stop context.Context, brokers []string) error {
 	if err != nil {
 		return err
 	}
-	context.AfterFunc(stop, c.Stop) // hands the partitions over, then leaves
-	return c.Run(context.Background(), func(_ context.Context, m *consumer.Message) error {
+	ctx = c.CloseOn(signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)) // hands over, then leaves
+	return c.Run(ctx, func(_ context.Context, m *consumer.Message) error {
 		fmt.Println(m.Topic, m.Partition, m.Offset)
 		return nil
 	})
 }
 
 func main() {
-	stop, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := consume(stop, os.Args[1:])
-	if cancel(); err != nil {
+	if err := consume(context.Background(), os.Args[1:]); err != nil {
 		log.Fatal(err)
 	}
 }

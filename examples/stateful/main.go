@@ -27,15 +27,15 @@ func main() {
 	dir := flag.String("dir", "counts", "directory for the count files, used with -brokers")
 	name := flag.String("name", "member", "name of this member in the output")
 	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	if err := run(ctx, *brokers, *topic, *dir, *name); err != nil {
+	if err := run(context.Background(), *brokers, *topic, *dir, *name); err != nil {
 		log.Print(err)
 	}
 }
 
 func run(ctx context.Context, brokers, topic, dir, name string) error {
 	if brokers == "" {
+		ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+		defer stop()
 		return show(ctx, os.Stdout)
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -46,6 +46,5 @@ func run(ctx context.Context, brokers, topic, dir, name string) error {
 	if err != nil {
 		return err
 	}
-	defer context.AfterFunc(ctx, func() { _ = member.Close() })() // hands over first, which the end of Run's context would not
-	return member.Run(context.WithoutCancel(ctx), c.handle)
+	return member.Run(member.CloseOn(signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)), c.handle)
 }

@@ -16,6 +16,7 @@ import (
 	"os"
 	"os/signal"
 	"strings"
+	"syscall"
 
 	"github.com/assignkit/assignkit/consumer"
 )
@@ -23,9 +24,7 @@ import (
 func main() {
 	brokers := flag.String("brokers", "", "comma-separated host:port addresses (default: an in-process cluster)")
 	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
-	defer stop()
-	if err := run(ctx, *brokers, os.Stdout); err != nil {
+	if err := run(context.Background(), *brokers, os.Stdout); err != nil {
 		log.Print(err)
 	}
 }
@@ -41,6 +40,7 @@ func run(ctx context.Context, brokers string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	ctx = member.CloseOn(signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM))
 	if err := member.Run(ctx, k.handle); err != nil {
 		return err
 	}

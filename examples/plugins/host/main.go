@@ -53,10 +53,7 @@ func host(ctx context.Context, args []string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
-	defer stop()
-	defer context.AfterFunc(ctx, m.Stop)() // hands over first, which the end of Run's context would not
-	return m.run(context.WithoutCancel(ctx))
+	return m.run(m.CloseOn(signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)))
 }
 
 // reloadOnHangup has the lock file read again on SIGHUP, until stop is called.

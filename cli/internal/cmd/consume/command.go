@@ -61,7 +61,8 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 		Short: "Consume as a group member, or read specific partitions",
 		Long: `Join a consumer group with any strategy. Print the records, and report when
 partitions are assigned, revoked or lost. On an interrupt or after --count
-records, the member leaves the group cleanly and exits with 0.
+records, the member hands its partitions over, leaves the group and exits with
+0. A second interrupt ends it at once.
 
 --on-assign, --on-revoke and --on-lost run a shell command and wait for it. The
 command receives the partitions as JSON on standard input, and its output goes

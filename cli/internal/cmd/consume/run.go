@@ -45,7 +45,7 @@ func run(ctx context.Context, o *options) error {
 	o.io.Linger.Store(int64(leaving + time.Second))
 	defer s.reloads(cfg.Assignors)()
 	explained := s.explains(ctx)
-	err = s.consumer.Run(ctx, s.handle)
+	err = s.consumer.Run(s.consumer.CloseOn(ctx, nil), s.handle) // Main handles the second signal
 	explained()
 	if errors.Is(err, consumer.ErrNoCommonAssignor) {
 		err = fmt.Errorf("%w; see the group's strategy with 'assignctl group describe', and set this member's with "+
