@@ -20,6 +20,7 @@ type application struct {
 	asked     map[uint64]membership.Commit
 	confirmed map[strategy.TopicPartition]int64 // what the last answer said is stored
 	rewinds   map[strategy.TopicPartition]rewind
+	preparing map[strategy.TopicPartition]*bool // whether it is done; the pointer tells preparations apart
 }
 
 // A rewind is one that is not answered yet.
@@ -61,6 +62,7 @@ func (a *application) take(out *membership.Output) {
 			}
 		}
 	}
+	a.prepare(out)
 }
 
 // call runs a callback. An assign reads where to start; a revoke commits what was done, and waits for the answer.

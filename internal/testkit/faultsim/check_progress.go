@@ -34,6 +34,9 @@ func (w *World) Unsettled() string {
 		if p.Machine.State() != membership.Stable || p.Machine.Generation() != generation || p.app.running != nil || w.now < p.paused {
 			return fmt.Sprintf("%s is %s", p.Name, p.Machine.Describe())
 		}
+		if len(p.app.preparing) > 0 {
+			return fmt.Sprintf("%s still prepares %d partitions", p.Name, len(p.app.preparing))
+		}
 		for _, tp := range p.Machine.Owned() {
 			if other := owner[tp]; other != nil {
 				return fmt.Sprintf("%s-%d is delivered to %s and %s", tp.Topic, tp.Partition, other.Name, p.Name)

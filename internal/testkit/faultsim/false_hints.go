@@ -40,6 +40,9 @@ func (w *World) lieOfRounds(j *protocol.Join, hints map[string]protocol.UserData
 			if w.rng.IntN(3) > 0 {
 				u.FollowUp = &protocol.FollowUp{After: times[w.rng.IntN(len(times))], Grace: times[w.rng.IntN(len(times))]}
 			}
+			if w.rng.IntN(3) == 0 {
+				u.Postponed = &protocol.Postponed{Outgoing: w.rng.IntN(2) == 0, Incoming: w.lie()}
+			}
 			out[m.ID] = u
 		}
 	}
@@ -69,6 +72,9 @@ func (w *World) lieOfPartitions(j wire.Join) wire.Join {
 		}
 		if w.rng.IntN(4) == 0 {
 			u.Follows = !u.Follows
+		}
+		if w.rng.IntN(4) == 0 {
+			u.Preparation = protocol.Preparation{Known: true, Enabled: w.rng.IntN(2) == 0, Running: w.lie(), Done: w.lie()}
 		}
 		if s.UserData, err = u.AppendBinary(nil); err == nil {
 			j.Offers[i].Metadata, err = s.AppendBinary(nil)

@@ -74,6 +74,9 @@ func (d *generator) spec() Spec {
 		s.Rack = d.one("", "a", "b")
 	}
 	s.HandOver = !d.plain && d.below(6) > 0
+	if s.Seed%2 == 0 { // by its seed, so that the rest of the history does not depend on it
+		s.Prepare = time.Duration(1+s.Seed/2%6000) * time.Millisecond
+	}
 	if d.below(6) == 0 {
 		s.Plan = time.Duration(d.below(300)) * time.Millisecond
 	}

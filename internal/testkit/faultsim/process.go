@@ -212,21 +212,22 @@ func (p *Process) plan(c *membership.Compute) membership.Computed {
 	topics := describeTopics(counts)
 	join := protocol.DecodeJoin(c.Protocol, c.Members)
 	in.Topics = append(slices.Clone(counts), unknown(join.Topics, counts)...)
-	group := join.Group(groupName, c.Generation, c.Leader, topics)
+	group := handover.Pin(join, join.Group(groupName, c.Generation, c.Leader, topics))
 	answer, err := a.Assign(context.Background(), group)
 	in.Withheld = answer.Withholds()
 	if err == nil {
 		if err := p.w.announcements.planned(p.w, group, &answer); err != nil && !p.w.opts.Lies {
 			p.w.fault("%v", err)
 		}
-		var hints map[string]protocol.UserData
+		sent, hints := &answer, map[string]protocol.UserData(nil)
 		if p.spec.HandOver {
-			hints = handover.Announce(join, group, &answer, handover.Timing{Heartbeat: p.spec.config().Heartbeat + 100*time.Millisecond})
+			timing := handover.Timing{Heartbeat: p.spec.config().Heartbeat + 100*time.Millisecond}
+			sent, hints = handover.Arrange(join, group, &answer, nil, timing)
 		}
 		if p.w.lying && p.w.rng.IntN(2) == 0 {
 			hints = p.w.lieOfRounds(join, hints)
 		}
-		in.Assignments, err = join.EncodeAssignments(c.Generation, &answer, hints)
+		in.Assignments, err = join.EncodeAssignments(c.Generation, sent, hints)
 	}
 	in.Err = err
 	return in

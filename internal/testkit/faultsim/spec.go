@@ -28,6 +28,7 @@ type Spec struct {
 	Looks          time.Duration // between looks at the topics; 500 ms if 0
 	Garbage        bool          // what it says when it joins makes no sense
 	HandOver       bool          // it takes part in hand-overs
+	Prepare        time.Duration // how long its OnPrepare takes at most; it has none if 0
 	Rack           string
 	Capacity       int32
 	Gather         time.Duration // what changes waits so long for more
@@ -42,6 +43,7 @@ func (s *Spec) config() membership.Config {
 	}
 	cfg := membership.Config{Group: groupName, ClientID: s.Name, InstanceID: s.Instance, Rack: s.Rack, Session: 6 * time.Second, Rebalance: 4 * time.Second,
 		Heartbeat: time.Second, Request: 2 * time.Second, Leave: 5 * time.Second, Seed: s.Seed, HandOver: s.HandOver, Gather: s.Gather, Look: s.First}
+	cfg.Prepares = s.Prepare > 0
 	if !slices.Contains(offers, protocol.StickyName) {
 		cfg.Capacity = s.Capacity
 	}
@@ -77,7 +79,8 @@ func (s Spec) String() string {
 	for _, d := range []struct {
 		key   string
 		value time.Duration
-	}{{"callback", s.Callback}, {"plan", s.Plan}, {"looks", s.Looks}, {"gather", s.Gather}, {"first", s.First}} {
+	}{{"callback", s.Callback}, {"plan", s.Plan}, {"looks", s.Looks}, {"gather", s.Gather}, {"first", s.First},
+		{"prepare", s.Prepare}} {
 		if d.value > 0 {
 			add(d.key, d.value.String())
 		}
@@ -129,6 +132,8 @@ func parseSpec(f []string) (Spec, error) {
 			s.Gather = d
 		case "first":
 			s.First = d
+		case "prepare":
+			s.Prepare = d
 		case "plan":
 			s.Plan = d
 		case "looks":

@@ -1,0 +1,153 @@
+package callbacks_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+var (
+	incoming    = strategy.TopicPartition{Topic: "orders", Partition: 1}
+	preparation = &callbacks.Preparation{Partition: incoming}
+)
+
+func assignIncoming(ctx context.Context, cb callbacks.Callbacks) error {
+	return cb.Assigned(ctx, &callbacks.Assignment{Added: strategy.ByTopic([]strategy.TopicPartition{incoming})})
+}
+
+// ownPreparer embeds Funcs, whose nil OnPrepare must not hide its methods.
+type ownPreparer struct{ callbacks.Funcs }
+
+func (ownPreparer) Preparing(context.Context, *callbacks.Preparation) error { return errors.New("own") }
+func (ownPreparer) Discarded(context.Context, *callbacks.Preparation) error { return nil }
+
+func TestPreparerOf(t *testing.T) {
+	wrap := func(cb callbacks.Callbacks) callbacks.Callbacks {
+		return callbacks.Log(callbacks.Chain(callbacks.Funcs{}, callbacks.Timeout(cb, 0)), slog.New(slog.DiscardHandler))
+	}
+	for _, cb := range []callbacks.Callbacks{callbacks.Funcs{}, &callbacks.Funcs{}, &callbacks.PartitionState[int]{}} {
+		if callbacks.PreparerOf(wrap(cb)) != nil {
+			t.Errorf("%T has an OnPrepare", cb)
+		}
+	}
+	err := callbacks.PreparerOf(wrap(ownPreparer{})).Preparing(t.Context(), preparation)
+	if fmt.Sprint(err) != "callback 2 of 2: own" {
+		t.Errorf("Preparing returned %v", err)
+	}
+}
+
+func TestChainAndLogPrepare(t *testing.T) {
+	var calls []string
+	named := func(name string) callbacks.Funcs {
+		return callbacks.Funcs{
+			OnPrepare: func(context.Context, *callbacks.Preparation) error {
+				calls = append(calls, "prepare "+name)
+				panic(name)
+			},
+			OnDiscard: func(context.Context, *callbacks.Preparation) error {
+				calls = append(calls, "discard "+name)
+				return nil
+			},
+		}
+	}
+	var log strings.Builder
+	p := callbacks.PreparerOf(
+		callbacks.Log(callbacks.Chain(named("a"), named("b")), slog.New(slog.NewTextHandler(&log, nil))))
+	if p.Preparing(t.Context(), preparation) == nil || p.Discarded(t.Context(), preparation) != nil {
+		t.Error("only Preparing should fail")
+	}
+	if got := strings.Join(calls, ", "); got != "prepare a, prepare b, discard b, discard a" {
+		t.Error(got)
+	}
+	for _, want := range []string{`ERROR msg="partition prepared"`, `INFO msg="prepared partition discarded"`, "orders[1]"} {
+		if !strings.Contains(log.String(), want) {
+			t.Errorf("no %s in %s", want, &log)
+		}
+	}
+}
+
+func TestTimeoutOrdersPrepareAndAssign(t *testing.T) {
+	// The assignment waits for the abandoned call, but for at most a second.
+	for overrun, wait := range map[time.Duration]time.Duration{time.Millisecond: time.Millisecond, time.Hour: time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			cb := callbacks.Timeout(callbacks.Funcs{OnPrepare: func(context.Context, *callbacks.Preparation) error {
+				time.Sleep(time.Minute + overrun)
+				return nil
+			}}, time.Minute)
+			if err := callbacks.PreparerOf(cb).Preparing(t.Context(), preparation); !errors.Is(err, callbacks.ErrTimeout) {
+				t.Errorf("Preparing returned %v", err)
+			}
+			began := time.Now()
+			if err := assignIncoming(t.Context(), cb); err != nil || time.Since(began) != wait {
+				t.Errorf("Assigned returned %v after %v", err, time.Since(began))
+			}
+			time.Sleep(overrun)
+		})
+	}
+}
+
+func TestPartitionStatePrepares(t *testing.T) {
+	broken := errors.New("broken")
+	for name, c := range map[string]struct {
+		prepareErr, catchUpErr error
+		late, discard          bool
+		value                  string
+		dropped                []string
+	}{
+		"caught up":       {value: "prepared, caught up"},
+		"Prepare fails":   {prepareErr: broken, value: "loaded"},
+		"CatchUp fails":   {catchUpErr: broken, dropped: []string{"prepared"}},
+		"discarded":       {discard: true, value: "loaded", dropped: []string{"prepared"}},
+		"Prepare is late": {late: true, value: "loaded", dropped: []string{"prepared"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var dropped []string
+				s := &callbacks.PartitionState[string]{
+					Prepare: func(context.Context, *callbacks.Preparation) (string, error) {
+						time.Sleep(time.Second)
+						return "prepared", c.prepareErr
+					},
+					CatchUp: func(_ context.Context, _ *callbacks.Assignment, _ strategy.TopicPartition, s string) (string, error) {
+						return s + ", caught up", c.catchUpErr
+					},
+					Load: func(context.Context, *callbacks.Assignment, strategy.TopicPartition) (string, error) {
+						return "loaded", nil
+					},
+					Drop: func(_ strategy.TopicPartition, s string) { dropped = append(dropped, s) },
+				}
+				var preparing sync.WaitGroup
+				preparing.Go(func() {
+					if err := callbacks.PreparerOf(s).Preparing(t.Context(), preparation); !errors.Is(err, c.prepareErr) {
+						t.Errorf("Preparing returned %v", err)
+					}
+				})
+				if synctest.Wait(); !c.late {
+					preparing.Wait()
+				}
+				if _, ok := s.Get(incoming); ok {
+					t.Error("Get finds a value before the assignment")
+				}
+				if c.discard {
+					_ = callbacks.PreparerOf(s).Discarded(t.Context(), preparation)
+				}
+				err := assignIncoming(t.Context(), s)
+				preparing.Wait()
+				got, _ := s.Get(incoming)
+				if got != c.value || !errors.Is(err, c.catchUpErr) || !slices.Equal(dropped, c.dropped) {
+					t.Errorf("value %q, error %v, dropped %q", got, err, dropped)
+				}
+			})
+		})
+	}
+}

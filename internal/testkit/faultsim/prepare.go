@@ -1,0 +1,43 @@
+package faultsim
+
+import (
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// prepare runs the preparations that a step begins, and checks that none
+// overlaps the process's own use of the partition or outlives the process.
+func (a *application) prepare(out *membership.Output) {
+	p, w := a.p, a.p.w
+	if out.Prepare != nil {
+		before := a.preparing
+		a.preparing = map[strategy.TopicPartition]*bool{}
+		for _, tp := range *out.Prepare {
+			if a.preparing[tp] = before[tp]; before[tp] != nil {
+				continue
+			}
+			done := new(false)
+			a.preparing[tp] = done
+			// Partitions finish at different times.
+			w.at(w.now+p.spec.Prepare/membership.Time(1+tp.Partition%3), func() {
+				p.whenAwake(func() {
+					if *done = a.preparing[tp] == done; *done {
+						p.step(membership.Prepared{Partition: tp})
+					}
+				})
+			})
+		}
+	}
+	for tp := range a.preparing {
+		switch {
+		case p.spec.Prepare == 0:
+			w.fault("%s is to prepare without OnPrepare", p.Name)
+		case a.delivered[tp] || a.running != nil && slices.Contains(a.running.Partitions, tp):
+			w.fault("%s prepares a partition that it has", p.Name)
+		case out.Ended != nil:
+			w.fault("%s has ended with a preparation that is neither assigned nor called off", p.Name)
+		}
+	}
+}
