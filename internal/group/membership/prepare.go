@@ -62,7 +62,7 @@ func (m *Machine) reportPrepared() {
 	if len(p.incoming.minus(p.done)) > 0 {
 		wait = preparedGather
 	}
-	m.gatherFor(Reason{PartitionsPrepared, "partitions were prepared"}, wait)
+	m.gatherFor(Reason{Preparing, "partitions were prepared"}, wait)
 }
 
 // endPreparing forgets partitions that an Assign callback takes over.

@@ -29,11 +29,11 @@ const (
 	SignalsChanged  Cause = "signals"
 	Asked           Cause = "other"
 
-	PartitionsPrepared Cause = "prepared"
+	Preparing Cause = "preparation"
 )
 
 // Causes has all of them.
 var Causes = []Cause{
 	FirstJoin, GroupRebalances, FollowUp, Announced, FollowUpMissing, Interrupted, TopicsChanged, Subscribed, LeaderRestarted, Draining,
-	SaysOther, Parting, SessionExpired, UnknownMember, OtherGeneration, SignalsChanged, PartitionsPrepared, Asked,
+	SaysOther, Parting, SessionExpired, UnknownMember, OtherGeneration, SignalsChanged, Preparing, Asked,
 }

@@ -9,7 +9,12 @@ import (
 
 // advanceStable starts a round if there is a reason, and shows that the member lives.
 func (m *Machine) advanceStable() {
-	if m.overdue > 0 && m.now >= m.overdue {
+	switch {
+	case m.overdue == 0 || m.now < m.overdue:
+	case m.preparation.since > 0:
+		// A static member may have restarted as a release that never reports.
+		m.want(Reason{Preparing, "checking on postponed moves"})
+	default:
 		// Who was to give something up and join again has gone without the group noticing, as static members do.
 		m.want(Reason{FollowUpMissing, "the follow-up did not come"})
 	}
