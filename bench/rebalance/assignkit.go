@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync"
+	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
@@ -24,6 +26,9 @@ func startAssignkit(_ context.Context, m *member) (running, error) {
 	if m.commits == commitAsync {
 		conf.Commits = consumer.CommitManual
 	}
+	if m.stateful {
+		conf.Callbacks = callbacks.Chain(assignkitState(m.warmUp), conf.Callbacks)
+	}
 	if m.Sentinel {
 		conf.Sentinel = &sentinel.Sentinel{}
 	}
@@ -34,15 +39,20 @@ func startAssignkit(_ context.Context, m *member) (running, error) {
 	if err != nil {
 		return running{}, err
 	}
+	ctx, shutDown := context.Background(), c.Close
+	if m.signals {
+		signalled, signal := context.WithCancel(ctx)
+		ctx, shutDown = c.CloseOn(signalled, signal), func() error { signal(); return nil }
+	}
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if err := c.Run(context.Background(), assignkitHandler(c, m)); err != nil {
+		if err := c.Run(ctx, assignkitHandler(c, m)); err != nil {
 			m.fail(err)
 		}
 	}()
 	stop := func() error {
-		err := c.Close()
+		err := shutDown()
 		<-done
 		return err
 	}
@@ -84,6 +94,37 @@ func assignkitCallbacks(m *member) callbacks.Callbacks {
 		},
 		OnLost: func(_ context.Context, l *callbacks.Loss) error {
 			m.gone(numbers(l.Removed)...)
+			return nil
+		},
+	}
+}
+
+// assignkitState loads state in OnPrepare, and in OnAssign if a partition was
+// not prepared.
+func assignkitState(warmUp time.Duration) callbacks.Callbacks {
+	var prepared sync.Map
+	return callbacks.Funcs{
+		OnPrepare: func(ctx context.Context, p *callbacks.Preparation) error {
+			select {
+			case <-time.After(warmUp):
+				prepared.Store(p.Partition, true)
+				return nil
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		},
+		OnDiscard: func(_ context.Context, p *callbacks.Preparation) error {
+			prepared.Delete(p.Partition)
+			return nil
+		},
+		OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
+			var load time.Duration
+			for p := range callbacks.Each(a.Added) {
+				if _, ok := prepared.LoadAndDelete(p); !ok {
+					load = warmUp
+				}
+			}
+			time.Sleep(load)
 			return nil
 		},
 	}

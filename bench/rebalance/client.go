@@ -53,6 +53,7 @@ type member struct {
 	heartbeat time.Duration // 0: the client's default
 	revokes   time.Duration // how long its revoke callback takes
 	guards                  // of ours
+	application
 
 	hears listener
 }

@@ -38,7 +38,7 @@ func TestClientsBesideOthersAndInDeploys(t *testing.T) {
 	list := clients(&javaLibrary{})
 	s := settings{Partitions: 8, Every: 10 * time.Millisecond, Heartbeat: 100 * time.Millisecond, Members: 2, Patience: time.Minute}
 	for _, sc := range scenarios[4:] {
-		if sc.crash != nil {
+		if sc.crash != nil || sc.application {
 			continue
 		}
 		t.Run(sc.name, func(t *testing.T) {

@@ -4,11 +4,14 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
+
+const franzName = "franz-go/cooperative-sticky"
 
 // franzAhead is how many polled batches of a partition may wait for its goroutine. It is enough for a partition that waits for
 // a commit not to hold up the others, which the library leaves to the program.
@@ -17,7 +20,7 @@ const franzAhead = 1000
 // franzClient is franz-go with its cooperative balancer, used as its examples do: a loop that polls, a goroutine for each partition,
 // and automatic commits of records that are marked as processed.
 func franzClient() client {
-	return client{"franz-go/cooperative-sticky", []commits{commitAuto, commitAsync, commitSync}, startFranz}
+	return client{franzName, []commits{commitAuto, commitAsync, commitSync}, startFranz}
 }
 
 func startFranz(_ context.Context, m *member) (running, error) {
@@ -91,6 +94,9 @@ func (f *franzMember) poll() {
 }
 
 func (f *franzMember) assigned(_ context.Context, _ *kgo.Client, added map[string][]int32) {
+	if len(added[f.topic]) > 0 {
+		time.Sleep(f.warmUp)
+	}
 	f.assign(added[f.topic]...)
 	f.mu.Lock()
 	defer f.mu.Unlock()

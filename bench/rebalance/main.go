@@ -19,6 +19,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -34,7 +35,8 @@ func main() {
 	os.Exit(code)
 }
 
-// play is all of a process that is a sentinel, a member or the reader of a load. In others it returns at once.
+// play runs a child process: a sentinel, a member, the reader of a load or an
+// overload. In other processes it returns at once.
 func play() {
 	sentinel.Main()
 	if text := os.Getenv(memberVariable); text != "" {
@@ -42,6 +44,10 @@ func play() {
 	}
 	if text := os.Getenv(childVariable); text != "" {
 		os.Exit(child(text, os.Stdout, os.Stderr))
+	}
+	if threads, err := strconv.Atoi(os.Getenv(overloadVariable)); err == nil {
+		overload(threads, os.Stdin)
+		os.Exit(exitOK)
 	}
 }
 
@@ -107,6 +113,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	f.IntVar(&o.times, "n", 0, "`number` of runs of each scenario with each client; 0: as many as each scenario needs, fewer with other clients than ours")
 	f.StringVar(&o.brokers, "brokers", "", "`1, 3 or both`: on how many; default: assignkit on both, others on 1")
 	f.BoolVar(&o.quick, "quick", false, "one run, few records, fast heartbeats, and unless told otherwise assignkit only, on one broker, without "+strings.Join(tooLong, " and ")+": a minute, to see that everything works")
+	f.IntVar(&o.settings.Overload, "overload", 8, "`number` of busy threads per core in scenario crowd")
 	f.BoolVar(&o.json, "json", false, "print JSON instead of tables")
 	f.BoolVar(&o.summary, "summary", false, "print only ratios of joins, leaves and throughput, as Markdown")
 	f.StringVar(&o.markdown, "markdown", "", "also write a page of Markdown to this `file`")
@@ -132,6 +139,9 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	}
 	if o.times < 0 {
 		return o, errors.New("-n must not be negative")
+	}
+	if o.settings.Overload < 0 {
+		return o, errors.New("-overload must not be negative")
 	}
 	if !slices.Contains([]string{"", "1", "3", "both"}, o.brokers) {
 		return o, fmt.Errorf("-brokers %s: there are 1, 3 and both", o.brokers)

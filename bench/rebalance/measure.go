@@ -111,6 +111,8 @@ func (m *measuring) scenario(ctx context.Context, cluster *kafkatest.Cluster, sc
 		settings = m.options.deploys
 	case sc.crash != nil:
 		settings = sc.crash.adapt(settings)
+	case sc.adapt != nil:
+		settings = sc.adapt(settings)
 	}
 	rows := make([]Row, len(list))
 	most := 0

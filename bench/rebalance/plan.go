@@ -103,6 +103,9 @@ func (m *measuring) plan() ([]leg, error) {
 
 // planScenario is nil if there is no client for it.
 func (m *measuring) planScenario(sc *scenario, brokers int) *leg {
+	if o := m.options; sc.application && (brokers > 1 && o.brokers == "" || o.quick && o.scenario.String() == "") {
+		return nil
+	}
 	list := slices.DeleteFunc(slices.Clone(m.clients), func(c client) bool { return !sc.fits(c.name) || !m.options.on(brokers, c.name) })
 	if len(list) == 0 {
 		return nil

@@ -66,7 +66,7 @@ func TestPlanTakes(t *testing.T) {
 		}
 		return total
 	}
-	if got := usual(""); got > 100*time.Minute {
+	if got := usual(""); got > 110*time.Minute {
 		t.Errorf("everything takes %v", got)
 	}
 	if got, want := usual("-scenario join -client assignkit -n 2 -brokers 1"), 2*scenarios[0].ours.takes; got != want {

@@ -154,6 +154,16 @@ type Report struct {
 	Verdicts []Verdict `json:"verdicts"`
 }
 
+// find returns a client's row, or an empty one if it was not measured.
+func (r *Report) find(scenario string, brokers int, client string) *Row {
+	for i := range r.Rows {
+		if row := &r.Rows[i]; row.Scenario == scenario && row.Brokers == brokers && row.Client == client {
+			return row
+		}
+	}
+	return &Row{}
+}
+
 // median of a list that is not empty.
 func median(list []float64) float64 {
 	sorted := slices.Sorted(slices.Values(list))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -19,6 +20,11 @@ type scenario struct {
 	beside       bool   // members of another library take part
 	crash        *crash // a member dies
 	apart        string // heads the column of partitions that come from members set apart: "from ..."
+
+	// An application scenario compares ours with franz-go only. It runs on one
+	// broker, and not with -quick, unless flags ask for it.
+	application bool
+	adapt       func(settings) settings // may be nil
 }
 
 // An effort is how often a scenario runs with each client unless told otherwise, and about how long a run takes then.
@@ -28,7 +34,7 @@ type effort struct {
 }
 
 // scenarios lists those that need no certain number of brokers.
-var scenarios = []scenario{
+var scenarios = slices.Concat([]scenario{
 	{
 		name: "join", title: "a third member joins", play: join,
 		targets: []target{staysFlow, movesFlow, allOnce},
@@ -80,10 +86,13 @@ var scenarios = []scenario{
 	dies(crash{set: "sentinel, fast heartbeats", suffix: "-sentinel-500ms", guards: guards{Sentinel: true}, heartbeat: fast}, 5, 12*time.Second,
 		takenWithin(mostGuardedFast), nothingLost),
 	dies(crash{set: "sentinel and nudge", suffix: "-nudge", guards: guards{Sentinel: true, Nudge: true}}, 5, 14*time.Second, takenWithin(mostNudged), nothingLost),
-}
+}, applicationScenarios)
 
 // fits reports whether a scenario is for a client.
 func (sc *scenario) fits(client string) bool {
+	if sc.application {
+		return client == ours || client == franzName
+	}
 	return client != sc.without && (client == ours || sc.others.runs > 0)
 }
 

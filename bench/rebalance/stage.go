@@ -15,12 +15,13 @@ import (
 // settings are the same for all runs of a scenario.
 type settings struct {
 	Partitions int32         `json:"partitions"`
-	Every      time.Duration `json:"every"`             // between two records of a partition
-	Heartbeat  time.Duration `json:"heartbeat"`         // 0: clients' default, which is 3 s for those that have one
-	Slow       time.Duration `json:"slow,omitempty"`    // how long a slow revoke callback takes
-	Members    int           `json:"members,omitempty"` // of a deploy
-	Quiet      time.Duration `json:"quiet,omitempty"`   // how long a group has to stay as it is to count as settled. 0: longer than a heartbeat
-	Patience   time.Duration `json:"patience"`          // for a group to settle
+	Every      time.Duration `json:"every"`              // between two records of a partition
+	Heartbeat  time.Duration `json:"heartbeat"`          // 0: clients' default, which is 3 s for those that have one
+	Slow       time.Duration `json:"slow,omitempty"`     // how long a slow revoke callback takes
+	Members    int           `json:"members,omitempty"`  // of a deploy
+	Overload   int           `json:"overload,omitempty"` // busy threads per core in crowd
+	Quiet      time.Duration `json:"quiet,omitempty"`    // how long a group has to stay as it is to count as settled. 0: longer than a heartbeat
+	Patience   time.Duration `json:"patience"`           // for a group to settle
 }
 
 // heartbeat is how often members hear of a rebalance.
@@ -51,6 +52,7 @@ type stage struct {
 	static   bool // members have instance ids
 	outside  bool // members are processes of their own
 	guards   guards
+	app      application // of members that start from now on
 	roles    roles
 	brokers  []string
 	topic    string // and the group's name
@@ -127,7 +129,7 @@ func (g *stage) start(names ...string) error {
 // launch starts a member of which is said what sets it apart from others.
 func (g *stage) launch(c *client, m *member) error {
 	m.brokers, m.group, m.topic, m.heartbeat, m.hears = g.brokers, g.topic, g.topic, g.settings.Heartbeat, g.journal
-	m.guards = g.guards
+	m.guards, m.application = g.guards, g.app
 	start := c.start
 	if g.outside {
 		start = c.outside

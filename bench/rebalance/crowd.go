@@ -1,0 +1,71 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"runtime"
+	"strconv"
+	"time"
+)
+
+// overloadVariable in the environment makes this program keep that many threads
+// busy.
+const overloadVariable = "ASSIGNKIT_REBALANCE_OVERLOAD"
+
+func crowdSettings(s settings) settings {
+	s.Members, s.Partitions, s.Every, s.Quiet = 50, 200, 50*time.Millisecond, time.Second
+	return s
+}
+
+// crowd adds a member to a large group. The overload starts only once the group
+// has settled, which keeps a run short.
+func crowd(g *stage, run int) (err error) {
+	for i := range g.settings.Members {
+		if err := g.start(fmt.Sprint("m", i+1)); err != nil {
+			return err
+		}
+	}
+	if err := g.settle(); err != nil {
+		return err
+	}
+	stop, err := startOverload(g.settings.Overload * runtime.NumCPU())
+	if err != nil {
+		return fmt.Errorf("starting the overload: %w", err)
+	}
+	defer func() { err = errors.Join(err, stop()) }()
+	if err := errors.Join(g.sleep(time.Second), g.phase(run)); err != nil {
+		return err
+	}
+	return g.watch(func() error { return g.start("new") })
+}
+
+// startOverload starts a process whose threads compete with the members and the
+// broker. It ends with its input, so it cannot outlive this program.
+func startOverload(threads int) (stop func() error, err error) {
+	program, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	cmd := exec.Command(program)
+	cmd.Env = append(os.Environ(), overloadVariable+"="+strconv.Itoa(threads))
+	in, err := cmd.StdinPipe()
+	if err != nil {
+		return nil, err
+	}
+	return func() error { return errors.Join(in.Close(), cmd.Wait()) }, cmd.Start()
+}
+
+// overload keeps threads busy until in ends.
+func overload(threads int, in io.Reader) {
+	runtime.GOMAXPROCS(threads + 1)
+	for range threads {
+		go func() {
+			for n := 0; ; n++ { // burns CPU time
+			}
+		}()
+	}
+	_, _ = io.Copy(io.Discard, in)
+}
