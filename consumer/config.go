@@ -100,6 +100,14 @@ type Config struct {
 	// Batch says when RunBatches delivers a batch.
 	Batch BatchLimits
 
+	// Workers makes Run handle records in parallel, in key order. It bounds the
+	// handler calls that run at once, across all partitions. It works only with
+	// Run and [CommitAuto]. See [Parallel], [Message.Defer] and docs/workers.md.
+	// 0: each partition's records are handled one at a time.
+	Workers int
+	// Parallel sets the order and the number of pending records for Workers.
+	Parallel Parallel
+
 	// Failure says what happens when a handler returns an error. It does not
 	// apply to Poll.
 	Failure FailurePolicy
@@ -242,7 +250,7 @@ func (c *Config) validate() error {
 	if c.Assignors == nil {
 		c.Assignors = []strategy.Assignor{strategy.Cooperative(sticky.Assignor{})}
 	}
-	errs = append(errs, c.checkAssignors(), c.checkChoices())
+	errs = append(errs, c.checkAssignors(), c.checkChoices(), c.checkWorkers())
 	if err := c.fromSarama(); err != nil {
 		errs = append(errs, err)
 	}

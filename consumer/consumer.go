@@ -46,6 +46,9 @@ func (c *Consumer) Run(ctx context.Context, h Handler) error {
 	if h == nil {
 		return errors.New("consumer: Run needs a handler")
 	}
+	if c.cfg.Workers > 0 {
+		return c.run(ctx, &c.cfg, workersTo(h, c.cfg.Workers))
+	}
 	return c.run(ctx, &c.cfg, recordsTo(h))
 }
 
@@ -58,6 +61,9 @@ func (c *Consumer) RunBatches(ctx context.Context, h BatchHandler) error {
 }
 
 func (c *Consumer) run(ctx context.Context, cfg *Config, d delivery) error {
+	if _, parallel := d.(workerDelivery); cfg.Workers > 0 && !parallel {
+		return errWorkersNeedRun
+	}
 	c.mu.Lock()
 	switch {
 	case c.ran:

@@ -6,6 +6,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/pool"
 )
 
 // chunk is how many messages are made at a time. They are freed together, so a
@@ -56,6 +57,7 @@ func (s *sink) Oldest() partition.Call {
 type lease struct {
 	sink  *sink
 	epoch uint64
+	call  *pool.Call // with Workers, the handler call that got the message
 }
 
 // messages makes the next chunk of messages, and runs the interceptors. It
@@ -69,7 +71,7 @@ func (s *sink) messages(b *fetch.Batch) []Message {
 // read makes the next n messages.
 func (s *sink) read(b *fetch.Batch, n int) []Message {
 	if epoch := s.SeekEpoch.Load(); s.place == nil || s.place.lease.epoch != epoch {
-		s.place = &Place{Topic: s.At.Topic, Partition: s.At.Partition, lease: lease{s, epoch}}
+		s.place = &Place{Topic: s.At.Topic, Partition: s.At.Partition, lease: lease{sink: s, epoch: epoch}}
 	}
 	messages := make([]Message, n)
 	var r fetch.Record

@@ -18,7 +18,8 @@ import (
 // First the record is retried up to Retries times. Its partition waits during
 // the retries, while other partitions continue. Next, if DeadLetter is set, it
 // receives the record. The record counts as processed if DeadLetter returns
-// nil. Otherwise the Then field decides what happens.
+// nil. Otherwise the Then field decides what happens. With [Config.Workers], only
+// records of the same key wait during the retries.
 //
 // A failed batch is first retried as a whole. With DeadLetter or [ThenSkip],
 // the consumer then splits the batch to find the failing records, and passes
@@ -35,7 +36,7 @@ type FailurePolicy struct {
 	MaxBackoff time.Duration
 
 	// DeadLetter stores a failed record elsewhere. It runs on the partition's
-	// goroutine, with the handler's context. May be nil.
+	// goroutine or on a worker, with the handler's context. May be nil.
 	DeadLetter func(ctx context.Context, m *Message, err error) error
 	Then       Then // what happens to a record that still fails. 0: Run ends
 }
@@ -95,6 +96,9 @@ func (s *sink) retry(err error, messages []Message, again func() error, giveUp f
 			return false // the handler was cancelled
 		case s.repositionedBy(err):
 			return true
+		case errors.Is(err, errDeferWithoutWorkers): // the policy might skip every record
+			s.failRun(s.handlerError(err, messages), attempt)
+			return false
 		case s.cfg.Failure.exhausted(attempt):
 			s.problems.Clear(s.Partition)
 			return giveUp(err, attempt)

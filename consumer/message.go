@@ -12,7 +12,8 @@ import (
 
 // A Handler processes one record. It runs on the goroutine of the record's
 // partition, in offset order. Returning nil marks the record as processed. The
-// [FailurePolicy] decides what happens after an error or a panic.
+// [FailurePolicy] decides what happens after an error or a panic. With
+// [Config.Workers], calls for one partition run concurrently; see [Parallel].
 //
 // The context ends when the partition is lost, when a revocation exceeds
 // RevokeTimeout, or when Run's context ends. If the handler then returns an
@@ -79,14 +80,24 @@ func (m *Message) At() strategy.TopicPartition {
 }
 
 // Offsets returns the message's offset and the offset after it. If you store
-// offsets yourself, store next once the message is processed.
-func (m *Message) Offsets() (first, next int64) { return m.Offset, m.Offset + 1 }
+// offsets yourself, store next once the message is processed. With
+// [Config.Workers] both are -1, as storing next would skip unfinished records.
+func (m *Message) Offsets() (first, next int64) {
+	if m.hasWorkers() {
+		return none, none
+	}
+	return m.Offset, m.Offset + 1
+}
 
 // Commit commits the offset after this message, and waits for the response. See
-// [Consumer.Commit].
+// [Consumer.Commit]. It fails with [Config.Workers], as earlier records may be
+// unfinished.
 func (m *Message) Commit(ctx context.Context) error {
 	if m.Place == nil || m.lease.sink == nil {
 		return ErrNotRunning
+	}
+	if m.hasWorkers() {
+		return errCommitWithWorkers
 	}
 	return m.lease.sink.commit(ctx, commit.Offsets{m.At(): {Offset: m.Offset + 1}}, m.lease.epoch)
 }

@@ -93,6 +93,8 @@ func (c *Consumer) polling(ctx context.Context) (*poller, error) {
 	switch {
 	case c.poller != nil:
 		return c.poller, nil
+	case c.cfg.Workers > 0:
+		return nil, errWorkersNeedRun
 	case c.ran:
 		return nil, ErrRan
 	case c.closing:

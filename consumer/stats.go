@@ -39,8 +39,9 @@ type PartitionStats struct {
 	Answered time.Time // Answered is the time of the last successful fetch, or zero.
 	Buffered int64     // roughly the bytes prefetched or in flight
 	Err      error     // why the partition cannot be read at present
-	// Pending counts the records that were read for the member's workers and are
-	// not finished: waiting, in a handler, or deferred. It is 0 without workers.
+	// Pending counts the records that were read for [Config.Workers] and are not
+	// finished: waiting, in a handler, or deferred. It is 0 without Workers.
+	// With Workers, Position is the offset of the first of these records.
 	Pending int
 }
 

@@ -94,6 +94,10 @@ func (c *Config) validate() error {
 		errs = append(errs, errors.New("transact: DeadLetter and ThenSkip in Consumer.Failure are not transactional; "+
 			"produce failed records to a dead-letter topic from the handler, and return nil"))
 	}
+	if c.Consumer.Workers != 0 {
+		errs = append(errs, errors.New("transact: Consumer.Workers is not supported, "+
+			"as a transaction commits records in offset order"))
+	}
 	errs = append(errs, c.checkSarama())
 	if c.Consumer.Callbacks == nil {
 		c.Consumer.Callbacks = callbacks.Funcs{}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/commit"
+	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/strategy"
@@ -72,7 +73,7 @@ func (m *Manager) callAssign(ctx context.Context, c Change, offsets partition.Of
 		Committed: make(commit.Offsets, len(offsets.Committed)), TopicIDs: map[string][16]byte{},
 	}
 	for p, o := range offsets.Committed {
-		a.Committed[p] = callbacks.Offset{Offset: o.Offset, Metadata: o.Metadata}
+		a.Committed[p] = callbacks.Offset{Offset: o.Offset, Metadata: finished.Application(o.Metadata)}
 	}
 	for _, added := range a.Added {
 		a.TopicIDs[added.Topic] = m.opts.Topics.ID(added.Topic)

@@ -40,6 +40,7 @@ type setup struct {
 	config  consumer.Config // a Reader takes the fields that it has too
 	maxWait time.Duration   // of a fetch
 	handle  func(*consumer.Message)
+	handler consumer.Handler // replaces handle, and counts the records itself
 
 	to          consumer.End // of a Reader
 	waitMissing bool         // of a Reader
@@ -166,6 +167,9 @@ func (a *app) count(m *consumer.Message) {
 }
 
 func (a *app) process(ctx context.Context, m *consumer.Message) error {
+	if a.handler != nil {
+		return a.handler(ctx, m)
+	}
 	a.count(m)
 	if a.config.Commits == consumer.CommitManual && !a.noCommits {
 		m.Commit(ctx) // a later record makes up for a commit that fails

@@ -27,6 +27,9 @@ type Options struct {
 	// RecordBytes is the length of a record's value. 0: 20.
 	RecordBytes int
 
+	// MaxMetadata is offset.metadata.max.bytes. 0: 4096.
+	MaxMetadata int
+
 	// Zstd, if set, compresses the batches.
 	Zstd *zstd.Encoder
 

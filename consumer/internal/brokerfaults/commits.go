@@ -1,11 +1,15 @@
 package brokerfaults
 
 import (
+	"cmp"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
+
+const offsetMetadataTooLarge wire.Code = 12
 
 // An Offset is a committed offset with its leader epoch. Either may be -1.
 type Offset struct {
@@ -18,6 +22,7 @@ type Commit struct {
 	Client        string
 	Partition     strategy.TopicPartition
 	Before, After Offset
+	Metadata      string
 	Log           Log
 }
 
@@ -25,6 +30,12 @@ type Commit struct {
 func (c *Cluster) Committed(group string, at strategy.TopicPartition) Offset {
 	defer c.lock()()
 	return offsetOf(c.committed(group), at)
+}
+
+// Metadata returns the metadata of a group's offset for a partition.
+func (c *Cluster) Metadata(group string, at strategy.TopicPartition) string {
+	defer c.lock()()
+	return c.committed(group)[at].Metadata
 }
 
 func (c *Cluster) committed(group string) map[strategy.TopicPartition]wire.Offset {
@@ -50,7 +61,9 @@ func (c *Cluster) offsetCommit(conn *connection, r *kmsg.OffsetCommitRequest) km
 		for _, p := range t.Partitions {
 			at := strategy.TopicPartition{Topic: t.Topic, Partition: p.Partition}
 			code := wire.UnknownTopicOrPartition // a broker checks its own metadata first
-			if conn.broker.view().partition(t.Topic, p.Partition) != nil {
+			if len(text(p.Metadata)) > cmp.Or(c.options.MaxMetadata, 4096) {
+				code = offsetMetadataTooLarge
+			} else if conn.broker.view().partition(t.Topic, p.Partition) != nil {
 				offset := wire.Offset{
 					TopicPartition: at, Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Metadata: text(p.Metadata),
 				}
@@ -62,7 +75,7 @@ func (c *Cluster) offsetCommit(conn *connection, r *kmsg.OffsetCommitRequest) km
 			if code == wire.None && c.options.OnCommit != nil {
 				c.options.OnCommit(Commit{
 					Client: conn.client.name, Partition: at, Log: c.partition(at).Log,
-					Before: offsetOf(before, at), After: Offset{p.Offset, p.LeaderEpoch},
+					Before: offsetOf(before, at), After: Offset{p.Offset, p.LeaderEpoch}, Metadata: text(p.Metadata),
 				})
 			}
 			results.Partitions = append(results.Partitions,

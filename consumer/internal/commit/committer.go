@@ -2,6 +2,7 @@ package commit
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"sync"
 
@@ -91,27 +92,24 @@ func (c *Committer) request(offsets Offsets, epochs partition.Epochs, report, do
 
 // Auto commits what all workers have processed since their last commit. It is
 // for the event loop.
-func (c *Committer) Auto() { c.sendAuto(c.table.Due(c.table.Workers(), false), func(Failures) {}) }
+func (c *Committer) Auto() {
+	c.sendAuto(c.table.Workers(), false, func(again bool) {
+		if again {
+			go c.loop.Post(c.Auto) // the loop is in the middle of a step
+		}
+	})
+}
 
 // Flush commits what stopped workers have processed. It waits for that, and so
 // for their earlier commits, or until ctx ends.
 func (c *Committer) Flush(ctx context.Context, workers []*partition.Worker) {
-	done := make(chan struct{})
-	posted := c.loop.Post(func() {
-		list := c.table.Due(workers, true)
-		c.sendAuto(list, func(failed Failures) {
-			for _, o := range list {
-				if err := failed[o.TopicPartition]; err != nil && o.Rewind {
-					c.loop.SeekLost(o.TopicPartition, err)
-				}
-			}
-			close(done)
-		})
-	})
-	if posted {
+	result := make(chan bool, 1)
+	send := func() { c.sendAuto(workers, true, func(again bool) { result <- again }) }
+	for again := true; again && c.loop.Post(send); {
 		select {
-		case <-done:
+		case again = <-result:
 		case <-ctx.Done():
+			return
 		}
 	}
 }
@@ -138,21 +136,34 @@ func (c *Committer) ReportFailures(failed Failures) {
 	}
 }
 
-func (c *Committer) sendAuto(list []partition.Commit, done func(Failures)) {
+// sendAuto sends the commits that are due. It tells done to send again if the
+// broker found metadata too large, as the next commit will have less.
+func (c *Committer) sendAuto(workers []*partition.Worker, last bool, done func(again bool)) {
+	list := c.table.Due(workers, last)
 	report := c.timedAuto(offsetsOf(list))
 	c.send(list, func(failed Failures) {
-		report(failed.Err())
+		report(maps.Clone(failed).Err())
+		again := false
+		for _, o := range list {
+			switch err := failed[o.TopicPartition]; {
+			case errors.Is(err, sarama.ErrOffsetMetadataTooLarge) && c.table.ShrinkMetadata(o):
+				again = true
+				delete(failed, o.TopicPartition)
+			case err != nil && last && o.Rewind:
+				c.loop.SeekLost(o.TopicPartition, err)
+			}
+		}
 		c.ReportFailures(failed)
-		done(failed)
+		done(again)
 	})
 }
 
-// send sends the commits that may go back in a request of their own, and calls
-// done when all have a response. It runs on the loop.
+// send sends the commits that replace what is stored in a request of their own,
+// and calls done when all have a response. It runs on the loop.
 func (c *Committer) send(list []partition.Commit, done func(Failures)) {
 	var forward, back []partition.Commit
 	for _, o := range list {
-		if o.Rewind {
+		if o.Rewind || o.Amend {
 			back = append(back, o)
 		} else {
 			forward = append(forward, o)
@@ -162,12 +173,12 @@ func (c *Committer) send(list []partition.Commit, done func(Failures)) {
 	if waiting == 0 {
 		done(failed)
 	}
-	for _, request := range [][]partition.Commit{forward, back} {
+	for i, request := range [][]partition.Commit{forward, back} {
 		if len(request) == 0 {
 			continue
 		}
 		responded := c.pending()
-		c.loop.SendCommit(offsetsOf(request), request[0].Rewind, func(codes []wire.Code) {
+		c.loop.SendCommit(offsetsOf(request), i == 1, func(codes []wire.Code) {
 			responded()
 			for i, o := range request {
 				err := memberError(codes[i])

@@ -11,7 +11,10 @@ import (
 // A Commit is an offset to send to the coordinator.
 type Commit struct {
 	wire.Offset
-	Rewind bool    // it follows a seek, so it may be lower than the committed offset
+	Rewind bool // it follows a seek, so it may be lower than the committed offset
+	// Amend says that the metadata matters, so the commit must be sent even if
+	// its offset is stored already. No higher offset was requested before.
+	Amend  bool
 	Worker *Worker // set for an automatic commit
 }
 
@@ -63,25 +66,39 @@ func (t *Table) Admit(
 			refused[p] = err
 			continue
 		}
-		list = append(list, Commit{Offset: o, Rewind: t.takeRewind(p)})
+		c := Commit{Offset: o, Rewind: t.takeRewind(p)}
+		if e := t.entries[p]; e != nil && e.owned {
+			e.commits.request(c)
+		}
+		list = append(list, c)
 	}
 	slices.SortFunc(list, func(a, b Commit) int { return a.Compare(b.TopicPartition) })
 	return list, refused
 }
 
-// Due returns the automatic commits of workers. It leaves out offsets that were
-// sent before, unless all is set. It is for the event loop.
-func (t *Table) Due(workers []*Worker, all bool) (list []Commit) {
+// Due returns the automatic commits of workers. It leaves out those that were
+// sent before, unless they are the workers' last. It is for the event loop.
+func (t *Table) Due(workers []*Worker, last bool) (list []Commit) {
 	t.mu.Lock() // so that an offset and its Rewind belong to the same seek
 	defer t.mu.Unlock()
 	for _, w := range workers {
-		o, ok := w.due()
+		o, set, ok := w.due()
 		if !ok {
 			continue
 		}
-		if rewind := t.takeRewind(w.At); rewind || all || o.Offset != w.AutoCommitted {
-			w.AutoCommitted = o.Offset
-			list = append(list, Commit{Offset: o, Rewind: rewind, Worker: w})
+		c := Commit{Offset: o, Rewind: t.takeRewind(w.At), Worker: w}
+		if e := t.entries[w.At]; w.parallel != nil && e != nil && e.owned {
+			var complete bool
+			if c.Metadata, complete = set.Encode(e.commits.metadata, t.metadataLimit); last && !complete {
+				t.opts.Log.Warn("finished offsets do not fit in the commit's metadata; records will be repeated",
+					"partition", Name(w.At), "limit", t.metadataLimit)
+			}
+			e.commits.request(c)
+			c.Amend = (c.Metadata != w.autoMetadata || w.AutoCommitted == NoOffset) && o.Offset+1 == e.commits.requested
+		}
+		if c.Rewind || c.Amend || last || o.Offset != w.AutoCommitted {
+			w.AutoCommitted, w.autoMetadata = o.Offset, c.Metadata
+			list = append(list, c)
 		}
 	}
 	return list
@@ -106,6 +123,9 @@ func (t *Table) Settle(c Commit, ok bool, whileOwned func()) {
 	}
 	if e.owned {
 		whileOwned()
+		if ok {
+			e.commits.store(c)
+		}
 	}
 	if !ok {
 		e.rewind = e.rewind || c.Rewind // the next commit may go back instead

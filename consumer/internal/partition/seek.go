@@ -67,6 +67,7 @@ func (w *Worker) followSeek() error {
 	if f := w.Fetch.Load(); f != nil {
 		f.Close()
 	}
+	w.drain()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	to := *w.target
@@ -74,7 +75,7 @@ func (w *Worker) followSeek() error {
 	w.interrupted.Store(w.paused)
 	w.start = Start{Start: to}
 	w.position, w.skip = NoOffset, 0
-	w.Progress.Reset(NoOffset)
+	w.reset(NoOffset)
 	if to.From == callbacks.FromOffset {
 		w.Progress.Advance(to.Offset)
 	}
@@ -86,6 +87,9 @@ func (w *Worker) followSeek() error {
 // followTruncation follows the fetcher back to an offset, after the log has
 // become shorter. It acts as a seek. It returns false if the worker is to end.
 func (w *Worker) followTruncation(b *fetch.Batch) bool {
+	if !w.flush() {
+		return false
+	}
 	t := w.table
 	if w.onReset != nil {
 		w.Dispatcher.Idle()
@@ -109,7 +113,7 @@ func (w *Worker) followTruncation(b *fetch.Batch) bool {
 	e.newEpoch()
 	w.SeekEpoch.Store(e.epoch)
 	w.skip = 0
-	w.Progress.Reset(b.Next)
+	w.reset(b.Next)
 	return true
 }
 
@@ -135,7 +139,7 @@ func (t *Table) ResolveSeeks(
 		}
 	}
 	for _, w := range workers {
-		if _, due := w.due(); t.entry(w.At).rewind && !due {
+		if _, _, due := w.due(); t.entry(w.At).rewind && !due {
 			lookups.Go(func() {
 				if err := w.resolveSeek(ctx); err != nil {
 					lost(w.At, fmt.Errorf("looking up the offset failed: %w", err))

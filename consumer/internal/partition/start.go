@@ -82,6 +82,8 @@ func (t *Table) SetStarts(
 		e := t.entry(p)
 		o, ok := offsets.Committed[p]
 		e.start, e.refusal, e.onReset = t.opts.chooseStart(p, set[p], o.Offset, ok), nil, onReset
+		e.start.Metadata = o.Metadata
+		e.commits.inherit(o.Metadata)
 		if why := offsets.Refused[p]; why != nil && set[p].From == callbacks.FromCommitted {
 			if errors.Is(why, sarama.ErrTopicAuthorizationFailed) {
 				why = topics.ErrUnauthorized
@@ -144,6 +146,7 @@ func (w *Worker) awaitStart() bool {
 				w.Committed.Store(r.Offset)
 				w.Positions.Begin(w.At, r.Offset, r.leaderEpoch)
 				opts.resumeAt(w.At, r.Offset)
+				w.table.inheritMetadata(w, r.Metadata)
 			} else {
 				opts.logUncommitted(r.Start.Start, w.At)
 			}
@@ -155,6 +158,14 @@ func (w *Worker) awaitStart() bool {
 	w.refusal.Store(nil)
 	opts.Trouble(w.At, nil)
 	return true
+}
+
+func (t *Table) inheritMetadata(w *Worker, metadata string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if e := t.entries[w.At]; e != nil && e.worker == w {
+		e.commits.inherit(metadata)
+	}
 }
 
 // offsetRetries keeps asking for committed offsets that the coordinator refuses,
@@ -219,7 +230,9 @@ func (r *offsetRetries) retry(ctx context.Context, workers []*Worker) error {
 		if offsets.Refused[w.At] == nil {
 			r.workers = slices.DeleteFunc(r.workers, func(other *Worker) bool { return other == w })
 			o, ok := offsets.Committed[w.At]
-			w.resolved <- resolvedStart{r.opts.chooseStart(w.At, callbacks.Start{}, o.Offset, ok), o.LeaderEpoch}
+			start := r.opts.chooseStart(w.At, callbacks.Start{}, o.Offset, ok)
+			start.Metadata = o.Metadata
+			w.resolved <- resolvedStart{start, o.LeaderEpoch}
 		}
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
@@ -52,8 +53,9 @@ type Table struct {
 	prefetcher *prefetcher
 	retries    *offsetRetries
 
-	mu      sync.Mutex
-	entries map[strategy.TopicPartition]*entry
+	mu            sync.Mutex
+	entries       map[strategy.TopicPartition]*entry
+	metadataLimit int // for automatic commits, in bytes
 }
 
 type entry struct {
@@ -66,9 +68,10 @@ type entry struct {
 
 // An ownership lasts from OnAssign until OnRevoke or OnLost.
 type ownership struct {
-	owned  bool
-	paused bool
-	worker *Worker // nil until OnAssign has returned
+	owned   bool
+	paused  bool
+	worker  *Worker // nil until OnAssign has returned
+	commits commitHistory
 
 	// These are for the worker to come.
 	start   Start
@@ -79,7 +82,7 @@ type ownership struct {
 
 // NewTable returns an empty table.
 func NewTable(opts Options) *Table {
-	t := &Table{opts: opts, entries: map[strategy.TopicPartition]*entry{}}
+	t := &Table{opts: opts, entries: map[strategy.TopicPartition]*entry{}, metadataLimit: finished.MaxMetadata}
 	t.prefetcher, t.retries = newPrefetcher(&t.opts), &offsetRetries{opts: &t.opts}
 	return t
 }

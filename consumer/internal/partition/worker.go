@@ -7,6 +7,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
@@ -25,12 +26,14 @@ type Worker struct {
 	// AutoCommitted is the offset of the last automatic commit, or NoOffset if
 	// that failed. It belongs to the event loop.
 	AutoCommitted int64
+	autoMetadata  string // of that commit
 
 	table    *Table
 	cancel   context.CancelCauseFunc // of Handlers
 	done     chan struct{}           // closed when the goroutine has ended
 	released atomic.Bool             // OnRevoke or OnLost has returned
 	onReset  callbacks.ResetFunc     // may be nil
+	parallel ParallelDispatcher      // nil if records finish in order
 
 	refusal  atomic.Pointer[error]           // why the committed offset is unknown; nil unless it is awaited
 	resolved chan resolvedStart              // receives it
@@ -46,7 +49,8 @@ type Worker struct {
 // A Start is where a worker begins.
 type Start struct {
 	callbacks.Start
-	Resumed bool // it is the committed offset
+	Resumed  bool   // it is the committed offset
+	Metadata string // of the committed offset
 }
 
 func (t *Table) newWorker(at strategy.TopicPartition, start Start) *Worker {
@@ -61,6 +65,7 @@ func (t *Table) newWorker(at strategy.TopicPartition, start Start) *Worker {
 		w.Committed.Store(start.Offset)
 	}
 	w.Dispatcher = t.opts.NewDispatcher(w)
+	w.parallel, _ = w.Dispatcher.(ParallelDispatcher)
 	return w
 }
 
@@ -89,6 +94,7 @@ func (w *Worker) run(previous *Worker) {
 	defer close(w.done)
 	defer w.Cancel(nil)
 	defer w.Dispatcher.Idle()
+	defer w.drain()
 	if previous != nil {
 		select {
 		case <-previous.done:
@@ -99,6 +105,7 @@ func (w *Worker) run(previous *Worker) {
 	if !w.awaitStart() {
 		return
 	}
+	w.inherit()
 	if err := w.begin(); err != nil {
 		w.Fail(err)
 		return
@@ -123,7 +130,7 @@ func (w *Worker) run(previous *Worker) {
 				return
 			}
 		}
-		w.Progress.Advance(b.Next)
+		w.advance(b.Next)
 	}
 }
 
@@ -263,13 +270,13 @@ func (w *Worker) processedLocked() int64 {
 
 // due returns what to commit automatically, if anything: the processed offset,
 // or the start if nobody has committed that. With manual commits it only moves
-// the application's commit past a gap.
-func (w *Worker) due() (o wire.Offset, ok bool) {
+// the application's commit past a gap. The set has what is finished beyond o.
+func (w *Worker) due() (o wire.Offset, set finished.Set, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.table.opts.ManualCommits {
 		o, ok = w.Positions.Gap(w.At)
-		return o, ok && w.target == nil
+		return o, set, ok && w.target == nil
 	}
 	next := w.processedLocked()
 	if f := w.first.Load(); next == NoOffset && w.target == nil && f != nil && !w.start.Resumed {
@@ -277,7 +284,8 @@ func (w *Worker) due() (o wire.Offset, ok bool) {
 			next = max(first.Offset, w.skip)
 		}
 	}
-	return w.Positions.Offset(w.At, next), next != NoOffset
+	set = w.finishedSet(next)
+	return w.Positions.Offset(w.At, set.Offset), set, set.Offset != NoOffset
 }
 
 // Stats returns the partition's state. Any goroutine may call it.
@@ -297,11 +305,14 @@ func (w *Worker) Stats() Stats {
 	if !isClosed(state.Err) {
 		s.Err = state.Err
 	}
+	if w.parallel != nil {
+		s.Pending = w.parallel.Ledger().Pending() // after State, so that it has all records that left the buffer
+	}
 	if w.target != nil {
 		return s
 	}
 	switch first, known := w.first.Load().Start(); {
-	case state.Bytes == 0 && state.Next != NoOffset && !isClosed(state.Err):
+	case state.Bytes == 0 && s.Pending == 0 && state.Next != NoOffset && !isClosed(state.Err):
 		s.Position = state.Next // nothing is buffered or in flight, so gaps count as processed
 	case s.Position != NoOffset:
 	case w.start.From == callbacks.FromOffset && first.Offset < w.start.Offset:

@@ -16,6 +16,7 @@ import (
 // again.
 
 // several stands for offsets that differ: whichever is stored, one of those in doubt is another.
+// It also stands for a commit with metadata, which may differ at the same offset.
 const several = -1
 
 // doubt notes what a commit asked for that will not be answered.
@@ -24,7 +25,7 @@ func (m *Machine) doubt(f *inFlightRequest) {
 		return
 	}
 	for _, o := range f.body.(wire.Commit).Offsets {
-		if before, some := m.doubtful[o.TopicPartition]; some && before != o.Offset {
+		if before, some := m.doubtful[o.TopicPartition]; some && before != o.Offset || o.Metadata != "" {
 			m.doubtful[o.TopicPartition] = several
 			continue
 		}

@@ -1,0 +1,114 @@
+package finished
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"math"
+	"regexp"
+)
+
+// MaxMetadata is the default of the broker's offset.metadata.max.bytes.
+const MaxMetadata = 4096
+
+const (
+	version  = "1"
+	prefix   = "assignkit:" + version + ":"
+	sumBytes = 4
+	idBytes  = 4 // of the topic id
+)
+
+// envelope matches every version, so that any member can find the application's
+// metadata after it.
+var envelope = regexp.MustCompile(`^assignkit:([0-9]+):([^;]*);`)
+
+var errCorrupt = errors.New("the data is corrupt")
+
+// A Set is the finished ranges after a committed offset.
+type Set struct {
+	TopicID [16]byte // zero if unknown
+	Offset  int64
+	Ranges  []Range // ascending, and not before Offset
+}
+
+// Encode returns commit metadata with the set, followed by the application's
+// metadata. It leaves out the last ranges if the result would exceed limit bytes,
+// and reports whether all fit. Without ranges, it returns just application.
+func (s Set) Encode(application string, limit int) (metadata string, complete bool) {
+	room := base64.RawURLEncoding.DecodedLen(max(0, limit-len(prefix)-len(";")-len(application))) - sumBytes
+	data := binary.AppendUvarint(bytes.Clone(s.TopicID[:idBytes]), uint64(s.Offset))
+	end, epoch, count := s.Offset, int32(-1), 0
+	for _, r := range s.Ranges {
+		var longer []byte
+		if skipped := uint64(r.From-end) << 1; r.Epoch == epoch {
+			longer = binary.AppendUvarint(data, skipped)
+		} else {
+			longer = binary.AppendUvarint(binary.AppendUvarint(data, skipped|1), uint64(uint32(r.Epoch)))
+		}
+		if longer = binary.AppendUvarint(longer, uint64(r.To-r.From)); len(longer) > room {
+			break
+		}
+		data, end, epoch, count = longer, r.To, r.Epoch, count+1
+	}
+	if complete = count == len(s.Ranges); count == 0 {
+		return application, complete
+	}
+	data = binary.BigEndian.AppendUint32(data, crc32.ChecksumIEEE(data))
+	return prefix + base64.RawURLEncoding.EncodeToString(data) + ";" + application, complete
+}
+
+// Application returns the application's part of commit metadata.
+func Application(metadata string) string { return metadata[len(envelope.FindString(metadata)):] }
+
+// Decode returns the ranges in the metadata of a committed offset, if it has
+// any. It fails if they are unreadable, or belong to another offset or topic.
+func Decode(metadata string, topicID [16]byte, offset int64) ([]Range, error) {
+	match := envelope.FindStringSubmatch(metadata)
+	if match == nil {
+		return nil, nil
+	}
+	if match[1] != version {
+		return nil, fmt.Errorf("format version %s is unknown", match[1])
+	}
+	data, err := base64.RawURLEncoding.DecodeString(match[2])
+	size := len(data) - sumBytes
+	if err != nil || size <= idBytes || crc32.ChecksumIEEE(data[:size]) != binary.BigEndian.Uint32(data[size:]) {
+		return nil, errCorrupt
+	}
+	stored, own, unknown := [idBytes]byte(data), [idBytes]byte(topicID[:]), [idBytes]byte{}
+	if stored != own && stored != unknown && own != unknown {
+		return nil, errors.New("the topic was recreated")
+	}
+	return decodeRanges(data[idBytes:size], offset)
+}
+
+func decodeRanges(data []byte, offset int64) (ranges []Range, err error) {
+	next := func() int64 {
+		v, n := binary.Uvarint(data)
+		if n <= 0 || v > math.MaxInt64 {
+			data, err = nil, errCorrupt
+			return 0
+		}
+		data = data[n:]
+		return int64(v)
+	}
+	if stored := next(); stored != offset {
+		return nil, fmt.Errorf("the data belongs to offset %d", stored)
+	}
+	for end, epoch := offset, int32(-1); len(data) > 0; {
+		skipped := next()
+		if skipped&1 == 1 {
+			epoch = int32(next())
+		}
+		from := end + skipped>>1
+		to := from + next()
+		if from < end || to <= from { // an overflow, or the data ended early
+			return nil, errCorrupt
+		}
+		ranges, end = append(ranges, Range{from, to, epoch}), to
+	}
+	return ranges, err
+}

@@ -1,0 +1,125 @@
+package partition
+
+import (
+	"github.com/assignkit/assignkit/consumer/internal/finished"
+)
+
+// A ParallelDispatcher finishes records in any order, after Dispatch has
+// returned. It records them in its ledger, which advances the partition's
+// [Progress]. The partition's goroutine calls Flush and Drain.
+type ParallelDispatcher interface {
+	Dispatcher
+	Ledger() *finished.Ledger
+	// Flush waits until all records are finished, or the partition is
+	// repositioned or stopped.
+	Flush()
+	// Drain waits for the records in flight, and drops those that wait.
+	Drain()
+}
+
+// advance notes that every record before next has been dispatched.
+func (w *Worker) advance(next int64) {
+	if w.parallel != nil {
+		w.parallel.Ledger().Read(next)
+	} else {
+		w.Progress.Advance(next)
+	}
+}
+
+// drain returns when no record is in flight.
+func (w *Worker) drain() {
+	if w.parallel != nil {
+		w.parallel.Drain()
+	}
+}
+
+// flush finishes the records from before a truncation, because those below it
+// will not be read again. It returns false if the worker is to end.
+func (w *Worker) flush() bool {
+	if w.parallel == nil {
+		return true
+	}
+	w.parallel.Flush()
+	w.parallel.Drain()
+	return !w.Stopped() && w.Reading.Err() == nil
+}
+
+// reset forgets what was processed, after a seek or a truncation.
+func (w *Worker) reset(next int64) {
+	if w.parallel != nil {
+		w.parallel.Ledger().Reset(nil)
+	}
+	w.Progress.Reset(next)
+}
+
+// inherit takes over what earlier owners finished after the committed offset.
+func (w *Worker) inherit() {
+	if w.parallel == nil || !w.start.Resumed {
+		return
+	}
+	ranges, err := finished.Decode(w.start.Metadata, w.TopicID, w.start.Offset)
+	if err != nil {
+		w.table.opts.Log.Warn("reading finished offsets from commit metadata failed; records may be repeated",
+			"partition", Name(w.At), "offset", w.start.Offset, "error", err)
+	}
+	w.parallel.Ledger().Reset(ranges)
+}
+
+// finishedSet returns what is finished. The offset and the ranges are of one
+// instant; otherwise the next owner could repeat a key's record but skip its
+// next. It needs w.mu held.
+func (w *Worker) finishedSet(next int64) finished.Set {
+	if w.parallel != nil && w.target == nil {
+		if first, ranges := w.parallel.Ledger().Snapshot(); first != NoOffset {
+			return finished.Set{TopicID: w.TopicID, Offset: first, Ranges: ranges}
+		}
+	}
+	return finished.Set{Offset: next}
+}
+
+// commitHistory is what automatic commits with finished offsets must know of the
+// other commits of an ownership. Its offsets are one too high, so that 0 is none.
+type commitHistory struct {
+	requested, stored int64  // the highest offsets since the last rewind
+	metadata          string // the application's
+}
+
+func (h *commitHistory) request(c Commit) {
+	if c.Rewind || c.Offset.Offset >= h.requested {
+		h.requested = c.Offset.Offset + 1
+	}
+}
+
+// store notes a commit that succeeded. One that was overtaken changed nothing.
+func (h *commitHistory) store(c Commit) {
+	if c.Rewind || c.Offset.Offset >= h.stored {
+		if h.stored = c.Offset.Offset + 1; c.Worker == nil {
+			h.metadata = c.Metadata
+		}
+	}
+}
+
+// inherit takes the application's metadata from an earlier owner's commit.
+func (h *commitHistory) inherit(metadata string) {
+	if h.stored == 0 {
+		h.metadata = finished.Application(metadata)
+	}
+}
+
+// ShrinkMetadata makes later automatic commits smaller than one that the broker
+// refused as too large. It returns false if that one had no metadata.
+func (t *Table) ShrinkMetadata(c Commit) bool {
+	if c.Metadata == "" {
+		return false
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if finished.Application(c.Metadata) != c.Metadata {
+		t.metadataLimit = min(t.metadataLimit, len(c.Metadata)/2)
+	} else if e := t.entries[c.TopicPartition]; e != nil {
+		e.commits.metadata = "" // the broker's limit was lowered since it was stored
+	}
+	t.opts.Log.Warn("commit metadata exceeds the broker's offset.metadata.max.bytes; retrying with less",
+		"partition", Name(c.TopicPartition), "bytes", len(c.Metadata))
+	return true
+}

@@ -1,0 +1,87 @@
+package pool
+
+import (
+	"container/list"
+	"time"
+)
+
+// A Call is one attempt at a record. It is in flight until its handler has
+// returned and, if it was deferred, its acknowledgement has been dealt with.
+type Call struct {
+	queue   *Queue
+	task    *task         // nil once the call has ended
+	element *list.Element // in queue.inFlight
+
+	returned, deferred, acknowledged bool
+	err                              error
+}
+
+// Defer keeps the call in flight until Acknowledge. It returns false if the
+// handler has already returned.
+func (c *Call) Defer() bool {
+	c.queue.pool.mu.Lock()
+	defer c.queue.pool.mu.Unlock()
+	c.deferred = c.deferred || !c.returned
+	return !c.returned
+}
+
+// Acknowledge gives a deferred call its result, unless the call has ended. It
+// returns false if it was called before. It never runs the application's code.
+func (c *Call) Acknowledge(err error) bool {
+	q := c.queue
+	q.pool.mu.Lock()
+	defer q.pool.mu.Unlock()
+	if c.acknowledged {
+		return false
+	}
+	c.acknowledged = true
+	if c.task == nil || c.err != nil { // it was given up, or the handler failed
+		return true
+	}
+	switch c.err = err; {
+	case !c.returned: // run takes it from here
+	case err != nil:
+		q.rejected = append(q.rejected, c)
+	default:
+		q.finish(c.end())
+	}
+	q.pool.wake()
+	return true
+}
+
+// run calls the handler, or goes on after a failed acknowledgement. It is called
+// with the pool's lock held.
+func (c *Call) run() {
+	q, job := c.queue, c.task.Job
+	if !c.returned {
+		var err error
+		q.pool.unlocked(func() { err = job.Handle(c) })
+		if c.returned = true; err != nil {
+			c.err = err
+		} else if c.deferred && !c.acknowledged {
+			return
+		}
+	}
+	verdict, delay := Finish, time.Duration(0)
+	if err := c.err; err != nil {
+		q.pool.unlocked(func() { verdict, delay = job.Failed(err) })
+	}
+	switch t := c.end(); verdict {
+	case Finish:
+		q.finish(t)
+	case Retry:
+		q.retry(t, delay)
+	case Leave:
+	}
+}
+
+// end takes the call out of flight, and returns its task. A message that the
+// application keeps then holds on to no other record.
+func (c *Call) end() (t *task) {
+	q := c.queue
+	wasOldest := q.inFlight.Front() == c.element
+	q.inFlight.Remove(c.element)
+	q.reportInFlight(wasOldest)
+	t, c.task = c.task, nil
+	return t
+}

@@ -1,0 +1,126 @@
+package consumer
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Parallel configures how [Config.Workers] share records. By default, records
+// with the same partition and key are handled one at a time, in offset order.
+// Records with a nil key have no order. See docs/workers.md.
+type Parallel struct {
+	// Key returns the ordering key of a record, or nil if it needs no order. It
+	// runs on the partition's goroutine, and must return the same key on every
+	// member. A panic ends Run. Nil: the record's key.
+	Key func(m *Message) []byte
+	// Unordered lets any records be handled at the same time.
+	Unordered bool
+	// MaxPending bounds each partition's unfinished records: waiting, in a
+	// handler, or deferred. [Config.PartitionBuffer] bounds their bytes. With
+	// more than 1,000, the finished offsets may not fit in a commit's metadata,
+	// and a move may repeat records. 0: 1,000, or Workers if that is more.
+	MaxPending int
+}
+
+const (
+	// defaultMaxPending is about as many unfinished records as a commit's metadata
+	// can describe.
+	defaultMaxPending = 1000
+	// defaultPendingBytes is the default of [Config.PartitionBuffer].
+	defaultPendingBytes = 4 << 20
+)
+
+var (
+	errWorkersNeedRun = errors.New("consumer: Config.Workers works only with Run, " +
+		"not with batches, Poll or SaramaHandler")
+	errCommitWithWorkers = errors.New("consumer: Message.Commit does not work with Config.Workers, " +
+		"as earlier records may be unfinished; use Defer to say when a record is finished")
+	errDeferWithoutWorkers = errors.New("consumer: Message.Defer works only in a handler of Run with Config.Workers")
+	errDeferTooLate        = errors.New("consumer: Message.Defer was called after the handler had returned")
+)
+
+// An offsetStore is a Config.Callbacks that stores one offset for each
+// partition. Package sqlstate has one.
+type offsetStore interface {
+	Rewind(ctx context.Context, p strategy.TopicPartition, next int64) error
+}
+
+// checkWorkers fills the defaults of Parallel in, and reports all that is wrong.
+func (c *Config) checkWorkers() error {
+	var errs []error
+	refuse := func(wrong bool, format string, args ...any) {
+		if wrong {
+			errs = append(errs, fmt.Errorf("consumer: "+format, args...))
+		}
+	}
+	p := &c.Parallel
+	refuse(c.Workers < 0, "Workers is %d; it must not be negative", c.Workers)
+	refuse(p.MaxPending < 0, "Parallel.MaxPending is %d; it must not be negative", p.MaxPending)
+	refuse(p.Key != nil && p.Unordered, "Parallel has both Key and Unordered; set only one")
+	if c.Workers <= 0 {
+		refuse(p.Key != nil || p.Unordered || p.MaxPending > 0, "Parallel has no effect without Workers")
+		return errors.Join(errs...)
+	}
+	_, stores := c.Callbacks.(offsetStore)
+	refuse(stores, "Workers does not work with sqlstate, which needs records in offset order")
+	refuse(c.Commits == CommitManual,
+		"Workers does not work with CommitManual; use Message.Defer to say when a record is finished")
+	p.MaxPending = cmp.Or(p.MaxPending, max(defaultMaxPending, c.Workers))
+	return errors.Join(errs...)
+}
+
+// keyOf returns the ordering key. It copies that of Key, which may reuse a buffer.
+func (p *Parallel) keyOf(m *Message) (key []byte, err error) {
+	switch {
+	case p.Unordered:
+		return nil, nil
+	case p.Key == nil:
+		return m.Key, nil
+	}
+	err = enterCode(func() error {
+		key = bytes.Clone(p.Key(m))
+		return nil
+	})
+	return key, err
+}
+
+// Defer keeps the record unfinished after the handler returns nil, and frees its
+// worker. Call ack once, from any goroutine: with nil when the record is
+// processed, or with an error for the [FailurePolicy]. ack does not block. Later
+// records of the same key wait for it, and so do a Seek and a revocation.
+//
+// ack has no effect if the handler returns an error, or if the handler's context
+// has ended and the consumer has given up on the record. The record then counts
+// as failed or as not processed. A second call of ack is logged and ignored.
+//
+// Call Defer before the handler returns, and set [Config.Workers]. Otherwise
+// Defer panics; in a handler, that ends Run whatever the FailurePolicy says. For
+// a message from [MessageOf], ack does nothing.
+func (m *Message) Defer() (ack func(error)) {
+	if m.Place == nil || m.lease.sink == nil {
+		return func(error) {}
+	}
+	s, call, offset := m.lease.sink, m.lease.call, m.Offset
+	if call == nil {
+		panic(errDeferWithoutWorkers)
+	}
+	if !call.Defer() {
+		panic(errDeferTooLate)
+	}
+	return func(err error) {
+		if !call.Acknowledge(err) {
+			s.log.Warn("a record was acknowledged twice; ignoring the second result",
+				"partition", name(s.At), "offset", offset, "error", err)
+		}
+	}
+}
+
+// hasWorkers reports whether the message's partition is handled out of order.
+func (m *Message) hasWorkers() bool {
+	return m.Place != nil && m.lease.sink != nil && m.lease.sink.cfg.Workers > 0
+}
