@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
@@ -37,19 +38,36 @@ func culprit(err error, messages []Message) int {
 type batchDispatcher struct {
 	*sink
 	handle BatchHandler
+	fill   func(b *fetch.Batch, records int, maxWait time.Duration)
 }
 
-func batchesTo(h BatchHandler) handlerDelivery {
-	return func(s *sink) partition.Dispatcher { return batchDispatcher{s, h} }
+// batchDelivery is the [delivery] for RunBatches. Readers use the embedded one.
+type batchDelivery struct {
+	handlerDelivery
+	handle BatchHandler
+}
+
+func batchesTo(h BatchHandler) batchDelivery {
+	return batchDelivery{func(s *sink) partition.Dispatcher { return batchDispatcher{s, h, s.Fill} }, h}
+}
+
+func (d batchDelivery) dispatcher(s *sink, w *partition.Worker) partition.Dispatcher {
+	return batchDispatcher{s, d.handle, w.Fill}
 }
 
 func (d batchDispatcher) Dispatch(b *fetch.Batch) bool {
 	defer d.Progress.Idle()
-	messages := d.messages(b)
+	limits := &d.cfg.Batch
+	if limits.set() {
+		if d.fill(b, limits.records(), limits.MaxWait); !d.reading() || d.Repositioned() {
+			return d.reading()
+		}
+	}
+	messages := d.read(b, min(limits.records(), b.Len()))
 	if len(messages) == 0 {
 		return true
 	}
-	if !d.begin(messages) {
+	if d.intercept(messages); !d.begin(messages) {
 		return d.reading()
 	}
 	giveUp := func(err error, attempts int) bool {

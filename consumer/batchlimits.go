@@ -1,19 +1,45 @@
 package consumer
 
 import (
-	"errors"
+	"cmp"
+	"fmt"
 	"time"
 )
 
-// BatchLimits say when [Consumer.RunBatches] delivers a batch.
+// BatchLimits say when RunBatches delivers a partition's batch: when it has
+// MaxRecords records, or when its first record has waited for MaxWait. With the
+// zero value, a batch has up to 400 records of one fetch response. Run, Poll
+// and [SaramaHandler] refuse other values.
+//
+// A batch is delivered early if it fills PartitionBuffer, if Buffer is full, or
+// before a log truncation. Waiting records are not processed yet. If their
+// partition is revoked, its next owner gets them.
 type BatchLimits struct {
-	MaxRecords int           // the largest size. 0: 400
-	MaxWait    time.Duration // how long a batch's first record waits for more
+	// MaxRecords is the largest batch. Choose a size that the handler finishes
+	// well within RevokeTimeout and half of CloseTimeout, because a cancelled
+	// batch is repeated whole. 0: 400.
+	MaxRecords int
+	// MaxWait is how long a batch's first record waits for more, counted from
+	// when the handler is free. 0: only prefetched records are added.
+	MaxWait time.Duration
 }
 
 func (l *BatchLimits) check() error {
 	if l.MaxRecords < 0 || l.MaxWait < 0 {
-		return errors.New("consumer: Batch.MaxRecords and Batch.MaxWait must not be negative")
+		return fmt.Errorf("consumer: invalid Batch.MaxRecords %d or Batch.MaxWait %v; neither may be negative",
+			l.MaxRecords, l.MaxWait)
 	}
 	return nil
 }
+
+// checkDelivery refuses limits that d would ignore.
+func (l *BatchLimits) checkDelivery(d delivery) error {
+	if _, batches := d.(batchDelivery); l.set() && !batches {
+		return fmt.Errorf("consumer: Batch is %+v, but applies only to RunBatches; call that, or leave Batch unset", *l)
+	}
+	return nil
+}
+
+func (l *BatchLimits) set() bool { return *l != BatchLimits{} }
+
+func (l *BatchLimits) records() int { return cmp.Or(l.MaxRecords, chunk) }

@@ -21,7 +21,7 @@ import (
 // processed.
 type Handler func(ctx context.Context, m *Message) error
 
-// A BatchHandler processes up to several hundred records of one partition. If
+// A BatchHandler processes records of one partition; see [BatchLimits]. If
 // it returns nil, all of the records count as processed. If it returns an
 // error, none do. Return a [*RecordError] to name the record that failed. In
 // other respects, a BatchHandler behaves like a [Handler].

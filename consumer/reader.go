@@ -67,15 +67,20 @@ func (r *Reader) Run(ctx context.Context, h Handler) error {
 	if h == nil {
 		return errors.New("consumer: Run needs a handler")
 	}
-	return r.start(ctx, recordsTo(h))
+	d := recordsTo(h)
+	if err := r.cfg.Batch.checkDelivery(d); err != nil {
+		return err
+	}
+	return r.start(ctx, d)
 }
 
-// RunBatches is Run with a handler that takes batches.
+// RunBatches is Run with a handler that takes batches. [ReaderConfig.Batch]
+// limits their size and how long they wait.
 func (r *Reader) RunBatches(ctx context.Context, h BatchHandler) error {
 	if h == nil {
 		return errors.New("consumer: RunBatches needs a handler")
 	}
-	return r.start(ctx, batchesTo(h))
+	return r.start(ctx, batchesTo(h).handlerDelivery)
 }
 
 func (r *Reader) start(ctx context.Context, deliver handlerDelivery) error {

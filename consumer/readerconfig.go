@@ -43,6 +43,10 @@ type ReaderConfig struct {
 	// before the end of a range, Run ends instead.
 	OutOfRange OutOfRange
 
+	// Batch says when RunBatches delivers a batch. A range that has reached its
+	// end offset does not wait for more records.
+	Batch BatchLimits
+
 	// Failure says what happens when a handler returns an error.
 	Failure FailurePolicy
 
@@ -112,8 +116,9 @@ func (c *ReaderConfig) validate() (*Config, error) {
 		Brokers: c.Brokers, Group: c.Group, Commits: c.Commits, CommitInterval: c.CommitInterval, OutOfRange: c.OutOfRange, Failure: c.Failure,
 		StuckAfter: c.StuckAfter, StalledAfter: c.StalledAfter, CloseTimeout: c.CloseTimeout, TopicInterval: c.TopicInterval,
 		PartitionBuffer: c.PartitionBuffer, Buffer: c.Buffer, Observer: c.Observer, Logger: cmp.Or(c.Logger, slog.Default()), Sarama: withoutGroup(c.Sarama),
+		Batch: c.Batch,
 	}
-	errs = append(errs, base.fromSarama(), base.Failure.check())
+	errs = append(errs, base.fromSarama(), base.Failure.check(), base.Batch.check())
 	for _, d := range []struct {
 		name        string
 		value       *time.Duration

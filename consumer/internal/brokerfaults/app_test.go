@@ -26,6 +26,7 @@ type api string
 
 const (
 	viaRun    api = "Run"
+	viaBatch  api = "RunBatches"
 	viaPoll   api = "Poll"
 	viaSarama api = "SaramaHandler"
 	viaReader api = "Reader"
@@ -113,6 +114,9 @@ func (a *app) build() (run func(context.Context) error, err error) {
 	if cfg.Topics == nil {
 		cfg.Topics = []string{orders}
 	}
+	if a.api == viaBatch && cfg.Batch == (consumer.BatchLimits{}) {
+		cfg.Batch = consumer.BatchLimits{MaxRecords: 64, MaxWait: 200 * time.Millisecond}
+	}
 	if a.api == viaReader {
 		return a.buildReader(&cfg)
 	}
@@ -124,6 +128,8 @@ func (a *app) build() (run func(context.Context) error, err error) {
 	}
 	a.close = a.consumer.Close
 	switch a.api {
+	case viaBatch:
+		return func(ctx context.Context) error { return a.consumer.RunBatches(ctx, a.processBatch) }, nil
 	case viaPoll:
 		a.close = func() error { a.consumer.Stop(); return nil }
 		return a.poll, nil
@@ -173,6 +179,15 @@ func (a *app) process(ctx context.Context, m *consumer.Message) error {
 	a.count(m)
 	if a.config.Commits == consumer.CommitManual && !a.noCommits {
 		m.Commit(ctx) // a later record makes up for a commit that fails
+	}
+	return nil
+}
+
+func (a *app) processBatch(ctx context.Context, b *consumer.Batch) error {
+	for i := range b.Messages {
+		if err := a.process(ctx, &b.Messages[i]); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-var allAPIs = []api{viaRun, viaPoll, viaSarama, viaReader}
+var allAPIs = []api{viaRun, viaBatch, viaPoll, viaSarama, viaReader}
 
 // readHundred starts an application and has it commit 100 records of orders-0.
 func readHundred(w *world, s setup) *app {
@@ -37,6 +37,23 @@ func TestTruncationWhileRunning(t *testing.T) {
 			w.expectCommitted(at(0), 130)
 			w.expectNoRepeats()
 		})
+	})
+}
+
+// A batch never has records from both sides of a truncation.
+func TestTruncationWhileABatchWaits(t *testing.T) {
+	simulate(t, sim.Options{}, func(w *world) {
+		w.CreateTopic(orders, 1)
+		old := w.Produce(at(0), 100)
+		limits := consumer.BatchLimits{MaxRecords: 1000, MaxWait: time.Minute}
+		w.start(setup{api: viaBatch, config: consumer.Config{Batch: limits}})
+		time.Sleep(10 * time.Second)
+		ids := w.ElectUnclean(at(0), 1, 60, 70)
+		w.expectHandled(10*time.Second, old)
+		w.expectCommitted(at(0), 60)
+		w.expectHandled(2*time.Minute, ids)
+		w.expectCommitted(at(0), 130)
+		w.expectNoRepeats()
 	})
 }
 

@@ -68,19 +68,27 @@ func (p *Partition) drop() {
 	p.fetcher.charge(p, -p.bytes)
 }
 
-// take returns the next batch, or nil if there is none. It decompresses on the
-// caller's goroutine, without the mutex.
+// release frees the space of records that the reader has finished with.
+func (p *Partition) release(bytes int64) {
+	p.held -= bytes
+	p.fetcher.charge(p, -bytes)
+	p.fetcher.handled(bytes)
+}
+
+// take returns the next batch, or nil if there is none.
 func (p *Partition) take() (*Batch, error) {
-	f := p.fetcher
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	held := p.held
-	p.held = 0
-	f.charge(p, -held)
-	f.handled(held)
-	if len(p.queue) == 0 {
+	p.fetcher.mu.Lock()
+	defer p.fetcher.mu.Unlock()
+	if p.release(p.held); len(p.queue) == 0 {
 		return nil, p.err
 	}
+	return p.decodeNext()
+}
+
+// decodeNext takes a batch from the queue. It needs the mutex held, and unlocks
+// it while it decompresses on the caller's goroutine.
+func (p *Partition) decodeNext() (*Batch, error) {
+	f := p.fetcher
 	c, budget := p.queue[0], min(f.share(), f.cfg.PartitionBuffer-p.bytes)
 	f.mu.Unlock()
 	b, err := c.decode(budget)
@@ -98,6 +106,6 @@ func (p *Partition) take() (*Batch, error) {
 		p.queue[0], p.queue = nil, p.queue[1:]
 		b.Bytes += c.size
 	}
-	p.held = b.Bytes
+	p.held += b.Bytes
 	return b, nil
 }

@@ -149,10 +149,8 @@ func (r *reader) read(inc *incarnation) {
 	for rewound := false; ; {
 		compactedTo := inc.compactedTo.Load()
 		checked = checked || compactedTo != none
-		if checked && !inc.caughtUp.Load() && max(r.Progress.Committable(), compactedTo) >= b.logEnd {
-			if inc.caughtUp.Store(true); !opts.CaughtUp(&r.Partition) {
-				return
-			}
+		if checked && max(r.Progress.Committable(), compactedTo) >= b.logEnd && !r.catchUp(inc) {
+			return
 		}
 		if checked && r.atEnd(inc) {
 			r.done.Store(true)
@@ -174,12 +172,20 @@ func (r *reader) read(inc *incarnation) {
 		}
 		checked, rewound = true, batch.Rewind
 		for batch.Len() > 0 {
-			if !r.Dispatcher.Dispatch(batch) {
+			// The dispatcher may keep extending the batch, so this loop can last.
+			if r.Progress.Committable() >= b.logEnd && !r.catchUp(inc) || !r.Dispatcher.Dispatch(batch) {
 				return
 			}
 		}
+		r.position = batch.Next
 		r.Progress.Advance(r.withinRange(batch.Next))
 	}
+}
+
+// catchUp reports that the incarnation has caught up, unless it did before. It
+// returns false if the reader's goroutine is to end.
+func (r *reader) catchUp(inc *incarnation) bool {
+	return inc.caughtUp.Swap(true) || r.set.opts.CaughtUp(&r.Partition)
 }
 
 func (r *reader) begin(inc *incarnation) {

@@ -1,0 +1,52 @@
+package fetch
+
+import "context"
+
+// Extend appends the next batch to b, which must be the batch that Next
+// returned last. Both keep their buffer space, until Trim or Next frees it.
+//
+// Extend waits for that batch until ctx ends, and takes one that is already
+// prefetched even then. It returns false at once if the buffer is full, or if a
+// rewind or an error comes next. Next reports those.
+func (p *Partition) Extend(ctx context.Context, b *Batch) bool {
+	for {
+		if extended, possible := p.tryExtend(b); extended || !possible {
+			return extended
+		}
+		select {
+		case <-p.wake:
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
+// tryExtend is Extend without waiting. It also reports whether waiting may help.
+func (p *Partition) tryExtend(b *Batch) (extended, possible bool) {
+	f := p.fetcher
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	switch {
+	case p.held >= f.cfg.PartitionBuffer, p.held >= f.share() && f.free() <= 0:
+		return false, false
+	case len(p.queue) == 0:
+		return false, p.err == nil && !p.full
+	case p.queue[0].rewind:
+		return false, false
+	}
+	next, err := p.decodeNext()
+	if err != nil {
+		return false, false
+	}
+	b.parts, b.left = append(b.parts, next.parts...), b.left+next.left
+	b.Next, b.LeaderEpoch, b.HighWatermark, b.Bytes = next.Next, next.LeaderEpoch, next.HighWatermark, next.Bytes
+	return true, true
+}
+
+// Trim frees the buffer space of an extended batch, except for what the last
+// Extend appended. The caller must have finished with the earlier records.
+func (p *Partition) Trim(b *Batch) {
+	p.fetcher.mu.Lock()
+	defer p.fetcher.mu.Unlock()
+	p.release(max(0, p.held-b.Bytes))
+}

@@ -1,0 +1,40 @@
+package partition
+
+import (
+	"context"
+	"time"
+
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+)
+
+// Fill extends b, the batch being dispatched, until it has the given number of
+// records or maxWait has passed. It returns early when reading ends, after a
+// seek, before a truncation, at the end of a range, and if the buffer is full.
+// The dispatcher must deliver that many records before it calls Fill again.
+//
+// The records stay in the fetcher's buffer and in b, so they count towards the
+// lag and are neither in flight nor committable.
+func (p *Partition) Fill(b *fetch.Batch, records int, maxWait time.Duration) {
+	f := p.Fetch.Load()
+	if f.Trim(b); b.Len() >= records {
+		return
+	}
+	ctx, cancel := context.WithTimeout(p.Reading, maxWait)
+	defer cancel()
+	for b.Len() < records && !p.Limit.endsBy(b.Next) && f.Extend(ctx, b) {
+		p.Positions.Read(p.At, b)
+	}
+}
+
+// Fill is [Partition.Fill]. It also moves the offset at which a stalled fetch
+// is reopened.
+func (w *Worker) Fill(b *fetch.Batch, records int, maxWait time.Duration) {
+	w.Partition.Fill(b, records, maxWait)
+	w.position = b.Next
+}
+
+// endsBy reports whether no record from offset on is within the limit, which
+// may be nil.
+func (l *Limit) endsBy(offset int64) bool {
+	return l != nil && l.Offset != NoOffset && l.Offset <= offset
+}
