@@ -56,7 +56,7 @@ func TestConsumeHandsOverOnSignal(t *testing.T) {
 
 func TestConsumeEndsOnSecondSignal(t *testing.T) {
 	c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1})
-	cmd, out, ended := consumeProcess(t, c, "--on-revoke", "while echo; do sleep 0.1; done") // ends with its reader
+	cmd, out, ended := consumeProcess(t, c, "--on-revoke", "while kill -0 $PPID; do sleep 0.1; done")
 	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
