@@ -1,0 +1,98 @@
+package health
+
+import (
+	_ "embed"
+	"encoding/json"
+	"html/template"
+	"net/http"
+	"strings"
+	"sync"
+)
+
+//go:embed status.html
+var pageText string
+
+var page = sync.OnceValue(func() *template.Template { return template.Must(template.New("status").Parse(pageText)) })
+
+// Status returns a handler that shows the member's state, its partitions with
+// their lag and pending records, and the rebalances in h, which may be nil.
+//
+// It responds with HTML if the request accepts text/html, as a browser's does,
+// and otherwise with JSON. The code is 200 even if the member is not ready.
+// docs/kubernetes.md lists the JSON fields.
+func Status(s Source, h *History) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Add("Vary", "Accept")
+		// Writing fails only if the client has gone.
+		if strings.Contains(r.Header.Get("Accept"), "text/html") {
+			setHeaders(w, "text/html; charset=utf-8")
+			_ = page().Execute(w, newStatus(s, h))
+			return
+		}
+		setHeaders(w, "application/json")
+		_ = json.NewEncoder(w).Encode(newStatus(s, h))
+	})
+}
+
+// A status is what both formats show. Its lists are never null in JSON.
+type status struct {
+	Group       string             `json:"group"`
+	Member      string             `json:"member"`
+	Generation  int32              `json:"generation"`
+	State       string             `json:"state"`
+	Ready       bool               `json:"ready"`
+	Problems    []string           `json:"problems"`
+	Owned       map[string][]int32 `json:"owned"`
+	Partitions  []partition        `json:"partitions"`
+	Rebalancing *trigger           `json:"rebalancing,omitempty"`
+	Rebalances  []rebalance        `json:"rebalances"`
+}
+
+// A partition's offsets and lag are nil while they are unknown.
+type partition struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Position  *int64 `json:"position"`
+	Committed *int64 `json:"committed"`
+	End       *int64 `json:"end"`
+	Lag       *int64 `json:"lag"`
+	Pending   int    `json:"pending"`
+	Error     string `json:"error,omitempty"`
+}
+
+func newStatus(source Source, h *History) *status {
+	stats, err := source.Stats(), source.Ready()
+	running, finished := h.snapshot()
+	s := &status{
+		Group: stats.Group, Member: stats.Member, Generation: stats.Generation, State: stats.State,
+		Ready: err == nil, Problems: []string{}, Owned: byTopic(stats.Owned), Partitions: []partition{},
+		Rebalances: append([]rebalance{}, finished...),
+	}
+	if err != nil {
+		s.Problems = strings.Split(err.Error(), "\n")
+	}
+	if stats.State != stateEnded {
+		s.Rebalancing = running
+	}
+	for _, p := range stats.Partitions {
+		row := partition{
+			Topic: p.Partition.Topic, Partition: p.Partition.Partition, Pending: p.Pending,
+			Position: known(p.Position), Committed: known(p.Committed), End: known(p.End),
+		}
+		if lag, ok := p.Lag(); ok {
+			row.Lag = &lag
+		}
+		if p.Err != nil {
+			row.Error = p.Err.Error()
+		}
+		s.Partitions = append(s.Partitions, row)
+	}
+	return s
+}
+
+func known(offset int64) *int64 {
+	if offset < 0 {
+		return nil
+	}
+	return &offset
+}

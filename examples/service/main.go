@@ -1,0 +1,89 @@
+// Command service is a consumer as you would deploy it. It has probes, a status
+// page and metrics, and hands its partitions over on SIGTERM. Orders that fail
+// go to a retry topic, and from there to a dead-letter topic.
+// docs/kubernetes.md has its deployment.
+//
+// Without -brokers, it runs on an in-process cluster with four sample orders.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/health"
+	"github.com/assignkit/assignkit/consumer/metrics"
+)
+
+func main() {
+	brokers := flag.String("brokers", "", "comma-separated host:port addresses (default: an in-process cluster)")
+	listen := flag.String("listen", "127.0.0.1:8080", "address for probes, status and metrics")
+	delay := flag.Duration("retry-after", 10*time.Second, "how long an order waits in the retry topic")
+	flag.Parse()
+	listener, err := net.Listen("tcp", *listen)
+	if err != nil {
+		log.Fatal(err)
+	}
+	addrs, stop := strings.Split(*brokers, ","), func() {}
+	if *brokers == "" {
+		addrs, stop = embeddedCluster()
+	}
+	fmt.Printf("status: http://%s/status\n", listener.Addr())
+	err = serve(context.Background(), addrs, listener, *delay, os.Stdout)
+	if stop(); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func serve(ctx context.Context, brokers []string, listener net.Listener, delay time.Duration, out io.Writer) error {
+	conf := sarama.NewConfig()
+	conf.Producer.Return.Successes, conf.Producer.RequiredAcks = true, sarama.WaitForAll
+	producer, err := sarama.NewSyncProducer(brokers, conf)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = producer.Close() }() // it has nothing unsent
+	s := &service{producer: producer, delay: delay, out: log.New(out, "", 0)}
+
+	collector := metrics.New(metrics.Config{Group: "billing"})
+	history := health.NewHistory(collector) // passes events on to the collector
+	c, err := consumer.New(consumer.Config{
+		Brokers: brokers, Group: "billing", Topics: []string{ordersTopic, retryTopic},
+		Failure:  consumer.FailurePolicy{Retries: 2, DeadLetter: s.forward},
+		Observer: history,
+	})
+	if err != nil {
+		return err
+	}
+	s.consumer = c
+	registry := prometheus.NewRegistry()
+	if err := errors.Join(collector.Watch(c), registry.Register(collector)); err != nil {
+		return err
+	}
+
+	mux := http.NewServeMux()
+	mux.Handle("GET /livez", health.Live(c))
+	mux.Handle("GET /readyz", health.Ready(c))
+	mux.Handle("GET /status", health.Status(c, history))
+	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
+	server := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}
+	go func() { _ = server.Serve(listener) }() // if it fails, so do the probes
+	defer func() { _ = server.Close() }()
+
+	return c.Run(c.CloseOn(signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)), s.handle)
+}

@@ -1,0 +1,120 @@
+package main
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+)
+
+// lines receives what the service prints.
+type lines chan string
+
+func (l lines) Write(line []byte) (int, error) {
+	l <- strings.TrimSpace(string(line))
+	return len(line), nil
+}
+
+func readFile(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func get(url string) (body string, ok bool) {
+	response, err := http.Get(url)
+	if err != nil {
+		return "", false
+	}
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	return string(text), err == nil && response.StatusCode == http.StatusOK
+}
+
+func TestService(t *testing.T) {
+	const delay = time.Second / 2
+	brokers, stop := embeddedCluster()
+	defer stop()
+	listener, out, result := embeddedtest.Listen(t), make(lines, 100), make(chan error, 1)
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	go func() { result <- serve(ctx, brokers, listener, delay, out) }()
+
+	want := []string{
+		"billed apple from orders", "billed flaky from orders-retry", "billed pear from orders",
+		"moved broken to orders-dead", "moved broken to orders-retry", "moved flaky to orders-retry",
+	}
+	var got []string
+	for len(got) < len(want) {
+		select {
+		case line := <-out:
+			got = append(got, line)
+		case <-time.After(embeddedtest.Patience):
+			t.Fatalf("the service printed only %q", got)
+		}
+	}
+	if slices.Sort(got); !slices.Equal(got, want) {
+		t.Errorf("the service printed %q", got)
+	}
+
+	for path, text := range map[string]string{
+		"/livez": "ok", "/readyz": "ok", "/status": `"rebalances":[{`, "/metrics": "rebalances_total{",
+	} {
+		embeddedtest.Eventually(t, path+" with "+text, func() bool {
+			body, ok := get("http://" + listener.Addr().String() + path)
+			return ok && strings.Contains(body, text)
+		})
+	}
+	interrupt()
+	if err := <-result; err != nil || len(out) > 0 {
+		t.Errorf("serve returned %v after %d more lines", err, len(out))
+	}
+
+	retried, dead := lastRecord(t, brokers, retryTopic), lastRecord(t, brokers, deadTopic)
+	if waited := dead.Timestamp().Sub(retried.Timestamp()); waited < delay {
+		t.Errorf("the order waited for %v in the retry topic, want %v", waited, delay)
+	}
+	if h := dead.Headers(); len(h) != 2 || string(h[0].Value) != "orders-0@2: payment declined" {
+		t.Errorf("the dead letter has the headers %v", h)
+	}
+}
+
+func lastRecord(t *testing.T, brokers []string, topic string) (last *consumer.Message) {
+	t.Helper()
+	r, err := consumer.NewReader(consumer.ReaderConfig{
+		Brokers: brokers, Ranges: []consumer.Range{{Topic: topic, To: consumer.End{To: consumer.ToNow}}},
+	})
+	if err == nil {
+		err = r.Run(t.Context(), func(_ context.Context, m *consumer.Message) error { last = m; return nil })
+	}
+	if err != nil || last == nil {
+		t.Fatalf("no record in %s: %v", topic, err)
+	}
+	return last
+}
+
+func TestPageShowsThisProgram(t *testing.T) {
+	source := strings.Join(strings.Fields(readFile(t, "main.go")+readFile(t, "retry.go")), " ")
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(readFile(t, "../../docs/kubernetes.md"), -1)
+	if len(blocks) == 0 {
+		t.Fatal("the page has no code")
+	}
+	for _, block := range blocks {
+		for part := range strings.SplitSeq(block[1], "// ...") {
+			if !strings.Contains(source, strings.Join(strings.Fields(part), " ")) {
+				t.Errorf("the program lacks the page's code:\n%s", part)
+			}
+		}
+	}
+}
