@@ -13,13 +13,16 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// consumeProcess runs assignctl consume as a process, until it has partitions.
-// The channel is closed when the process has ended.
+// whileParentLives is a hook that ends only with the process that runs it.
+const whileParentLives = "while kill -0 $PPID; do sleep 0.1; done"
+
+// consumeProcess runs assignctl consume as a process, and returns what it prints
+// on both streams. The channel is closed when the process has ended.
 func consumeProcess(t *testing.T, c *embedded.Cluster, more ...string) (*exec.Cmd, *printed, <-chan struct{}) {
 	t.Helper()
 	args := strings.Fields("consume --group g --topics orders --heartbeat 50ms --brokers " + c.Addrs()[0])
 	cmd, out := exec.CommandContext(t.Context(), "assignctl", append(args, more...)...), &printed{}
-	cmd.Stdout = out
+	cmd.Stdout, cmd.Stderr = out, out
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +32,6 @@ func consumeProcess(t *testing.T, c *embedded.Cluster, more ...string) (*exec.Cm
 		close(ended)
 	}()
 	t.Cleanup(func() { <-ended })
-	out.await(t, "assign +")
 	return cmd, out, ended
 }
 
@@ -41,6 +43,7 @@ func (p *printed) await(t *testing.T, text string) {
 func TestConsumeHandsOverOnSignal(t *testing.T) {
 	c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1})
 	cmd, out, ended := consumeProcess(t, c, "--explain", "orders:0")
+	out.await(t, "assign +")
 	next, _ := member(t, c, "")
 	out.await(t, "generation 2")
 	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
@@ -56,7 +59,8 @@ func TestConsumeHandsOverOnSignal(t *testing.T) {
 
 func TestConsumeEndsOnSecondSignal(t *testing.T) {
 	c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1})
-	cmd, out, ended := consumeProcess(t, c, "--on-revoke", "while kill -0 $PPID; do sleep 0.1; done")
+	cmd, out, ended := consumeProcess(t, c, "--on-revoke", whileParentLives)
+	out.await(t, "assign +")
 	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
@@ -73,4 +77,41 @@ func TestConsumeEndsOnSecondSignal(t *testing.T) {
 			return
 		}
 	}
+}
+
+func TestConsumeOnPrepare(t *testing.T) {
+	// join adds a member with a hook to a group whose only member has two partitions.
+	join := func(t *testing.T, args ...string) (cmd *exec.Cmd, owner, out *printed) {
+		t.Parallel()
+		c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 2})
+		owner, _ = member(t, c, "")
+		owner.await(t, "assign +")
+		cmd, out, _ = consumeProcess(t, c, args...)
+		out.await(t, "  prepare orders:")
+		return cmd, owner, out
+	}
+	t.Run("the partition moves when the command ends", func(t *testing.T) {
+		_, _, out := join(t, "--on-prepare", "cat", "--on-discard", "cat")
+		out.await(t, "assign +orders:")
+		before, _, _ := strings.Cut(out.String(), "assign +")
+		if !strings.Contains(before, `{"event":"prepare","group":"g",`) || strings.Contains(before, "discard") {
+			t.Errorf("printed:\n%s", out)
+		}
+	})
+	t.Run("timeout", func(t *testing.T) {
+		_, _, out := join(t, "--on-prepare", whileParentLives, "--prepare-timeout", "1s")
+		out.await(t, "error  --on-prepare: OnPrepare exceeded PrepareTimeout, 1s")
+		out.await(t, "assign +orders:")
+	})
+	t.Run("called off", func(t *testing.T) {
+		cmd, owner, out := join(t, "--on-prepare", whileParentLives, "--on-discard", "cat")
+		if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
+			t.Fatal(err)
+		}
+		out.await(t, "  discard orders:")
+		out.await(t, `{"event":"discard","group":"g",`)
+		if strings.Contains(owner.String(), "revoke") || strings.Contains(out.String(), "error") {
+			t.Errorf("the owner printed:\n%s\nand the new member:\n%s", owner, out)
+		}
+	})
 }

@@ -43,6 +43,9 @@ type options struct {
 	onRevoke   string
 	onLost     string
 	noRecords  bool
+
+	onPrepare, onDiscard string
+	prepareTimeout       time.Duration
 }
 
 // How offsets are committed.
@@ -68,6 +71,11 @@ records, the member hands its partitions over, leaves the group and exits with
 command receives the partitions as JSON on standard input, and its output goes
 to standard error. For example, --on-revoke 'sleep 3' imitates a member that
 revokes slowly. The shell command does not inherit $ASSIGNKIT_SASL_PASSWORD.
+
+--on-prepare warms up for a partition that is to move here, while its owner
+keeps consuming. It runs once for each partition, several at a time, and the
+partition moves when it ends. If the move is called off, the command is killed
+and --on-discard runs. A partition without an owner is assigned unprepared.
 
 After each rebalance, --explain prints why a partition went to its owner. Only
 the group leader knows the reason, so other members print the leader's ID
@@ -126,6 +134,11 @@ version stays in use.`,
 	f.StringVar(&o.onAssign, "on-assign", "", "run `CMD` when partitions are assigned, before consuming from them")
 	f.StringVar(&o.onRevoke, "on-revoke", "", "run `CMD` when partitions are revoked, before another member gets them")
 	f.StringVar(&o.onLost, "on-lost", "", "run `CMD` when partitions are lost")
+	f.StringVar(&o.onPrepare, "on-prepare", "",
+		"run `CMD` before a partition moves here, while its owner keeps consuming")
+	f.StringVar(&o.onDiscard, "on-discard", "", "with --on-prepare: run `CMD` when a partition will not come after all")
+	f.DurationVar(&o.prepareTimeout, "prepare-timeout", 0,
+		"how long --on-prepare may run before it is killed and the partition moves (default 2m)")
 	f.StringVar(&o.static, "static", "", "join as a static member with this instance `ID` (default "+
 		"$ASSIGNKIT_INSTANCE_ID)")
 	f.StringVar(&o.rack, "rack", "", "the member's `RACK` (default $ASSIGNKIT_RACK)")
@@ -170,5 +183,5 @@ func (o *options) check() error {
 	if _, err := start(o.from, time.Now()); err != nil {
 		return cmdutil.Usage("--from %s: %w", o.from, err)
 	}
-	return nil
+	return o.checkPrepare()
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
@@ -22,6 +23,26 @@ const secret = "ASSIGNKIT_SASL_"
 type hook struct {
 	flag, command string
 	errors        io.Writer // takes what it prints
+}
+
+// shared returns a writer that several hooks can use at once. A file is passed
+// on as it is, so that commands see the terminal.
+func shared(w io.Writer) io.Writer {
+	if _, ok := w.(*os.File); ok {
+		return w
+	}
+	return &lockedWriter{w: w}
+}
+
+type lockedWriter struct {
+	mu sync.Mutex
+	w  io.Writer
+}
+
+func (l *lockedWriter) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.w.Write(p)
 }
 
 // notice is what a hook reads.

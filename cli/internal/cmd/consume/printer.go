@@ -19,7 +19,7 @@ import (
 
 // A line is one JSON object of the output.
 type line struct {
-	Event string `json:"event"` // assign, revoke, lost, record, end, explain, error
+	Event string `json:"event"` // assign, revoke, lost, prepare, discard, record, end, explain, error
 	Time  string `json:"time"`
 
 	Member     string             `json:"member,omitempty"`
@@ -80,7 +80,7 @@ func (p *printer) event(what string, e *callbacks.Event, list []strategy.TopicPa
 		return p.print(&line{Event: what, Member: e.Member, Generation: &e.Generation, Partitions: byTopic(list), Current: byTopic(e.Current), Reason: reason})
 	}
 	sign := map[string]string{"assign": "+", "revoke": "-", "lost": "-"}[what]
-	text := fmt.Sprintf("%s  %-7s%s", p.now().Format("15:04:05.000"), what, output.Partitions(sign, list))
+	text := fmt.Sprintf("%s  %-6s %s", p.now().Format("15:04:05.000"), what, output.Partitions(sign, list))
 	if reason != "" {
 		text += "  (" + reason + ")"
 	}

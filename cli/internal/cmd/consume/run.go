@@ -31,6 +31,7 @@ func run(ctx context.Context, o *options) error {
 	}
 	defer func() { _ = client.Close() }() // the consumer has connections of its own
 	s := &session{options: o, printer: printer{out: o.io.Out, json: o.format == output.JSON, now: time.Now}}
+	s.hookOutput = shared(o.io.Err)
 	if !o.explain.none() {
 		s.asked = make(chan *consumer.RebalanceEnded, maxAsked)
 	}
@@ -63,6 +64,8 @@ type session struct {
 	asked    chan *consumer.RebalanceEnded // are to be explained; nil: none
 	records  atomic.Int64
 	failure  atomic.Pointer[error] // of writing
+
+	hookOutput io.Writer
 }
 
 func (s *session) close() {
@@ -80,7 +83,8 @@ func (s *session) config(client *connect.Client) (*consumer.Config, error) {
 	conf := *client.Config()
 	cfg := &consumer.Config{
 		Brokers: client.Addrs(), Group: o.group, Topics: o.topics, Pattern: consumer.Pattern{Match: o.patterns, Exclude: o.exclude},
-		Callbacks: s, Sarama: &conf, SessionTimeout: o.session, HeartbeatInterval: o.heartbeat, Start: from, CloseTimeout: leaving,
+		Callbacks: s.callbacks(), PrepareTimeout: o.prepareTimeout, Sarama: &conf,
+		SessionTimeout: o.session, HeartbeatInterval: o.heartbeat, Start: from, CloseTimeout: leaving,
 		// What a handler fails with has ended the run already: until it stops, the record is kept back.
 		Failure:  consumer.FailurePolicy{Retries: -1, Backoff: time.Millisecond, MaxBackoff: time.Second},
 		Observer: consumer.ObserverFunc(s.observe), Logger: slog.New(slog.DiscardHandler),
@@ -98,6 +102,10 @@ func (s *session) config(client *connect.Client) (*consumer.Config, error) {
 			return nil, err
 		}
 		s.closers = append(s.closers, closer{a})
+		if o.onPrepare != "" && strategy.ProtocolOf(a) != strategy.ProtocolCooperative {
+			return nil, cmdutil.Usage("--on-prepare requires cooperative strategies, such as 'sticky?cooperative'; "+
+				"%s is eager", spec)
+		}
 		cfg.Assignors = append(cfg.Assignors, specified{a, spec})
 	}
 	if o.trace != "" {
@@ -212,7 +220,7 @@ func (s *session) Lost(ctx context.Context, l *callbacks.Loss) error {
 }
 
 func (s *session) hook(flag, command string) *hook {
-	return &hook{flag: flag, command: command, errors: s.options.io.Err}
+	return &hook{flag: flag, command: command, errors: s.hookOutput}
 }
 
 // observe prints what went wrong. Callbacks and records print themselves.
