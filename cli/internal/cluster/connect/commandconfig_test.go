@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
@@ -122,12 +123,18 @@ func TestCommandConfigAdvice(t *testing.T) {
 		{open, "security.protocol=SASL_SSL\n" + login + "\n" + options, "", "backslash"},
 	} {
 		file := write(t, "client.properties", test.text)
-		args := append(strings.Fields(test.flags), "--timeout", "1s", "--brokers", test.addr, "--command-config", file)
-		_, warnings, err := dial(t, t.Context(), args...)
-		got := fmt.Sprint(warnings, err)
-		flags := strings.Contains(got, "--tls") || strings.Contains(got, "--sasl")
-		if !strings.Contains(got, test.want) || flags != (test.flags != "") || strings.Contains(got, "secret1") {
-			t.Errorf("%q: got %s, want %s", test.text, got, test.want)
-		}
+		args := append(strings.Fields(test.flags), "--brokers", test.addr, "--command-config", file)
+		embeddedtest.WithTimeout(t, func(timeout time.Duration) error {
+			_, warnings, err := dial(t, t.Context(), append(args, "--timeout", timeout.String())...)
+			got := fmt.Sprint(warnings, err)
+			if strings.Contains(got, "secret1") {
+				t.Errorf("the password is in %s", got)
+			}
+			flags := strings.Contains(got, "--tls") || strings.Contains(got, "--sasl")
+			if !strings.Contains(got, test.want) || flags != (test.flags != "") {
+				return fmt.Errorf("%q: got %s, want %s", test.text, got, test.want)
+			}
+			return nil
+		})
 	}
 }

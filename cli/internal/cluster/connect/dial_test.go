@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -111,12 +112,12 @@ func TestDialErrors(t *testing.T) {
 		"nobody there": {embeddedtest.Nobody(t), nil, ErrUnreachable, "cannot be reached: connection refused"},
 		// The resolver rejects this name without asking a DNS server.
 		"unknown host": {"no..such:9092", nil, ErrUnreachable, "cannot be resolved: "},
-		"hangs": {listen(t, hang), []string{"--timeout", "300ms"}, ErrSilent, "accepted the connection but " +
-			"did not respond within 300ms (--timeout); check that it is a Kafka broker; if it uses TLS, add --tls"},
-		"hangs with TLS": {listen(t, hang), []string{"--timeout", "300ms", "--tls"}, ErrSilent,
-			"did not complete the TLS handshake within 300ms"},
-		"hangs after TLS": {tlsListen(t, good, hang), []string{"--timeout", "500ms", "--tls-ca", ca.File}, ErrSilent,
-			"did not respond within 500ms (--timeout); check that it is a Kafka broker"},
+		"hangs": {listen(t, hang), nil, ErrSilent, "accepted the connection but " +
+			"did not respond within TIMEOUT (--timeout); check that it is a Kafka broker; if it uses TLS, add --tls"},
+		"hangs with TLS": {listen(t, hang), []string{"--tls"}, ErrSilent,
+			"did not complete the TLS handshake within TIMEOUT"},
+		"hangs after TLS": {tlsListen(t, good, hang), []string{"--tls-ca", ca.File}, ErrSilent,
+			"did not respond within TIMEOUT (--timeout); check that it is a Kafka broker"},
 		"HTTP": {listen(t, say("HTTP/1.1 400 Bad Request\r\n\r\n")), nil, ErrNotKafka,
 			"is an HTTP server, not a Kafka broker"},
 		"HTTP, with TLS": {listen(t, say("HTTP/1.0 400 Bad Request\r\n\r\n")), []string{"--tls"}, ErrNotKafka,
@@ -135,7 +136,7 @@ func TestDialErrors(t *testing.T) {
 			"closed the connection during the TLS handshake"},
 		"needs TLS":      {fake(t, kfake.TLS(good)), nil, ErrWantsTLS, "expects TLS: add --tls"},
 		"closes, is TLS": {quietTLS(t, good), nil, ErrWantsTLS, "expects TLS: add --tls"},
-		"has no TLS": {plainOnly(t, hang), []string{"--tls", "--timeout", "1s"}, ErrNoTLS,
+		"has no TLS": {plainOnly(t, hang), []string{"--tls"}, ErrNoTLS,
 			"does not use TLS: remove --tls"},
 		"unknown CA": {fake(t, kfake.TLS(good)), []string{"--tls"}, ErrCertificate,
 			`signed by "CN=test authority", which is not a trusted CA: give the CA certificate with --tls-ca`},
@@ -168,27 +169,28 @@ func TestDialErrors(t *testing.T) {
 			ErrCredentials, `rejected SASL authentication of "alice" with SCRAM-SHA-512: `},
 		"wrong SCRAM user": {fake(t, users...), []string{"--sasl", "SCRAM-SHA-256", "--sasl-user", "bob",
 			"--sasl-password-file", password}, ErrCredentials, `rejected SASL authentication of "bob"`},
-		"hangs at metadata": {silentMetadata(t), []string{"--timeout", "400ms"}, ErrSilent,
-			"did not respond within 400ms"},
+		"hangs at metadata": {silentMetadata(t), nil, ErrSilent,
+			"did not respond within TIMEOUT"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			start := time.Now()
-			_, _, err := dial(t, t.Context(), append([]string{"--brokers", test.addr, "--timeout", "5s"}, test.args...)...)
-			if !errors.Is(err, test.kind) {
-				t.Errorf("is not %v: %v", test.kind, err)
-			}
-			if err == nil || !strings.Contains(err.Error(), test.says) || !strings.Contains(err.Error(), "the broker at "+test.addr) {
-				t.Errorf("says\n  %v, wanted\n  %s", err, test.says)
-			}
-			if err != nil && strings.Contains(err.Error(), "wr0ng-pw") {
-				t.Errorf("there is the password in %v", err)
-			}
-			if errors.Is(err, context.Canceled) {
-				t.Errorf("looks like an interrupt: %v", err)
-			}
-			t.Logf("%v %v", time.Since(start).Round(time.Millisecond), err)
+			embeddedtest.WithTimeout(t, func(timeout time.Duration) error {
+				args := append([]string{"--brokers", test.addr, "--timeout", timeout.String()}, test.args...)
+				_, _, err := dial(t, t.Context(), args...)
+				got, want := fmt.Sprint(err), strings.ReplaceAll(test.says, "TIMEOUT", timeout.String())
+				if strings.Contains(got, "wr0ng-pw") {
+					t.Errorf("there is the password in %v", err)
+				}
+				if errors.Is(err, context.Canceled) {
+					t.Errorf("looks like an interrupt: %v", err)
+				}
+				named := strings.Contains(got, "the broker at "+test.addr)
+				if !errors.Is(err, test.kind) || !strings.Contains(got, want) || !named {
+					return fmt.Errorf("got %q, want %w with %q", got, test.kind, want)
+				}
+				return nil
+			})
 		})
 	}
 }
@@ -276,14 +278,14 @@ func TestMissingSASLIsNotBlamedOnTLS(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			_, _, err := dial(t, t.Context(), "--brokers", addr, "--timeout", "2s")
-			if err == nil {
-				t.Fatal("connected")
-			}
-			text := strings.ToLower(err.Error())
-			if !strings.Contains(text, "add --sasl") || strings.Contains(text, "tls") {
-				t.Errorf("got %q, want advice on SASL and none on TLS", err)
-			}
+			embeddedtest.WithTimeout(t, func(timeout time.Duration) error {
+				_, _, err := dial(t, t.Context(), "--brokers", addr, "--timeout", timeout.String())
+				text := strings.ToLower(fmt.Sprint(err))
+				if !strings.Contains(text, "add --sasl") || strings.Contains(text, "tls") {
+					return fmt.Errorf("got %q, want advice on SASL and none on TLS", text)
+				}
+				return nil
+			})
 		})
 	}
 }
@@ -405,16 +407,21 @@ func TestDialEmbedded(t *testing.T) {
 func TestDialNoneOfSeveral(t *testing.T) {
 	t.Parallel()
 	first, second, third := embeddedtest.Nobody(t), listen(t, say("HTTP/1.1 400\r\n")), listen(t, hang)
-	_, _, err := dial(t, t.Context(), "--brokers", first+","+second+","+third, "--timeout", "700ms")
-	var e *Error
-	if !errors.As(err, &e) || !errors.Is(err, ErrUnreachable) || !errors.Is(err, ErrNotKafka) || !errors.Is(err, ErrSilent) {
-		t.Fatal(err)
-	}
-	lines := strings.Split(err.Error(), "\n")
-	if len(lines) != 4 || lines[0] != "cannot connect to any of the 3 brokers:" || !strings.Contains(lines[1], first) ||
-		!strings.Contains(lines[2], second) || !strings.Contains(lines[3], third) {
-		t.Error(err)
-	}
+	embeddedtest.WithTimeout(t, func(timeout time.Duration) error {
+		_, _, err := dial(t, t.Context(), "--brokers", first+","+second+","+third, "--timeout", timeout.String())
+		var e *Error
+		if !errors.As(err, &e) || !errors.Is(err, ErrUnreachable) || !errors.Is(err, ErrNotKafka) ||
+			!errors.Is(err, ErrSilent) {
+			return fmt.Errorf("not all causes are in %w", err)
+		}
+		lines := strings.Split(err.Error(), "\n")
+		if len(lines) != 4 || lines[0] != "cannot connect to any of the 3 brokers:" ||
+			!strings.Contains(lines[1], first) || !strings.Contains(lines[2], second) ||
+			!strings.Contains(lines[3], third) {
+			return err
+		}
+		return nil
+	})
 }
 
 // A login that is refused is not tried at all brokers.

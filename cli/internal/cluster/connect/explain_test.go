@@ -7,10 +7,13 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // What a cluster refuses is said as the ACL that is missing.
@@ -77,24 +80,31 @@ func TestExplainSilent(t *testing.T) {
 		_, err := c.Brokers()[0].ListGroups(&sarama.ListGroupsRequest{})
 		return c.Explain(err)
 	}
-	open := func(timeout string) *Client {
-		c, _, err := dial(t, t.Context(), "--brokers", addr, "--timeout", timeout)
+	open := func(timeout time.Duration) (*Client, error) {
+		c, _, err := dial(t, t.Context(), "--brokers", addr, "--timeout", timeout.String())
+		if err == nil {
+			err = c.Brokers()[0].Open(c.Config())
+		}
+		if err == nil {
+			_, err = c.Brokers()[0].Connected()
+		}
+		return c, err
+	}
+	long, err := open(time.Minute)
+	if err != nil {
+		t.Fatal(err)
+	}
+	embeddedtest.WithTimeout(t, func(timeout time.Duration) error {
+		short, err := open(timeout)
 		if err != nil {
-			t.Fatal(err)
+			return err
 		}
-		if err := c.Brokers()[0].Open(c.Config()); err != nil {
-			t.Fatal(err)
+		want := fmt.Sprint(addr, " did not respond within ", timeout)
+		if err := ask(short); !errors.Is(err, ErrSilent) || !strings.Contains(err.Error(), want) {
+			return fmt.Errorf("got %w, want %q", err, want)
 		}
-		if _, err := c.Brokers()[0].Connected(); err != nil {
-			t.Fatal(err)
-		}
-		return c
-	}
-	short, long := open("300ms"), open("1m")
-	if err := ask(short); !errors.Is(err, ErrSilent) ||
-		!strings.Contains(err.Error(), addr+" did not respond within 300ms") {
-		t.Error(err)
-	}
+		return nil
+	})
 	go long.Cut()
 	if err := ask(long); err == nil {
 		t.Error("was answered")

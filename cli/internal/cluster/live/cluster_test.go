@@ -47,6 +47,15 @@ func dial(t *testing.T, c *embedded.Cluster, flags ...string) *connect.Client {
 
 func dialAddrs(t *testing.T, addrs []string, flags ...string) *connect.Client {
 	t.Helper()
+	client, err := tryDial(t, addrs, flags...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return client
+}
+
+func tryDial(t *testing.T, addrs []string, flags ...string) (*connect.Client, error) {
+	t.Helper()
 	var o connect.Options
 	cmd := &cobra.Command{}
 	connect.AddFlags(cmd, &o)
@@ -54,11 +63,10 @@ func dialAddrs(t *testing.T, addrs []string, flags ...string) *connect.Client {
 		t.Fatal(err)
 	}
 	client, err := o.Dial(t.Context(), nil)
-	if err != nil {
-		t.Fatal(err)
+	if err == nil {
+		t.Cleanup(func() { client.Close() })
 	}
-	t.Cleanup(func() { client.Close() })
-	return client
+	return client, err
 }
 
 func read(t *testing.T, client *connect.Client, name string) *live.Group {

@@ -308,17 +308,19 @@ func TestRebalance(t *testing.T) {
 // A coordinator that does not answer is not waited for longer than the client's timeout, and less when the context ends.
 func TestHangingCoordinator(t *testing.T) {
 	c, _ := sample(t)
-	client := dial(t, c, "--timeout", "300ms")
 	other := dial(t, c)
 	c.Fake().ControlKey(int16(kmsg.DescribeGroups), func(kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
 		return nil, nil, true // no answer, ever
 	})
+	embeddedtest.WithTimeout(t, func(timeout time.Duration) error {
+		err := readWithin(t, c, timeout)
+		if !errors.Is(err, connect.ErrSilent) || !strings.Contains(err.Error(), fmt.Sprint("respond within ", timeout)) {
+			return fmt.Errorf("Read returned %w", err)
+		}
+		return nil
+	})
 	began := time.Now()
-	_, err := live.Read(t.Context(), client, "billing", live.Options{})
-	if !errors.Is(err, connect.ErrSilent) || !strings.Contains(err.Error(), "did not respond within 300ms") {
-		t.Error(err)
-	}
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	if _, err := live.Read(ctx, other, "billing", live.Options{}); !errors.Is(err, context.DeadlineExceeded) {
@@ -333,20 +335,32 @@ func TestHangingCoordinator(t *testing.T) {
 func TestThrottled(t *testing.T) {
 	embeddedtest.Leave(t)
 	c, _ := sample(t)
-	client := dial(t, c, "--timeout", "300ms")
 	c.Fake().ControlKey(int16(kmsg.DescribeGroups), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		resp := r.ResponseKind().(*kmsg.DescribeGroupsResponse)
 		resp.ThrottleMillis = 3_600_000
+		c.Fake().KeepControl()
 		g := kmsg.NewDescribeGroupsResponseGroup()
 		g.Group, g.State, g.ProtocolType = "billing", "Empty", "consumer"
 		resp.Groups = append(resp.Groups, g)
 		return resp, nil, true
 	})
-	_, err := live.Read(t.Context(), client, "billing", live.Options{})
-	if err == nil || !strings.Contains(err.Error(),
-		c.Addrs()[0]+" is throttling requests for more than 900ms (--timeout); check its quotas") {
-		t.Error(err)
+	embeddedtest.WithTimeout(t, func(timeout time.Duration) error {
+		want := fmt.Sprintf("%s is throttling requests for more than %v (--timeout); check its quotas",
+			c.Addrs()[0], 3*timeout)
+		if err := readWithin(t, c, timeout); !strings.Contains(fmt.Sprint(err), want) {
+			return fmt.Errorf("Read returned %w", err)
+		}
+		return nil
+	})
+}
+
+// readWithin reads the group "billing" with a client that has the timeout.
+func readWithin(t *testing.T, c *embedded.Cluster, timeout time.Duration) error {
+	client, err := tryDial(t, c.Addrs(), "--timeout", timeout.String())
+	if err == nil {
+		_, err = live.Read(t.Context(), client, "billing", live.Options{})
 	}
+	return err
 }
 
 // An error about an answer that cannot be read, or does not come, says whose it is.
