@@ -11,6 +11,7 @@ import (
 type application struct {
 	stateful bool
 	warmUp   time.Duration // to load state; partitions load concurrently
+	work     func()        // if set, handlers call it, on workerCount workers
 	signals  bool          // it shuts down when a context ends
 }
 
@@ -27,6 +28,8 @@ var applicationScenarios = []scenario{
 		name: "signal", title: "one of three members ends by its context", play: signalled,
 		targets: []target{movesInTime, allOnce},
 	}),
+	compared(2, 22*time.Second, workers("workers", "even keys", 0, workersBusy)),
+	compared(2, 22*time.Second, workers("workers-zipf", "Zipf keys", 1)),
 }
 
 // compared gives assignkit and franz-go the same number of runs.

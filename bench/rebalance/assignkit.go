@@ -29,6 +29,9 @@ func startAssignkit(_ context.Context, m *member) (running, error) {
 	if m.stateful {
 		conf.Callbacks = callbacks.Chain(assignkitState(m.warmUp), conf.Callbacks)
 	}
+	if m.work != nil {
+		conf.Workers = workerCount
+	}
 	if m.Sentinel {
 		conf.Sentinel = &sentinel.Sentinel{}
 	}
@@ -61,6 +64,9 @@ func startAssignkit(_ context.Context, m *member) (running, error) {
 
 func assignkitHandler(c *consumer.Consumer, m *member) consumer.Handler {
 	return func(ctx context.Context, r *consumer.Message) error {
+		if m.work != nil {
+			m.work()
+		}
 		m.deliver(r.Partition, r.Offset)
 		switch {
 		case m.commits == commitAsync:

@@ -24,7 +24,7 @@ func franzClient() client {
 }
 
 func startFranz(_ context.Context, m *member) (running, error) {
-	f := &franzMember{member: m, workers: map[int32]*franzWorker{}}
+	f := &franzMember{member: m, workers: map[int32]*franzWorker{}, slots: make(chan struct{}, workerCount)}
 	opts := []kgo.Opt{
 		kgo.SeedBrokers(m.brokers...), kgo.ConsumerGroup(m.group), kgo.ConsumeTopics(m.topic),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.Balancers(kgo.CooperativeStickyBalancer()),
@@ -57,6 +57,7 @@ func startFranz(_ context.Context, m *member) (running, error) {
 type franzMember struct {
 	*member
 	client *kgo.Client
+	slots  chan struct{} // one for each running handler of a worker pool
 
 	mu      sync.Mutex
 	workers map[int32]*franzWorker
@@ -103,11 +104,15 @@ func (f *franzMember) assigned(_ context.Context, _ *kgo.Client, added map[strin
 	for _, p := range added[f.topic] {
 		w := &franzWorker{batches: make(chan []*kgo.Record, franzAhead), quit: make(chan struct{}), done: make(chan struct{})}
 		f.workers[p] = w
-		go f.work(w)
+		if f.work != nil {
+			go f.dispatch(w)
+		} else {
+			go f.consume(w)
+		}
 	}
 }
 
-func (f *franzMember) work(w *franzWorker) {
+func (f *franzMember) consume(w *franzWorker) {
 	defer close(w.done)
 	for {
 		select {

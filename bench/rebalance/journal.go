@@ -180,6 +180,13 @@ func (j *journal) positions() []int64 {
 	return next
 }
 
+// delivered counts the deliveries to members.
+func (j *journal) delivered() int {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return len(j.deliveries)
+}
+
 // counters are the numbers in a journal at one time.
 type counters struct {
 	callbacks, sent, answered int

@@ -115,7 +115,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	f.BoolVar(&o.quick, "quick", false, "one run, few records, fast heartbeats, and unless told otherwise assignkit only, on one broker, without "+strings.Join(tooLong, " and ")+": a minute, to see that everything works")
 	f.IntVar(&o.settings.Overload, "overload", 8, "`number` of busy threads per core in scenario crowd")
 	f.BoolVar(&o.json, "json", false, "print JSON instead of tables")
-	f.BoolVar(&o.summary, "summary", false, "print only ratios of joins, leaves and throughput, as Markdown")
+	f.BoolVar(&o.summary, "summary", false, "print only the headline ratios, as Markdown")
 	f.StringVar(&o.markdown, "markdown", "", "also write a page of Markdown to this `file`")
 	f.StringVar(&o.chart, "chart", "", "also draw how long partitions are silent in joins, as SVG, to this `file`")
 	f.BoolVar(&o.check, "check", false, "exit with 1 if a target is missed")

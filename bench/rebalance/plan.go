@@ -33,7 +33,10 @@ const (
 )
 
 // tooLong lists what -quick leaves out.
-var tooLong = []string{"rolling", failoverName, patternName, "crash", "crash-500ms", "crash-sentinel", "crash-sentinel-500ms"}
+var tooLong = []string{
+	"rolling", failoverName, patternName, "crash", "crash-500ms", "crash-sentinel", "crash-sentinel-500ms",
+	"crowd", "warm-2s", "warm-30s", "signal", "workers", "workers-zipf",
+}
 
 // repeats is how often to do what is done so many times unless told otherwise.
 func (o *options) repeats(usual int) int {
@@ -103,7 +106,7 @@ func (m *measuring) plan() ([]leg, error) {
 
 // planScenario is nil if there is no client for it.
 func (m *measuring) planScenario(sc *scenario, brokers int) *leg {
-	if o := m.options; sc.application && (brokers > 1 && o.brokers == "" || o.quick && o.scenario.String() == "") {
+	if sc.application && brokers > 1 && m.options.brokers == "" {
 		return nil
 	}
 	list := slices.DeleteFunc(slices.Clone(m.clients), func(c client) bool { return !sc.fits(c.name) || !m.options.on(brokers, c.name) })

@@ -56,6 +56,9 @@ func (r *Report) scenarioTable(sc *scenario, brokers int) table {
 	if sc.apart != "" {
 		t.head = slices.Insert(t.head, 4, sc.apart+", ms")
 	}
+	if sc.pool {
+		t.head = append(t.head, poolHead...)
+	}
 	for i := range r.Rows {
 		row := &r.Rows[i]
 		if row.Scenario != sc.name || row.Brokers != brokers {
@@ -64,11 +67,18 @@ func (r *Report) scenarioTable(sc *scenario, brokers int) table {
 		cells := append([]string{row.Client, strconv.Itoa(len(row.Runs))}, slices.Repeat([]string{none}, len(t.head)-2)...)
 		if len(row.Runs) > 0 {
 			copy(cells[2:], row.scenarioCells(sc.apart != ""))
+			if sc.pool {
+				copy(cells[len(cells)-len(poolHead):], row.poolCells())
+			}
 		}
 		t.add(cells, row.Client, row.Problem)
 	}
 	if sc.name == "slow" {
 		t.note = fmt.Sprintf("The slow one takes %v. Partitions that move away from it are not in \"move\".", r.Settings.Slow)
+	}
+	if sc.adapt != nil {
+		s := sc.adapt(r.Settings)
+		t.note = fmt.Sprintf("%d partitions, a record each %v.", s.Partitions, s.Every)
 	}
 	if sc.beside {
 		t.note = "Partitions that move away from members of Java's are not in \"move\"."

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -27,25 +28,38 @@ func startProducer(brokers []string, topic string, s settings) (*producer, error
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	p := &producer{client: client, end: cancel, done: make(chan struct{}), produced: make([]int64, s.Partitions)}
-	go p.run(ctx, topic, s.Every)
+	go p.run(ctx, topic, s)
 	return p, nil
 }
 
-func (p *producer) run(ctx context.Context, topic string, every time.Duration) {
+func (p *producer) run(ctx context.Context, topic string, s settings) {
 	defer close(p.done)
-	ticks := time.NewTicker(every)
+	ticks := time.NewTicker(s.Every)
 	defer ticks.Stop()
-	for sequence := 0; ; sequence++ {
-		select {
-		case <-ctx.Done():
-			return
-		case now := <-ticks.C:
-			value := fmt.Appendf(nil, "%d %s", sequence, now.Format(time.RFC3339Nano))
-			for n := range p.produced {
-				p.client.Produce(context.Background(), &kgo.Record{Topic: topic, Partition: int32(n), Value: value}, p.acknowledged)
+	for offset := int64(0); ctx.Err() == nil; offset++ {
+		if offset >= s.backlog {
+			select {
+			case <-ctx.Done():
+				return
+			case <-ticks.C:
 			}
 		}
+		value := fmt.Appendf(nil, "%d %s", offset, time.Now().Format(time.RFC3339Nano))
+		for n := range s.Partitions {
+			r := &kgo.Record{Topic: topic, Partition: n, Value: value}
+			if s.keys != nil {
+				r.Key = fmt.Append(nil, s.keys.at(n, offset))
+			}
+			p.client.Produce(context.Background(), r, p.acknowledged)
+		}
 	}
+}
+
+// fewest returns the number of records in the shortest partition.
+func (p *producer) fewest() int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Min(p.produced)
 }
 
 func (p *producer) acknowledged(r *kgo.Record, err error) {

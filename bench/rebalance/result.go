@@ -26,6 +26,7 @@ type Run struct {
 	Uncommitted int `json:"uncommitted"` // records whose offsets were not committed when all members had left
 
 	Coordinator *Failover `json:"coordinator,omitempty"` // where it was killed
+	Pool        *Pool     `json:"pool,omitempty"`
 }
 
 // A Failover is what members noticed of their coordinator's end, from then until they had settled.

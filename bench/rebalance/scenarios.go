@@ -22,8 +22,9 @@ type scenario struct {
 	apart        string // heads the column of partitions that come from members set apart: "from ..."
 
 	// An application scenario compares ours with franz-go only. It runs on one
-	// broker, and not with -quick, unless flags ask for it.
+	// broker unless -brokers is given.
 	application bool
+	pool        bool                    // its runs have a Pool
 	adapt       func(settings) settings // may be nil
 }
 

@@ -15,13 +15,17 @@ import (
 // settings are the same for all runs of a scenario.
 type settings struct {
 	Partitions int32         `json:"partitions"`
-	Every      time.Duration `json:"every"`              // between two records of a partition
-	Heartbeat  time.Duration `json:"heartbeat"`          // 0: clients' default, which is 3 s for those that have one
-	Slow       time.Duration `json:"slow,omitempty"`     // how long a slow revoke callback takes
-	Members    int           `json:"members,omitempty"`  // of a deploy
-	Overload   int           `json:"overload,omitempty"` // busy threads per core in crowd
-	Quiet      time.Duration `json:"quiet,omitempty"`    // how long a group has to stay as it is to count as settled. 0: longer than a heartbeat
-	Patience   time.Duration `json:"patience"`           // for a group to settle
+	Every      time.Duration `json:"every"`             // between two records of a partition
+	Heartbeat  time.Duration `json:"heartbeat"`         // 0: clients' default, which is 3 s for those that have one
+	Slow       time.Duration `json:"slow,omitempty"`    // how long a slow revoke callback takes
+	Members    int           `json:"members,omitempty"` // of a deploy
+	Quiet      time.Duration `json:"quiet,omitempty"`   // how long a group has to stay as it is to count as settled. 0: longer than a heartbeat
+	Patience   time.Duration `json:"patience"`          // for a group to settle
+
+	Overload int `json:"overload,omitempty"` // busy threads per core in crowd
+
+	backlog int64    // records of each partition that are produced at once
+	keys    keySpace // nil: records have no keys
 }
 
 // heartbeat is how often members hear of a rebalance.
@@ -65,6 +69,7 @@ type stage struct {
 	members    []*actor
 	windows    []window
 	generation int32 // when the first window began
+	pool       *Pool // nil without workers
 }
 
 // An actor is a member that runs.
@@ -281,6 +286,11 @@ func (g *stage) finish() (Run, error) {
 	inside, outside := byPartition(deliveries, g.settings.Partitions), byPartition(control, g.settings.Partitions)
 	for _, w := range g.windows {
 		r.add(w, inside, outside, g.roles)
+	}
+	if r.Pool = g.pool; r.Pool != nil {
+		for _, list := range inside {
+			r.Pool.Disordered += g.settings.keys.disordered(list)
+		}
 	}
 	return r, nil
 }

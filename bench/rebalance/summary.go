@@ -10,7 +10,7 @@ import (
 // writeSummary writes the figures that docs/benchmarks.md shows, as ratios. It
 // fails if a client did, so that a summary never leaves out a peer silently.
 func (r *Report) writeSummary(w io.Writer) error {
-	for _, t := range []table{r.pauseSummary(), r.costSummary()} {
+	for _, t := range []table{r.pauseSummary(), r.applicationSummary(), r.costSummary()} {
 		if len(t.problems) > 0 {
 			return fmt.Errorf("no summary: %s", strings.Join(t.problems, "; "))
 		}
@@ -61,6 +61,36 @@ func multiple(pauses, own []float64) string {
 		return none
 	}
 	return fmt.Sprintf("%.1f × (%.0f ms)", median(pauses)/median(own), median(pauses))
+}
+
+// applicationSummary has a row for each application scenario, with median pauses
+// of moved partitions. Scenarios with workers add rates and repeated records.
+func (r *Report) applicationSummary() table {
+	t := table{head: []string{"scenario", "figure", ours, "franz-go"}}
+	for _, sc := range applicationScenarios {
+		own, peer := r.find(sc.name, 1, ours), r.find(sc.name, 1, franzName)
+		for _, row := range []*Row{own, peer} {
+			if row.Problem != "" {
+				t.problems = append(t.problems, row.Client+" failed: "+row.Problem)
+			}
+		}
+		if len(own.Runs) == 0 || len(peer.Runs) == 0 {
+			continue
+		}
+		add := func(figure string, cell func(*Row) string) {
+			t.rows = append(t.rows, []string{sc.name, figure, cell(own), cell(peer)})
+		}
+		add("pause, moved", func(row *Row) string { return multiple(row.collect(ofMoved), own.collect(ofMoved)) })
+		if sc.pool {
+			add("share of the ideal rate", func(row *Row) string {
+				return fmt.Sprintf("%.2f (%.0f records/s)", median(row.each(ofShare)), median(row.each(ofRate)))
+			})
+			add("records repeated in a move", func(row *Row) string {
+				return fmt.Sprintf("%.0f", median(row.each(func(r *Run) float64 { return float64(r.Repeated) })))
+			})
+		}
+	}
+	return t
 }
 
 // costSummary has a row for each shape, with our CPU time relative to the peers'.

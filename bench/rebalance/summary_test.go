@@ -11,6 +11,8 @@ func TestSummary(t *testing.T) {
 			{Scenario: "join", Brokers: 1, Client: ours, Runs: []Run{{Moved: []float64{40}, Kept: []float64{50}}}},
 			{Scenario: "join", Brokers: 1, Client: "peer", Runs: []Run{{Moved: []float64{100}, Kept: []float64{25}}}},
 			{Scenario: "join", Brokers: 3, Client: "left out", Runs: []Run{{Moved: []float64{1}}}},
+			{Scenario: "workers", Brokers: 1, Client: ours, Runs: []Run{{Pool: &Pool{Rate: 90, Ideal: 100}}}},
+			{Scenario: "workers", Brokers: 1, Client: franzName, Runs: []Run{{Pool: &Pool{Rate: 80, Ideal: 100}}}},
 		},
 		Loads: []Load{{Client: recordReader, CPU: []float64{100}}, {Client: franzReader, CPU: []float64{400}}},
 	}
@@ -19,6 +21,7 @@ func TestSummary(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"| peer | 2.5 × (100 ms) | 0.5 × (25 ms) |",
+		"| workers | share of the ideal rate | 0.90 (90 records/s) | 0.80 (80 records/s) |",
 		"| 100 B, 8 partitions | 0.25 × | – | – |"} {
 		if !strings.Contains(b.String(), want) || strings.Contains(b.String(), "left out") {
 			t.Errorf("want %q, and only one broker:\n%s", want, &b)

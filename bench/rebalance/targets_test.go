@@ -36,6 +36,11 @@ func TestTargets(t *testing.T) {
 		{"not taken over", takenWithin(300), []Run{once(nil, nil, 25)}, missed, "nothing has moved"},
 		{"crash repeats", nothingLost, []Run{{Repeated: 400}}, reached, "0 lost, in 1 run"},
 		{"crash loses", nothingLost, []Run{{Lost: 1}}, missed, "1 lost"},
+		{"in time", movesInTime, []Run{once([]float64{125}, nil, 25)}, reached, "100 ms"},
+		{"late", movesInTime, []Run{once([]float64{30, 126}, nil, 25)}, missed, "101 ms"},
+		{"no peer", likeFranz("move", ofMoved, 0), []Run{once([]float64{30}, nil, 25)}, notMeasured, "franz-go"},
+		{"idle workers", workersBusy, []Run{{Pool: &Pool{Rate: 89, Ideal: 100}}}, missed, "0.89 ×"},
+		{"key order", inKeyOrder, []Run{{Pool: &Pool{Disordered: 2}}}, missed, "2, in 1 run"},
 		{"stay", staysFlow, []Run{{Excess: 20}, {Excess: -3}}, reached, "20 ms"},
 		{"stay long", staysFlow, []Run{{Excess: 21}, {Excess: -3}}, missed, "21 ms"},
 	} {

@@ -1,0 +1,96 @@
+package main
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// franzPending bounds a partition's unfinished records, as assignkit's default
+// does.
+const franzPending = 1000
+
+// dispatch is a hand-written worker pool for one partition. It handles records
+// in key order, and marks the first unfinished offset for commit. On revocation
+// it waits for the running handlers and starts no more.
+func (f *franzMember) dispatch(w *franzWorker) {
+	defer close(w.done)
+	queue := keyQueue{byKey: map[string][]*kgo.Record{}, finished: map[int64]bool{}}
+	results, running := make(chan *kgo.Record, workerCount), 0
+	finish := func(r *kgo.Record) {
+		running--
+		if last := queue.finish(r); last != nil {
+			f.client.MarkCommitRecords(last)
+		}
+	}
+	var fetched []*kgo.Record
+	for {
+		for ; len(fetched) > 0 && queue.unfinished() < franzPending; fetched = fetched[1:] {
+			queue.add(fetched[0])
+		}
+		batches, slots := w.batches, f.slots
+		if len(fetched) > 0 {
+			batches = nil
+		}
+		if len(queue.ready) == 0 {
+			slots = nil
+		}
+		select {
+		case fetched = <-batches:
+		case r := <-results:
+			finish(r)
+		case slots <- struct{}{}:
+			r := queue.ready[0]
+			queue.ready, running = queue.ready[1:], running+1
+			go func() {
+				f.work()
+				f.deliver(r.Partition, r.Offset)
+				<-f.slots
+				results <- r
+			}()
+		case <-w.quit:
+			for running > 0 {
+				finish(<-results)
+			}
+			return
+		}
+	}
+}
+
+// A keyQueue orders one partition's records by key.
+type keyQueue struct {
+	window   []*kgo.Record            // from the first unfinished record on
+	finished map[int64]bool           // offsets in window
+	byKey    map[string][]*kgo.Record // unfinished records
+	ready    []*kgo.Record            // first of their key and not started, by offset
+}
+
+func (q *keyQueue) unfinished() int { return len(q.window) - len(q.finished) }
+
+func (q *keyQueue) add(r *kgo.Record) {
+	key := string(r.Key)
+	q.window, q.byKey[key] = append(q.window, r), append(q.byKey[key], r)
+	if len(q.byKey[key]) == 1 {
+		q.ready = append(q.ready, r)
+	}
+}
+
+// finish readies the next record of r's key. It returns the record before the
+// first unfinished one, or nil if that has not changed.
+func (q *keyQueue) finish(r *kgo.Record) (last *kgo.Record) {
+	key := string(r.Key)
+	if rest := q.byKey[key][1:]; len(rest) > 0 {
+		byOffset := func(a, b *kgo.Record) int { return cmp.Compare(a.Offset, b.Offset) }
+		i, _ := slices.BinarySearchFunc(q.ready, rest[0], byOffset)
+		q.byKey[key], q.ready = rest, slices.Insert(q.ready, i, rest[0])
+	} else {
+		delete(q.byKey, key)
+	}
+	q.finished[r.Offset] = true
+	for len(q.window) > 0 && q.finished[q.window[0].Offset] {
+		last, q.window = q.window[0], q.window[1:]
+		delete(q.finished, last.Offset)
+	}
+	return last
+}

@@ -1,0 +1,34 @@
+package main
+
+import (
+	"math"
+	"testing"
+)
+
+func TestShareOfTheHottestKey(t *testing.T) {
+	const records = 50_000
+	for exponent, want := range map[float64]float64{0: 0.0001, 1: 0.102} {
+		keys, hot := newKeySpace(exponent), 0.0
+		for offset := range int64(records) {
+			if keys.at(1, offset) == 0 {
+				hot++
+			}
+		}
+		if got := hot / records; math.Abs(got-want) > 0.005 {
+			t.Errorf("exponent %v: got %.4f, want %.4f", exponent, got, want)
+		}
+	}
+}
+
+func TestDisordered(t *testing.T) {
+	oneKey := keySpace{1}
+	for want, offsets := range [][]int64{{0, 1, 2, 1, 2, 3}, {0, 2, 1, 1}, {2, 0, 1}} {
+		var deliveries []delivery
+		for _, offset := range offsets {
+			deliveries = append(deliveries, delivery{offset: offset})
+		}
+		if got := oneKey.disordered(deliveries); got != want {
+			t.Errorf("%v: got %d, want %d", offsets, got, want)
+		}
+	}
+}

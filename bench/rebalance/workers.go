@@ -1,0 +1,118 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	workerCount   = 64
+	handlerTime   = 10 * time.Millisecond
+	workerBacklog = 100_000 // records per partition
+	rateTime      = 4 * time.Second
+	leastShare    = 0.9 // of the ideal rate, with even keys
+)
+
+// A Pool is what a run with workers adds to its gaps.
+type Pool struct {
+	Rate       float64 `json:"rate"`       // records a second of one member
+	Ideal      float64 `json:"ideal"`      // sleeps a second of as many goroutines
+	Disordered int     `json:"disordered"` // records out of key order
+}
+
+// workers returns a scenario in which one member works on a backlog with keys of
+// a Zipf distribution, and then hands a partition to a second one.
+func workers(name, title string, exponent float64, targets ...target) scenario {
+	adapt := func(s settings) settings {
+		s.Partitions, s.backlog, s.keys = 2, workerBacklog, newKeySpace(exponent)
+		return s
+	}
+	return scenario{
+		name: name, title: fmt.Sprintf("%d workers on a backlog with %s, then a join", workerCount, title),
+		play: playWorkers, adapt: adapt, pool: true, targets: append(targets, movesInTime, allOnce, inKeyOrder),
+	}
+}
+
+func playWorkers(g *stage, run int) error {
+	var over atomic.Bool
+	defer over.Store(true) // the rest of the backlog takes no time
+	g.app.work = func() {
+		if !over.Load() {
+			time.Sleep(handlerTime)
+		}
+	}
+	backlog := g.settings.backlog
+	if err := g.until("the backlog is written", func() bool { return g.producer.fewest() >= backlog }); err != nil {
+		return err
+	}
+	g.pool = &Pool{Ideal: idealRate(g.app.work)}
+	if err := g.start("a"); err != nil {
+		return err
+	}
+	if err := g.ready(run); err != nil {
+		return err
+	}
+	began, before := time.Now(), g.journal.delivered()
+	if err := g.sleep(rateTime); err != nil {
+		return err
+	}
+	g.pool.Rate = float64(g.journal.delivered()-before) / time.Since(began).Seconds()
+	if err := g.watch(func() error { return g.start("b") }); err != nil {
+		return err
+	}
+	if slices.Max(g.journal.positions()) >= backlog {
+		return errors.New("the backlog ran out before the group had settled")
+	}
+	return nil
+}
+
+// idealRate returns how many calls a second the workers make without Kafka.
+func idealRate(work func()) float64 {
+	const calls = 200
+	var all sync.WaitGroup
+	began := time.Now()
+	for range workerCount {
+		all.Go(func() {
+			for range calls {
+				work()
+			}
+		})
+	}
+	all.Wait()
+	return workerCount * calls / time.Since(began).Seconds()
+}
+
+func ofRate(r *Run) float64  { return r.Pool.Rate }
+func ofShare(r *Run) float64 { return r.Pool.Rate / r.Pool.Ideal }
+func disordered(r *Run) int  { return r.Pool.Disordered }
+
+var workersBusy = target{
+	fmt.Sprintf("the rate is at least %.1f × that of %d goroutines that only sleep", leastShare, workerCount),
+	func(_ *Report, row *Row) (string, string) {
+		share := median(row.each(ofShare))
+		return judged(share >= leastShare, "%.2f ×, median of %s", share, row.runs())
+	},
+}
+
+var inKeyOrder = target{
+	"no record is out of key order",
+	func(_ *Report, row *Row) (string, string) {
+		n := row.sum(disordered)
+		return judged(n == 0, "%d, in %s", n, row.runs())
+	},
+}
+
+// poolHead heads the columns of poolCells.
+var poolHead = []string{"out of key order", "records/s", "share of ideal"}
+
+func (r *Row) poolCells() []string {
+	return []string{
+		strconv.Itoa(r.sum(disordered)),
+		fmt.Sprintf("%.0f", median(r.each(ofRate))), fmt.Sprintf("%.2f", median(r.each(ofShare))),
+	}
+}
