@@ -106,7 +106,8 @@ func lastRecord(t *testing.T, brokers []string, topic string) (last *consumer.Me
 
 func TestPageShowsThisProgram(t *testing.T) {
 	source := strings.Join(strings.Fields(readFile(t, "main.go")+readFile(t, "retry.go")), " ")
-	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(readFile(t, "../../docs/kubernetes.md"), -1)
+	page := readFile(t, "../../docs/kubernetes.md")
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(page, -1)
 	if len(blocks) == 0 {
 		t.Fatal("the page has no code")
 	}
