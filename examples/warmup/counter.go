@@ -1,0 +1,134 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log"
+	"log/slog"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Each partition of the changelog has the counts of the same partition of orders.
+const orders, changelog = "orders", "order-counts"
+
+// A change is the value of a changelog record, whose key is the customer. It
+// includes the order's offset, so that a new owner counts no order twice.
+type change struct {
+	Count int   `json:"count"`
+	Order int64 `json:"order"`
+}
+
+// A tally is the state of one partition.
+type tally struct {
+	counts     map[string]int
+	nextOrder  int64 // offset of the first order that is not counted
+	nextChange int64 // offset at which restoring continues
+}
+
+// A counter is one instance of the application.
+type counter struct {
+	brokers  []string
+	log      *log.Logger
+	producer sarama.SyncProducer
+	state    *callbacks.PartitionState[*tally]
+}
+
+func newCounter(brokers []string, logger *log.Logger) (*counter, error) {
+	conf := sarama.NewConfig()
+	conf.Producer.Return.Successes = true
+	conf.Producer.RequiredAcks = sarama.WaitForAll
+	conf.Producer.Partitioner = sarama.NewManualPartitioner
+	producer, err := sarama.NewSyncProducer(brokers, conf)
+	if err != nil {
+		return nil, err
+	}
+	c := &counter{brokers: brokers, log: logger, producer: producer}
+	c.state = &callbacks.PartitionState[*tally]{Prepare: c.prepare, CatchUp: c.catchUp, Load: c.load}
+	return c, nil
+}
+
+func (c *counter) close() { _ = c.producer.Close() } // every change was acknowledged
+
+func (c *counter) config() consumer.Config {
+	return consumer.Config{Brokers: c.brokers, Group: "warmup", Topics: []string{orders}, Callbacks: c.state}
+}
+
+// prepare does the slow part before the partition moves here.
+func (c *counter) prepare(ctx context.Context, p *callbacks.Preparation) (*tally, error) {
+	t := &tally{counts: map[string]int{}}
+	err := c.restore(ctx, "OnPrepare", p.Partition, t)
+	if ctx.Err() != nil {
+		return t, nil // catchUp continues where this was interrupted
+	}
+	return t, err
+}
+
+// catchUp reads what the old owner has written since prepare.
+func (c *counter) catchUp(
+	ctx context.Context, a *callbacks.Assignment, p strategy.TopicPartition, t *tally,
+) (*tally, error) {
+	if err := c.restore(ctx, "OnAssign", p, t); err != nil {
+		return nil, err
+	}
+	return t, a.SetStart(p, callbacks.Start{From: callbacks.FromOffset, Offset: t.nextOrder})
+}
+
+// load is for a partition that was not prepared, as after its owner's crash.
+func (c *counter) load(ctx context.Context, a *callbacks.Assignment, p strategy.TopicPartition) (*tally, error) {
+	return c.catchUp(ctx, a, p, &tally{counts: map[string]int{}})
+}
+
+// restore applies the changes that t lacks, up to the changelog's current end.
+func (c *counter) restore(ctx context.Context, callback string, p strategy.TopicPartition, t *tally) error {
+	reader, err := consumer.NewReader(consumer.ReaderConfig{
+		Brokers: c.brokers, Logger: slog.New(slog.DiscardHandler),
+		Ranges: []consumer.Range{{
+			Topic: changelog, Partitions: []int32{p.Partition},
+			From: callbacks.Start{From: callbacks.FromOffset, Offset: t.nextChange},
+			To:   consumer.End{To: consumer.ToNow},
+		}},
+	})
+	if err != nil {
+		return err
+	}
+	read := 0
+	err = reader.Run(ctx, func(_ context.Context, m *consumer.Message) error {
+		var ch change
+		if err := json.Unmarshal(m.Value, &ch); err != nil {
+			return err
+		}
+		t.counts[string(m.Key)], t.nextOrder, t.nextChange = ch.Count, ch.Order+1, m.Offset+1
+		read++
+		return nil
+	})
+	c.log.Printf("%s of %s-%d read %d changes", callback, p.Topic, p.Partition, read)
+	return err
+}
+
+// handle counts an order. It writes the change first, so there is nothing to save
+// on revocation. Nothing fences the write of a member whose session has expired;
+// package transact does that.
+func (c *counter) handle(_ context.Context, m *consumer.Message) error {
+	t, ok := c.state.Get(m.At())
+	if !ok {
+		return fmt.Errorf("no counts for %s-%d", m.Topic, m.Partition)
+	}
+	ch := change{Count: t.counts[string(m.Key)] + 1, Order: m.Offset}
+	value, err := json.Marshal(ch)
+	if err != nil {
+		return err
+	}
+	_, _, err = c.producer.SendMessage(&sarama.ProducerMessage{
+		Topic: changelog, Partition: m.Partition, Key: sarama.ByteEncoder(m.Key), Value: sarama.ByteEncoder(value),
+	})
+	if err == nil {
+		t.counts[string(m.Key)] = ch.Count
+	}
+	return err
+}

@@ -1,0 +1,121 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A demo runs members on an in-process cluster. A program of your own does not
+// need this file.
+type demo struct {
+	cluster          *embedded.Cluster
+	ordered, counted atomic.Int64
+}
+
+// show moves the only partition from member a to member b.
+func show(ctx context.Context, out io.Writer) (err error) {
+	d := &demo{}
+	if d.cluster, err = embedded.Start(ctx, embedded.Options{}); err != nil {
+		return err
+	}
+	defer d.cluster.Close()
+	if err := d.createTopics(); err != nil {
+		return err
+	}
+	a, stopA, err := d.join(ctx, log.New(out, "a: ", 0), func(*counter) {})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, stopA()) }()
+	if err := d.order(ctx, 300); err != nil {
+		return err
+	}
+	b, stopB, err := d.join(ctx, log.New(out, "b: ", 0), func(b *counter) {
+		b.state.Prepare = func(ctx context.Context, p *callbacks.Preparation) (*tally, error) {
+			t, err := b.prepare(ctx, p)
+			return t, errors.Join(err, d.order(ctx, 6)) // a still counts these
+		}
+		b.state.Drop = func(_ strategy.TopicPartition, t *tally) { b.log.Print("counts ", t.counts) }
+	})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, stopB()) }()
+	if err := embedded.Wait(ctx, func() bool { return b.Ready() == nil }); err != nil {
+		return err
+	}
+	if err := a.Drain(ctx); err != nil {
+		return err
+	}
+	return d.order(ctx, 3)
+}
+
+func (d *demo) createTopics() error {
+	admin, err := sarama.NewClusterAdmin(d.cluster.Addrs(), d.cluster.Config("admin"))
+	if err != nil {
+		return err
+	}
+	topic := func(name, cleanup string) error {
+		return admin.CreateTopic(name, &sarama.TopicDetail{
+			NumPartitions: 1, ReplicationFactor: 1, ConfigEntries: map[string]*string{"cleanup.policy": &cleanup},
+		}, false)
+	}
+	return errors.Join(topic(orders, "delete"), topic(changelog, "compact"), admin.Close())
+}
+
+// join starts a member, after adjust has seen its counter.
+func (d *demo) join(
+	ctx context.Context, logger *log.Logger, adjust func(*counter),
+) (c *consumer.Consumer, stop func() error, err error) {
+	app, err := newCounter(d.cluster.Addrs(), logger)
+	if err != nil {
+		return nil, nil, err
+	}
+	adjust(app)
+	cfg := app.config()
+	cfg.HeartbeatInterval, cfg.Logger = 100*time.Millisecond, slog.New(slog.DiscardHandler)
+	if c, err = consumer.New(cfg); err != nil {
+		app.close()
+		return nil, nil, err
+	}
+	result := make(chan error, 1)
+	go func() {
+		result <- c.Run(ctx, func(ctx context.Context, m *consumer.Message) error {
+			defer d.counted.Add(1)
+			return app.handle(ctx, m)
+		})
+	}()
+	return c, func() error {
+		defer app.close()
+		c.Stop()
+		return <-result
+	}, nil
+}
+
+// order produces n orders of three customers, and waits until they are counted.
+func (d *demo) order(ctx context.Context, n int) error {
+	var messages []*sarama.ProducerMessage
+	for i := range n {
+		customer := sarama.StringEncoder([]string{"alice", "bob", "carol"}[i%3])
+		messages = append(messages, &sarama.ProducerMessage{Topic: orders, Key: customer})
+	}
+	conf := d.cluster.Config("shop")
+	conf.Producer.Return.Successes = true
+	if err := d.cluster.Send(conf, messages); err != nil {
+		return err
+	}
+	total := d.ordered.Add(int64(n))
+	return embedded.Wait(ctx, func() bool { return d.counted.Load() >= total })
+}
