@@ -20,7 +20,9 @@ type Subject struct {
 	// entry or an open file. The text must be equal for equal states, and may
 	// be "" if the state is hard to describe. State is called between
 	// callbacks, but a callback that was abandoned after its context ended may
-	// still be running. If State is nil, the state checks are skipped.
+	// still be running. State may include what OnPrepare has loaded; the test
+	// then checks that OnDiscard drops it. If State is nil, the state checks are
+	// skipped.
 	State func(p strategy.TopicPartition) (text string, kept bool)
 	// Handle processes the record at offset, like the application's handler. It
 	// is called in offset order for each owned partition, and may run during a
@@ -47,8 +49,8 @@ type CallbackOptions struct {
 	// Topics lists the topic names to use. The default is orders and payments.
 	Topics []string
 	// Patience is the timeout of each call's context. It is also how long a
-	// call may take to return after its context ends. The default is five
-	// seconds.
+	// call may take to return after its context ends; OnPrepare gets a
+	// fifth of it. The default is five seconds.
 	Patience time.Duration
 	// Seed selects the longer, random sequences. The same seed, including 0,
 	// always gives the same sequences.

@@ -54,19 +54,27 @@ func origin() string {
 	}
 }
 
+// moment is how long a call runs before it is interrupted.
+const moment = 50 * time.Microsecond
+
 // callback calls f under a context that ends as the step says, while the records of other partitions are handled. The error is f's, a
 // [*panicError] or errHung.
 func (h *history) callback(s *step, f func(context.Context) error) error {
 	began := time.Now() // first, so that the context never ends before the time is over
-	ctx, cancel := context.WithTimeout(context.Background(), h.patience)
-	defer cancel()
+	ctx, interrupt := context.WithCancelCause(context.Background())
+	defer interrupt(nil)
+	timeout := h.patience
 	switch s.ends {
 	case lives:
 	case endedBefore:
-		cancel()
+		interrupt(s.cause)
 	case endsInCall:
-		time.AfterFunc(50*time.Microsecond, cancel)
+		time.AfterFunc(moment, func() { interrupt(s.cause) })
+	case timesOut:
+		timeout = moment
 	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
 	staying := without(h.host.delivering(), s.parts)
 	result := run(func() error { return f(ctx) })
 	handled := make(chan error, 1)
@@ -87,6 +95,9 @@ func (h *history) await(result <-chan error, began time.Time, s *step) error {
 	limit := 2 * h.patience
 	if s.ends != lives {
 		limit = h.patience
+		if s.kind == prepare {
+			limit /= 5 // by default the second for which the consumer's OnAssign waits
+		}
 	}
 	timer := time.NewTimer(limit)
 	defer timer.Stop()
@@ -103,7 +114,7 @@ func (h *history) await(result <-chan error, began time.Time, s *step) error {
 		if s.ends == lives {
 			h.fault(ruleReturns, "%s did not return after its %v deadline", s.kind, h.patience)
 		} else {
-			h.fault(ruleContext, "%s did not return within %v after its context ended", s.kind, h.patience)
+			h.fault(ruleContext, "%s did not return within %v after its context ended", s.kind, limit)
 		}
 		return errHung
 	}

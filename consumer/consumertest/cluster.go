@@ -44,8 +44,9 @@ type Config struct {
 // Most methods wait until the group is settled. This means that every member
 // has its assignment for the latest generation, and every partition has an
 // owner or was deliberately left unassigned. If the application uses
-// [Cluster.Prepare], they also wait for its callbacks to return. Use Prepare
-// for all of the application's members or for none.
+// [Cluster.Prepare], they also wait for its callbacks to return, and for moves
+// that its OnPrepare postpones. Use Prepare for all of the application's
+// members or for none.
 type Cluster struct {
 	cfg    Config
 	inside *embedded.Cluster

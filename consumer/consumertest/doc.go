@@ -4,7 +4,8 @@
 // [TestCallbacks] checks the application's callbacks against the contract of
 // package callbacks, as testing/fstest does for file systems. It stands in for
 // the consumer and runs a few hundred sequences of assignments, revocations and
-// losses. It needs no cluster and does not wait for rebalances.
+// losses. Callbacks with an OnPrepare also get sequences with preparations. It
+// needs no cluster and does not wait for rebalances.
 //
 //	func TestCallbacks(t *testing.T) {
 //		consumertest.TestCallbacks(t, func(*consumertest.Host) consumertest.Subject {

@@ -3,6 +3,7 @@ package consumertest
 import (
 	"context"
 	"fmt"
+	"iter"
 	"reflect"
 	"strings"
 	"sync"
@@ -18,6 +19,7 @@ type checker struct {
 	CallbackOptions
 	newSubject func(h *Host) Subject
 	hangs      int
+	prepares   bool                // a subject had an OnPrepare
 	found      map[string][]*Fault // by rule, the first ones
 	more       map[string]int      // faults besides
 }
@@ -39,10 +41,23 @@ func newChecker(o CallbackOptions, newSubject func(h *Host) Subject) *checker {
 
 // all returns what is wrong, by rule.
 func (c *checker) all() map[string][]*Fault {
-	for steps := range sequences(c.Topics, c.Seed) {
+	c.playAll(sequences(c.Topics, c.Seed))
+	if c.prepares && c.hangs < maxHangs {
+		c.playAll(preparedSequences(c.Topics, c.Seed))
+	}
+	for rule, n := range c.more {
+		c.found[rule] = append(c.found[rule], &Fault{Rule: rule, Detail: fmt.Sprintf("and %d more sequences", n)})
+	}
+	return c.found
+}
+
+// playAll plays each sequence with a new subject, until too many calls hang.
+func (c *checker) playAll(all iter.Seq[[]step]) {
+	for steps := range all {
 		h := &history{
 			checker: c, host: newHost(c.Commits), patience: c.Patience, mayFail: c.MayFail, all: universe(c.Topics, outsiders),
 			kept: map[strategy.TopicPartition]bool{}, past: map[strategy.TopicPartition]past{},
+			prepared: map[strategy.TopicPartition]*callbacks.Preparation{},
 		}
 		h.play(c.newSubject, steps)
 		for _, f := range h.taken() {
@@ -54,10 +69,6 @@ func (c *checker) all() map[string][]*Fault {
 			}
 		}
 	}
-	for rule, n := range c.more {
-		c.found[rule] = append(c.found[rule], &Fault{Rule: rule, Detail: fmt.Sprintf("and %d more sequences", n)})
-	}
-	return c.found
 }
 
 // outsiders is how many partitions of each topic are looked at: more than are ever assigned.
@@ -92,6 +103,9 @@ type history struct {
 	generation int32
 	arguments  []argument
 
+	preparer callbacks.OnPrepare                                // the subject's; may be nil
+	prepared map[strategy.TopicPartition]*callbacks.Preparation // not yet assigned or discarded
+
 	kept map[strategy.TopicPartition]bool // partitions for which something was kept as soon as they were assigned
 	past map[strategy.TopicPartition]past // what was known of them when their latest record was handled
 
@@ -111,11 +125,18 @@ func (h *history) play(newSubject func(h *Host) Subject, steps []step) {
 		h.fault(ruleErrors, "the subject has no callbacks")
 		return
 	}
+	if h.preparer = callbacks.PreparerOf(h.subject.Callbacks); h.preparer != nil {
+		h.checker.prepares = true
+	} else if h.checker.prepares {
+		h.fault(ruleErrors, "the subject has no OnPrepare, but an earlier one had")
+		return
+	}
 	for _, s := range steps {
 		if !h.step(&s) {
 			break
 		}
 	}
+	h.discardRest()
 	for _, a := range h.arguments {
 		if !reflect.DeepEqual(a.given, a.copy) {
 			h.fault(ruleArguments, "the argument of %s was changed from %+v to %+v", a.step, a.copy, a.given)
@@ -172,6 +193,9 @@ func (h *history) clean() bool {
 
 // step plays one step, and says whether to go on.
 func (h *history) step(s *step) bool {
+	if s.kind == assign && h.preparer != nil {
+		h.endPreparations(s)
+	}
 	h.mu.Lock()
 	h.done = append(h.done, s)
 	h.mu.Unlock()
@@ -219,6 +243,8 @@ func (h *history) call(s *step) error {
 	h.generation++
 	event := callbacks.Event{Group: "consumertest", Member: "member-1", Generation: h.generation}
 	switch s.kind {
+	case prepare, discard:
+		return h.callPreparer(s, event)
 	case assign:
 		committed := h.host.begin(s.parts)
 		event.Current = strategy.ByTopic(h.host.current())

@@ -109,6 +109,7 @@ func (h *history) wrongly(s *step, before, after map[strategy.TopicPartition]boo
 		about := slices.Contains(s.parts, p)
 		mine := slices.Contains(has, p)
 		switch {
+		case h.prepared[p] != nil: // it may have state already
 		case about && s.kind != assign && after[p]:
 			return ruleGone, "after %s, state remains for %s", p
 		case !mine && !about && after[p]:

@@ -34,14 +34,14 @@ var rules = []rule{{
 	ruleErrors, "Callbacks and handlers must succeed under normal conditions. No records are " +
 		"delivered after OnAssign fails.",
 }, {
-	ruleGone, "OnRevoke and OnLost must drop the partition's state. Another member takes over, " +
+	ruleGone, "OnRevoke, OnLost and OnDiscard must drop the partition's state. Another member takes over, " +
 		"so the state would be stale if the partition returned.",
 }, {
 	ruleStays, "A callback must not drop the state of other partitions. Added and Removed list only the changes, " +
 		"and Current is the full assignment.",
 }, {
 	ruleOutside, "The application must not keep state, set a start offset or commit for a partition " +
-		"that the member does not own.",
+		"that the member does not own. Only a prepared partition may have state already.",
 }, {
 	ruleLost, "OnLost must not commit, or fail because a commit was rejected. Another member may " +
 		"already own the partition.",

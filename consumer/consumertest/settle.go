@@ -115,6 +115,10 @@ func (c *Cluster) unsettled(g *kfake.GroupInfo) (missing string) {
 	if left := c.unassigned(g, told); len(left) > 0 {
 		return fmt.Sprintf("no member owns %s", names(left))
 	}
+	// The assignor has withheld a partition, yet it has an owner.
+	if slices.ContainsFunc(told, func(r *trace.Rebalance) bool { return r.Answer != nil && r.Answer.Withholds() }) {
+		return "a move waits for its next owner's OnPrepare"
+	}
 	return ""
 }
 

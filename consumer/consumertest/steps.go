@@ -16,6 +16,9 @@ type step struct {
 	ends   ending
 	refuse bool // the coordinator is away: commits of the callback fail
 	reason callbacks.LossReason
+
+	cause      error                     // of a cancelled context; may be nil
+	unprepared []strategy.TopicPartition // assigned without the subject's OnPrepare
 }
 
 type kind uint8
@@ -24,9 +27,13 @@ const (
 	assign kind = iota
 	revoke
 	lose
+	prepare
+	discard
 )
 
-func (k kind) String() string { return [...]string{"OnAssign", "OnRevoke", "OnLost"}[k] }
+func (k kind) String() string {
+	return [...]string{"OnAssign", "OnRevoke", "OnLost", "OnPrepare", "OnDiscard"}[k]
+}
 
 // An ending says whether and when a callback's context ends.
 type ending uint8
@@ -35,6 +42,7 @@ const (
 	lives       ending = iota // not while there is time
 	endedBefore               // before the call
 	endsInCall                // while it runs, if it takes that long
+	timesOut                  // likewise, but by its deadline
 )
 
 // String writes a step as faults print it, such as "OnRevoke orders-0 orders-1 (its context ends meanwhile)".
@@ -53,6 +61,14 @@ func (s *step) String() string {
 		b.WriteString(" (its context has ended)")
 	case endsInCall:
 		b.WriteString(" (its context ends during the call)")
+	case timesOut:
+		b.WriteString(" (its deadline passes during the call)")
+	}
+	if s.cause != nil {
+		fmt.Fprintf(&b, " (%v)", s.cause)
+	}
+	if len(s.unprepared) > 0 {
+		fmt.Fprintf(&b, " (no OnPrepare for %s)", names(s.unprepared))
 	}
 	if s.refuse {
 		b.WriteString(" (commits are rejected)")
