@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/group/handover"
-	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -22,9 +21,8 @@ func (c *classic) named() map[string]*process {
 }
 
 // decide asks the assignor. What members say of themselves is as they were described; what they claim is as they sent it.
-func (c *classic) decide(join *protocol.Join, compute *membership.Compute) (*strategy.Assignment, error) {
+func (c *classic) decide(group *strategy.Group) (*strategy.Assignment, error) {
 	byID := c.named()
-	group := join.Group(groupName, compute.Generation, compute.Leader, c.topics)
 	asked := *group
 	asked.Members = slices.Clone(group.Members)
 	wireID := make(map[string]string, len(group.Members))
@@ -116,13 +114,15 @@ func (c *classic) withhold(a *strategy.Assignment) {
 }
 
 // encode writes what the members are sent.
-func (c *classic) encode(join *protocol.Join, compute *membership.Compute, a *strategy.Assignment) ([]protocol.MemberAssignment, error) {
+func (c *classic) encode(
+	join *protocol.Join, group *strategy.Group, a *strategy.Assignment,
+) ([]protocol.MemberAssignment, error) {
 	var hints map[string]protocol.UserData
 	if c.cfg.Protocol == HandOver {
-		group := join.Group(groupName, compute.Generation, compute.Leader, c.topics)
-		hints = handover.Announce(join, group, a, handover.Timing{Heartbeat: c.cfg.Heartbeat})
+		units, _ := strategy.As[strategy.UnitProvider](c.assignor)
+		a, hints = handover.Arrange(join, group, a, units, handover.Timing{Heartbeat: c.cfg.Heartbeat})
 	}
-	out, err := join.EncodeAssignments(compute.Generation, a, hints)
+	out, err := join.EncodeAssignments(group.Generation, a, hints)
 	if err != nil {
 		return nil, fmt.Errorf("protosim: %w", err)
 	}

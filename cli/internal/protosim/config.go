@@ -38,6 +38,9 @@ type Config struct {
 	// Poll is the time between two polls of clients that learn of a rebalance, and run callbacks, only in them, as Java's; 0 for clients that
 	// do so by themselves.
 	Poll time.Duration
+	// Prepare is the time to load a partition's state. Under [HandOver] it passes
+	// in OnPrepare where possible. Otherwise it adds to Assign.
+	Prepare time.Duration
 
 	// Aligned has all members of a group at rest send heartbeats at the same moment, as they do soon after a rebalance; else each has moments of
 	// its own, as after a long time.
@@ -76,6 +79,7 @@ func (c Config) withDefaults() (Config, error) {
 		{"round trip", &c.RoundTrip, 2 * time.Millisecond},
 		{"revoke", &c.Revoke, 100 * time.Millisecond},
 		{"assign", &c.Assign, 0},
+		{"prepare", &c.Prepare, 0},
 		{"plan", &c.Plan, 0},
 		{"start", &c.Start, 5 * time.Millisecond},
 		{"poll", &c.Poll, 0},

@@ -132,7 +132,7 @@ func (c *client) takeOver() {
 	}
 	wait := time.Duration(0)
 	if len(fresh) > 0 {
-		wait = c.s.cfg.RoundTrip + c.s.cfg.Assign
+		wait = c.s.cfg.RoundTrip + c.s.cfg.Assign + c.s.cfg.Prepare
 		c.s.requests++
 	}
 	told := c.told

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/wire"
@@ -25,6 +26,8 @@ type process struct {
 	gone  bool
 	older bool // than the change at hand
 	seen  []Observation
+
+	warmAt map[strategy.TopicPartition]time.Duration // when each preparation is done
 }
 
 // launch starts a process.
@@ -34,7 +37,8 @@ func (c *classic) launch(facts strategy.Member) {
 		Group: groupName, ClientID: facts.ID, InstanceID: facts.InstanceID, Rack: facts.Rack,
 		Offers:   []membership.Offer{{Name: name, Protocol: strategy.ProtocolOf(c.assignor)}},
 		HandOver: c.cfg.Protocol == HandOver, Steady: c.cfg.Protocol != HandOver,
-		Session: c.cfg.Session, Rebalance: c.cfg.Rebalance, Heartbeat: c.cfg.Heartbeat, Seed: c.rng.Uint64(),
+		Prepares: c.cfg.Protocol == HandOver && c.cfg.Prepare > 0,
+		Session:  c.cfg.Session, Rebalance: c.cfg.Rebalance, Heartbeat: c.cfg.Heartbeat, Seed: c.rng.Uint64(),
 	}
 	machine, err := membership.New(cfg)
 	if err != nil {
@@ -94,6 +98,9 @@ func (p *process) step(in membership.Input) {
 	if out.Coming != nil {
 		p.ahead = *out.Coming
 	}
+	if out.Prepare != nil {
+		p.prepare(*out.Prepare)
+	}
 	for _, tp := range out.Start {
 		takes := p.c.cfg.Start
 		if slices.Contains(p.ahead, tp) {
@@ -136,7 +143,7 @@ func (p *process) call(c *membership.Callback) {
 	takes := time.Duration(0)
 	switch c.Kind {
 	case membership.Assign:
-		takes = p.c.cfg.RoundTrip + p.c.cfg.Assign
+		takes = p.c.cfg.RoundTrip + p.c.cfg.Assign + p.warmUpLeft(c.Partitions)
 		p.c.requests++
 	case membership.Revoke:
 		takes = p.c.cfg.Revoke
@@ -217,10 +224,11 @@ func (p *process) settled() bool {
 func (c *classic) plan(compute *membership.Compute) membership.Computed {
 	in := membership.Computed{Generation: compute.Generation, Topics: c.counts}
 	join := protocol.DecodeJoin(compute.Protocol, compute.Members)
-	answer, err := c.decide(join, compute)
+	group := handover.Pin(join, join.Group(groupName, compute.Generation, compute.Leader, c.topics))
+	answer, err := c.decide(group)
 	if err == nil {
 		in.Withheld = answer.Withholds()
-		in.Assignments, err = c.encode(join, compute, answer)
+		in.Assignments, err = c.encode(join, group, answer)
 	}
 	if in.Err = err; err != nil && c.err == nil {
 		c.err = err

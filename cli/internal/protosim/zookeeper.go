@@ -269,7 +269,7 @@ func (w *watcher) claim(share, got []strategy.TopicPartition) {
 	if len(share) == 0 {
 		w.nodes = got
 		for _, tp := range got {
-			w.start(tp, r.cfg.Assign+r.cfg.Start)
+			w.start(tp, r.cfg.Assign+r.cfg.Prepare+r.cfg.Start)
 		}
 		w.done()
 		return

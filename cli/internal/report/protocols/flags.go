@@ -37,8 +37,10 @@ model uses Kafka's range assignor. If you select uniform, it uses uniform. For
 any other strategy, it uses sticky in place of Kafka's uniform assignor.
 
 --timing sets these durations: heartbeat, session, rebalance, round-trip,
-revoke, assign, plan, start, poll, watch, stale, backoff and takeover. It also
-sets retries (a number) and phases (aligned or own). See docs/protocols.md.
+revoke, assign, prepare, plan, start, poll, watch, stale, backoff and takeover.
+It also sets retries (a number) and phases (aligned or own). prepare is a
+warm-up that handover runs before a move, and the other protocols after it.
+See docs/protocols.md.
 `
 
 // AddFlags adds --protocol, --timing, --seed and --crash.
@@ -141,6 +143,7 @@ func (o *Options) time(text string) error {
 	timings := map[string]*time.Duration{
 		"heartbeat": &c.Heartbeat, "session": &c.Session, "rebalance": &c.Rebalance, "round-trip": &c.RoundTrip, "revoke": &c.Revoke, "assign": &c.Assign,
 		"plan": &c.Plan, "start": &c.Start, "poll": &c.Poll, "watch": &c.Watch, "stale": &c.Stale, "backoff": &c.Backoff, "takeover": &o.Takeover,
+		"prepare": &c.Prepare,
 	}
 	list, err := source.List(text)
 	if err != nil {

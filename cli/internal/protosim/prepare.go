@@ -1,0 +1,40 @@
+package protosim
+
+import (
+	"time"
+
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// prepare starts the warm-up of the partitions that are new in parts, and calls
+// off those that are missing from it.
+func (p *process) prepare(parts []strategy.TopicPartition) {
+	before := p.warmAt
+	p.warmAt = make(map[strategy.TopicPartition]time.Duration, len(parts))
+	for _, tp := range parts {
+		at, running := before[tp]
+		if !running {
+			at = p.c.now + p.c.cfg.Prepare
+			p.c.at(at, func() {
+				if p.warmAt[tp] == at {
+					p.step(membership.Prepared{Partition: tp})
+				}
+			})
+		}
+		p.warmAt[tp] = at
+	}
+}
+
+// warmUpLeft returns how much of the warm-up the assign callback of parts must
+// do itself. Partitions warm up in parallel.
+func (p *process) warmUpLeft(parts []strategy.TopicPartition) (left time.Duration) {
+	for _, tp := range parts {
+		at, begun := p.warmAt[tp]
+		if !begun {
+			return p.c.cfg.Prepare
+		}
+		left = max(left, at-p.c.now)
+	}
+	return left
+}
