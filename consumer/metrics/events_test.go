@@ -56,14 +56,21 @@ func TestEvents(t *testing.T) {
 			consumer.CallbackReturned{Callback: "assign", Partitions: append(list("orders", 0, 1), list("payments", 0)...)},
 			consumer.CallbackReturned{Callback: "revoke", Partitions: list("orders", 1)},
 			consumer.CallbackReturned{Callback: "lost", Partitions: list("orders", 0)},
+			consumer.CallbackReturned{Callback: "prepare", Partitions: list("orders", 2)}, // moves nothing
+			consumer.CallbackReturned{Callback: "discard", Partitions: list("orders", 2)},
 			consumer.CallbackReturned{Callback: "siesta", Partitions: list("orders", 0)},
 		}, map[string]float64{"change=assigned": 3, "change=revoked": 1, "change=lost": 1}},
 		{"callback_duration_seconds", []consumer.Event{
 			consumer.CallbackReturned{Callback: "assign"}, consumer.CallbackReturned{Callback: "revoke"}, consumer.CallbackReturned{Callback: "revoke"},
-		}, map[string]float64{"callback=assign": 1, "callback=revoke": 2}},
+			consumer.CallbackReturned{Callback: "prepare"}, consumer.CallbackReturned{Callback: "discard"},
+		}, map[string]float64{
+			"callback=assign": 1, "callback=revoke": 2, "callback=prepare": 1, "callback=discard": 1,
+		}},
 		{"callback_failures_total", []consumer.Event{
 			consumer.CallbackReturned{Callback: "assign"}, consumer.CallbackReturned{Callback: "revoke", Err: errors.New("no")},
-		}, map[string]float64{"callback=revoke": 1}},
+			consumer.CallbackReturned{Callback: "prepare", Err: errors.New("no")},
+			consumer.CallbackReturned{Callback: "discard", Err: errors.New("no")},
+		}, map[string]float64{"callback=revoke": 1, "callback=prepare": 1, "callback=discard": 1}},
 		{"callback_blocked_total", []consumer.Event{consumer.CallbackBlocked{Callback: "revoke"}, consumer.CallbackBlocked{Callback: "siesta"}},
 			map[string]float64{"callback=revoke": 1, "callback=other": 1}},
 		{"commit_failures_total", []consumer.Event{consumer.CommitFailed{Err: failed(3)}, consumer.CommitFailed{}}, map[string]float64{"": 3}},

@@ -1,0 +1,41 @@
+package tracing_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+)
+
+// TestPrepare stops a member during its OnPrepare.
+func TestPrepare(t *testing.T) {
+	r := newRig(t)
+	if callbacks.PreparerOf(r.Callbacks(nil)) != nil {
+		t.Error("tracing adds an OnPrepare, so every move would wait for it")
+	}
+	r.run(r.consumer(consumer.Config{}), nothing)
+	r.cluster.Settle(t, 1)
+
+	inside := make(chan trace.SpanContext, 1)
+	stop := r.run(r.consumer(consumer.Config{Callbacks: callbacks.Funcs{
+		OnPrepare: func(ctx context.Context, _ *callbacks.Preparation) error {
+			inside <- trace.SpanContextFromContext(ctx)
+			<-ctx.Done()
+			return nil
+		},
+		OnDiscard: func(context.Context, *callbacks.Preparation) error { return errors.New("cannot drop") },
+	}}), nothing)
+	r.cluster.Wait(t, "OnPrepare runs", func() bool { return len(inside) > 0 })
+	stop()
+
+	prepare, discard := r.await(1, "prepare")[0], r.await(1, "discard")[0]
+	check(t, prepare, trace.SpanKindInternal, noParent, "assignkit.partition.count=1", "error.type=")
+	check(t, discard, trace.SpanKindInternal, noParent, "assignkit.partition.count=1", "error.type=*errors.errorString")
+	if !prepare.SpanContext.Equal(<-inside) {
+		t.Error("the context of OnPrepare does not have its span")
+	}
+}
