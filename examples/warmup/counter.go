@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log"
 	"log/slog"
@@ -63,7 +64,7 @@ func (c *counter) config() consumer.Config {
 func (c *counter) prepare(ctx context.Context, p *callbacks.Preparation) (*tally, error) {
 	t := &tally{counts: map[string]int{}}
 	err := c.restore(ctx, "OnPrepare", p.Partition, t)
-	if ctx.Err() != nil {
+	if errors.Is(err, consumer.ErrIncomplete) {
 		return t, nil // catchUp continues where this was interrupted
 	}
 	return t, err
