@@ -22,10 +22,10 @@
 // # Goroutines
 //
 // Each partition has a goroutine that calls the handler for one record at a
-// time. Different partitions are handled concurrently. Callbacks run one at a
-// time on another goroutine; package callbacks lists their guarantees.
-// Heartbeats, commits and prefetching continue while a handler or callback
-// runs.
+// time, unless you set [Config.Workers]. Different partitions are handled
+// concurrently. Callbacks run one at a time on another goroutine; package
+// callbacks lists their guarantees. Heartbeats, commits and prefetching
+// continue while a handler or callback runs.
 //
 // You may call the methods of a [Consumer] from any goroutine, including from a
 // handler or callback. A handler or callback must not wait for anything that
