@@ -217,11 +217,11 @@ func (r *run) leave() {
 	i := r.random.IntN(len(r.members))
 	m := r.members[i]
 	r.members = slices.Delete(r.members, i, i+1)
-	switch r.random.IntN(4) {
-	case 0:
+	switch way := r.random.IntN(4); {
+	case way == 0 && !r.Clean:
 		r.note("%s crashes", m.name)
 		m.crash()
-	case 1:
+	case way == 1 && !r.Clean:
 		r.note("the context of %s is cancelled", m.name)
 		m.cancel()
 	default:

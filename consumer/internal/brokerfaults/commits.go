@@ -22,7 +22,6 @@ type Commit struct {
 	Client        string
 	Partition     strategy.TopicPartition
 	Before, After Offset
-	Metadata      string
 	Log           Log
 }
 
@@ -75,7 +74,7 @@ func (c *Cluster) offsetCommit(conn *connection, r *kmsg.OffsetCommitRequest) km
 			if code == wire.None && c.options.OnCommit != nil {
 				c.options.OnCommit(Commit{
 					Client: conn.client.name, Partition: at, Log: c.partition(at).Log,
-					Before: offsetOf(before, at), After: Offset{p.Offset, p.LeaderEpoch}, Metadata: text(p.Metadata),
+					Before: offsetOf(before, at), After: Offset{p.Offset, p.LeaderEpoch},
 				})
 			}
 			results.Partitions = append(results.Partitions,

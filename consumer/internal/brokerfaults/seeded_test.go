@@ -75,6 +75,7 @@ type settings struct {
 	API         api
 	Rack        string
 	Work        time.Duration // for each record
+	workerSettings
 }
 
 // A run is one seed. Only the test's goroutine draws random numbers, and no
@@ -110,6 +111,7 @@ func newRun(seed int) *run {
 	for len(r.actions) < 2 {
 		r.actions = slices.DeleteFunc(slices.Clone(actions), func(a action) bool { return !r.oneIn(2 + a.rarity) })
 	}
+	r.chooseWorkers(seed)
 	return r
 }
 
@@ -212,6 +214,9 @@ func (r *run) join() {
 	s.handle = func(m *consumer.Message) {
 		late.keep(m)
 		time.Sleep(r.Work)
+	}
+	if r.Workers > 0 {
+		r.useWorkers(&s)
 	}
 	r.members = append(r.members, r.start(s))
 }
