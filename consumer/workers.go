@@ -27,7 +27,7 @@ func workersTo(h Handler, workers int) workerDelivery {
 		}
 		d.queue = shared.NewQueue(pool.Options{
 			MaxRecords: s.cfg.Parallel.MaxPending, MaxBytes: cmp.Or(s.cfg.PartitionBuffer, defaultPendingBytes),
-			Handlers: s.Handlers, InFlight: d.inFlight,
+			Handlers: s.Handlers, InFlight: s.Progress.BeginBatch,
 			Open: func() bool { return s.reading() && !s.Interrupted() },
 		})
 		return d
@@ -111,12 +111,10 @@ func (d *workerDispatcher) clearProblems() {
 	clear(d.failing)
 }
 
-// inFlight shows the calls in flight to the watchdog, revocations and Position.
-func (d *workerDispatcher) inFlight(oldest, highest int64, isNew bool) {
-	if isNew {
-		d.Progress.Retry()
-	}
-	d.Progress.BeginBatch(oldest, highest)
+func (d *workerDispatcher) Oldest() partition.Call {
+	call := d.sink.Oldest()
+	call.Began = d.queue.Began()
+	return call
 }
 
 // A job is the [pool.Job] of one record.

@@ -244,21 +244,23 @@ func TestCloseInsideAWorker(t *testing.T) {
 func TestStuckWorkerIsReportedWhileOthersGoOn(t *testing.T) {
 	withOrders(t, 1, 100, func(w *world) {
 		a := w.start(setup{
-			config: consumer.Config{Workers: 2, StuckAfter: 10 * time.Second},
+			config: consumer.Config{Workers: 3, StuckAfter: 10 * time.Second},
 			handle: func(m *consumer.Message) {
-				if time.Sleep(time.Second); m.Offset == 3 {
+				if time.Sleep(time.Second); m.Offset == 0 {
+					time.Sleep(8 * time.Second) // hides the stuck call, which is younger
+				} else if m.Offset == 1 {
 					time.Sleep(30 * time.Second)
 				}
 			},
 		})
-		time.Sleep(25 * time.Second)
+		time.Sleep(16 * time.Second)
 		if a.consumer.Ready() == nil {
 			t.Error("the member is ready with a stuck handler")
 		}
 		w.expectHandled(2*time.Minute, w.Log(at(0)).Records)
 		w.must(a.consumer.Ready())
-		if stuck := eventsOf[consumer.HandlerStuck](a); len(stuck) != 1 || stuck[0].Err.Offset != 3 {
-			t.Errorf("got %+v, want one event for offset 3", stuck)
+		if stuck := eventsOf[consumer.HandlerStuck](a); len(stuck) != 1 || stuck[0].Err.Offset != 1 {
+			t.Errorf("got %+v, want one event for offset 1", stuck)
 		}
 	})
 }

@@ -40,6 +40,8 @@ type Dispatcher interface {
 type Call struct {
 	Offset  int64  // NoOffset if there is none
 	Attempt uint64 // tells calls at the same offset apart
+	// Began is set where calls overlap, as the watchdog sees only the oldest.
+	Began time.Time
 }
 
 // A Partition is one partition that is being read, on a goroutine of its own.

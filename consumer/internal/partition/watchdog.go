@@ -27,8 +27,9 @@ type Watchdog struct {
 	Returned  func(p strategy.TopicPartition)
 	Restarted func(p strategy.TopicPartition, silence time.Duration, next int64)
 
-	mu   sync.Mutex
-	seen map[*Partition]*observation
+	mu      sync.Mutex
+	seen    map[*Partition]*observation
+	resumed time.Time // when the process last went on after a suspension
 }
 
 // An observation is what the previous check found.
@@ -66,6 +67,9 @@ func (d *Watchdog) check(now time.Time, suspended time.Duration) {
 	parts := d.Partitions()
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if suspended > 0 {
+		d.resumed = now
+	}
 	seen := make(map[*Partition]*observation, len(parts))
 	for _, p := range parts {
 		o := d.seen[p]
@@ -88,6 +92,9 @@ func (d *Watchdog) checkCall(now time.Time, p *Partition, o *observation) {
 			d.Returned(p.At)
 		}
 		o.call, o.callSince, o.stuck = call, now, false
+		if !call.Began.IsZero() {
+			o.callSince = slices.MaxFunc([]time.Time{call.Began, d.resumed}, time.Time.Compare)
+		}
 	case call.Offset != NoOffset && !o.stuck && now.Sub(o.callSince) >= d.StuckAfter:
 		o.stuck = true
 		d.Stuck(p.At, call.Offset, now.Sub(o.callSince))

@@ -11,6 +11,7 @@ type Call struct {
 	queue   *Queue
 	task    *task         // nil once the call has ended
 	element *list.Element // in queue.inFlight
+	began   time.Time
 
 	returned, deferred, acknowledged bool
 	err                              error
@@ -79,9 +80,8 @@ func (c *Call) run() {
 // application keeps then holds on to no other record.
 func (c *Call) end() (t *task) {
 	q := c.queue
-	wasOldest := q.inFlight.Front() == c.element
 	q.inFlight.Remove(c.element)
-	q.reportInFlight(wasOldest)
+	q.reportInFlight()
 	t, c.task = c.task, nil
 	return t
 }

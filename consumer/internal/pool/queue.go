@@ -22,8 +22,7 @@ type Options struct {
 	Open func() bool
 	// InFlight reports the offset of the call that began first, which is -1 if
 	// none is in flight, and the highest offset of any call since the last Drain.
-	// isNew says whether the first call is another than in the last report.
-	InFlight func(oldest, highest int64, isNew bool)
+	InFlight func(oldest, highest int64)
 }
 
 // A Record is what a queue schedules.
@@ -118,6 +117,16 @@ func (q *Queue) Add(r Record) {
 	q.makeReady(t)
 }
 
+// Began returns when the oldest call in flight began, or zero.
+func (q *Queue) Began() time.Time {
+	q.pool.mu.Lock()
+	defer q.pool.mu.Unlock()
+	if e := q.inFlight.Front(); e != nil {
+		return e.Value.(*Call).began
+	}
+	return time.Time{}
+}
+
 // Wake looks for records that may begin.
 func (q *Queue) Wake() {
 	q.pool.mu.Lock()
@@ -156,19 +165,19 @@ func (q *Queue) take() (c *Call) {
 		c, q.rejected = q.rejected[0], q.rejected[1:]
 		return c
 	}
-	c = &Call{queue: q, task: heap.Pop(&q.ready).(*task)}
+	c = &Call{queue: q, task: heap.Pop(&q.ready).(*task), began: time.Now()}
 	c.element = q.inFlight.PushBack(c)
 	q.highest = max(q.highest, c.task.Offset)
-	q.reportInFlight(q.inFlight.Len() == 1)
+	q.reportInFlight()
 	return c
 }
 
-func (q *Queue) reportInFlight(isNew bool) {
+func (q *Queue) reportInFlight() {
 	oldest := int64(-1)
 	if e := q.inFlight.Front(); e != nil {
 		oldest = e.Value.(*Call).task.Offset
 	}
-	q.opts.InFlight(oldest, q.highest, isNew)
+	q.opts.InFlight(oldest, q.highest)
 }
 
 func (q *Queue) makeReady(t *task) {

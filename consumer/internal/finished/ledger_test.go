@@ -1,0 +1,49 @@
+package finished
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
+
+// Owners take turns on a log with gaps and elections. Each reads a part of it,
+// finishes records in random order, and passes its snapshot on as metadata.
+func TestOwnersFinishEachRecordOnce(t *testing.T) {
+	for seed := range uint64(50) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		var unfinished []int64
+		for offset := int64(0); len(unfinished) < 200; offset += 1 + random.Int64N(2)*random.Int64N(1<<20) {
+			unfinished = append(unfinished, offset)
+		}
+		log, committed, metadata := slices.Clone(unfinished), int64(0), ""
+		for len(unfinished) > 0 {
+			inherited, err := Decode(metadata, [16]byte{}, committed)
+			if err != nil {
+				t.Fatalf("seed %d: %v", seed, err)
+			}
+			l := NewLedger(func(next int64) { committed = next })
+			l.Reset(inherited)
+			var offsets []int64
+			var tickets []Ticket
+			start, _ := slices.BinarySearch(log, committed)
+			for i, end := start, start+1+random.IntN(len(log)-start); i < end; i++ {
+				ticket, needed := l.Add(log[i], int32(i/70-1))
+				if needed != slices.Contains(unfinished, log[i]) {
+					t.Fatalf("seed %d: Add(%d) returned %t", seed, log[i], needed)
+				}
+				if needed {
+					offsets, tickets = append(offsets, log[i]), append(tickets, ticket)
+				}
+			}
+			for _, i := range random.Perm(len(tickets))[:random.IntN(len(tickets)+1)] {
+				l.Finish(tickets[i])
+				unfinished = slices.DeleteFunc(unfinished, func(offset int64) bool { return offset == offsets[i] })
+			}
+			first, ranges := l.Snapshot()
+			if first != committed || len(unfinished) > 0 && first > unfinished[0] {
+				t.Fatalf("seed %d: offsets %d and %d may be committed before %v", seed, first, committed, unfinished)
+			}
+			metadata, _ = Set{Offset: first, Ranges: ranges}.Encode("", MaxMetadata)
+		}
+	}
+}

@@ -1,0 +1,47 @@
+//go:build kafka
+
+package consumer_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
+)
+
+// A real broker stores finished offsets, within its own limit, and reports the
+// leader epochs by which the next owner recognises the records.
+func TestKafkaWorkers(t *testing.T) {
+	t.Parallel()
+	c := startKafka(t, kafkatest.Config{Properties: map[string]string{"offset.metadata.max.bytes": "200"}})
+	for topic, records := range map[string]int{"fits": 40, "exceeds": 400} {
+		c.Create(t, topic, 1)
+		c.fill(t, topic, 1, records)
+		cfg := named(c, "a", topic, topic)
+		cfg.Workers, cfg.Failure.Retries = 4, -1
+		cfg.Parallel.Key = func(m *consumer.Message) []byte { return fmt.Append(nil, m.Offset%2) }
+		a := start(t, "a", cfg, func(_ context.Context, m *consumer.Message) error {
+			if m.Offset == 2 {
+				return errors.New("holds up the even offsets")
+			}
+			return nil
+		})
+		finished := records/2 + 1
+		a.waitRecords(finished)
+		a.closes()
+		b := start(t, "b", cfg, nil)
+		eventually(t, "the commit of all records", func() (string, bool) {
+			got, err := c.committed(topic, topic, 1)
+			return fmt.Sprint(got, err), got[0] == int64(records)
+		})
+		b.closes()
+		if topic == "fits" {
+			onceEach(t, records, a, b)
+		} else if repeats := finished + len(b.handled()) - records; repeats <= 0 || repeats >= finished-1 {
+			t.Errorf("%d of %d records were repeated, want only those that did not fit", repeats, finished)
+		}
+	}
+}
