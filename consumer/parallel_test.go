@@ -12,7 +12,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks/sqlstate"
 	"github.com/assignkit/assignkit/consumer"
-	transactions "github.com/assignkit/assignkit/consumer/transact"
+	txn "github.com/assignkit/assignkit/consumer/transact"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
@@ -32,7 +32,7 @@ func TestWorkersRefuseWrongConfigurations(t *testing.T) {
 			t.Errorf("New returned %v, want %q", err, want)
 		}
 	}
-	_, err := transactions.New(transactions.Config{Consumer: consumer.Config{Workers: 1}})
+	_, err := txn.New(txn.Config{Consumer: consumer.Config{Workers: 1}})
 	if !strings.Contains(fmt.Sprint(err), "Consumer.Workers is not supported") {
 		t.Errorf("transact.New returned %v", err)
 	}
