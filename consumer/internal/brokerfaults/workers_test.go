@@ -122,7 +122,7 @@ func TestWorkersRunAsManyCallsAsTheOrderAllows(t *testing.T) {
 					defer mu.Unlock()
 					running--
 					if keyOf := test.config.Parallel.Key; keyOf != nil {
-						key := fmt.Sprint(m.Partition, keyOf(m))
+						key := fmt.Sprintf("%d %s", m.Partition, keyOf(m))
 						if m.Offset < next[key] {
 							t.Errorf("offset %d finished after %d of the same key", m.Offset, next[key]-1)
 						}
