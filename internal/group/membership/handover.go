@@ -46,7 +46,7 @@ func (m *Machine) follow(given set, userData []byte) {
 	m.retained = retainable
 	switch {
 	case len(m.retained) > 0 && m.next.at > 0:
-		m.next.at += m.next.grace
+		m.next.at += max(m.next.grace, m.roundCost())
 	case len(m.retained) > 0 && m.next.since > 0:
 		m.becomeRevoking(Reason{FollowUp, "partitions were given up"}, m.now+m.patience())
 	default: // the group knows already that it is to wait for this
@@ -136,6 +136,9 @@ const (
 	// foreignRevoke is both where some member hears of a round by heartbeats that are seconds apart: a further round would take that long, with
 	// the partition away.
 	foreignRevoke = time.Second
+
+	slowSync     = 50 * time.Millisecond
+	maxRoundCost = 2 * time.Second
 )
 
 // patience is how long to wait for a Revoke before joining a round that others wait in, going by the last one and by recent commits.
@@ -145,10 +148,21 @@ func (m *Machine) patience() time.Duration {
 		long = min(foreignRevoke, m.cfg.Rebalance/8)
 		wait = long
 	}
-	if !m.cfg.handsOver() || m.revokeTook > long {
+	if !m.cfg.handsOver() || m.revokeTook > max(long, m.roundCost()) {
 		return 0
 	}
-	return wait
+	return max(wait, m.roundCost())
+}
+
+// roundCost estimates how long one more round would keep a partition idle, if
+// the group is slow, as on an overloaded machine. Otherwise it is 0. Waiting that
+// long for other members or for a commit is cheaper than the round. The last sync
+// was one of about four requests that a round takes.
+func (m *Machine) roundCost() time.Duration {
+	if m.syncTook < slowSync {
+		return 0
+	}
+	return min(4*m.syncTook, maxRoundCost, m.cfg.Rebalance/8)
 }
 
 // foreign says whether there is a member that does not follow announcements, as far as is known: the leader gives no such one less time than

@@ -100,3 +100,27 @@ func TestLeavingBehindAnInterruptedRound(t *testing.T) {
 		t.Errorf("sends %s", wire.Describe(r.out.Requests[0].Body))
 	}
 }
+
+// In a slow group, the old owner processes longer before it revokes, and then
+// waits for the revocation instead of causing a third round.
+func TestSlowGroupMovesInTwoRounds(t *testing.T) {
+	const ms = time.Millisecond
+	for _, c := range []struct{ sync, grace, patience time.Duration }{
+		{5 * ms, 60 * ms, 10 * ms}, {200 * ms, 800 * ms, 800 * ms}, {2000 * ms, 2000 * ms, 2000 * ms},
+	} {
+		r := newRig(t, Config{HandOver: true, Heartbeat: 20 * time.Second})
+		r.stable()
+		r.step(Rejoin{Reason: "test"})
+		r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
+		r.now += c.sync
+		hint := &protocol.UserData{FollowUp: &protocol.FollowUp{After: 400 * ms, Grace: 60 * ms}}
+		r.reply(wire.SyncReply{Assignment: hinted(t, hint, 0)})
+		grace := r.out.Wake - r.now - 400*ms
+		r.now = r.out.Wake
+		r.step(Tick{})
+		if r.out.Callback == nil || grace != c.grace || r.out.Wake-r.now != c.patience {
+			t.Errorf("after a sync of %v: grace %v, patience %v, %q",
+				c.sync, grace, r.out.Wake-r.now, DescribeOutput(&r.out))
+		}
+	}
+}

@@ -57,7 +57,7 @@ func (m *Machine) joined(r wire.JoinReply) {
 	m.memberID, m.nameless = r.MemberID, false
 	m.round, m.protocol, m.leader = r.Generation, r.Protocol, r.Leader
 	m.missed = m.missed || m.seen != strategy.NoGeneration && r.Generation > m.seen+1
-	m.seen, m.completing = r.Generation, true
+	m.seen, m.completing, m.joinedAt = r.Generation, true, m.now
 	m.heartbeatAt = m.now + m.cfg.Heartbeat
 	if r.Leader == r.MemberID && len(r.Members) > 0 {
 		m.compute(&r)

@@ -47,6 +47,8 @@ type Machine struct {
 	next       announcedRound // round that was announced
 	revokeTook Time           // how long the last Revoke took
 	commitTook Time           // how long commits took lately
+	joinedAt   Time           // when the last join was answered
+	syncTook   Time           // from then until the assignment
 	claimed    set            // in the last join that was sent
 	previous   set            // the last assignment, for assignors that claim after giving up
 

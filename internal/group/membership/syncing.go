@@ -44,6 +44,7 @@ func (m *Machine) synced(f *inFlightRequest, r wire.SyncReply) {
 		m.becomeLeaving(leaving{farewell: m.cfg.InstanceID == "", reason: "bad assignment", err: err})
 		return
 	}
+	m.syncTook = m.now - m.joinedAt
 	m.apply(newSet(a.Partitions), a.UserData)
 	// How long the answer was under way, and how long the sync had waited, is not known: when it took long, a heartbeat tells whether the
 	// assignment still holds.
