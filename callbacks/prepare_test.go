@@ -151,3 +151,24 @@ func TestPartitionStatePrepares(t *testing.T) {
 		})
 	}
 }
+
+// In a chain, Prepare may get its turn only after the partition was assigned.
+// A value prepared then would be used, outdated, in a later assignment.
+func TestPartitionStateSkipsPrepare(t *testing.T) {
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	s := &callbacks.PartitionState[int]{Prepare: func(context.Context, *callbacks.Preparation) (int, error) {
+		t.Error("Prepare was called")
+		return 1, nil
+	}}
+	err := callbacks.PreparerOf(s).Preparing(t.Context(), preparation)
+	if !strings.Contains(fmt.Sprint(err), "CatchUp") {
+		t.Errorf("without CatchUp, Preparing returned %v", err)
+	}
+	s.CatchUp = func(context.Context, *callbacks.Assignment, strategy.TopicPartition, int) (int, error) { return 2, nil }
+	for range 20 {
+		if err := callbacks.PreparerOf(s).Preparing(ended, preparation); !errors.Is(err, context.Canceled) {
+			t.Errorf("Preparing returned %v", err)
+		}
+	}
+}

@@ -37,8 +37,7 @@ type PartitionState[S any] struct {
 	Prepare func(ctx context.Context, p *Preparation) (S, error)
 	// CatchUp runs instead of Load if there is a prepared value. It applies what
 	// the old owner has changed since, and may set the start position. If it
-	// fails, the prepared value is dropped. If CatchUp is nil, the prepared value
-	// is used as it is.
+	// fails, the prepared value is dropped. Prepare needs CatchUp.
 	CatchUp func(ctx context.Context, a *Assignment, p strategy.TopicPartition, prepared S) (S, error)
 	// Save stores the value of a revoked partition, and may commit offsets. The
 	// partition's handler has returned, and Get no longer finds the value.

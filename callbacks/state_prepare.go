@@ -2,6 +2,7 @@ package callbacks
 
 import (
 	"context"
+	"errors"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -20,8 +21,15 @@ func (s *PartitionState[S]) preparer() OnPrepare {
 }
 
 func (s *PartitionState[S]) prepare(ctx context.Context, p *Preparation) error {
+	if s.CatchUp == nil {
+		return errors.New("PartitionState has Prepare but no CatchUp, so a prepared value would stay outdated")
+	}
 	result := &preparedValue[S]{}
 	s.mu.Lock()
+	if ctx.Err() != nil { // the partition may be assigned or discarded already
+		s.mu.Unlock()
+		return about("prepare", p.Partition, context.Cause(ctx))
+	}
 	if s.prepared == nil {
 		s.prepared = map[strategy.TopicPartition]*preparedValue[S]{}
 		s.prepareSlots = make(chan struct{}, s.concurrency())
@@ -73,7 +81,7 @@ func (s *PartitionState[S]) takePrepared(p strategy.TopicPartition) (value S, ok
 // catchUp updates a prepared value, and drops it if that fails or panics.
 func (s *PartitionState[S]) catchUp(ctx context.Context, a *Assignment, p strategy.TopicPartition, value S) (S, error) {
 	updated, err := value, context.Cause(ctx)
-	if err == nil && s.CatchUp != nil {
+	if err == nil {
 		err = protect(func() (err error) {
 			updated, err = s.CatchUp(ctx, a, p, value)
 			return err
