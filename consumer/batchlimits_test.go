@@ -238,6 +238,23 @@ func TestReaderBatchLimits(t *testing.T) {
 	})
 }
 
+func TestBatchLimitsNeedRunBatches(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cfg := config([]string{embeddedtest.Nobody(t)}, "g", "orders")
+		cfg.Batch.MaxRecords = 10
+		_, polled := newMember(t, "a", cfg).Poll(t.Context(), 1)
+		for _, err := range []error{
+			polled,
+			start(t, "b", cfg, nil).ended(),
+			consumer.SaramaHandler(claimFunc(nil)).Run(t.Context(), newMember(t, "c", cfg).Consumer),
+		} {
+			if !strings.Contains(fmt.Sprint(err), "applies only to RunBatches") {
+				t.Errorf("got %v", err)
+			}
+		}
+	})
+}
+
 func TestNegativeBatchLimits(t *testing.T) {
 	for _, limits := range []consumer.BatchLimits{{MaxRecords: -1}, {MaxWait: -1}} {
 		_, member := consumer.New(consumer.Config{Batch: limits})

@@ -104,6 +104,8 @@ func (c *Consumer) Stop() {
 	c.mu.Unlock()
 	if m != nil {
 		m.loop.Stop()
+	} else if w, ok := c.cfg.Callbacks.(resultWriter); ok {
+		w.StopConnecting()
 	}
 }
 

@@ -50,6 +50,9 @@ type member struct {
 
 // newMember connects to nothing. Unless it fails, the caller must call run.
 func newMember(ctx context.Context, c *Consumer, cfg *Config, d delivery) (*member, error) {
+	if err := cfg.Batch.checkDelivery(d); err != nil {
+		return nil, err
+	}
 	m := &member{consumer: c, delivery: d, started: time.Now()}
 	if err := m.init(cfg, m.fetchReported); err != nil {
 		return nil, err

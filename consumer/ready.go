@@ -84,6 +84,8 @@ func (e *StuckError) problem() error {
 type resultWriter interface {
 	// WriteError returns why results cannot be committed, or nil.
 	WriteError() error
+	// StopConnecting ends the connection attempt that precedes Run.
+	StopConnecting()
 	// FirstUncommitted returns the first offset whose results are pending.
 	FirstUncommitted(p strategy.TopicPartition) (offset int64, ok bool)
 }

@@ -32,7 +32,8 @@ func TestCloseOnCommitsTheBatchInFlight(t *testing.T) {
 
 func TestStopDuringTheFirstConnection(t *testing.T) {
 	for name, stop := range map[string]func(*transact.Session){
-		"session": (*transact.Session).Stop,
+		"session":  (*transact.Session).Stop,
+		"consumer": func(s *transact.Session) { s.Consumer().Stop() },
 	} {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			cfg := config(startCluster(t, 1, 1), "a")

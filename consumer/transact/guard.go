@@ -26,6 +26,10 @@ func newGuard(s *Session) guard {
 	return g
 }
 
+// StopConnecting lets the consumer's Stop end the first producer's connection
+// attempt.
+func (g guard) StopConnecting() { g.stop() }
+
 func (g guard) Assigned(ctx context.Context, a *callbacks.Assignment) error {
 	g.gathered.enter(a.Added)
 	if err := a.OnReset(g.gathered.flush); err != nil {
