@@ -5,9 +5,12 @@ import (
 	"database/sql"
 	"errors"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/callbacks/sqlstate"
@@ -27,18 +30,20 @@ func stateless(ctx context.Context, store func(ctx context.Context, key, value [
 	if err != nil {
 		return err
 	}
+	ctx = c.CloseOn(signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)) // hands over, then leaves
 	return c.Run(ctx, func(ctx context.Context, m *consumer.Message) error {
 		return store(ctx, m.Key, m.Value)
 	})
 }
 
 func polling(ctx context.Context, c *consumer.Consumer, process func(context.Context, *consumer.Batch) error) error {
+	ctx = c.CloseOn(signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM))
 	defer c.Close()
 	defer c.GiveBack() // after an error or a panic, do not commit the last poll
 	for {
 		batches, err := c.Poll(ctx, 500)
 		if err != nil {
-			return err // ctx is done, or consumer.ErrNotRunning
+			return c.Close() // err is consumer.ErrNotRunning; Close returns nil after a clean shutdown
 		}
 		for _, b := range batches { // one partition each, in order
 			if err := process(ctx, b); err != nil {
@@ -46,6 +51,15 @@ func polling(ctx context.Context, c *consumer.Consumer, process func(context.Con
 			}
 		}
 	}
+}
+
+func batched(cfg *consumer.Config) {
+	cfg.Batch = consumer.BatchLimits{MaxRecords: 5000, MaxWait: 2 * time.Second}
+}
+
+func graceful(ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
+	ctx = c.CloseOn(signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM))
+	return c.Run(ctx, handle) // or RunBatches, SaramaHandler(h).Run, or a Poll loop
 }
 
 func pattern(cfg *consumer.Config) {
@@ -170,6 +184,7 @@ func TestKinds(t *testing.T) {
 	}
 	for _, f := range []any{
 		stateless, polling, pattern, changed, signals, stateful, exactlyOnce, counted, joined, truncated,
+		batched, graceful,
 	} {
 		_ = f // is for the compiler
 	}

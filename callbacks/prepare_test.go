@@ -33,7 +33,8 @@ func (ownPreparer) Discarded(context.Context, *callbacks.Preparation) error { re
 
 func TestPreparerOf(t *testing.T) {
 	wrap := func(cb callbacks.Callbacks) callbacks.Callbacks {
-		return callbacks.Log(callbacks.Chain(callbacks.Funcs{}, callbacks.Timeout(cb, 0)), slog.New(slog.DiscardHandler))
+		chain := callbacks.Chain(callbacks.Funcs{}, callbacks.Timeout(cb, 0))
+		return callbacks.Log(chain, slog.New(slog.DiscardHandler))
 	}
 	for _, cb := range []callbacks.Callbacks{callbacks.Funcs{}, &callbacks.Funcs{}, &callbacks.PartitionState[int]{}} {
 		if callbacks.PreparerOf(wrap(cb)) != nil {
@@ -69,7 +70,9 @@ func TestChainAndLogPrepare(t *testing.T) {
 	if got := strings.Join(calls, ", "); got != "prepare a, prepare b, discard b, discard a" {
 		t.Error(got)
 	}
-	for _, want := range []string{`ERROR msg="partition prepared"`, `INFO msg="prepared partition discarded"`, "orders[1]"} {
+	for _, want := range []string{
+		`ERROR msg="partition prepared"`, `INFO msg="prepared partition discarded"`, "orders[1]",
+	} {
 		if !strings.Contains(log.String(), want) {
 			t.Errorf("no %s in %s", want, &log)
 		}
@@ -78,13 +81,16 @@ func TestChainAndLogPrepare(t *testing.T) {
 
 func TestTimeoutOrdersPrepareAndAssign(t *testing.T) {
 	// The assignment waits for the abandoned call, but for at most a second.
-	for overrun, wait := range map[time.Duration]time.Duration{time.Millisecond: time.Millisecond, time.Hour: time.Second} {
+	for overrun, wait := range map[time.Duration]time.Duration{
+		time.Millisecond: time.Millisecond, time.Hour: time.Second,
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			cb := callbacks.Timeout(callbacks.Funcs{OnPrepare: func(context.Context, *callbacks.Preparation) error {
 				time.Sleep(time.Minute + overrun)
 				return nil
 			}}, time.Minute)
-			if err := callbacks.PreparerOf(cb).Preparing(t.Context(), preparation); !errors.Is(err, callbacks.ErrTimeout) {
+			err := callbacks.PreparerOf(cb).Preparing(t.Context(), preparation)
+			if !errors.Is(err, callbacks.ErrTimeout) {
 				t.Errorf("Preparing returned %v", err)
 			}
 			began := time.Now()
@@ -118,7 +124,9 @@ func TestPartitionStatePrepares(t *testing.T) {
 						time.Sleep(time.Second)
 						return "prepared", c.prepareErr
 					},
-					CatchUp: func(_ context.Context, _ *callbacks.Assignment, _ strategy.TopicPartition, s string) (string, error) {
+					CatchUp: func(
+						_ context.Context, _ *callbacks.Assignment, _ strategy.TopicPartition, s string,
+					) (string, error) {
 						return s + ", caught up", c.catchUpErr
 					},
 					Load: func(context.Context, *callbacks.Assignment, strategy.TopicPartition) (string, error) {
@@ -128,7 +136,8 @@ func TestPartitionStatePrepares(t *testing.T) {
 				}
 				var preparing sync.WaitGroup
 				preparing.Go(func() {
-					if err := callbacks.PreparerOf(s).Preparing(t.Context(), preparation); !errors.Is(err, c.prepareErr) {
+					err := callbacks.PreparerOf(s).Preparing(t.Context(), preparation)
+					if !errors.Is(err, c.prepareErr) {
 						t.Errorf("Preparing returned %v", err)
 					}
 				})
@@ -165,7 +174,9 @@ func TestPartitionStateSkipsPrepare(t *testing.T) {
 	if !strings.Contains(fmt.Sprint(err), "CatchUp") {
 		t.Errorf("without CatchUp, Preparing returned %v", err)
 	}
-	s.CatchUp = func(context.Context, *callbacks.Assignment, strategy.TopicPartition, int) (int, error) { return 2, nil }
+	s.CatchUp = func(context.Context, *callbacks.Assignment, strategy.TopicPartition, int) (int, error) {
+		return 2, nil
+	}
 	for range 20 {
 		if err := callbacks.PreparerOf(s).Preparing(ended, preparation); !errors.Is(err, context.Canceled) {
 			t.Errorf("Preparing returned %v", err)

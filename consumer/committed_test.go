@@ -11,8 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // TestCommittedOffsetsAreWaitedFor has a coordinator that does not tell committed offsets for longer than Rebalance. Run does not end, and OnAssign
@@ -36,4 +38,21 @@ func testCommittedOffsetsAreWaitedFor(t *testing.T) {
 	if err := a.close(); err != nil {
 		t.Error(err)
 	}
+}
+
+func TestCommittedHidesWorkersMetadata(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.Commits = consumer.CommitManual
+		m, p := start(t, "a", cfg, nil), strategy.TopicPartition{Topic: "orders"}
+		m.waitOwned(1)
+		err := m.Commit(t.Context(), map[strategy.TopicPartition]callbacks.Offset{p: {Metadata: "assignkit:1:AA;own"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := m.Committed(t.Context(), []strategy.TopicPartition{p}); err != nil || got[p].Metadata != "own" {
+			t.Errorf("Committed returned %v, %v", got, err)
+		}
+	})
 }

@@ -3,7 +3,6 @@ package consumer_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -29,7 +28,7 @@ func warmUpWith(cfg consumer.Config, f func(context.Context, *callbacks.Preparat
 	cfg.Callbacks = callbacks.Funcs{
 		OnPrepare: func(ctx context.Context, p *callbacks.Preparation) error {
 			w.note(p.Partition, "prepare")
-			defer func() { w.note(p.Partition, fmt.Sprint(context.Cause(ctx))) }()
+			defer func() { w.note(p.Partition, ending(context.Cause(ctx))) }()
 			return f(ctx, p)
 		},
 		OnDiscard: func(_ context.Context, p *callbacks.Preparation) error {
@@ -44,6 +43,18 @@ func warmUpWith(cfg consumer.Config, f func(context.Context, *callbacks.Preparat
 		},
 	}
 	return cfg, w
+}
+
+func ending(cause error) string {
+	switch {
+	case cause == nil:
+		return "done"
+	case errors.Is(cause, callbacks.ErrCalledOff):
+		return "called off"
+	case errors.Is(cause, callbacks.ErrAssigned):
+		return "assigned early"
+	}
+	return cause.Error()
 }
 
 func (w *warmUp) note(p strategy.TopicPartition, call string) {
@@ -115,7 +126,7 @@ func TestPrepareWhileOldOwnerProcesses(t *testing.T) {
 			if late := time.Since(ready); late > 700*time.Millisecond+warm/10 {
 				t.Errorf("the partitions moved %v after they were prepared", late)
 			}
-			w.await(t, 2, "prepare", "<nil>", "assign")
+			w.await(t, 2, "prepare", "done", "assign")
 			b.sees("the callback's event", func(e consumer.Event) bool {
 				r, ok := e.(consumer.CallbackReturned)
 				return ok && r.Callback == "prepare" && r.Took == warm && r.Err == nil
@@ -178,8 +189,8 @@ func TestPrepareHoldsUpNoOtherMove(t *testing.T) {
 }
 
 func TestPrepareInterrupted(t *testing.T) {
-	calledOff := []string{"prepare", callbacks.ErrCalledOff.Error(), "discard"}
-	early := []string{"prepare", callbacks.ErrAssigned.Error(), "assign"}
+	calledOff := []string{"prepare", "called off", "discard"}
+	early := []string{"prepare", "assigned early", "assign"}
 	for name, c := range map[string]struct {
 		event func(t *testing.T, cfg consumer.Config, a, b *member)
 		calls []string
@@ -208,8 +219,8 @@ func TestPrepareInterrupted(t *testing.T) {
 
 func TestCloseWaitsForPrepare(t *testing.T) {
 	for warm, calls := range map[time.Duration][]string{
-		3 * time.Second: {"prepare", "<nil>", "assign"},
-		time.Hour:       {"prepare", callbacks.ErrAssigned.Error(), "assign"},
+		3 * time.Second: {"prepare", "done", "assign"},
+		time.Hour:       {"prepare", "assigned early", "assign"},
 	} {
 		embeddedtest.RunVirtual(t, warm.String(), func(t *testing.T) {
 			_, cfg, a := prepareGroup(t)
@@ -221,7 +232,7 @@ func TestCloseWaitsForPrepare(t *testing.T) {
 			})
 			b := start(t, "b", cfg, nil)
 			b.waitOwned(2)
-			w.await(t, 2, "prepare", "<nil>", "assign")
+			w.await(t, 2, "prepare", "done", "assign")
 			w.mu.Lock()
 			clear(w.calls)
 			w.mu.Unlock()

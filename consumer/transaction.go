@@ -9,6 +9,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/commit"
+	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -99,7 +100,7 @@ func (c *Consumer) Committed(ctx context.Context, partitions []strategy.TopicPar
 	}
 	found := make(map[strategy.TopicPartition]callbacks.Offset, len(stored))
 	for p, o := range stored {
-		found[p] = callbacks.Offset{Offset: o.Offset, Metadata: o.Metadata}
+		found[p] = callbacks.Offset{Offset: o.Offset, Metadata: finished.Application(o.Metadata)}
 	}
 	return found, nil
 }

@@ -85,7 +85,8 @@ func (m *Manager) prepare(ctx context.Context, p, previous *preparation, arg *ca
 	if called {
 		m.callPreparer("prepare", arg, func() error {
 			err := m.opts.Preparer.Preparing(ctx, arg)
-			if _, panicked := errors.AsType[*strategy.PanicError](err); errors.Is(ctx.Err(), context.Canceled) && !panicked {
+			_, panicked := errors.AsType[*strategy.PanicError](err)
+			if errors.Is(ctx.Err(), context.Canceled) && !panicked {
 				return nil // it was interrupted, which is no failure
 			}
 			return err

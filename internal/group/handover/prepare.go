@@ -12,7 +12,8 @@ import (
 // preparing look like announced ones, so that a sticky assignor confirms them
 // instead of choosing others. Without such moves it returns g.
 func Pin(j *protocol.Join, g *strategy.Group) *strategy.Group {
-	if !slices.ContainsFunc(j.Preparations, func(p protocol.Preparation) bool { return len(p.Running)+len(p.Done) > 0 }) {
+	preparing := func(p protocol.Preparation) bool { return len(p.Running)+len(p.Done) > 0 }
+	if !slices.ContainsFunc(j.Preparations, preparing) {
 		return g
 	}
 	t, err := strategy.Tabulate(g)

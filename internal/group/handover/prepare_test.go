@@ -64,7 +64,8 @@ func TestArrange(t *testing.T) {
 					t.Errorf("a is told %+v, and b %+v", hints["a"].Postponed, p)
 				}
 			}
-			got := fmt.Sprintf("a keeps %v, b prepares %v and expects %v", sent.Members["a"], incoming, hints["b"].Coming)
+			got := fmt.Sprintf("a keeps %v, b prepares %v and expects %v",
+				sent.Members["a"], incoming, hints["b"].Coming)
 			if got != c.want {
 				t.Errorf("got  %s\nwant %s", got, c.want)
 			}

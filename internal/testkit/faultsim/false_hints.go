@@ -74,7 +74,9 @@ func (w *World) lieOfPartitions(j wire.Join) wire.Join {
 			u.Follows = !u.Follows
 		}
 		if w.rng.IntN(4) == 0 {
-			u.Preparation = protocol.Preparation{Known: true, Enabled: w.rng.IntN(2) == 0, Running: w.lie(), Done: w.lie()}
+			u.Preparation = protocol.Preparation{
+				Known: true, Enabled: w.rng.IntN(2) == 0, Running: w.lie(), Done: w.lie(),
+			}
 		}
 		if s.UserData, err = u.AppendBinary(nil); err == nil {
 			j.Offers[i].Metadata, err = s.AppendBinary(nil)

@@ -314,8 +314,8 @@ func TestHangingCoordinator(t *testing.T) {
 		return nil, nil, true // no answer, ever
 	})
 	embeddedtest.WithTimeout(t, func(timeout time.Duration) error {
-		err := readWithin(t, c, timeout)
-		if !errors.Is(err, connect.ErrSilent) || !strings.Contains(err.Error(), fmt.Sprint("respond within ", timeout)) {
+		err, want := readWithin(t, c, timeout), fmt.Sprint("did not respond within ", timeout)
+		if !errors.Is(err, connect.ErrSilent) || !strings.Contains(err.Error(), want) {
 			return fmt.Errorf("Read returned %w", err)
 		}
 		return nil
