@@ -102,6 +102,21 @@ func TestTimeoutOrdersPrepareAndAssign(t *testing.T) {
 	}
 }
 
+func TestAbandonedPrepareLeavesAssignItsLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		release := make(chan struct{})
+		defer close(release)
+		cb := callbacks.Timeout(callbacks.Funcs{
+			OnPrepare: func(context.Context, *callbacks.Preparation) error { <-release; return nil },
+			OnAssign:  func(ctx context.Context, _ *callbacks.Assignment) error { return ctx.Err() },
+		}, time.Second/2)
+		_ = callbacks.PreparerOf(cb).Preparing(t.Context(), preparation) // it times out
+		if err := assignIncoming(t.Context(), cb); err != nil {
+			t.Errorf("Assigned returned %v", err)
+		}
+	})
+}
+
 func TestPartitionStatePrepares(t *testing.T) {
 	broken := errors.New("broken")
 	for name, c := range map[string]struct {

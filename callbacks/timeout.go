@@ -29,7 +29,8 @@ import (
 // then.
 //
 // The limit also applies to an [OnPrepare] of cb, whose calls wait only for those
-// of the same partition. An assignment waits up to a second for them.
+// of the same partition. An assignment waits up to a second for them, before
+// its own limit begins.
 func Timeout(cb Callbacks, limit time.Duration) Callbacks {
 	return &timeout{inner: cb, limit: limit}
 }
@@ -85,10 +86,8 @@ func (t *timeout) awaitPreparing(ctx context.Context, parts []strategy.TopicPart
 
 func (t *timeout) Assigned(ctx context.Context, a *Assignment) error {
 	own := a.child()
-	inTime, err := t.run(ctx, func(ctx context.Context, _ bool) error {
-		t.awaitPreparing(ctx, own.Added)
-		return t.inner.Assigned(ctx, own)
-	})
+	t.awaitPreparing(ctx, own.Added)
+	inTime, err := t.run(ctx, func(ctx context.Context, _ bool) error { return t.inner.Assigned(ctx, own) })
 	starts := own.End()
 	if inTime {
 		a.adopt(starts, own.Resets())
