@@ -134,6 +134,25 @@ func TestDoubt(t *testing.T) {
 	}
 }
 
+// A late commit of the same offset would replace the stored metadata.
+func TestDoubtOfMetadata(t *testing.T) {
+	for _, c := range []struct{ lost, stored string }{{"old", ""}, {"old", "new"}, {"", "new"}} {
+		r := newRig(t, Config{Heartbeat: 90 * time.Second, Session: 100 * time.Second})
+		r.stable()
+		r.step(Commit{ID: 1, Offsets: []wire.Offset{{TopicPartition: at(0), Offset: 5, Metadata: c.lost}}})
+		r.step(Disconnected{Lane: Offsets})
+		stored := []wire.Offset{{TopicPartition: at(0), Offset: 5, Metadata: c.stored}}
+		r.step(Commit{ID: 2, Offsets: stored, Rewind: true})
+		for range 2 { // the commit, and its confirmation
+			r.beat()
+			if commit, ok := r.out.Requests[0].Body.(wire.Commit); !ok || !slices.Equal(commit.Offsets, stored) {
+				t.Fatalf("%+v: sends %s", c, wire.Describe(r.out.Requests[0].Body))
+			}
+			r.reply(wire.CommitReply{Codes: []wire.Code{wire.None}})
+		}
+	}
+}
+
 // Each partition of a commit is in doubt by itself.
 func TestDoubtOfSeveral(t *testing.T) {
 	r := newRig(t, Config{Heartbeat: 90 * time.Second, Session: 100 * time.Second})

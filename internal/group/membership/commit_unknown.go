@@ -41,7 +41,7 @@ func (m *Machine) confirms() bool { return len(m.doubtful) > 0 && m.now >= m.con
 func (m *Machine) addConfirmations(due map[strategy.TopicPartition]dueOffset) {
 	for p, abandoned := range m.doubtful {
 		high, stored := m.high[p]
-		if !stored || high.Offset == abandoned || !m.owns(p) {
+		if !stored || high.Offset == abandoned && high.Metadata == "" || !m.owns(p) {
 			delete(m.doubtful, p) // there is nothing to put right, or it is not the member's to do
 			continue
 		}
