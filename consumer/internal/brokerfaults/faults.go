@@ -84,6 +84,12 @@ func (c *Cluster) SetQuota(bytesPerSecond int) {
 	c.quota = bytesPerSecond
 }
 
+// SetMaxMetadata changes offset.metadata.max.bytes.
+func (c *Cluster) SetMaxMetadata(bytes int) {
+	defer c.lock()()
+	c.options.MaxMetadata = bytes
+}
+
 // Readdress gives a broker a new address. Connections to the old one, open or
 // new, stay silent for ever. Connections to [Bootstrap] keep working.
 func (c *Cluster) Readdress(broker int32) {

@@ -223,3 +223,21 @@ func TestLowMetadataLimitBlocksNoCommit(t *testing.T) {
 		})
 	}
 }
+
+// A manual commit is sent again, with its metadata, to move it past a marker.
+func TestRefusedMetadataWithoutWorkersIsReported(t *testing.T) {
+	withOrders(t, 1, 1, func(w *world) {
+		a := w.start(setup{config: consumer.Config{Commits: consumer.CommitManual}, noCommits: true})
+		w.expectHandled(time.Minute, w.Log(at(0)).Records)
+		w.must(a.consumer.Commit(w.t.Context(), map[strategy.TopicPartition]callbacks.Offset{
+			at(0): {Offset: 1, Metadata: "too long"},
+		}))
+		w.SetMaxMetadata(4)
+		w.ProduceMarker(at(0))
+		time.Sleep(3 * time.Second)
+		if len(eventsOf[consumer.CommitFailed](a)) == 0 {
+			t.Errorf("none of %d commits was reported as failed", len(eventsOf[consumer.CommitReturned](a)))
+		}
+		a.stop()
+	})
+}

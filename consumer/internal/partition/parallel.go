@@ -107,9 +107,10 @@ func (h *commitHistory) inherit(metadata string) {
 }
 
 // ShrinkMetadata makes later automatic commits smaller than one that the broker
-// refused as too large. It returns false if that one had no metadata.
+// refused as too large. It returns false if they cannot be: that one had no
+// metadata, or it repeated a manual commit.
 func (t *Table) ShrinkMetadata(c Commit) bool {
-	if c.Metadata == "" {
+	if c.Metadata == "" || c.Worker.parallel == nil {
 		return false
 	}
 	t.mu.Lock()
