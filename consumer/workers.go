@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -148,6 +149,14 @@ func (j *job) Failed(err error) (pool.Verdict, time.Duration) {
 	}
 	j.Stop()
 	return pool.Leave, 0
+}
+
+var errWorkerExited = errors.New("the handler or DeadLetter exited its goroutine")
+
+// Exited ends Run whatever the failure policy says.
+func (j *job) Exited() {
+	j.Stop()
+	j.failRun(j.handlerError(errWorkerExited, []Message{j.message}), max(j.failures, 1))
 }
 
 func (j *job) Finished() {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -217,6 +218,39 @@ func TestFailureOnAWorkerEndsRun(t *testing.T) {
 		w.start(setup{config: keyed(4, 2), handle: calls.handle})
 		calls.expect(w, 2, 4)
 	})
+}
+
+// t.Fatal in a handler calls Goexit.
+func TestGoexitOnAWorkerEndsRun(t *testing.T) {
+	for _, where := range []string{"handler", "DeadLetter"} {
+		t.Run(where, func(t *testing.T) {
+			withOrders(t, 1, 6, func(w *world) {
+				cfg := keyed(4, 2)
+				cfg.Failure.Then = consumer.ThenSkip
+				cfg.Failure.DeadLetter = func(context.Context, *consumer.Message, error) error {
+					runtime.Goexit()
+					return nil
+				}
+				a := w.start(setup{config: cfg, handler: func(_ context.Context, m *consumer.Message) error {
+					if m.Offset != 2 {
+						return nil
+					}
+					if time.Sleep(time.Millisecond); where == "handler" {
+						runtime.Goexit()
+					}
+					return errSink
+				}})
+				<-a.done
+				if failure, ok := errors.AsType[*consumer.HandlerError](a.err); !ok || failure.Offset != 2 {
+					t.Errorf("Run returned %v, want the failure at offset 2", a.err)
+				}
+				a.expectNoLoss()
+				var calls callLog
+				w.start(setup{config: keyed(4, 2), handle: calls.handle})
+				calls.expect(w, 2, 4)
+			})
+		})
+	}
 }
 
 func TestPanicInKeyEndsRun(t *testing.T) {

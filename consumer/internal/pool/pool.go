@@ -79,20 +79,34 @@ func (p *Pool) wake() {
 
 func (p *Pool) work() {
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	p.starting = false
 	for i := p.choose(); i >= 0; i = p.choose() {
-		q := p.queues[i]
-		c := q.take()
 		p.turn = i + 1
-		p.running++
-		q.running++
-		p.wake()
-		c.run()
+		p.runNext(p.queues[i])
+	}
+}
+
+// runNext runs a queue's next call. It also frees the worker if the application
+// ends the goroutine with runtime.Goexit.
+func (p *Pool) runNext(q *Queue) {
+	c, returned := q.take(), false
+	p.running++
+	q.running++
+	p.wake()
+	defer func() {
+		if !returned {
+			p.unlocked(c.end().Job.Exited)
+		}
 		p.running--
 		q.running--
 		q.changed.Notify()
-	}
-	p.mu.Unlock()
+		if !returned {
+			p.wake()
+		}
+	}()
+	c.run()
+	returned = true
 }
 
 // unlocked runs the application's code.

@@ -39,6 +39,9 @@ type Job interface {
 	Handle(c *Call) error
 	// Failed decides what follows a failed attempt. The delay is for [Retry].
 	Failed(err error) (v Verdict, delay time.Duration)
+	// Exited says that Handle or Failed ended its goroutine. The record stays
+	// unfinished.
+	Exited()
 	// Finished runs with the pool's lock held, before the key's next record.
 	Finished()
 }
