@@ -12,6 +12,6 @@ func TestSaramaHandlerPrepares(t *testing.T) {
 		_, cfg, _ := prepareGroup(t)
 		cfg, w := warmUpWith(cfg, takes(time.Second))
 		saramaHandlerNew(t, "b", cfg).start()
-		w.await(t, 2, "prepare", "<nil>", "assign")
+		w.await(t, 2, "prepare", "done", "assign")
 	})
 }
