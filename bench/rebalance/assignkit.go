@@ -42,20 +42,24 @@ func startAssignkit(_ context.Context, m *member) (running, error) {
 	if err != nil {
 		return running{}, err
 	}
-	ctx, shutDown := context.Background(), c.Close
+	ctx, signal := context.WithCancel(context.Background())
 	if m.signals {
-		signalled, signal := context.WithCancel(ctx)
-		ctx, shutDown = c.CloseOn(signalled, signal), func() error { signal(); return nil }
+		ctx = c.CloseOn(ctx, signal)
 	}
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
+		defer signal()
 		if err := c.Run(ctx, assignkitHandler(c, m)); err != nil {
 			m.fail(err)
 		}
 	}()
-	stop := func() error {
-		err := shutDown()
+	stop := func() (err error) {
+		if m.signals {
+			signal()
+		} else {
+			err = c.Close()
+		}
 		<-done
 		return err
 	}
