@@ -24,6 +24,9 @@ type entry struct {
 	Record     int64         `json:"record,omitempty"` // the serial number in the record's value
 	Began      time.Duration `json:"began,omitempty"`  // when the handler was called
 	Generation int32         `json:"generation,omitempty"`
+	Key        string        `json:"key,omitempty"`
+	Parallel   bool          `json:"parallel,omitempty"` // the member has workers
+	Deferred   bool          `json:"deferred,omitempty"`
 
 	Gauges map[string]int64 `json:"gauges,omitempty"`
 }
@@ -31,8 +34,10 @@ type entry struct {
 // Kinds of entries.
 const (
 	produced   = "produced"   // the brokers acknowledged a record
-	handled    = "handled"    // a handler is about to return nil
+	handled    = "handled"    // a handler is about to return nil, or to acknowledge
 	cancelled  = "cancelled"  // a handler is about to return because its context ended
+	prepared   = "prepared"   // OnPrepare has begun
+	discarded  = "discarded"  // OnDiscard
 	assigned   = "assigned"   // OnAssign, one entry per partition
 	revoked    = "revoked"    // OnRevoke
 	lost       = "lost"       // OnLost

@@ -40,10 +40,16 @@ func judge(entries []entry) *verdict {
 			v.counts[e.Text]++
 		case rebalanced:
 			generations[e.Generation] = true
-		case assigned, revoked, lost:
+		case prepared, discarded, assigned, revoked, lost:
 			v.counts["partitions "+e.Kind]++
 		case produced, handled, cancelled:
 			v.counts["records "+e.Kind]++
+		}
+		if e.Kind == handled && e.Parallel {
+			v.counts["records handled by workers"]++
+		}
+		if e.Deferred {
+			v.counts["records deferred"]++
 		}
 		v.counts["seconds run"] = int((e.At - entries[0].At).Seconds())
 	}
@@ -51,6 +57,8 @@ func judge(entries []entry) *verdict {
 	v.checkDelivery(entries)
 	v.checkRepeats(entries)
 	v.checkOwners(entries)
+	v.checkKeyOrder(entries)
+	v.checkPreparations(entries)
 	v.checkGrowth(entries)
 	return v
 }
@@ -87,17 +95,35 @@ func (v *verdict) checkDelivery(entries []entry) {
 }
 
 // checkRepeats allows a record to be handled again only if its last handler had no chance to commit: it was killed or lost the partition.
+// The one exception is a record that workers finished after an unfinished one.
+// An owner without workers ignores that part of a commit.
 func (v *verdict) checkRepeats(entries []entry) {
 	type tenure struct {
 		member  string
 		unclean bool
+		ignored bool // by a later owner without workers
 	}
+	ends, afterGap := map[int32]int64{}, map[int32][]*tenure{}
 	current, last := map[int32]*tenure{}, map[[2]int64]*tenure{}
 	for _, e := range entries {
 		switch e.Kind {
 		case assigned:
 			current[e.Partition] = &tenure{member: e.Member}
+			for _, t := range afterGap[e.Partition] {
+				t.ignored = t.ignored || !e.Parallel
+			}
 		case revoked:
+			beyond, gap := &tenure{member: e.Member}, false
+			for offset := range ends[e.Partition] {
+				key := [2]int64{int64(e.Partition), offset}
+				if t := last[key]; t == nil {
+					gap = true
+				} else if gap && t == current[e.Partition] {
+					last[key] = beyond
+					v.counts["records finished after a gap at a revocation"]++
+				}
+			}
+			afterGap[e.Partition] = append(afterGap[e.Partition], beyond)
 			delete(current, e.Partition)
 		case killed, lost:
 			for p, t := range current {
@@ -107,16 +133,18 @@ func (v *verdict) checkRepeats(entries []entry) {
 			key := [2]int64{int64(e.Partition), e.Offset}
 			if t := last[key]; t != nil && t.unclean {
 				v.counts["records repeated after a kill or loss"]++
+			} else if t != nil && t.ignored {
+				v.counts["records repeated after a move to a member without workers"]++
 			} else if t != nil {
 				v.fault(e, "offset %d of partition %d is repeated, though %s could commit it", e.Offset, e.Partition, t.member)
 			}
-			last[key] = current[e.Partition]
+			last[key], ends[e.Partition] = current[e.Partition], max(ends[e.Partition], e.Offset+1)
 		}
 	}
 }
 
 // checkOwners wants at most one owner of a partition at any time, from OnAssign to OnRevoke, OnLost or death, and every call of a handler
-// within that time and in order of offsets.
+// within that time. A member without workers keeps offset order.
 func (v *verdict) checkOwners(entries []entry) {
 	owners, next := map[int32]entry{}, map[int32]int64{}
 	for _, e := range entries {
@@ -141,7 +169,7 @@ func (v *verdict) checkOwners(entries []entry) {
 				v.fault(e, "a handler ran without owning partition %d", e.Partition)
 				continue
 			}
-			if want, ok := next[e.Partition]; ok && e.Offset != want {
+			if want, ok := next[e.Partition]; ok && e.Offset != want && !e.Parallel {
 				v.fault(e, "partition %d is out of order: offset %d, want %d", e.Partition, e.Offset, want)
 			}
 			if e.Kind == handled {

@@ -3,12 +3,14 @@
 package soak
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"log"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -76,7 +78,7 @@ func newJournal(dir, name string) journal {
 }
 
 func (j journal) add(e entry) {
-	e.At = now()
+	e.At = cmp.Or(e.At, now())
 	must(json.NewEncoder(j.file).Encode(e))
 }
 
@@ -96,8 +98,10 @@ func (m mortal) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignm
 // A role is what a member's process is told.
 type role struct {
 	Name     string
-	Instance string // "" for a dynamic member
-	Resident bool   // it lives through the whole run and measures itself
+	Instance string        // "" for a dynamic member
+	Resident bool          // it lives through the whole run and measures itself
+	Workers  int           // if not 0, it also prepares partitions and defers records
+	WarmUp   time.Duration // of OnPrepare; 0: random, up to 3 s
 	Brokers  []string
 	Lock     string
 }
@@ -119,7 +123,7 @@ func (r role) consume(dir string) error {
 	c, err := consumer.New(consumer.Config{
 		Brokers: r.Brokers, Group: group, Topics: []string{topic}, InstanceID: r.Instance, Sarama: conf,
 		Assignors:      []strategy.Assignor{strategy.Fallback(strategy.Cooperative(assignor), sticky.Assignor{})},
-		CommitInterval: 5 * time.Second, RevokeTimeout: revokeTimeout,
+		CommitInterval: 5 * time.Second, RevokeTimeout: revokeTimeout, Workers: r.Workers,
 		Callbacks: r.callbacks(j), Observer: r.observer(j),
 	})
 	if err != nil {
@@ -139,9 +143,18 @@ func (r role) consume(dir string) error {
 func (r role) handler(j journal) consumer.Handler {
 	return func(ctx context.Context, m *consumer.Message) (err error) {
 		e := entry{Kind: handled, Member: r.Name, Partition: m.Partition, Offset: m.Offset, Began: now()}
+		e.Key, e.Parallel = string(m.Key), r.Workers > 0
 		var work time.Duration
 		if _, err := fmt.Sscanf(string(m.Value), "%d %d", &e.Record, &work); err != nil {
 			return err
+		}
+		if e.Parallel {
+			work = cmp.Or(work, rand.N(time.Second)) // so that moves meet unfinished records
+			if rand.N(2) == 0 {
+				ack := m.Defer()
+				time.AfterFunc(work, func() { ack(j.addDeferred(ctx, e)) })
+				return nil
+			}
 		}
 		if work > 0 {
 			select {
@@ -155,18 +168,48 @@ func (r role) handler(j journal) consumer.Handler {
 	}
 }
 
+// addDeferred adds a deferred record unless its context has ended. It reads the
+// clock first, as the partition may be gone right after the check.
+func (j journal) addDeferred(ctx context.Context, e entry) error {
+	e.At, e.Deferred = now(), true
+	if err := ctx.Err(); err != nil {
+		j.add(entry{Kind: noted, Member: e.Member, Text: "deferred record given up"})
+		return err
+	}
+	j.add(e)
+	return nil
+}
+
 func (r role) callbacks(j journal) callbacks.Funcs {
 	add := func(kind string, e callbacks.Event, list []strategy.TopicPartitions) error {
 		for p := range callbacks.Each(list) {
-			j.add(entry{Kind: kind, Member: r.Name, Partition: p.Partition, Generation: e.Generation})
+			j.add(entry{
+				Kind: kind, Member: r.Name, Partition: p.Partition, Generation: e.Generation, Parallel: r.Workers > 0,
+			})
 		}
 		return nil
 	}
-	return callbacks.Funcs{
+	funcs := callbacks.Funcs{
 		OnAssign: func(_ context.Context, a *callbacks.Assignment) error { return add(assigned, a.Event, a.Added) },
 		OnRevoke: func(_ context.Context, v *callbacks.Revocation) error { return add(revoked, v.Event, v.Removed) },
 		OnLost:   func(_ context.Context, l *callbacks.Loss) error { return add(lost, l.Event, l.Removed) },
 	}
+	if r.Workers == 0 {
+		return funcs
+	}
+	funcs.OnPrepare = func(ctx context.Context, p *callbacks.Preparation) error {
+		j.add(entry{Kind: prepared, Member: r.Name, Partition: p.Partition.Partition})
+		select {
+		case <-time.After(cmp.Or(r.WarmUp, rand.N(3*time.Second))):
+		case <-ctx.Done():
+		}
+		return ctx.Err()
+	}
+	funcs.OnDiscard = func(_ context.Context, p *callbacks.Preparation) error {
+		j.add(entry{Kind: discarded, Member: r.Name, Partition: p.Partition.Partition})
+		return nil
+	}
+	return funcs
 }
 
 func (r role) observer(j journal) consumer.ObserverFunc {

@@ -25,7 +25,10 @@ const roundTime = 450 * time.Second
 
 var (
 	slots = []string{"resident-a", "resident-b", "dynamic-a", "dynamic-b", "static"} // the first leads the group, and so hosts the plugin
-	roles = map[string]role{"resident-a": {Resident: true}, "resident-b": {Resident: true}, "static": {Instance: "static"}}
+	roles = map[string]role{
+		"resident-a": {Resident: true}, "resident-b": {Resident: true, Workers: workers},
+		"dynamic-b": {Workers: workers}, "static": {Instance: "static"},
+	}
 )
 
 func TestSoak(t *testing.T) {
@@ -62,7 +65,10 @@ func (s *stage) run(d time.Duration) {
 	for _, slot := range slots {
 		s.start(slot)
 	}
-	steps := []func(round int){s.rollMembers, s.grow, s.killMember, s.slowHandlers, s.killPlugin, s.disturbBrokers}
+	steps := []func(round int){
+		s.rollMembers, s.moveBacklog, s.grow, s.killMember, s.slowHandlers, s.callOffMoves,
+		s.killPlugin, s.disturbBrokers,
+	}
 	n, began := len(steps)*max(1, int(d/roundTime)), time.Now()
 	for i := range n {
 		steps[i%len(steps)](i / len(steps))
@@ -117,6 +123,23 @@ func (s *stage) slowHandlers(round int) {
 	s.note(fmt.Sprintf("all handlers blocked for %v", work))
 	s.send(int64(s.partitions.Load()), work)
 	s.restart("dynamic-b")
+}
+
+// moveBacklog has a member with workers join while the others' workers have a
+// backlog, so that commits carry records finished after an unfinished one.
+func (s *stage) moveBacklog(int) {
+	s.note("member with workers joined during a backlog")
+	s.stop("dynamic-b")
+	s.send(30*keys*int64(s.partitions.Load()), 0)
+	s.launch("dynamic-b", role{Workers: workers}, assigned)
+}
+
+// callOffMoves stops a new member while it prepares its partitions.
+func (s *stage) callOffMoves(int) {
+	s.note("member stopped during OnPrepare")
+	s.stop("dynamic-a")
+	s.launch("dynamic-a", role{Workers: workers, WarmUp: time.Minute}, prepared)
+	s.restart("dynamic-a")
 }
 
 // killPlugin kills the leader's plugin between two calls, and its successor during one.

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -24,6 +25,8 @@ import (
 const (
 	firstPartitions = 15
 	perSecond       = 60 // records
+	keys            = 4  // of each partition
+	workers         = 16
 	patience        = 3 * time.Minute
 )
 
@@ -42,11 +45,12 @@ type stage struct {
 }
 
 type process struct {
-	name  string
-	cmd   *exec.Cmd
-	stdin io.Closer
-	asked atomic.Bool // to end
-	done  chan error
+	name    string
+	workers int
+	cmd     *exec.Cmd
+	stdin   io.Closer
+	asked   atomic.Bool // to end
+	done    chan error
 }
 
 func newStage(t *testing.T, dir string) *stage {
@@ -101,17 +105,26 @@ func (s *stage) await(what string, done func() bool) {
 	}
 }
 
-// start starts a member and waits until it has been assigned partitions.
+// start starts a member and waits until it has been assigned partitions. The
+// processes of a slot take turns at having workers.
 func (s *stage) start(slot string) {
-	s.starts++
 	r := roles[slot]
+	if last := s.members[slot]; last != nil {
+		r.Workers = workers - last.workers
+	}
+	s.launch(slot, r, assigned)
+}
+
+// launch starts a member and waits for a kind of entry in its journal.
+func (s *stage) launch(slot string, r role, kind string) {
+	s.starts++
 	r.Name, r.Brokers, r.Lock = fmt.Sprintf("%s.%d", slot, s.starts), s.cluster.Addrs(), s.lock
 	text, err := json.Marshal(r)
 	must(err)
 	log, err := os.Create(filepath.Join(s.dir, r.Name+".log"))
 	must(err)
 	defer log.Close()
-	p := &process{name: r.Name, cmd: exec.Command("/proc/self/exe"), done: make(chan error, 1)}
+	p := &process{name: r.Name, workers: r.Workers, cmd: exec.Command("/proc/self/exe"), done: make(chan error, 1)}
 	p.cmd.Env, p.cmd.Stderr = append(os.Environ(), roleVariable+"="+string(text)), log
 	p.stdin, err = p.cmd.StdinPipe()
 	must(err)
@@ -125,9 +138,9 @@ func (s *stage) start(slot string) {
 		p.done <- err
 	}()
 	s.members[slot] = p
-	s.await("partitions for "+p.name, func() bool {
+	s.await("partitions "+kind+" on "+p.name, func() bool {
 		text, _ := os.ReadFile(filepath.Join(s.dir, p.name+".jsonl"))
-		return bytes.Contains(text, []byte(assigned))
+		return bytes.Contains(text, []byte(kind))
 	})
 }
 
@@ -178,6 +191,7 @@ func (s *stage) send(n int64, work time.Duration) {
 	for id := last - n + 1; id <= last; id++ {
 		batch = append(batch, &sarama.ProducerMessage{
 			Topic: topic, Partition: int32(id % int64(s.partitions.Load())), Offset: -1, Metadata: id,
+			Key:   sarama.StringEncoder(strconv.FormatInt(id/int64(s.partitions.Load())%keys, 10)),
 			Value: sarama.StringEncoder(fmt.Sprintf("%-80d %19d", id, work)),
 		})
 	}

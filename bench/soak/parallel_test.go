@@ -1,0 +1,112 @@
+package soak
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// checkKeyOrder wants the records of one partition and key handled one at a
+// time and in offset order, across owners. Only a new owner may go back, and
+// only to a record that was handled before; checkRepeats judges that.
+func (v *verdict) checkKeyOrder(entries []entry) {
+	type key struct {
+		partition int32
+		key       string
+	}
+	last, highest := map[key]entry{}, map[key]int64{}
+	since, seen := map[int32]time.Duration{}, map[[2]int64]bool{}
+	for _, e := range entries {
+		if e.Kind == assigned {
+			since[e.Partition] = e.At
+		}
+		if e.Kind != handled || e.Key == "" {
+			continue
+		}
+		k, record := key{e.Partition, e.Key}, [2]int64{int64(e.Partition), e.Offset}
+		switch before := last[k]; {
+		case e.Began < before.At:
+			v.fault(e, "offsets %d and %d of partition %d have one key, but overlap", before.Offset, e.Offset, e.Partition)
+		case e.Offset < highest[k] && !seen[record], e.Offset < before.Offset && before.At > since[e.Partition]:
+			v.fault(e, "offset %d of partition %d is out of key order", e.Offset, e.Partition)
+		}
+		last[k], highest[k], seen[record] = e, max(highest[k], e.Offset), true
+	}
+}
+
+// checkPreparations wants each OnPrepare followed by exactly one OnAssign or
+// OnDiscard, unless the member is killed first.
+func (v *verdict) checkPreparations(entries []entry) {
+	type key struct {
+		member    string
+		partition int32
+	}
+	open := map[key]entry{}
+	for _, e := range entries {
+		k := key{e.Member, e.Partition}
+		_, isOpen := open[k]
+		switch e.Kind {
+		case prepared:
+			if isOpen {
+				v.fault(e, "partition %d is prepared twice", e.Partition)
+			}
+			open[k] = e
+		case discarded:
+			if !isOpen {
+				v.fault(e, "partition %d is discarded without an open preparation", e.Partition)
+			}
+			delete(open, k)
+		case assigned:
+			delete(open, k)
+		case killed:
+			maps.DeleteFunc(open, func(k key, _ entry) bool { return k.member == e.Member })
+		}
+	}
+	for _, e := range open {
+		v.fault(e, "partition %d was prepared, but neither assigned nor discarded", e.Partition)
+	}
+}
+
+func TestJudgeWorkersAndPreparations(t *testing.T) {
+	keyOrder, preparations := (*verdict).checkKeyOrder, (*verdict).checkPreparations
+	repeats := (*verdict).checkRepeats
+	record := func(key string, offset int64) entry { return entry{Kind: handled, Key: key, Offset: offset} }
+	a0, a1, a2, b1 := record("a", 0), record("a", 1), record("a", 2), record("b", 1)
+	prepare, discard := entry{Kind: prepared}, entry{Kind: discarded}
+	assign, revoke := entry{Kind: assigned, Parallel: true}, entry{Kind: revoked}
+	serial := entry{Kind: assigned}
+	for _, test := range []struct {
+		name  string
+		check func(*verdict, []entry)
+		run   []entry
+		fault string
+	}{
+		{"keys overtake each other", keyOrder, []entry{assign, b1, a0, a2}, ""},
+		{"new owner repeats", keyOrder, []entry{assign, a0, a1, assign, a0, a1}, ""},
+		{"owner goes back", keyOrder, []entry{assign, a0, a1, a0}, "out of key order"},
+		{"new owner fills a gap", keyOrder, []entry{assign, a1, assign, a0}, "out of key order"},
+		{"overlap", keyOrder, []entry{assign, a0, {Kind: handled, Key: "a", Offset: 1, Began: 1}}, "overlap"},
+		{"no workers, after a gap", repeats, []entry{assign, b1, revoke, serial, a0, b1}, ""},
+		{"no workers, no gap", repeats, []entry{assign, b1, a0, revoke, serial, b1}, "is repeated"},
+		{"workers, after a gap", repeats, []entry{assign, b1, revoke, assign, a0, b1}, "is repeated"},
+		{"all endings", preparations, []entry{prepare, assign, prepare, discard, prepare, {Kind: killed}}, ""},
+		{"no ending", preparations, []entry{prepare}, "neither"},
+		{"two endings", preparations, []entry{prepare, assign, discard}, "without an open"},
+		{"two preparations", preparations, []entry{prepare, prepare, assign}, "twice"},
+	} {
+		run := slices.Clone(test.run)
+		for i := range run {
+			run[i].At = time.Duration(i + 1)
+			if run[i].Began == 0 {
+				run[i].Began = run[i].At
+			}
+		}
+		v := verdict{counts: map[string]int{}}
+		test.check(&v, run)
+		if got := strings.Join(v.faults, "\n"); !strings.Contains(got, test.fault) || (got == "") != (test.fault == "") {
+			t.Errorf("%s: got %q, want %q", test.name, got, test.fault)
+		}
+	}
+}
