@@ -28,7 +28,7 @@ func (v *verdict) checkKeyOrder(entries []entry) {
 		k, record := key{e.Partition, e.Key}, [2]int64{int64(e.Partition), e.Offset}
 		switch before := last[k]; {
 		case e.Began < before.At:
-			v.fault(e, "offsets %d and %d of partition %d have one key, but overlap", before.Offset, e.Offset, e.Partition)
+			v.fault(e, "offsets %d and %d of partition %d overlap in one key", before.Offset, e.Offset, e.Partition)
 		case e.Offset < highest[k] && !seen[record], e.Offset < before.Offset && before.At > since[e.Partition]:
 			v.fault(e, "offset %d of partition %d is out of key order", e.Offset, e.Partition)
 		}
@@ -105,7 +105,8 @@ func TestJudgeWorkersAndPreparations(t *testing.T) {
 		}
 		v := verdict{counts: map[string]int{}}
 		test.check(&v, run)
-		if got := strings.Join(v.faults, "\n"); !strings.Contains(got, test.fault) || (got == "") != (test.fault == "") {
+		got := strings.Join(v.faults, "\n")
+		if !strings.Contains(got, test.fault) || (got == "") != (test.fault == "") {
 			t.Errorf("%s: got %q, want %q", test.name, got, test.fault)
 		}
 	}
