@@ -68,6 +68,7 @@ func (c *Config) checkWorkers() error {
 	}
 	_, stores := c.Callbacks.(offsetStore)
 	refuse(stores, "Workers does not work with sqlstate, which needs records in offset order")
+	refuse(c.Batch.set(), "Workers does not work with Batch, which is for RunBatches; set only one")
 	refuse(c.Commits == CommitManual,
 		"Workers does not work with CommitManual; use Message.Defer to say when a record is finished")
 	p.MaxPending = cmp.Or(p.MaxPending, max(defaultMaxPending, c.Workers))

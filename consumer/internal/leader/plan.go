@@ -105,6 +105,15 @@ func (p *Planner) arrange(join *protocol.Join, plan *Plan) (*strategy.Assignment
 			return nil
 		})
 	}
+	postponed := 0
+	for _, u := range hints {
+		if u.Postponed != nil {
+			postponed += strategy.Count(u.Postponed.Incoming)
+		}
+	}
+	if postponed > 0 {
+		p.opts.Log.Info("moves wait for OnPrepare", "generation", plan.Group.Generation, "count", postponed)
+	}
 	if hints == nil {
 		hints = map[string]protocol.UserData{}
 	}

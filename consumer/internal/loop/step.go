@@ -65,6 +65,9 @@ func (l *Loop) try(in membership.Input) (refusal error) {
 		l.compute(out.Compute)
 	}
 	l.send(out.Requests, &status)
+	if out.Unprepared {
+		l.opts.Log.Warn("leaving before the next owners have finished OnPrepare; raise CloseTimeout to wait longer")
+	}
 	if out.Drained {
 		l.endDrain(nil)
 	}

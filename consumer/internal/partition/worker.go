@@ -16,7 +16,8 @@ import (
 // Causes for which a worker's Handlers context ends.
 var (
 	ErrLost      = errors.New("the partition was lost")
-	ErrUndrained = errors.New("the partition was revoked, and the handler exceeded RevokeTimeout")
+	ErrUndrained = errors.New("the partition was revoked, and the handler exceeded RevokeTimeout " +
+		"or half of CloseTimeout")
 )
 
 // A Worker reads a partition for as long as a member owns it.

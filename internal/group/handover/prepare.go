@@ -1,6 +1,7 @@
 package handover
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -48,21 +49,42 @@ func Pin(j *protocol.Join, g *strategy.Group) *strategy.Group {
 func Arrange(
 	j *protocol.Join, g *strategy.Group, a *strategy.Assignment, units strategy.UnitProvider, timing Timing,
 ) (*strategy.Assignment, map[string]protocol.UserData) {
-	postponed := postpone(j, g, a, units)
-	if len(postponed) == 0 {
+	if !canPostpone(j) {
 		return a, Announce(j, g, a, timing)
 	}
+	t, err := strategy.Tabulate(g)
+	if err != nil {
+		return a, nil // the assignment would not be there either
+	}
+	p := newPostponer(j, t, units)
+	postponed, detours := p.postpone(a), p.detours(a)
 	kept, prepare := map[string][]strategy.TopicPartition{}, map[string][]strategy.TopicPartition{}
 	sent := *a
 	sent.Members, sent.Unassigned = map[string][]strategy.TopicPartitions{}, nil
 	maps.Copy(sent.Members, a.Members)
 	for _, u := range a.Unassigned {
-		p := strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}
-		if owner, ok := postponed[p]; ok {
-			kept[owner], prepare[u.For] = append(kept[owner], p), append(prepare[u.For], p)
-		} else {
-			sent.Unassigned = append(sent.Unassigned, u)
+		at := strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}
+		if owner, ok := postponed[at]; ok {
+			kept[owner], prepare[u.For] = append(kept[owner], at), append(prepare[u.For], at)
+			continue
 		}
+		u.For = cmp.Or(detours[at], u.For)
+		sent.Unassigned = append(sent.Unassigned, u)
+	}
+	for id, list := range a.Members {
+		if len(detours) == 0 {
+			break
+		}
+		sent.Members[id] = plus(nil, slices.DeleteFunc(flatten(list), func(at strategy.TopicPartition) bool {
+			via, ok := detours[at]
+			if ok {
+				kept[via], prepare[id] = append(kept[via], at), append(prepare[id], at)
+			}
+			return ok
+		}))
+	}
+	if len(kept) == 0 {
+		return &sent, Announce(j, g, &sent, timing)
 	}
 	for id, list := range kept {
 		sent.Members[id] = plus(sent.Members[id], list)
@@ -81,74 +103,6 @@ func Arrange(
 		}
 	}
 	return &sent, hints
-}
-
-// A move is the partitions that go to one member together: a unit, or a single
-// partition.
-type move struct {
-	to, unit  string
-	partition strategy.TopicPartition
-}
-
-// postpone returns the withheld partitions that stay for now, with their owners.
-// There are none unless all members know of preparations.
-func postpone(
-	j *protocol.Join, g *strategy.Group, a *strategy.Assignment, units strategy.UnitProvider,
-) map[strategy.TopicPartition]string {
-	if !a.Withholds() || !canPostpone(j) {
-		return nil
-	}
-	t, err := strategy.Tabulate(g)
-	if err != nil {
-		return nil
-	}
-	prepares, releasing := map[string]bool{}, map[strategy.TopicPartition]bool{}
-	done := map[move]bool{}
-	for i, prep := range j.Preparations {
-		m := &j.Members[i]
-		prepares[m.ID] = prep.Enabled
-		for _, p := range flatten(m.Releasing) {
-			releasing[p] = true
-		}
-		for _, p := range flatten(prep.Done) {
-			done[move{to: m.ID, partition: p}] = true
-		}
-	}
-
-	moves, unprepared, begun := map[move][]strategy.TopicPartition{}, map[move]bool{}, map[move]bool{}
-	for _, u := range a.Unassigned {
-		topic, known := t.Topic(u.Topic)
-		if u.Reason != strategy.ReasonWithheld || !prepares[u.For] || !known {
-			continue
-		}
-		p := strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}
-		single := move{to: u.For, partition: p}
-		m := single
-		if units != nil {
-			if unit := units.Unit(t.Group, &t.Group.Topics[topic], u.Partition); unit != "" {
-				m = move{to: u.For, unit: unit}
-			}
-		}
-		owner := ownerOf(t, p)
-		moves[m] = append(moves[m], p)
-		unprepared[m] = unprepared[m] || !done[single]
-		// Waiting would leave a partition idle, or with a member that does not read it.
-		begun[m] = begun[m] || owner < 0 || releasing[p] || !t.Subscribed(owner, topic)
-	}
-	waiting := map[string][]strategy.TopicPartition{}
-	for m, parts := range moves {
-		if unprepared[m] && !begun[m] {
-			waiting[m.to] = append(waiting[m.to], parts...)
-		}
-	}
-	postponed := map[strategy.TopicPartition]string{}
-	for to, parts := range waiting {
-		// The member must be able to report them back, beside its other lists.
-		for _, p := range flatten(protocol.Fit(plus(nil, parts), protocol.HintRoom(a.UserData[to])/4)) {
-			postponed[p] = t.Group.Members[ownerOf(t, p)].ID
-		}
-	}
-	return postponed
 }
 
 func canPostpone(j *protocol.Join) bool {

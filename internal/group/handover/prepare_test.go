@@ -73,6 +73,34 @@ func TestArrange(t *testing.T) {
 	}
 }
 
+// Member c joins while a hands partitions 2 and 3 over to b, which has prepared
+// them. The assignor now chooses c for one of them. It goes to b first, so that
+// it is not idle while c prepares.
+func TestArrangeUsesFinishedPreparations(t *testing.T) {
+	for name, c := range map[string]struct {
+		a    member
+		want string
+	}{
+		"revoked": {member{id: "a", owned: []int32{0, 1}},
+			"b has [{t [2 3]}] and expects []; c has [] and is told &{false [{t [3]}]}"},
+		"being revoked": {member{id: "a", owned: []int32{0, 1, 2, 3}, releasing: []int32{2, 3}},
+			"b has [] and expects [{t [2 3]}]; c has [] and is told <nil>"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			j := join(t, []member{c.a, {id: "b"}, {id: "c"}})
+			j.Preparations = []protocol.Preparation{
+				{Known: true}, {Known: true, Enabled: true, Done: lists([]int32{2, 3})}, {Known: true, Enabled: true},
+			}
+			sent, hints := arrange(t, j, 4, nil)
+			got := fmt.Sprintf("b has %v and expects %v; c has %v and is told %v",
+				sent.Members["b"], hints["b"].Coming, sent.Members["c"], hints["c"].Postponed)
+			if got != c.want {
+				t.Errorf("got  %s\nwant %s", got, c.want)
+			}
+		})
+	}
+}
+
 func arrange(
 	t *testing.T, j *protocol.Join, partitions int32, units strategy.UnitProvider,
 ) (*strategy.Assignment, map[string]protocol.UserData) {

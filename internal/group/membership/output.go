@@ -61,6 +61,10 @@ type Output struct {
 	// for its coordinator again.
 	Unexpected wire.Code
 
+	// Unprepared is set when a leaving member stops waiting for the next owners
+	// of its partitions to prepare.
+	Unprepared bool
+
 	// Drained is set in each step in which a draining member has nothing left and expects nothing.
 	Drained bool
 

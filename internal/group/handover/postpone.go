@@ -1,0 +1,133 @@
+package handover
+
+import (
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A postponer chooses the moves that wait for a preparation.
+type postponer struct {
+	join  *protocol.Join
+	table *strategy.Table
+	units strategy.UnitProvider // may be nil
+
+	prepares  map[string]bool
+	done      map[move]bool
+	releasing map[strategy.TopicPartition]bool
+}
+
+// A move is the partitions that go to one member together: a unit, or a single
+// partition.
+type move struct {
+	to, unit  string
+	partition strategy.TopicPartition
+}
+
+func newPostponer(j *protocol.Join, t *strategy.Table, units strategy.UnitProvider) *postponer {
+	p := &postponer{
+		join: j, table: t, units: units,
+		prepares: map[string]bool{}, done: map[move]bool{}, releasing: map[strategy.TopicPartition]bool{},
+	}
+	for i, prep := range j.Preparations {
+		m := &j.Members[i]
+		p.prepares[m.ID] = prep.Enabled
+		for _, at := range flatten(m.Releasing) {
+			p.releasing[at] = true
+		}
+		for _, at := range flatten(prep.Done) {
+			p.done[move{to: m.ID, partition: at}] = true
+		}
+	}
+	return p
+}
+
+// postpone returns the withheld partitions that stay for now, with their owners.
+func (p *postponer) postpone(a *strategy.Assignment) map[strategy.TopicPartition]string {
+	t := p.table
+	moves, unprepared, begun := map[move][]strategy.TopicPartition{}, map[move]bool{}, map[move]bool{}
+	for _, u := range a.Unassigned {
+		topic, known := t.Topic(u.Topic)
+		if u.Reason != strategy.ReasonWithheld || !p.prepares[u.For] || !known {
+			continue
+		}
+		at := strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}
+		single := move{to: u.For, partition: at}
+		m := single
+		if unit := p.unit(topic, at); unit != "" {
+			m = move{to: u.For, unit: unit}
+		}
+		owner := ownerOf(t, at)
+		moves[m] = append(moves[m], at)
+		unprepared[m] = unprepared[m] || !p.done[single]
+		// Waiting would leave a partition idle, or with a member that does not read it.
+		begun[m] = begun[m] || owner < 0 || p.releasing[at] || !t.Subscribed(owner, topic)
+	}
+	waiting := map[string][]strategy.TopicPartition{}
+	for m, parts := range moves {
+		if unprepared[m] && !begun[m] {
+			waiting[m.to] = append(waiting[m.to], parts...)
+		}
+	}
+	postponed := map[strategy.TopicPartition]string{}
+	for _, at := range reportable(a, waiting) {
+		postponed[at] = t.Group.Members[ownerOf(t, at)].ID
+	}
+	return postponed
+}
+
+// detours returns partitions that go to another member first, with that member.
+// They are on their way to it, and it is prepared, but the assignor has now
+// chosen a member that is not. Partitions of units take no detour.
+func (p *postponer) detours(a *strategy.Assignment) map[strategy.TopicPartition]string {
+	t, prepared := p.table, map[strategy.TopicPartition]string{}
+	for i, prep := range p.join.Preparations {
+		for _, at := range flatten(prep.Done) {
+			topic, known := t.Topic(at.Topic)
+			if known && (ownerOf(t, at) == strategy.NoOwner || p.releasing[at]) &&
+				t.Subscribed(i, topic) && !p.join.Members[i].Draining {
+				prepared[at] = p.join.Members[i].ID
+			}
+		}
+	}
+	if len(prepared) == 0 {
+		return nil
+	}
+	waiting := map[string][]strategy.TopicPartition{}
+	consider := func(to string, at strategy.TopicPartition) {
+		topic, _ := t.Topic(at.Topic)
+		if prepared[at] != "" && p.prepares[to] && !p.done[move{to: to, partition: at}] && p.unit(topic, at) == "" {
+			waiting[to] = append(waiting[to], at)
+		}
+	}
+	for to, list := range a.Members {
+		for _, at := range flatten(list) {
+			if ownerOf(t, at) == strategy.NoOwner { // else it returns to the member that is releasing it
+				consider(to, at)
+			}
+		}
+	}
+	for _, u := range a.Unassigned {
+		consider(u.For, strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition})
+	}
+	detours := map[strategy.TopicPartition]string{}
+	for _, at := range reportable(a, waiting) {
+		detours[at] = prepared[at]
+	}
+	return detours
+}
+
+func (p *postponer) unit(topic int, at strategy.TopicPartition) string {
+	if p.units == nil {
+		return ""
+	}
+	return p.units.Unit(p.table.Group, &p.table.Group.Topics[topic], at.Partition)
+}
+
+// reportable returns as many of each member's incoming partitions as it can
+// report back, beside its other lists.
+func reportable(a *strategy.Assignment, incoming map[string][]strategy.TopicPartition) (all []strategy.TopicPartition) {
+	for to, parts := range incoming {
+		all = append(all, flatten(protocol.Fit(plus(nil, parts), protocol.HintRoom(a.UserData[to])/4))...)
+	}
+	return all
+}
