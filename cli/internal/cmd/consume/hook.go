@@ -68,7 +68,7 @@ func (h *hook) run(ctx context.Context, what string, e *callbacks.Event, list []
 	cmd := exec.CommandContext(ctx, "sh", "-c", h.command) //nolint:gosec // that is what the flag is for
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(append(in, '\n')), h.errors, h.errors
 	cmd.WaitDelay = time.Second // for what the shell has started, and holds its output
-	if what == "prepare" { // it is cancelled routinely; the other hooks stay in the terminal's process group
+	if what == "prepare" {      // it is cancelled routinely; the other hooks stay in the terminal's process group
 		killTogether(cmd)
 	}
 	for _, v := range os.Environ() {
