@@ -55,7 +55,11 @@ func (d *Watchdog) Run(ctx context.Context) {
 		case <-ticker.C:
 		}
 		now := time.Now()
-		d.check(now, max(0, now.Sub(last)-2*interval))
+		var suspended time.Duration
+		if gap := now.Sub(last); gap > 2*interval {
+			suspended = gap - interval
+		}
+		d.check(now, suspended)
 		if last = now; d.AfterCheck != nil {
 			d.AfterCheck()
 		}

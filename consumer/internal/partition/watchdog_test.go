@@ -1,0 +1,61 @@
+package partition
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+func TestMain(m *testing.M) { embeddedtest.Main(m) }
+
+// hanging is a dispatcher whose call never returns.
+type hanging struct{ Dispatcher }
+
+func (hanging) Oldest() Call { return Call{Offset: 7} }
+
+// While the whole process is suspended, the watchdog does not run either. That
+// time counts against neither a handler nor a fetch.
+func TestWatchdogDiscountsSuspension(t *testing.T) {
+	const limit, interval = time.Second, time.Second / 4 // the first check is after one interval
+	for _, suspension := range []time.Duration{0, 2 * limit} {
+		embeddedtest.RunVirtual(t, suspension.String(), func(t *testing.T) {
+			seeds := []string{embeddedtest.Silent(t)}
+			fetcher, err := fetch.New(fetch.Config{
+				Sarama: embeddedtest.ConfigFor(seeds), Brokers: conn.NewDirectory(seeds),
+				Logger: slog.New(slog.DiscardHandler),
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer fetcher.Close()
+			p := &Partition{At: strategy.TopicPartition{Topic: "orders"}, Dispatcher: hanging{}}
+			f, err := fetcher.Open(p.At, AtOffset(0), NoOffset)
+			if err != nil {
+				t.Fatal(err)
+			}
+			p.Fetch.Store(f)
+
+			var stuck, stalled time.Duration
+			began, pending := time.Now(), suspension
+			d := &Watchdog{
+				StuckAfter: limit, StalledAfter: limit,
+				Partitions: func() []*Partition { return []*Partition{p} },
+				AfterCheck: func() { time.Sleep(pending); pending = 0 },
+				Stuck:      func(strategy.TopicPartition, int64, time.Duration) { stuck = time.Since(began) },
+				Restarted:  func(strategy.TopicPartition, time.Duration, int64) { stalled = time.Since(began) },
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), suspension+2*limit)
+			defer cancel()
+			d.Run(ctx)
+			if want := max(interval, suspension) + limit; stuck != want || stalled != want {
+				t.Errorf("stuck after %v and stalled after %v, want %v", stuck, stalled, want)
+			}
+		})
+	}
+}
