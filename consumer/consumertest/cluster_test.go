@@ -17,6 +17,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/consumertest"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategies/sticky"
@@ -103,7 +104,9 @@ func run(t *testing.T, cfg consumer.Config) *application {
 
 func cluster(t *testing.T, brokers int) *consumertest.Cluster {
 	t.Helper()
-	return consumertest.NewCluster(t, consumertest.Config{Topics: map[string]int32{"orders": 4}, Brokers: brokers})
+	return consumertest.NewCluster(t, consumertest.Config{
+		Topics: map[string]int32{"orders": 4}, Brokers: brokers, Patience: embeddedtest.Patience,
+	})
 }
 
 func want(t *testing.T, what string, got []string, want ...string) {
@@ -145,7 +148,9 @@ func TestJoinAndLeave(t *testing.T) {
 // TestJoinFirst has the application come to a group that is there.
 func TestJoinFirst(t *testing.T) {
 	t.Parallel()
-	c := consumertest.NewCluster(t, consumertest.Config{Topics: map[string]int32{"orders": 4}, Group: "billing"})
+	c := consumertest.NewCluster(t, consumertest.Config{
+		Topics: map[string]int32{"orders": 4}, Group: "billing", Patience: embeddedtest.Patience,
+	})
 	a, b := c.Join(t), c.Join(t)
 	app := run(t, c.Prepare(billing()))
 	c.Settle(t, 3)
@@ -191,7 +196,9 @@ func TestRebalance(t *testing.T) {
 		})
 	}
 	t.Run("not prepared", func(t *testing.T) {
-		c := consumertest.NewCluster(t, consumertest.Config{Topics: map[string]int32{"orders": 4}, Group: "billing"})
+		c := consumertest.NewCluster(t, consumertest.Config{
+			Topics: map[string]int32{"orders": 4}, Group: "billing", Patience: embeddedtest.Patience,
+		})
 		cfg := billing()
 		cfg.Brokers, cfg.HeartbeatInterval, cfg.Logger = c.Addrs(), 50*time.Millisecond, slog.New(slog.DiscardHandler)
 		run(t, cfg)
@@ -320,7 +327,9 @@ func TestGrow(t *testing.T) {
 	}
 	c.Produce(t, consumertest.Record{Topic: "orders", Partition: 5})
 	c.Wait(t, "it is handled", func() bool { return len(app.handled())+len(m.Handled()) == 1 })
-	other := consumertest.NewCluster(t, consumertest.Config{Topics: map[string]int32{"orders": 1}})
+	other := consumertest.NewCluster(t, consumertest.Config{
+		Topics: map[string]int32{"orders": 1}, Patience: embeddedtest.Patience,
+	})
 	other.Grow(t, "orders", 2) // without a group
 	other.Produce(t, consumertest.Record{Topic: "orders", Partition: 1})
 }

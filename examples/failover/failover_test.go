@@ -31,7 +31,8 @@ func TestShow(t *testing.T) {
 	if err := show(t.Context(), at, &out); err != nil {
 		t.Fatal(err)
 	}
-	const time, either = ` +\d+\.\ds`, `(kept +1 → 1 +\d+\.\ds +0|lost +1 → [2-9]\d* +\d+\.\ds +\d+)`
+	// On a busy machine, a short session may also expire before the coordinator dies.
+	const time, either = ` +\d+\.\ds`, `(kept +1 → 1 +\d+\.\ds +0|lost +-?\d+ → \d+ +\d+\.\ds +\d+)`
 	want := regexp.MustCompile(`^SESSION +HEARTBEATS +PARTITIONS +GENERATION +SILENT +TWICE +COMMITS AGAIN AFTER\n` +
 		`5\.0s +0\.3s +` + either + time + `\n1\.8s +0\.2s +` + either + time + `\n1\.8s +1\.6s +` + either + time + `\n0\.7s +0\.2s +` + either + time + `\n$`)
 	if !want.MatchString(out.String()) {

@@ -106,6 +106,9 @@ func TestCommittedSoFar(t *testing.T) {
 	l := stored(t, c)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
+	// The broker responds only after the call has ended, or the response could win.
+	held, release := context.WithCancel(t.Context())
+	defer release()
 	hangs := make(chan struct{})
 	var done atomic.Bool
 	c.Fake().ControlKey(int16(kmsg.OffsetFetch), func(r kmsg.Request) (kmsg.Response, error, bool) {
@@ -118,7 +121,7 @@ func TestCommittedSoFar(t *testing.T) {
 		default:
 			close(hangs)
 		}
-		c.Fake().SleepControl(func() { <-ctx.Done() })
+		c.Fake().SleepControl(func() { <-held.Done() })
 		return nil, nil, false
 	})
 	result := make(chan error, 1)
@@ -139,6 +142,7 @@ func TestCommittedSoFar(t *testing.T) {
 	if err := <-result; !errors.Is(err, context.Canceled) {
 		t.Errorf("cancelled: %v", err)
 	}
+	release()
 	if found, err := l.CommittedSoFar(t.Context(), parts("orders", 3)); err != nil || len(found) != 2 || found[parts("orders", 2)[1]].Offset != 9 {
 		t.Errorf("so far: %v, %v", found, err)
 	}

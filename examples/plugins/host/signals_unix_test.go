@@ -44,11 +44,13 @@ func TestHungPlugin(t *testing.T) {
 	}
 	_, said, _ := strings.Cut(log, line)
 	said, _, _ = strings.Cut(said, "\n")
-	for _, part := range []string{"group=plugins", "assignor=cooperative-labels", "next=cooperative-sticky", "in time"} {
+	for _, part := range []string{"group=plugins", "assignor=cooperative-labels", "next=cooperative-sticky"} {
 		if !strings.Contains(said, part) {
 			t.Errorf("it does not say %s: %s", part, said)
 		}
 	}
+	// On a busy machine, the plugin's own error comes later and gets its own line.
+	embeddedtest.Eventually(t, "the log has the cause", func() bool { return strings.Contains(s.log(), "in time") })
 	embeddedtest.Eventually(t, "the trace has sticky decide, and then the plugin", func() bool {
 		var sticky bool
 		for line := range strings.Lines(trace.String()) {
