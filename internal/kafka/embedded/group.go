@@ -68,6 +68,7 @@ type member struct {
 
 func (m *member) open() error {
 	conf := m.cluster.Config(m.name)
+	conf.Net.ReadTimeout += conf.Consumer.Group.Rebalance.Timeout // a join waits for the other members
 	conf.Consumer.Group.InstanceId = m.name
 	conf.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{m.group.Strategy()}
 	conf.Consumer.Group.Heartbeat.Interval = heartbeat

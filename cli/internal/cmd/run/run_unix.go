@@ -201,16 +201,18 @@ const lateness = 100 * time.Millisecond
 func (s *sentinels) finish(patience time.Duration) {
 	timer := time.AfterFunc(patience, s.giveUp)
 	defer timer.Stop()
+	wait := lateness
 	if os.Getpid() == 1 {
 		_ = unix.Kill(-1, unix.SIGKILL)
+		wait = max(wait, patience) // every stream will end, however slowly its process dies
 	}
 	s.mu.Lock()
-	s.over = time.Now().Add(lateness)
+	s.over = time.Now().Add(wait)
 	for conn := range s.streams {
 		_ = conn.SetReadDeadline(s.over)
 	}
 	s.mu.Unlock()
-	s.door.CloseAt(s.over)
+	s.door.CloseAt(time.Now().Add(lateness))
 	s.running.Wait()
 	_ = s.door.Close()
 }
