@@ -14,7 +14,11 @@ import (
 func TestFaultsNameTheFix(t *testing.T) {
 	t.Parallel()
 	hangs := always(assignorFunc(func(context.Context, *strategy.Group) (strategy.Assignment, error) { select {} }))
-	drops := spoiled(func(g *strategy.Group, a *strategy.Assignment) { id, _ := some(g, a); a.Members[id] = nil })
+	drops := spoiled(func(g *strategy.Group, a *strategy.Assignment) {
+		if id, _ := some(g, a); id != "" { // an entry for "" is another fault, which would crowd this one out
+			a.Members[id] = nil
+		}
+	})
 	for _, test := range []struct {
 		options Options
 		make    func() strategy.Assignor
