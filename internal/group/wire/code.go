@@ -23,9 +23,15 @@ const (
 	TopicAuthorizationFailed  Code = 29
 	GroupAuthorizationFailed  Code = 30
 	UnsupportedVersion        Code = 35
+	InvalidRequest            Code = 42
+	GroupIDNotFound           Code = 69
 	MemberIDRequired          Code = 79
 	GroupMaxSizeReached       Code = 81
 	FencedInstanceID          Code = 82
+	FencedMemberEpoch         Code = 110
+	UnreleasedInstanceID      Code = 111
+	UnsupportedAssignor       Code = 112
+	StaleMemberEpoch          Code = 113
 )
 
 // A Kind is what a code is about, and with it what a member does about it.
@@ -64,6 +70,12 @@ var codes = map[Code]struct {
 	MemberIDRequired:          {"MEMBER_ID_REQUIRED", OfMember},
 	GroupMaxSizeReached:       {"GROUP_MAX_SIZE_REACHED", Final},
 	FencedInstanceID:          {"FENCED_INSTANCE_ID", Final},
+	InvalidRequest:            {"INVALID_REQUEST", OfRequest},
+	GroupIDNotFound:           {"GROUP_ID_NOT_FOUND", OfRequest},
+	FencedMemberEpoch:         {"FENCED_MEMBER_EPOCH", OfRequest},
+	UnreleasedInstanceID:      {"UNRELEASED_INSTANCE_ID", OfRequest},
+	UnsupportedAssignor:       {"UNSUPPORTED_ASSIGNOR", OfRequest},
+	StaleMemberEpoch:          {"STALE_MEMBER_EPOCH", OfMember},
 }
 
 // Kind returns what a code is about.

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 )
@@ -25,6 +26,14 @@ func Describe(message any) string {
 		return fmt.Sprintf("LeaveGroup member=%s%s reason=%q", named(r.MemberID), instance(r.InstanceID), r.Reason)
 	case Commit:
 		return fmt.Sprintf("OffsetCommit member=%s%s generation=%d%s", named(r.MemberID), instance(r.InstanceID), r.Generation, offsets(r.Offsets))
+	case ConsumerHeartbeat:
+		text := fmt.Sprintf("ConsumerGroupHeartbeat member=%s%s epoch=%d", r.MemberID, instance(r.InstanceID), r.Epoch)
+		if r.State != nil {
+			text += fmt.Sprintf(" topics=%s owned=%s", strings.Join(r.State.Topics, ","), byID(r.State.Owned))
+		}
+		return text
+	case ConsumerDescribe:
+		return "ConsumerGroupDescribe"
 	case Fetch:
 		return fmt.Sprintf("OffsetFetch partitions=%d", len(r.Partitions))
 	}
@@ -44,6 +53,15 @@ func describeReply(message any) string {
 		return fmt.Sprintf("SyncGroup: %v", r.Code)
 	case HeartbeatReply:
 		return fmt.Sprintf("Heartbeat: %v", r.Code)
+	case ConsumerHeartbeatReply:
+		text := fmt.Sprintf("ConsumerGroupHeartbeat: %v epoch=%d", r.Code, r.Epoch)
+		if r.Assignment != nil {
+			text += " assignment=" + byID(*r.Assignment)
+		}
+		return text
+	case ConsumerDescribeReply:
+		return fmt.Sprintf("ConsumerGroupDescribe: %v epoch=%d assignment-epoch=%d members=%d",
+			r.Code, r.Epoch, r.AssignmentEpoch, len(r.Members))
 	case LeaveReply:
 		return fmt.Sprintf("LeaveGroup: %v", r.Code)
 	case CommitReply:
@@ -74,4 +92,13 @@ func offsets(list []Offset) string {
 		fmt.Fprintf(&b, " %s-%d@%d", o.Topic, o.Partition, o.Offset)
 	}
 	return b.String()
+}
+
+// byID names each topic by its id in hex, without trailing zeros.
+func byID(list []TopicPartitions) string {
+	parts := make([]string, len(list))
+	for i, t := range list {
+		parts[i] = fmt.Sprintf("%x%v", bytes.TrimRight(t.ID[:], "\x00"), t.Partitions)
+	}
+	return "{" + strings.Join(parts, " ") + "}"
 }

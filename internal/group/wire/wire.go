@@ -1,5 +1,5 @@
-// Package wire defines the requests and responses of Kafka's classic group
-// protocol as plain values, without their encoding. The state machines in
+// Package wire defines the requests and responses of Kafka's group protocols
+// as plain values, without their encoding. The state machines in
 // packages membership and coordinator exchange these values, and the event loop
 // converts them to a client library's messages. A value must not be modified
 // after it is sent.

@@ -1,0 +1,68 @@
+package wire
+
+import "time"
+
+// Member epochs with a meaning of their own in the consumer protocol (KIP-848).
+const (
+	JoinEpoch        int32 = 0
+	LeaveEpoch       int32 = -1
+	StaticLeaveEpoch int32 = -2 // the partitions wait for a member with the same instance id
+)
+
+// TopicPartitions are partitions of a topic that is named by its id.
+type TopicPartitions struct {
+	ID         [16]byte
+	Partitions []int32
+}
+
+// ConsumerHeartbeat is the ConsumerGroupHeartbeat request. It joins, keeps and
+// leaves a group.
+type ConsumerHeartbeat struct {
+	Group, MemberID, InstanceID string
+	Epoch                       int32
+	State                       *MemberState // nil if it has not changed
+}
+
+// MemberState is what a member reports in a full [ConsumerHeartbeat].
+type MemberState struct {
+	Rack      string
+	Assignor  string // "" for the broker's default
+	Rebalance time.Duration
+	Topics    []string
+	Owned     []TopicPartitions
+}
+
+// ConsumerHeartbeatReply is the response to [ConsumerHeartbeat].
+type ConsumerHeartbeatReply struct {
+	Code       Code
+	Message    string // the broker's explanation of Code
+	Epoch      int32
+	Interval   time.Duration
+	Throttle   time.Duration
+	Assignment *[]TopicPartitions // all that the member may own now; nil if unchanged
+}
+
+// ConsumerDescribe is the ConsumerGroupDescribe request.
+type ConsumerDescribe struct{ Group string }
+
+// ConsumerDescribeReply is the response to [ConsumerDescribe].
+type ConsumerDescribeReply struct {
+	Code            Code
+	Throttle        time.Duration
+	Epoch           int32
+	AssignmentEpoch int32 // below Epoch while the targets are out of date
+	Members         []DescribedMember
+}
+
+// A DescribedMember is one member of a [ConsumerDescribeReply].
+type DescribedMember struct {
+	ID     string
+	Epoch  int32
+	Owned  []TopicPartitions // later brokers include those that it still has to release
+	Target []TopicPartitions
+}
+
+func (ConsumerHeartbeat) request()    {}
+func (ConsumerDescribe) request()     {}
+func (ConsumerHeartbeatReply) reply() {}
+func (ConsumerDescribeReply) reply()  {}
