@@ -1,15 +1,19 @@
 package membership
 
-import "github.com/assignkit/assignkit/strategy"
+import (
+	"slices"
+
+	"github.com/assignkit/assignkit/strategy"
+)
 
 // assign sets what the group says is the member's. Callbacks follow when they can.
-func (m *Machine) assign(s set) {
+func (m *member) assign(s set) {
 	m.assigned, m.unsettled, m.aheadMoved = s, true, true
 }
 
 // loseSome takes partitions away that were announced and are no longer the member's, and last were in a generation. What an unfinished Revoke
 // is about has its callback already.
-func (m *Machine) loseSome(s set, in int32) {
+func (m *member) loseSome(s set, in int32) {
 	if len(s) == 0 {
 		return
 	}
@@ -42,12 +46,12 @@ func (m *Machine) loseSome(s set, in int32) {
 }
 
 // cancel ends the context of the running callback, whose result counts for nothing from then on.
-func (m *Machine) cancel() {
+func (m *member) cancel() {
 	m.out.Cancel, m.cancelled = m.running.ID, true
 }
 
 // stop ends delivery. What would begin with this very step does not: it would begin behind the callback that takes it away.
-func (m *Machine) stop(s set) {
+func (m *member) stop(s set) {
 	if s = s.and(m.started); len(s) > 0 {
 		m.started = m.started.minus(s)
 		starting := sorted(m.out.Start)
@@ -58,7 +62,7 @@ func (m *Machine) stop(s set) {
 }
 
 // reconcile puts out the next callback, if none runs, and starts what may be: it makes what was announced equal to what is assigned.
-func (m *Machine) reconcile() {
+func (m *member) reconcile() {
 	if !m.unsettled {
 		return
 	}
@@ -95,14 +99,14 @@ func (m *Machine) reconcile() {
 }
 
 // awaited is since when the group may be waiting for the member: not while its join or sync waits for others.
-func (m *Machine) awaited() Time {
+func (m *member) awaited() Time {
 	if m.waits() {
 		return m.now
 	}
 	return m.calm
 }
 
-func (m *Machine) run(kind Kind, s set, deadline Time) {
+func (m *member) run(kind Kind, s set, deadline Time) {
 	m.callbacks++
 	m.cancelled = false
 	m.runSince = m.now
@@ -117,7 +121,7 @@ func (m *Machine) run(kind Kind, s set, deadline Time) {
 }
 
 // callbackDone goes on behind a callback.
-func (m *Machine) callbackDone(in CallbackDone) {
+func (m *member) callbackDone(in CallbackDone) {
 	c := m.running
 	if c == nil || c.ID != in.ID {
 		return
@@ -128,9 +132,11 @@ func (m *Machine) callbackDone(in CallbackDone) {
 		switch {
 		case in.Err == nil || m.cancelled || m.state == Leaving:
 		case m.parting != nil:
-			m.becomeLeaving(*m.parting)
+			m.machine.becomeLeaving(*m.parting)
 		default:
-			m.becomeLeaving(leaving{farewell: m.cfg.InstanceID == "", reason: "partitions could not be taken over", err: in.Err})
+			m.machine.becomeLeaving(leaving{
+				farewell: m.cfg.InstanceID == "", reason: "partitions could not be taken over", err: in.Err,
+			})
 		}
 	case Revoke, Lost:
 		m.announced, m.aheadMoved = m.announced.minus(c.Partitions), true
@@ -146,4 +152,62 @@ func (m *Machine) callbackDone(in CallbackDone) {
 		}
 		m.forgetVanished()
 	}
+}
+
+// retainable are those partitions that the member can go on with: not those that it is giving up already, or will when the callback that runs ends.
+// It is asked before the member has a new assignment.
+func (m *member) retainable(s set) set {
+	s = s.and(m.announced).minus(m.lost).and(m.keeps())
+	if m.running != nil && m.running.Kind == Revoke {
+		s = s.minus(m.running.Partitions)
+	}
+	return s
+}
+
+// release stops going on with what is to be given up.
+func (m *member) release() {
+	if m.cfg.bug != "never lets go" {
+		m.retained, m.unsettled = nil, true
+	}
+}
+
+// keeps is what the member works on.
+func (m *member) keeps() set { return m.assigned.plus(m.retained) }
+
+// readAhead says what to read ahead, if that has changed: what is to come, and what has come while another callback ran.
+func (m *member) readAhead() {
+	if !m.aheadMoved || !m.cfg.handsOver() {
+		return
+	}
+	m.aheadMoved = false
+	ahead := m.coming.plus(m.assigned.minus(m.announced))
+	if slices.Equal(ahead, m.ahead) {
+		return
+	}
+	m.ahead = ahead
+	list := []strategy.TopicPartition(ahead)
+	m.out.Coming = &list
+}
+
+// mayCome says whether a partition that a leader announces is one that the member reads and that there is, so that nobody is asked in vain for
+// what a leader says wrongly.
+func (m *member) mayCome(p strategy.TopicPartition) bool {
+	n, _ := m.count(p.Topic)
+	return m.subscribes(p.Topic) && 0 <= p.Partition && p.Partition < n
+}
+
+// released says that the member has nothing that it is not assigned: the application works on none of it, and no commit of it is open. What is
+// lost does not count: it was released without being asked.
+func (m *member) released() bool {
+	if len(m.announced.minus(m.lost).minus(m.assigned)) > 0 {
+		return false
+	}
+	for _, c := range m.commits {
+		for i, o := range c.offsets {
+			if c.open[i] && !m.assigned.has(o.TopicPartition) {
+				return false
+			}
+		}
+	}
+	return true
 }

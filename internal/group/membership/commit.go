@@ -24,7 +24,7 @@ func (c *commit) settle(i int, code wire.Code) {
 }
 
 // commitAsked takes a commit on. Partitions that are not the member's are refused without asking anybody.
-func (m *Machine) commitAsked(in Commit) {
+func (m *member) commitAsked(in Commit) {
 	m.asked++
 	c := &commit{id: in.ID, number: m.asked, rewind: in.Rewind && m.cfg.bug != "rewind ignored", offsets: in.Offsets, codes: make([]wire.Code, len(in.Offsets)),
 		open: make([]bool, len(in.Offsets)), left: len(in.Offsets)}
@@ -40,16 +40,16 @@ func (m *Machine) commitAsked(in Commit) {
 	m.commits = append(m.commits, c)
 }
 
-// Owns says whether the member may commit a partition, under its [Machine.Identity].
-func (m *Machine) Owns(p strategy.TopicPartition) bool { return m.owns(p) }
+// Owns says whether the member may commit a partition, under its Identity.
+func (m *member) Owns(p strategy.TopicPartition) bool { return m.owns(p) }
 
 // owns says whether the member may commit a partition.
-func (m *Machine) owns(p strategy.TopicPartition) bool {
+func (m *member) owns(p strategy.TopicPartition) bool {
 	return m.announced.has(p) && !m.lost.has(p) && !m.refused.has(p)
 }
 
 // settleWhere ends open offsets.
-func (m *Machine) settleWhere(code wire.Code, which func(o *wire.Offset) bool) {
+func (m *member) settleWhere(code wire.Code, which func(o *wire.Offset) bool) {
 	for _, c := range m.commits {
 		for i := range c.offsets {
 			if c.open[i] && which(&c.offsets[i]) {
@@ -60,16 +60,16 @@ func (m *Machine) settleWhere(code wire.Code, which func(o *wire.Offset) bool) {
 	m.answerCommits()
 }
 
-func (m *Machine) settleAll(code wire.Code) {
+func (m *member) settleAll(code wire.Code) {
 	m.settleWhere(code, func(*wire.Offset) bool { return true })
 }
 
 // settleCommits refuses what is open of partitions that are lost.
-func (m *Machine) settleCommits(s set) {
+func (m *member) settleCommits(s set) {
 	m.settleWhere(wire.UnknownMemberID, func(o *wire.Offset) bool { return s.has(o.TopicPartition) })
 }
 
-func (m *Machine) answerCommits() {
+func (m *member) answerCommits() {
 	m.commits = slices.DeleteFunc(m.commits, func(c *commit) bool {
 		if c.left > 0 {
 			return false
@@ -81,7 +81,7 @@ func (m *Machine) answerCommits() {
 
 // pumpCommits sends what is open, all of it in one request, of each partition the highest offset. It holds commits back while none can
 // succeed: without a coordinator or a generation, and between a join's answer and the assignment.
-func (m *Machine) pumpCommits() {
+func (m *member) pumpCommits() {
 	if len(m.commits) == 0 && !m.confirms() || m.flights[slotCommit] != nil || m.now < m.commitAt || m.node < 0 {
 		return
 	}
@@ -121,7 +121,7 @@ type dueOffset struct {
 }
 
 // due is, of each partition, the highest offset that is open, of those since the last rewind. What is stored or overtaken is settled.
-func (m *Machine) due() map[strategy.TopicPartition]dueOffset {
+func (m *member) due() map[strategy.TopicPartition]dueOffset {
 	most := 0
 	for _, c := range m.commits {
 		most = max(most, c.left)
@@ -152,9 +152,10 @@ func (m *Machine) due() map[strategy.TopicPartition]dueOffset {
 }
 
 // committed settles what was answered, with all that it was the highest of; what may succeed later stays open.
-func (m *Machine) committed(f *inFlightRequest, codes []wire.Code) {
+// It returns the code that kept offsets open, if any.
+func (m *member) committed(f *inFlightRequest, codes []wire.Code) wire.Code {
 	if f.void {
-		return
+		return wire.None
 	}
 	m.commitTook = max(m.now-f.sent, m.commitTook*3/4)
 	sent := f.body.(wire.Commit).Offsets
@@ -183,11 +184,17 @@ func (m *Machine) committed(f *inFlightRequest, codes []wire.Code) {
 		}
 	}
 	m.answerCommits()
-	m.commitTrouble(f, trouble)
+	if trouble == wire.None {
+		m.commitTries = 0
+	} else {
+		m.commitTries++
+		m.commitAt = m.now + m.cfg.backoff(m.commitTries, m.requests)
+	}
+	return trouble
 }
 
 // concluded remembers what is stored.
-func (m *Machine) concluded(f *inFlightRequest, o wire.Offset, code wire.Code) {
+func (m *member) concluded(f *inFlightRequest, o wire.Offset, code wire.Code) {
 	p := o.TopicPartition
 	if f.lost.has(p) {
 		return
@@ -200,46 +207,16 @@ func (m *Machine) concluded(f *inFlightRequest, o wire.Offset, code wire.Code) {
 	}
 }
 
-// commitTrouble deals with a code that concerns the whole commit. A member that takes part in a round is healthy whatever a commit
-// says of generations: it commits again when it has the new one.
-func (m *Machine) commitTrouble(f *inFlightRequest, code wire.Code) {
-	if code == wire.None {
-		m.commitTries = 0
-		return
-	}
-	m.commitTries++
-	m.commitAt = m.now + m.cfg.backoff(m.commitTries, m.requests)
-	switch {
-	case code == wire.IllegalGeneration:
-		switch {
-		case m.cfg.bug == "commit race is fatal":
-			m.trouble(code, "commit refused")
-		case f.generation != m.generation:
-		case m.state == Leaving && !m.completing && m.roundOver(f): // also while it waits in a join: the round before was interrupted
-		case m.inRound():
-		default:
-			m.trouble(code, "commit refused")
+// committing are partitions of which commits are not answered yet, though their Revoke may have ended.
+func (m *member) committing() (s set) {
+	for _, c := range m.commits {
+		var open set
+		for i, o := range c.offsets {
+			if c.open[i] && !m.lost.has(o.TopicPartition) && !m.refused.has(o.TopicPartition) {
+				open = append(open, o.TopicPartition)
+			}
 		}
-	case code == wire.UnknownMemberID:
-		if f.memberID == m.memberID {
-			m.trouble(code, "commit refused")
-		}
-	case code.Kind() == wire.Moved:
-		if !m.waits() {
-			m.loseCoordinator()
-		}
-	case code.Kind() == wire.Final:
-		m.fail(code)
+		s = s.plus(sorted(open))
 	}
-}
-
-// inRound says whether a join or an assignment is to come.
-func (m *Machine) inRound() bool {
-	switch m.state {
-	case Joining, Assigning, Syncing:
-		return true
-	case Leaving:
-		return m.completing || m.waits()
-	}
-	return false
+	return s
 }

@@ -20,7 +20,7 @@ import (
 const several = -1
 
 // doubt notes what a commit asked for that will not be answered.
-func (m *Machine) doubt(f *inFlightRequest) {
+func (m *member) doubt(f *inFlightRequest) {
 	if f.void || m.cfg.bug == "no doubt" {
 		return
 	}
@@ -35,10 +35,10 @@ func (m *Machine) doubt(f *inFlightRequest) {
 }
 
 // confirms says whether it is time to say again what is stored.
-func (m *Machine) confirms() bool { return len(m.doubtful) > 0 && m.now >= m.confirmAt }
+func (m *member) confirms() bool { return len(m.doubtful) > 0 && m.now >= m.confirmAt }
 
 // addConfirmations adds what was committed since it was in doubt.
-func (m *Machine) addConfirmations(due map[strategy.TopicPartition]dueOffset) {
+func (m *member) addConfirmations(due map[strategy.TopicPartition]dueOffset) {
 	for p, abandoned := range m.doubtful {
 		high, stored := m.high[p]
 		if !stored || high.Offset == abandoned && high.Metadata == "" || !m.owns(p) {

@@ -9,7 +9,10 @@ import (
 )
 
 // Describe renders the member on one line, for logs, scripts and failures.
-func (m *Machine) Describe() string {
+func (m *Machine) Describe() string { return m.describe(m.next.at) }
+
+// describe takes the time until which retained partitions are processed.
+func (m *member) describe(until Time) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%v", m.state)
 	if m.memberID != "" {
@@ -20,7 +23,7 @@ func (m *Machine) Describe() string {
 	}
 	fmt.Fprintf(&b, " works on %s", DescribePartitions(m.started))
 	if len(m.retained) > 0 {
-		fmt.Fprintf(&b, "; until %d ms on %s", m.next.at.Milliseconds(), DescribePartitions(m.retained))
+		fmt.Fprintf(&b, "; until %d ms on %s", until.Milliseconds(), DescribePartitions(m.retained))
 	}
 	if m.running != nil {
 		fmt.Fprintf(&b, "; %v %s runs", m.running.Kind, DescribePartitions(m.running.Partitions))

@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
@@ -63,13 +62,6 @@ func (m *Machine) announcement(userData []byte) protocol.UserData {
 	return u
 }
 
-// mayCome says whether a partition that a leader announces is one that the member reads and that there is, so that nobody is asked in vain for
-// what a leader says wrongly.
-func (m *Machine) mayCome(p strategy.TopicPartition) bool {
-	n, _ := m.count(p.Topic)
-	return m.subscribes(p.Topic) && 0 <= p.Partition && p.Partition < n
-}
-
 // schedule notes when the next round is to be. A leader may be wrong: it must not keep the group waiting for long.
 func (m *Machine) schedule(f *protocol.FollowUp) {
 	m.next = announcedRound{since: max(m.now, 1), grace: min(f.Grace, m.cfg.Rebalance/4)}
@@ -79,26 +71,6 @@ func (m *Machine) schedule(f *protocol.FollowUp) {
 	}
 	m.heartbeatAt = m.now + m.pulse()
 }
-
-// retainable are those partitions that the member can go on with: not those that it is giving up already, or will when the callback that runs ends.
-// It is asked before the member has a new assignment.
-func (m *Machine) retainable(s set) set {
-	s = s.and(m.announced).minus(m.lost).and(m.keeps())
-	if m.running != nil && m.running.Kind == Revoke {
-		s = s.minus(m.running.Partitions)
-	}
-	return s
-}
-
-// release stops going on with what is to be given up.
-func (m *Machine) release() {
-	if m.cfg.bug != "never lets go" {
-		m.retained, m.unsettled = nil, true
-	}
-}
-
-// keeps is what the member works on.
-func (m *Machine) keeps() set { return m.assigned.plus(m.retained) }
 
 // followUp joins the round that was announced, or leaves in its place.
 func (m *Machine) followUp() {
@@ -110,21 +82,6 @@ func (m *Machine) followUp() {
 	default:
 		m.becomeRevoking(Reason{Announced, "the round that was announced"}, m.now)
 	}
-}
-
-// readAhead says what to read ahead, if that has changed: what is to come, and what has come while another callback ran.
-func (m *Machine) readAhead() {
-	if !m.aheadMoved || !m.cfg.handsOver() {
-		return
-	}
-	m.aheadMoved = false
-	ahead := m.coming.plus(m.assigned.minus(m.announced))
-	if slices.Equal(ahead, m.ahead) {
-		return
-	}
-	m.ahead = ahead
-	list := []strategy.TopicPartition(ahead)
-	m.out.Coming = &list
 }
 
 const (
@@ -186,9 +143,7 @@ func (m *Machine) pulse() time.Duration {
 }
 
 // beginParting has the partitions moved away.
-func (m *Machine) beginParting(l leaving) {
-	l.deadline = m.now + m.cfg.Leave
-	m.parting, m.partBy = &l, m.now+m.cfg.Leave/3
+func (m *Machine) beginParting() {
 	if !m.draining {
 		m.draining = true
 		m.want(Reason{Parting, "leaving"})
@@ -207,18 +162,4 @@ func (m *Machine) part() {
 		m.out.Unprepared = late && m.preparation.outgoing
 		m.becomeLeaving(*m.parting)
 	}
-}
-
-// committing are partitions of which commits are not answered yet, though their Revoke may have ended.
-func (m *Machine) committing() (s set) {
-	for _, c := range m.commits {
-		var open set
-		for i, o := range c.offsets {
-			if c.open[i] && !m.lost.has(o.TopicPartition) && !m.refused.has(o.TopicPartition) {
-				open = append(open, o.TopicPartition)
-			}
-		}
-		s = s.plus(sorted(open))
-	}
-	return s
 }

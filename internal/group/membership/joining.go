@@ -104,3 +104,41 @@ func (m *Machine) trouble(code wire.Code, what string) {
 		m.loseCoordinator()
 	}
 }
+
+// commitTrouble deals with a code that concerns the whole commit. A member that takes part in a round is healthy whatever a commit
+// says of generations: it commits again when it has the new one.
+func (m *Machine) commitTrouble(f *inFlightRequest, code wire.Code) {
+	switch {
+	case code == wire.IllegalGeneration:
+		switch {
+		case m.cfg.bug == "commit race is fatal":
+			m.trouble(code, "commit refused")
+		case f.generation != m.generation:
+		case m.state == Leaving && !m.completing && m.roundOver(f): // also while it waits in a join: the round before was interrupted
+		case m.inRound():
+		default:
+			m.trouble(code, "commit refused")
+		}
+	case code == wire.UnknownMemberID:
+		if f.memberID == m.memberID {
+			m.trouble(code, "commit refused")
+		}
+	case code.Kind() == wire.Moved:
+		if !m.waits() {
+			m.loseCoordinator()
+		}
+	case code.Kind() == wire.Final:
+		m.fail(code)
+	}
+}
+
+// inRound says whether a join or an assignment is to come.
+func (m *Machine) inRound() bool {
+	switch m.state {
+	case Joining, Assigning, Syncing:
+		return true
+	case Leaving:
+		return m.completing || m.waits()
+	}
+	return false
+}

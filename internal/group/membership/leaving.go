@@ -14,32 +14,6 @@ import (
 //
 // If the round is interrupted, the group may be in either generation. Commits are tried with the old one, then with the new one.
 
-// leaving is how the member is to end.
-type leaving struct {
-	reason   string
-	farewell bool // a LeaveGroup is still to be answered
-	said     bool // one was sent
-	deadline Time // for all of it
-	err      error
-}
-
-func (m *Machine) leaveAsked(in Leave) {
-	switch m.state {
-	case Down:
-		m.becomeEnded()
-	case Leaving, Ended:
-	default:
-		l := leaving{reason: in.Reason, farewell: !in.Stay && (in.Farewell || m.draining || m.cfg.InstanceID == "")}
-		hands := l.farewell && m.cfg.handsOver()
-		switch {
-		case in.Prompt || m.parting == nil && !hands:
-			m.becomeLeaving(l)
-		case m.parting == nil:
-			m.beginParting(l)
-		}
-	}
-}
-
 // advanceLeaving gives up, says farewell, ends. Past the deadline nothing is waited for but callbacks, whose contexts have ended.
 func (m *Machine) advanceLeaving() {
 	late := m.now >= m.leave.deadline && m.cfg.bug != "leaves late"

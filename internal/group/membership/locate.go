@@ -5,23 +5,29 @@ import (
 )
 
 // locate asks for the coordinator, while none is known. It serves Discovering, Rediscovering and Leaving.
-func (m *Machine) locate() {
+func (m *member) locate() {
 	if m.flights[slotFind] == nil && m.now >= m.retryAt {
 		m.send(slotFind, Any, m.generation, m.cfg.Request+m.cfg.Dial, wire.FindCoordinator{Group: m.cfg.Group})
 	}
 }
 
-func (m *Machine) located(r wire.FindCoordinatorReply) {
+// found reports whether a response names the coordinator.
+func (m *member) found(r wire.FindCoordinatorReply) bool {
 	switch {
 	case r.Code == wire.None:
+		m.node = r.Node
 	case r.Code.Kind() == wire.Final:
 		m.fail(r.Code)
-		return
 	default:
 		m.retry()
+	}
+	return r.Code == wire.None
+}
+
+func (m *Machine) located(r wire.FindCoordinatorReply) {
+	if !m.found(r) {
 		return
 	}
-	m.node = r.Node
 	switch m.state {
 	case Discovering:
 		m.becomeRevoking(m.reason, m.now)

@@ -66,17 +66,17 @@ func (m *Machine) reportPrepared() {
 }
 
 // endPreparing forgets partitions that an Assign callback takes over.
-func (m *Machine) endPreparing(added set) {
+func (m *member) endPreparing(added set) {
 	p := &m.preparation
 	p.wanted, p.done = p.wanted.minus(added), p.done.minus(added)
 }
 
 // callOffPreparing forgets all postponed moves.
-func (m *Machine) callOffPreparing() { m.preparation = preparation{running: m.preparation.running} }
+func (m *member) callOffPreparing() { m.preparation = preparation{running: m.preparation.running} }
 
 // putOutPreparing says what to prepare, if that has changed. A partition waits
 // while its Revoke or Lost callback is still to end.
-func (m *Machine) putOutPreparing() {
+func (m *member) putOutPreparing() {
 	p := &m.preparation
 	if list := p.wanted.minus(m.announced); !slices.Equal(list, p.running) {
 		p.running = list

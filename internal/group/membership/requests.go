@@ -34,7 +34,7 @@ const (
 )
 
 // send puts a request out.
-func (m *Machine) send(slot int, lane Lane, generation int32, wait time.Duration, body wire.Request) {
+func (m *member) send(slot int, lane Lane, generation int32, wait time.Duration, body wire.Request) {
 	if m.flights[slot] != nil {
 		panic("membership: two requests in one slot: " + wire.Describe(body))
 	}
@@ -45,7 +45,7 @@ func (m *Machine) send(slot int, lane Lane, generation int32, wait time.Duration
 }
 
 // landed takes the flight with this ID out of its slot; nil if it was given up.
-func (m *Machine) landed(id uint64) *inFlightRequest {
+func (m *member) landed(id uint64) *inFlightRequest {
 	for slot, f := range m.flights {
 		if f != nil && f.id == id {
 			m.flights[slot] = nil
@@ -56,12 +56,12 @@ func (m *Machine) landed(id uint64) *inFlightRequest {
 }
 
 // closeLane breaks a connection and gives up what is under way on it.
-func (m *Machine) closeLane(lane Lane) {
+func (m *member) closeLane(lane Lane) {
 	m.drop(lane)
 	m.out.Close = append(m.out.Close, lane)
 }
 
-func (m *Machine) drop(lane Lane) (some bool) {
+func (m *member) drop(lane Lane) (some bool) {
 	for slot, f := range m.flights {
 		if f != nil && f.lane == lane {
 			m.flights[slot] = nil
@@ -83,7 +83,7 @@ func (m *Machine) drop(lane Lane) (some bool) {
 }
 
 // disconnected deals with a connection that broke.
-func (m *Machine) disconnected(lane Lane) {
+func (m *member) disconnected(lane Lane) {
 	switch lane {
 	case Any:
 		if m.drop(lane) {
@@ -105,36 +105,26 @@ func (m *Machine) disconnected(lane Lane) {
 }
 
 // waits says whether a join or a sync is under way: the coordinator does not judge the member by its silence then.
-func (m *Machine) waits() bool {
+func (m *member) waits() bool {
 	f := m.flights[slotGroup]
 	if f == nil {
 		return false
 	}
-	_, beat := f.body.(wire.Heartbeat)
-	return !beat
+	switch f.body.(type) {
+	case wire.Join, wire.Sync:
+		return true
+	}
+	return false
 }
 
 // retry sets when the state may send again.
-func (m *Machine) retry() {
+func (m *member) retry() {
 	m.attempt++
 	m.retryAt = m.now + m.cfg.backoff(m.attempt, m.requests)
 }
 
-// freeBounces is how often in a row a member joins again at once. Members that
-// arrive together interrupt a few rounds; more than that would be a busy loop.
-const freeBounces = 8
-
-// bounce notes a response that asks for another join at once.
-func (m *Machine) bounce() {
-	if m.bounces++; m.bounces > freeBounces {
-		m.retry()
-	}
-}
-
-func (m *Machine) resetRetries() { m.attempt, m.bounces, m.retryAt = 0, 0, 0 }
-
 // expire notices that requests are not answered.
-func (m *Machine) expire() {
+func (m *member) expire() {
 	for _, f := range m.flights {
 		if f != nil && m.now >= f.deadline {
 			m.out.Close = append(m.out.Close, f.lane)
@@ -143,65 +133,39 @@ func (m *Machine) expire() {
 	}
 }
 
-// expireSession gives up what the coordinator has had to give away.
-func (m *Machine) expireSession() {
-	if m.generation != strategy.NoGeneration && !m.waits() && m.now >= m.contact+m.cfg.Session && m.cfg.bug != "session not watched" {
-		m.lossCode = wire.None
-		m.lose()
-		m.reason = Reason{SessionExpired, "session expired"}
-		m.loseCoordinator()
-	}
+// sessionOver reports whether the coordinator may have removed the member for
+// its silence.
+func (m *member) sessionOver() bool {
+	return m.generation != strategy.NoGeneration && !m.waits() && m.now >= m.contact+m.cfg.Session &&
+		m.cfg.bug != "session not watched"
 }
 
-// wake is the next time at which something is to be done.
-func (m *Machine) wake() Time {
+// wakeAt returns the next time at which there is something to do. The given
+// times count too, if they are still to come.
+func (m *member) wakeAt(times ...Time) Time {
 	at := Never
 	if m.state == Ended {
 		return at
+	}
+	consider := func(matters bool, t Time) {
+		if matters && t > m.now {
+			at = min(at, t)
+		}
 	}
 	for _, f := range m.flights {
 		if f != nil {
 			at = min(at, f.deadline)
 		}
 	}
-	if m.generation != strategy.NoGeneration && !m.waits() && m.contact+m.cfg.Session > m.now {
-		at = min(at, m.contact+m.cfg.Session)
+	for _, t := range times {
+		consider(true, t)
 	}
-	if m.node >= 0 && m.flights[slotGroup] == nil && m.heartbeatAt > m.now {
-		at = min(at, m.heartbeatAt)
-	}
-	if m.retryAt > m.now {
-		at = min(at, m.retryAt)
-	}
-	if m.dataBy > m.now {
-		at = min(at, m.dataBy)
-	}
-	if m.lookBy > m.now {
-		at = min(at, m.lookBy)
-	}
-	if m.state == Stable && m.again != (Reason{}) && m.gatherBy > m.now {
-		at = min(at, m.gatherBy)
-	}
-	if m.overdue > m.now {
-		at = min(at, m.overdue)
-	}
-	if m.commitAt > m.now && (len(m.commits) > 0 || len(m.doubtful) > 0) {
-		at = min(at, m.commitAt)
-	}
-	if m.confirmAt > m.now && len(m.doubtful) > 0 {
-		at = min(at, m.confirmAt)
-	}
-	if m.state == Stable && m.next.at > m.now {
-		at = min(at, m.next.at)
-	}
-	if m.state == Revoking && m.joinAt > m.now {
-		at = min(at, m.joinAt)
-	}
-	if m.partBy > m.now {
-		at = min(at, m.partBy)
-	}
-	if m.state == Leaving && m.leave.deadline > m.now {
-		at = min(at, m.leave.deadline)
-	}
+	consider(true, m.retryAt)
+	consider(true, m.partBy)
+	consider(m.generation != strategy.NoGeneration && !m.waits(), m.contact+m.cfg.Session)
+	consider(m.node >= 0 && m.flights[slotGroup] == nil, m.heartbeatAt)
+	consider(len(m.commits) > 0 || len(m.doubtful) > 0, m.commitAt)
+	consider(len(m.doubtful) > 0, m.confirmAt)
+	consider(m.state == Leaving, m.leave.deadline)
 	return at
 }

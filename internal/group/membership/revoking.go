@@ -8,19 +8,3 @@ func (m *Machine) advanceRevoking() {
 	}
 	m.beat()
 }
-
-// released says that the member has nothing that it is not assigned: the application works on none of it, and no commit of it is open. What is
-// lost does not count: it was released without being asked.
-func (m *Machine) released() bool {
-	if len(m.announced.minus(m.lost).minus(m.assigned)) > 0 {
-		return false
-	}
-	for _, c := range m.commits {
-		for i, o := range c.offsets {
-			if c.open[i] && !m.assigned.has(o.TopicPartition) {
-				return false
-			}
-		}
-	}
-	return true
-}

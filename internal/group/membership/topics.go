@@ -8,30 +8,26 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// subscribe changes what the member reads.
-func (m *Machine) subscribe(in Subscribe) {
-	topics := slices.Clone(in.Topics)
-	slices.Sort(topics)
-	topics = slices.Compact(topics)
+// setTopics replaces the subscription, and reports whether it has changed.
+func (m *member) setTopics(in Subscribe) bool {
+	topics := slices.Compact(slices.Sorted(slices.Values(in.Topics)))
 	changed := !slices.Equal(topics, m.topics)
 	m.topics = topics
 	m.forgetTopics(in.Gone)
-	if in.UserData != nil {
-		changed = changed || !maps.EqualFunc(in.UserData, m.userData, slices.Equal)
-		m.userData = in.UserData
-	}
-	if changed {
-		m.awaitUserData()
-		m.gather(Reason{Subscribed, "the subscription changed"})
-	}
-	if in.Known != nil {
-		m.learn(in.Known)
-	}
+	return changed
+}
+
+// setKnown replaces the metadata, and notices deleted and recreated topics.
+func (m *member) setKnown(topics []TopicCount) {
+	before := m.subscribed()
+	m.known = sortedCounts(topics)
+	m.noticeShrunk(before)
+	m.noticeRecreated()
 }
 
 // forgetTopics drops what is known of topics that the member neither reads nor has anything of, and notes which it does not read as they are
 // gone.
-func (m *Machine) forgetTopics(gone []string) {
+func (m *member) forgetTopics(gone []string) {
 	has := map[string]bool{}
 	for _, p := range m.announced.plus(m.assigned) {
 		has[p.Topic] = true
@@ -43,17 +39,8 @@ func (m *Machine) forgetTopics(gone []string) {
 	maps.DeleteFunc(m.ids, func(t string, _ [16]byte) bool { return !m.subscribes(t) && !has[t] })
 }
 
-// learn takes over what is known of topics, and notices changes.
-func (m *Machine) learn(topics []TopicCount) {
-	before := m.subscribed()
-	m.known = sortedCounts(topics)
-	m.noticeShrunk(before)
-	m.noticeRecreated()
-	m.watch()
-}
-
 // noticeShrunk notes which of the member's partitions topics have lost since the look before.
-func (m *Machine) noticeShrunk(before []TopicCount) {
+func (m *member) noticeShrunk(before []TopicCount) {
 	for _, t := range before {
 		if n, _ := m.count(t.Topic); n < t.Partitions {
 			went := func(p strategy.TopicPartition) bool { return p.Topic == t.Topic && p.Partition >= n }
@@ -65,7 +52,7 @@ func (m *Machine) noticeShrunk(before []TopicCount) {
 
 // forgetVanished drops what is known of deleted partitions and topics once the member is rid of them. If it is given some of that name again,
 // they are a successor's, which it may not have seen yet.
-func (m *Machine) forgetVanished() {
+func (m *member) forgetVanished() {
 	m.vanished = m.vanished.filter(func(p strategy.TopicPartition) bool {
 		n, _ := m.count(p.Topic)
 		return p.Partition >= n && (m.announced.has(p) || m.assigned.has(p))
@@ -79,7 +66,7 @@ func (m *Machine) forgetVanished() {
 
 // noticeRecreated loses what the member had of topics whose like-named successors it has now. Offsets of the one say nothing about the
 // other, so no commit must follow. The successor's are assigned when that is done.
-func (m *Machine) noticeRecreated() {
+func (m *member) noticeRecreated() {
 	for _, t := range m.known {
 		if t.ID == ([16]byte{}) || !m.subscribes(t.Topic) {
 			continue
@@ -95,37 +82,17 @@ func (m *Machine) noticeRecreated() {
 
 // gone says whether a partition of a topic that is subscribed to, or was, has been seen to go. That the member does not know of it is not enough:
 // the leader assigns new partitions before the others have looked.
-func (m *Machine) gone(p strategy.TopicPartition) bool {
+func (m *member) gone(p strategy.TopicPartition) bool {
 	return m.ended[p.Topic] || m.subscribes(p.Topic) && m.vanished.has(p)
 }
 
-func (m *Machine) subscribes(topic string) bool {
+func (m *member) subscribes(topic string) bool {
 	_, ok := slices.BinarySearch(m.topics, topic)
 	return ok
 }
 
-// watch asks for a round if topics are no longer as they were when the present assignment was made. Every member compares with what it
-// knew before it joined, the leader also with its plan; so a change is noticed whoever sees it first. A topic of the plan that only others
-// read may not be known yet.
-func (m *Machine) watch() {
-	if m.cfg.bug == "growth unnoticed" {
-		return
-	}
-	if !slices.Equal(m.subscribed(), m.baseline) {
-		m.gather(Reason{TopicsChanged, "topics changed"})
-	}
-	for i := range m.plan {
-		t := &m.plan[i]
-		n, ok := m.count(t.Topic)
-		if ok && n != t.Partitions || !ok && t.seen {
-			m.gather(Reason{TopicsChanged, "topics changed"})
-		}
-		t.seen = t.seen || ok
-	}
-}
-
 // subscribed is what is known of the topics that the member reads.
-func (m *Machine) subscribed() []TopicCount {
+func (m *member) subscribed() []TopicCount {
 	var out []TopicCount
 	for _, t := range m.topics {
 		if n, ok := m.count(t); ok {
@@ -135,7 +102,7 @@ func (m *Machine) subscribed() []TopicCount {
 	return out
 }
 
-func (m *Machine) count(topic string) (int32, bool) {
+func (m *member) count(topic string) (int32, bool) {
 	i, ok := slices.BinarySearchFunc(m.known, topic, func(t TopicCount, name string) int { return cmp.Compare(t.Topic, name) })
 	if !ok {
 		return 0, false

@@ -3,6 +3,7 @@ package membership
 import (
 	"fmt"
 	"maps"
+	"slices"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
 )
@@ -72,4 +73,46 @@ func (m *Machine) describable(labels map[string]string, capacity int32) bool {
 		}
 	}
 	return true
+}
+
+// subscribe changes what the member reads.
+func (m *Machine) subscribe(in Subscribe) {
+	changed := m.setTopics(in)
+	if in.UserData != nil {
+		changed = changed || !maps.EqualFunc(in.UserData, m.userData, slices.Equal)
+		m.userData = in.UserData
+	}
+	if changed {
+		m.awaitUserData()
+		m.gather(Reason{Subscribed, "the subscription changed"})
+	}
+	if in.Known != nil {
+		m.learn(in.Known)
+	}
+}
+
+// learn takes over what is known of topics, and notices changes.
+func (m *Machine) learn(topics []TopicCount) {
+	m.setKnown(topics)
+	m.watch()
+}
+
+// watch asks for a round if topics are no longer as they were when the present assignment was made. Every member compares with what it
+// knew before it joined, the leader also with its plan; so a change is noticed whoever sees it first. A topic of the plan that only others
+// read may not be known yet.
+func (m *Machine) watch() {
+	if m.cfg.bug == "growth unnoticed" {
+		return
+	}
+	if !slices.Equal(m.subscribed(), m.baseline) {
+		m.gather(Reason{TopicsChanged, "topics changed"})
+	}
+	for i := range m.plan {
+		t := &m.plan[i]
+		n, ok := m.count(t.Topic)
+		if ok && n != t.Partitions || !ok && t.seen {
+			m.gather(Reason{TopicsChanged, "topics changed"})
+		}
+		t.seen = t.seen || ok
+	}
 }

@@ -1,0 +1,157 @@
+package membership
+
+import (
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A member is the part of a machine that both protocols share. It sequences
+// callbacks and commits, follows topics, and tracks requests and the coordinator.
+// The protocol tells it which partitions are assigned.
+type member struct {
+	cfg     Config
+	machine machine // which embeds this member
+	state   State
+	now     Time
+	out     Output
+
+	memberID   string
+	generation int32  // or member epoch: the one to commit with; NoGeneration without one
+	completing bool   // between a join response and the assignment, when the group takes no commits
+	node       int32  // of the coordinator, or -1
+	reason     Reason // why the member is joining
+	draining   bool
+
+	// Partitions go through callbacks one at a time, so these sets differ while
+	// callbacks are behind.
+	assigned    set // by the group
+	announced   set // had an Assign, and no Revoke or Lost that has ended
+	started     set // records are delivered; within announced
+	lost        set // announced, no longer owned, waiting for Lost to end
+	replaced    set // announced, and of a topic that was recreated
+	refused     set // in a running Revoke, and lost meanwhile
+	retained    set // no longer assigned, but processed until the hand-over
+	coming      set // being handed over to this member
+	ahead       set // the last Output.Coming
+	aheadMoved  bool
+	unsettled   bool // reconcile has work to do
+	running     *Callback
+	runSince    Time
+	cancelled   bool      // running was told to end
+	revokeTook  Time      // how long the last Revoke took
+	lostIn      int32     // the last generation in which the member owned what it lost last
+	lossCode    wire.Code // why it lost that; [wire.None] for silence
+	preparation preparation
+
+	topics   []string
+	known    []TopicCount        // sorted
+	ids      map[string][16]byte // of subscribed topics, as last known
+	ended    map[string]bool     // deleted topics, no longer subscribed, of which the member has partitions
+	vanished set                 // owned or assigned partitions that were deleted
+
+	requests    uint64 // the last ID of each
+	callbacks   uint64
+	flights     [slots]*inFlightRequest
+	contact     Time // when the last answered request was sent; the session lasts at least from then
+	calm        Time // the rebalance timeout has not begun before then
+	heartbeatAt Time
+	retryAt     Time // for what the state sends
+	attempt     int
+
+	commits     []*commit
+	asked       uint64 // counts commits
+	commitAt    Time
+	commitTries int
+	commitTook  Time                                    // how long commits took lately
+	high        map[strategy.TopicPartition]wire.Offset // committed by this member since it has the partition
+	doubtful    map[strategy.TopicPartition]int64       // sent on a connection that broke; see commit_unknown.go
+	confirmAt   Time
+
+	leave   leaving
+	parting *leaving // leave, once the partitions are handed over
+	partBy  Time     // or by then
+}
+
+// machine has the transitions that differ between the protocols.
+type machine interface {
+	// lose ends the membership, as the partitions may have other owners.
+	lose()
+	// beginParting has the group move the partitions away before shutdown.
+	beginParting()
+	becomeLeaving(leaving)
+}
+
+func (m *member) init(cfg Config, protocol machine) {
+	*m = member{
+		cfg: cfg, machine: protocol, generation: strategy.NoGeneration,
+		ids: map[string][16]byte{}, ended: map[string]bool{},
+		high: map[strategy.TopicPartition]wire.Offset{}, doubtful: map[strategy.TopicPartition]int64{},
+	}
+}
+
+// loseAll gives up the generation, with all partitions and open commits.
+func (m *member) loseAll() {
+	last := m.generation
+	m.generation, m.coming, m.completing = strategy.NoGeneration, nil, false
+	m.loseSome(m.announced, last)
+	m.callOffPreparing()
+	m.assign(nil)
+	m.settleAll(wire.UnknownMemberID)
+	if f := m.flights[slotCommit]; f != nil {
+		f.void = true
+	}
+}
+
+// A Status is what the event loop needs to know of a member after a step.
+type Status struct {
+	State       State
+	MemberID    string
+	Generation  int32
+	CanCommit   bool  // false between the response to a join and the assignment
+	Coordinator int32 // -1 if unknown
+	Protocol    strategy.Protocol
+	Reason      Reason
+	LossCode    wire.Code
+}
+
+func (m *member) status(p strategy.Protocol) Status {
+	s := Status{State: m.state, Coordinator: m.node, Protocol: p, Reason: m.reason, LossCode: m.LossCode()}
+	s.MemberID, s.Generation, s.CanCommit = m.Identity()
+	return s
+}
+
+// State returns what the member does.
+func (m *member) State() State { return m.state }
+
+// Identity returns the name and generation under which the member commits, and whether it would at this moment: not between
+// a join's answer and the assignment.
+func (m *member) Identity() (memberID string, generation int32, commits bool) {
+	return m.memberID, m.generation, m.generation != strategy.NoGeneration && !m.completing
+}
+
+// Processing returns the partitions whose records the application may be working on: those that are delivered and those in a Revoke
+// that has not ended and still counts.
+func (m *member) Processing() []strategy.TopicPartition {
+	out := slices.Clone(m.started)
+	if m.running != nil && m.running.Kind == Revoke {
+		out = out.plus(set(m.running.Partitions).minus(m.refused))
+	}
+	return out
+}
+
+// LossCode returns what the member learned its last loss from, [wire.None] if it had heard nothing for too long. It is
+// [wire.UnknownTopicOrPartition] only while a callback runs all of whose partitions were deleted and made anew: their offsets are void then.
+func (m *member) LossCode() wire.Code {
+	if m.running != nil && len(m.replaced) > 0 && len(set(m.running.Partitions).minus(m.replaced)) == 0 {
+		return wire.UnknownTopicOrPartition
+	}
+	return m.lossCode
+}
+
+// Owned returns the partitions that are delivered.
+func (m *member) Owned() []strategy.TopicPartition { return m.started }
+
+// Generation returns the generation of the applied assignment.
+func (m *member) Generation() int32 { return m.generation }
