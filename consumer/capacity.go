@@ -18,7 +18,8 @@ import (
 //
 // SetCapacity returns before the group has rebalanced, and has no effect during
 // shutdown. It fails if n is negative or above [strategy.MaxCapacity]. It fails
-// with [ErrSticky] if an assignor's wire format cannot carry capacities.
+// with [ErrSticky] if an assignor's wire format cannot carry capacities. With
+// [GroupProtocolConsumer], n must be 0 or 1; see [ErrBrokerAssigns].
 func (c *Consumer) SetCapacity(n int32) error {
 	if err := checkDescription(nil, n); err != nil {
 		return err
@@ -27,7 +28,7 @@ func (c *Consumer) SetCapacity(n int32) error {
 	if err != nil {
 		return err
 	}
-	return explain(m.loop.SetCapacity(n))
+	return c.cfg.explain(m.loop.SetCapacity(n))
 }
 
 // SetLabels replaces all of the member's labels with a copy of labels. It
@@ -40,7 +41,7 @@ func (c *Consumer) SetLabels(labels map[string]string) error {
 	if err != nil {
 		return err
 	}
-	return explain(m.loop.SetLabels(maps.Clone(labels)))
+	return c.cfg.explain(m.loop.SetLabels(maps.Clone(labels)))
 }
 
 // checkDescription refuses what members cannot be described by.
@@ -58,7 +59,8 @@ func checkDescription(labels map[string]string, capacity int32) error {
 // Drain moves all of the member's partitions to other members, and waits until
 // the member owns none or ctx ends. The member stays in the group; call Close
 // next. Only assignkit's assignors support draining, so Drain may wait forever
-// if another client leads the group.
+// if another client leads the group. With [GroupProtocolConsumer] the member
+// drains by subscribing to nothing, which works with any assignor.
 //
 // Drain fails with [ErrSticky] if an assignor's wire format cannot mark a
 // member as draining. It fails with [ErrUndrained] if [Consumer.SetCapacity]
@@ -72,7 +74,7 @@ func (c *Consumer) Drain(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return explain(m.loop.Drain(ctx))
+	return c.cfg.explain(m.loop.Drain(ctx))
 }
 
 var errDrainInside = errors.New("consumer: Drain cannot be called in a handler or callback, " +

@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -25,6 +26,14 @@ type Config struct {
 	Group   string   // Kafka's group.id
 	Topics  []string // topics to subscribe to; the consumer waits for missing ones
 	Pattern Pattern  // selects further topics; see also [Consumer.Subscribe]
+
+	// GroupProtocol is Kafka's group.protocol. With [GroupProtocolConsumer], New
+	// refuses Assignors, AssignTimeout, Labels, Capacity, Signals, Nudge and
+	// HandOver.Grace. "": classic
+	GroupProtocol GroupProtocol
+	// ServerAssignor is Kafka's group.remote.assignor, such as "uniform" or
+	// "range". It needs [GroupProtocolConsumer]. "": the broker's default
+	ServerAssignor string
 
 	// Assignors lists the assignors that this member offers, in order of
 	// preference. The group uses an assignor that all members offer. The member
@@ -68,12 +77,17 @@ type Config struct {
 	Capacity int32
 
 	// SessionTimeout is how long the group waits for a heartbeat before it removes
-	// the member. Brokers allow 6 s to 30 min by default. 0: 45 s
+	// the member. Brokers allow 6 s to 30 min by default. With
+	// [GroupProtocolConsumer] the broker decides that, and SessionTimeout only says
+	// when a member without responses gives up its partitions. 0: 45 s
 	SessionTimeout time.Duration
 	// RebalanceTimeout is how long the group waits for a member to revoke
 	// partitions and rejoin, callbacks included. 0: 60 s
-	RebalanceTimeout  time.Duration
-	HeartbeatInterval time.Duration // HeartbeatInterval is the time between heartbeats. 0: 3 s
+	RebalanceTimeout time.Duration
+	// HeartbeatInterval is the time between heartbeats. With
+	// [GroupProtocolConsumer] it can only shorten the broker's interval, which is
+	// then the default. 0: 3 s
+	HeartbeatInterval time.Duration
 
 	// Signals configures how the leader measures values that assignors use,
 	// such as lag.
@@ -183,6 +197,10 @@ type HandOver struct {
 	// Grace is how much longer the old owner keeps processing while other
 	// members join that round. The group uses the leader's values. 0: 400 ms
 	// and 60 ms.
+	//
+	// With [GroupProtocolConsumer], After is how long the old owner keeps
+	// processing once the new owner knows of the move, and so the time that
+	// OnPrepare can count on. Give all members the same value.
 	After, Grace time.Duration
 }
 
@@ -230,6 +248,11 @@ const (
 	OutOfRangeFail                       // end Run with an error
 )
 
+const (
+	defaultSessionTimeout   = 45 * time.Second
+	defaultRebalanceTimeout = time.Minute
+)
+
 // validate fills defaults in, and reports all that is wrong.
 func (c *Config) validate() error {
 	var errs []error
@@ -247,15 +270,18 @@ func (c *Config) validate() error {
 	}
 	subscription, err := c.Pattern.subscription(c.Topics)
 	errs = append(errs, err)
-	if c.Assignors == nil {
-		c.Assignors = []strategy.Assignor{strategy.Cooperative(sticky.Assignor{})}
+	if !c.brokerAssigns() {
+		errs = append(errs, c.checkAssignors())
 	}
-	errs = append(errs, c.checkAssignors(), c.checkChoices(), c.checkWorkers())
+	errs = append(errs, c.checkChoices(), c.checkWorkers())
 	if err := c.fromSarama(); err != nil {
 		errs = append(errs, err)
 	}
-	if c.RebalanceTimeout == 0 {
-		c.RebalanceTimeout = time.Minute
+	errs = append(errs, c.checkProtocol())
+	c.RebalanceTimeout = cmp.Or(c.RebalanceTimeout, defaultRebalanceTimeout)
+	heartbeat := 3 * time.Second
+	if c.brokerAssigns() { // an upper bound for the broker's interval
+		heartbeat = max(cmp.Or(c.SessionTimeout, defaultSessionTimeout)/3, time.Millisecond)
 	}
 	errs = append(errs, c.Signals.validate(c.RebalanceTimeout))
 	for _, d := range []struct {
@@ -264,9 +290,9 @@ func (c *Config) validate() error {
 		zero, least time.Duration
 	}{
 		{"AssignTimeout", &c.AssignTimeout, max(time.Millisecond, min(10*time.Second, c.RebalanceTimeout/3)), time.Millisecond},
-		{"SessionTimeout", &c.SessionTimeout, 45 * time.Second, time.Millisecond},
-		{"RebalanceTimeout", &c.RebalanceTimeout, time.Minute, time.Millisecond},
-		{"HeartbeatInterval", &c.HeartbeatInterval, 3 * time.Second, time.Millisecond},
+		{"SessionTimeout", &c.SessionTimeout, defaultSessionTimeout, time.Millisecond},
+		{"RebalanceTimeout", &c.RebalanceTimeout, defaultRebalanceTimeout, time.Millisecond},
+		{"HeartbeatInterval", &c.HeartbeatInterval, heartbeat, time.Millisecond},
 		{"CommitInterval", &c.CommitInterval, time.Second, time.Millisecond},
 		{"RevokeTimeout", &c.RevokeTimeout, c.RebalanceTimeout / 2, time.Millisecond},
 		{"PrepareTimeout", &c.PrepareTimeout, 2 * time.Minute, time.Millisecond},
@@ -312,6 +338,9 @@ func (c *Config) validate() error {
 }
 
 func (c *Config) checkAssignors() error {
+	if c.Assignors == nil {
+		c.Assignors = []strategy.Assignor{strategy.Cooperative(sticky.Assignor{})}
+	}
 	var errs []error
 	seen := map[string]bool{}
 	for i, a := range c.Assignors {

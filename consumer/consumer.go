@@ -162,11 +162,15 @@ func (c *Consumer) endedBy() error {
 }
 
 // Rejoin triggers a rebalance, for example after an input of the assignor has
-// changed. The broker logs the reason.
+// changed. The broker logs the reason. With [GroupProtocolConsumer] it fails with
+// [ErrBrokerAssigns].
 func (c *Consumer) Rejoin(reason string) error {
 	m, err := c.running()
 	if err != nil {
 		return err
+	}
+	if c.cfg.brokerAssigns() {
+		return brokerAssignsError("Rejoin")
 	}
 	m.loop.Rejoin(reason)
 	return nil

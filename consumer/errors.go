@@ -29,6 +29,7 @@ var (
 	// ErrNotRunning is returned by methods that need a running consumer.
 	ErrNotRunning = shutdown.ErrNotRunning
 	// ErrFenced ends Run when another process has taken over the member's instance id.
+	// With [GroupProtocolConsumer] the first process keeps it, and the newcomer ends.
 	ErrFenced = errors.New("consumer: another process has joined the group with this instance id; give every process its own")
 	// ErrGroupUnauthorized ends Run when the Kafka user is not authorized to
 	// join the group.
@@ -134,9 +135,12 @@ func readError(p strategy.TopicPartition, err error) error {
 }
 
 // explain turns an error of the group protocol into one that says what to do.
-func explain(err error) error {
+func (c *Config) explain(err error) error {
 	if errors.Is(err, membership.ErrSticky) {
 		return ErrSticky
+	}
+	if errors.Is(err, membership.ErrBrokerAssigns) {
+		return brokerAssignsError("labels and capacities")
 	}
 	code, ok := errors.AsType[wire.Code](err)
 	if !ok {
@@ -149,10 +153,28 @@ func explain(err error) error {
 		wire.InvalidSessionTimeout:     ErrSession,
 		wire.GroupMaxSizeReached:       ErrGroupFull,
 	}
-	if e, ok := known[code]; ok {
-		return fmt.Errorf("%w (%w)", e, sarama.KError(code))
+	if c.brokerAssigns() {
+		known[wire.UnreleasedInstanceID] = ErrFenced
+		known[wire.UnsupportedVersion] = ErrProtocolUnsupported
+		known[wire.GroupIDNotFound] = ErrConversionRefused
 	}
-	return fmt.Errorf("consumer: the group coordinator returned an error: %w", sarama.KError(code))
+	var cause error = sarama.KError(code)
+	if refusal, ok := errors.AsType[*membership.Refusal](err); ok {
+		cause = brokerMessage{refusal.Error(), cause}
+	}
+	if e, ok := known[code]; ok {
+		return fmt.Errorf("%w (%w)", e, cause)
+	}
+	return fmt.Errorf("consumer: the group coordinator returned an error: %w", cause)
 }
+
+// A brokerMessage is an error code, in the broker's words instead of Sarama's.
+type brokerMessage struct {
+	text string
+	code error
+}
+
+func (e brokerMessage) Error() string { return e.text }
+func (e brokerMessage) Unwrap() error { return e.code }
 
 func name(p strategy.TopicPartition) string { return partition.Name(p) }

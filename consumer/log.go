@@ -96,6 +96,8 @@ func groupLine(e Event) logLine {
 	case SentinelTrouble:
 		return troubleLine(e.Err, "the member is not guarded by a sentinel",
 			"the member is guarded by a sentinel again")
+	case GroupTrouble:
+		return line(slog.LevelWarn, "group membership has a problem").withError(e.Err)
 	case CoordinatorLost:
 		return line(slog.LevelWarn, "group coordinator unavailable").withError(e.Err)
 	case CoordinatorFound:

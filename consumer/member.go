@@ -3,6 +3,7 @@ package consumer
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"net/netip"
 	"sync"
@@ -79,6 +80,7 @@ func (m *member) wireLoop() {
 			RebalanceEnded:   m.rebalances.ended,
 			CoordinatorLost:  func(err error) { m.observe(CoordinatorLost{Err: err}) },
 			CoordinatorFound: func(after time.Duration) { m.observe(CoordinatorFound{Away: after}) },
+			Trouble:          func(err error) { m.observe(GroupTrouble{Err: err}) },
 			BeforeSend:       m.guardian.update,
 		},
 	})
@@ -176,11 +178,19 @@ func (m *member) newMachine(nudgeAddr netip.AddrPort) (loop.Machine, error) {
 		HandOver: !cfg.HandOver.Off, Prepares: m.preparer() != nil, Nudge: nudgeAddr, Gather: gatherTime,
 		Look: min(joinRefreshTime, beforeJoin), UserData: min(leader.HookTimeout, beforeJoin),
 	}
-	for _, a := range cfg.Assignors {
-		c.Offers = append(c.Offers, membership.Offer{Name: a.Name(), Protocol: strategy.ProtocolOf(a)})
-	}
 	if c.Prepares && (cfg.HandOver.Off || isEager(cfg.Assignors)) {
 		m.log.Warn("OnPrepare will not be called; it needs hand-over and cooperative assignors")
+	}
+	if cfg.brokerAssigns() {
+		if cfg.SessionTimeout != defaultSessionTimeout {
+			m.observe(GroupTrouble{Err: fmt.Errorf("the session timeout of %v only says when this member gives up its "+
+				"partitions; others take over after the group's consumer.session.timeout.ms", cfg.SessionTimeout)})
+		}
+		c.ServerAssignor, c.HoldAfter, c.MaxHold = cfg.ServerAssignor, cfg.HandOver.After, cfg.maxHold()
+		return membership.NewConsumer(c)
+	}
+	for _, a := range cfg.Assignors {
+		c.Offers = append(c.Offers, membership.Offer{Name: a.Name(), Protocol: strategy.ProtocolOf(a)})
 	}
 	return membership.New(c)
 }
@@ -239,7 +249,7 @@ func (m *member) runLoop(ctx context.Context, nudger *loop.Nudger) error {
 		Committer: m.committer, Assignments: m.assignments, Nudger: nudger,
 	})
 	if err = result.Failure; err == nil {
-		err = explain(result.Refusal)
+		err = m.cfg.explain(result.Refusal)
 	}
 	if result.Late {
 		err = errors.Join(err, ErrUnclean)

@@ -27,7 +27,7 @@ func (f ObserverFunc) Observe(e Event) { f(e) }
 //   - Group events: [RebalanceBegan], [RebalanceEnded], [CallbackReturned],
 //     [CallbackBlocked], [AssignorFailed], [CoordinatorLost],
 //     [CoordinatorFound], [SignalTrouble], [SignalMissing], [SentinelTrouble],
-//     [PartitionsUnassigned], [AssignorReplaced].
+//     [PartitionsUnassigned], [AssignorReplaced], [GroupTrouble].
 //   - Processing events: [HandlerFailed], [HandlerStuck], [HandlerCancelled],
 //     [HandlerReturned], [PollerSlow], [CommitReturned], [CommitFailed].
 //   - Fetch and topic events: [OffsetOutOfRange], [LogTruncated],
@@ -288,6 +288,10 @@ type SignalMissing struct {
 // that the member is guarded again. See [Config.Sentinel].
 type SentinelTrouble struct{ Err error }
 
+// GroupTrouble is a problem under [GroupProtocolConsumer] that does not end Run,
+// such as a refused join that is retried, or a missing permission to describe.
+type GroupTrouble struct{ Err error }
+
 // CoordinatorLost says that the group coordinator is unreachable, is not
 // responding or has moved. Err says which. The member keeps its partitions.
 type CoordinatorLost struct{ Err error }
@@ -323,6 +327,7 @@ func (AssignorFailed) event()   {}
 func (SignalTrouble) event()    {}
 func (SignalMissing) event()    {}
 func (SentinelTrouble) event()  {}
+func (GroupTrouble) event()     {}
 func (CoordinatorLost) event()  {}
 func (CoordinatorFound) event() {}
 

@@ -67,7 +67,7 @@ func (r *rebalanceReporter) ended(b *loop.Rebalance) {
 		Decision: decisionOf(b.Plan),
 		ByBroker: b.LeaderID == "", // a converted group has no leader
 	}
-	if e.ByBroker != r.byBroker {
+	if e.ByBroker != r.byBroker && !m.cfg.brokerAssigns() {
 		r.byBroker = e.ByBroker
 		m.observe(AssignorReplaced{Generation: e.Generation, Assignor: e.Assignor, Replaced: e.ByBroker})
 	}

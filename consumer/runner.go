@@ -106,7 +106,7 @@ func (r *runner) fetchConfig(report func(fetch.Report)) fetch.Config {
 func (r *runner) openClient(rebalanceTimeout time.Duration, deliver func(groupclient.Delivery)) {
 	r.client = groupclient.New(groupclient.Config{
 		Sarama: r.conf, Brokers: r.brokers, Group: r.cfg.Group, Logger: r.log,
-		Rebalance: rebalanceTimeout, Request: r.conf.Net.ReadTimeout,
+		Rebalance: rebalanceTimeout, Request: r.conf.Net.ReadTimeout, ConsumerProtocol: r.cfg.brokerAssigns(),
 	}, deliver)
 }
 

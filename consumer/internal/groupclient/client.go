@@ -27,7 +27,7 @@ const (
 // errClosed ends the requests that are under way when the client is closed.
 var errClosed = errors.New("group client: closed")
 
-// Config configures a [Client]. All fields but Logger are required.
+// Config configures a [Client]. The last two fields are optional.
 type Config struct {
 	Sarama    *sarama.Config // how to connect; Version is 2.4 or newer
 	Brokers   *conn.Directory
@@ -35,6 +35,8 @@ type Config struct {
 	Rebalance time.Duration // how long a join or sync may take
 	Request   time.Duration // how long any other request may take, and connecting
 	Logger    *slog.Logger  // nil: none
+
+	ConsumerProtocol bool // KIP-848, and not the classic protocol
 }
 
 // A Client holds the connections to a group's coordinator. It is safe for

@@ -7,6 +7,7 @@ import (
 	"net"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/IBM/sarama"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
 // A connection sends one lane's requests in order, on its own goroutine. Any
@@ -26,8 +28,8 @@ type connection struct {
 
 	mu    sync.Mutex
 	queue []membership.Request
-	epoch uint64     // counts how often it was cut
-	conn  *conn.Conn // only its goroutine sets one
+	epoch uint64 // counts how often it was cut
+	conn  socket // only its goroutine sets one
 	stop  context.CancelFunc
 }
 
@@ -149,19 +151,20 @@ func (a *connection) send(ctx context.Context, r *membership.Request, epoch uint
 		if err != nil || r.Body == nil {
 			return nil, err
 		}
-		send := func(b *sarama.Broker) (wire.Reply, error) { return exchange(b, &a.client.cfg, r.Body) }
 		var reply wire.Reply
 		var resend bool
 		switch waits, repeatable := waitsForMembers(r.Body); {
 		case !waits:
-			reply, err = call(ctx, c, a.timeout, send)
+			began := time.Now()
+			reply, err = c.exchange(ctx, r.Body, a.timeout.Get())
+			a.timeout.Observe(time.Since(began), err)
 			resend = !again && used && a.id == membership.Offsets && hungUp(err)
 		case !repeatable:
-			reply, err = conn.Do(c, send)
+			reply, err = c.exchange(ctx, r.Body, 0)
 		default:
 			// A dead connection looks like a slow rebalance. The coordinator takes
 			// the repeated request in place of the first.
-			reply, err = conn.Call(ctx, c, joinTimeout, send)
+			reply, err = c.exchange(ctx, r.Body, joinTimeout)
 			resend, joinTimeout = errors.Is(err, conn.ErrSilent), 2*joinTimeout
 		}
 		if err == nil {
@@ -190,7 +193,7 @@ func waitsForMembers(r wire.Request) (waits, repeatable bool) {
 }
 
 // socket returns the open socket to a node, and whether it was used before.
-func (a *connection) socket(ctx context.Context, node int32, epoch uint64) (c *conn.Conn, used bool, err error) {
+func (a *connection) socket(ctx context.Context, node int32, epoch uint64) (c socket, used bool, err error) {
 	addr := a.client.Addr(node)
 	a.mu.Lock()
 	if a.conn != nil && a.conn.Addr() == addr && a.epoch == epoch {
@@ -199,11 +202,7 @@ func (a *connection) socket(ctx context.Context, node int32, epoch uint64) (c *c
 	}
 	a.drop()
 	a.mu.Unlock()
-	timeout := a.client.cfg.Request
-	if a.id == membership.Group {
-		timeout = max(timeout, a.client.cfg.Rebalance+joinSlack)
-	}
-	if c, err = a.client.dial(ctx, node, a.timeout, timeout); err != nil {
+	if c, err = a.dial(ctx, node); err != nil {
 		return nil, false, err
 	}
 	a.mu.Lock()
@@ -214,6 +213,24 @@ func (a *connection) socket(ctx context.Context, node int32, epoch uint64) (c *c
 	}
 	a.conn = c
 	return c, false, nil
+}
+
+// dial opens a socket for the group's protocol.
+func (a *connection) dial(ctx context.Context, node int32) (socket, error) {
+	cfg := &a.client.cfg
+	if cfg.ConsumerProtocol {
+		c, err := transport.Dial(ctx, cfg.Sarama, a.client.Addr(node), a.timeout.Get())
+		if err != nil {
+			a.timeout.Observe(0, err)
+		}
+		return kmsgSocket{c}, err
+	}
+	timeout := cfg.Request
+	if a.id == membership.Group {
+		timeout = max(timeout, cfg.Rebalance+joinSlack)
+	}
+	c, err := a.client.dial(ctx, node, a.timeout, timeout)
+	return saramaSocket{c, cfg}, err
 }
 
 // hungUp reports whether the broker closed the connection. It may accept a new one.

@@ -57,6 +57,7 @@ type Events struct {
 	RebalanceEnded   func(*Rebalance)
 	CoordinatorLost  func(error)
 	CoordinatorFound func(after time.Duration)
+	Trouble          func(error)
 	// BeforeSend runs in every step, before a request goes out under the identity.
 	// It may block briefly, so that a sentinel knows the identity first.
 	BeforeSend func(Identity)

@@ -94,11 +94,20 @@ func (l *Loop) beginRebalance(r *Rebalance) {
 	l.opts.RebalanceBegan(r)
 }
 
+// beginUnannounced begins a rebalance whose first sign is its assignment, as is
+// usual in the consumer protocol.
+func (l *Loop) beginUnannounced(previous int32) {
+	all, r := &l.rebalances, l.newRebalance()
+	r.Previous = previous
+	if all.current == nil {
+		l.beginRebalance(r)
+	} else if all.latest().received {
+		all.later = append(all.later, r)
+	}
+}
+
 func (l *Loop) noteAssignment(a *membership.Assigned) {
 	all := &l.rebalances
-	if all.current == nil {
-		all.current = &Rebalance{Began: time.Now()}
-	}
 	r := all.latest()
 	r.received, r.Joined, r.MemberID = true, time.Since(r.Began), l.Status().MemberID
 	r.Generation, r.Assignor, r.LeaderID, r.Assigned = a.Generation, a.Protocol, a.Leader, a.Partitions

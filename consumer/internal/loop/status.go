@@ -57,7 +57,7 @@ var (
 
 // trackCoordinator notices when the coordinator is lost or back. It is back only
 // when it has responded, as brokers name a dead one for a while.
-func (l *Loop) trackCoordinator(in membership.Input, out *membership.Output) {
+func (l *Loop) trackCoordinator(in membership.Input) {
 	o, state := &l.outage, l.Status().State
 	if r, ok := in.(membership.Replied); ok {
 		_, named := r.Body.(wire.FindCoordinatorReply)
@@ -73,11 +73,28 @@ func (l *Loop) trackCoordinator(in membership.Input, out *membership.Output) {
 		l.opts.CoordinatorFound(time.Since(o.since))
 		o.since = time.Time{}
 	}
-	if out.Unexpected != wire.None {
-		l.opts.Log.Warn("the coordinator returned an unexpected error; retrying", "error",
-			sarama.KError(out.Unexpected))
-	}
 	l.updateHealth(state)
+}
+
+func (l *Loop) reportTrouble(out *membership.Output) {
+	log := l.opts.Log
+	if out.Unprepared {
+		log.Warn("leaving before the next owners have finished OnPrepare; raise CloseTimeout to wait longer")
+	}
+	if out.Unexpected != wire.None {
+		log.Warn("the coordinator returned an unexpected error; retrying", "error", sarama.KError(out.Unexpected))
+	}
+	if out.Retrying != nil {
+		l.opts.Trouble(fmt.Errorf("the coordinator refused a heartbeat; retrying: %w", out.Retrying))
+	}
+	switch p := out.Plain; {
+	case p == nil:
+	case p.Code == wire.None:
+		l.opts.Trouble(fmt.Errorf("the group has %d members, too many to describe; partitions move without hand-over",
+			p.Members))
+	default:
+		l.opts.Trouble(fmt.Errorf("describing the group failed; partitions move without hand-over: %w", p.Code))
+	}
 }
 
 func (l *Loop) outageCause(in membership.Input) error {

@@ -23,6 +23,7 @@ func (l *Loop) try(in membership.Input) (refusal error) {
 		return nil
 	}
 	p := &l.parts
+	previous := l.Status().Generation
 	out := p.Machine.Step(l.now(), in)
 	status := p.Machine.Status()
 	l.wakeAt, l.memberID = out.Wake, cmp.Or(status.MemberID, l.memberID)
@@ -65,13 +66,17 @@ func (l *Loop) try(in membership.Input) (refusal error) {
 		l.compute(out.Compute)
 	}
 	l.send(out.Requests, &status)
-	if out.Unprepared {
-		l.opts.Log.Warn("leaving before the next owners have finished OnPrepare; raise CloseTimeout to wait longer")
+	l.reportTrouble(&out)
+	if out.Refresh {
+		p.Topics.RefreshSoon()
 	}
 	if out.Drained {
 		l.endDrain(nil)
 	}
-	l.trackCoordinator(in, &out)
+	l.trackCoordinator(in)
+	if out.Assigned != nil {
+		l.beginUnannounced(previous)
+	}
 	l.trackRebalance(out.Assigned)
 	if out.Ended != nil {
 		l.end = out.Ended

@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -45,6 +46,7 @@ func (w *Watcher) subscribedLocked() []string {
 
 // A View is what the group protocol needs to know about topics. Lists are sorted.
 type View struct {
+	Denied     []string // subscribed topics that the user may not describe
 	Subscribed []string
 	Deleted    []string // topics of the pattern, since the previous view
 	Known      []Topic
@@ -56,6 +58,11 @@ func (w *Watcher) View() View {
 	defer w.mu.Unlock()
 	v := View{Subscribed: w.subscribedLocked(), Deleted: slices.Sorted(maps.Keys(w.deleted))}
 	clear(w.deleted)
+	for _, name := range v.Subscribed {
+		if errors.Is(w.unavailable[name], ErrUnauthorized) {
+			v.Denied = append(v.Denied, name)
+		}
+	}
 	for _, name := range slices.Sorted(maps.Keys(w.known)) {
 		v.Known = append(v.Known, w.known[name])
 	}

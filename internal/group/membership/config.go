@@ -36,6 +36,13 @@ type Config struct {
 	// prepared. It needs HandOver. See [Output.Prepare].
 	Prepares bool
 
+	// These are for the consumer protocol. ServerAssignor is "" for the broker's
+	// default. A member keeps processing revoked partitions for HoldAfter from when
+	// their next owners know of them, but for at most MaxHold in all; a third of
+	// Rebalance by default.
+	ServerAssignor     string
+	HoldAfter, MaxHold time.Duration
+
 	Session   time.Duration // silence after which the coordinator gives the member up; 45 s
 	Rebalance time.Duration // for leaving one assignment and joining the next; 60 s
 	Heartbeat time.Duration // between heartbeats; 3 s
@@ -86,21 +93,29 @@ var (
 
 func (c *Config) validate() error {
 	var errs []error
-	if c.Group == "" {
-		errs = append(errs, ErrNoGroup)
-	}
 	if len(c.Offers) == 0 {
 		errs = append(errs, ErrNoOffers)
 	}
 	if c.sticky() && (len(c.Labels) > 0 || c.Capacity > 1) {
 		errs = append(errs, ErrSticky)
 	}
+	return errors.Join(append(errs, c.setDefaults())...)
+}
+
+const defaultSession = 45 * time.Second
+
+// setDefaults also checks the settings that both protocols have.
+func (c *Config) setDefaults() error {
+	var errs []error
+	if c.Group == "" {
+		errs = append(errs, ErrNoGroup)
+	}
 	for _, d := range []struct {
 		name  string
 		value *time.Duration
 		zero  time.Duration
 	}{
-		{"session", &c.Session, 45 * time.Second},
+		{"session", &c.Session, defaultSession},
 		{"rebalance", &c.Rebalance, time.Minute},
 		{"heartbeat", &c.Heartbeat, 3 * time.Second},
 		{"request", &c.Request, 30 * time.Second},

@@ -1,7 +1,8 @@
-// Package membership implements the member side of Kafka's classic group
-// protocol as a pure state machine. It uses no goroutines, clock, I/O, locks or
-// randomness. The consumer runs it over the network. Simulations and tests run
-// it in virtual time.
+// Package membership implements the member side of Kafka's group protocols as
+// pure state machines: [Machine] for the classic protocol, and [ConsumerMachine]
+// for the consumer protocol (KIP-848). They use no goroutines, clock, I/O, locks
+// or randomness. The consumer runs them over the network. Simulations and tests
+// run them in virtual time.
 //
 // The caller's event loop must:
 //
@@ -17,14 +18,14 @@
 //  5. Step with [Tick] at [Output.Wake].
 //  6. Stop when [Output.Ended] is set.
 //
-// The machine guarantees the following:
+// Both machines guarantee the following:
 //
 //   - Callbacks are serial. The next one starts only after [CallbackDone].
 //   - Each partition of an Assign appears in exactly one later Revoke or Lost,
 //     even at shutdown. No other partition appears in one.
 //   - No callback is empty or includes a partition that stays with the member.
-//   - A Revoke and its commits finish before any join that no longer claims its
-//     partitions.
+//   - A Revoke and its commits finish before any join or heartbeat that no
+//     longer claims its partitions.
 //   - Lost is called when the group has, or may have, reassigned the
 //     partitions. Later commits for them are rejected.
 //   - A partition's committed offset never decreases while the member owns it,

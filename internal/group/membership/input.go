@@ -25,6 +25,8 @@ type Subscribe struct {
 	UserData map[string][]byte
 	// Gone are topics that were subscribed to, and are not as they do not exist any more: what the member has of them is [Callback.Gone].
 	Gone []string
+	// Denied are those of Topics that the user may not describe.
+	Denied []string
 	// Known is a [Metadata] that comes with it, so that both become one rebalance; nil for none.
 	Known []TopicCount
 }

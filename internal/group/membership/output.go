@@ -54,6 +54,15 @@ type Output struct {
 	// Look asks for a look at the topics, which the next join waits for, and owes Looked.
 	Look bool
 
+	// Refresh asks for a metadata refresh, which nothing waits for.
+	Refresh bool
+
+	// Retrying is a refused heartbeat that may succeed later.
+	Retrying error
+
+	// Plain is set when the member stops handing partitions over for a while.
+	Plain *Plain
+
 	// Refused says why the input was passed over: a [Drain], [Capacity] or [Labels] that the assignors cannot be told of. nil else.
 	Refused error
 
@@ -73,6 +82,12 @@ type Output struct {
 
 	// Ended is set once, when the machine is done with everything.
 	Ended *End
+}
+
+// Plain says why a member of the consumer protocol cannot describe its group.
+type Plain struct {
+	Code    wire.Code // [wire.None] if the group is too large
+	Members int
 }
 
 // A Lane is a connection. Requests of different lanes do not wait for each other.

@@ -1,7 +1,7 @@
 // Package transport sends any Kafka request, encoded by kmsg, on a connection
 // that is dialled and authenticated as a sarama.Config says. It exists because
-// Sarama's request types lack fetch sessions, topic ids and
-// OffsetForLeaderEpoch, and because Sarama decodes all records at once.
+// Sarama's request types lack fetch sessions, topic ids, OffsetForLeaderEpoch
+// and the consumer group protocol, and because Sarama decodes all records at once.
 package transport
 
 import (

@@ -36,6 +36,10 @@ var releases = map[kmsg.Key][]release{
 	},
 	// Before version 3 it needs a cluster ACL, which consumers lack.
 	kmsg.OffsetForLeaderEpoch: {{sarama.V2_3_0_0, 3}, {sarama.V2_8_0_0, 4}},
+	// These are for the consumer protocol. Version 0 of its heartbeat was a preview.
+	kmsg.ConsumerGroupHeartbeat: {{sarama.V4_0_0_0, 1}},
+	kmsg.ConsumerGroupDescribe:  {{sarama.V3_7_0_0, 0}},
+	kmsg.OffsetCommit:           {{sarama.V3_6_0_0, 9}},
 }
 
 // allowed returns the versions of a request that the configuration allows.

@@ -13,6 +13,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/specs"
+	"github.com/assignkit/assignkit/consumer"
 )
 
 // options is what the command line says.
@@ -46,6 +47,9 @@ type options struct {
 
 	onPrepare, onDiscard string
 	prepareTimeout       time.Duration
+
+	protocol, serverAssignor string
+	handOverAfter            time.Duration
 }
 
 // How offsets are committed.
@@ -77,6 +81,11 @@ keeps consuming. It runs once for each partition, several at a time, and the
 partition moves when it ends. If the move is called off, the command is killed
 and --on-discard runs. A partition without an owner is assigned unprepared.
 
+--group-protocol consumer joins with the protocol of KIP-848, which needs Kafka
+4.0. The broker then assigns the partitions, so --strategy, --label, --capacity
+and --explain are refused. A move waits for --hand-over-after, and not for
+--on-prepare.
+
 After each rebalance, --explain prints why a partition went to its owner. Only
 the group leader knows the reason, so other members print the leader's ID
 instead. '--explain moved' covers all partitions that changed owner.
@@ -102,6 +111,9 @@ version stays in use.`,
 			if err := o.checkReplay(cmd.Flags().Changed); err != nil {
 				return err
 			}
+			if err := o.checkProtocol(cmd.Flags().Changed); err != nil {
+				return err
+			}
 			if err := o.check(); err != nil {
 				return err
 			}
@@ -121,6 +133,10 @@ version stays in use.`,
 	f.StringArrayVar(&o.exclude, "exclude", nil, "with --pattern: skip topics that match `RE`; may be repeated")
 	f.StringSliceVarP(&o.strategies, "strategy", "s", []string{"sticky?cooperative"},
 		"the strategy, as a `SPEC`; if you give several, the group uses the first strategy that all members support")
+	f.StringVar(&o.protocol, "group-protocol", string(consumer.GroupProtocolClassic),
+		"the group `PROTOCOL`: classic, or consumer (KIP-848), in which the broker assigns the partitions")
+	f.StringVar(&o.serverAssignor, "server-assignor", "",
+		"with --group-protocol consumer: the `NAME` of the broker's assignor, such as uniform or range")
 	f.VarP(&o.chosen, "partition", "p", "read `TOPIC:PARTITIONS` without a group, such as orders:3 or orders:0-3,7; "+
 		"TOPIC alone reads all partitions; may be repeated")
 	f.StringVar(&o.from, "from", "earliest", "where to `START` if no offset is committed: earliest, latest, an "+
@@ -139,6 +155,8 @@ version stays in use.`,
 	f.StringVar(&o.onDiscard, "on-discard", "", "with --on-prepare: run `CMD` when a partition will not come after all")
 	f.DurationVar(&o.prepareTimeout, "prepare-timeout", 0,
 		"how long --on-prepare may run before it is killed and the partition moves (default 2m)")
+	f.DurationVar(&o.handOverAfter, "hand-over-after", 0,
+		"how long a partition's owner keeps consuming after the next owner has learned of the move (default 400ms)")
 	f.StringVar(&o.static, "static", "", "join as a static member with this instance `ID` (default "+
 		"$ASSIGNKIT_INSTANCE_ID)")
 	f.StringVar(&o.rack, "rack", "", "the member's `RACK` (default $ASSIGNKIT_RACK)")

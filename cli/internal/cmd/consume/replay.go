@@ -20,7 +20,7 @@ import (
 // ofMembers are flags that only members of a group have a use for.
 var ofMembers = []string{
 	"group", "topics", "pattern", "exclude", "strategy", "commit", "on-assign", "on-revoke", "on-lost", "static", "label", "capacity", "session-timeout", "heartbeat", "trace", "explain",
-	"on-prepare", "on-discard", "prepare-timeout",
+	"on-prepare", "on-discard", "prepare-timeout", "group-protocol", "server-assignor", "hand-over-after",
 }
 
 // checkReplay refuses what does not go with --partition. changed says which flags are given.

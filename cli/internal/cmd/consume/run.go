@@ -84,6 +84,8 @@ func (s *session) config(client *connect.Client) (*consumer.Config, error) {
 	cfg := &consumer.Config{
 		Brokers: client.Addrs(), Group: o.group, Topics: o.topics, Pattern: consumer.Pattern{Match: o.patterns, Exclude: o.exclude},
 		Callbacks: s.callbacks(), PrepareTimeout: o.prepareTimeout, Sarama: &conf,
+		GroupProtocol: consumer.GroupProtocol(o.protocol), ServerAssignor: o.serverAssignor,
+		HandOver:       consumer.HandOver{After: o.handOverAfter},
 		SessionTimeout: o.session, HeartbeatInterval: o.heartbeat, Start: from, CloseTimeout: leaving,
 		// What a handler fails with has ended the run already: until it stops, the record is kept back.
 		Failure:  consumer.FailurePolicy{Retries: -1, Backoff: time.Millisecond, MaxBackoff: time.Second},

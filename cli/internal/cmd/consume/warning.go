@@ -45,6 +45,8 @@ func warning(e consumer.Event) string {
 	case consumer.AssignorFailed:
 		return fmt.Sprintf("strategy %s failed: %v; falling back to %s", e.Failure.Assignor, e.Failure.Err,
 			e.Failure.Next)
+	case consumer.GroupTrouble:
+		return e.Err.Error()
 	case consumer.CoordinatorLost:
 		return fmt.Sprintf("the group coordinator is unavailable: %v", e.Err)
 	}

@@ -1,0 +1,94 @@
+package consumer
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"reflect"
+	"time"
+
+	"github.com/IBM/sarama"
+)
+
+// A GroupProtocol is how members and their coordinator rebalance. Its values are
+// those of Kafka's group.protocol.
+type GroupProtocol string
+
+// Values of [Config.GroupProtocol].
+const (
+	// GroupProtocolClassic lets one member assign the partitions, with
+	// [Config.Assignors].
+	GroupProtocolClassic GroupProtocol = "classic"
+	// GroupProtocolConsumer is the protocol of KIP-848, in which the broker assigns.
+	// It needs Kafka 4.0 or later. See docs/consumer-protocol.md.
+	GroupProtocolConsumer GroupProtocol = "consumer"
+)
+
+var (
+	// ErrBrokerAssigns is returned for a setting or a call that cannot work with
+	// [GroupProtocolConsumer].
+	ErrBrokerAssigns = errors.New("with the consumer group protocol the broker assigns the partitions, " +
+		"and members can send it no data")
+	// ErrProtocolUnsupported ends Run when the brokers do not offer
+	// [GroupProtocolConsumer].
+	ErrProtocolUnsupported = errors.New("consumer: the brokers do not offer the consumer group protocol; it needs " +
+		"Kafka 4.0 or later, with group.version 1 and \"consumer\" in group.coordinator.rebalance.protocols")
+	// ErrConversionRefused ends Run when a classic group cannot be converted to
+	// [GroupProtocolConsumer].
+	ErrConversionRefused = errors.New("consumer: the group cannot be converted to the consumer group protocol; " +
+		"its classic members or the brokers' group.consumer.migration.policy forbid it")
+)
+
+func (c *Config) brokerAssigns() bool { return c.GroupProtocol == GroupProtocolConsumer }
+
+// checkProtocol refuses the settings that the group protocol would ignore. It
+// runs before defaults are filled in.
+func (c *Config) checkProtocol() error {
+	switch c.GroupProtocol {
+	case "", GroupProtocolClassic:
+		if c.ServerAssignor != "" {
+			return errors.New("consumer: ServerAssignor needs GroupProtocol \"consumer\"")
+		}
+		return nil
+	case GroupProtocolConsumer:
+	default:
+		return fmt.Errorf("consumer: invalid GroupProtocol %q; use \"classic\" or \"consumer\"", c.GroupProtocol)
+	}
+	var errs []error
+	for _, f := range []struct {
+		set  bool
+		name string
+	}{
+		{c.Assignors != nil, "Assignors"},
+		{c.AssignTimeout != 0, "AssignTimeout"},
+		{len(c.Labels) > 0, "Labels"},
+		{c.Capacity > 1, "Capacity"},
+		{!reflect.ValueOf(c.Signals).IsZero(), "Signals"},
+		{c.Nudge != Nudge{}, "Nudge"},
+		{c.HandOver.Grace != 0, "HandOver.Grace"},
+	} {
+		if f.set {
+			errs = append(errs, brokerAssignsError(f.name))
+		}
+	}
+	if c.Sarama != nil && !c.Sarama.Version.IsAtLeast(sarama.V4_0_0_0) {
+		errs = append(errs, fmt.Errorf("consumer: Config.Sarama.Version is %v; the consumer group protocol needs 4.0.0",
+			c.Sarama.Version))
+	}
+	if c.HandOver.After > c.maxHold() {
+		errs = append(errs, fmt.Errorf("consumer: HandOver.After is %v, but RebalanceTimeout and RevokeTimeout "+
+			"leave only %v for it; raise RebalanceTimeout", c.HandOver.After, c.maxHold()))
+	}
+	return errors.Join(errs...)
+}
+
+func brokerAssignsError(what string) error {
+	return fmt.Errorf("consumer: %s cannot be used: %w", what, ErrBrokerAssigns)
+}
+
+// maxHold is how long a member may keep processing a partition that the broker
+// has revoked. The rest of the rebalance timeout is for the handler and OnRevoke.
+func (c *Config) maxHold() time.Duration {
+	rebalance := cmp.Or(c.RebalanceTimeout, defaultRebalanceTimeout)
+	return max((rebalance-cmp.Or(c.RevokeTimeout, rebalance/2))*2/3, time.Millisecond)
+}

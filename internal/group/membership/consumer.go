@@ -1,0 +1,287 @@
+package membership
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// ErrBrokerAssigns refuses an input that is meant for a client-side assignor.
+var ErrBrokerAssigns = errors.New("membership: the broker assigns the partitions")
+
+// A ConsumerMachine is a member of the consumer protocol (KIP-848). Its epoch
+// takes the place of the generation. It is not safe for concurrent use.
+//
+// Heartbeats and describe requests take turns on the [Group] lane, so each
+// response is newer than the one before it.
+type ConsumerMachine struct {
+	member
+
+	// The broker names topics by id, and so do these sets; see byID.
+	granted    set // what the broker allows the member to own
+	unreleased set // no longer granted, but the broker waits for the member
+
+	denied    []string          // subscribed topics that the user may not describe
+	acked     *wire.MemberState // as of the last successful heartbeat
+	asking    bool              // a heartbeat may have been applied without a response
+	askedAt   Time              // when the first such heartbeat was sent
+	beatAt    Time              // when the last response came
+	urgent    bool              // the next heartbeat does not wait for its interval
+	interval  Time              // the broker's
+	inGroup   bool              // the broker may know the member id
+	evict     bool              // the member id must leave before it can join
+	refusedAt Time              // since when joins are refused; 0 if they are not
+	refreshAt Time              // no metadata refresh is requested before then
+
+	reported *Assigned // last put out
+	move     move
+}
+
+// brokerChanged is the reason of a rebalance that the member did not cause.
+var brokerChanged = Reason{GroupRebalances, "the broker changed the assignment"}
+
+// NewConsumer returns a member that is down. Its heartbeats follow the broker's
+// interval, unless [Config.Heartbeat] is shorter.
+func NewConsumer(cfg Config) (*ConsumerMachine, error) {
+	cfg.Heartbeat = cmp.Or(cfg.Heartbeat, cmp.Or(cfg.Session, defaultSession)/3)
+	if err := cfg.setDefaults(); err != nil {
+		return nil, err
+	}
+	cfg.MaxHold = cmp.Or(cfg.MaxHold, cfg.Rebalance/3)
+	m := &ConsumerMachine{interval: cfg.Heartbeat}
+	m.init(cfg, m)
+	m.memberID, m.node = newMemberID(&cfg), -1
+	return m, nil
+}
+
+// Step applies an input at a time, and returns what is to be done.
+func (m *ConsumerMachine) Step(now Time, in Input) Output {
+	if m.out.Assigned != nil {
+		m.reason = brokerChanged
+	}
+	m.now, m.out = max(m.now, now), Output{}
+	if m.state != Ended {
+		m.expire()
+		m.take(in)
+		m.expireMembership()
+		m.settle()
+		m.reportAssignment()
+		m.readAhead()
+		m.putOutPreparing()
+		m.out.Drained = m.draining && m.parting == nil && m.state == Stable && m.unsubscribed() &&
+			len(m.granted)+len(m.unreleased)+len(m.announced) == 0
+	}
+	var release Time
+	if len(m.unreleased) > 0 {
+		release = m.calm + m.cfg.Rebalance
+	}
+	m.out.Wake = m.wakeAt(release, m.move.holdUntil, m.move.describeAt)
+	return m.out
+}
+
+// Status returns the member's status.
+func (m *ConsumerMachine) Status() Status { return m.status(strategy.ProtocolCooperative) }
+
+// Describe renders the member on one line, for logs and failures.
+func (m *ConsumerMachine) Describe() string { return m.describe(m.move.holdUntil) }
+
+func (m *ConsumerMachine) take(in Input) {
+	switch in := in.(type) {
+	case Start:
+		if m.state == Down {
+			m.becomeDiscovering(Reason{FirstJoin, "joining for the first time"})
+		}
+	case Subscribe:
+		if m.denied = in.Denied; m.setTopics(in) {
+			m.because(Reason{Subscribed, "the subscription changed"})
+		}
+		if in.Known != nil {
+			m.setKnown(in.Known)
+		}
+		m.resolve()
+	case Metadata:
+		m.setKnown(in.Topics)
+		m.resolve()
+	case Capacity:
+		if in.To > 1 {
+			m.out.Refused = ErrBrokerAssigns
+		} else {
+			m.setDraining(in.To == 0, Reason{Draining, "the capacity changed"})
+		}
+	case Drain:
+		m.setDraining(true, Reason{Draining, "draining"})
+	case Labels, Rejoin:
+		m.out.Refused = ErrBrokerAssigns
+	case Replied:
+		m.replied(in)
+	case Disconnected:
+		m.disconnected(in.Lane)
+	case CallbackDone:
+		m.callbackDone(in)
+	case Commit:
+		m.commitAsked(in)
+	case Leave:
+		m.leaveAsked(in)
+	case Tick, UserData, Looked, Nudged, Prepared: // nobody can be told of a preparation
+	default:
+		panic(fmt.Sprintf("membership: input %T", in))
+	}
+}
+
+func (m *ConsumerMachine) replied(in Replied) {
+	f := m.landed(in.ID)
+	if f == nil {
+		return
+	}
+	switch body := in.Body.(type) {
+	case wire.FindCoordinatorReply:
+		m.located(body)
+	case wire.ConsumerHeartbeatReply:
+		m.beaten(f, &body)
+	case wire.ConsumerDescribeReply:
+		m.described(&body)
+	case wire.CommitReply:
+		m.commitAnswered(f, body.Codes)
+	default:
+		panic(fmt.Sprintf("membership: reply %T", in.Body))
+	}
+}
+
+// settle does all that can be done now.
+func (m *ConsumerMachine) settle() {
+	for again := true; again; again = m.unsettled {
+		m.hold()
+		m.part()
+		m.reconcile()
+		m.pumpCommits() // first, as it may settle the commits that a release waits for
+		switch m.state {
+		case Discovering, Rediscovering:
+			m.locate()
+		case Joining, Stable:
+			m.beat()
+			m.describeGroup()
+		case Leaving:
+			m.advanceLeaving()
+		default:
+		}
+	}
+}
+
+func (m *ConsumerMachine) located(r wire.FindCoordinatorReply) {
+	if !m.found(r) {
+		return
+	}
+	m.urgent = true
+	switch m.state {
+	case Discovering:
+		m.state = Joining
+	case Rediscovering:
+		m.state = Stable
+	default:
+	}
+}
+
+// because notes why the next assignment will come, unless the member is joining.
+func (m *ConsumerMachine) because(r Reason) {
+	if m.generation != strategy.NoGeneration {
+		m.reason = r
+	}
+}
+
+// setDraining drains the member by subscribing to nothing.
+func (m *ConsumerMachine) setDraining(to bool, why Reason) {
+	if m.draining != to && m.parting == nil && m.state != Leaving {
+		m.draining = to
+		m.because(why)
+	}
+}
+
+// resolve assigns the granted partitions whose topics are known.
+func (m *ConsumerMachine) resolve() {
+	if m.state == Leaving {
+		return
+	}
+	given := m.byName(m.granted)
+	m.retain(m.retainable(m.assigned.minus(given)), given)
+	m.assign(given)
+	m.expect()
+}
+
+// reportAssignment tells observers of a new epoch or assignment. A member
+// without partitions first finds out whether some are coming.
+func (m *ConsumerMachine) reportAssignment() {
+	last := m.reported
+	switch {
+	case m.generation == strategy.NoGeneration || m.state == Leaving:
+	case last != nil && last.Generation == m.generation && slices.Equal(last.Partitions, m.assigned):
+	case last == nil && len(m.assigned) == 0 && m.awaitsTarget():
+	default:
+		m.reported = &Assigned{
+			Generation: m.generation, Protocol: cmp.Or(m.cfg.ServerAssignor, "broker"), Partitions: m.assigned,
+		}
+		m.out.Assigned = m.reported
+	}
+}
+
+// commitAnswered applies the response to a commit.
+func (m *ConsumerMachine) commitAnswered(f *inFlightRequest, codes []wire.Code) {
+	if slices.Contains(codes, wire.GroupIDNotFound) {
+		codes = slices.Repeat([]wire.Code{wire.UnknownMemberID}, len(codes))
+	}
+	switch code := m.committed(f, codes); {
+	case code == wire.None, code.Kind() == wire.Passing:
+	case code == wire.UnknownMemberID:
+		m.rejoin(code, Reason{UnknownMember, "commit refused: the group does not know the member"})
+	case code.Kind() == wire.Moved:
+		m.loseCoordinator()
+	case code.Kind() == wire.Final:
+		m.fail(code)
+	case f.generation != m.generation: // a heartbeat has overtaken the commit
+		m.commitAt = m.now
+	default: // a heartbeat tells the new epoch
+		m.urgent = true
+	}
+}
+
+// byID makes a set in which each topic's name is its id.
+func byID(list []wire.TopicPartitions) set {
+	var s set
+	for _, t := range list {
+		id := string(t.ID[:])
+		for _, p := range t.Partitions {
+			s = append(s, strategy.TopicPartition{Topic: id, Partition: p})
+		}
+	}
+	return sorted(s)
+}
+
+// toWire reverses byID.
+func toWire(s set) []wire.TopicPartitions {
+	var list []wire.TopicPartitions
+	for _, t := range s.lists() {
+		list = append(list, wire.TopicPartitions{ID: [16]byte([]byte(t.Topic)), Partitions: t.Partitions})
+	}
+	return list
+}
+
+// byName returns those partitions of a byID set whose topics are known.
+func (m *ConsumerMachine) byName(s set) set {
+	if len(s) == 0 {
+		return nil
+	}
+	names := make(map[string]string, len(m.known))
+	for _, t := range m.known {
+		names[string(t.ID[:])] = t.Topic
+	}
+	var named set
+	for _, p := range s {
+		if name, ok := names[p.Topic]; ok {
+			named = append(named, strategy.TopicPartition{Topic: name, Partition: p.Partition})
+		}
+	}
+	return sorted(named)
+}

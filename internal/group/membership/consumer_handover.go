@@ -1,0 +1,245 @@
+package membership
+
+import (
+	"encoding/base64"
+	"encoding/binary"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Members of the consumer protocol cannot send each other data. They hand
+// partitions over by describing the group, which shows every member's target and
+// epoch:
+//
+//  1. A member describes the group at each new epoch. If its target has
+//     partitions of a peer, it prefetches and prepares them, and sends frequent
+//     heartbeats until it gets them.
+//  2. A member that is told to revoke keeps processing, and describes the group
+//     until the next owners have the current epoch. It releases the partitions
+//     [Config.HoldAfter] later.
+//
+// A peer is a member that does the same. Its member id says so.
+
+const (
+	peerPrefix = "assignkit-"
+
+	// A member waiting for partitions sends a heartbeat every fastPulse, or less
+	// often if all such members together would exceed one per groupPulse.
+	fastPulse  = 50 * time.Millisecond
+	groupPulse = 2 * time.Millisecond
+	// earlyPulse is its longest pause before the partitions are due.
+	earlyPulse = time.Second
+	// outdatedPulse is for targets that the broker has yet to compute. It does so
+	// only within a heartbeat, and at most once a second.
+	outdatedPulse = 250 * time.Millisecond
+
+	// A member that holds partitions describes the group every describePause, or
+	// every describeCost for each member if that is longer.
+	describePause = 200 * time.Millisecond
+	describeCost  = 4 * time.Millisecond
+	// Each member of a group larger than maxDescribed would fetch a large response
+	// in each epoch. There, and without permission, members use the plain protocol
+	// and try again after describeRetry.
+	maxDescribed  = 500
+	describeRetry = 10 * time.Minute
+
+	// noticeSlack is how much later than a heartbeat interval a peer may learn of
+	// a move.
+	noticeSlack = 2 * time.Second
+)
+
+// A move is the member's part in pending hand-overs.
+type move struct {
+	wanted      bool // a description, as soon as possible
+	describeAt  Time // or then; 0 for none
+	pausedUntil Time // no describe request is sent before then
+	outdatedAt  Time // since when the member waits for a target; 0 if it does not
+
+	holdUntil Time // when retained partitions are released
+	ready     bool // their next owners know of them
+
+	incoming   set  // by id
+	due, until Time // when they should arrive
+	pulse      Time // between heartbeats in that time
+}
+
+// newMemberID returns a UUID in Kafka's usual form.
+func newMemberID(cfg *Config) string {
+	random := rand.NewPCG(cfg.Seed, 0)
+	id := base64.RawURLEncoding.EncodeToString(
+		binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, random.Uint64()>>1), random.Uint64()))
+	if cfg.HandOver {
+		return peerPrefix + id[len(peerPrefix):]
+	}
+	return id
+}
+
+func isPeer(d *wire.DescribedMember) bool {
+	return strings.HasPrefix(d.ID, peerPrefix) && d.Epoch >= wire.JoinEpoch
+}
+
+func (m *ConsumerMachine) mayDescribe() bool { return m.cfg.HandOver && m.now >= m.move.pausedUntil }
+
+// awaitsTarget reports whether the member will soon know more of its target.
+func (m *ConsumerMachine) awaitsTarget() bool {
+	if f := m.flights[slotGroup]; f != nil {
+		if _, describing := f.body.(wire.ConsumerDescribe); describing {
+			return true
+		}
+	}
+	return m.move.wanted || m.move.outdatedAt > 0
+}
+
+// describeGroup sends a describe request if one is due.
+func (m *ConsumerMachine) describeGroup() {
+	v := &m.move
+	switch {
+	case !m.mayDescribe():
+		v.wanted, v.describeAt = false, 0
+	case m.laneFree() && (v.wanted || v.describeAt > 0 && m.now >= v.describeAt):
+		v.wanted, v.describeAt = false, 0
+		m.sendToGroup(wire.ConsumerDescribe{Group: m.cfg.Group})
+	}
+}
+
+func (m *ConsumerMachine) described(r *wire.ConsumerDescribeReply) {
+	defer m.throttle(r.Throttle)
+	self := slices.IndexFunc(r.Members, func(d wire.DescribedMember) bool { return d.ID == m.memberID })
+	switch {
+	case m.state == Leaving:
+	case r.Code.Kind() == wire.Moved:
+		m.move.wanted = true
+		m.loseCoordinator()
+	case r.Code.Kind() == wire.Passing:
+		m.move.wanted = true
+		m.retry()
+	case r.Code == wire.GroupIDNotFound || r.Code == wire.None && self < 0:
+		m.urgent = true // the member was removed
+	case r.Code != wire.None || len(r.Members) > maxDescribed:
+		m.move = move{pausedUntil: m.now + describeRetry}
+		m.out.Plain = &Plain{Code: r.Code, Members: len(r.Members)}
+		m.expect()
+	default:
+		m.follow(r, &r.Members[self])
+	}
+}
+
+// follow applies a description of the group.
+func (m *ConsumerMachine) follow(r *wire.ConsumerDescribeReply, self *wire.DescribedMember) {
+	v := &m.move
+	missing := byID(self.Target).minus(m.granted).minus(m.unreleased)
+	var owned, ownedByPeers set // of the missing partitions
+	var peers, receivers, behind, next, unaware int
+	for i := range r.Members {
+		d := &r.Members[i]
+		if d == self {
+			continue
+		}
+		has, target := byID(d.Owned), byID(d.Target)
+		owned = owned.plus(missing.and(has))
+		late := count(d.Epoch < r.AssignmentEpoch)
+		if behind += late; !isPeer(d) {
+			continue
+		}
+		ownedByPeers = ownedByPeers.plus(missing.and(has))
+		takes := count(len(target.and(m.unreleased)) > 0)
+		peers, receivers = peers+1, receivers+count(len(target.minus(has)) > 0)
+		next, unaware = next+takes, unaware+takes*late
+	}
+
+	// Kafka 4.0 shows no owner for a partition that is being revoked.
+	ownerless := missing.minus(owned)
+	free := len(ownerless) > 0 && (behind == 0 || len(m.unreleased.and(byID(self.Owned))) > 0)
+	if peers == 0 {
+		ownerless = ownerless.and(v.incoming)
+	}
+	if len(v.incoming) == 0 || len(m.unreleased) > 0 {
+		v.due = m.now + m.cfg.HoldAfter
+	}
+	v.incoming, v.until = ownedByPeers.plus(ownerless), m.now+m.notice()
+	v.pulse = max(fastPulse, groupPulse*Time(receivers+1))
+	m.expect()
+
+	outdated := r.Epoch > r.AssignmentEpoch
+	if !outdated || len(m.granted) > 0 && len(m.retained) == 0 {
+		v.outdatedAt = 0
+	} else if v.outdatedAt == 0 {
+		v.outdatedAt = max(m.now, 1)
+	}
+	m.urgent = m.urgent || len(m.unreleased) == 0 && (free || self.Epoch < r.AssignmentEpoch)
+
+	switch {
+	case len(m.retained) == 0:
+		return
+	case free, peers == 0, next == 0 && !outdated: // a member gets no partition while it holds others
+		v.holdUntil = m.now
+	case !v.ready && unaware == 0 && !outdated:
+		v.ready, v.holdUntil = true, min(m.now+m.cfg.HoldAfter, m.calm+m.cfg.MaxHold)
+	}
+	if !v.ready || len(v.incoming) > 0 {
+		v.describeAt = m.now + max(describePause, describeCost*Time(len(r.Members)))
+	}
+}
+
+func count(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+// notice is how long the other side of a move may take to do its part.
+func (m *ConsumerMachine) notice() Time { return m.interval + noticeSlack + m.cfg.HoldAfter }
+
+// retain keeps processing partitions that the broker has taken back, unless the
+// application no longer wants them.
+func (m *ConsumerMachine) retain(taken, given set) {
+	if len(taken) > 0 && m.mayDescribe() {
+		m.retained = m.retained.plus(taken)
+		m.move.wanted, m.move.ready = true, false
+		m.move.holdUntil = min(m.now+m.notice(), m.calm+m.cfg.MaxHold)
+	}
+	m.retained = m.retained.minus(given).and(m.byName(m.unreleased)).filter(m.mayCome)
+}
+
+// hold releases the retained partitions when it is time.
+func (m *ConsumerMachine) hold() {
+	v := &m.move
+	if len(m.retained) > 0 && m.now >= v.holdUntil {
+		m.release()
+	}
+	if len(m.retained) == 0 {
+		v.holdUntil, v.describeAt, v.ready = 0, 0, false
+	}
+}
+
+// expect has the incoming partitions prefetched and prepared.
+func (m *ConsumerMachine) expect() {
+	m.move.incoming = m.move.incoming.minus(m.granted)
+	incoming := m.byName(m.move.incoming)
+	m.coming, m.aheadMoved = incoming.minus(m.announced).filter(m.mayCome), true
+	if p := &m.preparation; m.cfg.Prepares {
+		p.wanted = p.wanted.and(m.assigned.minus(m.announced)).plus(m.coming)
+	}
+}
+
+// pulse is the time from the last heartbeat to the next.
+func (m *ConsumerMachine) pulse() Time {
+	v, d := &m.move, min(m.interval, m.cfg.Heartbeat)
+	if m.generation == strategy.NoGeneration {
+		return 0
+	}
+	if v.outdatedAt > 0 {
+		d = min(d, max(outdatedPulse, (m.beatAt-v.outdatedAt)/4))
+	}
+	if len(v.incoming) > 0 && len(m.unreleased) == 0 {
+		early, late := min((v.due-m.beatAt)/8, earlyPulse), v.pulse+(m.beatAt-v.until)/10
+		d = min(d, max(v.pulse, early, late))
+	}
+	return d
+}

@@ -1,0 +1,236 @@
+package membership
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const (
+	// conversionPatience is how long a classic group may refuse to be converted.
+	// A group of ours does so for a moment during each hand-over.
+	conversionPatience = 10 * time.Second
+	// refreshPause is the least time between metadata refreshes for topic ids.
+	refreshPause = time.Second
+)
+
+// beat sends a heartbeat if one is due, or if the broker waits for news.
+func (m *ConsumerMachine) beat() {
+	if m.heartbeatAt = m.beatAt + m.pulse(); !m.laneFree() {
+		return
+	}
+	if m.evict {
+		m.sendLeave(m.cfg.InstanceID != "")
+		return
+	}
+	topics, releases := m.subscription(), len(m.unreleased) > 0 && m.released()
+	if !m.urgent && !m.asking && !releases && m.now < m.heartbeatAt &&
+		m.acked != nil && slices.Equal(topics, m.acked.Topics) {
+		return
+	}
+	// The broker gives away at once what it has taken back and is not listed, so
+	// the list also has partitions whose Assign has not begun.
+	owned := m.granted
+	if !releases {
+		owned = owned.plus(m.unreleased)
+	}
+	request := wire.ConsumerHeartbeat{
+		Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID,
+		Epoch: max(m.generation, wire.JoinEpoch),
+		State: &wire.MemberState{
+			Rack: m.cfg.Rack, Assignor: m.cfg.ServerAssignor, Rebalance: m.cfg.Rebalance,
+			Topics: topics, Owned: toWire(owned),
+		},
+	}
+	switch {
+	case m.asking: // the previous one may have been applied
+		m.inGroup = true
+	case reflect.DeepEqual(request.State, m.acked):
+		request.State = nil
+		fallthrough
+	default:
+		m.asking, m.askedAt = true, m.now
+	}
+	m.urgent = false
+	m.sendToGroup(request)
+}
+
+func (m *ConsumerMachine) laneFree() bool {
+	return m.node >= 0 && m.flights[slotGroup] == nil && m.now >= m.retryAt
+}
+
+func (m *ConsumerMachine) sendToGroup(request wire.Request) {
+	m.send(slotGroup, Group, m.generation, min(m.cfg.Request, m.cfg.Session/2), request)
+}
+
+// subscription leaves out topics that the user may not describe, because the
+// broker would refuse the whole heartbeat.
+func (m *ConsumerMachine) subscription() []string {
+	if m.draining {
+		return nil
+	}
+	if len(m.denied) == 0 {
+		return m.topics
+	}
+	return slices.DeleteFunc(slices.Clone(m.topics), func(t string) bool { return slices.Contains(m.denied, t) })
+}
+
+// unsubscribed reports whether the broker knows that the member wants nothing.
+func (m *ConsumerMachine) unsubscribed() bool { return m.acked != nil && len(m.acked.Topics) == 0 }
+
+// beaten applies the response to a heartbeat.
+func (m *ConsumerMachine) beaten(f *inFlightRequest, r *wire.ConsumerHeartbeatReply) {
+	switch request := f.body.(wire.ConsumerHeartbeat); {
+	case r.Code.Kind() == wire.Moved:
+		m.loseCoordinator()
+	case r.Code.Kind() == wire.Passing:
+		m.retry()
+	case request.Epoch < wire.JoinEpoch:
+		m.left()
+	case r.Code != wire.None:
+		m.heartbeatRefused(r, request.Epoch == wire.JoinEpoch)
+	default:
+		if request.State != nil {
+			m.acked = request.State
+		}
+		m.contact = f.sent
+		m.accepted(r)
+	}
+	m.throttle(r.Throttle)
+}
+
+// throttle holds back the lane's next request, but not until the session is over.
+func (m *ConsumerMachine) throttle(d time.Duration) {
+	m.retryAt = max(m.retryAt, m.now+min(d, m.cfg.Session/3))
+}
+
+// accepted applies the epoch and the assignment of a successful heartbeat.
+func (m *ConsumerMachine) accepted(r *wire.ConsumerHeartbeatReply) {
+	m.asking, m.inGroup, m.beatAt, m.attempt, m.refusedAt = false, true, m.now, 0, 0
+	if r.Interval > 0 {
+		m.interval = r.Interval
+	}
+	if m.state == Joining {
+		m.state = Stable
+	}
+	if r.Epoch != m.generation {
+		m.generation, m.commitAt, m.commitTries = r.Epoch, m.now, 0
+		m.move.wanted, m.move.outdatedAt = true, 0
+	}
+	owned := byID(m.acked.Owned)
+	if len(m.unreleased.and(owned)) == 0 {
+		m.calm = m.askedAt // else the rebalance timeout is running already
+	}
+	changed := false
+	if r.Assignment != nil {
+		granted := byID(*r.Assignment)
+		m.granted, changed = granted, !slices.Equal(granted, m.granted)
+	}
+	if m.unreleased = owned.minus(m.granted); changed {
+		m.resolve()
+	}
+	if m.state != Leaving && (len(m.assigned) < len(m.granted) || slices.ContainsFunc(m.assigned, m.unheardOf)) {
+		m.refresh()
+	}
+}
+
+func (m *ConsumerMachine) unheardOf(p strategy.TopicPartition) bool { return !m.mayCome(p) }
+
+// refresh asks for metadata, as the broker knows topics better than the member.
+func (m *ConsumerMachine) refresh() {
+	if m.now >= m.refreshAt {
+		m.out.Refresh, m.refreshAt = true, m.now+refreshPause
+	}
+}
+
+// heartbeatRefused handles an error that concerns the member.
+func (m *ConsumerMachine) heartbeatRefused(r *wire.ConsumerHeartbeatReply, joining bool) {
+	var err error = r.Code
+	if r.Message != "" {
+		err = &Refusal{Code: r.Code, Message: r.Message}
+	}
+	m.retry()
+	switch code := r.Code; {
+	case joining && m.inGroup && (code == wire.FencedMemberEpoch || code == wire.UnreleasedInstanceID):
+		// The broker still has this member id. Static members cannot replace
+		// themselves, nor can any member on Kafka 4.0.
+		m.evict = true
+	case code == wire.UnreleasedInstanceID: // its last holder may have died
+		m.retryJoin(err, m.cfg.Session+m.cfg.Session/4)
+	case joining && code == wire.GroupIDNotFound:
+		m.retryJoin(err, conversionPatience)
+	case code == wire.FencedMemberEpoch:
+		m.rejoin(wire.IllegalGeneration, Reason{OtherGeneration, "heartbeat refused: the member's epoch is fenced"})
+	case code == wire.UnknownMemberID || code == wire.GroupIDNotFound:
+		m.rejoin(wire.UnknownMemberID, Reason{UnknownMember, "heartbeat refused: the group does not know the member"})
+	case code == wire.TopicAuthorizationFailed:
+		m.out.Retrying = err
+		m.refresh()
+	case code.Kind() == wire.Final || code == wire.UnsupportedAssignor || code == wire.InvalidRequest:
+		m.fail(err)
+	default: // such as UNKNOWN_SERVER_ERROR, which another coordinator may not have
+		m.out.Unexpected = code
+		m.loseCoordinator()
+	}
+}
+
+// A Refusal is an error code with the broker's explanation.
+type Refusal struct {
+	Code    wire.Code
+	Message string
+}
+
+func (r *Refusal) Error() string { return fmt.Sprintf("%v: %s", r.Code, r.Message) }
+
+// Unwrap returns the code.
+func (r *Refusal) Unwrap() error { return r.Code }
+
+// retryJoin fails with err once joins have been refused for a while.
+func (m *ConsumerMachine) retryJoin(err error, patience Time) {
+	m.asking, m.inGroup = false, false
+	switch {
+	case m.state == Leaving:
+	case m.refusedAt == 0:
+		m.refusedAt, m.out.Retrying = max(m.now, 1), err
+	case m.now >= m.refusedAt+patience:
+		m.fail(err)
+	}
+}
+
+// expireMembership gives up the partitions as soon as the broker may have
+// removed the member.
+func (m *ConsumerMachine) expireMembership() {
+	switch {
+	case m.sessionOver():
+		m.rejoin(wire.None, Reason{SessionExpired, "session expired"})
+		m.loseCoordinator()
+	case len(m.unreleased) > 0 && m.now >= m.calm+m.cfg.Rebalance:
+		m.rejoin(wire.None, Reason{SessionExpired, "partitions were not revoked within the rebalance timeout"})
+	}
+}
+
+// rejoin loses all partitions, and joins again under the same member id.
+func (m *ConsumerMachine) rejoin(code wire.Code, why Reason) {
+	m.lossCode, m.reason = code, why
+	m.lose()
+	switch m.state {
+	case Stable:
+		m.state = Joining
+	case Rediscovering:
+		m.state = Discovering
+	default:
+	}
+}
+
+func (m *ConsumerMachine) lose() {
+	if m.flights[slotGroup] != nil {
+		m.closeLane(Group) // its response would be about the old membership
+	}
+	m.granted, m.unreleased, m.acked, m.reported = nil, nil, nil, nil
+	m.move = move{pausedUntil: m.move.pausedUntil}
+	m.loseAll()
+}

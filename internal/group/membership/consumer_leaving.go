@@ -1,0 +1,77 @@
+package membership
+
+import (
+	"errors"
+
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// beginParting subscribes to nothing. The broker then chooses the next owners,
+// while this member is still there to hand over to them.
+func (m *ConsumerMachine) beginParting() {
+	m.draining = true
+	m.because(Reason{Parting, "leaving"})
+}
+
+// part leaves when the hand-over has ended, or cannot take place.
+func (m *ConsumerMachine) part() {
+	if m.parting == nil {
+		return
+	}
+	done := m.unsubscribed() && len(m.retained) == 0 || len(m.announced) == len(m.lost)
+	late := m.now >= m.partBy
+	if done || late || m.state != Stable || !m.mayDescribe() {
+		m.out.Unprepared = late && m.move.ready && m.cfg.Prepares
+		m.becomeLeaving(*m.parting)
+	}
+}
+
+func (m *ConsumerMachine) becomeLeaving(l leaving) {
+	m.beginLeaving(l)
+	m.move = move{}
+}
+
+// advanceLeaving leaves the group once all is revoked and committed. After the
+// deadline it waits only for callbacks. A static member that stays must say so,
+// or its successor could not join.
+func (m *ConsumerMachine) advanceLeaving() {
+	late := m.now >= m.leave.deadline
+	if late && m.generation != strategy.NoGeneration {
+		m.lose()
+	}
+	_, refused := errors.AsType[wire.Code](m.leave.err)
+	tell := (m.leave.farewell || m.cfg.InstanceID != "") && (m.inGroup || m.asking) && !refused && !late
+	clean := len(m.announced) == len(m.lost) && len(m.commits) == 0
+	switch {
+	case m.node < 0 && (tell || !clean) && !late:
+		m.locate()
+	case !clean:
+		if m.generation != strategy.NoGeneration {
+			m.beat()
+		}
+	case tell:
+		if m.laneFree() {
+			m.leave.said = m.leave.farewell
+			m.sendLeave(!m.leave.farewell)
+		}
+	case len(m.announced) == 0:
+		m.becomeEnded()
+	}
+}
+
+func (m *ConsumerMachine) sendLeave(temporary bool) {
+	request := wire.ConsumerHeartbeat{
+		Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID, Epoch: wire.LeaveEpoch,
+	}
+	if temporary {
+		request.Epoch = wire.StaticLeaveEpoch
+	}
+	m.sendToGroup(request)
+}
+
+// left notes that the member id is not in the group, whatever the response said.
+func (m *ConsumerMachine) left() {
+	m.inGroup, m.asking, m.evict = false, false, false
+	m.generation, m.unreleased = strategy.NoGeneration, nil
+}
