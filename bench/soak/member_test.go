@@ -103,26 +103,33 @@ type role struct {
 	Workers  int           // if not 0, it also prepares partitions and defers records
 	WarmUp   time.Duration // of OnPrepare; 0: random, up to 3 s
 	Brokers  []string
-	Lock     string
+	Protocol consumer.GroupProtocol
+	Lock     string // of the plugin, which only the classic protocol has
 }
 
 // consume runs a member until standard input ends.
 func (r role) consume(dir string) error {
 	j := newJournal(dir, r.Name)
-	catalog, err := plugin.Open(plugin.Config{Lock: r.Lock})
-	if err != nil {
-		return err
-	}
-	defer catalog.Close()
-	assignor, err := catalog.Load("mortal")
-	if err != nil {
-		return err
-	}
 	conf := sarama.NewConfig()
+	var assignors []strategy.Assignor
+	if r.Protocol == consumer.GroupProtocolConsumer {
+		conf.Version = sarama.V4_0_0_0
+	} else {
+		catalog, err := plugin.Open(plugin.Config{Lock: r.Lock})
+		if err != nil {
+			return err
+		}
+		defer catalog.Close()
+		assignor, err := catalog.Load("mortal")
+		if err != nil {
+			return err
+		}
+		assignors = append(assignors, strategy.Fallback(strategy.Cooperative(assignor), sticky.Assignor{}))
+	}
 	conf.ClientID, conf.Consumer.MaxWaitTime = r.Name, 5*time.Second
 	c, err := consumer.New(consumer.Config{
 		Brokers: r.Brokers, Group: group, Topics: []string{topic}, InstanceID: r.Instance, Sarama: conf,
-		Assignors:      []strategy.Assignor{strategy.Fallback(strategy.Cooperative(assignor), sticky.Assignor{})},
+		GroupProtocol: r.Protocol, Assignors: assignors,
 		CommitInterval: 5 * time.Second, RevokeTimeout: revokeTimeout, Workers: r.Workers,
 		Callbacks: r.callbacks(j), Observer: r.observer(j),
 	})
@@ -217,7 +224,8 @@ func (r role) observer(j journal) consumer.ObserverFunc {
 		switch e := e.(type) {
 		case consumer.RebalanceEnded:
 			j.add(entry{Kind: rebalanced, Member: r.Name, Generation: e.Generation})
-		case consumer.AssignorFailed, consumer.CoordinatorLost, consumer.CommitFailed, consumer.FetchRestarted:
+		case consumer.AssignorFailed, consumer.CoordinatorLost, consumer.CommitFailed, consumer.FetchRestarted,
+			consumer.GroupTrouble:
 			j.add(entry{Kind: noted, Member: r.Name, Text: fmt.Sprintf("%T", e)})
 		case consumer.OffsetOutOfRange, consumer.HandlerFailed, consumer.TopicRecreated: // nothing in the run gives cause for these
 			j.add(entry{Kind: failed, Member: r.Name, Text: fmt.Sprintf("%T%+v", e, e)})

@@ -12,10 +12,13 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/assignkit/assignkit/consumer"
 )
 
 var (
 	duration = flag.Duration("duration", time.Hour, "how long the group is disturbed; a round takes about five minutes at least")
+	protocol = flag.String("protocol", "both", "classic, consumer, or both, which run in turn and share the duration")
 	journals = flag.String("journals", "", "a new directory for journals, logs and profiles (default: a temporary one, which is kept)")
 	rejudge  = flag.Bool("rejudge", false, "run nothing, and judge what an earlier run left in -journals")
 )
@@ -31,7 +34,17 @@ var (
 	}
 )
 
+var protocols = map[string][]consumer.GroupProtocol{
+	"classic":  {consumer.GroupProtocolClassic},
+	"consumer": {consumer.GroupProtocolConsumer},
+	"both":     {consumer.GroupProtocolClassic, consumer.GroupProtocolConsumer},
+}
+
 func TestSoak(t *testing.T) {
+	chosen := protocols[*protocol]
+	if chosen == nil {
+		t.Fatalf("invalid -protocol %q; use classic, consumer or both", *protocol)
+	}
 	dir, err := filepath.Abs(*journals)
 	switch {
 	case err != nil:
@@ -45,9 +58,19 @@ func TestSoak(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	for _, p := range chosen {
+		t.Run(string(p), func(t *testing.T) {
+			soak(t, filepath.Join(dir, string(p)), p, *duration/time.Duration(len(chosen)))
+		})
+	}
+}
+
+// soak runs and judges one group, on a cluster of its own.
+func soak(t *testing.T, dir string, p consumer.GroupProtocol, d time.Duration) {
 	t.Logf("journals are in %s", dir)
 	if !*rejudge {
-		newStage(t, dir).run(*duration)
+		must(os.Mkdir(dir, 0o700))
+		newStage(t, dir, p).run(d)
 	}
 	entries, err := readJournals(dir)
 	if err != nil {
@@ -67,8 +90,11 @@ func (s *stage) run(d time.Duration) {
 	}
 	steps := []func(round int){
 		s.rollMembers, s.moveBacklog, s.grow, s.killMember, s.slowHandlers, s.callOffMoves,
-		s.killPlugin, s.disturbBrokers,
 	}
+	if s.protocol == consumer.GroupProtocolClassic {
+		steps = append(steps, s.killPlugin)
+	}
+	steps = append(steps, s.disturbBrokers)
 	n, began := len(steps)*max(1, int(d/roundTime)), time.Now()
 	for i := range n {
 		steps[i%len(steps)](i / len(steps))
@@ -109,6 +135,7 @@ func (s *stage) grow(int) {
 }
 
 // killMember kills the static member, whose successor takes its place, and a dynamic one, whose session has to expire.
+// With the consumer protocol, the static member's session has to expire too.
 func (s *stage) killMember(int) {
 	for _, slot := range []string{"static", "dynamic-a"} {
 		s.note("member killed")

@@ -18,6 +18,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 	"github.com/assignkit/assignkit/plugin"
 )
@@ -34,6 +35,7 @@ const (
 type stage struct {
 	t         *testing.T
 	dir, lock string
+	protocol  consumer.GroupProtocol
 	journal   journal
 	cluster   *kafkatest.Cluster
 	client    *kafkatest.Client
@@ -53,9 +55,12 @@ type process struct {
 	done    chan error
 }
 
-func newStage(t *testing.T, dir string) *stage {
+func newStage(t *testing.T, dir string, protocol consumer.GroupProtocol) *stage {
 	t.Setenv(dirVariable, dir)
-	s := &stage{t: t, dir: dir, lock: lockPlugin(t), journal: newJournal(dir, "stage"), members: map[string]*process{}}
+	s := &stage{t: t, dir: dir, protocol: protocol, journal: newJournal(dir, "stage"), members: map[string]*process{}}
+	if protocol == consumer.GroupProtocolClassic {
+		s.lock = lockPlugin(t)
+	}
 	s.cluster = kafkatest.Start(t, kafkatest.Config{Brokers: 3, Properties: map[string]string{
 		"min.insync.replicas": "2",
 		// Idle brokers compute little with these, and a busy machine does not make them look dead.
@@ -118,6 +123,7 @@ func (s *stage) start(slot string) {
 // launch starts a member and waits for a kind of entry in its journal.
 func (s *stage) launch(slot string, r role, kind string) {
 	s.starts++
+	r.Protocol = s.protocol
 	r.Name, r.Brokers, r.Lock = fmt.Sprintf("%s.%d", slot, s.starts), s.cluster.Addrs(), s.lock
 	text, err := json.Marshal(r)
 	must(err)
