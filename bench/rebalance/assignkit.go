@@ -23,6 +23,9 @@ func startAssignkit(_ context.Context, m *member) (running, error) {
 		Brokers: m.brokers, Group: m.group, Topics: []string{m.topic}, InstanceID: m.instance, HeartbeatInterval: m.heartbeat,
 		Callbacks: assignkitCallbacks(m), Observer: assignkitObserver(m), Logger: slog.New(slog.DiscardHandler),
 	}
+	if m.consumerProtocol {
+		conf.GroupProtocol = consumer.GroupProtocolConsumer
+	}
 	if m.commits == commitAsync {
 		conf.Commits = consumer.CommitManual
 	}

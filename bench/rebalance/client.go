@@ -50,6 +50,8 @@ type member struct {
 	topic    string
 	commits  commits
 
+	consumerProtocol bool // for assignkit and franz-go; Java has a client for each protocol
+
 	heartbeat time.Duration // 0: the client's default
 	revokes   time.Duration // how long its revoke callback takes
 	guards                  // of ours

@@ -31,6 +31,9 @@ func startFranz(_ context.Context, m *member) (running, error) {
 		kgo.OnPartitionsAssigned(f.assigned), kgo.OnPartitionsRevoked(f.revoked), kgo.OnPartitionsLost(f.lost),
 		kgo.AutoCommitMarks(), kgo.AutoCommitCallback(f.autoCommitted),
 	}
+	if m.consumerProtocol {
+		opts = append(opts, kgo.ServerSideBalancer())
+	}
 	if m.heartbeat > 0 {
 		opts = append(opts, kgo.HeartbeatInterval(m.heartbeat))
 	}

@@ -37,6 +37,7 @@ func judge(r *Report) []Verdict {
 	list = append(list,
 		r.judgeLoad("batch handler", "assignkit batches", "franz-go group", mostOfFranz),
 		r.judgeLoad("record handler", "assignkit records", "sarama ConsumerGroup", mostOfSaramas))
+	list = append(list, r.judgeRequests()...)
 	list = append(list, r.judgeShapes()...)
 	for _, how := range []commits{commitAuto, commitAsync, commitSync} {
 		list = append(list, r.judgeFailover(how))

@@ -35,7 +35,7 @@ const (
 // tooLong lists what -quick leaves out.
 var tooLong = []string{
 	"rolling", failoverName, patternName, "crash", "crash-500ms", "crash-sentinel", "crash-sentinel-500ms",
-	"crowd", "warm-2s", "warm-30s", "signal", "workers", "workers-zipf",
+	"crowd", "warm-2s", "warm-30s", "signal", "workers", "workers-zipf", protocolGapsName, protocolRequestsName,
 }
 
 // repeats is how often to do what is done so many times unless told otherwise.
@@ -95,6 +95,7 @@ func (m *measuring) plan() ([]leg, error) {
 			}
 		}
 	}
+	legs = append(legs, m.planProtocol()...)
 	if o.wants(failoverName) && o.brokers != "1" {
 		legs = append(legs, m.planFailover())
 	}
@@ -158,7 +159,7 @@ func scenarioNames() string {
 	for _, s := range shapes[1:] {
 		names = append(names, s.name)
 	}
-	return strings.Join(names, ", ")
+	return strings.Join(append(names, protocolGapsName, protocolRequestsName), ", ")
 }
 
 // announce says what is about to happen, and how long it may take.

@@ -38,6 +38,9 @@ func TestPlan(t *testing.T) {
 			"deploy-static on one broker, deploy-surge on one broker, crash-nudge on one broker"},
 		{"-scenario crash -client assignkit|java/cons -brokers 1", "crash on one broker, crash-500ms on one broker, crash-sentinel on one broker, " +
 			"crash-sentinel-500ms on one broker, crash-nudge on one broker"},
+		{"-scenario consumer-protocol", "consumer-protocol-gaps on one broker, " +
+			"consumer-protocol-requests on one broker"},
+		{"-scenario consumer-protocol|join -client sarama", "join on one broker"},
 		{"-scenario crowd", "crowd on one broker"},
 		{"-scenario signal -brokers 3", "signal on three brokers"},
 		{"-scenario crash -client franz", "crash on one broker"},
@@ -68,7 +71,7 @@ func TestPlanTakes(t *testing.T) {
 		}
 		return total
 	}
-	if got := usual(""); got > 110*time.Minute {
+	if got := usual(""); got > 120*time.Minute {
 		t.Errorf("everything takes %v", got)
 	}
 	if got, want := usual("-scenario join -client assignkit -n 2 -brokers 1"), 2*scenarios[0].ours.takes; got != want {

@@ -34,6 +34,13 @@ func (r *Report) tables() []table {
 		}
 		all = append(all, r.crashTable(brokers))
 	}
+	for i := range protocolScenarios {
+		t := r.scenarioTable(&protocolScenarios[i], 1)
+		t.note = "A run is one move. Each client has one group, whose members leave and join in turn. " +
+			"\"Twice\" and \"lost\" count both kinds of move."
+		all = append(all, t)
+	}
+	all = append(all, r.requestTables()...)
 	all = append(all, r.failoverTable(), r.patternTable(), r.loadTable())
 	all = append(append(all, r.shapeTables()...), r.verdictTable())
 	return slices.DeleteFunc(all, func(t table) bool { return len(t.rows) == 0 })
@@ -223,7 +230,7 @@ func (r *Report) verdictTable() table {
 
 // about says how the tables came to be.
 func (r *Report) about() string {
-	if len(r.Rows)+len(r.Patterns) == 0 {
+	if len(r.Rows)+len(r.Patterns)+len(r.Requests) == 0 {
 		return fmt.Sprintf(`Made by bench/rebalance on %d cores, %s %s/%s, with one real broker on the same machine.
 Readers take turns, each in a process of its own. Targets that name a shape are for "%s".
 They use Go's default GOGC and have small heaps. Part of assignkit's lead comes from collecting garbage less often,
@@ -231,6 +238,7 @@ which matters less in a program with a large heap.`,
 			runtime.NumCPU(), runtime.Version(), runtime.GOOS, runtime.GOARCH, recordReader)
 	}
 	s := r.Settings
+	s.consumerProtocol = r.onlyProtocol()
 	return fmt.Sprintf(`Made by bench/rebalance on %d cores, %s %s/%s, with real brokers on the same machine: where nothing else is said one broker,
 %d partitions, a record each %v, heartbeats each %v. Times are the longest without a delivery, of each partition, median / maximum. "Stay"
 are partitions whose owner did not change, "move" the others, "control" is a reader outside the group at the same time. "Twice" and "lost"

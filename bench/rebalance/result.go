@@ -145,14 +145,15 @@ func ofSent(l *Load) []float64 { return l.Sent }
 
 // A Report is all that was measured.
 type Report struct {
-	Settings settings  `json:"settings"`
-	Deploys  settings  `json:"deploys"` // those of deploys
-	Records  int       `json:"records"` // of a load
-	Rows     []Row     `json:"rows"`
-	Loads    []Load    `json:"loads"` // of the first shape
-	Shapes   []Shape   `json:"shapes,omitempty"`
-	Patterns []Pattern `json:"patterns,omitempty"`
-	Verdicts []Verdict `json:"verdicts"`
+	Settings settings   `json:"settings"`
+	Deploys  settings   `json:"deploys"` // those of deploys
+	Records  int        `json:"records"` // of a load
+	Rows     []Row      `json:"rows"`
+	Loads    []Load     `json:"loads"` // of the first shape
+	Shapes   []Shape    `json:"shapes,omitempty"`
+	Patterns []Pattern  `json:"patterns,omitempty"`
+	Requests []Requests `json:"requests,omitempty"`
+	Verdicts []Verdict  `json:"verdicts"`
 }
 
 // find returns a client's row, or an empty one if it was not measured.

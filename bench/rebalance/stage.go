@@ -26,10 +26,15 @@ type settings struct {
 
 	backlog int64    // records of each partition that are produced at once
 	keys    keySpace // nil: records have no keys
+
+	consumerProtocol bool // members use KIP-848, with the broker's timings
 }
 
 // heartbeat is how often members hear of a rebalance.
 func (s settings) heartbeat() time.Duration {
+	if s.consumerProtocol {
+		return brokerInterval
+	}
 	if s.Heartbeat > 0 {
 		return s.Heartbeat
 	}
@@ -68,8 +73,9 @@ type stage struct {
 	control    *control
 	members    []*actor
 	windows    []window
-	generation int32 // when the first window began
-	pool       *Pool // nil without workers
+	generation int32  // when the first window began
+	pool       *Pool  // nil without workers
+	proxy      *proxy // if set, members connect through it
 }
 
 // An actor is a member that runs.
@@ -135,6 +141,10 @@ func (g *stage) start(names ...string) error {
 func (g *stage) launch(c *client, m *member) error {
 	m.brokers, m.group, m.topic, m.heartbeat, m.hears = g.brokers, g.topic, g.topic, g.settings.Heartbeat, g.journal
 	m.guards, m.application = g.guards, g.app
+	m.consumerProtocol = g.settings.consumerProtocol
+	if g.proxy != nil {
+		m.brokers = []string{g.proxy.addr()}
+	}
 	start := c.start
 	if g.outside {
 		start = c.outside
@@ -337,6 +347,9 @@ func (g *stage) committed() ([]int64, error) {
 // close ends what still runs and deletes the topic.
 func (g *stage) close() {
 	_ = g.stopAll() // where it matters it was asked for before
+	if g.proxy != nil {
+		g.proxy.close()
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	if g.producer != nil {

@@ -15,6 +15,13 @@ const (
 	mostOfPeers = 0.1   // partition-seconds without an owner in a deploy, relative to the best of the others
 )
 
+// Targets with the consumer protocol.
+const (
+	midByProtocol  = 100.0 // ms by which a move's longest gap may exceed the control's, median
+	mostByProtocol = 200.0 // and at worst
+	mostHeartbeats = 1.1   // per member and interval; one may be counted early or late
+)
+
 // A target is what is asked of ours in a scenario. The row that it judges has runs and no problem.
 type target struct {
 	says  string
@@ -39,6 +46,37 @@ var movesFlow = target{
 		mid, worst := median(excess), slices.Max(excess)
 		return judged(mid <= midMoved && worst <= mostMoved, "%.0f ms, at worst %.0f ms, of %d in %s", mid, worst, len(excess), row.runs())
 	},
+}
+
+var movesByProtocol = target{
+	fmt.Sprintf("the longest gap of a moved partition is at most the control's + %.0f ms, median, "+
+		"and + %.0f ms at worst", midByProtocol, mostByProtocol),
+	func(_ *Report, row *Row) (string, string) {
+		if slices.ContainsFunc(row.Runs, func(r Run) bool { return len(r.Moved) == 0 }) {
+			return missed, "nothing has moved"
+		}
+		excess := row.each(func(r *Run) float64 { return r.MovedExcess })
+		mid, worst := median(excess), slices.Max(excess)
+		return judged(mid <= midByProtocol && worst <= mostByProtocol,
+			"%.0f ms, at worst %.0f ms, in %s", mid, worst, row.runs())
+	},
+}
+
+// judgeRequests judges our stable groups of the consumer protocol.
+func (r *Report) judgeRequests() (list []Verdict) {
+	for i := range r.Requests {
+		q := &r.Requests[i]
+		target := fmt.Sprintf("stable group of %d: one heartbeat per member and interval, and no describe", q.Members)
+		switch c := q.Stable; {
+		case q.Client != ours:
+		case q.Problem != "":
+			list = append(list, Verdict{target, missed, q.Problem})
+		default:
+			list = append(list, verdict(target, c.Heartbeats <= mostHeartbeats && c.Describes == 0,
+				"%.2f heartbeats, %.2f describes", c.Heartbeats, c.Describes))
+		}
+	}
+	return list
 }
 
 var slowInTime = target{
@@ -135,8 +173,12 @@ func brokersText(n int) string {
 // unless a run has failed.
 func (r *Report) judgeTargets(brokers int) []Verdict {
 	var list []Verdict
-	for i := range scenarios {
-		sc := &scenarios[i]
+	all := scenarios
+	if brokers == 1 {
+		all = slices.Concat(scenarios, protocolScenarios)
+	}
+	for i := range all {
+		sc := &all[i]
 		where := sc.name
 		if brokers > 1 {
 			where += ", " + brokersText(brokers)

@@ -10,6 +10,14 @@ func once(moved, apart []float64, control float64) Run {
 	return Run{Kept: []float64{control}, Moved: moved, Apart: apart, Control: []float64{control}}
 }
 
+// moves returns runs whose longest gaps exceed the control's by these times.
+func moves(excess ...float64) (runs []Run) {
+	for _, ms := range excess {
+		runs = append(runs, Run{Moved: []float64{ms + 25}, MovedExcess: ms})
+	}
+	return runs
+}
+
 func TestTargets(t *testing.T) {
 	for _, test := range []struct {
 		name    string
@@ -22,6 +30,10 @@ func TestTargets(t *testing.T) {
 		{"move once too long", movesFlow, []Run{once([]float64{30, 40}, nil, 30), once([]float64{126}, nil, 25)}, missed, "at worst 101 ms"},
 		{"move long", movesFlow, []Run{once([]float64{46, 47, 48}, nil, 25)}, missed, "22 ms, at worst 23 ms"},
 		{"nothing moves", movesFlow, []Run{once(nil, nil, 25)}, missed, "nothing has moved"},
+		{"KIP-848", movesByProtocol, moves(0, 100, 200), reached, "100 ms, at worst 200 ms, in 3 runs"},
+		{"KIP-848, median", movesByProtocol, moves(0, 101, 101), missed, "101 ms, at worst"},
+		{"KIP-848, worst", movesByProtocol, moves(0, 0, 201), missed, "at worst 201 ms"},
+		{"KIP-848, no move", movesByProtocol, append(moves(0), Run{}), missed, "nothing has moved"},
 		{"slow", slowInTime, []Run{once(nil, []float64{3010, 3100}, 25)}, reached, "100 ms, at worst of 2 in 1 run"},
 		{"slow takes longer", slowInTime, []Run{once(nil, []float64{3101}, 25)}, missed, "101 ms"},
 		{"slow keeps all", slowInTime, []Run{once([]float64{25}, nil, 25)}, missed, "nothing of it"},

@@ -1,0 +1,216 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
+)
+
+// The two legs that measure the consumer group protocol of KIP-848.
+const (
+	protocolGapsName     = "consumer-protocol-gaps"
+	protocolRequestsName = "consumer-protocol-requests"
+)
+
+const (
+	brokerInterval = 5 * time.Second // the default of group.consumer.heartbeat.interval.ms
+
+	// A cycle is a leave and a join.
+	gapCycles, javaGapCycles = 10, 4
+	gapCycleTakes            = 18 * time.Second
+	formingTakes             = 15 * time.Second
+)
+
+// protocolScenarios are the moves of a cycle, in their order. They have no play
+// function, because one group goes through all cycles.
+var protocolScenarios = []scenario{
+	protocolScenario("consumer-leave", "one of three members leaves"),
+	protocolScenario("consumer-join", "a third member joins"),
+}
+
+func protocolScenario(name, title string) scenario {
+	return scenario{name: name, title: title + " (KIP-848)", targets: []target{staysFlow, movesByProtocol, allOnce}}
+}
+
+func protocolSettings(s settings) settings {
+	s.consumerProtocol, s.Heartbeat, s.Members = true, 0, 3
+	return s
+}
+
+// protocolClients returns the chosen clients that speak the protocol.
+func (m *measuring) protocolClients() (inProcess, java []client) {
+	for _, c := range m.clients {
+		switch c.name {
+		case ours, franzName:
+			c.name, _, _ = strings.Cut(c.name, "/") // the broker assigns
+			inProcess = append(inProcess, c)
+		case javaPrefix + "consumer":
+			java = append(java, c)
+		}
+	}
+	return inProcess, java
+}
+
+func (m *measuring) planProtocol() (legs []leg) {
+	o := m.options
+	inProcess, java := m.protocolClients()
+	if len(inProcess)+len(java) == 0 || o.brokers == "3" {
+		return nil
+	}
+	if o.wants(protocolGapsName) {
+		// Java runs afterwards, because a JVM that starts delays other groups.
+		cycles, javaCycles := o.repeats(gapCycles), o.repeats(javaGapCycles)
+		takes := func(list []client, cycles int) time.Duration {
+			return time.Duration(min(len(list), 1)) * (formingTakes + time.Duration(cycles)*gapCycleTakes)
+		}
+		legs = append(legs, leg{
+			protocolGapsName, 1, takes(inProcess, cycles) + takes(java, javaCycles), len(java) > 0,
+			func(ctx context.Context, c *kafkatest.Cluster) error {
+				m.protocolGaps(ctx, c.Addrs(), inProcess, cycles)
+				m.protocolGaps(ctx, c.Addrs(), java, javaCycles)
+				return ctx.Err()
+			},
+		})
+	}
+	if o.wants(protocolRequestsName) {
+		cycles := o.repeats(requestCycles)
+		takes := formingTakes + stableIntervals*brokerInterval + time.Duration(cycles)*requestCycleTakes
+		legs = append(legs, leg{
+			protocolRequestsName, 1, takes, len(java) > 0,
+			func(ctx context.Context, c *kafkatest.Cluster) error {
+				m.protocolRequests(ctx, c.Addrs(), inProcess, java, cycles)
+				return ctx.Err()
+			},
+		})
+	}
+	return legs
+}
+
+// A trial is one of several groups that run side by side.
+type trial struct {
+	client   *client
+	settings settings
+
+	stage *stage
+	total Run // of all windows
+	err   error
+}
+
+// runTrials plays all trials at once. It finishes them only afterwards, because
+// that takes CPU time.
+func runTrials(ctx context.Context, brokers []string, trials []trial, play func(i int, g *stage) error) {
+	var playing sync.WaitGroup
+	for i := range trials {
+		t := &trials[i]
+		playing.Go(func() {
+			if t.stage, t.err = openStage(ctx, brokers, t.client, commitAuto, t.settings); t.err != nil {
+				return
+			}
+			if t.err = t.stage.create(nil); t.err == nil {
+				t.err = play(i, t.stage)
+			}
+		})
+	}
+	playing.Wait()
+	for i := range trials {
+		t := &trials[i]
+		if t.stage == nil {
+			continue
+		}
+		playing.Go(func() {
+			defer t.stage.close()
+			if t.err == nil {
+				t.total, t.err = t.stage.finish()
+			}
+		})
+	}
+	playing.Wait()
+}
+
+// form starts the members, spread over a heartbeat interval, and waits until the
+// group has settled.
+func (g *stage) form() error {
+	pause := g.settings.heartbeat() / time.Duration(g.settings.Members)
+	for i := range g.settings.Members {
+		if err := errors.Join(g.start(fmt.Sprint("m", i)), g.sleep(pause)); err != nil {
+			return err
+		}
+	}
+	return g.settle()
+}
+
+// cycle has the oldest member leave and a new one join, each in its own window.
+func (g *stage) cycle(cycles int) error {
+	for i := range 2 * cycles {
+		move := func() error { return g.stop(g.members[0].name) }
+		if i%2 == 1 {
+			move = func() error { return g.start(fmt.Sprint("new", i)) }
+		}
+		if err := g.phase(i); err != nil {
+			return err
+		}
+		if err := g.watch(move); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// protocolGaps adds rows in which each move is a run.
+func (m *measuring) protocolGaps(ctx context.Context, brokers []string, list []client, cycles int) {
+	s := protocolSettings(m.options.settings)
+	s.Quiet = time.Second
+	trials := make([]trial, len(list))
+	for i := range list {
+		trials[i] = trial{client: &list[i], settings: s}
+	}
+	runTrials(ctx, brokers, trials, func(_ int, g *stage) error {
+		if err := g.form(); err != nil {
+			return err
+		}
+		return g.cycle(cycles)
+	})
+	for i := range trials {
+		m.report.Rows = append(m.report.Rows, trials[i].rows()...)
+	}
+}
+
+// rows returns one row for the leaves and one for the joins. Both have the whole
+// group's repeated and lost records.
+func (t *trial) rows() []Row {
+	rows := make([]Row, len(protocolScenarios))
+	for i := range rows {
+		rows[i] = Row{Scenario: protocolScenarios[i].name, Brokers: 1, Client: t.client.name, Commits: commitAuto}
+		if t.err != nil {
+			rows[i].Problem = t.err.Error()
+		}
+	}
+	if t.err != nil {
+		return rows
+	}
+	deliveries, control := t.stage.journal.read()
+	inside, outside := byPartition(deliveries, t.settings.Partitions), byPartition(control, t.settings.Partitions)
+	for i, w := range t.stage.windows {
+		var r Run
+		if i < len(rows) {
+			r.Repeated, r.Lost, r.Uncommitted = t.total.Repeated, t.total.Lost, t.total.Uncommitted
+		}
+		r.add(w, inside, outside, roles{})
+		row := &rows[i%len(rows)]
+		row.Runs = append(row.Runs, r)
+	}
+	return rows
+}
+
+// onlyProtocol reports whether all rows are of the consumer protocol's legs.
+func (r *Report) onlyProtocol() bool {
+	return len(r.Patterns) == 0 && len(r.Rows)+len(r.Requests) > 0 && !slices.ContainsFunc(r.Rows, func(row Row) bool {
+		return !slices.ContainsFunc(protocolScenarios, func(sc scenario) bool { return sc.name == row.Scenario })
+	})
+}

@@ -1,0 +1,120 @@
+package main
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"io"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// A request is one that passed a proxy.
+type request struct {
+	at    time.Time
+	key   kmsg.Key
+	pause time.Duration // since the last one with this key on its connection; 0 for the first
+}
+
+// A proxy stands before a single broker and records the requests of any client.
+// It replaces the broker's address in responses with its own, so that clients
+// keep using it.
+type proxy struct {
+	listener net.Listener
+	broker   netip.AddrPort
+
+	mu       sync.Mutex
+	requests []request
+}
+
+func startProxy(broker string) (*proxy, error) {
+	addr, err := netip.ParseAddrPort(broker)
+	if err != nil {
+		return nil, err
+	}
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
+	p := &proxy{listener: listener, broker: addr}
+	go func() {
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			go p.serve(conn)
+		}
+	}()
+	return p, nil
+}
+
+func (p *proxy) addr() string { return p.listener.Addr().String() }
+
+// close stops accepting connections. Open ones end with their clients.
+func (p *proxy) close() { _ = p.listener.Close() }
+
+func (p *proxy) serve(client net.Conn) {
+	broker, err := net.Dial("tcp", p.broker.String())
+	if err != nil {
+		_ = client.Close()
+		return
+	}
+	// Records never hold these bytes, so responses need no decoding.
+	theirs, own := encodeAddr(p.broker), encodeAddr(netip.MustParseAddrPort(p.addr()))
+	go relay(broker, client, func(frame []byte) []byte { return bytes.ReplaceAll(frame, theirs, own) })
+	last := map[kmsg.Key]time.Time{}
+	relay(client, broker, func(frame []byte) []byte {
+		r := request{at: time.Now(), key: kmsg.Key(binary.BigEndian.Uint16(frame[4:]))}
+		if before, ok := last[r.key]; ok {
+			r.pause = r.at.Sub(before)
+		}
+		last[r.key] = r.at
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.requests = append(p.requests, r)
+		return frame
+	})
+}
+
+// encodeAddr returns a host and port as Metadata and FindCoordinator have them.
+func encodeAddr(a netip.AddrPort) []byte {
+	return binary.BigEndian.AppendUint32([]byte(a.Addr().String()), uint32(a.Port()))
+}
+
+// relay copies frames through edit until a connection fails, and closes both.
+func relay(from, to net.Conn, edit func(frame []byte) []byte) {
+	defer func() { _ = errors.Join(from.Close(), to.Close()) }()
+	const smallest, largest = 4, 128 << 20
+	for {
+		frame := make([]byte, 4)
+		if _, err := io.ReadFull(from, frame); err != nil {
+			return
+		}
+		size := binary.BigEndian.Uint32(frame)
+		if size < smallest || size > largest {
+			return
+		}
+		frame = append(frame, make([]byte, size)...)
+		if _, err := io.ReadFull(from, frame[4:]); err != nil {
+			return
+		}
+		if _, err := to.Write(edit(frame)); err != nil {
+			return
+		}
+	}
+}
+
+// during returns the requests of a window.
+func (p *proxy) during(w window) []request {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(p.requests), func(r request) bool {
+		return r.at.Before(w.from) || r.at.After(w.to)
+	})
+}
