@@ -154,8 +154,9 @@ func (m *member) callbackDone(in CallbackDone) {
 	}
 }
 
-// retainable are those partitions that the member can go on with: not those that it is giving up already, or will when the callback that runs ends.
-// It is asked before the member has a new assignment.
+// retainable are those partitions that the member can go on with: not those
+// that it is giving up already, or will when the callback that runs ends. It is
+// asked before the member has a new assignment.
 func (m *member) retainable(s set) set {
 	s = s.and(m.announced).minus(m.lost).and(m.keeps())
 	if m.running != nil && m.running.Kind == Revoke {
@@ -174,7 +175,8 @@ func (m *member) release() {
 // keeps is what the member works on.
 func (m *member) keeps() set { return m.assigned.plus(m.retained) }
 
-// readAhead says what to read ahead, if that has changed: what is to come, and what has come while another callback ran.
+// readAhead says what to read ahead, if that has changed: what is to come, and
+// what has come while another callback ran.
 func (m *member) readAhead() {
 	if !m.aheadMoved || !m.cfg.handsOver() {
 		return
@@ -189,15 +191,17 @@ func (m *member) readAhead() {
 	m.out.Coming = &list
 }
 
-// mayCome says whether a partition that a leader announces is one that the member reads and that there is, so that nobody is asked in vain for
-// what a leader says wrongly.
+// mayCome says whether a partition that a leader announces is one that the
+// member reads and that there is, so that nobody is asked in vain for what a
+// leader says wrongly.
 func (m *member) mayCome(p strategy.TopicPartition) bool {
 	n, _ := m.count(p.Topic)
 	return m.subscribes(p.Topic) && 0 <= p.Partition && p.Partition < n
 }
 
-// released says that the member has nothing that it is not assigned: the application works on none of it, and no commit of it is open. What is
-// lost does not count: it was released without being asked.
+// released says that the member has nothing that it is not assigned: the
+// application works on none of it, and no commit of it is open. What is lost
+// does not count: it was released without being asked.
 func (m *member) released() bool {
 	if len(m.announced.minus(m.lost).minus(m.assigned)) > 0 {
 		return false

@@ -25,17 +25,19 @@ type ConsumerMachine struct {
 	granted    set // what the broker allows the member to own
 	unreleased set // no longer granted, but the broker waits for the member
 
-	denied    []string          // subscribed topics that the user may not describe
-	acked     *wire.MemberState // as of the last successful heartbeat
-	asking    bool              // a heartbeat may have been applied without a response
-	askedAt   Time              // when the first such heartbeat was sent
-	beatAt    Time              // when the last response came
-	urgent    bool              // the next heartbeat does not wait for its interval
-	interval  Time              // the broker's
-	inGroup   bool              // the broker may know the member id
-	evict     bool              // the member id must leave before it can join
-	refusedAt Time              // since when joins are refused; 0 if they are not
-	refreshAt Time              // no metadata refresh is requested before then
+	denied     []string          // subscribed topics that the user may not describe
+	acked      *wire.MemberState // as of the last successful heartbeat
+	asking     bool              // a heartbeat may have been applied without a response
+	askedAt    Time              // when the first such heartbeat was sent
+	beatAt     Time              // when the last response came
+	urgent     bool              // the next heartbeat does not wait for its interval
+	interval   Time              // the broker's
+	inGroup    bool              // the broker may know the member id
+	evict      int32             // if not 0, the member must leave with this epoch before it joins
+	fullUntil  Time              // an abandoned heartbeat may be applied until then
+	mutedUntil Time              // the broker throttles the member until then
+	refusedAt  Time              // since when joins are refused; 0 if they are not
+	refreshAt  Time              // no metadata refresh is requested before then
 
 	reported *Assigned // last put out
 	move     move
@@ -79,7 +81,7 @@ func (m *ConsumerMachine) Step(now Time, in Input) Output {
 	if len(m.unreleased) > 0 {
 		release = m.calm + m.cfg.Rebalance
 	}
-	m.out.Wake = m.wakeAt(release, m.move.holdUntil, m.move.describeAt)
+	m.out.Wake = m.wakeAt(release, m.mutedUntil, m.move.holdUntil, m.move.describeAt)
 	return m.out
 }
 
@@ -162,6 +164,9 @@ func (m *ConsumerMachine) settle() {
 		case Discovering, Rediscovering:
 			m.locate()
 		case Joining, Stable:
+			if m.move.hasTurn { // or a throttled member might never describe
+				m.describeGroup()
+			}
 			m.beat()
 			m.describeGroup()
 		case Leaving:

@@ -57,6 +57,7 @@ const (
 type move struct {
 	wanted      bool // a description, as soon as possible
 	describeAt  Time // or then; 0 for none
+	hasTurn     bool // the last request was a heartbeat
 	pausedUntil Time // no describe request is sent before then
 	outdatedAt  Time // since when the member waits for a target; 0 if it does not
 

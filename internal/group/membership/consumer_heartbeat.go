@@ -23,8 +23,8 @@ func (m *ConsumerMachine) beat() {
 	if m.heartbeatAt = m.beatAt + m.pulse(); !m.laneFree() {
 		return
 	}
-	if m.evict {
-		m.sendLeave(m.cfg.InstanceID != "")
+	if m.evict != 0 {
+		m.sendLeave(m.evict)
 		return
 	}
 	topics, releases := m.subscription(), len(m.unreleased) > 0 && m.released()
@@ -47,9 +47,11 @@ func (m *ConsumerMachine) beat() {
 		},
 	}
 	switch {
-	case m.asking: // the previous one may have been applied
-		m.inGroup = true
-	case reflect.DeepEqual(request.State, m.acked):
+	case m.asking:
+		// The previous heartbeat may have been applied, or may still be. Only the
+		// response to a full one would show what it has changed.
+		m.inGroup, m.fullUntil = true, m.now+m.cfg.Session
+	case m.now >= m.fullUntil && reflect.DeepEqual(request.State, m.acked):
 		request.State = nil
 		fallthrough
 	default:
@@ -60,10 +62,11 @@ func (m *ConsumerMachine) beat() {
 }
 
 func (m *ConsumerMachine) laneFree() bool {
-	return m.node >= 0 && m.flights[slotGroup] == nil && m.now >= m.retryAt
+	return m.node >= 0 && m.flights[slotGroup] == nil && m.now >= max(m.retryAt, m.mutedUntil)
 }
 
 func (m *ConsumerMachine) sendToGroup(request wire.Request) {
+	_, m.move.hasTurn = request.(wire.ConsumerHeartbeat)
 	m.send(slotGroup, Group, m.generation, min(m.cfg.Request, m.cfg.Session/2), request)
 }
 
@@ -105,7 +108,7 @@ func (m *ConsumerMachine) beaten(f *inFlightRequest, r *wire.ConsumerHeartbeatRe
 
 // throttle holds back the lane's next request, but not until the session is over.
 func (m *ConsumerMachine) throttle(d time.Duration) {
-	m.retryAt = max(m.retryAt, m.now+min(d, m.cfg.Session/3))
+	m.mutedUntil = m.now + min(d, m.cfg.Session/3)
 }
 
 // accepted applies the epoch and the assignment of a successful heartbeat.
@@ -125,24 +128,38 @@ func (m *ConsumerMachine) accepted(r *wire.ConsumerHeartbeatReply) {
 	if len(m.unreleased.and(owned)) == 0 {
 		m.calm = m.askedAt // else the rebalance timeout is running already
 	}
-	changed := false
+	before := m.granted
 	if r.Assignment != nil {
-		granted := byID(*r.Assignment)
-		m.granted, changed = granted, !slices.Equal(granted, m.granted)
+		m.granted = byID(*r.Assignment)
 	}
-	if m.unreleased = owned.minus(m.granted); changed {
+	m.unreleased = owned.minus(m.granted)
+	if !slices.Equal(before, m.granted) {
 		m.resolve()
+		// A topic that is taken away whole may have been recreated. Commits name the
+		// topic, so they would overwrite the offsets of its successor.
+		if !m.draining && dropsTopic(before, m.granted) {
+			m.refresh()
+		}
 	}
-	if m.state != Leaving && (len(m.assigned) < len(m.granted) || slices.ContainsFunc(m.assigned, m.unheardOf)) {
+	if len(m.assigned) < len(m.granted) || slices.ContainsFunc(m.assigned, m.unheardOf) {
 		m.refresh()
 	}
+}
+
+// dropsTopic reports whether before has a topic that after lacks.
+func dropsTopic(before, after set) bool {
+	topics := map[string]bool{}
+	for _, p := range after {
+		topics[p.Topic] = true
+	}
+	return slices.ContainsFunc(before, func(p strategy.TopicPartition) bool { return !topics[p.Topic] })
 }
 
 func (m *ConsumerMachine) unheardOf(p strategy.TopicPartition) bool { return !m.mayCome(p) }
 
 // refresh asks for metadata, as the broker knows topics better than the member.
 func (m *ConsumerMachine) refresh() {
-	if m.now >= m.refreshAt {
+	if m.now >= m.refreshAt && m.state != Leaving {
 		m.out.Refresh, m.refreshAt = true, m.now+refreshPause
 	}
 }
@@ -158,7 +175,7 @@ func (m *ConsumerMachine) heartbeatRefused(r *wire.ConsumerHeartbeatReply, joini
 	case joining && m.inGroup && (code == wire.FencedMemberEpoch || code == wire.UnreleasedInstanceID):
 		// The broker still has this member id. Static members cannot replace
 		// themselves, nor can any member on Kafka 4.0.
-		m.evict = true
+		m.evict = m.leaveEpoch(false)
 	case code == wire.UnreleasedInstanceID: // its last holder may have died
 		m.retryJoin(err, m.cfg.Session+m.cfg.Session/4)
 	case joining && code == wire.GroupIDNotFound:
@@ -216,6 +233,13 @@ func (m *ConsumerMachine) expireMembership() {
 // rejoin loses all partitions, and joins again under the same member id.
 func (m *ConsumerMachine) rejoin(code wire.Code, why Reason) {
 	m.lossCode, m.reason = code, why
+	if code == wire.UnknownMemberID {
+		m.inGroup, m.asking = false, false
+	} else if m.generation != strategy.NoGeneration {
+		// The broker might let the member back into the epoch in which it lost its
+		// partitions. Applications fence by that epoch, and so do commits.
+		m.evict = wire.LeaveEpoch
+	}
 	m.lose()
 	switch m.state {
 	case Stable:

@@ -53,25 +53,29 @@ func (m *ConsumerMachine) advanceLeaving() {
 	case tell:
 		if m.laneFree() {
 			m.leave.said = m.leave.farewell
-			m.sendLeave(!m.leave.farewell)
+			m.sendLeave(m.leaveEpoch(m.leave.farewell))
 		}
 	case len(m.announced) == 0:
 		m.becomeEnded()
 	}
 }
 
-func (m *ConsumerMachine) sendLeave(temporary bool) {
-	request := wire.ConsumerHeartbeat{
-		Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID, Epoch: wire.LeaveEpoch,
+// leaveEpoch lets a static member keep its partitions, unless it leaves for good.
+func (m *ConsumerMachine) leaveEpoch(forGood bool) int32 {
+	if forGood || m.cfg.InstanceID == "" {
+		return wire.LeaveEpoch
 	}
-	if temporary {
-		request.Epoch = wire.StaticLeaveEpoch
-	}
-	m.sendToGroup(request)
+	return wire.StaticLeaveEpoch
+}
+
+func (m *ConsumerMachine) sendLeave(epoch int32) {
+	m.sendToGroup(wire.ConsumerHeartbeat{
+		Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID, Epoch: epoch,
+	})
 }
 
 // left notes that the member id is not in the group, whatever the response said.
 func (m *ConsumerMachine) left() {
-	m.inGroup, m.asking, m.evict = false, false, false
+	m.inGroup, m.asking, m.evict = false, false, 0
 	m.generation, m.unreleased = strategy.NoGeneration, nil
 }

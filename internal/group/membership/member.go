@@ -125,14 +125,16 @@ func (m *member) status(p strategy.Protocol) Status {
 // State returns what the member does.
 func (m *member) State() State { return m.state }
 
-// Identity returns the name and generation under which the member commits, and whether it would at this moment: not between
-// a join's answer and the assignment.
+// Identity returns the name and generation under which the member commits, and
+// whether it would at this moment: not between a join's answer and the
+// assignment.
 func (m *member) Identity() (memberID string, generation int32, commits bool) {
 	return m.memberID, m.generation, m.generation != strategy.NoGeneration && !m.completing
 }
 
-// Processing returns the partitions whose records the application may be working on: those that are delivered and those in a Revoke
-// that has not ended and still counts.
+// Processing returns the partitions whose records the application may be
+// working on: those that are delivered and those in a Revoke that has not ended
+// and still counts.
 func (m *member) Processing() []strategy.TopicPartition {
 	out := slices.Clone(m.started)
 	if m.running != nil && m.running.Kind == Revoke {
@@ -141,8 +143,10 @@ func (m *member) Processing() []strategy.TopicPartition {
 	return out
 }
 
-// LossCode returns what the member learned its last loss from, [wire.None] if it had heard nothing for too long. It is
-// [wire.UnknownTopicOrPartition] only while a callback runs all of whose partitions were deleted and made anew: their offsets are void then.
+// LossCode returns what the member learned its last loss from, [wire.None] if
+// it had heard nothing for too long. It is [wire.UnknownTopicOrPartition] only
+// while a callback runs all of whose partitions were deleted and made anew:
+// their offsets are void then.
 func (m *member) LossCode() wire.Code {
 	if m.running != nil && len(m.replaced) > 0 && len(set(m.running.Partitions).minus(m.replaced)) == 0 {
 		return wire.UnknownTopicOrPartition
