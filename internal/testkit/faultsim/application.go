@@ -77,7 +77,7 @@ func (a *application) call(c membership.Callback) {
 	if c.Kind == membership.Assign {
 		for _, tp := range c.Partitions {
 			a.positions[tp] = w.offsets.at(w, tp)
-			a.of[tp] = w.topics[tp.Topic].id
+			a.of[tp] = a.p.topicID(tp.Topic)
 			delete(a.confirmed, tp)
 		}
 	}
@@ -133,6 +133,9 @@ func (a *application) work() {
 		case 3:
 			a.rewind(list[w.rng.IntN(len(list))], int64(1+w.rng.IntN(3)))
 		}
+	}
+	if w.group != nil && w.rng.IntN(4) == 0 {
+		a.commitForeign()
 	}
 	w.at(w.now+300*time.Millisecond+w.delay(), func() { a.p.whenAwake(a.work) })
 }

@@ -18,6 +18,7 @@ type broker struct {
 	alive   bool
 	deposed bool // another coordinates, and this one does not know
 	machine *coordinator.Machine
+	stale   *consumerGroup // what a deposed one remembers
 	wakeAt  time.Duration
 }
 
@@ -93,6 +94,9 @@ func (w *World) elect(node int, after time.Duration) {
 		w.at(w.now+after/4, func() {
 			if epoch == w.epoch {
 				b.step(coordinator.Replayed{Records: w.log})
+				if w.group != nil {
+					w.group.load()
+				}
 				w.note("broker %d coordinates", node)
 			}
 		})
@@ -146,7 +150,9 @@ func (w *World) MoveCoordinator() {
 
 // deleteGroup deletes the group, if it has no members.
 func (w *World) deleteGroup() {
-	if w.leader >= 0 {
+	if w.group != nil {
+		w.deleteConsumerGroup()
+	} else if w.leader >= 0 {
 		w.brokers[w.leader].step(coordinator.Delete{Group: groupName})
 	}
 }

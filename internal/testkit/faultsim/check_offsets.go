@@ -14,6 +14,8 @@ type offsetChecker struct {
 	noopChecker
 	read int // records of the log
 	last map[strategy.TopicPartition]stored
+
+	overwritten map[strategy.TopicPartition]bool // see [World.checkCommitter]
 }
 
 type stored struct {
@@ -22,7 +24,7 @@ type stored struct {
 }
 
 func newOffsetChecker() *offsetChecker {
-	return &offsetChecker{last: map[strategy.TopicPartition]stored{}}
+	return &offsetChecker{last: map[strategy.TopicPartition]stored{}, overwritten: map[strategy.TopicPartition]bool{}}
 }
 
 func (c *offsetChecker) after(w *World) error {
@@ -52,7 +54,7 @@ func (c *offsetChecker) record(r *coordinator.OffsetRecord, from source) error {
 	c.last[tp] = stored{r.Offset.Offset, from}
 	mended := before.source.late || from.late
 	switch to, rewound := from.p.app.rewinds[tp]; {
-	case r.Offset.Offset >= before.offset:
+	case r.Offset.Offset >= before.offset, c.overwritten[tp]:
 	case mended && before.source.p == from.p:
 	case rewound && r.Offset.Offset >= to.offset:
 	default:

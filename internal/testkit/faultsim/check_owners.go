@@ -3,6 +3,7 @@ package faultsim
 import (
 	"fmt"
 
+	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -21,13 +22,16 @@ func (c *ownerChecker) after(w *World) error {
 		if !p.alive || w.now < p.paused {
 			continue
 		}
-		if !w.opts.Strict {
-			id, generation, may := p.Machine.Identity()
+		id, generation, may := p.Machine.Identity()
+		if !w.opts.Strict && w.group == nil {
 			if m := w.coordinator(); !may || m == nil || !m.MayCommit(groupName, id, p.Instance, generation) {
 				continue
 			}
 		}
 		for _, tp := range p.Machine.Processing() {
+			if w.group != nil && w.excused(p, tp) {
+				continue
+			}
 			if other := c.owner[tp]; other != nil {
 				return fmt.Errorf("%s and %s both work on %s-%d:\n  %s\n  %s", other.Name, p.Name, tp.Topic, tp.Partition, other.Machine.Describe(), p.Machine.Describe())
 			}
@@ -35,4 +39,17 @@ func (c *ownerChecker) after(w *World) error {
 		}
 	}
 	return nil
+}
+
+// excused reports whether a member of the consumer protocol cannot know that a
+// partition is no longer its own. Otherwise it must stop before the broker
+// gives the partition away.
+func (w *World) excused(p *Process, tp strategy.TopicPartition) bool {
+	if p.app.of[tp] != w.topics[tp.Topic].id || w.now == p.paused {
+		return true
+	}
+	id, epoch, _ := p.Machine.Identity()
+	// A response that never came may have started the rebalance timeout.
+	unaware := w.misled || w.now >= p.traffic.askedAt+p.spec.config().Rebalance && p.traffic.asking
+	return unaware && w.group.mayCommit(id, epoch, idOf(p.app.of[tp], tp.Partition)) != wire.None
 }

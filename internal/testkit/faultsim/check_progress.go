@@ -19,6 +19,10 @@ func (w *World) Unsettled() string {
 		return "no coordinator"
 	}
 	state, generation, members := m.State(groupName)
+	if g := w.group; g != nil {
+		g.expire()
+		state, generation, members = g.classicState(), g.epoch, len(g.members)
+	}
 	alive := w.living()
 	if len(alive) == 0 {
 		if members > 0 {
@@ -56,6 +60,9 @@ func (w *World) Unsettled() string {
 			return fmt.Sprintf("nobody works on %s-%d", tp.Topic, tp.Partition)
 		}
 	}
+	if w.group != nil {
+		return w.group.disagrees(alive)
+	}
 	return w.disagrees(m, alive)
 }
 
@@ -66,7 +73,7 @@ func (w *World) disagrees(m *coordinator.Machine, alive []*Process) string {
 	for _, p := range alive {
 		id, generation, _ := p.Machine.Identity()
 		g.Members = append(g.Members, strategy.Member{ID: id, InstanceID: p.Instance, Rack: p.spec.Rack, Topics: p.reads(), Draining: p.draining, Capacity: p.saidCapacity(),
-			Owned: p.Machine.Claims(), Generation: generation})
+			Owned: p.claims(), Generation: generation})
 	}
 	answer, err := a.Assign(context.Background(), g)
 	if err != nil {
@@ -74,11 +81,15 @@ func (w *World) disagrees(m *coordinator.Machine, alive []*Process) string {
 	}
 	for _, p := range alive {
 		id, _, _ := p.Machine.Identity()
-		if got, want := p.Machine.Claims(), answer.Members[id]; !slices.EqualFunc(got, want, strategy.TopicPartitions.Equal) {
+		if got, want := p.claims(), answer.Members[id]; !slices.EqualFunc(got, want, strategy.TopicPartitions.Equal) {
 			return fmt.Sprintf("%s has %v, the assignor says %v", p.Name, got, want)
 		}
 	}
 	return ""
+}
+
+func (p *Process) claims() []strategy.TopicPartitions {
+	return p.Machine.(*membership.Machine).Claims()
 }
 
 // living are the processes that live.
@@ -105,5 +116,8 @@ func (w *World) Settle(within time.Duration) {
 			return
 		}
 		w.Run(w.now + step)
+	}
+	if w.group != nil {
+		w.checkQuiet()
 	}
 }

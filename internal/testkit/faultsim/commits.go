@@ -28,6 +28,12 @@ func (a *application) ask(in membership.Commit, then func()) {
 
 // answered takes note of what is stored now.
 func (a *application) answered(answer membership.Answer) {
+	if answer.ID == foreignCommit {
+		if answer.Codes[0] != wire.UnknownMemberID {
+			a.p.w.fault("%s: a commit of a partition that it does not own gets %v", a.p.Name, answer.Codes[0])
+		}
+		return
+	}
 	in, ok := a.asked[answer.ID]
 	if !ok || len(answer.Codes) != len(in.Offsets) {
 		a.p.w.fault("%s: %d codes for commit %d, which has %d offsets", a.p.Name, len(answer.Codes), answer.ID, len(in.Offsets))
@@ -55,6 +61,7 @@ func (a *application) misses(tp strategy.TopicPartition) string {
 		return fmt.Sprintf("%s works on %s-%d of a topic that was deleted", a.p.Name, tp.Topic, tp.Partition)
 	}
 	want, some := a.confirmed[tp]
+	some = some && !a.p.w.offsets.overwritten[tp]
 	if got := a.p.w.offsets.at(a.p.w, tp); some && len(a.asked) == 0 && got != want {
 		return fmt.Sprintf("%s was told that %d is stored of %s-%d, it is %d", a.p.Name, want, tp.Topic, tp.Partition, got)
 	}

@@ -250,3 +250,33 @@ func (d *generator) upgrade(names int) (commands []string) {
 	}
 	return commands
 }
+
+// lateHeartbeat draws a heartbeat that is lost or applied late while partitions
+// move.
+func (d *generator) lateHeartbeat() []string {
+	run := func() string { return fmt.Sprintf("run %dms", d.below(1500)) }
+	return []string{
+		"grow t 1", run(), d.one("hold", "lose") + " m1 ConsumerHeartbeat", run(), "break m1 group",
+		d.one("grow t 2", "leave #1", "subscribe m1 t u"), run(), "unblock",
+	}
+}
+
+// consumerSpec adapts a drawn process to the consumer protocol.
+func (d *generator) consumerSpec(fields []string, rotating bool) Spec {
+	s, err := parseSpec(fields)
+	if err != nil {
+		panic(err)
+	}
+	s.Offers, s.Capacity, s.Plan, s.Gather, s.First, s.FailPlan, s.Garbage = nil, 0, 0, 0, 0, false, false
+	if s.Denied = d.below(10) == 0; d.below(8) == 0 {
+		s.Throttle = time.Duration(1+d.below(300)) * time.Millisecond
+	}
+	// The hold and two callbacks must fit into the rebalance timeout. A rotating
+	// assignor would otherwise have members fenced for ever.
+	if d.strict || rotating {
+		for kind := range s.Slow {
+			s.Slow[kind] %= 750 * time.Millisecond
+		}
+	}
+	return s
+}

@@ -22,6 +22,17 @@ func TestHistories(t *testing.T) {
 	}
 }
 
+// The same under the consumer protocol, whose histories take longer.
+func TestConsumerHistories(t *testing.T) {
+	if *seed != 0 {
+		report(t, NewConsumerPlan(*seed), Faulty{})
+		return
+	}
+	if bad := FirstBadConsumer(*count/4, Faulty{}); bad != nil {
+		report(t, bad.Shrink(Faulty{}), Faulty{})
+	}
+}
+
 // report runs a history once more and prints it.
 func report(t *testing.T, p *Plan, faulty Faulty) {
 	t.Helper()

@@ -65,7 +65,7 @@ func (p *Process) refresh() {
 
 // reads are the topics that the group knows the process to subscribe to.
 func (p *Process) reads() []string {
-	if p.spec.Garbage {
+	if p.w.group == nil && p.spec.Garbage || p.w.group != nil && p.draining {
 		return nil
 	}
 	return p.topics
@@ -89,6 +89,9 @@ func (p *Process) Drain() {
 
 // SetCapacity has the process say how much it takes, where its assignors can be told; 0 is Drain.
 func (p *Process) SetCapacity(n int32) {
+	if p.w.group != nil {
+		n = min(n, 1)
+	}
 	p.whenAwake(func() {
 		p.draining, p.spec.Drain = n == 0, n == 0
 		p.step(membership.Capacity{To: n})
@@ -96,4 +99,15 @@ func (p *Process) SetCapacity(n int32) {
 			p.capacity, p.spec.Capacity = n, n
 		}
 	})
+}
+
+// topicID returns the incarnation of a topic that an Assign callback is about.
+// Only the consumer protocol names it.
+func (p *Process) topicID(name string) [16]byte {
+	for _, t := range p.knows {
+		if t.Topic == name && p.w.group != nil {
+			return t.ID
+		}
+	}
+	return p.w.topics[name].id
 }

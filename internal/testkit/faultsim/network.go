@@ -67,6 +67,7 @@ func (w *World) send(p *Process, r membership.Request) {
 	if j, ok := r.Body.(wire.Join); ok && w.lying {
 		r.Body = w.lieOfPartitions(j)
 	}
+	p.checkRate(r.Body)
 	c := p.lanes[r.Lane]
 	if c == nil {
 		c = &conn{w: w, p: p, lane: r.Lane, node: int(r.Node)}
@@ -132,7 +133,11 @@ func (w *World) handle(m message) {
 	w.ids++
 	w.pending[w.ids] = origin{c, r.ID}
 	w.source = source{p: c.p, late: c.broken, knows: m.knows}
-	b.step(coordinator.Received{ID: w.ids, Request: r.Body})
+	if w.group != nil {
+		w.answer(w.ids, b.serveConsumer(r.Body))
+	} else {
+		b.step(coordinator.Received{ID: w.ids, Request: r.Body})
+	}
 	w.source = source{}
 }
 
@@ -158,6 +163,9 @@ func (w *World) deliver(c *conn, id uint64, body wire.Reply) {
 			c.p.whenAwake(func() {
 				if !c.broken {
 					w.noteRefusal(c.p, body)
+					if w.now > c.p.paused { // else the member may have given up on it
+						c.p.traffic.received(w.now, body)
+					}
 					c.p.step(membership.Replied{ID: id, Body: body})
 				}
 			})
@@ -241,7 +249,7 @@ func (w *World) noteRefusal(p *Process, body wire.Reply) {
 	if !w.opts.Verbose {
 		return
 	}
-	if text := wire.Describe(body); !strings.Contains(text, "NONE") {
+	if text := wire.Describe(body); !strings.Contains(text, "NONE") || w.group != nil {
 		w.note("%s: is told %s", p.Name, text)
 	}
 }

@@ -12,7 +12,8 @@ import (
 type Plan struct {
 	Seed     uint64
 	Strict   bool
-	Lies     bool // members say what is not so
+	Lies     bool   // members say what is not so
+	Consumer string // see [Options.Consumer]
 	Setup    []string
 	Troubles []string
 }
@@ -54,9 +55,31 @@ func NewPlan(seed uint64) *Plan {
 	return p
 }
 
-// newHistory is the world of a history.
-func newHistory(seed uint64, strict, lies bool, faulty Faulty, verbose bool) *World {
-	return NewWorld(Options{Seed: seed, Jitter: 20 * time.Millisecond, Strict: strict, Lies: lies, Faulty: faulty, Verbose: verbose})
+// NewConsumerPlan is [NewPlan] under the consumer protocol.
+func NewConsumerPlan(seed uint64) *Plan {
+	p, d := NewPlan(seed), newGenerator(^seed, seed%5 == 0)
+	p.Lies, p.Consumer = false, d.one("4.0", "4.3")+","+d.one(serverAssignors...)
+	requests := strings.NewReplacer(" Join", " ConsumerHeartbeat", " Heartbeat", " ConsumerHeartbeat",
+		" Leave", " ConsumerHeartbeat", " Sync", " ConsumerDescribe")
+	for _, lines := range [][]string{p.Setup, p.Troubles} {
+		for i, line := range lines {
+			lines[i] = requests.Replace(line)
+			if f := strings.Fields(line); f[0] == "member" {
+				lines[i] = "member " + d.consumerSpec(f[1:], strings.HasSuffix(p.Consumer, "rotating")).String()
+			}
+		}
+	}
+	if !p.Strict && d.below(4) == 0 {
+		p.Troubles = append(p.Troubles, d.lateHeartbeat()...)
+	}
+	return p
+}
+
+func (p *Plan) newWorld(faulty Faulty, verbose bool) *World {
+	return NewWorld(Options{
+		Seed: p.Seed, Jitter: 20 * time.Millisecond, Strict: p.Strict, Lies: p.Lies, Consumer: p.Consumer,
+		Faulty: faulty, Verbose: verbose,
+	})
 }
 
 // Script renders the history as a script, which does what it did.
@@ -68,12 +91,15 @@ func (p *Plan) Script() string {
 	if p.Lies {
 		first += " lies"
 	}
+	if p.Consumer != "" {
+		first += " " + p.Consumer
+	}
 	return strings.Join(slices.Concat([]string{first}, p.Setup, p.Troubles, []string{"heal", "settle"}), "\n") + "\n"
 }
 
 // Run carries a history out and returns its world, in which Faults tells how it went.
 func (p *Plan) Run(faulty Faulty, verbose bool) *World {
-	s := &Script{w: newHistory(p.Seed, p.Strict, p.Lies, faulty, verbose), faulty: faulty}
+	s := &Script{w: p.newWorld(faulty, verbose), faulty: faulty}
 	s.w.Run(0)
 	for _, line := range slices.Concat(p.Setup, p.Troubles, []string{"heal", "settle"}) {
 		f := strings.Fields(line)

@@ -19,7 +19,7 @@ import (
 type Process struct {
 	Name     string
 	Instance string
-	Machine  *membership.Machine
+	Machine  Machine
 
 	w              *World
 	spec           Spec
@@ -39,6 +39,27 @@ type Process struct {
 	lanes          [3]*conn
 	wakeAt         time.Duration
 	app            application
+	traffic        traffic
+}
+
+// A Machine is a member of either protocol.
+type Machine interface {
+	Step(now membership.Time, in membership.Input) membership.Output
+	State() membership.State
+	Identity() (memberID string, generation int32, commits bool)
+	Generation() int32
+	Owned() []strategy.TopicPartition
+	Processing() []strategy.TopicPartition
+	Describe() string
+}
+
+func (w *World) newMachine(cfg membership.Config) (Machine, error) {
+	if w.group == nil {
+		return membership.New(cfg)
+	}
+	cfg.Offers, cfg.HoldAfter = nil, 200*time.Millisecond
+	cfg.Seed += uint64(len(w.procs)) // each process has its own member id
+	return membership.NewConsumer(cfg)
 }
 
 // A customAssignor is an eager assignor with a name that Java does not use. It
@@ -63,9 +84,12 @@ func (w *World) Launch(s Spec) *Process {
 	if f := w.opts.Faulty.Member; f != nil {
 		f(&cfg)
 	}
-	m, err := membership.New(cfg)
+	m, err := w.newMachine(cfg)
 	if err != nil {
 		panic(err)
+	}
+	if wrap := w.opts.Faulty.Wrap; wrap != nil {
+		m = wrap(m)
 	}
 	p := &Process{Name: s.Name, Instance: s.Instance, Machine: m, w: w, spec: s, alive: true, wakeAt: membership.Never, capacity: cfg.Capacity}
 	p.app.init(p)
@@ -96,6 +120,9 @@ func (p *Process) Kill() {
 // Pause stops the whole process for a while, as a debugger or a long collection does.
 func (p *Process) Pause(d time.Duration) {
 	p.w.note("%s stands still for %v", p.Name, d)
+	if p.w.group != nil {
+		d = max(d, p.paused-p.w.now) // events that wait for an earlier pause stay late
+	}
 	p.paused = p.w.now + d
 }
 
@@ -145,10 +172,10 @@ func (p *Process) step(in membership.Input) {
 			p.lanes[lane] = nil
 		}
 	}
-	if p.refused = out.Refused != nil; p.refused {
+	if p.refused = out.Refused != nil && w.group == nil; p.refused {
 		p.draining, p.spec.Drain = false, false
 	}
-	if out.Assigned != nil {
+	if out.Assigned != nil && w.group == nil {
 		p.received(out.Assigned)
 	}
 	p.app.take(&out)
@@ -163,11 +190,17 @@ func (p *Process) step(in membership.Input) {
 	if out.Look {
 		w.at(w.now+w.delay(), func() { p.whenAwake(p.lookFirst) })
 	}
+	if out.Refresh {
+		w.at(w.now+w.delay(), func() { p.whenAwake(p.look) })
+	}
 	for _, r := range out.Requests {
 		w.send(p, r)
 	}
 	if out.Ended != nil {
 		p.ended, p.alive = out.Ended, false
+		if w.group != nil {
+			p.checkEnd(out.Ended.Err)
+		}
 	}
 	p.sleep(out.Wake)
 }

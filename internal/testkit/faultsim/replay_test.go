@@ -8,8 +8,11 @@ import (
 
 // What a failing history prints as its script does what the history did.
 func TestScriptOfPlanReplays(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range uint64(30) {
 		p := NewPlan(seed + 1)
+		if seed >= 20 {
+			p = NewConsumerPlan(seed + 1)
+		}
 		want := p.Run(Faulty{}, true).Lines()
 		s := NewScript(Faulty{})
 		var got []string

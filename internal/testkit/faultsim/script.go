@@ -16,6 +16,7 @@ import (
 // of themselves. Processes go by their name, or by #N: of those that live, the one that N falls on counting round.
 //
 //	seed N [strict] [lies]       as a first command: a world as of the histories, with that seed
+//	seed N ... 4.3,sticky        the same under the consumer protocol; see Options.Consumer
 //	topic NAME COUNT             create a topic, or let it grow
 //	grow NAME COUNT              let a topic grow by so much, if there is one
 //	delete NAME                  delete a topic
@@ -25,6 +26,7 @@ import (
 //	                             Assign does), plan (how long its first plan takes), failplan, looks (between looks at the topics), garbage (what
 //	                             it says to the group), handover (takes part in hand-overs), pattern (subscribes only to topics that there are),
 //	                             gather (how long what changes waits for more), first (how long a join waits for a look at the topics), capacity
+//	                             and for the consumer protocol: denied (may not describe the group), throttle
 //	run DURATION                 let time pass
 //	settle                       let time pass until the group is as it should be
 //	leave NAME [for good]        have a process leave; a static one leaves the group only for good
@@ -112,7 +114,11 @@ func (s *Script) command(f []string) error {
 		w.heal()
 	case len(f) >= 2 && f[0] == "seed":
 		n, err := strconv.ParseUint(f[1], 10, 64)
-		s.w = newHistory(n, slices.Contains(f, "strict"), slices.Contains(f, "lies"), s.faulty, true)
+		p := Plan{Seed: n, Strict: slices.Contains(f, "strict"), Lies: slices.Contains(f, "lies")}
+		if last := f[len(f)-1]; strings.Contains(last, ",") {
+			p.Consumer = last
+		}
+		s.w = p.newWorld(s.faulty, true)
 		return err
 	case len(f) == 2 && f[0] == "run":
 		d, err := time.ParseDuration(f[1])

@@ -12,13 +12,23 @@ import (
 type Faulty struct {
 	Member      func(*membership.Config)
 	Coordinator func(*coordinator.Config)
+	Wrap        func(Machine) Machine // for the consumer protocol only
 }
 
 // FirstBad runs the histories of the seeds from 1 to n, on all cores, until one fails: the one with the lowest seed of those that were
 // under way. It returns nil if none does. Likely seeds, which have failed before, are tried first.
 func FirstBad(n int, faulty Faulty, likely ...uint64) *Plan {
+	return firstBad(NewPlan, n, faulty, likely)
+}
+
+// FirstBadConsumer is [FirstBad] under the consumer protocol.
+func FirstBadConsumer(n int, faulty Faulty, likely ...uint64) *Plan {
+	return firstBad(NewConsumerPlan, n, faulty, likely)
+}
+
+func firstBad(newPlan func(uint64) *Plan, n int, faulty Faulty, likely []uint64) *Plan {
 	for _, seed := range likely {
-		if p := NewPlan(seed); len(p.Run(faulty, false).Faults()) > 0 {
+		if p := newPlan(seed); len(p.Run(faulty, false).Faults()) > 0 {
 			return p
 		}
 	}
@@ -37,7 +47,7 @@ func FirstBad(n int, faulty Faulty, likely ...uint64) *Plan {
 	for range runtime.GOMAXPROCS(0) {
 		group.Go(func() {
 			for s, ok := next(); ok; s, ok = next() {
-				p := NewPlan(s)
+				p := newPlan(s)
 				if w := p.Run(faulty, false); len(w.Faults()) > 0 {
 					mu.Lock()
 					if bad == nil || p.Seed < bad.Seed {

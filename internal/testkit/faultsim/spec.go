@@ -33,6 +33,8 @@ type Spec struct {
 	Capacity       int32
 	Gather         time.Duration // what changes waits so long for more
 	First          time.Duration // a join waits so long for a look at the topics
+	Denied         bool          // it may not describe the group
+	Throttle       time.Duration // of each heartbeat and describe response
 }
 
 // config returns the timings of members in histories, short so that much happens.
@@ -41,8 +43,11 @@ func (s *Spec) config() membership.Config {
 	if len(offers) == 0 {
 		offers = []string{"cooperative-sticky"}
 	}
-	cfg := membership.Config{Group: groupName, ClientID: s.Name, InstanceID: s.Instance, Rack: s.Rack, Session: 6 * time.Second, Rebalance: 4 * time.Second,
-		Heartbeat: time.Second, Request: 2 * time.Second, Leave: 5 * time.Second, Seed: s.Seed, HandOver: s.HandOver, Gather: s.Gather, Look: s.First}
+	cfg := membership.Config{Group: groupName, ClientID: s.Name, InstanceID: s.Instance, Rack: s.Rack,
+		Session: sessionTimeout, Rebalance: 4 * time.Second,
+		Heartbeat: heartbeatInterval,
+		Request:   2 * time.Second, Leave: 5 * time.Second,
+		Seed: s.Seed, HandOver: s.HandOver, Gather: s.Gather, Look: s.First}
 	cfg.Prepares = s.Prepare > 0
 	if !slices.Contains(offers, protocol.StickyName) {
 		cfg.Capacity = s.Capacity
@@ -80,7 +85,7 @@ func (s Spec) String() string {
 		key   string
 		value time.Duration
 	}{{"callback", s.Callback}, {"plan", s.Plan}, {"looks", s.Looks}, {"gather", s.Gather}, {"first", s.First},
-		{"prepare", s.Prepare}} {
+		{"prepare", s.Prepare}, {"throttle", s.Throttle}} {
 		if d.value > 0 {
 			add(d.key, d.value.String())
 		}
@@ -93,7 +98,8 @@ func (s Spec) String() string {
 	for _, f := range []struct {
 		key string
 		on  bool
-	}{{"fail", s.FailAssign}, {"failplan", s.FailPlan}, {"garbage", s.Garbage}, {"handover", s.HandOver}, {"pattern", s.Pattern}} {
+	}{{"fail", s.FailAssign}, {"failplan", s.FailPlan}, {"garbage", s.Garbage}, {"handover", s.HandOver},
+		{"pattern", s.Pattern}, {"denied", s.Denied}} {
 		if f.on {
 			b.WriteString(" " + f.key)
 		}
@@ -128,6 +134,10 @@ func parseSpec(f []string) (Spec, error) {
 			s.Pattern, err = true, nil
 		case "capacity":
 			s.Capacity, err = parseCapacity(value)
+		case "denied":
+			s.Denied, err = true, nil
+		case "throttle":
+			s.Throttle = d
 		case "gather":
 			s.Gather = d
 		case "first":

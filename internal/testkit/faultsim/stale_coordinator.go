@@ -17,7 +17,10 @@ func (w *World) Depose(lasts time.Duration) {
 	b := w.brokers[w.leader]
 	life := b.life
 	w.note("broker %d is deposed, and does not know", b.node)
-	b.deposed = true
+	b.deposed, b.stale = true, nil
+	if w.group != nil && w.serving() {
+		b.stale, w.misled = w.group.clone(), true
+	}
 	w.elect((b.node+1)%len(w.brokers), 50*time.Millisecond)
 	w.at(w.now+lasts, func() {
 		if b.life == life {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/group/coordinator"
 	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -33,7 +34,11 @@ func (w *World) SetTopic(name string, partitions int32) {
 
 // DeleteTopic ends a topic, if there is one of that name, with what is stored of it.
 func (w *World) DeleteTopic(name string) {
-	if _, ok := w.topics[name]; ok {
+	if t, ok := w.topics[name]; ok {
+		for n := int32(0); n < t.partitions && w.group != nil; n++ {
+			o := wire.Offset{TopicPartition: strategy.TopicPartition{Topic: name, Partition: n}}
+			w.append(coordinator.OffsetRecord{Group: groupName, Offset: o, Deleted: true})
+		}
 		w.topics[name] = topic{}
 		w.note("topic %s is deleted", name)
 		w.tellBrokers()

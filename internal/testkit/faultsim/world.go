@@ -4,6 +4,7 @@ import (
 	"container/heap"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/coordinator"
@@ -20,6 +21,10 @@ type Options struct {
 	Faulty  Faulty
 	Idle    bool // applications do nothing of themselves
 	Verbose bool // keep the log of everything but heartbeats
+
+	// Consumer selects the consumer protocol. It is Kafka's version and the
+	// server assignor, such as "4.3,sticky".
+	Consumer string
 }
 
 // A World is a cluster, its clients and the time. It stands still unless it is run.
@@ -54,7 +59,13 @@ type World struct {
 	checks        []checker
 	offsets       *offsetChecker
 	announcements announcementChecker
+	callbacks     callbackChecker
 	faults        []error
+
+	group *consumerGroup // nil under the classic protocol
+	// misled is set once a deposed coordinator or an abandoned heartbeat may have
+	// hidden from a member that its partitions have moved.
+	misled bool
 }
 
 // NewWorld returns a world with a coordinator and without clients.
@@ -66,8 +77,11 @@ func NewWorld(opts Options) *World {
 		opts.Brokers = 3
 	}
 	w := &World{opts: opts, rng: rand.New(rand.NewPCG(opts.Seed, 1)), topics: map[string]topic{}, pending: map[uint64]origin{}, leader: -1, lying: opts.Lies}
+	if version, assignor, ok := strings.Cut(opts.Consumer, ","); ok {
+		w.group = newConsumerGroup(w, version, assignor)
+	}
 	w.offsets = newOffsetChecker()
-	w.checks = []checker{&ownerChecker{}, &callbackChecker{}, w.offsets, &zombieChecker{}, &shutdownChecker{}}
+	w.checks = []checker{&ownerChecker{}, &w.callbacks, w.offsets, &zombieChecker{}, &shutdownChecker{}}
 	for i := range opts.Brokers {
 		w.brokers = append(w.brokers, newBroker(w, i))
 	}

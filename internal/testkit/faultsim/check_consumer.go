@@ -1,0 +1,162 @@
+package faultsim
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// The checks in this file are for the consumer protocol only.
+
+// unreconciled names a member that does not have its target yet, or returns "".
+func (g *consumerGroup) unreconciled() string {
+	for _, id := range slices.Sorted(maps.Keys(g.members)) {
+		if m := g.members[id]; m.state != reconciled || m.epoch != g.epoch {
+			return fmt.Sprintf("%s is not reconciled with epoch %d: %+v", id, g.epoch, m)
+		}
+	}
+	return ""
+}
+
+// disagrees names a process that does not process exactly its target.
+func (g *consumerGroup) disagrees(alive []*Process) string {
+	for _, p := range alive {
+		id, _, _ := p.Machine.Identity()
+		got := map[partitionID]bool{}
+		for _, tp := range p.Machine.Owned() {
+			got[idOf(p.app.of[tp], tp.Partition)] = true
+		}
+		if want := g.target(id); !slices.Equal(where(got, func(bool) bool { return true }), want) {
+			return fmt.Sprintf("the target of %s is %v: %s", p.Name, want, p.Machine.Describe())
+		}
+		if topics := g.members[id].topics; !slices.Equal(topics, slices.Sorted(slices.Values(p.reads()))) {
+			return fmt.Sprintf("the broker has %s subscribed to %v, not %v", p.Name, topics, p.reads())
+		}
+	}
+	return ""
+}
+
+// checkCommitter checks a commit that the broker accepts. The broker does not
+// ask whose partition it is, so the member has to.
+func (w *World) checkCommitter(id string, tp strategy.TopicPartition) {
+	h := w.group.holders[idOf(w.topics[tp.Topic].id, tp.Partition)]
+	p := w.source.p
+	watched := slices.Contains(p.topics, tp.Topic) &&
+		slices.ContainsFunc(p.knows, func(t membership.TopicCount) bool { return t.ID == w.topics[tp.Topic].id })
+	switch {
+	case h.member == id:
+	case !watched && p.app.of[tp] != w.topics[tp.Topic].id, w.source.stray(w, tp.Topic):
+		// A commit names its topic. One for a deleted topic counts for the successor,
+		// whose owner cannot know that.
+		w.offsets.overwritten[tp] = true
+	default:
+		w.fault("%s commits %s-%d, which belongs to %q", p.Name, tp.Topic, tp.Partition, h.member)
+	}
+}
+
+// commitForeign commits a partition that the application does not have.
+func (a *application) commitForeign() {
+	w := a.p.w
+	if all := w.partitions(); len(all) > 0 {
+		if tp := all[w.rng.IntN(len(all))]; w.callbacks.of(a.p).state[tp] == 0 {
+			a.p.step(membership.Commit{ID: foreignCommit, Offsets: []wire.Offset{{TopicPartition: tp}}})
+		}
+	}
+}
+
+// foreignCommit is the ID of such commits.
+const foreignCommit = 0
+
+// checkEnd reports an error that ends a member without a cause.
+func (p *Process) checkEnd(err error) {
+	replaced := errors.Is(err, wire.UnreleasedInstanceID) || errors.Is(err, wire.FencedInstanceID)
+	if err != nil && (p.w.opts.Strict || !replaced && !errors.Is(err, errAssign)) {
+		p.w.fault("%s ends with %v", p.Name, err)
+	}
+}
+
+// traffic records a process's heartbeats and describe requests.
+type traffic struct {
+	heartbeats, describes int
+	epoch                 int32
+	beatsAt, describesAt  []time.Duration // in the last second, in that epoch
+	throttledUntil        time.Duration
+	asking                bool // no heartbeat has succeeded since askedAt
+	askedAt               time.Duration
+}
+
+// A member polls at most every 50 ms and describes at most every 200 ms. A
+// description may cause one more heartbeat, and a new assignment one more
+// description.
+const (
+	maxDescribesPerSecond  = 5 + 3
+	maxHeartbeatsPerSecond = 20 + maxDescribesPerSecond
+)
+
+// checkRate checks a request against throttling and the bounds above.
+func (p *Process) checkRate(body wire.Request) {
+	t, w := &p.traffic, p.w
+	times, limit := &t.describesAt, maxDescribesPerSecond
+	switch r := body.(type) {
+	case wire.ConsumerHeartbeat:
+		if t.heartbeats++; r.Epoch != t.epoch {
+			t.epoch, t.beatsAt, t.describesAt = r.Epoch, nil, nil
+		}
+		if !t.asking {
+			t.asking, t.askedAt = true, w.now
+		}
+		times, limit = &t.beatsAt, maxHeartbeatsPerSecond
+	case wire.ConsumerDescribe:
+		if t.describes++; !p.spec.HandOver {
+			w.fault("%s describes the group with hand-over off", p.Name)
+		}
+	default:
+		return
+	}
+	*times = append(slices.DeleteFunc(*times, func(at time.Duration) bool { return at <= w.now-time.Second }), w.now)
+	if len(*times) > limit {
+		w.fault("%s sends more than %d of %T in a second", p.Name, limit, body)
+	}
+	if w.now < t.throttledUntil {
+		w.fault("%s sends %T while it is throttled", p.Name, body)
+	}
+}
+
+func (t *traffic) received(now time.Duration, body wire.Reply) {
+	switch r := body.(type) {
+	case wire.ConsumerHeartbeatReply:
+		t.throttledUntil, t.asking = now+r.Throttle, t.asking && r.Code != wire.None
+	case wire.ConsumerDescribeReply:
+		t.throttledUntil = now + r.Throttle
+	}
+}
+
+// checkQuiet checks that each member of a settled group sends one heartbeat per
+// interval and no describe request.
+func (w *World) checkQuiet() {
+	const intervals = 3
+	if slices.ContainsFunc(w.procs, func(p *Process) bool { return p.cutTo+sessionTimeout > w.now && p.cutTo > 0 }) ||
+		slices.ContainsFunc(w.brokers, func(b *broker) bool { return b.deposed }) {
+		return // a fault is still to take effect
+	}
+	alive, epoch := w.living(), w.group.epoch
+	w.Run(w.now + heartbeatInterval)
+	for _, p := range alive {
+		p.traffic.heartbeats, p.traffic.describes = 0, 0
+	}
+	w.Run(w.now + intervals*heartbeatInterval)
+	for _, p := range alive {
+		t := &p.traffic
+		if len(w.faults) == 0 && w.group.epoch == epoch && p.alive &&
+			(t.describes > 0 || t.heartbeats > intervals || t.heartbeats < intervals-1) {
+			w.fault("%s sends %d heartbeats and %d describe requests in %d intervals of a stable group",
+				p.Name, t.heartbeats, t.describes, intervals)
+		}
+	}
+}

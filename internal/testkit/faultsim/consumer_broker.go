@@ -1,0 +1,128 @@
+package faultsim
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/group/coordinator"
+	"github.com/assignkit/assignkit/internal/group/wire"
+)
+
+// serveConsumer handles a request of the consumer protocol. The broker's classic
+// machine only says whether it coordinates.
+func (b *broker) serveConsumer(body wire.Request) wire.Reply {
+	w, g := b.w, b.w.group
+	switch {
+	case b.machine.Phase() == coordinator.Down || b.deposed && b.stale == nil:
+		return g.serve(body, wire.NotCoordinator)
+	case b.machine.Phase() == coordinator.CatchingUp:
+		return g.serve(body, wire.CoordinatorLoading)
+	case b.deposed: // it responds from memory until it has to write
+		if _, writes := body.(wire.Commit); !writes {
+			before := b.stale.clone()
+			b.stale.expire()
+			if reply := b.stale.serve(body, wire.None); reflect.DeepEqual(before.groupState, b.stale.groupState) {
+				return reply
+			}
+		}
+		b.resign()
+		return g.serve(body, wire.NotCoordinator)
+	}
+	if _, beat := body.(wire.ConsumerHeartbeat); beat && w.source.late {
+		w.misled = true
+	}
+	g.expire()
+	reply := g.serve(body, wire.None)
+	if w.killNext && w.killIn == g.classicState() {
+		w.killNext = false
+		w.at(w.now, w.KillCoordinator)
+	}
+	return reply
+}
+
+// classicState names the group's state in the terms of "kill coordinator in".
+func (g *consumerGroup) classicState() coordinator.State {
+	switch {
+	case len(g.members) == 0:
+		return coordinator.Empty
+	case len(g.rebalances) > 0:
+		return coordinator.Preparing
+	case g.unreconciled() != "":
+		return coordinator.Completing
+	}
+	return coordinator.Stable
+}
+
+// serve responds to a request, with the given error if there is one.
+func (g *consumerGroup) serve(body wire.Request, code wire.Code) wire.Reply {
+	spec := &g.w.source.p.spec
+	switch r := body.(type) {
+	case wire.ConsumerHeartbeat:
+		reply := wire.ConsumerHeartbeatReply{Code: code}
+		if code == wire.None {
+			reply = g.heartbeat(&r)
+		}
+		reply.Throttle = spec.Throttle
+		return reply
+	case wire.ConsumerDescribe:
+		reply := wire.ConsumerDescribeReply{Code: code}
+		if spec.Denied {
+			reply.Code = wire.GroupAuthorizationFailed
+		} else if code == wire.None {
+			reply = g.describe()
+		}
+		reply.Throttle = spec.Throttle
+		return reply
+	default:
+		return g.commit(body.(wire.Commit), code)
+	}
+}
+
+func (g *consumerGroup) commit(r wire.Commit, code wire.Code) wire.CommitReply {
+	w := g.w
+	exists := func(o wire.Offset) bool { return o.Partition < w.topics[o.Topic].partitions }
+	for _, o := range r.Offsets {
+		if code == wire.None && exists(o) {
+			code = g.mayCommit(r.MemberID, r.Generation, idOf(w.topics[o.Topic].id, o.Partition))
+		}
+	}
+	codes := slices.Repeat([]wire.Code{code}, len(r.Offsets))
+	for i, o := range r.Offsets {
+		if !exists(o) {
+			codes[i] = wire.UnknownTopicOrPartition
+		} else if code == wire.None {
+			w.checkCommitter(r.MemberID, o.TopicPartition)
+			w.append(coordinator.OffsetRecord{Group: groupName, Offset: o})
+		}
+	}
+	return wire.CommitReply{Codes: codes}
+}
+
+// append adds a record to the group's log.
+func (w *World) append(r coordinator.Record) {
+	w.log, w.sources = append(w.log, r), append(w.sources, w.source)
+}
+
+// serving reports whether a coordinator has loaded the group.
+func (w *World) serving() bool {
+	m := w.coordinator()
+	return m != nil && m.Phase() == coordinator.Ready
+}
+
+// deleteConsumerGroup deletes the group if it has no members.
+func (w *World) deleteConsumerGroup() {
+	if g := w.group; w.serving() && len(g.members) == 0 {
+		g.epoch, g.assignmentEpoch, g.metadata = 0, 0, nil
+		w.append(coordinator.GroupRecord{Group: groupName, Deleted: true})
+	}
+}
+
+// topicName returns "" for a partition of a deleted topic.
+func (w *World) topicName(p partitionID) string {
+	for name, t := range w.topics {
+		if t.partitions > 0 && idOf(t.id, p.partition) == p {
+			return name
+		}
+	}
+	return ""
+}
