@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	requestCycles     = 4
-	requestCycleTakes = 30 * time.Second
+	requestCycles     = 3
+	requestCycleTakes = 40 * time.Second
 	stableIntervals   = 4 // for which a stable group is watched
 	largeGroup        = 50
 )
@@ -123,7 +123,7 @@ func (r *Report) requestTables() []table {
 	stable := table{
 		title: "Requests of a stable group (KIP-848)",
 		note: fmt.Sprintf("Per member and heartbeat interval, counted by a proxy for %d intervals. "+
-			"\"Others\" leaves out fetches and commits.", stableIntervals),
+			"\"Others\" leaves out fetches and commits; it includes metadata refreshes.", stableIntervals),
 		head: []string{"client", "members", "heartbeats", "describes", "others"},
 	}
 	moves := table{
