@@ -110,11 +110,8 @@ type role struct {
 // consume runs a member until standard input ends.
 func (r role) consume(dir string) error {
 	j := newJournal(dir, r.Name)
-	conf := sarama.NewConfig()
 	var assignors []strategy.Assignor
-	if r.Protocol == consumer.GroupProtocolConsumer {
-		conf.Version = sarama.V4_0_0_0
-	} else {
+	if r.Protocol == consumer.GroupProtocolClassic {
 		catalog, err := plugin.Open(plugin.Config{Lock: r.Lock})
 		if err != nil {
 			return err
@@ -126,6 +123,7 @@ func (r role) consume(dir string) error {
 		}
 		assignors = append(assignors, strategy.Fallback(strategy.Cooperative(assignor), sticky.Assignor{}))
 	}
+	conf := sarama.NewConfig()
 	conf.ClientID, conf.Consumer.MaxWaitTime = r.Name, 5*time.Second
 	c, err := consumer.New(consumer.Config{
 		Brokers: r.Brokers, Group: group, Topics: []string{topic}, InstanceID: r.Instance, Sarama: conf,
