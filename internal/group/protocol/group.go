@@ -36,6 +36,8 @@ type Join struct {
 	Nudge []netip.AddrPort
 	// Preparations has what each member says about warming up.
 	Preparations []Preparation
+	// Conversions has each member's choice; zero if it does not say.
+	Conversions []Conversion
 	// Remarks says what was odd, in the order of the members.
 	Remarks []Remark
 
@@ -74,7 +76,7 @@ func DecodeJoin(name string, members []JoinMember) *Join {
 		size += len(members[i].Metadata)
 	}
 	j := &Join{Members: make([]strategy.Member, len(members)), Follows: make([]bool, len(members)), Started: make([]time.Time, len(members)), Nudge: make([]netip.AddrPort, len(members)), heard: make([]uint64, len(members)), name: name, claims: make([][]byte, len(members))}
-	j.Preparations = make([]Preparation, len(members))
+	j.Preparations, j.Conversions = make([]Preparation, len(members)), make([]Conversion, len(members))
 	p := newPool(size)
 	for i := range members {
 		j.member(i, &members[i], p)
@@ -144,7 +146,7 @@ func (j *Join) userData(i int, p *pool) {
 		j.claims[i] = p.written(m.Owned)
 	}
 	m.Releasing, m.Expecting, j.Follows[i], j.Started[i] = u.Releasing, u.Expecting, u.Follows, u.Started
-	j.Nudge[i], j.Preparations[i] = u.Nudge, u.Preparation
+	j.Nudge[i], j.Preparations[i], j.Conversions[i] = u.Nudge, u.Preparation, u.Conversion
 }
 
 func (j *Join) remark(m *strategy.Member, err error) {

@@ -3,8 +3,10 @@
 package protocol
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -23,6 +25,8 @@ type MemberAssignment struct {
 // where both have nothing. A static member that has sent a [UserData] is told what was heard of it as well, if there is room. For [StickyName] it is what Java's sticky assignor would send at the next join, the member's partitions and
 // this generation, as some clients send back what they are given; there is no room for anything else, so that hints and a.UserData
 // are left out.
+//
+// A member's [Conversion] can force user data, or move it into carriers.
 //
 // An error names the member that something is too large for; it wraps [ErrLimit] or, for hints, what [UserData.AppendBinary] returns.
 func (j *Join) EncodeAssignments(generation int32, a *strategy.Assignment, hints map[string]UserData) ([]MemberAssignment, error) {
@@ -53,7 +57,9 @@ type memberPart struct {
 	sticky     bool
 	user       *UserData // nil for null
 	userSizes  userDataSizes
-	size       int // of the whole assignment
+	carriers   []byte // entries that replace user
+	carried    int    // how many
+	size       int    // of the whole assignment
 }
 
 func (part *memberPart) measure(j *Join, i int, a *strategy.Assignment, hints map[string]UserData) error {
@@ -72,18 +78,31 @@ func (part *memberPart) measure(j *Join, i int, a *strategy.Assignment, hints ma
 	}
 	u, hinted := hints[m.ID]
 	assignor := a.UserData[m.ID]
-	u.Heard = j.heard[i]
-	if !hinted && assignor == nil && u.Heard == 0 {
+	conversion := j.Conversions[i]
+	if u.Heard = j.heard[i]; u.Heard != 0 || conversion == ConversionRefused {
+		u.Conversion = cmp.Or(conversion, ConversionUnstated)
+	}
+	if !hinted && assignor == nil && u.Conversion == 0 {
 		return nil
 	}
 	u.Assignor = assignor
 	part.user = new(u)
-	if part.userSizes, err = part.user.measure(); err != nil && u.Heard != 0 {
+	if part.userSizes, err = part.user.measure(); err != nil {
+		part.user.Conversion = 0 // so much user data blocks conversion anyway
+		part.userSizes, err = part.user.measure()
+	}
+	if err != nil {
 		part.user.Heard = 0 // without which nothing is wrong, but that a restart may not be noticed
 		part.userSizes, err = part.user.measure()
 	}
 	if err != nil {
 		return err
+	}
+	if conversion == ConversionAllowed && u.convertible() {
+		part.carriers, part.carried = encodeCarriers(part.user.append(nil, part.userSizes))
+		part.user = nil
+		part.size += len(part.carriers)
+		return nil
 	}
 	part.size += part.userSizes.all()
 	return nil
@@ -96,6 +115,10 @@ func (part *memberPart) append(b []byte, generation int32) []byte {
 		b = append(b, part.written...)
 	} else {
 		b = appendPartitions(b, part.partitions, part.topics)
+	}
+	if part.carried > 0 {
+		binary.BigEndian.PutUint32(b[from:], binary.BigEndian.Uint32(b[from:])+uint32(part.carried))
+		b = slices.Insert(b, from+4, part.carriers...)
 	}
 	list := b[from:]
 	switch {

@@ -1,7 +1,7 @@
 // User data: what members and leaders of this project add to subscriptions and assignments.
 //
 //	version 1  labels, capacity, draining, follow-up, coming, releasing, previous, expecting, follows, started, heard,
-//	           nudge, peers, first added, preparation, postponed; the assignor's own part
+//	           nudge, peers, first added, preparation, postponed, conversion; the assignor's own part
 
 package protocol
 
@@ -60,6 +60,7 @@ const (
 //	14   first added  as coming, with one partition for each topic
 //	15   preparation  uint8 1 if enabled, else 0 | running, as coming | done, as coming
 //	16   postponed  uint8 1 if outgoing, else 0 | incoming, as coming
+//	17   conversion  uint8, see [Conversion]
 //
 // Readers pass over items with other tags, bytes behind what they know of a value (but labels and peers take all of theirs), and bytes behind the
 // assignor's part, so all three may grow within version 1. What another version contains is not known.
@@ -77,6 +78,10 @@ type UserData struct {
 	Nudge netip.AddrPort // where it hears nudges; zero: nowhere
 
 	Preparation Preparation
+
+	// Conversion is the member's choice. The leader sends it back to members that
+	// are static or refuse.
+	Conversion Conversion
 
 	// Of the leader, in assignments.
 	FollowUp *FollowUp                  // the round that follows, nil if none does
@@ -129,6 +134,7 @@ const (
 
 	tagPreparation = 15
 	tagPostponed   = 16
+	tagConversion  = 17
 )
 
 // AppendBinary appends u to b, always in the same way for the same content. What is beyond the limits is refused with an error that
@@ -195,6 +201,9 @@ func (u *UserData) measure() (s userDataSizes, err error) {
 	}
 	if u.Heard != 0 {
 		s.framework += itemHead + 8
+	}
+	if u.Conversion != 0 {
+		s.framework += itemHead + 1
 	}
 	if size := addrSize(u.Nudge); size > 0 {
 		s.framework += itemHead + size
@@ -332,7 +341,12 @@ func (u *UserData) append(b []byte, s userDataSizes) []byte {
 		b = u.Peers.append(b)
 	}
 	list(tagFirstAdded, u.FirstAdded, s.firstAdded)
-	return appendBytes(append(b, s.preparation...), u.Assignor)
+	b = append(b, s.preparation...)
+	if u.Conversion != 0 {
+		item(tagConversion, 1)
+		b = append(b, byte(u.Conversion))
+	}
+	return appendBytes(b, u.Assignor)
 }
 
 // DecodeUserData reads user data. Assignor is part of data, nothing else is.
@@ -445,6 +459,8 @@ func (u *UserData) item(tag uint8, r *reader, p *pool) {
 		u.Preparation = r.preparation(p)
 	case tagPostponed:
 		u.Postponed = r.postponed(p)
+	case tagConversion:
+		u.Conversion = Conversion(r.int8("conversion"))
 	}
 }
 
