@@ -36,6 +36,9 @@ type Config struct {
 	// prepared. It needs HandOver. See [Output.Prepare].
 	Prepares bool
 
+	// Conversion is what a classic member tells its leader.
+	Conversion protocol.Conversion
+
 	// These are for the consumer protocol. ServerAssignor is "" for the broker's
 	// default. A member keeps processing revoked partitions for HoldAfter from when
 	// their next owners know of them, but for at most MaxHold in all; a third of

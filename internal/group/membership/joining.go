@@ -55,8 +55,14 @@ func (m *Machine) joined(r wire.JoinReply) {
 		return
 	}
 	m.memberID, m.nameless = r.MemberID, false
+	// The epochs of a converted group's member skip numbers.
+	skipped := m.seen != strategy.NoGeneration && r.Generation > m.seen+1
+	m.missed = m.missed || skipped && r.Leader != "" && !m.keepsThroughDowngrade()
+	drained := m.drainsByBroker()
 	m.round, m.protocol, m.leader = r.Generation, r.Protocol, r.Leader
-	m.missed = m.missed || m.seen != strategy.NoGeneration && r.Generation > m.seen+1
+	if m.drainsByBroker() && !drained {
+		m.want(Reason{Draining, "draining"})
+	}
 	m.seen, m.completing, m.joinedAt = r.Generation, true, m.now
 	m.heartbeatAt = m.now + m.cfg.Heartbeat
 	if r.Leader == r.MemberID && len(r.Members) > 0 {
@@ -77,6 +83,11 @@ func (m *Machine) joinedAfterRestart(r *wire.JoinReply) {
 		// The leader is the former self, named as Kafka names static members: what topics its plan was made for nobody knows any more,
 		// and nobody else may notice that they have changed.
 		m.want(Reason{LeaderRestarted, "the leader restarted"})
+	case r.Leader == "":
+		// If this member replaced the last one of the consumer protocol, the group
+		// is classic again, but keeps the broker's assignment. In a group that is
+		// still converted, another join disturbs nobody.
+		m.want(Reason{SaysOther, "the group may have become classic again"})
 	case m.draining:
 		m.want(Reason{Draining, "draining"})
 	}
@@ -93,6 +104,8 @@ func (m *Machine) trouble(code wire.Code, what string) {
 		m.lossCode = code
 		m.retry()
 		m.forget(Reason{UnknownMember, what + ": the group does not know the member"})
+	case code == wire.IllegalGeneration && m.keepsThroughDowngrade() && m.cfg.cooperative() && m.state != Leaving:
+		m.becomeRevoking(Reason{GroupRebalances, "the group became classic again"}, m.now)
 	case code == wire.IllegalGeneration:
 		m.lossCode = code
 		m.lose()
@@ -105,8 +118,9 @@ func (m *Machine) trouble(code wire.Code, what string) {
 	}
 }
 
-// commitTrouble deals with a code that concerns the whole commit. A member that takes part in a round is healthy whatever a commit
-// says of generations: it commits again when it has the new one.
+// commitTrouble deals with a code that concerns the whole commit. A member that
+// takes part in a round is healthy whatever a commit says of generations: it
+// commits again when it has the new one.
 func (m *Machine) commitTrouble(f *inFlightRequest, code wire.Code) {
 	switch {
 	case code == wire.IllegalGeneration:
@@ -114,7 +128,8 @@ func (m *Machine) commitTrouble(f *inFlightRequest, code wire.Code) {
 		case m.cfg.bug == "commit race is fatal":
 			m.trouble(code, "commit refused")
 		case f.generation != m.generation:
-		case m.state == Leaving && !m.completing && m.roundOver(f): // also while it waits in a join: the round before was interrupted
+		case m.state == Leaving && !m.completing && m.roundOver(f):
+			// Also while it waits in a join: the round before was interrupted.
 		case m.inRound():
 		default:
 			m.trouble(code, "commit refused")

@@ -51,7 +51,8 @@ func New(cfg Config) (*Machine, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	m := &Machine{quit: strategy.NoGeneration, seen: strategy.NoGeneration, userData: map[string][]byte{}}
+	const none = strategy.NoGeneration
+	m := &Machine{quit: none, round: none, seen: none, userData: map[string][]byte{}}
 	m.init(cfg, m)
 	for _, o := range cfg.Offers {
 		m.userData[o.Name] = o.UserData
@@ -59,7 +60,8 @@ func New(cfg Config) (*Machine, error) {
 	return m, nil
 }
 
-// Step tells the machine what happened at a time and returns what is to be done. Requests that have run out of time are noticed first.
+// Step tells the machine what happened at a time and returns what is to be
+// done. Requests that have run out of time are noticed first.
 func (m *Machine) Step(now Time, in Input) Output {
 	m.now, m.out = max(m.now, now), Output{}
 	if m.state != Ended {
@@ -69,7 +71,8 @@ func (m *Machine) Step(now Time, in Input) Output {
 		m.settle()
 		m.readAhead()
 		m.putOutPreparing()
-		m.out.Drained = m.draining && m.parting == nil && m.state == Stable && m.again == (Reason{}) && len(m.assigned) == 0 && len(m.announced) == 0
+		m.out.Drained = m.draining && m.parting == nil && m.state == Stable && m.again == (Reason{}) &&
+			len(m.assigned) == 0 && len(m.announced) == 0
 	}
 	m.out.Wake = m.wake()
 	return m.out
@@ -121,8 +124,9 @@ func (m *Machine) take(in Input) {
 	}
 }
 
-// settle does all that can be done now: callbacks, what the state wants to send, commits. A few turns suffice, as each transition
-// leads on to a request, a callback or a wait.
+// settle does all that can be done now: callbacks, what the state wants to
+// send, commits. A few turns suffice, as each transition leads on to a request,
+// a callback or a wait.
 func (m *Machine) settle() {
 	for range 20 {
 		before := m.state

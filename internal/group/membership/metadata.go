@@ -30,9 +30,15 @@ func (m *Machine) offers() ([]wire.Offer, error) {
 	if generation == strategy.NoGeneration && m.cfg.bug != "lost generation comes back" {
 		generation = m.quit
 	}
+	topics := m.topics
+	if m.drainsByBroker() {
+		topics = nil
+	}
 	out := make([]wire.Offer, len(m.cfg.Offers))
 	for i, o := range m.cfg.Offers {
-		s := protocol.Subscription{Version: protocol.Newest, Topics: m.topics, Owned: owned, Generation: generation, Rack: m.cfg.Rack}
+		s := protocol.Subscription{
+			Version: protocol.Newest, Topics: topics, Owned: owned, Generation: generation, Rack: m.cfg.Rack,
+		}
 		var err error
 		if o.Name != protocol.StickyName {
 			s.UserData, err = m.userDataOf(&o, releasing)
@@ -67,6 +73,7 @@ func (m *Machine) described() *protocol.UserData {
 func (m *Machine) userDataOf(o *Offer, releasing set) ([]byte, error) {
 	u := m.described()
 	u.Follows, u.Nudge, u.Assignor = m.cfg.handsOver(), m.cfg.Nudge, m.userData[o.Name]
+	u.Conversion = m.cfg.Conversion
 	if slices.Contains(m.uptime, o.Name) {
 		u.Started = m.cfg.Started
 	}

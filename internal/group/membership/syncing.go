@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -92,7 +93,9 @@ func (m *Machine) compareWithFormer(given set, userData []byte) {
 		m.want(Reason{Subscribed, "the former self subscribed to more"})
 	}
 	u, _, err := protocol.DecodeUserData(userData)
-	if err == nil && m.cfg.bug != "restart unnoticed" && m.again == (Reason{}) && u.Heard != 0 && u.Heard != protocol.Checksum(m.topics, m.cfg.Rack, m.described()) {
+	changed := u.Heard != 0 && u.Heard != protocol.Checksum(m.topics, m.cfg.Rack, m.described()) ||
+		u.Conversion != 0 && u.Conversion != cmp.Or(m.cfg.Conversion, protocol.ConversionUnstated)
+	if err == nil && m.cfg.bug != "restart unnoticed" && m.again == (Reason{}) && changed {
 		m.want(Reason{SaysOther, "the group knows the member as it was before it was restarted"})
 	}
 }

@@ -67,6 +67,7 @@ func (m *Machine) describable(labels map[string]string, capacity int32) bool {
 	}
 	for _, o := range m.cfg.Offers {
 		u := protocol.UserData{Labels: labels, Capacity: capacity, Assignor: m.userData[o.Name]}
+		u.Conversion = m.cfg.Conversion
 		if _, err := u.AppendBinary(nil); err != nil {
 			m.out.Refused = fmt.Errorf("membership: encoding the subscription for assignor %q: %w", o.Name, err)
 			return false
@@ -97,9 +98,10 @@ func (m *Machine) learn(topics []TopicCount) {
 	m.watch()
 }
 
-// watch asks for a round if topics are no longer as they were when the present assignment was made. Every member compares with what it
-// knew before it joined, the leader also with its plan; so a change is noticed whoever sees it first. A topic of the plan that only others
-// read may not be known yet.
+// watch asks for a round if topics are no longer as they were when the present
+// assignment was made. Every member compares with what it knew before it
+// joined, the leader also with its plan; so a change is noticed whoever sees it
+// first. A topic of the plan that only others read may not be known yet.
 func (m *Machine) watch() {
 	if m.cfg.bug == "growth unnoticed" {
 		return

@@ -1,0 +1,101 @@
+package membership
+
+import (
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/wire"
+)
+
+// completeRound responds to a join and its sync. A converted group has no leader.
+func (r *rig) completeRound(generation int32, leader string, data []byte) {
+	r.t.Helper()
+	r.reply(wire.JoinReply{MemberID: "me", Generation: generation, Protocol: "c", Leader: leader})
+	r.reply(wire.SyncReply{Assignment: data})
+}
+
+// convertedRig has t-0 and t-1 in epoch 5 of a converted group.
+func convertedRig(t *testing.T, cfg Config) *rig {
+	r := newRig(t, cfg)
+	r.stable()
+	r.beat()
+	r.reply(wire.HeartbeatReply{Code: wire.RebalanceInProgress})
+	r.completeRound(5, "", assignment(t, 0, 1))
+	return r
+}
+
+func TestSkippedEpochsLoseNothing(t *testing.T) {
+	for name, test := range map[string]struct {
+		code   wire.Code
+		leader string
+		wait   time.Duration // for the join response
+		want   Kind
+	}{
+		"converted":      {wire.RebalanceInProgress, "", 0, Revoke},
+		"downgraded":     {wire.IllegalGeneration, "other", 0, Revoke},
+		"missed a round": {wire.IllegalGeneration, "other", time.Minute, Lost},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := convertedRig(t, Config{})
+			r.beat()
+			r.reply(wire.HeartbeatReply{Code: test.code})
+			if owned := r.said().Owned; len(owned) != 1 || r.out.Callback != nil {
+				t.Fatalf("claims %v: %s", owned, DescribeOutput(&r.out))
+			}
+			r.now += test.wait
+			r.completeRound(9, test.leader, assignment(t, 0))
+			if c := r.out.Callback; c == nil || c.Kind != test.want || DescribePartitions(c.Partitions) != "t[1]" {
+				t.Error(DescribeOutput(&r.out))
+			}
+		})
+	}
+}
+
+func TestShutdownInConvertedGroup(t *testing.T) {
+	r := convertedRig(t, Config{HandOver: true})
+	r.step(Leave{})
+	r.completeRound(5, "", assignment(t, 0, 1))
+	if r.m.state != Leaving {
+		t.Errorf("waits for a hand-over: %s", r.m.Describe())
+	}
+}
+
+func TestDrainInConvertedGroup(t *testing.T) {
+	r := newRig(t, Config{})
+	r.stable()
+	r.step(Drain{})
+	r.completeRound(2, "", assignment(t, 0, 1))
+	if topics := r.said().Topics; len(topics) > 0 {
+		t.Errorf("subscribes to %v", topics)
+	}
+	r.completeRound(3, "", assignment(t, 0, 1))
+	if r.step(Capacity{To: 1}); len(r.said().Topics) != 1 {
+		t.Error("does not subscribe again")
+	}
+}
+
+func TestStaticRestartAndConversion(t *testing.T) {
+	for name, test := range map[string]struct {
+		leader     string
+		heard, own protocol.Conversion
+		rejoins    bool
+	}{
+		"unchanged":           {"other", protocol.ConversionAllowed, protocol.ConversionAllowed, false},
+		"still unstated":      {"other", protocol.ConversionUnstated, 0, false},
+		"an earlier leader":   {"other", 0, protocol.ConversionAllowed, false},
+		"upgraded":            {"other", protocol.ConversionUnstated, protocol.ConversionAllowed, true},
+		"refuses now":         {"other", protocol.ConversionAllowed, protocol.ConversionRefused, true},
+		"possibly downgraded": {"", 0, protocol.ConversionAllowed, true},
+	} {
+		r := newRig(t, Config{InstanceID: "i", Conversion: test.own})
+		r.reply(wire.FindCoordinatorReply{Node: 1})
+		u := protocol.UserData{Conversion: test.heard, Heard: protocol.Checksum([]string{"t"}, "", r.m.described())}
+		var a protocol.Assignment
+		a.UserData, _ = u.AppendBinary(nil)
+		data, _ := a.AppendBinary(nil)
+		if r.completeRound(1, test.leader, data); r.m.state == Joining != test.rejoins {
+			t.Errorf("%s: %s", name, r.m.Describe())
+		}
+	}
+}
