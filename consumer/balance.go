@@ -78,6 +78,7 @@ type saramaStrategy struct {
 	mu       sync.Mutex
 	received strategy.Received // what the member was given last
 	sent     map[string][]byte // what the assignor wants to send with the last plan, by member
+	refusing map[string]bool   // members of the last plan that refuse conversion
 }
 
 // What Sarama looks for in a strategy.
@@ -115,7 +116,10 @@ func (s *saramaStrategy) Plan(members map[string]sarama.ConsumerGroupMemberMetad
 		logEvent(cmp.Or(s.assignor.Logger, slog.Default()), e)
 	}
 	s.mu.Lock()
-	s.sent = answer.UserData
+	s.sent, s.refusing = answer.UserData, map[string]bool{}
+	for i, c := range join.Conversions {
+		s.refusing[join.Members[i].ID] = c == protocol.ConversionRefused
+	}
 	s.mu.Unlock()
 	plan := make(sarama.BalanceStrategyPlan, len(members))
 	for id := range members {
@@ -191,8 +195,11 @@ func (s *saramaStrategy) AssignmentData(member string, topics map[string][]int32
 		return data, nil
 	}
 	s.mu.Lock()
-	own := s.sent[member]
+	own, refuses := s.sent[member], s.refusing[member]
 	s.mu.Unlock()
+	if own == nil && refuses {
+		return (&protocol.UserData{Conversion: protocol.ConversionRefused}).AppendBinary(nil)
+	}
 	return s.envelope(own), nil
 }
 

@@ -34,6 +34,10 @@ type Config struct {
 	// ServerAssignor is Kafka's group.remote.assignor, such as "uniform" or
 	// "range". It needs [GroupProtocolConsumer]. "": the broker's default
 	ServerAssignor string
+	// Conversion says whether a member of the consumer protocol may join this
+	// classic member's group. The broker then assigns in place of Assignors.
+	// "": [ConversionAuto]
+	Conversion Conversion
 
 	// Assignors lists the assignors that this member offers, in order of
 	// preference. The group uses an assignor that all members offer. The member
@@ -270,6 +274,7 @@ func (c *Config) validate() error {
 	}
 	subscription, err := c.Pattern.subscription(c.Topics)
 	errs = append(errs, err)
+	errs = append(errs, c.checkConversion())
 	if !c.brokerAssigns() {
 		errs = append(errs, c.checkAssignors())
 	}

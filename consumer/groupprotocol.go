@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/group/protocol"
 )
 
 // A GroupProtocol is how members and their coordinator rebalance. Its values are
@@ -24,6 +26,32 @@ const (
 	GroupProtocolConsumer GroupProtocol = "consumer"
 )
 
+// A Conversion says whether the broker may convert a running classic group to
+// [GroupProtocolConsumer], which it tries when a member of that protocol joins.
+type Conversion string
+
+// Values of [Config.Conversion].
+const (
+	// ConversionAuto is ConversionAllow unless Assignors, Labels or Capacity is
+	// set. A member with those blocks conversion only if it is static, or in a
+	// group that uses Nudge or a Start other than the earliest record.
+	ConversionAuto Conversion = "auto"
+	// ConversionAllow lets the broker convert the group. The broker still refuses
+	// during a hand-over, and while an assignor sends data to members, as the
+	// eager "sticky" does.
+	ConversionAllow Conversion = "allow"
+	// ConversionRefuse keeps the group classic while this member is in it. The
+	// newcomer fails, with [ErrConversionRefused] if it is a [Consumer]. The
+	// group's leader must be a Consumer or a [BalanceStrategy] that has this
+	// option, whatever its own value. It does not undo a conversion.
+	ConversionRefuse Conversion = "refuse"
+)
+
+// conversions has what a member tells its leader.
+var conversions = map[Conversion]protocol.Conversion{
+	ConversionAuto: 0, ConversionAllow: protocol.ConversionAllowed, ConversionRefuse: protocol.ConversionRefused,
+}
+
 var (
 	// ErrBrokerAssigns is returned for a setting or a call that cannot work with
 	// [GroupProtocolConsumer].
@@ -36,10 +64,24 @@ var (
 	// ErrConversionRefused ends Run when a classic group cannot be converted to
 	// [GroupProtocolConsumer].
 	ErrConversionRefused = errors.New("consumer: the group cannot be converted to the consumer group protocol; " +
-		"its classic members or the brokers' group.consumer.migration.policy forbid it")
+		"its classic members (see Config.Conversion) or the brokers' group.consumer.migration.policy forbid it")
 )
 
 func (c *Config) brokerAssigns() bool { return c.GroupProtocol == GroupProtocolConsumer }
+
+// checkConversion runs before Assignors gets its default.
+func (c *Config) checkConversion() error {
+	c.Conversion = cmp.Or(c.Conversion, ConversionAuto)
+	switch _, ok := conversions[c.Conversion]; {
+	case !ok:
+		return fmt.Errorf("consumer: invalid Conversion %q; use \"auto\", \"allow\" or \"refuse\"", c.Conversion)
+	case c.Conversion == ConversionRefuse && c.brokerAssigns():
+		return errors.New("consumer: Conversion \"refuse\" needs GroupProtocol \"classic\"")
+	case c.Conversion == ConversionAuto && c.Assignors == nil && len(c.Labels) == 0 && c.Capacity <= 1:
+		c.Conversion = ConversionAllow
+	}
+	return nil
+}
 
 // checkProtocol refuses the settings that the group protocol would ignore. It
 // runs before defaults are filled in.

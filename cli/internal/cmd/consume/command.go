@@ -49,6 +49,7 @@ type options struct {
 	prepareTimeout       time.Duration
 
 	protocol, serverAssignor string
+	conversion               string
 	handOverAfter            time.Duration
 }
 
@@ -137,6 +138,9 @@ version stays in use.`,
 		"the group `PROTOCOL`: classic, or consumer (KIP-848), in which the broker assigns the partitions")
 	f.StringVar(&o.serverAssignor, "server-assignor", "",
 		"with --group-protocol consumer: the `NAME` of the broker's assignor, such as uniform or range")
+	f.StringVar(&o.conversion, "conversion", string(consumer.ConversionAuto),
+		"whether members of the consumer protocol may take over a classic group: `MODE` is allow, refuse, "+
+			"or auto, which is allow without --strategy, --label and --capacity")
 	f.VarP(&o.chosen, "partition", "p", "read `TOPIC:PARTITIONS` without a group, such as orders:3 or orders:0-3,7; "+
 		"TOPIC alone reads all partitions; may be repeated")
 	f.StringVar(&o.from, "from", "earliest", "where to `START` if no offset is committed: earliest, latest, an "+

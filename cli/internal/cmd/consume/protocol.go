@@ -8,6 +8,9 @@ import (
 // checkProtocol refuses the flags that the group protocol would ignore, and drops
 // the default strategy if the broker assigns.
 func (o *options) checkProtocol(changed func(string) bool) error {
+	if err := o.checkConversion(changed); err != nil {
+		return err
+	}
 	switch consumer.GroupProtocol(o.protocol) {
 	case consumer.GroupProtocolClassic:
 		if changed("server-assignor") {
@@ -22,6 +25,25 @@ func (o *options) checkProtocol(changed func(string) bool) error {
 		o.strategies = nil
 	default:
 		return cmdutil.Usage("--group-protocol %s: must be classic or consumer", o.protocol)
+	}
+	return nil
+}
+
+// checkConversion resolves auto, as the consumer would take the default strategy
+// for the user's own.
+func (o *options) checkConversion(changed func(string) bool) error {
+	switch consumer.Conversion(o.conversion) {
+	case consumer.ConversionAllow:
+	case consumer.ConversionAuto:
+		if !changed("strategy") && !changed("label") && !changed("capacity") {
+			o.conversion = string(consumer.ConversionAllow)
+		}
+	case consumer.ConversionRefuse:
+		if consumer.GroupProtocol(o.protocol) == consumer.GroupProtocolConsumer {
+			return cmdutil.Usage("--conversion refuse requires --group-protocol classic")
+		}
+	default:
+		return cmdutil.Usage("--conversion %s: must be auto, allow or refuse", o.conversion)
 	}
 	return nil
 }

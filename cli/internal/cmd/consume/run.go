@@ -85,6 +85,7 @@ func (s *session) config(client *connect.Client) (*consumer.Config, error) {
 		Brokers: client.Addrs(), Group: o.group, Topics: o.topics, Pattern: consumer.Pattern{Match: o.patterns, Exclude: o.exclude},
 		Callbacks: s.callbacks(), PrepareTimeout: o.prepareTimeout, Sarama: &conf,
 		GroupProtocol: consumer.GroupProtocol(o.protocol), ServerAssignor: o.serverAssignor,
+		Conversion:     consumer.Conversion(o.conversion),
 		HandOver:       consumer.HandOver{After: o.handOverAfter},
 		SessionTimeout: o.session, HeartbeatInterval: o.heartbeat, Start: from, CloseTimeout: leaving,
 		// What a handler fails with has ended the run already: until it stops, the record is kept back.

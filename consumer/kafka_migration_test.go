@@ -1,0 +1,224 @@
+//go:build kafka
+
+package consumer_test
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
+)
+
+func TestKafkaMigration(t *testing.T) {
+	c := startKafka(t, kafkatest.Config{Properties: map[string]string{
+		"group.consumer.heartbeat.interval.ms": "200", "group.consumer.min.heartbeat.interval.ms": "200",
+	}})
+	for name, run := range map[string]func(*migration){
+		"dynamic": func(g *migration) { g.rollsBothWays(false, false) },
+		"surge":   func(g *migration) { g.rollsBothWays(false, true) },
+		"static":  func(g *migration) { g.rollsBothWays(true, false) },
+		"refused": (*migration).refuses,
+		"lagging": (*migration).lagsAtDowngrade,
+		"restart": (*migration).restarts,
+		"drain":   (*migration).drains,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			g := &migration{realCluster: c, t: t, name: name}
+			c.Create(t, name, migrationPartitions)
+			w := c.write(t, name, migrationPartitions, 50*time.Millisecond)
+			run(g)
+			w.stop()
+			g.checkRecords()
+		})
+	}
+}
+
+const migrationPartitions = 6
+
+// A migration is a group and its topic, which have the same name.
+type migration struct {
+	*realCluster
+	t    *testing.T
+	name string
+	all  []*member
+}
+
+func (g *migration) start(protocol consumer.GroupProtocol, change func(*consumer.Config)) *member {
+	cfg := named(g.realCluster, fmt.Sprintf("%s-%d", protocol, len(g.all)), g.name, g.name)
+	cfg.GroupProtocol = protocol
+	// Any start but the earliest has the leader send baselines.
+	cfg.Start = callbacks.Start{From: callbacks.FromTimestamp, Time: time.Unix(1, 0)}
+	if change != nil {
+		change(&cfg)
+	}
+	m := start(g.t, cfg.Sarama.ClientID, cfg, nil)
+	g.all = append(g.all, m)
+	return m
+}
+
+// settle waits until the members share the partitions evenly, and each has
+// processed more records.
+func (g *migration) settle(members ...*member) {
+	g.t.Helper()
+	eventually(g.t, "an even assignment", func() (string, bool) {
+		var all []string
+		even := true
+		for _, m := range members {
+			owned := m.has()
+			all, even = append(all, owned...), even && len(owned) >= migrationPartitions/len(members)
+		}
+		distinct := slices.Compact(slices.Sorted(slices.Values(all)))
+		return fmt.Sprint(all), even && len(all) == migrationPartitions && len(distinct) == len(all)
+	})
+	for _, m := range members {
+		m.waitRecords(len(m.handled()) + 1)
+	}
+}
+
+// awaitAssigner waits until a classic member's last assignment is the broker's,
+// or a leader's.
+func (g *migration) awaitAssigner(m *member, broker bool) {
+	g.t.Helper()
+	eventually(g.t, fmt.Sprint("ByBroker = ", broker), func() (string, bool) {
+		rounds := m.rounds()
+		return fmt.Sprintf("%+v", rounds), len(rounds) > 0 && rounds[len(rounds)-1].ByBroker == broker
+	})
+}
+
+func (g *migration) checkRecords() {
+	g.waitCommitted(g.t, g.name, g.name, migrationPartitions)
+	read := newTally()
+	for _, m := range g.all {
+		if calls := m.noted(); strings.Contains(strings.Join(calls, " "), "lost") {
+			g.t.Errorf("%s: %q", m.name, calls)
+		}
+		read.add(m.name, m.handled()...)
+	}
+	read.once(g.t, g.name, g.ends(g.t, g.name, migrationPartitions))
+}
+
+// rollsBothWays replaces every member twice. With surge, a successor starts
+// before its predecessor stops.
+func (g *migration) rollsBothWays(static, surge bool) {
+	begin := func(i int, protocol consumer.GroupProtocol) *member {
+		return g.start(protocol, func(cfg *consumer.Config) {
+			if static {
+				cfg.InstanceID = fmt.Sprint("i", i)
+			}
+		})
+	}
+	running := make([]*member, 3)
+	for i := range running {
+		running[i] = begin(i, consumer.GroupProtocolClassic)
+	}
+	g.settle(running...)
+	g.waitShared(g.t, g.name, len(running), migrationPartitions) // Sarama can read the assignments
+	for _, protocol := range []consumer.GroupProtocol{consumer.GroupProtocolConsumer, consumer.GroupProtocolClassic} {
+		for i, old := range running {
+			if surge {
+				running[i] = begin(i, protocol)
+				g.settle(append(slices.Clone(running), old)...)
+			}
+			if old.closes(); !surge {
+				running[i] = begin(i, protocol)
+			}
+			g.settle(running...)
+		}
+	}
+	for _, m := range running {
+		g.awaitAssigner(m, false)
+	}
+}
+
+// refuses has one follower refuse, under a leader that allows conversion.
+func (g *migration) refuses() {
+	leader := g.start(consumer.GroupProtocolClassic, nil)
+	g.settle(leader)
+	follower := g.start(consumer.GroupProtocolClassic, func(cfg *consumer.Config) {
+		cfg.Conversion, cfg.Start = consumer.ConversionRefuse, callbacks.Start{}
+	})
+	g.settle(leader, follower)
+	if err := g.start(consumer.GroupProtocolConsumer, nil).ended(); !errors.Is(err, consumer.ErrConversionRefused) {
+		g.t.Errorf("the newcomer ended with %v", err)
+	}
+	g.settle(leader, follower)
+	if slices.ContainsFunc(leader.rounds(), func(e consumer.RebalanceEnded) bool { return e.ByBroker }) {
+		g.t.Error("the group was converted")
+	}
+	follower.closes()
+	g.settle(leader, g.start(consumer.GroupProtocolConsumer, nil))
+}
+
+// lagsAtDowngrade has the group downgraded before its classic member has heard of
+// the last epoch.
+func (g *migration) lagsAtDowngrade() {
+	classic := g.start(consumer.GroupProtocolClassic, func(cfg *consumer.Config) {
+		cfg.HeartbeatInterval = 2 * time.Second
+	})
+	g.settle(classic)
+	abrupt := func(cfg *consumer.Config) { cfg.HandOver.Off = true }
+	a, b := g.start(consumer.GroupProtocolConsumer, abrupt), g.start(consumer.GroupProtocolConsumer, abrupt)
+	g.settle(classic, a, b)
+	a.closes()
+	b.closes()
+	g.settle(classic)
+	g.awaitAssigner(classic, false)
+}
+
+// restarts restarts a static follower, which causes a rebalance only if the member
+// has changed.
+func (g *migration) restarts() {
+	leader := g.start(consumer.GroupProtocolClassic, nil)
+	g.settle(leader)
+	var before int32
+	for _, next := range []struct {
+		tier       string
+		conversion consumer.Conversion
+		rebalances bool
+	}{
+		{"gold", consumer.ConversionAllow, true},
+		{"gold", consumer.ConversionAllow, false},
+		{"iron", consumer.ConversionAllow, true},
+		{"iron", consumer.ConversionRefuse, true},
+		{"iron", consumer.ConversionRefuse, false},
+	} {
+		m := g.start(consumer.GroupProtocolClassic, func(cfg *consumer.Config) {
+			cfg.InstanceID, cfg.Conversion, cfg.Labels = "i", next.conversion, map[string]string{"tier": next.tier}
+		})
+		if next.rebalances {
+			m.sees("a rebalance", func(e consumer.Event) bool {
+				r, ok := e.(consumer.RebalanceEnded)
+				return ok && r.Generation > before
+			})
+		}
+		g.settle(leader, m)
+		m.closes()
+		rounds := m.rounds()
+		after := rounds[len(rounds)-1].Generation
+		if !next.rebalances && (after != before || len(rounds) > 1) {
+			g.t.Errorf("%+v: generation %d, then %+v", next, before, rounds)
+		}
+		before = after
+	}
+	// A running member has to read the static member's partitions to their ends.
+	g.start(consumer.GroupProtocolClassic, func(cfg *consumer.Config) { cfg.InstanceID = "i" })
+}
+
+// drains drains a classic member of a converted group.
+func (g *migration) drains() {
+	classic := g.start(consumer.GroupProtocolClassic, nil)
+	g.settle(classic)
+	other := g.start(consumer.GroupProtocolConsumer, nil)
+	g.settle(classic, other)
+	if err := classic.SetCapacity(0); err != nil {
+		g.t.Fatal(err)
+	}
+	g.settle(other)
+}
