@@ -118,6 +118,9 @@ func (r *rebalanceReporter) record(e *RebalanceEnded, plan *leader.Plan) {
 		JoinedMS: trace.Milliseconds(e.Joined), TookMS: trace.Milliseconds(e.Took),
 		Assigned: e.Assigned, Added: e.Added, Removed: e.Removed, Callbacks: calls,
 	}
+	if e.ByBroker {
+		line.Protocol = trace.ProtocolConsumer
+	}
 	m.events.add(func() {
 		if plan != nil {
 			line.SetPlan(plan.Group, &plan.Assignment, plan.Took)

@@ -44,6 +44,9 @@ func ReadTrace(file string, in io.Reader, group string) ([]*Snapshot, []*Note, e
 			}
 		}
 		note := Note{Generation: r.Generation, Protocol: Classic, Time: r.Time, Reason: r.Reason, Assignor: r.Assignor, Leader: r.LeaderID, Count: -1, Held: true}
+		if r.Protocol == trace.ProtocolConsumer {
+			note.Protocol = Consumer
+		}
 		switch n := latest[r.Generation]; {
 		case n == nil || r.Time.Sub(n.Time).Abs() > time.Hour: // the latter is of a group that began anew
 			notes, latest[r.Generation] = append(notes, &note), &note

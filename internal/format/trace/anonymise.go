@@ -35,6 +35,7 @@ var public = map[string][]string{
 
 	// Other programs write traces too, and readers take any text in these fields.
 	"source":   {SourceRecords, SourceLog},
+	"protocol": {ProtocolConsumer},
 	"mode":     {"eager", "cooperative"},
 	"callback": {"assign", "revoke", "lost"},
 	"cause":    {string(strategy.CausePanic), string(strategy.CauseError), string(strategy.CauseDeadline), string(strategy.CauseInvalid)},
@@ -81,7 +82,7 @@ func (p pseudonyms) line(r *Rebalance) *Rebalance {
 	c := &Rebalance{
 		Source: p.of("source", r.Source), Time: r.Time.UTC(), Group: p.of("group", r.Group), Generation: r.Generation, Assignor: p.assignor(r.Assignor),
 		Mode: p.of("mode", r.Mode), Member: p.of("member", r.Member), Instance: p.of("instance", r.Instance), Leader: r.Leader, LeaderID: p.of("member", r.LeaderID),
-		JoinedMS: r.JoinedMS, TookMS: r.TookMS, AssignMS: r.AssignMS,
+		JoinedMS: r.JoinedMS, TookMS: r.TookMS, AssignMS: r.AssignMS, Protocol: p.of("protocol", r.Protocol),
 		Assigned: p.partitions(r.Assigned), Added: p.partitions(r.Added), Removed: p.partitions(r.Removed),
 	}
 	for _, call := range r.Callbacks {

@@ -54,6 +54,8 @@ func (d *decoder) field(r *Rebalance, key string) (read func() error, known bool
 		return set(&r.Generation, d.whole), true
 	case "assignor":
 		return set(&r.Assignor, d.text), true
+	case "protocol":
+		return set(&r.Protocol, d.text), true
 	case "mode":
 		return set(&r.Mode, d.text), true
 	case "reason":

@@ -29,6 +29,10 @@ const (
 	SourceLog     = "log"     // of a broker
 )
 
+// ProtocolConsumer marks the lines of a group whose broker assigns (KIP-848). Such
+// a group has no leader, and a member may write several lines for one epoch.
+const ProtocolConsumer = "consumer"
+
 // kind is of lines about rebalances.
 const kind = "rebalance"
 
@@ -41,10 +45,11 @@ type Rebalance struct {
 	Time       time.Time `json:"time"` // of its beginning
 	Group      string    `json:"group"`
 	Generation int32     `json:"generation"`
-	Assignor   string    `json:"assignor"`       // the name on the wire
-	Mode       string    `json:"mode,omitempty"` // eager or cooperative, "" if it is not known
-	Reason     string    `json:"reason"`         // as far as the member knew
-	Member     string    `json:"member"`         // who wrote the line, "" if no member did
+	Assignor   string    `json:"assignor"`           // the name on the wire
+	Mode       string    `json:"mode,omitempty"`     // eager or cooperative, "" if it is not known
+	Protocol   string    `json:"protocol,omitempty"` // [ProtocolConsumer], or "" for classic or unknown
+	Reason     string    `json:"reason"`             // as far as the member knew
+	Member     string    `json:"member"`             // who wrote the line, "" if no member did
 	Instance   string    `json:"instance,omitempty"`
 	Leader     bool      `json:"leader"`              // the member's assignor decided
 	LeaderID   string    `json:"leader_id,omitempty"` // whose did, "" if it is not known

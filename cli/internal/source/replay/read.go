@@ -68,10 +68,15 @@ type GroupError struct {
 	File   string
 	Wanted string   // "" is the only one
 	Groups []string // that are in it, sorted
+
+	ByBroker bool // the wanted group has lines of the consumer protocol, and none of a leader
 }
 
 func (e *GroupError) Error() string {
 	switch {
+	case e.ByBroker:
+		return e.File + ": the group uses the consumer protocol, so no member's trace has the whole group; " +
+			"write a trace from the cluster with 'assignctl history --save'"
 	case len(e.Groups) == 0:
 		return e.File + ": the trace has no line from a group leader; enable tracing on the leader too"
 	case e.Wanted == "":
@@ -116,7 +121,7 @@ func Read(file string, in io.Reader, group string) (*Past, error) {
 // leaders reads the lines that have the group.
 func leaders(file string, in io.Reader, group string) (lines *Generations, cut, err error) {
 	groups := map[string]bool{}
-	wanted := group
+	wanted, byBroker := group, false
 	lines = &Generations{}
 	for r, err := range trace.Read(file, in) {
 		if errors.Is(err, trace.ErrCut) {
@@ -127,6 +132,7 @@ func leaders(file string, in io.Reader, group string) (lines *Generations, cut, 
 			return nil, nil, err
 		}
 		if r.Asked == nil {
+			byBroker = byBroker || r.Protocol == trace.ProtocolConsumer && (group == "" || r.Group == group)
 			continue
 		}
 		groups[r.Group] = true
@@ -142,7 +148,10 @@ func leaders(file string, in io.Reader, group string) (lines *Generations, cut, 
 	}
 	lines.begin()
 	if len(lines.list) == 0 || group == "" && len(groups) > 1 {
-		return nil, nil, &GroupError{File: file, Wanted: group, Groups: slices.Sorted(maps.Keys(groups))}
+		return nil, nil, &GroupError{
+			File: file, Wanted: group, Groups: slices.Sorted(maps.Keys(groups)),
+			ByBroker: byBroker && len(lines.list) == 0,
+		}
 	}
 	return lines, cut, nil
 }
