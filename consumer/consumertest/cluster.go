@@ -31,6 +31,11 @@ type Config struct {
 	// group need an assignor in common. The default comes from the first
 	// configuration passed to [Cluster.Prepare].
 	Assignors []strategy.Assignor
+	// GroupProtocol and ServerAssignor are used by those members too, and have
+	// the same default. The cluster cannot convert a group, so all members need
+	// the same protocol. Set it here if Join comes before Prepare.
+	GroupProtocol  consumer.GroupProtocol
+	ServerAssignor string
 
 	// Patience is the timeout for each method that waits. The default is 10 s.
 	// A wait also ends at the test's deadline.
@@ -47,6 +52,9 @@ type Config struct {
 // [Cluster.Prepare], they also wait for its callbacks to return, and for moves
 // that its OnPrepare postpones. Use Prepare for all of the application's
 // members or for none.
+//
+// All methods work with [consumer.GroupProtocolConsumer] too, where the group's
+// epoch takes the place of the generation.
 type Cluster struct {
 	cfg    Config
 	inside *embedded.Cluster
@@ -57,6 +65,7 @@ type Cluster struct {
 	mu       sync.Mutex
 	group    string
 	prepared bool // the application's configuration
+	mixed    bool // members were configured with both group protocols
 	diary    *diary
 	members  []*Member
 }
@@ -74,6 +83,7 @@ func NewCluster(t testing.TB, cfg Config) *Cluster {
 	}
 	c := &Cluster{cfg: cfg, inside: inside, over: make(chan struct{}), group: cfg.Group, diary: &diary{}}
 	t.Cleanup(c.close)
+	inside.Fake().ControlKey(int16(ConsumerGroupHeartbeat), c.noteProtocol)
 	if c.client, err = sarama.NewClient(c.Addrs(), inside.Config("consumertest")); err != nil {
 		t.Fatalf("connecting to the cluster: %v", err)
 	}
@@ -114,6 +124,12 @@ func (c *Cluster) Prepare(cfg consumer.Config) consumer.Config {
 	if c.cfg.Assignors == nil {
 		c.cfg.Assignors = cfg.Assignors
 	}
+	if cfg.Group == c.group {
+		protocol := cmp.Or(cfg.GroupProtocol, consumer.GroupProtocolClassic)
+		c.cfg.GroupProtocol = cmp.Or(c.cfg.GroupProtocol, protocol)
+		c.cfg.ServerAssignor = cmp.Or(c.cfg.ServerAssignor, cfg.ServerAssignor)
+		c.mixed = c.mixed || protocol != c.cfg.GroupProtocol
+	}
 	if cfg.Sarama != nil {
 		plain := *cfg.Sarama
 		plain.Net.TLS.Enable, plain.Net.SASL.Enable = false, false
@@ -129,7 +145,9 @@ func (c *Cluster) tuned(cfg consumer.Config, d *diary) consumer.Config {
 	cfg.CommitInterval = cmp.Or(cfg.CommitInterval, 50*time.Millisecond)
 	cfg.TopicInterval = cmp.Or(cfg.TopicInterval, 100*time.Millisecond)
 	cfg.HandOver.After = cmp.Or(cfg.HandOver.After, 50*time.Millisecond)
-	cfg.HandOver.Grace = cmp.Or(cfg.HandOver.Grace, 20*time.Millisecond)
+	if cfg.GroupProtocol != consumer.GroupProtocolConsumer {
+		cfg.HandOver.Grace = cmp.Or(cfg.HandOver.Grace, 20*time.Millisecond)
+	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -144,6 +162,10 @@ func (c *Cluster) theGroup(t testing.TB) string {
 	defer c.mu.Unlock()
 	if c.group == "" {
 		t.Fatal("no group under test; set Config.Group or pass the application's configuration to Prepare")
+	}
+	if c.mixed {
+		t.Fatalf("the group uses the %s protocol, but Prepare got a configuration with the other one; the cluster "+
+			"cannot convert a group, so set Config.GroupProtocol and use it for all members", c.cfg.GroupProtocol)
 	}
 	return c.group
 }

@@ -60,8 +60,12 @@ func (a *application) lostCoordinator() int {
 }
 
 // billing is the application's configuration.
-func billing() consumer.Config {
-	return consumer.Config{Group: "billing", Topics: []string{"orders"}}
+func billing(t *testing.T) consumer.Config {
+	return consumer.Config{Group: "billing", Topics: []string{"orders"}, GroupProtocol: protocol(t)}
+}
+
+func protocol(t *testing.T) consumer.GroupProtocol {
+	return consumer.GroupProtocol(embeddedtest.Protocol(t))
 }
 
 // run runs an application until the test ends.
@@ -119,7 +123,7 @@ func want(t *testing.T, what string, got []string, want ...string) {
 func TestJoinAndLeave(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 1)
-	app := run(t, c.Prepare(billing()))
+	app := run(t, c.Prepare(billing(t)))
 	c.Settle(t, 1)
 	want(t, "alone", app.noted(0), "assign 0 1 2 3")
 	m := c.Join(t)
@@ -150,9 +154,10 @@ func TestJoinFirst(t *testing.T) {
 	t.Parallel()
 	c := consumertest.NewCluster(t, consumertest.Config{
 		Topics: map[string]int32{"orders": 4}, Group: "billing", Patience: embeddedtest.Patience,
+		GroupProtocol: protocol(t),
 	})
 	a, b := c.Join(t), c.Join(t)
-	app := run(t, c.Prepare(billing()))
+	app := run(t, c.Prepare(billing(t)))
 	c.Settle(t, 3)
 	if len(app.noted(0)) != 1 || count(a.Owned())+count(b.Owned())+count(app.Owned()) != 4 {
 		t.Errorf("callbacks %q; %v, %v and %v", app.noted(0), a.Owned(), b.Owned(), app.Owned())
@@ -162,7 +167,7 @@ func TestJoinFirst(t *testing.T) {
 func TestProduce(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 1)
-	app := run(t, c.Prepare(billing()))
+	app := run(t, c.Prepare(billing(t)))
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	c.Produce(t,
 		consumertest.Record{Topic: "orders", Partition: 3, Key: "a", Value: "1"},
@@ -183,7 +188,7 @@ func TestRebalance(t *testing.T) {
 	for name, a := range map[string]strategy.Assignor{"eager": roundrobin.Assignor{}, "cooperative": strategy.Cooperative(sticky.Assignor{})} {
 		t.Run(name, func(t *testing.T) {
 			c := cluster(t, 1)
-			cfg := billing()
+			cfg := billing(t)
 			cfg.Assignors = []strategy.Assignor{a}
 			app := run(t, c.Prepare(cfg))
 			c.Rebalance(t)
@@ -199,7 +204,7 @@ func TestRebalance(t *testing.T) {
 		c := consumertest.NewCluster(t, consumertest.Config{
 			Topics: map[string]int32{"orders": 4}, Group: "billing", Patience: embeddedtest.Patience,
 		})
-		cfg := billing()
+		cfg := billing(t)
 		cfg.Brokers, cfg.HeartbeatInterval, cfg.Logger = c.Addrs(), 50*time.Millisecond, slog.New(slog.DiscardHandler)
 		run(t, cfg)
 		c.Settle(t, 1)
@@ -212,7 +217,7 @@ func TestExpire(t *testing.T) {
 	for _, members := range []int{0, 1} {
 		t.Run(fmt.Sprint("others: ", members), func(t *testing.T) {
 			c := cluster(t, 1)
-			app := run(t, c.Prepare(billing()))
+			app := run(t, c.Prepare(billing(t)))
 			c.Settle(t, 1)
 			for range members {
 				c.Join(t)
@@ -228,7 +233,7 @@ func TestExpire(t *testing.T) {
 	}
 	t.Run("static", func(t *testing.T) {
 		c := cluster(t, 1)
-		cfg := billing()
+		cfg := billing(t)
 		cfg.InstanceID, cfg.LeaveOnClose = "b1", consumer.LeaveAlways
 		app := run(t, c.Prepare(cfg))
 		c.Expire(t)
@@ -242,7 +247,7 @@ func TestKillCoordinator(t *testing.T) {
 	for _, brokers := range []int{1, 3} {
 		t.Run(fmt.Sprint(brokers, " brokers"), func(t *testing.T) {
 			c := cluster(t, brokers)
-			app := run(t, c.Prepare(billing()))
+			app := run(t, c.Prepare(billing(t)))
 			c.Settle(t, 1)
 			m := c.Join(t)
 			before, node := len(app.noted(0)), coordinator(t, c)
@@ -294,7 +299,7 @@ func coordinator(t *testing.T, c *consumertest.Cluster) int32 {
 func TestSlow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 1)
-	app := run(t, c.Prepare(billing()))
+	app := run(t, c.Prepare(billing(t)))
 	c.Settle(t, 1)
 	end := c.Slow(t, time.Hour, consumertest.OffsetCommit, consumertest.OffsetFetch)
 	c.Produce(t, consumertest.Record{Topic: "orders"})
@@ -311,14 +316,17 @@ func TestSlow(t *testing.T) {
 		t.Error(err)
 	}
 	c.Wait(t, "it is committed", func() bool { return c.Committed(t, "billing")[partition{Topic: "orders"}].Offset == 1 })
-	c.Slow(t, time.Millisecond, consumertest.JoinGroup, consumertest.SyncGroup, consumertest.Heartbeat, consumertest.Fetch)
+	c.Slow(t, time.Millisecond, consumertest.JoinGroup, consumertest.Heartbeat, consumertest.Fetch)
+	if protocol(t) == "" {
+		c.Slow(t, time.Millisecond, consumertest.SyncGroup)
+	}
 	c.Join(t)
 }
 
 func TestGrow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 1)
-	app := run(t, c.Prepare(billing()))
+	app := run(t, c.Prepare(billing(t)))
 	c.Settle(t, 1)
 	m := c.Join(t)
 	c.Grow(t, "orders", 6)
@@ -339,7 +347,7 @@ func TestPrepare(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 1)
 	var own syncBuffer
-	cfg := billing()
+	cfg := billing(t)
 	cfg.Brokers, cfg.HeartbeatInterval, cfg.Trace = []string{"kafka.example.com:9093"}, 70*time.Millisecond, &own
 	cfg.Sarama = sarama.NewConfig()
 	cfg.Sarama.Net.TLS.Enable, cfg.Sarama.Net.SASL.Enable = true, true
@@ -359,7 +367,7 @@ func TestPrepare(t *testing.T) {
 func TestLeftToNobody(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 1)
-	cfg := billing()
+	cfg := billing(t)
 	cfg.Assignors = []strategy.Assignor{strategy.Cooperative(evenOnly{})}
 	app := run(t, c.Prepare(cfg))
 	c.Settle(t, 1)

@@ -58,7 +58,10 @@ func notAmong(g *kfake.GroupInfo, members map[string]bool, what string) (missing
 }
 
 // groupRequests are those that a group's coordinator answers to members.
-var groupRequests = []kmsg.Key{kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.LeaveGroup, kmsg.OffsetCommit, kmsg.OffsetFetch}
+var groupRequests = []kmsg.Key{
+	kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.LeaveGroup, kmsg.OffsetCommit, kmsg.OffsetFetch,
+	kmsg.ConsumerGroupHeartbeat,
+}
 
 // An outage is a coordinator that is away.
 type outage struct {
@@ -114,6 +117,8 @@ func whose(r kmsg.Request) (group, member string) {
 	case *kmsg.SyncGroupRequest:
 		return r.Group, r.MemberID
 	case *kmsg.HeartbeatRequest:
+		return r.Group, r.MemberID
+	case *kmsg.ConsumerGroupHeartbeatRequest:
 		return r.Group, r.MemberID
 	case *kmsg.LeaveGroupRequest:
 		return r.Group, ""

@@ -15,11 +15,17 @@ import (
 
 // Rebalance triggers a rebalance without a membership change and waits for it
 // to finish. In a cooperative group, no partition moves and no callback runs.
-// In an eager group, all partitions are revoked and assigned again.
+// In an eager group, all partitions are revoked and assigned again. Under the
+// consumer protocol the group gets a new epoch, and no partition moves.
 func (c *Cluster) Rebalance(t testing.TB) {
 	t.Helper()
 	const what = "a rebalance"
 	before := c.settle(t, what, someone)
+	if c.brokerAssigns() {
+		c.raiseEpoch(t, before.Group)
+		c.settle(t, what, someone)
+		return
+	}
 	leader := c.leader(before)
 	// A heartbeat's answer sends the leader back to joining, which begins a round; where it is not known who leads, everybody's does.
 	asked := c.inside.Fake().Fault(kfake.Fault{
@@ -72,11 +78,17 @@ func (c *Cluster) Expire(t testing.TB) {
 	})
 	expired := c.ofApplication(before)
 	mark := c.diary.len()
-	c.remove(t, before.Group, expired)
+	keepIDs := c.brokerAssigns() // members rejoin under the ids that they had
+	if keepIDs {
+		c.evict(t, before.Group, expired)
+	} else {
+		c.remove(t, before.Group, expired)
+	}
 	c.settle(t, what, func(g *kfake.GroupInfo) string {
 		now := c.ofApplication(g)
 		for _, m := range expired {
-			if slices.ContainsFunc(now, func(o kfake.GroupMember) bool { return o.MemberID == m.MemberID }) {
+			same := func(o kfake.GroupMember) bool { return o.MemberID == m.MemberID }
+			if !keepIDs && slices.ContainsFunc(now, same) {
 				return fmt.Sprintf("%s is still in the group", m.MemberID)
 			}
 		}

@@ -1,6 +1,7 @@
 package consumertest
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -37,7 +38,12 @@ func (c *Cluster) Join(t testing.TB) *Member {
 	m := &Member{cluster: c, diary: &diary{}, result: make(chan error, 1)}
 	cfg := consumer.Config{Group: c.theGroup(t), Topics: c.topics(t), CloseTimeout: c.cfg.Patience}
 	c.mu.Lock()
-	cfg.Assignors = c.cfg.Assignors
+	c.cfg.GroupProtocol = cmp.Or(c.cfg.GroupProtocol, consumer.GroupProtocolClassic)
+	if cfg.GroupProtocol = c.cfg.GroupProtocol; cfg.GroupProtocol == consumer.GroupProtocolConsumer {
+		cfg.ServerAssignor = c.cfg.ServerAssignor
+	} else {
+		cfg.Assignors = c.cfg.Assignors
+	}
 	c.mu.Unlock()
 	var err error
 	if m.consumer, err = consumer.New(c.tuned(cfg, m.diary)); err != nil {

@@ -102,7 +102,7 @@ func TestSaysWhatIsMissing(t *testing.T) {
 func TestMemberThatCannotJoin(t *testing.T) {
 	t.Parallel()
 	c := consumertest.NewCluster(t, consumertest.Config{Topics: map[string]int32{"orders": 4}, Assignors: []strategy.Assignor{rangeassign.Assignor{}}})
-	run(t, c.Prepare(billing()))
+	run(t, c.Prepare(billing(t)))
 	c.Settle(t, 1)
 	got := failing(t, func(t testing.TB) { c.Join(t) })
 	if !strings.Contains(got, "a member that was added with Join has ended: consumer: the group's other members offer none") {
@@ -116,7 +116,7 @@ func TestCallbackThatHangs(t *testing.T) {
 	c := consumertest.NewCluster(t, consumertest.Config{Topics: map[string]int32{"orders": 4}, Patience: 300 * time.Millisecond})
 	var hanging atomic.Bool
 	release := make(chan struct{})
-	cfg := c.Prepare(billing())
+	cfg := c.Prepare(billing(t))
 	cfg.Callbacks = callbacks.Funcs{OnAssign: func(context.Context, *assignment) error {
 		hanging.Store(true)
 		<-release

@@ -178,9 +178,10 @@ func TestSettleWaitsForPrepare(t *testing.T) {
 	t.Parallel()
 	c := consumertest.NewCluster(t, consumertest.Config{
 		Topics: map[string]int32{"orders": 2}, Group: "billing", Patience: embeddedtest.Patience,
+		GroupProtocol: protocol(t),
 	})
 	old := c.Join(t)
-	cfg := billing()
+	cfg := billing(t)
 	cfg.PrepareTimeout = 300 * time.Millisecond
 	cfg.Callbacks = callbacks.Funcs{OnPrepare: func(ctx context.Context, _ *preparation) error {
 		<-ctx.Done()

@@ -107,7 +107,7 @@ func (c *Cluster) unsettled(g *kfake.GroupInfo) (missing string) {
 	prepared := c.prepared
 	c.mu.Unlock()
 	for _, m := range g.Members {
-		if prepared && !slices.ContainsFunc(told, func(r *trace.Rebalance) bool { return r.Member == m.MemberID }) {
+		if last := lastOf(told, m.MemberID); last == nil && prepared || last != nil && !reports(last, &m) {
 			return fmt.Sprintf("member %s has not reported that its callbacks returned; "+
 				"check that its configuration came from Prepare", m.MemberID)
 		}
@@ -120,6 +120,16 @@ func (c *Cluster) unsettled(g *kfake.GroupInfo) (missing string) {
 		return "a move waits for its next owner's OnPrepare"
 	}
 	return ""
+}
+
+// lastOf returns a member's last trace line, or nil.
+func lastOf(lines []*trace.Rebalance, member string) *trace.Rebalance {
+	for _, r := range slices.Backward(lines) {
+		if r.Member == member {
+			return r
+		}
+	}
+	return nil
 }
 
 // unassigned returns the partitions of the members' topics that are with nobody, but for those that the leader has left to nobody for good.

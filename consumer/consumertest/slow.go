@@ -1,6 +1,7 @@
 package consumertest
 
 import (
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -23,6 +24,10 @@ const (
 	Heartbeat       Request = 12
 	LeaveGroup      Request = 13
 	SyncGroup       Request = 14 // the member's assignment
+
+	// Requests of [consumer.GroupProtocolConsumer].
+	ConsumerGroupHeartbeat Request = 68 // joining, assignments and leaving
+	ConsumerGroupDescribe  Request = 69 // the state of a hand-over
 )
 
 func (r Request) String() string { return kmsg.NameForKey(int16(r)) }
@@ -31,22 +36,36 @@ func (r Request) String() string { return kmsg.NameForKey(int16(r)) }
 // the test ends. Calling end releases all delayed responses immediately, so a
 // test can use a long delay to control when they arrive. Requests queued behind
 // a delayed one on the same connection also wait.
+//
+// Under the consumer protocol, JoinGroup, Heartbeat and LeaveGroup select the
+// ConsumerGroupHeartbeat requests with that purpose. SyncGroup has no
+// counterpart there, and fails the test.
 func (c *Cluster) Slow(t testing.TB, delay time.Duration, requests ...Request) (end func()) {
 	t.Helper()
 	if len(requests) == 0 {
 		t.Fatal("Slow: no request types given")
 	}
+	if slices.Contains(requests, SyncGroup) && c.brokerAssigns() {
+		t.Fatal("Slow: the consumer group protocol has no SyncGroup; assignments arrive with Heartbeat")
+	}
 	over := make(chan struct{})
 	end = sync.OnceFunc(func() { close(over) })
 	t.Cleanup(end)
 	fake := c.inside.Fake()
-	for _, r := range requests {
-		fake.ControlKey(int16(r), func(kmsg.Request) (kmsg.Response, error, bool) {
+	keys := slices.Clone(requests)
+	if !slices.Contains(keys, ConsumerGroupHeartbeat) {
+		keys = append(keys, ConsumerGroupHeartbeat)
+	}
+	for _, key := range keys {
+		fake.ControlKey(int16(key), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			select {
 			case <-over:
 				fake.DropControl()
 				return nil, nil, false
 			default:
+			}
+			if !slices.Contains(requests, key) && !slices.Contains(requests, purpose(r)) {
+				return nil, nil, false
 			}
 			fake.SleepControl(func() {
 				timer := time.NewTimer(delay)
