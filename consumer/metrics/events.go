@@ -45,6 +45,7 @@ type events struct {
 
 	readFailures, fetchRestarts, brokerFailures, leaderMoves prometheus.Counter
 	outOfRange, topicsRecreated                              prometheus.Counter
+	groupProblems                                            prometheus.Counter
 	truncations, throttleSeconds                             prometheus.Counter
 	assignorFailures, coordinatorLosses                      prometheus.Counter
 	signalFailures, signalsMissing, sentinelFailures         prometheus.Counter
@@ -108,6 +109,8 @@ func newEvents(labels prometheus.Labels) events {
 			"Signals that were fully or partly missing when this member computed an assignment."),
 		sentinelFailures: one("sentinel_failures_total",
 			"Times that a sentinel process failed to start, exited or stopped responding."),
+		groupProblems: one("group_problems_total",
+			"Problems under the consumer group protocol that did not end Run, such as a refused join."),
 		coordinatorLosses: one("coordinator_losses_total",
 			"Times that the group coordinator became unreachable or moved."),
 
@@ -127,7 +130,7 @@ func (e *events) all() []prometheus.Collector {
 		e.rebalances, e.rebalanceSeconds, e.moved, e.callbackSeconds, e.callbackFailures, e.callbackBlocked, e.commitFailures, e.handlerFailures,
 		e.handlerStuck, e.drainTimeouts, e.readFailures, e.fetchRestarts, e.brokerFailures, e.leaderMoves, e.outOfRange, e.topicsRecreated,
 		e.assignorFailures, e.coordinatorLosses, e.signalFailures, e.signalsMissing, e.sentinelFailures,
-		e.truncations, e.throttleSeconds, e.unassigned, e.replaced,
+		e.truncations, e.throttleSeconds, e.unassigned, e.replaced, e.groupProblems,
 	}
 }
 
@@ -188,6 +191,8 @@ func (e *events) count(event consumer.Event) {
 		if v.Err != nil {
 			e.sentinelFailures.Inc()
 		}
+	case consumer.GroupTrouble:
+		e.groupProblems.Inc()
 	case consumer.CoordinatorLost:
 		e.coordinatorLosses.Inc()
 	default:

@@ -99,6 +99,8 @@ func TestEvents(t *testing.T) {
 		{"signal_failures_total", []consumer.Event{consumer.SignalTrouble{Err: errors.New("no")}, consumer.SignalTrouble{}}, map[string]float64{"": 1}},
 		{"signals_missing_total", []consumer.Event{consumer.SignalMissing{}}, map[string]float64{"": 1}},
 		{"sentinel_failures_total", []consumer.Event{consumer.SentinelTrouble{Err: errors.New("no")}, consumer.SentinelTrouble{}}, map[string]float64{"": 1}},
+		{"group_problems_total", []consumer.Event{consumer.GroupTrouble{Err: errors.New("no")}},
+			map[string]float64{"": 1}},
 		{"coordinator_losses_total", []consumer.Event{consumer.CoordinatorLost{}, consumer.CoordinatorFound{}}, map[string]float64{"": 1}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
