@@ -1,8 +1,20 @@
 package consume
 
 import (
+	"strings"
+
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/consumer"
+)
+
+// flagNames turns the fields in an error of consumer.New into what sets them here.
+var flagNames = strings.NewReplacer(
+	"consumer: HandOver.After", "--hand-over-after",
+	"RebalanceTimeout and RevokeTimeout leave", "the rebalance timeout leaves",
+	"; raise RebalanceTimeout", "",
+	"consumer: Config.Sarama.Version", "--kafka-version",
+	"consumer: Labels cannot", "$ASSIGNKIT_LABELS cannot",
+	"consumer: Capacity cannot", "$ASSIGNKIT_CAPACITY cannot",
 )
 
 // checkProtocol refuses the flags that the group protocol would ignore, and drops

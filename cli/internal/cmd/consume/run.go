@@ -12,12 +12,15 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/IBM/sarama"
+
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -41,7 +44,7 @@ func run(ctx context.Context, o *options) error {
 		return err
 	}
 	if s.consumer, err = consumer.New(*cfg); err != nil {
-		return cmdutil.Usage("%w", err) // it only looks at the configuration
+		return cmdutil.Usage("%s", flagNames.Replace(err.Error())) // it only looks at the configuration
 	}
 	o.io.Linger.Store(int64(leaving + time.Second))
 	defer s.reloads(cfg.Assignors)()
@@ -51,6 +54,9 @@ func run(ctx context.Context, o *options) error {
 	if errors.Is(err, consumer.ErrNoCommonAssignor) {
 		err = fmt.Errorf("%w; see the group's strategy with 'assignctl group describe', and set this member's with "+
 			"--strategy", err)
+	}
+	if errors.Is(err, sarama.KError(wire.UnsupportedAssignor)) {
+		err = fmt.Errorf("--server-assignor %s: not in the brokers' group.consumer.assignors", o.serverAssignor)
 	}
 	return errors.Join(s.failed(), err)
 }
