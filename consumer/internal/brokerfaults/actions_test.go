@@ -98,7 +98,8 @@ func (r *run) isolate() {
 
 func (r *run) silence() {
 	m := pick(r, r.members...)
-	keys := pick(r, nil, []kmsg.Key{kmsg.Fetch}, []kmsg.Key{kmsg.OffsetCommit}, []kmsg.Key{kmsg.Heartbeat},
+	keys := pick(r, nil, []kmsg.Key{kmsg.Fetch}, []kmsg.Key{kmsg.OffsetCommit},
+		[]kmsg.Key{kmsg.Heartbeat, kmsg.ConsumerGroupHeartbeat},
 		[]kmsg.Key{kmsg.Metadata}, []kmsg.Key{kmsg.ListOffsets, kmsg.OffsetForLeaderEpoch})
 	r.note("connections of %s go silent; request keys %d", m.name, keys)
 	m.network.Silence(keys...)

@@ -66,10 +66,10 @@ func (c *Cluster) offsetCommit(conn *connection, r *kmsg.OffsetCommitRequest) km
 				offset := wire.Offset{
 					TopicPartition: at, Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Metadata: text(p.Metadata),
 				}
-				code = ask[wire.CommitReply](c, conn, wire.Commit{
+				code = c.commit(conn, wire.Commit{
 					Group: r.Group, MemberID: r.MemberID, InstanceID: text(r.InstanceID), Generation: r.Generation,
 					Offsets: []wire.Offset{offset},
-				}).Codes[0]
+				})
 			}
 			if code == wire.None && c.options.OnCommit != nil {
 				c.options.OnCommit(Commit{

@@ -24,14 +24,17 @@ type groups struct {
 	timer   *time.Timer
 	lastID  uint64
 	waiting map[uint64]chan wire.Reply
+
+	consumer consumerGroup
 }
 
 func (c *Cluster) startCoordinator() {
 	defer c.lock()()
 	c.groups = groups{
-		machine: coordinator.New(coordinator.Config{InitialDelay: InitialRebalanceDelay}),
-		began:   time.Now(),
-		waiting: map[uint64]chan wire.Reply{},
+		machine:  coordinator.New(coordinator.Config{InitialDelay: InitialRebalanceDelay}),
+		began:    time.Now(),
+		waiting:  map[uint64]chan wire.Reply{},
+		consumer: consumerGroup{members: map[string]*consumerMember{}},
 		timer: time.AfterFunc(time.Hour, func() {
 			defer c.lock()()
 			c.step(coordinator.Tick{})

@@ -32,7 +32,7 @@ const (
 	steps      = 14
 
 	// Timeouts of the members. They are short so that a run has few fetches.
-	sessionTimeout = 15 * time.Second
+	sessionTimeout = sim.ConsumerSessionTimeout
 	stalledAfter   = 10 * time.Second
 	topicInterval  = 5 * time.Second
 	fetchMaxWait   = 2 * time.Second
@@ -41,7 +41,8 @@ const (
 var topics = []string{orders, "refunds"}
 
 // TestSeeded runs a group through random schedules of faults. See
-// invariants_test.go for what must hold.
+// invariants_test.go for what must hold. Every third seed uses the consumer
+// protocol.
 func TestSeeded(t *testing.T) {
 	first, last := 1, tune.Cases(300)
 	switch {
@@ -66,6 +67,7 @@ func TestSeeded(t *testing.T) {
 
 // settings are the choices that hold for a whole run.
 type settings struct {
+	Protocol    consumer.GroupProtocol
 	Kafka24     bool
 	Latest      bool
 	Manual      bool
@@ -104,6 +106,9 @@ func newRun(seed int) *run {
 		API:  pick(r, viaRun, viaRun, viaPoll, viaSarama),
 		Rack: pick(r, "", "", sim.Rack(1)),
 		Work: pick(r, 0, 0, 20*time.Millisecond),
+	}
+	if seed%3 == 0 {
+		r.Protocol, r.Kafka24, r.Eager = consumer.GroupProtocolConsumer, false, false
 	}
 	r.LateCommits = r.oneIn(2) && r.API != viaSarama
 	// Each seed leaves out about half of the actions. A fault then recurs often
@@ -197,6 +202,7 @@ func (r *run) join() {
 	s := setup{api: r.API, maxWait: fetchMaxWait, config: consumer.Config{
 		SessionTimeout: sessionTimeout, RebalanceTimeout: 2 * sessionTimeout, StalledAfter: stalledAfter,
 		TopicInterval: topicInterval, Topics: topics, Rack: r.Rack, HandOver: consumer.HandOver{Off: r.NoHandOver},
+		GroupProtocol: r.Protocol,
 	}}
 	if r.Latest {
 		s.config.Start = latest

@@ -27,6 +27,9 @@ var maxVersions = map[kmsg.Key]struct{ newest, kafka24 int16 }{
 	kmsg.SyncGroup:            {5, 4},
 	kmsg.ApiVersions:          {4, 3},
 	kmsg.OffsetForLeaderEpoch: {4, 3},
+
+	kmsg.ConsumerGroupHeartbeat: {1, -1},
+	kmsg.ConsumerGroupDescribe:  {1, -1},
 }
 
 // spinLimit is how many requests a client may send while no time passes. Only
@@ -150,6 +153,10 @@ func (c *Cluster) handle(conn *connection, request kmsg.Request) kmsg.Response {
 		return c.heartbeat(conn, r)
 	case *kmsg.LeaveGroupRequest:
 		return c.leaveGroup(conn, r)
+	case *kmsg.ConsumerGroupHeartbeatRequest:
+		return c.consumerHeartbeat(r)
+	case *kmsg.ConsumerGroupDescribeRequest:
+		return c.consumerDescribe(r)
 	case *kmsg.OffsetCommitRequest:
 		return c.offsetCommit(conn, r)
 	case *kmsg.OffsetFetchRequest:
@@ -175,8 +182,10 @@ func (c *Cluster) apiVersions(version int16) *kmsg.ApiVersionsResponse {
 	response := kmsg.NewPtrApiVersionsResponse()
 	response.Version = version
 	for _, key := range slices.Sorted(maps.Keys(maxVersions)) {
-		api := kmsg.ApiVersionsResponseApiKey{ApiKey: key.Int16(), MaxVersion: c.maxVersion(key)}
-		response.ApiKeys = append(response.ApiKeys, api)
+		if v := c.maxVersion(key); v >= 0 {
+			api := kmsg.ApiVersionsResponseApiKey{ApiKey: key.Int16(), MaxVersion: v}
+			response.ApiKeys = append(response.ApiKeys, api)
+		}
 	}
 	return response
 }
