@@ -27,7 +27,7 @@ func TestHandlerContextCauses(t *testing.T) {
 		want   error
 	}{
 		"lost": {func(_ *member, c *kfake.Cluster) {
-			c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.UnknownMemberID})
+			c.Fault(kfake.Fault{Keys: heartbeats, Err: kerr.UnknownMemberID})
 		}, partition.ErrLost},
 		"revoked": {func(m *member, _ *kfake.Cluster) { m.Stop() }, partition.ErrUndrained},
 	} {

@@ -22,14 +22,16 @@ func TestCoordinatorLostSaysWhy(t *testing.T) {
 		want  string
 	}{
 		{"silent", func(t *testing.T, c *kfake.Cluster) {
-			_, release := hold(c, kmsg.Heartbeat)
+			_, release := hold(c, keyFor(t, kmsg.Heartbeat))
 			t.Cleanup(func() { close(release) })
 		}, "does not respond"},
 		{"moved", func(_ *testing.T, c *kfake.Cluster) {
-			c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.NotCoordinator})
+			c.Fault(kfake.Fault{Keys: heartbeats, Err: kerr.NotCoordinator})
 		}, "no longer coordinates"},
-		{"broken", func(_ *testing.T, c *kfake.Cluster) {
-			c.ControlKey(int16(kmsg.Heartbeat), func(kmsg.Request) (kmsg.Response, error, bool) { return nil, errors.New("hang up"), true })
+		{"broken", func(t *testing.T, c *kfake.Cluster) {
+			c.ControlKey(int16(keyFor(t, kmsg.Heartbeat)), func(kmsg.Request) (kmsg.Response, error, bool) {
+				return nil, errors.New("hang up"), true
+			})
 		}, "EOF"},
 	} {
 		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {

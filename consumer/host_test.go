@@ -21,7 +21,10 @@ import (
 // putOut has the group forget a member.
 func putOut(cluster *embedded.Cluster, m *member) {
 	id := m.Stats().Member
-	cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.UnknownMemberID, When: func(r kmsg.Request) bool {
+	cluster.Fake().Fault(kfake.Fault{Keys: heartbeats, Err: kerr.UnknownMemberID, When: func(r kmsg.Request) bool {
+		if beat, ok := r.(*kmsg.ConsumerGroupHeartbeatRequest); ok {
+			return beat.MemberID == id
+		}
 		return r.(*kmsg.HeartbeatRequest).MemberID == id
 	}})
 }

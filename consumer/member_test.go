@@ -55,6 +55,11 @@ func newMember(t *testing.T, name string, cfg consumer.Config) *member {
 	t.Helper()
 	m := &member{t: t, name: name, result: make(chan error, 1), marks: map[string]int{}, owned: map[string]int{}}
 	m.changed = sync.NewCond(&m.mu)
+	if brokerAssigns(t) {
+		if cfg.GroupProtocol = consumer.GroupProtocolConsumer; cfg.Assignors != nil {
+			t.Skip("this case is about a client-side assignor")
+		}
+	}
 	inner := cfg.Callbacks
 	if inner == nil {
 		inner = callbacks.Funcs{}

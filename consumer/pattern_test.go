@@ -41,6 +41,9 @@ func TestPatternFollowsTopics(t *testing.T) {
 				embedded.Topic{Name: "other", Partitions: 1, Records: []int{1}}, embedded.Topic{Name: "my-tenant-c", Partitions: 1, Records: []int{1}})
 			cfg := patternConfig(cluster)
 			cfg.Assignors, cfg.Start.From = assignors, callbacks.FromLatest
+			if brokerAssigns(t) {
+				cfg.ServerAssignor = "range" // gives each member a part of each topic
+			}
 			a := start(t, "a", cfg, nil)
 			a.waitOwned(2)
 			b := start(t, "b", cfg, nil)

@@ -73,6 +73,9 @@ func (g *pollGroup) join(name string, seed uint64) *pollMember {
 		},
 	}
 	var err error
+	if brokerAssigns(g.t) {
+		cfg.GroupProtocol, cfg.HandOver.Grace = consumer.GroupProtocolConsumer, 0
+	}
 	if m.Consumer, err = consumer.New(cfg); err != nil {
 		g.t.Fatal(err)
 	}

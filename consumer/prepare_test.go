@@ -101,6 +101,9 @@ func prepareGroup(t *testing.T) (*embedded.Cluster, consumer.Config, *member) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.HeartbeatInterval, cfg.CommitInterval, cfg.TopicInterval = 0, 0, 0
+	if brokerAssigns(t) {
+		cfg.HandOver.After = 5 * time.Second // moves do not wait for OnPrepare
+	}
 	a := start(t, "a", cfg, nil)
 	a.waitOwned(4)
 	return cluster, cfg, a

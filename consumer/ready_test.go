@@ -65,7 +65,7 @@ func testReadyOnlyWhileItRuns(t *testing.T) {
 	if err := m.Ready(); !errors.Is(err, consumer.ErrNotRunning) {
 		t.Errorf("before Run: %v", err)
 	}
-	entered, release := hold(cluster.Fake(), kmsg.JoinGroup)
+	entered, release := hold(cluster.Fake(), keyFor(t, kmsg.JoinGroup))
 	m.run(nil)
 	<-entered
 	m.notReady("has not joined the group yet")
@@ -87,7 +87,7 @@ func testReadyFenced(t *testing.T) {
 	m := start(t, "a", cfg, nil)
 	m.waitOwned(1)
 	m.becomesReady()
-	cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.FencedInstanceID})
+	cluster.Fake().Fault(kfake.Fault{Keys: heartbeats, Err: kerr.FencedInstanceID})
 	if err := m.ended(); !errors.Is(err, consumer.ErrFenced) {
 		t.Errorf("Run returned %v", err)
 	}
@@ -107,7 +107,7 @@ func testReadyExpired(t *testing.T) {
 	m.waitOwned(1)
 	m.becomesReady()
 	entered, release := hold(cluster.Fake(), kmsg.JoinGroup)
-	cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.UnknownMemberID})
+	cluster.Fake().Fault(kfake.Fault{Keys: heartbeats, Err: kerr.UnknownMemberID})
 	m.wait("the loss", func() bool { return len(m.log) > 1 && m.log[1] == "lost(expired) orders-0" })
 	<-entered
 	m.notReady("removed from the group")

@@ -171,7 +171,7 @@ func testHandlerOutlivesTheDrain(t *testing.T) {
 	})
 	stuck := <-entered
 	a.waitRecords(5 + 2)
-	if err := a.Rejoin("to see it"); err != nil { // nothing moves, nothing happens
+	if err := a.Rejoin("to see it"); err != nil && !brokerAssigns(t) { // nothing moves, nothing happens
 		t.Error(err)
 	}
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)

@@ -90,6 +90,9 @@ func TestDeletedTopicIsLostByAll(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2}, embedded.Topic{Name: "gone", Partitions: 2, Records: []int{5}})
 			cfg := config(cluster.Addrs(), "g", "orders", "gone")
 			cfg.Assignors, cfg.Start.From = assignors, callbacks.FromLatest
+			if brokerAssigns(t) {
+				cfg.ServerAssignor = "range" // gives each member a part of each topic
+			}
 			a := start(t, "a", cfg, nil)
 			a.waitOwned(4)
 			cfg.TopicInterval = time.Hour

@@ -63,7 +63,7 @@ func TestWild03NoLossBeforeAnAssignment(t *testing.T) {
 	} {
 		embeddedtest.RunVirtual(t, code.Message, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
-			cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.JoinGroup}, Err: code})
+			cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{keyFor(t, kmsg.JoinGroup)}, Err: code})
 			a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
 			if err := a.ended(); !errors.Is(err, want) || !errors.Is(err, sarama.KError(code.Code)) {
 				t.Errorf("Run returned %v", err)
@@ -87,7 +87,7 @@ func testWild03NoLossOfWhatWasNotAnnounced(t *testing.T) {
 	cfg.RebalanceTimeout = time.Second // which the group waits for the member that it still knows
 	a := start(t, "a", cfg, nil)
 	<-fetching
-	cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.UnknownMemberID})
+	cluster.Fake().Fault(kfake.Fault{Keys: heartbeats, Err: kerr.UnknownMemberID})
 	a.sees("another round", func(e consumer.Event) bool {
 		r, ok := e.(consumer.RebalanceBegan)
 		return ok && strings.Contains(r.Reason, "does not know the member")
@@ -173,7 +173,7 @@ func testWild09ASearchOutlivesTheCommitThatWaitsForIt(t *testing.T) {
 	a.waitRecords(5)
 	fake := cluster.Fake()
 	searching, release := hold(fake, kmsg.FindCoordinator)
-	fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.NotCoordinator})
+	fake.Fault(kfake.Fault{Keys: heartbeats, Err: kerr.NotCoordinator})
 	<-searching
 	ctx, cancel := context.WithCancel(t.Context())
 	result := make(chan error, 1)
@@ -187,7 +187,7 @@ func testWild09ASearchOutlivesTheCommitThatWaitsForIt(t *testing.T) {
 	}
 	close(release)
 	a.sees("the coordinator", func(e consumer.Event) bool { _, ok := e.(consumer.CoordinatorFound); return ok })
-	beats := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Observe: true, TopLevel: true, Count: -1})
+	beats := fake.Fault(kfake.Fault{Keys: heartbeats, Observe: true, TopLevel: true, Count: -1})
 	a.polls("heartbeats", func() bool { return beats.Hits() > 3 })
 	if err := a.Commit(t.Context(), map[strategy.TopicPartition]callbacks.Offset{{Topic: "orders"}: {Offset: 5}}); err != nil {
 		t.Error(err)
@@ -227,6 +227,9 @@ func testWild10CallerGivesACommitUp(t *testing.T) {
 func TestWild11CommitSaysThatTheMemberIsOut(t *testing.T) {
 	for name, code := range map[string]*kerr.Error{"expired": kerr.UnknownMemberID, "outrun": kerr.IllegalGeneration} {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			if brokerAssigns(t) && name == "outrun" {
+				t.Skip("only the classic protocol has ILLEGAL_GENERATION")
+			}
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 			cfg := config(cluster.Addrs(), "g", "orders")
 			cfg.HeartbeatInterval, cfg.SessionTimeout = time.Minute, 4*time.Minute

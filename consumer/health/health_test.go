@@ -27,6 +27,8 @@ func get(h http.Handler, accept string) (code int, body string) {
 	return response.Code, response.Body.String()
 }
 
+func TestConsumerProtocol(t *testing.T) { embeddedtest.Rerun(t, TestProbesFollowAMember) }
+
 func TestProbesFollowAMember(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1})
@@ -35,6 +37,7 @@ func TestProbesFollowAMember(t *testing.T) {
 		c, err := consumer.New(consumer.Config{
 			Brokers: cluster.Addrs(), Group: "g", Topics: []string{"orders"}, Sarama: conf,
 			Observer: history, Logger: slog.New(slog.DiscardHandler),
+			GroupProtocol: consumer.GroupProtocol(embeddedtest.Protocol(t)),
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -39,7 +39,7 @@ func config(brokers []string, group string, topics ...string) consumer.Config {
 func start(t *testing.T, client string, cfg consumer.Config, h consumer.Handler) *member {
 	t.Helper()
 	m := &member{t: t, metrics: metrics.New(metrics.Config{Group: cfg.Group, Client: client}), reg: prometheus.NewPedanticRegistry()}
-	cfg.Observer = m.metrics
+	cfg.Observer, cfg.GroupProtocol = m.metrics, consumer.GroupProtocol(embeddedtest.Protocol(t))
 	var err error
 	if m.Consumer, err = consumer.New(cfg); err != nil {
 		t.Fatal(err)
@@ -135,4 +135,9 @@ func (m *member) owned() (list []string) {
 		}
 	}
 	return list
+}
+
+func TestConsumerProtocol(t *testing.T) {
+	embeddedtest.Rerun(t, TestLagFalls, TestWild24SeriesOfReleasedPartitionsDisappear, TestPositionBehindAHandOver,
+		TestPositionInARevocation, TestUncommitted, TestFailures, TestWatch)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
@@ -204,8 +206,17 @@ func zombie(t *testing.T, nameless bool) {
 		id.Store("a", name)
 		return r.ResponseKind(), nil, deaf.Load() // all is well
 	})
+	c.Fake().ControlKey(int16(kmsg.ConsumerGroupHeartbeat), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		c.Fake().KeepControl()
+		beat, response := r.(*kmsg.ConsumerGroupHeartbeatRequest), r.ResponseKind()
+		response.(*kmsg.ConsumerGroupHeartbeatResponse).MemberEpoch = beat.MemberEpoch
+		first, _ := id.LoadOrStore("a", beat.MemberID)
+		return response, nil, deaf.Load() && first == beat.MemberID && beat.MemberEpoch > 0
+	})
 	handled, resume := make(chan struct{}, 10), make(chan struct{})
-	a, err := transact.New(config(c, "a"))
+	cfg := config(c, "a")
+	cfg.Consumer.GroupProtocol = consumer.GroupProtocol(embeddedtest.Protocol(t))
+	a, err := transact.New(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -249,6 +260,22 @@ func zombie(t *testing.T, nameless bool) {
 // putOut has a group give a member up.
 func putOut(t *testing.T, c *embedded.Cluster, member string) {
 	t.Helper()
+	if embeddedtest.Protocol(t) != "" { // kfake's LeaveGroup knows only classic members
+		client, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs()...),
+			kgo.Dialer(func(_ context.Context, network, addr string) (net.Conn, error) {
+				return embeddedtest.Dialer{}.Dial(network, addr)
+			}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer client.Close()
+		leave := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+		leave.Group, leave.MemberID, leave.MemberEpoch = "group", member, -1
+		if response, err := leave.RequestWith(t.Context(), client); err != nil || response.ErrorCode != 0 {
+			t.Fatal(response, err)
+		}
+		return
+	}
 	client, err := sarama.NewClient(c.Addrs(), c.Config("put-out"))
 	if err != nil {
 		t.Fatal(err)

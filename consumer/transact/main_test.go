@@ -76,6 +76,7 @@ func start(t *testing.T, cfg transact.Config, h transact.Handler) *run {
 func startWith(t *testing.T, cfg transact.Config, h transact.Handler, before func(*transact.Session)) *run {
 	t.Helper()
 	r := &run{t: t, ended: make(chan struct{})}
+	cfg.Consumer.GroupProtocol = consumer.GroupProtocol(embeddedtest.Protocol(t))
 	cfg.Consumer.Callbacks = callbacks.Funcs{
 		OnAssign: func(_ context.Context, a *callbacks.Assignment) error { r.note("assign", a.Added); return nil },
 		OnRevoke: func(_ context.Context, v *callbacks.Revocation) error { r.note("revoke", v.Removed); return nil },
@@ -265,4 +266,9 @@ func TestMain(m *testing.M) {
 	asProcess()
 	tune.Parallel(16)
 	embeddedtest.Main(m)
+}
+
+func TestConsumerProtocol(t *testing.T) {
+	embeddedtest.Rerun(t, TestOnce, TestSeekBack, TestRevokedInTransaction, TestGoesUncommitted, TestCommittedUnnoticed,
+		TestCloseOnCommitsTheBatchInFlight, TestZombie)
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks/sqlstate"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -40,11 +41,16 @@ func cluster(t *testing.T, topics ...string) *embedded.Cluster {
 	return c
 }
 
-func config(c *embedded.Cluster, m *sqlstate.Member, topics ...string) consumer.Config {
+func config(t *testing.T, c *embedded.Cluster, m *sqlstate.Member, topics ...string) consumer.Config {
 	return consumer.Config{
 		Brokers: c.Addrs(), Group: "test", Topics: topics, Callbacks: m, RetryAssign: true, Failure: consumer.FailurePolicy{Retries: -1, Backoff: time.Millisecond},
 		HeartbeatInterval: 50 * time.Millisecond, CommitInterval: 20 * time.Millisecond, Logger: slog.New(slog.DiscardHandler),
+		GroupProtocol: consumer.GroupProtocol(embeddedtest.Protocol(t)),
 	}
+}
+
+func TestConsumerProtocol(t *testing.T) {
+	embeddedtest.Rerun(t, TestDual, TestMovesInProcess, TestTopicRecreatedWhileStopped)
 }
 
 // inserting is a handler that writes a result for each record.
@@ -116,7 +122,7 @@ func TestGroupDeleted(t *testing.T) {
 		c := cluster(t, "orders")
 		for i := range int64(3) {
 			m := store.Member()
-			cfg := config(c, m, "orders")
+			cfg := config(t, c, m, "orders")
 			cfg.Commits = consumer.CommitManual
 			run(t, db, cfg, inserting(m), 200*(i+1))
 			if n := db.number(t, "SELECT max(generation) FROM assignkit_offsets"); i > 0 && n != 1 {
@@ -145,7 +151,7 @@ func TestDual(t *testing.T) {
 		store := db.store(t, sqlstate.Config{})
 		c := cluster(t, "orders")
 		m := store.Member()
-		run(t, db, config(c, m, "orders"), inserting(m), 200)
+		run(t, db, config(t, c, m, "orders"), inserting(m), 200)
 		a := admin(t, c)
 		for p := range int32(2) {
 			if at := committed(t, a, "orders", p); at != 100 {
@@ -162,7 +168,7 @@ func TestDual(t *testing.T) {
 		c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: kerr.OffsetMetadataTooLarge, Count: -1})
 		var failures atomic.Int64
 		m = store.Member()
-		cfg := config(c, m, "orders")
+		cfg := config(t, c, m, "orders")
 		cfg.Observer = consumer.ObserverFunc(func(e consumer.Event) {
 			if _, ok := e.(consumer.CommitFailed); ok {
 				failures.Add(1)
@@ -187,7 +193,7 @@ func TestMixed(t *testing.T) {
 		var mu sync.Mutex
 		clicks := map[strategy.TopicPartition]int{}
 		handle := inserting(m)
-		cfg := config(c, m, "orders", "clicks")
+		cfg := config(t, c, m, "orders", "clicks")
 		cfg.Commits = consumer.CommitManual
 		run(t, db, cfg, func(ctx context.Context, b *consumer.Batch) error {
 			if b.Topic == "orders" {
@@ -230,7 +236,7 @@ func TestConsumerAway(t *testing.T) {
 		c := cluster(t, "orders")
 		pool, faults := db.faulty(t)
 		m := storeOf(t, pool, db.dialect, sqlstate.Config{}).Member()
-		member, err := consumer.New(config(c, m, "orders"))
+		member, err := consumer.New(config(t, c, m, "orders"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -258,7 +264,7 @@ func TestConsumerAway(t *testing.T) {
 		}
 		faults.away.Store(false)
 		m = storeOf(t, pool, db.dialect, sqlstate.Config{}).Member()
-		run(t, db, config(c, m, "orders"), inserting(m), 400)
+		run(t, db, config(t, c, m, "orders"), inserting(m), 400)
 		db.once(t, 400)
 	})
 }
@@ -274,7 +280,7 @@ func TestStateAway(t *testing.T) {
 		for round, away := range []bool{true, false} {
 			m := store.Member()
 			state := sums(m)
-			cfg := config(c, m, "orders")
+			cfg := config(t, c, m, "orders")
 			cfg.Callbacks, cfg.Commits = callbacks.Chain(m, state), consumer.CommitManual
 			var failed atomic.Pointer[error]
 			cfg.Observer = consumer.ObserverFunc(func(e consumer.Event) {
@@ -332,7 +338,7 @@ func TestSchemaComes(t *testing.T) {
 			store := storeOf(t, db.DB, db.dialect, sqlstate.Config{})
 			spoil()
 			m := store.Member()
-			cfg := config(c, m, "orders")
+			cfg := config(t, c, m, "orders")
 			var refused atomic.Int64
 			cfg.Observer = consumer.ObserverFunc(func(e consumer.Event) {
 				if r, ok := e.(consumer.CallbackReturned); ok {
@@ -370,7 +376,7 @@ func TestAssignFails(t *testing.T) {
 	db := openSQLite(t)
 	c := cluster(t, "orders")
 	m := storeOf(t, db.DB, db.dialect, sqlstate.Config{}).Member()
-	cfg := config(c, m, "orders")
+	cfg := config(t, c, m, "orders")
 	cfg.RetryAssign = false
 	member, err := consumer.New(cfg)
 	if err != nil {
@@ -391,7 +397,7 @@ func TestMovesInProcess(t *testing.T) {
 		var ends []func()
 		for i := range 3 {
 			m := store.Member()
-			member, err := consumer.New(config(c, m, "orders"))
+			member, err := consumer.New(config(t, c, m, "orders"))
 			if err != nil {
 				t.Fatal(err)
 			}

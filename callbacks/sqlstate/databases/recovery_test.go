@@ -95,7 +95,7 @@ func newPipeline(t *testing.T, db *database, write writer, loop loop) *pipeline 
 	}
 	p.start = func(retries int) {
 		m := storeOf(t, pool, db.dialect, sqlstate.Config{}).Member()
-		cfg := config(p.cluster, m, "orders")
+		cfg := config(t, p.cluster, m, "orders")
 		cfg.Failure.Retries = retries
 		c, err := consumer.New(cfg)
 		if err != nil {
@@ -307,7 +307,7 @@ func TestTopicRecreatedWhileStopped(t *testing.T) {
 		store := db.store(t, sqlstate.Config{})
 		c := cluster(t, "orders")
 		m := store.Member()
-		run(t, db, config(c, m, "orders"), inserting(m), 200)
+		run(t, db, config(t, c, m, "orders"), inserting(m), 200)
 		db.exec(t, "DELETE FROM results")
 		if err := admin(t, c).DeleteTopic("orders"); err != nil {
 			t.Fatal(err)
@@ -317,7 +317,7 @@ func TestTopicRecreatedWhileStopped(t *testing.T) {
 			t.Fatal(err)
 		}
 		m = store.Member()
-		run(t, db, config(c, m, "orders"), inserting(m), 300)
+		run(t, db, config(t, c, m, "orders"), inserting(m), 300)
 		db.once(t, 300)
 	})
 }
