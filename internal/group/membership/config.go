@@ -69,6 +69,8 @@ type Config struct {
 	Gather time.Duration
 	// Look is how long a join waits at most, where somebody else has begun the rebalance, until the driver has looked at the topics. If it is set, the
 	// driver owes a [Looked] after each [Output.Look]. What it finds is then part of that rebalance, and does not begin one more. 0: no join waits.
+	// Under the consumer protocol, the revocation of a whole topic waits so long
+	// for the metadata that [Output.Refresh] asks for.
 	Look time.Duration
 
 	// Retries wait from RetryMin (100 ms) doubling up to RetryMax (1 s), each a fifth longer or shorter as Seed decides.

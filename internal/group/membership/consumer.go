@@ -38,6 +38,7 @@ type ConsumerMachine struct {
 	mutedUntil Time              // the broker throttles the member until then
 	refusedAt  Time              // since when joins are refused; 0 if they are not
 	refreshAt  Time              // no metadata refresh is requested before then
+	lookBy     Time              // the assignment waits for metadata until then; 0 if it does not
 
 	reported *Assigned // last put out
 	move     move
@@ -70,6 +71,10 @@ func (m *ConsumerMachine) Step(now Time, in Input) Output {
 		m.expire()
 		m.take(in)
 		m.expireMembership()
+		if m.lookBy > 0 && m.now >= m.lookBy {
+			m.lookBy = 0
+			m.resolve()
+		}
 		m.settle()
 		m.reportAssignment()
 		m.readAhead()
@@ -81,7 +86,7 @@ func (m *ConsumerMachine) Step(now Time, in Input) Output {
 	if len(m.unreleased) > 0 {
 		release = m.calm + m.cfg.Rebalance
 	}
-	m.out.Wake = m.wakeAt(release, m.mutedUntil, m.move.holdUntil, m.move.describeAt)
+	m.out.Wake = m.wakeAt(release, m.mutedUntil, m.lookBy, m.move.holdUntil, m.move.describeAt)
 	return m.out
 }
 
@@ -103,10 +108,12 @@ func (m *ConsumerMachine) take(in Input) {
 		}
 		if in.Known != nil {
 			m.setKnown(in.Known)
+			m.lookBy = 0
 		}
 		m.resolve()
 	case Metadata:
 		m.setKnown(in.Topics)
+		m.lookBy = 0
 		m.resolve()
 	case Capacity:
 		if in.To > 1 {
@@ -207,7 +214,7 @@ func (m *ConsumerMachine) setDraining(to bool, why Reason) {
 
 // resolve assigns the granted partitions whose topics are known.
 func (m *ConsumerMachine) resolve() {
-	if m.state == Leaving {
+	if m.state == Leaving || m.lookBy > 0 {
 		return
 	}
 	given := m.byName(m.granted)

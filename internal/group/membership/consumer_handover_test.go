@@ -21,7 +21,8 @@ func TestConsumerMemberIDs(t *testing.T) {
 		cfg := membership.Config{Seed: seed / 2, HandOver: seed%2 == 0}
 		id := newConsumerRig(t, cfg).m.Status().MemberID
 		uuid, err := base64.RawURLEncoding.Strict().DecodeString(id)
-		if err != nil || len(uuid) != 16 || id[0] == '-' || seen[id] || strings.HasPrefix(id, "assignkit-") != cfg.HandOver {
+		if err != nil || len(uuid) != 16 || id[0] == '-' || seen[id] ||
+			strings.HasPrefix(id, "assignkit-") != cfg.HandOver {
 			t.Errorf("%+v: member id %q: %v", cfg, id, err)
 		}
 		seen[id] = true
@@ -41,7 +42,7 @@ func TestConsumerHoldsRevokedPartitions(t *testing.T) {
 		{"it learns later", handingOver, peerID, 900 * time.Millisecond, time.Second + holdAfter},
 		{"it never learns", handingOver, peerID, never, brokerInterval + 2*time.Second + holdAfter},
 		{"MaxHold", membership.Config{HandOver: true, HoldAfter: never, MaxHold: time.Second}, peerID, 0, time.Second},
-		{"default MaxHold", membership.Config{HandOver: true, Rebalance: 6 * time.Second}, peerID, never, 2 * time.Second},
+		{"its default", membership.Config{HandOver: true, Rebalance: 6 * time.Second}, peerID, never, 2 * time.Second},
 		{"another client", handingOver, "java", never, 0},
 		{"hand-over off", membership.Config{}, peerID, never, 0},
 	} {
@@ -131,7 +132,8 @@ func TestConsumerPollsForIncomingPartitionsAndBacksOff(t *testing.T) {
 		last = pause
 	}
 	if last != brokerInterval || len(r.beatsAt) > 260 || len(r.describeAt) != 1 || r.coming != "t[2]" {
-		t.Errorf("last pause %v, %d heartbeats, %d describes, coming %q", last, len(r.beatsAt), len(r.describeAt), r.coming)
+		t.Errorf("last pause %v, %d heartbeats, %d describes, coming %q",
+			last, len(r.beatsAt), len(r.describeAt), r.coming)
 	}
 }
 

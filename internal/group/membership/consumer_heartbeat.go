@@ -27,7 +27,7 @@ func (m *ConsumerMachine) beat() {
 		m.sendLeave(m.evict)
 		return
 	}
-	topics, releases := m.subscription(), len(m.unreleased) > 0 && m.released()
+	topics, releases := m.subscription(), len(m.unreleased) > 0 && m.lookBy == 0 && m.released()
 	if !m.urgent && !m.asking && !releases && m.now < m.heartbeatAt &&
 		m.acked != nil && slices.Equal(topics, m.acked.Topics) {
 		return
@@ -134,25 +134,29 @@ func (m *ConsumerMachine) accepted(r *wire.ConsumerHeartbeatReply) {
 	}
 	m.unreleased = owned.minus(m.granted)
 	if !slices.Equal(before, m.granted) {
+		m.suspectDeletion(before)
 		m.resolve()
-		// A topic that is taken away whole may have been recreated. Commits name the
-		// topic, so they would overwrite the offsets of its successor.
-		if !m.draining && dropsTopic(before, m.granted) {
-			m.refresh()
-		}
 	}
 	if len(m.assigned) < len(m.granted) || slices.ContainsFunc(m.assigned, m.unheardOf) {
 		m.refresh()
 	}
 }
 
-// dropsTopic reports whether before has a topic that after lacks.
-func dropsTopic(before, after set) bool {
-	topics := map[string]bool{}
-	for _, p := range after {
-		topics[p.Topic] = true
+// suspectDeletion has a revocation wait for fresh metadata if it takes a whole
+// topic away. The application must learn that a topic was deleted, and a commit,
+// which names its topic, would overwrite the offsets of a successor.
+func (m *ConsumerMachine) suspectDeletion(before set) {
+	if m.cfg.Look == 0 || m.lookBy > 0 || m.draining || m.state == Leaving {
+		return
 	}
-	return slices.ContainsFunc(before, func(p strategy.TopicPartition) bool { return !topics[p.Topic] })
+	kept := map[string]bool{}
+	for _, p := range m.byName(m.granted) {
+		kept[p.Topic] = true
+	}
+	dropped := func(p strategy.TopicPartition) bool { return !kept[p.Topic] && m.subscribes(p.Topic) }
+	if slices.ContainsFunc(m.byName(before), dropped) {
+		m.out.Refresh, m.lookBy = true, m.now+m.cfg.Look
+	}
 }
 
 func (m *ConsumerMachine) unheardOf(p strategy.TopicPartition) bool { return !m.mayCome(p) }
@@ -255,6 +259,6 @@ func (m *ConsumerMachine) lose() {
 		m.closeLane(Group) // its response would be about the old membership
 	}
 	m.granted, m.unreleased, m.acked, m.reported = nil, nil, nil, nil
-	m.move = move{pausedUntil: m.move.pausedUntil}
+	m.move, m.lookBy = move{pausedUntil: m.move.pausedUntil}, 0
 	m.loseAll()
 }

@@ -41,7 +41,8 @@ func TestConsumerRecoversFromHeartbeatErrors(t *testing.T) {
 				t.Errorf("want a pause and a full heartbeat: %v %+v", r.beatsAt, r.heartbeats)
 			}
 			denied := code == wire.TopicAuthorizationFailed
-			if (r.unexpected != wire.None) != (code == -1) || (r.retrying != nil) != denied || (r.refreshes > 0) != denied {
+			if (r.unexpected != wire.None) != (code == -1) ||
+				(r.retrying != nil) != denied || (r.refreshes > 0) != denied {
 				t.Errorf("unexpected %v, retrying %v, %d refreshes", r.unexpected, r.retrying, r.refreshes)
 			}
 			r.wantOwned("t[0-1]")
@@ -180,7 +181,8 @@ func TestConsumerCommitErrors(t *testing.T) {
 		t.Run(code.String(), func(t *testing.T) {
 			r := joinedRig(t, membership.Config{})
 			r.commitCodes = []wire.Code{code}
-			r.step(membership.Commit{ID: 1, Offsets: []wire.Offset{{TopicPartition: strategy.TopicPartition{Topic: "t"}}}})
+			offset := wire.Offset{TopicPartition: strategy.TopicPartition{Topic: "t"}}
+			r.step(membership.Commit{ID: 1, Offsets: []wire.Offset{offset}})
 			r.run(time.Second)
 			if !slices.Equal(r.answers, []wire.Code{want.answer}) || fmt.Sprint(r.epochs()) != want.epochs {
 				t.Errorf("result %v, heartbeats %v; want %v", r.answers, r.epochs(), want)
@@ -192,11 +194,11 @@ func TestConsumerCommitErrors(t *testing.T) {
 	}
 }
 
-func TestConsumerRefreshesMetadataWhenTopicsMayHaveChanged(t *testing.T) {
+func TestConsumerRefreshesMetadataForUnknownPartitions(t *testing.T) {
 	for _, c := range []struct {
 		granted []int32
 		want    int
-	}{{[]int32{0}, 0}, {[]int32{0, 1, 2}, 0}, {[]int32{0, 1, 4}, 1}, {nil, 1}} {
+	}{{[]int32{0}, 0}, {[]int32{0, 1, 2}, 0}, {[]int32{0, 1, 4}, 1}} {
 		r := joinedRig(t, membership.Config{})
 		r.granted = c.granted
 		r.run(brokerInterval)
@@ -222,6 +224,55 @@ func TestConsumerLeaveEpochs(t *testing.T) {
 		r.wantEnd(nil)
 		if got := fmt.Sprint(r.epochs()); got != c.want || !r.called(membership.Revoke) {
 			t.Errorf("%+v: epochs %s, revoked %t", c, got, r.called(membership.Revoke))
+		}
+	}
+}
+
+func TestConsumerRevokesAWholeTopicAfterAMetadataRefresh(t *testing.T) {
+	topic := func(id [16]byte) membership.Input {
+		return membership.Subscribe{
+			Topics: []string{"t"}, Known: []membership.TopicCount{{Topic: "t", Partitions: 4, ID: id}},
+		}
+	}
+	for _, c := range []struct {
+		name  string
+		input membership.Input
+		kind  membership.Kind
+		gone  string
+		after time.Duration
+	}{
+		{"moved", topic(rigTopicID), membership.Revoke, "nothing", 0},
+		{"deleted", membership.Metadata{}, membership.Revoke, "t[0-1]", 0},
+		{"recreated", topic([16]byte{2}), membership.Lost, "t[0-1]", 0},
+		{"no metadata", membership.Tick{}, membership.Revoke, "nothing", time.Second},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := joinedRig(t, membership.Config{Look: time.Second})
+			r.granted = []int32{0}
+			r.run(brokerInterval)
+			r.granted = []int32{0, 1}
+			r.run(brokerInterval)
+			r.granted = nil
+			r.run(brokerInterval)
+			r.wantOwned("t[0-1]")
+			start := r.now
+			r.beatsAt = nil
+			r.step(c.input)
+			r.run(2 * time.Second)
+			if want := start + c.after; r.refreshes != 1 || r.calledAt[c.kind] != want || r.gone != c.gone ||
+				!slices.Equal(r.beatsAt, []time.Duration{want}) {
+				t.Errorf("%d refreshes, callbacks %v, gone %s, heartbeats %v",
+					r.refreshes, r.calledAt, r.gone, r.beatsAt)
+			}
+		})
+	}
+}
+
+func TestConsumerRefusesInputsForAnAssignor(t *testing.T) {
+	r := joinedRig(t, membership.Config{})
+	for _, in := range []membership.Input{membership.Labels{}, membership.Rejoin{}, membership.Capacity{To: 2}} {
+		if out := r.m.Step(r.now, in); !errors.Is(out.Refused, membership.ErrBrokerAssigns) || len(out.Requests) > 0 {
+			t.Errorf("%T: refused with %v, requests %v", in, out.Refused, out.Requests)
 		}
 	}
 }

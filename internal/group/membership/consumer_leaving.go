@@ -19,7 +19,7 @@ func (m *ConsumerMachine) part() {
 	if m.parting == nil {
 		return
 	}
-	done := m.unsubscribed() && len(m.retained) == 0 || len(m.announced) == len(m.lost)
+	done := m.unsubscribed() && m.lookBy == 0 && len(m.retained) == 0 || len(m.announced) == len(m.lost)
 	late := m.now >= m.partBy
 	if done || late || m.state != Stable || !m.mayDescribe() {
 		m.out.Unprepared = late && m.move.ready && m.cfg.Prepares
@@ -29,7 +29,7 @@ func (m *ConsumerMachine) part() {
 
 func (m *ConsumerMachine) becomeLeaving(l leaving) {
 	m.beginLeaving(l)
-	m.move = move{}
+	m.move, m.lookBy = move{}, 0
 }
 
 // advanceLeaving leaves the group once all is revoked and committed. After the

@@ -47,6 +47,7 @@ type rigLog struct {
 	beatsAt, describeAt []time.Duration
 	finds, refreshes    int
 	calledAt            map[membership.Kind]time.Duration
+	gone                string
 	coming              string
 	answers             []wire.Code
 	plain               *membership.Plain
@@ -110,7 +111,7 @@ func (r *consumerRig) step(in membership.Input) {
 			r.answers = append(r.answers, a.Codes...)
 		}
 		if c := out.Callback; c != nil {
-			r.calledAt[c.Kind] = r.now
+			r.calledAt[c.Kind], r.gone = r.now, membership.DescribePartitions(c.Gone)
 			queue = append(queue, membership.CallbackDone{ID: c.ID})
 		}
 		for _, request := range out.Requests {

@@ -54,7 +54,7 @@ type Output struct {
 	// Look asks for a look at the topics, which the next join waits for, and owes Looked.
 	Look bool
 
-	// Refresh asks for a metadata refresh, which nothing waits for.
+	// Refresh asks for a metadata refresh, whose result comes as usual.
 	Refresh bool
 
 	// Retrying is a refused heartbeat that may succeed later.

@@ -142,7 +142,7 @@ func (t *traffic) received(now time.Duration, body wire.Reply) {
 func (w *World) checkQuiet() {
 	const intervals = 3
 	if slices.ContainsFunc(w.procs, func(p *Process) bool { return p.cutTo+sessionTimeout > w.now && p.cutTo > 0 }) ||
-		slices.ContainsFunc(w.brokers, func(b *broker) bool { return b.deposed }) {
+		slices.ContainsFunc(w.brokers, func(b *broker) bool { return b.deposed }) || w.Unsettled() != "" {
 		return // a fault is still to take effect
 	}
 	alive, epoch := w.living(), w.group.epoch

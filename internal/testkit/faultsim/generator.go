@@ -1,6 +1,7 @@
 package faultsim
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -267,7 +268,8 @@ func (d *generator) consumerSpec(fields []string, rotating bool) Spec {
 	if err != nil {
 		panic(err)
 	}
-	s.Offers, s.Capacity, s.Plan, s.Gather, s.First, s.FailPlan, s.Garbage = nil, 0, 0, 0, 0, false, false
+	s.Offers, s.Capacity, s.Plan, s.Gather, s.FailPlan, s.Garbage = nil, 0, 0, 0, false, false
+	s.First = cmp.Or(s.First, 100*time.Millisecond)
 	if s.Denied = d.below(10) == 0; d.below(8) == 0 {
 		s.Throttle = time.Duration(1+d.below(300)) * time.Millisecond
 	}
