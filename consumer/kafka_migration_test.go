@@ -13,6 +13,8 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
+	"github.com/assignkit/assignkit/strategies/roundrobin"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 func TestKafkaMigration(t *testing.T) {
@@ -24,7 +26,9 @@ func TestKafkaMigration(t *testing.T) {
 		"surge":   func(g *migration) { g.rollsBothWays(false, true) },
 		"static":  func(g *migration) { g.rollsBothWays(true, false) },
 		"refused": (*migration).refuses,
-		"lagging": (*migration).lagsAtDowngrade,
+		"lagging": func(g *migration) { g.lagsAtDowngrade(nil, false) },
+		"eager":   func(g *migration) { g.lagsAtDowngrade([]strategy.Assignor{roundrobin.Assignor{}}, false) },
+		"closing": func(g *migration) { g.lagsAtDowngrade(nil, true) },
 		"restart": (*migration).restarts,
 		"drain":   (*migration).drains,
 	} {
@@ -157,10 +161,11 @@ func (g *migration) refuses() {
 }
 
 // lagsAtDowngrade has the group downgraded before its classic member has heard of
-// the last epoch.
-func (g *migration) lagsAtDowngrade() {
+// the last epoch. With closes, that member shuts down at once.
+func (g *migration) lagsAtDowngrade(assignors []strategy.Assignor, closes bool) {
 	classic := g.start(consumer.GroupProtocolClassic, func(cfg *consumer.Config) {
-		cfg.HeartbeatInterval = 2 * time.Second
+		cfg.Assignors, cfg.Conversion, cfg.HandOver.Off = assignors, consumer.ConversionAllow, closes
+		cfg.HeartbeatInterval, cfg.CommitInterval = 2*time.Second, 2*time.Second
 	})
 	g.settle(classic)
 	abrupt := func(cfg *consumer.Config) { cfg.HandOver.Off = true }
@@ -168,6 +173,10 @@ func (g *migration) lagsAtDowngrade() {
 	g.settle(classic, a, b)
 	a.closes()
 	b.closes()
+	if closes {
+		classic.closes()
+		classic = g.start(consumer.GroupProtocolClassic, nil)
+	}
 	g.settle(classic)
 	g.awaitAssigner(classic, false)
 }

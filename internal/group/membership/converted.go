@@ -18,6 +18,29 @@ func (m *Machine) keepsThroughDowngrade() bool {
 	return m.converted() && m.now-m.calm < m.cfg.Rebalance
 }
 
+// maxEpochLag bounds the search for a downgraded group's generation.
+const maxEpochLag = 64
+
+// followDowngrade handles ILLEGAL_GENERATION after a downgrade, and reports whether
+// it has. A cooperative member joins with its partitions. Any other must commit
+// first, and no response names the generation, so it tries the next one.
+func (m *Machine) followDowngrade() bool {
+	reason := Reason{GroupRebalances, "the group became classic again"}
+	switch {
+	case !m.keepsThroughDowngrade():
+		return false
+	case m.cfg.cooperative() && m.state != Leaving:
+		m.becomeRevoking(reason, m.now)
+	case m.generation < m.round || m.generation >= m.round+maxEpochLag:
+		return false
+	default:
+		m.enter(m.generation + 1)
+		m.heartbeatAt = m.now
+		m.want(reason)
+	}
+	return true
+}
+
 // drainsByBroker reports whether the member must subscribe to nothing, as the
 // broker does not read that it is draining. A member that shuts down just leaves.
 func (m *Machine) drainsByBroker() bool { return m.draining && m.parting == nil && m.converted() }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // completeRound responds to a join and its sync. A converted group has no leader.
@@ -49,6 +50,24 @@ func TestSkippedEpochsLoseNothing(t *testing.T) {
 				t.Error(DescribeOutput(&r.out))
 			}
 		})
+	}
+}
+
+// A member that has to commit before it joins tries a limited number of generations.
+func TestEagerMemberSearchesGeneration(t *testing.T) {
+	r := newRig(t, Config{Offers: []Offer{{Name: "c"}}})
+	r.reply(wire.FindCoordinatorReply{Node: 1})
+	r.completeRound(1, "", assignment(t, 0, 1))
+	r.step(CallbackDone{ID: r.out.Callback.ID})
+	r.beat()
+	for want := int32(2); want <= 1+maxEpochLag; want++ {
+		r.reply(wire.HeartbeatReply{Code: wire.IllegalGeneration})
+		if r.m.generation != want || r.m.running.Kind != Revoke {
+			t.Fatalf("want generation %d: %s", want, r.m.Describe())
+		}
+	}
+	if r.reply(wire.HeartbeatReply{Code: wire.IllegalGeneration}); r.m.generation != strategy.NoGeneration {
+		t.Errorf("searches on: %s", r.m.Describe())
 	}
 }
 

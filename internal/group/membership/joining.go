@@ -104,8 +104,7 @@ func (m *Machine) trouble(code wire.Code, what string) {
 		m.lossCode = code
 		m.retry()
 		m.forget(Reason{UnknownMember, what + ": the group does not know the member"})
-	case code == wire.IllegalGeneration && m.keepsThroughDowngrade() && m.cfg.cooperative() && m.state != Leaving:
-		m.becomeRevoking(Reason{GroupRebalances, "the group became classic again"}, m.now)
+	case code == wire.IllegalGeneration && m.followDowngrade():
 	case code == wire.IllegalGeneration:
 		m.lossCode = code
 		m.lose()
