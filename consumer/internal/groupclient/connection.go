@@ -15,7 +15,6 @@ import (
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
-	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
 // A connection sends one lane's requests in order, on its own goroutine. Any
@@ -219,10 +218,7 @@ func (a *connection) socket(ctx context.Context, node int32, epoch uint64) (c so
 func (a *connection) dial(ctx context.Context, node int32) (socket, error) {
 	cfg := &a.client.cfg
 	if cfg.ConsumerProtocol {
-		c, err := transport.Dial(ctx, cfg.Sarama, a.client.Addr(node), a.timeout.Get())
-		if err != nil {
-			a.timeout.Observe(0, err)
-		}
+		c, err := dialNode(ctx, a.client, node, a.timeout, a.client.openTransport)
 		return kmsgSocket{c}, err
 	}
 	timeout := cfg.Request

@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
 func (l *Client) newTimeout() *conn.Timeout {
@@ -20,22 +21,44 @@ func (l *Client) newTimeout() *conn.Timeout {
 func (l *Client) dial(
 	ctx context.Context, node int32, timeout *conn.Timeout, readTimeout time.Duration,
 ) (*conn.Conn, error) {
+	return dialNode(ctx, l, node, timeout, func(ctx context.Context, addr string, d time.Duration) (*conn.Conn, error) {
+		return l.open(ctx, addr, d, readTimeout)
+	})
+}
+
+// dialNode calls open with a broker's address and the time for its first response.
+func dialNode[C any](
+	ctx context.Context, l *Client, node int32, timeout *conn.Timeout,
+	open func(context.Context, string, time.Duration) (*C, error),
+) (*C, error) {
 	addr := l.Addr(node)
 	if addr == "" {
 		return nil, fmt.Errorf("group client: the address of broker %d is not known", node)
 	}
-	c, err := l.open(ctx, addr, timeout.Get(), readTimeout)
+	c, err := open(ctx, addr, timeout.Get())
 	if err != nil {
 		timeout.Observe(0, err)
 	}
 	return c, err
 }
 
-// open connects to an address. Authentication has the timeout of a request, however
-// long later responses may take.
-func (l *Client) open(ctx context.Context, addr string, firstByte, readTimeout time.Duration) (*conn.Conn, error) {
+// limitOpen limits the time for connecting. Authentication has the timeout of a
+// request, however long later responses may take.
+func (l *Client) limitOpen(ctx context.Context) (context.Context, context.CancelFunc) {
 	limit := l.cfg.Sarama.Net.DialTimeout + l.cfg.Request
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, conn.Silence(limit))
+	return context.WithTimeoutCause(ctx, limit, conn.Silence(limit))
+}
+
+// openTransport connects to an address, for the consumer protocol.
+func (l *Client) openTransport(ctx context.Context, addr string, firstByte time.Duration) (*transport.Conn, error) {
+	ctx, cancel := l.limitOpen(ctx)
+	defer cancel()
+	return transport.Dial(ctx, l.cfg.Sarama, addr, firstByte)
+}
+
+// open connects to an address, for Sarama's requests.
+func (l *Client) open(ctx context.Context, addr string, firstByte, readTimeout time.Duration) (*conn.Conn, error) {
+	ctx, cancel := l.limitOpen(ctx)
 	defer cancel()
 	c, err := conn.Open(ctx, l.cfg.Sarama, addr, firstByte, readTimeout)
 	if err != nil {

@@ -1,0 +1,89 @@
+package groupclient_test
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+)
+
+// These tests cover what a current, healthy broker never does.
+
+// openConsumer returns a client of the consumer protocol that knows broker 0.
+func openConsumer(
+	t *testing.T, c *embedded.Cluster, conf *sarama.Config, request time.Duration,
+) (*groupclient.Client, <-chan groupclient.Delivery) {
+	t.Helper()
+	arrived, brokers := make(chan groupclient.Delivery, 10), conn.NewDirectory(nil)
+	brokers.Set(0, c.Addrs()[0])
+	conf.Version, conf.Net.DialTimeout = sarama.V4_0_0_0, time.Second
+	l := groupclient.New(groupclient.Config{
+		Sarama: conf, Brokers: brokers, Group: "billing", Request: request, ConsumerProtocol: true,
+	}, func(d groupclient.Delivery) { arrived <- d })
+	t.Cleanup(l.Close)
+	return l, arrived
+}
+
+func TestConsumerProtocolOnOldBroker(t *testing.T) {
+	c := start(t, 1, kfake.MaxVersions(kversion.V3_4_0()))
+	l, arrived := openConsumer(t, c, c.Config("test"), time.Minute)
+	beat := ask[wire.ConsumerHeartbeatReply](t, l, arrived, group(1, 0, wire.ConsumerHeartbeat{}))
+	described := ask[wire.ConsumerDescribeReply](t, l, arrived, group(2, 0, wire.ConsumerDescribe{}))
+	if beat.Code != wire.UnsupportedVersion || described.Code != wire.UnsupportedVersion {
+		t.Errorf("heartbeat: %v, describe: %v", beat.Code, described.Code)
+	}
+}
+
+func TestConsumerProtocolEmptyResponses(t *testing.T) {
+	c := start(t, 1)
+	for _, key := range []kmsg.Key{kmsg.OffsetCommit, kmsg.ConsumerGroupDescribe} {
+		c.Fake().ControlKey(key.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			return r.ResponseKind(), nil, true
+		})
+	}
+	l, arrived := openConsumer(t, c, c.Config("test"), time.Minute)
+	commit := wire.Commit{Group: "billing", Offsets: []wire.Offset{at("orders", 0, 1)}}
+	codes := ask[wire.CommitReply](t, l, arrived, offsets(1, 0, commit)).Codes
+	if !slices.Equal(codes, []wire.Code{wire.NetworkException}) {
+		t.Errorf("commit: %v", codes)
+	}
+	l.Send(group(2, 0, wire.ConsumerDescribe{Group: "billing"}))
+	if broke(t, arrived, membership.Group); !strings.Contains(l.LastError().Error(), "0 groups") {
+		t.Error(l.LastError())
+	}
+}
+
+func TestConsumerProtocolUnknownBroker(t *testing.T) {
+	c := start(t, 1)
+	l, arrived := openConsumer(t, c, c.Config("test"), time.Minute)
+	l.Send(group(1, 99, wire.ConsumerHeartbeat{}))
+	if broke(t, arrived, membership.Group); !strings.Contains(l.LastError().Error(), "broker 99 is not known") {
+		t.Error(l.LastError())
+	}
+}
+
+func TestConsumerProtocolSilentAuthentication(t *testing.T) {
+	t.Parallel() // on real time: Sarama holds a mutex while it authenticates
+	c := start(t, 1)
+	silence(c, kmsg.SASLHandshake)
+	conf := c.Config("test")
+	conf.Net.SASL.Enable, conf.Net.SASL.User, conf.Net.SASL.Password = true, "alice", "password"
+	conf.Net.ReadTimeout = time.Hour
+	l, arrived := openConsumer(t, c, conf, time.Millisecond)
+	l.Send(group(1, 0, wire.ConsumerHeartbeat{}))
+	if broke(t, arrived, membership.Group); !errors.Is(l.LastError(), conn.ErrSilent) {
+		t.Error(l.LastError())
+	}
+}
