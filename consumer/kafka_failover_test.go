@@ -79,6 +79,7 @@ func (m *member) flows(t *testing.T, partitions []string) {
 
 // A committing group is one that commits in its own way. Its two members share the partitions.
 type committing struct {
+	cluster *realCluster
 	name    string
 	group   string
 	waits   string // the partition whose handler commits synchronously
@@ -90,11 +91,11 @@ type committing struct {
 }
 
 func startCommitting(t *testing.T, c *realCluster, kind, topic string, broker int32) *committing {
-	g := &committing{name: kind, group: c.groupAt(t, topic+"-"+kind, broker)}
+	g := &committing{cluster: c, name: kind, group: c.groupAt(t, topic+"-"+kind+string(c.protocol), broker)}
 	if kind == "sync" {
 		g.waits = topic + "-0"
 	}
-	cfg := config(c.Addrs(), g.group, topic)
+	cfg := c.config(g.group, topic)
 	if kind != "auto" {
 		cfg.Commits = consumer.CommitManual
 	}
@@ -175,8 +176,8 @@ func (g *committing) check(t *testing.T, c *realCluster, topic string, partition
 	}
 }
 
-// coordinatorKilled kills the coordinator of groups, which leads nothing that they read. Three commit each in a way of its own and notice nothing else.
-// The session of a fourth is over before there is another coordinator: its member cannot know that it is still one, and begins anew.
+// coordinatorKilled kills the coordinator of groups, which leads nothing that they read. Five commit each in a way of its own and notice nothing else.
+// The session of another is over before there is another coordinator: its member cannot know that it is still one, and begins anew.
 func coordinatorKilled(t *testing.T, c *realCluster) {
 	const topic, n = "coordinator", 4
 	victim := c.coordinator(t, "any")
@@ -191,11 +192,14 @@ func coordinatorKilled(t *testing.T, c *realCluster) {
 	for _, kind := range []string{"auto", "async", "sync"} {
 		groups = append(groups, startCommitting(t, c, kind, topic, victim))
 	}
+	for _, kind := range []string{"auto", "async"} {
+		groups = append(groups, startCommitting(t, c.consumerProtocol(), kind, topic, victim))
+	}
 	cfg := config(c.Addrs(), c.groupAt(t, topic+"-short", victim), topic)
 	cfg.SessionTimeout = 6 * time.Second // the shortest that brokers take: half of what the dead one is not missed for
 	short := start(t, "short", cfg, nil)
 	for _, g := range groups {
-		c.waitShared(t, g.group, 2, n)
+		g.cluster.waitShared(t, g.group, 2, n)
 	}
 	flow(t, groups, partitions, 20)
 	short.flows(t, partitions)
@@ -338,23 +342,31 @@ func leaderKilled(t *testing.T, c *realCluster) {
 	}
 }
 
-// killedInRebalance kills the coordinator of two groups while a member revokes slowly: of an eager group, which waits for that member's
-// join, and of a cooperative one, which has its new generation.
+// killedInRebalance kills the coordinator of three groups while a member revokes slowly: of an eager group, which waits for that member's
+// join, of a cooperative one, which has its new generation, and of one that
+// uses the consumer protocol.
 func killedInRebalance(t *testing.T, c *realCluster) {
 	const n = 4
 	victim := c.coordinator(t, "any")
 	release := make(chan struct{})
 	type pair struct {
-		group string
-		a, b  *member
+		cluster *realCluster
+		group   string
+		a, b    *member
 	}
 	var groups []*pair
-	for name, assignor := range map[string]strategy.Assignor{"eager": rangeassign.Assignor{}, "cooperative": strategy.Cooperative(rangeassign.Assignor{})} {
-		g := &pair{group: c.groupAt(t, "killed-"+name, victim)}
+	for name, assignors := range map[string][]strategy.Assignor{
+		"eager": {rangeassign.Assignor{}}, "cooperative": {strategy.Cooperative(rangeassign.Assignor{})},
+		"consumer": nil,
+	} {
+		g := &pair{cluster: c, group: c.groupAt(t, "killed-"+name, victim)}
+		if assignors == nil {
+			g.cluster = c.consumerProtocol()
+		}
 		c.Create(t, g.group, n)
 		c.fill(t, g.group, n, 20)
-		cfg := config(c.Addrs(), g.group, g.group)
-		cfg.Assignors = []strategy.Assignor{assignor}
+		cfg := g.cluster.config(g.group, g.group)
+		cfg.Assignors = assignors
 		slow := cfg
 		revoking := make(chan struct{}, 10)
 		slow.Callbacks = callbacks.Funcs{OnRevoke: func(context.Context, *callbacks.Revocation) error {
@@ -374,7 +386,7 @@ func killedInRebalance(t *testing.T, c *realCluster) {
 	}
 	close(release)
 	for _, g := range groups {
-		c.waitShared(t, g.group, 2, n)
+		g.cluster.waitShared(t, g.group, 2, n)
 		g.a.waitOwned(n / 2)
 		g.b.waitOwned(n / 2)
 		c.fill(t, g.group, n, 20)

@@ -38,7 +38,7 @@ func TestKafkaFaults(t *testing.T) {
 	c.try(t, []trial{
 		{"logins and listeners", logins}, {"rights", rights}, {"rights of a pattern", patternRights}, {"refused by the coordinator", refusals}, {"fenced", fenced},
 		{"static restart", staticRestart}, {"topic created late", createdLate}, {"topic deleted", deleted}, {"partitions added", grown},
-		{"assignors that fail", badAssignors},
+		{"assignors that fail", badAssignors}, {"consumer protocol", kafkaConsumerACLs},
 	})
 }
 
@@ -135,27 +135,36 @@ func logins(t *testing.T, c *realCluster) {
 	}
 }
 
-// rights are those of a user who may read a topic, but in no group, and of one who may do so in a group, but not the topic.
-func rights(t *testing.T, c *realCluster) {
-	c.Create(t, "rights", 1)
-	c.Create(t, "secret", 1)
-	allow := func(kind sarama.AclResourceType, name string) {
-		t.Helper()
+// allowBob lets the user bob read resources of a kind.
+func (c *realCluster) allowBob(t *testing.T, kind sarama.AclResourceType, names ...string) {
+	t.Helper()
+	for _, name := range names {
 		acls := &sarama.ResourceAcls{
-			Resource: sarama.Resource{ResourceType: kind, ResourceName: name, ResourcePatternType: sarama.AclPatternLiteral},
-			Acls:     []*sarama.Acl{{Principal: "User:bob", Host: "*", Operation: sarama.AclOperationRead, PermissionType: sarama.AclPermissionAllow}},
+			Resource: sarama.Resource{
+				ResourceType: kind, ResourceName: name, ResourcePatternType: sarama.AclPatternLiteral,
+			},
+			Acls: []*sarama.Acl{{
+				Principal: "User:bob", Host: "*",
+				Operation: sarama.AclOperationRead, PermissionType: sarama.AclPermissionAllow,
+			}},
 		}
 		if err := c.Admin.CreateACLs([]*sarama.ResourceAcls{acls}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	allow(sarama.AclResourceTopic, "rights")
+}
+
+// rights are those of a user who may read a topic, but in no group, and of one who may do so in a group, but not the topic.
+func rights(t *testing.T, c *realCluster) {
+	c.Create(t, "rights", 1)
+	c.Create(t, "secret", 1)
+	c.allowBob(t, sarama.AclResourceTopic, "rights")
 	cfg := config(c.SecureAddrs(), "rights", "rights")
 	cfg.Sarama = secure(t, c, "bob", "bobs-pw")
 	if err := runs(t, cfg); !errors.Is(err, consumer.ErrGroupUnauthorized) {
 		t.Errorf("a group without rights: %v", err)
 	}
-	allow(sarama.AclResourceGroup, "rights")
+	c.allowBob(t, sarama.AclResourceGroup, "rights")
 	cfg.Topics = []string{"secret"}
 	if err := runs(t, cfg); !errors.Is(err, consumer.ErrTopicUnauthorized) || !strings.Contains(err.Error(), "secret") {
 		t.Errorf("a topic without rights: %v", err)
@@ -265,7 +274,7 @@ func staticRestart(t *testing.T, c *realCluster) {
 // createdLate waits for a topic, and reads it from its beginning although it starts at the end elsewhere.
 func createdLate(t *testing.T, c *realCluster) {
 	c.Create(t, "early", 1)
-	cfg := config(c.Addrs(), "late", "early", "late")
+	cfg := c.config("late", "early", "late")
 	cfg.Start.From = callbacks.FromLatest
 	m := start(t, "a", cfg, nil)
 	m.sees("the missing topic", func(e consumer.Event) bool { return e == consumer.TopicMissing{Topic: "late"} })
@@ -285,7 +294,7 @@ func deleted(t *testing.T, c *realCluster) {
 	c.Create(t, "gone", 4)
 	w := c.write(t, "kept", 2, 10*time.Millisecond)
 	c.fill(t, "gone", 4, 10)
-	cfg := config(c.Addrs(), "deleted", "kept", "gone")
+	cfg := c.config("deleted", "kept", "gone")
 	cfg.Start.From = callbacks.FromLatest
 	a := start(t, "a", cfg, nil)
 	a.waitOwned(6)
@@ -346,7 +355,7 @@ func grown(t *testing.T, c *realCluster) {
 	const topic = "grown"
 	c.Create(t, topic, 2)
 	c.fill(t, topic, 2, 5)
-	cfg := config(c.Addrs(), topic, topic)
+	cfg := c.config(topic, topic)
 	cfg.Start.From = callbacks.FromLatest
 	a := start(t, "a", cfg, nil)
 	a.waitOwned(2)

@@ -15,6 +15,8 @@ import (
 
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/assignkit/assignkit/consumer"
 )
 
 // beat is the heartbeat interval of foreign members: they notice rebalances by it.
@@ -26,10 +28,14 @@ const beat = 200 * time.Millisecond
 // franz starts a member of franz-go's.
 func (c *realCluster) franz(t *testing.T, id, group, topic string, records *tally, balancers ...kgo.GroupBalancer) (leave func()) {
 	t.Helper()
-	cl, err := kgo.NewClient(
+	opts := []kgo.Opt{
 		kgo.SeedBrokers(c.Addrs()...), kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.ClientID(id), kgo.HeartbeatInterval(beat),
 		kgo.Balancers(balancers...), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
-	)
+	}
+	if c.protocol == consumer.GroupProtocolConsumer {
+		opts = append(opts, kgo.ServerSideBalancer())
+	}
+	cl, err := kgo.NewClient(opts...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,10 +104,14 @@ func (h counting) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama
 func (c *realCluster) java(t *testing.T, id, group, topic string, records *tally, strategy string) (leave func()) {
 	t.Helper()
 	args := []string{"--group", group, "--topic", topic, "--from-beginning"}
-	for _, p := range []string{
-		"client.id=" + id, "partition.assignment.strategy=org.apache.kafka.clients.consumer." + strategy,
-		fmt.Sprintf("heartbeat.interval.ms=%d", beat.Milliseconds()), fmt.Sprintf("auto.commit.interval.ms=%d", beat.Milliseconds()),
-	} {
+	properties := []string{"client.id=" + id, fmt.Sprintf("auto.commit.interval.ms=%d", beat.Milliseconds())}
+	if c.protocol == consumer.GroupProtocolConsumer {
+		properties = append(properties, "group.protocol=consumer")
+	} else {
+		properties = append(properties, fmt.Sprintf("heartbeat.interval.ms=%d", beat.Milliseconds()),
+			"partition.assignment.strategy=org.apache.kafka.clients.consumer."+strategy)
+	}
+	for _, p := range properties {
 		args = append(args, "--command-property", p)
 	}
 	for _, p := range []string{"print.partition=true", "print.offset=true", "print.value=false"} {

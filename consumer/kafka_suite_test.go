@@ -3,6 +3,7 @@
 package consumer_test
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -23,13 +24,26 @@ import (
 type realCluster struct {
 	*kafkatest.Cluster
 	*kafkatest.Client
+	protocol consumer.GroupProtocol // of the members that config makes
+}
+
+// consumerProtocol returns the cluster for members of the consumer protocol.
+func (c *realCluster) consumerProtocol() *realCluster {
+	return &realCluster{c.Cluster, c.Client, consumer.GroupProtocolConsumer}
+}
+
+// config returns the configuration of a member on the plain listener.
+func (c *realCluster) config(group string, topics ...string) consumer.Config {
+	cfg := config(c.Addrs(), group, topics...)
+	cfg.GroupProtocol = c.protocol
+	return cfg
 }
 
 // startKafka starts one. Many subtests share it, so they name topics and groups after themselves.
 func startKafka(t *testing.T, config kafkatest.Config) *realCluster {
 	t.Helper()
 	c := kafkatest.Start(t, config)
-	return &realCluster{c, c.Client()}
+	return &realCluster{Cluster: c, Client: c.Client()}
 }
 
 // place makes a topic with partitions on the brokers named, the first of each leading.
@@ -138,6 +152,9 @@ func (c *realCluster) waitCommitted(t *testing.T, group, topic string, partition
 
 // members returns how many members a stable group has, 0 otherwise, and who has each partition, by the member's client id.
 func (c *realCluster) members(group string) (n int, owners map[string][]string, err error) {
+	if c.protocol == consumer.GroupProtocolConsumer {
+		return c.consumerMembers(group)
+	}
 	groups, err := c.Admin.DescribeConsumerGroups([]string{group})
 	if err != nil {
 		_ = c.RefreshCoordinator(group) // for the next time
@@ -161,6 +178,27 @@ func (c *realCluster) members(group string) (n int, owners map[string][]string, 
 			for _, p := range partitions {
 				at := fmt.Sprintf("%s-%d", topic, p)
 				owners[at] = append(owners[at], m.ClientId)
+			}
+		}
+	}
+	return len(g.Members), owners, nil
+}
+
+// consumerMembers is members for a group of the consumer protocol.
+func (c *realCluster) consumerMembers(group string) (n int, owners map[string][]string, err error) {
+	g, err := c.DescribeGroup(context.Background(), group)
+	if err != nil {
+		return 0, nil, err
+	}
+	if g.State != "Stable" {
+		return 0, nil, fmt.Errorf("the group is %s", g.State)
+	}
+	owners = map[string][]string{}
+	for i := range g.Members {
+		for _, topic := range g.Members[i].Assignment.TopicPartitions {
+			for _, p := range topic.Partitions {
+				at := fmt.Sprintf("%s-%d", topic.Topic, p)
+				owners[at] = append(owners[at], g.Members[i].ClientID)
 			}
 		}
 	}
@@ -200,7 +238,7 @@ func eventually(t *testing.T, what string, f func() (string, bool)) {
 
 // named is config with a client id, by which members are known and sorted.
 func named(c *realCluster, id, group string, topics ...string) consumer.Config {
-	cfg := config(c.Addrs(), group, topics...)
+	cfg := c.config(group, topics...)
 	cfg.Sarama = sarama.NewConfig()
 	cfg.Sarama.ClientID = id
 	return cfg

@@ -20,12 +20,22 @@ func (c *realCluster) try(t *testing.T, trials []trial) {
 	}
 }
 
+// tryAtOnce runs trials in parallel.
+func (c *realCluster) tryAtOnce(t *testing.T, trials []trial) {
+	for _, trial := range trials {
+		t.Run(trial.name, func(t *testing.T) {
+			t.Parallel()
+			trial.run(t, c)
+		})
+	}
+}
+
 // TestKafka has all that needs no more than one broker that stays.
 func TestKafka(t *testing.T) {
 	startKafka(t, kafkatest.Config{Properties: map[string]string{"log.cleaner.backoff.ms": "100"}}).try(t, []trial{
 		{"accept", kafkaAccept}, {"balance strategy", kafkaBalanceStrategy}, {"poll", kafkaPoll}, {"pattern", kafkaPattern},
 		{"signals", kafkaSignals}, {"reader", kafkaReader}, {"wild", kafkaWild}, {"mixed", kafkaMixed},
-		{"converted", kafkaConverted},
+		{"converted", kafkaConverted}, {"consumer protocol", kafkaConsumerProtocol},
 	})
 }
 

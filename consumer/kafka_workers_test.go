@@ -16,7 +16,10 @@ import (
 // leader epochs by which the next owner recognises the records.
 func TestKafkaWorkers(t *testing.T) {
 	t.Parallel()
-	c := startKafka(t, kafkatest.Config{Properties: map[string]string{"offset.metadata.max.bytes": "200"}})
+	c := startKafka(t, kafkatest.Config{Properties: map[string]string{
+		"offset.metadata.max.bytes": "200", "group.coordinator.rebalance.protocols": "classic",
+	}})
+	t.Run("consumer protocol off", func(t *testing.T) { protocolOff(t, c) })
 	for topic, records := range map[string]int{"fits": 40, "exceeds": 400} {
 		c.Create(t, topic, 1)
 		c.fill(t, topic, 1, records)

@@ -60,6 +60,8 @@ func (c *Cluster) properties(b *broker) string {
 		"share.coordinator.state.topic.replication.factor": strconv.Itoa(n),
 		"share.coordinator.state.topic.min.isr":            "1",
 		"group.initial.rebalance.delay.ms":                 "0",
+		"group.consumer.min.heartbeat.interval.ms":         "100", // see ConfigureGroup
+		"group.consumer.min.session.timeout.ms":            "1000",
 		"broker.heartbeat.interval.ms":                     "500",
 		"broker.session.timeout.ms":                        "4000", // a broker that was killed is missed, and may come back, after this
 		"controlled.shutdown.enable":                       "true",

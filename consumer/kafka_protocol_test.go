@@ -1,0 +1,233 @@
+//go:build kafka
+
+package consumer_test
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
+)
+
+// kafkaConsumerProtocol has the tests of the consumer protocol that need only
+// one plain broker.
+func kafkaConsumerProtocol(t *testing.T, c *realCluster) {
+	c.consumerProtocol().tryAtOnce(t, []trial{
+		{"other clients", besideOtherClients}, {"server assignors", serverAssignors}, {"request quota", requestQuota},
+		{"removed", removedMember}, {"rebalance timeout", rebalanceTimeoutExceeded}, {"stale epoch", staleEpoch},
+		{"commit after a move", commitAfterMove},
+		{"static restart", staticRestartKeepsEpoch}, {"static duplicate", staticDuplicate},
+		{"static crash", staticCrash},
+		{"topic created late", createdLate}, {"topic deleted", deleted}, {"partitions added", grown},
+	})
+}
+
+// A liveGroup is a group and a topic of the same name, to which records are
+// being written.
+type liveGroup struct {
+	*realCluster
+	t       *testing.T
+	name    string
+	writer  *writer
+	ours    []*member
+	records *tally
+}
+
+const livePartitions = 6
+
+// live creates one. Settings are those of the group.
+func (c *realCluster) live(t *testing.T, settings ...string) *liveGroup {
+	t.Helper()
+	name := "live-" + t.Name()[strings.LastIndex(t.Name(), "/")+1:]
+	c.ConfigureGroup(t, name, append(settings, fmt.Sprint("consumer.heartbeat.interval.ms=", beat.Milliseconds()))...)
+	c.Create(t, name, livePartitions)
+	w := c.write(t, name, livePartitions, 40*time.Millisecond)
+	return &liveGroup{realCluster: c, t: t, name: name, writer: w, records: newTally()}
+}
+
+// join starts a member, whose client id is its name.
+func (g *liveGroup) join(name string, changes ...func(*consumer.Config)) *member {
+	g.t.Helper()
+	cfg := named(g.realCluster, name, g.name, g.name)
+	for _, change := range changes {
+		change(&cfg)
+	}
+	m := start(g.t, name, cfg, nil)
+	g.ours = append(g.ours, m)
+	return m
+}
+
+// share waits until the members own equal shares of the topic, and process them.
+func (g *liveGroup) share(members ...*member) {
+	g.t.Helper()
+	for _, m := range members {
+		m.waitOwned(livePartitions / len(members))
+	}
+	for _, m := range members {
+		m.flows(g.t, m.has())
+	}
+}
+
+// drain stops the writer, and waits until all records are committed.
+func (g *liveGroup) drain() {
+	g.t.Helper()
+	g.writer.stop()
+	g.waitCommitted(g.t, g.name, g.name, livePartitions)
+}
+
+// check verifies that each record was processed once. Only the named members may
+// have lost partitions, or have processed a record that was processed again.
+func (g *liveGroup) check(repeats ...string) {
+	g.t.Helper()
+	g.drain()
+	for _, m := range g.ours {
+		g.records.add(m.name, m.handled()...)
+		for _, call := range m.noted() {
+			if strings.HasPrefix(call, "lost") && strings.Contains(call, g.name+"-") &&
+				!slices.Contains(repeats, m.name) {
+				g.t.Errorf("%s: %s", m.name, call)
+			}
+		}
+	}
+	g.records.once(g.t, g.name, g.ends(g.t, g.name, livePartitions), repeats...)
+}
+
+func (g *liveGroup) describe() *kmsg.ConsumerGroupDescribeResponseGroup {
+	g.t.Helper()
+	group, err := g.DescribeGroup(g.t.Context(), g.name)
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	return group
+}
+
+// described returns the broker's view of a member.
+func (g *liveGroup) described(m *member) kmsg.ConsumerGroupDescribeResponseGroupMember {
+	g.t.Helper()
+	members := g.describe().Members
+	i := slices.IndexFunc(members, func(d kmsg.ConsumerGroupDescribeResponseGroupMember) bool {
+		return d.MemberID == m.id()
+	})
+	if i < 0 {
+		g.t.Fatalf("%s is not among %+v", m.name, members)
+	}
+	return members[i]
+}
+
+// heartbeat sends one from outside the members, and returns the response.
+func (g *liveGroup) heartbeat(
+	id string, epoch int32, change func(*kmsg.ConsumerGroupHeartbeatRequest),
+) *kmsg.ConsumerGroupHeartbeatResponse {
+	g.t.Helper()
+	r := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+	r.Group, r.MemberID, r.MemberEpoch = g.name, id, epoch
+	if change != nil {
+		change(r)
+	}
+	resp, err := kafkatest.AskCoordinator[*kmsg.ConsumerGroupHeartbeatResponse](g.t.Context(), g.Client, g.name, r)
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	return resp
+}
+
+// Other clients do not hand over. A member that waited for them would hold its
+// partitions for HandOver.After, which is longer than this test waits.
+func besideOtherClients(t *testing.T, c *realCluster) {
+	g := c.live(t)
+	patient := func(cfg *consumer.Config) {
+		cfg.HandOver.After, cfg.RebalanceTimeout, cfg.CloseTimeout = 5*time.Minute, time.Hour, time.Hour
+	}
+	settled := func(m *member, members int) {
+		t.Helper()
+		c.waitShared(t, g.name, members, livePartitions)
+		m.waitOwned(livePartitions / members)
+		m.flows(t, m.has())
+	}
+	a := g.join("a", patient)
+	settled(a, 1)
+	leaveFranz := c.franz(t, "franz", g.name, g.name, g.records, kgo.CooperativeStickyBalancer())
+	settled(a, 2)
+	killJava := c.java(t, "java", g.name, g.name, g.records, "")
+	settled(a, 3)
+	a.closes()
+	c.waitShared(t, g.name, 2, livePartitions)
+	b := g.join("b", patient)
+	settled(b, 3)
+	leaveFranz()
+	settled(b, 2)
+	g.drain()
+	killJava()
+	g.check("java") // whose console consumer may print records after its last commit
+}
+
+func serverAssignors(t *testing.T, c *realCluster) {
+	g := c.live(t)
+	assignor := func(name string) func(*consumer.Config) {
+		return func(cfg *consumer.Config) { cfg.ServerAssignor = name }
+	}
+	a, b := g.join("a", assignor("range")), g.join("b", assignor("range"))
+	g.share(a, b)
+	if got := g.describe().AssignorName; got != "range" {
+		t.Errorf("the group's assignor is %q", got)
+	}
+	if rounds := a.rounds(); rounds[len(rounds)-1].Assignor != "range" {
+		t.Errorf("rebalances: %+v", rounds)
+	}
+	err := g.join("c", assignor("nonesuch")).ended()
+	const unsupportedAssignor = sarama.KError(112)
+	if text := fmt.Sprint(err); !errors.Is(err, unsupportedAssignor) ||
+		!strings.Contains(text, "nonesuch") || !strings.Contains(text, "uniform") {
+		t.Errorf("Run returned %v; want the unknown assignor and the broker's own", err)
+	}
+	g.check()
+}
+
+// A request quota slows the hand-over down, but costs no member its partitions.
+func requestQuota(t *testing.T, c *realCluster) {
+	if testing.Short() {
+		t.Skip("each request is throttled for up to a second")
+	}
+	entity := []sarama.QuotaEntityComponent{{EntityType: sarama.QuotaEntityClientID, Name: "limited"}}
+	quota := sarama.ClientQuotasOp{Key: "request_percentage", Value: 0.01}
+	if err := c.Admin.AlterClientQuotas(entity, quota, false); err != nil {
+		t.Fatal(err)
+	}
+	g := c.live(t)
+	limited := func(cfg *consumer.Config) { cfg.Sarama.ClientID = "limited" }
+	a := g.join("a", limited)
+	a.sees("throttling", func(e consumer.Event) bool { _, ok := e.(consumer.Throttled); return ok })
+	b := g.join("b", limited)
+	a.waitOwned(livePartitions / 2)
+	b.waitOwned(livePartitions / 2)
+	quota.Remove = true // a throttled fetch returns no records
+	if err := c.Admin.AlterClientQuotas(entity, quota, false); err != nil {
+		t.Fatal(err)
+	}
+	g.share(a, b)
+	g.check()
+}
+
+// protocolOff needs a broker that offers only the classic protocol.
+func protocolOff(t *testing.T, c *realCluster) {
+	c.Create(t, "off", 1)
+	if err := runs(t, c.consumerProtocol().config("off", "off")); !errors.Is(err, consumer.ErrProtocolUnsupported) {
+		t.Errorf("Run returned %v", err)
+	}
+}
+
+// id returns the member id, which the consumer protocol never changes.
+func (m *member) id() string {
+	m.t.Helper()
+	m.polls("the end of a rebalance", func() bool { return len(m.rounds()) > 0 })
+	return m.rounds()[0].MemberID
+}
