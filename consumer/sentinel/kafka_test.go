@@ -19,11 +19,12 @@ import (
 
 // A realGroup is one on real brokers. One of its members is in this process, has no sentinel and takes over.
 type realGroup struct {
-	t       *testing.T
-	cluster *kafkatest.Cluster
-	client  *kafkatest.Client
-	name    string
-	here    *consumer.Consumer
+	t        *testing.T
+	cluster  *kafkatest.Cluster
+	client   *kafkatest.Client
+	name     string
+	protocol consumer.GroupProtocol
+	here     *consumer.Consumer
 }
 
 // TestKafka has processes with sentinels die in groups on real brokers, one after the other: at its end each waits for its sentinels' ends. Sessions
@@ -34,17 +35,20 @@ func TestKafka(t *testing.T) {
 	client := cluster.Client()
 	client.Create(t, "orders", 4)
 	for _, test := range []struct {
-		name string
-		run  func(*realGroup)
+		name     string
+		protocol consumer.GroupProtocol
+		run      func(*realGroup)
 	}{
-		{"killed", (*realGroup).killed},
-		{"stopped", (*realGroup).stopped},
-		{"two", (*realGroup).two},
-		{"late", (*realGroup).late},
-		{"coordinator", (*realGroup).bereft}, // the last: two brokers are left
+		{"killed", "", (*realGroup).killed},
+		{"stopped", "", (*realGroup).stopped},
+		{"two", "", (*realGroup).two},
+		{"late", "", (*realGroup).late},
+		{"consumer-killed", consumer.GroupProtocolConsumer, (*realGroup).killed},
+		{"consumer-static", consumer.GroupProtocolConsumer, (*realGroup).static},
+		{"coordinator", "", (*realGroup).bereft}, // the last: two brokers are left
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			g := &realGroup{t: t, cluster: cluster, client: client, name: test.name}
+			g := &realGroup{t: t, cluster: cluster, client: client, name: test.name, protocol: test.protocol}
 			g.join()
 			test.run(g)
 		})
@@ -54,8 +58,10 @@ func TestKafka(t *testing.T) {
 // join runs the member of this process, until the test ends.
 func (g *realGroup) join() {
 	g.t.Helper()
+	cfg := config(g.cluster.Addrs(), g.name)
+	cfg.GroupProtocol = g.protocol
 	var err error
-	if g.here, err = consumer.New(config(g.cluster.Addrs(), g.name)); err != nil {
+	if g.here, err = consumer.New(cfg); err != nil {
 		g.t.Fatal(err)
 	}
 	ended := make(chan error, 1)
@@ -74,11 +80,24 @@ func (g *realGroup) owns(n int) {
 	embeddedtest.Eventually(g.t, fmt.Sprintf("%d partitions of this process", n), func() bool { return strategy.Count(g.here.Owned()) == n })
 }
 
-func (g *realGroup) plan() plan { return plan{Brokers: g.cluster.Addrs(), Group: g.name} }
+func (g *realGroup) plan() plan {
+	return plan{Brokers: g.cluster.Addrs(), Group: g.name, Protocol: g.protocol}
+}
 
 // members asks the coordinator for the ids of the group's members.
 func (g *realGroup) members() []string {
 	g.t.Helper()
+	if g.protocol == consumer.GroupProtocolConsumer {
+		group, err := g.client.DescribeGroup(g.t.Context(), g.name)
+		if err != nil {
+			g.t.Fatal(err)
+		}
+		var ids []string
+		for i := range group.Members {
+			ids = append(ids, group.Members[i].MemberID)
+		}
+		return slices.Sorted(slices.Values(ids))
+	}
 	list, err := g.client.Admin.DescribeConsumerGroups([]string{g.name})
 	if err != nil || len(list) != 1 {
 		g.t.Fatalf("%v, %v", list, err)
@@ -97,6 +116,29 @@ func (g *realGroup) killed() {
 	if left := g.members(); len(left) != 1 {
 		g.t.Errorf("members: %q", left)
 	}
+}
+
+// static: the sentinel removes a static member of the consumer protocol, so that
+// its successor can join. The sentinel of a refused duplicate removes nobody.
+func (g *realGroup) static() {
+	plan := g.plan()
+	plan.Instance = "same"
+	p := spawn(g.t, "member", plan)
+	g.owns(2)
+	before := g.members()
+
+	duplicate := spawn(g.t, "member", plan)
+	duplicate.says("group trouble the coordinator refused")
+	pid := sentinels(g.t, duplicate.cmd.Process.Pid, 1)[0]
+	duplicate.kill()
+	awaitEnd(g.t, pid)
+	if after := g.members(); len(before) != 2 || !slices.Equal(before, after) {
+		g.t.Errorf("members were %q and are %q", before, after)
+	}
+
+	p.kill()
+	g.owns(4)
+	spawn(g.t, "member", plan).says("assigned [{orders")
 }
 
 // stopped: a process that stands still for many heartbeats, and goes on before its session ends, stays the member that it was, and keeps its sentinel.

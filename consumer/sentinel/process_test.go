@@ -37,6 +37,7 @@ type plan struct {
 	Brokers  []string
 	Group    string
 	Instance string
+	Protocol consumer.GroupProtocol
 	Members  int  // how many consumers; 0 is 1
 	Execs    bool // become another program once they own something
 	Forks    bool // start a program that goes on when this one has died
@@ -95,7 +96,7 @@ func (p *plan) run() error {
 	var running sync.WaitGroup
 	for range max(1, p.Members) {
 		conf := config(p.Brokers, p.Group)
-		conf.InstanceID, conf.Sentinel = p.Instance, &sentinel.Sentinel{}
+		conf.InstanceID, conf.Sentinel, conf.GroupProtocol = p.Instance, &sentinel.Sentinel{}, p.Protocol
 		late := &lateSentinel{}
 		if p.Late {
 			conf.Sentinel = late
@@ -106,6 +107,9 @@ func (p *plan) run() error {
 		conf.Observer = consumer.ObserverFunc(func(e consumer.Event) {
 			if e, ok := e.(consumer.SentinelTrouble); ok {
 				fmt.Println("trouble", e.Err)
+			}
+			if e, ok := e.(consumer.GroupTrouble); ok {
+				fmt.Println("group trouble", e.Err)
 			}
 		})
 		conf.Callbacks = callbacks.Funcs{OnAssign: func(_ context.Context, a *callbacks.Assignment) error {

@@ -64,14 +64,34 @@ func TestKafkaOnce(t *testing.T) {
 	t.Logf("-once %v -once-brokers %d -once-seed %d", *onceTime, *onceBrokers, seed)
 	c := kafkatest.Start(t, kafkatest.Config{Brokers: *onceBrokers, Properties: brokerProperties})
 	client := c.Client()
+	client.ConfigureGroup(t, group, fmt.Sprint("consumer.session.timeout.ms=", session.Milliseconds()),
+		"consumer.heartbeat.interval.ms=500")
 	client.Create(t, in, inPartitions)
 	client.Create(t, out, outPartitions)
 	w := write(t, client, *onceRecords)
 	x := &chaos{t: t, c: c, rand: rand.New(rand.NewPCG(seed, 0)), dead: -1, workers: make([]*worker, 3), counts: map[string]int{}}
 	for i := range x.workers {
-		x.workers[i] = startWorker(t, c.Addrs(), *onceNameless)
+		x.start(i)
 	}
-	x.run(*onceTime)
+	x.run(deeds, *onceTime)
+
+	t.Log("the workers change to the consumer protocol")
+	for _, w := range x.workers {
+		w.stop()
+	}
+	x.protocol = consumer.GroupProtocolConsumer
+	for i := range x.workers {
+		x.start(i)
+	}
+	embeddedtest.Eventually(t, "all workers share the partitions", func() bool {
+		g, err := client.DescribeGroup(t.Context(), group)
+		return err == nil && g.State == "Stable" && len(g.Members) == len(x.workers)
+	})
+	if testing.Short() {
+		x.run(moves, 0)
+	} else {
+		x.run(deeds, *onceTime)
+	}
 	w.stop()
 	records := ends(t, client)
 	waitAll(t, client, records)
@@ -89,12 +109,13 @@ func TestKafkaOnce(t *testing.T) {
 
 // Chaos is what happens to processes and brokers.
 type chaos struct {
-	t       *testing.T
-	c       *kafkatest.Cluster
-	rand    *rand.Rand
-	workers []*worker
-	dead    int // the broker that is, -1
-	counts  map[string]int
+	t        *testing.T
+	c        *kafkatest.Cluster
+	rand     *rand.Rand
+	workers  []*worker
+	protocol consumer.GroupProtocol // of new workers
+	dead     int                    // the broker that is, -1
+	counts   map[string]int
 }
 
 // A deed is one thing that is done.
@@ -103,18 +124,22 @@ type deed struct {
 	do   func(x *chaos)
 }
 
-// deeds are done once each, and then as often as there is time.
-var deeds = []deed{
-	{"a worker is killed", (*chaos).killWorker},
-	{"a worker is stopped", (*chaos).stopWorker},
+// moves are a quick choice of the deeds that move partitions.
+var moves = []deed{
 	{"a worker is stopped in a transaction", (*chaos).stopInTransaction},
 	{"all workers are replaced", (*chaos).replaceWorkers},
-	{"a broker is killed, or comes back", (*chaos).killBroker},
-	{"brokers restart one after another", (*chaos).restartBrokers},
 }
 
+// deeds are done once each, and then as often as there is time.
+var deeds = append([]deed{
+	{"a worker is killed", (*chaos).killWorker},
+	{"a worker is stopped", (*chaos).stopWorker},
+	{"a broker is killed, or comes back", (*chaos).killBroker},
+	{"brokers restart one after another", (*chaos).restartBrokers},
+}, moves...)
+
 // run does all of them, and some of them again until the time is over.
-func (x *chaos) run(d time.Duration) {
+func (x *chaos) run(deeds []deed, d time.Duration) {
 	order := x.rand.Perm(len(deeds))
 	for end := time.Now().Add(d); len(order) > 0 || time.Now().Before(end); {
 		if len(order) == 0 {
@@ -130,6 +155,8 @@ func (x *chaos) run(d time.Duration) {
 	x.rest()
 }
 
+func (x *chaos) start(i int) { x.workers[i] = startWorker(x.t, x.c.Addrs(), *onceNameless, x.protocol) }
+
 func (x *chaos) pick() int { return x.rand.IntN(len(x.workers)) }
 
 // expire waits until the group has given up a process that stands still.
@@ -138,7 +165,7 @@ func (x *chaos) expire() { time.Sleep(session + time.Duration(x.rand.IntN(1500))
 func (x *chaos) killWorker() {
 	i := x.pick()
 	x.workers[i].kill()
-	x.workers[i] = startWorker(x.t, x.c.Addrs(), *onceNameless)
+	x.start(i)
 }
 
 func (x *chaos) stopWorker() {
@@ -159,7 +186,7 @@ func (x *chaos) stopInTransaction() {
 func (x *chaos) replaceWorkers() {
 	for i := range x.workers {
 		x.workers[i].stop()
-		x.workers[i] = startWorker(x.t, x.c.Addrs(), *onceNameless)
+		x.start(i)
 	}
 }
 

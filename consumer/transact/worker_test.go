@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/transact"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
@@ -26,6 +27,7 @@ const (
 	workerBrokers  = "ASSIGNKIT_TRANSACT_BROKERS"
 	workerName     = "ASSIGNKIT_TRANSACT_NAME"
 	workerNameless = "ASSIGNKIT_TRANSACT_NAMELESS"
+	workerProtocol = "ASSIGNKIT_TRANSACT_PROTOCOL"
 )
 
 func init() { asProcess = workerProcess }
@@ -44,12 +46,13 @@ type worker struct {
 var started atomic.Int64
 
 // startWorker starts one, and kills it when the test ends.
-func startWorker(t *testing.T, addrs []string, nameless bool) *worker {
+func startWorker(t *testing.T, addrs []string, nameless bool, protocol consumer.GroupProtocol) *worker {
 	t.Helper()
 	w := &worker{t: t, done: make(chan struct{})}
 	name := fmt.Sprint(workerName, "=w", started.Add(1))
 	w.cmd = exec.Command(os.Args[0])
 	w.cmd.Env = append(os.Environ(), workerBrokers+"="+strings.Join(addrs, ","), name, fmt.Sprint(workerNameless, "=", nameless))
+	w.cmd.Env = append(w.cmd.Env, workerProtocol+"="+string(protocol))
 	stdin, err := w.cmd.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -142,7 +145,9 @@ func workerProcess() {
 }
 
 func work(ctx context.Context, brokers []string) error {
-	s, err := transact.New(realConfig(brokers, group, os.Getenv(workerName)))
+	cfg := realConfig(brokers, group, os.Getenv(workerName))
+	cfg.Consumer.GroupProtocol = consumer.GroupProtocol(os.Getenv(workerProtocol))
+	s, err := transact.New(cfg)
 	if err != nil {
 		return err
 	}
