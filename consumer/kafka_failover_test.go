@@ -176,8 +176,10 @@ func (g *committing) check(t *testing.T, c *realCluster, topic string, partition
 	}
 }
 
-// coordinatorKilled kills the coordinator of groups, which leads nothing that they read. Five commit each in a way of its own and notice nothing else.
-// The session of another is over before there is another coordinator: its member cannot know that it is still one, and begins anew.
+// coordinatorKilled kills the coordinator of groups, which leads nothing that
+// they read. Five commit each in a way of its own and notice nothing else. The
+// session of another is over before there is another coordinator: its member
+// cannot know that it is still one, and begins anew.
 func coordinatorKilled(t *testing.T, c *realCluster) {
 	const topic, n = "coordinator", 4
 	victim := c.coordinator(t, "any")
@@ -342,9 +344,10 @@ func leaderKilled(t *testing.T, c *realCluster) {
 	}
 }
 
-// killedInRebalance kills the coordinator of three groups while a member revokes slowly: of an eager group, which waits for that member's
-// join, of a cooperative one, which has its new generation, and of one that
-// uses the consumer protocol.
+// killedInRebalance kills the coordinator of three groups while a member
+// revokes slowly: of an eager group, which waits for that member's join, of a
+// cooperative one, which has its new generation, and of one that uses the
+// consumer protocol.
 func killedInRebalance(t *testing.T, c *realCluster) {
 	const n = 4
 	victim := c.coordinator(t, "any")

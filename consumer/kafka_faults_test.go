@@ -154,7 +154,8 @@ func (c *realCluster) allowBob(t *testing.T, kind sarama.AclResourceType, names 
 	}
 }
 
-// rights are those of a user who may read a topic, but in no group, and of one who may do so in a group, but not the topic.
+// rights are those of a user who may read a topic, but in no group, and of one
+// who may do so in a group, but not the topic.
 func rights(t *testing.T, c *realCluster) {
 	c.Create(t, "rights", 1)
 	c.Create(t, "secret", 1)

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
@@ -28,6 +29,7 @@ func kafkaConsumerProtocol(t *testing.T, c *realCluster) {
 		{"static restart", staticRestartKeepsEpoch}, {"static duplicate", staticDuplicate},
 		{"static crash", staticCrash},
 		{"topic created late", createdLate}, {"topic deleted", deleted}, {"partitions added", grown},
+		{"first start together", firstStartTogether},
 	})
 }
 
@@ -190,6 +192,26 @@ func serverAssignors(t *testing.T, c *realCluster) {
 		t.Errorf("Run returned %v; want the unknown assignor and the broker's own", err)
 	}
 	g.check()
+}
+
+// Two members get their first partitions in the same assignment. The slower one
+// must not take the other's commits for a sign that its own partitions are new.
+func firstStartTogether(t *testing.T, c *realCluster) {
+	const name = "together"
+	c.ConfigureGroup(t, name, "consumer.assignment.interval.ms=2000")
+	c.Create(t, name+"-other", 1)
+	c.Create(t, name, 2)
+	c.fill(t, name, 2, 5)
+	start(t, "other", c.config(name, name+"-other"), nil).waitOwned(1) // begins the interval
+	cfg := c.config(name, name)
+	cfg.Start.From, cfg.HandOver.Off = callbacks.FromLatest, true
+	fast := start(t, "fast", cfg, nil)
+	cfg.HeartbeatInterval = 3 * time.Second
+	slow := start(t, "slow", cfg, nil)
+	c.waitCommitted(t, name, name, 2)
+	if got := append(fast.handled(), slow.handled()...); len(got) > 0 {
+		t.Errorf("records from before the start were processed: %q", got)
+	}
 }
 
 // A request quota slows the hand-over down, but costs no member its partitions.
