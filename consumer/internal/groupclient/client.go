@@ -82,6 +82,9 @@ func New(cfg Config, deliver func(Delivery)) *Client {
 	return l
 }
 
+// ConsumerProtocol reports whether the group uses the protocol of KIP-848.
+func (l *Client) ConsumerProtocol() bool { return l.cfg.ConsumerProtocol }
+
 // Send queues a request behind the earlier ones of its lane. It does not block.
 func (l *Client) Send(r membership.Request) { l.conns[r.Lane].add(r) }
 

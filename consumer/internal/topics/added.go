@@ -2,6 +2,7 @@ package topics
 
 import (
 	"context"
+	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
@@ -17,7 +18,11 @@ import (
 //   - The leader says so, along with the assignment.
 //   - The group had offsets for the topic before any present member started, so
 //     this is not its first start. The leader checks that before it assigns the
-//     topic, when no member can have committed yet.
+//     topic, when no member can have committed yet. The consumer protocol has no
+//     leader, so each member checks before it joins.
+
+// checkTimeout is how long checking offsets may delay a join or a refresh.
+const checkTimeout = 5 * time.Second
 
 // A baseline says which partitions of a topic count as added.
 type baseline struct {
@@ -79,6 +84,17 @@ func (w *Watcher) CheckOffsets(ctx context.Context, names []string) error {
 		}
 	}
 	return nil
+}
+
+// checkEarly checks the subscribed topics under the consumer protocol. By the time
+// partitions arrive, others may have committed theirs of the same assignment.
+func (w *Watcher) checkEarly(ctx context.Context) {
+	if w.opts.Start.From != callbacks.FromLatest || !w.opts.Group.ConsumerProtocol() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	_ = w.CheckOffsets(ctx, w.Subscribed()) // after a failure, FindAdded checks again
 }
 
 // ShareBaselines adds the leader's baselines to each member's hints, for the

@@ -97,6 +97,7 @@ func (w *Watcher) Start(ctx context.Context) error {
 		return fmt.Errorf("topic %s: %w", s.denied[0], ErrUnauthorized)
 	}
 	w.apply(s, sub.pattern != nil)
+	w.checkEarly(ctx)
 	return nil
 }
 
@@ -176,6 +177,7 @@ func (w *Watcher) refresh(ctx context.Context, all bool) (again bool, err error)
 		return true, err
 	}
 	again = w.apply(s, all && sub.pattern != nil && sub == w.current())
+	w.checkEarly(ctx)
 	w.opts.Changed(false)
 	return again || sub != w.current(), nil
 }
