@@ -30,6 +30,7 @@ func TestConsumerProtocol(t *testing.T) {
 		// Topics.
 		TestSubscribe, TestSubscribeInCallback, TestSubscribeWhileOthersComeAndGo,
 		TestPatternMatchesNothing, TestTopicGrows, TestTopicThatComesLater,
+		TestPatternFollowsTopics, TestPatternRecreatedTopic, TestDeletedTopicIsLostByAll,
 		// Ways to receive records.
 		TestPoll, TestRevokeWaitsForPoll, TestPollingMembers, TestBatches, TestWorkersOrderByTheRecordKey,
 		TestSaramaHandlerRebalances, TestSaramaHandlerMarks, TestSaramaHandlerComesBack, TestSaramaHandlerPrepares,

@@ -164,3 +164,29 @@ func TestRecreatedTopic(t *testing.T) {
 		})
 	}
 }
+
+// The coordinator takes a deleted topic's partitions back before the member's
+// metadata shows why. They are lost all the same, and not revoked.
+func TestDeletionSeenFirstByTheCoordinator(t *testing.T) {
+	for _, off := range []bool{false, true} {
+		embeddedtest.RunVirtual(t, fmt.Sprint("hand-over off=", off), func(t *testing.T) {
+			cluster := startCluster(t, oneRecord)
+			cfg := assignedByBroker(cluster.Addrs())
+			cfg.TopicInterval, cfg.HandOver.Off = time.Hour, off
+			a := start(t, "a", cfg, nil)
+			a.waitRecords(1)
+			admin, fake := embeddedtest.Admin(t, cluster), cluster.Fake()
+			fake.ControlKey(int16(kmsg.Metadata), func(kmsg.Request) (kmsg.Response, error, bool) {
+				fake.SleepControl(func() { time.Sleep(4 * cfg.HeartbeatInterval) })
+				return nil, nil, false
+			})
+			if err := admin.DeleteTopic("orders"); err != nil {
+				t.Fatal(err)
+			}
+			a.waitOwned(0)
+			if got := a.noted()[1]; got != "lost(deleted) orders-0" {
+				t.Errorf("the callback is %q", got)
+			}
+		})
+	}
+}
