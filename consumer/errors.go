@@ -161,6 +161,8 @@ func (c *Config) explain(err error) error {
 	var cause error = sarama.KError(code)
 	if refusal, ok := errors.AsType[*membership.Refusal](err); ok {
 		cause = brokerMessage{refusal.Error(), cause}
+	} else if c.brokerAssigns() { // Sarama has no words for this protocol's codes
+		cause = brokerMessage{code.Error(), cause}
 	}
 	if e, ok := known[code]; ok {
 		return fmt.Errorf("%w (%w)", e, cause)
