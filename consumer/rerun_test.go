@@ -30,7 +30,8 @@ func TestConsumerProtocol(t *testing.T) {
 		// Topics.
 		TestSubscribe, TestSubscribeInCallback, TestSubscribeWhileOthersComeAndGo,
 		TestPatternMatchesNothing, TestTopicGrows, TestTopicThatComesLater,
-		TestPatternFollowsTopics, TestPatternRecreatedTopic, TestDeletedTopicIsLostByAll,
+		TestPatternFollowsTopics, TestPatternRecreatedTopic, TestDeletedTopicIsLostByAll, TestRecreatedTopic,
+		TestCommitReachesRecreatedTopic,
 		// Ways to receive records.
 		TestPoll, TestRevokeWaitsForPoll, TestPollingMembers, TestBatches, TestWorkersOrderByTheRecordKey,
 		TestSaramaHandlerRebalances, TestSaramaHandlerMarks, TestSaramaHandlerComesBack, TestSaramaHandlerPrepares,

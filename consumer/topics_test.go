@@ -190,3 +190,22 @@ func TestDeletionSeenFirstByTheCoordinator(t *testing.T) {
 		})
 	}
 }
+
+// Commits name the topic, so one for a deleted topic can be stored for its
+// successor. The member must not resume there.
+func TestCommitReachesRecreatedTopic(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.Commits = consumer.CommitManual
+		a := start(t, "a", cfg, nil)
+		a.waitRecords(5)
+		entered, release := hold(cluster.Fake(), kmsg.OffsetCommit)
+		a.CommitAsync(map[strategy.TopicPartition]callbacks.Offset{{Topic: "orders"}: {Offset: 5}}, nil)
+		<-entered
+		deleteTopic(t, cluster, "orders")
+		create(t, cluster, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{7}})
+		close(release)
+		a.waitRecords(5 + 7)
+	})
+}

@@ -148,9 +148,12 @@ func (m *Manager) noteDeleted(parts []strategy.TopicPartition, workers []*partit
 
 // Received takes note of a new, sorted assignment, before its callbacks run. It
 // is for the event loop.
-func (m *Manager) Received(assigned []strategy.TopicPartition) {
+func (m *Manager) Received(assigned []strategy.TopicPartition, newGeneration bool) {
 	if len(m.opts.Table.Owned()) > len(strategy.ByTopic(assigned)) {
 		m.opts.Topics.RefreshSoon() // a topic may be gone, which the revocation needs to know
+	}
+	if !newGeneration {
+		return // the consumer protocol takes an old topic back before it assigns the new one
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -82,7 +82,7 @@ func (l *Loop) try(in membership.Input) (refusal error) {
 		l.end = out.Ended
 	}
 	if out.Assigned != nil {
-		p.Assignments.Received(out.Assigned.Partitions)
+		p.Assignments.Received(out.Assigned.Partitions, out.Assigned.Generation != previous)
 		l.requestUserData()
 	}
 	if out.Look && !p.Topics.RefreshForJoin() {
