@@ -353,7 +353,7 @@ func of(topic string, m *member) (list []string) {
 
 // grown adds partitions to a topic that is read from its end: of the new ones nothing is missed.
 func grown(t *testing.T, c *realCluster) {
-	const topic = "more-partitions"
+	topic := "grown" + string(c.protocol)
 	c.Create(t, topic, 2)
 	c.fill(t, topic, 2, 5)
 	cfg := c.config(topic, topic)
