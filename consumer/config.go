@@ -185,6 +185,8 @@ type Config struct {
 	// [SaramaError] lists which other fields are used and which are rejected.
 	// Nil: Sarama's defaults, with the newest version.
 	Sarama *sarama.Config
+
+	ownAssignors bool // the caller has set Assignors
 }
 
 // HandOver configures how partitions move without a pause. The leader announces

@@ -18,10 +18,8 @@ func TestConversionSetting(t *testing.T) {
 		says protocol.Conversion
 		err  string
 	}{
-		"default":          {Config{InstanceID: "i"}, protocol.ConversionAllowed, ""},
+		"default":          {Config{InstanceID: "i"}, protocol.ConversionIfPlain, ""},
 		"own assignor":     {Config{Assignors: own}, 0, ""},
-		"labels":           {Config{Labels: map[string]string{"a": "b"}}, 0, ""},
-		"capacity":         {Config{Capacity: 2}, 0, ""},
 		"allowed":          {Config{Assignors: own, Conversion: ConversionAllow}, protocol.ConversionAllowed, ""},
 		"refused":          {Config{Conversion: ConversionRefuse}, protocol.ConversionRefused, ""},
 		"unknown":          {Config{Conversion: "no"}, 0, `invalid Conversion "no"`},
@@ -32,7 +30,7 @@ func TestConversionSetting(t *testing.T) {
 		switch {
 		case err != nil && (test.err == "" || !strings.Contains(err.Error(), test.err)), err == nil && test.err != "":
 			t.Errorf("%s: New returned %v", name, err)
-		case err == nil && conversions[c.cfg.Conversion] != test.says:
+		case err == nil && c.cfg.statedConversion() != test.says:
 			t.Errorf("%s: Conversion is %q", name, c.cfg.Conversion)
 		}
 	}

@@ -32,13 +32,20 @@ type Conversion string
 
 // Values of [Config.Conversion].
 const (
-	// ConversionAuto is ConversionAllow unless Assignors, Labels or Capacity is
-	// set. A member with those blocks conversion only if it is static, or in a
-	// group that uses Nudge or a Start other than the earliest record.
+	// ConversionAuto lets the broker convert the group unless that costs a
+	// feature. Nudge and a Start other than the earliest record block
+	// conversion, as does a static member that has Assignors, Labels or a
+	// Capacity, or is draining. To migrate such a group, first deploy
+	// ConversionAllow on all its classic members.
 	ConversionAuto Conversion = "auto"
-	// ConversionAllow lets the broker convert the group. The broker still refuses
-	// during a hand-over, and while an assignor sends data to members, as the
-	// eager "sticky" does.
+	// ConversionAllow lets the broker convert the group, at a price. The member
+	// sends no nudges. If it is static and has Assignors, Labels or a Capacity,
+	// each restart causes a rebalance. The leader no longer tells it which
+	// partitions were added before it started. Such a partition without a
+	// committed offset begins at Start, which can skip records; for the latest
+	// record, only if the group has no offset for the whole topic. The broker
+	// still refuses during a hand-over, and while an assignor sends data to
+	// members, as the eager "sticky" does.
 	ConversionAllow Conversion = "allow"
 	// ConversionRefuse keeps the group classic while this member is in it. The
 	// newcomer fails, with [ErrConversionRefused] if it is a [Consumer]. The
@@ -49,7 +56,16 @@ const (
 
 // conversions has what a member tells its leader.
 var conversions = map[Conversion]protocol.Conversion{
-	ConversionAuto: 0, ConversionAllow: protocol.ConversionAllowed, ConversionRefuse: protocol.ConversionRefused,
+	ConversionAuto:   protocol.ConversionIfPlain,
+	ConversionAllow:  protocol.ConversionAllowed,
+	ConversionRefuse: protocol.ConversionRefused,
+}
+
+func (c *Config) statedConversion() protocol.Conversion {
+	if c.Conversion == ConversionAuto && c.ownAssignors {
+		return 0
+	}
+	return conversions[c.Conversion]
 }
 
 var (
@@ -64,21 +80,20 @@ var (
 	// ErrConversionRefused ends Run when a classic group cannot be converted to
 	// [GroupProtocolConsumer].
 	ErrConversionRefused = errors.New("consumer: the group cannot be converted to the consumer group protocol; " +
-		"its classic members (see Config.Conversion) or the brokers' group.consumer.migration.policy forbid it")
+		"first deploy Conversion \"allow\" (--conversion allow) on all its classic members, " +
+		"and check the brokers' group.consumer.migration.policy")
 )
 
 func (c *Config) brokerAssigns() bool { return c.GroupProtocol == GroupProtocolConsumer }
 
 // checkConversion runs before Assignors gets its default.
 func (c *Config) checkConversion() error {
-	c.Conversion = cmp.Or(c.Conversion, ConversionAuto)
+	c.Conversion, c.ownAssignors = cmp.Or(c.Conversion, ConversionAuto), c.Assignors != nil
 	switch _, ok := conversions[c.Conversion]; {
 	case !ok:
 		return fmt.Errorf("consumer: invalid Conversion %q; use \"auto\", \"allow\" or \"refuse\"", c.Conversion)
 	case c.Conversion == ConversionRefuse && c.brokerAssigns():
 		return errors.New("consumer: Conversion \"refuse\" needs GroupProtocol \"classic\"")
-	case c.Conversion == ConversionAuto && c.Assignors == nil && len(c.Labels) == 0 && c.Capacity <= 1:
-		c.Conversion = ConversionAllow
 	}
 	return nil
 }

@@ -57,8 +57,6 @@ type migration struct {
 func (g *migration) start(protocol consumer.GroupProtocol, change func(*consumer.Config)) *member {
 	cfg := named(g.realCluster, fmt.Sprintf("%s-%d", protocol, len(g.all)), g.name, g.name)
 	cfg.GroupProtocol = protocol
-	// Any start but the earliest has the leader send baselines.
-	cfg.Start = callbacks.Start{From: callbacks.FromTimestamp, Time: time.Unix(1, 0)}
 	if change != nil {
 		change(&cfg)
 	}
@@ -75,7 +73,7 @@ func (g *migration) settle(members ...*member) {
 		var all []string
 		even := true
 		for _, m := range members {
-			owned := m.has()
+			owned := slices.DeleteFunc(m.has(), func(p string) bool { return strings.Contains(p, "idle") })
 			all, even = append(all, owned...), even && len(owned) >= migrationPartitions/len(members)
 		}
 		distinct := slices.Compact(slices.Sorted(slices.Values(all)))
@@ -111,10 +109,16 @@ func (g *migration) checkRecords() {
 // rollsBothWays replaces every member twice. With surge, a successor starts
 // before its predecessor stops.
 func (g *migration) rollsBothWays(static, surge bool) {
+	if static {
+		g.Create(g.t, "idle", 1) // listed without partitions for all members but one
+	}
 	begin := func(i int, protocol consumer.GroupProtocol) *member {
 		return g.start(protocol, func(cfg *consumer.Config) {
 			if static {
-				cfg.InstanceID = fmt.Sprint("i", i)
+				cfg.InstanceID, cfg.Topics = fmt.Sprint("i", i), append(cfg.Topics, "idle")
+			} else if surge { // baselines block conversion unless it is allowed
+				cfg.Start = callbacks.Start{From: callbacks.FromTimestamp, Time: time.Unix(1, 0)}
+				cfg.Conversion = consumer.ConversionAllow
 			}
 		})
 	}
@@ -123,7 +127,6 @@ func (g *migration) rollsBothWays(static, surge bool) {
 		running[i] = begin(i, consumer.GroupProtocolClassic)
 	}
 	g.settle(running...)
-	g.waitShared(g.t, g.name, len(running), migrationPartitions) // Sarama can read the assignments
 	for _, protocol := range []consumer.GroupProtocol{consumer.GroupProtocolConsumer, consumer.GroupProtocolClassic} {
 		for i, old := range running {
 			if surge {
@@ -146,7 +149,7 @@ func (g *migration) refuses() {
 	leader := g.start(consumer.GroupProtocolClassic, nil)
 	g.settle(leader)
 	follower := g.start(consumer.GroupProtocolClassic, func(cfg *consumer.Config) {
-		cfg.Conversion, cfg.Start = consumer.ConversionRefuse, callbacks.Start{}
+		cfg.Conversion = consumer.ConversionRefuse
 	})
 	g.settle(leader, follower)
 	if err := g.start(consumer.GroupProtocolConsumer, nil).ended(); !errors.Is(err, consumer.ErrConversionRefused) {
@@ -192,14 +195,21 @@ func (g *migration) restarts() {
 		conversion consumer.Conversion
 		rebalances bool
 	}{
+		{"", consumer.ConversionAuto, true},
+		{"", consumer.ConversionAuto, false},
+		{"gold", consumer.ConversionAuto, true},
+		{"gold", consumer.ConversionAuto, false},
 		{"gold", consumer.ConversionAllow, true},
-		{"gold", consumer.ConversionAllow, false},
-		{"iron", consumer.ConversionAllow, true},
+		{"gold", consumer.ConversionAllow, true},
+		{"", consumer.ConversionAllow, true},
+		{"", consumer.ConversionAllow, false},
 		{"iron", consumer.ConversionRefuse, true},
 		{"iron", consumer.ConversionRefuse, false},
 	} {
 		m := g.start(consumer.GroupProtocolClassic, func(cfg *consumer.Config) {
-			cfg.InstanceID, cfg.Conversion, cfg.Labels = "i", next.conversion, map[string]string{"tier": next.tier}
+			if cfg.InstanceID, cfg.Conversion = "i", next.conversion; next.tier != "" {
+				cfg.Labels = map[string]string{"tier": next.tier}
+			}
 		})
 		if next.rebalances {
 			m.sees("a rebalance", func(e consumer.Event) bool {

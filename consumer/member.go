@@ -189,7 +189,7 @@ func (m *member) newMachine(nudgeAddr netip.AddrPort) (loop.Machine, error) {
 		c.ServerAssignor, c.HoldAfter, c.MaxHold = cfg.ServerAssignor, cfg.HandOver.After, cfg.maxHold()
 		return membership.NewConsumer(c)
 	}
-	c.Conversion = conversions[cfg.Conversion]
+	c.Conversion, c.OwnAssignors = cfg.statedConversion(), cfg.ownAssignors
 	for _, a := range cfg.Assignors {
 		c.Offers = append(c.Offers, membership.Offer{Name: a.Name(), Protocol: strategy.ProtocolOf(a)})
 	}

@@ -3,6 +3,7 @@ package leader
 import (
 	"context"
 	"crypto/rand"
+	"maps"
 	"slices"
 	"time"
 
@@ -117,8 +118,16 @@ func (p *Planner) arrange(join *protocol.Join, plan *Plan) (*strategy.Assignment
 	if hints == nil {
 		hints = map[string]protocol.UserData{}
 	}
-	p.opts.Topics.ShareBaselines(sent, hints)
-	addPeers(join, sent, hints)
+	shared := maps.Clone(hints)
+	p.opts.Topics.ShareBaselines(sent, shared)
+	addPeers(join, sent, shared)
+	for i, c := range join.Conversions {
+		// Baselines and peers would block conversion for good.
+		id := join.Members[i].ID
+		if u, ok := shared[id]; ok && c != protocol.ConversionAllowed {
+			hints[id] = u
+		}
+	}
 	return sent, hints
 }
 

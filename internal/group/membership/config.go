@@ -38,6 +38,9 @@ type Config struct {
 
 	// Conversion is what a classic member tells its leader.
 	Conversion protocol.Conversion
+	// OwnAssignors says that the assignors may read more than topics, such as
+	// the rack.
+	OwnAssignors bool
 
 	// These are for the consumer protocol. ServerAssignor is "" for the broker's
 	// default. A member keeps processing revoked partitions for HoldAfter from when

@@ -118,3 +118,30 @@ func TestStaticRestartAndConversion(t *testing.T) {
 		}
 	}
 }
+
+func TestStaticRestartWithoutChecksum(t *testing.T) {
+	// Version 3, and the topic "t" without partitions.
+	const listed, null = "\x00\x03\x00\x00\x00\x01\x00\x01t\x00\x00\x00\x00", "\xff\xff\xff\xff"
+	plain := Config{Conversion: protocol.ConversionIfPlain}
+	for name, test := range map[string]struct {
+		cfg     Config
+		data    string
+		rejoins bool
+	}{
+		"unchanged":      {plain, listed + null, false},
+		"allows now":     {Config{Conversion: protocol.ConversionAllowed}, listed + null, false},
+		"a new topic":    {plain, "\x00\x03\x00\x00\x00\x00" + null, true},
+		"another client": {plain, "\x00\x00\x00\x00\x00\x00" + null, false},
+		"was not plain":  {plain, listed + "\x00\x00\x00\x00", true},
+		"capacity":       {Config{Conversion: protocol.ConversionAllowed, Capacity: 2}, listed + null, true},
+		"own assignors":  {Config{Conversion: protocol.ConversionAllowed, OwnAssignors: true}, listed + null, true},
+		"refuses now":    {Config{Conversion: protocol.ConversionRefused}, listed + null, true},
+	} {
+		test.cfg.InstanceID = "i"
+		r := newRig(t, test.cfg)
+		r.reply(wire.FindCoordinatorReply{Node: 1})
+		if r.completeRound(1, "other", []byte(test.data)); r.m.state == Joining != test.rejoins {
+			t.Errorf("%s: %s", name, r.m.Describe())
+		}
+	}
+}

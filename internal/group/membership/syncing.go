@@ -46,7 +46,11 @@ func (m *Machine) synced(f *inFlightRequest, r wire.SyncReply) {
 		return
 	}
 	m.syncTook = m.now - m.joinedAt
-	m.apply(newSet(a.Partitions), a.UserData)
+	given := newSet(a.Partitions)
+	if m.cfg.InstanceID != "" && m.generation == strategy.NoGeneration {
+		m.compareWithFormer(given, &a, r.Assignment)
+	}
+	m.apply(given, a.UserData)
 	// How long the answer was under way, and how long the sync had waited, is not known: when it took long, a heartbeat tells whether the
 	// assignment still holds.
 	m.contact, m.calm = m.now, f.sent
@@ -66,9 +70,6 @@ func (m *Machine) enter(generation int32) {
 
 // apply takes over an assignment. What the member claimed and is not given goes, and then the group needs another round to hand it on.
 func (m *Machine) apply(given set, userData []byte) {
-	if m.cfg.InstanceID != "" && m.generation == strategy.NoGeneration {
-		m.compareWithFormer(given, userData)
-	}
 	last := m.generation
 	m.enter(m.round)
 	if m.state != Leaving {
@@ -88,14 +89,27 @@ func (m *Machine) apply(given set, userData []byte) {
 }
 
 // compareWithFormer asks for another round if the group takes a static member for what it was before it was restarted.
-func (m *Machine) compareWithFormer(given set, userData []byte) {
+func (m *Machine) compareWithFormer(given set, a *protocol.Assignment, encoded []byte) {
 	if slices.ContainsFunc(given, func(p strategy.TopicPartition) bool { return !m.subscribes(p.Topic) }) {
 		m.want(Reason{Subscribed, "the former self subscribed to more"})
 	}
-	u, _, err := protocol.DecodeUserData(userData)
-	changed := u.Heard != 0 && u.Heard != protocol.Checksum(m.topics, m.cfg.Rack, m.described()) ||
-		u.Conversion != 0 && u.Conversion != cmp.Or(m.cfg.Conversion, protocol.ConversionUnstated)
-	if err == nil && m.cfg.bug != "restart unnoticed" && m.again == (Reason{}) && changed {
+	if m.cfg.bug != "restart unnoticed" && m.again == (Reason{}) && m.mayHaveChanged(a, encoded) {
 		m.want(Reason{SaysOther, "the group knows the member as it was before it was restarted"})
 	}
+}
+
+// mayHaveChanged reports whether an assignment may be for a member that differs
+// from this one. See [protocol.Conversion] for those without a checksum.
+func (m *Machine) mayHaveChanged(a *protocol.Assignment, encoded []byte) bool {
+	if len(a.UserData) > 0 {
+		u, _, err := protocol.DecodeUserData(a.UserData)
+		return err == nil && (u.Heard != 0 && u.Heard != protocol.Checksum(m.topics, m.cfg.Rack, m.described()) ||
+			u.Conversion != 0 && u.Conversion != cmp.Or(m.cfg.Conversion, protocol.ConversionUnstated))
+	}
+	if a.Version != protocol.Newest {
+		return false // the leader is another client, which confirms nothing
+	}
+	self := &strategy.Member{Labels: m.cfg.Labels, Capacity: m.cfg.Capacity, Draining: m.draining}
+	return a.UserData != nil || m.cfg.OwnAssignors || !protocol.Plain(self) || !m.cfg.Conversion.DropsChecksum(self) ||
+		!slices.Equal(protocol.ListedTopics(encoded), m.topics)
 }

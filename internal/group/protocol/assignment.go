@@ -34,8 +34,7 @@ func (a *Assignment) AppendBinary(b []byte) ([]byte, error) {
 	return appendBytes(b, a.UserData), nil
 }
 
-// DecodeAssignment reads an assignment. Only UserData may be part of data. If the
-// field is empty, UserData comes from carriers; see [Conversion].
+// DecodeAssignment reads an assignment. UserData is part of data, nothing else is.
 //
 // Versions above [Newest] are read as that, and bytes behind the last field are passed over. No data at all is what a broker sends to a
 // member that the leader left out: an assignment of nothing. Anything else is a [*DecodeError].
@@ -50,11 +49,6 @@ func DecodeAssignment(data []byte) (Assignment, error) {
 	a.UserData = r.bytes("user data")
 	if r.err != nil {
 		return Assignment{}, r.err
-	}
-	if len(a.UserData) == 0 {
-		if carried := decodeCarriers(data[2:]); carried != nil {
-			a.UserData = carried
-		}
 	}
 	return a, nil
 }

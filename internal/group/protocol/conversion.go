@@ -1,67 +1,58 @@
 package protocol
 
 import (
-	"bytes"
-	"encoding/base64"
-	"encoding/binary"
 	"slices"
+
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // A Conversion says whether a member lets the broker convert its group to the
-// consumer protocol of KIP-848. The broker refuses that while any assignment has
-// user data.
-//
-// For a member that allows it, the leader moves user data that conversion makes
-// obsolete into carriers: the first entries of the assignment's topic list. A
-// carrier has no partitions. Its name is "assignkit:" and up to 24,000 bytes of
-// the user data in unpadded base64url, which no topic's name can be. Brokers and
-// clients skip such entries. Bytes after the last field would be simpler, but
-// Sarama rejects them, also when it only describes a group.
+// consumer protocol of KIP-848. The broker refuses that while any assignment
+// has user data, so a static member may do without its [Checksum]. Its
+// assignment then lists every subscribed topic, also those without partitions.
+// Its user data is null if the member was [Plain], and otherwise empty.
 type Conversion uint8
 
 // Values of [UserData.Conversion]. Zero is not written.
 const (
+	// ConversionAllowed gives up the checksum, baselines and peers.
 	ConversionAllowed Conversion = 1
 	ConversionRefused Conversion = 2
 	// ConversionUnstated is the leader's reply to a static member that sent
 	// nothing. It shows that this leader would have understood.
 	ConversionUnstated Conversion = 3
+	// ConversionIfPlain gives up the checksum while the member is [Plain].
+	ConversionIfPlain Conversion = 4
 )
 
-const (
-	carrierPrefix = "assignkit:"
-	carrierBytes  = 24_000 // keeps a name below 32,768 bytes
-)
+// Plain reports whether m has no labels and the default share.
+func Plain(m *strategy.Member) bool { return len(m.Labels) == 0 && m.Capacity <= 1 && !m.Draining }
 
-// convertible reports whether u may go into carriers. A move must block
-// conversion: the old owner still processes a partition that its assignment
-// lacks, and the broker would give that to another member at once.
-func (u *UserData) convertible() bool {
-	return u.FollowUp == nil && u.Postponed == nil && u.Assignor == nil
+// DropsChecksum reports whether m, if static, does without its checksum.
+func (c Conversion) DropsChecksum(m *strategy.Member) bool {
+	return c == ConversionAllowed || c == ConversionIfPlain && Plain(m)
 }
 
-// encodeCarriers returns entries of a topic list that hold userData.
-func encodeCarriers(userData []byte) (entries []byte, count int) {
-	for chunk := range slices.Chunk(userData, carrierBytes) {
-		entries = appendText(entries, carrierPrefix+base64.RawURLEncoding.EncodeToString(chunk))
-		entries = binary.BigEndian.AppendUint32(entries, 0)
-		count++
+// idleTopics returns the topics that have no partition in assigned.
+func idleTopics(topics []string, assigned []strategy.TopicPartitions) []string {
+	busy := make(map[string]bool, len(assigned))
+	for _, tp := range assigned {
+		busy[tp.Topic] = busy[tp.Topic] || len(tp.Partitions) > 0
 	}
-	return entries, count
+	return slices.DeleteFunc(slices.Clone(topics), func(topic string) bool { return busy[topic] })
 }
 
-// decodeCarriers returns the user data in an encoded topic list, or nil.
-func decodeCarriers(list []byte) (userData []byte) {
-	r := reader{data: list}
+// ListedTopics returns the sorted topics of a valid encoded assignment,
+// including those without partitions.
+func ListedTopics(assignment []byte) (topics []string) {
+	r := reader{data: assignment}
+	r.version(Newest)
 	for range r.count("", 6) {
-		text, ok := bytes.CutPrefix(r.text(""), []byte(carrierPrefix))
-		if !ok || r.int32("") != 0 {
-			break
-		}
-		var err error
-		if userData, err = base64.RawURLEncoding.AppendDecode(userData, text); err != nil {
-			return nil
+		topics = append(topics, string(r.text("")))
+		for range r.count("", 4) {
+			r.int32("")
 		}
 	}
-	return userData
+	slices.Sort(topics)
+	return topics
 }

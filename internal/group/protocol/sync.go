@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
-	"slices"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -26,7 +25,7 @@ type MemberAssignment struct {
 // this generation, as some clients send back what they are given; there is no room for anything else, so that hints and a.UserData
 // are left out.
 //
-// A member's [Conversion] can force user data, or move it into carriers.
+// A member's [Conversion] can force user data, or replace the checksum.
 //
 // An error names the member that something is too large for; it wraps [ErrLimit] or, for hints, what [UserData.AppendBinary] returns.
 func (j *Join) EncodeAssignments(generation int32, a *strategy.Assignment, hints map[string]UserData) ([]MemberAssignment, error) {
@@ -57,9 +56,9 @@ type memberPart struct {
 	sticky     bool
 	user       *UserData // nil for null
 	userSizes  userDataSizes
-	carriers   []byte // entries that replace user
-	carried    int    // how many
-	size       int    // of the whole assignment
+	idle       []string // topics to list without partitions
+	empty      []byte   // user data if user is nil
+	size       int      // of the whole assignment
 }
 
 func (part *memberPart) measure(j *Join, i int, a *strategy.Assignment, hints map[string]UserData) error {
@@ -82,7 +81,18 @@ func (part *memberPart) measure(j *Join, i int, a *strategy.Assignment, hints ma
 	if u.Heard = j.heard[i]; u.Heard != 0 || conversion == ConversionRefused {
 		u.Conversion = cmp.Or(conversion, ConversionUnstated)
 	}
-	if !hinted && assignor == nil && u.Conversion == 0 {
+	switch {
+	case hinted || assignor != nil: // conversion is blocked with or without a checksum
+	case u.Conversion == 0:
+		return nil
+	case conversion.DropsChecksum(m):
+		part.idle = idleTopics(m.Topics, part.partitions)
+		for _, topic := range part.idle {
+			part.size += 2 + len(topic) + 4
+		}
+		if !Plain(m) {
+			part.empty = []byte{}
+		}
 		return nil
 	}
 	u.Assignor = assignor
@@ -98,12 +108,6 @@ func (part *memberPart) measure(j *Join, i int, a *strategy.Assignment, hints ma
 	if err != nil {
 		return err
 	}
-	if conversion == ConversionAllowed && u.convertible() {
-		part.carriers, part.carried = encodeCarriers(part.user.append(nil, part.userSizes))
-		part.user = nil
-		part.size += len(part.carriers)
-		return nil
-	}
 	part.size += part.userSizes.all()
 	return nil
 }
@@ -116,9 +120,9 @@ func (part *memberPart) append(b []byte, generation int32) []byte {
 	} else {
 		b = appendPartitions(b, part.partitions, part.topics)
 	}
-	if part.carried > 0 {
-		binary.BigEndian.PutUint32(b[from:], binary.BigEndian.Uint32(b[from:])+uint32(part.carried))
-		b = slices.Insert(b, from+4, part.carriers...)
+	for _, topic := range part.idle {
+		b = binary.BigEndian.AppendUint32(appendText(b, topic), 0)
+		binary.BigEndian.PutUint32(b[from:], binary.BigEndian.Uint32(b[from:])+1)
 	}
 	list := b[from:]
 	switch {
@@ -130,5 +134,5 @@ func (part *memberPart) append(b []byte, generation int32) []byte {
 		b = binary.BigEndian.AppendUint32(b, uint32(part.userSizes.all()))
 		return part.user.append(b, part.userSizes)
 	}
-	return appendBytes(b, nil)
+	return appendBytes(b, part.empty)
 }

@@ -49,6 +49,9 @@ func (s *Spec) config() membership.Config {
 		Request:   2 * time.Second, Leave: 5 * time.Second,
 		Seed: s.Seed, HandOver: s.HandOver, Gather: s.Gather, Look: s.First}
 	cfg.Prepares = s.Prepare > 0
+	if s.Rack == "" { // only a checksum covers the rack
+		cfg.Conversion = []protocol.Conversion{0, protocol.ConversionIfPlain, protocol.ConversionAllowed}[s.Seed%3]
+	}
 	if !slices.Contains(offers, protocol.StickyName) {
 		cfg.Capacity = s.Capacity
 	}

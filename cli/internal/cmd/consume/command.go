@@ -132,7 +132,7 @@ version stays in use.`,
 	f.StringArrayVar(&o.patterns, "pattern", nil,
 		"consume all current and future topics whose whole name matches the regular expression `RE`; may be repeated")
 	f.StringArrayVar(&o.exclude, "exclude", nil, "with --pattern: skip topics that match `RE`; may be repeated")
-	f.StringSliceVarP(&o.strategies, "strategy", "s", []string{"sticky?cooperative"},
+	f.StringSliceVarP(&o.strategies, "strategy", "s", []string{defaultStrategy},
 		"the strategy, as a `SPEC`; if you give several, the group uses the first strategy that all members support")
 	f.StringVar(&o.protocol, "group-protocol", string(consumer.GroupProtocolClassic),
 		"the group `PROTOCOL`: classic, or consumer (KIP-848), in which the broker assigns the partitions")
@@ -140,7 +140,7 @@ version stays in use.`,
 		"with --group-protocol consumer: the `NAME` of the broker's assignor, such as uniform or range")
 	f.StringVar(&o.conversion, "conversion", string(consumer.ConversionAuto),
 		"whether members of the consumer protocol may take over a classic group: `MODE` is allow, refuse, "+
-			"or auto, which is allow without --strategy, --label and --capacity")
+			"or auto, which allows it unless that costs a feature")
 	f.VarP(&o.chosen, "partition", "p", "read `TOPIC:PARTITIONS` without a group, such as orders:3 or orders:0-3,7; "+
 		"TOPIC alone reads all partitions; may be repeated")
 	f.StringVar(&o.from, "from", "earliest", "where to `START` if no offset is committed: earliest, latest, an "+

@@ -7,6 +7,9 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
+// defaultStrategy is the same as the default of consumer.Config.Assignors.
+const defaultStrategy = "sticky?cooperative"
+
 // flagNames turns the fields in an error of consumer.New into what sets them here.
 var flagNames = strings.NewReplacer(
 	"consumer: HandOver.After", "--hand-over-after",
@@ -20,7 +23,7 @@ var flagNames = strings.NewReplacer(
 // checkProtocol refuses the flags that the group protocol would ignore, and drops
 // the default strategy if the broker assigns.
 func (o *options) checkProtocol(changed func(string) bool) error {
-	if err := o.checkConversion(changed); err != nil {
+	if err := o.checkConversion(); err != nil {
 		return err
 	}
 	switch consumer.GroupProtocol(o.protocol) {
@@ -41,15 +44,9 @@ func (o *options) checkProtocol(changed func(string) bool) error {
 	return nil
 }
 
-// checkConversion resolves auto, as the consumer would take the default strategy
-// for the user's own.
-func (o *options) checkConversion(changed func(string) bool) error {
+func (o *options) checkConversion() error {
 	switch consumer.Conversion(o.conversion) {
-	case consumer.ConversionAllow:
-	case consumer.ConversionAuto:
-		if !changed("strategy") && !changed("label") && !changed("capacity") {
-			o.conversion = string(consumer.ConversionAllow)
-		}
+	case consumer.ConversionAuto, consumer.ConversionAllow:
 	case consumer.ConversionRefuse:
 		if consumer.GroupProtocol(o.protocol) == consumer.GroupProtocolConsumer {
 			return cmdutil.Usage("--conversion refuse requires --group-protocol classic")
