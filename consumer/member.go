@@ -184,7 +184,8 @@ func (m *member) newMachine(nudgeAddr netip.AddrPort) (loop.Machine, error) {
 	if cfg.brokerAssigns() {
 		if cfg.SessionTimeout != defaultSessionTimeout {
 			m.observe(GroupTrouble{Err: fmt.Errorf("the session timeout of %v only says when this member gives up its "+
-				"partitions; others take over after the group's consumer.session.timeout.ms", cfg.SessionTimeout)})
+				"partitions; others take over after the group's consumer.session.timeout.ms, which must not be shorter",
+				cfg.SessionTimeout)})
 		}
 		c.ServerAssignor, c.HoldAfter, c.MaxHold = cfg.ServerAssignor, cfg.HandOver.After, cfg.maxHold()
 		return membership.NewConsumer(c)

@@ -288,8 +288,8 @@ type SignalMissing struct {
 // that the member is guarded again. See [Config.Sentinel].
 type SentinelTrouble struct{ Err error }
 
-// GroupTrouble is a problem under [GroupProtocolConsumer] that does not end Run,
-// such as a refused join that is retried, or a missing permission to describe.
+// GroupTrouble is a problem with the membership that does not end Run, such as a
+// refused join that is retried, or a missing permission to describe the group.
 type GroupTrouble struct{ Err error }
 
 // CoordinatorLost says that the group coordinator is unreachable, is not

@@ -77,12 +77,12 @@ func (l *Loop) trackCoordinator(in membership.Input) {
 }
 
 func (l *Loop) reportTrouble(out *membership.Output) {
-	log := l.opts.Log
 	if out.Unprepared {
-		log.Warn("leaving before the next owners have finished OnPrepare; raise CloseTimeout to wait longer")
+		l.opts.Trouble(errors.New("leaving before the next owners have finished OnPrepare; " +
+			"a shutdown waits for a third of CloseTimeout"))
 	}
 	if out.Unexpected != wire.None {
-		log.Warn("the coordinator returned an unexpected error; retrying", "error", sarama.KError(out.Unexpected))
+		l.opts.Log.Warn("the coordinator returned an unexpected error; retrying", "error", sarama.KError(out.Unexpected))
 	}
 	if out.Retrying != nil {
 		l.opts.Trouble(fmt.Errorf("the coordinator refused a heartbeat; retrying: %w", out.Retrying))

@@ -61,8 +61,8 @@ type move struct {
 	pausedUntil Time // no describe request is sent before then
 	outdatedAt  Time // since when the member waits for a target; 0 if it does not
 
-	holdUntil Time // when retained partitions are released
-	ready     bool // their next owners know of them
+	holdUntil Time  // when retained partitions are released
+	readyIn   int32 // the epoch in which their next owners know of them; 0 if they do not
 
 	incoming   set  // by id
 	due, until Time // when they should arrive
@@ -179,12 +179,18 @@ func (m *ConsumerMachine) follow(r *wire.ConsumerDescribeReply, self *wire.Descr
 		return
 	case free, peers == 0, next == 0 && !outdated: // a member gets no partition while it holds others
 		v.holdUntil = m.now
-	case !v.ready && unaware == 0 && !outdated:
-		v.ready, v.holdUntil = true, min(m.now+m.cfg.HoldAfter, m.calm+m.cfg.MaxHold)
+	case unaware == 0 && !outdated:
+		if v.readyIn != r.AssignmentEpoch {
+			v.readyIn, v.holdUntil = r.AssignmentEpoch, m.holdFor(m.cfg.HoldAfter)
+		}
+	case v.readyIn > 0: // another move has changed the next owners
+		v.readyIn, v.holdUntil = 0, m.holdFor(m.notice())
 	}
-	if !v.ready || len(v.incoming) > 0 {
-		v.describeAt = m.now + max(describePause, describeCost*Time(len(r.Members)))
+	pause := max(describePause, describeCost*Time(len(r.Members)))
+	if v.readyIn > 0 && len(v.incoming) == 0 {
+		pause = max(pause, earlyPulse)
 	}
+	v.describeAt = m.now + pause
 }
 
 func count(b bool) int {
@@ -202,11 +208,12 @@ func (m *ConsumerMachine) notice() Time { return m.interval + noticeSlack + m.cf
 func (m *ConsumerMachine) retain(taken, given set) {
 	if len(taken) > 0 && m.mayDescribe() {
 		m.retained = m.retained.plus(taken)
-		m.move.wanted, m.move.ready = true, false
-		m.move.holdUntil = min(m.now+m.notice(), m.calm+m.cfg.MaxHold)
+		m.move.wanted, m.move.readyIn, m.move.holdUntil = true, 0, m.holdFor(m.notice())
 	}
 	m.retained = m.retained.minus(given).and(m.byName(m.unreleased)).filter(m.mayCome)
 }
+
+func (m *ConsumerMachine) holdFor(d Time) Time { return min(m.now+d, m.calm+m.cfg.MaxHold) }
 
 // hold releases the retained partitions when it is time.
 func (m *ConsumerMachine) hold() {
@@ -215,7 +222,7 @@ func (m *ConsumerMachine) hold() {
 		m.release()
 	}
 	if len(m.retained) == 0 {
-		v.holdUntil, v.describeAt, v.ready = 0, 0, false
+		v.holdUntil, v.describeAt, v.readyIn = 0, 0, 0
 	}
 }
 

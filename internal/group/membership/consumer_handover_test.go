@@ -71,6 +71,21 @@ func TestConsumerHoldsRevokedPartitions(t *testing.T) {
 	}
 }
 
+// In a rolling deploy, the next owner may change during the hold.
+func TestConsumerHoldsAgainForAnotherNextOwner(t *testing.T) {
+	const holdAfter = 5 * time.Second
+	r := joinedRig(t, membership.Config{HandOver: true, HoldAfter: holdAfter})
+	r.revoke(peerID, 2)
+	r.run(3 * time.Second)
+	r.group.Epoch, r.group.AssignmentEpoch = 3, 3
+	r.group.Members[0].ID, r.group.Members[0].Epoch = peerID+"2", 3
+	changed := r.now
+	r.run(10 * time.Second)
+	if held := r.calledAt[membership.Revoke] - changed; held < holdAfter || held > holdAfter+time.Second {
+		t.Errorf("revoked %v after the change, want %v", held, holdAfter)
+	}
+}
+
 func TestConsumerFallsBackToThePlainProtocol(t *testing.T) {
 	for _, c := range []struct {
 		code    wire.Code

@@ -181,7 +181,7 @@ func (m *ConsumerMachine) heartbeatRefused(r *wire.ConsumerHeartbeatReply, joini
 		// themselves, nor can any member on Kafka 4.0.
 		m.evict = m.leaveEpoch(false)
 	case code == wire.UnreleasedInstanceID: // its last holder may have died
-		m.retryJoin(err, m.cfg.Session+m.cfg.Session/4)
+		m.retryJoin(err, max(m.cfg.Session, defaultSession)*5/4)
 	case joining && code == wire.GroupIDNotFound:
 		m.retryJoin(err, conversionPatience)
 	case code == wire.FencedMemberEpoch:

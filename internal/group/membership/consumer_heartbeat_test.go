@@ -69,7 +69,7 @@ func TestConsumerEndsOnFinalHeartbeatErrors(t *testing.T) {
 
 func TestConsumerRetriesRefusedJoinsForAWhile(t *testing.T) {
 	for code, patience := range map[wire.Code]time.Duration{
-		wire.UnreleasedInstanceID: 50 * time.Second,
+		wire.UnreleasedInstanceID: 45 * time.Second * 5 / 4,
 		wire.GroupIDNotFound:      10 * time.Second,
 	} {
 		t.Run(code.String(), func(t *testing.T) {

@@ -22,7 +22,7 @@ func (m *ConsumerMachine) part() {
 	done := m.unsubscribed() && m.lookBy == 0 && len(m.retained) == 0 || len(m.announced) == len(m.lost)
 	late := m.now >= m.partBy
 	if done || late || m.state != Stable || !m.mayDescribe() {
-		m.out.Unprepared = late && m.move.ready && m.cfg.Prepares
+		m.out.Unprepared = late && m.move.readyIn > 0 && m.cfg.Prepares
 		m.becomeLeaving(*m.parting)
 	}
 }

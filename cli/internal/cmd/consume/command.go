@@ -85,7 +85,9 @@ and --on-discard runs. A partition without an owner is assigned unprepared.
 --group-protocol consumer joins with the protocol of KIP-848, which needs Kafka
 4.0. The broker then assigns the partitions, so --strategy, --label, --capacity
 and --explain are refused. A move waits for --hand-over-after, and not for
---on-prepare.
+--on-prepare; on an interrupt it waits for at most 10s. The broker sets the
+heartbeat interval, which --heartbeat can only shorten. It also sets the session
+timeout: --session-timeout only says when this member gives up its partitions.
 
 After each rebalance, --explain prints why a partition went to its owner. Only
 the group leader knows the reason, so other members print the leader's ID
