@@ -154,7 +154,7 @@ func (c *Config) explain(err error) error {
 		wire.GroupMaxSizeReached:       ErrGroupFull,
 	}
 	if c.brokerAssigns() {
-		known[wire.UnreleasedInstanceID] = ErrFenced
+		known[wire.UnreleasedInstanceID] = fmt.Errorf("%w, or wait until its session has expired", ErrFenced)
 		known[wire.UnsupportedVersion] = ErrProtocolUnsupported
 		known[wire.GroupIDNotFound] = ErrConversionRefused
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 )
 
@@ -133,9 +132,9 @@ func (c *Config) checkProtocol() error {
 		errs = append(errs, fmt.Errorf("consumer: Config.Sarama.Version is %v; the consumer group protocol needs 4.0.0",
 			c.Sarama.Version))
 	}
-	if after := cmp.Or(c.HandOver.After, handover.After); !c.HandOver.Off && after > c.maxHold() {
+	if !c.HandOver.Off && c.HandOver.After > c.maxHold() {
 		errs = append(errs, fmt.Errorf("consumer: HandOver.After is %v, but RebalanceTimeout and RevokeTimeout "+
-			"leave only %v for it; raise RebalanceTimeout", after, c.maxHold()))
+			"leave only %v for it; raise RebalanceTimeout", c.HandOver.After, c.maxHold()))
 	}
 	return errors.Join(errs...)
 }

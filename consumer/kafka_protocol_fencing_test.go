@@ -17,6 +17,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -183,10 +184,12 @@ func staticDuplicate(t *testing.T, c *realCluster) {
 	a := g.join("a", withInstance("same"))
 	g.share(a)
 	check := g.undisturbed(a)
-	b := g.join("b", withInstance("same"), func(cfg *consumer.Config) {
-		cfg.SessionTimeout, cfg.LeaveOnClose = 2*time.Second, consumer.LeaveAlways
+	b := g.join("b", withInstance("same"), func(cfg *consumer.Config) { cfg.LeaveOnClose = consumer.LeaveAlways })
+	b.sees("the refused join", func(e consumer.Event) bool {
+		trouble, ok := e.(consumer.GroupTrouble)
+		return ok && errors.Is(trouble.Err, wire.UnreleasedInstanceID)
 	})
-	if err := b.ended(); !errors.Is(err, consumer.ErrFenced) || len(b.noted()) > 0 {
+	if err := b.close(); err != nil || len(b.noted()) > 0 {
 		t.Errorf("Run returned %v after callbacks %q", err, b.noted())
 	}
 	g.share(a)

@@ -31,10 +31,11 @@ type Config struct {
 	// group need an assignor in common. The default comes from the first
 	// configuration passed to [Cluster.Prepare].
 	Assignors []strategy.Assignor
-	// GroupProtocol and ServerAssignor are used by those members too, and have
-	// the same default. The cluster cannot convert a group, so all members need
-	// the same protocol. Set it here if Join comes before Prepare.
-	GroupProtocol  consumer.GroupProtocol
+	// GroupProtocol is used by those members too, and its default comes from the
+	// same place. The cluster cannot convert a group, so all members need the
+	// same protocol. Set it here if Join comes before Prepare.
+	GroupProtocol consumer.GroupProtocol
+	// ServerAssignor goes with GroupProtocol.
 	ServerAssignor string
 
 	// Patience is the timeout for each method that waits. The default is 10 s.

@@ -110,7 +110,7 @@ func newEvents(labels prometheus.Labels) events {
 		sentinelFailures: one("sentinel_failures_total",
 			"Times that a sentinel process failed to start, exited or stopped responding."),
 		groupProblems: one("group_problems_total",
-			"Problems under the consumer group protocol that did not end Run, such as a refused join."),
+			"Problems with the membership that did not end Run, such as a refused join."),
 		coordinatorLosses: one("coordinator_losses_total",
 			"Times that the group coordinator became unreachable or moved."),
 

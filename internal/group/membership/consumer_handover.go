@@ -26,7 +26,9 @@ import (
 // A peer is a member that does the same. Its member id says so.
 
 const (
+	// A classic member's id may have the same prefix, but is longer.
 	peerPrefix = "assignkit-"
+	peerIDSize = 22
 
 	// A member waiting for partitions sends a heartbeat every fastPulse, or less
 	// often if all such members together would exceed one per groupPulse.
@@ -81,7 +83,7 @@ func newMemberID(cfg *Config) string {
 }
 
 func isPeer(d *wire.DescribedMember) bool {
-	return strings.HasPrefix(d.ID, peerPrefix) && d.Epoch >= wire.JoinEpoch
+	return strings.HasPrefix(d.ID, peerPrefix) && len(d.ID) == peerIDSize && d.Epoch >= wire.JoinEpoch
 }
 
 func (m *ConsumerMachine) mayDescribe() bool { return m.cfg.HandOver && m.now >= m.move.pausedUntil }

@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-const peerID = "assignkit-peer"
+const peerID = "assignkit-peer0123456A"
 
 var handingOver = membership.Config{HandOver: true}
 
@@ -44,6 +44,7 @@ func TestConsumerHoldsRevokedPartitions(t *testing.T) {
 		{"MaxHold", membership.Config{HandOver: true, HoldAfter: never, MaxHold: time.Second}, peerID, 0, time.Second},
 		{"its default", membership.Config{HandOver: true, Rebalance: 6 * time.Second}, peerID, never, 2 * time.Second},
 		{"another client", handingOver, "java", never, 0},
+		{"a classic member", handingOver, "assignkit-0b7c5bd2-6a0e-4a5c-9d3e-1f2a3b4c5d6e", never, 0},
 		{"hand-over off", membership.Config{}, peerID, never, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -78,7 +79,7 @@ func TestConsumerHoldsAgainForAnotherNextOwner(t *testing.T) {
 	r.revoke(peerID, 2)
 	r.run(3 * time.Second)
 	r.group.Epoch, r.group.AssignmentEpoch = 3, 3
-	r.group.Members[0].ID, r.group.Members[0].Epoch = peerID+"2", 3
+	r.group.Members[0].ID, r.group.Members[0].Epoch = "assignkit-other123456A", 3
 	changed := r.now
 	r.run(10 * time.Second)
 	if held := r.calledAt[membership.Revoke] - changed; held < holdAfter || held > holdAfter+time.Second {
