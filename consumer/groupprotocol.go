@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // A GroupProtocol is how members and their coordinator rebalance. Its values are
@@ -88,7 +90,10 @@ func (c *Config) brokerAssigns() bool { return c.GroupProtocol == GroupProtocolC
 
 // checkConversion runs before Assignors gets its default.
 func (c *Config) checkConversion() error {
-	c.Conversion, c.ownAssignors = cmp.Or(c.Conversion, ConversionAuto), c.Assignors != nil
+	c.Conversion = cmp.Or(c.Conversion, ConversionAuto)
+	c.ownAssignors = slices.ContainsFunc(c.Assignors, func(a strategy.Assignor) bool {
+		return a != nil && specOf(a) != "sticky?cooperative" // the default, as assignctl passes it
+	})
 	switch _, ok := conversions[c.Conversion]; {
 	case !ok:
 		return fmt.Errorf("consumer: invalid Conversion %q; use \"auto\", \"allow\" or \"refuse\"", c.Conversion)

@@ -82,7 +82,8 @@ func (l *Loop) reportTrouble(out *membership.Output) {
 			"a shutdown waits for a third of CloseTimeout"))
 	}
 	if out.Unexpected != wire.None {
-		l.opts.Log.Warn("the coordinator returned an unexpected error; retrying", "error", sarama.KError(out.Unexpected))
+		l.opts.Log.Warn("the coordinator returned an unexpected error; retrying",
+			"error", sarama.KError(out.Unexpected))
 	}
 	if out.Retrying != nil {
 		l.opts.Trouble(fmt.Errorf("the coordinator refused a heartbeat; retrying: %w", out.Retrying))

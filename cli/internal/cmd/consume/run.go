@@ -117,9 +117,6 @@ func (s *session) config(client *connect.Client) (*consumer.Config, error) {
 		}
 		cfg.Assignors = append(cfg.Assignors, specified{a, spec})
 	}
-	if cfg.InstanceID != "" && len(o.strategies) == 1 && o.strategies[0] == defaultStrategy {
-		cfg.Assignors = nil // a static member with its own would block conversion
-	}
 	if o.trace != "" {
 		f, err := os.OpenFile(o.trace, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 		if err != nil {
