@@ -48,7 +48,7 @@ func share() []string {
 // archives has a broker that is about to start write the archive when it ends, if there is none. It does so beside the file's place, where several
 // may at once, and keep moves it there.
 func (b *broker) archives() []string {
-	if b.id != 0 || b.otherRelease || archive() == "" || archived() {
+	if b.id != 0 || b.otherClasses || archive() == "" || archived() {
 		b.dump = ""
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -19,7 +20,7 @@ type broker struct {
 	dir                              string
 	port, controllerPort, securePort int
 	mutualPort                       int
-	otherRelease                     bool   // its classes must not go into the archive, which is that of Version
+	otherClasses                     bool   // they must not go into the archive, which is that of Version alone
 	keystore                         string // "" without a secure listener
 	dump                             string // where the process writes the archive of classes when it ends, "" if it does not
 
@@ -47,13 +48,18 @@ func (b *broker) writeKeystore(p Pair) error {
 
 // java returns a command that runs a class, in a process group of its own, with options of the virtual machine's. Code is compiled quickly rather
 // than well, as no test runs for long.
-func java(libs string, options []string, class string, args ...string) *exec.Cmd {
+func java(classPath string, options []string, class string, args ...string) *exec.Cmd {
 	all := append([]string{"-Xmx384m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"}, options...)
-	all = append(all, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", filepath.Join(libs, "*"), class)
+	all = append(all, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", classPath, class)
 	cmd := exec.Command("java", append(all, args...)...)
 	cmd.Env = append(os.Environ(), "LC_ALL=C.UTF-8") // Java decodes arguments, such as passwords, by the locale
 	group(cmd)
 	return cmd
+}
+
+// classPath lists Kafka's jars first, as the archive of classes requires.
+func classPath(libs string, extra ...string) string {
+	return strings.Join(append([]string{filepath.Join(libs, "*")}, extra...), string(os.PathListSeparator))
 }
 
 // groupLines has a broker log what happens to groups, with times.
@@ -63,13 +69,14 @@ var groupLines = []string{
 }
 
 // start starts the process. Its output is added to the log.
-func (b *broker) start(libs string) error {
+func (b *broker) start(libs string, extra ...string) error {
 	log, err := os.OpenFile(b.path("log"), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = log.Close() }() // the process has it
-	cmd := java(libs, slices.Concat(share(), b.archives(), groupLines), "kafka.Kafka", b.path("server.properties"))
+	options := slices.Concat(share(), b.archives(), groupLines)
+	cmd := java(classPath(libs, extra...), options, "kafka.Kafka", b.path("server.properties"))
 	cmd.Stdout, cmd.Stderr = log, log
 	return b.run(cmd)
 }

@@ -56,7 +56,7 @@ func Start(t testing.TB, config Config) *Cluster {
 	for i := range n {
 		b := &broker{id: i, dir: filepath.Join(c.dir, fmt.Sprintf("broker-%d", i)), port: ports[3*i], controllerPort: ports[3*i+1], securePort: ports[3*i+2]}
 		b.mutualPort = ports[3*n+i]
-		b.otherRelease = config.Release != ""
+		b.otherClasses = config.Release != "" || len(config.ClassPath) > 0
 		c.brokers = append(c.brokers, b)
 	}
 	if err := c.prepare(); err != nil {
@@ -155,7 +155,7 @@ func (c *Cluster) Restart(id int) {
 
 func (c *Cluster) boot(b *broker) {
 	c.t.Helper()
-	if err := b.start(c.libs); err != nil {
+	if err := b.start(c.libs, c.config.ClassPath...); err != nil {
 		c.t.Fatalf("kafkatest: starting broker %d: %v", b.id, err)
 	}
 }

@@ -16,11 +16,18 @@ type Config struct {
 	// Release is the Kafka to run, such as "3.9.2"; "" is Version. A 2.x release runs with ZooKeeper, and cannot have Users.
 	Release string
 	// Properties are for server.properties of each broker. They go before those that Start sets.
+	// In a value, [OwnAddr] stands for the broker's plain listener.
 	Properties map[string]string
+	// ClassPath lists further jars and folders for the brokers and for
+	// [Cluster.Java].
+	ClassPath []string
 	// Users have passwords by their names. If there are any, brokers also listen at SecureAddrs, with TLS and a login by PLAIN,
 	// SCRAM-SHA-256 or SCRAM-SHA-512. The cluster's Authority has signed their certificates.
 	Users map[string]string
 }
+
+// OwnAddr is a placeholder in [Config.Properties].
+const OwnAddr = "{addr}"
 
 // sasl is what the secure listener offers.
 var sasl = []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}
@@ -75,7 +82,9 @@ func (c *Cluster) properties(b *broker) string {
 	if c.config.zooKeeper() {
 		c.useZooKeeper(p)
 	}
-	maps.Copy(p, c.config.Properties)
+	for key, value := range c.config.Properties {
+		p[key] = strings.ReplaceAll(value, OwnAddr, fmt.Sprintf("127.0.0.1:%d", b.port))
+	}
 	var text strings.Builder
 	for _, key := range slices.Sorted(maps.Keys(p)) {
 		fmt.Fprintf(&text, "%s=%s\n", key, escape(p[key]))

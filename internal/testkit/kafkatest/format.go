@@ -44,7 +44,9 @@ func (c *Cluster) blank() (string, error) {
 	return blank, fill(blank, func(work string) (string, error) {
 		b := *c.brokers[0]
 		b.dir = work
-		if err := os.WriteFile(b.path("server.properties"), []byte(c.properties(&b)), 0o600); err != nil {
+		plain := *c
+		plain.config.Properties = nil // the tool would start the plugins that they name
+		if err := os.WriteFile(b.path("server.properties"), []byte(plain.properties(&b)), 0o600); err != nil {
 			return "", err
 		}
 		args := append([]string{"format", "-t", uuid(), "-c", b.path("server.properties")}, c.scram()...)

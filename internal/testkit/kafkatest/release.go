@@ -56,7 +56,8 @@ func (c *Cluster) startZooKeeper() error {
 		return err
 	}
 	defer func() { _ = log.Close() }() // the process has it
-	cmd := java(c.libs, []string{"-Dzookeeper.jmx.log4j.disable=true"}, "org.apache.zookeeper.server.ZooKeeperServerMain", z.path("zoo.cfg"))
+	options := []string{"-Dzookeeper.jmx.log4j.disable=true"}
+	cmd := java(classPath(c.libs), options, "org.apache.zookeeper.server.ZooKeeperServerMain", z.path("zoo.cfg"))
 	cmd.Stdout, cmd.Stderr = log, log
 	c.t.Cleanup(func() {
 		if !z.running() {

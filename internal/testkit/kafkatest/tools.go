@@ -4,15 +4,21 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"os/exec"
 	"runtime"
 	"strings"
 	"syscall"
 )
 
+// Java returns a command that runs a class of Kafka's or of [Config.ClassPath].
+func (c *Cluster) Java(class string, args ...string) *exec.Cmd {
+	return java(classPath(c.libs, c.config.ClassPath...), share(), class, args...)
+}
+
 // Tool runs the main of a Java class of Kafka's and returns what it writes on standard output. The error has what it writes on the
 // other. When ctx ends, so does the process. It is safe for concurrent use.
 func (c *Cluster) Tool(ctx context.Context, class string, args ...string) (string, error) {
-	cmd := java(c.libs, share(), class, args...)
+	cmd := c.Java(class, args...)
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	runtime.LockOSThread() // see broker.run
