@@ -1,0 +1,53 @@
+// Package pipe implements the protocol between "assignctl serve" and the
+// program that runs it, such as the Java assignors in java/.
+//
+// The process writes a [Greeting] when it is ready. It then writes one
+// [Response] for each [Request], in order, until its input ends. A process that
+// cannot start writes the reason to standard error and exits.
+//
+// # Encoding
+//
+// Integers are big-endian, as java.io.DataOutputStream writes them. A message
+// is an int32 size, at most [MaxMessage], and a body. Readers ignore bytes
+// after the last field that they know.
+//
+//	bytes   int32 length, -1 for null, and so many bytes
+//	string  the same, in UTF-8
+//	[x]     int32 count, and so many x
+//
+// # Messages of version 1
+//
+//	greeting
+//	  string  "assignkit"
+//	  int32   version
+//	  string  protocol name
+//	  int8    1 if cooperative, else 0
+//	  bytes   user data for the subscription of a classic member
+//
+//	request
+//	  int8    kind: 1 from a classic leader, 2 from a broker
+//	  int32   timeout in milliseconds
+//	  [topic]
+//	    string      name; null from a broker
+//	    int64 int64 id, most significant bits first; 0 from a client
+//	    int32       number of partitions
+//	    [[string]]  racks of each partition; empty if none are known
+//	  [member]
+//	    string   id
+//	    string   instance id, or null
+//	    string   rack, or null
+//	    int32    generation, -1 if unknown
+//	    [int32]  subscribed topics, as indexes into the request's topics
+//	    [int32 topic index, [int32 partition]]  owned partitions; from a
+//	             broker, the member's last target
+//	    bytes    user data
+//
+//	response
+//	  string  error; nothing follows unless it is null
+//	  string  warning, or null
+//	  [member], in the order of the request
+//	    [int32 topic index, [int32 partition]]  assigned partitions
+//	    bytes  user data
+//
+// The directory testdata has a sample of each, for other implementations.
+package pipe

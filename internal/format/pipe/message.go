@@ -1,0 +1,168 @@
+package pipe
+
+import (
+	"fmt"
+	"time"
+)
+
+const (
+	magic   = "assignkit"
+	version = 1
+)
+
+// A Greeting says that the process is ready, and describes its strategy.
+type Greeting struct {
+	Protocol    string
+	Cooperative bool
+	UserData    []byte
+}
+
+// A Kind says who asks for an assignment.
+type Kind int8
+
+// The kinds of request.
+const (
+	Classic Kind = 1 // the leader of a classic group
+	Broker  Kind = 2 // the coordinator of a KIP-848 group
+)
+
+// A Request asks for the assignment of one group. Null strings are empty.
+type Request struct {
+	Kind    Kind
+	Timeout time.Duration
+	Topics  []Topic
+	Members []Member
+}
+
+// A Topic has a name in a [Classic] request, and an id in a [Broker] request.
+type Topic struct {
+	Name       string
+	ID         [16]byte
+	Partitions int32
+	Racks      [][]string
+}
+
+// A Member is a member of the group in a [Request].
+type Member struct {
+	ID, InstanceID, Rack string
+	Generation           int32
+	Subscribed           []int32 // indexes into Request.Topics
+	Owned                []Partitions
+	UserData             []byte
+}
+
+// Partitions lists partitions of one topic.
+type Partitions struct {
+	Topic   int32 // an index into Request.Topics
+	Numbers []int32
+}
+
+// A Response has either an error or an assignment for each member.
+type Response struct {
+	Error, Warning string
+	Members        []Assignment
+}
+
+// An Assignment is what one member gets.
+type Assignment struct {
+	Partitions []Partitions
+	UserData   []byte
+}
+
+// Encode returns the message with its size.
+func (g *Greeting) Encode() []byte {
+	w := newWriter()
+	w.string(magic)
+	w.int32(version)
+	w.string(g.Protocol)
+	if g.Cooperative {
+		w.int8(1)
+	} else {
+		w.int8(0)
+	}
+	w.bytes(g.UserData)
+	return w.message()
+}
+
+// Encode returns the message with its size.
+func (q *Request) Encode() []byte {
+	w := newWriter()
+	w.int8(int8(q.Kind))
+	w.int32(int32(q.Timeout.Milliseconds()))
+	writeList(w, q.Topics, func(t Topic) {
+		w.nullable(t.Name)
+		w.data = append(w.data, t.ID[:]...)
+		w.int32(t.Partitions)
+		writeList(w, t.Racks, func(racks []string) { writeList(w, racks, w.string) })
+	})
+	writeList(w, q.Members, func(m Member) {
+		w.string(m.ID)
+		w.nullable(m.InstanceID)
+		w.nullable(m.Rack)
+		w.int32(m.Generation)
+		writeList(w, m.Subscribed, w.int32)
+		writeList(w, m.Owned, w.partitions)
+		w.bytes(m.UserData)
+	})
+	return w.message()
+}
+
+// Encode returns the message with its size.
+func (p *Response) Encode() []byte {
+	w := newWriter()
+	if w.nullable(p.Error); p.Error != "" {
+		return w.message()
+	}
+	w.nullable(p.Warning)
+	writeList(w, p.Members, func(a Assignment) {
+		writeList(w, a.Partitions, w.partitions)
+		w.bytes(a.UserData)
+	})
+	return w.message()
+}
+
+// DecodeRequest decodes a body that [Read] returned. It checks the kind, the
+// timeout and all topic indexes. User data shares memory with body.
+func DecodeRequest(body []byte) (*Request, error) {
+	r := &reader{data: body}
+	q := &Request{Kind: Kind(r.fixed(1)[0]), Timeout: time.Duration(r.int32()) * time.Millisecond}
+	if q.Kind != Classic && q.Kind != Broker {
+		r.fail("unknown kind %d", q.Kind)
+	}
+	if q.Timeout <= 0 {
+		r.fail("the timeout is %v", q.Timeout)
+	}
+	q.Topics = readList(r, 28, func() Topic {
+		return Topic{
+			Name: r.string(), ID: [16]byte(r.fixed(16)), Partitions: r.int32(),
+			Racks: readList(r, 4, func() []string { return readList(r, 4, r.rack) }),
+		}
+	})
+	r.topics = len(q.Topics)
+	q.Members = readList(r, 28, func() Member {
+		return Member{
+			ID: r.string(), InstanceID: r.string(), Rack: r.rack(), Generation: r.int32(),
+			Subscribed: readList(r, 4, r.topic), Owned: readList(r, 8, r.partitions), UserData: r.bytes(),
+		}
+	})
+	if r.err != nil {
+		return nil, fmt.Errorf("invalid request: %w", r.err)
+	}
+	return q, nil
+}
+
+// DecodeResponse decodes the body of the response to q.
+func DecodeResponse(body []byte, q *Request) (*Response, error) {
+	r := &reader{data: body, topics: len(q.Topics)}
+	p := &Response{Error: r.string()}
+	if p.Error == "" {
+		p.Warning = r.string()
+		p.Members = readList(r, 8, func() Assignment {
+			return Assignment{Partitions: readList(r, 8, r.partitions), UserData: r.bytes()}
+		})
+	}
+	if r.err != nil {
+		return nil, fmt.Errorf("invalid response: %w", r.err)
+	}
+	return p, nil
+}

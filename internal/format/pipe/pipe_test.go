@@ -1,0 +1,104 @@
+package pipe
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/golden"
+)
+
+// The values of the samples in testdata.
+var (
+	greeting = &Greeting{Protocol: "cooperative-sticky", Cooperative: true, UserData: []byte{1, 2, 3}}
+	classic  = &Request{
+		Kind: Classic, Timeout: 5 * time.Second,
+		Topics: []Topic{
+			{Name: "orders", Partitions: 2, Racks: [][]string{{"a", "b"}, {"b"}}},
+			{Name: "payments", Partitions: 1},
+		},
+		Members: []Member{
+			{
+				ID: "m1", InstanceID: "gold-1", Rack: "a", Generation: 7, Subscribed: []int32{0, 1},
+				Owned: []Partitions{{0, []int32{0, 1}}}, UserData: []byte{1, 2, 3},
+			},
+			{ID: "m2", Generation: -1, Subscribed: []int32{0}},
+		},
+	}
+	broker = &Request{
+		Kind: Broker, Timeout: 500 * time.Millisecond,
+		Topics: []Topic{{ID: [16]byte{7: 1, 15: 2}, Partitions: 2, Racks: [][]string{{"a"}, {"b"}}}},
+		Members: []Member{{
+			ID: "m1", InstanceID: "gold-1", Rack: "a", Generation: -1, Subscribed: []int32{0},
+			Owned: []Partitions{{0, []int32{1}}},
+		}},
+	}
+	response = &Response{Warning: "careful", Members: []Assignment{
+		{Partitions: []Partitions{{0, []int32{0}}, {1, []int32{0}}}, UserData: []byte{4, 5}},
+		{Partitions: []Partitions{{0, []int32{1}}}},
+	}}
+	failure = &Response{Error: "it failed"}
+)
+
+func TestSamples(t *testing.T) {
+	golden.Check(t, "testdata/greeting.bin", greeting.Encode())
+	for name, want := range map[string]*Request{"request-classic": classic, "request-broker": broker} {
+		golden.Check(t, "testdata/"+name+".bin", want.Encode())
+		got, err := DecodeRequest(append(want.Encode()[4:], "a later field"...))
+		if err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: got %+v, %v", name, got, err)
+		}
+	}
+	for name, want := range map[string]*Response{"response": response, "response-error": failure} {
+		golden.Check(t, "testdata/"+name+".bin", want.Encode())
+		if got, err := DecodeResponse(want.Encode()[4:], classic); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: got %+v, %v", name, got, err)
+		}
+	}
+}
+
+func TestTruncated(t *testing.T) {
+	message := classic.Encode()
+	for n := range len(message) {
+		if _, err := Read(bytes.NewReader(message[:n])); err == nil || errors.Is(err, io.EOF) != (n == 0) {
+			t.Errorf("Read of %d bytes: %v", n, err)
+		}
+		if _, err := DecodeRequest(message[4:max(4, n)]); err == nil {
+			t.Errorf("a request of %d bytes was accepted", n)
+		}
+	}
+	if _, err := Read(strings.NewReader("hello\n")); err == nil || !strings.Contains(err.Error(), `"hell"`) {
+		t.Errorf("Read of text: %v", err)
+	}
+}
+
+func TestInvalidRequests(t *testing.T) {
+	for want, q := range map[string]Request{
+		"unknown kind 3":    {Kind: 3, Timeout: time.Second},
+		"the timeout is 0s": {Kind: Broker},
+		"topic index 0":     {Kind: Broker, Timeout: time.Second, Members: []Member{{Subscribed: []int32{0}}}},
+		"topic index -1":    {Kind: Broker, Timeout: time.Second, Members: []Member{{Owned: []Partitions{{-1, nil}}}}},
+	} {
+		if _, err := DecodeRequest(q.Encode()[4:]); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}
+
+func FuzzDecodeRequest(f *testing.F) {
+	f.Add(classic.Encode()[4:])
+	f.Add(broker.Encode()[4:])
+	f.Fuzz(func(t *testing.T, body []byte) {
+		q, err := DecodeRequest(body)
+		if err != nil {
+			return
+		}
+		if again, err := DecodeRequest(q.Encode()[4:]); err != nil || !reflect.DeepEqual(again, q) {
+			t.Fatalf("%+v came back as %+v, %v", q, again, err)
+		}
+	})
+}
