@@ -1,0 +1,61 @@
+package io.github.assignkit;
+
+import java.util.BitSet;
+import java.util.List;
+import java.util.Map;
+import org.apache.kafka.common.Uuid;
+
+/**
+ * The input of one assignment, copied from Kafka's objects so that other
+ * threads may read it. Topics are referred to by their index.
+ *
+ * @param cooperative whether members still hold what they claim, so that it
+ *     must be revoked before another member gets it
+ */
+record Group(Side side, boolean cooperative, List<Topic> topics, List<Member> members) {
+    /** Where the assignor runs. */
+    enum Side { CLIENT, BROKER }
+
+    /** A topic. The broker knows no name, and a client no id. */
+    record Topic(String name, Uuid id, int partitions, List<List<String>> racks) {
+        Topic {
+            racks = racks.stream().allMatch(List::isEmpty) ? List.of() : racks;
+        }
+
+        @Override
+        public String toString() {
+            return name != null ? name : id.toString();
+        }
+    }
+
+    /** A member. It owns only partitions that exist. */
+    record Member(String id, String instanceId, String rack, int generation, BitSet subscribed,
+            Map<Integer, List<Integer>> owned, byte[] userData) {
+        boolean owns(int topic, int partition) {
+            return owned.getOrDefault(topic, List.of()).contains(partition);
+        }
+    }
+
+    /** What one member is assigned: partitions by topic. */
+    record Share(Map<Integer, List<Integer>> partitions, byte[] userData) { }
+
+    int partitionCount() {
+        return topics.stream().mapToInt(Topic::partitions).sum();
+    }
+
+    /** Returns an empty set of partitions for each topic. */
+    BitSet[] partitionSets() {
+        return topics.stream().map(topic -> new BitSet()).toArray(BitSet[]::new);
+    }
+
+    /** Returns, by topic, the partitions that only a present owner may get. */
+    BitSet[] held() {
+        BitSet[] held = partitionSets();
+        if (cooperative) {
+            for (Member member : members) {
+                member.owned().forEach((topic, partitions) -> partitions.forEach(held[topic]::set));
+            }
+        }
+        return held;
+    }
+}

@@ -1,0 +1,103 @@
+package io.github.assignkit;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.net.ProtocolException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.apache.kafka.common.TopicPartition;
+
+/**
+ * An eager member's last assignment. The member revokes everything before it
+ * joins, so it reports this in its user data. The formats are described in
+ * internal/group/protocol: sticky.go and userdata.go.
+ */
+record Previous(int generation, List<TopicPartition> partitions) {
+    /** Under this protocol name, user data has the format of StickyAssignor. */
+    private static final String STICKY = "sticky";
+    private static final byte[] HEAD = {-1, -1, -1, -1, 'a', 'k', 'i', 't', 1};
+    private static final int TAG = 7;
+    private static final int MAX_USER_DATA = 64 << 10;
+
+    /** Returns the member data with this added. */
+    byte[] addTo(String protocol, byte[] memberData) throws ProtocolException {
+        if (protocol.equals(STICKY)) {
+            return writePartitions(new Output()).int32(generation).toArray();
+        }
+        Map<Integer, byte[]> items = new TreeMap<>();
+        byte[] rest = new Output().bytes(null).toArray();
+        if (memberData != null && memberData.length > 0) {
+            ByteBuffer in = ByteBuffer.wrap(memberData);
+            items = readItems(in);
+            rest = Wire.take(in, in.remaining());
+        }
+        items.put(TAG, writePartitions(new Output().int32(generation)).toArray());
+        Output framework = new Output();
+        items.forEach((tag, value) -> framework.int8(tag).bytes(value));
+        byte[] data = new Output().raw(HEAD).bytes(framework.toArray()).raw(rest).toArray();
+        if (data.length > MAX_USER_DATA) {
+            throw new ProtocolException(data.length + " bytes of user data; the limit is " + MAX_USER_DATA);
+        }
+        return data;
+    }
+
+    /** Returns what a member's user data reports, or null. */
+    static Previous read(String protocol, byte[] userData) {
+        if (userData == null) {
+            return null;
+        }
+        try {
+            ByteBuffer in = ByteBuffer.wrap(userData);
+            if (protocol.equals(STICKY)) {
+                List<TopicPartition> partitions = readPartitions(in);
+                return new Previous(in.remaining() < Integer.BYTES ? -1 : in.getInt(), partitions);
+            }
+            in = ByteBuffer.wrap(readItems(in).getOrDefault(TAG, new byte[0]));
+            return new Previous(Wire.need(in, Integer.BYTES).getInt(), readPartitions(in));
+        } catch (ProtocolException e) {
+            // Other clients may send anything. The process gets the same
+            // bytes, and reports them if they are damaged.
+            return null;
+        }
+    }
+
+    private static Map<Integer, byte[]> readItems(ByteBuffer in) throws ProtocolException {
+        if (!Arrays.equals(Wire.take(in, HEAD.length), HEAD)) {
+            throw new ProtocolException("the member data has an unknown format");
+        }
+        ByteBuffer framework = ByteBuffer.wrap(Wire.take(in, Wire.need(in, Integer.BYTES).getInt()));
+        Map<Integer, byte[]> items = new TreeMap<>();
+        while (framework.hasRemaining()) {
+            items.put(framework.get() & 0xff, Wire.take(framework, Wire.need(framework, Integer.BYTES).getInt()));
+        }
+        return items;
+    }
+
+    private static List<TopicPartition> readPartitions(ByteBuffer in) throws ProtocolException {
+        List<TopicPartition> partitions = new ArrayList<>();
+        for (int topics = Wire.count(in); topics > 0; topics--) {
+            String topic = new String(Wire.take(in, Wire.need(in, Short.BYTES).getShort()), UTF_8);
+            for (int left = Wire.count(in); left > 0; left--) {
+                partitions.add(new TopicPartition(topic, in.getInt()));
+            }
+        }
+        return partitions;
+    }
+
+    private Output writePartitions(Output out) {
+        Map<String, List<Integer>> topics = new TreeMap<>();
+        for (TopicPartition each : partitions) {
+            topics.computeIfAbsent(each.topic(), key -> new ArrayList<>()).add(each.partition());
+        }
+        out.int32(topics.size());
+        topics.forEach((topic, numbers) -> {
+            byte[] name = topic.getBytes(UTF_8);
+            out.int16(name.length).raw(name).int32s(numbers);
+        });
+        return out;
+    }
+}

@@ -1,0 +1,216 @@
+package io.github.assignkit;
+
+import io.github.assignkit.Group.Share;
+import io.github.assignkit.Wire.Greeting;
+import io.github.assignkit.Wire.Response;
+import java.io.IOException;
+import java.lang.ref.Cleaner;
+import java.net.ProtocolException;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.BlockingDeque;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.LinkedBlockingDeque;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps one assignctl process running and passes requests to it, one at a
+ * time. Its own thread starts, asks and kills the process. Callers only wait
+ * for a result, so nothing that the process does can hold them too long.
+ */
+final class Supervisor {
+    private static final Logger LOG = LoggerFactory.getLogger(Supervisor.class);
+    private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
+    /** An idle process that exits after this long is not in a crash loop. */
+    private static final Duration STABLE = Duration.ofSeconds(10);
+    private static final Cleaner CLEANER = Cleaner.create();
+    private static final Map<Settings, Supervisor> SHARED = new HashMap<>();
+
+    private record Call(Group group, long deadline, boolean repeated, CompletableFuture<Response> result) { }
+
+    /** Wakes the thread when the process exits. */
+    private static final Call WAKE = new Call(null, 0, true, CompletableFuture.completedFuture(null));
+
+    private final Settings settings;
+    private final Thread thread = Child.daemon("supervisor", this::run);
+    private final BlockingDeque<Call> calls = new LinkedBlockingDeque<>();
+    private final Breaker breaker = new Breaker();
+    /** The result of the latest attempt to start a process. */
+    private volatile CompletableFuture<Greeting> started = new CompletableFuture<>();
+    private volatile long startTime = System.nanoTime();
+    private int users; // guarded by SHARED
+
+    private Supervisor(Settings settings) {
+        this.settings = settings;
+    }
+
+    /** A share in a supervisor. Releasing the last one ends the process. */
+    record Lease(Supervisor supervisor, Cleaner.Cleanable release) { }
+
+    /**
+     * Returns the supervisor for these settings, without waiting for its
+     * process. Kafka never closes assignors, so the lease also ends when the
+     * owner is garbage collected.
+     */
+    static Lease lease(Settings settings, Object owner) {
+        synchronized (SHARED) {
+            Supervisor shared = SHARED.computeIfAbsent(settings, Supervisor::new);
+            if (shared.users++ == 0) {
+                shared.thread.start();
+            }
+            return new Lease(shared, CLEANER.register(owner, shared::release));
+        }
+    }
+
+    private void release() {
+        synchronized (SHARED) {
+            if (--users == 0) {
+                SHARED.remove(settings);
+                thread.interrupt();
+            }
+        }
+    }
+
+    /** Waits until the process has started, or throws why it has not. */
+    Greeting greeting() throws IOException {
+        return await(started, START_TIMEOUT.plusSeconds(5).toNanos());
+    }
+
+    /** Reports whether a process is running and would be asked. */
+    boolean ready() {
+        CompletableFuture<Greeting> latest = started;
+        return latest.isDone() && !latest.isCompletedExceptionally() && breaker.refusal() == null;
+    }
+
+    /**
+     * Returns a valid assignment, or throws why there is none.
+     *
+     * @param since the System.nanoTime at which Kafka called the assignor
+     */
+    List<Share> assign(Group group, long since) throws IOException {
+        String refusal = breaker.refusal();
+        if (refusal != null) {
+            throw new IOException(refusal);
+        }
+        long timeout = settings.timeout().toNanos();
+        if (!started.isDone() && since - startTime > timeout) {
+            throw new IOException("the process is still starting");
+        }
+        // The last tenth of the time is for the fallback.
+        Call call = new Call(group, since + timeout - timeout / 10, false, new CompletableFuture<>());
+        calls.add(call);
+        try {
+            Response response = await(call.result(), call.deadline() - System.nanoTime());
+            if (response.error() != null) {
+                throw new IOException(response.error());
+            }
+            if (response.warning() != null) {
+                LOG.warn("assignctl: {}", response.warning());
+            }
+            return response.shares();
+        } finally {
+            calls.removeIf(queued -> queued.result() == call.result());
+        }
+    }
+
+    private static <T> T await(CompletableFuture<T> result, long nanos) throws IOException {
+        try {
+            return result.get(nanos, TimeUnit.NANOSECONDS);
+        } catch (ExecutionException e) {
+            throw new IOException(e.getCause().getMessage(), e.getCause());
+        } catch (TimeoutException e) {
+            throw new IOException("no response within assignkit.timeout.ms", e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IOException("interrupted", e);
+        }
+    }
+
+    private void run() {
+        try {
+            while (true) {
+                runProcess();
+                breaker.awaitProbe();
+                startTime = System.nanoTime();
+                started = new CompletableFuture<>();
+            }
+        } catch (InterruptedException e) {
+            LOG.debug("assignctl stopped: no assignor uses it");
+        }
+    }
+
+    /** Starts a process and uses it until it fails. */
+    private void runProcess() throws InterruptedException {
+        Child child = null;
+        calls.remove(WAKE);
+        try {
+            child = new Child(settings.command(), () -> calls.add(WAKE));
+            started.complete(child.greeting(START_TIMEOUT));
+            while (child.alive()) {
+                Call call = calls.take();
+                if (call != WAKE && call.deadline() - System.nanoTime() > 0) {
+                    ask(child, call);
+                }
+            }
+            LOG.warn("assignctl exited; restarting it");
+            if (System.nanoTime() - startTime < STABLE.toNanos()) {
+                breaker.fail("the process exited");
+            }
+        } catch (IOException | TimeoutException | RuntimeException | OutOfMemoryError e) {
+            String reason = e instanceof IOException || e instanceof TimeoutException ? e.getMessage() : e.toString();
+            if (started.isDone()) {
+                LOG.error("assignctl failed; restarting it: {}", reason);
+                breaker.fail(reason);
+            } else {
+                LOG.error("Starting {} failed: {}", settings.command(), reason);
+                breaker.open(reason);
+                started.completeExceptionally(e);
+            }
+            if (breaker.refusal() != null) {
+                calls.forEach(call -> call.result().completeExceptionally(e));
+            }
+        } finally {
+            if (child != null) {
+                child.kill();
+            }
+        }
+    }
+
+    private void ask(Child child, Call call) throws IOException, TimeoutException, InterruptedException {
+        Group group = call.group();
+        long start = System.nanoTime();
+        int leftMs = (int) Math.max(1, TimeUnit.NANOSECONDS.toMillis(call.deadline() - start));
+        try {
+            // The process has the whole timeout before it is killed: it is not
+            // at fault if the caller has spent most of it in the queue.
+            Response response = Wire.decodeResponse(
+                    child.exchange(Wire.encodeRequest(group, leftMs), Wire.maxResponse(group), settings.timeout()),
+                    group);
+            // A quick error concerns one group and holds up no other.
+            if (response.error() == null) {
+                breaker.succeed();
+            } else if (System.nanoTime() - start > settings.timeout().toNanos() / 3) {
+                breaker.fail(response.error());
+            }
+            call.result().complete(response);
+        } catch (ProtocolException e) {
+            IOException invalid = new IOException("invalid response: " + e.getMessage(), e);
+            call.result().completeExceptionally(invalid);
+            throw invalid;
+        } catch (IOException e) {
+            // The process has died, perhaps just before the request.
+            if (call.repeated()) {
+                call.result().completeExceptionally(e);
+            } else {
+                calls.addFirst(new Call(group, call.deadline(), true, call.result()));
+            }
+            throw e;
+        }
+    }
+}
