@@ -41,6 +41,8 @@ var eventKinds = map[string]func(d *decoder, n *node) (Event, error){
 	"delete":  (*decoder).delete,
 	"set":     (*decoder).set,
 	"measure": (*decoder).measure,
+
+	"relocate": (*decoder).relocate,
 }
 
 func (d *decoder) event(n *node) (Event, error) {

@@ -201,3 +201,31 @@ func (d *decoder) numbers(n *node, what string, decode func(*decoder, *node) (fl
 	return Numbers{}, d.at(n,
 		"%s must be a list with an item for each partition, or a mapping of partitions to values, not %s", what, n)
 }
+
+// relocate decodes the new racks of partitions, by topic.
+func (d *decoder) relocate(n *node) (Event, error) {
+	if n.kind != mapping || len(n.pairs) == 0 {
+		return nil, d.at(n, "relocate must be a mapping of topics to partitions, not %s", n)
+	}
+	e := Relocate{Topics: make(map[string]map[int32][]string, len(n.pairs))}
+	for _, topic := range n.pairs {
+		if topic.value.kind != mapping {
+			return nil, d.at(topic.value,
+				"relocate: topic %q must be a mapping of partitions to racks, such as {0: [a, b]}, not %s",
+				clip(topic.key.text), topic.value)
+		}
+		racks := make(map[int32][]string, len(topic.value.pairs))
+		for _, p := range topic.value.pairs {
+			partition, err := d.number(p.key, "a partition", 0, strategy.MaxPartitions-1)
+			if err != nil {
+				return nil, err
+			}
+			if racks[int32(partition)], err = d.racks(p.value); err != nil {
+				return nil, err
+			}
+		}
+		d.subject(topic.key.text, topic.key)
+		e.Topics[topic.key.text] = racks
+	}
+	return e, nil
+}

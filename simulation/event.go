@@ -12,7 +12,8 @@ import (
 )
 
 // An Event is something that happens to a group: [Join], [Leave], [Deploy],
-// [Restart], [Grow], [Create], [Delete], [Set], [Measure] or [Change].
+// [Restart], [Grow], [Create], [Delete], [Set], [Measure], [Relocate] or
+// [Change].
 //
 // Events select members by id or by glob pattern. In a pattern, * matches any
 // characters, ? matches one character, and [abc] or [a-z] matches one from a

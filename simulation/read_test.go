@@ -132,10 +132,10 @@ func TestBadInput(t *testing.T) {
 		// events
 		{two + "events: join", "x:3:9: events must be a list, not join"},
 		{two + "events: [join]", "x:3:10: an event must be one of create, delete, deploy, grow, join, leave, " +
-			"measure, restart, set, followed by a value, not join"},
+			"measure, relocate, restart, set, followed by a value, not join"},
 		{two + "events: [{join: a, leave: b}]",
-			"x:3:20: an event must have exactly one of create, delete, deploy, grow, join, leave, measure, restart, " +
-				"set; this has 2 fields"},
+			"x:3:20: an event must have exactly one of create, delete, deploy, grow, join, leave, measure, relocate, " +
+				"restart, set; this has 2 fields"},
 		{two + "events: [{jion: a}]", `x:3:11: no event "jion"; did you mean "join"?`},
 		{two + "events:\n- join:", "x:4:8: join needs a value"},
 		{two + "events: [{join: m-2}]", `x:3:17: member "m-2" is in the group already`},
