@@ -5,8 +5,9 @@
 // and seeds.
 //
 // [Profiles] models churn that has been reported from production groups. [Grid]
-// covers groups of many sizes, each described by a [Shape]. To add a workload,
-// fill in a Workload, or convert a scenario with [Of].
+// covers groups of many sizes, each described by a [Shape]. In [Leaders],
+// partition leaders move between racks. To add a workload, fill in a Workload,
+// or convert a scenario with [Of].
 //
 // Apart from time and memory, all results depend only on the workload, the seed
 // and the assignor. They are the same on every machine.

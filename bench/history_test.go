@@ -47,6 +47,9 @@ func TestHistories(t *testing.T) {
 
 // everything is an event with all that it names.
 func everything(e simulation.Event) string {
+	if r, ok := e.(simulation.Relocate); ok {
+		return fmt.Sprint(r.Topics)
+	}
 	c, ok := e.(simulation.Change)
 	if !ok {
 		return fmt.Sprintf("%+v", e)

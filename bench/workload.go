@@ -43,11 +43,11 @@ func Of(name, summary string, s *simulation.Scenario) Workload {
 }
 
 // All returns every built-in workload: first [Profiles], then one for each
-// shape in [Grid].
+// shape in [Grid], then [Leaders].
 func All() []Workload {
 	list := Profiles()
 	for _, s := range Grid() {
 		list = append(list, s.Workload())
 	}
-	return list
+	return append(list, Leaders())
 }

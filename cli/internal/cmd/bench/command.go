@@ -51,9 +51,10 @@ parentheses.
 
 Select workloads by full name, by the start of a name up to a slash (rolling,
 grid/nested), or by a pattern ('rolling/*/one'). "profiles" selects the
-production-like workloads, "grid" selects groups of many sizes, and "all"
-selects both. --list shows the names. A workload can also be a scenario file or
-a consumer's trace. Files are not random, so every seed gives the same result.
+production-like workloads, "grid" selects groups of many sizes, "leaders" moves
+partition leaders between racks, and "all" selects everything. --list shows the
+names. A workload can also be a scenario file or a consumer's trace. Files are
+not random, so every seed gives the same result.
 
 The output is the same on every machine, except for the columns that --time
 adds. To detect regressions, save the results with -o json and compare a later
@@ -133,7 +134,7 @@ func completeWorkloads(_ *cobra.Command, _ []string, written string) ([]string, 
 		before + all + "\teverything", before + profiles + "\tproduction-like workloads",
 		before + "grid\tgroups of all sizes",
 	}
-	for _, w := range bench.Profiles() {
+	for _, w := range append(bench.Profiles(), bench.Leaders()) {
 		out = append(out, before+w.Name+"\t"+w.Summary)
 	}
 	return out, cobra.ShellCompDirectiveNoSpace

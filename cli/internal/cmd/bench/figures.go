@@ -26,9 +26,10 @@ type figure struct {
 type kind uint8
 
 const (
-	always kind = iota
-	wide        // in the format wide, where it is not 0 throughout
-	cost        // where it was measured
+	always  kind = iota
+	nonzero      // where it is not 0 throughout
+	wide         // in the format wide, where it is not 0 throughout
+	cost         // where it was measured
 )
 
 // docs/bench.md says what is behind them.
@@ -72,7 +73,7 @@ var figures = []figure{
 		kind: wide, lower: true,
 		of: func(t *bench.Total) float64 { return float64(t.Unassigned) }},
 	{name: "rack_misses", title: "RACK MISSES", help: "partitions with no replica in their owner's rack (worst step)",
-		kind: wide, lower: true, of: func(t *bench.Total) float64 { return float64(t.RackMisses) }},
+		kind: nonzero, lower: true, of: func(t *bench.Total) float64 { return float64(t.RackMisses) }},
 	{name: "misplaced", title: "MISPLACED", help: "partitions on a draining member, in the worst step", kind: wide,
 		lower: true, of: func(t *bench.Total) float64 { return float64(t.Misplaced) }},
 	{name: "stopped", title: "STOPPED", help: "steps in which the strategy ran out of its work budget", kind: wide,
@@ -96,6 +97,8 @@ func explain() string {
 		}
 	}
 	section(always)
+	b.WriteString("\nThis column appears unless it is 0 in every row:\n\n")
+	section(nonzero)
 	b.WriteString("\n-o wide adds these columns, unless they are 0 in every row:\n\n")
 	section(wide)
 	b.WriteString("\n--time adds these columns:\n\n")

@@ -168,6 +168,7 @@ func (t *tables) shown(workloads []bench.Workload) (list []*figure) {
 		f := &figures[i]
 		switch {
 		case f.kind == cost && !t.time:
+		case f.kind == nonzero && t.absent(f, workloads):
 		case f.kind == wide && (t.format != output.Wide || t.absent(f, workloads)):
 		default:
 			list = append(list, f)

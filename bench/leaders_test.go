@@ -1,0 +1,34 @@
+package bench_test
+
+import (
+	"testing"
+
+	"github.com/assignkit/assignkit/bench"
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategies/sticky"
+)
+
+func TestLeadersMoveATenthEachRound(t *testing.T) {
+	q, err := bench.Leaders().New(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, e := range q.Scenario.Events {
+		n := 0
+		for _, partitions := range e.(simulation.Relocate).Topics {
+			n += len(partitions)
+		}
+		if n != 36 {
+			t.Errorf("round %d moves %d leaders, want 36", i+1, n)
+		}
+	}
+}
+
+// By default, sticky moves nothing for racks, so about a third stay local.
+func TestLeadersLocalityDecays(t *testing.T) {
+	r := run(t, "leaders", sticky.Assignor{}, bench.Options{})
+	first, last := r.Steps[0].Metrics, r.Steps[len(r.Steps)-1].Metrics
+	if len(r.Steps) != 26 || first.RackMisses != 0 || last.RackMisses < 200 || r.Total.Voluntary != 0 {
+		t.Errorf("rack misses go from %d to %d; total %+v", first.RackMisses, last.RackMisses, r.Total)
+	}
+}
