@@ -20,6 +20,10 @@
 // With Options.Tolerance the order is: 1; then the fewest moves such that every member's load lies within the tolerance of the
 // range of the loads that it has in assignments best in 2; then 2, 5 and 6. Hosts play no role then.
 //
+// With Options.Locality, 5 comes before 4. Both are then exact in groups of any
+// size unless the budget ends or LocalityMoves binds; 6 and the balance within
+// a tolerance are not (locality.go).
+//
 // # What is exact
 //
 // Objectives 1, 2 and 3 always are, and 4 is with one exception: where hosts are given and subscriptions or capacities

@@ -74,8 +74,8 @@ func (x *exchange) update(i int32) {
 	}
 }
 
-// settle makes the flow optimal and returns true, unless the work is used up first.
-func (x *exchange) settle(work *meter) bool {
+// prepare derives sides and links from the arcs, and sets all labels to 0.
+func (x *exchange) prepare() {
 	x.costs, x.tails = x.memory.int64s(2*len(x.arcs)), x.memory.int32s(2*len(x.arcs))
 	for i := range x.arcs {
 		x.tails[2*i], x.tails[2*i+1] = x.arcs[i].from, x.arcs[i].to
@@ -83,8 +83,13 @@ func (x *exchange) settle(work *meter) bool {
 	}
 	x.link()
 	x.label = x.memory.int64s(x.nodes)
+}
+
+// settle makes the flow optimal and returns true, unless the work is used up first.
+func (x *exchange) settle(work *meter) bool {
+	x.prepare()
 	if x.near && work.left > routeWork*int64(len(x.arcs)+x.nodes) { // what little work there is goes further with cycles, each of which is a gain
-		if x.guess(); x.route(work) {
+		if x.guess(); x.route(work, mostPhases) {
 			return true
 		}
 	}

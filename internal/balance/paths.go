@@ -23,7 +23,7 @@ var mostPhases = 8
 const routeWork = 100
 
 // route makes the flow optimal and returns true, or leaves it as it was if that takes too long.
-func (x *exchange) route(work *meter) bool {
+func (x *exchange) route(work *meter, phases int) bool {
 	r := &router{
 		exchange: x, work: work, excess: x.memory.int32s(x.nodes), distance: x.memory.int64s(x.nodes),
 		resume: x.memory.int32s(x.nodes), asFar: x.memory.int32s(x.nodes)[:0], far: x.memory.reached.take(2 * x.nodes)[:0],
@@ -37,7 +37,7 @@ func (x *exchange) route(work *meter) bool {
 		if !r.relabel() {
 			return true
 		}
-		if phase == mostPhases {
+		if phase == phases {
 			break
 		}
 		copy(r.resume, x.start)

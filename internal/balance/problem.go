@@ -50,6 +50,10 @@ type Options struct {
 	Tolerance int32
 	// Budget is the number of units of work (about a nanosecond each). 0: DefaultBudget; negative: no limit.
 	Budget int64
+	// Locality ranks racks above moves. It cannot be combined with hosts.
+	Locality bool
+	// LocalityMoves limits the moves that Locality adds. 0: no limit.
+	LocalityMoves int32
 }
 
 // Result is an assignment.
@@ -62,6 +66,9 @@ type Result struct {
 	Voluntary int64
 	// Placed counts the partitions that have an owner now and had none before.
 	Placed int64
+	// Localized lists, ascending, the partitions that leave their owner only
+	// because of Options.Locality.
+	Localized []int32
 	// Stopped is the stage at which the budget ended; Complete if it did not.
 	Stopped Stage
 	// Proven tells whether racks and spread are known to be least too. In large groups they are improved with
@@ -97,6 +104,9 @@ func (p *Problem) Validate() error {
 func (p *Problem) validate(o Options) error {
 	if o.Tolerance < 0 {
 		return malformed("tolerance %d is negative", o.Tolerance)
+	}
+	if o.Locality && p.Host != nil {
+		return malformed("locality with hosts")
 	}
 	if p.Members < 0 || p.Members > math.MaxInt32/8 || len(p.Partitions) > math.MaxInt32/8 {
 		return malformed("%d members and %d topics", p.Members, len(p.Partitions))

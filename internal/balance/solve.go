@@ -40,6 +40,9 @@ func Solve(p *Problem, o Options) (Result, error) {
 	if stopped == Complete && !r.Proven {
 		s.refine(o, work, bounds, &r)
 	}
+	if o.Locality && s.racks && r.Stopped == Complete {
+		s.localize(o.LocalityMoves, work, bounds, &r)
+	}
 	return r, nil
 }
 
@@ -49,8 +52,8 @@ func Optimum(p *Problem, o Options) (Optimal, error) {
 		return Optimal{}, err
 	}
 	o.Tolerance = min(o.Tolerance, int32(p.total()))
-	if p.Host != nil {
-		r, err := Solve(p, o) // the host's choice of loads is final only after the last step
+	if p.Host != nil || o.Locality {
+		r, err := Solve(p, o) // loads and moves are final only after the last step
 		return Optimal{Loads: r.Loads, Voluntary: r.Voluntary, Stopped: r.Stopped}, err
 	}
 	p = p.borrow()

@@ -61,6 +61,13 @@ type Config struct {
 	// MaxMoves limits how many partitions one rebalance takes from owners that
 	// could keep them. 0 means no limit. A negative value allows no such moves.
 	MaxMoves int
+	// Locality ranks rack locality above moves, as the sticky assignor's option
+	// does. It works with Eligible and Capacity. [New] refuses it with any
+	// other rule, with MaxMoves, and with a positive Tolerance or Hysteresis.
+	Locality bool
+	// LocalityMoves limits the moves that Locality adds to those that balance
+	// needs, in each round of a rebalance. 0 means no limit.
+	LocalityMoves int
 
 	// Budget limits the evaluation of expressions, in steps of about 100
 	// nanoseconds. The default is 500 million.
@@ -159,7 +166,30 @@ func (c *Config) check(at places) (errs []error) {
 	if math.IsNaN(c.Hysteresis) || c.Hysteresis > maxOption {
 		fail("hysteresis", "invalid fraction %v: the maximum is %d", c.Hysteresis, maxOption)
 	}
+	c.checkLocality(fail)
 	return errs
+}
+
+// checkLocality refuses what the exact solver, which locality needs, cannot do.
+func (c *Config) checkLocality(fail func(field, format string, args ...any)) {
+	switch {
+	case c.LocalityMoves < 0 || c.LocalityMoves > math.MaxInt32:
+		fail("locality_moves", "must be from 1 to %d; leave it out for no limit", math.MaxInt32)
+	case c.LocalityMoves > 0 && !c.Locality:
+		fail("locality_moves", "needs locality: true")
+	}
+	for _, other := range []struct {
+		field string
+		set   bool
+	}{
+		{"weight", c.Weight != ""}, {"prefer", c.Prefer != ""}, {"together", c.Together != ""},
+		{"limit", c.Limit != ""}, {"tolerance", c.Tolerance > 0}, {"hysteresis", c.Hysteresis > 0},
+		{"max_moves", c.MaxMoves != 0},
+	} {
+		if c.Locality && other.set {
+			fail(other.field, "cannot be combined with locality, which works only with eligible and capacity")
+		}
+	}
 }
 
 func validName(name string) bool {
@@ -175,6 +205,7 @@ func validName(name string) bool {
 // options are the solver's.
 func (c *Config) options() weighted.Options {
 	o := weighted.Options{Tolerance: thousandths(c.Tolerance), Noise: thousandths(c.Hysteresis), MaxMoves: int32(max(c.MaxMoves, -1))}
+	o.Even.Locality, o.Even.LocalityMoves = c.Locality, int32(c.LocalityMoves)
 	if c.Hysteresis < 0 {
 		o.Gain = -1
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/balance/weighted"
+	"github.com/assignkit/assignkit/strategies/internal/solverinput"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -12,6 +13,9 @@ import (
 // why it stays.
 func (x *explainer) correct() {
 	k, moved := slices.BinarySearchFunc(x.got.Moves, int32(x.number), func(m weighted.Move, i int32) int { return int(m.Partition - i) })
+	if x.config.Locality && solverinput.ExplainLocality(x.e, moved && x.got.Moves[k].Reason == weighted.Localized) {
+		return
+	}
 	if !moved {
 		if x.e.Decided == strategy.ObjectiveUnknown {
 			x.stays()

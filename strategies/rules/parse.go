@@ -238,5 +238,13 @@ func (p *parser) optionFields() map[string]func(*yaml.Node) error {
 		"tolerance":  share("tolerance", &p.config.Tolerance),
 		"hysteresis": share("hysteresis", &p.config.Hysteresis),
 		"max_moves":  p.whole("max_moves", &p.config.MaxMoves),
+		"locality": func(n *yaml.Node) error {
+			if n.Kind != yaml.ScalarNode || n.Value != "true" && n.Value != "false" {
+				return p.fail(n.Line, n.Column, "locality: %.40q is not true or false", n.Value)
+			}
+			p.config.Locality = n.Value == "true"
+			return nil
+		},
+		"locality_moves": p.whole("locality_moves", &p.config.LocalityMoves),
 	}
 }

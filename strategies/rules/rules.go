@@ -29,6 +29,9 @@ import (
 //  3. As little weight as possible moves, and no more partitions than MaxMoves.
 //  4. Partitions that need a new owner go to the preferred member.
 //
+// With [Config.Locality], as few partitions as possible are outside their
+// replicas' racks. That ranks between 2 and 3, and all three are exact.
+//
 // With equal weights and no rule other than capacity, the result matches the
 // sticky assignor. With unequal weights it is close to optimal; see
 // internal/balance/weighted.

@@ -3,7 +3,9 @@ package sticky
 import (
 	"context"
 	"fmt"
+	"slices"
 
+	"github.com/assignkit/assignkit/strategies/internal/solverinput"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -12,11 +14,18 @@ var _ strategy.Explainer = Assignor{}
 // Explain reports which of the objectives listed at [Assignor] decided a
 // partition's placement. Because the sum of load²/capacity is minimal, no
 // single move improves balance. The exceptions are moves prevented by a higher
-// objective, the tolerance or the budget.
+// objective, the tolerance or the budget. With Locality, Explain solves the
+// assignment again to tell moves for locality from moves for balance.
 func (a Assignor) Explain(_ context.Context, g *strategy.Group, answer *strategy.Assignment, of strategy.TopicPartition) (strategy.Explanation, error) {
 	e, err := strategy.Derive(g, answer, of, strategy.Terms{
 		Assignor: a.Name(), Count: true, Ties: []strategy.Objective{strategy.ObjectiveRacks, strategy.ObjectiveSpread},
 	})
+	if err == nil && a.Locality {
+		localized, err := a.localized(g, of)
+		if err != nil || solverinput.ExplainLocality(&e, localized) {
+			return e, err
+		}
+	}
 	holder := e.Holder()
 	if err != nil || holder == nil || e.Decided != strategy.ObjectiveUnknown {
 		return e, err
@@ -41,4 +50,18 @@ func (a Assignor) Explain(_ context.Context, g *strategy.Group, answer *strategy
 		say(strategy.ObjectiveMovement, "It is part of the smallest set of moves that balances the group.")
 	}
 	return e, nil
+}
+
+// localized reports whether a partition of g moves only because of Locality.
+func (a Assignor) localized(g *strategy.Group, of strategy.TopicPartition) (bool, error) {
+	t, err := strategy.Tabulate(g)
+	if err != nil {
+		return false, err
+	}
+	r, err := a.solve(t)
+	if err != nil {
+		return false, fmt.Errorf("sticky: %w", err)
+	}
+	topic, _ := t.Topic(of.Topic)
+	return slices.Contains(r.Localized, int32(t.Base(topic))+of.Partition), nil
 }

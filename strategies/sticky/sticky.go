@@ -9,6 +9,7 @@ package sticky
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 
@@ -50,6 +51,15 @@ type Assignor struct {
 	// empty, hosts are not balanced. Members without the label are left out of
 	// host balancing.
 	Host string
+	// Locality ranks racks (objective 5) above moves (objective 4). Both are
+	// then exact in groups of any size unless the budget runs out, but the
+	// spread of topics is not. With Tolerance, locality may use the whole
+	// tolerance. Locality cannot be combined with Host.
+	Locality bool
+	// LocalityMoves limits the moves that Locality adds to those that balance
+	// needs, in each round of a rebalance. 0 means no limit. Partitions mostly
+	// trade places, and a trade that needs more moves than this is never made.
+	LocalityMoves int32
 }
 
 func init() {
@@ -62,13 +72,35 @@ func init() {
 				"name; if set, load is also balanced across hosts"},
 			{Name: "budget", Kind: strategy.KindInt, Default: strconv.Itoa(balance.DefaultBudget),
 				Summary: "limit on the solver's work, in steps"},
+			{Name: "locality", Kind: strategy.KindBool, Default: "false", Summary: "ranks rack locality above moves, " +
+				"so partitions move to a replica's rack when balance allows"},
+			{Name: "locality_moves", Kind: strategy.KindInt, Default: "no limit",
+				Summary: "limit on the moves that locality adds to one round of a rebalance, at least 1"},
 		},
 		New: func(s strategy.Spec) (strategy.Assignor, error) {
-			return Assignor{
+			if s.Int("locality_moves", 1) == 0 {
+				return nil, errors.New("locality_moves must be at least 1; leave it out for no limit")
+			}
+			a := Assignor{
 				Tolerance: int32(s.Int("tolerance", 0)), Budget: int64(s.Int("budget", 0)), Host: s.Value("host", ""),
-			}, nil
+				Locality: s.Bool("locality"), LocalityMoves: int32(s.Int("locality_moves", 0)),
+			}
+			return a, a.check()
 		},
 	})
+}
+
+// check refuses parameters that do not go together.
+func (a Assignor) check() error {
+	switch {
+	case a.LocalityMoves < 0:
+		return fmt.Errorf("locality_moves %d is negative", a.LocalityMoves)
+	case a.LocalityMoves > 0 && !a.Locality:
+		return errors.New("locality_moves needs locality")
+	case a.Locality && a.Host != "":
+		return errors.New("locality cannot be combined with host")
+	}
+	return nil
 }
 
 // Name returns the protocol name, "sticky".
@@ -83,9 +115,7 @@ func (a Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
-	p := solverinput.Of(t)
-	p.Host = a.hosts(t.Group)
-	r, err := balance.Solve(p, balance.Options{Tolerance: a.Tolerance, Budget: a.Budget})
+	r, err := a.solve(t)
 	if err != nil {
 		return strategy.Assignment{}, fmt.Errorf("sticky: %w", err)
 	}
@@ -94,6 +124,17 @@ func (a Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 		answer.Stopped = r.Stopped.String()
 	}
 	return answer, ctx.Err()
+}
+
+func (a Assignor) solve(t *strategy.Table) (balance.Result, error) {
+	if err := a.check(); err != nil {
+		return balance.Result{}, err
+	}
+	p := solverinput.Of(t)
+	p.Host = a.hosts(t.Group)
+	return balance.Solve(p, balance.Options{
+		Tolerance: a.Tolerance, Budget: a.Budget, Locality: a.Locality, LocalityMoves: a.LocalityMoves,
+	})
 }
 
 // hosts numbers the hosts of members, in the order of the members.

@@ -63,6 +63,7 @@ type Options struct {
 	// 0: DefaultBudget; negative: no bound.
 	Budget int64
 	// Even is for partitions that all weigh the same, where internal/balance decides: its tolerance in partitions, its budget.
+	// With Even.Locality it decides under Eligible too, and all else is refused.
 	Even balance.Options
 }
 
@@ -145,19 +146,23 @@ type Reason uint8
 
 // The reasons.
 const (
-	Placed   Reason = iota + 1 // it had no owner that could keep it
-	Joined                     // what is together with it is there
-	Made                       // it made room for another one that only fits there within the limit
-	Shed                       // Member had more than its share
-	Swapped                    // the same, and Member got something lighter for it
-	Chained                    // the same, and the receiver passed something on in turn
-	Divided                    // the same, and all that the two have was divided anew
-	Pulled                     // Member had less than its share
-	Returned                   // it made room for one that returned to Member, which had it before
-	Evened                     // internal/balance: as many for each member as its capacity allows
+	Placed    Reason = iota + 1 // it had no owner that could keep it
+	Joined                      // what is together with it is there
+	Made                        // it made room for another one that only fits there within the limit
+	Shed                        // Member had more than its share
+	Swapped                     // the same, and Member got something lighter for it
+	Chained                     // the same, and the receiver passed something on in turn
+	Divided                     // the same, and all that the two have was divided anew
+	Pulled                      // Member had less than its share
+	Returned                    // it made room for one that returned to Member, which had it before
+	Evened                      // internal/balance: as many for each member as its capacity allows
+	Localized                   // internal/balance: fewer partitions are outside their racks
 )
 
-var reasons = [...]string{"unknown", "placed", "joined", "made room", "shed", "swapped", "chained", "divided", "pulled", "returned", "evened"}
+var reasons = [...]string{
+	"unknown", "placed", "joined", "made room", "shed", "swapped", "chained", "divided", "pulled", "returned", "evened",
+	"localized",
+}
 
 func (r Reason) String() string {
 	if int(r) >= len(reasons) {

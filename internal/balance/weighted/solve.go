@@ -14,7 +14,10 @@ func Solve(ctx context.Context, p *Problem, o Options) (Result, error) {
 		return Result{}, err
 	}
 	p = p.weighty()
-	if p.plain() {
+	if o.Even.Locality && (!p.countable() || o.MaxMoves != 0 || o.MaxWeight != 0) {
+		return Result{}, malformed("locality with weights, units, limits, preferences or bounds of movement")
+	}
+	if p.plain() || o.Even.Locality {
 		r, decided, err := solveEven(p, o)
 		if decided || err != nil {
 			return r, err
@@ -56,12 +59,52 @@ const rounds = 3
 
 // plain tells whether all partitions weigh the same and nothing is asked for that internal/balance does not know.
 func (p *Problem) plain() bool {
-	return p.Eligible == nil && p.Together == nil && p.Limit == 0 && p.Limits == nil && p.Prefer == nil && p.uniform()
+	return p.Eligible == nil && p.countable()
+}
+
+// countable is plain, but allows eligibility.
+func (p *Problem) countable() bool {
+	return p.Together == nil && p.Limit == 0 && p.Limits == nil && p.Prefer == nil && p.uniform()
+}
+
+// subscriptions states eligibility as subscriptions: each run of a topic's
+// partitions with the same eligible members becomes a topic.
+func (p *Problem) subscriptions() *balance.Problem {
+	if p.Eligible == nil {
+		return &p.Problem
+	}
+	q := p.Problem
+	q.Partitions, q.Start, q.Subscribers = nil, []int32{0}, nil
+	var readers []int32
+	for m := range int32(p.Members) {
+		readers = append(readers, m)
+	}
+	rows, words := p.Eligible, p.Words()
+	for t, n := range p.Partitions {
+		if p.Start != nil {
+			readers = p.Subscribers[p.Start[t]:p.Start[t+1]]
+		}
+		var last []uint64
+		for i := range n {
+			row := rows[:words]
+			if i == 0 || !slices.Equal(row, last) {
+				for _, m := range readers {
+					if row[m>>6]>>(m&63)&1 == 1 {
+						q.Subscribers = append(q.Subscribers, m)
+					}
+				}
+				q.Partitions, q.Start = append(q.Partitions, 0), append(q.Start, int32(len(q.Subscribers)))
+			}
+			q.Partitions[len(q.Partitions)-1]++
+			last, rows = row, rows[words:]
+		}
+	}
+	return &q
 }
 
 // solveEven has internal/balance decide. It does not know bounds of movement: decided is false where its answer exceeds them.
 func solveEven(p *Problem, o Options) (r Result, decided bool, err error) {
-	got, err := balance.Solve(&p.Problem, o.Even)
+	got, err := balance.Solve(p.subscriptions(), o.Even)
 	if err != nil {
 		return Result{}, false, err
 	}
@@ -97,6 +140,9 @@ func solveEven(p *Problem, o Options) (r Result, decided bool, err error) {
 			if m.Forced {
 				m.Reason, m.Giver, m.GiverLoad = Placed, None, [2]int64{}
 			} else {
+				if _, is := slices.BinarySearch(got.Localized, int32(i)); is {
+					m.Reason = Localized
+				}
 				r.Voluntary++
 				r.VoluntaryWeight += w
 			}

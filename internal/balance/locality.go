@@ -1,0 +1,244 @@
+package balance
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// A locality is the network that ranks racks above moves. Each partition is a
+// node that sends one unit: straight to its owner, straight to the member that
+// Solve chose, or through a hub. A hub stands for the subscribers of one class
+// in one rack, so the size is linear in partitions plus subscriptions. Members
+// are the first nodes, and their arcs to the sink hold the bounds of balance.
+type locality struct {
+	exchange
+	tolls []toll  // of each arc
+	node  []int32 // of each partition; 0 if it has no subscriber
+}
+
+// A toll is what one unit on an arc adds to the two objectives.
+type toll struct{ misses, moves int64 }
+
+// localize changes a balanced assignment with the fewest moves into one with
+// the fewest rack misses. If the budget runs out, the assignment stays.
+func (s *placement) localize(limit int32, work *meter, bounds *limits, r *Result) {
+	before := s.missCount()
+	if before == 0 {
+		return
+	}
+	l := s.newLocality(bounds)
+	first := int64(len(s.owner) + 1) // outweighs all of the other objective
+	var start []arc
+	solved := true
+	if limit > 0 {
+		// Start from the best that needs no further move. Otherwise the next
+		// cooperative round could lose what this one gains.
+		solved = l.minimize(toll{misses: 1, moves: first}, work)
+		start = slices.Clone(l.arcs)
+	}
+	if !solved || !l.minimize(toll{misses: first, moves: 1}, work) {
+		r.Stopped = Racks
+		return
+	}
+	if limit > 0 {
+		l.ration(start, int64(limit))
+	}
+	var after int64
+	for i, t := range l.tolls {
+		after += t.misses * int64(l.arcs[i].flow)
+	}
+	if after < before { // otherwise keep the spread of topics
+		s.relocate(l, r)
+	}
+}
+
+func (s *placement) missCount() (count int64) {
+	for i, m := range s.owner {
+		if m >= 0 && s.misses(int32(i), m) {
+			count++
+		}
+	}
+	return count
+}
+
+// newLocality builds the network, with the flow of the assignment at hand.
+func (s *placement) newLocality(bounds *limits) *locality {
+	p := s.problem
+	l := &locality{node: p.memory.int32s(len(s.owner))}
+	l.memory, l.sink, l.nodes = p.memory, int32(p.Members), p.Members+1
+	for m, load := range s.loads {
+		l.add(arc{from: int32(m), to: l.sink, flow: load, low: bounds.low[m], high: bounds.high[m]}, toll{})
+	}
+	k, all := newClasses(p), everyone(p)
+	for c := range int32(k.count) {
+		topics := k.of(c)
+		holder := s.owner[s.bases[topics[0]]]
+		inBlock := func(m int32) bool { return bounds.block == nil || bounds.block[m] == bounds.block[holder] }
+		// Members without a rack share the hub -1.
+		anywhere, hubs := l.newNode(), map[int32]int32{}
+		for _, m := range p.subscribers(topics[0], all) {
+			if !inBlock(m) {
+				continue
+			}
+			rack := max(p.MemberRack[m], -1)
+			if hubs[rack] == 0 {
+				hubs[rack] = l.newNode()
+				l.add(arc{from: anywhere, to: hubs[rack], high: math.MaxInt32}, toll{})
+			}
+			l.add(arc{from: hubs[rack], to: m, high: math.MaxInt32}, toll{})
+		}
+		for _, t := range topics {
+			for i := s.bases[t]; i < s.bases[t+1]; i++ {
+				keeper := int32(None)
+				if s.moved(t, i, None) == 1 && inBlock(p.Owner[i]) {
+					keeper = p.Owner[i]
+				}
+				s.addPartition(l, i, keeper, anywhere, hubs)
+			}
+		}
+	}
+	return l
+}
+
+// addPartition adds the node of partition i and its arcs. keeper is its owner,
+// or None if balance does not let the owner keep it.
+func (s *placement) addPartition(l *locality, i, keeper, anywhere int32, hubs map[int32]int32) {
+	p := s.problem
+	l.node[i] = l.newNode()
+	offer := func(to, flow int32, misses bool) {
+		var t toll
+		if misses {
+			t.misses = 1
+		}
+		if keeper != None && to != keeper {
+			t.moves = 1
+		}
+		l.add(arc{from: l.node[i], to: to, flow: flow, high: 1}, t)
+	}
+	offer(s.owner[i], 1, s.misses(i, s.owner[i]))
+	if keeper != None && keeper != s.owner[i] {
+		offer(keeper, 0, s.misses(i, keeper))
+	}
+	racks := slices.Clone(p.PartitionRacks[p.RackStart[i]:p.RackStart[i+1]])
+	slices.Sort(racks) // the order of replicas must not matter
+	offer(anywhere, 0, len(racks) > 0)
+	for _, rack := range racks {
+		if hub := hubs[rack]; hub != 0 {
+			offer(hub, 0, false)
+		}
+	}
+	if hub := hubs[-1]; hub != 0 {
+		offer(hub, 0, false)
+	}
+}
+
+func (l *locality) newNode() int32 {
+	l.nodes++
+	return int32(l.nodes - 1)
+}
+
+func (l *locality) add(a arc, t toll) { l.arcs, l.tolls = append(l.arcs, a), append(l.tolls, t) }
+
+// minimize finds the cheapest flow at the given price of a miss and of a move.
+// It returns false if the budget runs out.
+func (l *locality) minimize(price toll, work *meter) bool {
+	for i, t := range l.tolls {
+		l.arcs[i].linear = t.misses*price.misses + t.moves*price.moves
+	}
+	l.prepare()
+	return l.route(work, math.MaxInt)
+}
+
+// relocate follows the flow from each partition to a member. Hubs serve their
+// members in turn, which spreads each topic.
+func (s *placement) relocate(l *locality, r *Result) {
+	out := make([][]*arc, l.nodes)
+	for i := range l.arcs {
+		if a := &l.arcs[i]; a.flow > 0 {
+			out[a.from] = append(out[a.from], a)
+		}
+	}
+	for t := range int32(len(s.problem.Partitions)) {
+		for i := s.bases[t]; i < s.bases[t+1] && l.node[i] != 0; i++ {
+			v := l.node[i]
+			for v > l.sink {
+				a := out[v][0]
+				out[v] = out[v][1:]
+				if a.flow--; a.flow > 0 {
+					out[v] = append(out[v], a)
+				}
+				v = a.to
+			}
+			extra := s.moved(t, i, v) - s.moved(t, i, s.owner[i])
+			if r.Voluntary += extra; extra > 0 {
+				r.Localized = append(r.Localized, i)
+			}
+			r.Loads[s.owner[i]]--
+			r.Loads[v]++
+			s.owner[i] = v
+		}
+	}
+	r.Proven = false
+}
+
+// A rotation is a cycle of sides that passes one unit around.
+type rotation struct {
+	toll
+	sides []int32
+}
+
+// ration goes back to the flow of start, and then toward the present flow as
+// far as limit more moves allow. Rotations that gain most per move come first.
+func (l *locality) ration(start []arc, limit int64) {
+	rotations := slices.DeleteFunc(l.unwind(start), func(r rotation) bool { return r.misses >= 0 })
+	slices.SortStableFunc(rotations, func(a, b rotation) int { return cmp.Compare(a.misses*b.moves, b.misses*a.moves) })
+	for _, r := range rotations {
+		if r.moves <= limit {
+			limit -= r.moves
+			for _, side := range r.sides {
+				l.arcs[side>>1].flow += direction(side)
+			}
+		}
+	}
+}
+
+// unwind restores the flow of start and returns the difference as rotations.
+// Any subset of them keeps the balance. Each passes a hub at most once, so they
+// are short.
+func (l *locality) unwind(start []arc) (rotations []rotation) {
+	out := make([][]int32, l.nodes) // a side for each unit of difference
+	for i := range l.arcs {
+		side := int32(2 * i)
+		if l.arcs[i].flow < start[i].flow {
+			side++
+		}
+		for ; l.arcs[i].flow != start[i].flow; l.arcs[i].flow -= direction(side) {
+			out[l.tails[side]] = append(out[l.tails[side]], side)
+		}
+	}
+	var path []int32
+	place := make([]int, l.nodes) // 1 + the index in path of the side that leaves the node
+	for v := range int32(l.nodes) {
+		for len(out[v]) > 0 {
+			side := out[v][0]
+			out[v], path = out[v][1:], append(path, side)
+			place[v] = len(path)
+			if v = l.tails[side^1]; place[v] == 0 {
+				continue
+			}
+			r := rotation{sides: slices.Clone(path[place[v]-1:])}
+			path = path[:place[v]-1]
+			for _, side := range r.sides {
+				place[l.tails[side]] = 0
+				r.misses += int64(direction(side)) * l.tolls[side>>1].misses
+				r.moves += int64(direction(side)) * l.tolls[side>>1].moves
+			}
+			rotations = append(rotations, r)
+		}
+	}
+	return rotations
+}
+
+// direction is 1 for a side that follows its arc, and -1 for one against it.
+func direction(side int32) int32 { return 1 - 2*(side&1) }

@@ -1,0 +1,182 @@
+package balance
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
+)
+
+func solveFully(t testing.TB, p *Problem, o Options) Result {
+	t.Helper()
+	r, err := Solve(p, o)
+	if err != nil || r.Stopped != Complete {
+		t.Fatalf("stopped at %v, error %v", r.Stopped, err)
+	}
+	return r
+}
+
+// bestLocality enumerates the assignments whose loads are optimal, or within a
+// tolerance of that, and returns the least misses and moves.
+func (p *Problem) bestLocality(tolerance int32) (want []int64, allowed func([]int32, score) bool) {
+	best := p.bestScore()
+	low, high := slices.Repeat([]int32{1 << 20}, p.Members), make([]int32, p.Members)
+	p.enumerate(func(_, load []int32, s *score) {
+		if p.loadScore(load, s); slices.Equal(s[:scoreHosts], best[:scoreHosts]) {
+			for m, l := range load {
+				low[m], high[m] = min(low[m], l), max(high[m], l)
+			}
+		}
+	})
+	allowed = func(load []int32, s score) bool {
+		for m, l := range load {
+			if l < low[m]-tolerance || l > high[m]+tolerance {
+				return false
+			}
+		}
+		return s[scoreDraining] == best[scoreDraining] &&
+			(tolerance > 0 || slices.Equal(s[:scoreHosts], best[:scoreHosts]))
+	}
+	want = []int64{1 << 60, 0}
+	p.enumerate(func(_, load []int32, s *score) {
+		p.loadScore(load, s)
+		if is := []int64{s[scoreRacks], s[scoreMoves]}; allowed(load, *s) && slices.Compare(is, want) < 0 {
+			want = is
+		}
+	})
+	return want, allowed
+}
+
+func TestBruteLocality(t *testing.T) {
+	t.Parallel()
+	r := rand.New(rand.NewPCG(11, 8))
+	for n := 0; n < tune.Cases(6000); {
+		c := recipe{topics: 3, members: 4, partitions: 4, racks: true, equal: n%3 == 0, capacity: n % 2 * 4}
+		p := randomProblem(r, c)
+		if w := p.ways(2500); p.total() > 10 || w < 20 || w > 2500 {
+			continue
+		}
+		n++
+		o := Options{Locality: true, Tolerance: max(0, int32(n%5-2))}
+		got := solveFully(t, p, o)
+		check(t, p, got)
+		want, allowed := p.bestLocality(o.Tolerance)
+		if s := p.scoreOf(got.Owner); !allowed(got.Loads, s) || s[scoreRacks] != want[0] || s[scoreMoves] != want[1] {
+			t.Fatalf("case %d, %+v: score %v, want %v\n%sgot %v", n, o, s, want, p.describe(), got.Owner)
+		}
+	}
+}
+
+// withhold is the owners after a cooperative round that aims at target.
+func withhold(p *Problem, target []int32) []int32 {
+	next := slices.Clone(target)
+	for i, m := range p.Owner {
+		if m != None && m != target[i] {
+			next[i] = None
+		}
+	}
+	return next
+}
+
+// Without a limit, the second round moves nothing. With one, each round keeps
+// the limit and the balance, and gains locality until nothing moves.
+func TestLocalityRounds(t *testing.T) {
+	t.Parallel()
+	r := rand.New(rand.NewPCG(12, 8))
+	for n := range tune.Cases(1500) {
+		c := recipe{topics: 6, members: 12, partitions: 20, racks: true, equal: n%3 == 0, capacity: n % 2 * 4}
+		p := randomProblem(r, c)
+		o := Options{Locality: true, LocalityMoves: int32(n % 7)}
+		best := p.scoreOf(solveFully(t, p, Options{Locality: true}).Owner)
+		last := int64(1 << 60)
+		for round := 1; ; round++ {
+			got, plain := solveFully(t, p, o), solveFully(t, p, Options{})
+			check(t, p, got)
+			s, extra := p.scoreOf(got.Owner), got.Voluntary-plain.Voluntary
+			switch {
+			case !slices.Equal(s[:scoreMoves], best[:scoreMoves]):
+				t.Fatalf("case %d, round %d: balance %v, want %v", n, round, s, best)
+			case o.LocalityMoves > 0 && extra > int64(o.LocalityMoves), extra > int64(len(got.Localized)):
+				t.Fatalf("case %d, round %d: %d more moves, listed %v, %+v", n, round, extra, got.Localized, o)
+			case s[scoreRacks] > last, got.Voluntary > 0 && s[scoreRacks] == last:
+				t.Fatalf("case %d/%d: %d moves, %d misses after %d", n, round, got.Voluntary, s[scoreRacks], last)
+			}
+			last = s[scoreRacks]
+			if slices.Equal(p.Owner, got.Owner) {
+				break
+			}
+			p.Owner = withhold(p, got.Owner)
+		}
+		// With equal subscriptions a rotation passes each of the 4 racks once.
+		if (o.LocalityMoves == 0 || c.equal && o.LocalityMoves >= 4) && last != best[scoreRacks] {
+			t.Fatalf("case %d, %+v: ends with %d misses, want %d", n, o, last, best[scoreRacks])
+		}
+	}
+}
+
+// drifted is a balanced and local group in three racks, after one partition in
+// every few got a random rack. A member subscribes to a topic with the
+// probability dense.
+func drifted(t testing.TB, members, topics, partitions, every int, dense float64) *Problem {
+	r := rand.New(rand.NewPCG(13, 8))
+	p := &Problem{Members: members, Start: []int32{0}, RackStart: numbers(topics*partitions + 1)}
+	for m := range int32(members) {
+		p.MemberRack = append(p.MemberRack, m%3)
+	}
+	for range topics {
+		for m := range int32(members) {
+			if r.Float64() < dense {
+				p.Subscribers = append(p.Subscribers, m)
+			}
+		}
+		p.Partitions, p.Start = append(p.Partitions, int32(partitions)), append(p.Start, int32(len(p.Subscribers)))
+	}
+	for range p.total() {
+		p.PartitionRacks = append(p.PartitionRacks, r.Int32N(3))
+	}
+	p.Owner = solveFully(t, p, Options{Locality: true}).Owner
+	for i := range p.PartitionRacks {
+		if r.IntN(every) == 0 {
+			p.PartitionRacks[i] = r.Int32N(3)
+		}
+	}
+	return p
+}
+
+// The default budget is enough for a large group. A small one is reported, and
+// moves nothing.
+func TestLocalityBudget(t *testing.T) {
+	t.Parallel()
+	p := drifted(t, 1000, 100, 100, 10, 1)
+	got := solveFully(t, p, Options{Locality: true})
+	check(t, p, got)
+	// All subscribe to everything, so only what exceeds a rack's share misses.
+	excess, want := [3]int64{-3340, -3330, -3330}, int64(0)
+	for _, rack := range p.PartitionRacks {
+		if excess[rack]++; excess[rack] > 0 {
+			want++
+		}
+	}
+	if misses := p.scoreOf(got.Owner)[scoreRacks]; misses != want {
+		t.Errorf("%d misses, want %d", misses, want)
+	}
+	got, err := Solve(p, Options{Locality: true, Budget: 1000})
+	if err != nil || got.Stopped != Racks || !slices.Equal(got.Owner, p.Owner) {
+		t.Errorf("stopped at %v with %d moves, error %v", got.Stopped, got.Voluntary, err)
+	}
+}
+
+func BenchmarkLocality(b *testing.B) {
+	for _, dense := range []float64{1, 0.5, 0.05} {
+		p := drifted(b, 1000, 100, 100, 10, dense)
+		for _, limit := range []int32{0, 100} {
+			b.Run(fmt.Sprintf("subscribed=%v/limit=%d", dense, limit), func(b *testing.B) {
+				for b.Loop() {
+					solveFully(b, p, Options{Locality: true, LocalityMoves: limit})
+				}
+			})
+		}
+	}
+}

@@ -1,0 +1,211 @@
+package standard_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/assignkit/assignkit/strategies/rules"
+	"github.com/assignkit/assignkit/strategies/sticky"
+	"github.com/assignkit/assignkit/strategy"
+	"github.com/assignkit/assignkit/strategy/strategytest"
+)
+
+func parseRules(t *testing.T, text string) strategy.Assignor {
+	t.Helper()
+	a, err := rules.Parse("local.yaml", []byte("name: local\n"+text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return a
+}
+
+func parseSpec(t *testing.T, spec string) strategy.Assignor {
+	t.Helper()
+	a, err := strategy.Parse(spec)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return a
+}
+
+func validAssignment(t *testing.T, a strategy.Assignor, g *strategy.Group) strategy.Assignment {
+	t.Helper()
+	got, err := a.Assign(t.Context(), g)
+	if err == nil {
+		err = strategy.Validate(g, &got, strategy.ProtocolOf(a))
+	}
+	if err != nil || got.Stopped != "" {
+		t.Fatalf("stopped at %q, error %v", got.Stopped, err)
+	}
+	return got
+}
+
+func topicT(partitions ...int32) []strategy.TopicPartitions {
+	return []strategy.TopicPartitions{{Topic: "t", Partitions: partitions}}
+}
+
+// crossed is a balanced group of members a, b, ..., each in a rack of its name.
+// They own the partitions in turn, and racks has a letter for each partition.
+func crossed(members int, racks string) *strategy.Group {
+	g := &strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: int32(len(racks))}}}
+	for m := range members {
+		id := string(rune('a' + m))
+		g.Members = append(g.Members,
+			strategy.Member{ID: id, Rack: id, Topics: []string{"t"}, Generation: 1, Owned: topicT()})
+	}
+	for p, rack := range racks {
+		g.Topics[0].Racks = append(g.Topics[0].Racks, []string{string(rack)})
+		owned := &g.Members[p%members].Owned[0]
+		owned.Partitions = append(owned.Partitions, int32(p))
+	}
+	return g
+}
+
+func TestLocalityOptions(t *testing.T) {
+	const local = "options: {locality: true}\n"
+	for name, c := range map[string]struct {
+		assignor strategy.Assignor
+		a        []int32
+	}{
+		"sticky":         {parseSpec(t, "sticky"), []int32{0, 2}},
+		"rules":          {parseRules(t, "options: {locality: false}"), []int32{0, 2}},
+		"sticky local":   {parseSpec(t, "sticky?locality"), []int32{1, 3}},
+		"rules local":    {parseRules(t, local), []int32{1, 3}},
+		"sticky limited": {parseSpec(t, "sticky?locality&locality_moves=3"), []int32{1, 2}},
+		"rules limited":  {parseRules(t, "options: {locality: true, locality_moves: 3}"), []int32{1, 2}},
+		"no trade fits":  {parseSpec(t, "sticky?locality&locality_moves=1"), []int32{0, 2}},
+		"eligible":       {parseRules(t, local+`eligible: member.id == "b" || partition.number < 3`), []int32{1, 2}},
+		"capacity":       {parseRules(t, local+`capacity: 'member.id == "a" ? 3 : 1'`), []int32{1, 2, 3}},
+	} {
+		got := validAssignment(t, c.assignor, crossed(2, "baba")).Members["a"]
+		// Partitions 0 and 2 are alike, and so are 1 and 3.
+		parity := func(list []int32) (count [2]int) {
+			for _, p := range list {
+				count[p%2]++
+			}
+			return count
+		}
+		if parity(got[0].Partitions) != parity(c.a) {
+			t.Errorf("%s: a has %v, want the like of %v", name, got, c.a)
+		}
+	}
+}
+
+func TestLocalityRefusals(t *testing.T) {
+	for spec, want := range map[string]string{
+		"sticky?locality&host=h":           "cannot be combined with host",
+		"sticky?locality_moves=2":          "needs locality",
+		"sticky?locality&locality_moves=0": "at least 1",
+	} {
+		if _, err := strategy.Parse(spec); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: error %v, want %q", spec, err, want)
+		}
+	}
+	negative := sticky.Assignor{Locality: true, LocalityMoves: -1}
+	if _, err := negative.Assign(t.Context(), crossed(2, "ab")); err == nil {
+		t.Error("a negative limit is accepted")
+	}
+	for text, want := range map[string]string{
+		"options: {locality: yes}":                     "not true or false",
+		"options: {locality_moves: 2}":                 "locality_moves: needs locality",
+		"options: {locality: true, locality_moves: 0}": "locality_moves: must be from 1",
+		"options: {locality: true, max_moves: 0}":      "max_moves: cannot be combined",
+		"options: {locality: true, tolerance: 0.1}":    "tolerance: cannot be combined",
+		"options: {locality: true, hysteresis: 0.1}":   "hysteresis: cannot be combined",
+		"options: {locality: true}\nweight: 2":         "local.yaml:3:9: weight: cannot be combined",
+		"options: {locality: true}\nprefer: 2":         "prefer: cannot be combined",
+		"options: {locality: true}\ntogether: 2":       "together: cannot be combined",
+		"options: {locality: true}\nlimit: 2":          "limit: cannot be combined",
+	} {
+		_, err := rules.Parse("local.yaml", []byte("name: local\n"+text))
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: error %v, want %q", text, err, want)
+		}
+	}
+}
+
+func TestLocalityIsExplained(t *testing.T) {
+	for _, a := range []strategy.Assignor{
+		parseSpec(t, "sticky?locality"), parseSpec(t, "sticky?locality&cooperative"),
+		parseRules(t, "options: {locality: true}"),
+	} {
+		g := crossed(2, "bx")
+		got := validAssignment(t, a, g)
+		for p, want := range []string{
+			"t-0 moves from a to b for rack locality: rack a of a has no replica",
+			"t-1 moves from b to a for rack locality: the move lets another partition",
+		} {
+			of := strategy.TopicPartition{Topic: "t", Partition: int32(p)}
+			e, err := strategy.Explain(t.Context(), a, g, &got, of)
+			if err != nil || e.Decided != strategy.ObjectiveRacks || !strings.HasPrefix(e.Why, want) {
+				t.Errorf("%s: %s: %q, error %v; want %q", a.Name(), e.Decided, e.Why, err, want)
+			}
+		}
+	}
+}
+
+func TestLocalityContract(t *testing.T) {
+	strategytest.Run(t, func() strategy.Assignor { return sticky.Assignor{Locality: true} })
+}
+
+// An eligible rule gives what the same restriction gives as subscriptions, and
+// the second cooperative round confirms the first, with or without promises.
+func TestLocalityWithEligibility(t *testing.T) {
+	eager := parseRules(t, `options: {locality: true}
+eligible: member.labels.tier == "gold" || partition.topic != "payments"`)
+	a := strategy.Cooperative(eager)
+	r := rand.New(rand.NewPCG(1, 2))
+	for n := range 200 {
+		g := &strategy.Group{Topics: []strategy.Topic{{Name: "orders"}, {Name: "payments"}}}
+		for m := range 2 + r.IntN(8) {
+			g.Members = append(g.Members, strategy.Member{
+				ID: fmt.Sprint("m", m), Rack: fmt.Sprint(r.IntN(3)), Topics: []string{"orders", "payments"},
+				Labels: map[string]string{"tier": []string{"gold", "bronze"}[m%2]},
+			})
+		}
+		for i := range g.Topics {
+			g.Topics[i].Partitions = 1 + r.Int32N(30)
+		}
+		adopt(g, validAssignment(t, eager, g), false)
+		for i := range g.Topics {
+			for range g.Topics[i].Partitions {
+				g.Topics[i].Racks = append(g.Topics[i].Racks, []string{fmt.Sprint(r.IntN(3))})
+			}
+		}
+		subscribed := g.Clone()
+		for m := 1; m < len(g.Members); m += 2 {
+			subscribed.Members[m].Topics = []string{"orders"}
+		}
+		want := validAssignment(t, sticky.Assignor{Locality: true}, subscribed)
+		if got := validAssignment(t, eager, g); !reflect.DeepEqual(got.Members, want.Members) {
+			t.Fatalf("case %d: got %v, want %v", n, got.Members, want.Members)
+		}
+		promises := n%2 == 0
+		adopt(g, validAssignment(t, a, g), promises)
+		second := validAssignment(t, a, g)
+		if len(second.Unassigned) > 0 || promises && !reflect.DeepEqual(second.Members, want.Members) {
+			t.Fatalf("case %d: second round %+v, want %v", n, second, want.Members)
+		}
+	}
+}
+
+// adopt makes an assignment the members' claims.
+func adopt(g *strategy.Group, a strategy.Assignment, promises bool) {
+	for i := range g.Members {
+		m := &g.Members[i]
+		m.Owned, m.Generation = a.Members[m.ID], m.Generation+1
+		for _, u := range a.Unassigned {
+			if !promises || u.For != m.ID {
+				continue
+			}
+			if n := len(m.Expecting); n == 0 || m.Expecting[n-1].Topic != u.Topic {
+				m.Expecting = append(m.Expecting, strategy.TopicPartitions{Topic: u.Topic})
+			}
+			last := &m.Expecting[len(m.Expecting)-1]
+			last.Partitions = append(last.Partitions, u.Partition)
+		}
+	}
+}
