@@ -1,17 +1,18 @@
 package consumer
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
-	"runtime/debug"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/internal/group/adapter"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -19,7 +20,8 @@ import (
 // BalanceStrategy adapts an assignor for a plain [sarama.ConsumerGroup]. Put
 // the result into Consumer.Group.Rebalance.GroupStrategies of a
 // [sarama.Config]. For a nil assignor, BalanceStrategy returns nil, which
-// Sarama rejects.
+// Sarama rejects. To send labels, a capacity or a rack, use
+// [BalanceStrategyFor].
 //
 // The strategy has the assignor's name and rebalance protocol. For a
 // cooperative group, wrap the assignor in [strategy.Cooperative], and list only
@@ -59,24 +61,66 @@ import (
 // or member id. If Sarama cannot decode a member's metadata, the leader's
 // session ends before any strategy is called.
 func BalanceStrategy(a strategy.Assignor) sarama.BalanceStrategy {
-	if a == nil {
-		return nil
+	host, err := adapter.New(a, adapter.Options{Minimal: true})
+	if err != nil {
+		return nil // a is nil
 	}
-	f, ok := a.(*strategy.FallbackAssignor)
-	if !ok {
-		f = strategy.Fallback(a)
-	}
-	return &saramaStrategy{assignor: f, name: a.Name(), received: strategy.Received{Generation: strategy.NoGeneration}}
+	return &saramaStrategy{host: host}
 }
 
-// A saramaStrategy has an assignor do what Sarama asks a strategy for. Sarama calls it on the goroutine of Consume: for a member
-// SubscriptionUserData before each join and OnAssignment after it, for the leader Plan and then AssignmentData in between.
+// BalanceOptions configures [BalanceStrategyFor]. The zero value is valid.
+type BalanceOptions struct {
+	// Labels describe this member to the leader's assignor.
+	Labels map[string]string
+	// Capacity is this member's share relative to others; 0 means 1.
+	Capacity int32
+	// Rack is this member's rack. Sarama does not send its RackID to the
+	// leader, so this one goes into the user data.
+	Rack string
+	// Client, if not nil, is a client of the same cluster, which the leader
+	// asks for the racks of partitions. Set it on every member if the assignor
+	// uses those. The caller closes it, after the group.
+	Client sarama.Client
+	// Timeout limits the time for an assignment, fallbacks included, and
+	// separately the time for Client. If it is 0, each assignor gets 5 s, or the
+	// Timeout of its [strategy.FallbackAssignor], and Client gets 5 s.
+	Timeout time.Duration
+	// Logger logs each assignment, failed assignors and unassigned partitions.
+	// The default is the FallbackAssignor's logger, or else slog.Default().
+	Logger *slog.Logger
+}
+
+// BalanceStrategyFor is like [BalanceStrategy], but the member describes itself
+// as a [Consumer] does: with labels, a capacity, a rack and, if it is eager, its
+// previous partitions. Set Sarama's Version to 3.2 or later, so that cooperative
+// members also send their generation.
+//
+// It fails for invalid options, and with [ErrSticky] if the protocol name is
+// "sticky" and there are labels, a capacity or a rack.
+func BalanceStrategyFor(a strategy.Assignor, o BalanceOptions) (sarama.BalanceStrategy, error) {
+	host, err := adapter.New(a, adapter.Options{
+		Labels: o.Labels, Capacity: o.Capacity, Rack: o.Rack, Timeout: o.Timeout, Logger: o.Logger,
+	})
+	switch {
+	case errors.Is(err, adapter.ErrSticky) && o.Rack != "":
+		return nil, fmt.Errorf("%w; Rack does not work with it either", ErrSticky)
+	case errors.Is(err, adapter.ErrSticky):
+		return nil, ErrSticky
+	case err != nil:
+		return nil, fmt.Errorf("consumer: %w", err)
+	}
+	return &saramaStrategy{host: host, client: o.Client, timeout: o.Timeout}, nil
+}
+
+// A saramaStrategy translates between Sarama and an [adapter.Host]. Sarama calls
+// it on the goroutine of Consume: SubscriptionUserData before each join, Plan
+// and AssignmentData on the leader, and then OnAssignment.
 type saramaStrategy struct {
-	assignor *strategy.FallbackAssignor
-	name     string // on the wire
+	host    *adapter.Host
+	client  sarama.Client // for racks; may be nil
+	timeout time.Duration
 
 	mu       sync.Mutex
-	received strategy.Received // what the member was given last
 	sent     map[string][]byte // what the assignor wants to send with the last plan, by member
 	refusing map[string]bool   // members of the last plan that refuse conversion
 }
@@ -89,12 +133,12 @@ var (
 )
 
 // Name returns the assignor's name on the wire.
-func (s *saramaStrategy) Name() string { return s.name }
+func (s *saramaStrategy) Name() string { return s.host.Name() }
 
 // SupportedProtocols returns cooperative as well if the assignor is. Such a one can run in an eager group, in which nobody owns anything
 // when it is asked: that is how a group changes from one to the other, member by member.
 func (s *saramaStrategy) SupportedProtocols() []sarama.RebalanceProtocol {
-	if s.assignor.Protocol() == strategy.ProtocolCooperative {
+	if s.host.Cooperative() {
 		return []sarama.RebalanceProtocol{sarama.RebalanceProtocolCooperative, sarama.RebalanceProtocolEager}
 	}
 	return []sarama.RebalanceProtocol{sarama.RebalanceProtocolEager}
@@ -108,13 +152,12 @@ func (s *saramaStrategy) Plan(members map[string]sarama.ConsumerGroupMemberMetad
 		return nil, err
 	}
 	list, sparse := listTopics(topics)
-	answer, err := s.assignor.Assign(context.Background(), join.Group("", strategy.NoGeneration, "", list))
+	round := adapter.Round{Generation: strategy.NoGeneration, Topics: s.withRacks(list)}
+	result, err := s.host.Assign(context.Background(), join, round)
 	if err != nil {
-		return nil, fmt.Errorf("consumer: the group cannot be assigned: %w", err)
+		return nil, fmt.Errorf("consumer: %w", err)
 	}
-	if e, some := unassigned(&answer, strategy.NoGeneration, s.name); some {
-		logEvent(cmp.Or(s.assignor.Logger, slog.Default()), e)
-	}
+	answer := result.Assignment
 	s.mu.Lock()
 	s.sent, s.refusing = answer.UserData, map[string]bool{}
 	for i, c := range join.Conversions {
@@ -154,17 +197,13 @@ func (s *saramaStrategy) decode(members map[string]sarama.ConsumerGroupMemberMet
 		if m.RackID != nil {
 			said.Rack = *m.RackID
 		}
-		raw, err := said.AppendBinary(nil)
+		member, err := adapter.JoinMember(id, "", said)
 		if err != nil {
-			return nil, fmt.Errorf("consumer: the metadata of member %q: %w", id, err)
+			return nil, fmt.Errorf("consumer: %w", err)
 		}
-		list = append(list, protocol.JoinMember{ID: id, Metadata: raw})
+		list = append(list, member)
 	}
-	join := protocol.DecodeJoin(s.name, list)
-	for _, r := range join.Remarks {
-		slog.Warn("a member sent unusual subscription metadata", "assignor", s.name, "remark", r.String())
-	}
-	return join, nil
+	return s.host.Decode(list), nil
 }
 
 // listTopics counts partitions, which are numbered from 0. Topics that lack some, as Kafka has none, are sparse: their partitions are
@@ -189,98 +228,31 @@ func listTopics(topics map[string][]int32) (list []strategy.Topic, sparse map[st
 // AssignmentData returns what the leader sends to a member along with its partitions. It never fails, as that would end the leader's
 // session: what cannot be sent is logged and left out.
 func (s *saramaStrategy) AssignmentData(member string, topics map[string][]int32, generation int32) ([]byte, error) {
-	if s.name == protocol.StickyName { // some clients send this back when they join again
-		data, err := protocol.AppendSticky(nil, listPartitions(topics), generation)
-		s.warn("assignment", err)
+	if s.Name() == protocol.StickyName { // some clients send this back when they join again
+		data, err := protocol.AppendSticky(nil, adapter.List(topics), generation)
+		s.host.Skipped("assignment", err)
 		return data, nil
 	}
 	s.mu.Lock()
-	own, refuses := s.sent[member], s.refusing[member]
+	u, refuses := protocol.UserData{Assignor: s.sent[member]}, s.refusing[member]
 	s.mu.Unlock()
-	if own == nil && refuses {
-		return (&protocol.UserData{Conversion: protocol.ConversionRefused}).AppendBinary(nil)
-	}
-	return s.envelope(own), nil
-}
-
-// SubscriptionUserData returns what a member sends when it joins. It never fails, as Sarama would then send what it was sent itself.
-func (s *saramaStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
-	s.mu.Lock()
-	last := s.received
-	s.mu.Unlock()
-	if s.name == protocol.StickyName {
-		if last.Generation == strategy.NoGeneration {
+	if u.Assignor == nil {
+		if !refuses {
 			return nil, nil
 		}
-		data, err := protocol.AppendSticky(nil, last.Partitions, last.Generation)
-		s.warn("owned partitions", err)
-		return data, nil
+		u.Conversion = protocol.ConversionRefused
 	}
-	var own []byte
-	s.guard("UserData", func() {
-		var err error
-		own, err = strategy.UserDataFor(s.assignor, slices.Sorted(slices.Values(topics)))
-		s.warn("assignor", err)
-	})
-	if data := s.envelope(own); data != nil {
-		return data, nil
-	}
-	if s.name == protocol.CooperativeStickyName {
-		return protocol.AppendCooperativeSticky(nil, last.Generation), nil
-	}
-	return nil, nil
-}
-
-// OnAssignment keeps what a member was given, and tells the assignor.
-func (s *saramaStrategy) OnAssignment(assignment *sarama.ConsumerGroupMemberAssignment, generation int32) {
-	r := strategy.Received{Generation: generation, Partitions: listPartitions(assignment.Topics)} // a copy: Sarama sorts its own in place
-	if s.name != protocol.StickyName {
-		r.UserData = assignment.UserData
-		if u, ok, err := protocol.DecodeUserData(assignment.UserData); ok {
-			s.warn("leader", err)
-			r.UserData = u.Assignor
-		}
-	}
-	s.mu.Lock()
-	s.received = r
-	s.mu.Unlock()
-	s.guard("OnAssignment", func() { strategy.Notify(s.assignor, r) })
-}
-
-// envelope packs what an assignor sends, nil for nothing.
-func (s *saramaStrategy) envelope(own []byte) []byte {
-	if own == nil {
-		return nil
-	}
-	u := protocol.UserData{Assignor: own}
 	data, err := u.AppendBinary(nil)
-	s.warn("assignor", err)
-	return data
+	s.host.Skipped("assignor", err)
+	return data, nil
 }
 
-// listPartitions lists a member's partitions in order, in memory of its own.
-func listPartitions(topics map[string][]int32) []strategy.TopicPartitions {
-	var list []strategy.TopicPartitions
-	for _, name := range slices.Sorted(maps.Keys(topics)) {
-		if len(topics[name]) > 0 {
-			list = append(list, strategy.TopicPartitions{Topic: name, Partitions: slices.Sorted(slices.Values(topics[name]))})
-		}
-	}
-	return list
+// SubscriptionUserData never fails, as Sarama would then send its own user data.
+func (s *saramaStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
+	return s.host.UserData(topics), nil
 }
 
-func (s *saramaStrategy) warn(what string, err error) {
-	if err != nil {
-		slog.Warn("skipping invalid user data", "assignor", s.name, "part", what, "error", err)
-	}
-}
-
-// guard calls code of the assignor that no [strategy.FallbackAssignor] stands before. Its panic must not end the process.
-func (s *saramaStrategy) guard(what string, f func()) {
-	defer func() {
-		if v := recover(); v != nil {
-			slog.Warn("assignor panicked", "assignor", s.name, "in", what, "panic", v, "stack", string(debug.Stack()))
-		}
-	}()
-	f()
+// OnAssignment records the member's assignment and notifies the assignor.
+func (s *saramaStrategy) OnAssignment(assignment *sarama.ConsumerGroupMemberAssignment, generation int32) {
+	s.host.OnAssignment(generation, assignment.Topics, assignment.UserData)
 }

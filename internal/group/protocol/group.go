@@ -141,6 +141,7 @@ func (j *Join) userData(i int, p *pool) {
 		j.heard[i] = Checksum(m.Topics, m.Rack, &u)
 	}
 	m.Labels, m.Capacity, m.Draining, m.UserData = u.Labels, u.Capacity, u.Draining, u.Assignor
+	m.Rack = cmp.Or(m.Rack, u.Rack)
 	if u.Previous != nil && len(m.Owned) == 0 && !strings.HasPrefix(j.name, cooperativePrefix) {
 		m.Owned, m.Generation = u.Previous.Partitions, u.Previous.Generation
 		j.claims[i] = p.written(m.Owned)

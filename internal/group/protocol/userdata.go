@@ -1,7 +1,7 @@
 // User data: what members and leaders of this project add to subscriptions and assignments.
 //
 //	version 1  labels, capacity, draining, follow-up, coming, releasing, previous, expecting, follows, started, heard,
-//	           nudge, peers, first added, preparation, postponed, conversion; the assignor's own part
+//	           nudge, peers, first added, preparation, postponed, conversion, rack; the assignor's own part
 
 package protocol
 
@@ -61,6 +61,7 @@ const (
 //	15   preparation  uint8 1 if enabled, else 0 | running, as coming | done, as coming
 //	16   postponed  uint8 1 if outgoing, else 0 | incoming, as coming
 //	17   conversion  uint8, see [Conversion]
+//	18   rack       int16 length | rack
 //
 // Readers pass over items with other tags, bytes behind what they know of a value (but labels and peers take all of theirs), and bytes behind the
 // assignor's part, so all three may grow within version 1. What another version contains is not known.
@@ -76,6 +77,9 @@ type UserData struct {
 	Started   time.Time                  // when the member began, by its own clock; zero is not written. In whole milliseconds: fractions are cut
 
 	Nudge netip.AddrPort // where it hears nudges; zero: nowhere
+
+	// Rack is for clients whose subscriptions are too old to have one.
+	Rack string
 
 	Preparation Preparation
 
@@ -135,6 +139,7 @@ const (
 	tagPreparation = 15
 	tagPostponed   = 16
 	tagConversion  = 17
+	tagRack        = 18
 )
 
 // AppendBinary appends u to b, always in the same way for the same content. What is beyond the limits is refused with an error that
@@ -204,6 +209,12 @@ func (u *UserData) measure() (s userDataSizes, err error) {
 	}
 	if u.Conversion != 0 {
 		s.framework += itemHead + 1
+	}
+	if u.Rack != "" {
+		if checkLabel("rack", u.Rack) != nil {
+			return s, fmt.Errorf("rack %q is not UTF-8 of at most %d bytes: %w", u.Rack, MaxLabelValue, ErrLimit)
+		}
+		s.framework += itemHead + 2 + len(u.Rack)
 	}
 	if size := addrSize(u.Nudge); size > 0 {
 		s.framework += itemHead + size
@@ -346,6 +357,10 @@ func (u *UserData) append(b []byte, s userDataSizes) []byte {
 		item(tagConversion, 1)
 		b = append(b, byte(u.Conversion))
 	}
+	if u.Rack != "" {
+		item(tagRack, 2+len(u.Rack))
+		b = appendText(b, u.Rack)
+	}
 	return appendBytes(b, u.Assignor)
 }
 
@@ -461,6 +476,12 @@ func (u *UserData) item(tag uint8, r *reader, p *pool) {
 		u.Postponed = r.postponed(p)
 	case tagConversion:
 		u.Conversion = Conversion(r.int8("conversion"))
+	case tagRack:
+		at := r.at
+		u.Rack = string(r.text("rack"))
+		if err := checkLabel("rack", u.Rack); err != nil {
+			r.fail("rack", at, err)
+		}
 	}
 }
 

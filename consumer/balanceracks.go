@@ -1,0 +1,71 @@
+package consumer
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/group/adapter"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// withRacks adds the racks of partitions, which Sarama does not pass to a
+// strategy. It logs a failure, and returns what it could find out.
+func (s *saramaStrategy) withRacks(topics []strategy.Topic) []strategy.Topic {
+	if s.client == nil || len(topics) == 0 {
+		return topics
+	}
+	const failed = "looking up the racks of partitions failed"
+	done := make(chan []strategy.Topic, 1)
+	go func() { // Sarama's calls cannot be cancelled
+		found := slices.Clone(topics)
+		if err := lookUpRacks(s.client, found); err != nil {
+			s.host.Logger().Warn(failed, "error", err)
+		}
+		done <- found
+	}()
+	select {
+	case found := <-done:
+		return found
+	case <-time.After(cmp.Or(s.timeout, adapter.DefaultTimeout)):
+		s.host.Logger().Warn(failed, "error", "timed out")
+		return topics
+	}
+}
+
+// lookUpRacks uses the client's cached metadata if it cannot refresh it.
+func lookUpRacks(client sarama.Client, topics []strategy.Topic) error {
+	names := make([]string, len(topics))
+	for i := range topics {
+		names[i] = topics[i].Name
+	}
+	failure := client.RefreshMetadata(names...)
+	racks := map[int32]string{}
+	for _, b := range client.Brokers() {
+		racks[b.ID()] = b.Rack()
+	}
+	for i := range topics {
+		t := &topics[i]
+		// Asking for the leader of any other partition would wait for an election.
+		led, _ := client.WritablePartitions(t.Name) // Replicas reports the error
+		for p := range t.Partitions {
+			replicas, err := client.Replicas(t.Name, p)
+			if err != nil && !errors.Is(err, sarama.ErrReplicaNotAvailable) {
+				failure = fmt.Errorf("topic %s: %w", t.Name, err)
+				break
+			}
+			leader := int32(-1)
+			if _, ok := slices.BinarySearch(led, p); ok {
+				if b, err := client.Leader(t.Name, p); err == nil {
+					leader = b.ID()
+				}
+			}
+			adapter.SetRacks(t, p, leader, replicas, racks)
+		}
+	}
+	return failure
+}

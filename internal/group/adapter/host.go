@@ -1,0 +1,97 @@
+// Package adapter runs an assignor inside another client of the classic group
+// protocol. A [Host] writes the same member data as a consumer.Consumer, so
+// that all can share a group with any of them as leader.
+//
+// As leader, a Host honours members' labels, capacities, draining, hand-over
+// claims and refusal of conversion, and sends static members their checksum. It
+// measures no signals, and neither announces nor postpones moves.
+package adapter
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// DefaultTimeout limits a call whose time [Options.Timeout] does not.
+const DefaultTimeout = 5 * time.Second
+
+// ErrSticky rejects options that need user data under the name "sticky".
+var ErrSticky = errors.New(`the protocol name "sticky" has no room for labels or a capacity; ` +
+	"use another assignor, such as sticky?cooperative")
+
+// Options configures a [Host].
+type Options struct {
+	Labels   map[string]string
+	Capacity int32
+	// Rack goes into the user data. Set it only for a client that cannot put a
+	// rack into its subscription.
+	Rack string
+	// Timeout limits an assignment, fallbacks included, and each assignor hook.
+	// If it is 0, [strategy.FallbackAssignor.Timeout] applies to assignments.
+	Timeout time.Duration
+	// Logger defaults to the FallbackAssignor's, and then to slog.Default().
+	Logger *slog.Logger
+	// Minimal sends no user data unless the assignor has some, and logs only
+	// warnings.
+	Minimal bool
+}
+
+// A Host runs an assignor for one member. It is safe for concurrent use.
+type Host struct {
+	assignor *strategy.FallbackAssignor
+	name     string
+	opts     Options
+	hook     chan struct{} // full while an assignor hook runs
+
+	mu       sync.Mutex
+	previous protocol.Previous // the member's last assignment
+}
+
+// New returns a host for a, which it wraps in [strategy.Fallback] if needed.
+func New(a strategy.Assignor, o Options) (*Host, error) {
+	switch {
+	case a == nil:
+		return nil, errors.New("the assignor is nil")
+	case o.Timeout < 0:
+		return nil, fmt.Errorf("the timeout %v is negative", o.Timeout)
+	case a.Name() == protocol.StickyName && (len(o.Labels) > 0 || o.Capacity > 1 || o.Rack != ""):
+		return nil, ErrSticky
+	}
+	f, ok := a.(*strategy.FallbackAssignor)
+	if !ok {
+		f = strategy.Fallback(a)
+	}
+	o.Labels = maps.Clone(o.Labels)
+	h := &Host{assignor: f, name: a.Name(), opts: o, hook: make(chan struct{}, 1)}
+	h.previous.Generation = strategy.NoGeneration
+	if _, err := h.description().AppendBinary(nil); err != nil {
+		return nil, errors.Unwrap(err)
+	}
+	return h, nil
+}
+
+// Name returns the protocol name.
+func (h *Host) Name() string { return h.name }
+
+// Cooperative reports whether the assignor rebalances cooperatively.
+func (h *Host) Cooperative() bool { return h.assignor.Protocol() == strategy.ProtocolCooperative }
+
+// Logger returns the logger in use.
+func (h *Host) Logger() *slog.Logger {
+	return cmp.Or(h.opts.Logger, h.assignor.Logger, slog.Default())
+}
+
+// Skipped logs that a part of the user data is left out, unless err is nil.
+func (h *Host) Skipped(part string, err error) {
+	if err != nil {
+		h.Logger().Warn("skipping invalid user data", "assignor", h.name, "part", part, "error", err)
+	}
+}

@@ -1,0 +1,135 @@
+package adapter
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// JoinMember encodes a subscription that the client has already decoded.
+func JoinMember(id, instanceID string, s protocol.Subscription) (protocol.JoinMember, error) {
+	raw, err := s.AppendBinary(nil)
+	if err != nil {
+		return protocol.JoinMember{}, fmt.Errorf("the metadata of member %q: %w", id, err)
+	}
+	return protocol.JoinMember{ID: id, InstanceID: instanceID, Metadata: raw}, nil
+}
+
+// Decode reads the members' subscriptions, and logs those that are malformed.
+func (h *Host) Decode(members []protocol.JoinMember) *protocol.Join {
+	join := protocol.DecodeJoin(h.name, members)
+	for _, r := range join.Remarks {
+		h.Logger().Warn("a member sent unusual subscription metadata", "assignor", h.name, "remark", r.String())
+	}
+	return join
+}
+
+// A Round is what the leader knows of a rebalance, besides the members.
+type Round struct {
+	Group      string
+	Generation int32 // [strategy.NoGeneration] if unknown
+	Leader     string
+	Topics     []strategy.Topic
+}
+
+// SetRacks sets the racks of one partition of t, given each broker's rack.
+func SetRacks(t *strategy.Topic, partition, leader int32, replicas []int32, racks map[int32]string) {
+	if partition < 0 || partition >= t.Partitions {
+		return // the metadata is newer than the count
+	}
+	var list []string
+	for _, replica := range replicas {
+		if rack := racks[replica]; rack != "" {
+			list = append(list, rack)
+		}
+	}
+	if slices.Sort(list); len(list) > 0 {
+		if t.Racks == nil {
+			t.Racks = make([][]string, t.Partitions)
+		}
+		t.Racks[partition] = slices.Compact(list)
+	}
+	if rack := racks[leader]; rack != "" {
+		if t.LeaderRacks == nil {
+			t.LeaderRacks = make([]string, t.Partitions)
+		}
+		t.LeaderRacks[partition] = rack
+	}
+}
+
+// A Result is a valid assignment and how it came about.
+type Result struct {
+	Group      *strategy.Group
+	Assignment strategy.Assignment
+	Failures   []strategy.Failure // of the assignors that were tried first
+	Took       time.Duration
+
+	host *Host
+	join *protocol.Join
+}
+
+// Assign assigns the group and logs the outcome. It falls back when ctx ends,
+// and fails only if the group is invalid.
+func (h *Host) Assign(ctx context.Context, join *protocol.Join, round Round) (*Result, error) {
+	if h.opts.Timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, h.opts.Timeout)
+		defer cancel()
+	}
+	// Pin keeps the moves that an earlier leader had members warm up for.
+	g := handover.Pin(join, join.Group(round.Group, round.Generation, round.Leader, round.Topics))
+	r := &Result{Group: g, host: h, join: join}
+	f := *h.assignor
+	f.Logger = h.Logger()
+	f.OnFailure = func(failure strategy.Failure) {
+		r.Failures = append(r.Failures, failure)
+		if h.assignor.OnFailure != nil {
+			h.assignor.OnFailure(failure)
+		}
+	}
+	began := time.Now()
+	var err error
+	if r.Assignment, err = f.Assign(ctx, g); err != nil {
+		return nil, fmt.Errorf("the group cannot be assigned: %w", err)
+	}
+	r.Took = time.Since(began)
+	r.log()
+	return r, nil
+}
+
+// Encode returns each member's assignment for the SyncGroup request. If the
+// assignor's user data for a member is too large, it is logged and left out.
+func (r *Result) Encode() ([]protocol.MemberAssignment, error) {
+	a := r.Assignment
+	a.UserData = make(map[string][]byte, len(a.UserData))
+	for id, data := range r.Assignment.UserData {
+		_, err := (&protocol.UserData{Assignor: data}).AppendBinary(nil)
+		if r.host.Skipped("assignor", err); err == nil {
+			a.UserData[id] = data
+		}
+	}
+	return r.join.EncodeAssignments(r.Group.Generation, &a, nil)
+}
+
+// UserData returns the user data of [Result.Encode] by member id, for a client
+// that encodes the partitions itself.
+func (r *Result) UserData() (map[string][]byte, error) {
+	encoded, err := r.Encode()
+	if err != nil {
+		return nil, err
+	}
+	data := make(map[string][]byte, len(encoded))
+	for _, m := range encoded {
+		a, err := protocol.DecodeAssignment(m.Assignment)
+		if err != nil {
+			return nil, err
+		}
+		data[m.ID] = a.UserData
+	}
+	return data, nil
+}

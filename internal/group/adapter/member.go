@@ -1,0 +1,131 @@
+package adapter
+
+import (
+	"cmp"
+	"maps"
+	"runtime/debug"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+func (h *Host) description() *protocol.UserData {
+	return &protocol.UserData{Labels: h.opts.Labels, Capacity: h.opts.Capacity, Rack: h.opts.Rack}
+}
+
+// UserData returns the user data for the member's next subscription. It logs
+// and leaves out what cannot be sent.
+func (h *Host) UserData(topics []string) []byte {
+	h.mu.Lock()
+	last := h.previous
+	h.mu.Unlock()
+	if h.name == protocol.StickyName {
+		if last.Generation == strategy.NoGeneration {
+			return nil
+		}
+		data, err := protocol.AppendSticky(nil, last.Partitions, last.Generation)
+		h.Skipped("owned partitions", err)
+		return data
+	}
+	u := h.description()
+	topics = slices.Sorted(slices.Values(topics))
+	u.Assignor = h.runHook("UserData", func() []byte {
+		own, err := strategy.UserDataFor(h.assignor, topics)
+		if h.Skipped("assignor", err); err != nil {
+			return nil
+		}
+		return own
+	})
+	data, err := u.AppendBinary(nil)
+	if h.Skipped("assignor", err); err != nil {
+		u.Assignor = nil
+		data, _ = u.AppendBinary(nil) // New has checked the rest
+	}
+	switch {
+	case h.opts.Minimal && u.Assignor == nil && h.name == protocol.CooperativeStickyName:
+		return protocol.AppendCooperativeSticky(nil, last.Generation)
+	case h.opts.Minimal && u.Assignor == nil:
+		return nil
+	case h.opts.Minimal || h.Cooperative():
+		return data
+	}
+	// An eager member owns nothing when it joins.
+	if last.Partitions = protocol.Fit(last.Partitions, protocol.MaxUserData-len(data)-4); len(last.Partitions) > 0 {
+		u.Previous = &last
+		data, err = u.AppendBinary(data[:0])
+		h.Skipped("previous partitions", err)
+	}
+	return data
+}
+
+// OnAssignment records the member's assignment and notifies the assignor.
+func (h *Host) OnAssignment(generation int32, topics map[string][]int32, userData []byte) {
+	r := strategy.Received{Generation: generation, Partitions: List(topics)}
+	if h.name != protocol.StickyName {
+		r.UserData = userData
+		if u, ok, err := protocol.DecodeUserData(userData); ok {
+			h.Skipped("leader", err)
+			r.UserData = u.Assignor
+		}
+	}
+	h.mu.Lock()
+	h.previous = protocol.Previous{Generation: generation, Partitions: r.Partitions}
+	h.mu.Unlock()
+	h.runHook("OnAssignment", func() []byte {
+		strategy.Notify(h.assignor, r)
+		return nil
+	})
+}
+
+// SetGeneration supplies the generation of the last assignment, if
+// [Host.OnAssignment] got none. Only the first call after it has an effect.
+func (h *Host) SetGeneration(generation int32) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.previous.Generation == strategy.NoGeneration && len(h.previous.Partitions) > 0 {
+		h.previous.Generation = generation
+	}
+}
+
+// runHook calls the assignor where no [strategy.FallbackAssignor] protects the
+// client from it. It returns nil if the hook panics or times out. Hooks never
+// overlap, so one that hangs keeps the later ones from running.
+func (h *Host) runHook(name string, hook func() []byte) []byte {
+	timeout := time.NewTimer(cmp.Or(h.opts.Timeout, DefaultTimeout))
+	defer timeout.Stop()
+	done := make(chan []byte, 1)
+	run := func() {
+		defer func() {
+			if v := recover(); v != nil {
+				h.Logger().Warn("assignor panicked",
+					"assignor", h.name, "in", name, "panic", v, "stack", string(debug.Stack()))
+			}
+			<-h.hook
+			close(done)
+		}()
+		done <- hook()
+	}
+	for turn := h.hook; ; turn = nil {
+		select {
+		case turn <- struct{}{}:
+			go run()
+		case data := <-done:
+			return data
+		case <-timeout.C:
+			h.Logger().Warn("assignor timed out", "assignor", h.name, "in", name)
+			return nil
+		}
+	}
+}
+
+// List returns a sorted copy of a client's partitions by topic.
+func List(topics map[string][]int32) (list []strategy.TopicPartitions) {
+	for _, name := range slices.Sorted(maps.Keys(topics)) {
+		if partitions := slices.Sorted(slices.Values(topics[name])); len(partitions) > 0 {
+			list = append(list, strategy.TopicPartitions{Topic: name, Partitions: partitions})
+		}
+	}
+	return list
+}
