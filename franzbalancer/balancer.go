@@ -1,0 +1,113 @@
+// Package franzbalancer runs any [strategy.Assignor] in a franz-go client. Pass
+// the result of [New] to [kgo.Balancers].
+//
+// Members send the same data as assignkit's own consumer, so both can share a
+// group with either as leader. A member's rack and instance id are those of
+// [kgo.Rack] and [kgo.InstanceID]. The racks of partitions come from the
+// leader's metadata cache, so they can be up to [kgo.MetadataMaxAge] old.
+//
+// # Limits
+//
+// The assignor gets no signals, such as lag. A [strategy.Notifier] gets no
+// group, member id or generation. A static member that restarts with other
+// labels or another capacity causes no rebalance; call
+// [kgo.Client.ForceRebalance] once it has joined. The group uses the classic
+// protocol, because under KIP-848 only the broker assigns.
+package franzbalancer
+
+import (
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/assignkit/assignkit/internal/group/adapter"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Options configures a balancer. The zero value is valid.
+type Options struct {
+	// Labels describe this member to the leader's assignor.
+	Labels map[string]string
+	// Capacity is this member's share relative to others; 0 means 1.
+	Capacity int32
+	// Timeout limits the time for an assignment, fallbacks included. If it is
+	// 0, each assignor gets 5 s, or the Timeout of its
+	// [strategy.FallbackAssignor]. Keep it well below [kgo.SessionTimeout]:
+	// franz-go sends no heartbeats while the assignor runs.
+	Timeout time.Duration
+	// Logger logs each assignment, failed assignors and unassigned partitions.
+	// The default is the FallbackAssignor's logger, or else slog.Default().
+	Logger *slog.Logger
+	// OnReport, if not nil, is called on the leader after each assignment. The
+	// group waits for it. It must not modify the report.
+	OnReport func(Report)
+}
+
+// A Report describes an assignment that this member computed as leader.
+type Report struct {
+	Group      *strategy.Group
+	Assignment *strategy.Assignment
+	Failures   []strategy.Failure // of the assignors that were tried first
+	Took       time.Duration
+}
+
+// New returns a balancer with the assignor's name and rebalance protocol. For a
+// cooperative group, wrap the assignor in [strategy.Cooperative]. Make one
+// balancer for each client; the assignor may be shared, and the caller closes it.
+//
+// If the assignor panics, fails, times out or returns an invalid assignment,
+// the balancer logs that and uses the last resort of [strategy.Fallback]. Pass
+// a [*strategy.FallbackAssignor] to try others first.
+//
+// New fails for invalid options. Kafka's format for the protocol name "sticky"
+// has no room for labels or a capacity, so those are invalid with it.
+func New(a strategy.Assignor, o Options) (kgo.GroupBalancer, error) {
+	host, err := adapter.New(a, adapter.Options{
+		Labels: o.Labels, Capacity: o.Capacity, Timeout: o.Timeout, Logger: o.Logger,
+	})
+	if err != nil {
+		return nil, fmt.Errorf("franzbalancer: %w", err)
+	}
+	return &balancer{host: host, onReport: o.OnReport}, nil
+}
+
+type balancer struct {
+	host     *adapter.Host
+	onReport func(Report)
+}
+
+func (b *balancer) ProtocolName() string { return b.host.Name() }
+
+func (b *balancer) IsCooperative() bool { return b.host.Cooperative() }
+
+// JoinGroupMetadata leaves the rack to franz-go, which adds it.
+func (b *balancer) JoinGroupMetadata(topics []string, owned map[string][]int32, generation int32) []byte {
+	b.host.SetGeneration(generation) // ParseSyncAssignment was not told
+	s := protocol.Subscription{
+		Version: protocol.Newest, Topics: topics, UserData: b.host.UserData(topics),
+		Owned: adapter.List(owned), Generation: generation,
+	}
+	data, err := s.AppendBinary(nil)
+	if err != nil {
+		b.host.Logger().Error("encoding the subscription failed; joining without topics", "error", err)
+	}
+	return data
+}
+
+func (b *balancer) ParseSyncAssignment(data []byte) (map[string][]int32, error) {
+	a, err := protocol.DecodeAssignment(data)
+	if err != nil {
+		return nil, fmt.Errorf("franzbalancer: %w", err)
+	}
+	topics := make(map[string][]int32, len(a.Partitions))
+	for _, tp := range a.Partitions {
+		if len(tp.Partitions) > 0 {
+			topics[tp.Topic] = append(topics[tp.Topic], tp.Partitions...)
+		}
+	}
+	b.host.OnAssignment(strategy.NoGeneration, topics, a.UserData)
+	return topics, nil
+}

@@ -1,0 +1,110 @@
+package franzbalancer
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/group/adapter"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// MemberBalancer returns a [kgo.ConsumerBalancer], because franz-go reloads
+// evicted racks for no other type.
+func (b *balancer) MemberBalancer(
+	members []kmsg.JoinGroupResponseMember,
+) (kgo.GroupMemberBalancer, map[string]struct{}, error) {
+	list := make([]protocol.JoinMember, len(members))
+	for i, m := range members {
+		list[i] = protocol.JoinMember{ID: m.MemberID, Metadata: m.ProtocolMetadata}
+		if m.InstanceID != nil {
+			list[i].InstanceID = *m.InstanceID
+		}
+	}
+	join := b.host.Decode(list)
+	// franz-go gets the subscriptions as we read them. One malformed original
+	// would make it fail the whole group.
+	clean := make([]kmsg.JoinGroupResponseMember, len(join.Members))
+	for i, m := range join.Members {
+		s := protocol.Subscription{Version: protocol.Newest, Topics: m.Topics, Owned: m.Owned, Rack: m.Rack}
+		encoded, err := adapter.JoinMember(m.ID, m.InstanceID, s)
+		if err != nil {
+			return nil, nil, fmt.Errorf("franzbalancer: %w", err)
+		}
+		clean[i] = kmsg.JoinGroupResponseMember{MemberID: m.ID, ProtocolMetadata: encoded.Metadata}
+	}
+	cb, err := kgo.NewConsumerBalancer(round{b, join}, clean)
+	if err != nil {
+		return nil, nil, fmt.Errorf("franzbalancer: %w", err)
+	}
+	return cb, cb.MemberTopics(), nil
+}
+
+// A round is one rebalance on the leader.
+type round struct {
+	*balancer
+	join *protocol.Join
+}
+
+func (r round) Balance(cb *kgo.ConsumerBalancer, counts map[string]int32) kgo.IntoSyncAssignment {
+	info := cb.Info()
+	result, err := r.host.Assign(context.Background(), r.join, adapter.Round{
+		Group: info.Group, Generation: info.Generation, Leader: info.LeaderID, Topics: r.topics(cb, counts),
+	})
+	var encoded []protocol.MemberAssignment
+	if err == nil {
+		encoded, err = result.Encode()
+	}
+	if err != nil {
+		cb.SetError(fmt.Errorf("franzbalancer: %w", err))
+		return nil
+	}
+	if r.onReport != nil {
+		r.onReport(Report{result.Group, &result.Assignment, result.Failures, result.Took})
+	}
+	plan := make(syncAssignment, len(encoded))
+	for i, m := range encoded {
+		plan[i] = kmsg.SyncGroupRequestGroupAssignment{MemberID: m.ID, MemberAssignment: m.Assignment}
+	}
+	return plan
+}
+
+// topics adds racks to the partition counts.
+func (r round) topics(cb *kgo.ConsumerBalancer, counts map[string]int32) []strategy.Topic {
+	racks := map[int32]string{}
+	for id, broker := range cb.Info().Brokers() {
+		if broker.Rack != nil {
+			racks[id] = *broker.Rack
+		}
+	}
+	cached := cb.Info().Topics()
+	topics := make([]strategy.Topic, 0, len(counts))
+	for _, name := range r.join.Topics {
+		t := strategy.Topic{Name: name, Partitions: counts[name]}
+		if t.Partitions == 0 {
+			continue // it does not exist
+		}
+		for _, p := range cached[name].Partitions {
+			adapter.SetRacks(&t, p.Partition, p.Leader, p.Replicas, racks)
+		}
+		if leaders := cb.PartitionRacks()[name]; len(cached[name].Partitions) == 0 && len(leaders) > 0 {
+			r.host.Logger().Warn("franz-go has evicted a topic's replicas from its cache; using the leaders' racks",
+				"topic", name)
+			t.LeaderRacks, t.Racks = leaders, make([][]string, len(leaders))
+			for p, rack := range leaders {
+				if rack != "" {
+					t.Racks[p] = []string{rack}
+				}
+			}
+		}
+		topics = append(topics, t)
+	}
+	return topics
+}
+
+type syncAssignment []kmsg.SyncGroupRequestGroupAssignment
+
+func (s syncAssignment) IntoSyncAssignment() []kmsg.SyncGroupRequestGroupAssignment { return s }
