@@ -17,49 +17,44 @@ type locality struct {
 	node  []int32 // of each partition; 0 if it has no subscriber
 }
 
-// A toll is what one unit on an arc adds to the two objectives.
-type toll struct{ misses, moves int64 }
+// A toll is what one unit on an arc adds to the objectives. The last, changes
+// to Solve's choice, keeps as much of its spread of topics as possible.
+type toll struct{ misses, moves, changes int64 }
 
 // localize changes a balanced assignment with the fewest moves into one with
 // the fewest rack misses. If the budget runs out, the assignment stays.
 func (s *placement) localize(limit int32, work *meter, bounds *limits, r *Result) {
-	before := s.missCount()
-	if before == 0 {
+	if !s.anyMiss() {
 		return
 	}
 	l := s.newLocality(bounds)
-	first := int64(len(s.owner) + 1) // outweighs all of the other objective
+	second := int64(len(s.owner) + 1) // outweighs all changes
+	first := second * second
 	var start []arc
 	solved := true
 	if limit > 0 {
 		// Start from the best that needs no further move. Otherwise the next
 		// cooperative round could lose what this one gains.
-		solved = l.minimize(toll{misses: 1, moves: first}, work)
+		solved = l.minimize(toll{misses: second, moves: first, changes: 1}, work)
 		start = slices.Clone(l.arcs)
 	}
-	if !solved || !l.minimize(toll{misses: first, moves: 1}, work) {
+	if !solved || !l.minimize(toll{misses: first, moves: second, changes: 1}, work) {
 		r.Stopped = Racks
 		return
 	}
 	if limit > 0 {
 		l.ration(start, int64(limit))
 	}
-	var after int64
-	for i, t := range l.tolls {
-		after += t.misses * int64(l.arcs[i].flow)
-	}
-	if after < before { // otherwise keep the spread of topics
-		s.relocate(l, r)
-	}
+	s.relocate(l, r)
 }
 
-func (s *placement) missCount() (count int64) {
+func (s *placement) anyMiss() bool {
 	for i, m := range s.owner {
 		if m >= 0 && s.misses(int32(i), m) {
-			count++
+			return true
 		}
 	}
-	return count
+	return false
 }
 
 // newLocality builds the network, with the flow of the assignment at hand.
@@ -107,7 +102,7 @@ func (s *placement) addPartition(l *locality, i, keeper, anywhere int32, hubs ma
 	p := s.problem
 	l.node[i] = l.newNode()
 	offer := func(to, flow int32, misses bool) {
-		var t toll
+		t := toll{changes: int64(1 - flow)}
 		if misses {
 			t.misses = 1
 		}
@@ -140,11 +135,11 @@ func (l *locality) newNode() int32 {
 
 func (l *locality) add(a arc, t toll) { l.arcs, l.tolls = append(l.arcs, a), append(l.tolls, t) }
 
-// minimize finds the cheapest flow at the given price of a miss and of a move.
+// minimize finds the cheapest flow at the given prices.
 // It returns false if the budget runs out.
 func (l *locality) minimize(price toll, work *meter) bool {
 	for i, t := range l.tolls {
-		l.arcs[i].linear = t.misses*price.misses + t.moves*price.moves
+		l.arcs[i].linear = t.misses*price.misses + t.moves*price.moves + t.changes*price.changes
 	}
 	l.prepare()
 	return l.route(work, math.MaxInt)
