@@ -68,6 +68,9 @@ type Config struct {
 	// LocalityMoves limits the moves that Locality adds to those that balance
 	// needs, in each round of a rebalance. 0 means no limit.
 	LocalityMoves int
+	// LeaderRacks makes Locality count only the leader's rack as local. Where
+	// that rack is unknown, all replicas count.
+	LeaderRacks bool
 
 	// Budget limits the evaluation of expressions, in steps of about 100
 	// nanoseconds. The default is 500 million.
@@ -177,6 +180,8 @@ func (c *Config) checkLocality(fail func(field, format string, args ...any)) {
 		fail("locality_moves", "must be from 1 to %d; leave it out for no limit", math.MaxInt32)
 	case c.LocalityMoves > 0 && !c.Locality:
 		fail("locality_moves", "needs locality: true")
+	case c.LeaderRacks && !c.Locality:
+		fail("racks", "needs locality: true")
 	}
 	for _, other := range []struct {
 		field string

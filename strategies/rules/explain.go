@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/balance/weighted"
 	"github.com/assignkit/assignkit/internal/expression"
+	"github.com/assignkit/assignkit/strategies/internal/solverinput"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -40,6 +41,9 @@ func (a *Assignor) Explain(ctx context.Context, g *strategy.Group, answer *strat
 	x.got, err = weighted.Solve(ctx, x.p, a.config.options())
 	if err != nil {
 		return strategy.Explanation{}, fmt.Errorf("rules %s: %w", a.config.Name, err)
+	}
+	if a.config.LeaderRacks {
+		g = solverinput.ByLeader(g)
 	}
 	e, err := strategy.Derive(g, answer, of, x.terms())
 	if err != nil {

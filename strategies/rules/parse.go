@@ -220,6 +220,17 @@ func (p *parser) whole(field string, to *int) func(*yaml.Node) error {
 	}
 }
 
+// either reads one of two words.
+func (p *parser) either(field, off, on string, to *bool) func(*yaml.Node) error {
+	return func(n *yaml.Node) error {
+		if n.Kind != yaml.ScalarNode || n.Value != on && n.Value != off {
+			return p.fail(n.Line, n.Column, "%s: %.40q is not %s or %s", field, n.Value, on, off)
+		}
+		*to = n.Value == on
+		return nil
+	}
+}
+
 func (p *parser) optionFields() map[string]func(*yaml.Node) error {
 	share := func(field string, to *float64) func(*yaml.Node) error {
 		return func(n *yaml.Node) error {
@@ -235,16 +246,11 @@ func (p *parser) optionFields() map[string]func(*yaml.Node) error {
 		}
 	}
 	return map[string]func(*yaml.Node) error{
-		"tolerance":  share("tolerance", &p.config.Tolerance),
-		"hysteresis": share("hysteresis", &p.config.Hysteresis),
-		"max_moves":  p.whole("max_moves", &p.config.MaxMoves),
-		"locality": func(n *yaml.Node) error {
-			if n.Kind != yaml.ScalarNode || n.Value != "true" && n.Value != "false" {
-				return p.fail(n.Line, n.Column, "locality: %.40q is not true or false", n.Value)
-			}
-			p.config.Locality = n.Value == "true"
-			return nil
-		},
+		"tolerance":      share("tolerance", &p.config.Tolerance),
+		"hysteresis":     share("hysteresis", &p.config.Hysteresis),
+		"max_moves":      p.whole("max_moves", &p.config.MaxMoves),
+		"locality":       p.either("locality", "false", "true", &p.config.Locality),
+		"racks":          p.either("racks", "replicas", "leader", &p.config.LeaderRacks),
 		"locality_moves": p.whole("locality_moves", &p.config.LocalityMoves),
 	}
 }

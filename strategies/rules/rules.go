@@ -152,7 +152,11 @@ func (a *Assignor) problem(ctx context.Context, t *strategy.Table) (*weighted.Pr
 	e := expression.NewEvaluator(ctx, cmp.Or(a.config.Budget, defaultBudget))
 	defer e.Close()
 	r := newRun(a, t, e)
-	p := &weighted.Problem{Problem: *solverinput.Of(t)}
+	input := solverinput.Of
+	if a.config.LeaderRacks {
+		input = solverinput.OfLeaders
+	}
+	p := &weighted.Problem{Problem: *input(t)}
 	for _, evaluate := range []func(*weighted.Problem) error{r.capacities, r.weights, r.eligibility, r.preferences, r.units, r.limits} {
 		if err := evaluate(p); err != nil {
 			return nil, err

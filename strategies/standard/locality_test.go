@@ -109,6 +109,7 @@ func TestLocalityRefusals(t *testing.T) {
 		t.Error("a negative limit is accepted")
 	}
 	for text, want := range map[string]string{
+		"options: {racks: leader}":                     "racks: needs locality",
 		"options: {locality: yes}":                     "not true or false",
 		"options: {locality_moves: 2}":                 "locality_moves: needs locality",
 		"options: {locality: true, locality_moves: 0}": "locality_moves: must be from 1",
@@ -135,7 +136,7 @@ func TestLocalityIsExplained(t *testing.T) {
 		g := crossed(2, "bx")
 		got := validAssignment(t, a, g)
 		for p, want := range []string{
-			"t-0 moves from a to b for rack locality: rack a of a has no replica",
+			"t-0 moves from a to b for rack locality: it is not local to rack a of a",
 			"t-1 moves from b to a for rack locality: the move lets another partition",
 		} {
 			of := strategy.TopicPartition{Topic: "t", Partition: int32(p)}
@@ -144,6 +145,29 @@ func TestLocalityIsExplained(t *testing.T) {
 				t.Errorf("%s: %s: %q, error %v; want %q", a.Name(), e.Decided, e.Why, err, want)
 			}
 		}
+	}
+}
+
+// With a replica in every rack, only racks=leader follows the leaders.
+func TestLocalityByLeader(t *testing.T) {
+	g := crossed(2, "ba")
+	g.Topics[0].Racks = [][]string{{"a", "b"}, {"a", "b"}}
+	g.Topics[0].LeaderRacks = []string{"b", ""}
+	before := g.Clone()
+	if got := validAssignment(t, parseSpec(t, "sticky?locality"), g); !reflect.DeepEqual(got.Members["a"], topicT(0)) {
+		t.Errorf("by replicas: %v", got.Members)
+	}
+	for _, a := range []strategy.Assignor{
+		parseSpec(t, "sticky?locality&racks=leader"), parseRules(t, "options: {locality: true, racks: leader}"),
+	} {
+		got := validAssignment(t, a, g)
+		e, err := strategy.Explain(t.Context(), a, g, &got, strategy.TopicPartition{Topic: "t"})
+		if err != nil || e.Owner != "b" || !strings.Contains(e.Why, "not local to rack a") {
+			t.Errorf("%s: %v, %q, error %v", a.Name(), got.Members, e.Why, err)
+		}
+	}
+	if !reflect.DeepEqual(g, before) {
+		t.Error("the group was changed")
 	}
 }
 

@@ -17,6 +17,9 @@ var _ strategy.Explainer = Assignor{}
 // objective, the tolerance or the budget. With Locality, Explain solves the
 // assignment again to tell moves for locality from moves for balance.
 func (a Assignor) Explain(_ context.Context, g *strategy.Group, answer *strategy.Assignment, of strategy.TopicPartition) (strategy.Explanation, error) {
+	if a.LeaderRacks && g != nil {
+		g = solverinput.ByLeader(g)
+	}
 	e, err := strategy.Derive(g, answer, of, strategy.Terms{
 		Assignor: a.Name(), Count: true, Ties: []strategy.Objective{strategy.ObjectiveRacks, strategy.ObjectiveSpread},
 	})

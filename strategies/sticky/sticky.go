@@ -60,6 +60,9 @@ type Assignor struct {
 	// needs, in each round of a rebalance. 0 means no limit. Partitions mostly
 	// trade places, and a trade that needs more moves than this is never made.
 	LocalityMoves int32
+	// LeaderRacks counts only the leader's rack as local, for members that
+	// fetch from leaders. Where that rack is unknown, all replicas count.
+	LeaderRacks bool
 }
 
 func init() {
@@ -76,6 +79,8 @@ func init() {
 				"so partitions move to a replica's rack when balance allows"},
 			{Name: "locality_moves", Kind: strategy.KindInt, Default: "no limit",
 				Summary: "limit on the moves that locality adds to one round of a rebalance, at least 1"},
+			{Name: "racks", Kind: strategy.KindChoice, Values: []string{"replicas", "leader"}, Default: "replicas",
+				Summary: "which racks of a partition count as local; use leader if members fetch from leaders"},
 		},
 		New: func(s strategy.Spec) (strategy.Assignor, error) {
 			if s.Int("locality_moves", 1) == 0 {
@@ -84,6 +89,7 @@ func init() {
 			a := Assignor{
 				Tolerance: int32(s.Int("tolerance", 0)), Budget: int64(s.Int("budget", 0)), Host: s.Value("host", ""),
 				Locality: s.Bool("locality"), LocalityMoves: int32(s.Int("locality_moves", 0)),
+				LeaderRacks: s.Value("racks", "") == "leader",
 			}
 			return a, a.check()
 		},
@@ -130,7 +136,11 @@ func (a Assignor) solve(t *strategy.Table) (balance.Result, error) {
 	if err := a.check(); err != nil {
 		return balance.Result{}, err
 	}
-	p := solverinput.Of(t)
+	input := solverinput.Of
+	if a.LeaderRacks {
+		input = solverinput.OfLeaders
+	}
+	p := input(t)
 	p.Host = a.hosts(t.Group)
 	return balance.Solve(p, balance.Options{
 		Tolerance: a.Tolerance, Budget: a.Budget, Locality: a.Locality, LocalityMoves: a.LocalityMoves,

@@ -16,7 +16,14 @@ func Of(t *strategy.Table) *balance.Problem {
 		p.Owner = t.Keepers()
 	}
 	p.Start, p.Subscribers = t.Subscriptions()
-	p.MemberRack, p.RackStart, p.PartitionRacks = racks(t)
+	p.MemberRack, p.RackStart, p.PartitionRacks = racks(t.Group, t.Len())
+	return p
+}
+
+// OfLeaders is [Of] with the racks of [ByLeader].
+func OfLeaders(t *strategy.Table) *balance.Problem {
+	p := Of(t)
+	p.MemberRack, p.RackStart, p.PartitionRacks = racks(ByLeader(t.Group), t.Len())
 	return p
 }
 
@@ -32,15 +39,15 @@ func claimed(members []strategy.Member) bool {
 
 // racks numbers the racks of members and partitions. It returns nil unless members and topics both have some, as racks then make
 // no difference. Racks that have nothing in common do: a member without rack is at home everywhere.
-func racks(t *strategy.Table) (members, start, partitions []int32) {
-	if !rackAware(t.Group.Topics) {
+func racks(g *strategy.Group, total int) (members, start, partitions []int32) {
+	if !rackAware(g.Topics) {
 		return nil, nil, nil
 	}
 	var names rackNames
-	members = make([]int32, len(t.Group.Members))
-	for i := range t.Group.Members {
+	members = make([]int32, len(g.Members))
+	for i := range g.Members {
 		members[i] = -1
-		if rack := t.Group.Members[i].Rack; rack != "" {
+		if rack := g.Members[i].Rack; rack != "" {
 			members[i] = names.add(rack)
 		}
 	}
@@ -48,14 +55,14 @@ func racks(t *strategy.Table) (members, start, partitions []int32) {
 		return nil, nil, nil
 	}
 	listed := 0
-	for i := range t.Group.Topics {
-		for _, racks := range t.Group.Topics[i].Racks {
+	for i := range g.Topics {
+		for _, racks := range g.Topics[i].Racks {
 			listed += len(racks)
 		}
 	}
-	start, partitions = make([]int32, 1, t.Len()+1), make([]int32, 0, listed)
-	for i := range t.Group.Topics {
-		topic := &t.Group.Topics[i]
+	start, partitions = make([]int32, 1, total+1), make([]int32, 0, listed)
+	for i := range g.Topics {
+		topic := &g.Topics[i]
 		for p := range topic.Partitions {
 			if len(topic.Racks) > 0 {
 				for _, rack := range topic.Racks[p] {

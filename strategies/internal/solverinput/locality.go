@@ -2,9 +2,32 @@ package solverinput
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/assignkit/assignkit/strategy"
 )
+
+// ByLeader returns a shallow copy of g in which a partition's only rack is its
+// leader's. A partition whose leader's rack is unknown keeps its racks.
+func ByLeader(g *strategy.Group) *strategy.Group {
+	c := *g
+	c.Topics = slices.Clone(g.Topics)
+	for i := range c.Topics {
+		t := &c.Topics[i]
+		if len(t.LeaderRacks) == 0 {
+			continue
+		}
+		racks := make([][]string, len(t.LeaderRacks))
+		copy(racks, t.Racks)
+		for p, rack := range t.LeaderRacks {
+			if rack != "" {
+				racks[p] = t.LeaderRacks[p : p+1]
+			}
+		}
+		t.Racks = racks
+	}
+	return &c
+}
 
 // ExplainLocality corrects an explanation for an assignor that ranks racks
 // above moves, and reports whether locality decided. localized says that the
@@ -15,15 +38,15 @@ func ExplainLocality(e *strategy.Explanation, localized bool) bool {
 		return false
 	}
 	if to.Away {
-		e.Notes = append(e.Notes, fmt.Sprintf("%s is not in a replica's rack: locality yields to balance, "+
+		e.Notes = append(e.Notes, fmt.Sprintf("%s is off the partition's rack: locality yields to balance, "+
 			"and to locality_moves if that is set", to.Member))
 	}
 	if !localized || from == nil || from == to {
 		return false
 	}
-	reason := "the move lets another partition be read in a replica's rack"
+	reason := "the move lets another partition be read in its own rack"
 	if from.Away && !to.Away {
-		reason = fmt.Sprintf("rack %s of %s has no replica of it", from.Rack, from.Member)
+		reason = fmt.Sprintf("it is not local to rack %s of %s", from.Rack, from.Member)
 	}
 	e.Decided = strategy.ObjectiveRacks
 	e.Why = fmt.Sprintf("%s-%d moves from %s to %s for rack locality: %s.",
