@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
 
@@ -16,16 +17,47 @@ import (
 func franzPeers() []Peer {
 	var list []Peer
 	for _, b := range []kgo.GroupBalancer{kgo.CooperativeStickyBalancer(), kgo.StickyBalancer(), kgo.RangeBalancer(), kgo.RoundRobinBalancer()} {
-		list = append(list, Peer{
-			Library: "franz-go", Assignor: b.ProtocolName(), Cooperative: b.IsCooperative(),
-			Prepare: func(_ context.Context, g *strategy.Group) (Call, error) { return prepareFranz(b, g) },
-		})
+		list = append(list, franzPeer(b, false))
 	}
 	return list
 }
 
+// franzPeer wraps a balancer. With racks, it runs as in clients that set
+// kgo.Rack and kgo.BalanceRacks.
+func franzPeer(b kgo.GroupBalancer, racks bool) Peer {
+	return Peer{
+		Library: "franz-go", Assignor: b.ProtocolName(), Cooperative: b.IsCooperative(),
+		Prepare: func(_ context.Context, g *strategy.Group) (Call, error) { return prepareFranz(b, g, racks) },
+	}
+}
+
+// balanceRacks gives a balancer the racks of members and partition leaders.
+// Only a running client can set two of these fields, so this uses reflection.
+func balanceRacks(balancer kgo.GroupMemberBalancer, g *strategy.Group) error {
+	b, ok := balancer.(*kgo.ConsumerBalancer)
+	if !ok {
+		return fmt.Errorf("cannot give racks to a %T", balancer)
+	}
+	for i := range g.Members {
+		_, metadata := b.MemberAt(i)
+		metadata.Rack = kmsg.StringPtr(g.Members[i].Rack)
+	}
+	leaders := make(map[string][]string, len(g.Topics))
+	for i := range g.Topics {
+		leaders[g.Topics[i].Name] = slices.Clone(g.Topics[i].LeaderRacks)
+	}
+	for name, value := range map[string]any{"partitionRacks": leaders, "balanceRacks": true} {
+		field := reflect.ValueOf(b).Elem().FieldByName(name)
+		if !field.IsValid() || field.Type() != reflect.TypeOf(value) {
+			return fmt.Errorf("kgo.ConsumerBalancer has no field %s of type %T", name, value)
+		}
+		reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem().Set(reflect.ValueOf(value))
+	}
+	return nil
+}
+
 // prepareFranz goes as far as franz-go's leader does before it balances: members' metadata, as their clients write it, is decoded.
-func prepareFranz(b kgo.GroupBalancer, g *strategy.Group) (Call, error) {
+func prepareFranz(b kgo.GroupBalancer, g *strategy.Group, racks bool) (Call, error) {
 	members := make([]kmsg.JoinGroupResponseMember, 0, len(g.Members))
 	for i := range g.Members { // in the order that balancers are promised
 		m := &g.Members[i]
@@ -38,6 +70,9 @@ func prepareFranz(b kgo.GroupBalancer, g *strategy.Group) (Call, error) {
 		members = append(members, joined)
 	}
 	balancer, _, err := b.MemberBalancer(members)
+	if err == nil && racks {
+		err = balanceRacks(balancer, g)
+	}
 	if err != nil {
 		return nil, err
 	}

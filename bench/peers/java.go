@@ -19,7 +19,8 @@ var driverSource []byte
 // A javaLibrary is Kafka's own clients and the process that runs them. It is opened before its peers are asked; peers of one that could
 // not be opened are missing, with the reason. It is not safe for concurrent use.
 type javaLibrary struct {
-	megabytes int // that the process may use
+	megabytes int  // that the process may use
+	racks     bool // assignors of clients get the racks of members and replicas
 
 	problem   error  // why it could not be opened
 	classes   string // a folder with the compiled driver; "" if not open
@@ -65,7 +66,7 @@ func (j *javaLibrary) prepare(ctx context.Context, name string, g *strategy.Grou
 		}
 		j.process = p
 	}
-	if err := j.process.group(g); err != nil {
+	if err := j.process.group(g, j.racks); err != nil {
 		return nil, j.stop(err)
 	}
 	return func(ctx context.Context) (plan, time.Duration, error) {

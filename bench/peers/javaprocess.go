@@ -62,7 +62,7 @@ func (p *javaProcess) close() string {
 }
 
 // group sends g, if it is another than the last.
-func (p *javaProcess) group(g *strategy.Group) error {
+func (p *javaProcess) group(g *strategy.Group, racks bool) error {
 	if p.loaded == g {
 		return nil
 	}
@@ -101,6 +101,9 @@ func (p *javaProcess) group(g *strategy.Group) error {
 				w.int(int(n))
 			}
 		}
+	}
+	if racks {
+		w.racks(g)
 	}
 	if err := p.out.Flush(); err != nil {
 		return fmt.Errorf("sending the group to the Java process: %w", err)
@@ -189,6 +192,22 @@ func (w javaWriter) int(n int) {
 func (w javaWriter) text(s string) {
 	_, _ = w.w.Write(binary.BigEndian.AppendUint16(w.w.AvailableBuffer(), uint16(len(s))))
 	_, _ = w.w.WriteString(s)
+}
+
+// racks adds racks to the last group. Every partition must have some.
+func (w javaWriter) racks(g *strategy.Group) {
+	w.byte('r')
+	for i := range g.Topics {
+		for _, racks := range g.Topics[i].Racks {
+			w.int(len(racks))
+			for _, rack := range racks {
+				w.text(rack)
+			}
+		}
+	}
+	for i := range g.Members {
+		w.text(g.Members[i].Rack)
+	}
 }
 
 // javaReader reads what DataOutput writes, and zeros after an error.

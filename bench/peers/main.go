@@ -17,6 +17,7 @@ import (
 	"os"
 	"os/signal"
 	"regexp"
+	"slices"
 	"syscall"
 	"time"
 )
@@ -43,6 +44,7 @@ type options struct {
 	shapes, peers *regexp.Regexp
 	quick, grid   bool
 	brief         bool
+	locality      bool
 	output        string
 	limits        limits
 	requireJava   bool
@@ -59,7 +61,12 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintln(stderr, "peers:", err)
 		return exitUsage
 	}
-	missed, err := compare(ctx, o, stdout)
+	missed := 0
+	if o.locality {
+		err = compareLocality(ctx, o, stdout)
+	} else {
+		missed, err = compare(ctx, o, stdout)
+	}
 	switch {
 	case err != nil:
 		fmt.Fprintln(stderr, "peers:", err)
@@ -80,6 +87,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	f.BoolVar(&o.quick, "quick", false, "measure small groups only, with few calls")
 	f.BoolVar(&o.grid, "grid", false, "measure the grid of package bench: hundreds of groups, with 5 calls or more, fewer of slow peers, and a limit of 2s unless others are asked for")
 	f.BoolVar(&o.brief, "brief", false, "with -grid, print no line for each group, only how peers stand")
+	f.BoolVar(&o.locality, "locality", false, "count rack-local partitions and moves while partition leaders move")
 	f.StringVar(&o.output, "o", "markdown", "print as `markdown` or json")
 	f.DurationVar(&o.limits.Time, "limit", 20*time.Second, "`time` for one call; a peer that takes longer is ended")
 	f.IntVar(&o.limits.Calls, "calls", 10, "`number` of calls of each peer on each group, as long as they and what prepares them take no more than half the limit")
@@ -104,6 +112,9 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	if o.brief && !o.grid {
 		return o, errors.New("-brief is for -grid")
 	}
+	if err := o.checkLocality(f); err != nil {
+		return o, err
+	}
 	o.hasten(f)
 	var err error
 	if o.shapes, err = regexp.Compile(*shapes); err != nil {
@@ -113,6 +124,16 @@ func parse(args []string, stderr io.Writer) (options, error) {
 		return o, fmt.Errorf("-peers: %w", err)
 	}
 	return o, nil
+}
+
+// checkLocality rejects flags that have no effect with -locality.
+func (o *options) checkLocality(f *flag.FlagSet) (err error) {
+	f.Visit(func(f *flag.Flag) {
+		if o.locality && !slices.Contains([]string{"locality", "peers", "limit", "memory", "require-java"}, f.Name) {
+			err = fmt.Errorf("-locality cannot be used with -%s", f.Name)
+		}
+	})
+	return err
 }
 
 // hasten takes less time for each group, where that was not asked for.

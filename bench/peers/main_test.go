@@ -67,6 +67,8 @@ func TestUsage(t *testing.T) {
 		{[]string{"-shapes", "("}, exitUsage, "-shapes: error parsing regexp"},
 		{[]string{"-peers", "("}, exitUsage, "-peers: error parsing regexp"},
 		{[]string{"-quick", "-grid"}, exitUsage, "choose one"},
+		{[]string{"-locality", "-grid"}, exitUsage, "-locality cannot be used with -grid"},
+		{[]string{"-locality", "-peers", "sarama"}, exitFailed, "franz-go/cooperative-sticky"},
 		{[]string{"-calls", "0"}, exitUsage, "must be more than 0"},
 		{[]string{"all"}, exitUsage, `"all": only flags are taken`},
 		{[]string{"-nonsense"}, exitUsage, "-nonsense"},

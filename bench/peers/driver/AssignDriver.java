@@ -43,7 +43,8 @@ import org.apache.kafka.coordinator.group.modern.MemberSubscriptionAndAssignment
 /**
  * Runs Kafka's own assignors, those of clients and those of brokers, for a program that speaks to it on stdin and listens on stdout, and ends with that program.
  *
- * <p>Two requests, with the encoding of DataInput: 'g' replaces the group and has no answer; 'a' with the name of an assignor has it
+ * <p>Three requests, with the encoding of DataInput: 'g' replaces the group and 'r' adds racks to it; neither has an answer.
+ * 'a' with the name of an assignor has it
  * assign once. The answer is 0, nanoseconds and the assignment, or 1 and what was thrown. Topics are numbers, in the group's order.
  */
 public final class AssignDriver {
@@ -52,6 +53,7 @@ public final class AssignDriver {
     private Map<String, Integer> numbers = new HashMap<>();
     private Cluster cluster = Cluster.empty();
     private List<Member> members = List.of();
+    private final Map<String, String> memberRacks = new HashMap<>();
 
     private record Member(String id, String instance, List<String> topics, int generation, List<TopicPartition> owned) {}
 
@@ -63,8 +65,11 @@ public final class AssignDriver {
         AssignDriver driver = new AssignDriver();
         try {
             for (;;) {
-                if (in.readByte() == 'g') {
+                byte request = in.readByte();
+                if (request == 'g') {
                     driver.readGroup(in);
+                } else if (request == 'r') {
+                    driver.readRacks(in);
                 } else {
                     driver.assign(in.readUTF(), out);
                     out.flush();
@@ -117,6 +122,7 @@ public final class AssignDriver {
             subscriptions.add(Arrays.asList(list));
         }
         members = new ArrayList<>();
+        memberRacks.clear();
         for (int left = in.readInt(); left > 0; left--) {
             String id = in.readUTF();
             String instance = in.readUTF();
@@ -131,6 +137,26 @@ public final class AssignDriver {
         }
     }
 
+    /** Puts one broker in each rack. The assignors never look at which replica leads. */
+    private void readRacks(DataInputStream in) throws IOException {
+        Map<String, Node> nodes = new HashMap<>();
+        List<PartitionInfo> partitions = new ArrayList<>();
+        for (int t = 0; t < topics.length; t++) {
+            for (int p = 0; p < counts[t]; p++) {
+                Node[] replicas = new Node[in.readInt()];
+                for (int i = 0; i < replicas.length; i++) {
+                    replicas[i] = nodes.computeIfAbsent(in.readUTF(),
+                        rack -> new Node(nodes.size(), "localhost", 9092, rack));
+                }
+                partitions.add(new PartitionInfo(topics[t], p, replicas[0], replicas, replicas));
+            }
+        }
+        cluster = new Cluster("peers", nodes.values(), partitions, Collections.emptySet(), Collections.emptySet());
+        for (Member m : members) {
+            memberRacks.put(m.id, in.readUTF());
+        }
+    }
+
     private static ConsumerPartitionAssignor create(String name) {
         return switch (name) {
             case "range" -> new org.apache.kafka.clients.consumer.RangeAssignor();
@@ -142,7 +168,7 @@ public final class AssignDriver {
     }
 
     /** What a member with this assignor says when it joins. Eager ones have given up everything by then. */
-    private static Subscription join(String name, Member m) {
+    private Subscription join(String name, Member m) {
         ConsumerPartitionAssignor assignor = create(name);
         Optional<String> instance = m.instance.isEmpty() ? Optional.empty() : Optional.of(m.instance);
         if (m.generation >= 0) {
@@ -150,7 +176,8 @@ public final class AssignDriver {
         }
         ByteBuffer data = assignor.subscriptionUserData(new TreeSet<>(m.topics));
         boolean keeps = assignor.supportedProtocols().contains(RebalanceProtocol.COOPERATIVE);
-        Subscription s = new Subscription(m.topics, data, keeps ? m.owned : List.of(), m.generation, Optional.empty());
+        Optional<String> rack = Optional.ofNullable(memberRacks.get(m.id));
+        Subscription s = new Subscription(m.topics, data, keeps ? m.owned : List.of(), m.generation, rack);
         s.setGroupInstanceId(instance);
         return s;
     }

@@ -1,0 +1,149 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/assignkit/assignkit/bench"
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// localitySeeds is the number of runs that each figure is the mean of.
+const localitySeeds = 5
+
+// localitySpecs are our strategies. They are cooperative, like the peers,
+// except the last, whose cap leaves moves for a later rebalance.
+var localitySpecs = []string{
+	"sticky?cooperative", "sticky?cooperative&locality", "sticky?cooperative&locality&locality_moves=10",
+	"sticky?locality&locality_moves=10",
+}
+
+// compareLocality runs [bench.Leaders] with one replica of each partition, then
+// with a replica in every rack, and prints locality beside moves.
+func compareLocality(ctx context.Context, o options, w io.Writer) error {
+	java := &javaLibrary{megabytes: o.limits.Megabytes, racks: true}
+	defer java.close()
+	var strategies []bench.Strategy
+	for _, spec := range localitySpecs {
+		a, err := strategy.Parse(spec)
+		if err != nil {
+			return err
+		}
+		strategies = append(strategies, bench.Strategy{Spec: "`" + spec + "`", Assignor: a})
+	}
+	known := []Peer{franzPeer(kgo.CooperativeStickyBalancer(), true), java.peers()[0]}
+	peers := choose(slices.Clone(known), o.peers)
+	if len(peers) == 0 {
+		return fmt.Errorf("-peers %s: no such assignor with -locality; there are\n%s", o.peers, names(known))
+	}
+	var text strings.Builder
+	note := ""
+	for _, p := range peers {
+		if p.Outside {
+			err := java.open(ctx)
+			if err != nil && (o.requireJava || ctx.Err() != nil) {
+				return fmt.Errorf("java: %w", err)
+			}
+			if err != nil {
+				note = fmt.Sprintf("\n%s is left out: %v\n", p, err)
+				continue
+			}
+		}
+		strategies = append(strategies, bench.Strategy{Spec: p.String(), Assignor: peerAssignor{p, o.limits}})
+	}
+	text.WriteString("| replicas | assignor | local at the end | local on average | moves | rebalances | skew |\n")
+	text.WriteString("|---|---|---|---|---|---|---|\n")
+	for _, replicas := range []int{1, 3} {
+		for _, s := range strategies {
+			l, err := measureLocality(ctx, s, replicas > 1, localitySeeds)
+			if err != nil {
+				return err
+			}
+			fmt.Fprintf(&text, "| %d | %s | %.0f | %.0f | %.0f | %.0f | %.0f |\n",
+				replicas, s.Spec, l.end, l.mean, l.moves, l.rebalances, l.skew)
+		}
+	}
+	_, err := io.WriteString(w, text.String()+note)
+	return err
+}
+
+// locality holds means over the seeds, and the worst skew. It excludes the
+// start.
+type locality struct{ end, mean, moves, rebalances, skew float64 }
+
+func measureLocality(ctx context.Context, s bench.Strategy, everyRack bool, seeds int) (locality, error) {
+	suite := bench.Suite{
+		Workloads: []bench.Workload{bench.Leaders()}, Strategies: []bench.Strategy{s},
+		First: 1, Seeds: seeds, Parallel: 1, Options: bench.Options{Keep: true},
+	}
+	if everyRack {
+		suite.Strategies[0].Assignor = replicated{s.Assignor}
+	}
+	var l locality
+	err := suite.Run(ctx, func(r *bench.Result) error {
+		steps := r.Simulation.Steps[1:]
+		for i := range steps {
+			l.mean += local(&steps[i]) / float64(len(steps)) / float64(seeds)
+			l.moves += float64(len(steps[i].Moved)) / float64(seeds)
+			l.rebalances += float64(steps[i].Rounds) / float64(seeds)
+			l.skew = max(l.skew, steps[i].Metrics.Skew)
+		}
+		l.end += local(&steps[len(steps)-1]) / float64(seeds)
+		return nil
+	})
+	return l, err
+}
+
+// local counts the partitions whose leader is in their owner's rack. In the
+// workload, the leader is the only replica.
+func local(s *simulation.Step) float64 {
+	return float64(s.Metrics.Partitions - s.Metrics.Unassigned - s.Metrics.RackMisses)
+}
+
+// replicated shows an assignor a replica of each partition in every member's
+// rack. The leaders stay, and locality is still measured by them.
+type replicated struct{ strategy.Assignor }
+
+func (r replicated) Unwrap() strategy.Assignor { return r.Assignor }
+
+func (r replicated) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	var racks []string
+	for i := range g.Members {
+		racks = append(racks, g.Members[i].Rack)
+	}
+	slices.Sort(racks)
+	racks = slices.Compact(racks)
+	g = g.Clone()
+	for i := range g.Topics {
+		g.Topics[i].Racks = slices.Repeat([][]string{racks}, int(g.Topics[i].Partitions))
+	}
+	return r.Assignor.Assign(ctx, g)
+}
+
+// peerAssignor lets a simulation run a peer.
+type peerAssignor struct {
+	peer   Peer
+	limits limits
+}
+
+func (a peerAssignor) Name() string                { return a.peer.Assignor }
+func (a peerAssignor) Protocol() strategy.Protocol { return a.peer.protocol() }
+
+func (a peerAssignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	t, err := strategy.Tabulate(g)
+	if err != nil {
+		return strategy.Assignment{}, err
+	}
+	e := examination{peer: &a.peer, limits: a.limits}
+	p, _, err := e.call(ctx, t.Group)
+	if err != nil {
+		return strategy.Assignment{}, err
+	}
+	return p.assignment(t, a.Protocol()), nil
+}
