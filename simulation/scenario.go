@@ -48,6 +48,11 @@ type Scenario struct {
 	Events     []Event
 	Assertions []*Assertion // conditions for [Assert]; [Run] ignores them
 
+	// Describe, if not nil, changes a copy of each member before every
+	// rebalance, for example to add labels. It must not change the member's ids,
+	// or modify its maps and slices in place.
+	Describe func(*strategy.Member)
+
 	strategiesAt []string // file:line:column of each of Strategies, if they were read
 }
 

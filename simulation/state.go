@@ -26,6 +26,8 @@ type state struct {
 	known     map[string]member // by id
 	instances map[string]string // instance id -> member id
 
+	describe func(*strategy.Member) // see Scenario.Describe
+
 	effort int64
 	size   int64 // partitions of all steps so far
 }
@@ -48,6 +50,7 @@ func fail(subject, format string, args ...any) error {
 // newState is the start of s.
 func newState(s *Scenario) (*state, error) {
 	t := &state{name: s.Group.Name, known: map[string]member{}, instances: map[string]string{}}
+	t.describe = s.Describe
 	wrap := func(err error) error { return inEvent(0, "start", err) }
 	if len(s.Group.Topics) == 0 {
 		return nil, wrap(fail("", "there are no topics"))
@@ -90,6 +93,12 @@ func (t *state) group() *strategy.Group {
 	g := &strategy.Group{Name: t.name, Generation: t.generation, Leader: t.leader, Topics: t.topics, Members: t.members}
 	if _, ok := t.known[g.Leader]; !ok && len(t.members) > 0 {
 		g.Leader = t.members[0].ID
+	}
+	if t.describe != nil {
+		g.Members = slices.Clone(t.members)
+		for i := range g.Members {
+			t.describe(&g.Members[i])
+		}
 	}
 	return g
 }
