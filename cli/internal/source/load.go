@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/cli/internal/input"
+	"github.com/assignkit/assignkit/cli/internal/membertable"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/source/replay"
 	"github.com/assignkit/assignkit/simulation"
@@ -36,12 +37,19 @@ type Case struct {
 // its flags. What people have to know about it, such as what was assumed, goes
 // to standard error.
 func (o *Options) Load(ctx context.Context) ([]Case, error) {
+	table, err := membertable.Open(o.MemberTable)
+	if err != nil {
+		return nil, err
+	}
 	inputs, err := o.source(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for i := range inputs {
 		s := &inputs[i].Scenario
+		if table.Table != nil {
+			s.Describe = table.Apply
+		}
 		s.Events = append(s.Events[:len(s.Events):len(s.Events)], o.Events...)
 		if origin := inputs[i].Origin; origin != nil {
 			for k, e := range s.Events {

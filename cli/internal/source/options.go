@@ -16,6 +16,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
+	"github.com/assignkit/assignkit/cli/internal/membertable"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -33,6 +34,8 @@ type Options struct {
 	Weights       string // what its partitions weigh: lag or none
 	Anonymise     bool   // the names in Trace are replaced
 
+	MemberTable string // the path of a member table, or ""
+
 	Topics  []strategy.Topic
 	Members []strategy.Member // nil: not given
 	Static  bool              // these have instance ids
@@ -49,6 +52,7 @@ func (o *Options) AddGroupFlags(cmd *cobra.Command) {
 	flags.Func("topics", "the group's topics: `TOPIC=N`,... where N is the partition count", o.addTopics)
 	flags.Func("members", "the group's members: a number, or their `NAMES`", o.addMembers)
 	flags.BoolVar(&o.Static, "static", false, "give instance IDs to the members in --members, which makes them static")
+	membertable.AddFlag(cmd, &o.MemberTable)
 	flags.StringVar(&o.Import, "import", "",
 		"read the group from `FILE`, which holds a trace or the output of Kafka's tools, rpk or kafkactl")
 	flags.StringVar(&o.Trace, "trace", "", "replay the trace in `FILE`")

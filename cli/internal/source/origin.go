@@ -74,7 +74,8 @@ func (s *Case) Model(ctx context.Context) (spec string, reproduces bool) {
 	specs := s.Origin.modelSpecs()
 	for _, spec := range specs {
 		// An error here comes again, with its context, when the strategy is run.
-		if r, err := Run(ctx, &simulation.Scenario{Group: s.Scenario.Group}, spec); err == nil && Reproduces(r) {
+		start := &simulation.Scenario{Group: s.Scenario.Group, Describe: s.Scenario.Describe}
+		if r, err := Run(ctx, start, spec); err == nil && Reproduces(r) {
 			return spec, true
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/input"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
+	"github.com/assignkit/assignkit/cli/internal/membertable"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/internal/format/groupjson"
@@ -26,6 +27,7 @@ type options struct {
 	files       []string // never empty
 	strategy    string
 	cooperative bool
+	memberTable string
 	format      output.Format
 }
 
@@ -70,6 +72,7 @@ An output line is one of:
 		"the strategy, as a `SPEC` such as sticky or range?wire=chunks")
 	cmd.Flags().BoolVar(&opts.cooperative, "cooperative", false,
 		"withhold partitions that another member still owns, as cooperative rebalancing does")
+	membertable.AddFlag(cmd, &opts.memberTable)
 	output.AddFlag(cmd, &opts.format, output.JSON, output.Table, output.Wide, output.YAML)
 	specs.CompleteFlag(cmd, "strategy", false)
 	return cmd
@@ -77,6 +80,10 @@ An output line is one of:
 
 func run(ctx context.Context, opts *options) (err error) {
 	if err := input.CheckFiles(opts.files); err != nil {
+		return err
+	}
+	table, err := membertable.Open(opts.memberTable)
+	if err != nil {
 		return err
 	}
 	a, err := specs.Parse(opts.strategy)
@@ -92,6 +99,7 @@ func run(ctx context.Context, opts *options) (err error) {
 		fmt.Fprintf(opts.io.Err, "%s: reading groups from the terminal, one JSON object per line\n", opts.io.Name)
 	}
 	w := &lineAssigner{opts: opts, assignor: a, warner: output.Warner{Name: opts.io.Name, To: opts.io.Err}}
+	w.members = table.Table
 	for _, file := range opts.files {
 		if err := w.file(ctx, file); err != nil {
 			return err
@@ -107,6 +115,7 @@ func run(ctx context.Context, opts *options) (err error) {
 type lineAssigner struct {
 	opts             *options
 	assignor         strategy.Assignor
+	members          *membertable.Table
 	warner           output.Warner
 	answered, failed int
 	line             []byte // kept to be used again
@@ -181,6 +190,7 @@ func (w *lineAssigner) assign(ctx context.Context, where string, line []byte) (a
 		return strategy.Assignment{}, err
 	}
 	w.warner.Warn(where, warnings)
+	w.members.ApplyAll(group.Members)
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("%s panicked: %v", w.opts.strategy, r)

@@ -72,6 +72,11 @@ Nothing in the cluster is changed.
 The scenario's events run first. Events given as flags follow, in command-line
 order. Select existing members by name, or with a pattern such as 'billing-*'.
 
+--member-table gives labels and capacities to members by instance ID or rack,
+also to those that join later. With the table and the strategy of a broker's
+assignor, simulate predicts its assignment; add --weights none for a live group,
+as a broker shows no lag. 'assignctl help serve' describes the table.
+
 A deploy replaces each member with a new member that has a new ID. Static
 members keep their identity, so no partitions move. Compare:
 
@@ -208,5 +213,5 @@ func (o *options) check() error {
 	case o.html == "-":
 		return cmdutil.Usage("--html needs a file name; it cannot write to standard output")
 	}
-	return cmp.Or(o.Check(), input.CheckOutputs([]string{o.File, o.Import, o.Trace}, o.html, o.junit))
+	return cmp.Or(o.Check(), input.CheckOutputs([]string{o.File, o.Import, o.Trace, o.MemberTable}, o.html, o.junit))
 }

@@ -71,7 +71,8 @@ type comparison struct {
 }
 
 // whatIf assigns the group's topics afresh to each number of members: its own as far as they go, and new ones.
-func (r *runner) whatIf(ctx context.Context, group *strategy.Group, c counts) ([]comparison, error) {
+func (r *runner) whatIf(ctx context.Context, of *simulation.Scenario, c counts) ([]comparison, error) {
+	group := &of.Group
 	all := slices.Clone(group.Members)
 	for i := range all {
 		all[i].Owned, all[i].Generation = nil, strategy.NoGeneration
@@ -89,7 +90,7 @@ func (r *runner) whatIf(ctx context.Context, group *strategy.Group, c counts) ([
 		var best *outcome
 		// One number below the first tells whether that helps.
 		for n := max(1, c.from-1); n <= c.to; n++ {
-			scenario := simulation.Scenario{Group: *group}
+			scenario := simulation.Scenario{Group: *group, Describe: of.Describe}
 			scenario.Group.Members = all[:n]
 			result, err := simulation.Run(ctx, &scenario, s.spec, s.assignor)
 			if err == nil && r.counts {

@@ -1,0 +1,70 @@
+package membertable
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/spf13/cobra"
+)
+
+const maxFile = 1 << 20
+
+// AddFlag adds --member-table to a command.
+func AddFlag(cmd *cobra.Command, path *string) {
+	cmd.Flags().StringVar(path, "member-table", "",
+		"give labels and capacities to members by instance ID or rack, as `FILE` says; see 'help serve'")
+}
+
+// A File is a table that can be read again. It is not safe for concurrent use.
+type File struct {
+	*Table // the last valid one
+
+	path string // "" if there is nothing to read again
+	text []byte // of Table
+}
+
+// Open reads a table. The path "" gives an empty one.
+func Open(path string) (*File, error) {
+	f := &File{path: path}
+	if err := f.Reload(); err != nil {
+		return nil, err
+	}
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+		f.path = "" // a pipe can be read only once
+	}
+	return f, nil
+}
+
+// Reload reads the file again. After an error, the table is unchanged.
+func (f *File) Reload() error {
+	if f.path == "" {
+		return nil
+	}
+	text, err := read(f.path)
+	if err != nil {
+		return fmt.Errorf("member table: %w", err)
+	}
+	if f.Table != nil && bytes.Equal(text, f.text) {
+		return nil
+	}
+	t, err := Parse(f.path, text)
+	if err == nil {
+		f.Table, f.text = t, text
+	}
+	return err
+}
+
+func read(path string) ([]byte, error) {
+	in, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = in.Close() }() // it was only read
+	text, err := io.ReadAll(io.LimitReader(in, maxFile+1))
+	if len(text) > maxFile {
+		return nil, fmt.Errorf("%s is larger than %d MiB", path, maxFile>>20)
+	}
+	return text, err
+}

@@ -1,0 +1,85 @@
+// Package membertable reads member tables. A table gives labels and a capacity
+// to members by instance id or rack, for clients that cannot send their own.
+package membertable
+
+import (
+	"cmp"
+	"maps"
+	"path"
+	"strings"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Help describes the format, for a command's help.
+const Help = `A member table (--member-table) gives labels and a capacity to members by their
+instance ID or rack. It is YAML or JSON:
+
+  members:
+    - instance: gold-*
+      labels: {tier: gold}
+    - rack: eu-1a
+      capacity: 3
+
+Patterns may use *, ? and [a-z], and are case-sensitive. They never match a
+member that has no instance ID or no rack. An entry with both patterns needs
+both to match; one with neither matches every member. All matching entries
+apply, in order. Each overrides the capacity and the labels that it names, also
+those that the member itself sends.`
+
+// A Table is a list of entries. A nil Table is empty.
+type Table struct{ entries []entry }
+
+type entry struct {
+	instance, rack pattern
+	labels         map[string]string
+	capacity       int32 // 0 if not set
+}
+
+// Apply sets the labels and the capacity of m. It replaces m.Labels and does
+// not modify that map, which members may share.
+func (t *Table) Apply(m *strategy.Member) {
+	if t == nil {
+		return
+	}
+	for i := range t.entries {
+		e := &t.entries[i]
+		if !e.instance.matches(m.InstanceID) || !e.rack.matches(m.Rack) {
+			continue
+		}
+		m.Capacity = cmp.Or(e.capacity, m.Capacity)
+		if len(m.Labels) == 0 {
+			m.Labels = e.labels
+		} else if len(e.labels) > 0 {
+			m.Labels = maps.Clone(m.Labels)
+			maps.Copy(m.Labels, e.labels)
+		}
+	}
+}
+
+// ApplyAll is [Table.Apply] for each member.
+func (t *Table) ApplyAll(members []strategy.Member) {
+	for i := range members {
+		t.Apply(&members[i])
+	}
+}
+
+// A pattern is a glob. The zero pattern matches everything.
+type pattern struct {
+	text string
+	glob bool // a table may list thousands of plain names
+}
+
+func newPattern(text string) (pattern, error) {
+	_, err := path.Match(text, "")
+	return pattern{text: text, glob: strings.ContainsAny(text, `*?[\`)}, err
+}
+
+func (p pattern) matches(name string) bool {
+	if !p.glob {
+		return p.text == "" || p.text == name
+	}
+	// A slash is an ordinary character in a rack.
+	ok, _ := path.Match(strings.ReplaceAll(p.text, "/", "\x00"), strings.ReplaceAll(name, "/", "\x00"))
+	return ok && name != ""
+}
