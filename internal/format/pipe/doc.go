@@ -31,7 +31,8 @@
 //	    string      name; null from a broker
 //	    int64 int64 id, most significant bits first; 0 from a client
 //	    int32       number of partitions
-//	    [[string]]  racks of each partition; empty if none are known
+//	    [[string]]  racks of each partition; empty if none are known.
+//	                From a client, the first is the leader's
 //	  [member]
 //	    string   id
 //	    string   instance id, or null

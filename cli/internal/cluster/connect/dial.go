@@ -11,6 +11,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
@@ -174,4 +175,21 @@ func reason(err error) string {
 		return "the connection was closed"
 	}
 	return strings.TrimPrefix(err.Error(), "kafka: ")
+}
+
+// Config checks the settings as [Options.Dial] does, but does not connect. It
+// returns the addresses and the configuration for connections of one's own.
+func (o *Options) Config(warn io.Writer) ([]string, *sarama.Config, error) {
+	t, err := o.resolve(warn)
+	if err != nil {
+		return nil, nil, err
+	}
+	if t.embedded() {
+		return nil, nil, cmdutil.Usage("this command does not support --brokers %s", Embedded)
+	}
+	secured, err := t.tlsConfig()
+	if err != nil {
+		return nil, nil, err
+	}
+	return t.brokers, t.config(secured, newGate(t.timeout)), nil
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cmd/plugin"
 	"github.com/assignkit/assignkit/cli/internal/cmd/replay"
 	"github.com/assignkit/assignkit/cli/internal/cmd/run"
+	"github.com/assignkit/assignkit/cli/internal/cmd/serve"
 	"github.com/assignkit/assignkit/cli/internal/cmd/simulate"
 	"github.com/assignkit/assignkit/cli/internal/cmd/strategies"
 	"github.com/assignkit/assignkit/cli/internal/cmd/version"
@@ -92,6 +93,7 @@ without a cluster.`,
 		bench.NewCommand(io, nil),
 		explain.NewCommand(io),
 		assign.NewCommand(io),
+		serve.NewCommand(io),
 		group.NewCommand(io),
 		migrate.NewCommand(io),
 		coordinator.NewCommand(io, nil),

@@ -1,0 +1,156 @@
+// Package serve implements the serve command, which computes assignments for
+// the Java assignors. Package pipe describes its input and output.
+package serve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"strings"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/cli/internal/input"
+	"github.com/assignkit/assignkit/cli/internal/iostreams"
+	"github.com/assignkit/assignkit/cli/internal/membertable"
+	"github.com/assignkit/assignkit/cli/internal/specs"
+	"github.com/assignkit/assignkit/internal/format/pipe"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const long = `Compute assignments for the assignors in assignkit-assignor.jar, which run in a
+Java consumer or in a broker. The jar starts this command and exchanges binary
+messages with it. Logs go to standard error. The command exits when its standard
+input ends. For JSON lines, use 'assignctl assign'.
+
+Every assignment is validated. If the strategy fails or takes too long for the
+leader of a classic group, members keep their partitions and the rest go to the
+least loaded members, as in assignkit's consumer. A broker gets an error
+instead. A broker also gets the final assignment at once, even from a
+cooperative strategy, because it moves partitions safely by itself.
+
+A broker shows only the IDs of topics. To look up their names, give --brokers or
+--command-config, with the Describe ACL for the topics. The cluster need not be
+running yet. The strategy never sees signals such as lag, or the group's name.
+A broker also does not show which replica of a partition is the leader.
+
+` + membertable.Help + `
+
+Edits to the member table and the rules need no restart. They apply at the next
+rebalance, but do not trigger one. If an edited file is invalid, the previous
+version stays in effect and a warning is logged.`
+
+type options struct {
+	io       *iostreams.Streams
+	strategy string
+	table    string
+	labels   []string
+	capacity int32
+	connect  connect.Options
+}
+
+// NewCommand returns the command.
+func NewCommand(io *iostreams.Streams) *cobra.Command {
+	o := &options{io: io}
+	cmd := &cobra.Command{
+		Use:   "serve --strategy SPEC",
+		Short: "Compute assignments for a Java consumer or a broker",
+		Long:  long,
+		Example: `  assignctl serve --strategy 'rules:policy.yaml?cooperative' --label tier=gold
+  assignctl serve --strategy rules:policy.yaml --member-table members.yaml \
+    --brokers localhost:9092`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd.Context()) },
+	}
+	flags := cmd.Flags()
+	flags.SortFlags = false
+	flags.StringVarP(&o.strategy, "strategy", "s", "", "the strategy, as a `SPEC` such as rules:policy.yaml")
+	membertable.AddFlag(cmd, &o.table)
+	flags.StringArrayVar(&o.labels, "label", nil, "a label of the Java consumer, `KEY=VALUE`; may be repeated")
+	flags.Int32Var(&o.capacity, "capacity", 0,
+		"the Java consumer takes `N` times as much load as a member with capacity 1 (default 1)")
+	connect.AddFlags(cmd, &o.connect)
+	specs.CompleteFlag(cmd, "strategy", false)
+	return cmd
+}
+
+// check returns the labels if the command line is valid.
+func (o *options) check() (map[string]string, error) {
+	if o.strategy == "" {
+		return nil, cmdutil.Usage("--strategy is missing; see '%s strategies'", o.io.Name)
+	}
+	if o.capacity < 0 || o.capacity > strategy.MaxCapacity {
+		return nil, cmdutil.Usage("--capacity %d: must be from 1 to %d", o.capacity, strategy.MaxCapacity)
+	}
+	labels := map[string]string{}
+	for _, label := range o.labels {
+		key, value, ok := strings.Cut(label, "=")
+		if !ok || key == "" {
+			return nil, cmdutil.Usage("--label %s: must be KEY=VALUE", label)
+		}
+		labels[key] = value
+	}
+	if o.io.InTerminal || o.io.OutTerminal {
+		return nil, cmdutil.Usage("serve reads and writes binary messages, so it cannot use a terminal")
+	}
+	return labels, nil
+}
+
+func (o *options) run(ctx context.Context) (err error) {
+	labels, err := o.check()
+	if err != nil {
+		return err
+	}
+	s := &server{log: slog.New(slog.NewTextHandler(o.io.Err, nil))}
+	if s.table, err = membertable.Open(o.table); err != nil {
+		return err
+	}
+	if s.assignor, err = specs.ParseForMember(o.strategy); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, strategy.Close(s.assignor)) }()
+
+	var background sync.WaitGroup
+	defer background.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if o.connect.Given() {
+		addrs, conf, err := o.connect.Config(o.io.Err)
+		if err != nil {
+			return err
+		}
+		s.names = newTopicNames(addrs, conf, s.log)
+		background.Go(func() { s.names.run(ctx) })
+	}
+	greeting, err := s.start(ctx, labels, o.capacity)
+	if err != nil {
+		return err
+	}
+	return o.exchange(ctx, s, greeting.Encode())
+}
+
+// exchange writes the greeting, and then responds until the input ends.
+func (o *options) exchange(ctx context.Context, s *server, message []byte) error {
+	in := input.Until(ctx, o.io.In)
+	for {
+		if _, err := o.io.Out.Write(message); err != nil {
+			return err
+		}
+		if err := o.io.Out.Flush(); err != nil {
+			return err
+		}
+		body, err := pipe.Read(in)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("reading a request: %w", err)
+		}
+		message = s.respond(ctx, body).Encode()
+	}
+}

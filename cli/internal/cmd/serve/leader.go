@@ -1,0 +1,80 @@
+package serve
+
+import (
+	"context"
+	"slices"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/format/pipe"
+	"github.com/assignkit/assignkit/internal/group/adapter"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// assignForLeader assigns a classic group as assignkit's consumer would.
+func (s *server) assignForLeader(ctx context.Context, q *pipe.Request) ([]pipe.Assignment, error) {
+	sent := groupOf(q)
+	members := make([]protocol.JoinMember, len(sent.Members))
+	for i, m := range sent.Members {
+		var err error
+		members[i], err = adapter.JoinMember(m.ID, m.InstanceID, protocol.Subscription{
+			Version: protocol.Newest, Topics: m.Topics, UserData: m.UserData,
+			Owned: m.Owned, Generation: m.Generation, Rack: m.Rack,
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	join := s.host.Decode(members)
+	s.table.ApplyAll(join.Members)
+	round := adapter.Round{Generation: strategy.NoGeneration, Topics: sent.Topics}
+	if s.host.Name() == protocol.StickyName {
+		// Members send this generation back with their claims, so it has to
+		// grow. Java does not reveal the real one.
+		for _, m := range join.Members {
+			round.Generation = max(round.Generation, m.Generation+1, 1)
+		}
+	}
+	result, err := s.host.Assign(ctx, join, round)
+	if err != nil {
+		return nil, err
+	}
+	if warning := result.Warning(); warning != "" {
+		s.warn("%s", warning)
+	}
+	userData, err := result.UserData()
+	list := assignments(q, &result.Assignment, userData)
+	if s.host.Cooperative() {
+		if n := withholdClaimed(q, list); n > 0 {
+			s.warn("withheld %s for one round because of stale claims", output.Count(n, "partition"))
+		}
+	}
+	return list, err
+}
+
+// withholdClaimed removes the partitions that one member would gain while
+// another still claims them, and counts them. Strategies ignore stale claims,
+// but Java's leader rejects such an assignment. The claimant revokes the
+// partition and rejoins, which starts the next round.
+func withholdClaimed(q *pipe.Request, list []pipe.Assignment) (withheld int) {
+	claimants := map[[2]int32][]int{}
+	for i, m := range q.Members {
+		for _, owned := range m.Owned {
+			for _, p := range owned.Numbers {
+				key := [2]int32{owned.Topic, p}
+				claimants[key] = append(claimants[key], i)
+			}
+		}
+	}
+	for i := range list {
+		for k, assigned := range list[i].Partitions {
+			kept := slices.DeleteFunc(slices.Clone(assigned.Numbers), func(p int32) bool {
+				members := claimants[[2]int32{assigned.Topic, p}]
+				return len(members) > 0 && !slices.Contains(members, i)
+			})
+			withheld += len(assigned.Numbers) - len(kept)
+			list[i].Partitions[k].Numbers = kept
+		}
+	}
+	return withheld
+}

@@ -1,0 +1,169 @@
+package serve
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/format/pipe"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
+)
+
+const (
+	// refreshInterval is how often all names are loaded. That drops deleted
+	// topics, and keeps the connection from idling out.
+	refreshInterval = 5 * time.Minute
+	// A failed load is retried after a time that doubles within these bounds.
+	minBackoff, maxBackoff = 100 * time.Millisecond, 10 * time.Second
+	// lookupPause separates the attempts for a waiting request.
+	lookupPause = 10 * time.Millisecond
+)
+
+type topicID = [16]byte
+
+// topicNames caches the names of topic ids. An id never changes its name, so
+// only a missing id needs a request. One goroutine runs run; fill is for others.
+type topicNames struct {
+	addrs   []string
+	timeout time.Duration
+	log     *slog.Logger
+	brokers conn.Hedger[*transport.Conn] // belongs to run
+	lookups chan lookup
+
+	mu    sync.Mutex
+	known map[topicID]string
+}
+
+// A lookup asks run to fetch some names.
+type lookup struct {
+	ids  []topicID
+	done chan error // buffered
+}
+
+func newTopicNames(addrs []string, conf *sarama.Config, log *slog.Logger) *topicNames {
+	n := &topicNames{
+		addrs: slices.Clone(addrs), timeout: conf.Net.ReadTimeout, log: log,
+		lookups: make(chan lookup), known: map[topicID]string{},
+	}
+	n.brokers.Open = func(ctx context.Context, addr string) (*transport.Conn, error) {
+		return transport.Dial(ctx, conf, addr, n.timeout)
+	}
+	return n
+}
+
+// fill sets the names of topics. It keeps asking until ctx ends, because the
+// broker that responds may not know a new topic yet.
+func (n *topicNames) fill(ctx context.Context, topics []pipe.Topic) error {
+	cause := errors.New("no response from the brokers")
+	for attempt := 0; ; attempt++ {
+		missing := n.fillKnown(topics)
+		if len(missing) == 0 {
+			return nil
+		}
+		l := lookup{ids: missing, done: make(chan error, 1)}
+		var lookups chan lookup
+		pause := time.After(time.Duration(min(attempt, 1)) * lookupPause)
+		for waiting := true; waiting; {
+			select {
+			case <-pause:
+				lookups = n.lookups
+			case lookups <- l:
+				lookups = nil
+			case err := <-l.done:
+				cause, waiting = cmp.Or(err, cause), false
+			case <-ctx.Done():
+				return fmt.Errorf("looking up the name of topic ID %s timed out: %w",
+					base64.RawURLEncoding.EncodeToString(missing[0][:]), cause)
+			}
+		}
+	}
+}
+
+func (n *topicNames) fillKnown(topics []pipe.Topic) (missing []topicID) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for i := range topics {
+		t := &topics[i]
+		if t.Name = cmp.Or(t.Name, n.known[t.ID]); t.Name == "" {
+			missing = append(missing, t.ID)
+		}
+	}
+	return missing
+}
+
+// run loads all names now and then, and serves lookups, until ctx ends.
+func (n *topicNames) run(ctx context.Context) {
+	defer n.brokers.Close()
+	refresh, backoff, warned := time.NewTimer(0), minBackoff, false
+	defer refresh.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case l := <-n.lookups:
+			l.done <- n.fetch(ctx, l.ids)
+		case <-refresh.C:
+			err := n.fetch(ctx, nil)
+			if err == nil {
+				refresh.Reset(refreshInterval)
+				backoff, warned = minBackoff, false
+				continue
+			}
+			// Early failures are normal: the broker starts this process first.
+			if backoff == maxBackoff && !warned {
+				n.log.Warn("loading topic names failed; retrying", "error", err)
+				warned = true
+			}
+			refresh.Reset(backoff)
+			backoff = min(2*backoff, maxBackoff)
+		}
+	}
+}
+
+// fetch adds the names of ids to the cache. For nil it replaces the cache.
+func (n *topicNames) fetch(ctx context.Context, ids []topicID) error {
+	response, err := conn.Hedge(ctx, &n.brokers, n.addrs,
+		func(ctx context.Context, c *transport.Conn) (*kmsg.MetadataResponse, error) {
+			request := &kmsg.MetadataRequest{Version: c.Version(kmsg.Metadata)}
+			if request.Version < 12 {
+				return nil, fmt.Errorf("topic IDs need Kafka 3.1; broker %s or --kafka-version is older", c.Addr())
+			}
+			for _, id := range ids {
+				request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{TopicID: id})
+			}
+			return transport.Do[*kmsg.MetadataResponse](ctx, c, request, n.timeout)
+		})
+	if err != nil {
+		return err
+	}
+	names := make(map[topicID]string, len(response.Topics))
+	for _, t := range response.Topics {
+		if t.Topic != nil && *t.Topic != "" {
+			names[t.TopicID] = *t.Topic
+		} else if err == nil {
+			err = sarama.KError(t.ErrorCode)
+		}
+	}
+	if err != nil && len(n.addrs) > 1 { // another broker may be further ahead
+		n.brokers.Close()
+		n.addrs = append(n.addrs[1:], n.addrs[0])
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if ids == nil {
+		clear(n.known)
+	}
+	maps.Copy(n.known, names)
+	return err
+}

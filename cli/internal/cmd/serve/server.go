@@ -1,0 +1,145 @@
+package serve
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/cli/internal/membertable"
+	"github.com/assignkit/assignkit/internal/format/pipe"
+	"github.com/assignkit/assignkit/internal/group/adapter"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A server responds to one request at a time.
+type server struct {
+	assignor strategy.Assignor
+	host     *adapter.Host // runs assignor for classic groups
+	table    *membertable.File
+	names    *topicNames // nil without --brokers
+	log      *slog.Logger
+
+	warnings []string // for the response at hand
+}
+
+// A starter is a plugin.
+type starter interface{ Start(context.Context) error }
+
+// start prepares the assignor, so that the first request does not wait for it.
+func (s *server) start(ctx context.Context, labels map[string]string, capacity int32) (*pipe.Greeting, error) {
+	if a, ok := strategy.As[interface{ LogTo(*slog.Logger) }](s.assignor); ok {
+		a.LogTo(s.log)
+	}
+	if plugin, ok := strategy.As[starter](s.assignor); ok {
+		if err := plugin.Start(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if signals := strategy.SignalsOf(s.assignor); len(signals) > 0 {
+		s.log.Warn("the strategy uses signals, which serve does not measure", "signals", signals)
+	}
+	var err error
+	s.host, err = adapter.New(s.assignor, adapter.Options{Labels: labels, Capacity: capacity, Logger: s.log})
+	if err != nil {
+		return nil, &cmdutil.UsageError{Err: err}
+	}
+	data := s.host.UserData(nil)
+	return &pipe.Greeting{Protocol: s.host.Name(), Cooperative: s.host.Cooperative(), UserData: data}, nil
+}
+
+func (s *server) respond(ctx context.Context, body []byte) *pipe.Response {
+	s.warnings = nil
+	members, err := s.assign(ctx, body)
+	if err != nil {
+		return &pipe.Response{Error: strings.Join(append([]string{err.Error()}, s.warnings...), "; ")}
+	}
+	return &pipe.Response{Warning: strings.Join(s.warnings, "; "), Members: members}
+}
+
+func (s *server) assign(ctx context.Context, body []byte) ([]pipe.Assignment, error) {
+	q, err := pipe.DecodeRequest(body)
+	if err != nil {
+		return nil, err
+	}
+	// The last quarter is for the last resort and for the way back.
+	ctx, cancel := context.WithTimeout(ctx, q.Timeout*3/4)
+	defer cancel()
+	if err := s.table.Reload(); err != nil {
+		s.warn("reloading the member table failed, so the previous one applies: %v", err)
+	}
+	if q.Kind == pipe.Broker {
+		return s.assignForBroker(ctx, q)
+	}
+	return s.assignForLeader(ctx, q)
+}
+
+func (s *server) warn(format string, args ...any) {
+	s.warnings = append(s.warnings, fmt.Sprintf(format, args...))
+}
+
+// groupOf converts a request whose topics have names. It sorts members and
+// topics, which saves each user of the group a sorted copy.
+func groupOf(q *pipe.Request) *strategy.Group {
+	g := &strategy.Group{Generation: strategy.NoGeneration, Members: make([]strategy.Member, len(q.Members))}
+	for _, t := range q.Topics {
+		g.Topics = append(g.Topics, topicOf(t, q.Kind))
+	}
+	slices.SortFunc(g.Topics, func(a, b strategy.Topic) int { return cmp.Compare(a.Name, b.Name) })
+	for i, from := range q.Members {
+		m := &g.Members[i]
+		m.ID, m.InstanceID, m.Rack = from.ID, from.InstanceID, from.Rack
+		m.Generation, m.UserData = from.Generation, from.UserData
+		if i > 0 && slices.Equal(from.Subscribed, q.Members[i-1].Subscribed) {
+			m.Topics = g.Members[i-1].Topics
+		} else {
+			for _, t := range from.Subscribed {
+				m.Topics = append(m.Topics, q.Topics[t].Name)
+			}
+			slices.Sort(m.Topics)
+		}
+		m.Owned = make([]strategy.TopicPartitions, len(from.Owned))
+		for k, p := range from.Owned {
+			slices.Sort(p.Numbers)
+			m.Owned[k] = strategy.TopicPartitions{Topic: q.Topics[p.Topic].Name, Partitions: p.Numbers}
+		}
+		slices.SortFunc(m.Owned, func(a, b strategy.TopicPartitions) int { return cmp.Compare(a.Topic, b.Topic) })
+	}
+	slices.SortFunc(g.Members, func(a, b strategy.Member) int { return a.Compare(&b) })
+	return g
+}
+
+// topicOf lists racks as assignkit's consumer does: sorted, and each once.
+func topicOf(from pipe.Topic, kind pipe.Kind) strategy.Topic {
+	t := strategy.Topic{Name: from.Name, Partitions: from.Partitions, Racks: from.Racks}
+	if kind == pipe.Classic && len(t.Racks) > 0 {
+		t.LeaderRacks = make([]string, len(t.Racks))
+	}
+	for p, racks := range t.Racks {
+		if t.LeaderRacks != nil && len(racks) > 0 {
+			t.LeaderRacks[p] = racks[0]
+		}
+		slices.Sort(racks)
+		t.Racks[p] = slices.DeleteFunc(slices.Compact(racks), func(rack string) bool { return rack == "" })
+	}
+	return t
+}
+
+// assignments converts a valid assignment to the order and indexes of q.
+func assignments(q *pipe.Request, a *strategy.Assignment, userData map[string][]byte) []pipe.Assignment {
+	index := make(map[string]int32, len(q.Topics))
+	for i, t := range q.Topics {
+		index[t.Name] = int32(i)
+	}
+	list := make([]pipe.Assignment, len(q.Members))
+	for i, m := range q.Members {
+		list[i] = pipe.Assignment{Partitions: make([]pipe.Partitions, len(a.Members[m.ID])), UserData: userData[m.ID]}
+		for k, tp := range a.Members[m.ID] {
+			list[i].Partitions[k] = pipe.Partitions{Topic: index[tp.Topic], Numbers: tp.Partitions}
+		}
+	}
+	return list
+}
