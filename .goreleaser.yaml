@@ -5,6 +5,7 @@ project_name: assignctl
 before:
   hooks:
     - go -C release/licenses run . -texts ../../THIRD_PARTY_LICENSES.txt
+    - mvn -B -q -f java/pom.xml -Drevision={{ .Version }} -Dmaven.test.skip package
 
 builds:
   - main: ./cmd/assignctl
@@ -37,6 +38,8 @@ sboms:
 
 checksum:
   name_template: checksums.txt
+  extra_files:
+    - glob: java/target/assignkit-assignor.jar
 
 changelog:
   disable: true # CHANGELOG.md is the source of the release notes

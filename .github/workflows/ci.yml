@@ -24,7 +24,8 @@ jobs:
           path: |
             ~/.cache/go-build
             ~/.cache/assignkit
+            ~/.m2/repository
             /go/pkg/mod
-          key: ci-${{ hashFiles('**/go.sum', '.ci/run') }}
+          key: ci-${{ hashFiles('**/go.sum', '**/pom.xml', '.ci/run') }}
           restore-keys: ci-
       - run: .ci/run

@@ -29,6 +29,10 @@ record Settings(List<String> command, Duration timeout, boolean placeUnowned, St
             }
         }
         Map<String, Object> values = definition.parse(properties);
+        if (side == Side.BROKER && values.get(PREFIX + "brokers") == null
+                && values.get(PREFIX + "command.config") == null) {
+            throw new ConfigException("Set assignkit.brokers or assignkit.command.config to look up topic names");
+        }
         List<String> command = new ArrayList<>(List.of((String) values.get(PREFIX + "command"), "serve"));
         addFlag(command, "--strategy", values.get(PREFIX + "strategy"));
         addFlag(command, "--member-table", values.get(PREFIX + "members"));

@@ -1,0 +1,94 @@
+package io.github.assignkit;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
+
+/** A shell script that stands in for assignctl. It has files for settings. */
+final class FakeProcess {
+    private static final String SCRIPT = """
+            #!/bin/sh
+            cd "$(dirname "$0")"
+            printf '%s\\n' "$@" >arguments
+            echo $$ >>pids
+            . ./on-start
+            cat greeting
+            . ./on-ready
+            while dd bs=65536 count=1 of=next 2>/dev/null && [ -s next ]; do
+                mv next request
+                echo >>requests
+                . ./on-request
+            done
+            """;
+
+    /** Waits in a child process, whose id goes into the file "children". */
+    static final String HANG = "sleep 60 & echo $! >>children; wait";
+    static final String RESPOND = "cat response";
+
+    private final Path dir;
+
+    FakeProcess() throws IOException {
+        // JUnit cannot delete a @TempDir in which a process still writes.
+        dir = Files.createTempDirectory(Files.createDirectories(Path.of("target", "fakes")), "").toAbsolutePath();
+        Files.writeString(dir.resolve("assignctl"), SCRIPT);
+        Files.setPosixFilePermissions(dir.resolve("assignctl"), PosixFilePermissions.fromString("rwx------"));
+        on("start", "");
+        on("ready", "");
+        on("request", RESPOND);
+        greet("cooperative-fake", true, null);
+    }
+
+    Map<String, Object> properties(Object... more) {
+        Map<String, Object> properties = new HashMap<>(Map.of("assignkit.command", dir.resolve("assignctl").toString(),
+                "assignkit.strategy", "fake", "assignkit.timeout.ms", "20000"));
+        for (int i = 0; i < more.length; i += 2) {
+            properties.put((String) more[i], more[i + 1]);
+        }
+        return properties;
+    }
+
+    void on(String event, String script) throws IOException {
+        Files.writeString(dir.resolve("on-" + event), script + "\n");
+    }
+
+    void greet(String name, boolean cooperative, byte[] memberData) throws IOException {
+        send("greeting", new Output().string("assignkit").int32(1).string(name).int8(cooperative ? 1 : 0)
+                .bytes(memberData));
+    }
+
+    void send(String message, Output body) throws IOException {
+        Files.write(dir.resolve(message), new Output().bytes(body.toArray()).toArray());
+    }
+
+    /** Returns a response that gives each member partitions of topic 0. */
+    static Output response(List<List<Integer>> members) {
+        Output out = new Output().string(null).string(null).int32(members.size());
+        members.forEach(partitions -> out.int32(1).int32(0).int32s(partitions).bytes(null));
+        return out;
+    }
+
+    List<String> lines(String file) throws IOException {
+        return Files.exists(dir.resolve(file)) ? Files.readAllLines(dir.resolve(file)) : List.of();
+    }
+
+    /** Reports whether a process runs. Init may be slow to reap an orphan. */
+    static boolean running(String pid) {
+        return ProcessHandle.of(Long.parseLong(pid)).flatMap(process -> process.info().command()).isPresent();
+    }
+
+    static void eventually(String what, Callable<Boolean> condition) throws Exception {
+        long start = System.nanoTime();
+        while (!condition.call()) {
+            if (System.nanoTime() - start > TimeUnit.SECONDS.toNanos(30)) {
+                throw new AssertionError("timed out waiting until " + what);
+            }
+            Thread.sleep(10);
+        }
+    }
+}
