@@ -103,6 +103,18 @@ final class Child {
         return ByteBuffer.wrap(bytes);
     }
 
+    private void log(String line) {
+        if (line.contains(" level=INFO ")) {
+            LOG.info("assignctl: {}", line);
+        } else if (line.contains(" level=ERROR ")) {
+            LOG.error("assignctl: {}", line);
+        } else {
+            LOG.warn("assignctl: {}", line);
+        }
+        String output = lastOutput + line + "\n";
+        lastOutput = output.substring(Math.max(0, output.length() - MAX_TEXT));
+    }
+
     private void logStderr() {
         ByteArrayOutputStream line = new ByteArrayOutputStream();
         try (InputStream in = process.getErrorStream()) {
@@ -114,9 +126,7 @@ final class Child {
                     line.write(next);
                 }
                 if (end && line.size() > 0 || line.size() >= MAX_TEXT) {
-                    LOG.warn("assignctl: {}", line.toString(UTF_8));
-                    String output = lastOutput + line.toString(UTF_8) + "\n";
-                    lastOutput = output.substring(Math.max(0, output.length() - MAX_TEXT));
+                    log(line.toString(UTF_8));
                     line.reset();
                 }
             } while (next >= 0);

@@ -177,12 +177,14 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
                 claims.generation(), subscribed, owned, data);
     }
 
-    /** Returns the racks of a partition's replicas, the leader's first. */
+    /** Returns the racks of a partition's replicas, the leader's or "" first. */
     private static List<String> racks(PartitionInfo partition) {
         if (partition == null) {
             return List.of();
         }
-        return Stream.concat(Stream.of(partition.leader()), Arrays.stream(partition.replicas()))
-                .filter(node -> node != null && node.hasRack()).map(Node::rack).distinct().toList();
+        List<String> replicas = Arrays.stream(partition.replicas())
+                .filter(node -> node != null && node.hasRack()).map(Node::rack).toList();
+        String leader = partition.leader() != null && partition.leader().hasRack() ? partition.leader().rack() : "";
+        return replicas.isEmpty() ? replicas : Stream.concat(Stream.of(leader), replicas.stream()).distinct().toList();
     }
 }
