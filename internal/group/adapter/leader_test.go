@@ -3,12 +3,14 @@ package adapter_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"log/slog"
 	"reflect"
 	"testing"
 
 	"github.com/assignkit/assignkit/internal/group/adapter"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -66,5 +68,11 @@ func TestSetRacks(t *testing.T) {
 	want := strategy.Topic{Partitions: 2, Racks: [][]string{nil, {"a", "b"}}, LeaderRacks: []string{"", "b"}}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestStickyHasNoRoom(t *testing.T) {
+	if _, err := adapter.New(sticky.Assignor{}, adapter.Options{Capacity: 2}); !errors.Is(err, adapter.ErrSticky) {
+		t.Errorf("got %v", err)
 	}
 }
