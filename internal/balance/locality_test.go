@@ -103,11 +103,18 @@ func TestLocalityRounds(t *testing.T) {
 			case s[scoreRacks] > last, got.Voluntary > 0 && s[scoreRacks] == last:
 				t.Fatalf("case %d/%d: %d moves, %d misses after %d", n, round, got.Voluntary, s[scoreRacks], last)
 			}
+			if o.LocalityMoves == 0 && round > 1 && got.Voluntary > 0 {
+				t.Fatalf("case %d: round %d moves %d partitions", n, round, got.Voluntary)
+			}
 			last = s[scoreRacks]
 			if slices.Equal(p.Owner, got.Owner) {
 				break
 			}
-			p.Owner = withhold(p, got.Owner)
+			if n%5 < 3 {
+				p.Owner = withhold(p, got.Owner)
+			} else {
+				p.Owner = got.Owner // an eager group, or a hand-over's promises
+			}
 		}
 		// With equal subscriptions a rotation passes each of the 4 racks once.
 		if (o.LocalityMoves == 0 || c.equal && o.LocalityMoves >= 4) && last != best[scoreRacks] {

@@ -76,7 +76,7 @@ func init() {
 			{Name: "budget", Kind: strategy.KindInt, Default: strconv.Itoa(balance.DefaultBudget),
 				Summary: "limit on the solver's work, in steps"},
 			{Name: "locality", Kind: strategy.KindBool, Default: "false", Summary: "ranks rack locality above moves, " +
-				"so partitions move to a replica's rack when balance allows"},
+				"so partitions move back to their rack when balance allows"},
 			{Name: "locality_moves", Kind: strategy.KindInt, Default: "no limit",
 				Summary: "limit on the moves that locality adds to one round of a rebalance, at least 1"},
 			{Name: "racks", Kind: strategy.KindChoice, Values: []string{"replicas", "leader"}, Default: "replicas",
