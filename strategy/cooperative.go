@@ -41,7 +41,8 @@ func (c cooperative) Assign(ctx context.Context, g *Group) (Assignment, error) {
 	if err != nil {
 		return Assignment{}, err
 	}
-	a, err := c.inner.Assign(ctx, t.promised())
+	will := t.promised()
+	a, err := c.inner.Assign(notePromises(ctx, will != t.Group), will)
 	if err != nil {
 		return Assignment{}, err
 	}

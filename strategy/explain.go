@@ -69,7 +69,7 @@ func (c cooperative) Explain(ctx context.Context, g *Group, answer *Assignment, 
 			whole.Unassigned = append(whole.Unassigned, u)
 		}
 	}
-	e, err := Explain(ctx, c.inner, will, &whole, of)
+	e, err := Explain(notePromises(ctx, will != t.Group), c.inner, will, &whole, of)
 	if err != nil {
 		return Explanation{}, err
 	}

@@ -1,6 +1,23 @@
 package strategy
 
-import "slices"
+import (
+	"context"
+	"slices"
+)
+
+type promisesKey struct{}
+
+// HasPromises reports whether [Cooperative] called the assignor with promised
+// partitions shown as owned. The call is then a follow-up round of a rebalance,
+// although the group looks stable.
+func HasPromises(ctx context.Context) bool { return ctx.Value(promisesKey{}) != nil }
+
+func notePromises(ctx context.Context, some bool) context.Context {
+	if !some {
+		return ctx
+	}
+	return context.WithValue(ctx, promisesKey{}, true)
+}
 
 // promised returns the group as it will be when promises are kept: a partition that just one member expects is that member's, if it may
 // have it and nobody has, or its owner is releasing it. Without promises that is the table's own group.

@@ -27,18 +27,22 @@ func (s *placement) localize(limit int32, work *meter, bounds *limits, r *Result
 	if !s.anyMiss() {
 		return
 	}
+	if limit > 0 && r.Placed > 0 {
+		limit = -1
+	}
 	l := s.newLocality(bounds)
 	second := int64(len(s.owner) + 1) // outweighs all changes
 	first := second * second
 	var start []arc
 	solved := true
-	if limit > 0 {
-		// Start from the best that needs no further move. Otherwise the next
-		// cooperative round could lose what this one gains.
+	if limit != 0 { // start from the best that needs no further move
 		solved = l.minimize(toll{misses: second, moves: first, changes: 1}, work)
 		start = slices.Clone(l.arcs)
 	}
-	if !solved || !l.minimize(toll{misses: first, moves: second, changes: 1}, work) {
+	if solved && limit >= 0 {
+		solved = l.minimize(toll{misses: first, moves: second, changes: 1}, work)
+	}
+	if !solved {
 		r.Stopped = Racks
 		return
 	}

@@ -80,8 +80,8 @@ func withhold(p *Problem, target []int32) []int32 {
 	return next
 }
 
-// Without a limit, the second round moves nothing. With one, each round keeps
-// the limit and the balance, and gains locality until nothing moves.
+// A follow-up round moves nothing. Each rebalance keeps the limit and the
+// balance, and gains locality until nothing moves.
 func TestLocalityRounds(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(12, 8))
@@ -103,7 +103,7 @@ func TestLocalityRounds(t *testing.T) {
 			case s[scoreRacks] > last, got.Voluntary > 0 && s[scoreRacks] == last:
 				t.Fatalf("case %d/%d: %d moves, %d misses after %d", n, round, got.Voluntary, s[scoreRacks], last)
 			}
-			if o.LocalityMoves == 0 && round > 1 && got.Voluntary > 0 {
+			if round > 1 && (o.LocalityMoves == 0 || got.Placed > 0) && got.Voluntary > 0 {
 				t.Fatalf("case %d: round %d moves %d partitions", n, round, got.Voluntary)
 			}
 			last = s[scoreRacks]

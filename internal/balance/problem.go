@@ -52,7 +52,9 @@ type Options struct {
 	Budget int64
 	// Locality ranks racks above moves. It cannot be combined with hosts.
 	Locality bool
-	// LocalityMoves limits the moves that Locality adds. 0: no limit.
+	// LocalityMoves limits the moves that Locality adds. 0: no limit; negative:
+	// none. With a limit there are none either if a partition needs an owner,
+	// which is how the follow-up round of a cooperative rebalance looks.
 	LocalityMoves int32
 }
 

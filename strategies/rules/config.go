@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/balance/weighted"
 	"github.com/assignkit/assignkit/internal/expression"
+	"github.com/assignkit/assignkit/strategies/internal/solverinput"
 )
 
 // Config holds a set of rules. With only Name set, the rules behave like the
@@ -66,7 +68,7 @@ type Config struct {
 	// other rule, with MaxMoves, and with a positive Tolerance or Hysteresis.
 	Locality bool
 	// LocalityMoves limits the moves that Locality adds to those that balance
-	// needs, in each round of a rebalance. 0 means no limit.
+	// needs, in each rebalance. 0 means no limit.
 	LocalityMoves int
 	// LeaderRacks makes Locality count only the leader's rack as local. Where
 	// that rack is unknown, all replicas count.
@@ -208,9 +210,9 @@ func validName(name string) bool {
 }
 
 // options are the solver's.
-func (c *Config) options() weighted.Options {
+func (c *Config) options(ctx context.Context) weighted.Options {
 	o := weighted.Options{Tolerance: thousandths(c.Tolerance), Noise: thousandths(c.Hysteresis), MaxMoves: int32(max(c.MaxMoves, -1))}
-	o.Even.Locality, o.Even.LocalityMoves = c.Locality, int32(c.LocalityMoves)
+	o.Even.Locality, o.Even.LocalityMoves = c.Locality, solverinput.LocalityMoves(ctx, int32(c.LocalityMoves))
 	if c.Hysteresis < 0 {
 		o.Gain = -1
 	}

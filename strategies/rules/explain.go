@@ -38,7 +38,7 @@ func (a *Assignor) Explain(ctx context.Context, g *strategy.Group, answer *strat
 	if err := x.evaluate(ctx); err != nil {
 		return strategy.Explanation{}, fmt.Errorf("rules %s: %w", a.config.Name, err)
 	}
-	x.got, err = weighted.Solve(ctx, x.p, a.config.options())
+	x.got, err = weighted.Solve(ctx, x.p, a.config.options(ctx))
 	if err != nil {
 		return strategy.Explanation{}, fmt.Errorf("rules %s: %w", a.config.Name, err)
 	}

@@ -96,7 +96,7 @@ func (x *explainer) loads(m *weighted.Move) string {
 // stays finds out why a partition stays though loads would be more even with another member: by solving without tolerance, and
 // without the bound of moves.
 func (x *explainer) stays() {
-	o := x.config.options()
+	o := x.config.options(x.ctx)
 	elsewhere := func(change func(*weighted.Options)) (to int32, moves bool, others int64) {
 		other := o
 		change(&other)

@@ -87,7 +87,7 @@ func (a *Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assi
 		}
 		return strategy.Assignment{}, fmt.Errorf("rules %s: %w", a.config.Name, err)
 	}
-	r, err := weighted.Solve(ctx, p, a.config.options())
+	r, err := weighted.Solve(ctx, p, a.config.options(ctx))
 	if ctx.Err() != nil {
 		return strategy.Assignment{}, ctx.Err()
 	}

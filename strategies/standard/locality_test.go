@@ -216,11 +216,33 @@ eligible: member.labels.tier == "gold" || partition.topic != "payments"`)
 	}
 }
 
+// Each cooperative rebalance takes two rounds and keeps the limit.
+func TestLocalityLimitHoldsPerRebalance(t *testing.T) {
+	for _, promises := range []bool{false, true} {
+		for _, a := range []strategy.Assignor{
+			parseSpec(t, "sticky?cooperative&locality&locality_moves=2"),
+			strategy.Cooperative(parseRules(t, "options: {locality: true, locality_moves: 2}")),
+		} {
+			g := crossed(2, "bababa")
+			for round, withheld := range []int{2, 0, 2, 0, 2, 0, 0} {
+				got := validAssignment(t, a, g)
+				if len(got.Unassigned) != withheld {
+					t.Fatalf("%s, promises %v: round %d withholds %v", a.Name(), promises, round, got.Unassigned)
+				}
+				adopt(g, got, promises)
+			}
+			if got := g.Members[0].Owned; !reflect.DeepEqual(got, topicT(1, 3, 5)) {
+				t.Errorf("%s, promises %v: a ends with %v", a.Name(), promises, got)
+			}
+		}
+	}
+}
+
 // adopt makes an assignment the members' claims.
 func adopt(g *strategy.Group, a strategy.Assignment, promises bool) {
 	for i := range g.Members {
 		m := &g.Members[i]
-		m.Owned, m.Generation = a.Members[m.ID], m.Generation+1
+		m.Owned, m.Generation, m.Expecting = a.Members[m.ID], m.Generation+1, nil
 		for _, u := range a.Unassigned {
 			if !promises || u.For != m.ID {
 				continue

@@ -16,7 +16,9 @@ var _ strategy.Explainer = Assignor{}
 // single move improves balance. The exceptions are moves prevented by a higher
 // objective, the tolerance or the budget. With Locality, Explain solves the
 // assignment again to tell moves for locality from moves for balance.
-func (a Assignor) Explain(_ context.Context, g *strategy.Group, answer *strategy.Assignment, of strategy.TopicPartition) (strategy.Explanation, error) {
+func (a Assignor) Explain(
+	ctx context.Context, g *strategy.Group, answer *strategy.Assignment, of strategy.TopicPartition,
+) (strategy.Explanation, error) {
 	if a.LeaderRacks && g != nil {
 		g = solverinput.ByLeader(g)
 	}
@@ -24,7 +26,7 @@ func (a Assignor) Explain(_ context.Context, g *strategy.Group, answer *strategy
 		Assignor: a.Name(), Count: true, Ties: []strategy.Objective{strategy.ObjectiveRacks, strategy.ObjectiveSpread},
 	})
 	if err == nil && a.Locality {
-		localized, err := a.localized(g, of)
+		localized, err := a.localized(ctx, g, of)
 		if err != nil || solverinput.ExplainLocality(&e, localized) {
 			return e, err
 		}
@@ -56,12 +58,12 @@ func (a Assignor) Explain(_ context.Context, g *strategy.Group, answer *strategy
 }
 
 // localized reports whether a partition of g moves only because of Locality.
-func (a Assignor) localized(g *strategy.Group, of strategy.TopicPartition) (bool, error) {
+func (a Assignor) localized(ctx context.Context, g *strategy.Group, of strategy.TopicPartition) (bool, error) {
 	t, err := strategy.Tabulate(g)
 	if err != nil {
 		return false, err
 	}
-	r, err := a.solve(t)
+	r, err := a.solve(ctx, t)
 	if err != nil {
 		return false, fmt.Errorf("sticky: %w", err)
 	}

@@ -57,8 +57,9 @@ type Assignor struct {
 	// tolerance. Locality cannot be combined with Host.
 	Locality bool
 	// LocalityMoves limits the moves that Locality adds to those that balance
-	// needs, in each round of a rebalance. 0 means no limit. Partitions mostly
-	// trade places, and a trade that needs more moves than this is never made.
+	// needs, in each rebalance. 0 means no limit. Partitions mostly trade
+	// places, and a trade that needs more moves than this is never made. With a
+	// limit, a round that has partitions without an owner makes no trades.
 	LocalityMoves int32
 	// LeaderRacks counts only the leader's rack as local, for members that
 	// fetch from leaders. Where that rack is unknown, all replicas count.
@@ -78,7 +79,7 @@ func init() {
 			{Name: "locality", Kind: strategy.KindBool, Default: "false", Summary: "ranks rack locality above moves, " +
 				"so partitions move back to their rack when balance allows"},
 			{Name: "locality_moves", Kind: strategy.KindInt, Default: "no limit",
-				Summary: "limit on the moves that locality adds to one round of a rebalance, at least 1"},
+				Summary: "limit on the moves that locality adds to a rebalance, at least 1"},
 			{Name: "racks", Kind: strategy.KindChoice, Values: []string{"replicas", "leader"}, Default: "replicas",
 				Summary: "which racks of a partition count as local; use leader if members fetch from leaders"},
 		},
@@ -121,7 +122,7 @@ func (a Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
-	r, err := a.solve(t)
+	r, err := a.solve(ctx, t)
 	if err != nil {
 		return strategy.Assignment{}, fmt.Errorf("sticky: %w", err)
 	}
@@ -132,7 +133,7 @@ func (a Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 	return answer, ctx.Err()
 }
 
-func (a Assignor) solve(t *strategy.Table) (balance.Result, error) {
+func (a Assignor) solve(ctx context.Context, t *strategy.Table) (balance.Result, error) {
 	if err := a.check(); err != nil {
 		return balance.Result{}, err
 	}
@@ -143,7 +144,8 @@ func (a Assignor) solve(t *strategy.Table) (balance.Result, error) {
 	p := input(t)
 	p.Host = a.hosts(t.Group)
 	return balance.Solve(p, balance.Options{
-		Tolerance: a.Tolerance, Budget: a.Budget, Locality: a.Locality, LocalityMoves: a.LocalityMoves,
+		Tolerance: a.Tolerance, Budget: a.Budget, Locality: a.Locality,
+		LocalityMoves: solverinput.LocalityMoves(ctx, a.LocalityMoves),
 	})
 }
 

@@ -1,11 +1,21 @@
 package solverinput
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
 	"github.com/assignkit/assignkit/strategy"
 )
+
+// LocalityMoves returns the solver's limit for this round. A rebalance spends
+// its limit in the first round.
+func LocalityMoves(ctx context.Context, limit int32) int32 {
+	if limit > 0 && strategy.HasPromises(ctx) {
+		return -1
+	}
+	return limit
+}
 
 // ByLeader returns a shallow copy of g in which a partition's only rack is its
 // leader's. A partition whose leader's rack is unknown keeps its racks.
