@@ -66,27 +66,39 @@ func newTopicNames(addrs []string, conf *sarama.Config, log *slog.Logger) *topic
 // broker that responds may not know a new topic yet.
 func (n *topicNames) fill(ctx context.Context, topics []pipe.Topic) error {
 	cause := errors.New("no response from the brokers")
-	for attempt := 0; ; attempt++ {
-		missing := n.fillKnown(topics)
-		if len(missing) == 0 {
-			return nil
-		}
-		l := lookup{ids: missing, done: make(chan error, 1)}
-		var lookups chan lookup
-		pause := time.After(time.Duration(min(attempt, 1)) * lookupPause)
-		for waiting := true; waiting; {
+	for missing := n.fillKnown(topics); len(missing) > 0; missing = n.fillKnown(topics) {
+		id := base64.RawURLEncoding.EncodeToString(missing[0][:]) // as Kafka prints it
+		err := n.lookUp(ctx, missing)
+		switch {
+		case ctx.Err() != nil:
+			return fmt.Errorf("looking up the name of topic ID %s timed out: %w", id, cause)
+		case errors.Is(err, sarama.ErrTopicAuthorizationFailed):
+			return fmt.Errorf("looking up the name of topic ID %s needs the Describe ACL: %w", id, err)
+		case errors.Is(err, sarama.ErrSASLAuthenticationFailed): // retries could lock the user out
+			return fmt.Errorf("looking up topic names: %w", err)
+		case err != nil:
+			cause = err
 			select {
-			case <-pause:
-				lookups = n.lookups
-			case lookups <- l:
-				lookups = nil
-			case err := <-l.done:
-				cause, waiting = cmp.Or(err, cause), false
+			case <-time.After(lookupPause):
 			case <-ctx.Done():
-				return fmt.Errorf("looking up the name of topic ID %s timed out: %w",
-					base64.RawURLEncoding.EncodeToString(missing[0][:]), cause)
 			}
 		}
+	}
+	return nil
+}
+
+// lookUp has run fetch the names. The fetch outlives ctx, for the next request.
+func (n *topicNames) lookUp(ctx context.Context, ids []topicID) error {
+	l := lookup{ids: ids, done: make(chan error, 1)}
+	select {
+	case n.lookups <- l:
+	case <-ctx.Done():
+	}
+	select {
+	case err := <-l.done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }
 
@@ -154,6 +166,9 @@ func (n *topicNames) fetch(ctx context.Context, ids []topicID) error {
 		} else if err == nil {
 			err = sarama.KError(t.ErrorCode)
 		}
+	}
+	if err == nil && len(names) < len(ids) {
+		err = sarama.ErrIncompleteResponse
 	}
 	if err != nil && len(n.addrs) > 1 { // another broker may be further ahead
 		n.brokers.Close()

@@ -306,6 +306,20 @@ func TestNewTopic(t *testing.T) {
 	}
 }
 
+func TestTopicNotAuthorized(t *testing.T) {
+	c := cluster(t)
+	q := request(c)
+	c.Fake().ControlKey(kmsg.Metadata.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		c.Fake().KeepControl()
+		response := r.ResponseKind().(*kmsg.MetadataResponse)
+		for _, topic := range r.(*kmsg.MetadataRequest).Topics {
+			response.Topics = append(response.Topics, kmsg.MetadataResponseTopic{TopicID: topic.TopicID, ErrorCode: 29})
+		}
+		return response, nil, true
+	})
+	start(t, "-s", "range", "--brokers", c.Addrs()[0]).expectError(q, "needs the Describe ACL")
+}
+
 func TestClusterStartsLater(t *testing.T) {
 	listener := embeddedtest.Listen(t)
 	p := start(t, "-s", "range", "--brokers", listener.Addr().String())
