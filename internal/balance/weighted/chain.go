@@ -12,15 +12,15 @@ func lowestBit(mask int) int { return bits.TrailingZeros(uint(mask)) }
 // stay below the ceiling. A class is gone through once, so that a search costs no more than the sizes of classes. Where all items
 // weigh the same it finds a chain if there is one.
 func (s *solver) chain(a int32, ceiling float64) bool {
-	if s.classes.len() == 1 || s.left < 0 {
+	if s.classes.len() == 1 || s.left < 0 || !s.roomBelow(ceiling) {
 		return false
 	}
 	via := make([]hop, s.p.Members) // the item that reaches a member
 	for m := range via {
 		via[m].item = None
 	}
-	seen := make([]bool, s.classes.len())
-	for queue := []int32{a}; len(queue) > 0; queue = queue[1:] {
+	seen, unseen := make([]bool, s.classes.len()), s.classes.len()
+	for queue := []int32{a}; len(queue) > 0 && unseen > 0; queue = queue[1:] {
 		m := queue[0]
 		held := s.held[m]
 		from := 0
@@ -40,6 +40,7 @@ func (s *solver) chain(a int32, ceiling float64) bool {
 				continue
 			}
 			seen[x.class] = true
+			unseen--
 			s.spend(len(s.classes.list(x.class)))
 			end, lowest := int32(None), ceiling
 			for _, b := range s.classes.list(x.class) {
@@ -58,6 +59,27 @@ func (s *solver) chain(a int32, ceiling float64) bool {
 		}
 	}
 	return false
+}
+
+// roomBelow reports whether any member could end a chain.
+func (s *solver) roomBelow(ceiling float64) bool {
+	least := s.leastWeight()
+	for b := range s.load {
+		if s.with(int32(b), least) < ceiling {
+			return true
+		}
+	}
+	s.spend(len(s.load))
+	return false
+}
+
+// leastWeight returns the lowest positive weight of an item, or 0.
+func (s *solver) leastWeight() int64 {
+	k := sort.Search(len(s.item), func(k int) bool { return s.item[k].weight > 0 })
+	if k == len(s.item) {
+		return 0
+	}
+	return s.item[k].weight
 }
 
 // follow makes the chain that ends at a member, if so much may move and everybody keeps to the limit.

@@ -21,7 +21,11 @@ func (s *solver) pull() {
 	for m := range givers {
 		givers[m] = int32(m)
 	}
+	least := float64(s.leastWeight())
 	for _, b := range list {
+		if s.target[b]-float64(s.load[b]) < least {
+			continue // no item fits
+		}
 		s.spend(16 * len(givers))
 		if s.out("newcomers") {
 			return
