@@ -44,6 +44,13 @@ func init() {
 func (odd) Name() string                { return "odd" }
 func (odd) Protocol() strategy.Protocol { return strategy.ProtocolCooperative }
 
+func (o odd) Start(context.Context) error {
+	if o == "start" {
+		return errors.New("the plugin did not start")
+	}
+	return nil
+}
+
 func (o odd) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	switch o {
 	case "panic":
@@ -333,6 +340,7 @@ func TestClusterStartsLater(t *testing.T) {
 func TestCannotStart(t *testing.T) {
 	for args, want := range map[string]string{
 		"":                                  "--strategy is missing",
+		"-s odd:start":                      "did not start",
 		"-s nonsense":                       "nonsense",
 		"-s rules:missing.yaml":             "missing.yaml",
 		"-s range --member-table missing":   "member table: open missing",
@@ -367,11 +375,16 @@ func BenchmarkServe(b *testing.B) {
 					b.Fatal(r.Error, r.Warning)
 				}
 				message := q.Encode()
-				b.ReportAllocs()
+				var took []float64
 				for b.Loop() {
+					began := time.Now()
 					p.in.Write(message)
 					p.read()
+					took = append(took, time.Since(began).Seconds()*1000)
 				}
+				slices.Sort(took)
+				b.ReportMetric(took[0], "min-ms")
+				b.ReportMetric(took[len(took)/2], "median-ms")
 			})
 		}
 	}
