@@ -6,6 +6,7 @@ import (
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategies/sticky"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 func TestLeadersMoveATenthEachRound(t *testing.T) {
@@ -30,5 +31,16 @@ func TestLeadersLocalityDecays(t *testing.T) {
 	first, last := r.Steps[0].Metrics, r.Steps[len(r.Steps)-1].Metrics
 	if len(r.Steps) != 26 || first.RackMisses != 0 || last.RackMisses < 200 || r.Total.Voluntary != 0 {
 		t.Errorf("rack misses go from %d to %d; total %+v", first.RackMisses, last.RackMisses, r.Total)
+	}
+}
+
+// A cap holds for a whole rebalance, including a cooperative follow-up round.
+func TestLeadersCapHolds(t *testing.T) {
+	const limit = 4
+	r := run(t, "leaders", strategy.Cooperative(sticky.Assignor{Locality: true, LocalityMoves: limit}), bench.Options{})
+	for i, s := range r.Steps[1:] {
+		if s.Moved == 0 || s.Moved > limit || s.Rounds > 2 || s.Metrics.Skew > 0 {
+			t.Errorf("step %d: %+v", i+1, s)
+		}
 	}
 }

@@ -17,11 +17,12 @@ import (
 // localitySeeds is the number of runs that each figure is the mean of.
 const localitySeeds = 5
 
-// localitySpecs are our strategies. They are cooperative, like the peers,
-// except the last, whose cap leaves moves for a later rebalance.
+// localitySpecs are our strategies. They are cooperative, like the peers.
 var localitySpecs = []string{
-	"sticky?cooperative", "sticky?cooperative&locality", "sticky?cooperative&locality&locality_moves=10",
-	"sticky?locality&locality_moves=10",
+	"sticky?cooperative",
+	"sticky?cooperative&locality",
+	"sticky?cooperative&locality&racks=leader",
+	"sticky?cooperative&locality&racks=leader&locality_moves=10",
 }
 
 // compareLocality runs [bench.Leaders] with one replica of each partition, then
