@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"maps"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/assignkit/assignkit/strategy"
@@ -36,6 +37,15 @@ type entry struct {
 	capacity       int32 // 0 if not set
 }
 
+func (e *entry) matches(m *strategy.Member) bool {
+	return e.instance.matches(m.InstanceID) && e.rack.matches(m.Rack)
+}
+
+// Matches reports whether any entry applies to m.
+func (t *Table) Matches(m strategy.Member) bool {
+	return t != nil && slices.ContainsFunc(t.entries, func(e entry) bool { return e.matches(&m) })
+}
+
 // Apply sets the labels and the capacity of m. It replaces m.Labels and does
 // not modify that map, which members may share.
 func (t *Table) Apply(m *strategy.Member) {
@@ -44,7 +54,7 @@ func (t *Table) Apply(m *strategy.Member) {
 	}
 	for i := range t.entries {
 		e := &t.entries[i]
-		if !e.instance.matches(m.InstanceID) || !e.rack.matches(m.Rack) {
+		if !e.matches(m) {
 			continue
 		}
 		m.Capacity = cmp.Or(e.capacity, m.Capacity)

@@ -63,6 +63,11 @@ func (o *Options) Load(ctx context.Context) ([]Case, error) {
 			return nil, fmt.Errorf("%sthe group has no members to assign partitions to", Prefix(inputs[i].Name))
 		}
 	}
+	matches := func(c Case) bool { return slices.ContainsFunc(c.Scenario.Group.Members, table.Matches) }
+	if table.Table != nil && !slices.ContainsFunc(inputs, matches) {
+		o.Say(fmt.Sprintf("%s: %s matches none of the initial members; it goes by instance ID (see --static) and rack",
+			o.IO.Name, output.Clean(o.MemberTable)))
+	}
 	return inputs, nil
 }
 
