@@ -1,6 +1,7 @@
 package pipe
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -36,6 +37,10 @@ type reader struct {
 	topics int               // the bound of topic indexes
 	racks  map[string]string // a few names occur for every partition
 	err    error
+
+	// Most members have the same subscription as the one before.
+	subscribed    []int32
+	subscribedRaw []byte
 }
 
 func (r *reader) fail(format string, args ...any) {
@@ -95,6 +100,17 @@ func (r *reader) topic() int32 {
 		r.fail("topic index %d, but there are %d topics", i, r.topics)
 	}
 	return i
+}
+
+func (r *reader) subscription() []int32 {
+	start := r.offset
+	if len(r.subscribed) > 0 && bytes.HasPrefix(r.data[start:], r.subscribedRaw) {
+		r.offset += len(r.subscribedRaw)
+		return r.subscribed
+	}
+	r.subscribed = readList(r, 4, r.topic)
+	r.subscribedRaw = r.data[start:r.offset]
+	return r.subscribed
 }
 
 func (r *reader) partitions() Partitions {

@@ -46,7 +46,7 @@ type Topic struct {
 type Member struct {
 	ID, InstanceID, Rack string
 	Generation           int32
-	Subscribed           []int32 // indexes into Request.Topics
+	Subscribed           []int32 // indexes into Request.Topics; members may share it
 	Owned                []Partitions
 	UserData             []byte
 }
@@ -142,7 +142,7 @@ func DecodeRequest(body []byte) (*Request, error) {
 	q.Members = readList(r, 28, func() Member {
 		return Member{
 			ID: r.string(), InstanceID: r.string(), Rack: r.rack(), Generation: r.int32(),
-			Subscribed: readList(r, 4, r.topic), Owned: readList(r, 8, r.partitions), UserData: r.bytes(),
+			Subscribed: r.subscription(), Owned: readList(r, 8, r.partitions), UserData: r.bytes(),
 		}
 	})
 	if r.err != nil {

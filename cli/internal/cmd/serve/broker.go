@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -27,14 +26,15 @@ func (s *server) assignForBroker(ctx context.Context, q *pipe.Request) ([]pipe.A
 	// A plugin may be cooperative by itself. Play its rounds to the end, since
 	// the broker does not ask again for what was withheld.
 	for range simulation.MaxRounds {
-		a, err := withoutFallback(ctx, s.assignor, g)
+		a, err := withoutFallback(ctx, bare(s.assignor), g)
 		if err != nil {
 			return nil, err
 		}
 		if !a.Withholds() {
 			s.warnUnassigned(a.Unassigned)
-			return assignments(q, &a, nil), nil
+			return assignments(q, a, nil), nil
 		}
+		g = g.Clone() // a group must not change once an assignor has seen it
 		for i := range g.Members {
 			g.Members[i].Owned = a.Members[g.Members[i].ID]
 		}
@@ -44,14 +44,32 @@ func (s *server) assignForBroker(ctx context.Context, q *pipe.Request) ([]pipe.A
 
 // withoutFallback returns a's own valid assignment in time, or an error.
 // Another assignor would break the policy.
-func withoutFallback(ctx context.Context, a strategy.Assignor, g *strategy.Group) (strategy.Assignment, error) {
-	var failure error
-	f := &strategy.FallbackAssignor{First: bare(a), Logger: slog.New(slog.DiscardHandler)}
-	f.OnFailure = func(x strategy.Failure) {
-		failure = fmt.Errorf("assignor %s failed (%s): %w", x.Assignor, x.Cause, x.Err)
+func withoutFallback(ctx context.Context, a strategy.Assignor, g *strategy.Group) (*strategy.Assignment, error) {
+	table, err := strategy.Tabulate(g)
+	if err != nil {
+		return nil, err
 	}
-	assignment, err := f.Assign(ctx, g)
-	return assignment, errors.Join(err, failure)
+	var assignment strategy.Assignment
+	done := make(chan error, 1)
+	go func() { // which is abandoned if it ignores ctx
+		var err error
+		defer func() { done <- err }()
+		defer strategy.Recover(&err)
+		if assignment, err = a.Assign(ctx, table.Group); err == nil {
+			err = table.Validate(&assignment, strategy.ProtocolOf(a))
+		}
+	}()
+	select {
+	case err = <-done:
+	case <-ctx.Done():
+		err = ctx.Err()
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return nil, fmt.Errorf("assignor %s timed out: %w", a.Name(), err)
+	} else if err != nil {
+		return nil, fmt.Errorf("assignor %s failed: %w", a.Name(), err)
+	}
+	return &assignment, nil
 }
 
 // bare removes the wrappers of [strategy.Fallback] and [strategy.Cooperative].

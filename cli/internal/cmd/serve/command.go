@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
+	"runtime/debug"
 	"strings"
 	"sync"
 
@@ -115,6 +117,9 @@ func (o *options) run(ctx context.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, strategy.Close(s.assignor)) }()
 
+	if os.Getenv("GOGC") == "" { // the heap is small, so each large request would collect several times
+		defer debug.SetGCPercent(debug.SetGCPercent(400))
+	}
 	var background sync.WaitGroup
 	defer background.Wait()
 	ctx, cancel := context.WithCancel(ctx)

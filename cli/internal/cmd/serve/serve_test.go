@@ -261,8 +261,20 @@ func TestBrokerGetsFinalAssignment(t *testing.T) {
 	}
 }
 
+func TestEmptyGroups(t *testing.T) {
+	spec, _ := policy(t)
+	p := start(t, "-s", spec, "--brokers", embeddedtest.Nobody(t))
+	for _, kind := range []pipe.Kind{pipe.Classic, pipe.Broker} {
+		p.expect(&pipe.Request{Kind: kind, Timeout: time.Minute}, "", "")
+		p.expect(&pipe.Request{Kind: kind, Timeout: time.Minute, Members: []pipe.Member{{ID: "a"}}}, "[]", "")
+		p.expect(&pipe.Request{Kind: kind, Timeout: time.Minute, Topics: request(nil).Topics}, "", "")
+	}
+}
+
 func TestFailures(t *testing.T) {
-	for _, cause := range []string{"panic", "error", "invalid", "deadline"} {
+	for cause, want := range map[string]string{
+		"panic": "oops", "error": "odd failed: oops", "invalid": "odd failed: ", "deadline": "odd timed out",
+	} {
 		t.Run(cause, func(t *testing.T) {
 			t.Parallel()
 			c := cluster(t)
@@ -273,7 +285,7 @@ func TestFailures(t *testing.T) {
 				classic.Timeout, broker.Timeout = 50*time.Millisecond, 50*time.Millisecond
 			}
 			p.expect(classic, "[2 4] [2 4]", "odd failed ("+cause)
-			p.expectError(broker, "odd failed ("+cause)
+			p.expectError(broker, want)
 		})
 	}
 }
