@@ -40,7 +40,9 @@ import org.slf4j.LoggerFactory;
 public final class ClientAssignor implements ConsumerPartitionAssignor, Configurable {
     private static final Logger LOG = LoggerFactory.getLogger(ClientAssignor.class);
     /** The groups whose last assignment was a fallback made in this JVM. */
-    private static final Map<String, Supervisor> DEGRADED = new ConcurrentHashMap<>();
+    private static final Map<String, Retry> DEGRADED = new ConcurrentHashMap<>();
+
+    private record Retry(Supervisor supervisor, long notBefore) { }
 
     private Settings settings;
     private Supervisor supervisor;
@@ -59,8 +61,9 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
      * <pre>if (ClientAssignor.shouldRebalance(groupId)) consumer.enforceRebalance();</pre>
      */
     public static boolean shouldRebalance(String groupId) {
-        Supervisor failed = DEGRADED.get(groupId);
-        return failed != null && failed.ready() && DEGRADED.remove(groupId, failed);
+        Retry retry = DEGRADED.get(groupId);
+        return retry != null && System.nanoTime() - retry.notBefore() >= 0 && retry.supervisor().ready()
+                && DEGRADED.remove(groupId, retry);
     }
 
     /** Starts the process. If that fails, so does the consumer's constructor. */
@@ -124,7 +127,8 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
                     + "The policy applies again at the next rebalance; Consumer.enforceRebalance starts one.",
                     groupId, e.getMessage(), fallback.unowned(), fallback.placed());
             shares = fallback.shares();
-            DEGRADED.put(groupId, supervisor);
+            // The pause keeps a lasting error from causing constant rebalances.
+            DEGRADED.put(groupId, new Retry(supervisor, System.nanoTime() + settings.timeout().toNanos()));
         }
         Map<String, Assignment> assignments = new HashMap<>();
         for (int i = 0; i < shares.size(); i++) {

@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import org.apache.kafka.clients.consumer.ConsumerPartitionAssignor.Subscription;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -46,6 +47,15 @@ class AssignctlTest {
         ClientAssignor large = client(strategy, 3);
         assertEquals("{a=[orders-0, orders-1, orders-3], b=[orders-2]}", ClientAssignorTest.assign(large,
                 ClientAssignorTest.rejoin(large, 3), ClientAssignorTest.rejoin(client(strategy, 1), 2)));
+    }
+
+    @Test
+    void leaderReportsRacks() throws IOException {
+        Path rules = Files.writeString(dir.resolve("r.yaml"), "{name: r, eligible: member.rack in partition.racks}");
+        Subscription far = new Subscription(List.of("orders"), null, List.of(), -1, Optional.of("r2"));
+        Subscription near = new Subscription(List.of("orders"), null, List.of(), -1, Optional.of("r1"));
+        assertEquals("{a=[], b=[orders-0, orders-1, orders-2, orders-3]}",
+                ClientAssignorTest.assign(client("rules:" + rules, 1), far, near));
     }
 
     @Test

@@ -144,6 +144,30 @@ class BrokerAssignorTest {
     }
 
     @Test
+    void slowErrorsOpenTheBreaker() throws Exception {
+        assignor.configure(properties("assignkit.timeout.ms", 600));
+        eventually("it responds", () -> group.assignWith(assignor).equals(ASSIGNED));
+        process.send("error", new Output().string("the plugin timed out"));
+        process.on("request", "sleep 0.25; cat error");
+        int before = process.lines("requests").size();
+        for (int i = 0; i < 5; i++) {
+            assertEquals(KEPT, group.assignWith(assignor));
+        }
+        assertTrue(process.lines("requests").size() - before <= 3);
+    }
+
+    @Test
+    void processThatNeverGreetsDelaysOnlyTheFirstCalls() throws Exception {
+        process.on("start", "cat >/dev/null");
+        assignor.configure(properties("assignkit.timeout.ms", 200));
+        long start = System.nanoTime();
+        for (int i = 0; i < 50; i++) {
+            assertEquals(KEPT, group.assignWith(assignor));
+        }
+        assertTrue(millisSince(start) < 5000);
+    }
+
+    @Test
     void processThatCannotStartIsRetried() throws Exception {
         process.on("start", "exit 2");
         assignor.configure(properties());

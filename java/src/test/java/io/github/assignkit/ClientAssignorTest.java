@@ -72,10 +72,12 @@ class ClientAssignorTest {
     @Test
     void moveWithoutRevocationFallsBackAndAsksForARebalance() throws Exception {
         process.send("response", FakeProcess.response(List.of(List.of(0), List.of(1, 2, 3))));
-        assignor.configure(process.properties("group.id", "billing"));
+        assignor.configure(process.properties("group.id", "billing", "assignkit.timeout.ms", 500));
         assertFalse(ClientAssignor.shouldRebalance("billing"));
+        long start = System.nanoTime();
         assertEquals("{a=[orders-0, orders-1], b=[]}", assign(assignor, member(1, 0, 1), member(1)));
         eventually("a rebalance is due", () -> ClientAssignor.shouldRebalance("billing"));
+        assertTrue(System.nanoTime() - start >= 500_000_000, "no pause before the rebalance");
         assertFalse(ClientAssignor.shouldRebalance("billing"));
     }
 
