@@ -1,0 +1,10 @@
+// Package fleet tests one rules file in groups of different clients, on a real
+// broker that has assignkit's jar on its class path. It has only tests, which
+// need the build tags kafka and python:
+//
+//	mvn -f java/pom.xml package
+//	pip install -r internal/testkit/fleet/testdata/requirements.txt
+//	go test -tags 'kafka python' ./internal/testkit/fleet
+//
+// If pip belongs to a virtual environment, set ASSIGNKIT_PYTHON to its bin.
+package fleet

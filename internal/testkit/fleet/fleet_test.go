@@ -1,0 +1,221 @@
+//go:build kafka && python && unix
+
+package fleet
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
+	"github.com/assignkit/assignkit/strategies/rules"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const (
+	orders, payments = 18, 6 // partitions
+
+	// The deadlines are long, so that a healthy call meets them under load.
+	brokerDeadline = 900 * time.Millisecond
+	clientDeadline = 2 * time.Second
+	// slack is what a loaded machine may add to a commit. A hung process never
+	// responds, so a broker without a deadline would exceed any slack.
+	slack = 2 * time.Second
+	// librdkafka gives a heartbeat up after one interval, and may then be fenced.
+	brokerInterval = brokerDeadline + slack
+)
+
+// A fleet is a broker with the jar, and the policy that all groups share.
+type fleet struct {
+	cluster              *kafkatest.Cluster
+	client               *kafkatest.Client
+	policy, rules, table string // the rules file, its spec, and the member table
+}
+
+func TestKafkaFleet(t *testing.T) {
+	f := &fleet{policy: existing(t, "testdata/policy.yaml"), table: existing(t, "testdata/members.yaml")}
+	f.rules = "rules:" + f.policy
+	jar := existing(t, "../../../java/target/assignkit-assignor.jar")
+	source, err := os.ReadFile("testdata/Member.java")
+	check(t, err)
+	classes, _, err := kafkatest.Compile(t.Context(), "Member.java", source)
+	t.Cleanup(func() { os.RemoveAll(classes) })
+	check(t, err)
+	onBroker := newProcess(t)
+	f.cluster = kafkatest.Start(t, kafkatest.Config{ClassPath: []string{jar, classes}, Properties: map[string]string{
+		"group.consumer.assignors": "io.github.assignkit.BrokerAssignor",
+		"assignkit.command":        onBroker.path("proxy"),
+		"assignkit.strategy":       f.rules,
+		"assignkit.members":        f.table,
+		"assignkit.brokers":        kafkatest.OwnAddr,
+		"assignkit.timeout.ms":     fmt.Sprint(brokerDeadline.Milliseconds()),
+
+		"offsets.topic.num.partitions":          "1", // all groups wait for the same thread
+		"group.consumer.heartbeat.interval.ms":  fmt.Sprint(brokerInterval.Milliseconds()),
+		"group.consumer.assignment.interval.ms": "0",
+	}})
+	f.client = f.cluster.Client()
+	f.client.Create(t, "orders", orders)
+	f.client.Create(t, "payments", payments)
+
+	t.Run("broker assigns", func(t *testing.T) {
+		t.Parallel()
+		f.testBroker(t, onBroker)
+	})
+	members := []member{
+		{name: "java", tier: "gold", capacity: 3, run: runJava},
+		{name: "ours", tier: "gold", capacity: 1, run: runOurs},
+		{name: "franz", tier: "silver", capacity: 2, run: runFranz},
+		{name: "sarama", tier: "gold", capacity: 2, run: runSarama},
+	}
+	for i, leader := range members {
+		t.Run(leader.name+" leads", func(t *testing.T) {
+			t.Parallel()
+			f.testClassic(t, append(members[i:len(members):len(members)], members[:i]...))
+		})
+	}
+}
+
+// testClassic starts the members in order. The first leads the group.
+func (f *fleet) testClassic(t *testing.T, members []member) {
+	policy, err := rules.Open(f.policy, nil)
+	check(t, err)
+	leader := members[0].name
+	g := &group{
+		fleet: f, t: t, name: "led-by-" + leader, classic: true, topics: []string{"orders", "payments"},
+		process: newProcess(t), assignor: strategy.Cooperative(policy), owners: owners{},
+	}
+	for _, m := range members {
+		g.join(m)
+	}
+	g.await("shares by capacity", g.balanced, nil)
+	if leader == "java" {
+		g.survive(func() { check(t, g.ours.Load().Rejoin("test")) })
+	}
+	if id, _ := g.leader.Load().(string); !strings.HasPrefix(id, leader+"-") {
+		t.Errorf("the leader is %q, want %s", id, leader)
+	}
+}
+
+func (f *fleet) testBroker(t *testing.T, p process) {
+	g := &group{
+		fleet: f, t: t, name: "by-broker", topics: []string{"orders", "payments-eu"}, process: p, owners: owners{},
+	}
+	g.join(member{name: "ours", capacity: 2, run: runOurs})
+	g.join(member{name: "java", tier: "gold", capacity: 5, run: runJava})
+	g.join(member{name: "librdkafka", tier: "gold", capacity: 1, rack: "vault", run: runLibrdkafka})
+
+	// The process has fetched topic names by now, and this one is new to it.
+	f.client.Create(t, "payments-eu", payments)
+	g.events = append(g.events, map[string]any{"create": map[string]int{"payments-eu": payments}})
+	g.awaitPrediction()
+	g.await("shares by capacity", g.balanced, nil)
+
+	g.survive(g.visit)
+}
+
+// survive lets a member join or leave during each fault. Reassign makes the
+// group's leader or the broker assign again.
+func (g *group) survive(reassign func()) {
+	var leave func()
+	for i, fault := range []string{killed, garbage, hung, twoOwners} {
+		began, before := time.Now(), g.snapshot()
+		slowestCommit := g.commitElsewhere()
+		g.process.inject(g.t, fault)
+		if i%2 == 0 {
+			leave = g.start(member{name: newcomer, capacity: 4, run: runOurs})
+		} else {
+			leave()
+			maps.DeleteFunc(before, func(_ strategy.TopicPartition, owner string) bool { return owner == newcomer })
+		}
+		g.await("a call that fails: "+fault, func() bool { return g.process.struck(fault) && g.stable() }, nil)
+		if !maps.Equal(g.snapshot(), before) {
+			g.t.Errorf("%s: the owners changed from %v to %v", fault, before, g.snapshot())
+		}
+		slowest := slowestCommit()
+		if slowest > brokerDeadline+slack {
+			g.t.Errorf("%s: another group's commit took %v; the deadline is %v", fault, slowest, brokerDeadline)
+		}
+
+		g.process.inject(g.t, "")
+		g.await("the policy after "+fault, g.balanced, reassign)
+		g.t.Logf("%s: the slowest commit of another group took %v; the policy applied again after %v",
+			fault, slowest.Round(time.Millisecond), time.Since(began).Round(time.Millisecond))
+	}
+}
+
+// visit joins and leaves a KIP-848 group with a topic that does not exist.
+func (g *group) visit() {
+	join := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+	join.Group, join.MemberID, join.RebalanceTimeoutMillis = g.name, "visitor", 1000
+	join.SubscribedTopicNames, join.Topics = []string{"no-such-topic"}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+	leave := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+	leave.Group, leave.MemberID, leave.MemberEpoch = g.name, "visitor", -1
+	for _, request := range []kmsg.Request{join, leave} {
+		response, err := kafkatest.AskCoordinator[*kmsg.ConsumerGroupHeartbeatResponse](
+			g.t.Context(), g.client, g.name, request)
+		check(g.t, err)
+		if response.ErrorCode != 0 {
+			g.t.Fatal(sarama.KError(response.ErrorCode))
+		}
+	}
+}
+
+// commitElsewhere commits for another group again and again, on a connection of
+// its own. The result stops that, and returns the longest time that one took.
+func (g *group) commitElsewhere() (slowest func() time.Duration) {
+	conn := sarama.NewBroker(g.cluster.Addrs()[0])
+	check(g.t, conn.Open(kafkatest.ClientConfig()))
+	request := &sarama.OffsetCommitRequest{
+		Version: 2, ConsumerGroup: "beside-" + g.name, ConsumerGroupGeneration: -1, RetentionTime: -1,
+	}
+	request.AddBlock("orders", 0, 0, 0, "")
+	ctx, cancel := context.WithCancel(g.t.Context())
+	var longest time.Duration
+	var running sync.WaitGroup
+	running.Go(func() {
+		defer conn.Close()
+		for ticks := time.Tick(10 * time.Millisecond); ctx.Err() == nil; <-ticks {
+			began := time.Now()
+			response, err := conn.CommitOffset(request)
+			if err != nil || response.Errors["orders"][0] != sarama.ErrNoError {
+				g.t.Errorf("another group's commit failed: %v, %v", response, err)
+				return
+			}
+			longest = max(longest, time.Since(began))
+		}
+	})
+	g.t.Cleanup(running.Wait)
+	return func() time.Duration {
+		cancel()
+		running.Wait()
+		return longest
+	}
+}
+
+// existing returns the absolute path of a file that the test needs.
+func existing(t *testing.T, path string) string {
+	t.Helper()
+	if _, err := os.Stat(path); err != nil {
+		t.Fatalf("%v; the package's documentation says what to build first", err)
+	}
+	path, err := filepath.Abs(path)
+	check(t, err)
+	return path
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,127 @@
+//go:build kafka && python && unix
+
+package fleet
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"github.com/assignkit/assignkit/cli"
+	_ "github.com/assignkit/assignkit/strategies/standard"
+)
+
+// TestMain lets links to the test binary act as assignctl and as the proxy.
+func TestMain(m *testing.M) {
+	switch filepath.Base(os.Args[0]) {
+	case "assignctl":
+		os.Exit(cli.Main(context.Background(), os.Args[1:], cli.OS()))
+	case "proxy":
+		fmt.Fprintln(os.Stderr, "proxy:", process(filepath.Dir(os.Args[0])).relay())
+		os.Exit(1)
+	}
+	os.Exit(m.Run())
+}
+
+// A process is the directory of a proxy, which a jar runs in place of
+// assignctl. The proxy passes messages to the real command and back, unless the
+// test has injected a fault. A fault outlasts restarts of the proxy.
+type process string
+
+// The faults, each of which strikes in the middle of a call.
+const (
+	killed    = "killed"
+	hung      = "hung"
+	garbage   = "garbage"
+	twoOwners = "two owners" // a well-formed response that gives all members the same partition
+)
+
+func newProcess(t *testing.T) process {
+	t.Helper()
+	p := process(t.TempDir())
+	self, err := os.Executable()
+	check(t, err)
+	check(t, os.Symlink(self, p.path("assignctl")))
+	check(t, os.Symlink(self, p.path("proxy")))
+	return p
+}
+
+func (p process) path(name string) string { return filepath.Join(string(p), name) }
+
+// inject sets the fault, or with "" removes it.
+func (p process) inject(t *testing.T, fault string) {
+	t.Helper()
+	check(t, os.WriteFile(p.path("next"), []byte(fault), 0o600))
+	check(t, os.Rename(p.path("next"), p.path("fault")))
+}
+
+// struck reports whether a call has met the fault.
+func (p process) struck(fault string) bool {
+	_, err := os.Stat(p.path(fault))
+	return err == nil
+}
+
+func (p process) relay() error {
+	cmd := exec.Command(p.path("assignctl"), os.Args[1:]...)
+	cmd.Stderr = os.Stderr
+	requests, _ := cmd.StdinPipe() // these fail only after Start
+	responses, _ := cmd.StdoutPipe()
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	go func() {
+		io.Copy(requests, os.Stdin)
+		os.Exit(0)
+	}()
+	for greeting := true; ; greeting = false {
+		var size uint32
+		if err := binary.Read(responses, binary.BigEndian, &size); err != nil {
+			return err
+		}
+		body := make([]byte, size)
+		if _, err := io.ReadFull(responses, body); err != nil {
+			return err
+		}
+		if fault, _ := os.ReadFile(p.path("fault")); len(fault) > 0 && !greeting {
+			if err := os.WriteFile(p.path(string(fault)), nil, 0o600); err != nil {
+				return err
+			}
+			switch string(fault) {
+			case killed:
+				return syscall.Kill(os.Getpid(), syscall.SIGKILL)
+			case hung:
+				continue
+			case garbage:
+				body = []byte("this is no assignment")
+			case twoOwners:
+				body = samePartition(body)
+			}
+		}
+		if _, err := os.Stdout.Write(append(ints(int32(len(body))), body...)); err != nil {
+			return err
+		}
+	}
+}
+
+// samePartition returns a response for as many members as the given one.
+func samePartition(response []byte) []byte {
+	const null = -1
+	warning := max(0, int32(binary.BigEndian.Uint32(response[4:])))
+	members := int32(binary.BigEndian.Uint32(response[8+warning:]))
+	body := ints(null, null, members)
+	for range members {
+		body = append(body, ints(1, 0, 1, 0, null)...) // partition 0 of topic 0, no user data
+	}
+	return body
+}
+
+func ints(values ...int32) []byte {
+	data, _ := binary.Append(nil, binary.BigEndian, values)
+	return data
+}

@@ -1,0 +1,2 @@
+name: gold
+eligible: member.labels.tier == "gold" || partition.topic != "payments" && partition.topic != "payments-eu"
