@@ -31,6 +31,7 @@ linters:
           files:
             - "${config-path}/bench/**"
             - "${config-path}/clientprops/**"
+            - "${config-path}/franzbalancer/**"
             - "!$test"
             - "!**/bench/rebalance/**"
           deny:
