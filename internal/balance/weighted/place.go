@@ -43,6 +43,9 @@ func (s *solver) place() {
 		if s.abandoned() {
 			return
 		}
+		if next == nil || next.like != nil && !alike(x, next.like) {
+			next = runQueue(s, i)
+		}
 		if next != nil {
 			s.trial = append(s.trial[:0], hop{i, next.first()})
 			s.apply(Placed, next.first(), s.trial)

@@ -5,6 +5,7 @@ package weighted
 type queue struct {
 	s    *solver
 	heap []int32
+	like *item // if not nil, the order holds only for items of its class and weight
 }
 
 // newQueue returns nil where the order does depend on the item.
@@ -18,6 +19,29 @@ func newQueue(s *solver) *queue {
 			return nil
 		}
 	}
+	return q.ordered()
+}
+
+// runQueue returns a queue for item i and the like items that are placed after
+// it. It returns nil if they are too few to repay building one.
+func runQueue(s *solver, i int32) *queue {
+	const shortestRun = 8
+	x := &s.item[i]
+	if s.limited || s.p.Prefer != nil || i < shortestRun || len(s.classes.list(x.class)) == 0 {
+		return nil
+	}
+	for k := i - shortestRun; k < i; k++ {
+		if y := &s.item[k]; y.owner != None || !alike(x, y) {
+			return nil
+		}
+	}
+	q := &queue{s: s, heap: append([]int32(nil), s.classes.list(x.class)...), like: x}
+	return q.ordered()
+}
+
+func alike(x, y *item) bool { return x.class == y.class && x.weight == y.weight }
+
+func (q *queue) ordered() *queue {
 	for at := len(q.heap)/2 - 1; at >= 0; at-- {
 		q.sink(at)
 	}
@@ -46,6 +70,12 @@ func (q *queue) sink(at int) {
 
 func (q *queue) before(a, b int32) bool {
 	s := q.s
+	if q.like != nil {
+		if x, y := s.with(a, q.like.weight), s.with(b, q.like.weight); x != y {
+			return x < y
+		}
+		return s.fewer(a, b) || !s.fewer(b, a) && a < b
+	}
 	if s.load[a] != s.load[b] {
 		return s.load[a] < s.load[b]
 	}
