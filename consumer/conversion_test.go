@@ -18,8 +18,11 @@ func TestConversionSetting(t *testing.T) {
 		says protocol.Conversion
 		err  string
 	}{
-		"default":          {Config{InstanceID: "i"}, protocol.ConversionIfPlain, ""},
-		"own assignor":     {Config{Assignors: own}, 0, ""},
+		"default":      {Config{InstanceID: "i"}, protocol.ConversionIfPlain, ""},
+		"own assignor": {Config{Assignors: own}, 0, ""},
+		"the default named": {
+			Config{Assignors: []strategy.Assignor{strategy.Cooperative(own[0])}}, protocol.ConversionIfPlain, "",
+		},
 		"allowed":          {Config{Assignors: own, Conversion: ConversionAllow}, protocol.ConversionAllowed, ""},
 		"refused":          {Config{Conversion: ConversionRefuse}, protocol.ConversionRefused, ""},
 		"unknown":          {Config{Conversion: "no"}, 0, `invalid Conversion "no"`},

@@ -11,6 +11,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -92,7 +93,8 @@ func (c *Config) brokerAssigns() bool { return c.GroupProtocol == GroupProtocolC
 func (c *Config) checkConversion() error {
 	c.Conversion = cmp.Or(c.Conversion, ConversionAuto)
 	c.ownAssignors = slices.ContainsFunc(c.Assignors, func(a strategy.Assignor) bool {
-		return a != nil && specOf(a) != "sticky?cooperative" // the default, as assignctl passes it
+		s, ok := strategy.As[sticky.Assignor](a) // assignctl passes the default explicitly
+		return !ok || s != sticky.Assignor{} || a.Name() != protocol.CooperativeStickyName
 	})
 	switch _, ok := conversions[c.Conversion]; {
 	case !ok:
