@@ -74,8 +74,8 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	flags.StringVarP(&o.strategy, "strategy", "s", "", "the strategy, as a `SPEC` such as rules:policy.yaml")
 	membertable.AddFlag(cmd, &o.table)
 	flags.StringArrayVar(&o.labels, "label", nil, "a label of the Java consumer, `KEY=VALUE`; may be repeated")
-	flags.Int32Var(&o.capacity, "capacity", 0,
-		"the Java consumer takes `N` times as much load as a member with capacity 1 (default 1)")
+	flags.Int32Var(&o.capacity, "capacity", 1,
+		"the Java consumer takes `N` times as much load as a member with capacity 1")
 	connect.AddFlags(cmd, &o.connect)
 	specs.CompleteFlag(cmd, "strategy", false)
 	return cmd
@@ -86,12 +86,13 @@ func (o *options) check() (map[string]string, error) {
 	if o.strategy == "" {
 		return nil, cmdutil.Usage("--strategy is missing; see '%s strategies'", o.io.Name)
 	}
-	if o.capacity < 0 || o.capacity > strategy.MaxCapacity {
+	if o.capacity < 1 || o.capacity > strategy.MaxCapacity {
 		return nil, cmdutil.Usage("--capacity %d: must be from 1 to %d", o.capacity, strategy.MaxCapacity)
 	}
 	labels := map[string]string{}
 	for _, label := range o.labels {
 		key, value, ok := strings.Cut(label, "=")
+		key, value = strings.TrimSpace(key), strings.TrimSpace(value) // as typed in a properties file
 		if !ok || key == "" {
 			return nil, cmdutil.Usage("--label %s: must be KEY=VALUE", label)
 		}

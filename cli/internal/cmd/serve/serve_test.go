@@ -189,7 +189,7 @@ func cluster(t testing.TB, opts ...kfake.Opt) *embedded.Cluster {
 
 func TestLeader(t *testing.T) {
 	spec, _ := policy(t)
-	p := start(t, "-s", spec, "--label", "tier=gold", "--capacity", "3")
+	p := start(t, "-s", spec, "--label", "tier = gold", "--capacity", "3")
 	data, _ := (&protocol.UserData{Labels: map[string]string{"tier": "gold"}, Capacity: 3}).AppendBinary(nil)
 	want := pipe.Greeting{Protocol: "cooperative-gold", Cooperative: true, UserData: data}
 	if !bytes.Equal(p.greeting, want.Encode()[4:]) {
@@ -356,6 +356,7 @@ func TestCannotStart(t *testing.T) {
 		"-s nonsense":                       "nonsense",
 		"-s rules:missing.yaml":             "missing.yaml",
 		"-s range --member-table missing":   "member table: open missing",
+		"-s range --capacity 0":             "must be from 1",
 		"-s range --label tier":             "must be KEY=VALUE",
 		"-s range --capacity -1":            "--capacity -1",
 		"-s sticky --label a=b":             "sticky?cooperative",

@@ -3,8 +3,8 @@ package io.github.assignkit;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A circuit breaker. It opens after three failures in a row, for 2 seconds.
- * Each further failure doubles the pause, up to 32 seconds.
+ * A circuit breaker. It opens after three failures in a row or one missed
+ * deadline, for 2 seconds. Each further failure doubles the pause, up to 32.
  */
 final class Breaker {
     private static final int THRESHOLD = 3;

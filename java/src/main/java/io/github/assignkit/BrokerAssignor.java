@@ -74,7 +74,8 @@ public final class BrokerAssignor implements ConsumerGroupPartitionAssignor, Con
                 targets.put(group.members().get(i).id(), new Target(partitions));
             }
         } catch (RuntimeException | LinkageError | OutOfMemoryError e) {
-            LOG.error("Reading a group failed, so members keep their partitions. {}", RECOVERY, e);
+            Background.log(() -> LOG.error(
+                    "Reading a group failed, so members keep their partitions. {}", RECOVERY, e));
             spec.memberIds().forEach(id -> targets.put(id, spec.memberAssignment(id)));
         }
         return new GroupAssignment(targets);
@@ -89,9 +90,9 @@ public final class BrokerAssignor implements ConsumerGroupPartitionAssignor, Con
         } catch (IOException e) {
             Fallback fallback = Fallback.of(group, settings.placeUnowned());
             // The broker does not tell an assignor the group's name.
-            LOG.error("Assigning the group of member {} failed, so members keep their partitions: {} "
-                    + "(unowned={} placed={}). {}",
-                    group.members().get(0).id(), e.getMessage(), fallback.unowned(), fallback.placed(), RECOVERY);
+            Background.log(() -> LOG.error("Assigning the group of member {} failed, so members keep their "
+                    + "partitions: {} (unowned={} placed={}). {}",
+                    group.members().get(0).id(), e.getMessage(), fallback.unowned(), fallback.placed(), RECOVERY));
             return fallback.shares();
         }
     }

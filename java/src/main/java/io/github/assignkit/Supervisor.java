@@ -111,7 +111,7 @@ final class Supervisor {
                 throw new IOException(response.error());
             }
             if (response.warning() != null) {
-                LOG.warn("assignctl: {}", response.warning());
+                Background.log(() -> LOG.warn("assignctl: {}", response.warning()));
             }
             return response.shares();
         } finally {
@@ -125,7 +125,7 @@ final class Supervisor {
         } catch (ExecutionException e) {
             throw new IOException(e.getCause().getMessage(), e.getCause());
         } catch (TimeoutException e) {
-            throw new IOException("no response within assignkit.timeout.ms", e);
+            throw new IOException("no response within " + nanos / 1_000_000 + " ms; see assignkit.timeout.ms", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IOException("interrupted", e);
@@ -165,8 +165,13 @@ final class Supervisor {
         } catch (IOException | TimeoutException | RuntimeException | OutOfMemoryError e) {
             String reason = e instanceof IOException || e instanceof TimeoutException ? e.getMessage() : e.toString();
             if (started.isDone()) {
-                LOG.error("assignctl failed; restarting it: {}", reason);
-                breaker.fail(reason);
+                if (e instanceof TimeoutException) {
+                    // Groups that share a coordinator thread would each wait for a whole deadline.
+                    breaker.open(reason);
+                } else {
+                    breaker.fail(reason);
+                }
+                Background.log(() -> LOG.error("assignctl failed; restarting it: {}", reason));
             } else {
                 LOG.error("Starting {} failed: {}", settings.command(), reason);
                 breaker.open(reason);

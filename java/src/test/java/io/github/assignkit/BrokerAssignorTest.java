@@ -106,6 +106,17 @@ class BrokerAssignorTest {
     }
 
     @Test
+    void deadlinesOfGroupsOnOneThreadDoNotAddUp() throws Exception {
+        assignor.configure(properties("assignkit.timeout.ms", 1000));
+        eventually("it responds", () -> group.assignWith(assignor).equals(ASSIGNED));
+        process.on("request", FakeProcess.HANG);
+        for (int i = 0; i < 3; i++) {
+            assertEquals(KEPT, group.assignWith(assignor));
+        }
+        assertEquals(1, process.lines("children").size(), "requests that met a hung process");
+    }
+
+    @Test
     void blockedWriteEndsAtTheDeadline() throws Exception {
         process.on("ready", FakeProcess.HANG);
         assignor.configure(properties("assignkit.timeout.ms", 500));
