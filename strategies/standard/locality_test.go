@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -186,7 +187,7 @@ eligible: member.labels.tier == "gold" || partition.topic != "payments"`)
 		g := &strategy.Group{Topics: []strategy.Topic{{Name: "orders"}, {Name: "payments"}}}
 		for m := range 2 + r.IntN(8) {
 			g.Members = append(g.Members, strategy.Member{
-				ID: fmt.Sprint("m", m), Rack: fmt.Sprint(r.IntN(3)), Topics: []string{"orders", "payments"},
+				ID: fmt.Sprint("m", m), Rack: strconv.Itoa(r.IntN(3)), Topics: []string{"orders", "payments"},
 				Labels: map[string]string{"tier": []string{"gold", "bronze"}[m%2]},
 			})
 		}
@@ -196,7 +197,7 @@ eligible: member.labels.tier == "gold" || partition.topic != "payments"`)
 		adopt(g, validAssignment(t, eager, g), false)
 		for i := range g.Topics {
 			for range g.Topics[i].Partitions {
-				g.Topics[i].Racks = append(g.Topics[i].Racks, []string{fmt.Sprint(r.IntN(3))})
+				g.Topics[i].Racks = append(g.Topics[i].Racks, []string{strconv.Itoa(r.IntN(3))})
 			}
 		}
 		subscribed := g.Clone()

@@ -63,7 +63,7 @@ func TestSamples(t *testing.T) {
 
 func TestTruncated(t *testing.T) {
 	message := classic.Encode()
-	for n := range len(message) {
+	for n := range message {
 		if _, err := Read(bytes.NewReader(message[:n])); err == nil || errors.Is(err, io.EOF) != (n == 0) {
 			t.Errorf("Read of %d bytes: %v", n, err)
 		}

@@ -4,10 +4,10 @@ package fleet
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -57,10 +57,10 @@ func TestKafkaFleet(t *testing.T) {
 		"assignkit.strategy":       f.rules,
 		"assignkit.members":        f.table,
 		"assignkit.brokers":        kafkatest.OwnAddr,
-		"assignkit.timeout.ms":     fmt.Sprint(brokerDeadline.Milliseconds()),
+		"assignkit.timeout.ms":     strconv.FormatInt(brokerDeadline.Milliseconds(), 10),
 
 		"offsets.topic.num.partitions":          "1", // all groups wait for the same thread
-		"group.consumer.heartbeat.interval.ms":  fmt.Sprint(brokerInterval.Milliseconds()),
+		"group.consumer.heartbeat.interval.ms":  strconv.FormatInt(brokerInterval.Milliseconds(), 10),
 		"group.consumer.assignment.interval.ms": "0",
 	}})
 	f.client = f.cluster.Client()
