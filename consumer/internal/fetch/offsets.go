@@ -26,7 +26,7 @@ type query struct {
 func (l *requestLoop) findOffsets() {
 	f := l.broker.fetcher
 	all := l.drain()
-	var unchecked, starting, outside []*query
+	var unchecked, starting, timed, outside []*query
 	f.mu.Lock()
 	all = slices.DeleteFunc(all, func(t queueEntry) bool { return !t.valid() })
 	slices.SortFunc(all, func(a, b queueEntry) int { return a.at.Compare(b.at) })
@@ -35,7 +35,9 @@ func (l *requestLoop) findOffsets() {
 			timestamp: timestamp(t.start)}
 		switch {
 		case t.next.Offset == unknown:
-			starting = append(starting, q)
+			if starting = append(starting, q); t.start.From == callbacks.FromTimestamp {
+				timed = append(timed, q)
+			}
 		case t.unchecked():
 			unchecked = append(unchecked, q)
 		default:
@@ -55,7 +57,8 @@ func (l *requestLoop) findOffsets() {
 		timestamp int64 // 0: each partition's start
 		committed bool
 	}{
-		{starting, 0, f.cfg.ReadCommitted},
+		// The end comes first, or records written between the two would be skipped.
+		{timed, sarama.OffsetNewest, f.cfg.ReadCommitted}, {starting, 0, f.cfg.ReadCommitted},
 		{outside, sarama.OffsetOldest, false}, {outside, sarama.OffsetNewest, false},
 		{outside, sarama.OffsetNewest, f.cfg.ReadCommitted},
 	} {
@@ -72,7 +75,7 @@ func (l *requestLoop) findOffsets() {
 	l.release(false)
 	l.broker.reached(nil)
 	l.apply(unchecked, func(q *query) { q.check(q.found[0]); f.route(q.Partition) })
-	l.apply(starting, func(q *query) { q.begin(q.found[0]); f.route(q.Partition) })
+	l.apply(starting, func(q *query) { q.begin(q.found[len(q.found)-1], q.found[0]); f.route(q.Partition) })
 	l.apply(outside, func(q *query) { q.resume(q.found[0], q.found[1], q.found[2]) })
 }
 
@@ -92,10 +95,9 @@ func (l *requestLoop) apply(queries []*query, then func(*query)) {
 
 // begin starts at a resolved position. If no record has the start's time yet,
 // the partition starts at the end.
-func (p *Partition) begin(at Position) {
+func (p *Partition) begin(at, end Position) {
 	if at.Offset < 0 {
-		p.start = callbacks.Start{From: callbacks.FromLatest}
-		return
+		at = end
 	}
 	p.first, p.next, p.checked = at, at, p.leaderEpoch
 	p.announce(&chunk{})
