@@ -22,15 +22,19 @@ import (
 // kafkaConsumerProtocol has the tests of the consumer protocol that need only
 // one plain broker.
 func kafkaConsumerProtocol(t *testing.T, c *realCluster) {
-	c.consumerProtocol().tryAtOnce(t, []trial{
-		{"other clients", besideOtherClients}, {"server assignors", serverAssignors}, {"request quota", requestQuota},
+	trials := []trial{
+		{"other clients", besideOtherClients}, {"server assignors", serverAssignors},
 		{"removed", removedMember}, {"rebalance timeout", rebalanceTimeoutExceeded}, {"stale epoch", staleEpoch},
 		{"commit after a move", commitAfterMove},
 		{"static restart", staticRestartKeepsEpoch}, {"static duplicate", staticDuplicate},
 		{"static crash", staticCrash},
 		{"topic created late", createdLate}, {"topic deleted", deleted}, {"partitions added", grown},
 		{"first start together", firstStartTogether},
-	})
+	}
+	if !testing.Short() { // each request is throttled for up to a second
+		trials = append(trials, trial{"request quota", requestQuota})
+	}
+	c.consumerProtocol().tryAtOnce(t, trials)
 }
 
 // A liveGroup is a group and a topic of the same name, to which records are
@@ -216,9 +220,6 @@ func firstStartTogether(t *testing.T, c *realCluster) {
 
 // A request quota slows the hand-over down, but costs no member its partitions.
 func requestQuota(t *testing.T, c *realCluster) {
-	if testing.Short() {
-		t.Skip("each request is throttled for up to a second")
-	}
 	entity := []sarama.QuotaEntityComponent{{EntityType: sarama.QuotaEntityClientID, Name: "limited"}}
 	quota := sarama.ClientQuotasOp{Key: "request_percentage", Value: 0.01}
 	if err := c.Admin.AlterClientQuotas(entity, quota, false); err != nil {

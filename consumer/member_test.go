@@ -57,7 +57,7 @@ func newMember(t *testing.T, name string, cfg consumer.Config) *member {
 	m.changed = sync.NewCond(&m.mu)
 	if brokerAssigns(t) {
 		if cfg.GroupProtocol = consumer.GroupProtocolConsumer; cfg.Assignors != nil {
-			t.Skip("this case is about a client-side assignor")
+			t.Fatal("a test of a client-side assignor cannot run under the consumer protocol")
 		}
 	}
 	inner := cfg.Callbacks

@@ -35,7 +35,8 @@ func patternConfig(cluster *embedded.Cluster) consumer.Config {
 
 // TestPatternFollowsTopics has topics that come, grow, go, and come again while others are read.
 func TestPatternFollowsTopics(t *testing.T) {
-	for name, assignors := range map[string][]strategy.Assignor{"cooperative": nil, "eager": {roundrobin.Assignor{}}} {
+	cases := map[string][]strategy.Assignor{"cooperative": nil, "eager": {roundrobin.Assignor{}}}
+	for name, assignors := range runnable(t, cases) {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "tenant-a", Partitions: 2, Records: []int{3}}, embedded.Topic{Name: "tenant-b-dead", Partitions: 1, Records: []int{1}},
 				embedded.Topic{Name: "other", Partitions: 1, Records: []int{1}}, embedded.Topic{Name: "my-tenant-c", Partitions: 1, Records: []int{1}})

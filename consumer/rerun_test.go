@@ -43,6 +43,14 @@ func TestConsumerProtocol(t *testing.T) {
 
 func brokerAssigns(t *testing.T) bool { return embeddedtest.Protocol(t) != "" }
 
+// runnable drops the case "eager" under the consumer protocol, which has none.
+func runnable[T any](t *testing.T, cases map[string]T) map[string]T {
+	if brokerAssigns(t) {
+		delete(cases, "eager")
+	}
+	return cases
+}
+
 // heartbeats are those of both group protocols.
 var heartbeats = []kmsg.Key{kmsg.Heartbeat, kmsg.ConsumerGroupHeartbeat}
 

@@ -45,7 +45,7 @@ func (m *member) waitPartitions(want ...string) {
 
 // TestSubscribe has a member read other topics, which it does not leave its group for. What it gives up is revoked, and committed.
 func TestSubscribe(t *testing.T) {
-	for name, mode := range modes() {
+	for name, mode := range runnable(t, modes()) {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{3}}, embedded.Topic{Name: "payments", Partitions: 1, Records: []int{4}},
 				embedded.Topic{Name: "tenant-a", Partitions: 1, Records: []int{5}})
@@ -119,7 +119,7 @@ func testSubscribeRefused(t *testing.T) {
 
 // TestSubscribeInCallback has the subscription change while a callback runs, by that callback and by another goroutine.
 func TestSubscribeInCallback(t *testing.T) {
-	for name, mode := range modes() {
+	for name, mode := range runnable(t, modes()) {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2}, embedded.Topic{Name: "payments", Partitions: 2}, embedded.Topic{Name: "audit", Partitions: 1})
 			cfg := config(cluster.Addrs(), "g", "orders")
@@ -191,7 +191,7 @@ func testSubscribeConcurrently(t *testing.T) {
 // TestSubscribeWhileOthersComeAndGo has members change what they read all the time. Each record is read, once where no member is lost, whoever
 // subscribes to it at the end.
 func TestSubscribeWhileOthersComeAndGo(t *testing.T) {
-	for name, mode := range modes() {
+	for name, mode := range runnable(t, modes()) {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{20}}, embedded.Topic{Name: "payments", Partitions: 3, Records: []int{20}},
 				embedded.Topic{Name: "tenant-a", Partitions: 2, Records: []int{20}})

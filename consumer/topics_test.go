@@ -85,7 +85,8 @@ func testBrokerThatIsBehind(t *testing.T) {
 
 // TestDeletedTopicIsLostByAll has one member that looks for itself, and one that is told by the rebalance which the first begins.
 func TestDeletedTopicIsLostByAll(t *testing.T) {
-	for name, assignors := range map[string][]strategy.Assignor{"cooperative": nil, "eager": {roundrobin.Assignor{}}} {
+	cases := map[string][]strategy.Assignor{"cooperative": nil, "eager": {roundrobin.Assignor{}}}
+	for name, assignors := range runnable(t, cases) {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2}, embedded.Topic{Name: "gone", Partitions: 2, Records: []int{5}})
 			cfg := config(cluster.Addrs(), "g", "orders", "gone")

@@ -226,10 +226,10 @@ func testWild10CallerGivesACommitUp(t *testing.T) {
 // Elsewhere: a member that learned from a commit that it was put out went on until the next heartbeat.
 func TestWild11CommitSaysThatTheMemberIsOut(t *testing.T) {
 	for name, code := range map[string]*kerr.Error{"expired": kerr.UnknownMemberID, "outrun": kerr.IllegalGeneration} {
+		if brokerAssigns(t) && name == "outrun" {
+			continue // only the classic protocol has ILLEGAL_GENERATION
+		}
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
-			if brokerAssigns(t) && name == "outrun" {
-				t.Skip("only the classic protocol has ILLEGAL_GENERATION")
-			}
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 			cfg := config(cluster.Addrs(), "g", "orders")
 			cfg.HeartbeatInterval, cfg.SessionTimeout = time.Minute, 4*time.Minute
