@@ -69,7 +69,8 @@ func TestOffsetsCarryOver(t *testing.T) {
 func TestGuides(t *testing.T) {
 	for client, prefix := range map[string]string{"sarama": "sarama", "franz-go": "franz"} {
 		var shown, programs []byte
-		for _, block := range regexp.MustCompile("(?s)```go(\n.*?)```").FindAllStringSubmatch(guide(t, client), -1) {
+		migration, _, _ := strings.Cut(guide(t, client), "## Using only the assignors")
+		for _, block := range regexp.MustCompile("(?s)```go(\n.*?)```").FindAllStringSubmatch(migration, -1) {
 			shown = append(shown, block[1]...)
 		}
 		for _, file := range []string{prefix + "_before.go", prefix + "_after.go"} {

@@ -89,6 +89,9 @@ func (o *options) check() (map[string]string, error) {
 	if o.capacity < 1 || o.capacity > strategy.MaxCapacity {
 		return nil, cmdutil.Usage("--capacity %d: must be from 1 to %d", o.capacity, strategy.MaxCapacity)
 	}
+	if o.capacity == 1 {
+		o.capacity = 0 // like our consumer, send no default
+	}
 	labels := map[string]string{}
 	for _, label := range o.labels {
 		key, value, ok := strings.Cut(label, "=")
