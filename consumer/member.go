@@ -145,6 +145,7 @@ func (m *member) wireAssignments() {
 	m.assignments = assignment.New(assignment.Options{
 		Group: m.cfg.Group, Callbacks: entering{m.cfg.Callbacks}, RetryAssign: m.cfg.RetryAssign,
 		Preparer: m.preparer(), PrepareTimeout: m.cfg.PrepareTimeout, Post: m.loop.Post,
+		SkipsEpochs:   m.cfg.brokerAssigns(),
 		RevokeTimeout: m.cfg.RevokeTimeout, RebalanceTimeout: m.cfg.RebalanceTimeout, SlowCallback: m.slowCallback(),
 		Table: m.table, Committer: m.committer, Topics: m.topics, Problems: &m.problems,
 		Shutdown: m.shutdown, Log: m.log,

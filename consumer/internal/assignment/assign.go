@@ -26,7 +26,7 @@ func (m *Manager) Assign(ctx context.Context, c Change) error {
 	if err != nil {
 		return fmt.Errorf("consumer: fetching committed offsets: %w", err)
 	}
-	outdated := m.dropOutdated(ctx, offsets)
+	outdated := m.dropOutdated(ctx, c.Generation, offsets)
 	if len(offsets.Committed)+len(offsets.Refused) < len(c.Partitions) {
 		if err := m.opts.Topics.FindAdded(ctx, c.Partitions); err != nil {
 			return fmt.Errorf("consumer: fetching committed offsets: %w", err)
@@ -109,10 +109,15 @@ func (m *Manager) fetchOffsets(ctx context.Context, c Change) (partition.Offsets
 // deleted since the last Assign: a commit for the old topic may have been stored
 // for the new one. A topic that is back with the same id was never deleted. It
 // returns offset 0 for each that it drops.
-func (m *Manager) dropOutdated(ctx context.Context, offsets partition.Offsets) commit.Offsets {
+func (m *Manager) dropOutdated(ctx context.Context, generation int32, offsets partition.Offsets) commit.Offsets {
 	m.mu.Lock()
 	deleted := m.deleted
 	m.deleted = nil
+	// The deletion and the creation take an epoch each. In any further one,
+	// which this member may not have seen, another can have committed.
+	if m.opts.SkipsEpochs && generation > m.deletedIn+2 {
+		deleted = nil
+	}
 	m.mu.Unlock()
 	maps.DeleteFunc(deleted, func(p strategy.TopicPartition, _ topics.ID) bool {
 		_, committed := offsets.Committed[p]
@@ -132,12 +137,13 @@ func (m *Manager) dropOutdated(ctx context.Context, offsets partition.Offsets) c
 	return dropped
 }
 
-func (m *Manager) noteDeleted(parts []strategy.TopicPartition, workers []*partition.Worker) {
+func (m *Manager) noteDeleted(generation int32, parts []strategy.TopicPartition, workers []*partition.Worker) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.deleted == nil {
 		m.deleted = map[strategy.TopicPartition]topics.ID{}
 	}
+	m.deletedIn = generation
 	for _, p := range parts {
 		m.deleted[p] = topics.ID{}
 	}

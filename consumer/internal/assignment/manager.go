@@ -24,6 +24,7 @@ type Options struct {
 	Callbacks        callbacks.Callbacks
 	Preparer         callbacks.OnPrepare // may be nil; it must not panic
 	PrepareTimeout   time.Duration
+	SkipsEpochs      bool // the group goes on without waiting for each member, as in KIP-848
 	RetryAssign      bool
 	RevokeTimeout    time.Duration
 	RebalanceTimeout time.Duration
@@ -88,8 +89,9 @@ type Manager struct {
 	preparations map[strategy.TopicPartition]*preparation // each partition's latest; for the event loop
 	preparing    sync.WaitGroup
 
-	mu      sync.Mutex
-	deleted map[strategy.TopicPartition]topics.ID // lost with that topic, since the last Assign
+	mu        sync.Mutex
+	deleted   map[strategy.TopicPartition]topics.ID // lost with that topic, since the last Assign
+	deletedIn int32                                 // the generation of the last such loss
 }
 
 // New returns a manager of a member that owns nothing.

@@ -177,7 +177,7 @@ func (m *Manager) callLost(
 		return
 	}
 	if reason == callbacks.LossDeleted {
-		m.noteDeleted(parts, workers)
+		m.noteDeleted(generation, parts, workers)
 	}
 	ctx, cancel := context.WithTimeout(ctx, m.opts.RebalanceTimeout)
 	defer cancel()
