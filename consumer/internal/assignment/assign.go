@@ -153,19 +153,21 @@ func (m *Manager) noteDeleted(generation int32, parts []strategy.TopicPartition,
 }
 
 // Received takes note of a new, sorted assignment, before its callbacks run. It
-// is for the event loop.
-func (m *Manager) Received(assigned []strategy.TopicPartition, newGeneration bool) {
+// is for the event loop. Previous is the member's generation until now.
+func (m *Manager) Received(assigned []strategy.TopicPartition, previous, generation int32) {
 	if len(m.opts.Table.Owned()) > len(strategy.ByTopic(assigned)) {
 		m.opts.Topics.RefreshSoon() // a topic may be gone, which the revocation needs to know
 	}
-	if !newGeneration {
+	if generation == previous {
 		return // the consumer protocol takes an old topic back before it assigns the new one
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	// Offsets of a recreated topic are valid again once other members have it.
+	// Offsets of a recreated topic are valid again once other members have it, as
+	// they may have had while this one was out of the group.
+	rejoined := m.opts.SkipsEpochs && previous == strategy.NoGeneration
 	maps.DeleteFunc(m.deleted, func(p strategy.TopicPartition, _ topics.ID) bool {
 		_, own := slices.BinarySearchFunc(assigned, p, strategy.TopicPartition.Compare)
-		return !own && m.opts.Topics.Exists(p)
+		return rejoined || !own && m.opts.Topics.Exists(p)
 	})
 }

@@ -82,7 +82,7 @@ func (l *Loop) try(in membership.Input) (refusal error) {
 		l.end = out.Ended
 	}
 	if out.Assigned != nil {
-		p.Assignments.Received(out.Assigned.Partitions, out.Assigned.Generation != previous)
+		p.Assignments.Received(out.Assigned.Partitions, previous, out.Assigned.Generation)
 		l.requestUserData()
 	}
 	if out.Look && !p.Topics.RefreshForJoin() {
