@@ -21,7 +21,7 @@ func TestKafkaMigration(t *testing.T) {
 	c := startKafka(t, kafkatest.Config{Properties: map[string]string{
 		"group.consumer.heartbeat.interval.ms": "200", "group.consumer.min.heartbeat.interval.ms": "200",
 	}})
-	for name, run := range map[string]func(*migration){
+	cases := map[string]func(*migration){
 		"dynamic": func(g *migration) { g.rollsBothWays(false, false) },
 		"surge":   func(g *migration) { g.rollsBothWays(false, true) },
 		"static":  func(g *migration) { g.rollsBothWays(true, false) },
@@ -31,11 +31,19 @@ func TestKafkaMigration(t *testing.T) {
 		"closing": func(g *migration) { g.lagsAtDowngrade(nil, true) },
 		"restart": (*migration).restarts,
 		"drain":   (*migration).drains,
-	} {
+	}
+	for name := range cases {
+		c.Create(t, name, migrationPartitions)
+	}
+	c.Create(t, "idle", 1) // listed without partitions for all static members but one
+	// A broker serves a new topic before its coordinator knows it, and a conversion
+	// forgets who owns an unknown topic. It applies changes in order, so a later
+	// topic shows that the coordinator has heard of the earlier ones.
+	c.Create(t, "barrier", 1)
+	for name, run := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			g := &migration{realCluster: c, t: t, name: name}
-			c.Create(t, name, migrationPartitions)
 			w := c.write(t, name, migrationPartitions, 50*time.Millisecond)
 			run(g)
 			w.stop()
@@ -109,9 +117,6 @@ func (g *migration) checkRecords() {
 // rollsBothWays replaces every member twice. With surge, a successor starts
 // before its predecessor stops.
 func (g *migration) rollsBothWays(static, surge bool) {
-	if static {
-		g.Create(g.t, "idle", 1) // listed without partitions for all members but one
-	}
 	begin := func(i int, protocol consumer.GroupProtocol) *member {
 		return g.start(protocol, func(cfg *consumer.Config) {
 			if static {
