@@ -81,6 +81,7 @@ func allTold(t *testing.T, text string) (list []told) {
 
 // TestConsumeExplain has the leader of a group tell why partitions move, some of them and how many more, and the other member who knows.
 func TestConsumeExplain(t *testing.T) {
+	t.Parallel()
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 40})
 	leads, end := member(t, cluster, "-o json --explain moved --explain orders:39 --explain orders:39")
 	embeddedtest.Eventually(t, "the first member has all", func() bool { return strings.Contains(leads.String(), `"more":29`) })

@@ -9,6 +9,7 @@ import (
 
 // A trace that cannot be written is no success.
 func TestConsumeTraceFull(t *testing.T) {
+	t.Parallel()
 	var out, errs bytes.Buffer
 	args := strings.Fields("consume --brokers embedded --group mine --topics orders --count 1 --no-records --trace /dev/full")
 	code := Main(context.Background(), args, Streams{In: strings.NewReader(""), Out: &out, Err: &errs})

@@ -41,6 +41,7 @@ func (p *printed) await(t *testing.T, text string) {
 }
 
 func TestConsumeHandsOverOnSignal(t *testing.T) {
+	t.Parallel()
 	c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1})
 	cmd, out, ended := consumeProcess(t, c, "--explain", "orders:0")
 	out.await(t, "assign +")
@@ -58,6 +59,7 @@ func TestConsumeHandsOverOnSignal(t *testing.T) {
 }
 
 func TestConsumeEndsOnSecondSignal(t *testing.T) {
+	t.Parallel()
 	c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1})
 	cmd, out, ended := consumeProcess(t, c, "--on-revoke", whileParentLives)
 	out.await(t, "assign +")
@@ -80,6 +82,7 @@ func TestConsumeEndsOnSecondSignal(t *testing.T) {
 }
 
 func TestConsumeOnPrepare(t *testing.T) {
+	t.Parallel()
 	// join adds a member with a hook to a group whose only member has two partitions.
 	join := func(t *testing.T, args ...string) (cmd *exec.Cmd, owner, out *printed) {
 		t.Parallel()

@@ -6,121 +6,44 @@ import (
 	"debug/elf"
 	"errors"
 	"fmt"
-	"io"
-	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
-
-	"github.com/assignkit/assignkit/plugin"
-	"github.com/assignkit/assignkit/strategies/roundrobin"
-	"github.com/assignkit/assignkit/strategy"
 )
 
-// playPlugin makes the test binary a plugin, if it is run under the name of one.
-func playPlugin() {
-	name, ok := strings.CutPrefix(filepath.Base(os.Args[0]), "assignor-")
-	switch {
-	case !ok:
-		return
-	case name == "broken":
-		fmt.Fprintln(os.Stderr, "out of order")
-		os.Exit(7)
-	case name == "unfair":
-		plugin.Serve(unfair{new(atomic.Int32)})
-	default:
-		plugin.Serve(dealer{name})
-	}
-	os.Exit(0)
-}
-
-// dealer is roundrobin under a plugin's name, but for groups with topics of certain names. One called "slow" does not close, and one called
-// "stuck" does not answer.
-type dealer struct{ name string }
-
-func (d dealer) Name() string { return d.name }
-
-func (dealer) Version() string { return "1.2.0" }
-
-func (d dealer) Close() error {
-	if d.name == "slow" {
-		select {}
-	}
-	return nil
-}
-
-func (d dealer) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
-	if d.name == "stuck" {
-		select {}
-	}
-	for i := range g.Topics {
-		switch g.Topics[i].Name {
-		case "crash":
-			slog.Error("about to crash")
-			os.Exit(7)
-		case "hang":
-			select {}
-		case "invalid":
-			return strategy.Assignment{}, nil
-		case "refused":
-			return strategy.Assignment{}, fmt.Errorf("topic %s is not for %s", g.Topics[i].Name, os.Getenv("TENANT"))
-		}
-	}
-	return roundrobin.Assignor{}.Assign(ctx, g)
-}
-
-// unfair gives everything to the first member, and to the last once it is tired of it.
-type unfair struct{ calls *atomic.Int32 }
-
-func (unfair) Name() string { return "unfair" }
-
-func (u unfair) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment, error) {
-	t, err := strategy.Tabulate(g)
+// testPlugin builds package testplugin. A VCS stamp would become its version.
+var testPlugin = sync.OnceValues(func() ([]byte, error) {
+	dir, err := os.MkdirTemp("", "testplugin")
 	if err != nil {
-		return strategy.Assignment{}, err
+		return nil, err
 	}
-	owner := t.Unowned()
-	tired := u.calls.Add(1) > 20
-	for topic := range t.Group.Topics {
-		readers := t.Readers(topic)
-		for i := t.Base(topic); i < t.Base(topic+1) && len(readers) > 0; i++ {
-			owner[i] = readers[0]
-			if tired {
-				owner[i] = readers[len(readers)-1]
-			}
-		}
+	defer os.RemoveAll(dir)
+	path := filepath.Join(dir, "plugin")
+	build := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s", "-o", path, "../internal/testkit/testplugin")
+	if out, err := build.CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("building testplugin: %w: %s", err, out)
 	}
-	return t.Assignment(owner), nil
-}
+	return os.ReadFile(path)
+})
 
-// putPlugin has the test binary be the executable of a plugin. What is appended to it makes it another build.
+// putPlugin installs testplugin under a name. Appended text makes it another build.
 func putPlugin(folder, name, appended string) error {
-	self, err := os.Executable()
+	program, err := testPlugin()
 	if err != nil {
 		return err
 	}
-	from, err := os.Open(self)
-	if err != nil {
-		return err
-	}
-	defer from.Close()
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return err
 	}
 	path := filepath.Join(folder, "assignor-"+name)
-	to, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o755)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(to, io.MultiReader(from, strings.NewReader(appended)))
-	if err := errors.Join(err, to.Close()); err != nil {
+	if err := os.WriteFile(path+".new", slices.Concat(program, []byte(appended)), 0o755); err != nil {
 		return err
 	}
 	return os.Rename(path+".new", path)

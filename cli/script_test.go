@@ -21,9 +21,8 @@ import (
 
 var update = flag.Bool("update", false, "write what the commands print into the scripts that expect it")
 
-// TestMain lets the test binary play the program, and plugins.
+// TestMain lets the test binary play the program.
 func TestMain(m *testing.M) {
-	playPlugin()
 	tune.Parallel(8)
 	testscript.Main(m, map[string]func(){
 		"assignctl": func() { os.Exit(Main(context.Background(), os.Args[1:], OS())) },
@@ -35,10 +34,11 @@ func TestMain(m *testing.M) {
 //	exits CODE COMMAND...   run a command that has to end with this code
 //	examples COMMAND...     run every example in the help of a command
 //	executable FOLDER NAME [BUILD]
-//	                        put a plugin into a folder, one of the names that playPlugin knows
+//	                        put a plugin into a folder, under a name that package testplugin knows
 //	nothingleft             fail if something is left of a plugin that has run
 //	documented PAGE...      run every command that a page of the project shows, and compare what it prints
 func TestScripts(t *testing.T) {
+	t.Parallel()
 	goEnv := goEnvironment()
 	testscript.Run(t, testscript.Params{
 		Files:               scripts(t),

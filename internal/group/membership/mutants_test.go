@@ -39,7 +39,7 @@ func TestHistoriesFindFaults(t *testing.T) {
 		t.Run(bug.name, func(t *testing.T) {
 			t.Parallel()
 			faulty := faultsim.Faulty{Member: func(c *membership.Config) { membership.SetBug(c, bug.name) }}
-			bad := faultsim.FirstBad(3000, faulty, 162, 363, 1124, 2950) // which find the rarest
+			bad := faultsim.FirstBad(3000, faulty, 162, 175, 363, 1124, 1738, 2950) // which find the rarest
 			if bad == nil {
 				t.Fatalf("not found: %s", bug.why)
 			}

@@ -23,6 +23,7 @@ func TestMain(m *testing.M) {
 	if err := errors.Join(flag.Set("rapid.seed", "1"), flag.Set("rapid.checks", "500")); err != nil {
 		panic(err)
 	}
+	tune.Parallel(4)
 	tune.LessGC()
 	m.Run()
 }

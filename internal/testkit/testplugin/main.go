@@ -1,0 +1,92 @@
+// Command testplugin is an assignor plugin for tests. Its file name,
+// assignor-NAME, selects its behaviour. Hosts copy and hash a plugin at each
+// start, and this one is less than half the size of a test binary.
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+
+	"github.com/assignkit/assignkit/plugin"
+	"github.com/assignkit/assignkit/strategies/roundrobin"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+func main() {
+	switch name := strings.TrimPrefix(filepath.Base(os.Args[0]), plugin.FilePrefix); name {
+	case "broken":
+		fmt.Fprintln(os.Stderr, "out of order")
+		os.Exit(7)
+	case "unfair":
+		plugin.Serve(unfair{new(atomic.Int32)})
+	default:
+		plugin.Serve(dealer{name})
+	}
+}
+
+// dealer is roundrobin under a plugin's name. It fails for topics with certain
+// names. One called "slow" does not close, and one called "stuck" does not answer.
+type dealer struct{ name string }
+
+var _ io.Closer = dealer{}
+
+func (d dealer) Name() string { return d.name }
+
+func (dealer) Version() string { return "1.2.0" }
+
+func (d dealer) Close() error {
+	if d.name == "slow" {
+		select {}
+	}
+	return nil
+}
+
+func (d dealer) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	if d.name == "stuck" {
+		select {}
+	}
+	for i := range g.Topics {
+		switch g.Topics[i].Name {
+		case "crash":
+			slog.Error("about to crash")
+			os.Exit(7)
+		case "hang":
+			select {}
+		case "invalid":
+			return strategy.Assignment{}, nil
+		case "refused":
+			return strategy.Assignment{}, fmt.Errorf("topic %s is not for %s", g.Topics[i].Name, os.Getenv("TENANT"))
+		}
+	}
+	return roundrobin.Assignor{}.Assign(ctx, g)
+}
+
+// unfair gives everything to the first member, and after 20 calls to the last.
+type unfair struct{ calls *atomic.Int32 }
+
+func (unfair) Name() string { return "unfair" }
+
+func (u unfair) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	t, err := strategy.Tabulate(g)
+	if err != nil {
+		return strategy.Assignment{}, err
+	}
+	owner := t.Unowned()
+	tired := u.calls.Add(1) > 20
+	for topic := range t.Group.Topics {
+		readers := t.Readers(topic)
+		for i := t.Base(topic); i < t.Base(topic+1) && len(readers) > 0; i++ {
+			owner[i] = readers[0]
+			if tired {
+				owner[i] = readers[len(readers)-1]
+			}
+		}
+	}
+	return t.Assignment(owner), nil
+}
