@@ -122,6 +122,7 @@ linters:
           files:
             - "${config-path}/internal/balance/**"
             - "${config-path}/internal/expression/**"
+            - "${config-path}/internal/lazy/**"
             - "${config-path}/internal/suggest/**"
             - "!$test"
           deny:

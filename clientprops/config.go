@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/lazy"
 )
 
 // ErrUnsupported marks a security setting that this package cannot honour,
@@ -55,35 +57,35 @@ func (p Properties) Config() (*sarama.Config, error) {
 
 // refusals match "key=value" of settings that must not be ignored.
 var refusals = []struct {
-	setting *regexp.Regexp
+	setting func() *regexp.Regexp
 	advice  string
 }{
 	{
-		regexp.MustCompile(`(?s)^sasl\..*(software\.amazon\.msk|=AWS_MSK_IAM$)`),
+		lazy.Regexp(`(?s)^sasl\..*(software\.amazon\.msk|=AWS_MSK_IAM$)`),
 		"MSK IAM needs an AWS signer; use SCRAM or mutual TLS, or OAUTHBEARER with a signed token in a file",
 	}, {
-		regexp.MustCompile(`^sasl\.[a-z.]*\.class=`),
+		lazy.Regexp(`^sasl\.[a-z.]*\.class=`),
 		"a Java class cannot be loaded; use OAuth client credentials, or a token in a file",
 	}, {
-		regexp.MustCompile(`^sasl\.oauthbearer\.assertion\.`),
+		lazy.Regexp(`^sasl\.oauthbearer\.assertion\.`),
 		"use a client secret instead of an assertion, or a token in a file",
 	}, {
-		regexp.MustCompile(`^ssl\.engine\.factory\.class=`),
+		lazy.Regexp(`^ssl\.engine\.factory\.class=`),
 		"a Java class cannot be loaded; use PEM, PKCS12 or JKS files",
 	}, {
-		regexp.MustCompile(`^(sasl\.(mechanisms|username|password)|ssl\.(ca|crl|certificate|key)\.(location|pem))=`),
+		lazy.Regexp(`^(sasl\.(mechanisms|username|password)|ssl\.(ca|crl|certificate|key)\.(location|pem))=`),
 		"this is a librdkafka setting; use Java's sasl.mechanism, sasl.jaas.config, ssl.truststore.* or ssl.keystore.*",
 	},
 }
 
 var (
 	// builtIn matches the classes of Kafka whose work this package does.
-	builtIn = regexp.MustCompile(`^org\.apache\.kafka\.common\.security\.[a-z.]+\.(OAuthBearerLoginCallbackHandler|` +
+	builtIn = lazy.Regexp(`^org\.apache\.kafka\.common\.security\.[a-z.]+\.(OAuthBearerLoginCallbackHandler|` +
 		`(Default|ClientCredentials|File)JwtRetriever|(Default|Client)JwtValidator|` +
 		`DefaultSslEngineFactory|DefaultLogin)$`)
-	needsProtocol = regexp.MustCompile(`^(sasl\.(jaas|mechanism|username)|ssl\.(key|trust)store\.)|security.protocol`)
-	placeholder   = regexp.MustCompile(`\$\{[^}]+:[^}]*\}`)
-	firstWord     = regexp.MustCompile(`^["']?[\w.$-]*["']?`)
+	needsProtocol = lazy.Regexp(`^(sasl\.(jaas|mechanism|username)|ssl\.(key|trust)store\.)|security.protocol`)
+	placeholder   = lazy.Regexp(`\$\{[^}]+:[^}]*\}`)
+	firstWord     = lazy.Regexp(`^["']?[\w.$-]*["']?`)
 )
 
 // check refuses settings that would otherwise be dropped or misread. Like
@@ -98,18 +100,18 @@ func (p Properties) check(c *sarama.Config) error {
 	used := map[string]bool{"bootstrap": true, "ssl": c.Net.TLS.Enable, "sasl": c.Net.SASL.Enable}
 	for _, key := range keys {
 		value := p[key]
-		if value != "" && p["security.protocol"] == "" && needsProtocol.MatchString(key) {
+		if value != "" && p["security.protocol"] == "" && needsProtocol().MatchString(key) {
 			return fmt.Errorf("%s has no effect without security.protocol; set that, for example to SASL_SSL",
 				word(key))
 		}
-		if section, _, _ := strings.Cut(key, "."); !used[section] || value == "" || builtIn.MatchString(value) {
+		if section, _, _ := strings.Cut(key, "."); !used[section] || value == "" || builtIn().MatchString(value) {
 			continue
 		}
-		if p["config.providers"] != "" && placeholder.MatchString(value) {
+		if p["config.providers"] != "" && placeholder().MatchString(value) {
 			return unsupported("the config provider in "+word(key), "write the value itself into the file")
 		}
 		for _, r := range refusals {
-			if r.setting.MatchString(key + "=" + value) {
+			if r.setting().MatchString(key + "=" + value) {
 				return unsupported(word(key), r.advice)
 			}
 		}
@@ -147,4 +149,4 @@ func unsupported(what, advice string) error {
 
 // word returns the part of a value that an error may show. A stray backslash
 // appends the next line to a value, and that line may hold a password.
-func word(value string) string { return firstWord.FindString(value) }
+func word(value string) string { return firstWord().FindString(value) }

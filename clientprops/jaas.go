@@ -2,9 +2,10 @@ package clientprops
 
 import (
 	"errors"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/assignkit/assignkit/internal/lazy"
 )
 
 // The syntax of sasl.jaas.config, as Java's StreamTokenizer reads it.
@@ -15,22 +16,22 @@ const (
 )
 
 var (
-	jaasModule = regexp.MustCompile(`^` + jaasSpace + `(` + jaasWord + `)\s` + jaasSpace +
+	jaasModule = lazy.Regexp(`^` + jaasSpace + `(` + jaasWord + `)\s` + jaasSpace +
 		`(?i:required|requisite|sufficient|optional)\b`)
-	jaasOption = regexp.MustCompile(`^` + jaasSpace + `(` + jaasValue + `)\s*=\s*(` + jaasValue + `)`)
-	jaasEnd    = regexp.MustCompile(`^` + jaasSpace + `;?` + jaasSpace + `$`)
-	jaasEscape = regexp.MustCompile(`\\([0-3][0-7]{2}|[0-7]{1,2}|.)`)
+	jaasOption = lazy.Regexp(`^` + jaasSpace + `(` + jaasValue + `)\s*=\s*(` + jaasValue + `)`)
+	jaasEnd    = lazy.Regexp(`^` + jaasSpace + `;?` + jaasSpace + `$`)
+	jaasEscape = lazy.Regexp(`\\([0-3][0-7]{2}|[0-7]{1,2}|.)`)
 )
 
 // parseJAAS returns the class and the options of the one login module in text.
 func parseJAAS(text string) (module string, options Properties, err error) {
-	if m := jaasModule.FindStringSubmatch(text); m != nil {
+	if m := jaasModule().FindStringSubmatch(text); m != nil {
 		module, options, text = m[1], Properties{}, text[len(m[0]):]
-		for m = jaasOption.FindStringSubmatch(text); m != nil; m = jaasOption.FindStringSubmatch(text) {
+		for m = jaasOption().FindStringSubmatch(text); m != nil; m = jaasOption().FindStringSubmatch(text) {
 			options[unquote(m[1])], text = unquote(m[2]), text[len(m[0]):]
 		}
 	}
-	if module == "" || !jaasEnd.MatchString(text) {
+	if module == "" || !jaasEnd().MatchString(text) {
 		return "", nil, errors.New(`sasl.jaas.config must hold one login module, as in CLASS required name="value"; ` +
 			`use straight quotes, and end continued lines with \ (a separate JAAS file is not read)`)
 	}
@@ -41,7 +42,7 @@ func unquote(value string) string {
 	if value[0] != '"' && value[0] != '\'' {
 		return value
 	}
-	return jaasEscape.ReplaceAllStringFunc(value[1:len(value)-1], func(escape string) string {
+	return jaasEscape().ReplaceAllStringFunc(value[1:len(value)-1], func(escape string) string {
 		if code, err := strconv.ParseUint(escape[1:], 8, 8); err == nil {
 			return string(rune(code))
 		}

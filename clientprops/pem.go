@@ -9,20 +9,21 @@ import (
 	"encoding/asn1"
 	"encoding/base64"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/youmark/pkcs8"
 	"golang.org/x/text/encoding/unicode"
+
+	"github.com/assignkit/assignkit/internal/lazy"
 )
 
 // pemBlock replaces encoding/pem, which needs line breaks. A value that is
 // continued with backslashes has none.
-var pemBlock = regexp.MustCompile(`(?s)-----BEGIN ([A-Z ]+)-----(.*?)-----END`)
+var pemBlock = lazy.Regexp(`(?s)-----BEGIN ([A-Z ]+)-----(.*?)-----END`)
 
 func (s *store) addPEM(text []byte, keyPassword string, withKeys bool) error {
-	for _, block := range pemBlock.FindAllStringSubmatch(string(text), -1) {
+	for _, block := range pemBlock().FindAllStringSubmatch(string(text), -1) {
 		der, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(block[2]), ""))
 		switch kind := block[1]; {
 		case kind != "CERTIFICATE" && (!withKeys || !strings.HasSuffix(kind, "PRIVATE KEY")):

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -16,6 +15,8 @@ import (
 	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"github.com/assignkit/assignkit/internal/lazy"
 )
 
 // maxFile stops a wrong path, such as a device, from filling the memory.
@@ -25,11 +26,11 @@ const maxFile = 16 << 20
 type Properties map[string]string
 
 var (
-	lineEnd     = regexp.MustCompile(`[ \t]*(\r\n|\r|\n|\z)`)
-	surrogates  = regexp.MustCompile(`\\u(?i:d[89ab][0-9a-f]{2})\\u(?i:d[c-f][0-9a-f]{2})`)
-	settingName = regexp.MustCompile(`^(acks|retries|[a-z]+(\.[a-z0-9]+)+)$`)
-	listItem    = regexp.MustCompile(`[^,\s]+`)
-	listener    = regexp.MustCompile(`^[\w-]+://`)
+	lineEnd     = lazy.Regexp(`[ \t]*(\r\n|\r|\n|\z)`)
+	surrogates  = lazy.Regexp(`\\u(?i:d[89ab][0-9a-f]{2})\\u(?i:d[c-f][0-9a-f]{2})`)
+	settingName = lazy.Regexp(`^(acks|retries|[a-z]+(\.[a-z0-9]+)+)$`)
+	listItem    = lazy.Regexp(`[^,\s]+`)
+	listener    = lazy.Regexp(`^[\w-]+://`)
 )
 
 // Read parses a properties file in UTF-8, ISO 8859-1 or, with a byte order
@@ -43,18 +44,18 @@ func Read(path string) (Properties, error) {
 	if !utf8.Valid(text) {
 		text, _ = charmap.ISO8859_1.NewDecoder().Bytes(text) // every byte is valid
 	}
-	text = surrogates.ReplaceAllFunc(text, func(pair []byte) []byte { // the library decodes each half alone
+	text = surrogates().ReplaceAllFunc(text, func(pair []byte) []byte { // the library decodes each half alone
 		var char string
 		_ = json.Unmarshal(fmt.Appendf(nil, `"%s"`, pair), &char) // the pattern admits only valid JSON
 		return []byte(char)
 	})
 	loader := properties.Loader{Encoding: properties.UTF8, DisableExpansion: true}
 	// A space after a backslash would break a continued line.
-	parsed, err := loader.LoadBytes(append(lineEnd.ReplaceAll(text, []byte("\n")), '\n'))
+	parsed, err := loader.LoadBytes(append(lineEnd().ReplaceAll(text, []byte("\n")), '\n'))
 	if err != nil {
 		return nil, fmt.Errorf(`%s: %w; write a backslash as \\, or use / in paths`, path, err)
 	}
-	if parsed.Len() > 0 && !slices.ContainsFunc(parsed.Keys(), settingName.MatchString) {
+	if parsed.Len() > 0 && !slices.ContainsFunc(parsed.Keys(), settingName().MatchString) {
 		return nil, fmt.Errorf("%s has no Kafka client settings, such as security.protocol=SASL_SSL", path)
 	}
 	p := Properties{}
@@ -67,9 +68,9 @@ func Read(path string) (Properties, error) {
 // Brokers returns the addresses in bootstrap.servers, if any, without
 // prefixes such as SASL_SSL://.
 func (p Properties) Brokers() []string {
-	brokers := listItem.FindAllString(p["bootstrap.servers"], -1)
+	brokers := listItem().FindAllString(p["bootstrap.servers"], -1)
 	for i, addr := range brokers {
-		brokers[i] = listener.ReplaceAllString(addr, "")
+		brokers[i] = listener().ReplaceAllString(addr, "")
 	}
 	return brokers
 }

@@ -8,12 +8,13 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/pavlo-v-chernykh/keystore-go/v4"
 	"software.sslmate.com/src/go-pkcs12"
+
+	"github.com/assignkit/assignkit/internal/lazy"
 )
 
 // A store is the content of a keystore or a truststore.
@@ -23,7 +24,7 @@ type store struct {
 }
 
 // secretSetting matches the start of a line whose value is secret.
-var secretSetting = regexp.MustCompile(`(?i)(password|secret|jaas\.config|keystore\.key|user\.info)[=:\s]`)
+var secretSetting = lazy.Regexp(`(?i)(password|secret|jaas\.config|keystore\.key|user\.info)[=:\s]`)
 
 // openStore reads the inline PEM text or the file of the store with the given
 // prefix. It returns nil if there is neither. The content decides the format,
@@ -42,7 +43,7 @@ func (p Properties) openStore(prefix, inline string, withKeys bool) (*store, err
 		return nil, nil
 	case path != "":
 		// As in word, an appended line must not reach an error.
-		if secretSetting.MatchString(path) {
+		if secretSetting().MatchString(path) {
 			return nil, fmt.Errorf("%s.location runs into the next setting; put each on its own line", prefix)
 		}
 		var err error

@@ -42,7 +42,7 @@ func (p Properties) tlsConfig() (*tls.Config, error) {
 // restrict applies ssl.enabled.protocols and ssl.cipher.suites. Go chooses the
 // suites of TLS 1.3 itself, so the list can only turn that version on or off.
 func (p Properties) restrict(c *tls.Config) error {
-	protocols, suites := p["ssl.enabled.protocols"], listItem.FindAllString(p["ssl.cipher.suites"], -1)
+	protocols, suites := p["ssl.enabled.protocols"], listItem().FindAllString(p["ssl.cipher.suites"], -1)
 	suite13 := false
 	for _, s := range tls.CipherSuites() {
 		if slices.Contains(suites, s.Name) && slices.Contains(s.SupportedVersions, tls.VersionTLS13) {

@@ -46,7 +46,7 @@ func described(r *pluginproto.DescribeResponse) description {
 
 // check refuses what no lock could hold.
 func (d description) check() error {
-	if !wireName.MatchString(d.name) {
+	if !wireName().MatchString(d.name) {
 		return fmt.Errorf("invalid assignor name %q: use 1 to 249 letters, digits, \".\", \"_\" and \"-\"", d.name)
 	}
 	return checkSignals(d.signals)
@@ -62,7 +62,7 @@ func checkSignals(names []string) error {
 	}
 	for i, name := range names {
 		switch {
-		case !wireName.MatchString(name):
+		case !wireName().MatchString(name):
 			return fmt.Errorf("invalid signal name %q: use 1 to 249 letters, digits, \".\", \"_\" and \"-\"", name)
 		case i > 0 && names[i-1] >= name:
 			return fmt.Errorf("signals %q and %q are duplicates or not sorted", names[i-1], name)

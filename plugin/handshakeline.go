@@ -1,8 +1,9 @@
 package plugin
 
 import (
-	"regexp"
 	"strconv"
+
+	"github.com/assignkit/assignkit/internal/lazy"
 )
 
 // A handshakeLine is what go-plugin's protocol has a plugin print: core version, version, network, address, protocol, certificate.
@@ -13,11 +14,11 @@ type handshakeLine struct {
 	protocol string // "grpc", or what this package does not speak
 }
 
-var handshakePattern = regexp.MustCompile(`1\|(\d{1,9})\|(unix|tcp)\|([^|]*)(?:\|([a-z]+)(?:\|.*)?)?$`)
+var handshakePattern = lazy.Regexp(`1\|(\d{1,9})\|(unix|tcp)\|([^|]*)(?:\|([a-z]+)(?:\|.*)?)?$`)
 
 // parseHandshake finds a handshake at the end of a line, and what stands before it: something that was printed without an end of line.
 func parseHandshake(line string) (before string, shake handshakeLine, ok bool) {
-	m := handshakePattern.FindStringSubmatchIndex(line)
+	m := handshakePattern().FindStringSubmatchIndex(line)
 	if m == nil {
 		return "", handshakeLine{}, false
 	}

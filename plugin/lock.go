@@ -7,10 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/internal/lazy"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -51,12 +51,12 @@ type Locked struct {
 }
 
 var (
-	hexSum       = regexp.MustCompile(`^[0-9a-f]{64}$`)
-	wireName     = regexp.MustCompile(`^[A-Za-z0-9._-]{1,249}$`)
-	platformName = regexp.MustCompile(`^[a-z0-9]+/[a-z0-9]+$`)
-	versionText  = regexp.MustCompile(`^[!-~]{1,64}$`)
-	variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
-	pluginWord   = regexp.MustCompile(`^[a-z0-9]([a-z0-9._-]{0,61}[a-z0-9])?$`)
+	hexSum       = lazy.Regexp(`^[0-9a-f]{64}$`)
+	wireName     = lazy.Regexp(`^[A-Za-z0-9._-]{1,249}$`)
+	platformName = lazy.Regexp(`^[a-z0-9]+/[a-z0-9]+$`)
+	versionText  = lazy.Regexp(`^[!-~]{1,64}$`)
+	variableName = lazy.Regexp(`^[A-Za-z_][A-Za-z0-9_]*$`)
+	pluginWord   = lazy.Regexp(`^[a-z0-9]([a-z0-9._-]{0,61}[a-z0-9])?$`)
 )
 
 func (p *Locked) check() error {
@@ -64,13 +64,13 @@ func (p *Locked) check() error {
 		return err
 	}
 	switch {
-	case !wireName.MatchString(p.Assignor):
+	case !wireName().MatchString(p.Assignor):
 		return fmt.Errorf("invalid assignor name %q: use 1 to 249 letters, digits, \".\", \"_\" and \"-\"", p.Assignor)
 	case p.Rebalance != strategy.ProtocolEager.String() && p.Rebalance != strategy.ProtocolCooperative.String():
 		return fmt.Errorf("invalid rebalance value %q: use eager or cooperative", p.Rebalance)
 	case p.Protocol < 1:
 		return errors.New("the plugin protocol version is missing; add \"protocol: 1\"")
-	case !versionText.MatchString(p.Version):
+	case !versionText().MatchString(p.Version):
 		return fmt.Errorf("invalid version %q: use 1 to 64 printable ASCII characters without spaces", p.Version)
 	case len(p.SHA256) == 0:
 		return errors.New("it has no sha256")
@@ -79,10 +79,10 @@ func (p *Locked) check() error {
 		return err
 	}
 	for _, platform := range slices.Sorted(maps.Keys(p.SHA256)) {
-		if platform != AnyPlatform && !platformName.MatchString(platform) {
+		if platform != AnyPlatform && !platformName().MatchString(platform) {
 			return fmt.Errorf("invalid platform %q: use a name such as %s, or %q", platform, Platform(), AnyPlatform)
 		}
-		if !hexSum.MatchString(p.SHA256[platform]) {
+		if !hexSum().MatchString(p.SHA256[platform]) {
 			return fmt.Errorf("the sha256 for %s is not 64 lowercase hexadecimal digits", platform)
 		}
 	}
@@ -90,7 +90,7 @@ func (p *Locked) check() error {
 		switch {
 		case slices.Contains(p.Environment[:i], v):
 			return fmt.Errorf("the environment variable %s is listed twice", v)
-		case !variableName.MatchString(v):
+		case !variableName().MatchString(v):
 			return fmt.Errorf("invalid environment variable name %q", v)
 		case strings.HasPrefix(v, "PLUGIN_"), strings.HasPrefix(v, handshake.MagicCookieKey):
 			return fmt.Errorf("the environment variable %s is reserved for the host and cannot be passed on", v)
@@ -102,7 +102,7 @@ func (p *Locked) check() error {
 // ValidName reports whether name is a valid plugin name. A name has up to 63
 // characters: lowercase letters and digits, with "-", "_" or "." allowed
 // between them.
-func ValidName(name string) bool { return pluginWord.MatchString(name) }
+func ValidName(name string) bool { return pluginWord().MatchString(name) }
 
 func checkName(name string) error {
 	if !ValidName(name) {

@@ -6,11 +6,12 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"regexp"
 	"strings"
 	"sync"
 	"time"
 	"unicode"
+
+	"github.com/assignkit/assignkit/internal/lazy"
 )
 
 const (
@@ -64,9 +65,9 @@ func (o *output) keep(text string) (crashing bool) {
 }
 
 // crashLine begins the line in which Go's runtime, or C's below it, says why it gives up. The stacks of all goroutines follow it.
-var crashLine = regexp.MustCompile(`^(panic|fatal error|runtime|runtime/cgo|SIG[A-Z]+): `)
+var crashLine = lazy.Regexp(`^(panic|fatal error|runtime|runtime/cgo|SIG[A-Z]+): `)
 
-func isCause(line string) bool { return crashLine.MatchString(line) }
+func isCause(line string) bool { return crashLine().MatchString(line) }
 
 // last returns what was written last, at most tailSize bytes.
 func (o *output) last() string {

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/assignkit/assignkit/internal/lazy"
 )
 
 // maxRecord limits a line or a JSON object, which may hold a whole export.
@@ -56,18 +58,18 @@ func records(in io.Reader, each func(number int, text string)) (number int, err 
 }
 
 var (
-	jsonStart = regexp.MustCompile(`(\[\s*)?\{\s*"`)
-	timeKey   = regexp.MustCompile(`(?i)time|^(@?t|ts|date)$`)
+	jsonStart = lazy.Regexp(`(\[\s*)?\{\s*"`)
+	timeKey   = lazy.Regexp(`(?i)time|^(@?t|ts|date)$`)
 	// arrivalKey names the time at which a log collector got the message.
-	arrivalKey = regexp.MustCompile(`(?i)ingest|receive|observed|index|monotonic`)
+	arrivalKey = lazy.Regexp(`(?i)ingest|receive|observed|index|monotonic`)
 	// quoted is a CSV field or a logfmt value.
-	quoted = regexp.MustCompile(`(?:^|[,;\t=])"((?:[^"\\]|""|\\.)*)"`)
+	quoted = lazy.Regexp(`(?:^|[,;\t=])"((?:[^"\\]|""|\\.)*)"`)
 )
 
 // unwrap calls take with each text that mentions the group, once JSON and
 // quoting are removed, and with the texts that may hold its timestamp.
 func unwrap(text string, outer []string, mention *regexp.Regexp, take func(text string, outer []string)) {
-	if at := jsonStart.FindStringIndex(text); at != nil && !mention.MatchString(text[:at[0]]) {
+	if at := jsonStart().FindStringIndex(text); at != nil && !mention.MatchString(text[:at[0]]) {
 		decoder := json.NewDecoder(strings.NewReader(text[at[0]:]))
 		decoder.UseNumber()
 		var value any
@@ -82,7 +84,7 @@ func unwrap(text string, outer []string, mention *regexp.Regexp, take func(text 
 	if first == nil {
 		return
 	}
-	for _, at := range quoted.FindAllStringSubmatchIndex(text, -1) {
+	for _, at := range quoted().FindAllStringSubmatchIndex(text, -1) {
 		if at[2] <= first[0] && first[0] < at[3] {
 			field := strings.ReplaceAll(text[at[2]:at[3]], `""`, `"`)
 			unwrap(field, slices.Concat([]string{text[:at[0]], text[at[1]:]}, outer), mention, take)
@@ -100,7 +102,7 @@ func walk(value any, outer []string, each func(text string, outer []string)) {
 		each(v, outer)
 	case []any:
 		if len(v) > 1 { // Loki writes [time, message]
-			if first, _ := v[0].(string); unixTime.FindString(first) == first {
+			if first, _ := v[0].(string); unixTime().FindString(first) == first {
 				outer = slices.Concat([]string{first}, outer)
 			}
 		}
@@ -114,7 +116,7 @@ func walk(value any, outer []string, each func(text string, outer []string)) {
 			if instant, ok := v[key].(map[string]any); ok && key == "instant" { // Log4j 2
 				nanos, _ := strconv.Atoi(fmt.Sprint(instant["nanoOfSecond"]))
 				times = append(times, fmt.Sprintf("%v.%09d", instant["epochSecond"], nanos))
-			} else if timeKey.MatchString(key) && !arrivalKey.MatchString(key) {
+			} else if timeKey().MatchString(key) && !arrivalKey().MatchString(key) {
 				times = append(times, fmt.Sprint(v[key]))
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/cli/internal/history"
+	"github.com/assignkit/assignkit/internal/lazy"
 )
 
 // what a line says.
@@ -103,7 +104,7 @@ var reasons = compile("", []message{
 })
 
 // routine matches messages that are understood, and add nothing to a history.
-var routine = regexp.MustCompile(`(?i)unknown member id|adding new static member|` +
+var routine = lazy.Regexp(`(?i)unknown member id|adding new static member|` +
 	`pending member|re-joins the consumer|` +
 	`temporarily left|new assignment state|transitioned from|computed new (subscription )?metadata|` +
 	`(un)?load(ing|ed) (\w+ )?(group|member)|empty assignment|converted the |scanned \d+ topics|transitioned to dead|` +
@@ -113,13 +114,13 @@ var routine = regexp.MustCompile(`(?i)unknown member id|adding new static member
 // A matcher is a message for one group.
 type matcher struct {
 	message
-	*regexp.Regexp
+	compiled func() *regexp.Regexp
 }
 
 func compile(group string, list []message) (matchers []matcher) {
 	for _, m := range list {
 		pattern := strings.ReplaceAll(m.pattern, "GROUP", regexp.QuoteMeta(group))
-		matchers = append(matchers, matcher{m, regexp.MustCompile(pattern)})
+		matchers = append(matchers, matcher{m, lazy.Regexp(pattern)})
 	}
 	return matchers
 }
@@ -128,12 +129,12 @@ func compile(group string, list []message) (matchers []matcher) {
 // message starts. It returns nil if there is none.
 func parse(matchers []matcher, text string) (e *event, start int) {
 	for _, m := range matchers {
-		parts := m.FindStringSubmatch(text)
+		parts := m.compiled().FindStringSubmatch(text)
 		if parts == nil || m.what == gone && strings.Contains(parts[0], " temporarily left") { // it is still a member
 			continue
 		}
 		e = &event{what: m.what, exit: m.exit, count: -1}
-		for i, name := range m.SubexpNames() {
+		for i, name := range m.compiled().SubexpNames() {
 			if parts[i] != "" {
 				e.set(name, parts[i])
 			}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/cli/internal/history"
+	"github.com/assignkit/assignkit/internal/lazy"
 )
 
 // maxEvents is how many lines about the group are kept.
@@ -65,11 +66,11 @@ func New(group string, zone *time.Location) *Log {
 var (
 	levels = []string{"INFO", "WARN", "ERROR", "DEBUG", "TRACE", "FATAL", `"info"`, "=info"}
 	// trailer is what a layout adds after the message: the logger, or more columns.
-	trailer = regexp.MustCompile(`\t| (?:[(\[]|[|-] )(?:\w+\.)*` +
+	trailer = lazy.Regexp(`\t| (?:[(\[]|[|-] )(?:\w+\.)*` +
 		`Group(?:Coordinator|MetadataManager)\w*(?:[)\]:]| [(|]|$)`)
-	byBroker = regexp.MustCompile(`\[Group(Coordinator|MetadataManager|Id) |` +
+	byBroker = lazy.Regexp(`\[Group(Coordinator|MetadataManager|Id) |` +
 		`\bkafka\.(server|log|cluster|controller|coordinator\.group)\.[A-Z]`)
-	byClient = regexp.MustCompile(`\[(Consumer|Producer) (client|instance)Id=|(Consumer|Abstract)Coordinator|` + // Java
+	byClient = lazy.Regexp(`\[(Consumer|Producer) (client|instance)Id=|(Consumer|Abstract)Coordinator|` + // Java
 		`ConsumerConfig values|Successfully joined group|\(Re-\)joining group|partitions (assigned|revoked): \[|` +
 		`%\d\|\d+\.\d+\||\[thrd:|rdkafka#|` + // librdkafka
 		`\[[Ss]arama\]|client/(metadata|coordinator|brokers) |consumer/broker/\d|consumergroup/|` +
@@ -105,8 +106,8 @@ func (l *Log) Read(name string, in io.Reader) error {
 		if found || slices.ContainsFunc(levels, func(level string) bool { return strings.Contains(text, level) }) {
 			l.Lines++
 		}
-		broker = broker || found || byBroker.MatchString(text)
-		if !broker && client == 0 && byClient.MatchString(text) {
+		broker = broker || found || byBroker().MatchString(text)
+		if !broker && client == 0 && byClient().MatchString(text) {
 			client = number
 		}
 	})
@@ -136,14 +137,14 @@ func (l *Log) take(text string, outer []string) {
 		return
 	}
 	end := l.mention.FindStringIndex(text)[1] - 1
-	if at := trailer.FindStringIndex(text[end:]); at != nil {
+	if at := trailer().FindStringIndex(text[end:]); at != nil {
 		end += at[0]
 	} else {
 		end = len(text)
 	}
 	e, start := parse(l.messages, strings.TrimRight(text[:end], " \r\n"))
 	if e == nil {
-		if !routine.MatchString(text) && !byClient.MatchString(text) {
+		if !routine().MatchString(text) && !byClient().MatchString(text) {
 			l.Unclear++
 		}
 		return

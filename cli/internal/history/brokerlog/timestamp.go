@@ -2,33 +2,34 @@ package brokerlog
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/lazy"
 )
 
 var (
 	// timestamp leaves out dates such as 03/02/2026, whose order is unknown.
-	timestamp = regexp.MustCompile(`(\d{4}[-/.]\d\d[-/.]\d\d|\d\d?[ /-][A-Z][a-z]{2}[ /-]\d{4}|` +
+	timestamp = lazy.Regexp(`(\d{4}[-/.]\d\d[-/.]\d\d|\d\d?[ /-][A-Z][a-z]{2}[ /-]\d{4}|` +
 		`\b20\d{6}|\d\d\.\d\d\.\d{4}|[A-Z][a-z]{2} +\d\d?(?:,? \d{4})?)` +
 		`(?:[T_:,;\t]|,? +(?:@ )?)(\d\d?:\d\d:\d\d)(?:\.(\d+)|[,:](\d{3,9}))?` +
 		`( [AP]M)? ?(Z|UTC|GMT|(?:[A-Z]{2,3}T|MSK|WIB)\b)?([+-]\d\d(?::?\d\d)?\b)?`)
-	unixTime   = regexp.MustCompile(`^\W*(1\d{9})(?:\.(\d+)|((?:\d{3})*))\b`)
-	separators = regexp.MustCompile(`[ ,./-]+`)
+	unixTime   = lazy.Regexp(`^\W*(1\d{9})(?:\.(\d+)|((?:\d{3})*))\b`)
+	separators = lazy.Regexp(`[ ,./-]+`)
 )
 
 // findTime returns the time in the first of the texts that has one. Within a
 // text the last wins: Docker or syslog put their time before the broker's own.
 func (l *Log) findTime(texts []string) (time.Time, bool) {
 	for _, text := range texts {
-		for _, parts := range slices.Backward(timestamp.FindAllStringSubmatch(text, -1)) {
+		for _, parts := range slices.Backward(timestamp().FindAllStringSubmatch(text, -1)) {
 			if at, ok := l.parseTime(parts); ok {
 				return at, true
 			}
 		}
-		if parts := unixTime.FindStringSubmatch(text); parts != nil {
+		if parts := unixTime().FindStringSubmatch(text); parts != nil {
 			seconds, _ := strconv.ParseInt(parts[1], 10, 64)
 			nanos, _ := strconv.ParseInt((parts[2] + parts[3] + "000000000")[:9], 10, 64)
 			return time.Unix(seconds, nanos).UTC(), true
@@ -38,7 +39,7 @@ func (l *Log) findTime(texts []string) (time.Time, bool) {
 }
 
 func (l *Log) parseTime(parts []string) (time.Time, bool) {
-	text := separators.ReplaceAllString(parts[1], " ") + " " + parts[2] + "." +
+	text := separators().ReplaceAllString(parts[1], " ") + " " + parts[2] + "." +
 		cmp.Or(parts[3], parts[4], "0") + parts[5]
 	clock, zone := " 15:04:05", l.zone
 	if parts[5] != "" {

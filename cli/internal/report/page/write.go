@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"html/template"
 	"io"
+	"sync"
 )
 
 var (
@@ -18,7 +19,7 @@ var (
 	//go:embed script.js
 	script string
 
-	layout = template.Must(template.New("page").Parse(source))
+	layout = sync.OnceValue(func() *template.Template { return template.Must(template.New("page").Parse(source)) })
 
 	// policy lets a browser use what is in the file, and nothing from anywhere else.
 	policy = "default-src 'none'; style-src " + fingerprint(style) + "; script-src " + fingerprint(script) + "; base-uri 'none'; form-action 'none'"
@@ -43,7 +44,7 @@ func Write(w io.Writer, d *Data) error {
 		return err
 	}
 	b := bufio.NewWriter(w)
-	err = layout.Execute(b, map[string]any{
+	err = layout().Execute(b, map[string]any{
 		"Page": p, "Policy": policy, "Style": template.CSS(style), "Script": template.JS(script), "Data": template.JS(text),
 	})
 	if err != nil {

@@ -4,37 +4,37 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/assignkit/assignkit/internal/lazy"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // documentKey matches keys of our own JSON, or in its submatch of kafkactl's.
-var documentKey = regexp.MustCompile(`"(?:subscribed|unconsumed|(assignedPartitions|totalLag))"\s*:`)
+var documentKey = lazy.Regexp(`"(?:subscribed|unconsumed|(assignedPartitions|totalLag))"\s*:`)
 
-func hasDocuments(text string) bool { return documentKey.MatchString(text) }
+func hasDocuments(text string) bool { return documentKey().MatchString(text) }
 
 var (
-	objectStart = regexp.MustCompile(`(?m)^[ \t\[,\x60]*(\{)\s*"`)
-	jsonStart   = regexp.MustCompile(`^[\s,\]}]+["{]|\[?\{|"`)
+	objectStart = lazy.Regexp(`(?m)^[ \t\[,\x60]*(\{)\s*"`)
+	jsonStart   = lazy.Regexp(`^[\s,\]}]+["{]|\[?\{|"`)
 )
 
 // documents reads the JSON objects of a text. Each begins a line or follows
 // another in an array.
 func (p *parser) documents(text string) error {
-	before := text[:documentKey.FindStringIndex(text)[0]+1]
+	before := text[:documentKey().FindStringIndex(text)[0]+1]
 	before = before[strings.LastIndexByte(before, '\n')+1:]
-	prefix := prefixLike(before[:jsonStart.FindStringIndex(before)[0]])
+	prefix := prefixLike(before[:jsonStart().FindStringIndex(before)[0]])
 	var stripped strings.Builder
 	for line := range strings.Lines(text) {
 		stripped.WriteString(cmp.Or(line[len(prefix.FindString(line)):], "\n"))
 	}
 	p.line = 1
 	for text = stripped.String(); ; {
-		at := objectStart.FindStringSubmatchIndex(text)
+		at := objectStart().FindStringSubmatchIndex(text)
 		if at == nil {
 			return nil
 		}
@@ -54,7 +54,7 @@ func (p *parser) documents(text string) error {
 
 // document records a JSON object as the equivalent tables.
 func (p *parser) document(raw []byte) error {
-	key := documentKey.FindSubmatch(raw)
+	key := documentKey().FindSubmatch(raw)
 	if key == nil { // a log line, for example
 		return nil
 	}

@@ -1,8 +1,9 @@
 package kafkacli
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/assignkit/assignkit/internal/lazy"
 )
 
 // A format is one kind of output that [Read] understands. A text may hold
@@ -41,15 +42,15 @@ func formatNames() string {
 	return strings.Join(names, ", ")
 }
 
-var topicLine = regexp.MustCompile(`Topic:\s*([\w.-]+)\s+(?:TopicId:\s*\S+\s+)?Partition(Count)?:[ \t]*(\d+)`)
+var topicLine = lazy.Regexp(`Topic:\s*([\w.-]+)\s+(?:TopicId:\s*\S+\s+)?Partition(Count)?:[ \t]*(\d+)`)
 
-func hasTopics(text string) bool { return topicLine.MatchString(text) }
+func hasTopics(text string) bool { return topicLine().MatchString(text) }
 
 // topicLines reads the numbers of partitions that kafka-topics prints.
 func (p *parser) topicLines(text string) error {
 	for line := range strings.Lines(text) {
 		p.line++
-		for _, m := range topicLine.FindAllStringSubmatch(line, -1) {
+		for _, m := range topicLine().FindAllStringSubmatch(line, -1) {
 			n, err := p.partition(m[3])
 			if err != nil {
 				return err

@@ -2,31 +2,32 @@ package kafkacli
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 	"sync"
+
+	"github.com/assignkit/assignkit/internal/lazy"
 )
 
 var (
 	// Lines that say something about the tables near them.
-	announcement = regexp.MustCompile("onsumer group [' ](.*)[' ] (has no active members|" +
+	announcement = lazy.Regexp("onsumer group [' ](.*)[' ] (has no active members|" +
 		"(?:does not exist or )?is rebalancing)")
-	failure      = regexp.MustCompile(`\bError(?::| while executing) *(.+)|(Consumer group .* does not exist.*)`)
-	summary      = regexp.MustCompile(`(?:^|[ >])(GROUP|STATE|BALANCER|MEMBERS) +(\S+(?: \S+)*)$`) // of rpk
-	command      = regexp.MustCompile(`--describe\b|\bdescribe (?:consumer-group|cg)\b|\bgroup describe\b|^\S*[$#] \w`)
-	commandGroup = regexp.MustCompile(`(?:--group[= ]+|describe (?:consumer-group|cg) +|group describe +)` +
+	failure      = lazy.Regexp(`\bError(?::| while executing) *(.+)|(Consumer group .* does not exist.*)`)
+	summary      = lazy.Regexp(`(?:^|[ >])(GROUP|STATE|BALANCER|MEMBERS) +(\S+(?: \S+)*)$`) // of rpk
+	command      = lazy.Regexp(`--describe\b|\bdescribe (?:consumer-group|cg)\b|\bgroup describe\b|^\S*[$#] \w`)
+	commandGroup = lazy.Regexp(`(?:--group[= ]+|describe (?:consumer-group|cg) +|group describe +)` +
 		`["']?(\w[\w.-]*)`)
-	omission = regexp.MustCompile(`^[\[(<]?(?:` + ellipsis + `|snip\b)`)
-	capitals = regexp.MustCompile(`^[A-Z#(][A-Z#()_ -]*$`)
+	omission = lazy.Regexp(`^[\[(<]?(?:` + ellipsis + `|snip\b)`)
+	capitals = lazy.Regexp(`^[A-Z#(][A-Z#()_ -]*$`)
 
 	// These tell a damaged row from a message that interrupts a table.
-	surelyRow = regexp.MustCompile(`\S +\d+ +(?:\d+|-) +\d+ +(?:\d+|-)(?: |$)`)
-	maybeRow  = regexp.MustCompile(`^(?:\S+ +){1,2}\d+ +(?:\d+|-)(?: |$)|(?:^| )/\d+\.|` +
+	surelyRow = lazy.Regexp(`\S +\d+ +(?:\d+|-) +\d+ +(?:\d+|-)(?: |$)`)
+	maybeRow  = lazy.Regexp(`^(?:\S+ +){1,2}\d+ +(?:\d+|-)(?: |$)|(?:^| )/\d+\.|` +
 		`\w\(-?\d+[,)]|\w:\d+,\d|-[0-9a-f]{12}\b`)
-	message = regexp.MustCompile(`\d\d:\d\d:\d\d|\b(?:WARN|INFO|DEBUG|ERROR)|Exception`)
+	message = lazy.Regexp(`\d\d:\d\d:\d\d|\b(?:WARN|INFO|DEBUG|ERROR)|Exception`)
 
-	tableText = regexp.MustCompile(`TOPIC.*PARTITION|CONSUMER-ID|#MEMBERS|BALANCER|` +
-		`onsumer group [\x60']|Error(?::| while)|` + surelyRow.String())
+	tableText = lazy.Regexp(`TOPIC.*PARTITION|CONSUMER-ID|#MEMBERS|BALANCER|` +
+		`onsumer group [\x60']|Error(?::| while)|` + surelyRow().String())
 
 	spaces = strings.NewReplacer("\t", " ", "`", " ", "\r", "", "\n", "")
 )
@@ -41,7 +42,7 @@ var headless = sync.OnceValue(func() []*table {
 	return []*table{parseHeader("GROUP " + header), parseHeader(header)}
 })
 
-func hasTables(text string) bool { return tableText.MatchString(text) }
+func hasTables(text string) bool { return tableText().MatchString(text) }
 
 // A tableReader finds tables among the lines of a text.
 type tableReader struct {
@@ -96,7 +97,7 @@ func (r *tableReader) read(line string) error {
 		r.headers[line], r.table, r.start, r.first, r.paused = t, t, r.line, "", false
 		return nil
 	}
-	if strings.Contains(line, "CONSUMER-ID") && capitals.MatchString(row) && r.table == nil && r.failure == nil {
+	if strings.Contains(line, "CONSUMER-ID") && capitals().MatchString(row) && r.table == nil && r.failure == nil {
 		r.failure = r.fail(wrapped)
 	}
 	if done, err := r.remark(line); done || err != nil {
@@ -132,14 +133,14 @@ func endsInPartOfColumn(header string) bool {
 // remark reads a line that names a group or its state, and reports whether it
 // was one.
 func (r *tableReader) remark(line string) (bool, error) {
-	if m := announcement.FindStringSubmatch(line); m != nil {
+	if m := announcement().FindStringSubmatch(line); m != nil {
 		r.current = m[1]
 		if strings.HasSuffix(m[2], "rebalancing") {
 			return true, r.add(r.line, stateRows, false, cells{stateField: "PreparingRebalance"})
 		}
 		return true, r.add(r.line, stateRows, false, cells{stateField: "Empty", sizeField: "0"})
 	}
-	if m := summary.FindStringSubmatch(line); m != nil {
+	if m := summary().FindStringSubmatch(line); m != nil {
 		if m[1] == "GROUP" {
 			r.current = m[2]
 			return true, nil
@@ -148,14 +149,14 @@ func (r *tableReader) remark(line string) (bool, error) {
 		c[map[string]field{"STATE": stateField, "BALANCER": strategyField, "MEMBERS": sizeField}[m[1]]] = m[2]
 		return true, r.add(r.line, stateRows, false, c)
 	}
-	if m := failure.FindStringSubmatch(line); m != nil && r.failure == nil {
+	if m := failure().FindStringSubmatch(line); m != nil && r.failure == nil {
 		r.failure = r.fail("the command failed: %s", clip(m[1]+m[2]))
 		r.note("line %d: skipped an error message: %s", r.line, clip(m[1]+m[2]))
 	}
-	if !command.MatchString(line) {
+	if !command().MatchString(line) {
 		return false, nil
 	}
-	if m := commandGroup.FindStringSubmatch(line); m != nil {
+	if m := commandGroup().FindStringSubmatch(line); m != nil {
 		r.current = m[1]
 	}
 	return true, nil
@@ -169,16 +170,16 @@ func (r *tableReader) interruption(line string) error {
 	switch {
 	case line == "":
 		r.paused = r.first != ""
-	case omission.MatchString(line):
+	case omission().MatchString(line):
 		r.note("line %d: rows seem to be left out, so members or partitions may be missing", r.line)
-	case capitals.MatchString(line) && r.line == r.start+1:
+	case capitals().MatchString(line) && r.line == r.start+1:
 		return r.fail(wrapped)
-	case capitals.MatchString(line) && strings.Contains(line, " "):
+	case capitals().MatchString(line) && strings.Contains(line, " "):
 		r.table = nil // the header of some other table
 	case r.table.kind() == stateRows:
-	case surelyRow.MatchString(line),
-		!r.paused && !message.MatchString(line) && (r.first == "" && r.line == r.start+1 && r.resembles(line) ||
-			first == r.first || maybeRow.MatchString(line)):
+	case surelyRow().MatchString(line),
+		!r.paused && !message().MatchString(line) && (r.first == "" && r.line == r.start+1 && r.resembles(line) ||
+			first == r.first || maybeRow().MatchString(line)):
 		cause := "it may be cut off, wrapped or edited"
 		if len(strings.Fields(line)) > len(r.table.columns) {
 			cause += ", or have a name with spaces, which needs the columns aligned as the command prints them"

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/assignkit/assignkit/internal/lazy"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -66,7 +66,7 @@ func (m *merger) merge(h *history) error {
 	}
 	for _, r := range m.rows[stateRows] {
 		if state := r.cells[stateField]; state != "" {
-			m.Rebalancing, m.size = rebalancing.MatchString(state), ""
+			m.Rebalancing, m.size = rebalancing().MatchString(state), ""
 		}
 		m.size = cmp.Or(r.cells[sizeField], m.size)
 	}
@@ -84,14 +84,14 @@ func (m *merger) merge(h *history) error {
 }
 
 var (
-	rebalancing = regexp.MustCompile(`(?i)rebalance|AwaitingSync|Assigning|Reconciling`)
-	base64UUID  = regexp.MustCompile(`^[\w-]{22}$`)
+	rebalancing = lazy.Regexp(`(?i)rebalance|AwaitingSync|Assigning|Reconciling`)
+	base64UUID  = lazy.Regexp(`^[\w-]{22}$`)
 )
 
 // hasClassicID is false for the bare base64 UUIDs of KIP-848 members. A classic
 // id begins with the client id or the instance id.
 func hasClassicID(m Member) bool {
-	return !base64UUID.MatchString(m.ID) || strings.HasPrefix(m.ID, m.ClientID) || m.ID == strings.ToLower(m.ID)
+	return !base64UUID().MatchString(m.ID) || strings.HasPrefix(m.ID, m.ClientID) || m.ID == strings.ToLower(m.ID)
 }
 
 // latest returns the first section of the last description. Going backwards, a

@@ -5,9 +5,10 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/assignkit/assignkit/internal/lazy"
 )
 
 // Limits of a text.
@@ -62,7 +63,7 @@ func Read(name string, r io.Reader) ([]Group, error) {
 	groups, err := p.finish()
 	if err == nil && len(groups) == 0 {
 		refusal := p.fail("found no group or topic; --import reads traces and the output of %s", formatNames())
-		if escapedHeader.MatchString(text) {
+		if escapedHeader().MatchString(text) {
 			refusal = p.fail(`the table is inside a string, with line ends written as \n; ` +
 				"extract it first, for example with jq -r")
 		}
@@ -72,8 +73,8 @@ func Read(name string, r io.Reader) ([]Group, error) {
 }
 
 var (
-	escapedHeader = regexp.MustCompile(`PARTITION.*\\n`)
-	dashedHeader  = regexp.MustCompile(`(?:CONSUMER|MEMBER|CURRENT|ASSIGNMENT)([‐-―−])[A-Z]`)
+	escapedHeader = lazy.Regexp(`PARTITION.*\\n`)
+	dashedHeader  = lazy.Regexp(`(?:CONSUMER|MEMBER|CURRENT|ASSIGNMENT)([‐-―−])[A-Z]`)
 	htmlSpaces    = strings.NewReplacer("&nbsp;", " ", "&#160;", " ")
 )
 
@@ -86,7 +87,7 @@ func repair(data []byte) string {
 		}
 	}
 	text := htmlSpaces.Replace(string(data))
-	if m := dashedHeader.FindStringSubmatch(text); m != nil { // otherwise a dash belongs to a name
+	if m := dashedHeader().FindStringSubmatch(text); m != nil { // otherwise a dash belongs to a name
 		text = strings.ReplaceAll(text, m[1], "-")
 	}
 	return text

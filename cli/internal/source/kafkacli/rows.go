@@ -2,10 +2,10 @@ package kafkacli
 
 import (
 	"cmp"
-	"regexp"
 	"strconv"
 	"strings"
 
+	"github.com/assignkit/assignkit/internal/lazy"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -86,7 +86,7 @@ func (p *parser) parseRow(c cells) (r row, err error) {
 	return r, err
 }
 
-var javaID = regexp.MustCompile(`[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+var javaID = lazy.Regexp(`[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 
 // identify gives a row's member an id that no other member in s has.
 func (p *parser) identify(s *section, r *row) error {
@@ -107,12 +107,12 @@ func (p *parser) identify(s *section, r *row) error {
 		}
 	}
 	origin := strings.TrimPrefix(*host, "/") + "/" + r.cells[clientField]
-	if javaID.MatchString(*id) || base64UUID.MatchString(*id) {
+	if javaID().MatchString(*id) || base64UUID().MatchString(*id) {
 		origin = strings.TrimPrefix(*host, "/") // other text may be glued to the client id
 	}
 	known, twice := s.ids[*id]
 	switch {
-	case *id == "" && s.kind >= countRows, omission.MatchString(*id):
+	case *id == "" && s.kind >= countRows, omission().MatchString(*id):
 		return p.fail("the row does not show the member's id")
 	case *id == "" || !twice:
 	case s.kind == clientRows:
@@ -130,13 +130,13 @@ func (p *parser) identify(s *section, r *row) error {
 	return nil
 }
 
-var topicPartitions = regexp.MustCompile(`^[,; ]*([^\s(),;:]*)(?:\(([^()]+)\)|:([^;]+))`)
+var topicPartitions = lazy.Regexp(`^[,; ]*([^\s(),;:]*)(?:\(([^()]+)\)|:([^;]+))`)
 
 // assignment reads "orders:0,1;audit:3" of Kafka 4 and "orders(0,1), audit(3)"
 // of earlier versions. Kafka 3.8 leaves out the topics.
 func (p *parser) assignment(cell string) (all []strategy.TopicPartition, err error) {
 	for cell != "" {
-		m := topicPartitions.FindStringSubmatch(cell)
+		m := topicPartitions().FindStringSubmatch(cell)
 		if m == nil {
 			return nil, p.fail("%q is not an assignment such as orders:0,1 or orders(0,1); "+
 				"the row may be cut off or wrapped", clip(cell))

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/assignkit/assignkit/internal/lazy"
 )
 
 // A field is what a column means, whatever a tool calls it.
@@ -97,17 +99,17 @@ type table struct {
 }
 
 var (
-	firstColumn = regexp.MustCompile(`\b(?:GROUP|TOPIC|CONSUMER-ID|COORDINATOR|CLIENT_HOST)[\s|│*]`)
-	word        = regexp.MustCompile(`\S+`)
+	firstColumn = lazy.Regexp(`\b(?:GROUP|TOPIC|CONSUMER-ID|COORDINATOR|CLIENT_HOST)[\s|│*]`)
+	word        = lazy.Regexp(`\S+`)
 	borders     = strings.NewReplacer("|", " ", "│", " ")
-	comment     = regexp.MustCompile(` (?:<[-=<]|←|# |// ).*`)
+	comment     = lazy.Regexp(` (?:<[-=<]|←|# |// ).*`)
 	// Kafka 0.10.2 to 1.0 print no space between a long member id and the host.
-	gluedHost = regexp.MustCompile(`(-[0-9a-f]{12})/`)
+	gluedHost = lazy.Regexp(`(-[0-9a-f]{12})/`)
 )
 
 // parseHeader returns the table that line begins, or nil if it is no header.
 func parseHeader(line string) *table {
-	at := firstColumn.FindStringIndex(line)
+	at := firstColumn().FindStringIndex(line)
 	if at == nil {
 		return nil
 	}
@@ -117,7 +119,7 @@ func parseHeader(line string) *table {
 		prefix = strings.TrimRight(prefix, "|│* ")
 	}
 	line = strings.NewReplacer("(ID)", "    ", "*", " ", `\#`, "#").Replace(borders.Replace(line))
-	for _, w := range word.FindAllStringIndex(line, maxColumns) {
+	for _, w := range word().FindAllStringIndex(line, maxColumns) {
 		c := columns[line[w[0]:w[1]]]
 		t.has[c.field] = true
 		t.columns, t.starts = append(t.columns, c), append(t.starts, len([]rune(line[:w[0]])))
@@ -159,13 +161,13 @@ func (t *table) kind() kind {
 	return noKind
 }
 
-var prefixPart = regexp.MustCompile(`([\pL\d]+)|(\s+)|.`)
+var prefixPart = lazy.Regexp(`([\pL\d]+)|(\s+)|.`)
 
 // prefixLike matches line prefixes of the same shape as sample: other times,
 // line numbers and container names, with the same punctuation.
 func prefixLike(sample string) *regexp.Regexp {
 	pattern := `^\s*`
-	for _, m := range prefixPart.FindAllStringSubmatch(strings.TrimSpace(clip(sample)), -1) {
+	for _, m := range prefixPart().FindAllStringSubmatch(strings.TrimSpace(clip(sample)), -1) {
 		switch {
 		case m[1] != "":
 			pattern += `[\pL\d]+`
@@ -184,7 +186,7 @@ func (t *table) strip(line string) string {
 	if t.borders {
 		line = borders.Replace(line)
 	}
-	return strings.TrimSpace(comment.ReplaceAllString(strings.TrimSpace(line), ""))
+	return strings.TrimSpace(comment().ReplaceAllString(strings.TrimSpace(line), ""))
 }
 
 // split returns the cells of a row, and whether line is one. It tries the
@@ -193,7 +195,7 @@ func (t *table) strip(line string) string {
 func (t *table) split(line string) (c cells, ok bool) {
 	values := t.aligned([]rune(line))
 	if values == nil {
-		if values = t.words.FindStringSubmatch(" " + gluedHost.ReplaceAllString(line, "$1 /")); values == nil {
+		if values = t.words.FindStringSubmatch(" " + gluedHost().ReplaceAllString(line, "$1 /")); values == nil {
 			return c, false
 		}
 		values = values[1:]
