@@ -5,6 +5,7 @@ package plugin
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -45,12 +46,25 @@ func (s *stage) plugin(t testing.TB, cfg Config, name string) *Assignor {
 	if raceEnabled {
 		cfg.Memory = 0 // the race detector maps more than any limit
 	}
-	path := executable(t, folder(t), name)
+	path, sum := starter(t, name)
 	expected := description{name: "sticky", version: "0.0.0", onAssignment: name == "remembering", userData: name == "remembering" || name == "datapanics"}
-	sup := newSupervisor(name, cfg.Logger.With("plugin", name), &image{cfg: cfg, private: &private{path: s.dir}, path: path, copied: path, sum: bytesOfSelf(t), says: &expected})
+	sup := newSupervisor(name, cfg.Logger.With("plugin", name), &image{
+		cfg: cfg, private: &private{path: s.dir}, path: path, copied: path, sum: sum, says: &expected,
+	})
 	a := newAssignor(sup, expected, cfg, func() error { sup.close(); return nil })
 	t.Cleanup(func() { _ = a.Close() })
 	return a
+}
+
+// starter returns a plugin's executable and its sha256. Each start hashes it,
+// so it is a one-line script with the test binary as its interpreter.
+func starter(t testing.TB, name string) (path string, sum []byte) {
+	t.Helper()
+	path = filepath.Join(filepath.Dir(executable(t, folder(t), name)), "start")
+	text := "#!./" + FilePrefix + name + "\n" // a plugin starts in its own folder
+	write(t, path, text, 0o755)
+	hash := sha256.Sum256([]byte(text))
+	return path, hash[:]
 }
 
 // gone fails if there is anything left of plugins.
@@ -81,10 +95,10 @@ func eventually(t testing.TB, what string, left func() []string) {
 
 // marked lists the processes whose environment has a text in it.
 func marked(text string) (pids []string) {
-	all, _ := filepath.Glob("/proc/[0-9]*/environ")
+	all, _ := filepath.Glob("/proc/[0-9]*") // a longer pattern would list each folder
 	for _, path := range all {
-		if data, _ := os.ReadFile(path); bytes.Contains(data, []byte(text)) {
-			pids = append(pids, filepath.Base(filepath.Dir(path)))
+		if data, _ := os.ReadFile(path + "/environ"); bytes.Contains(data, []byte(text)) {
+			pids = append(pids, filepath.Base(path))
 		}
 	}
 	return pids
@@ -92,12 +106,13 @@ func marked(text string) (pids []string) {
 
 // children lists those of this process, ended or not.
 func children() (pids []string) {
-	all, _ := filepath.Glob("/proc/[0-9]*/stat")
+	all, _ := filepath.Glob("/proc/[0-9]*")
+	self := strconv.Itoa(os.Getpid())
 	for _, path := range all {
-		data, _ := os.ReadFile(path)
+		data, _ := os.ReadFile(path + "/stat")
 		_, after, _ := strings.Cut(string(data), ") ")
-		if f := strings.Fields(after); len(f) > 1 && f[1] == strconv.Itoa(os.Getpid()) {
-			pids = append(pids, filepath.Base(filepath.Dir(path)))
+		if f := strings.Fields(after); len(f) > 1 && f[1] == self {
+			pids = append(pids, filepath.Base(path))
 		}
 	}
 	return pids

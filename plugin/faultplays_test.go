@@ -98,13 +98,10 @@ func flood() {
 
 var allocated [][]byte
 
+// allocate does not touch its pages, as the limit counts what is mapped.
 func allocate() {
 	for {
-		b := make([]byte, 16<<20)
-		for i := 0; i < len(b); i += 4096 {
-			b[i] = 1
-		}
-		allocated = append(allocated, b)
+		allocated = append(allocated, make([]byte, 16<<20))
 	}
 }
 

@@ -34,17 +34,6 @@ var sumOfSelf = sync.OnceValues(func() (string, error) {
 	return sum, err
 })
 
-// bytesOfSelf is that sum as bytes.
-func bytesOfSelf(t testing.TB) []byte {
-	t.Helper()
-	entry := selfEntry(t, "sticky")
-	sum, err := entry.sum(Platform())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return sum
-}
-
 // selfEntry locks the test binary under a name, as an eager assignor called "sticky".
 func selfEntry(t testing.TB, name string) Locked {
 	t.Helper()
@@ -189,7 +178,7 @@ func TestSumKnowsPlatforms(t *testing.T) {
 		switch platform, sum, err := Sum(path); {
 		case err != nil && !strings.Contains(err.Error(), c.want):
 			t.Errorf("%q: %v, and wanted %s", c.content, err, c.want)
-		case err == nil && (platform != c.want || !hexSum.MatchString(sum)):
+		case err == nil && (platform != c.want || !hexSum().MatchString(sum)):
 			t.Errorf("%q: %s %s, and wanted %s", c.content, platform, sum, c.want)
 		}
 	}

@@ -114,8 +114,8 @@ func TestUpgradeHangs(t *testing.T) {
 	first := pid(t, a)
 	i := a.supervisor.image
 	hanging := func() *image {
-		path := executable(t, folder(t), "loops")
-		return &image{cfg: i.cfg, private: i.private, path: path, copied: path, sum: bytesOfSelf(t)}
+		path, sum := starter(t, "loops")
+		return &image{cfg: i.cfg, private: i.private, path: path, copied: path, sum: sum}
 	}
 	err := a.supervisor.replace(context.Background(), hanging(), 300*time.Millisecond)
 	if e, ok := errors.AsType[*Error](err); !ok || !errors.Is(err, ErrUnresponsive) {
