@@ -23,6 +23,8 @@ func consumeProcess(t *testing.T, c *embedded.Cluster, more ...string) (*exec.Cm
 	args := strings.Fields("consume --group g --topics orders --heartbeat 50ms --brokers " + c.Addrs()[0])
 	cmd, out := exec.CommandContext(t.Context(), "assignctl", append(args, more...)...), &printed{}
 	cmd.Stdout, cmd.Stderr = out, out
+	// Other members would wait for a killed one when they hand over.
+	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(syscall.SIGTERM) }, time.Minute
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -18,19 +18,20 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// testPlugin builds package testplugin. A VCS stamp would become its version.
+// testPlugin builds package testplugin, and returns its launcher. A VCS stamp
+// would become its version.
 var testPlugin = sync.OnceValues(func() ([]byte, error) {
-	dir, err := os.MkdirTemp("", "testplugin")
+	assignctl, err := exec.LookPath("assignctl")
 	if err != nil {
 		return nil, err
 	}
-	defer os.RemoveAll(dir)
-	path := filepath.Join(dir, "plugin")
-	build := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s", "-o", path, "../internal/testkit/testplugin")
+	dir := filepath.Dir(assignctl) // testscript removes it after the tests
+	flags := fmt.Sprintf("-ldflags=-s -X 'main.target=%s'", filepath.Join(dir, "testplugin"))
+	build := exec.Command("go", "build", "-buildvcs=false", flags, "-o", dir, "../internal/testkit/testplugin/...")
 	if out, err := build.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("building testplugin: %w: %s", err, out)
 	}
-	return os.ReadFile(path)
+	return os.ReadFile(filepath.Join(dir, "launcher"))
 })
 
 // putPlugin installs testplugin under a name. Appended text makes it another build.
@@ -81,10 +82,13 @@ func nothingleft(ts *testscript.TestScript, neg bool, args []string) {
 // pluginRemains lists what is left of plugins: private folders, and on Linux processes.
 func pluginRemains(temp, work string) []string {
 	left, _ := filepath.Glob(filepath.Join(temp, "ak-*"))
-	exes, _ := filepath.Glob("/proc/[0-9]*/exe")
-	for _, exe := range exes {
-		if path, err := os.Readlink(exe); err == nil && strings.HasPrefix(path, work) && strings.Contains(path, "assignor-") {
-			left = append(left, exe+" "+path)
+	processes, _ := filepath.Glob("/proc/[0-9]*") // a longer pattern would list each folder
+	for _, process := range processes {
+		line, _ := os.ReadFile(process + "/cmdline")
+		path, _, _ := strings.Cut(string(line), "\x00")
+		ours := strings.HasPrefix(path, temp+"/") || strings.HasPrefix(path, work+"/")
+		if ours && strings.Contains(path, "assignor-") {
+			left = append(left, process+" "+path)
 		}
 	}
 	return left

@@ -1,6 +1,5 @@
 // Command testplugin is an assignor plugin for tests. Its file name,
-// assignor-NAME, selects its behaviour. Hosts copy and hash a plugin at each
-// start, and this one is less than half the size of a test binary.
+// assignor-NAME, selects its behaviour.
 package main
 
 import (
