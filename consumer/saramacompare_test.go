@@ -33,6 +33,7 @@ type scripted struct {
 	setup, cleanup func(session)
 	consume        func(session, claim)
 	between        func()
+	claimEnded     func()
 
 	mu    sync.Mutex
 	notes []string
@@ -72,6 +73,9 @@ func (h *scripted) ConsumeClaim(s session, c claim) error {
 	}
 	h.note("claim %s-%d from %d", c.Topic(), c.Partition(), from)
 	for range c.Messages() { // until it is closed
+	}
+	if h.claimEnded != nil {
+		h.claimEnded()
 	}
 	return nil
 }
@@ -292,9 +296,15 @@ func TestSaramaSessionsAgree(t *testing.T) {
 			}
 			sessions = append(sessions, s)
 		}
+		other := &scripted{}
+		if b.cooperative && !b.ours {
+			// Keep b from starting the second round before a has finished the
+			// first. Otherwise a would miss its empty assignment.
+			joined, done := context.WithCancel(t.Context())
+			other.setup, h.claimEnded = func(session) { done() }, func() { <-joined.Done() }
+		}
 		leave := b.join("b", h)
 		b.await(h, "claim", 1)
-		other := &scripted{}
 		otherLeaves := b.join("a", other)
 		b.await(other, "claim", 1)
 		// Sarama's cooperative Setup runs before the partition comes. Ours waits for it.
