@@ -121,7 +121,7 @@ func (b *broker) await(conn *connection, r *kmsg.FetchRequest, entries []*entry)
 func (b *broker) readRemote(conn *connection, r *result, maxWait time.Duration) {
 	b.cluster.unlocked(func() { conn.sleep(min(r.remote.latency, maxWait)) })
 	if r.remote.latency <= maxWait {
-		r.RecordBatches = r.remote.data
+		r.RecordBatches = r.remote.read()
 	}
 }
 

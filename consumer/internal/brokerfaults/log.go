@@ -1,8 +1,8 @@
 package brokerfaults
 
 import (
+	"bytes"
 	"encoding/binary"
-	"fmt"
 	"hash/crc32"
 	"slices"
 	"sort"
@@ -19,9 +19,16 @@ const BatchRecords = 5
 // a truncated log uses them again.
 type RecordID int
 
+// idDigits is the number of digits at the end of a value that hold its id.
+const idDigits = 18
+
 // ID returns the id of the record with this value, or 0 if it has none.
 func ID(value []byte) RecordID {
-	id, _ := strconv.Atoi(string(value))
+	padding := max(0, len(value)-idDigits) // Atoi would take long to read it
+	if bytes.Count(value[:padding], []byte("0")) != padding {
+		return 0
+	}
+	id, _ := strconv.Atoi(string(value[padding:]))
 	return RecordID(id)
 }
 
@@ -102,23 +109,23 @@ func (l Log) prefix(end int64) Log {
 // Kafka, it cuts the last batch short. A first batch that exceeds the limit is
 // returned whole if atLeastOne is set, and otherwise not at all.
 func (l Log) read(offset, end int64, limit int, atLeastOne bool) []byte {
-	data := []byte{}
+	var parts [][]byte
+	room := limit
 	for _, b := range l.from(offset) {
-		room := limit - len(data)
-		switch {
-		case b.end > end:
-			return data
-		case len(b.encoded) <= room:
-			data = append(data, b.encoded...)
-		case len(data) > 0:
-			return append(data, b.encoded[:room]...)
-		case atLeastOne:
-			return b.encoded
-		default:
-			return data
+		if b.end > end {
+			break
 		}
+		if len(b.encoded) > room {
+			if len(parts) > 0 {
+				parts = append(parts, b.encoded[:room])
+			} else if atLeastOne {
+				return b.encoded
+			}
+			break
+		}
+		parts, room = append(parts, b.encoded), room-len(b.encoded)
 	}
-	return data
+	return bytes.Join(parts, nil)
 }
 
 // Positions in an encoded batch.
@@ -137,9 +144,12 @@ const (
 )
 
 func (l *Log) appendRecords(ids []RecordID, o Options) {
-	var records []byte
-	for i, id := range ids {
-		value := fmt.Appendf(nil, "%0*d", o.RecordBytes, id)
+	const overhead = 32 // more than a record takes besides its value
+	records := make([]byte, 0, len(ids)*(o.RecordBytes+overhead))
+	value := bytes.Repeat([]byte("0"), o.RecordBytes)
+	for i, id := range ids { // they ascend, so each overwrites the one before
+		digits := strconv.Itoa(int(id))
+		copy(value[len(value)-len(digits):], digits)
 		records = appendRecord(records, kmsg.Record{OffsetDelta: int32(i), Value: value})
 	}
 	header := kmsg.RecordBatch{ProducerID: -1, ProducerEpoch: -1, Records: records}
@@ -156,7 +166,7 @@ func (l *Log) appendMarker() {
 }
 
 func appendRecord(b []byte, r kmsg.Record) []byte {
-	r.Length = int32(len(r.AppendTo(nil)) - 1) // a length of 0 takes one byte
+	r.Length = int32(len(r.AppendTo(b)) - len(b) - 1) // a length of 0 takes one byte
 	return r.AppendTo(b)
 }
 

@@ -39,8 +39,15 @@ type Traffic struct {
 // separately.
 func (c *Cluster) NewClient(name string) *Client { return &Client{cluster: c, name: name} }
 
-// DialContext connects to a broker.
-func (cl *Client) DialContext(_ context.Context, network, addr string) (net.Conn, error) {
+// DialContext connects to a broker. After Cut it waits until ctx ends: a
+// crashed process does nothing, but a refused one would retry at length.
+func (cl *Client) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+	unlock := cl.cluster.lock()
+	cut := cl.cut
+	unlock()
+	if cut {
+		<-ctx.Done()
+	}
 	return cl.Dial(network, addr)
 }
 

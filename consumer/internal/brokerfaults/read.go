@@ -19,7 +19,7 @@ type result struct {
 }
 
 type remoteRead struct {
-	data    []byte
+	read    func() []byte
 	latency time.Duration
 }
 
@@ -74,7 +74,8 @@ func (b *broker) read(request *kmsg.FetchRequest, e *entry, room int, atLeastOne
 	case !inRange:
 		return newResult(e, kerr.OffsetOutOfRange.Code)
 	case asked.FetchOffset < p.localStart:
-		r.remote = &remoteRead{p.read(asked.FetchOffset, p.localStart, limit, atLeastOne), p.remoteLatency}
+		log, from, to := p.Log, asked.FetchOffset, p.localStart
+		r.remote = &remoteRead{func() []byte { return log.read(from, to, limit, atLeastOne) }, p.remoteLatency}
 	case asked.FetchOffset < end:
 		r.RecordBatches = p.read(asked.FetchOffset, end, limit, atLeastOne)
 	}
