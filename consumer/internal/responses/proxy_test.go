@@ -216,12 +216,18 @@ func (p *proxy) relay(l *link, frame []byte) error {
 	if edit != nil {
 		edit(x)
 	}
-	response := x.forward()
-	out := append(make([]byte, 4), frame[4:8]...) // size, correlation id
-	if hasTaggedHeader(response) {
-		out = append(out, 0)
+	var out []byte
+	if x.response == nil && x.frame == nil { // no edit needs it decoded
+		out = append(make([]byte, 4), x.roundTrip()...)
+	} else {
+		response := x.forward()
+		out = append(make([]byte, 4, 512), frame[4:8]...) // size, correlation id
+		if hasTaggedHeader(response) {
+			out = append(out, 0)
+		}
+		out = response.AppendTo(out)
 	}
-	out = sized(response.AppendTo(out))
+	out = sized(out)
 	if x.frame != nil {
 		out = x.frame(out)
 	}
@@ -236,13 +242,8 @@ func (x *exchange) forward() kmsg.Response {
 		return x.response
 	}
 	x.response = x.request.ResponseKind()
-	_, err := x.link.broker.Write(sized(x.request.AppendTo(append(make([]byte, 4), x.header...))))
-	var frame []byte
-	if err == nil {
-		frame, err = readFrame(x.link.broker)
-	}
-	if err != nil {
-		x.link.close()
+	frame := x.roundTrip()
+	if frame == nil {
 		return x.response
 	}
 	r := kbin.Reader{Src: frame[4:]}
@@ -255,6 +256,21 @@ func (x *exchange) forward() kmsg.Response {
 		_ = x.response.ReadFrom(r.Src)
 	}
 	return x.response
+}
+
+// roundTrip sends the request to the broker, and returns the response's frame.
+// If there is none, it closes the connection and returns nil.
+func (x *exchange) roundTrip() []byte {
+	_, err := x.link.broker.Write(sized(x.request.AppendTo(append(make([]byte, 4, 256), x.header...))))
+	var frame []byte
+	if err == nil {
+		frame, err = readFrame(x.link.broker)
+	}
+	if err != nil {
+		x.link.close()
+		return nil
+	}
+	return frame
 }
 
 // wait lets time pass, unless the connection is closed.

@@ -243,6 +243,9 @@ func (tb table) play(t *testing.T, r row, f fault, atStart bool) {
 	}()
 	s := newStage(t, tb.cluster...)
 	s.config.SessionTimeout = 2 * time.Minute // outlasts a fault
+	if tb.key != kmsg.Fetch {
+		s.config.Sarama.Consumer.MaxWaitTime = 3 * time.Second // empty fetches would be most of the work
+	}
 	if r.prepare != nil {
 		r.prepare(s)
 	} else if tb.prepare != nil {
