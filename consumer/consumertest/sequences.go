@@ -87,7 +87,9 @@ func exactly(n int, all []strategy.TopicPartition) iter.Seq[[]step] {
 			if len(steps) == n {
 				return yield(slices.Clone(steps))
 			}
-			for _, s := range next(owned(steps), all) {
+			has := owned(steps)
+			for i := range choices(has, all) {
+				s := choice(i, has, all)
 				if len(steps) == 0 && s.parts[0] != all[0] {
 					continue
 				}
@@ -101,15 +103,25 @@ func exactly(n int, all []strategy.TopicPartition) iter.Seq[[]step] {
 	}
 }
 
-// next returns the steps that are possible for who has some of the partitions.
-func next(has, all []strategy.TopicPartition) (list []step) {
-	for _, parts := range subsets(without(all, has)) {
-		list = append(list, step{kind: assign, parts: parts})
+// choices returns the number of steps that are possible for a member that has
+// some of all partitions. Any others may be assigned, and any of its own may be
+// revoked or lost.
+func choices(has, all []strategy.TopicPartition) int {
+	return subsets(without(all, has)) + 2*subsets(has)
+}
+
+// choice returns the i-th of the steps that choices counts.
+func choice(i int, has, all []strategy.TopicPartition) step {
+	others := without(all, has)
+	if i < subsets(others) {
+		return step{kind: assign, parts: subset(others, i)}
 	}
-	for _, parts := range subsets(has) {
-		list = append(list, step{kind: revoke, parts: parts}, step{kind: lose, parts: parts, reason: reason(parts, has)})
+	i -= subsets(others)
+	parts := subset(has, i/2)
+	if i%2 == 0 {
+		return step{kind: revoke, parts: parts}
 	}
-	return list
+	return step{kind: lose, parts: parts, reason: reason(parts, has)}
 }
 
 // reason is one for which partitions are lost: those that fall back with the membership, or for some of them.
@@ -120,18 +132,17 @@ func reason(parts, has []strategy.TopicPartition) callbacks.LossReason {
 	return callbacks.LossExpired
 }
 
-// subsets returns those that are not empty.
-func subsets(list []strategy.TopicPartition) (sets [][]strategy.TopicPartition) {
-	for mask := 1; mask < 1<<len(list); mask++ {
-		var set []strategy.TopicPartition
-		for i, p := range list {
-			if mask&(1<<i) != 0 {
-				set = append(set, p)
-			}
+// subsets returns the number of subsets of list that are not empty.
+func subsets(list []strategy.TopicPartition) int { return 1<<len(list) - 1 }
+
+// subset returns the i-th of the subsets that are not empty.
+func subset(list []strategy.TopicPartition, i int) (set []strategy.TopicPartition) {
+	for bit, p := range list {
+		if (i+1)&(1<<bit) != 0 {
+			set = append(set, p)
 		}
-		sets = append(sets, set)
 	}
-	return sets
+	return set
 }
 
 // oddities yields the sequence with something wrong with one of its steps.
@@ -170,8 +181,7 @@ func after(s step, has []strategy.TopicPartition) []step {
 func draw(rng *rand.Rand, all []strategy.TopicPartition) (steps []step) {
 	for len(steps) < longHistory {
 		has := owned(steps)
-		possible := next(has, all)
-		s := possible[rng.IntN(len(possible))]
+		s := choice(rng.IntN(choices(has, all)), has, all)
 		if list := odd(s); rng.IntN(5) == 0 {
 			s = list[rng.IntN(len(list))]
 		}
