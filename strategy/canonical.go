@@ -63,10 +63,9 @@ func (g *Group) Check() error {
 		if m.Uptime < 0 {
 			return &GroupError{Subject: fmt.Sprintf("member %q", m.ID), Problem: fmt.Sprintf("uptime %v is negative", m.Uptime)}
 		}
-		for _, name := range sortedNames(m.Signals) {
-			if x := m.Signals[name]; !isSignal(x) {
-				return &GroupError{Subject: fmt.Sprintf("member %q", m.ID), Problem: fmt.Sprintf("signal %q is %v, which is not within ±%v", name, x, MaxWeight)}
-			}
+		if name, found := firstName(m.Signals, notSignal); found {
+			problem := fmt.Sprintf("signal %q is %v, which is not within ±%v", name, m.Signals[name], MaxWeight)
+			return &GroupError{Subject: fmt.Sprintf("member %q", m.ID), Problem: problem}
 		}
 	}
 	return nil
@@ -105,30 +104,35 @@ func (t *Topic) check() error {
 	if n := len(t.LeaderRacks); n != 0 && n != int(t.Partitions) {
 		return fail("has leader racks for %d of %d partitions", n, t.Partitions)
 	}
-	for _, name := range sortedNames(t.Signals) {
+	invalid := func(list []float64) bool {
+		return len(list) != int(t.Partitions) || slices.ContainsFunc(list, notSignal)
+	}
+	if name, found := firstName(t.Signals, invalid); found {
 		list := t.Signals[name]
 		if len(list) != int(t.Partitions) {
 			return fail("has signal %q for %d of %d partitions", name, len(list), t.Partitions)
 		}
-		for p, x := range list {
-			if !isSignal(x) {
-				return fail("partition %d has signal %q of %v, which is not within ±%v", p, name, x, MaxWeight)
-			}
-		}
+		p := slices.IndexFunc(list, notSignal)
+		return fail("partition %d has signal %q of %v, which is not within ±%v", p, name, list[p], MaxWeight)
 	}
 	return nil
 }
 
-// sortedNames lists the keys of a map, which mostly is empty.
-func sortedNames[V any](m map[string]V) []string {
-	if len(m) == 0 {
-		return nil
+// firstName returns the lowest key of a map whose value matches.
+func firstName[V any](m map[string]V, match func(V) bool) (first string, found bool) {
+	if len(m) == 0 { // as most are; it saves setting up an iterator
+		return "", false
 	}
-	return slices.Sorted(maps.Keys(m))
+	for name, v := range m {
+		if match(v) && (!found || name < first) {
+			first, found = name, true
+		}
+	}
+	return first, found
 }
 
-// isSignal says whether a number may be that of a signal.
-func isSignal(x float64) bool { return x >= -MaxWeight && x <= MaxWeight }
+// notSignal reports whether a number is NaN or too large for a signal.
+func notSignal(x float64) bool { return math.IsNaN(x) || math.Abs(x) > MaxWeight }
 
 // Canonical returns the group in canonical order, without duplicates. Topics
 // and subscriptions are sorted by name, and members by [Member.Compare].

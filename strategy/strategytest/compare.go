@@ -14,7 +14,7 @@ import (
 // different says where two answers to one group differ, "" if nowhere. The order of Unassigned makes no difference, nor does an empty list
 // for a missing one.
 func different(a, b *strategy.Assignment) string {
-	if !maps.EqualFunc(a.Members, b.Members, equalLists) || !slices.Equal(reasons(a), reasons(b)) {
+	if !maps.EqualFunc(a.Members, b.Members, equalLists) || !equalReasons(a, b) {
 		return fmt.Sprintf("%s\nand then\n%s", groupjson.AppendAnswer(nil, a), groupjson.AppendAnswer(nil, b))
 	}
 	if !maps.EqualFunc(a.UserData, b.UserData, bytes.Equal) {
@@ -34,6 +34,11 @@ type reason struct {
 	with   strategy.TopicPartition
 }
 
+func equalReasons(a, b *strategy.Assignment) bool {
+	x, y := reasons(a), reasons(b)
+	return slices.Equal(x, y) || slices.Equal(sortReasons(x), sortReasons(y)) // most are in the same order
+}
+
 func reasons(a *strategy.Assignment) []reason {
 	list := make([]reason, len(a.Unassigned))
 	for i, u := range a.Unassigned {
@@ -42,6 +47,10 @@ func reasons(a *strategy.Assignment) []reason {
 			list[i].with = *u.With
 		}
 	}
+	return list
+}
+
+func sortReasons(list []reason) []reason {
 	slices.SortFunc(list, func(a, b reason) int {
 		return cmp.Or(a.Compare(b.TopicPartition), cmp.Compare(a.reason, b.reason), a.with.Compare(b.with))
 	})
