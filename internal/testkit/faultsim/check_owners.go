@@ -50,6 +50,6 @@ func (w *World) excused(p *Process, tp strategy.TopicPartition) bool {
 	}
 	id, epoch, _ := p.Machine.Identity()
 	// A response that never came may have started the rebalance timeout.
-	unaware := w.misled || w.now >= p.traffic.askedAt+p.spec.config().Rebalance && p.traffic.asking
+	unaware := w.misled || w.now >= p.traffic.askedAt+rebalanceTimeout && p.traffic.asking
 	return unaware && w.group.mayCommit(id, epoch, idOf(p.app.of[tp], tp.Partition)) != wire.None
 }

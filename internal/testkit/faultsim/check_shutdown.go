@@ -36,7 +36,7 @@ func (c *shutdownChecker) after(w *World) error {
 		for _, d := range p.spec.Slow {
 			slowest = max(slowest, d)
 		}
-		if took, limit := w.now-c.since[p], p.spec.config().Leave+2*slowest+50*time.Millisecond; took > limit {
+		if took, limit := w.now-c.since[p], leaveTimeout+2*slowest+50*time.Millisecond; took > limit {
 			return fmt.Errorf("%s has been leaving for %v, longer than %v: %s", p.Name, took, limit, p.Machine.Describe())
 		}
 	}

@@ -16,10 +16,9 @@ func (zombieChecker) after(w *World) error {
 		if !p.alive || w.now < p.paused+50*time.Millisecond || w.now >= p.cutTo || p.cutTo == 0 || len(p.Machine.Owned()) == 0 {
 			continue
 		}
-		cfg := p.spec.config()
-		limit := cfg.Session + time.Second
+		limit := sessionTimeout + time.Second
 		if p.Machine.State() != membership.Stable {
-			limit += cfg.Rebalance + 5*time.Second
+			limit += rebalanceTimeout + 5*time.Second
 		}
 		if gone := w.now - max(p.cutFrom, p.paused); gone > limit {
 			return fmt.Errorf("%s works on, %v after it was cut off: %s", p.Name, gone, p.Machine.Describe())

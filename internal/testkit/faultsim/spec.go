@@ -37,6 +37,12 @@ type Spec struct {
 	Throttle       time.Duration // of each heartbeat and describe response
 }
 
+// Timeouts of every member.
+const (
+	rebalanceTimeout = 4 * time.Second
+	leaveTimeout     = 5 * time.Second
+)
+
 // config returns the timings of members in histories, short so that much happens.
 func (s *Spec) config() membership.Config {
 	offers := s.Offers
@@ -44,9 +50,9 @@ func (s *Spec) config() membership.Config {
 		offers = []string{"cooperative-sticky"}
 	}
 	cfg := membership.Config{Group: groupName, ClientID: s.Name, InstanceID: s.Instance, Rack: s.Rack,
-		Session: sessionTimeout, Rebalance: 4 * time.Second,
+		Session: sessionTimeout, Rebalance: rebalanceTimeout,
 		Heartbeat: heartbeatInterval,
-		Request:   2 * time.Second, Leave: 5 * time.Second,
+		Request:   2 * time.Second, Leave: leaveTimeout,
 		Seed: s.Seed, HandOver: s.HandOver, Gather: s.Gather, Look: s.First}
 	cfg.Prepares = s.Prepare > 0
 	if s.Rack == "" { // only a checksum covers the rack
