@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -337,16 +338,14 @@ func TestEndless(t *testing.T) {
 // A pattern is refused before anybody expands it: what its compilation would take is more than all else that expressions may take.
 func TestPatternsAreRefusedEarly(t *testing.T) {
 	source := `member.id matches "` + strings.Repeat(".{1000}", 570) + `"`
-	took := testing.Benchmark(func(b *testing.B) {
-		b.ReportAllocs()
-		for b.Loop() {
-			if _, err := compile(source, expression.Bool); err == nil {
-				b.Fatal("taken")
-			}
-		}
-	})
-	if took.AllocedBytesPerOp() > 10<<20 {
-		t.Errorf("%d bytes to refuse a pattern", took.AllocedBytesPerOp())
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	if _, err := compile(source, expression.Bool); err == nil {
+		t.Fatal("taken")
+	}
+	runtime.ReadMemStats(&after)
+	if took := after.TotalAlloc - before.TotalAlloc; took > 10<<20 {
+		t.Errorf("%d bytes to refuse a pattern", took)
 	}
 }
 
