@@ -155,7 +155,7 @@ func TestBreakEndsAJoin(t *testing.T) {
 
 // A coordinator that asks for a pause of an hour holds up neither a lane that is broken, nor the end.
 func TestThrottled(t *testing.T) {
-	embeddedtest.Leave(t)
+	embeddedtest.Throttled(t)
 	c := start(t, 1)
 	l, arrived := open(t, connect(t, c.Addrs(), c.Config("test")))
 	node := locate(t, l, arrived)

@@ -248,6 +248,7 @@ func TestCommittedEnds(t *testing.T) {
 
 // Twenty thousand partitions are one request.
 func TestCommittedMany(t *testing.T) {
+	t.Parallel()
 	c := start(t, 1)
 	if err := c.Create(t.Context(), embedded.Topic{Name: "many", Partitions: 20_000}); err != nil {
 		t.Fatal(err)

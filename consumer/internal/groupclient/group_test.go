@@ -76,6 +76,7 @@ func sorted(list []strategy.TopicPartition) []strategy.TopicPartition {
 
 // A static member that is back has another member id and the same partitions.
 func TestStaticMember(t *testing.T) {
+	t.Parallel()
 	c := start(t, 1)
 	static(t, connect(t, c.Addrs(), c.Config("test")), false) // the fake rebalances, as the member says that it owns nothing
 }

@@ -56,6 +56,7 @@ func fault(key kmsg.Key, err *kerr.Error) func(*kfake.Cluster) {
 
 // It ends with its context, and with the lanes.
 func TestCommitOutsideEnds(t *testing.T) {
+	t.Parallel()
 	for _, end := range []string{"context", "lanes"} {
 		c := start(t, 1)
 		l, _ := open(t, connect(t, c.Addrs(), c.Config("test")))

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -84,8 +85,16 @@ func Do[T any](c *Conn, send func(*sarama.Broker) (T, error)) (T, error) {
 	return Within(c.socket.gone, func() (T, error) { return send(c.broker) })
 }
 
-// grace is how long a request may take to notice that its connection is cut.
-const grace = time.Second
+// defaultGrace is how long a request may take to notice that its connection is
+// cut.
+const defaultGrace = time.Second
+
+// grace replaces defaultGrace if it is not zero.
+var grace atomic.Int64
+
+// SetGrace is for tests. It sets how long [Within] waits for a request to
+// notice that its connection is cut. Zero restores the default.
+func SetGrace(d time.Duration) { grace.Store(int64(d)) }
 
 // Within returns what send does, or [ErrCut] if gone is closed and send does not notice. A request that does not is one that Sarama has not
 // sent yet, and holds back as long as the broker has asked for with its last answer, which may be for weeks: nothing ends that. It is left
@@ -108,7 +117,7 @@ func Within[T any](gone <-chan struct{}, send func() (T, error)) (answer T, err 
 	select {
 	case r := <-done:
 		return r.answer, r.err
-	case <-time.After(grace):
+	case <-time.After(cmp.Or(time.Duration(grace.Load()), defaultGrace)):
 		return answer, ErrCut
 	}
 }

@@ -62,7 +62,7 @@ func TestOpenRefused(t *testing.T) {
 
 // TestThrottled has a broker that asks for a pause of an hour: a connection can be cut and closed all the same.
 func TestThrottled(t *testing.T) {
-	embeddedtest.Leave(t)
+	embeddedtest.Throttled(t)
 	c := embeddedtest.Start(t, embedded.Options{})
 	c.Fake().ControlKey(int16(kmsg.Metadata), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()

@@ -15,6 +15,7 @@ import (
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
@@ -48,13 +49,28 @@ func Leave(t testing.TB) {
 	t.Cleanup(func() { left = append(left, goleak.IgnoreCurrent()) })
 }
 
-// Start starts a cluster with topics, until the test ends.
-func Start(t testing.TB, o embedded.Options, topics ...embedded.Topic) *embedded.Cluster {
-	t.Helper()
+// Throttled prepares a test in which a broker asks Sarama for an endless pause.
+// The paused requests are given up soon, and their goroutines may remain. The
+// test must not be parallel.
+func Throttled(t testing.TB) {
+	Leave(t)
+	conn.SetGrace(50 * time.Millisecond)
+	t.Cleanup(func() { conn.SetGrace(0) })
+}
+
+// OnNetwork returns o for the test's network, which on virtual time is the
+// in-memory one.
+func OnNetwork(t testing.TB, o embedded.Options) embedded.Options {
 	if isVirtual(t) {
 		o.Fake, o.Dialer = append(slices.Clip(o.Fake), kfake.ListenFn(ListenInMemory)), Dialer{}
 	}
-	c, err := embedded.Start(t.Context(), o)
+	return o
+}
+
+// Start starts a cluster with topics, until the test ends.
+func Start(t testing.TB, o embedded.Options, topics ...embedded.Topic) *embedded.Cluster {
+	t.Helper()
+	c, err := embedded.Start(t.Context(), OnNetwork(t, o))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 // up to [Patience].
 func WithTimeout(t testing.TB, check func(timeout time.Duration) error) {
 	t.Helper()
-	for timeout := 300 * time.Millisecond; ; timeout *= 4 {
+	for timeout := 100 * time.Millisecond; ; timeout *= 4 {
 		err := check(timeout)
 		if err == nil {
 			return

@@ -18,7 +18,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	tune.Parallel(8)
+	tune.Parallel(32)
 	embeddedtest.Main(m)
 }
 

@@ -91,6 +91,7 @@ func TestConsumerProtocol(t *testing.T) {
 
 // Thousands of members and a hundred thousand partitions are read by few requests.
 func TestLarge(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("large")
 	}

@@ -307,6 +307,7 @@ func TestRebalance(t *testing.T) {
 
 // A coordinator that does not answer is not waited for longer than the client's timeout, and less when the context ends.
 func TestHangingCoordinator(t *testing.T) {
+	t.Parallel()
 	c, _ := sample(t)
 	other := dial(t, c)
 	c.Fake().ControlKey(int16(kmsg.DescribeGroups), func(kmsg.Request) (kmsg.Response, error, bool) {
@@ -333,8 +334,8 @@ func TestHangingCoordinator(t *testing.T) {
 
 // A broker that asks for a pause of an hour is not waited for either.
 func TestThrottled(t *testing.T) {
-	embeddedtest.Leave(t)
-	c, _ := sample(t)
+	embeddedtest.Throttled(t)
+	c := embeddedtest.Start(t, embedded.Options{})
 	c.Fake().ControlKey(int16(kmsg.DescribeGroups), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		resp := r.ResponseKind().(*kmsg.DescribeGroupsResponse)
 		resp.ThrottleMillis = 3_600_000
