@@ -16,6 +16,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/cli/internal/specs"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -33,6 +34,8 @@ type options struct {
 	html       string
 
 	empty bool // --html is given and says nothing
+
+	cluster embedded.Options // tests put the cluster on an in-memory network
 }
 
 // Limits of what runs in one process.

@@ -4,11 +4,14 @@ import (
 	"net"
 	"sync"
 	"syscall"
-	"time"
+
+	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
 // A link is a member's way to the brokers, for Sarama a proxy. When it is cut nothing goes over it any more, as when the member's machine has died.
 type link struct {
+	dialer conn.Dialer
+
 	mu    sync.Mutex
 	conns map[net.Conn]bool
 	dead  bool
@@ -19,7 +22,7 @@ func (l *link) Dial(kind, addr string) (net.Conn, error) {
 	if l.isCut() {
 		return nil, syscall.ECONNREFUSED
 	}
-	raw, err := net.DialTimeout(kind, addr, 5*time.Second)
+	raw, err := l.dialer.Dial(kind, addr)
 	if err != nil {
 		return nil, err
 	}

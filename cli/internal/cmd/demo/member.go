@@ -10,6 +10,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -47,6 +48,7 @@ func (g *group) start(c *embedded.Cluster, name string, fail func(error)) error 
 	}
 	m := &member{name: name, group: g, assignor: a, generation: strategy.NoGeneration, balancing: true, ended: make(chan struct{})}
 	conf := c.Config(name)
+	m.link.dialer = conn.DialerOf(conf)
 	conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, &m.link
 	conf.Consumer.MaxWaitTime = heartbeat
 	m.consumer, err = consumer.New(consumer.Config{

@@ -18,6 +18,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 var picture = flag.String("picture", "", "run a demo, and write what its screen shows to this file, as an SVG that moves")
@@ -113,6 +114,14 @@ func TestPicture(t *testing.T) {
 // it can.
 func TestFilm(t *testing.T) {
 	t.Parallel()
+	if *picture == "" {
+		embeddedtest.Virtual(t, testFilm)
+	} else {
+		testFilm(t) // the picture shows real times
+	}
+}
+
+func testFilm(t *testing.T) {
 	path, lasts := *picture, pictureLasts
 	if path == "" {
 		path, lasts = filepath.Join(t.TempDir(), "demo.svg"), time.Second

@@ -83,10 +83,12 @@ func perform(ctx context.Context, o *options, c console) (err error) {
 }
 
 func newShow(ctx context.Context, o *options) (*show, error) {
-	cluster, err := embedded.Start(ctx, embedded.Options{Fake: []kfake.Opt{
+	opts := o.cluster
+	opts.Fake = append(opts.Fake,
 		kfake.GroupMinSessionTimeout(time.Second),
 		kfake.BrokerConfigs(map[string]string{"log.retention.ms": strconv.FormatInt(retained.Milliseconds(), 10)}),
-	}})
+	)
+	cluster, err := embedded.Start(ctx, opts)
 	if err != nil {
 		return nil, err
 	}

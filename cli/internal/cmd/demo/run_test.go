@@ -39,6 +39,7 @@ func command(t *testing.T, streams *iostreams.Streams, args ...string) *options 
 	if err := cmd.Execute(); err != nil {
 		t.Fatal(err)
 	}
+	got.cluster = embeddedtest.OnNetwork(t, got.cluster)
 	return got
 }
 
@@ -63,6 +64,10 @@ func (f *fake) size() (int, int)       { return size() }
 // Off a terminal each change and each rest is a line of JSON, and the numbers are those of what members had one after another.
 func TestLinesAgree(t *testing.T) {
 	t.Parallel()
+	embeddedtest.Virtual(t, testLinesAgree)
+}
+
+func testLinesAgree(t *testing.T) {
 	streams, out, _ := iostreams.Test("")
 	page := filepath.Join(t.TempDir(), "page.html")
 	o := command(t, streams, "--strategy", "sticky?cooperative,range", "--topics", "orders=5,payments=2", "--members", "2", "--pace", "100ms", "--duration", "1h", "-o", "json", "--html", page)
