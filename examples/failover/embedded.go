@@ -16,10 +16,17 @@ import (
 // had for as long as it would not be missed: who asks it anything is cut off, and who asks where it is hears that nobody knows. Then there is one again,
 // which knows the groups.
 func embeddedCluster(takeOver time.Duration) (at cluster, stop func(), err error) {
-	inside, err := embedded.Start(context.Background(), embedded.Options{Brokers: 3, Fake: []kfake.Opt{kfake.GroupMinSessionTimeout(time.Millisecond)}})
+	inside, err := embedded.Start(context.Background(), embeddedOptions)
 	if err != nil {
 		return cluster{}, nil, err
 	}
+	return killable(inside, takeOver), inside.Close, nil
+}
+
+var embeddedOptions = embedded.Options{Brokers: 3, Fake: []kfake.Opt{kfake.GroupMinSessionTimeout(time.Millisecond)}}
+
+// killable returns inside as a cluster whose coordinator can be killed.
+func killable(inside *embedded.Cluster, takeOver time.Duration) cluster {
 	fake := inside.Fake()
 	kill := func(context.Context, int32) error {
 		back := time.Now().Add(takeOver)
@@ -41,5 +48,5 @@ func embeddedCluster(takeOver time.Duration) (at cluster, stop func(), err error
 		fake.RehashCoordinators()
 		return nil
 	}
-	return cluster{addrs: inside.Addrs(), takeOver: takeOver, kill: kill}, inside.Close, nil
+	return cluster{addrs: inside.Addrs(), takeOver: takeOver, kill: kill}
 }

@@ -10,28 +10,27 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
-	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
-func TestMain(m *testing.M) {
-	tune.Parallel(4)
-	embeddedtest.Main(m)
+func TestMain(m *testing.M) { embeddedtest.Main(m) }
+
+// virtualCluster is embeddedCluster on virtual time.
+func virtualCluster(t *testing.T, takeOver time.Duration) cluster {
+	at := killable(embeddedtest.Start(t, embeddedOptions), takeOver)
+	at.config = embeddedtest.ConfigFor(at.addrs)
+	return at
 }
 
 // TestShow runs the example and checks what it prints, but for the times. Which of the two in the middle keep their partitions is a matter of less than
-// a second, which a busy machine may take; whoever does is in the same generation, and is given nothing twice.
-func TestShow(t *testing.T) {
-	t.Parallel()
-	at, stop, err := embeddedCluster(time.Second)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer stop()
+// a second; whoever does is in the same generation, and is given nothing twice.
+func TestShow(t *testing.T) { embeddedtest.Virtual(t, testShow) }
+
+func testShow(t *testing.T) {
+	at := virtualCluster(t, time.Second)
 	var out bytes.Buffer
 	if err := show(t.Context(), at, &out); err != nil {
 		t.Fatal(err)
 	}
-	// On a busy machine, a short session may also expire before the coordinator dies.
 	const time, either = ` +\d+\.\ds`, `(kept +1 → 1 +\d+\.\ds +0|lost +-?\d+ → \d+ +\d+\.\ds +\d+)`
 	want := regexp.MustCompile(`^SESSION +HEARTBEATS +PARTITIONS +GENERATION +SILENT +TWICE +COMMITS AGAIN AFTER\n` +
 		`5\.0s +0\.3s +` + either + time + `\n1\.8s +0\.2s +` + either + time + `\n1\.8s +1\.6s +` + either + time + `\n0\.7s +0\.2s +` + either + time + `\n$`)
@@ -47,12 +46,8 @@ func TestShow(t *testing.T) {
 // What goes wrong is said, and nothing is waited for that cannot come.
 func TestShowFails(t *testing.T) {
 	t.Parallel()
-	t.Run("the broker cannot be killed", func(t *testing.T) {
-		at, stop, err := embeddedCluster(500 * time.Millisecond)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer stop()
+	embeddedtest.RunVirtual(t, "the broker cannot be killed", func(t *testing.T) {
+		at := virtualCluster(t, 500*time.Millisecond)
 		immortal := errors.New("immortal")
 		at.kill = func(context.Context, int32) error { return immortal }
 		var out bytes.Buffer

@@ -39,6 +39,7 @@ func (m *member) start(at cluster, group, topic string, fail context.CancelCause
 	m.reads = map[int32]reading{}
 	m.consumer, err = consumer.New(consumer.Config{
 		Brokers: at.addrs, Group: group, Topics: []string{topic}, SessionTimeout: m.session, HeartbeatInterval: m.heartbeat,
+		Sarama:         at.config,
 		CommitInterval: 100 * time.Millisecond, // it shows soon when there is somebody who takes commits
 		Callbacks:      callbacks.Funcs{OnLost: m.onLost}, Observer: consumer.ObserverFunc(m.observe), Logger: slog.New(slog.DiscardHandler),
 	})

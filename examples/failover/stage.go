@@ -13,8 +13,9 @@ import (
 // A cluster is one whose coordinators can be killed.
 type cluster struct {
 	addrs    []string
-	takeOver time.Duration // about how long it takes until there is another one
-	shortest time.Duration // the shortest session that brokers take
+	config   *sarama.Config // how clients connect; nil for the defaults
+	takeOver time.Duration  // about how long it takes until there is another one
+	shortest time.Duration  // the shortest session that brokers take
 	kill     func(ctx context.Context, broker int32) error
 }
 
@@ -25,7 +26,7 @@ const partitions = 4
 type stage struct {
 	client   sarama.Client
 	admin    sarama.ClusterAdmin
-	producer sarama.SyncProducer
+	producer sarama.AsyncProducer
 	topic    string // what the names of groups begin with as well
 	victim   int32
 	written  chan struct{} // closed when nobody writes any more
@@ -34,6 +35,9 @@ type stage struct {
 // openStage makes one. The caller closes it, after ctx has ended. The name is of the topic, and must be new.
 func openStage(ctx context.Context, at cluster, name string) (s *stage, err error) {
 	conf := sarama.NewConfig()
+	if at.config != nil {
+		conf.Net = at.config.Net
+	}
 	conf.Version = sarama.V2_8_0_0
 	conf.Producer.Partitioner, conf.Producer.Return.Successes = sarama.NewManualPartitioner, true
 	s = &stage{topic: name, written: make(chan struct{})}
@@ -48,7 +52,7 @@ func openStage(ctx context.Context, at cluster, name string) (s *stage, err erro
 	if s.admin, err = sarama.NewClusterAdminFromClient(s.client); err != nil {
 		return nil, err
 	}
-	if s.producer, err = sarama.NewSyncProducerFromClient(s.client); err != nil {
+	if s.producer, err = sarama.NewAsyncProducerFromClient(s.client); err != nil {
 		return nil, err
 	}
 	if err := s.create(ctx); err != nil {
@@ -125,12 +129,17 @@ func (s *stage) groups(ctx context.Context, n int) (names []string, err error) {
 // write writes a record to each partition each ten milliseconds, until ctx ends.
 func (s *stage) write(ctx context.Context) {
 	defer close(s.written)
+	const order = sarama.StringEncoder("order")
 	for ctx.Err() == nil {
-		var list []*sarama.ProducerMessage
 		for p := range int32(partitions) {
-			list = append(list, &sarama.ProducerMessage{Topic: s.topic, Partition: p, Value: sarama.StringEncoder("order")})
+			s.producer.Input() <- &sarama.ProducerMessage{Topic: s.topic, Partition: p, Value: order}
 		}
-		_ = s.producer.SendMessages(list) // what does not come is not missed
+		for range partitions {
+			select {
+			case <-s.producer.Successes():
+			case <-s.producer.Errors(): // what does not come is not missed
+			}
+		}
 		_ = sleep(ctx, 10*time.Millisecond)
 	}
 }
