@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"time"
 
+	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
@@ -23,12 +25,14 @@ func showMembers(ctx context.Context, out io.Writer) error {
 			return err
 		}
 	}
+	cfg := consumer.Config{Brokers: cluster.Addrs(), Topics: topics}
+	cfg.HeartbeatInterval, cfg.HandOver.After = 50*time.Millisecond, 50*time.Millisecond // for a quick demo
 	shared := log.New(out, "", 0)
-	first, err := newReader("first", cluster.Addrs(), topics, shared)
+	first, err := newReader("first", cfg, shared)
 	if err != nil {
 		return err
 	}
-	second, err := newReader("second", cluster.Addrs(), topics, shared)
+	second, err := newReader("second", cfg, shared)
 	if err != nil {
 		return err
 	}

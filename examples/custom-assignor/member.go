@@ -28,7 +28,9 @@ func member(ctx context.Context, args []string, out io.Writer) error {
 	if *brokers == "" {
 		return showMembers(ctx, out)
 	}
-	r, err := newReader("member", strings.Split(*brokers, ","), strings.Split(*topics, ","), log.New(out, "", 0))
+	r, err := newReader("member", consumer.Config{
+		Brokers: strings.Split(*brokers, ","), Topics: strings.Split(*topics, ","), HeartbeatInterval: time.Second,
+	}, log.New(out, "", 0))
 	if err != nil {
 		return err
 	}
@@ -44,14 +46,13 @@ type reader struct {
 	read   atomic.Int64 // records
 }
 
-func newReader(name string, brokers, topics []string, out *log.Logger) (*reader, error) {
+func newReader(name string, cfg consumer.Config, out *log.Logger) (*reader, error) {
 	r := &reader{name: name, out: out}
-	c, err := consumer.New(consumer.Config{
-		Brokers: brokers, Group: "pinned", Topics: topics,
-		Assignors:         []strategy.Assignor{strategy.Cooperative(pinned{})}, // cooperative: topics that stay are read through every rebalance
-		Callbacks:         callbacks.Funcs{OnAssign: r.assigned, OnRevoke: r.revoked},
-		HeartbeatInterval: time.Second, Logger: slog.New(slog.DiscardHandler),
-	})
+	cfg.Group, cfg.Logger = "pinned", slog.New(slog.DiscardHandler)
+	// Cooperative: topics that stay are read through every rebalance.
+	cfg.Assignors = []strategy.Assignor{strategy.Cooperative(pinned{})}
+	cfg.Callbacks = callbacks.Funcs{OnAssign: r.assigned, OnRevoke: r.revoked}
+	c, err := consumer.New(cfg)
 	r.Consumer = c
 	return r, err
 }

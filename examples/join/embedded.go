@@ -75,7 +75,8 @@ func (s *stage) join(ctx context.Context) (j *joiner, end func() error, err erro
 	if err != nil {
 		return nil, nil, err
 	}
-	cfg.HeartbeatInterval, cfg.Logger = 100*time.Millisecond, slog.New(slog.DiscardHandler)
+	cfg.HeartbeatInterval, cfg.HandOver.After = 50*time.Millisecond, 50*time.Millisecond // for a quick demo
+	cfg.Logger = slog.New(slog.DiscardHandler)
 	c, err := consumer.New(cfg)
 	if err != nil {
 		return nil, nil, err

@@ -50,7 +50,7 @@ func play() error {
 		addrs, stop = embeddedCluster(shortest)
 	}
 	defer stop()
-	return show(ctx, addrs, shortest, os.Stdout)
+	return show(ctx, addrs, timing{session: shortest, heartbeat: time.Second}, os.Stdout)
 }
 
 // member is what a program of your own would do. It tells where each record was, and ends when its input does.
@@ -60,12 +60,14 @@ func member(args []string, in io.Reader, out io.Writer) error {
 	brokers := f.String("brokers", "", "addresses")
 	f.StringVar(&cfg.Group, "group", "takeover", "consumer group ID")
 	f.DurationVar(&cfg.SessionTimeout, "session", 0, "session timeout (default 45s)")
+	f.DurationVar(&cfg.HeartbeatInterval, "heartbeat", time.Second, "heartbeat interval")
+	f.DurationVar(&cfg.HandOver.After, "handover", 0, "delay before a partition is handed over (default 400ms)")
 	guarded := f.Bool("sentinel", false, "start a sentinel process")
 	nudge := f.Bool("nudge", false, "notify members on the same machine of rebalances")
 	if err := f.Parse(args); err != nil {
 		return err
 	}
-	cfg.Brokers, cfg.Topics, cfg.HeartbeatInterval = strings.Split(*brokers, ","), []string{"orders"}, time.Second
+	cfg.Brokers, cfg.Topics = strings.Split(*brokers, ","), []string{"orders"}
 	cfg.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	if *guarded {
 		cfg.Sentinel = &sentinel.Sentinel{}

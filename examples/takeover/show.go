@@ -21,18 +21,25 @@ const shortest = 6 * time.Second
 // patience is how long anything may take. It is shorter than a session as it comes: whoever takes over before has a sentinel to thank.
 const patience = 30 * time.Second
 
-// show kills a member of each kind of group. The session is that of the group without a sentinel; others have theirs as it comes, 45 s.
-func show(ctx context.Context, brokers []string, session time.Duration, out io.Writer) error {
+// A timing has the members' time settings.
+type timing struct {
+	session   time.Duration // without a sentinel; with one it is the default, 45 s
+	heartbeat time.Duration
+	handOver  time.Duration // 0 is the default
+}
+
+// show kills a member of each kind of group.
+func show(ctx context.Context, brokers []string, t timing, out io.Writer) error {
 	for i, kind := range []struct {
 		name string
 		args []string
 	}{
-		{fmt.Sprintf("no sentinel, %v session timeout", session), []string{"-session", session.String()}},
-		{"sentinel, 1s heartbeats", []string{"-sentinel"}},
+		{fmt.Sprintf("no sentinel, %v session timeout", t.session), []string{"-session", t.session.String()}},
+		{fmt.Sprintf("sentinel, %v heartbeats", t.heartbeat), []string{"-sentinel"}},
 		{"sentinel and nudges", []string{"-sentinel", "-nudge"}},
 	} {
 		args := append([]string{"-brokers", strings.Join(brokers, ","), "-group", fmt.Sprintf("takeover-%d", i)}, kind.args...)
-		gap, err := crash(ctx, args)
+		gap, err := crash(ctx, append(args, "-heartbeat", t.heartbeat.String(), "-handover", t.handOver.String()))
 		if err != nil {
 			return fmt.Errorf("%s: %w", kind.name, err)
 		}

@@ -14,6 +14,11 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
+// quick returns a timing in which only the session takes long.
+func quick(session time.Duration) timing {
+	return timing{session: session, heartbeat: 50 * time.Millisecond, handOver: 50 * time.Millisecond}
+}
+
 // The test program plays the example's members, and their sentinels.
 func TestMain(m *testing.M) {
 	sentinel.Main()
@@ -27,15 +32,15 @@ func TestMain(m *testing.M) {
 // TestShow runs the example and checks what it prints, but for the times: that partitions were taken over at all before sessions of 45 s are over,
 // it has waited for itself.
 func TestShow(t *testing.T) {
-	const session = 2 * time.Second // the example waits until it expires
+	const session = time.Second // the example waits until it expires
 	addrs, stop := embeddedCluster(session)
 	defer stop()
 	var out bytes.Buffer
-	if err := show(t.Context(), addrs, session, &out); err != nil {
+	if err := show(t.Context(), addrs, quick(session), &out); err != nil {
 		t.Fatal(err)
 	}
-	want := regexp.MustCompile(`^no sentinel, 2s session timeout: \S+ without a record
-sentinel, 1s heartbeats: \S+ without a record
+	want := regexp.MustCompile(`^no sentinel, 1s session timeout: \S+ without a record
+sentinel, 50ms heartbeats: \S+ without a record
 sentinel and nudges: \S+ without a record
 $`)
 	if !want.MatchString(out.String()) {
@@ -48,7 +53,7 @@ func TestShowFails(t *testing.T) {
 	addrs, stop := embeddedCluster(shortest)
 	defer stop()
 	var out bytes.Buffer
-	err := show(t.Context(), addrs, time.Millisecond, &out) // brokers refuse such a session
+	err := show(t.Context(), addrs, quick(time.Millisecond), &out) // brokers refuse such a session
 	if err == nil || !strings.Contains(err.Error(),
 		"no sentinel, 1ms session timeout: waiting until both members consume: a member exited unexpectedly") {
 		t.Errorf("%v; it printed %q", err, &out)

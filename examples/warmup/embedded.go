@@ -85,7 +85,8 @@ func (d *demo) join(
 	}
 	adjust(app)
 	cfg := app.config()
-	cfg.HeartbeatInterval, cfg.Logger = 100*time.Millisecond, slog.New(slog.DiscardHandler)
+	cfg.HeartbeatInterval, cfg.HandOver.After = 50*time.Millisecond, 50*time.Millisecond // for a quick demo
+	cfg.Logger = slog.New(slog.DiscardHandler)
 	if c, err = consumer.New(cfg); err != nil {
 		app.close()
 		return nil, nil, err
