@@ -103,6 +103,9 @@ func (g *group) produce(ctx context.Context) error {
 
 func (g *group) close() (err error) {
 	defer g.cluster.Close()
+	for _, m := range g.members {
+		m.cancel()
+	}
 	for len(g.members) > 0 {
 		err = errors.Join(err, g.stopOldest())
 	}

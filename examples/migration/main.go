@@ -44,10 +44,12 @@ func roll(ctx context.Context, versions []version, out io.Writer) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, g.close()) }()
-	g.start(ctx, versions[0])
-	g.start(ctx, versions[0])
-	if err := g.settle(ctx, out); err != nil {
-		return err
+	// One at a time: Sarama backs off for 2 s if another member interrupts its join.
+	for _, report := range []io.Writer{io.Discard, out} {
+		g.start(ctx, versions[0])
+		if err := g.settle(ctx, report); err != nil {
+			return err
+		}
 	}
 	for _, v := range versions[1:] {
 		for range 2 {

@@ -9,7 +9,14 @@ import (
 	"testing"
 
 	"github.com/rogpeppe/go-internal/diff"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
+
+func TestMain(m *testing.M) {
+	tune.Parallel(4)
+	m.Run()
+}
 
 func read(t *testing.T, file string) string {
 	t.Helper()
@@ -44,6 +51,7 @@ func TestOffsetsCarryOver(t *testing.T) {
 	t.Parallel()
 	for client, versions := range migrations {
 		t.Run(client, func(t *testing.T) {
+			t.Parallel()
 			g, err := newGroup(t.Context())
 			if err != nil {
 				t.Fatal(err)
