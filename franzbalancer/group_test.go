@@ -19,12 +19,16 @@ import (
 	"github.com/assignkit/assignkit/internal/group/adapter"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-func TestMain(m *testing.M) { embeddedtest.Main(m) }
+func TestMain(m *testing.M) {
+	tune.Parallel(16)
+	embeddedtest.Main(m)
+}
 
 const (
 	rack      = "krack" // of every embedded broker
@@ -110,6 +114,8 @@ func (f *fleet) joinFranz(m member) {
 		kgo.Rack(m.rack), kgo.InstanceID(m.name), kgo.HeartbeatInterval(heartbeat), kgo.FetchMaxWait(heartbeat),
 		kgo.OnPartitionsAssigned(track(true)), kgo.OnPartitionsRevoked(track(false)),
 		kgo.OnPartitionsLost(track(false)),
+		// Close would wait for a join, and that for a static member that has closed.
+		kgo.WithContext(f.t.Context()),
 	)
 	f.must(err)
 	f.t.Cleanup(client.Close)
@@ -123,6 +129,8 @@ func (f *fleet) joinOurs(m member) {
 	c, err := consumer.New(consumer.Config{
 		Brokers: f.addrs, Group: "g", Topics: topics, Assignors: []strategy.Assignor{m.assignor}, Logger: quiet,
 		Labels: m.labels, Capacity: m.capacity, Rack: m.rack, HeartbeatInterval: heartbeat,
+		// Beside other clients, a hand-over takes a quarter of RebalanceTimeout.
+		RebalanceTimeout: 4 * time.Second, HandOver: consumer.HandOver{After: heartbeat},
 		Callbacks: callbacks.Funcs{
 			OnAssign: func(_ context.Context, a *callbacks.Assignment) error { return own(a.Added, true) },
 			OnRevoke: func(_ context.Context, r *callbacks.Revocation) error { return own(r.Removed, false) },
