@@ -200,7 +200,8 @@ func TestBadInput(t *testing.T) {
 		{"topics: {a: 20000000}\nmembers: 2\nevents: [{join: 1}, {join: 1}]",
 			"x:3:21: scenario too large: steps times partitions exceed 40000000 at this point; use fewer steps " +
 				"or partitions"},
-		{"topics: {a: 1}\nmembers: 1\nevents: [" + strings.Repeat("{set: {member: '*', capacity: 1}}, ", 100_000) + "]", "x:3:9: more than 100000 steps in all"},
+		{"topics: {a: 1}\nmembers: 1\nevents: [" + strings.Repeat("{restart: '*'}, ", 100_000) + "]",
+			"x:3:9: more than 100000 steps in all"},
 		// assertions
 		{two + "assert:", "x:3:8: an assertion must be an expression, not nothing"},
 		{two + "assert: {skew: 1}",
