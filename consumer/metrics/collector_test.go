@@ -82,7 +82,9 @@ func TestWithoutWatch(t *testing.T) {
 }
 
 // TestTwoInOneProcess has two members of a group in one registry.
-func TestTwoInOneProcess(t *testing.T) {
+func TestTwoInOneProcess(t *testing.T) { embeddedtest.Virtual(t, testTwoInOneProcess) }
+
+func testTwoInOneProcess(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 2})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)

@@ -25,10 +25,14 @@ import (
 	"github.com/assignkit/assignkit/consumer/table"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-func TestMain(m *testing.M) { embeddedtest.Main(m) }
+func TestMain(m *testing.M) {
+	tune.Parallel(4)
+	embeddedtest.Main(m)
+}
 
 // A shop writes prices.
 type shop struct {
@@ -239,6 +243,7 @@ func TestBounds(t *testing.T) {
 
 // A table waits for its topic, has the partitions that are added, and begins again when the topic is made anew.
 func TestTopicComesAndGoes(t *testing.T) {
+	t.Parallel()
 	s := open(t, 2)
 	if err := s.admin.DeleteTopic("prices"); err != nil {
 		t.Fatal(err)
@@ -296,6 +301,7 @@ func TestTopicComesAndGoes(t *testing.T) {
 
 // A topic is made anew with fewer partitions, and of one that is not there any more a change is being told meanwhile: the table is ready after that.
 func TestShrinks(t *testing.T) {
+	t.Parallel()
 	s := open(t, 2)
 	cfg := s.config()
 	busy, goesOn := make(chan struct{}), make(chan struct{})
@@ -342,6 +348,7 @@ func TestShrinks(t *testing.T) {
 
 // A snapshot has of each partition what is before one offset, and nothing behind it, while it is written to and read from.
 func TestSnapshotsAreConsistent(t *testing.T) {
+	t.Parallel()
 	const n = 300
 	s := open(t, 1)
 	prices, _ := run(t, s.config())
@@ -431,6 +438,7 @@ func heap() int {
 }
 
 func TestNotReadyWhenItIsNotKeptUpToDate(t *testing.T) {
+	t.Parallel()
 	s := open(t, 1)
 	prices, _ := run(t, s.config())
 	wait(t, prices)

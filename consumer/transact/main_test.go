@@ -269,6 +269,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestConsumerProtocol(t *testing.T) {
+	t.Parallel()
 	embeddedtest.Rerun(t, TestOnce, TestSeekBack, TestRevokedInTransaction, TestGoesUncommitted, TestCommittedUnnoticed,
 		TestCloseOnCommitsTheBatchInFlight, TestZombie)
 }

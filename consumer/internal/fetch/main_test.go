@@ -3,8 +3,10 @@ package fetch_test
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"log/slog"
+	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -16,10 +18,20 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-func TestMain(m *testing.M) { embeddedtest.Main(m) }
+// searchParts is how many parts of TestMoves share rapid's usual 100 checks.
+const searchParts = 4
+
+func TestMain(m *testing.M) {
+	if err := flag.Set("rapid.checks", strconv.Itoa(100/searchParts)); err != nil {
+		panic(err)
+	}
+	tune.Parallel(searchParts)
+	embeddedtest.Main(m)
+}
 
 func cluster(t testing.TB, brokers int, topics ...embedded.Topic) *embedded.Cluster {
 	t.Helper()

@@ -2,6 +2,7 @@ package fetch_test
 
 import (
 	"context"
+	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -15,7 +16,17 @@ import (
 
 // TestMoves moves leaders at random, while partitions are opened at random offsets, read for some time and closed. Each reader must see every
 // record from its offset on, once and in order, also those that are produced meanwhile.
+// The search mostly waits, so it runs in parts that overlap.
 func TestMoves(t *testing.T) {
+	for part := range searchParts {
+		t.Run(strconv.Itoa(part), func(t *testing.T) {
+			t.Parallel()
+			testMoves(t)
+		})
+	}
+}
+
+func testMoves(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		const brokers, partitions, records = 3, 4, 60
 		c := cluster(t, brokers, embedded.Topic{Name: "orders", Partitions: partitions, Records: []int{records}})

@@ -12,9 +12,13 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cluster/live"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
-func TestMain(m *testing.M) { embeddedtest.Main(m) }
+func TestMain(m *testing.M) {
+	tune.Parallel(4)
+	embeddedtest.Main(m)
+}
 
 // looks ends a watch when it has written so often.
 type looks struct {
@@ -51,18 +55,25 @@ func watch(t *testing.T, args string, terminal bool) string {
 
 // A watch writes below on a pipe, over on a terminal, and documents one after another, until its context ends.
 func TestWatch(t *testing.T) {
-	got := watch(t, "", false)
-	if strings.Count(got, "\nbilling  127.0.0.1:") != 2 || strings.Count(got, ", every 100ms\n\n") != 2 || strings.Contains(got, "\x1b") {
-		t.Error(got)
-	}
-	if got := watch(t, "", true); strings.Count(got, "\x1b[H\x1b[2J") != 2 || strings.Count(got, "\nbilling ") != 2 {
-		t.Error(got)
-	}
-	if got := watch(t, "-o json", true); strings.Count(got, "\n") != 2 || strings.Count(got, `{"group":"billing",`) != 2 {
-		t.Error(got)
-	}
-	if got := watch(t, "-o yaml", false); strings.Count(got, "---\ngroup: billing\n") != 2 {
-		t.Error(got)
+	for name, test := range map[string]struct {
+		args     string
+		terminal bool
+		counts   map[string]int
+	}{
+		"pipe":     {"", false, map[string]int{"\nbilling  127.0.0.1:": 2, ", every 100ms\n\n": 2, "\x1b": 0}},
+		"terminal": {"", true, map[string]int{"\x1b[H\x1b[2J": 2, "\nbilling ": 2}},
+		"json":     {"-o json", true, map[string]int{"\n": 2, `{"group":"billing",`: 2}},
+		"yaml":     {"-o yaml", false, map[string]int{"---\ngroup: billing\n": 2}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			got := watch(t, test.args, test.terminal)
+			for part, want := range test.counts {
+				if n := strings.Count(got, part); n != want {
+					t.Errorf("%q occurs %d times, want %d, in\n%s", part, n, want, got)
+				}
+			}
+		})
 	}
 }
 

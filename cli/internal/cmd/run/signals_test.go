@@ -32,6 +32,7 @@ func printSignals() {
 // A signal reaches the program once, whether it is sent to the command or to
 // its process group. SIGUSR2 follows each, and would find a duplicate before it.
 func TestSignalledOnce(t *testing.T) {
+	t.Parallel()
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), roleVariable+"=counting command")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}

@@ -79,6 +79,7 @@ func terminal(t *testing.T) (typed, line *os.File) {
 
 // TestInterruptedOnce has somebody press ^C at a terminal from which the program does not read: the terminal tells it already.
 func TestInterruptedOnce(t *testing.T) {
+	t.Parallel()
 	const times = 10
 	typed, line := terminal(t)
 	out, in, err := os.Pipe()
