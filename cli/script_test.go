@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,7 +26,14 @@ var update = flag.Bool("update", false, "write what the commands print into the 
 func TestMain(m *testing.M) {
 	tune.Parallel(8)
 	testscript.Main(m, map[string]func(){
-		"assignctl": func() { os.Exit(Main(context.Background(), os.Args[1:], OS())) },
+		"assignctl": func() {
+			// Waking other threads takes up to half of a short command's CPU time.
+			// Only bench divides its work among them.
+			if !slices.Contains(os.Args, "bench") {
+				runtime.GOMAXPROCS(1)
+			}
+			os.Exit(Main(context.Background(), os.Args[1:], OS()))
+		},
 	})
 }
 
