@@ -3,8 +3,10 @@
 package plugin
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -141,7 +143,11 @@ func ended(t *testing.T, a *Assignor) {
 func TestFaults(t *testing.T) {
 	linuxOnly(t)
 	t.Parallel()
-	for name, f := range faultTable {
+	// Faults that wait for a deadline come first, so that the others run meanwhile.
+	waits := func(name string) time.Duration { return faultTable[name].deadline + faultTable[name].start }
+	longestFirst := func(a, b string) int { return cmp.Compare(waits(b), waits(a)) }
+	for _, name := range slices.SortedFunc(maps.Keys(faultTable), longestFirst) {
+		f := faultTable[name]
 		t.Run(name, func(t *testing.T) {
 			if f.memory != 0 && raceEnabled {
 				t.Skip("the race detector maps more than any limit")

@@ -21,7 +21,7 @@ func TestMain(m *testing.M) {
 		play(name)
 		os.Exit(0)
 	}
-	tune.Parallel(8)
+	tune.Parallel(16)
 	goleak.VerifyTestMain(m)
 }
 

@@ -19,7 +19,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	tune.Parallel(4)
+	tune.Parallel(8)
 	embeddedtest.Main(m)
 }
 

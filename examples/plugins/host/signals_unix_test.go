@@ -66,6 +66,7 @@ func TestHungPlugin(t *testing.T) {
 
 // TestHangup upgrades the plugin by a signal to the host.
 func TestHangup(t *testing.T) {
+	t.Parallel() // the other tests' hosts find their lock files unchanged
 	s := newSite(t)
 	defer reloadOnHangup(t.Context(), s.Catalog)()
 	a, err := s.Load("labels")
