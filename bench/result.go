@@ -115,21 +115,18 @@ func same(a, b []strategy.TopicPartitions) bool {
 	if slices.EqualFunc(a, b, strategy.TopicPartitions.Equal) {
 		return true
 	}
-	set := func(list []strategy.TopicPartitions) map[string]map[int32]bool {
-		topics := map[string]map[int32]bool{}
-		for i := range list {
-			t := topics[list[i].Topic]
-			if t == nil {
-				t = map[int32]bool{}
-				topics[list[i].Topic] = t
-			}
-			for _, p := range list[i].Partitions {
-				t[p] = true
-			}
-		}
-		return topics
+	return maps.EqualFunc(partitionSets(a), partitionSets(b), slices.Equal)
+}
+
+// partitionSets returns each topic's partitions, sorted and without repeats.
+func partitionSets(list []strategy.TopicPartitions) map[string][]int32 {
+	sets := make(map[string][]int32, len(list))
+	for _, t := range list {
+		set := append(sets[t.Topic], t.Partitions...)
+		slices.Sort(set)
+		sets[t.Topic] = slices.Compact(set)
 	}
-	return maps.EqualFunc(set(a), set(b), maps.Equal[map[int32]bool, map[int32]bool])
+	return sets
 }
 
 // total sums up steps.

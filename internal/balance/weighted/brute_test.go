@@ -29,8 +29,9 @@ func TestBrute(t *testing.T) {
 	} {
 		t.Run(shape.name, func(t *testing.T) {
 			r := rand.New(rand.NewPCG(1, 2))
-			var above, worstCase []float64
-			var named string
+			var above []float64
+			var worst float64
+			var worstCase *Problem
 			for _, kind := range weightings {
 				c := shape.recipe
 				c.weights = kind
@@ -45,14 +46,15 @@ func TestBrute(t *testing.T) {
 						continue
 					}
 					above = append(above, p.worst(got.Loads)/best)
-					if x := above[len(above)-1]; x >= slices.Max(above) {
-						worstCase, named = append(worstCase[:0], x), p.describe()
+					if x := above[len(above)-1]; x >= worst {
+						worst, worstCase = x, p
 					}
 				}
 			}
 			slices.Sort(above)
 			median, p99 := above[len(above)/2], above[len(above)*99/100]
-			t.Logf("%d cases: median %.3f, p99 %.3f, worst %.3f:\n%s", len(above), median, p99, worstCase[0], named)
+			t.Logf("%d cases: median %.3f, p99 %.3f, worst %.3f:\n%s", len(above), median, p99, worst,
+				worstCase.describe())
 			if median > shape.median+1e-9 || p99 > shape.p99 {
 				t.Errorf("median %.3f, p99 %.3f", median, p99)
 			}

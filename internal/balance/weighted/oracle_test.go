@@ -27,7 +27,7 @@ func (p *Problem) total() int { return p.Base(len(p.Partitions)) }
 
 // may tells for each partition and member whether it may have it, from the problem alone.
 func (p *Problem) may() [][]bool {
-	var may [][]bool
+	may := make([][]bool, 0, p.total())
 	for t, n := range p.Partitions {
 		subscribed := make([]bool, p.Members)
 		for m := range subscribed {
@@ -39,9 +39,13 @@ func (p *Problem) may() [][]bool {
 			}
 		}
 		for range n {
+			if p.Eligible == nil {
+				may = append(may, subscribed) // nobody changes a row
+				continue
+			}
 			row, i := slices.Clone(subscribed), len(may)
 			for m := range row {
-				if p.Eligible != nil && p.Eligible[i*p.Words()+m/64]>>(m%64)&1 == 0 {
+				if p.Eligible[i*p.Words()+m/64]>>(m%64)&1 == 0 {
 					row[m] = false
 				}
 			}
@@ -55,6 +59,9 @@ func (p *Problem) drained(m int) bool { return p.Capacity != nil && p.Capacity[m
 
 // live takes draining members out of rows that others are in as well.
 func (p *Problem) live(may [][]bool) [][]bool {
+	if !slices.Contains(p.Capacity, 0) {
+		return may
+	}
 	var live [][]bool
 	for _, row := range may {
 		left := slices.Clone(row)
@@ -80,6 +87,7 @@ type unit struct {
 // units are the partitions and groups, and the keys of contradictory groups.
 func (p *Problem) units() (list []unit, split []int32) {
 	may := p.may()
+	list = make([]unit, 0, len(may))
 	done := map[int32]bool{}
 	single := func(i int) { list = append(list, unit{parts: []int{i}, may: may[i], weight: p.weight(int32(i))}) }
 	for i := range may {
@@ -111,8 +119,12 @@ func (p *Problem) units() (list []unit, split []int32) {
 		}
 		list = append(list, u)
 	}
+	rows := make([][]bool, len(list))
 	for i := range list {
-		list[i].live = p.live([][]bool{list[i].may})[0]
+		rows[i] = list[i].may
+	}
+	for i, row := range p.live(rows) {
+		list[i].live = row
 	}
 	return list, split
 }
