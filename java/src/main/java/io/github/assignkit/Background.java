@@ -4,16 +4,42 @@ import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongConsumer;
+import org.slf4j.LoggerFactory;
 
 /** Logs on a thread of its own, so that a slow appender cannot break a deadline. */
 final class Background {
-    private static final Executor LOGGER = new ThreadPoolExecutor(0, 1, 1, TimeUnit.MINUTES,
-            new ArrayBlockingQueue<>(1000), task -> Child.daemon("log", task),
-            new ThreadPoolExecutor.DiscardOldestPolicy());
+    private static final Background SHARED = new Background(1000, count -> LoggerFactory.getLogger(Background.class)
+            .warn("Dropped {} log messages, because the appender did not keep up", count));
 
-    private Background() { }
+    private final AtomicLong dropped = new AtomicLong();
+    private final LongConsumer report;
+    private final Executor executor;
+
+    /** Keeps the newest statements, up to the limit, and reports how many others it dropped. */
+    Background(int limit, LongConsumer report) {
+        this.report = report;
+        executor = new ThreadPoolExecutor(0, 1, 1, TimeUnit.MINUTES, new ArrayBlockingQueue<>(limit),
+                task -> Child.daemon("log", task), (task, pool) -> {
+                    if (pool.getQueue().poll() != null) {
+                        dropped.incrementAndGet();
+                    }
+                    pool.execute(task);
+                });
+    }
 
     static void log(Runnable statement) {
-        LOGGER.execute(statement);
+        SHARED.submit(statement);
+    }
+
+    void submit(Runnable statement) {
+        executor.execute(() -> {
+            long count = dropped.getAndSet(0);
+            if (count > 0) {
+                report.accept(count);
+            }
+            statement.run();
+        });
     }
 }
