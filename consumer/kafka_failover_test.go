@@ -203,7 +203,7 @@ func coordinatorKilled(t *testing.T, c *realCluster) {
 	for _, g := range groups {
 		g.cluster.waitShared(t, g.group, 2, n)
 	}
-	flow(t, groups, partitions, 20)
+	flow(t, groups, partitions, 20, nil)
 	short.flows(t, partitions)
 	var lives []string
 	for _, g := range groups {
@@ -218,10 +218,13 @@ func coordinatorKilled(t *testing.T, c *realCluster) {
 		m.waitCoordinator(t, true)
 	}
 	found := foundIn(members)
-	flow(t, groups, partitions, 20)
+	// On a busy machine, the writer alone is too slow for the time until there
+	// is another coordinator.
+	burst := func() { c.fill(t, topic, n, 20) }
+	flow(t, groups, partitions, 20, burst)
 	sync := groups[2]
 	waiting := sync.perPartition()[sync.waits]
-	flow(t, groups, partitions, 20)
+	flow(t, groups, partitions, 20, burst)
 	if now := sync.perPartition()[sync.waits]; now != waiting {
 		t.Errorf("%d records were handled though their commits cannot have been answered", now-waiting)
 	}
@@ -234,7 +237,7 @@ func coordinatorKilled(t *testing.T, c *realCluster) {
 	for _, g := range groups {
 		g.waits = "" // no more
 	}
-	flow(t, groups, partitions, 5)
+	flow(t, groups, partitions, 5, nil)
 	short.waitOwned(n)
 	short.flows(t, partitions)
 	w.stop()
@@ -277,12 +280,16 @@ func foundIn(members []*member) (counts []int) {
 	return counts
 }
 
-// flow waits until every group has handled n more records of every partition, but for those that wait.
-func flow(t *testing.T, groups []*committing, partitions []string, n int) {
+// flow calls produce, if any, and waits until every group has handled n more
+// records of every partition, but for those that wait.
+func flow(t *testing.T, groups []*committing, partitions []string, n int, produce func()) {
 	t.Helper()
 	var before []map[string]int
 	for _, g := range groups {
 		before = append(before, g.perPartition())
+	}
+	if produce != nil {
+		produce()
 	}
 	eventually(t, "records of every partition", func() (string, bool) {
 		for i, g := range groups {
