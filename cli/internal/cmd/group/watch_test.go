@@ -61,7 +61,7 @@ func TestWatch(t *testing.T) {
 		counts   map[string]int
 	}{
 		"pipe":     {"", false, map[string]int{"\nbilling  127.0.0.1:": 2, ", every 100ms\n\n": 2, "\x1b": 0}},
-		"terminal": {"", true, map[string]int{"\x1b[H\x1b[2J": 2, "\nbilling ": 2}},
+		"terminal": {"", true, map[string]int{"\x1b[H\x1b[2J": 2, "\nbilling  127.0.0.1:": 2}},
 		"json":     {"-o json", true, map[string]int{"\n": 2, `{"group":"billing",`: 2}},
 		"yaml":     {"-o yaml", false, map[string]int{"---\ngroup: billing\n": 2}},
 	} {
