@@ -13,13 +13,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 var (
-	killRebalances = flag.Int("kills.rebalances", tune.Cases(1000), "how many rebalances TestKills makes")
+	killRebalances = flag.Int("kills.rebalances", 1000, "how many rebalances TestKills makes while it kills the plugin")
 	killSeed       = flag.Uint64("kills.seed", 1, "when TestKills kills the plugin")
 )
 
@@ -67,8 +66,6 @@ func TestKills(t *testing.T) {
 			if want, _ := (sticky.Assignor{}).Assign(context.Background(), g); !reflect.DeepEqual(got, want) {
 				t.Fatalf("rebalance %d: the plugin answered %v, and sticky %v", i, got, want)
 			}
-		} else {
-			time.Sleep(backoffFirst / 5) // or one back-off could outlast most of the rebalances
 		}
 	}
 	killing.Wait()
