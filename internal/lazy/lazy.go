@@ -4,17 +4,17 @@ package lazy
 
 import (
 	"os"
+	"path/filepath"
 	"regexp"
-	"strings"
 	"sync"
 )
 
 // Regexp returns a function that compiles pattern once and returns the result.
-// The function is safe for concurrent use, and panics if pattern is invalid. A
-// test binary compiles the pattern at once, so that no mistake goes unnoticed.
+// The function is safe for concurrent use, and panics if pattern is invalid.
+// Under "go test" on Unix it is called at once, so that every pattern is checked.
 func Regexp(pattern string) func() *regexp.Regexp {
 	compiled := sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
-	if len(os.Args) > 0 && strings.HasSuffix(strings.TrimSuffix(os.Args[0], ".exe"), ".test") {
+	if len(os.Args) != 0 && filepath.Ext(os.Args[0]) == ".test" {
 		compiled()
 	}
 	return compiled
