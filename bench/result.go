@@ -122,9 +122,11 @@ func same(a, b []strategy.TopicPartitions) bool {
 func partitionSets(list []strategy.TopicPartitions) map[string][]int32 {
 	sets := make(map[string][]int32, len(list))
 	for _, t := range list {
-		set := append(sets[t.Topic], t.Partitions...)
+		sets[t.Topic] = append(sets[t.Topic], t.Partitions...)
+	}
+	for topic, set := range sets {
 		slices.Sort(set)
-		sets[t.Topic] = slices.Compact(set)
+		sets[topic] = slices.Compact(set)
 	}
 	return sets
 }
