@@ -4,6 +4,7 @@ package plugin
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"math/rand/v2"
 	"reflect"
@@ -31,9 +32,10 @@ func TestKills(t *testing.T) {
 	s := newStage(t)
 	a := s.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "sticky")
 	fallbacks := 0
+	var failure error
 	assignor := &strategy.FallbackAssignor{
 		First: a, Then: []strategy.Assignor{second{}}, Timeout: patience, Logger: a.supervisor.log,
-		OnFailure: func(strategy.Failure) { fallbacks++ },
+		OnFailure: func(f strategy.Failure) { fallbacks, failure = fallbacks+1, f.Err },
 	}
 	random := rand.New(rand.NewPCG(*killSeed, 0))
 	var killing sync.WaitGroup
@@ -66,6 +68,8 @@ func TestKills(t *testing.T) {
 			if want, _ := (sticky.Assignor{}).Assign(context.Background(), g); !reflect.DeepEqual(got, want) {
 				t.Fatalf("rebalance %d: the plugin answered %v, and sticky %v", i, got, want)
 			}
+		} else if errors.Is(failure, ErrBackoff) {
+			time.Sleep(time.Until(a.Stats().Retry)) // or one backoff could outlast most of the rebalances
 		}
 	}
 	killing.Wait()
