@@ -22,6 +22,7 @@ import (
 type demo struct {
 	cluster          *embedded.Cluster
 	ordered, counted atomic.Int64
+	stops            []func() error
 }
 
 // show moves the only partition from member a to member b.
@@ -34,15 +35,20 @@ func show(ctx context.Context, out io.Writer) (err error) {
 	if err := d.createTopics(); err != nil {
 		return err
 	}
-	a, stopA, err := d.join(ctx, log.New(out, "a: ", 0), func(*counter) {})
+	// Members stop in the order of joining. If b left first, a would take over.
+	defer func() {
+		for _, stop := range d.stops {
+			err = errors.Join(err, stop())
+		}
+	}()
+	a, err := d.join(ctx, log.New(out, "a: ", 0), func(*counter) {})
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, stopA()) }()
 	if err := d.order(ctx, 300); err != nil {
 		return err
 	}
-	b, stopB, err := d.join(ctx, log.New(out, "b: ", 0), func(b *counter) {
+	b, err := d.join(ctx, log.New(out, "b: ", 0), func(b *counter) {
 		b.state.Prepare = func(ctx context.Context, p *callbacks.Preparation) (*tally, error) {
 			t, err := b.prepare(ctx, p)
 			return t, errors.Join(err, d.order(ctx, 6)) // a still counts these
@@ -52,7 +58,6 @@ func show(ctx context.Context, out io.Writer) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, stopB()) }()
 	if err := embedded.Wait(ctx, func() bool { return b.Ready() == nil }); err != nil {
 		return err
 	}
@@ -76,20 +81,19 @@ func (d *demo) createTopics() error {
 }
 
 // join starts a member, after adjust has seen its counter.
-func (d *demo) join(
-	ctx context.Context, logger *log.Logger, adjust func(*counter),
-) (c *consumer.Consumer, stop func() error, err error) {
+func (d *demo) join(ctx context.Context, logger *log.Logger, adjust func(*counter)) (*consumer.Consumer, error) {
 	app, err := newCounter(d.cluster.Addrs(), logger)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	adjust(app)
 	cfg := app.config()
 	cfg.HeartbeatInterval, cfg.HandOver.After = 50*time.Millisecond, 50*time.Millisecond // for a quick demo
 	cfg.Logger = slog.New(slog.DiscardHandler)
-	if c, err = consumer.New(cfg); err != nil {
+	c, err := consumer.New(cfg)
+	if err != nil {
 		app.close()
-		return nil, nil, err
+		return nil, err
 	}
 	result := make(chan error, 1)
 	go func() {
@@ -98,11 +102,12 @@ func (d *demo) join(
 			return app.handle(ctx, m)
 		})
 	}()
-	return c, func() error {
+	d.stops = append(d.stops, func() error {
 		defer app.close()
 		c.Stop()
 		return <-result
-	}, nil
+	})
+	return c, nil
 }
 
 // order produces n orders of three customers, and waits until they are counted.
