@@ -26,6 +26,27 @@ const patience = time.Minute
 // owners has the name of each partition's owner.
 type owners map[strategy.TopicPartition]string
 
+func (o owners) give(name, topic string, partitions ...int32) {
+	for _, number := range partitions {
+		o[strategy.TopicPartition{Topic: topic, Partition: number}] = name
+	}
+}
+
+// of returns a member's partitions by topic.
+func (o owners) of(name string) map[string][]int32 {
+	owned := map[string][]int32{}
+	for p, owner := range o {
+		if owner == name {
+			owned[p.Topic] = append(owned[p.Topic], p.Partition)
+		}
+	}
+	return owned
+}
+
+func (o owners) among(list []owners) bool {
+	return slices.ContainsFunc(list, func(other owners) bool { return maps.Equal(o, other) })
+}
+
 // A group runs members, and fails the test as soon as one of them ends, loses a
 // partition, or gets a partition that another still owns.
 type group struct {
@@ -37,7 +58,7 @@ type group struct {
 	process  process           // of the Java member in a classic group, or else of the broker
 	assignor strategy.Assignor // for the Go members of a classic group
 	members  []member
-	events   []any // the scenario so far
+	events   []any // the scenario of a KIP-848 group so far
 
 	leader atomic.Value                      // the leader's member id, as our consumer last saw it
 	ours   atomic.Pointer[consumer.Consumer] // the first of our consumers
@@ -119,33 +140,66 @@ func (g *group) await(what string, done func() bool, retry func()) {
 // join starts a member, and waits for the assignment that simulate predicts.
 func (g *group) join(m member) {
 	g.t.Helper()
+	if g.classic {
+		g.joinClassic(m)
+		return
+	}
 	described := map[string]any{"id": m.name, "instance": m.name}
 	if m.rack != "" {
 		described["rack"] = m.rack
-	}
-	if g.classic {
-		described = map[string]any{"id": m.name, "labels": m.labels(), "capacity": m.capacity}
 	}
 	g.events = append(g.events, map[string]any{"join": described})
 	g.start(m)
 	g.awaitPrediction()
 }
 
-// awaitPrediction simulates all events so far, and waits until each partition
-// has the predicted owner and the broker calls the group stable.
+// joinClassic also accepts the assignments that follow from a missed round.
+func (g *group) joinClassic(joiner member) {
+	g.t.Helper()
+	before := g.snapshot()
+	describe := func(m member) map[string]any {
+		return map[string]any{"id": m.name, "labels": m.labels(), "capacity": m.capacity}
+	}
+	members := []any{}
+	for _, m := range g.members {
+		described := describe(m)
+		described["owned"] = before.of(m.name)
+		members = append(members, described)
+	}
+	want := g.simulate(map[string]any{
+		"topics":  map[string]int32{"orders": orders, "payments": payments},
+		"members": members, "events": []any{map[string]any{"join": describe(joiner)}},
+	})
+	g.start(joiner)
+	possible := g.outcomes(before)
+	if !want.among(possible) {
+		g.t.Fatalf("simulate predicts %v, but the policy leads to one of %v", want, possible)
+	}
+	settled := func() bool { return g.snapshot().among(possible) && g.stable() }
+	g.await(fmt.Sprint("the prediction ", want), settled, nil)
+	if got := g.snapshot(); !maps.Equal(got, want) {
+		g.t.Logf("a member missed a round when %s joined: the owners are %v", joiner.name, got)
+	}
+}
+
+// awaitPrediction simulates all events of a KIP-848 group, and waits until each
+// partition has the predicted owner and the broker calls the group stable.
 func (g *group) awaitPrediction() {
 	g.t.Helper()
-	topics := map[string]int32{"orders": orders}
-	args := []string{"simulate", "-", "--strategy", g.spec(), "-o", "json"}
-	if g.classic {
-		topics["payments"] = payments
-	} else {
-		args = append(args, "--member-table", g.table)
-	}
-	scenario, err := json.Marshal(map[string]any{"topics": topics, "events": g.events})
+	scenario := map[string]any{"topics": map[string]int32{"orders": orders}, "events": g.events}
+	want := g.simulate(scenario, "--member-table", g.table)
+	predicted := func() bool { return maps.Equal(g.snapshot(), want) && g.stable() }
+	g.await(fmt.Sprint("the prediction ", want), predicted, nil)
+}
+
+// simulate returns the owners at the end of a scenario.
+func (g *group) simulate(scenario map[string]any, flags ...string) owners {
+	g.t.Helper()
+	args := append([]string{"simulate", "-", "--strategy", g.spec(), "-o", "json"}, flags...)
+	input, err := json.Marshal(scenario)
 	check(g.t, err)
 	cmd := exec.CommandContext(g.t.Context(), g.process.path("assignctl"), args...)
-	cmd.Stdin, cmd.Stderr = bytes.NewReader(scenario), g.t.Output()
+	cmd.Stdin, cmd.Stderr = bytes.NewReader(input), g.t.Output()
 	out, err := cmd.Output()
 	check(g.t, err)
 	var simulated struct {
@@ -157,13 +211,10 @@ func (g *group) awaitPrediction() {
 	steps, want := simulated.Results[0].Steps, owners{}
 	for name, assigned := range steps[len(steps)-1].Assignment {
 		for topic, partitions := range assigned {
-			for _, number := range partitions {
-				want[strategy.TopicPartition{Topic: topic, Partition: number}] = name
-			}
+			want.give(name, topic, partitions...)
 		}
 	}
-	predicted := func() bool { return maps.Equal(g.snapshot(), want) && g.stable() }
-	g.await(fmt.Sprint("the prediction ", want), predicted, nil)
+	return want
 }
 
 // stable reports whether the broker has all members, and no rebalance runs.
