@@ -1,0 +1,52 @@
+package wait
+
+import (
+	"math/rand/v2"
+	"sync"
+	"time"
+)
+
+// Backoff returns the wait before retry number n, from 1. It doubles from first
+// up to most. Jitter of up to a fifth keeps many members from retrying together;
+// it lengthens the first wait, and shortens the others.
+func Backoff(first, most time.Duration, n int) time.Duration {
+	d := first
+	for i := 1; i < n && d < most; i++ {
+		d *= 2
+	}
+	if d = min(d, max(first, most)); d == first {
+		return d + rand.N(d/5+1)
+	}
+	return max(first, d-rand.N(d/5+1))
+}
+
+const (
+	logBurst  = 10
+	logPeriod = time.Minute
+)
+
+// A LogLimit lets a repeated message be logged ten times a minute. The zero
+// value is ready to use. It is safe for concurrent use.
+type LogLimit struct {
+	mu              sync.Mutex
+	since           time.Time
+	logged, omitted int
+}
+
+// Allow reports whether to log the message now. The attributes then say how many
+// were omitted since the last one, if any.
+func (l *LogLimit) Allow() (attrs []any, ok bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if now := time.Now(); now.Sub(l.since) >= logPeriod {
+		l.since, l.logged = now, 0
+	}
+	if l.logged == logBurst {
+		l.omitted++
+		return nil, false
+	}
+	if l.logged++; l.omitted > 0 {
+		attrs, l.omitted = []any{"omitted", l.omitted}, 0
+	}
+	return attrs, true
+}
