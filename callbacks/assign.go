@@ -50,6 +50,9 @@ type Assignment struct {
 	// keep the function and call it for as long as the member owns the
 	// partition.
 	SeekFunc func(p strategy.TopicPartition, to Start) error
+	// Unordered is true if a partition's records may finish out of order, as with
+	// the consumer's Workers. The offset after a record is then no place to resume.
+	Unordered bool
 
 	mu     sync.Mutex
 	added  map[strategy.TopicPartition]bool // Added, once it has been asked for
@@ -163,6 +166,7 @@ func (a *Assignment) End() map[strategy.TopicPartition]Start {
 func (a *Assignment) child() *Assignment {
 	return &Assignment{
 		Event: a.Event, Added: a.Added, Committed: a.Committed, TopicIDs: a.TopicIDs, SeekFunc: a.SeekFunc,
+		Unordered: a.Unordered,
 	}
 }
 

@@ -42,6 +42,12 @@ func (e *PartitionError) Error() string {
 // Unwrap returns the cause.
 func (e *PartitionError) Unwrap() error { return e.Err }
 
+// ErrMisconfigured tells the consumer that an error is due to the program's
+// set-up, so that no record is at fault and no retry can help. Wrap it in the error
+// that a handler, DeadLetter or OnAssign returns. Run then ends, whatever its
+// failure policy and RetryAssign say, and the record stays unprocessed.
+var ErrMisconfigured = errors.New("misconfigured")
+
 // ErrRepositioned tells the consumer that a seek has made the handler's records
 // obsolete. Wrap it in the error that the handler returns. The consumer then
 // continues at the new position. It does not retry, skip or dead-letter the

@@ -67,79 +67,80 @@ func (d batchDispatcher) Dispatch(b *fetch.Batch) bool {
 	if len(messages) == 0 {
 		return true
 	}
-	if d.intercept(messages); !d.begin(messages) {
+	if !d.intercept(messages) || !d.begin(messages) {
 		return d.reading()
 	}
+	spare := newCopier()
+	defer spare.release()
+	original := spare.copy(messages)
 	giveUp := func(err error, attempts int) bool {
-		if len(messages) == 1 || !d.cfg.Failure.splits() {
-			return d.giveUp(err, attempts, messages)
+		if len(original) == 1 || !d.cfg.Failure.splits() {
+			return d.giveUp(err, attempts, original)
 		}
-		d.failed(d.handlerError(err, messages), attempts, "split")
-		return d.narrow(messages, err)
+		d.failed(d.handlerError(err, original), attempts, "split")
+		return d.narrow(original, err)
 	}
-	if err := d.call(messages); err != nil &&
-		!d.retry(err, messages, func() error { return d.call(messages) }, giveUp) {
+	if err := d.call(messages); err != nil && !d.retry(err, original, d.call, d.cfg.Failure.Retries, giveUp) {
 		return false
 	}
-	d.advance(messages)
+	d.advance(original)
 	return !d.Stopped()
 }
 
 // begin marks messages as in flight, after any pause. It returns false if the
 // partition was stopped or repositioned.
 func (d batchDispatcher) begin(messages []Message) bool {
-	d.Progress.BeginBatch(messages[0].Offset, messages[len(messages)-1].Offset)
-	return !d.Stopped() && (!d.Interrupted() || d.resume(d.Reading, messages[0].Offset))
+	d.Progress.BeginBatch(messages[0].offset, messages[len(messages)-1].offset)
+	return !d.Stopped() && (!d.Interrupted() || d.resume(d.Reading, messages[0].offset))
 }
 
 func (d batchDispatcher) advance(messages []Message) {
-	d.Progress.Advance(messages[len(messages)-1].Offset + 1)
+	d.Progress.Advance(messages[len(messages)-1].offset + 1)
 }
 
 // call gives messages to the handler as one batch.
 func (d batchDispatcher) call(messages []Message) error {
-	if d.cfg.Failure.splits() {
-		messages = slices.Clone(messages) // the handler may reorder them
-	}
-	return enterBatch(d.Handlers, d.handle, &Batch{Topic: d.At.Topic, Partition: d.At.Partition, Messages: messages})
+	b := newBatch(messages)
+	return enterInline(d.sink, b.first, func() error { return d.handle(d.Handlers, b) })
 }
 
 // narrow goes through a batch that has failed, so that only the records that
 // fail are given up. It splits the batch around the record that the error names,
 // or else in halves. That takes less than two calls per record, beside the
 // retries of single records. It returns false if the partition's goroutine is to end.
-func (d batchDispatcher) narrow(messages []Message, err error) bool {
-	i := culprit(err, messages)
+func (d batchDispatcher) narrow(original []Message, err error) bool {
+	i := culprit(err, original)
 	if i < 0 {
-		half := len(messages) / 2
-		return d.try(messages[:half]) && d.try(messages[half:])
+		half := len(original) / 2
+		return d.try(original[:half]) && d.try(original[half:])
 	}
-	if !d.try(messages[:i]) {
+	if !d.try(original[:i]) {
 		return false
 	}
-	one := messages[i : i+1]
+	one := original[i : i+1]
 	if !d.begin(one) {
 		return d.reading()
 	}
-	if !d.settle(err, one, func() error { return d.call(one) }) {
+	if !d.settle(err, one, d.call) {
 		return false
 	}
 	d.advance(one)
-	return d.try(messages[i+1:])
+	return d.try(original[i+1:])
 }
 
 // try calls the handler with a part of a failed batch, and narrows it if it fails.
-func (d batchDispatcher) try(messages []Message) bool {
-	if len(messages) == 0 {
+func (d batchDispatcher) try(original []Message) bool {
+	if len(original) == 0 {
 		return true
 	}
-	if !d.begin(messages) {
+	if !d.begin(original) {
 		return d.reading()
 	}
 	d.Progress.Retry()
-	if err := d.call(messages); err != nil {
-		return d.Handlers.Err() == nil && (d.repositionedBy(err) || d.narrow(messages, err))
+	narrow := func(err error, _ int) bool { return d.narrow(original, err) }
+	if err := d.call(d.lendAgain(original)); err != nil && !d.retry(err, original, d.call, 0, narrow) {
+		return false
 	}
-	d.advance(messages)
+	d.advance(original)
 	return true
 }

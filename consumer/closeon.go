@@ -22,5 +22,16 @@ import (
 // reason. Pass nil if ctx must outlive the consumer. Call CloseOn once, before
 // you run the consumer.
 func (c *Consumer) CloseOn(ctx context.Context, stop context.CancelFunc) context.Context {
+	c.mu.Lock()
+	c.closeOn = ctx
+	c.mu.Unlock()
 	return shutdown.On(ctx, stop, c.Stop, c.ended)
+}
+
+// isClosing reports whether shutdown was asked for. A handler may see the end of
+// CloseOn's context before Stop is called.
+func (c *Consumer) isClosing() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.closing || c.closeOn != nil && c.closeOn.Err() != nil
 }

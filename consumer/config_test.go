@@ -46,9 +46,6 @@ func TestNewRefuses(t *testing.T) {
 			[]string{"Start: "}},
 		"then": {func(c *consumer.Config) { c.Failure.Then = 9 },
 			[]string{"invalid Failure.Then value 9"}},
-		"never": {func(c *consumer.Config) {
-			c.Failure = consumer.FailurePolicy{Retries: -1, Then: consumer.ThenSkip}
-		}, []string{"a negative Failure.Retries"}},
 		"times": {func(c *consumer.Config) { c.SessionTimeout, c.CloseTimeout = -1, 1 },
 			[]string{"SessionTimeout is -1ns", "CloseTimeout is 1ns"}},
 		"heartbeat": {func(c *consumer.Config) { c.SessionTimeout, c.HeartbeatInterval = time.Second, time.Second },

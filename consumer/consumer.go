@@ -18,6 +18,7 @@ type Consumer struct {
 	member  *member // while it runs
 	poller  *poller // of one that runs for Poll
 	closing bool
+	closeOn context.Context // of CloseOn, or nil
 	ran     bool
 	ended   chan struct{} // closed when Run has returned
 	endErr  error         // of Run
@@ -47,7 +48,7 @@ func (c *Consumer) Run(ctx context.Context, h Handler) error {
 		return errors.New("consumer: Run needs a handler")
 	}
 	if c.cfg.Workers > 0 {
-		return c.run(ctx, &c.cfg, workersTo(h, c.cfg.Workers))
+		return c.run(ctx, &c.cfg, workersTo(h, &c.cfg))
 	}
 	return c.run(ctx, &c.cfg, recordsTo(h))
 }

@@ -2,6 +2,8 @@ package consumer
 
 import (
 	"context"
+	"fmt"
+	"log/slog"
 
 	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
@@ -60,27 +62,46 @@ type lease struct {
 	call  *pool.Call // with Workers, the handler call that got the message
 }
 
+func (l *lease) commit(ctx context.Context, next int64) error {
+	return l.sink.commit(ctx, commit.Offsets{l.sink.At: {Offset: next}}, l.epoch)
+}
+
 // messages makes the next chunk of messages, and runs the interceptors. It
-// returns none if the next record is beyond a reader's range.
+// returns none if the next record is beyond a reader's range, or if an interceptor
+// has stopped the partition.
 func (s *sink) messages(b *fetch.Batch) []Message {
-	messages := s.read(b, min(chunk, b.Len()))
-	s.intercept(messages)
-	return messages
+	if messages := s.read(b, min(chunk, b.Len())); s.intercept(messages) {
+		return messages
+	}
+	return nil
+}
+
+// ownPlace returns the place of messages that are delivered now.
+func (s *sink) ownPlace() Place {
+	return Place{Topic: s.At.Topic, Partition: s.At.Partition, lease: lease{sink: s, epoch: s.SeekEpoch.Load()}}
+}
+
+// sharedPlace is ownPlace for many messages. It makes a new one after a seek, or
+// if the application has changed the last.
+func (s *sink) sharedPlace() *Place {
+	if place := s.ownPlace(); s.place == nil || *s.place != place {
+		s.place = new(place)
+	}
+	return s.place
 }
 
 // read makes the next n messages.
 func (s *sink) read(b *fetch.Batch, n int) []Message {
-	if epoch := s.SeekEpoch.Load(); s.place == nil || s.place.lease.epoch != epoch {
-		s.place = &Place{Topic: s.At.Topic, Partition: s.At.Partition, lease: lease{sink: s, epoch: epoch}}
-	}
-	messages := make([]Message, n)
+	place, messages := s.sharedPlace(), make([]Message, n)
 	var r fetch.Record
 	for i := range messages {
 		if b.Read(&r); s.Limit != nil && s.Limit.Passed(&r, b) {
 			messages = messages[:i]
 			break
 		}
-		messages[i] = Message{Place: s.place, Offset: r.Offset, Key: r.Key, Value: r.Value, timestamp: r.Timestamp}
+		messages[i] = Message{
+			Place: place, Offset: r.Offset, Key: r.Key, Value: r.Value, offset: r.Offset, timestamp: r.Timestamp,
+		}
 		if len(r.Headers) > 0 {
 			headers := r.Headers
 			messages[i].headers = &headers
@@ -93,22 +114,34 @@ func (s *sink) read(b *fetch.Batch, n int) []Message {
 }
 
 // intercept runs Sarama's interceptors, and keeps their changes. A panic is
-// logged, as by Sarama's own consumers.
-func (s *sink) intercept(messages []Message) {
+// logged, as by Sarama's own consumers. If one exits its goroutine, intercept
+// stops the partition, ends Run and returns false.
+func (s *sink) intercept(messages []Message) bool {
 	if s.cfg.Sarama == nil || len(s.cfg.Sarama.Consumer.Interceptors) == 0 {
-		return
+		return true
 	}
-	for i := range messages {
-		m := &messages[i]
-		place, converted := m.Place, m.Sarama()
-		for _, interceptor := range s.cfg.Sarama.Consumer.Interceptors {
-			if err := enterInterceptor(interceptor, converted); err != nil {
-				s.log.Error("an interceptor failed", "partition", name(s.At), "offset", m.Offset, "error", err)
+	var offset int64
+	err := enterCode(func() error {
+		for i := range messages {
+			m := &messages[i]
+			place, converted := m.Place, m.Sarama()
+			offset = m.offset
+			for _, interceptor := range s.cfg.Sarama.Consumer.Interceptors {
+				if err := enterInterceptor(interceptor, converted); err != nil {
+					s.logRepeated(slog.LevelError, "an interceptor failed",
+						"partition", name(s.At), "offset", offset, "error", err)
+				}
 			}
+			*m = *MessageOf(converted)
+			m.Place, m.offset = place, offset
 		}
-		*m = *MessageOf(converted)
-		m.Place = place
+		return nil
+	})
+	if err != nil {
+		s.Stop()
+		s.failRun(&HandlerError{Partition: s.At, Offset: offset, Err: fmt.Errorf("interceptor: %w", err)}, 1)
 	}
+	return err == nil
 }
 
 // resume waits out a pause, and reports whether the record at offset may be
@@ -133,20 +166,25 @@ func recordsTo(h Handler) handlerDelivery {
 func (d recordDispatcher) Dispatch(b *fetch.Batch) bool {
 	p := d.Partition
 	defer p.Progress.Idle()
+	spare := newCopier()
+	defer spare.release()
 	messages := d.messages(b)
 	for i := range messages {
 		if p.Stopped() {
 			return false
 		}
-		m := &messages[i]
-		if p.Progress.Begin(m.Offset); p.Interrupted() && !d.resume(p.Reading, m.Offset) {
+		m, offset := &messages[i], messages[i].offset
+		if p.Progress.Begin(offset); p.Interrupted() && !d.resume(p.Reading, offset) {
 			return d.reading()
 		}
-		if err := enterRecord(p.Handlers, d.handle, m); err != nil &&
-			!d.settle(err, messages[i:i+1], func() error { return enterRecord(p.Handlers, d.handle, m) }) {
+		m.Place = d.sharedPlace()
+		original := spare.copy(messages[i : i+1])
+		if err := enterRecord(d.sink, d.handle, m); err != nil && !d.settle(err, original, d.call) {
 			return false
 		}
-		p.Progress.Advance(m.Offset + 1)
+		p.Progress.Advance(offset + 1)
 	}
-	return true
+	return !p.Stopped()
 }
+
+func (d recordDispatcher) call(one []Message) error { return enterRecord(d.sink, d.handle, &one[0]) }

@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"context"
+	"errors"
 	"runtime"
 	"strings"
 
@@ -34,19 +35,31 @@ func calledBack() bool {
 	}
 }
 
-func enterRecord(ctx context.Context, h Handler, m *Message) (err error) {
-	defer strategy.Recover(&err)
-	return h(ctx, m)
+// errExited is the error of application code that called runtime.Goexit.
+var errExited = errors.New("the function exited its goroutine without returning")
+
+// failIfExited ends Run if the goroutine is ending inside the application's code.
+// Defer it with an error that is errExited until that code has returned.
+func (s *sink) failIfExited(offset int64, err *error) {
+	if *err == errExited { //nolint:errorlint // a wrapped one was returned
+		s.Stop()
+		s.failRun(&HandlerError{Partition: s.At, Offset: offset, Err: *err}, 1)
+	}
 }
 
-func enterBatch(ctx context.Context, h BatchHandler, b *Batch) (err error) {
+func enterRecord(s *sink, h Handler, m *Message) (err error) {
+	err = errExited
+	defer s.failIfExited(m.offset, &err)
 	defer strategy.Recover(&err)
-	return h(ctx, b)
+	return h(s.Handlers, m)
 }
 
-func enterDeadLetter(ctx context.Context, f func(context.Context, *Message, error) error, m *Message, why error) (err error) {
+// enterInline is enterRecord for other code that is too frequent for enterCode.
+func enterInline(s *sink, offset int64, f func() error) (err error) {
+	err = errExited
+	defer s.failIfExited(offset, &err)
 	defer strategy.Recover(&err)
-	return f(ctx, m, why)
+	return f()
 }
 
 func enterInterceptor(i sarama.ConsumerInterceptor, m *sarama.ConsumerMessage) (err error) {
@@ -56,9 +69,13 @@ func enterInterceptor(i sarama.ConsumerInterceptor, m *sarama.ConsumerMessage) (
 }
 
 // entering calls callbacks in methods by whose names [calledBack] knows them.
-type entering struct{ callbacks.Callbacks }
+type entering struct {
+	callbacks.Callbacks
+	unordered bool
+}
 
 func (e entering) Assigned(ctx context.Context, a *callbacks.Assignment) error {
+	a.Unordered = e.unordered
 	return e.Callbacks.Assigned(ctx, a)
 }
 
@@ -81,8 +98,15 @@ func (e enteringPreparer) Discarded(ctx context.Context, p *callbacks.Preparatio
 	return enterCode(func() error { return e.OnPrepare.Discarded(ctx, p) })
 }
 
-// enterCode is for what only returns an error: assignors, and handlers made for Sarama.
-func enterCode(f func() error) (err error) {
-	defer strategy.Recover(&err)
-	return f()
+// enterCode returns f's error, its panic, or errExited. It runs f on a goroutine
+// of its own, so that the caller survives runtime.Goexit.
+func enterCode(f func() error) error {
+	err, done := errExited, make(chan struct{})
+	go func() {
+		defer close(done)
+		defer strategy.Recover(&err)
+		err = f()
+	}()
+	<-done
+	return err
 }

@@ -129,6 +129,9 @@ func processingLine(e Event) logLine {
 	case PollerSlow:
 		return line(slog.LevelWarn, "polled records delayed a revocation for too long",
 			"partition", name(e.Partition), "offset", e.Offset, "after", e.After, "held", e.Held)
+	case PartitionBlocked:
+		return line(slog.LevelWarn, "partition stopped at a limit",
+			"partition", name(e.Partition), "limit", e.Limit, "offset", e.Offset, "pending", e.Pending)
 	case HandlerReturned:
 		return line(slog.LevelInfo, "stuck handler returned", "partition", name(e.Partition))
 	}

@@ -59,6 +59,7 @@ func newMember(ctx context.Context, c *Consumer, cfg *Config, d delivery) (*memb
 		return nil, err
 	}
 	m.shutdown = shutdown.New(ctx, cfg.CloseTimeout)
+	m.runContext, m.closing = ctx, c.isClosing
 	m.rebalances.init(m)
 	m.wireLoop()
 	m.openClient(cfg.RebalanceTimeout, m.loop.Deliver)
@@ -143,7 +144,7 @@ func (m *member) wirePartitions() {
 
 func (m *member) wireAssignments() {
 	m.assignments = assignment.New(assignment.Options{
-		Group: m.cfg.Group, Callbacks: entering{m.cfg.Callbacks}, RetryAssign: m.cfg.RetryAssign,
+		Group: m.cfg.Group, Callbacks: entering{m.cfg.Callbacks, m.cfg.Workers > 0}, RetryAssign: m.cfg.RetryAssign,
 		Preparer: m.preparer(), PrepareTimeout: m.cfg.PrepareTimeout, Post: m.loop.Post,
 		SkipsEpochs:   m.cfg.brokerAssigns(),
 		RevokeTimeout: m.cfg.RevokeTimeout, RebalanceTimeout: m.cfg.RebalanceTimeout, SlowCallback: m.slowCallback(),

@@ -1,12 +1,13 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -29,16 +30,21 @@ type BatchHandler func(ctx context.Context, b *Batch) error
 
 // A Message is a record. You may keep it after the handler returns. Only messages
 // from a consumer or from [MessageOf] have a [Place].
+//
+// Changing a message does not change what is committed. A retry, DeadLetter and a
+// Poll after GiveBack get the record as it was read.
 type Message struct {
 	*Place
 	Offset     int64
-	Key, Value []byte // nil if absent; do not change them
+	Key, Value []byte // nil if absent
 
+	offset    int64                   // as it was read
+	retries   int                     // earlier calls with the record
 	timestamp int64                   // in milliseconds since 1970
 	headers   *[]*sarama.RecordHeader // nil if there are none, which is what most have
 }
 
-// A Place is the topic and partition of a message.
+// A Place is the topic and partition of a message. Messages may share one.
 type Place struct {
 	Topic     string
 	Partition int32
@@ -49,7 +55,7 @@ type Place struct {
 // topic's configuration.
 func (m *Message) Timestamp() time.Time { return time.UnixMilli(m.timestamp) }
 
-// Headers returns the record's headers, in their order. They must not be changed.
+// Headers returns the record's headers, in their order.
 func (m *Message) Headers() []*sarama.RecordHeader {
 	if m.headers == nil {
 		return nil
@@ -76,8 +82,19 @@ func MessageOf(m *sarama.ConsumerMessage) *Message {
 
 // At returns the message's partition.
 func (m *Message) At() strategy.TopicPartition {
+	if m.leased() {
+		return m.lease.sink.At
+	}
 	return strategy.TopicPartition{Topic: m.Topic, Partition: m.Partition}
 }
+
+// Attempt returns the number of this delivery of the record, from 1. Calls that
+// returned [NotBefore] count too. The count starts again when the partition moves
+// or is read again.
+func (m *Message) Attempt() int { return m.retries + 1 }
+
+// leased reports whether the message comes from a consumer or a reader.
+func (m *Message) leased() bool { return m.Place != nil && m.lease.sink != nil }
 
 // Offsets returns the message's offset and the offset after it. If you store
 // offsets yourself, store next once the message is processed. With
@@ -86,6 +103,9 @@ func (m *Message) Offsets() (first, next int64) {
 	if m.hasWorkers() {
 		return none, none
 	}
+	if m.leased() {
+		return m.offset, m.offset + 1
+	}
 	return m.Offset, m.Offset + 1
 }
 
@@ -93,37 +113,69 @@ func (m *Message) Offsets() (first, next int64) {
 // [Consumer.Commit]. It fails with [Config.Workers], as earlier records may be
 // unfinished.
 func (m *Message) Commit(ctx context.Context) error {
-	if m.Place == nil || m.lease.sink == nil {
+	if !m.leased() {
 		return ErrNotRunning
 	}
 	if m.hasWorkers() {
 		return errCommitWithWorkers
 	}
-	return m.lease.sink.commit(ctx, commit.Offsets{m.At(): {Offset: m.Offset + 1}}, m.lease.epoch)
+	return m.lease.commit(ctx, m.offset+1)
 }
 
 // A Batch holds records of one partition, in offset order. You may keep it after
 // the handler returns.
+//
+// You may sort, filter or replace Messages: the methods still describe the batch
+// as it was delivered. Those of a copy, or of a batch that you make, describe its
+// Messages.
 type Batch struct {
 	Topic     string
 	Partition int32
-	Messages  []Message // never empty
+	Messages  []Message // never empty when delivered
+
+	delivered   *Batch // the batch itself, which tells it from a copy
+	lease       lease
+	first, next int64
+}
+
+func newBatch(messages []Message) *Batch {
+	first := &messages[0]
+	b := &Batch{
+		Topic: first.Topic, Partition: first.Partition, Messages: messages,
+		lease: first.lease, first: first.offset, next: messages[len(messages)-1].offset + 1,
+	}
+	b.delivered = b
+	return b
 }
 
 // At returns the batch's partition.
 func (b *Batch) At() strategy.TopicPartition {
+	if b.delivered == b {
+		return b.lease.sink.At
+	}
 	return strategy.TopicPartition{Topic: b.Topic, Partition: b.Partition}
 }
 
-// Offsets returns the first message's offset and the offset after the last
-// message. If you store offsets yourself, store next once the batch is
-// processed.
+// Offsets returns the lowest offset and the offset after the highest. If you
+// store offsets yourself, store next once the batch is processed.
 func (b *Batch) Offsets() (first, next int64) {
-	return b.Messages[0].Offset, b.Messages[len(b.Messages)-1].Offset + 1
+	if b.delivered == b {
+		return b.first, b.next
+	}
+	lowest, highest := slices.MinFunc(b.Messages, compareOffsets), slices.MaxFunc(b.Messages, compareOffsets)
+	first, _ = lowest.Offsets()
+	_, next = highest.Offsets()
+	return first, next
 }
 
 // Commit commits the offset after this batch, and waits for the response. See
 // [Consumer.Commit].
 func (b *Batch) Commit(ctx context.Context) error {
-	return b.Messages[len(b.Messages)-1].Commit(ctx)
+	if b.delivered == b {
+		return b.lease.commit(ctx, b.next)
+	}
+	highest := slices.MaxFunc(b.Messages, compareOffsets)
+	return highest.Commit(ctx)
 }
+
+func compareOffsets(a, b Message) int { return cmp.Compare(a.Offset, b.Offset) }

@@ -11,7 +11,8 @@ import (
 // An Observer receives a consumer's events. Observe is called for one event at
 // a time, on a goroutine of the consumer, and must not block. The observer may
 // keep an event, but must not change it. Events are also logged to
-// [Config.Logger].
+// [Config.Logger]; those that repeat fast are logged only now and then. A panic in
+// Observe is logged, and later events still arrive.
 type Observer interface {
 	Observe(e Event)
 }
@@ -29,7 +30,8 @@ func (f ObserverFunc) Observe(e Event) { f(e) }
 //     [CoordinatorFound], [SignalTrouble], [SignalMissing], [SentinelTrouble],
 //     [PartitionsUnassigned], [AssignorReplaced], [GroupTrouble].
 //   - Processing events: [HandlerFailed], [HandlerStuck], [HandlerCancelled],
-//     [HandlerReturned], [PollerSlow], [CommitReturned], [CommitFailed].
+//     [HandlerReturned], [PollerSlow], [PartitionBlocked], [CommitReturned],
+//     [CommitFailed].
 //   - Fetch and topic events: [OffsetOutOfRange], [LogTruncated],
 //     [ReadTrouble], [BrokerTrouble], [Throttled], [LeaderMoved],
 //     [FetchRestarted], [TopicMissing], [TopicFound], [TopicRecreated],
@@ -146,6 +148,18 @@ type PollerSlow struct {
 	Offset    int64         // the offset of the first held record
 	After     time.Duration // the time limit that was exceeded
 	Held      time.Duration // the time since Poll returned the records
+}
+
+// PartitionBlocked says that a limit has kept a partition from starting records
+// for 10 s, or for StuckAfter if that is shorter. It occurs only with
+// [Config.Workers].
+type PartitionBlocked struct {
+	Partition strategy.TopicPartition
+	// Limit is the setting that was reached: "MaxPending", "PartitionBuffer",
+	// "Buffer" or "Workers".
+	Limit   string
+	Offset  int64 // of the first unfinished record
+	Pending int   // unfinished records
 }
 
 // HandlerReturned says that a handler that was stuck has returned.
@@ -333,3 +347,4 @@ func (CoordinatorFound) event() {}
 
 func (PartitionsUnassigned) event() {}
 func (AssignorReplaced) event()     {}
+func (PartitionBlocked) event()     {}

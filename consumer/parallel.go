@@ -6,7 +6,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -33,16 +35,26 @@ const (
 	defaultMaxPending = 1000
 	// defaultPendingBytes is the default of [Config.PartitionBuffer].
 	defaultPendingBytes = 4 << 20
+	// defaultBuffer is the default of [Config.Buffer].
+	defaultBuffer = 256 << 20
 )
 
 var (
 	errWorkersNeedRun = errors.New("consumer: Config.Workers works only with Run, " +
 		"not with batches, Poll or SaramaHandler")
-	errCommitWithWorkers = errors.New("consumer: Message.Commit does not work with Config.Workers, " +
+	errCommitWithWorkers = misconfigured("Message.Commit does not work with Config.Workers, " +
 		"as earlier records may be unfinished; use Defer to say when a record is finished")
-	errDeferWithoutWorkers = errors.New("consumer: Message.Defer works only in a handler of Run with Config.Workers")
+	errDeferWithoutWorkers = misconfigured("Message.Defer works only in a handler of Run with Config.Workers")
 	errDeferTooLate        = errors.New("consumer: Message.Defer was called after the handler had returned")
 )
+
+func misconfigured(cause string) error {
+	return fmt.Errorf("consumer: %w: %s", callbacks.ErrMisconfigured, cause)
+}
+
+// halfBuffer is the share of Buffer that prefetching gets with Workers. The other
+// half is for unfinished records.
+func (c *Config) halfBuffer() int64 { return max(1, cmp.Or(c.Buffer, defaultBuffer)/2) }
 
 // An offsetStore is a Config.Callbacks that stores one offset for each
 // partition. Package sqlstate has one.
@@ -75,15 +87,16 @@ func (c *Config) checkWorkers() error {
 	return errors.Join(errs...)
 }
 
-// keyOf returns the ordering key. It copies that of Key, which may reuse a buffer.
-func (p *Parallel) keyOf(m *Message) (key []byte, err error) {
+// keyOf returns the ordering key of m, whose copy is original. It copies the result
+// of Key, which may reuse a buffer.
+func (p *Parallel) keyOf(s *sink, m, original *Message) (key []byte, err error) {
 	switch {
 	case p.Unordered:
 		return nil, nil
 	case p.Key == nil:
-		return m.Key, nil
+		return original.Key, nil
 	}
-	err = enterCode(func() error {
+	err = enterInline(s, m.offset, func() error {
 		key = bytes.Clone(p.Key(m))
 		return nil
 	})
@@ -93,7 +106,8 @@ func (p *Parallel) keyOf(m *Message) (key []byte, err error) {
 // Defer keeps the record unfinished after the handler returns nil, and frees its
 // worker. Call ack once, from any goroutine: with nil when the record is
 // processed, or with an error for the [FailurePolicy]. ack does not block. Later
-// records of the same key wait for it, and so do a Seek and a revocation.
+// records of the same key wait for it. So do a Seek and a revocation, for at most
+// RevokeTimeout.
 //
 // ack has no effect if the handler returns an error, or if the handler's context
 // has ended and the consumer has given up on the record. The record then counts
@@ -103,10 +117,10 @@ func (p *Parallel) keyOf(m *Message) (key []byte, err error) {
 // Defer panics; in a handler, that ends Run whatever the FailurePolicy says. For
 // a message from [MessageOf], ack does nothing.
 func (m *Message) Defer() (ack func(error)) {
-	if m.Place == nil || m.lease.sink == nil {
+	if !m.leased() {
 		return func(error) {}
 	}
-	s, call, offset := m.lease.sink, m.lease.call, m.Offset
+	s, call, offset := m.lease.sink, m.lease.call, m.offset
 	if call == nil {
 		panic(errDeferWithoutWorkers)
 	}
@@ -115,7 +129,7 @@ func (m *Message) Defer() (ack func(error)) {
 	}
 	return func(err error) {
 		if !call.Acknowledge(err) {
-			s.log.Warn("a record was acknowledged twice; ignoring the second result",
+			s.logRepeated(slog.LevelWarn, "a record was acknowledged twice; ignoring the second result",
 				"partition", name(s.At), "offset", offset, "error", err)
 		}
 	}
@@ -123,5 +137,5 @@ func (m *Message) Defer() (ack func(error)) {
 
 // hasWorkers reports whether the message's partition is handled out of order.
 func (m *Message) hasWorkers() bool {
-	return m.Place != nil && m.lease.sink != nil && m.lease.sink.cfg.Workers > 0
+	return m.leased() && m.lease.sink.cfg.Workers > 0
 }

@@ -36,7 +36,8 @@ type offer struct {
 
 	givenBack []Message
 	batch     *fetch.Batch // taken after givenBack; nil outside Dispatch
-	held      []Message    // returned by the last Poll
+	held      []Message    // returned by the last Poll; then a copy that the application cannot change
+	spare     *copier      // has that copy
 	withdrawn bool         // the worker waits for the held records, and offers no more
 	refilling bool         // the worker is about to offer more, or to find that there is none
 	listed    bool         // it is in poller.ready
@@ -93,14 +94,14 @@ func (p *poller) poll(ctx context.Context, limit int) ([]*Batch, error) {
 func (p *poller) await(ctx context.Context, limit int) ([]*Batch, error) {
 	for {
 		p.mu.Lock()
-		batches, fresh := p.takeLocked(limit)
+		taken := p.takeLocked(limit)
 		refilling := p.refills > 0
 		p.mu.Unlock()
-		for _, o := range fresh { // without the lock, as this calls the application's code
-			o.intercept(o.held)
-		}
-		if len(batches) > 0 {
-			return batches, nil
+		if len(taken) > 0 {
+			if batches := p.deliver(taken); batches != nil {
+				return batches, nil
+			}
+			continue
 		}
 		done := ctx.Done()
 		if refilling {
@@ -117,24 +118,48 @@ func (p *poller) await(ctx context.Context, limit int) ([]*Batch, error) {
 	}
 }
 
-// takeLocked takes records for the application. Fresh are the offers whose
-// records are taken for the first time.
-func (p *poller) takeLocked(limit int) (batches []*Batch, fresh []*offer) {
+// deliver makes batches of the held records. It runs without the lock, as it calls
+// interceptors. If one stops a partition, it gives all records back.
+func (p *poller) deliver(taken []*offer) (batches []*Batch) {
+	ok, copies := true, make([][]Message, len(taken))
+	for i, o := range taken {
+		if first := o.held[0].retries == 0; first && !o.intercept(o.held) {
+			ok = false
+		}
+		o.spare = newCopier()
+		batches, copies[i] = append(batches, newBatch(o.held)), o.spare.copy(o.held)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i, o := range taken {
+		o.held = copies[i]
+	}
+	if !ok {
+		p.releaseLocked(false)
+		return nil
+	}
+	return batches
+}
+
+// takeLocked takes records for the application, and returns their offers.
+func (p *poller) takeLocked(limit int) []*offer {
 	from := p.pickLocked(limit)
 	counts := shareOut(limit, from)
 	for i, o := range from {
 		if n := counts[i]; len(o.givenBack) > 0 {
 			o.held, o.givenBack = o.givenBack[:n:n], o.givenBack[n:]
+			place := o.sharedPlace()
+			for i := range o.held {
+				o.held[i].Place = place
+			}
 		} else {
 			o.held = o.read(o.batch, n)
-			fresh = append(fresh, o)
 		}
-		o.Progress.BeginBatch(o.held[0].Offset, o.held[len(o.held)-1].Offset)
-		batches = append(batches, &Batch{Topic: o.At.Topic, Partition: o.At.Partition, Messages: o.held})
+		o.Progress.BeginBatch(o.held[0].offset, o.held[len(o.held)-1].offset)
 		p.held = append(p.held, o)
 		o.listLocked()
 	}
-	return batches, fresh
+	return from
 }
 
 // pickLocked removes up to limit offers from the ready list.
@@ -185,10 +210,14 @@ func (p *poller) releaseLocked(processed bool) {
 		o.Progress.Idle()
 		switch {
 		case processed:
-			o.Progress.Advance(held[len(held)-1].Offset + 1)
+			o.Progress.Advance(held[len(held)-1].offset + 1)
 		case !o.withdrawn && !o.Repositioned():
-			o.givenBack = slices.Concat(held, o.givenBack)
+			o.givenBack = slices.Concat(o.lendAgain(held), o.givenBack)
 			o.listLocked()
+		}
+		if o.spare != nil {
+			o.spare.release()
+			o.spare = nil
 		}
 		if o.withdrawn || o.available() == 0 {
 			o.refilling = true

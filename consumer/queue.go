@@ -12,6 +12,8 @@ const maxQueued = 10_000
 // A queue calls functions in order on its own goroutine, so that adding one never
 // blocks.
 type queue struct {
+	failed func(error) // reports a panic or a Goexit; set it before the first function, if one may
+
 	mu      sync.Mutex
 	waiting []func()
 	dropped int
@@ -76,9 +78,23 @@ func (q *queue) run() {
 				}
 				break
 			}
-			for _, f := range list {
-				f()
+			q.call(list)
+		}
+	}
+}
+
+// call calls all functions, also after one has panicked or exited its goroutine.
+func (q *queue) call(list []func()) {
+	for len(list) > 0 {
+		err := enterCode(func() error {
+			for ; len(list) > 0; list = list[1:] {
+				list[0]()
 			}
+			return nil
+		})
+		if err != nil {
+			list = list[1:]
+			q.failed(err)
 		}
 	}
 }

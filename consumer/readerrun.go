@@ -40,7 +40,8 @@ func newReaderRun(ctx context.Context, reader *Reader, deliver handlerDelivery) 
 	if err := r.init(reader.base, r.fetchReported); err != nil {
 		return nil, err
 	}
-	r.fail = r.setFailure
+	r.fail, r.runContext = r.setFailure, ctx
+	r.closing = func() bool { return r.reading.Err() != nil }
 	r.handlers, r.cancelHandlers = context.WithCancelCause(ctx)
 	r.reading, r.stopReading = context.WithCancel(r.handlers)
 	if r.cfg.Group != "" {

@@ -19,6 +19,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/readiness"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -34,6 +35,9 @@ type runner struct {
 	events *queue      // calls the observer
 	fail   func(error) // ends Run
 
+	runContext context.Context // as given to Run; it ends before those derived from it
+	closing    func() bool     // reports whether shutdown was asked for
+
 	conf     *sarama.Config // dials through gate, and counts in registry
 	gate     *conn.Gate
 	registry *conn.Registry
@@ -47,6 +51,7 @@ type runner struct {
 	watchdog  partition.Watchdog
 
 	connectWarning sync.Once
+	logLimits      sync.Map // of *wait.LogLimit, by message
 }
 
 // init connects to nothing. Unless it fails, the caller must call close.
@@ -63,6 +68,9 @@ func (r *runner) init(cfg *Config, report func(fetch.Report)) (err error) {
 		return err
 	}
 	r.events = newQueue()
+	r.events.failed = func(err error) {
+		r.logRepeated(slog.LevelError, "an observer, trace writer or CommitAsync callback failed", "error", err)
+	}
 	d := &r.watchdog
 	d.StuckAfter, d.StalledAfter = cfg.StuckAfter, cfg.StalledAfter
 	d.Returned = func(p strategy.TopicPartition) { r.observe(HandlerReturned{Partition: p}) }
@@ -92,6 +100,9 @@ func (r *runner) fetchConfig(report func(fetch.Report)) fetch.Config {
 		ReplicaRefresh:  cfg.TopicInterval,
 		// Replace a silent connection well before the partition counts as stalled.
 		Timeout: min(max(cfg.StalledAfter/3, time.Second), 5*time.Second),
+	}
+	if cfg.Workers > 0 {
+		c.Buffer = cfg.halfBuffer()
 	}
 	if every := conf.Metadata.RefreshFrequency; every > 0 {
 		c.Refresh = min(every, 10*time.Second)
@@ -173,6 +184,27 @@ func (r *runner) notify(e Event) {
 	if o := r.cfg.Observer; o != nil {
 		r.events.offer(func() { o.Observe(e) })
 	}
+}
+
+// observeRepeated is observe for an event that may come very often. Only some
+// with the same key are logged.
+func (r *runner) observeRepeated(key string, e Event) {
+	if omitted, ok := r.logLimit(key).Allow(); ok {
+		logEvent(r.log, e, omitted...)
+	}
+	r.notify(e)
+}
+
+// logRepeated logs a message that may come very often.
+func (r *runner) logRepeated(level slog.Level, message string, args ...any) {
+	if omitted, ok := r.logLimit(message).Allow(); ok {
+		r.log.Log(context.Background(), level, message, append(args, omitted...)...)
+	}
+}
+
+func (r *runner) logLimit(key string) *wait.LogLimit {
+	limit, _ := r.logLimits.LoadOrStore(key, &wait.LogLimit{})
+	return limit.(*wait.LogLimit)
 }
 
 // observeFetch turns a report of the fetcher into an event.

@@ -90,7 +90,7 @@ func (c *saramaClaim) serve() {
 		}
 	}
 	a := c.attempt.Load()
-	for tries := 1; ; tries++ {
+	for tries := 1; ; {
 		marked, _ := c.run.marked(c.at)
 		offers := c.offers.Load()
 		recovered := time.AfterFunc(failingTime, func() {
@@ -102,7 +102,7 @@ func (c *saramaClaim) serve() {
 			return c.run.handler.ConsumeClaim(claimSession{c.session, c}, saramaClaimView{c, a.initial})
 		})
 		recovered.Stop()
-		ended := c.ctx.Err() != nil
+		ended := c.ctx.Err() != nil || c.session.member.runContext.Err() != nil
 		a.end()
 		if ended {
 			c.noteLast(err)
@@ -115,7 +115,7 @@ func (c *saramaClaim) serve() {
 		if now != marked {
 			tries = 1
 		}
-		if !c.again(err, tries) {
+		if !c.again(err, &tries) {
 			return
 		}
 		next := c.newAttempt(c.initial)
@@ -139,16 +139,17 @@ func (c *saramaClaim) noteLast(err error) {
 
 // again applies the failure policy to a ConsumeClaim that has failed, and reports
 // whether to call it again. Otherwise Run ends, or the claim has.
-func (c *saramaClaim) again(err error, tries int) bool {
-	m, f := c.session.member, &c.run.cfg.Failure
-	failed := &HandlerError{Partition: c.at, Offset: c.lastTaken(), Err: err}
-	if f.exhausted(tries) {
-		m.failRun(failed, tries)
-		return false
+func (c *saramaClaim) again(err error, tries *int) bool {
+	m, failed := c.session.member, &HandlerError{Partition: c.at, Offset: c.lastTaken(), Err: err}
+	if errors.Is(err, context.Canceled) || errors.Is(err, sarama.ErrSessionConsumeClaimExited) {
+		// ConsumeClaim may watch a context that ends before the claim's.
+		if !wait.Sleep(c.ctx, cancelSpread) || m.closing() {
+			return false
+		}
 	}
 	c.failed.Store(failed)
-	m.retrying(c, failed, tries)
-	return wait.Sleep(c.ctx, f.wait(tries))
+	delay, again := m.retryOrStop(c, failed, tries)
+	return again && wait.Sleep(c.ctx, delay)
 }
 
 // pump brings records to ConsumeClaim until the worker is stopped, and then waits for ConsumeClaim, so that a claim has the bound for draining
@@ -165,7 +166,10 @@ func (c *saramaClaim) pump(d saramaDispatcher, b *fetch.Batch) {
 		<-c.returned
 	}()
 	messages := d.messages(b)
-	c.first = messages[0].Offset
+	if len(messages) == 0 {
+		return
+	}
+	c.first = messages[0].offset
 	for {
 		a := c.attempt.Load()
 		if !c.feed(d, a, messages, b) || !c.awaitNext(d, a) {
@@ -200,8 +204,8 @@ func (c *saramaClaim) feed(d saramaDispatcher, a *saramaAttempt, messages []Mess
 	defer context.AfterFunc(a.over, cancel)()
 	for {
 		for i := range messages {
-			d.Progress.Begin(messages[i].Offset)
-			if d.Interrupted() && !d.resume(ctx, messages[i].Offset) || !c.hand(ctx, &messages[i]) {
+			d.Progress.Begin(messages[i].offset)
+			if d.Interrupted() && !d.resume(ctx, messages[i].offset) || !c.hand(ctx, &messages[i]) {
 				return d.Reading.Err() == nil
 			}
 		}
@@ -218,7 +222,9 @@ func (c *saramaClaim) feed(d saramaDispatcher, a *saramaAttempt, messages []Mess
 			}
 		}
 		c.highWater.Store(max(0, b.HighWatermark))
-		messages = d.messages(b)
+		if messages = d.messages(b); d.Stopped() {
+			return false
+		}
 	}
 }
 
@@ -226,12 +232,12 @@ func (c *saramaClaim) feed(d saramaDispatcher, a *saramaAttempt, messages []Mess
 func (c *saramaClaim) hand(ctx context.Context, m *Message) bool {
 	c.handing.Lock()
 	defer c.handing.Unlock()
-	c.offered.Store(m.Offset)
+	c.offered.Store(m.offset)
 	c.offers.Add(1)
 	select {
 	case c.messages <- m.Sarama():
-		c.taken.Store(m.Offset)
-		if failed := c.failed.Load(); failed != nil && m.Offset > failed.Offset &&
+		c.taken.Store(m.offset)
+		if failed := c.failed.Load(); failed != nil && m.offset > failed.Offset &&
 			c.failed.CompareAndSwap(failed, nil) {
 			c.session.member.problems.Clear(c)
 		}

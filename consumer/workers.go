@@ -1,47 +1,56 @@
 package consumer
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"time"
 
-	"github.com/IBM/sarama"
-
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/pool"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 )
 
 // workerDelivery calls a handler on a pool of [Config.Workers] goroutines.
 type workerDelivery struct{ handlerDelivery }
 
-func workersTo(h Handler, workers int) workerDelivery {
-	shared := pool.New(workers)
+func workersTo(h Handler, cfg *Config) workerDelivery {
+	shared := pool.New(cfg.Workers, cfg.halfBuffer())
 	return workerDelivery{func(s *sink) partition.Dispatcher {
 		d := &workerDispatcher{
 			sink: s, handle: h, ledger: finished.NewLedger(s.Progress.Advance), failing: map[*job]bool{},
 		}
 		d.queue = shared.NewQueue(pool.Options{
-			MaxRecords: s.cfg.Parallel.MaxPending, MaxBytes: cmp.Or(s.cfg.PartitionBuffer, defaultPendingBytes),
-			Handlers: s.Handlers, InFlight: s.Progress.BeginBatch,
+			MaxRecords: cfg.Parallel.MaxPending, MaxBytes: cmp.Or(cfg.PartitionBuffer, defaultPendingBytes),
+			AckTimeout: cfg.RevokeTimeout, RepeatAfter: cfg.Failure.Backoff,
+			Handlers: s.Handlers, InFlight: s.Progress.BeginBatch, Probing: s.logProbing,
 			Open: func() bool { return s.reading() && !s.Interrupted() },
 		})
 		return d
 	}}
 }
 
+func (r *runner) logProbing(probing bool) {
+	if probing {
+		r.logRepeated(slog.LevelWarn, "handler calls keep failing; probing with a few calls until one succeeds")
+	} else {
+		r.logRepeated(slog.LevelInfo, "probing ended; handler calls resume")
+	}
+}
+
 // A workerDispatcher is a [partition.ParallelDispatcher]. It gives a partition's
 // records to the pool.
 type workerDispatcher struct {
 	*sink
-	handle Handler
-	queue  *pool.Queue
-	ledger *finished.Ledger
+	handle   Handler
+	queue    *pool.Queue
+	ledger   *finished.Ledger
+	blockage blockage
 
 	mu      sync.Mutex
 	failing map[*job]bool // those with a readiness problem
@@ -54,19 +63,23 @@ func (d *workerDispatcher) Dispatch(b *fetch.Batch) bool {
 		return d.reading()
 	}
 	messages := d.read(b, 1)
-	ticket, unfinished := d.ledger.Add(messages[0].Offset, b.LeaderEpoch)
+	m := &messages[0]
+	ticket, unfinished := d.ledger.Add(m.offset, b.LeaderEpoch)
 	if !unfinished {
 		return true
 	}
-	d.intercept(messages)
-	j := &job{workerDispatcher: d, message: messages[0], ticket: ticket}
-	size := j.message.detach()
-	key, err := d.cfg.Parallel.keyOf(&j.message)
-	if err != nil {
-		d.failRun(d.handlerError(fmt.Errorf("Parallel.Key: %w", err), messages), 1)
+	if !d.intercept(messages) {
 		return false
 	}
-	d.queue.Add(pool.Record{Offset: messages[0].Offset, Key: key, Bytes: size, Job: j})
+	// A copy also keeps the record from holding a whole fetch response in memory.
+	j := &job{workerDispatcher: d, original: new(copier).copy(messages), ticket: ticket, attempt: 1}
+	original := &j.original[0]
+	key, err := d.cfg.Parallel.keyOf(d.sink, m, original)
+	if err != nil {
+		d.failRun(d.handlerError(fmt.Errorf("Parallel.Key: %w", err), j.original), 1)
+		return false
+	}
+	d.queue.Add(pool.Record{Offset: original.offset, Key: key, Bytes: int64(original.size()), Job: j})
 	return true
 }
 
@@ -88,10 +101,36 @@ func (d *workerDispatcher) await(reached func() bool) bool {
 
 func (d *workerDispatcher) Flush() { d.await(func() bool { return d.ledger.Pending() == 0 }) }
 
-func (d *workerDispatcher) Drain() {
-	if n := d.queue.Drain(); n > 0 {
+func (d *workerDispatcher) Absorb(to callbacks.Start, later func()) bool {
+	seek := pool.Seek{Offset: none, Pending: d.Repositioned(), Later: later}
+	if to.From == callbacks.FromOffset {
+		seek.Offset = to.Offset
+	}
+	result := d.queue.Seek(seek)
+	if result.Skipped > 0 {
+		d.log.Warn("seek skipped unfinished records",
+			"partition", name(d.At), "records", result.Skipped, "next", to.Offset)
+	} else if result.Kept {
+		d.logRepeated(slog.LevelInfo, "seek keeps earlier unfinished records", "partition", name(d.At))
+	}
+	return !result.Reposition
+}
+
+func (d *workerDispatcher) Drain(seek *callbacks.Start) {
+	ctx := d.Handlers
+	if seek != nil { // an acknowledgement may be lost, and no revocation ends the wait
+		timeout := d.cfg.RevokeTimeout
+		if seek.From == callbacks.FromLatest ||
+			seek.From == callbacks.FromOffset && seek.Offset >= d.Progress.Delivered() {
+			timeout = min(timeout, shutdown.Grace) // none of the records comes again
+		}
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, timeout)
+		defer cancel()
+	}
+	if n := d.queue.Drain(ctx.Done()); n > 0 {
 		d.log.Warn("deferred records were not acknowledged in time; they count as not processed",
-			"partition", name(d.At), "records", n, "cause", context.Cause(d.Handlers))
+			"partition", name(d.At), "records", n, "cause", context.Cause(ctx))
 	}
 	d.clearProblems()
 }
@@ -110,6 +149,7 @@ func (d *workerDispatcher) clearProblems() {
 		d.problems.Clear(j)
 	}
 	clear(d.failing)
+	d.problems.Clear(&d.blockage)
 }
 
 func (d *workerDispatcher) Oldest() partition.Call {
@@ -121,77 +161,71 @@ func (d *workerDispatcher) Oldest() partition.Call {
 // A job is the [pool.Job] of one record.
 type job struct {
 	*workerDispatcher
-	message  Message
+	original []Message // just the record, which the application never sees
 	ticket   finished.Ticket
-	failures int
+	called   bool
+	attempt  int  // not counting postponed ones
+	finished bool // guarded by the dispatcher's lock
 }
 
-// Handle gives each attempt a message of its own, so that a late acknowledgement
-// cannot settle a later attempt.
+// Handle gives each call a message of its own, so that a late acknowledgement
+// cannot settle a later call.
 func (j *job) Handle(c *pool.Call) error {
-	place, m := *j.message.Place, j.message
-	place.lease.call, m.Place = c, &place
-	return enterRecord(j.Handlers, j.handle, &m)
+	if j.called {
+		j.original[0].retries++
+	}
+	m := &j.lend(j.original)[0]
+	m.lease.call, j.called = c, true
+	return enterRecord(j.sink, j.handle, m)
 }
 
 // Failed is one step of [sink.retry].
 func (j *job) Failed(err error) (pool.Verdict, time.Duration) {
-	messages := []Message{j.message}
-	switch j.failures++; {
-	case j.Handlers.Err() != nil, j.repositionedBy(err):
+	next, delay := j.next(err, j.attempt, j.cfg.Failure.Retries)
+	switch next {
+	case stepLeave, stepObsolete:
 		return pool.Leave, 0
-	case !j.cfg.Failure.exhausted(j.failures):
+	case stepPostpone:
+		j.setProblem(nil)
+		return pool.Postpone, delay
+	case stepRetry:
 		j.setProblem(err)
-		j.failed(j.handlerError(err, messages), j.failures, "retry")
-		return pool.Retry, j.cfg.Failure.wait(j.failures)
-	case j.giveUp(err, j.failures, messages):
-		return pool.Finish, 0
+		j.failed(j.handlerError(err, j.original), j.attempt, "retry")
+		j.attempt++
+		return pool.Retry, delay
+	case stepStop:
+		j.failRun(j.handlerError(err, j.original), j.attempt)
+	case stepGiveUp:
+		if j.giveUp(err, j.attempt, j.original) {
+			return pool.Finish, 0
+		}
 	}
 	j.Stop()
 	return pool.Leave, 0
 }
 
-var errWorkerExited = errors.New("the handler or DeadLetter exited its goroutine")
-
-// Exited ends Run whatever the failure policy says.
-func (j *job) Exited() {
-	j.Stop()
-	j.failRun(j.handlerError(errWorkerExited, []Message{j.message}), max(j.failures, 1))
-}
-
+// Finished may overlap a call, if a seek has skipped the record.
 func (j *job) Finished() {
 	j.ledger.Finish(j.ticket)
-	if j.failures > 0 {
-		j.mu.Lock()
-		defer j.mu.Unlock()
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.finished = true; j.failing[j] {
 		delete(j.failing, j)
 		j.problems.Clear(j)
 	}
 }
 
-// setProblem leaves the offset out, so that Ready lists a common cause once.
+// setProblem leaves the offset out, so that Ready lists a common cause once. Nil
+// clears the problem.
 func (j *job) setProblem(err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if !j.Paused() {
+	if err == nil {
+		delete(j.failing, j)
+		j.problems.Clear(j)
+	} else if !j.Paused() && !j.finished {
 		j.failing[j] = true
 		j.problems.Set(j, min(j.cfg.StuckAfter, failingTime),
 			fmt.Errorf("consumer: retrying without success: handling %s: %w", name(j.At), err))
 	}
-}
-
-// detach copies the message's bytes and returns their number. Otherwise each
-// pending record could keep a whole fetch response in memory.
-func (m *Message) detach() int64 {
-	m.Key, m.Value = bytes.Clone(m.Key), bytes.Clone(m.Value)
-	size := len(m.Key) + len(m.Value)
-	if len(m.Headers()) > 0 {
-		headers := make([]*sarama.RecordHeader, len(m.Headers()))
-		for i, h := range m.Headers() {
-			headers[i] = &sarama.RecordHeader{Key: bytes.Clone(h.Key), Value: bytes.Clone(h.Value)}
-			size += len(h.Key) + len(h.Value)
-		}
-		m.headers = &headers
-	}
-	return int64(size)
 }

@@ -145,7 +145,7 @@ func (f *FallbackAssignor) ask(ctx context.Context, a Assignor, g *Group, p Prot
 	done := make(chan result, 1)
 	own := g.Clone()
 	go func() {
-		var r result
+		r := result{err: errors.New("the assignor exited its goroutine without returning")}
 		defer func() { done <- r }()
 		defer Recover(&r.err)
 		r.answer, r.err = a.Assign(ctx, own)

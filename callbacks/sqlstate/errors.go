@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -35,8 +36,17 @@ func (e *FencedError) Error() string {
 		at, e.Current, e.Epoch)
 }
 
-// Is reports whether target is [ErrFenced].
-func (e *FencedError) Is(target error) bool { return target == ErrFenced }
+// Is reports whether target is [ErrFenced] or [callbacks.ErrNotOwned]. The consumer
+// therefore never skips or dead-letters the record.
+func (e *FencedError) Is(target error) bool {
+	return target == ErrFenced || target == callbacks.ErrNotOwned
+}
+
+func misconfigured(format string, args ...any) error {
+	return fmt.Errorf("sqlstate: %w: %w", callbacks.ErrMisconfigured, fmt.Errorf(format, args...))
+}
+
+var errUnordered = misconfigured("the store needs records in offset order; remove Config.Workers")
 
 // A StoredError rejects records that come before the stored offset, because
 // their results would be applied twice. The transaction was rolled back.

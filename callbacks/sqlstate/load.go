@@ -20,6 +20,9 @@ const claimAtOnce = 200
 // of these partitions. If it fails, the member holds none of them in the store.
 // With RetryAssign, the consumer tries again.
 func (m *Member) Assigned(ctx context.Context, a *callbacks.Assignment) error {
+	if a.Unordered {
+		return errUnordered
+	}
 	added, err := m.fresh(a)
 	if err != nil || len(added) == 0 {
 		return err

@@ -53,11 +53,15 @@ func (m *Member) Claim(p strategy.TopicPartition) (Claim, bool) {
 // held returns the group and the claim of a partition.
 func (m *Member) held(p strategy.TopicPartition) (group string, c *claim, err error) {
 	if !m.store.keeps(p.Topic) {
-		return "", nil, fmt.Errorf("sqlstate: the store does not manage topic %s; Config.Topics is %q",
+		return "", nil, misconfigured("the store does not manage topic %s; Config.Topics is %q",
 			p.Topic, m.store.cfg.Topics)
 	}
 	m.mu.RLock()
 	defer m.mu.RUnlock()
+	if m.claims == nil {
+		return "", nil, misconfigured("the member was never assigned a partition; pass it to Config.Callbacks: %w",
+			&FencedError{Partition: p})
+	}
 	if c = m.claims[p]; c == nil {
 		return "", nil, &FencedError{Partition: p}
 	}

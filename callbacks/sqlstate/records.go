@@ -2,8 +2,6 @@ package sqlstate
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/assignkit/assignkit/strategy"
@@ -38,12 +36,15 @@ func spans(done []Records) ([]Span, error) {
 	list := make([]Span, len(done))
 	for i, r := range done {
 		if r == nil {
-			return nil, errors.New("sqlstate: no records were given")
+			return nil, misconfigured("no records were given")
 		}
 		first, next := r.Offsets()
 		list[i] = Span{Partition: r.At(), First: first, Next: next}
+		if first == -1 && next == -1 { // a message of a consumer with Workers
+			return nil, errUnordered
+		}
 		if first < 0 || next < first {
-			return nil, fmt.Errorf("sqlstate: invalid offset range %d to %d for %s", first, next-1, name(r.At()))
+			return nil, misconfigured("invalid offset range %d to %d for %s", first, next-1, name(r.At()))
 		}
 	}
 	slices.SortStableFunc(list, func(a, b Span) int {

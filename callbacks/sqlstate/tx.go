@@ -97,7 +97,7 @@ func (m *Member) TxState(ctx context.Context, tx *sql.Tx, done Records, state []
 	return nil
 }
 
-var errNoTx = errors.New("sqlstate: no transaction was given")
+var errNoTx = misconfigured("no transaction was given")
 
 // A runner runs a statement in a transaction.
 type runner func(ctx context.Context, args ...any) (sql.Result, error)

@@ -49,7 +49,7 @@ func (m *Manager) Assign(ctx context.Context, c Change) error {
 		if err == nil {
 			return nil
 		}
-		if !m.opts.RetryAssign || ctx.Err() != nil {
+		if !m.opts.RetryAssign || ctx.Err() != nil || errors.Is(err, callbacks.ErrMisconfigured) {
 			return fmt.Errorf("consumer: OnAssign: %w", err)
 		}
 		m.opts.Problems.Set(m, 0, fmt.Errorf("consumer: OnAssign failed and is retried: %w", err))

@@ -136,8 +136,8 @@ func TestSeekDropsInheritedOffsets(t *testing.T) {
 		cfg.Parallel.MaxPending = 1
 		a := w.failingAt(2, cfg, &calls)
 		calls.expect(w, 0)
-		w.must(a.consumer.Seek(at(0), callbacks.Start{From: callbacks.FromOffset, Offset: 3}))
-		calls.expect(w, offsets(3, 10)...)
+		w.must(a.consumer.Seek(at(0), callbacks.Start{From: callbacks.FromOffset, Offset: 4}))
+		calls.expect(w, offsets(4, 10)...)
 	})
 }
 

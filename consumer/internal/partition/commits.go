@@ -46,6 +46,9 @@ func (t *Table) checkLocked(p strategy.TopicPartition, o callbacks.Offset) (wire
 	if e := t.entries[p]; e != nil && e.abandoned != nil && (e.worker == nil || e.worker == e.abandoned) {
 		return wire.Offset{}, callbacks.ErrNotOwned
 	}
+	if w := t.unordered[p]; w != nil {
+		o.Offset = w.limitCommit(o.Offset)
+	}
 	return t.opts.Positions.Admit(p, o)
 }
 
@@ -89,7 +92,8 @@ func (t *Table) Due(workers []*Worker, last bool) (list []Commit) {
 		c := Commit{Offset: o, Rewind: t.takeRewind(w.At), Worker: w}
 		if e := t.entries[w.At]; w.parallel != nil && e != nil && e.owned {
 			var complete bool
-			if c.Metadata, complete = set.Encode(e.commits.metadata, t.metadataLimit); last && !complete {
+			c.Metadata, complete = set.Encode(e.commits.metadataFor(o.Offset), t.metadataLimit)
+			if last && !complete {
 				t.opts.Log.Warn("finished offsets do not fit in the commit's metadata; records will be repeated",
 					"partition", Name(w.At), "limit", t.metadataLimit)
 			}

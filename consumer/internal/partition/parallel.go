@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/finished"
 )
 
@@ -13,8 +14,16 @@ type ParallelDispatcher interface {
 	// Flush waits until all records are finished, or the partition is
 	// repositioned or stopped.
 	Flush()
-	// Drain waits for the records in flight, and drops those that wait.
-	Drain()
+	// Drain waits for the records in flight, and drops those that wait. The seek
+	// is the reason, or nil.
+	Drain(seek *callbacks.Start)
+	// Check reports limits that hold the partition up. The watchdog calls it.
+	Check()
+	// Absorb reports whether the dispatcher takes care of a seek, so that the
+	// partition is not to be repositioned now. It may call later to have that done.
+	// Absorb runs on the goroutine that asked for the seek, with the table's lock
+	// held.
+	Absorb(to callbacks.Start, later func()) bool
 }
 
 // advance notes that every record before next has been dispatched.
@@ -29,7 +38,10 @@ func (w *Worker) advance(next int64) {
 // drain returns when no record is in flight.
 func (w *Worker) drain() {
 	if w.parallel != nil {
-		w.parallel.Drain()
+		w.mu.Lock()
+		seek := w.target
+		w.mu.Unlock()
+		w.parallel.Drain(seek)
 	}
 }
 
@@ -40,7 +52,7 @@ func (w *Worker) flush() bool {
 		return true
 	}
 	w.parallel.Flush()
-	w.parallel.Drain()
+	w.drain()
 	return !w.Stopped() && w.Reading.Err() == nil
 }
 
@@ -77,11 +89,33 @@ func (w *Worker) finishedSet(next int64) finished.Set {
 	return finished.Set{Offset: next}
 }
 
+// limitCommit lowers the application's commit to the first unfinished record. A
+// commit vouches only for the record just before its offset.
+func (w *Worker) limitCommit(offset int64) int64 {
+	if w.Repositioned() || w.parallel.Ledger().Pending() == 0 {
+		return offset
+	}
+	if first := w.Progress.Committable(); first != NoOffset && first < offset-1 {
+		return first
+	}
+	return offset
+}
+
 // commitHistory is what automatic commits with finished offsets must know of the
 // other commits of an ownership. Its offsets are one too high, so that 0 is none.
 type commitHistory struct {
 	requested, stored int64  // the highest offsets since the last rewind
 	metadata          string // the application's
+	inheritedAt       int64  // the offset with which another owner committed it; 0 if it is ours
+}
+
+// metadataFor returns the application's metadata for an automatic commit. That of
+// another owner describes its own offset, so it ends when the offset moves.
+func (h *commitHistory) metadataFor(offset int64) string {
+	if h.inheritedAt != 0 && h.inheritedAt != offset+1 {
+		h.metadata, h.inheritedAt = "", 0
+	}
+	return h.metadata
 }
 
 func (h *commitHistory) request(c Commit) {
@@ -94,15 +128,15 @@ func (h *commitHistory) request(c Commit) {
 func (h *commitHistory) store(c Commit) {
 	if c.Rewind || c.Offset.Offset >= h.stored {
 		if h.stored = c.Offset.Offset + 1; c.Worker == nil {
-			h.metadata = c.Metadata
+			h.metadata, h.inheritedAt = c.Metadata, 0
 		}
 	}
 }
 
 // inherit takes the application's metadata from an earlier owner's commit.
-func (h *commitHistory) inherit(metadata string) {
+func (h *commitHistory) inherit(offset int64, metadata string) {
 	if h.stored == 0 {
-		h.metadata = finished.Application(metadata)
+		h.metadata, h.inheritedAt = finished.Application(metadata), offset+1
 	}
 }
 

@@ -21,6 +21,22 @@ func (t *Table) Seek(p strategy.TopicPartition, to callbacks.Start) error {
 	if e == nil || !e.owned || e.worker != nil && e.worker.Stopped() {
 		return notOwned("seek", p)
 	}
+	w, epoch := e.worker, e.epoch
+	later := func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		if e.worker == w && e.epoch == epoch && !w.Stopped() { // else a revocation or a seek has overtaken it
+			t.reposition(p, e, to)
+		}
+	}
+	if w == nil || w.parallel == nil || !w.parallel.Absorb(to, later) {
+		t.reposition(p, e, to)
+	}
+	return nil
+}
+
+// reposition needs t.mu held.
+func (t *Table) reposition(p strategy.TopicPartition, e *entry, to callbacks.Start) {
 	e.newEpoch()
 	t.opts.Positions.setFloor(p, NoOffset)
 	if e.worker != nil {
@@ -28,7 +44,6 @@ func (t *Table) Seek(p strategy.TopicPartition, to callbacks.Start) error {
 	} else {
 		e.seek = &to
 	}
-	return nil
 }
 
 // Rewind lets a partition's next commit go back, and refuses the commits that

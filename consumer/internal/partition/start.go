@@ -83,7 +83,7 @@ func (t *Table) SetStarts(
 		o, ok := offsets.Committed[p]
 		e.start, e.refusal, e.onReset = t.opts.chooseStart(p, set[p], o.Offset, ok), nil, onReset
 		e.start.Metadata = o.Metadata
-		e.commits.inherit(o.Metadata)
+		e.commits.inherit(o.Offset, o.Metadata)
 		if why := offsets.Refused[p]; why != nil && set[p].From == callbacks.FromCommitted {
 			if errors.Is(why, sarama.ErrTopicAuthorizationFailed) {
 				why = topics.ErrUnauthorized
@@ -146,7 +146,7 @@ func (w *Worker) awaitStart() bool {
 				w.Committed.Store(r.Offset)
 				w.Positions.Begin(w.At, r.Offset, r.leaderEpoch)
 				opts.resumeAt(w.At, r.Offset)
-				w.table.inheritMetadata(w, r.Metadata)
+				w.table.inheritMetadata(w, r.Start)
 			} else {
 				opts.logUncommitted(r.Start.Start, w.At)
 			}
@@ -160,11 +160,11 @@ func (w *Worker) awaitStart() bool {
 	return true
 }
 
-func (t *Table) inheritMetadata(w *Worker, metadata string) {
+func (t *Table) inheritMetadata(w *Worker, start Start) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if e := t.entries[w.At]; e != nil && e.worker == w {
-		e.commits.inherit(metadata)
+		e.commits.inherit(start.Offset, start.Metadata)
 	}
 }
 

@@ -55,7 +55,8 @@ type Table struct {
 
 	mu            sync.Mutex
 	entries       map[strategy.TopicPartition]*entry
-	metadataLimit int // for automatic commits, in bytes
+	unordered     map[strategy.TopicPartition]*Worker // with a ParallelDispatcher; kept until OnRevoke has returned
+	metadataLimit int                                 // for automatic commits, in bytes
 }
 
 type entry struct {
@@ -82,7 +83,10 @@ type ownership struct {
 
 // NewTable returns an empty table.
 func NewTable(opts Options) *Table {
-	t := &Table{opts: opts, entries: map[strategy.TopicPartition]*entry{}, metadataLimit: finished.MaxMetadata}
+	t := &Table{
+		opts: opts, entries: map[strategy.TopicPartition]*entry{}, unordered: map[strategy.TopicPartition]*Worker{},
+		metadataLimit: finished.MaxMetadata,
+	}
 	t.prefetcher, t.retries = newPrefetcher(&t.opts), &offsetRetries{opts: &t.opts}
 	return t
 }
@@ -129,7 +133,14 @@ func (t *Table) Remove(parts []strategy.TopicPartition) (owned []strategy.TopicP
 }
 
 // Forget drops what commits need to know of removed partitions.
-func (t *Table) Forget(parts []strategy.TopicPartition) { t.opts.Positions.forget(parts) }
+func (t *Table) Forget(parts []strategy.TopicPartition) {
+	t.opts.Positions.forget(parts)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, p := range parts {
+		delete(t.unordered, p)
+	}
+}
 
 // Start starts the workers of partitions whose OnAssign has returned.
 func (t *Table) Start(parts []strategy.TopicPartition) {
@@ -148,7 +159,9 @@ func (t *Table) Start(parts []strategy.TopicPartition) {
 		}
 		w.Pause(e.paused)
 		w.SeekEpoch.Store(e.epoch)
-		e.worker = w
+		if e.worker = w; w.parallel != nil {
+			t.unordered[p] = w
+		}
 		t.opts.Shutdown.Workers.Go(func() { w.run(previous) })
 	}
 }

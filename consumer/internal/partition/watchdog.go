@@ -85,6 +85,9 @@ func (d *Watchdog) check(now time.Time, suspended time.Duration) {
 		seen[p] = o
 		d.checkCall(now, p, o)
 		d.checkFetch(now, p, o)
+		if parallel, ok := p.Dispatcher.(ParallelDispatcher); ok {
+			parallel.Check()
+		}
 	}
 	d.seen = seen
 }

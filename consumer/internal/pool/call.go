@@ -8,13 +8,18 @@ import (
 // A Call is one attempt at a record. It is in flight until its handler has
 // returned and, if it was deferred, its acknowledgement has been dealt with.
 type Call struct {
-	queue   *Queue
-	task    *task         // nil once the call has ended
-	element *list.Element // in queue.inFlight
-	began   time.Time
+	queue     *Queue
+	task      *task         // nil once the call has ended
+	element   *list.Element // in queue.inFlight
+	began     time.Time
+	goroutine string // of the worker, while it occupies one
 
 	returned, deferred, acknowledged bool
 	err                              error
+
+	repeat  bool        // a seek has asked for the record again
+	expiry  *time.Timer // set by a seek
+	expired bool        // the acknowledgement is no longer awaited
 }
 
 // Defer keeps the call in flight until Acknowledge. It returns false if the
@@ -43,8 +48,9 @@ func (c *Call) Acknowledge(err error) bool {
 	case !c.returned: // run takes it from here
 	case err != nil:
 		q.rejected = append(q.rejected, c)
+		q.enlist()
 	default:
-		q.finish(c.end())
+		c.conclude(Finish, 0)
 	}
 	q.pool.wake()
 	return true
@@ -59,20 +65,36 @@ func (c *Call) run() {
 		q.pool.unlocked(func() { err = job.Handle(c) })
 		if c.returned = true; err != nil {
 			c.err = err
-		} else if c.deferred && !c.acknowledged {
+		} else if c.deferred && !c.acknowledged && !c.expired {
 			return
 		}
 	}
 	verdict, delay := Finish, time.Duration(0)
-	if err := c.err; err != nil {
+	if err := c.err; err != nil && !c.repeat && !c.task.skipped {
 		q.pool.unlocked(func() { verdict, delay = job.Failed(err) })
 	}
-	switch t := c.end(); verdict {
-	case Finish:
-		q.finish(t)
-	case Retry:
+	c.conclude(verdict, delay)
+}
+
+// conclude ends the call, and applies the verdict unless a seek overrides it. The
+// caller finds a worker for what becomes ready.
+func (c *Call) conclude(v Verdict, delay time.Duration) {
+	switch q, t := c.queue, c.end(); {
+	case t.skipped:
+		q.release(t)
+	case c.repeat:
+		q.retry(t, q.opts.RepeatAfter)
+	case v == Finish:
+		if c.err == nil || t.failed { // a run of bad records must be able to use up its retries
+			q.noteSuccess()
+		}
+		t.Job.Finished()
+		q.release(t)
+	case v == Retry:
+		q.noteFailure(t)
 		q.retry(t, delay)
-	case Leave:
+	case v == Postpone:
+		q.retry(t, delay)
 	}
 }
 
@@ -82,6 +104,11 @@ func (c *Call) end() (t *task) {
 	q := c.queue
 	q.inFlight.Remove(c.element)
 	q.reportInFlight()
+	q.changed.Notify()
+	if c.expiry != nil {
+		c.expiry.Stop()
+	}
 	t, c.task = c.task, nil
+	t.call = nil
 	return t
 }

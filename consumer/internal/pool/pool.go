@@ -4,109 +4,156 @@
 package pool
 
 import (
+	"container/list"
 	"context"
-	"slices"
 	"sync"
 
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 
-// A Pool shares workers between queues. It is safe for concurrent use.
+// A Pool shares workers and memory between queues. It is safe for concurrent use.
 type Pool struct {
-	size int
+	size     int
+	reserve  int // workers that are kept for queues without a running call
+	maxBytes int64
 
 	mu       sync.Mutex // also guards the queues and their calls
-	queues   []*Queue
-	turn     int  // the index at which the search for work begins
-	running  int  // calls that occupy a worker
-	starting bool // a new goroutine has yet to look for work
+	queues   int
+	unserved int       // queues without a running call
+	turns    list.List // of *Queue: all that have work, and some that had
+	running  int       // calls that occupy a worker
+	returned uint64    // calls that have freed one
+
+	idle     sync.Cond // goroutines without work wait here
+	sleeping int
+	starting bool // a goroutine has yet to look for work
+
+	bytes   int64           // of all unfinished records
+	starved map[*Queue]bool // queues that wait for others to free memory
+	outage  outage
 }
 
-// New returns a pool with a number of workers. Their goroutines exist only while
-// there is work.
-func New(size int) *Pool { return &Pool{size: size} }
+// New returns a pool with a number of workers, whose unfinished records take
+// about maxBytes at most. Its goroutines end when its last queue has left.
+func New(size int, maxBytes int64) *Pool {
+	p := &Pool{size: size, reserve: max(size/4, min(size/2, 2)), maxBytes: maxBytes, starved: map[*Queue]bool{}}
+	p.idle.L = &p.mu
+	return p
+}
 
 // NewQueue adds a queue. It leaves the pool when opts.Handlers ends.
 func (p *Pool) NewQueue(opts Options) *Queue {
 	q := &Queue{pool: p, opts: opts, changed: wait.NewSignal()}
-	q.clear()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.queues = append(p.queues, q)
+	q.clear()
+	p.queues++
+	p.unserved++
 	context.AfterFunc(opts.Handlers, func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.queues = slices.DeleteFunc(p.queues, func(other *Queue) bool { return other == q })
+		if q.left = true; q.running == 0 {
+			p.unserved--
+		}
+		if q.suspended {
+			q.noteSuccess()
+		}
+		if p.queues--; p.queues == 0 {
+			p.sleeping = 0
+			p.idle.Broadcast()
+		}
 		p.wake()
 	})
 	return q
 }
 
-// choose returns the index of the queue that gets the next worker, or -1. That
-// is the one with the fewest running calls, and equal ones take turns. The last
-// free worker is kept for queues without a running call, if there are any, so
-// that slow partitions cannot take all workers.
-func (p *Pool) choose() int {
+// choose returns the queue that gets the next worker, or nil. That is the one
+// with the fewest running calls, and equal ones take turns. The reserve goes only
+// to queues without a running call, so each partition whose handlers hang can
+// take at most one worker of it.
+func (p *Pool) choose() (best *Queue) {
 	if p.running == p.size {
-		return -1
+		return nil
 	}
-	best, reserved := -1, false
-	for n := range p.queues {
-		i := (p.turn + n) % len(p.queues)
-		switch q := p.queues[i]; {
-		case q.running == 0 && q.hasWork():
-			return i
+	for e := p.turns.Front(); e != nil; {
+		q := e.Value.(*Queue)
+		switch e = e.Next(); {
+		case !q.hasWork():
+			p.turns.Remove(q.turn)
+			q.turn = nil
+		case q.awaitsProbe():
 		case q.running == 0:
-			reserved = true
-		case q.hasWork() && (best < 0 || q.running < p.queues[best].running):
-			best = i
+			return q
+		case best == nil || q.running < best.running:
+			best = q
 		}
 	}
-	if reserved && p.running == p.size-1 {
-		return -1
+	if p.size-p.running <= min(p.reserve, p.unserved) {
+		return nil
 	}
 	return best
 }
 
-// wake starts a goroutine if there is work for one. The goroutine takes the
+// wake finds a goroutine if there is work for one. The goroutine takes the
 // record itself, so that no record starts long after a pause or a seek.
 func (p *Pool) wake() {
-	if !p.starting && p.choose() >= 0 {
-		p.starting = true
+	if p.starting || p.choose() == nil {
+		return
+	}
+	if p.starting = true; p.sleeping > 0 {
+		p.sleeping--
+		p.idle.Signal()
+	} else {
 		go p.work()
 	}
 }
 
 func (p *Pool) work() {
+	self := goroutineID()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.starting = false
-	for i := p.choose(); i >= 0; i = p.choose() {
-		p.turn = i + 1
-		p.runNext(p.queues[i])
+	for {
+		p.starting = false
+		for q := p.choose(); q != nil; q = p.choose() {
+			p.turns.MoveToBack(q.turn)
+			p.runNext(q, self)
+		}
+		if p.queues == 0 {
+			return
+		}
+		p.sleeping++
+		p.idle.Wait()
 	}
 }
 
 // runNext runs a queue's next call. It also frees the worker if the application
-// ends the goroutine with runtime.Goexit.
-func (p *Pool) runNext(q *Queue) {
+// ends the goroutine with runtime.Goexit. The record then stays unfinished.
+func (p *Pool) runNext(q *Queue, goroutine string) {
 	c, returned := q.take(), false
-	p.running++
-	q.running++
+	c.goroutine = goroutine
+	p.occupy(q, 1)
 	p.wake()
 	defer func() {
-		if !returned {
-			p.unlocked(c.end().Job.Exited)
-		}
-		p.running--
-		q.running--
+		c.goroutine = ""
+		p.returned++
+		p.occupy(q, -1)
 		q.changed.Notify()
 		if !returned {
+			c.conclude(Leave, 0)
 			p.wake()
 		}
 	}()
 	c.run()
 	returned = true
+}
+
+// occupy changes the number of workers that a queue occupies.
+func (p *Pool) occupy(q *Queue, n int) {
+	if !q.left && (q.running == 0 || q.running+n == 0) {
+		p.unserved -= n
+	}
+	p.running += n
+	q.running += n
 }
 
 // unlocked runs the application's code.

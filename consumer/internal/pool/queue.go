@@ -17,12 +17,18 @@ type Options struct {
 	// Handlers is the context of the application's code. Acknowledgements are
 	// awaited only until it ends.
 	Handlers context.Context
+	// AckTimeout is how long a seek waits for the acknowledgement of a record that
+	// it repeats, and RepeatAfter is the delay before the record's next call.
+	AckTimeout, RepeatAfter time.Duration
 
 	// Open reports whether calls may begin. Call [Queue.Wake] when it turns true.
 	Open func() bool
 	// InFlight reports the offset of the call that began first, which is -1 if
 	// none is in flight, and the highest offset of any call since the last Drain.
 	InFlight func(oldest, highest int64)
+	// Probing reports that the pool has begun or ceased to limit calls for an
+	// outage. The two reports may go to different queues.
+	Probing func(bool)
 }
 
 // A Record is what a queue schedules.
@@ -37,11 +43,9 @@ type Record struct {
 type Job interface {
 	// Handle makes one attempt.
 	Handle(c *Call) error
-	// Failed decides what follows a failed attempt. The delay is for [Retry].
+	// Failed decides what follows a failed attempt. The delay is for [Retry] and
+	// [Postpone].
 	Failed(err error) (v Verdict, delay time.Duration)
-	// Exited says that Handle or Failed ended its goroutine. The record stays
-	// unfinished.
-	Exited()
 	// Finished runs with the pool's lock held, before the key's next record.
 	Finished()
 }
@@ -51,15 +55,31 @@ type Verdict uint8
 
 // Values of [Verdict].
 const (
-	Finish Verdict = iota // the record counts as processed
-	Retry                 // it gets another attempt
-	Leave                 // it stays unfinished, as do later records of its key
+	Finish   Verdict = iota // the record counts as processed
+	Retry                   // it gets another attempt
+	Postpone                // the same, but the attempt was no failure
+	Leave                   // it stays unfinished, as do later records of its key
 )
 
-// A task is an unfinished record.
+// A task is a record that is unfinished, or was skipped and still holds its key.
 type task struct {
 	Record
-	next *task // with the same key
+	element   *list.Element // in queue.tasks
+	next      *task         // with the same key
+	awaitsKey bool
+	call      *Call       // in flight
+	timer     *time.Timer // for its next call
+	failed    bool        // at least once
+	skipped   bool
+}
+
+func taskOf(e *list.Element) *task { return e.Value.(*task) }
+
+func (t *task) stopTimer() {
+	if t.timer != nil {
+		t.timer.Stop()
+		t.timer = nil
+	}
 }
 
 // A Queue holds one partition's unfinished records. Only the partition's
@@ -68,56 +88,65 @@ type Queue struct {
 	pool    *Pool
 	opts    Options
 	changed wait.Signal
+	turn    *list.Element // in pool.turns, or nil
+	left    bool          // it has left the pool
 
-	records  int
+	tasks    list.List // by offset
 	bytes    int64
+	end      int64            // the offset after the last record added
+	full     Limit            // as of the last HasRoom
+	released uint64           // counts the tasks that have left
 	last     map[string]*task // the newest task of each key
 	ready    byOffset         // tasks that wait only for a worker
-	backoffs map[*task]*time.Timer
-	inFlight list.List // of *Call: running or deferred, oldest first
-	rejected []*Call   // acknowledged with an error, and waiting for a worker
+	inFlight list.List        // of *Call: running or deferred, oldest first
+	rejected []*Call          // acknowledged with an error, and waiting for a worker
 	running  int
 	highest  int64
 	draining bool
+
+	barrier int64  // of the record whose handler has asked to seek; no call begins from there on
+	later   func() // that seek, until the earlier records are finished
+
+	failures     int // records that failed since the last success
+	suspended    bool
+	probeUntried bool
 }
 
 // clear forgets all records.
 func (q *Queue) clear() {
-	for _, timer := range q.backoffs {
-		timer.Stop()
-	}
 	for q.inFlight.Len() > 0 {
 		q.inFlight.Front().Value.(*Call).end()
 	}
-	q.last, q.backoffs, q.ready, q.rejected = map[string]*task{}, map[*task]*time.Timer{}, nil, nil
-	q.records, q.bytes, q.highest, q.draining = 0, 0, -1, false
+	for e := q.tasks.Front(); e != nil; e = e.Next() {
+		taskOf(e).stopTimer()
+	}
+	delete(q.pool.starved, q)
+	q.pool.free(q.memory())
+	q.tasks.Init()
+	q.last, q.ready, q.rejected, q.barrier, q.later = map[string]*task{}, nil, nil, noBarrier, nil
+	q.bytes, q.end, q.full, q.highest, q.draining = 0, 0, NoLimit, -1, false
 }
 
-// Changes receives after a record has finished.
+// Changes receives after a call has ended, or room was freed.
 func (q *Queue) Changes() <-chan struct{} { return q.changed }
-
-// HasRoom reports whether another record may be added.
-func (q *Queue) HasRoom() bool {
-	q.pool.mu.Lock()
-	defer q.pool.mu.Unlock()
-	return q.records < q.opts.MaxRecords && q.bytes < q.opts.MaxBytes
-}
 
 // Add adds the partition's next record.
 func (q *Queue) Add(r Record) {
 	q.pool.mu.Lock()
 	defer q.pool.mu.Unlock()
 	t := &task{Record: r}
-	q.records++
+	t.element, q.end = q.tasks.PushBack(t), r.Offset+1
 	q.bytes += r.Bytes
+	q.pool.bytes += r.Bytes + recordOverhead
 	if r.Key != nil {
 		before := q.last[string(r.Key)]
 		if q.last[string(r.Key)] = t; before != nil {
-			before.next = t
+			before.next, t.awaitsKey = t, true
 			return
 		}
 	}
 	q.makeReady(t)
+	q.pool.wake()
 }
 
 // Began returns when the oldest call in flight began, or zero.
@@ -134,21 +163,23 @@ func (q *Queue) Began() time.Time {
 func (q *Queue) Wake() {
 	q.pool.mu.Lock()
 	defer q.pool.mu.Unlock()
+	q.enlist()
 	q.pool.wake()
 }
 
-// Drain waits for the calls in flight, and drops all other records. It returns
-// how many acknowledgements it gave up on. The queue can then be used again.
-func (q *Queue) Drain() (unacknowledged int) {
+// Drain waits for the calls in flight, and drops all other records. It waits for
+// acknowledgements only until expired is closed, and returns how many it gave up
+// on. The queue can then be used again.
+func (q *Queue) Drain(expired <-chan struct{}) (unacknowledged int) {
 	q.pool.mu.Lock()
 	defer q.pool.mu.Unlock()
 	q.draining = true
-	for cancelled := q.opts.Handlers.Done(); q.running > 0 || q.inFlight.Len() > 0 && cancelled != nil; {
+	for q.running > 0 || q.inFlight.Len() > 0 && expired != nil {
 		q.pool.unlocked(func() {
 			select {
 			case <-q.changed:
-			case <-cancelled:
-				cancelled = nil
+			case <-expired:
+				expired = nil
 			}
 		})
 	}
@@ -158,7 +189,15 @@ func (q *Queue) Drain() (unacknowledged int) {
 }
 
 func (q *Queue) hasWork() bool {
-	return len(q.rejected) > 0 || len(q.ready) > 0 && !q.draining && q.opts.Open()
+	return !q.left && (len(q.rejected) > 0 ||
+		len(q.ready) > 0 && q.ready[0].Offset < q.barrier && !q.draining && q.opts.Open())
+}
+
+// enlist makes the pool consider the queue.
+func (q *Queue) enlist() {
+	if q.turn == nil {
+		q.turn = q.pool.turns.PushBack(q)
+	}
 }
 
 // take returns the next call. The lowest offset goes first, which keeps a hot key
@@ -168,8 +207,13 @@ func (q *Queue) take() (c *Call) {
 		c, q.rejected = q.rejected[0], q.rejected[1:]
 		return c
 	}
-	c = &Call{queue: q, task: heap.Pop(&q.ready).(*task), began: time.Now()}
-	c.element = q.inFlight.PushBack(c)
+	c = &Call{queue: q, began: time.Now()}
+	if q.suspended {
+		c.task = q.takeProbe()
+	} else {
+		c.task = heap.Pop(&q.ready).(*task)
+	}
+	c.task.call, c.element = c, q.inFlight.PushBack(c)
 	q.highest = max(q.highest, c.task.Offset)
 	q.reportInFlight()
 	return c
@@ -183,31 +227,39 @@ func (q *Queue) reportInFlight() {
 	q.opts.InFlight(oldest, q.highest)
 }
 
+// makeReady leaves it to the caller to find a worker.
 func (q *Queue) makeReady(t *task) {
 	heap.Push(&q.ready, t)
-	q.pool.wake()
+	q.enlist()
 }
 
-// finish lets the key's next record begin. The caller finds it a worker.
-func (q *Queue) finish(t *task) {
-	t.Job.Finished()
-	q.records--
-	q.bytes -= t.Bytes
-	if t.next != nil {
-		heap.Push(&q.ready, t.next)
-	} else if t.Key != nil {
-		delete(q.last, string(t.Key))
+// release removes a finished task, and lets its key's next record begin.
+func (q *Queue) release(t *task) {
+	for ; t != nil; t = t.next {
+		q.tasks.Remove(t.element)
+		q.bytes -= t.Bytes
+		q.pool.free(t.Bytes + recordOverhead)
+		q.released++
+		if t.next == nil && t.Key != nil {
+			delete(q.last, string(t.Key))
+		} else if t.next != nil && !t.next.skipped {
+			t.next.awaitsKey = false
+			q.makeReady(t.next)
+			break
+		}
 	}
+	q.seekIfDue()
 	q.changed.Notify()
 }
 
 func (q *Queue) retry(t *task, delay time.Duration) {
-	q.backoffs[t] = time.AfterFunc(delay, func() {
+	t.timer = time.AfterFunc(delay, func() {
 		q.pool.mu.Lock()
 		defer q.pool.mu.Unlock()
-		if q.backoffs[t] != nil { // else Drain has dropped it
-			delete(q.backoffs, t)
+		if t.timer != nil { // else it was dropped or skipped
+			t.timer = nil
 			q.makeReady(t)
+			q.pool.wake()
 		}
 	})
 }

@@ -4,7 +4,9 @@ package readiness
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -56,18 +58,48 @@ func (p *Problems) Call(what string, grace time.Duration, f func() error) error 
 	return f()
 }
 
-// Errors returns the problems that count, sorted and without repeats.
+const (
+	maxOfAKind = 10  // errors whose keys have one type
+	maxText    = 500 // bytes of one error
+)
+
+// Errors returns the problems that count, sorted and without repeats. An outage
+// can cause thousands, so it lists only a few of each kind, and shortens them.
 func (p *Problems) Errors() (errs []error) {
 	p.mu.Lock()
-	defer p.mu.Unlock()
-	byText := map[string]error{}
-	for _, is := range p.all {
+	all := maps.Clone(p.all) // an error's text may come from the application's code
+	p.mu.Unlock()
+	byText := map[string]any{}
+	for key, is := range all {
 		if !time.Now().Before(is.from) {
-			byText[is.err.Error()] = is.err
+			byText[is.err.Error()] = key
 		}
 	}
+	listed := map[reflect.Type]int{}
 	for _, text := range slices.Sorted(maps.Keys(byText)) {
-		errs = append(errs, byText[text])
+		key := byText[text]
+		kind := reflect.TypeOf(key)
+		if listed[kind]++; listed[kind] <= maxOfAKind {
+			errs = append(errs, shorten(text, all[key].err))
+		}
+	}
+	if omitted := len(byText) - len(errs); omitted > 0 {
+		errs = append(errs, fmt.Errorf("consumer: and %d more problems of these kinds", omitted))
 	}
 	return errs
 }
+
+func shorten(text string, err error) error {
+	if len(text) <= maxText {
+		return err
+	}
+	return shortError{strings.ToValidUTF8(text[:maxText], "") + "...", err}
+}
+
+type shortError struct {
+	text string
+	err  error
+}
+
+func (e shortError) Error() string { return e.text }
+func (e shortError) Unwrap() error { return e.err }

@@ -1,0 +1,51 @@
+package consumer
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/assignkit/assignkit/consumer/internal/pool"
+)
+
+// A blockage is a time in which a limit of [Config.Workers] keeps a partition from
+// starting records. It belongs to the watchdog's goroutine.
+type blockage struct {
+	limit    pool.Limit
+	progress uint64
+	since    time.Time
+	reported bool
+}
+
+var limitNames = map[pool.Limit]string{
+	pool.Records: "MaxPending", pool.QueueBytes: "PartitionBuffer", pool.PoolBytes: "Buffer", pool.Workers: "Workers",
+}
+
+// Check reports a blockage that lasts. It makes the member not ready only if its
+// cause would: records that keep failing, or calls that are stuck.
+func (d *workerDispatcher) Check() {
+	b := &d.blockage
+	if limit, progress := d.queue.Blocked(); limit != b.limit || progress != b.progress {
+		*b = blockage{limit: limit, progress: progress, since: time.Now()}
+		d.problems.Clear(b)
+	}
+	lasted := time.Since(b.since)
+	if b.limit == pool.NoLimit || lasted < min(d.cfg.StuckAfter, failingTime) {
+		return
+	}
+	e := PartitionBlocked{
+		Partition: d.At, Limit: limitNames[b.limit], Offset: d.Progress.Committable(), Pending: d.ledger.Pending(),
+	}
+	if !b.reported {
+		b.reported = true
+		d.observeRepeated("blocked", e)
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	stuck := lasted >= d.cfg.StuckAfter && (b.limit == pool.Workers || d.Progress.InFlight() != none)
+	if (stuck || len(d.failing) > 0) && d.reading() {
+		d.problems.Set(b, 0, fmt.Errorf("consumer: %s has stopped at the limit %s, with %d unfinished records from "+
+			"offset %d", name(d.At), e.Limit, e.Pending, e.Offset))
+	} else {
+		d.problems.Clear(b)
+	}
+}

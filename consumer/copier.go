@@ -1,0 +1,95 @@
+package consumer
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/IBM/sarama"
+)
+
+// A copier makes deep copies of messages. The application may change what it is
+// given, so dispatchers keep a copy for retries and DeadLetter. Each copy reuses
+// the memory of the one before.
+type copier struct {
+	messages []Message
+	data     []byte
+	headers  []sarama.RecordHeader
+	pointers []*sarama.RecordHeader
+	lists    [][]*sarama.RecordHeader
+}
+
+// copiers is a pool, so that idle partitions hold no memory.
+var copiers = sync.Pool{New: func() any { return new(copier) }}
+
+func newCopier() *copier { return copiers.Get().(*copier) }
+
+func (c *copier) release() { copiers.Put(c) }
+
+// copy returns copies without a Place. They are valid until the next call.
+func (c *copier) copy(messages []Message) []Message {
+	size := 0
+	for i := range messages {
+		size += messages[i].size()
+	}
+	c.messages, c.data = append(c.messages[:0], messages...), slices.Grow(c.data[:0], size)
+	c.headers, c.pointers, c.lists = c.headers[:0], c.pointers[:0], c.lists[:0]
+	for i := range c.messages {
+		m := &c.messages[i]
+		if m.Place, m.Key, m.Value = nil, c.copyBytes(m.Key), c.copyBytes(m.Value); m.headers != nil {
+			m.headers = c.copyHeaders(*m.headers)
+		}
+	}
+	return c.messages
+}
+
+func (c *copier) copyBytes(b []byte) []byte {
+	if len(b) == 0 {
+		if b == nil {
+			return nil
+		}
+		return []byte{}
+	}
+	c.data = append(c.data, b...)
+	return slices.Clip(c.data[len(c.data)-len(b):])
+}
+
+func (c *copier) copyHeaders(headers []*sarama.RecordHeader) *[]*sarama.RecordHeader {
+	first := len(c.pointers)
+	for _, h := range headers {
+		if h != nil { // an interceptor may have put anything there
+			c.headers = append(c.headers, sarama.RecordHeader{Key: c.copyBytes(h.Key), Value: c.copyBytes(h.Value)})
+			c.pointers = append(c.pointers, &c.headers[len(c.headers)-1])
+		}
+	}
+	c.lists = append(c.lists, slices.Clip(c.pointers[first:]))
+	return &c.lists[len(c.lists)-1]
+}
+
+// size returns the bytes of the key, the value and the headers.
+func (m *Message) size() int {
+	size := len(m.Key) + len(m.Value)
+	for _, h := range m.Headers() {
+		if h != nil {
+			size += len(h.Key) + len(h.Value)
+		}
+	}
+	return size
+}
+
+// lend returns copies of original messages that the application may keep.
+func (s *sink) lend(original []Message) []Message {
+	var c copier
+	messages, place := c.copy(original), new(s.ownPlace())
+	for i := range messages {
+		messages[i].Place = place
+	}
+	return messages
+}
+
+// lendAgain is lend for a further attempt.
+func (s *sink) lendAgain(original []Message) []Message {
+	for i := range original {
+		original[i].retries++
+	}
+	return s.lend(original)
+}

@@ -1,0 +1,130 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Keys of the headers that [DeadLetterTo] appends. Their values are text. A record
+// that fails again keeps its earlier headers, so the first of each key describes
+// its origin, and the last its latest failure.
+const (
+	HeaderTopic     = "assignkit.topic"
+	HeaderPartition = "assignkit.partition"
+	HeaderOffset    = "assignkit.offset"
+	HeaderTimestamp = "assignkit.timestamp" // in milliseconds since 1970
+	HeaderError     = "assignkit.error"     // at most 1,024 bytes
+)
+
+const maxErrorHeader = 1024
+
+// DeadLetterTo returns a [FailurePolicy.DeadLetter] that produces failed records
+// to a topic. A copy has the record's key, value and headers, further headers such
+// as [HeaderError], and the current time. Give the producer RequiredAcks WaitForAll,
+// and close it after Run has returned.
+//
+// The function retries through a broker outage, until the partition is revoked or
+// lost. If the broker rejects the record itself, as when it is too large, Then
+// applies. If the topic is missing or denied, or is the record's own, Run ends.
+func DeadLetterTo(producer sarama.SyncProducer, topic string) func(context.Context, *Message, error) error {
+	return func(ctx context.Context, m *Message, cause error) error {
+		if producer == nil || topic == "" || topic == m.Topic {
+			return misconfigured(fmt.Sprintf("DeadLetterTo needs a producer, and a topic other than %q", m.Topic))
+		}
+		waiting, report := ctx, func(error) {}
+		if m.leased() {
+			s := m.lease.sink
+			defer s.problems.Clear(m)
+			waiting, report = s.Reading, func(err error) {
+				s.problems.Set(m, min(s.cfg.StuckAfter, failingTime), fmt.Errorf("consumer: %w", err))
+				s.logRepeated(slog.LevelWarn, "producing a dead letter failed; retrying", "error", err)
+			}
+		}
+		for attempt := 1; ; attempt++ {
+			err := send(ctx, producer, deadLetterOf(m, topic, cause))
+			if err == nil {
+				return nil
+			}
+			invalid, unsupported := errors.AsType[sarama.ConfigurationError](err)
+			switch err = fmt.Errorf("producing a dead letter to %s: %w", topic, err); {
+			case isAny(err, recordRefusals), strings.Contains(string(invalid), "MaxMessageBytes"):
+				return err
+			case isAny(err, topicRefusals), unsupported:
+				return fmt.Errorf("%w: %w", callbacks.ErrMisconfigured, err)
+			}
+			if report(err); !wait.Sleep(waiting, wait.Backoff(100*time.Millisecond, 10*time.Second, attempt)) {
+				return errors.Join(err, waiting.Err())
+			}
+		}
+	}
+}
+
+var (
+	topicRefusals = []error{
+		sarama.ErrUnknownTopicOrPartition, sarama.ErrInvalidTopic, sarama.ErrTopicAuthorizationFailed,
+		sarama.ErrClusterAuthorizationFailed, sarama.ErrShuttingDown, sarama.ErrClosedClient,
+		sarama.ErrTransactionNotReady,
+	}
+	recordRefusals = []error{sarama.ErrMessageSizeTooLarge, sarama.ErrMessageSetSizeTooLarge, sarama.ErrInvalidRecord}
+)
+
+func isAny(err error, targets []error) bool {
+	return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
+}
+
+// send stops waiting when ctx ends, which SendMessage cannot.
+func send(ctx context.Context, producer sarama.SyncProducer, m *sarama.ProducerMessage) error {
+	result := make(chan error, 1)
+	go func() {
+		err := enterCode(func() error {
+			_, _, err := producer.SendMessage(m)
+			return err
+		})
+		if _, panicked := errors.AsType[*strategy.PanicError](err); panicked { // as a closed producer does
+			err = fmt.Errorf("%w (%w)", sarama.ErrShuttingDown, err)
+		}
+		result <- err
+	}()
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func deadLetterOf(m *Message, topic string, cause error) *sarama.ProducerMessage {
+	out := &sarama.ProducerMessage{Topic: topic}
+	if m.Key != nil {
+		out.Key = sarama.ByteEncoder(m.Key)
+	}
+	if m.Value != nil {
+		out.Value = sarama.ByteEncoder(m.Value)
+	}
+	for _, h := range m.Headers() {
+		out.Headers = append(out.Headers, *h)
+	}
+	text := fmt.Sprint(cause)
+	for _, h := range [][2]string{
+		{HeaderTopic, m.Topic},
+		{HeaderPartition, strconv.Itoa(int(m.Partition))},
+		{HeaderOffset, strconv.FormatInt(m.Offset, 10)},
+		{HeaderTimestamp, strconv.FormatInt(m.timestamp, 10)},
+		{HeaderError, strings.ToValidUTF8(text[:min(len(text), maxErrorHeader)], "")},
+	} {
+		out.Headers = append(out.Headers, sarama.RecordHeader{Key: []byte(h[0]), Value: []byte(h[1])})
+	}
+	return out
+}

@@ -1,0 +1,70 @@
+package pool
+
+// recordOverhead is about the memory of an unfinished record, beside its bytes.
+const recordOverhead = 512
+
+// A Limit is what holds a queue up.
+type Limit uint8
+
+// Values of [Limit].
+const (
+	NoLimit    Limit = iota
+	Records          // Options.MaxRecords
+	QueueBytes       // Options.MaxBytes
+	PoolBytes
+	Workers
+)
+
+// HasRoom reports whether another record may be added. An empty queue always has
+// room.
+func (q *Queue) HasRoom() bool {
+	q.pool.mu.Lock()
+	defer q.pool.mu.Unlock()
+	if q.full = q.limit(); q.full == PoolBytes {
+		q.pool.starved[q] = true
+	}
+	return q.full == NoLimit
+}
+
+// limit gives three quarters of the pool's bytes to whichever queues come first.
+// The rest is divided among all, so that blocked ones cannot starve the others.
+func (q *Queue) limit() Limit {
+	switch p := q.pool; {
+	case q.tasks.Len() >= q.opts.MaxRecords:
+		return Records
+	case q.bytes >= q.opts.MaxBytes:
+		return QueueBytes
+	case p.bytes >= p.maxBytes/4*3 && q.memory() > p.maxBytes/4/int64(max(1, p.queues)):
+		return PoolBytes
+	}
+	return NoLimit
+}
+
+func (q *Queue) memory() int64 { return q.bytes + int64(q.tasks.Len())*recordOverhead }
+
+// free notes that records have left a queue. Starved queues are woken only well
+// below the limit, as all of them compete for the room.
+func (p *Pool) free(bytes int64) {
+	if p.bytes -= bytes; len(p.starved) > 0 && p.bytes < p.maxBytes/8*5 {
+		for q := range p.starved {
+			q.changed.Notify()
+		}
+		clear(p.starved)
+	}
+}
+
+// Blocked returns the limit that keeps all of the queue's further records from
+// beginning, if any. The number changes whenever the wait has made progress.
+func (q *Queue) Blocked() (limit Limit, progress uint64) {
+	p := q.pool
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case !q.opts.Open():
+	case len(q.ready) == 0:
+		return q.full, q.released
+	case q.running == 0 && p.running == p.size:
+		return Workers, p.returned
+	}
+	return NoLimit, 0
+}

@@ -1,0 +1,174 @@
+package pool
+
+import (
+	"bytes"
+	"container/heap"
+	"math"
+	"runtime"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+)
+
+// noBarrier is the barrier of a queue for which no handler has asked to seek.
+const noBarrier = math.MaxInt64
+
+// A Seek asks for a new position.
+type Seek struct {
+	Offset int64 // negative if the position is not an offset
+	// Pending says that the partition has yet to follow an earlier seek.
+	Pending bool
+	// Later repositions the partition. It runs on a goroutine of its own.
+	Later func()
+}
+
+// A SeekResult says what a queue has made of a [Seek].
+type SeekResult struct {
+	// Reposition says that the caller must reposition the partition now, after
+	// which it drains the queue. Otherwise the queue has taken care of the seek.
+	Reposition bool
+	Skipped    int  // unfinished records that now count as finished
+	Kept       bool // earlier unfinished records are not skipped
+}
+
+// Seek carries out a seek among the queue's records where it can, which keeps
+// the finished ones finished.
+//
+// A handler's seek means what it would if records ran in order: it leaves earlier
+// records alone, and overrides the seeks of later ones. A seek to a record in
+// flight counts as that record's, as a handler may seek from another goroutine.
+func (q *Queue) Seek(s Seek) SeekResult {
+	self := goroutineID()
+	q.pool.mu.Lock()
+	defer q.pool.mu.Unlock()
+	defer q.pool.wake()
+	if c := q.findCall(func(c *Call) bool { return c.goroutine == self }); c != nil {
+		return c.seek(s)
+	}
+	c := q.findCall(func(c *Call) bool { return c.task.Offset == s.Offset })
+	switch {
+	case s.Pending && (c == nil || s.Offset <= q.barrier):
+	case c != nil && q.firstUnfinished() < s.Offset:
+		c.repeatRecord()
+		return SeekResult{Kept: true}
+	case c != nil: // nothing is lost, and the caller may mean to replay all that follows
+		q.barrier, q.later = s.Offset, nil
+		return SeekResult{Reposition: true}
+	case q.isUnfinished(s.Offset - 1):
+		return SeekResult{Skipped: q.skip(0, s.Offset)}
+	}
+	q.barrier, q.later = noBarrier, nil
+	return SeekResult{Reposition: true}
+}
+
+// seek is a seek by the call's handler.
+func (c *Call) seek(s Seek) SeekResult {
+	q, own := c.queue, c.task.Offset
+	switch {
+	case own > q.barrier, own < q.barrier && (s.Pending || s.Offset == own):
+		c.repeatRecord()
+		return SeekResult{}
+	case own < q.barrier && own < s.Offset && s.Offset <= q.end:
+		return SeekResult{Skipped: q.skip(own, s.Offset)}
+	}
+	c.repeatRecord() // by the next owner, if the partition moves before the seek
+	if q.barrier, q.later = own, nil; q.firstUnfinished() >= own {
+		return SeekResult{Reposition: true}
+	}
+	q.later = s.Later
+	return SeekResult{Kept: true}
+}
+
+// seekIfDue runs a postponed seek once the earlier records are finished.
+func (q *Queue) seekIfDue() {
+	if q.later != nil && q.firstUnfinished() >= q.barrier {
+		go q.later()
+		q.later = nil
+	}
+}
+
+// repeatRecord gives the record another call, whatever this one's result.
+func (c *Call) repeatRecord() {
+	c.repeat = true
+	c.expire(c.queue.opts.AckTimeout)
+}
+
+// skip finishes the records from one offset up to another, and returns their
+// number. One that is in flight holds its key until its call has ended.
+func (q *Queue) skip(from, to int64) (n int) {
+	var free []*task
+	for e := q.tasks.Front(); e != nil && taskOf(e).Offset < to; e = e.Next() {
+		t := taskOf(e)
+		if t.Offset < from || t.skipped {
+			continue
+		}
+		t.skipped, n = true, n+1
+		if t.Job.Finished(); t.call != nil {
+			t.call.expire(shutdown.Grace)
+		} else if !t.awaitsKey {
+			free = append(free, t)
+		}
+	}
+	q.ready = slices.DeleteFunc(q.ready, func(t *task) bool { return t.skipped })
+	heap.Init(&q.ready)
+	for _, t := range free {
+		t.stopTimer()
+		q.release(t)
+	}
+	q.seekIfDue()
+	return n
+}
+
+// expire bounds the wait for the call's acknowledgement, which may be lost.
+func (c *Call) expire(after time.Duration) {
+	p := c.queue.pool
+	if c.expiry != nil {
+		c.expiry.Stop()
+	}
+	c.expiry = time.AfterFunc(after, func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if c.expired = true; c.task != nil && c.returned && c.err == nil {
+			c.conclude(Leave, 0)
+			p.wake()
+		}
+	})
+}
+
+func (q *Queue) findCall(matches func(*Call) bool) *Call {
+	for e := q.inFlight.Front(); e != nil; e = e.Next() {
+		if c := e.Value.(*Call); matches(c) {
+			return c
+		}
+	}
+	return nil
+}
+
+// firstUnfinished returns noBarrier if all records are finished.
+func (q *Queue) firstUnfinished() int64 {
+	for e := q.tasks.Front(); e != nil; e = e.Next() {
+		if t := taskOf(e); !t.skipped {
+			return t.Offset
+		}
+	}
+	return noBarrier
+}
+
+// isUnfinished also counts a skipped record whose call has not ended, so that a
+// repeated seek changes nothing.
+func (q *Queue) isUnfinished(offset int64) bool {
+	e := q.tasks.Front()
+	for e != nil && taskOf(e).Offset < offset {
+		e = e.Next()
+	}
+	return e != nil && taskOf(e).Offset == offset
+}
+
+// goroutineID identifies the calling goroutine. Consumer.Seek takes no context,
+// so nothing else can tell which record's handler calls it.
+func goroutineID() string {
+	var trace [32]byte // begins with "goroutine 17 ["
+	id, _, _ := bytes.Cut(trace[:runtime.Stack(trace[:], false)], []byte("["))
+	return string(id)
+}

@@ -1,0 +1,219 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+)
+
+const (
+	// failingTime is how long a record may fail before that counts against
+	// readiness, unless StuckAfter is shorter.
+	failingTime = 10 * time.Second
+	// cancelSpread is how long a cancellation may take to reach Run's context from
+	// one that a handler watches.
+	cancelSpread = 10 * time.Millisecond
+)
+
+// next is [FailurePolicy.next], except for errors that are not the record's fault.
+func (s *sink) next(err error, attempt, retries int) (step, time.Duration) {
+	f := &s.cfg.Failure
+	switch next, delay := f.next(err, attempt, retries); {
+	case s.cancelled():
+		return stepLeave, 0
+	case s.repositionedBy(err):
+		return stepObsolete, 0
+	case next != stepGiveUp || isPermanent(err):
+		return next, delay
+	case s.interrupted(err):
+		return stepLeave, 0
+	case f.splits() && errors.Is(err, ErrNotOwned): // until the member learns of its loss
+		return stepRetry, f.wait(attempt)
+	}
+	return stepGiveUp, 0
+}
+
+// cancelled reports whether the handlers' context has ended, or is about to.
+func (s *sink) cancelled() bool {
+	deadline, bounded := s.runContext.Deadline()
+	return s.Handlers.Err() != nil || s.runContext.Err() != nil || bounded && !time.Now().Before(deadline)
+}
+
+// interrupted reports whether an error may be due to a revocation or shutdown.
+// The application often closes its own resources then, so no record may be given
+// up. An error that would end Run still does, unless it names such a cause.
+func (s *sink) interrupted(err error) bool {
+	leaving := func() bool { return s.Stopped() || s.closing() || s.cancelled() }
+	cancelled := errors.Is(err, context.Canceled)
+	if cancelled && !leaving() {
+		wait.Sleep(s.Reading, cancelSpread)
+	}
+	if !leaving() || !cancelled && !s.cfg.Failure.splits() && !errors.Is(err, ErrNotOwned) {
+		return false
+	}
+	s.logRepeated(slog.LevelWarn, "handler failed during a revocation or shutdown; leaving its record unprocessed",
+		"partition", name(s.At), "error", err)
+	return true
+}
+
+// repositionedBy reports whether a handler's error is only due to a seek.
+func (s *sink) repositionedBy(err error) bool {
+	if !s.Repositioned() || !errors.Is(err, callbacks.ErrRepositioned) && !errors.Is(err, ErrSought) {
+		return false
+	}
+	s.logRepeated(slog.LevelWarn, "handler repositioned its partition", "partition", name(s.At), "error", err)
+	return true
+}
+
+// settle applies the policy to a handler's failure, and reports whether the
+// messages count as processed. If not, the partition's goroutine is to end. The
+// application must not have seen original; call gets copies of it.
+func (s *sink) settle(err error, original []Message, call func([]Message) error) bool {
+	return s.retry(err, original, call, s.cfg.Failure.Retries,
+		func(err error, attempts int) bool { return s.giveUp(err, attempts, original) })
+}
+
+// retry is settle with a number of retries, and a function for what follows them.
+func (s *sink) retry(
+	err error, original []Message, call func([]Message) error, retries int, giveUp func(error, int) bool,
+) bool {
+	defer s.problems.Clear(s.Partition)
+	for attempt := 1; err != nil; err = call(s.lendAgain(original)) {
+		next, delay := s.next(err, attempt, retries)
+		switch next {
+		case stepLeave, stepObsolete:
+			return next == stepObsolete
+		case stepStop:
+			s.failRun(s.handlerError(err, original), attempt)
+			return false
+		case stepGiveUp:
+			s.problems.Clear(s.Partition)
+			return giveUp(err, attempt)
+		case stepPostpone:
+			s.problems.Clear(s.Partition)
+		case stepRetry:
+			s.retrying(s.Partition, s.handlerError(err, original), attempt)
+			attempt++
+		}
+		if !s.backOff(delay) {
+			return false
+		}
+		if s.Interrupted() && !s.resume(s.Reading, original[0].offset) {
+			return s.Reading.Err() == nil // after a seek the failure no longer matters
+		}
+		s.Progress.Retry()
+	}
+	return true
+}
+
+// giveUp follows the last attempt. With several messages, it ends Run.
+func (s *sink) giveUp(err error, attempt int, original []Message) bool {
+	f := &s.cfg.Failure
+	stop := f.Then == ThenStop
+	if f.DeadLetter != nil {
+		s.failed(s.handlerError(err, original), attempt, "dead letter")
+		m := &s.lend(original)[0]
+		storeErr := enterInline(s, m.offset, func() error { return f.DeadLetter(s.Handlers, m, err) })
+		if storeErr == nil || s.cancelled() || s.interrupted(storeErr) {
+			return storeErr == nil
+		}
+		err, stop = errors.Join(err, storeErr), stop || errors.Is(storeErr, callbacks.ErrMisconfigured)
+	}
+	if stop {
+		s.failRun(s.handlerError(err, original), attempt)
+	} else {
+		s.failed(s.handlerError(err, original), attempt, "skip")
+	}
+	return !stop
+}
+
+// callReset calls the functions of [callbacks.Assignment.OnReset]. It retries
+// them as often as a handler, and then ends Run.
+func (s *sink) callReset(f callbacks.ResetFunc, r callbacks.Reset) bool {
+	s.Progress.Begin(r.Next)
+	defer s.Progress.Idle()
+	defer s.problems.Clear(s.Partition)
+	for attempt := 1; ; {
+		err := enterCode(func() error { return f(s.Handlers, r) })
+		if err == nil || s.cancelled() {
+			return err == nil
+		}
+		failure := &HandlerError{Partition: s.At, Offset: r.Next, Err: fmt.Errorf("OnReset: %w", err)}
+		if delay, again := s.retryOrStop(s.Partition, failure, &attempt); !again || !s.backOff(delay) {
+			return false
+		}
+		if s.Repositioned() {
+			return true
+		}
+	}
+}
+
+// retryOrStop applies the policy where no record can be given up. It counts the
+// attempt, and returns the delay before the next one. Otherwise it ends Run.
+func (r *runner) retryOrStop(key any, err *HandlerError, attempt *int) (delay time.Duration, again bool) {
+	next, delay := r.cfg.Failure.next(err, *attempt, r.cfg.Failure.Retries)
+	switch next {
+	case stepPostpone:
+		r.problems.Clear(key)
+	case stepRetry:
+		r.retrying(key, err, *attempt)
+		*attempt++
+	default:
+		r.failRun(err, *attempt)
+		return 0, false
+	}
+	return delay, true
+}
+
+// backOff waits before a retry, with nothing in flight. A seek ends the wait. It
+// returns false if the partition is stopped.
+func (s *sink) backOff(delay time.Duration) bool {
+	defer s.Progress.Begin(s.Progress.InFlight())
+	s.Progress.Idle()
+	timer := time.NewTimer(delay)
+	defer timer.Stop()
+	for !s.Repositioned() {
+		select {
+		case <-timer.C:
+			return s.reading()
+		case <-s.Changes():
+		case <-s.Reading.Done():
+			return false
+		}
+	}
+	return true
+}
+
+// handlerError says which of the messages failed, as far as that is known.
+func (s *sink) handlerError(err error, original []Message) *HandlerError {
+	if i := culprit(err, original); i >= 0 {
+		return &HandlerError{Partition: s.At, Offset: original[i].offset, Err: err}
+	}
+	return &HandlerError{Partition: s.At, Offset: original[0].offset, Records: len(original), Err: err}
+}
+
+// retrying reports a failure that is retried. The caller clears the problem,
+// which has the given key.
+func (r *runner) retrying(key any, err *HandlerError, attempt int) {
+	r.problems.Set(key, min(r.cfg.StuckAfter, failingTime), fmt.Errorf("consumer: retrying without success: %w", err))
+	r.failed(err, attempt, "retry")
+}
+
+// failRun ends Run because of a handler.
+func (r *runner) failRun(err *HandlerError, attempt int) {
+	r.failed(err, attempt, "stop")
+	r.fail(err)
+}
+
+func (r *runner) failed(err *HandlerError, attempt int, next string) {
+	if e := (HandlerFailed{Attempt: attempt, Next: next, Err: err}); next == "skip" {
+		r.observe(e) // the log may be the record's only trace
+	} else {
+		r.observeRepeated(next, e)
+	}
+}
