@@ -44,14 +44,9 @@ type fleet struct {
 func TestKafkaFleet(t *testing.T) {
 	f := &fleet{policy: existing(t, "testdata/policy.yaml"), table: existing(t, "testdata/members.yaml")}
 	f.rules = "rules:" + f.policy
-	jar := existing(t, "../../../java/target/assignkit-assignor.jar")
-	source, err := os.ReadFile("testdata/Member.java")
-	check(t, err)
-	classes, _, err := kafkatest.Compile(t.Context(), "Member.java", source)
-	t.Cleanup(func() { os.RemoveAll(classes) })
-	check(t, err)
+	classPath := []string{jar(t), compile(t, "Member.java")}
 	onBroker := newProcess(t)
-	f.cluster = kafkatest.Start(t, kafkatest.Config{ClassPath: []string{jar, classes}, Properties: map[string]string{
+	f.cluster = kafkatest.Start(t, kafkatest.Config{ClassPath: classPath, Properties: map[string]string{
 		"group.consumer.assignors": "io.github.assignkit.BrokerAssignor",
 		"assignkit.command":        onBroker.path("proxy"),
 		"assignkit.strategy":       f.rules,
@@ -200,6 +195,20 @@ func (g *group) commitElsewhere() (slowest func() time.Duration) {
 		running.Wait()
 		return longest
 	}
+}
+
+func jar(t *testing.T) string {
+	t.Helper()
+	return existing(t, "../../../java/target/assignkit-assignor.jar")
+}
+
+// compile compiles a Java file in testdata and returns the folder of classes.
+func compile(t *testing.T, file string) string {
+	t.Helper()
+	classes, _, err := kafkatest.Compile(t.Context(), file, []byte(read(t, filepath.Join("testdata", file))))
+	t.Cleanup(func() { os.RemoveAll(classes) })
+	check(t, err)
+	return classes
 }
 
 // existing returns the absolute path of a file that the test needs.

@@ -110,6 +110,12 @@ func (c *Cluster) MutualTLSAddrs() []string {
 	return c.addrs(func(b *broker) int { return b.mutualPort })
 }
 
+// ControllerAddrs returns the controller listeners, which take plain
+// connections.
+func (c *Cluster) ControllerAddrs() []string {
+	return c.addrs(func(b *broker) int { return b.controllerPort })
+}
+
 func (c *Cluster) addrs(port func(*broker) int) []string {
 	var addrs []string
 	for _, b := range c.brokers {

@@ -47,10 +47,13 @@ public final class BrokerAssignor implements ConsumerGroupPartitionAssignor, Con
      * Starts the process in the background. An invalid property stops the
      * broker, as Kafka's own do. A process that cannot start is only logged and
      * retried: a bad rules file must not take partitions offline.
+     *
+     * <p>The first call with a given {@code node.id} fixes the settings until
+     * the JVM exits, so dynamic configs cannot change them.
      */
     @Override
     public void configure(Map<String, ?> properties) {
-        settings = Settings.parse(Side.BROKER, properties);
+        settings = StaticConfig.settings(properties);
         supervisor = Supervisor.lease(settings, this).supervisor();
     }
 

@@ -217,6 +217,16 @@ class BrokerAssignorTest {
     }
 
     @Test
+    void eachNodeKeepsItsFirstSettings() throws IOException {
+        new BrokerAssignor().configure(properties("node.id", "1", "assignkit.name", "first"));
+        assignor.configure(properties("node.id", "1", "assignkit.name", "second", "assignkit.command", "/missing"));
+        assertEquals("first", assignor.name());
+        assertEquals(ASSIGNED, group.assignWith(assignor));
+        assignor.configure(properties("node.id", "2", "assignkit.name", "second"));
+        assertEquals("second", assignor.name());
+    }
+
+    @Test
     void topicNamesNeedASource() {
         String message = assertThrows(ConfigException.class, () -> assignor.configure(process.properties()))
                 .getMessage();

@@ -1,0 +1,89 @@
+package io.github.assignkit;
+
+import io.github.assignkit.Group.Side;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import org.apache.kafka.common.config.ConfigException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The assignkit.* properties with which a broker started.
+ *
+ * <p>Kafka configures a new assignor whenever it validates or applies dynamic
+ * configs, and merges those into the properties. Only its first call is certain
+ * to have nothing but server.properties, so later calls get the same settings.
+ */
+final class StaticConfig {
+    private static final Logger LOG = LoggerFactory.getLogger(StaticConfig.class);
+    private static final Pattern KEY = Pattern.compile("(listener\\.name\\.[^.]*\\.)?assignkit\\.");
+    /** By node.id, which cannot be dynamic. A test may run several brokers in one JVM. */
+    private static final Map<String, StaticConfig> NODES = new HashMap<>();
+
+    private final Settings settings;
+    private final Map<String, String> values;
+    /** The differing values in the configuration that Kafka applied last. */
+    private Map<String, String> stored = Map.of();
+
+    private StaticConfig(Map<String, ?> properties) {
+        settings = Settings.parse(Side.BROKER, properties);
+        values = select(properties);
+    }
+
+    /**
+     * Returns the settings of the first call for this node.id. It throws
+     * ConfigException if an Admin API request proposes other values, and logs
+     * other values that the metadata log already holds.
+     */
+    static synchronized Settings settings(Map<String, ?> properties) {
+        Object node = properties.get("node.id");
+        if (node == null) {
+            // The caller is no broker: Kafka does not start without a node.id.
+            return Settings.parse(Side.BROKER, properties);
+        }
+        StaticConfig config = NODES.computeIfAbsent(node.toString().trim(), id -> new StaticConfig(properties));
+        config.report(select(properties));
+        return config.settings;
+    }
+
+    /** Names only keys, because a config provider may have put a secret into a value. */
+    private void report(Map<String, String> dynamic) {
+        dynamic.entrySet().removeAll(values.entrySet());
+        if (inAdminRequest()) {
+            // Every request carries the stored values, even one that deletes some.
+            dynamic.entrySet().removeAll(stored.entrySet());
+            if (!dynamic.isEmpty()) {
+                throw new ConfigException("Cannot update " + dynamic.keySet() + " dynamically; "
+                        + "set assignkit.* properties in server.properties and restart the broker");
+            }
+        } else if (!dynamic.equals(stored)) {
+            // An exception would make Kafka drop all other dynamic configs too.
+            stored = dynamic;
+            if (!dynamic.isEmpty()) {
+                LOG.error("Ignoring dynamic assignkit.* configs; remove them with kafka-configs --delete-config: "
+                        + "keys={}", dynamic.keySet());
+            }
+        }
+    }
+
+    /**
+     * Reports whether Kafka is validating a request, which only the call stack
+     * shows. The result selects an error or a log message, never the settings.
+     */
+    private static boolean inAdminRequest() {
+        return StackWalker.getInstance().walk(
+                frames -> frames.anyMatch(frame -> frame.getClassName().endsWith(".ConfigAdminManager")));
+    }
+
+    private static Map<String, String> select(Map<String, ?> properties) {
+        Map<String, String> selected = new TreeMap<>();
+        properties.forEach((key, value) -> {
+            if (KEY.matcher(key).lookingAt()) {
+                selected.put(key, String.valueOf(value));
+            }
+        });
+        return selected;
+    }
+}
