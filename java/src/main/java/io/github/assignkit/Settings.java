@@ -19,7 +19,7 @@ record Settings(List<String> command, Duration timeout, boolean placeUnowned, St
     static final String DEFAULT_NAME = "assignkit";
     private static final String PREFIX = "assignkit.";
 
-    /** Throws ConfigException for a missing, invalid or unknown property. */
+    /** Throws ConfigException for a missing, invalid, unknown or disallowed property. */
     static Settings parse(Side side, Map<String, ?> properties) {
         ConfigDef definition = definition(side);
         for (String key : properties.keySet()) {
@@ -28,6 +28,8 @@ record Settings(List<String> command, Duration timeout, boolean placeUnowned, St
                         + new TreeSet<>(definition.names()));
             }
         }
+        definition.names().stream().filter(properties::containsKey)
+                .forEach(key -> Allowlist.check(key.substring(PREFIX.length()), properties.get(key)));
         Map<String, Object> values = definition.parse(properties);
         if (side == Side.BROKER && values.get(PREFIX + "brokers") == null
                 && values.get(PREFIX + "command.config") == null) {
