@@ -102,11 +102,10 @@ func (d *workerDispatcher) await(reached func() bool) bool {
 func (d *workerDispatcher) Flush() { d.await(func() bool { return d.ledger.Pending() == 0 }) }
 
 func (d *workerDispatcher) Absorb(to callbacks.Start, later func()) bool {
-	seek := pool.Seek{Offset: none, Pending: d.Repositioned(), Later: later}
-	if to.From == callbacks.FromOffset {
-		seek.Offset = to.Offset
-	}
-	result := d.queue.Seek(seek)
+	pending := d.Target()
+	result := d.queue.Seek(pool.Seek{
+		Offset: offsetOf(&to), Pending: pending != nil, PendingOffset: offsetOf(pending), Later: later,
+	})
 	if result.Skipped > 0 {
 		d.log.Warn("seek skipped unfinished records",
 			"partition", name(d.At), "records", result.Skipped, "next", to.Offset)
@@ -116,12 +115,19 @@ func (d *workerDispatcher) Absorb(to callbacks.Start, later func()) bool {
 	return !result.Reposition
 }
 
-func (d *workerDispatcher) Drain(seek *callbacks.Start) {
+// offsetOf returns the offset of a seek, or none.
+func offsetOf(seek *callbacks.Start) int64 {
+	if seek == nil || seek.From != callbacks.FromOffset {
+		return none
+	}
+	return seek.Offset
+}
+
+func (d *workerDispatcher) Drain() {
 	ctx := d.Handlers
-	if seek != nil { // an acknowledgement may be lost, and no revocation ends the wait
+	if seek := d.Target(); seek != nil { // an acknowledgement may be lost, and no revocation ends the wait
 		timeout := d.cfg.RevokeTimeout
-		if seek.From == callbacks.FromLatest ||
-			seek.From == callbacks.FromOffset && seek.Offset >= d.Progress.Delivered() {
+		if seek.From == callbacks.FromLatest || offsetOf(seek) >= max(0, d.Progress.Delivered()) {
 			timeout = min(timeout, shutdown.Grace) // none of the records comes again
 		}
 		var cancel context.CancelFunc

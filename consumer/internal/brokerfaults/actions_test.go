@@ -3,6 +3,7 @@ package brokerfaults_test
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"time"
 
@@ -32,6 +33,15 @@ var actions = []action{
 	{(*run).scaleIn, 0},
 	{(*run).restart, 0},
 	{(*run).restartAll, 1},
+}
+
+// losingLogs are the actions after which an offset may name another record.
+var losingLogs = []func(*run){(*run).truncate, (*run).recreate, (*run).restartAll}
+
+func (a action) is(list ...func(*run)) bool {
+	return slices.ContainsFunc(list, func(do func(*run)) bool {
+		return reflect.ValueOf(do).Pointer() == reflect.ValueOf(a.do).Pointer()
+	})
 }
 
 // An ending takes a temporary fault back.

@@ -41,7 +41,10 @@ type setup struct {
 	config  consumer.Config // a Reader takes the fields that it has too
 	maxWait time.Duration   // of a fetch
 	handle  func(*consumer.Message)
-	handler consumer.Handler // replaces handle, and counts the records itself
+	handler consumer.Handler                  // replaces handle, and counts the records itself
+	serve   func(context.Context, *app) error // runs the consumer, in place of the handlers above
+	built   func(*consumer.Consumer)          // is called before the consumer runs
+	context context.Context                   // of Run, in place of one that crash cancels
 
 	to          consumer.End // of a Reader
 	waitMissing bool         // of a Reader
@@ -94,7 +97,7 @@ func (w *world) start(s setup) *app {
 	a.cancel = cancel
 	go func() {
 		defer close(a.done)
-		a.err = run(ctx)
+		a.err = run(cmp.Or(s.context, ctx))
 		w.note("%s has ended: %v", a.name, a.err)
 	}()
 	synctest.Wait()
@@ -104,9 +107,15 @@ func (w *world) start(s setup) *app {
 func (a *app) build() (run func(context.Context) error, err error) {
 	cfg := a.config
 	cfg.Brokers, cfg.Group, cfg.Sarama = []string{sim.Bootstrap}, group, saramaConfig(a.network)
-	cfg.Observer, cfg.Logger = consumer.ObserverFunc(a.observe), slog.New(slog.DiscardHandler)
+	if cfg.Observer == nil {
+		cfg.Observer = consumer.ObserverFunc(a.observe)
+	}
+	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	if a.world.verbose {
 		cfg.Logger = slog.New(slog.NewTextHandler(a.world.t.Output(), nil)).With("app", a.name)
+	}
+	if a.config.Sarama != nil {
+		cfg.Sarama.Consumer.Interceptors = a.config.Sarama.Consumer.Interceptors
 	}
 	if a.maxWait > 0 {
 		cfg.Sarama.Consumer.MaxWaitTime = a.maxWait
@@ -120,13 +129,16 @@ func (a *app) build() (run func(context.Context) error, err error) {
 	if a.api == viaReader {
 		return a.buildReader(&cfg)
 	}
-	funcs, _ := cfg.Callbacks.(callbacks.Funcs)
-	funcs.OnLost = a.lost
-	cfg.Callbacks = funcs
+	cfg.Callbacks = callbacks.Chain(callbacks.Funcs{OnLost: a.lost}, cfg.Callbacks)
 	if a.consumer, err = consumer.New(cfg); err != nil {
 		return nil, err
 	}
-	a.close = a.consumer.Close
+	if a.close = a.consumer.Close; a.built != nil {
+		a.built(a.consumer)
+	}
+	if a.serve != nil {
+		return func(ctx context.Context) error { return a.serve(ctx, a) }, nil
+	}
 	switch a.api {
 	case viaBatch:
 		return func(ctx context.Context) error { return a.consumer.RunBatches(ctx, a.processBatch) }, nil
@@ -145,7 +157,7 @@ func (a *app) buildReader(cfg *consumer.Config) (run func(context.Context) error
 		Brokers: cfg.Brokers, Group: group, Commits: cfg.Commits, OutOfRange: cfg.OutOfRange,
 		WaitMissing:  a.outside != nil || a.waitMissing,
 		StalledAfter: cfg.StalledAfter, TopicInterval: cfg.TopicInterval,
-		Observer: cfg.Observer, Logger: cfg.Logger, Sarama: cfg.Sarama,
+		Failure: cfg.Failure, Observer: cfg.Observer, Logger: cfg.Logger, Sarama: cfg.Sarama,
 		OnDeleted: func(p strategy.TopicPartition) {
 			removed := strategy.ByTopic([]strategy.TopicPartition{p})
 			a.lost(context.Background(), &callbacks.Loss{Removed: removed, Reason: callbacks.LossDeleted})

@@ -13,6 +13,9 @@
 //	go test ./consumer/internal/brokerfaults -run Seeded -seeds 5000
 //	go test ./consumer/internal/brokerfaults -run Seeded -seed 17 -v
 //
+// TestSeeded has an application that behaves well. In TestSeededApplication the
+// seed also draws the application's design and its misbehaviour.
+//
 // A seed fixes the settings and the schedule of faults. It does not fix the
 // order in which goroutines run, so a failure may need -count to show again.
 // With -seed, -v prints the members' logs too.

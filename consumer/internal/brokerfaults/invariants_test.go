@@ -41,7 +41,10 @@ func (r *run) checkCommit(c sim.Commit) {
 		r.fail("commit skips records", "%s committed %+v for %s, but %d records from offset %d on are not handled",
 			c.Client, c.After, name(c.Partition), len(missing), missing[0])
 	}
-	if after < before {
+	if r.program != nil {
+		r.program.noteCommit(c)
+	}
+	if after < before && !r.program.seeks() {
 		r.fail("commit goes back", "%s committed %+v for %s after %+v, of which the log still has %d",
 			c.Client, c.After, name(c.Partition), c.Before, before)
 	}
@@ -56,7 +59,7 @@ type stall struct {
 // checkMembers checks that Run goes on and that a stalled member is not ready.
 func (r *run) checkMembers(elapsed time.Duration) {
 	for _, m := range slices.Concat(r.members, []*app{r.reader}) {
-		if m.ended() {
+		if m.ended() && !r.program.mayEnd(m) {
 			r.fail("Run ended", "%s: %v", m.name, m.err)
 		}
 	}
@@ -113,6 +116,9 @@ func (r *run) settle() {
 	}
 	ignore := func(string, string, ...any) {}
 	for began := time.Now(); !r.t.Failed() && !r.caughtUp(ignore); r.pass(time.Second) {
+		if r.program != nil && r.Manual && time.Since(began)%(20*time.Second) == 10*time.Second {
+			r.program.produceUncommitted()
+		}
 		switch time.Since(began) {
 		case maxRecovery / 2:
 			// Very rarely, franz-go stops reading a partition after its leader

@@ -43,7 +43,9 @@ var topics = []string{orders, "refunds"}
 // TestSeeded runs a group through random schedules of faults. See
 // invariants_test.go for what must hold. Every third seed uses the consumer
 // protocol.
-func TestSeeded(t *testing.T) {
+func TestSeeded(t *testing.T) { playSeeds(t, newRun) }
+
+func playSeeds(t *testing.T, newRun func(seed int) *run) {
 	first, last := 1, tune.Cases(300)
 	switch {
 	case *oneSeed > 0:
@@ -53,13 +55,14 @@ func TestSeeded(t *testing.T) {
 	case testing.Short():
 		last = 30
 	}
+	test := t.Name()
 	for seed := first; seed <= last; seed++ {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {
 			t.Parallel()
 			r := newRun(seed)
 			simulate(t, sim.Options{Brokers: brokers, Kafka24: r.Kafka24, OnCommit: r.checkCommit}, r.play)
 			if t.Failed() {
-				t.Logf("repeat with: go test ./consumer/internal/brokerfaults -run Seeded -seed %d -v", seed)
+				t.Logf("repeat with: go test ./consumer/internal/brokerfaults -run '%s$' -seed %d -v", test, seed)
 			}
 		})
 	}
@@ -87,6 +90,7 @@ type run struct {
 	settings
 	random  *rand.Rand
 	actions []action // those that this seed uses
+	program *program // nil if the application behaves well
 
 	members []*app // that should be running
 	reader  *app   // runs beside the group, through all faults
@@ -128,7 +132,9 @@ func (r *run) play(w *world) {
 	r.world = w
 	w.verbose = *oneSeed > 0 && testing.Verbose()
 	defer r.leaving.Wait()
-	r.note("%+v", r.settings)
+	if r.note("%+v", r.settings); r.program != nil {
+		r.note("%+v", r.program.design)
+	}
 	for _, topic := range topics {
 		r.CreateTopic(topic, 1+r.random.IntN(3))
 	}
@@ -193,6 +199,9 @@ func (r *run) pass(d time.Duration) {
 		time.Sleep(step)
 		d -= step
 		r.endFaults(time.Now())
+		if r.program != nil {
+			r.program.operate()
+		}
 		r.checkMembers(step)
 	}
 }
@@ -212,6 +221,10 @@ func (r *run) join() {
 	}
 	if r.Eager {
 		s.config.Assignors = []strategy.Assignor{sticky.Assignor{}}
+	}
+	if r.program != nil {
+		r.members = append(r.members, r.program.startInstance(s))
+		return
 	}
 	late := &lateCommitter{first: map[strategy.TopicPartition]*consumer.Message{}}
 	if r.LateCommits {

@@ -47,13 +47,17 @@ func (t *Table) checkLocked(p strategy.TopicPartition, o callbacks.Offset) (wire
 		return wire.Offset{}, callbacks.ErrNotOwned
 	}
 	if w := t.unordered[p]; w != nil {
-		o.Offset = w.limitCommit(o.Offset)
+		var err error
+		if o.Offset, err = w.limitCommit(o.Offset); err != nil {
+			return wire.Offset{}, err
+		}
 	}
 	return t.opts.Positions.Admit(p, o)
 }
 
 // Admit turns the application's offsets into sorted commits, and returns why it
-// refuses the others. An offset from an earlier epoch would undo a seek.
+// refuses the others. An offset from an earlier epoch would undo a seek. Admit is
+// for the event loop.
 func (t *Table) Admit(
 	offsets map[strategy.TopicPartition]callbacks.Offset, epochs Epochs,
 ) (list []Commit, refused map[strategy.TopicPartition]error) {
@@ -71,7 +75,9 @@ func (t *Table) Admit(
 		}
 		c := Commit{Offset: o, Rewind: t.takeRewind(p)}
 		if e := t.entries[p]; e != nil && e.owned {
-			e.commits.request(c)
+			if e.commits.request(c); c.Rewind && e.worker != nil {
+				e.worker.AutoCommitted = NoOffset // it may be undone, and due again
+			}
 		}
 		list = append(list, c)
 	}

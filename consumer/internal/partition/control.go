@@ -38,13 +38,13 @@ func (c *control) Paused() bool {
 }
 
 // Repositioned reports whether a seek has made the fetched records obsolete.
-func (c *control) Repositioned() bool {
-	if !c.Interrupted() {
-		return false
-	}
+func (c *control) Repositioned() bool { return c.Interrupted() && c.Target() != nil }
+
+// Target returns the seek that the partition's goroutine has yet to follow, or nil.
+func (c *control) Target() *callbacks.Start {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.target != nil
+	return c.target
 }
 
 // Changes receives after a pause, resume or seek. Only the partition's goroutine

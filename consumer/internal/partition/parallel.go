@@ -14,9 +14,8 @@ type ParallelDispatcher interface {
 	// Flush waits until all records are finished, or the partition is
 	// repositioned or stopped.
 	Flush()
-	// Drain waits for the records in flight, and drops those that wait. The seek
-	// is the reason, or nil.
-	Drain(seek *callbacks.Start)
+	// Drain waits for the records in flight, and drops those that wait.
+	Drain()
 	// Check reports limits that hold the partition up. The watchdog calls it.
 	Check()
 	// Absorb reports whether the dispatcher takes care of a seek, so that the
@@ -38,10 +37,7 @@ func (w *Worker) advance(next int64) {
 // drain returns when no record is in flight.
 func (w *Worker) drain() {
 	if w.parallel != nil {
-		w.mu.Lock()
-		seek := w.target
-		w.mu.Unlock()
-		w.parallel.Drain(seek)
+		w.parallel.Drain()
 	}
 }
 
@@ -52,7 +48,7 @@ func (w *Worker) flush() bool {
 		return true
 	}
 	w.parallel.Flush()
-	w.drain()
+	w.parallel.Drain()
 	return !w.Stopped() && w.Reading.Err() == nil
 }
 
@@ -89,16 +85,17 @@ func (w *Worker) finishedSet(next int64) finished.Set {
 	return finished.Set{Offset: next}
 }
 
-// limitCommit lowers the application's commit to the first unfinished record. A
-// commit vouches only for the record just before its offset.
-func (w *Worker) limitCommit(offset int64) int64 {
-	if w.Repositioned() || w.parallel.Ledger().Pending() == 0 {
-		return offset
+// limitCommit lowers the application's commit to the first unfinished record, as a
+// commit vouches only for the record just before its offset. It refuses one that
+// would undo a seek, since other handlers still run then.
+func (w *Worker) limitCommit(offset int64) (int64, error) {
+	switch seek, first := w.Target(), w.Progress.Committable(); {
+	case seek != nil && (seek.From != callbacks.FromOffset || seek.Offset < offset):
+		return offset, ErrSeeked
+	case seek == nil && first != NoOffset && first < offset-1 && w.parallel.Ledger().Pending() > 0:
+		return first, nil
 	}
-	if first := w.Progress.Committable(); first != NoOffset && first < offset-1 {
-		return first
-	}
-	return offset
+	return offset, nil
 }
 
 // commitHistory is what automatic commits with finished offsets must know of the

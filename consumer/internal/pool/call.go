@@ -17,9 +17,10 @@ type Call struct {
 	returned, deferred, acknowledged bool
 	err                              error
 
-	repeat  bool        // a seek has asked for the record again
-	expiry  *time.Timer // set by a seek
-	expired bool        // the acknowledgement is no longer awaited
+	repeat    bool        // a seek has asked for the record again
+	expiry    *time.Timer // set by a seek
+	expiresAt time.Time
+	expired   bool // the acknowledgement is no longer awaited
 }
 
 // Defer keeps the call in flight until Acknowledge. It returns false if the

@@ -17,8 +17,10 @@ const noBarrier = math.MaxInt64
 // A Seek asks for a new position.
 type Seek struct {
 	Offset int64 // negative if the position is not an offset
-	// Pending says that the partition has yet to follow an earlier seek.
-	Pending bool
+	// Pending says that the partition has yet to follow an earlier seek, which is
+	// to PendingOffset.
+	Pending       bool
+	PendingOffset int64
 	// Later repositions the partition. It runs on a goroutine of its own.
 	Later func()
 }
@@ -48,13 +50,11 @@ func (q *Queue) Seek(s Seek) SeekResult {
 	}
 	c := q.findCall(func(c *Call) bool { return c.task.Offset == s.Offset })
 	switch {
-	case s.Pending && (c == nil || s.Offset <= q.barrier):
-	case c != nil && q.firstUnfinished() < s.Offset:
+	case s.Pending && (c == nil || s.Offset <= s.PendingOffset):
+	case c != nil && (s.Pending || q.firstUnfinished() < s.Offset):
 		c.repeatRecord()
 		return SeekResult{Kept: true}
 	case c != nil: // nothing is lost, and the caller may mean to replay all that follows
-		q.barrier, q.later = s.Offset, nil
-		return SeekResult{Reposition: true}
 	case q.isUnfinished(s.Offset - 1):
 		return SeekResult{Skipped: q.skip(0, s.Offset)}
 	}
@@ -120,12 +120,14 @@ func (q *Queue) skip(from, to int64) (n int) {
 	return n
 }
 
-// expire bounds the wait for the call's acknowledgement, which may be lost.
+// expire bounds the wait for the call's acknowledgement, which may be lost. An
+// earlier bound stays.
 func (c *Call) expire(after time.Duration) {
-	p := c.queue.pool
-	if c.expiry != nil {
-		c.expiry.Stop()
+	p, at := c.queue.pool, time.Now().Add(after)
+	if c.expiry != nil && (at.After(c.expiresAt) || !c.expiry.Stop()) {
+		return
 	}
+	c.expiresAt = at
 	c.expiry = time.AfterFunc(after, func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()

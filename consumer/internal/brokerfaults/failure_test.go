@@ -1,0 +1,136 @@
+package brokerfaults_test
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+)
+
+func TestPermanentErrorIsNotRetried(t *testing.T) {
+	withPolicy(t, 1, func(w *world, s setup) {
+		var calls, dead callLog
+		s.config.Failure = consumer.FailurePolicy{
+			Retries: -1, DeadLetter: func(_ context.Context, m *consumer.Message, _ error) error { dead.add(m); return nil },
+		}
+		s.handler = func(_ context.Context, m *consumer.Message) error {
+			if attempt := calls.add(m); attempt != m.Attempt() {
+				w.t.Errorf("call %d is attempt %d", attempt, m.Attempt())
+			} else if attempt < 3 {
+				return errSink
+			}
+			return fmt.Errorf("decoding: %w", consumer.Permanent(errPoison))
+		}
+		w.start(s)
+		dead.expect(w, 0)
+		calls.expect(w, 0, 0, 0)
+		w.expectCommitted(at(0), 1)
+	})
+	if consumer.Permanent(nil) != nil {
+		t.Error("Permanent(nil) is an error")
+	}
+}
+
+func TestNotBeforeIsNoFailure(t *testing.T) {
+	withPolicy(t, 4, func(w *world, s setup) {
+		var calls callLog
+		var done atomic.Int64
+		s.handler = func(_ context.Context, m *consumer.Message) error {
+			if calls.add(m); m.Offset == 0 && m.Attempt() <= 3 {
+				return consumer.NotBefore(w.began.Add(time.Duration(m.Attempt()) * 10 * time.Minute))
+			}
+			done.Store(int64(time.Since(w.began) / time.Minute))
+			return nil
+		}
+		a := w.start(s)
+		before, after := []int64{0}, []int64{0, 0, 0, 1, 2, 3}
+		if s.config.Workers > 0 {
+			before, after = []int64{0, 1, 3}, []int64{0, 0, 0, 2}
+		}
+		calls.expect(w, before...)
+		if time.Sleep(29 * time.Minute); a.consumer != nil {
+			w.must(a.consumer.Ready())
+		}
+		calls.expect(w, after...)
+		w.expectCommitted(at(0), 4)
+		if failed := eventsOf[consumer.HandlerFailed](a); len(failed) > 0 || done.Load() != 30 {
+			w.t.Errorf("done after %d minutes, with the failures %v", done.Load(), failed)
+		}
+	})
+}
+
+func TestNotBeforeDelaysNoRevocation(t *testing.T) {
+	withPolicy(t, 4, func(w *world, s setup) {
+		s.handler = func(context.Context, *consumer.Message) error { return consumer.NotBefore(time.Now().Add(time.Hour)) }
+		a := w.start(s)
+		time.Sleep(10 * time.Second)
+		began := time.Now()
+		if a.stop(); time.Since(began) > 2*time.Second || w.Committed(group, at(0)).Offset > 0 {
+			w.t.Errorf("Close took %v and committed %+v", time.Since(began), w.Committed(group, at(0)))
+		}
+	})
+}
+
+func TestNotBeforeInThePastBacksOff(t *testing.T) {
+	withPolicy(t, 1, func(w *world, s setup) {
+		var calls atomic.Int64
+		s.handler = func(context.Context, *consumer.Message) error { calls.Add(1); return consumer.NotBefore(time.Time{}) }
+		w.start(s)
+		if time.Sleep(10 * time.Second); calls.Load() < 10 || calls.Load() > 101 {
+			w.t.Errorf("%d calls in 10 s", calls.Load())
+		}
+	})
+}
+
+// A claimFunc is a Sarama handler.
+type claimFunc func(sarama.ConsumerGroupSession, sarama.ConsumerGroupClaim) error
+
+func (claimFunc) Setup(sarama.ConsumerGroupSession) error   { return nil }
+func (claimFunc) Cleanup(sarama.ConsumerGroupSession) error { return nil }
+
+func (f claimFunc) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim) error {
+	return f(s, c)
+}
+
+func TestConsumeClaimSaysWhatFollowsItsError(t *testing.T) {
+	withOrders(t, 1, 1, func(w *world) {
+		handler := claimFunc(func(_ sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim) error {
+			if <-c.Messages(); time.Since(w.began) < 30*time.Second {
+				return consumer.NotBefore(time.Now().Add(5 * time.Second))
+			}
+			return consumer.Permanent(errPoison)
+		})
+		a := w.start(setup{
+			config: consumer.Config{Failure: consumer.FailurePolicy{Retries: 1}},
+			serve:  func(ctx context.Context, a *app) error { return consumer.SaramaHandler(handler).Run(ctx, a.consumer) },
+		})
+		a.expectFailure(errPoison.Error())
+		if failed := eventsOf[consumer.HandlerFailed](a); len(failed) != 1 {
+			t.Errorf("got the failures %v, want one", failed)
+		}
+	})
+}
+
+func TestMisconfigurationEndsRun(t *testing.T) {
+	wrong := fmt.Errorf("%w: no such table", callbacks.ErrMisconfigured)
+	for _, where := range []string{"handler", "DeadLetter"} {
+		withPolicy(t, 6, func(w *world, s setup) {
+			s.config.Failure = consumer.FailurePolicy{
+				Retries: 2, Then: consumer.ThenSkip,
+				DeadLetter: func(context.Context, *consumer.Message, error) error {
+					return map[string]error{"DeadLetter": wrong}[where]
+				},
+			}
+			s.handler = func(context.Context, *consumer.Message) error {
+				return map[string]error{"handler": wrong, "DeadLetter": errSink}[where]
+			}
+			w.start(s).expectFailure("no such table")
+		})
+	}
+}

@@ -1,0 +1,356 @@
+package brokerfaults_test
+
+import (
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// TestSeededApplication is TestSeeded with an application that misbehaves. The
+// same invariants hold, with "handled" meaning handled, dead-lettered or skipped on
+// purpose. It also checks key order, repeats in clean changes, healthy partitions
+// beside hanging ones, readiness, and what Close reports.
+func TestSeededApplication(t *testing.T) { playSeeds(t, newProgramRun) }
+
+// A habit is a way in which the application misbehaves. Most apply to one record in
+// forty, and only to its first call.
+type habit string
+
+const (
+	fails       habit = "fails"
+	panics      habit = "panics"
+	poisoned    habit = "poisoned" // fails in every call
+	rejects     habit = "rejects"  // with Permanent
+	postpones   habit = "postpones"
+	hangs       habit = "hangs"
+	exits       habit = "exits"
+	losesAck    habit = "losesAck"
+	rereads     habit = "rereads" // pauses, and seeks to the record
+	seeksPast   habit = "seeksPast"
+	seeksBack   habit = "seeksBack"
+	commits     habit = "commits" // the offset after the record
+	changes     habit = "changes" // every message and batch that it gets
+	slowRevoke  habit = "slowRevoke"
+	watchesOwn  habit = "watchesOwn" // handlers end with the context that it gave to CloseOn
+	badObserver habit = "badObserver"
+)
+
+type policy string
+
+const (
+	stopping      policy = "stop"
+	retrying      policy = "retry for ever"
+	skipping      policy = "retry, then skip"
+	deadLettering policy = "retry, then dead-letter"
+	sorting       policy = "retry for ever, and dead-letter permanent errors"
+)
+
+// A design is what a seed draws for the application, beside the run's settings.
+type design struct {
+	Policy  policy
+	Prepare habit // of OnPrepare; "" if there is none
+	Habits  []habit
+}
+
+// A program is the application that all members of a run execute.
+type program struct {
+	*run
+	design
+	seed uint64
+
+	acted     sync.Map // the records whose habit has shown
+	hung      sync.Map // partitions whose handlers hang
+	down      atomic.Bool
+	downCalls atomic.Int64
+	instances sync.Map // by client name
+}
+
+const stuckAfter = 15 * time.Second
+
+func newProgramRun(seed int) *run {
+	r := &run{random: rand.New(rand.NewPCG(uint64(seed), 2)), endings: map[string]ending{}}
+	p := &program{run: r, seed: uint64(seed)}
+	r.program = p
+	r.settings = settings{
+		Latest: r.oneIn(4), Manual: r.oneIn(3), Eager: r.oneIn(4), NoHandOver: r.oneIn(5),
+		API: pick(r, viaRun, viaBatch, viaPoll, viaSarama), Work: pick(r, 0, 20*time.Millisecond),
+	}
+	if r.Clean = r.oneIn(3); r.oneIn(2) {
+		r.Protocol, r.Eager = consumer.GroupProtocolConsumer, false
+	}
+	if r.oneIn(3) {
+		r.API, r.Manual = viaRun, false
+		r.Workers, r.MaxPending, r.Deferred = pick(r, 1, 4, 8, 64), pick(r, 0, 0, 10), r.oneIn(2)
+	}
+	p.Policy = pick(r, stopping, retrying, retrying, skipping, deadLettering, sorting)
+	if r.API == viaPoll || r.API == viaSarama && p.Policy != stopping {
+		p.Policy = retrying
+	}
+	p.Prepare = pick(r, "", "", "returns", hangs, fails, panics, exits)
+	p.drawHabits()
+	p.drawActions()
+	return r
+}
+
+func (p *program) drawHabits() {
+	handler := p.API == viaRun || p.API == viaBatch
+	givesUp := p.Policy == skipping || p.Policy == deadLettering
+	mayFail := p.Policy != stopping || !p.Clean
+	for _, h := range []struct {
+		habit
+		possible bool
+	}{
+		{fails, mayFail},
+		{panics, mayFail && p.API != viaPoll},
+		{poisoned, givesUp || p.Policy == retrying && p.API == viaRun && !p.Clean},
+		{rejects, givesUp || p.Policy == sorting},
+		{postpones, p.API != viaPoll},
+		{hangs, !p.Clean},
+		{exits, !p.Clean && p.API != viaPoll},
+		{losesAck, !p.Clean && p.Deferred},
+		{rereads, p.API != viaSarama},
+		{seeksPast, !p.Clean && p.API != viaSarama},
+		{seeksBack, !p.Clean && p.API != viaSarama},
+		{commits, p.API != viaSarama && !p.Clean},
+		{changes, true},
+		{slowRevoke, !p.Clean},
+		{watchesOwn, handler},
+		{badObserver, true},
+	} {
+		if p.oneIn(3) && h.possible {
+			p.Habits = append(p.Habits, h.habit)
+		}
+	}
+}
+
+func (p *program) drawActions() {
+	all := slices.Clone(cleanActions)
+	if !p.Clean {
+		all = slices.Concat(actions, []action{{(*run).closeInOutage, 1}})
+		if p.seeks() { // an offset names another record after these, so a seek to it may skip any
+			all = slices.DeleteFunc(all, func(a action) bool { return a.is(losingLogs...) })
+			all = append(all, action{(*run).rewind, 0})
+		}
+	}
+	all = append(all, action{(*run).pause, 0})
+	if p.API != viaPoll {
+		all = append(all, action{(*run).hangPartitions, 1})
+	}
+	if p.API != viaPoll && (p.Policy == retrying || p.Policy == sorting) {
+		all = append(all, action{(*run).failDownstream, 0})
+	}
+	for len(p.actions) < 2 {
+		p.actions = slices.DeleteFunc(slices.Clone(all), func(a action) bool { return !p.oneIn(2 + a.rarity) })
+	}
+}
+
+func (p *program) has(habits ...habit) bool {
+	return slices.ContainsFunc(habits, func(h habit) bool { return slices.Contains(p.Habits, h) })
+}
+
+// seeks reports whether the application or its operator ever seeks.
+func (p *program) seeks() bool {
+	return p != nil && (p.has(rereads, seeksPast, seeksBack, losesAck) || p.has(poisoned) && p.Policy == retrying)
+}
+
+// habitOf returns the habit that applies to a record, if any.
+func (p *program) habitOf(id sim.RecordID) habit {
+	random := rand.New(rand.NewPCG(p.seed, uint64(id)))
+	if i := random.IntN(40); i < len(p.Habits) {
+		h := p.Habits[i]
+		costly := h == hangs || h == exits || p.Policy == stopping && (h == fails || h == panics)
+		if !costly || random.IntN(8) == 0 {
+			return h
+		}
+	}
+	return ""
+}
+
+func (p *program) instanceOf(m *app) *instance {
+	i, _ := p.instances.Load(m.name)
+	return i.(*instance)
+}
+
+// mayEnd reports whether a member has done what ends Run.
+func (p *program) mayEnd(m *app) bool {
+	return p != nil && m != p.reader && p.instanceOf(m).doomed.Load()
+}
+
+// operate restarts members that have ended, and seeks past records that block a
+// partition. It also checks that clean changes keep members ready.
+func (p *program) operate() {
+	for _, m := range slices.Clone(p.members) {
+		i := p.instanceOf(m)
+		if m.ended() && p.mayEnd(m) {
+			if _, named := errors.AsType[*consumer.HandlerError](m.err); !named && i.mustReport.Load() {
+				p.fail("Run hid a failure", "%s returned %v", m.name, m.err)
+			}
+			p.members = slices.DeleteFunc(p.members, func(other *app) bool { return other == m })
+			p.join()
+			continue
+		}
+		err := m.consumer.Ready()
+		// A batch can fail for a long time, each time at another record.
+		failing := p.API == viaBatch && (errors.Is(err, errSink) || errors.Is(err, errPoison))
+		if p.Clean && err != nil && i.wasReady && !failing {
+			p.fail("not ready without a reason", "%s: %v", m.name, err)
+		}
+		i.wasReady = err == nil && !p.down.Load() && !p.hanging()
+		for _, s := range m.consumer.Stats().Partitions {
+			if id, blocks := i.blocking.LoadAndDelete(blocker{s.Partition, s.Position}); blocks {
+				p.handled.add(id.(sim.RecordID))
+				if m.consumer.Seek(s.Partition, offset(s.Position+1)) == nil {
+					i.blocking.Store(blocker{s.Partition, s.Position}, id) // in case the seek must be repeated
+				}
+			}
+		}
+	}
+}
+
+// produceUncommitted makes up for a last record that was skipped, or whose commit failed.
+func (p *program) produceUncommitted() {
+	for at, log := range p.Logs() {
+		if len(p.unhandled(log, log.End())) == 0 && p.Committed(group, at).Offset < log.End() {
+			p.Produce(at, 1)
+		}
+	}
+}
+
+func (p *program) hanging() (any bool) {
+	for range p.hung.Range {
+		any = true
+	}
+	return any
+}
+
+// excuse lets members be not ready until they have recovered.
+func (p *program) excuse() {
+	for _, m := range p.members {
+		p.instanceOf(m).wasReady = false
+	}
+}
+
+func offset(n int64) callbacks.Start { return callbacks.Start{From: callbacks.FromOffset, Offset: n} }
+
+func (p *program) noteCommit(c sim.Commit) {
+	if i, ok := p.instances.Load(c.Client); ok {
+		i.(*instance).committed.Store(c.Partition, c.After.Offset)
+	}
+}
+
+func (r *run) ownerOf(p strategy.TopicPartition) *app {
+	if i := slices.IndexFunc(r.members, func(m *app) bool { return m.owns(p) }); i >= 0 {
+		return r.members[i]
+	}
+	return nil
+}
+
+func (r *run) pause() {
+	p, d := pick(r, r.partitions()...), pick(r, time.Millisecond, 5*time.Second)
+	if m := r.ownerOf(p); m != nil && m.consumer.Pause(p) == nil {
+		r.note("%s pauses %s for %v", m.name, name(p), d)
+		time.AfterFunc(d, func() { m.consumer.Resume(p) })
+	}
+}
+
+func (r *run) rewind() {
+	p, back := pick(r, r.partitions()...), r.random.Int64N(10)
+	if m := r.ownerOf(p); m != nil && r.API != viaSarama {
+		if to := r.Committed(group, p).Offset - back; to >= 0 {
+			r.note("%s seeks %s back to %d", m.name, name(p), to)
+			m.consumer.Seek(p, offset(to))
+		}
+	}
+}
+
+// closeInOutage closes a member that cannot reach its coordinator.
+func (r *run) closeInOutage() {
+	r.note("the coordinator goes silent")
+	r.produceSome()
+	r.Isolate(0, true)
+	r.pass(time.Second)
+	r.leave()
+	r.pass(maxShutdown)
+	r.Isolate(0, false)
+	r.join()
+}
+
+// hangPartitions makes all handlers of up to two partitions hang. Another must go
+// on, and the owners must not be ready.
+func (r *run) hangPartitions() {
+	r.settle()
+	r.pass(time.Minute) // no worker is reserved for a partition that has yet to move
+	parts := r.partitions()
+	r.random.Shuffle(len(parts), func(i, j int) { parts[i], parts[j] = parts[j], parts[i] })
+	healthy, hung := parts[0], parts[1:min(len(parts), 3)]
+	if r.Workers == 1 {
+		return
+	}
+	r.program.excuse()
+	for _, p := range hung {
+		r.note("the handlers of %s hang", name(p))
+		r.program.hung.Store(p, true)
+		r.Produce(p, 80)
+		r.pass(time.Second)
+	}
+	ids := r.Produce(healthy, 5)
+	r.await("a healthy partition is blocked", func() error { return r.handled.hasAll(ids) })
+	r.await("ready while a handler hangs", func() error { return r.unreadyOwners(hung) })
+	r.program.hung.Clear()
+	r.settle()
+}
+
+// failDownstream makes all calls fail for a while. They must be few, and the
+// owners must not be ready.
+func (r *run) failDownstream() {
+	r.settle()
+	r.note("all calls fail")
+	p, began := r.program, time.Now()
+	p.excuse()
+	p.downCalls.Store(0)
+	p.down.Store(true)
+	parts := r.partitions()
+	for _, part := range parts {
+		r.Produce(part, 60)
+	}
+	r.await("ready while all calls fail", func() error { return r.unreadyOwners(parts) })
+	each := 100 + 10*time.Since(began).Seconds() // the calls in flight, and the probes
+	perPartition := 20
+	if r.Deferred { // all records may be in flight before the first one fails
+		perPartition += 60
+	}
+	if calls := p.downCalls.Load(); int(calls) > int(each)*len(r.members)+perPartition*len(parts) {
+		r.fail("too many retries", "%d calls in %v", calls, time.Since(began))
+	}
+	p.down.Store(false)
+	r.settle()
+}
+
+func (r *run) unreadyOwners(parts []strategy.TopicPartition) error {
+	for _, p := range parts {
+		if m := r.ownerOf(p); m == nil || m.consumer.Ready() == nil {
+			return errors.New(name(p) + " has no owner that is not ready")
+		} else if n := len(m.consumer.Ready().Error()); n > 8000 {
+			r.fail("Ready is too long", "%d bytes", n)
+		}
+	}
+	return nil
+}
+
+// await lets time pass until a check succeeds.
+func (r *run) await(kind string, check func() error) {
+	for began := time.Now(); !r.t.Failed() && check() != nil; r.pass(time.Second) {
+		if time.Since(began) > maxRecovery {
+			r.fail(kind, "%v", check())
+		}
+	}
+}
