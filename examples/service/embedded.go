@@ -23,7 +23,7 @@ func embeddedCluster() (addrs []string, stop func()) {
 		}
 	}
 	var orders []*sarama.ProducerMessage
-	for _, order := range []string{"apple", "flaky", "broken", "pear"} {
+	for _, order := range []string{"apple", "flaky", "", "broken", "pear"} {
 		orders = append(orders, &sarama.ProducerMessage{Topic: ordersTopic, Value: sarama.StringEncoder(order)})
 	}
 	conf := cluster.Config("shop")

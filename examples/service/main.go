@@ -3,7 +3,7 @@
 // go to a retry topic, and from there to a dead-letter topic.
 // docs/kubernetes.md has its deployment.
 //
-// Without -brokers, it runs on an in-process cluster with four sample orders.
+// Without -brokers, it runs on an in-process cluster with five sample orders.
 package main
 
 import (
@@ -70,7 +70,6 @@ func serve(ctx context.Context, brokers []string, listener net.Listener, delay t
 	if err != nil {
 		return err
 	}
-	s.consumer = c
 	registry := prometheus.NewRegistry()
 	if err := errors.Join(collector.Watch(c), registry.Register(collector)); err != nil {
 		return err

@@ -3,13 +3,11 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log"
 	"time"
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 )
 
@@ -17,22 +15,17 @@ const ordersTopic, retryTopic, deadTopic = "orders", "orders-retry", "orders-dea
 
 // A service bills orders, and moves those that fail to the next topic.
 type service struct {
-	consumer *consumer.Consumer
 	producer sarama.SyncProducer
 	delay    time.Duration // in the retry topic
 	out      *log.Logger
 }
 
 func (s *service) handle(_ context.Context, m *consumer.Message) error {
-	if wait := time.Until(m.Timestamp().Add(s.delay)); m.Topic == retryTopic && wait > 0 {
-		// Sleeping here would hold up a revocation. Read the record again later.
-		at := m.At()
-		err := errors.Join(
-			s.consumer.Pause(at),
-			s.consumer.Seek(at, callbacks.Start{From: callbacks.FromOffset, Offset: m.Offset}),
-		)
-		time.AfterFunc(wait, func() { _ = s.consumer.Resume(at) }) // fails if the partition has moved
-		return err
+	if due := m.Timestamp().Add(s.delay); m.Topic == retryTopic && time.Now().Before(due) {
+		return consumer.NotBefore(due) // sleeping would hold up a revocation
+	}
+	if len(m.Value) == 0 {
+		return consumer.Permanent(errors.New("the order is empty"))
 	}
 	return s.bill(m)
 }
@@ -47,39 +40,15 @@ func (s *service) bill(m *consumer.Message) error {
 	return nil
 }
 
-// forward copies a failed record to the next topic. It keeps trying through a
-// broker outage, because an error would end Run.
+// forward copies a failed record to the next topic.
 func (s *service) forward(ctx context.Context, m *consumer.Message, cause error) error {
 	topic := retryTopic
-	if m.Topic == retryTopic {
+	if _, permanent := errors.AsType[*consumer.PermanentError](cause); permanent || m.Topic == retryTopic {
 		topic = deadTopic
 	}
-	for {
-		_, _, err := s.producer.SendMessage(copyTo(topic, m, cause))
-		if err == nil {
-			s.out.Printf("moved %s to %s", m.Value, topic)
-			return nil
-		}
-		log.Printf("writing to %s failed; retrying: %v", topic, err)
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
-			return err
-		}
+	if err := consumer.DeadLetterTo(s.producer, topic)(ctx, m, cause); err != nil {
+		return err
 	}
-}
-
-// copyTo adds a header that says where and why the record failed. The copy gets
-// the current time, from which its delay counts.
-func copyTo(topic string, m *consumer.Message, cause error) *sarama.ProducerMessage {
-	out := &sarama.ProducerMessage{Topic: topic, Value: sarama.ByteEncoder(m.Value)}
-	if m.Key != nil {
-		out.Key = sarama.ByteEncoder(m.Key)
-	}
-	for _, h := range m.Headers() {
-		out.Headers = append(out.Headers, *h)
-	}
-	failure := fmt.Appendf(nil, "%s-%d@%d: %v", m.Topic, m.Partition, m.Offset, cause)
-	out.Headers = append(out.Headers, sarama.RecordHeader{Key: []byte("failure"), Value: failure})
-	return out
+	s.out.Printf("moved %q to %s", m.Value, topic)
+	return nil
 }

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"io"
+	"log"
+	"log/slog"
 	"net/http"
 	"os"
 	"regexp"
@@ -10,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
@@ -21,6 +25,28 @@ type lines chan string
 func (l lines) Write(line []byte) (int, error) {
 	l <- strings.TrimSpace(string(line))
 	return len(line), nil
+}
+
+// expectOrders waits for all that the sample orders lead to.
+func (l lines) expectOrders(t *testing.T) {
+	t.Helper()
+	want := []string{
+		"billed apple from orders", "billed flaky from orders-retry", "billed pear from orders",
+		`moved "" to orders-dead`, `moved "broken" to orders-dead`,
+		`moved "broken" to orders-retry`, `moved "flaky" to orders-retry`,
+	}
+	var got []string
+	for len(got) < len(want) {
+		select {
+		case line := <-l:
+			got = append(got, line)
+		case <-time.After(embeddedtest.Patience):
+			t.Fatalf("the service printed only %q", got)
+		}
+	}
+	if slices.Sort(got); !slices.Equal(got, want) {
+		t.Errorf("the service printed %q", got)
+	}
 }
 
 func readFile(t *testing.T, name string) string {
@@ -51,22 +77,7 @@ func TestService(t *testing.T) {
 	defer interrupt()
 	go func() { result <- serve(ctx, brokers, listener, delay, out) }()
 
-	want := []string{
-		"billed apple from orders", "billed flaky from orders-retry", "billed pear from orders",
-		"moved broken to orders-dead", "moved broken to orders-retry", "moved flaky to orders-retry",
-	}
-	var got []string
-	for len(got) < len(want) {
-		select {
-		case line := <-out:
-			got = append(got, line)
-		case <-time.After(embeddedtest.Patience):
-			t.Fatalf("the service printed only %q", got)
-		}
-	}
-	if slices.Sort(got); !slices.Equal(got, want) {
-		t.Errorf("the service printed %q", got)
-	}
+	out.expectOrders(t)
 
 	for path, text := range map[string]string{
 		"/livez": "ok", "/readyz": "ok", "/status": `"rebalances":[{`, "/metrics": "rebalances_total{",
@@ -85,9 +96,59 @@ func TestService(t *testing.T) {
 	if waited := dead.Timestamp().Sub(retried.Timestamp()); waited < delay {
 		t.Errorf("the order waited for %v in the retry topic, want %v", waited, delay)
 	}
-	if h := dead.Headers(); len(h) != 2 || string(h[0].Value) != "orders-0@2: payment declined" {
+	if h := dead.Headers(); len(h) != 10 || string(h[0].Value) != ordersTopic || string(h[2].Value) != "3" ||
+		string(h[9].Value) != "payment declined" {
 		t.Errorf("the dead letter has the headers %v", h)
 	}
+}
+
+func TestRecipeWithOtherDeliveries(t *testing.T) {
+	for _, delivery := range []string{"workers", "deferred", "batches"} {
+		t.Run(delivery, func(t *testing.T) {
+			t.Parallel()
+			brokers, stop := embeddedCluster()
+			defer stop()
+			conf := sarama.NewConfig()
+			conf.Producer.Return.Successes = true
+			producer, err := sarama.NewSyncProducer(brokers, conf)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer producer.Close()
+			out := make(lines, 100)
+			s := &service{producer: producer, delay: time.Second / 2, out: log.New(out, "", 0)}
+			cfg := consumer.Config{
+				Brokers: brokers, Group: "billing", Topics: []string{ordersTopic, retryTopic}, Workers: 4,
+				Failure: consumer.FailurePolicy{Retries: 2, DeadLetter: s.forward}, Logger: slog.New(slog.DiscardHandler),
+			}
+			if delivery == "batches" { // the service bills at once, so a batch must not fail halfway
+				cfg.Workers, cfg.Batch.MaxRecords = 0, 1
+			}
+			c, err := consumer.New(cfg)
+			if err != nil {
+				t.Fatal(err)
+			}
+			go runWith(t.Context(), c, delivery, s.handle)
+			out.expectOrders(t)
+			if err := c.Close(); err != nil || len(out) > 0 {
+				t.Errorf("Close returned %v after %d more lines", err, len(out))
+			}
+		})
+	}
+}
+
+func runWith(ctx context.Context, c *consumer.Consumer, delivery string, handle consumer.Handler) error {
+	switch delivery {
+	case "batches":
+		return c.RunBatches(ctx, func(ctx context.Context, b *consumer.Batch) error { return handle(ctx, &b.Messages[0]) })
+	case "deferred":
+		return c.Run(ctx, func(ctx context.Context, m *consumer.Message) error {
+			ack := m.Defer()
+			go func() { ack(handle(ctx, m)) }()
+			return nil
+		})
+	}
+	return c.Run(ctx, handle)
 }
 
 func lastRecord(t *testing.T, brokers []string, topic string) (last *consumer.Message) {

@@ -1,0 +1,105 @@
+package consumer_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+)
+
+// A sendFunc is a producer that only sends single messages.
+type sendFunc struct {
+	sarama.SyncProducer
+	send func(*sarama.ProducerMessage) error
+}
+
+func (f sendFunc) SendMessage(m *sarama.ProducerMessage) (int32, int64, error) {
+	return 0, 0, f.send(m)
+}
+
+func deadLetter(ctx context.Context, m *sarama.ConsumerMessage, send func(*sarama.ProducerMessage) error) error {
+	cause := errors.New("bad " + strings.Repeat("é", 1000))
+	return consumer.DeadLetterTo(sendFunc{send: send}, "dead")(ctx, consumer.MessageOf(m), cause)
+}
+
+func TestDeadLetterKeepsTheRecord(t *testing.T) {
+	for _, data := range [][]byte{nil, {}, []byte("x")} {
+		m := &sarama.ConsumerMessage{
+			Topic: "orders", Partition: 2, Offset: 17, Key: data, Value: data, Timestamp: time.UnixMilli(1234),
+			Headers: []*sarama.RecordHeader{{Key: []byte("trace"), Value: []byte("1")}},
+		}
+		err := deadLetter(t.Context(), m, func(out *sarama.ProducerMessage) error {
+			for _, part := range []sarama.Encoder{out.Key, out.Value} {
+				if (part == nil) != (data == nil) || part != nil && part.Length() != len(data) {
+					t.Errorf("%#v became %#v", data, part)
+				}
+			}
+			want := "dead [{trace 1} {assignkit.topic orders} {assignkit.partition 2} {assignkit.offset 17} " +
+				"{assignkit.timestamp 1234} {assignkit.error bad " + strings.Repeat("é", 510) + "}]"
+			if got := fmt.Sprintf("%s %s", out.Topic, out.Headers); got != want {
+				t.Errorf("got %s, want %s", got, want)
+			}
+			return nil
+		})
+		if err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func TestDeadLetterTellsRefusalsApart(t *testing.T) {
+	for _, test := range []struct {
+		refusal       error
+		calls         int
+		misconfigured bool
+	}{
+		{sarama.ErrOutOfBrokers, 5, false},
+		{sarama.ErrNotEnoughReplicas, 5, false},
+		{sarama.ErrMessageSizeTooLarge, 1, false},
+		{sarama.ErrUnknownTopicOrPartition, 1, true},
+		{sarama.ErrTopicAuthorizationFailed, 1, true},
+		{sarama.ConfigurationError("Producing headers requires Kafka at least v0.11"), 1, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			calls := 0
+			err := deadLetter(t.Context(), &sarama.ConsumerMessage{}, func(*sarama.ProducerMessage) error {
+				if calls++; calls == 5 {
+					return nil
+				}
+				return test.refusal
+			})
+			if calls != test.calls || errors.Is(err, test.refusal) != (calls == 1) ||
+				errors.Is(err, callbacks.ErrMisconfigured) != test.misconfigured {
+				t.Errorf("%v: got %v after %d calls", test.refusal, err, calls)
+			}
+		})
+	}
+}
+
+func TestDeadLetterEndsWithItsContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		err := deadLetter(ctx, &sarama.ConsumerMessage{}, func(*sarama.ProducerMessage) error {
+			<-t.Context().Done()
+			return nil
+		})
+		if !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
+func TestDeadLetterRefusesItsOwnTopic(t *testing.T) {
+	if err := deadLetter(t.Context(), &sarama.ConsumerMessage{Topic: "dead"}, nil); !errors.Is(err, callbacks.ErrMisconfigured) {
+		t.Errorf("got %v", err)
+	}
+}

@@ -1,0 +1,76 @@
+//go:build unix
+
+package consumer_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// BenchmarkIdlePartitions measures the CPU time for a record of one busy partition
+// with Workers, alone and beside 999 idle partitions. The records are prefetched.
+// The time includes the broker in this process.
+func BenchmarkIdlePartitions(b *testing.B) {
+	const records = 400_000
+	cluster := embeddedtest.Start(b, embedded.Options{},
+		embedded.Topic{Name: "load", Partitions: 1}, embedded.Topic{Name: "idle", Partitions: 999})
+	fillLoad(b, cluster, 1, records)
+	var alone, beside time.Duration
+	for i := 0; b.Loop(); i++ {
+		alone += workersCPU(b, config(cluster.Addrs(), fmt.Sprint("alone", i), "load"), records)
+		beside += workersCPU(b, config(cluster.Addrs(), fmt.Sprint("beside", i), "load", "idle"), records)
+	}
+	b.ReportMetric(float64(alone)/float64(b.N*records), "cpu-ns/record")
+	b.ReportMetric(float64(beside)/float64(alone), "ratio")
+}
+
+func workersCPU(b *testing.B, cfg consumer.Config, records int64) time.Duration {
+	b.Helper()
+	cfg.Workers, cfg.Logger = 64, slog.New(slog.DiscardHandler)
+	cfg.Buffer, cfg.PartitionBuffer, cfg.CommitInterval, cfg.TopicInterval = 1<<32, 1<<30, 0, 0
+	c, err := consumer.New(cfg)
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer c.Close()
+	var handled atomic.Int64
+	begin, done := make(chan struct{}), make(chan struct{})
+	go c.Run(b.Context(), func(context.Context, *consumer.Message) error {
+		if <-begin; handled.Add(1) == records {
+			close(done)
+		}
+		return nil
+	})
+	embeddedtest.Eventually(b, "all is prefetched, and the starts are committed", func() bool {
+		s := c.Stats()
+		for _, p := range s.Partitions {
+			if p.Committed < 0 || p.Buffered < (p.End-1000)*100 {
+				return false
+			}
+		}
+		return len(s.Partitions) > 0 && len(s.Partitions) == strategy.Count(s.Owned)
+	})
+	before := cpuTime(b)
+	close(begin)
+	<-done
+	return cpuTime(b) - before
+}
+
+func cpuTime(b *testing.B) time.Duration {
+	b.Helper()
+	var usage syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+		b.Fatal(err)
+	}
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+}
