@@ -59,6 +59,7 @@ type Config struct {
 	// Run ends with that error. If true, the consumer calls OnRevoke and then
 	// retries OnAssign, with a growing delay. Retries stop when OnAssign
 	// succeeds, the member no longer owns the partitions, or shutdown begins.
+	// An error that wraps [callbacks.ErrMisconfigured] is not retried.
 	RetryAssign bool
 	// PrepareTimeout is how long a move waits for [callbacks.OnPrepare]. After
 	// that, the callback's context ends and the partition moves. 0: 2 min.
@@ -170,7 +171,7 @@ type Config struct {
 	PartitionBuffer int64
 	// Buffer bounds the bytes that are prefetched for all partitions together,
 	// give or take one record batch per partition. See also [ErrBatchTooLarge].
-	// 0: 256 MiB.
+	// With Workers, half of it is for their unfinished records. 0: 256 MiB.
 	Buffer int64
 
 	Observer Observer     // receives events; may be nil

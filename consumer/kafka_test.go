@@ -35,7 +35,7 @@ func TestKafka(t *testing.T) {
 	startKafka(t, kafkatest.Config{Properties: map[string]string{"log.cleaner.backoff.ms": "100"}}).try(t, []trial{
 		{"accept", kafkaAccept}, {"balance strategy", kafkaBalanceStrategy}, {"poll", kafkaPoll}, {"pattern", kafkaPattern},
 		{"signals", kafkaSignals}, {"reader", kafkaReader}, {"wild", kafkaWild}, {"mixed", kafkaMixed},
-		{"converted", kafkaConverted}, {"consumer protocol", kafkaConsumerProtocol},
+		{"converted", kafkaConverted}, {"consumer protocol", kafkaConsumerProtocol}, {"application", kafkaApplication},
 	})
 }
 

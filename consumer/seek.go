@@ -53,6 +53,10 @@ func (c *Consumer) Resume(partitions ...strategy.TopicPartition) error {
 // or Close follows at once. With [CommitManual], Seek commits nothing.
 // Committing a message from before the seek fails with [ErrSought].
 //
+// With [Config.Workers], a handler's Seek never skips earlier unfinished records,
+// and may wait for them. A Seek to just after an unfinished record does not repeat
+// the finished ones. docs/workers.md has the rules.
+//
 // Seek works in OnAssign, where it overrides SetStart. If the partition is not
 // owned or is being revoked, the error is a [*callbacks.PartitionError] with
 // [ErrNotOwned]. With [SaramaHandler], use the session's ResetOffset instead.

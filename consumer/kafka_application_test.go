@@ -1,0 +1,100 @@
+//go:build kafka
+
+package consumer_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+)
+
+func kafkaApplication(t *testing.T, c *realCluster) {
+	c.tryAtOnce(t, []trial{
+		{"pause and seek", func(t *testing.T, c *realCluster) { kafkaPauseAndSeek(t, c, "reread") }},
+		{"pause and seek with the consumer protocol", func(t *testing.T, c *realCluster) {
+			kafkaPauseAndSeek(t, c.consumerProtocol(), "reread-848")
+		}},
+		{"dead letters", kafkaDeadLetters},
+	})
+}
+
+// Every fifth record pauses its partition once, and seeks to itself.
+func kafkaPauseAndSeek(t *testing.T, c *realCluster, topic string) {
+	c.Create(t, topic, 2)
+	c.fill(t, topic, 2, 120)
+	cfg := named(c, "a", topic, topic)
+	cfg.Workers = 8
+	cfg.Parallel.Key = func(m *consumer.Message) []byte { return fmt.Append(nil, m.Offset%7) }
+	cfg.Failure.Backoff = time.Millisecond
+	client, err := consumer.New(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	var sought sync.Map
+	read := newTally()
+	go client.Run(t.Context(), func(_ context.Context, m *consumer.Message) error {
+		time.Sleep(time.Duration(m.Offset%3) * time.Millisecond)
+		record, at := recordName(topic, m.Partition, m.Offset), m.At()
+		if _, again := sought.LoadOrStore(record, true); again || m.Offset%5 != 4 {
+			read.add("a", record)
+			return nil
+		}
+		err := errors.Join(client.Pause(at), client.Seek(at, callbacks.Start{From: callbacks.FromOffset, Offset: m.Offset}))
+		time.AfterFunc(5*time.Millisecond, func() { client.Resume(at) })
+		return err
+	})
+	c.waitCommitted(t, topic, topic, 2)
+	read.once(t, topic, c.ends(t, topic, 2))
+}
+
+func kafkaDeadLetters(t *testing.T, c *realCluster) {
+	const topic = "letters"
+	c.Create(t, topic, 1)
+	c.Create(t, "letters-dead", 1)
+	conf := sarama.NewConfig()
+	conf.Producer.Return.Successes, conf.Producer.RequiredAcks = true, sarama.WaitForAll
+	conf.Producer.MaxMessageBytes, conf.Metadata.Retry.Max, conf.Producer.Retry.Max = 2000, 0, 0
+	producer, err := sarama.NewSyncProducer(c.Addrs(), conf)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer producer.Close()
+	c.Produce(t, topic, 0, strings.Repeat("too large ", 300), "small")
+	reject := func(context.Context, *consumer.Message) error { return consumer.Permanent(errors.New("malformed")) }
+
+	cfg := named(c, "a", topic, topic)
+	cfg.Failure = consumer.FailurePolicy{Then: consumer.ThenSkip, DeadLetter: consumer.DeadLetterTo(producer, "no-such")}
+	if err := start(t, "a", cfg, reject).ended(); !errors.Is(err, sarama.ErrUnknownTopicOrPartition) {
+		t.Errorf("with a missing topic, Run returned %v", err)
+	}
+
+	cfg.Failure.DeadLetter = consumer.DeadLetterTo(producer, "letters-dead")
+	b := start(t, "b", cfg, reject)
+	c.waitCommitted(t, topic, topic, 1)
+	b.closes()
+	var got []string
+	reader, err := consumer.NewReader(consumer.ReaderConfig{
+		Brokers: c.Addrs(), Ranges: []consumer.Range{{Topic: "letters-dead", To: consumer.End{To: consumer.ToNow}}},
+	})
+	if err == nil {
+		err = reader.Run(t.Context(), func(_ context.Context, m *consumer.Message) error {
+			h := m.Headers()
+			got = append(got, fmt.Sprintf("%t %s %s %s %s", m.Key == nil, m.Value, h[0].Value, h[2].Value, h[4].Value))
+			return nil
+		})
+	}
+	if want := []string{"true small letters 1 malformed"}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("read %q and %v, want %q", got, err, want)
+	}
+}
