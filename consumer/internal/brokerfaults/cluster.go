@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/zstd"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -29,6 +30,10 @@ type Options struct {
 
 	// MaxMetadata is offset.metadata.max.bytes. 0: 4096.
 	MaxMetadata int
+
+	// MaxBatch is message.max.bytes, which limits the total size of a commit.
+	// 0: 1048588.
+	MaxBatch int
 
 	// Zstd, if set, compresses the batches.
 	Zstd *zstd.Encoder
@@ -58,6 +63,8 @@ type Cluster struct {
 	groups      groups
 	connections map[*connection]bool
 	quota       int // bytes a second for each client and broker; 0 is none
+	ignored     []kmsg.Key
+	commitCode  int16 // refuses all commits, unless it is 0
 	closed      bool
 
 	// Counters for unique names.

@@ -3,6 +3,7 @@ package brokerfaults
 import (
 	"cmp"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/internal/group/wire"
@@ -55,6 +56,7 @@ func offsetOf(stored map[strategy.TopicPartition]wire.Offset, at strategy.TopicP
 func (c *Cluster) offsetCommit(conn *connection, r *kmsg.OffsetCommitRequest) kmsg.Response {
 	before := c.committed(r.Group)
 	response := kmsg.NewPtrOffsetCommitResponse()
+	refusal := cmp.Or(wire.Code(c.commitCode), c.checkCommitSize(r))
 	for _, t := range r.Topics {
 		results := kmsg.OffsetCommitResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
@@ -62,6 +64,8 @@ func (c *Cluster) offsetCommit(conn *connection, r *kmsg.OffsetCommitRequest) km
 			code := wire.UnknownTopicOrPartition // a broker checks its own metadata first
 			if len(text(p.Metadata)) > cmp.Or(c.options.MaxMetadata, 4096) {
 				code = offsetMetadataTooLarge
+			} else if refusal != wire.None {
+				code = refusal
 			} else if conn.broker.view().partition(t.Topic, p.Partition) != nil {
 				offset := wire.Offset{
 					TopicPartition: at, Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Metadata: text(p.Metadata),
@@ -83,6 +87,26 @@ func (c *Cluster) offsetCommit(conn *connection, r *kmsg.OffsetCommitRequest) km
 		response.Topics = append(response.Topics, results)
 	}
 	return response
+}
+
+// checkCommitSize refuses a commit whose records do not fit in one batch of
+// __consumer_offsets. The coordinator of Kafka 4 reports that as an unknown
+// error.
+func (c *Cluster) checkCommitSize(r *kmsg.OffsetCommitRequest) wire.Code {
+	const batchOverhead, recordOverhead = 61, 45
+	size := batchOverhead
+	for _, t := range r.Topics {
+		for _, p := range t.Partitions {
+			size += recordOverhead + len(r.Group) + len(t.Topic) + len(text(p.Metadata))
+		}
+	}
+	switch {
+	case size <= cmp.Or(c.options.MaxBatch, 1048588):
+		return wire.None
+	case c.options.Kafka24:
+		return wire.Code(kerr.InvalidCommitOffsetSize.Code)
+	}
+	return wire.Code(kerr.UnknownServerError.Code)
 }
 
 // offsetFetch serves both forms of the request: one group, and since version 8

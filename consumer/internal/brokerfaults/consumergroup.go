@@ -128,6 +128,9 @@ func (c *Cluster) consumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest) kmsg.
 		delete(g.members, r.MemberID)
 		response.MemberEpoch = wire.LeaveEpoch
 		return response
+	case r.MemberEpoch == wire.StaticLeaveEpoch: // it keeps its partitions until its session expires
+		response.MemberEpoch = wire.StaticLeaveEpoch
+		return response
 	case r.MemberEpoch != m.epoch && (r.MemberEpoch != m.previous || !full ||
 		slices.ContainsFunc(owned, func(p partitionID) bool { return !slices.Contains(m.assigned, p) })):
 		response.ErrorCode = int16(wire.FencedMemberEpoch)

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -113,4 +115,18 @@ func (c *Cluster) Isolate(broker int32, isolated bool) {
 			conn.silent = true
 		}
 	}
+}
+
+// RefuseCommits makes the coordinator respond to all commits with an error code.
+// Zero ends that.
+func (c *Cluster) RefuseCommits(code int16) {
+	defer c.lock()()
+	c.commitCode = code
+}
+
+// Ignore makes each connection go silent at its next request with one of the
+// keys. It replaces the keys of the previous call.
+func (c *Cluster) Ignore(keys ...kmsg.Key) {
+	defer c.lock()()
+	c.ignored = keys
 }

@@ -33,6 +33,7 @@ type Traffic struct {
 	Bytes     int
 	Fetches   int
 	Throttled int // fetches that exceeded the quota
+	Leaves    int // requests to leave the group that the coordinator has handled
 }
 
 // NewClient returns a network for one more process. Quotas apply to each client
@@ -114,6 +115,16 @@ func (cl *Client) Silence(keys ...kmsg.Key) (n int) {
 func (cl *Client) Cut() {
 	defer cl.cluster.lock()()
 	cl.cut = true
+	cl.closeConnections()
+}
+
+// Reset closes the client's connections. New ones work.
+func (cl *Client) Reset() {
+	defer cl.cluster.lock()()
+	cl.closeConnections()
+}
+
+func (cl *Client) closeConnections() {
 	for conn := range cl.cluster.connections {
 		if conn.client == cl {
 			conn.close()

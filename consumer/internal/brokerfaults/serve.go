@@ -93,6 +93,7 @@ func (c *Cluster) admit(conn *connection, key kmsg.Key, size int) bool {
 	if !conn.carried(key) {
 		conn.keys = append(conn.keys, key)
 	}
+	conn.silent = conn.silent || slices.Contains(c.ignored, key)
 	if now := time.Now(); !now.Equal(cl.instant) {
 		cl.instant, cl.requests = now, 0
 	}
@@ -152,8 +153,12 @@ func (c *Cluster) handle(conn *connection, request kmsg.Request) kmsg.Response {
 	case *kmsg.HeartbeatRequest:
 		return c.heartbeat(conn, r)
 	case *kmsg.LeaveGroupRequest:
+		conn.client.traffic.Leaves++
 		return c.leaveGroup(conn, r)
 	case *kmsg.ConsumerGroupHeartbeatRequest:
+		if r.MemberEpoch < 0 {
+			conn.client.traffic.Leaves++
+		}
 		return c.consumerHeartbeat(r)
 	case *kmsg.ConsumerGroupDescribeRequest:
 		return c.consumerDescribe(r)
