@@ -11,6 +11,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
@@ -23,6 +24,10 @@ const (
 	firstTimeout     = 5 * time.Second
 	firstJoinTimeout = 15 * time.Second // a join or sync waits for other members
 )
+
+// heldAfter is the time without a response after which a JoinGroup or SyncGroup
+// request counts as held. A broker that refuses one responds sooner.
+const heldAfter = time.Second
 
 // errClosed ends the requests that are under way when the client is closed.
 var errClosed = errors.New("group client: closed")
@@ -52,6 +57,8 @@ type Client struct {
 	end     context.CancelCauseFunc
 	running sync.WaitGroup
 
+	outsideLimit wire.CommitLimit // guarded by outside's turn
+
 	mu     sync.Mutex
 	addrs  map[int32]string // of coordinators, in case stale metadata lacks one
 	errs   [3]error         // what broke each lane, nil when it works again
@@ -61,7 +68,10 @@ type Client struct {
 // A Delivery is an input for the machine. It is valid only while [Client.Current]
 // says so.
 type Delivery struct {
-	Input membership.Input // Replied or Disconnected
+	Input membership.Input // Replied or Disconnected; a Tick if Held is set
+	// Held says that a connected coordinator is holding a JoinGroup or SyncGroup
+	// request, as it does while it waits for other members.
+	Held  bool
 	lane  membership.Lane
 	epoch uint64
 }

@@ -159,11 +159,11 @@ func (a *connection) send(ctx context.Context, r *membership.Request, epoch uint
 			a.timeout.Observe(time.Since(began), err)
 			resend = !again && used && a.id == membership.Offsets && hungUp(err)
 		case !repeatable:
-			reply, err = c.exchange(ctx, r.Body, 0)
+			reply, err = a.exchangeHeld(ctx, c, r.Body, 0, epoch)
 		default:
 			// A dead connection looks like a slow rebalance. The coordinator takes
 			// the repeated request in place of the first.
-			reply, err = c.exchange(ctx, r.Body, joinTimeout)
+			reply, err = a.exchangeHeld(ctx, c, r.Body, joinTimeout, epoch)
 			resend, joinTimeout = errors.Is(err, conn.ErrSilent), 2*joinTimeout
 		}
 		if err == nil {
@@ -176,6 +176,21 @@ func (a *connection) send(ctx context.Context, r *membership.Request, epoch uint
 		a.drop()
 		a.mu.Unlock()
 	}
+}
+
+// exchangeHeld sends a request that waits for other members. If the response is
+// not prompt, it delivers [Delivery.Held].
+func (a *connection) exchangeHeld(
+	ctx context.Context, c socket, r wire.Request, timeout time.Duration, epoch uint64,
+) (wire.Reply, error) {
+	waiting, responded := context.WithCancel(ctx)
+	defer responded()
+	a.client.running.Go(func() {
+		if wait.Sleep(waiting, heldAfter) {
+			a.client.deliver(Delivery{Input: membership.Tick{}, Held: true, lane: a.id, epoch: epoch})
+		}
+	})
+	return c.exchange(ctx, r, timeout)
 }
 
 // waitsForMembers reports whether the response to a request waits for other

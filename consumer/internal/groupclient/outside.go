@@ -18,7 +18,7 @@ const noGeneration = -1
 // CommitOutside commits offsets without being a member, and returns a code for each.
 // If the group has members, that is [wire.UnknownMemberID]. It retries while the
 // coordinator is unavailable, loading or moved, until ctx ends or the client is
-// closed. Concurrent calls take turns.
+// closed. It splits a large commit. Concurrent calls take turns.
 func (l *Client) CommitOutside(ctx context.Context, offsets []wire.Offset) ([]wire.Code, error) {
 	codes := make([]wire.Code, len(offsets))
 	left := make([]int, len(offsets)) // indices of the offsets without a result
@@ -31,7 +31,10 @@ func (l *Client) CommitOutside(ctx context.Context, offsets []wire.Offset) ([]wi
 	var last error
 	for wait := leastWait; len(left) > 0; wait = min(2*wait, mostWait) {
 		var err error
-		if left, err = l.outside.commit(ctx, offsets, left, codes); len(left) == 0 {
+		for err == nil && len(left) > 0 {
+			left, err = l.outside.commit(ctx, offsets, left, codes)
+		}
+		if len(left) == 0 {
 			break
 		}
 		if ctx.Err() == nil {
@@ -52,7 +55,8 @@ func (l *Client) CommitOutside(ctx context.Context, offsets []wire.Offset) ([]wi
 	return codes, nil
 }
 
-// commit sends the offsets that are left once, and returns those to retry and why.
+// commit sends one request with offsets that are left. It returns those that are
+// still left, and an error if the next request must wait.
 func (f *offsetConn) commit(
 	ctx context.Context, offsets []wire.Offset, left []int, codes []wire.Code,
 ) (again []int, err error) {
@@ -72,6 +76,8 @@ func (f *offsetConn) commit(
 	for _, i := range left {
 		request.Offsets = append(request.Offsets, offsets[i])
 	}
+	limit := &f.client.outsideLimit
+	request.Offsets = request.Offsets[:limit.Fit(request.Group, request.Offsets)]
 	reply, err := call(ctx, f.conn, f.timeout,
 		func(b *sarama.Broker) (wire.Reply, error) { return commit(b, &request) })
 	if err != nil {
@@ -79,9 +85,13 @@ func (f *offsetConn) commit(
 		f.drop()
 		return left, err
 	}
-	moved := false
-	for n, code := range reply.(wire.CommitReply).Codes {
+	results := reply.(wire.CommitReply).Codes
+	moved, split := false, limit.Observe(request.Group, request.Offsets, results)
+	for n, code := range results {
 		i := left[n]
+		if split && code.MayBeTooLarge() {
+			again = append(again, i)
+		}
 		switch codes[i] = code; code.Kind() { //nolint:exhaustive // all others are final
 		case wire.Moved:
 			moved = true
@@ -94,7 +104,7 @@ func (f *offsetConn) commit(
 	if moved {
 		f.drop()
 	}
-	return again, err
+	return append(again, left[len(results):]...), err
 }
 
 // findFailed makes a permanent FindCoordinator error the code of all offsets.

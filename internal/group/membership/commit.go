@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/group/wire"
@@ -79,8 +80,10 @@ func (m *member) answerCommits() {
 	})
 }
 
-// pumpCommits sends what is open, all of it in one request, of each partition the highest offset. It holds commits back while none can
-// succeed: without a coordinator or a generation, and between a join's answer and the assignment.
+// pumpCommits sends each partition's highest open offset. If they do not fit in
+// one request, those that have waited longest go first. It holds commits back
+// while none can succeed: without a coordinator or a generation, and between a
+// join's response and the assignment.
 func (m *member) pumpCommits() {
 	if len(m.commits) == 0 && !m.confirms() || m.flights[slotCommit] != nil || m.now < m.commitAt || m.node < 0 {
 		return
@@ -106,7 +109,14 @@ func (m *member) pumpCommits() {
 			rewinds[p] = true
 		}
 	}
-	slices.SortFunc(list, func(a, b wire.Offset) int { return a.Compare(b.TopicPartition) })
+	byPartition := func(a, b wire.Offset) int { return a.Compare(b.TopicPartition) }
+	if m.commitLimit.Fit(m.cfg.Group, list) < len(list) {
+		slices.SortFunc(list, func(a, b wire.Offset) int {
+			return cmp.Or(cmp.Compare(due[a.TopicPartition].since, due[b.TopicPartition].since), byPartition(a, b))
+		})
+		list = list[:m.commitLimit.Fit(m.cfg.Group, list)]
+	}
+	slices.SortFunc(list, byPartition)
 	m.send(slotCommit, Offsets, m.generation, m.cfg.Request+m.cfg.Dial,
 		wire.Commit{Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID,
 			Generation: m.generation, Offsets: list})
@@ -117,7 +127,8 @@ func (m *member) pumpCommits() {
 // A dueOffset is what a partition's offset is to become.
 type dueOffset struct {
 	wire.Offset
-	rewind bool // which may be lower than what is stored
+	rewind bool   // which may be lower than what is stored
+	since  uint64 // the number of the partition's first open commit
 }
 
 // due is, of each partition, the highest offset that is open, of those since the last rewind. What is stored or overtaken is settled.
@@ -134,16 +145,17 @@ func (m *member) due() map[strategy.TopicPartition]dueOffset {
 			}
 			d, asked := due[o.TopicPartition]
 			high, stored := m.high[o.TopicPartition]
+			since := cmp.Or(d.since, c.number)
 			switch {
 			case c.rewind || m.cfg.bug == "commits go back":
-				due[o.TopicPartition] = dueOffset{o, true}
+				due[o.TopicPartition] = dueOffset{o, true, since}
 			case asked && o.Offset < d.Offset.Offset: // settled with d
 			case asked:
-				due[o.TopicPartition] = dueOffset{o, d.rewind}
+				due[o.TopicPartition] = dueOffset{o, d.rewind, since}
 			case stored && o.Offset <= high.Offset:
 				c.settle(i, wire.None)
 			default:
-				due[o.TopicPartition] = dueOffset{o, false}
+				due[o.TopicPartition] = dueOffset{o, false, since}
 			}
 		}
 	}
@@ -161,6 +173,7 @@ func (m *member) committed(f *inFlightRequest, codes []wire.Code) wire.Code {
 	sent := f.body.(wire.Commit).Offsets
 	final := make(map[strategy.TopicPartition]wire.Code, len(sent))
 	var trouble wire.Code
+	split := m.commitLimit.Observe(m.cfg.Group, sent, codes)
 	for i, o := range sent {
 		code := wire.NetworkException
 		if i < len(codes) {
@@ -168,6 +181,9 @@ func (m *member) committed(f *inFlightRequest, codes []wire.Code) wire.Code {
 		}
 		if code.Kind() != wire.OfRequest { // it may be another next time
 			trouble = code
+			continue
+		}
+		if split && code.MayBeTooLarge() {
 			continue
 		}
 		final[o.TopicPartition] = code

@@ -46,7 +46,7 @@ func (m *member) addConfirmations(due map[strategy.TopicPartition]dueOffset) {
 			continue
 		}
 		if _, ok := due[p]; !ok {
-			due[p] = dueOffset{high, true}
+			due[p] = dueOffset{Offset: high, rewind: true}
 		}
 	}
 }

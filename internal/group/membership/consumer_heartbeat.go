@@ -94,6 +94,7 @@ func (m *ConsumerMachine) beaten(f *inFlightRequest, r *wire.ConsumerHeartbeatRe
 		m.retry()
 	case request.Epoch < wire.JoinEpoch:
 		m.left()
+		m.leaveAnswered(r.Code)
 	case r.Code != wire.None:
 		m.heartbeatRefused(r, request.Epoch == wire.JoinEpoch)
 	default:

@@ -22,7 +22,7 @@ func (m *ConsumerMachine) part() {
 	done := m.unsubscribed() && m.lookBy == 0 && len(m.retained) == 0 || len(m.announced) == len(m.lost)
 	late := m.now >= m.partBy
 	if done || late || m.state != Stable || !m.mayDescribe() {
-		m.out.Unprepared = late && m.move.readyIn > 0 && m.cfg.Prepares
+		m.out.HandOverLate, m.out.Unprepared = late, late && m.move.readyIn > 0 && m.cfg.Prepares
 		m.becomeLeaving(*m.parting)
 	}
 }
@@ -40,8 +40,14 @@ func (m *ConsumerMachine) advanceLeaving() {
 	if late && m.generation != strategy.NoGeneration {
 		m.lose()
 	}
+	if m.hurry() {
+		m.mutedUntil = 0
+	}
 	_, refused := errors.AsType[wire.Code](m.leave.err)
-	tell := (m.leave.farewell || m.cfg.InstanceID != "") && (m.inGroup || m.asking) && !refused && !late
+	tell := (m.leave.farewell || m.cfg.InstanceID != "") && (m.inGroup || m.asking) && !refused
+	if tell && late {
+		tell, m.leave.code = false, wire.RequestTimedOut
+	}
 	clean := len(m.announced) == len(m.lost) && len(m.commits) == 0
 	switch {
 	case m.node < 0 && (tell || !clean) && !late:

@@ -159,7 +159,7 @@ func (m *Machine) part() {
 	lost := m.generation == strategy.NoGeneration || m.state == Rediscovering || m.state == Discovering
 	late := m.now >= m.partBy && m.cfg.bug != "hands over for ever"
 	if lone || lost || late || len(m.announced) == len(m.lost) {
-		m.out.Unprepared = late && m.preparation.outgoing
+		m.out.HandOverLate, m.out.Unprepared = late, late && m.preparation.outgoing
 		m.becomeLeaving(*m.parting)
 	}
 }

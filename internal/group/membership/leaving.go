@@ -20,11 +20,15 @@ func (m *Machine) advanceLeaving() {
 	if late && m.generation != strategy.NoGeneration {
 		m.lose()
 	}
+	m.hurry()
 	clean := len(m.announced) == len(m.lost) && len(m.commits) == 0 || m.cfg.bug == "farewell before revoke"
 	if clean && !m.unnamed() || late || m.cfg.bug == "leave cuts the round" {
 		m.quitRound()
 	}
-	farewell := m.leave.farewell && (m.memberID != "" || m.nameless) && !late
+	farewell := m.leave.farewell && (m.memberID != "" || m.nameless)
+	if farewell && late {
+		farewell, m.leave.code = false, wire.RequestTimedOut
+	}
 	switch {
 	case m.node < 0 && (farewell || len(m.commits) > 0) && !late:
 		m.locate()
@@ -96,7 +100,8 @@ func (m *Machine) farewellAnswered(code wire.Code) {
 	case wire.Passing:
 		m.retry()
 	default:
-		m.leave.farewell = false // whatever else it says, the member is not in the group
+		m.leave.farewell = false // another request would get the same response
+		m.leaveAnswered(code)
 	}
 	if !m.leave.farewell {
 		m.generation = strategy.NoGeneration

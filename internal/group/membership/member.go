@@ -64,6 +64,7 @@ type member struct {
 	asked       uint64 // counts commits
 	commitAt    Time
 	commitTries int
+	commitLimit wire.CommitLimit
 	commitTook  Time                                    // how long commits took lately
 	high        map[strategy.TopicPartition]wire.Offset // committed by this member since it has the partition
 	doubtful    map[strategy.TopicPartition]int64       // sent on a connection that broke; see commit_unknown.go

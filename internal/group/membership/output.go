@@ -74,6 +74,9 @@ type Output struct {
 	// of its partitions to prepare.
 	Unprepared bool
 
+	// HandOverLate is set when a leaving member has no time left for its hand-over.
+	HandOverLate bool
+
 	// Drained is set in each step in which a draining member has nothing left and expects nothing.
 	Drained bool
 
@@ -155,7 +158,7 @@ type Assigned struct {
 }
 
 // An Answer is the result of a [Commit], a code for each of its offsets. [wire.UnknownMemberID] is also that of a partition which the member
-// does not have, or has lost.
+// does not have, or has lost. [wire.RequestTimedOut] says that shutdown could not wait any longer.
 type Answer struct {
 	ID    uint64
 	Codes []wire.Code
@@ -165,4 +168,7 @@ type Answer struct {
 type End struct {
 	Err  error // nil after [Leave]
 	Left bool  // a farewell was sent, so that others are to take over
+	// LeaveCode is why a request to leave failed, or [wire.None]. It is
+	// [wire.RequestTimedOut] if the coordinator did not accept one in time.
+	LeaveCode wire.Code
 }

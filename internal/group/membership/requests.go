@@ -166,6 +166,7 @@ func (m *member) wakeAt(times ...Time) Time {
 	consider(m.node >= 0 && m.flights[slotGroup] == nil, m.heartbeatAt)
 	consider(len(m.commits) > 0 || len(m.doubtful) > 0, m.commitAt)
 	consider(len(m.doubtful) > 0, m.confirmAt)
+	consider(m.state == Leaving, m.leaveBy())
 	consider(m.state == Leaving, m.leave.deadline)
 	return at
 }

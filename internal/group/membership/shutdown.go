@@ -6,6 +6,10 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
+// LeaveShare divides [Config.Leave]. The last part is kept for leaving the
+// group, so the driver must end callbacks before it.
+const LeaveShare = 6
+
 // leaving is how the member is to end.
 type leaving struct {
 	reason   string
@@ -13,6 +17,9 @@ type leaving struct {
 	said     bool // one was sent
 	deadline Time // for all of it
 	err      error
+
+	hurried bool      // the last share of the time has begun
+	code    wire.Code // why the group may still have the member
 }
 
 func (m *member) leaveAsked(in Leave) {
@@ -47,6 +54,36 @@ func (m *member) beginLeaving(l leaving) {
 	m.assign(nil)
 }
 
+// leaveBy is when the member stops waiting for commits.
+func (m *member) leaveBy() Time { return m.leave.deadline - m.cfg.Leave/LeaveShare }
+
+// hurry settles the commits that change nothing, even without a coordinator.
+// When only the time for leaving is left, it fails the others and abandons the
+// requests that the leave would wait for. It reports whether it did that now.
+func (m *member) hurry() bool {
+	m.due()
+	if m.leave.hurried || m.now < m.leaveBy() || len(m.announced) > len(m.lost) {
+		return false
+	}
+	m.leave.hurried, m.retryAt = true, 0
+	m.settleAll(wire.RequestTimedOut)
+	for _, f := range m.flights {
+		if f != nil && f.lane != Any && !m.leave.said {
+			m.closeLane(f.lane)
+		}
+	}
+	return true
+}
+
+// leaveAnswered notes the last response to a request to leave.
+func (m *member) leaveAnswered(code wire.Code) {
+	switch code {
+	case wire.UnknownMemberID, wire.FencedInstanceID, wire.FencedMemberEpoch, wire.GroupIDNotFound:
+		code = wire.None // the member is not in the group
+	}
+	m.leave.code = code
+}
+
 // fail ends membership on an error that trying again does not mend.
 func (m *member) fail(err error) {
 	if code := wire.None; errors.As(err, &code) {
@@ -68,5 +105,5 @@ func (m *member) becomeEnded() {
 			m.closeLane(m.flights[lane].lane)
 		}
 	}
-	m.out.Ended = &End{Err: m.leave.err, Left: m.leave.said}
+	m.out.Ended = &End{Err: m.leave.err, Left: m.leave.said, LeaveCode: m.leave.code}
 }

@@ -7,6 +7,7 @@ type Code int16
 
 // The codes that a coordinator answers group requests with.
 const (
+	UnknownServerError        Code = -1
 	None                      Code = 0
 	UnknownTopicOrPartition   Code = 3
 	RequestTimedOut           Code = 7
@@ -20,6 +21,7 @@ const (
 	UnknownMemberID           Code = 25
 	InvalidSessionTimeout     Code = 26
 	RebalanceInProgress       Code = 27
+	InvalidCommitOffsetSize   Code = 28
 	TopicAuthorizationFailed  Code = 29
 	GroupAuthorizationFailed  Code = 30
 	UnsupportedVersion        Code = 35
@@ -51,6 +53,7 @@ var codes = map[Code]struct {
 	name string
 	kind Kind
 }{
+	UnknownServerError:        {"UNKNOWN_SERVER_ERROR", OfRequest},
 	None:                      {"NONE", OfRequest},
 	UnknownTopicOrPartition:   {"UNKNOWN_TOPIC_OR_PARTITION", OfRequest},
 	RequestTimedOut:           {"REQUEST_TIMED_OUT", Passing},
@@ -64,6 +67,7 @@ var codes = map[Code]struct {
 	UnknownMemberID:           {"UNKNOWN_MEMBER_ID", OfMember},
 	InvalidSessionTimeout:     {"INVALID_SESSION_TIMEOUT", Final},
 	RebalanceInProgress:       {"REBALANCE_IN_PROGRESS", OfMember},
+	InvalidCommitOffsetSize:   {"INVALID_COMMIT_OFFSET_SIZE", OfRequest},
 	TopicAuthorizationFailed:  {"TOPIC_AUTHORIZATION_FAILED", OfRequest},
 	GroupAuthorizationFailed:  {"GROUP_AUTHORIZATION_FAILED", Final},
 	UnsupportedVersion:        {"UNSUPPORTED_VERSION", Final},

@@ -1,0 +1,65 @@
+package wire
+
+import (
+	"cmp"
+	"slices"
+)
+
+const (
+	// maxCommitBytes is half of the default message.max.bytes.
+	maxCommitBytes = 512 << 10
+	// minCommitBytes is a size that every usable broker accepts.
+	minCommitBytes = 1 << 10
+	// offsetOverhead exceeds the fixed part of a record of __consumer_offsets.
+	offsetOverhead = 64
+	// commitLimitLife is the number of responses after which a lowered limit is
+	// forgotten, as the refusal may have had another cause.
+	commitLimitLife = 1000
+)
+
+// MayBeTooLarge reports whether a coordinator uses the code to refuse a commit
+// for its total size. That of Kafka 4 uses [UnknownServerError].
+func (c Code) MayBeTooLarge() bool { return c == InvalidCommitOffsetSize || c == UnknownServerError }
+
+// A CommitLimit bounds the size of commits. A coordinator writes each commit as
+// one record batch, which must fit in message.max.bytes. The limit adapts to a
+// lower setting than the default. The zero value is ready for use.
+type CommitLimit struct {
+	bytes     int // 0: maxCommitBytes
+	responses int // since bytes was lowered
+}
+
+// Fit returns how many of the first offsets fit in one commit. The first always
+// does.
+func (l *CommitLimit) Fit(group string, offsets []Offset) int {
+	room := cmp.Or(l.bytes, maxCommitBytes)
+	for i := range offsets {
+		if room -= commitBytes(group, offsets[i:i+1]); room < 0 {
+			return max(i, 1)
+		}
+	}
+	return len(offsets)
+}
+
+// Observe takes the response to a commit. If a smaller one may succeed, it lowers
+// the limit and returns true. The caller then resends the offsets whose codes
+// are [Code.MayBeTooLarge].
+func (l *CommitLimit) Observe(group string, sent []Offset, codes []Code) (split bool) {
+	if len(sent) > 1 && slices.ContainsFunc(codes, Code.MayBeTooLarge) {
+		if size := commitBytes(group, sent); size > minCommitBytes {
+			*l = CommitLimit{bytes: size / 2}
+			return true
+		}
+	}
+	if l.responses++; l.responses >= commitLimitLife {
+		*l = CommitLimit{}
+	}
+	return false
+}
+
+func commitBytes(group string, offsets []Offset) (size int) {
+	for _, o := range offsets {
+		size += offsetOverhead + len(group) + len(o.Topic) + len(o.Metadata)
+	}
+	return size
+}
