@@ -35,9 +35,9 @@ func New(cfg Config) (*Consumer, error) {
 
 // Run joins the group and passes records to h. It returns when ctx ends,
 // [Consumer.Close] is called, or a permanent error occurs. In the first two cases
-// it returns nil, unless the last commits failed or shutdown timed out
-// ([ErrUnclean]). After it has returned, no handler or callback is running, except
-// those that ErrUnclean reports.
+// it returns nil, unless a step of shutdown failed; see Close. After it has
+// returned, no handler or callback is running, except those that [ErrUnclean]
+// reports.
 //
 // If no broker responds in the first ten seconds, Run returns an error that
 // says why. A connection attempt that is in progress can delay that error by up
@@ -114,6 +114,12 @@ func (c *Consumer) Stop() {
 // offsets are committed, OnRevoke runs for all partitions, and the member leaves
 // the group. Close waits for Run to return, for at most CloseTimeout, and returns
 // Run's error.
+//
+// That error joins all that failed during shutdown: a [*callbacks.CommitError]
+// for the partitions whose last commit was not stored, the first
+// [*HandlerError], the errors of callbacks, and a failure to leave the group. It
+// wraps [ErrUnclean] if a step ran out of time. A handler that returns because
+// its context has ended is no failure.
 //
 // Inside a handler or callback, Close returns nil without waiting. If you use
 // [Consumer.Poll], first call Processed or GiveBack; otherwise Close waits for

@@ -42,8 +42,8 @@ var (
 	ErrSession = errors.New("consumer: the brokers refuse the session timeout; see their group.min.session.timeout.ms and group.max.session.timeout.ms")
 	// ErrGroupFull ends Run when the group has reached its maximum size.
 	ErrGroupFull = errors.New("consumer: the group is full; see the brokers' group.max.size")
-	// ErrUnclean is wrapped by Run's error if shutdown exceeded
-	// [Config.CloseTimeout] and abandoned unfinished work.
+	// ErrUnclean is wrapped by Run's error if a step of shutdown exceeded its
+	// share of [Config.CloseTimeout], and unfinished work was abandoned.
 	ErrUnclean = shutdown.ErrUnclean
 	// ErrUndrained is returned by [Consumer.Drain] if a call of
 	// [Consumer.SetCapacity] cancels the drain.

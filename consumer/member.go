@@ -18,7 +18,6 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
-	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/strategy"
@@ -66,7 +65,7 @@ func newMember(ctx context.Context, c *Consumer, cfg *Config, d delivery) (*memb
 	m.wireTopics()
 	m.wirePlanner()
 	m.wirePartitions()
-	m.committer = commit.New(m.loop, m.table, m.commitReporter())
+	m.committer = commit.New(m.loop, m.table, m.commitReporter(), m.shutdown, cfg.Commits == CommitManual)
 	m.wireAssignments()
 	return m, nil
 }
@@ -75,7 +74,7 @@ func (m *member) wireLoop() {
 	m.loop = loop.New(loop.Options{
 		Started: m.started, CommitInterval: m.cfg.CommitInterval, RebalanceTimeout: m.cfg.RebalanceTimeout,
 		AlwaysLeave: m.cfg.LeaveOnClose == LeaveAlways, NeverLeave: m.cfg.LeaveOnClose == LeaveNever,
-		Problems: &m.problems, Shutdown: m.shutdown, Log: m.log,
+		RetryAssign: m.cfg.RetryAssign, Problems: &m.problems, Shutdown: m.shutdown, Log: m.log,
 		Events: loop.Events{
 			RebalanceBegan:   m.rebalances.began,
 			RebalanceEnded:   m.rebalances.ended,
@@ -155,7 +154,11 @@ func (m *member) wireAssignments() {
 		Events: assignment.Events{
 			CallbackBlocked:  func(e assignment.Blocked) { m.observe(CallbackBlocked(e)) },
 			CallbackReturned: func(e assignment.Returned) { m.rebalances.callbackReturned(CallbackReturned(e)) },
-			PreparerReturned: func(e assignment.Returned) { m.observe(CallbackReturned(e)) },
+			PreparerReturned: func(e assignment.Returned) {
+				if m.observe(CallbackReturned(e)); e.Callback == "discard" && e.Err != nil {
+					m.shutdown.Report(fmt.Errorf("consumer: OnDiscard of %s: %w", partition.Names(e.Partitions), e.Err))
+				}
+			},
 			HandlerLate: func(p strategy.TopicPartition, offset int64, after time.Duration) {
 				m.observe(m.delivery.late(HandlerCancelled{Partition: p, Offset: offset, After: after}))
 			},
@@ -232,33 +235,32 @@ func (m *member) run(ctx context.Context) error {
 	var watchers sync.WaitGroup
 	watchers.Go(func() { m.topics.Run(watching) })
 	watchers.Go(func() { m.watchdog.Run(watching) })
-	err = m.runLoop(ctx, nudger)
+	result := m.runLoop(ctx, nudger)
 	m.closeLoop() // before the connections, whose goroutines may be posting to it
 	m.shutdown.CancelHandlers()
-	err = errors.Join(err, m.delivery.end(m), m.assignments.AwaitPreparations())
+	ended := errors.Join(m.delivery.end(m), m.assignments.AwaitPreparations())
 	unwatch()
 	m.disconnect()
 	watchers.Wait()
 	m.planner.Close()
-	return errors.Join(err, shutdown.AwaitCancelled(wait.Done(&m.shutdown.Workers)))
+	ended = errors.Join(ended, m.shutdown.AwaitWorkers())
+	err = errors.Join(result.Failure, m.cfg.explain(result.Refusal), m.committer.Err(), m.shutdown.Err(),
+		result.Leave, ended)
+	if result.Late && !errors.Is(err, ErrUnclean) {
+		return errors.Join(err, ErrUnclean)
+	}
+	return err
 }
 
-func (m *member) runLoop(ctx context.Context, nudger *loop.Nudger) error {
+func (m *member) runLoop(ctx context.Context, nudger *loop.Nudger) loop.Result {
 	machine, err := m.newMachine(nudger.Addr())
 	if err != nil {
-		return err
+		return loop.Result{Failure: err}
 	}
-	result := m.loop.Run(ctx, loop.Parts{
+	return m.loop.Run(ctx, loop.Parts{
 		Machine: machine, Client: m.client, Topics: m.topics, Planner: m.planner, Table: m.table,
 		Committer: m.committer, Assignments: m.assignments, Nudger: nudger,
 	})
-	if err = result.Failure; err == nil {
-		err = m.cfg.explain(result.Refusal)
-	}
-	if result.Late {
-		err = errors.Join(err, ErrUnclean)
-	}
-	return err
 }
 
 func (m *member) closeLoop() {

@@ -1,13 +1,13 @@
 package consumer
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"sync"
 	"time"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
@@ -158,19 +158,20 @@ func (r *readerRun) run(ctx context.Context) error {
 	case <-r.ranges.Complete():
 	}
 	r.stop()
-	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.cfg.CloseTimeout)
+	closing, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), r.cfg.CloseTimeout, ErrUnclean)
 	defer cancel()
-	unclean := r.awaitHandlers(closing)
+	unclean := r.awaitHandlers()
 	stopBackground()
+	var uncommitted error
 	if r.commits != nil {
-		err := r.commits.Flush(closing)
-		r.mu.Lock()
-		r.failure = cmp.Or(r.failure, err)
-		r.mu.Unlock()
+		uncommitted = r.commits.Flush(closing)
 	}
 	r.disconnect()
 	running.Wait()
-	return errors.Join(r.result(ctx), unclean)
+	if _, refused := r.firstFailure().(*callbacks.CommitError); refused { //nolint:errorlint // not a handler's
+		uncommitted = nil // it repeats the failure
+	}
+	return errors.Join(r.result(ctx), uncommitted, unclean)
 }
 
 // stop makes the records in flight the last ones.
@@ -180,10 +181,12 @@ func (r *readerRun) stop() {
 }
 
 // setFailure ends Run with the first error. Further missing partitions are added
-// to it, so that the user sees all of them.
+// to it, so that the user sees all of them. During shutdown only the failure of
+// a handler or callback counts, as the rest is interrupted.
 func (r *readerRun) setFailure(err error) {
 	r.mu.Lock()
-	first := r.failure == nil && r.reading.Err() == nil
+	_, handler := errors.AsType[*HandlerError](err)
+	first := r.failure == nil && (r.reading.Err() == nil || handler && r.handlers.Err() == nil)
 	if first {
 		r.failure = err
 		r.log.Error("reader failed; shutting down", "error", err)
@@ -202,16 +205,23 @@ func (r *readerRun) firstFailure() error {
 	return r.failure
 }
 
-// awaitHandlers cancels the handlers that have not returned when closing ends.
-func (r *readerRun) awaitHandlers(closing context.Context) error {
-	done := r.ranges.Done()
+// awaitHandlers cancels the handlers that exceed their share of CloseTimeout.
+// With a group, half is kept for the last commit.
+func (r *readerRun) awaitHandlers() error {
+	done, grace := r.ranges.Done(), min(shutdown.Grace, r.cfg.CloseTimeout/4)
+	share := r.cfg.CloseTimeout - grace
+	if r.commits != nil {
+		share = r.cfg.CloseTimeout / 2
+	}
 	select {
 	case <-done:
+		return nil
 	case <-r.handlers.Done():
-	case <-closing.Done():
+	case <-time.After(share):
+		r.log.Warn("handlers are slow; shutdown has cancelled them", "after", share)
 		r.cancelHandlers(shutdown.ErrTimeout)
 	}
-	return shutdown.AwaitCancelled(done)
+	return shutdown.AwaitWithin(done, grace)
 }
 
 func (r *readerRun) result(ctx context.Context) error {

@@ -27,6 +27,9 @@ func TestConsumerProtocol(t *testing.T) {
 		// Membership.
 		TestStaticRestart, TestReadyOnlyWhileItRuns, TestReadyFenced, TestCoordinatorLostSaysWhy, TestDrain,
 		TestSetCapacityEndsDrain, TestRebalanceEventsPairUp,
+		// Readiness.
+		TestNotReadyWithoutProgress, TestNotReadyWhileOnAssignFails, TestNotReadyWhileACallbackHangs,
+		TestReadyStalled, TestReadyAfterADeletion,
 		// Topics.
 		TestSubscribe, TestSubscribeInCallback, TestSubscribeWhileOthersComeAndGo,
 		TestPatternMatchesNothing, TestTopicGrows, TestTopicThatComesLater,

@@ -83,7 +83,7 @@ type SaramaGroup struct {
 //
 // If Setup returns an error, Cleanup runs, and the error is then treated like
 // an error from OnAssign. See [Config.RetryAssign]. An error from Cleanup is
-// reported.
+// reported, and during shutdown also returned by Run.
 func SaramaHandler(h sarama.ConsumerGroupHandler) *SaramaGroup { return &SaramaGroup{handler: h} }
 
 // BetweenSessions returns a group that calls f after one session's Cleanup and
@@ -112,7 +112,7 @@ func (g *SaramaGroup) Run(ctx context.Context, c *Consumer) error {
 	}
 	cfg := c.cfg
 	r := &saramaRun{
-		handler: g.handler, consumer: c, cfg: &cfg, auto: cfg.Commits == CommitAuto,
+		handler: claimReporter{g.handler}, consumer: c, cfg: &cfg, auto: cfg.Commits == CommitAuto,
 		claims: map[strategy.TopicPartition]*saramaClaim{}, abandoned: map[strategy.TopicPartition]*saramaClaim{},
 		marks:   map[strategy.TopicPartition]*saramaMark{},
 		between: g.between, eager: isEager(cfg.Assignors), idle: newQueue(),
@@ -128,6 +128,20 @@ func (g *SaramaGroup) Run(ctx context.Context, c *Consumer) error {
 		defer stop()
 	}
 	return c.run(ctx, &cfg, r)
+}
+
+// A claimReporter makes Run return an error from a ConsumeClaim that shutdown has
+// ended. The failure policy does not see those.
+type claimReporter struct{ sarama.ConsumerGroupHandler }
+
+func (h claimReporter) ConsumeClaim(s sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
+	err := enterCode(func() error { return h.ConsumerGroupHandler.ConsumeClaim(s, claim) })
+	c := s.(claimSession).held
+	state := c.session.member.shutdown
+	if err != nil && c.ctx.Err() != nil && state.Handlers.Err() == nil && !errors.Is(err, context.Canceled) {
+		state.Report(&HandlerError{Partition: c.at, Offset: c.taken.Load(), Err: err})
+	}
+	return err
 }
 
 // A saramaRun is one Run: callbacks that begin and end sessions and claims.
@@ -172,6 +186,14 @@ func (k startsKept) Assigned(ctx context.Context, a *callbacks.Assignment) error
 	defer k.run.turn.Unlock()
 	k.run.starts = starts
 	return err
+}
+
+// Revoked follows the last commit of marks, during which partitions may be lost.
+func (k startsKept) Revoked(ctx context.Context, r *callbacks.Revocation) error {
+	if m, err := k.run.consumer.running(); err == nil && assignment.WasLost(ctx) {
+		return assignment.LoseInstead(ctx, k.Callbacks, r, m.loop.LossReason())
+	}
+	return k.Callbacks.Revoked(ctx, r)
 }
 
 // Assigned begins a session if there is none, and the claims of what was added.
@@ -300,18 +322,25 @@ func (r *saramaRun) Revoked(ctx context.Context, rev *callbacks.Revocation) erro
 		return nil
 	}
 	m := leaving[0].session.member
+	if (r.eager || m.shutdown.HasBegun()) && len(rev.Current) == 0 {
+		leaving[0].session.revocation.Store(&ctx)
+	}
 	bound := assignment.DrainTimeout(ctx, r.cfg.RevokeTimeout)
 	for _, c := range r.await(ctx, leaving, bound, m.shutdown.Hurry) {
 		r.giveUp(c)
 		m.observe(HandlerStuck{Err: &StuckError{Partition: c.at, Offset: c.taken.Load(), For: bound}, Lost: true})
 	}
 	err := r.finish(leaving, rev.Current, r.eager || m.shutdown.HasBegun())
-	if offsets, _ := r.due(m.table, leaving); r.auto && len(offsets) > 0 {
-		committed := rev.Commit(ctx, offsets)
-		r.settle(offsets, committed)
-		err = errors.Join(err, committed)
+	if r.auto {
+		committing, done := m.assignments.CommitContext(ctx)
+		r.commit(committing, m, leaving)
+		done()
 	}
-	r.forget(leaving)
+	cause := ErrNotOwned
+	if ctx.Err() != nil && !assignment.WasLost(ctx) {
+		cause = ErrUnclean
+	}
+	r.forget(leaving, cause)
 	return err
 }
 
@@ -330,7 +359,11 @@ func (r *saramaRun) Lost(ctx context.Context, l *callbacks.Loss) error {
 	for _, c := range r.await(ctx, leaving, bound, nil) {
 		r.giveUp(c)
 	}
-	r.forget(leaving)
+	cause := assignment.LossError(l.Reason)
+	if l.Reason == callbacks.LossDeleted {
+		cause = nil // there is nothing to commit for
+	}
+	r.forget(leaving, cause)
 	return r.finish(leaving, l.Current, true)
 }
 
@@ -390,6 +423,7 @@ func (r *saramaRun) giveUp(c *saramaClaim) {
 		m.observe(HandlerReturned{Partition: c.at})
 		if err := r.endIfOver(c.session); err != nil {
 			m.log.Error("ending a session after its late claim failed", "error", err)
+			m.shutdown.Report(err)
 		}
 	})
 }

@@ -3,9 +3,11 @@ package consumer
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/assignkit/assignkit/consumer/internal/loop"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -48,10 +50,22 @@ func (r *saramaRun) rebalanceEnded(m *member, e *loop.Rebalance) {
 }
 
 func (r *saramaRun) end(m *member) error {
+	r.mu.Lock()
+	revoking := len(r.marks) > 0
+	for p := range r.marks {
+		r.noteUnsent(m, p, ErrUnclean)
+	}
+	r.mu.Unlock()
+	if revoking {
+		return nil // a callback has timed out, which is reported; it ends the session when it returns
+	}
 	ctx, cancel := context.WithTimeout(m.shutdown.Callbacks, r.cfg.CloseTimeout)
 	defer cancel()
-	r.idle.add(func() { r.endIdle(m) })
-	r.idle.close(ctx.Done())
+	ended := make(chan struct{})
+	r.idle.add(func() { r.endIdle(m); close(ended) })
+	if r.idle.close(ctx.Done()); !wait.Closed(ended) {
+		return fmt.Errorf("consumer: Setup or Cleanup has not returned (%w)", ErrUnclean)
+	}
 	return nil
 }
 
@@ -66,6 +80,7 @@ func (r *saramaRun) endIdle(m *member) {
 	r.session.ending = true
 	if err := r.endIfOver(r.session); err != nil {
 		m.log.Error("ending a session without partitions failed", "error", err)
+		m.shutdown.Report(err)
 	}
 }
 

@@ -24,6 +24,8 @@ type saramaSession struct {
 	claims atomic.Pointer[[]strategy.TopicPartitions]
 	id     atomic.Pointer[identity]
 	ending bool // it ends once it has no claims; guarded by run.turn
+	// revocation is the context of the revocation that ends the session, or nil.
+	revocation atomic.Pointer[context.Context]
 }
 
 // An identity is the member's id and generation, as a session reports them.
@@ -66,8 +68,17 @@ func (s *saramaSession) GenerationID() int32 { return s.identity().generation }
 
 func (s *saramaSession) Context() context.Context { return s.ctx }
 
-// Commit commits what is marked, and waits for the answer.
-func (s *saramaSession) Commit() { s.run.commit(s.member.shutdown.Callbacks, s.member) }
+// Commit commits what is marked, and waits for the response. In Cleanup and
+// during shutdown, it leaves time for OnRevoke.
+func (s *saramaSession) Commit() {
+	ctx := s.member.shutdown.Callbacks
+	if revocation := s.revocation.Load(); revocation != nil {
+		ctx = *revocation
+	}
+	ctx, done := s.member.assignments.CommitContext(ctx)
+	defer done()
+	s.run.commit(ctx, s.member, nil)
+}
 
 func (s *saramaSession) MarkOffset(topic string, partition int32, offset int64, metadata string) {
 	s.run.mark(s, strategy.TopicPartition{Topic: topic, Partition: partition}, offset, metadata)
@@ -216,19 +227,30 @@ func (r *saramaRun) settle(offsets map[strategy.TopicPartition]callbacks.Offset,
 	}
 }
 
-// forget drops the marks of claims whose partitions go.
-func (r *saramaRun) forget(claims []*saramaClaim) {
+// forget drops the marks of claims that have ended. Unless cause is nil, it says
+// why some are not committed.
+func (r *saramaRun) forget(claims []*saramaClaim, cause error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, c := range claims {
 		c.gone.Store(true)
+		r.noteUnsent(c.session.member, c.at, cause)
 		delete(r.marks, c.at)
 	}
 }
 
-// commit commits what is marked, and reports what fails.
-func (r *saramaRun) commit(ctx context.Context, m *member) {
-	offsets, epochs := r.due(m.table, nil)
+// noteUnsent makes shutdown fail if a partition's mark is still due. It needs
+// r.mu held.
+func (r *saramaRun) noteUnsent(m *member, p strategy.TopicPartition, cause error) {
+	if mark := r.marks[p]; r.auto && cause != nil && mark != nil && mark.dirty {
+		m.committer.Unsent(p, callbacks.Offset{Offset: mark.offset, Metadata: mark.metadata}, cause)
+	}
+}
+
+// commit commits the marks of some claims, or with nil of all. It reports what
+// fails.
+func (r *saramaRun) commit(ctx context.Context, m *member, of []*saramaClaim) {
+	offsets, epochs := r.due(m.table, of)
 	if len(offsets) == 0 {
 		return
 	}
@@ -253,7 +275,7 @@ func (r *saramaRun) commitAtIntervals(ctx context.Context) {
 		case <-ticker.C:
 		}
 		if m, err := r.consumer.running(); err == nil {
-			r.commit(ctx, m)
+			r.commit(ctx, m, nil)
 		}
 	}
 }

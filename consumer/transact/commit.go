@@ -84,6 +84,7 @@ func (s *Session) abort(ctx context.Context) {
 	defer cancel()
 	if err := s.connect(ctx); err != nil {
 		s.log.Warn("aborting the transaction failed; readers may wait until it times out", "error", err)
+		s.unaborted = fmt.Errorf("transact: aborting the last transaction failed: %w", err)
 	}
 	s.unfinished = false
 	s.disconnect()

@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/transact"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
@@ -302,7 +303,9 @@ func TestGoesUncommitted(t *testing.T) {
 	a := start(t, cfg, copying)
 	embeddedtest.Eventually(t, "a commit that fails", func() bool { return answered.Load() > 0 })
 	a.Stop()
-	_ = a.wait() // it may tell that it took its time
+	if err := a.wait(); !errors.As(err, new(*callbacks.CommitError)) {
+		t.Errorf("Run returned %v, want a CommitError", err)
+	}
 	if got := a.noted(); !slices.Equal(got, []string{"assign 1", "lost(failed) 1"}) {
 		t.Errorf("callbacks %q", got)
 	}

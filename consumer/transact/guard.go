@@ -1,11 +1,16 @@
 package transact
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/assignment"
+	"github.com/assignkit/assignkit/consumer/internal/commit"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -41,15 +46,17 @@ func (g guard) Assigned(ctx context.Context, a *callbacks.Assignment) error {
 // Revoked commits what there is, in three quarters of the time, and then lets the application know: that the partitions are revoked, or, where
 // something could not be committed, lost.
 func (g guard) Revoked(ctx context.Context, r *callbacks.Revocation) error {
-	bound, cancel := ctx, context.CancelFunc(func() {})
-	if deadline, ok := ctx.Deadline(); ok {
-		bound, cancel = context.WithTimeout(ctx, time.Until(deadline)*3/4)
-	}
+	bound, cancel := shutdown.Part(ctx, 0.75)
 	failed, err := g.gathered.leave(bound, r.Removed, true)
 	cancel()
+	if assignment.WasLost(ctx) {
+		reportUncommitted(ctx, failed, nil)
+		return assignment.LoseInstead(ctx, g.user, r, callbacks.LossFailed)
+	}
 	if len(failed) == 0 {
 		return g.user.Revoked(ctx, r)
 	}
+	reportUncommitted(ctx, failed, err)
 	kept, lost := parted(r.Removed, failed)
 	g.log.Warn("commit before revocation failed; the next owner will reprocess the records", "partitions",
 		strategy.Count(lost), "error", err)
@@ -63,10 +70,29 @@ func (g guard) Revoked(ctx context.Context, r *callbacks.Revocation) error {
 
 // Lost forgets what there is.
 func (g guard) Lost(ctx context.Context, l *callbacks.Loss) error {
-	bound, cancel := context.WithTimeout(ctx, settling)
-	_, _ = g.gathered.leave(bound, l.Removed, false) // whatever became of it, the next owner knows
+	closing := shutdown.Of(ctx).HasBegun()
+	bound, cancel := context.WithTimeout(ctx, assignment.DrainTimeout(ctx, settling))
+	failed, _ := g.gathered.leave(bound, l.Removed, false) // the loss is the cause
 	cancel()
+	if closing && l.Reason != callbacks.LossDeleted {
+		reportUncommitted(ctx, failed, nil)
+	}
 	return g.user.Lost(ctx, l)
+}
+
+// reportUncommitted adds partitions to the error of a shutdown that has begun.
+// The cause is nil if they were lost.
+func reportUncommitted(ctx context.Context, parts map[strategy.TopicPartition]bool, cause error) {
+	if errors.Is(cause, context.DeadlineExceeded) || errors.Is(cause, shutdown.ErrTimeout) {
+		cause = shutdown.ErrUnclean
+	}
+	failed := commit.Failures{}
+	for p := range parts {
+		failed[p] = cmp.Or(cause, callbacks.ErrNotOwned)
+	}
+	if err := failed.Err(); err != nil {
+		shutdown.Of(ctx).Report(fmt.Errorf("transact: the last transaction failed: %w", err))
+	}
 }
 
 // parted sorts partitions by whether they are in a set.

@@ -34,6 +34,7 @@ type Session struct {
 	gathered   *gathered
 	producer   *producer // the committing goroutine's, nil while there is none
 	unfinished bool      // a transaction may be open; the committing goroutine's
+	unaborted  error     // why it may stay open after Run; the committing goroutine's
 	budget     budget    // the committing goroutine's
 	windows    windows   // the committing goroutine's
 	nameless   bool      // a test has the group's coordinator not told who commits
@@ -90,7 +91,9 @@ func (s *Session) TransactionalID() string { return s.id }
 // The result joins the error from [consumer.Consumer.Run] with any fatal
 // producer error, such as [ErrUnauthorized], [ErrTransactionTimeout],
 // [ErrOldBrokers] or a [*ProduceError]. Before it returns, Run tries to abort
-// any open transaction, stops its goroutines and closes its connections.
+// any open transaction, stops its goroutines and closes its connections. The
+// result includes a failed abort, and a [*callbacks.CommitError] for partitions
+// whose last transaction was not committed during shutdown.
 func (s *Session) Run(ctx context.Context, h Handler) error {
 	if h == nil {
 		return errors.New("transact: Run needs a handler")
@@ -109,7 +112,7 @@ func (s *Session) Run(ctx context.Context, h Handler) error {
 	err := s.consumer.RunBatches(ctx, s.batches(h))
 	end(errOver) // by now all partitions were given up, with all that was to be committed
 	running.Wait()
-	return errors.Join(s.gathered.failure(), err)
+	return errors.Join(s.gathered.failure(), err, s.unaborted)
 }
 
 // begin makes the first producer, so that a member that cannot write does not join. There is none if the session is to end before.

@@ -5,6 +5,7 @@ package assignment
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync"
 	"time"
@@ -96,8 +97,35 @@ type Manager struct {
 
 // New returns a manager of a member that owns nothing.
 func New(opts Options) *Manager {
-	opts.Callbacks = callbacks.Timeout(opts.Callbacks, 0)
+	opts.Callbacks = callbacks.Timeout(watched(&opts), 0)
 	return &Manager{opts: opts, preparations: map[strategy.TopicPartition]*preparation{}}
+}
+
+// watched returns callbacks that make the member not ready while they run for too
+// long, even after the manager has stopped waiting for them. A loss without
+// partitions calls nothing, and returns the result of the last OnRevoke.
+func watched(opts *Options) callbacks.Callbacks {
+	inner := opts.Callbacks
+	var revoked error // callbacks run one at a time
+	watch := func(callback string, parts []strategy.TopicPartitions, f func() error) error {
+		return opts.Problems.Call(callback+" of "+partition.Names(parts), opts.SlowCallback, f)
+	}
+	return callbacks.Funcs{
+		OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
+			return watch("OnAssign", a.Added, func() error { return inner.Assigned(ctx, a) })
+		},
+		OnRevoke: func(ctx context.Context, r *callbacks.Revocation) (err error) {
+			defer func() { revoked = err }()
+			defer strategy.Recover(&err)
+			return watch("OnRevoke", r.Removed, func() error { return inner.Revoked(ctx, r) })
+		},
+		OnLost: func(ctx context.Context, l *callbacks.Loss) error {
+			if len(l.Removed) == 0 {
+				return revoked
+			}
+			return watch("OnLost", l.Removed, func() error { return inner.Lost(ctx, l) })
+		},
+	}
 }
 
 func (m *Manager) event(generation int32) callbacks.Event {
@@ -124,7 +152,25 @@ func (m *Manager) logChange(
 	m.opts.Log.Log(context.Background(), level, text, append(args, more...)...)
 }
 
-var callbackNames = map[string]string{"assign": "OnAssign", "revoke": "OnRevoke", "lost": "OnLost"}
+var removalNames = map[string]string{"revoke": "OnRevoke", "lost": "OnLost"}
+
+// callRemoval runs OnRevoke or OnLost. During shutdown, it limits the callback to
+// its share of the time, and adds a failure to Run's error.
+func (m *Manager) callRemoval(
+	ctx context.Context, kind string, e *callbacks.Event, parts []strategy.TopicPartitions,
+	f func(context.Context) error,
+) {
+	ctx, cancel := m.opts.Shutdown.Step(ctx, len(e.Current) == 0)
+	defer cancel()
+	err := m.call(kind, parts, func() error { return f(ctx) })
+	if err == nil {
+		return
+	}
+	if errors.Is(err, callbacks.ErrTimeout) || ctx.Err() != nil && !WasLost(ctx) {
+		err = fmt.Errorf("%w (%w)", err, shutdown.ErrUnclean)
+	}
+	m.opts.Shutdown.Report(fmt.Errorf("consumer: %s of %s: %w", removalNames[kind], partition.Names(parts), err))
+}
 
 // call runs a callback, and reports when it blocks the group and when it returns.
 func (m *Manager) call(kind string, parts []strategy.TopicPartitions, f func() error) error {
@@ -132,7 +178,7 @@ func (m *Manager) call(kind string, parts []strategy.TopicPartitions, f func() e
 	blocked := func(took time.Duration) { o.CallbackBlocked(Blocked{kind, parts, took, o.RebalanceTimeout - took}) }
 	half := time.AfterFunc(o.RebalanceTimeout/2, func() { blocked(time.Since(began)) })
 	all := time.AfterFunc(o.RebalanceTimeout, func() { blocked(time.Since(began)) })
-	err := o.Problems.Call(callbackNames[kind]+" of "+partition.Names(parts), o.SlowCallback, f)
+	err := f()
 	half.Stop()
 	all.Stop()
 	took := time.Since(began)

@@ -2,6 +2,8 @@ package assignment
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"time"
@@ -25,19 +27,42 @@ func (m *Manager) Revoke(ctx context.Context, c Change) {
 	deleted := slices.Concat(c.Deleted, <-confirmed)
 	m.abandon(undrained)
 	m.callLost(ctx, c.Generation, undrained, callbacks.LossUndrained, partition.ErrUndrained)
+	var workers []*partition.Worker
+	if ctx.Err() == nil {
+		deleted, drained = split(drained, deleted)
+		m.callLost(ctx, c.Generation, deleted, callbacks.LossDeleted, nil)
+		workers = m.commit(ctx, drained)
+	}
 	if ctx.Err() != nil {
 		m.callLost(ctx, c.Generation, drained, m.opts.LossReason(), context.Cause(ctx))
 		return
 	}
-	deleted, kept := split(drained, deleted)
-	m.callLost(ctx, c.Generation, deleted, callbacks.LossDeleted, nil)
+	m.callRevoke(ctx, c.Generation, drained, workers)
+}
 
-	// The commit needs time too.
-	resolving, cancel := context.WithTimeout(ctx, min(time.Until(c.Deadline)/2, topics.RequestTimeout))
+// commit commits drained partitions, and returns their workers.
+func (m *Manager) commit(ctx context.Context, parts []strategy.TopicPartition) []*partition.Worker {
+	ctx, done := m.CommitContext(ctx)
+	defer done()
+	resolving, cancel := context.WithTimeout(ctx, DrainTimeout(ctx, topics.RequestTimeout))
 	defer cancel()
-	workers := m.opts.Table.ResolveSeeks(resolving, kept, m.opts.Committer.SeekLost)
+	workers := m.opts.Table.ResolveSeeks(resolving, parts, m.opts.Committer.SeekLost)
 	m.opts.Committer.Flush(ctx, workers)
-	m.callRevoke(ctx, c.Generation, kept, workers)
+	return workers
+}
+
+// CommitContext returns the context in which to wait for a commit that OnRevoke
+// follows. It has half of the remaining time. Call done after the wait, which
+// logs if the time was up. CommitContext is safe for concurrent use.
+func (m *Manager) CommitContext(parent context.Context) (ctx context.Context, done func()) {
+	began := time.Now()
+	ctx, cancel := shutdown.Part(parent, 0.5)
+	return ctx, func() {
+		if ctx.Err() != nil && parent.Err() == nil {
+			m.opts.Log.Warn("a commit is slow; continuing without its result", "after", time.Since(began))
+		}
+		cancel()
+	}
 }
 
 // Lose cancels the handlers of partitions, and calls OnLost.
@@ -93,9 +118,16 @@ func (m *Manager) drain(ctx context.Context, parts []strategy.TopicPartition) []
 			}
 			w.Cancel(partition.ErrUndrained)
 		}
-		await(context.WithoutCancel(ctx), workers, shutdown.Grace, nil)
+		m.awaitCancelled(ctx, workers)
 	}
 	return running(workers)
+}
+
+// awaitCancelled reports whether cancelled workers end soon.
+func (m *Manager) awaitCancelled(ctx context.Context, workers []*partition.Worker) bool {
+	ctx, cancel := m.opts.Shutdown.Step(context.WithoutCancel(ctx), false)
+	defer cancel()
+	return await(ctx, workers, shutdown.Grace, nil)
 }
 
 // DrainTimeout returns how long handlers get in a revocation with that context.
@@ -157,21 +189,49 @@ func (m *Manager) callRevoke(
 		}
 	}
 	m.logChange(slog.LevelInfo, "partitions revoked", &r.Event, r.Removed)
-	_ = m.call("revoke", r.Removed, func() error { return m.opts.Callbacks.Revoked(ctx, r) }) // call reports it
+	m.callRemoval(ctx, "revoke", &r.Event, r.Removed, func(ctx context.Context) error {
+		err := m.opts.Callbacks.Revoked(ctx, r)
+		if !errors.Is(err, callbacks.ErrTimeout) || !WasLost(ctx) || !m.opts.Shutdown.HasBegun() {
+			return err
+		}
+		// A loss has interrupted the callback, but Run must not return before it.
+		ctx, cancel := m.opts.Shutdown.Step(m.opts.Shutdown.Callbacks, len(r.Current) == 0)
+		defer cancel()
+		return m.opts.Callbacks.Lost(ctx, &callbacks.Loss{}) // see watched
+	})
 	r.End()
+}
+
+// WasLost reports whether a loss of partitions has ended a callback's context.
+func WasLost(ctx context.Context) bool { return errors.Is(context.Cause(ctx), partition.ErrLost) }
+
+// LoseInstead is for callbacks that commit before they call the application's
+// OnRevoke. If a loss has interrupted that, it calls OnLost with a live context.
+func LoseInstead(
+	ctx context.Context, cb callbacks.Callbacks, r *callbacks.Revocation, reason callbacks.LossReason,
+) error {
+	loss := &callbacks.Loss{Event: r.Event, Removed: r.Removed, Reason: reason, Err: context.Cause(ctx)}
+	deadline, _ := ctx.Deadline() // a revocation always has one
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(time.Until(deadline), shutdown.Grace))
+	defer cancel()
+	ctx, cancel = shutdown.Part(ctx, 1)
+	defer cancel()
+	return cb.Lost(ctx, loss)
 }
 
 // callLost cancels handlers, waits briefly for them, and calls OnLost.
 func (m *Manager) callLost(
 	ctx context.Context, generation int32, parts []strategy.TopicPartition, reason callbacks.LossReason, cause error,
 ) {
-	ctx = context.WithoutCancel(ctx) // the loss itself may have cancelled it
 	workers := m.opts.Table.WorkersOf(parts)
 	for _, w := range workers {
 		w.Cancel(partition.ErrLost)
 	}
-	if reason != callbacks.LossUndrained && !await(ctx, workers, shutdown.Grace, nil) {
+	if reason != callbacks.LossUndrained && !m.awaitCancelled(ctx, workers) {
 		m.abandon(running(workers))
+	}
+	if reason != callbacks.LossDeleted {
+		m.opts.Committer.Lost(workers, LossError(reason))
 	}
 	if parts = m.remove(parts); len(parts) == 0 {
 		return
@@ -179,12 +239,21 @@ func (m *Manager) callLost(
 	if reason == callbacks.LossDeleted {
 		m.noteDeleted(generation, parts, workers)
 	}
-	ctx, cancel := context.WithTimeout(ctx, m.opts.RebalanceTimeout)
-	defer cancel()
-	defer context.AfterFunc(m.opts.Shutdown.Callbacks, cancel)()
 	l := &callbacks.Loss{Event: m.event(generation), Removed: strategy.ByTopic(parts), Reason: reason, Err: cause}
 	m.logChange(slog.LevelWarn, "partitions lost", &l.Event, l.Removed, "reason", reason)
-	_ = m.call("lost", l.Removed, func() error { return m.opts.Callbacks.Lost(ctx, l) }) // call reports it
+	timeout := m.opts.RebalanceTimeout
+	if ctx.Err() == nil && len(l.Current) > 0 { // a revocation may have a commit and OnRevoke to come
+		timeout = max(DrainTimeout(ctx, timeout), min(timeout, shutdown.Grace))
+	}
+	ctx, cancel := context.WithTimeout(m.opts.Shutdown.Callbacks, timeout) // the loss may have cancelled ctx
+	defer cancel()
+	m.callRemoval(ctx, "lost", &l.Event, l.Removed,
+		func(ctx context.Context) error { return m.opts.Callbacks.Lost(ctx, l) })
+}
+
+// LossError says why the offset of a lost partition was not committed.
+func LossError(reason callbacks.LossReason) error {
+	return fmt.Errorf("lost (%s): %w", reason, callbacks.ErrNotOwned)
 }
 
 // split separates the partitions that are in list from the others.

@@ -3,7 +3,9 @@ package commit
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
+	"math"
 	"sync"
 
 	"github.com/IBM/sarama"
@@ -15,6 +17,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+var errUnanswered = fmt.Errorf("the coordinator has not accepted the commit: %w", shutdown.ErrUnclean)
+
 // A Loop is the event loop, as a [Committer] needs it.
 type Loop interface {
 	// Post runs f on the loop. It returns false if the loop has ended.
@@ -22,9 +26,8 @@ type Loop interface {
 	// SendCommit commits offsets in the member's generation, and calls done with
 	// a code for each. Both run on the loop.
 	SendCommit(offsets []wire.Offset, rewind bool, done func([]wire.Code))
-	// SeekLost reports that a partition's last seek was not committed. It runs on
-	// the loop.
-	SeekLost(p strategy.TopicPartition, err error)
+	// Owns reports whether the member may commit a partition. It runs on the loop.
+	Owns(strategy.TopicPartition) bool
 }
 
 // A Committer commits a member's offsets. It is safe for concurrent use.
@@ -33,11 +36,13 @@ type Committer struct {
 	loop    Loop
 	table   *partition.Table
 	replies pendingReplies
+	last    lastCommits
 }
 
-// New returns a committer for the partitions of a table.
-func New(loop Loop, table *partition.Table, r *Reporter) *Committer {
-	return &Committer{Reporter: r, loop: loop, table: table}
+// New returns a committer for the partitions of a table. Manual says that the
+// application commits.
+func New(loop Loop, table *partition.Table, r *Reporter, s *shutdown.State, manual bool) *Committer {
+	return &Committer{Reporter: r, loop: loop, table: table, last: lastCommits{shutdown: s, manual: manual}}
 }
 
 // Commit commits the application's offsets, and waits for the response.
@@ -101,7 +106,7 @@ func (c *Committer) Auto() {
 }
 
 // Flush commits what stopped workers have processed. It waits for that, and so
-// for their earlier commits, or until ctx ends.
+// for their earlier commits, or until ctx ends. The commit continues after that.
 func (c *Committer) Flush(ctx context.Context, workers []*partition.Worker) {
 	result := make(chan bool, 1)
 	send := func() { c.sendAuto(workers, true, func(again bool) { result <- again }) }
@@ -116,10 +121,8 @@ func (c *Committer) Flush(ctx context.Context, workers []*partition.Worker) {
 
 // SeekLost reports a seek that Flush cannot commit.
 func (c *Committer) SeekLost(p strategy.TopicPartition, err error) {
-	c.loop.Post(func() {
-		c.ReportFailures(Failures{p: err})
-		c.loop.SeekLost(p, err)
-	})
+	c.ReportFailures(Failures{p: err})
+	c.last.failed(partition.Commit{Offset: wire.Offset{TopicPartition: p, Offset: math.MaxInt64}, Rewind: true}, err)
 }
 
 // ReportFailures reports a commit whose error nobody sees. It leaves out lost
@@ -145,12 +148,11 @@ func (c *Committer) sendAuto(workers []*partition.Worker, last bool, done func(a
 		report(maps.Clone(failed).Err())
 		again := false
 		for _, o := range list {
-			switch err := failed[o.TopicPartition]; {
-			case errors.Is(err, sarama.ErrOffsetMetadataTooLarge) && c.table.ShrinkMetadata(o):
+			err := failed[o.TopicPartition]
+			if (errors.Is(err, sarama.ErrOffsetMetadataTooLarge) || errors.Is(err, sarama.ErrInvalidCommitOffsetSize)) &&
+				c.table.ShrinkMetadata(o) {
 				again = true
 				delete(failed, o.TopicPartition)
-			case err != nil && last && o.Rewind:
-				c.loop.SeekLost(o.TopicPartition, err)
 			}
 		}
 		c.ReportFailures(failed)
@@ -177,14 +179,21 @@ func (c *Committer) send(list []partition.Commit, done func(Failures)) {
 		if len(request) == 0 {
 			continue
 		}
-		responded := c.pending()
+		responded, owned := c.pending(), make([]bool, len(request))
+		for i, o := range request {
+			owned[i] = c.loop.Owns(o.TopicPartition)
+		}
 		c.loop.SendCommit(offsetsOf(request), i == 1, func(codes []wire.Code) {
 			responded()
 			for i, o := range request {
 				err := memberError(codes[i])
 				c.table.Settle(o, err == nil, func() { c.responded(o.TopicPartition, codes[i], err) })
-				if err != nil {
-					failed[o.TopicPartition] = err
+				if err == nil {
+					c.last.stored(o)
+					continue
+				}
+				if failed[o.TopicPartition] = err; owned[i] || o.Worker != nil { // else it was never the member's to commit
+					c.last.failed(o, err)
 				}
 			}
 			if waiting -= len(request); waiting == 0 {
@@ -213,6 +222,8 @@ func memberError(code wire.Code) error {
 		return nil
 	case wire.UnknownMemberID:
 		return callbacks.ErrNotOwned
+	case wire.RequestTimedOut:
+		return errUnanswered
 	}
 	return sarama.KError(code)
 }

@@ -85,14 +85,18 @@ func (s *Standalone) Run(ctx context.Context) {
 	}
 }
 
-// Flush commits the processed offsets. A refusal that will last ends Run.
+// Flush commits the processed offsets. A refusal that will last ends Run. If ctx
+// ends before the response, the error names all partitions that were due.
 func (s *Standalone) Flush(ctx context.Context) error {
 	return s.exclusively(ctx, func(ctx context.Context) error {
 		list, failed := s.due(), Failures{}
 		report := s.timedAuto(list)
 		if err := s.send(ctx, list, failed); err != nil {
 			report(err)
-			return err
+			for _, o := range list {
+				failed[o.TopicPartition] = err
+			}
+			return failed.Err()
 		}
 		if report(failed.Err()); len(failed) == 0 {
 			return nil

@@ -18,6 +18,7 @@ var ErrDrainEnded = errors.New("consumer: SetCapacity has ended the draining")
 func (l *Loop) Deliver(d groupclient.Delivery) {
 	l.Post(func() {
 		if l.parts.Client.Current(d) {
+			l.outage.responded = l.outage.responded || d.Held
 			l.step(d.Input)
 		}
 	})

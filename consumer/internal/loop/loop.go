@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/IBM/sarama"
+
 	"github.com/assignkit/assignkit/consumer/internal/assignment"
 	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
@@ -43,6 +45,8 @@ type Options struct {
 	RebalanceTimeout time.Duration
 	// AlwaysLeave and NeverLeave override whether shutdown sends LeaveGroup.
 	AlwaysLeave, NeverLeave bool
+	// RetryAssign says that a failed OnAssign is no failure of Run.
+	RetryAssign bool
 
 	Problems *readiness.Problems
 	Shutdown *shutdown.State
@@ -100,7 +104,8 @@ type Loop struct {
 	memberID   string // the latest, also after the group has dropped it
 	wakeAt     membership.Time
 	end        *membership.End
-	failure    error // why Run ends
+	running    context.Context // of Run
+	failure    error           // the first one
 	subscribed []string
 	viewed     bool // subscribed is set
 
@@ -130,14 +135,15 @@ func New(opts Options) *Loop {
 
 // A Result says how a loop ended.
 type Result struct {
-	Failure error // what made the member leave, or failed while it left
-	Refusal error // what ended the machine
+	Failure error // the first one, before or during shutdown
+	Refusal error // what ended the machine, unless that is Failure
+	Leave   error // why the group may still have the member
 	Late    bool  // shutdown exceeded its deadline
 }
 
 // Run runs the machine until it has ended. Cancelling ctx begins shutdown.
 func (l *Loop) Run(ctx context.Context, parts Parts) Result {
-	l.parts = parts
+	l.parts, l.running = parts, ctx
 	l.updateTopics()
 	wake := time.NewTimer(0)
 	defer wake.Stop()
@@ -167,13 +173,31 @@ func (l *Loop) Run(ctx context.Context, parts Parts) Result {
 			l.leave("its context ended", true)
 		}
 	}
-	if l.end.Left {
+	result := Result{Failure: l.failure, Leave: leaveError(l.end.LeaveCode), Late: l.opts.Shutdown.Overdue()}
+	if !errors.Is(l.failure, l.end.Err) {
+		result.Refusal = l.end.Err
+	}
+	switch {
+	case result.Leave != nil:
+		l.opts.Log.Warn("stopped without leaving the group", "member", l.memberID, "error", result.Leave)
+	case l.end.Left:
 		parts.Nudger.send() // the others can take over now
 		l.opts.Log.Info("left the group", "member", l.memberID)
-	} else {
+	default:
 		l.opts.Log.Info("stopped without leaving the group", "member", l.memberID)
 	}
-	return Result{Failure: l.failure, Refusal: l.end.Err, Late: l.opts.Shutdown.Overdue()}
+	return result
+}
+
+func leaveError(code wire.Code) error {
+	var cause error = sarama.KError(code)
+	switch code { //nolint:exhaustive // the others need no explanation
+	case wire.None:
+		return nil
+	case wire.RequestTimedOut:
+		cause = shutdown.ErrUnclean
+	}
+	return fmt.Errorf("consumer: leaving the group failed, so it waits for the session to expire: %w", cause)
 }
 
 func (l *Loop) now() membership.Time { return time.Since(l.opts.Started) }
@@ -249,21 +273,21 @@ func (l *Loop) Fail(err error) {
 	})
 }
 
-// setFailure keeps the first failure before shutdown, and reports whether err is
-// that one.
+// setFailure keeps the first failure, and reports whether err is that one. An
+// error that only says that Run's context has ended is no failure.
 func (l *Loop) setFailure(err error) bool {
-	if l.failure != nil || l.opts.Shutdown.HasBegun() {
+	if l.failure != nil || errors.Is(err, l.running.Err()) || errors.Is(err, context.Cause(l.running)) {
 		return false
 	}
 	l.failure = err
 	return true
 }
 
-// SeekLost makes shutdown fail if it could not commit a seek. It runs on the loop.
-func (l *Loop) SeekLost(p strategy.TopicPartition, err error) {
-	if l.opts.Shutdown.HasBegun() {
-		l.failure = errors.Join(l.failure,
-			fmt.Errorf("consumer: the last Seek of %s was not committed: %w", partition.Name(p), err))
+// beginShutdown starts the clock of shutdown. Later calls do nothing.
+func (l *Loop) beginShutdown(reason string) {
+	if !l.opts.Shutdown.HasBegun() {
+		l.opts.Log.Info("shutting down", "member", l.memberID, "reason", reason)
+		l.opts.Shutdown.Begin()
 	}
 }
 
@@ -272,9 +296,6 @@ func (l *Loop) leave(reason string, prompt bool) {
 	if l.end != nil {
 		return
 	}
-	if !l.opts.Shutdown.HasBegun() {
-		l.opts.Log.Info("shutting down", "member", l.memberID, "reason", reason)
-		l.opts.Shutdown.Begin()
-	}
+	l.beginShutdown(reason)
 	l.step(membership.Leave{Reason: reason, Farewell: l.opts.AlwaysLeave, Stay: l.opts.NeverLeave, Prompt: prompt})
 }

@@ -56,7 +56,8 @@ var (
 )
 
 // trackCoordinator notices when the coordinator is lost or back. It is back only
-// when it has responded, as brokers name a dead one for a while.
+// when it has responded or holds a JoinGroup request, as brokers name a dead one
+// for a while.
 func (l *Loop) trackCoordinator(in membership.Input) {
 	o, state := &l.outage, l.Status().State
 	if r, ok := in.(membership.Replied); ok {
@@ -67,7 +68,7 @@ func (l *Loop) trackCoordinator(in membership.Input) {
 	case lost && o.since.IsZero():
 		*o = outage{since: time.Now()}
 		l.opts.CoordinatorLost(l.outageCause(in))
-	case lost:
+	case lost, state == membership.Discovering:
 		o.responded = false
 	case o.responded && !o.since.IsZero():
 		l.opts.CoordinatorFound(time.Since(o.since))
@@ -80,6 +81,8 @@ func (l *Loop) reportTrouble(out *membership.Output) {
 	if out.Unprepared {
 		l.opts.Trouble(errors.New("leaving before the next owners have finished OnPrepare; " +
 			"a shutdown waits for a third of CloseTimeout"))
+	} else if out.HandOverLate {
+		l.opts.Log.Warn("the hand-over is slow; leaving without it after a third of CloseTimeout")
 	}
 	if out.Unexpected != wire.None {
 		l.opts.Log.Warn("the coordinator returned an unexpected error; retrying",
@@ -124,7 +127,7 @@ func (l *Loop) updateHealth(state membership.State) {
 func (l *Loop) Problems() (errs []error) {
 	h := l.health.Load()
 	switch {
-	case h.state == membership.Leaving || h.state == membership.Ended:
+	case l.Stopped() || l.opts.Shutdown.HasBegun():
 		errs = append(errs, errors.New("consumer: shutting down"))
 	case !h.joined:
 		errs = append(errs, errors.New("consumer: has not joined the group yet"))

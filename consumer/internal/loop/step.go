@@ -8,6 +8,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/assignment"
 	"github.com/assignkit/assignkit/consumer/internal/leader"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
@@ -28,6 +29,9 @@ func (l *Loop) try(in membership.Input) (refusal error) {
 	status := p.Machine.Status()
 	l.wakeAt, l.memberID = out.Wake, cmp.Or(status.MemberID, l.memberID)
 	l.status.Store(&status)
+	if status.State == membership.Leaving {
+		l.beginShutdown("it failed") // unless it was asked to leave
+	}
 	for _, lane := range out.Close {
 		p.Client.Break(lane)
 	}
@@ -130,17 +134,35 @@ func (l *Loop) runCallback(cb *membership.Callback) {
 	go func() {
 		awaitNotify()
 		var err error
+		var failed bool
 		switch cb.Kind {
 		case membership.Assign:
-			err = manager.Assign(ctx, change)
+			failed, err = l.assign(ctx, change)
 		case membership.Revoke:
 			manager.Revoke(ctx, change)
 		case membership.Lost:
 			manager.Lose(ctx, change)
 		}
 		cancel(nil)
-		l.Post(func() { l.callbackDone(cb, err) })
+		l.Post(func() {
+			if failed {
+				l.setFailure(err)
+			}
+			l.callbackDone(cb, err)
+		})
 	}()
+}
+
+// assign applies an assignment, outside the loop. It also reports whether its
+// error is a failure of Run, which an interruption is not.
+func (l *Loop) assign(ctx context.Context, change assignment.Change) (failed bool, err error) {
+	ctx, cancel := l.opts.Shutdown.Assigning(ctx)
+	defer cancel()
+	err = l.parts.Assignments.Assign(ctx, change)
+	if err != nil && errors.Is(context.Cause(ctx), shutdown.ErrTimeout) {
+		l.opts.Log.Warn("an assignment is slow; shutdown has cancelled it", "error", err)
+	}
+	return err != nil && ctx.Err() == nil && (!l.opts.RetryAssign || !l.opts.Shutdown.HasBegun()), err
 }
 
 func (l *Loop) callbackDone(cb *membership.Callback, err error) {
@@ -149,9 +171,6 @@ func (l *Loop) callbackDone(cb *membership.Callback, err error) {
 		l.parts.Table.Forget(cb.Partitions) // only now, after the commits that the callback did not wait for
 	}
 	l.endOvertaken()
-	if err != nil && !errors.Is(err, partition.ErrLost) {
-		l.setFailure(err)
-	}
 	l.step(membership.CallbackDone{ID: cb.ID, Err: err})
 }
 

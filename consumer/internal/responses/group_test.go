@@ -1,8 +1,8 @@
 package responses
 
 import (
-	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -309,7 +309,7 @@ func TestLeaveGroup(t *testing.T) {
 			s.start()
 			s.await(s.caughtUp)
 			began, remove := time.Now(), s.inject(kmsg.LeaveGroup, f, 0)
-			if err := s.Close(); err != nil && !errors.Is(err, consumer.ErrUnclean) {
+			if err := s.Close(); err != nil && !strings.HasPrefix(err.Error(), "consumer: leaving the group failed") {
 				t.Errorf("Close: %v", err)
 			}
 			if took := time.Since(began); took > s.config.CloseTimeout {

@@ -1,4 +1,9 @@
-// Package shutdown holds the phases and time limits of a consumer's shutdown.
+// Package shutdown holds the phases, time limits and failures of a consumer's
+// shutdown.
+//
+// The hand-over and OnAssign end after a third of the time, and handlers after
+// half. The last sixth is for leaving the group. Commits, OnRevoke and OnLost
+// share the time before that; see [State.Step].
 package shutdown
 
 import (
@@ -8,6 +13,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/group/membership"
 )
 
 // Grace is how long the application's code has to return after its context was
@@ -19,12 +25,12 @@ var (
 	ErrNotRunning = errors.New("consumer: not running")
 	// ErrUnclean says that shutdown abandoned unfinished work.
 	ErrUnclean = errors.New("consumer: shutdown did not finish in time")
-	// ErrTimeout is the cause of the contexts that the shutdown deadline ends.
-	ErrTimeout = errors.New("consumer shutdown exceeded CloseTimeout")
+	// ErrTimeout is the cause of the contexts that shutdown ends.
+	ErrTimeout = errors.New("a step of shutdown exceeded its share of CloseTimeout")
 )
 
 // A State says how far a group member's shutdown has come. It is safe for
-// concurrent use, but only the event loop calls Begin and Deadline.
+// concurrent use, but only the event loop calls Begin.
 type State struct {
 	// Handlers ends with Run's context, or at the deadline.
 	Handlers context.Context
@@ -39,13 +45,25 @@ type State struct {
 	timeout                         time.Duration
 	deadline                        time.Time
 	cancelHandlers, cancelCallbacks context.CancelCauseFunc
+
+	mu       sync.Mutex
+	failures []error
 }
+
+// A share is the value under shareKey in the contexts of callbacks.
+type share struct {
+	state *State
+	end   func() time.Time // call it only when shutdown has begun
+}
+
+type shareKey struct{}
 
 // New returns the state of a running member. The caller must call Release.
 func New(ctx context.Context, timeout time.Duration) *State {
 	s := &State{Begun: make(chan struct{}), Hurry: make(chan struct{}), timeout: timeout}
 	s.Handlers, s.cancelHandlers = context.WithCancelCause(ctx)
-	s.Callbacks, s.cancelCallbacks = context.WithCancelCause(context.WithoutCancel(ctx))
+	ctx = context.WithValue(context.WithoutCancel(ctx), shareKey{}, share{s, s.leaveBy})
+	s.Callbacks, s.cancelCallbacks = context.WithCancelCause(ctx)
 	context.AfterFunc(s.Callbacks, func() { s.cancelHandlers(context.Cause(s.Callbacks)) })
 	return s
 }
@@ -76,6 +94,81 @@ func (s *State) Deadline(t time.Time) time.Time {
 	return t
 }
 
+// leaveBy is when the time for leaving the group begins.
+func (s *State) leaveBy() time.Time { return s.deadline.Add(-s.timeout / membership.LeaveShare) }
+
+// Step returns the context for a step that may begin before shutdown does. The
+// last step may run until the time for leaving the group. Any other gets half
+// of that, so each later step has time too.
+func (s *State) Step(ctx context.Context, last bool) (context.Context, context.CancelFunc) {
+	if last {
+		return s.limit(ctx, s.leaveBy)
+	}
+	return s.limit(ctx, func() time.Time { return partway(s.leaveBy(), 0.5) })
+}
+
+// Assigning returns the context for an assignment. It ends with the time for the
+// hand-over, because no partition can be revoked while an assignment runs.
+func (s *State) Assigning(ctx context.Context) (context.Context, context.CancelFunc) {
+	return s.limit(ctx, func() time.Time { return s.deadline.Add(-s.timeout * 2 / 3) })
+}
+
+// Part returns a context with a fraction of the time that a callback's context
+// has left. That holds even if shutdown shortens the time later.
+func Part(ctx context.Context, fraction float64) (context.Context, context.CancelFunc) {
+	deadline, limited := ctx.Deadline()
+	s := ctx.Value(shareKey{}).(share)
+	ctx, cancelShare := s.state.limit(ctx, func() time.Time { return partway(s.end(), fraction) })
+	if !limited {
+		return ctx, cancelShare
+	}
+	ctx, cancelDeadline := context.WithDeadline(ctx, partway(deadline, fraction))
+	return ctx, func() { cancelDeadline(); cancelShare() }
+}
+
+func partway(end time.Time, fraction float64) time.Time {
+	return time.Now().Add(time.Duration(float64(time.Until(end)) * fraction))
+}
+
+// limit ends a context at a time that it computes once shutdown has begun.
+func (s *State) limit(ctx context.Context, end func() time.Time) (context.Context, context.CancelFunc) {
+	end = sync.OnceValue(end)
+	ctx = context.WithValue(ctx, shareKey{}, share{s, end})
+	if s.HasBegun() {
+		return context.WithDeadlineCause(ctx, end(), ErrTimeout)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	go func() {
+		select {
+		case <-s.Begun:
+			if wait.Sleep(ctx, time.Until(end())) {
+				cancel(ErrTimeout)
+			}
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, func() { cancel(nil) }
+}
+
+// Report adds an error to Run's result if shutdown has begun.
+func (s *State) Report(err error) {
+	if s.HasBegun() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.failures = append(s.failures, err)
+	}
+}
+
+// Of returns the state of the member that gave a callback its context.
+func Of(ctx context.Context) *State { return ctx.Value(shareKey{}).(share).state }
+
+// Err joins the reported errors.
+func (s *State) Err() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return errors.Join(s.failures...)
+}
+
 // Overdue reports whether the deadline has passed.
 func (s *State) Overdue() bool { return s.HasBegun() && !time.Now().Before(s.deadline) }
 
@@ -88,12 +181,21 @@ func (s *State) Release() {
 	s.cancelCallbacks(nil)
 }
 
+// AwaitWorkers is [AwaitCancelled] for the Workers, but it keeps the deadline.
+func (s *State) AwaitWorkers() error {
+	const least = 20 * time.Millisecond // for goroutines that are about to end
+	return AwaitWithin(wait.Done(&s.Workers), max(time.Until(s.Deadline(time.Now().Add(Grace))), least))
+}
+
 // AwaitCancelled gives handlers whose context has ended [Grace] to return.
-func AwaitCancelled(done <-chan struct{}) error {
+func AwaitCancelled(done <-chan struct{}) error { return AwaitWithin(done, Grace) }
+
+// AwaitWithin is [AwaitCancelled] with another time limit.
+func AwaitWithin(done <-chan struct{}, limit time.Duration) error {
 	select {
 	case <-done:
 		return nil
-	case <-time.After(Grace):
+	case <-time.After(limit):
 		return errors.Join(ErrUnclean, errors.New("consumer: a handler did not return after its context was cancelled"))
 	}
 }

@@ -1,0 +1,109 @@
+package commit
+
+import (
+	"fmt"
+	"sync"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/finished"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// lastCommits holds the result of each partition's last commit, from when
+// shutdown begins. It is safe for concurrent use.
+type lastCommits struct {
+	shutdown *shutdown.State
+	manual   bool
+
+	mu      sync.Mutex
+	results map[strategy.TopicPartition]lastCommit
+}
+
+type lastCommit struct {
+	callbacks.Offset
+	err error
+}
+
+// note records a result, unless keep prefers the previous one. Same says that
+// both are of the same offset and metadata.
+func (l *lastCommits) note(o wire.Offset, err error, keep func(previous lastCommit, same bool) bool) {
+	if !l.shutdown.HasBegun() {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	next := lastCommit{callbacks.Offset{Offset: o.Offset, Metadata: o.Metadata}, err}
+	if previous, ok := l.results[o.TopicPartition]; ok && keep(previous, previous.Offset == next.Offset) {
+		return
+	}
+	if l.results == nil {
+		l.results = map[strategy.TopicPartition]lastCommit{}
+	}
+	l.results[o.TopicPartition] = next
+}
+
+// stored makes up for the failed commits that were not higher.
+func (l *lastCommits) stored(c partition.Commit) {
+	l.note(c.Offset, nil, func(previous lastCommit, _ bool) bool {
+		return !c.Rewind && c.Offset.Offset < previous.Offset.Offset
+	})
+}
+
+func (l *lastCommits) failed(c partition.Commit, err error) {
+	if l.needless(c) {
+		return
+	}
+	if c.Rewind {
+		err = fmt.Errorf("the last Seek or reset is lost: %w", err)
+	}
+	l.note(c.Offset, err, func(previous lastCommit, same bool) bool { return same && previous.err == nil })
+}
+
+// unsent does not hide the result of an attempt to commit the same.
+func (l *lastCommits) unsent(o wire.Offset, cause error) {
+	l.note(o, cause, func(_ lastCommit, same bool) bool { return same })
+}
+
+// needless reports whether an automatic commit covers no further record. It
+// repeats the stored offset, or only moves a manual commit past a gap.
+func (l *lastCommits) needless(c partition.Commit) bool {
+	return c.Worker != nil && !c.Rewind &&
+		(l.manual || c.Offset.Offset == c.Worker.Committed.Load() && finished.Application(c.Metadata) == c.Metadata)
+}
+
+// Unsent records that shutdown gives up a partition without committing an offset.
+// Before shutdown it does nothing.
+func (c *Committer) Unsent(p strategy.TopicPartition, o callbacks.Offset, cause error) {
+	c.last.unsent(wire.Offset{TopicPartition: p, Offset: o.Offset, Metadata: o.Metadata}, cause)
+}
+
+// Lost is Unsent for what workers have processed since their last commit. Call
+// it from a callback's goroutine, before the table removes the partitions.
+func (c *Committer) Lost(workers []*partition.Worker, cause error) {
+	due := make(chan []partition.Commit, 1)
+	if !c.last.shutdown.HasBegun() || !c.loop.Post(func() { due <- c.table.Due(workers, false) }) {
+		return
+	}
+	for _, o := range <-due {
+		if !c.last.needless(o) {
+			c.last.unsent(o.Offset, cause)
+		}
+	}
+}
+
+// Err returns a [*callbacks.CommitError] for what shutdown could not commit, or
+// nil.
+func (c *Committer) Err() error {
+	c.last.mu.Lock()
+	defer c.last.mu.Unlock()
+	failed := Failures{}
+	for p, result := range c.last.results {
+		if result.err != nil {
+			failed[p] = result.err
+		}
+	}
+	return failed.Err()
+}

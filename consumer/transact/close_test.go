@@ -1,0 +1,34 @@
+package transact_test
+
+import (
+	"errors"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/transact"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+)
+
+// The last transaction does not end within its share of CloseTimeout.
+func TestCloseReturnsTheLastTransaction(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		midway, release := make(chan struct{}), make(chan struct{})
+		a := startWith(t, config(startCluster(t, 1, 10), "a"), copying, func(s *transact.Session) {
+			s.Midway(sync.OnceFunc(func() { close(midway); <-release }))
+		})
+		<-midway
+		closed := a.Consumer().Close()
+		close(release)
+		for name, err := range map[string]error{"Close": closed, "Run": a.wait()} {
+			if _, ok := errors.AsType[*callbacks.CommitError](err); !ok || !errors.Is(err, consumer.ErrUnclean) {
+				t.Errorf("%s returned %v, want a CommitError and ErrUnclean", name, err)
+			}
+		}
+		if got := a.noted(); !slices.Equal(got, []string{"assign 1", "lost(failed) 1"}) {
+			t.Errorf("the callbacks are %q", got)
+		}
+	})
+}
