@@ -57,7 +57,7 @@ func newMember(ctx context.Context, c *Consumer, cfg *Config, d delivery) (*memb
 	if err := m.init(cfg, m.fetchReported); err != nil {
 		return nil, err
 	}
-	m.shutdown = shutdown.New(ctx, cfg.CloseTimeout)
+	m.shutdown = shutdown.New(ctx, cfg.CloseTimeout, cfg.CloseTimeout/membership.LeaveShare)
 	m.runContext, m.closing = ctx, c.isClosing
 	m.rebalances.init(m)
 	m.wireLoop()

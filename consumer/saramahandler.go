@@ -115,7 +115,7 @@ func (g *SaramaGroup) Run(ctx context.Context, c *Consumer) error {
 		handler: claimReporter{g.handler}, consumer: c, cfg: &cfg, auto: cfg.Commits == CommitAuto,
 		claims: map[strategy.TopicPartition]*saramaClaim{}, abandoned: map[strategy.TopicPartition]*saramaClaim{},
 		marks:   map[strategy.TopicPartition]*saramaMark{},
-		between: g.between, eager: isEager(cfg.Assignors), idle: newQueue(),
+		between: g.between, eager: isEager(cfg.Assignors), idle: newQueue(), turn: make(turnLock, 1),
 	}
 	defer r.idle.close(c.ended)
 	cfg.Commits = CommitManual
@@ -154,7 +154,7 @@ type saramaRun struct {
 	eager    bool
 	idle     *queue // for sessions without partitions
 
-	turn   sync.Mutex                                  // held by who begins or ends sessions and claims
+	turn   turnLock                                    // held by who begins or ends sessions and claims
 	starts map[strategy.TopicPartition]callbacks.Start // that the application has set for what is being assigned
 	begun  bool                                        // there has been a session
 
@@ -164,6 +164,13 @@ type saramaRun struct {
 	abandoned map[strategy.TopicPartition]*saramaClaim // given up, and not returned; the last one of a partition
 	marks     map[strategy.TopicPartition]*saramaMark  // of what is claimed
 }
+
+// A turnLock is a mutex that may be held while time passes. A goroutine that
+// waits for a sync.Mutex would stop the clock of a test on virtual time.
+type turnLock chan struct{}
+
+func (l turnLock) Lock()   { l <- struct{}{} }
+func (l turnLock) Unlock() { <-l }
 
 var _ callbacks.Callbacks = (*saramaRun)(nil)
 

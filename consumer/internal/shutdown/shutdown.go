@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/wait"
-	"github.com/assignkit/assignkit/internal/group/membership"
 )
 
 // Grace is how long the application's code has to return after its context was
@@ -42,7 +41,7 @@ type State struct {
 	// Workers counts the goroutines that Run waits for before it returns.
 	Workers sync.WaitGroup
 
-	timeout                         time.Duration
+	timeout, leaving                time.Duration
 	deadline                        time.Time
 	cancelHandlers, cancelCallbacks context.CancelCauseFunc
 
@@ -58,9 +57,10 @@ type share struct {
 
 type shareKey struct{}
 
-// New returns the state of a running member. The caller must call Release.
-func New(ctx context.Context, timeout time.Duration) *State {
-	s := &State{Begun: make(chan struct{}), Hurry: make(chan struct{}), timeout: timeout}
+// New returns the state of a running member. Leaving is the part of the timeout
+// that is kept for leaving the group. The caller must call Release.
+func New(ctx context.Context, timeout, leaving time.Duration) *State {
+	s := &State{Begun: make(chan struct{}), Hurry: make(chan struct{}), timeout: timeout, leaving: leaving}
 	s.Handlers, s.cancelHandlers = context.WithCancelCause(ctx)
 	ctx = context.WithValue(context.WithoutCancel(ctx), shareKey{}, share{s, s.leaveBy})
 	s.Callbacks, s.cancelCallbacks = context.WithCancelCause(ctx)
@@ -95,7 +95,7 @@ func (s *State) Deadline(t time.Time) time.Time {
 }
 
 // leaveBy is when the time for leaving the group begins.
-func (s *State) leaveBy() time.Time { return s.deadline.Add(-s.timeout / membership.LeaveShare) }
+func (s *State) leaveBy() time.Time { return s.deadline.Add(-s.leaving) }
 
 // Step returns the context for a step that may begin before shutdown does. The
 // last step may run until the time for leaving the group. Any other gets half
