@@ -42,9 +42,10 @@ func (w *world) expectWrapped(err error, causes ...error) {
 	}
 }
 
-func (w *world) isolateAll(isolated bool) {
+func (w *world) isolateAll() {
+	w.RefuseSilent() // Sarama's handshake with a silent broker can stop the clock
 	for broker := range int32(3) {
-		w.Isolate(broker, isolated)
+		w.Isolate(broker, true)
 	}
 }
 
@@ -135,7 +136,7 @@ func TestCloseWithTheBrokersDown(t *testing.T) {
 		t.Run(down.String(), func(t *testing.T) {
 			forEachService(t, func(w *world, s *service) {
 				s.startAndHandle(w)
-				w.isolateAll(true)
+				w.isolateAll()
 				time.Sleep(down)
 				err := s.shutDown()
 				if _, ok := errors.AsType[*callbacks.CommitError](err); !ok {
@@ -161,7 +162,7 @@ func TestCloseReturnsALossOfProcessedRecords(t *testing.T) {
 		}
 		s.startAndHandle(w)
 		w.expectHandled(time.Second, w.Produce(at(0), 1))
-		w.isolateAll(true)
+		w.isolateAll()
 		time.Sleep(39 * time.Second)
 		w.expectUncommitted(s.shutDown(), 2, consumer.ErrNotOwned)
 	})

@@ -130,3 +130,9 @@ func (c *Cluster) Ignore(keys ...kmsg.Key) {
 	defer c.lock()()
 	c.ignored = keys
 }
+
+// RefuseSilent sets [Options.RefuseSilent].
+func (c *Cluster) RefuseSilent() {
+	defer c.lock()()
+	c.options.RefuseSilent = true
+}

@@ -113,6 +113,7 @@ func TestNotReadyDuringTheHandOver(t *testing.T) {
 
 func TestNotReadyThroughoutAnOutage(t *testing.T) {
 	forEachReadyMember(t, func(w *world, s *service, _ *func()) {
+		w.RefuseSilent()
 		w.Isolate(0, true) // the other brokers still name it as the coordinator
 		s.becomes(9*time.Second, "coordinator cannot be reached")
 		s.stays(2*time.Minute, "coordinator cannot be reached")

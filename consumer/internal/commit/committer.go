@@ -149,8 +149,9 @@ func (c *Committer) sendAuto(workers []*partition.Worker, last bool, done func(a
 		again := false
 		for _, o := range list {
 			err := failed[o.TopicPartition]
-			if (errors.Is(err, sarama.ErrOffsetMetadataTooLarge) || errors.Is(err, sarama.ErrInvalidCommitOffsetSize)) &&
-				c.table.ShrinkMetadata(o) {
+			tooLarge := errors.Is(err, sarama.ErrOffsetMetadataTooLarge) ||
+				errors.Is(err, sarama.ErrInvalidCommitOffsetSize)
+			if tooLarge && c.table.ShrinkMetadata(o) {
 				again = true
 				delete(failed, o.TopicPartition)
 			}
@@ -192,7 +193,8 @@ func (c *Committer) send(list []partition.Commit, done func(Failures)) {
 					c.last.stored(o)
 					continue
 				}
-				if failed[o.TopicPartition] = err; owned[i] || o.Worker != nil { // else it was never the member's to commit
+				failed[o.TopicPartition] = err
+				if owned[i] || o.Worker != nil { // else it was not the member's to commit
 					c.last.failed(o, err)
 				}
 			}
