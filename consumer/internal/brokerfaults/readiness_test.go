@@ -105,6 +105,7 @@ func TestNotReadyDuringTheHandOver(t *testing.T) {
 	forEachReadyMember(t, func(_ *world, s *service, onRevoke *func()) {
 		s.startPeer()
 		time.Sleep(10 * time.Second)
+		synctest.Wait()
 		*onRevoke = func() { time.Sleep(5 * time.Second) }
 		s.Stop()
 		s.stays(5*time.Second, "shutting down")
