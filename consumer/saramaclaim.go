@@ -128,12 +128,16 @@ func (c *saramaClaim) serve() {
 	}
 }
 
-// noteLast logs what a ConsumeClaim returns that had to return.
+// noteLast reports the error of a ConsumeClaim whose claim has ended. The failure
+// policy does not see it.
 func (c *saramaClaim) noteLast(err error) {
-	if err != nil && !errors.Is(err, context.Canceled) {
-		c.session.member.log.Warn("ConsumeClaim returned an error after its revocation",
-			"partition",
-			name(c.at), "error", err)
+	if _, postponed := errors.AsType[*NotBeforeError](err); err == nil || postponed || errors.Is(err, context.Canceled) {
+		return
+	}
+	m := c.session.member
+	m.log.Warn("ConsumeClaim returned an error after its revocation", "partition", name(c.at), "error", err)
+	if m.shutdown.Handlers.Err() == nil && m.runContext.Err() == nil {
+		m.shutdown.Report(&HandlerError{Partition: c.at, Offset: c.taken.Load(), Err: err})
 	}
 }
 

@@ -79,7 +79,8 @@ type SaramaGroup struct {
 // again, starting at the marked offset. Marking a new offset resets the retry
 // count. After the last retry, Run ends with a [*HandlerError]. To retry
 // forever like Sarama, set Retries to -1. DeadLetter and ThenSkip are refused,
-// because the failed record is unknown.
+// because the failed record is unknown. ConsumeClaim may return [Permanent] and
+// [NotBefore] errors.
 //
 // If Setup returns an error, Cleanup runs, and the error is then treated like
 // an error from OnAssign. See [Config.RetryAssign]. An error from Cleanup is
@@ -112,7 +113,7 @@ func (g *SaramaGroup) Run(ctx context.Context, c *Consumer) error {
 	}
 	cfg := c.cfg
 	r := &saramaRun{
-		handler: claimReporter{g.handler}, consumer: c, cfg: &cfg, auto: cfg.Commits == CommitAuto,
+		handler: g.handler, consumer: c, cfg: &cfg, auto: cfg.Commits == CommitAuto,
 		claims: map[strategy.TopicPartition]*saramaClaim{}, abandoned: map[strategy.TopicPartition]*saramaClaim{},
 		marks:   map[strategy.TopicPartition]*saramaMark{},
 		between: g.between, eager: isEager(cfg.Assignors), idle: newQueue(), turn: make(turnLock, 1),
@@ -128,20 +129,6 @@ func (g *SaramaGroup) Run(ctx context.Context, c *Consumer) error {
 		defer stop()
 	}
 	return c.run(ctx, &cfg, r)
-}
-
-// A claimReporter makes Run return an error from a ConsumeClaim that shutdown has
-// ended. The failure policy does not see those.
-type claimReporter struct{ sarama.ConsumerGroupHandler }
-
-func (h claimReporter) ConsumeClaim(s sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
-	err := enterCode(func() error { return h.ConsumerGroupHandler.ConsumeClaim(s, claim) })
-	c := s.(claimSession).held
-	state := c.session.member.shutdown
-	if err != nil && c.ctx.Err() != nil && state.Handlers.Err() == nil && !errors.Is(err, context.Canceled) {
-		state.Report(&HandlerError{Partition: c.at, Offset: c.taken.Load(), Err: err})
-	}
-	return err
 }
 
 // A saramaRun is one Run: callbacks that begin and end sessions and claims.

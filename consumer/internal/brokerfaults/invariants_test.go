@@ -20,7 +20,7 @@ const (
 	maxRecovery = 3 * time.Minute
 
 	// maxShutdown is the default CloseTimeout and a margin.
-	maxShutdown = 35 * time.Second
+	maxShutdown = 32 * time.Second
 )
 
 // unhandled returns the offsets below end whose records the group still owes.
@@ -44,7 +44,7 @@ func (r *run) checkCommit(c sim.Commit) {
 	if r.program != nil {
 		r.program.noteCommit(c)
 	}
-	if after < before && !r.program.seeks() {
+	if after < before && !r.program.mayGoBack(c) {
 		r.fail("commit goes back", "%s committed %+v for %s after %+v, of which the log still has %d",
 			c.Client, c.After, name(c.Partition), c.Before, before)
 	}

@@ -435,7 +435,7 @@ func (i *instance) lost(_ context.Context, l *callbacks.Loss) error {
 // error only for a reason.
 func (i *instance) checkEnd(a *app, err error) {
 	if err != nil {
-		if i.Clean && i.running.Err() == nil {
+		if i.Clean && i.running.Err() == nil && (i.Policy != stopping || !i.has(watchesOwn)) {
 			i.fail("clean shutdown failed", "%s: %v", a.name, err)
 		}
 		return

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/IBM/sarama"
+
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
@@ -135,7 +137,7 @@ func (p *program) drawHabits() {
 func (p *program) drawActions() {
 	all := slices.Clone(cleanActions)
 	if !p.Clean {
-		all = slices.Concat(actions, []action{{(*run).closeInOutage, 1}})
+		all = slices.Concat(actions, []action{{(*run).closeInOutage, 1}, {(*run).closeWhileRefused, 0}})
 		if p.seeks() { // an offset names another record after these, so a seek to it may skip any
 			all = slices.DeleteFunc(all, func(a action) bool { return a.is(losingLogs...) })
 			all = append(all, action{(*run).rewind, 0})
@@ -160,6 +162,14 @@ func (p *program) has(habits ...habit) bool {
 // seeks reports whether the application or its operator ever seeks.
 func (p *program) seeks() bool {
 	return p != nil && (p.has(rereads, seeksPast, seeksBack, losesAck) || p.has(poisoned) && p.Policy == retrying)
+}
+
+// mayGoBack reports whether a commit may be lower than the one before. With the
+// consumer protocol, a member cannot always tell whether another one has had a
+// recreated topic in between. It then starts at 0, which loses nothing.
+func (p *program) mayGoBack(c sim.Commit) bool {
+	return p.seeks() || p != nil && p.Protocol == consumer.GroupProtocolConsumer && c.After.Offset == 0 &&
+		slices.ContainsFunc(p.actions, func(a action) bool { return a.is((*run).recreate) })
 }
 
 // habitOf returns the habit that applies to a record, if any.
@@ -275,12 +285,25 @@ func (r *run) rewind() {
 // closeInOutage closes a member that cannot reach its coordinator.
 func (r *run) closeInOutage() {
 	r.note("the coordinator goes silent")
+	r.RefuseSilent()
 	r.produceSome()
 	r.Isolate(0, true)
 	r.pass(time.Second)
 	r.leave()
 	r.pass(maxShutdown)
 	r.Isolate(0, false)
+	r.join()
+}
+
+// closeWhileRefused closes a member whose commits the coordinator refuses.
+func (r *run) closeWhileRefused() {
+	r.note("the coordinator refuses commits")
+	r.RefuseCommits(int16(sarama.ErrTopicAuthorizationFailed))
+	r.produceSome()
+	r.pass(time.Second)
+	r.leave()
+	r.pass(10 * time.Second)
+	r.RefuseCommits(0)
 	r.join()
 }
 

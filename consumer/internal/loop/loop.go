@@ -108,6 +108,7 @@ type Loop struct {
 	failure    error           // the first one
 	subscribed []string
 	viewed     bool // subscribed is set
+	wasOut     bool // the member had no generation, at some time since its last assignment
 
 	commits      map[uint64]func([]wire.Code)
 	lastCommitID uint64

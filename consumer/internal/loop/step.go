@@ -25,6 +25,7 @@ func (l *Loop) try(in membership.Input) (refusal error) {
 	}
 	p := &l.parts
 	previous := l.Status().Generation
+	l.wasOut = l.wasOut || previous == strategy.NoGeneration
 	out := p.Machine.Step(l.now(), in)
 	status := p.Machine.Status()
 	l.wakeAt, l.memberID = out.Wake, cmp.Or(status.MemberID, l.memberID)
@@ -86,6 +87,9 @@ func (l *Loop) try(in membership.Input) (refusal error) {
 		l.end = out.Ended
 	}
 	if out.Assigned != nil {
+		if l.wasOut { // the consumer protocol may report the assignment some steps after the join
+			previous, l.wasOut = strategy.NoGeneration, false
+		}
 		p.Assignments.Received(out.Assigned.Partitions, previous, out.Assigned.Generation)
 		l.requestUserData()
 	}
