@@ -235,11 +235,11 @@ func (p *program) produceUncommitted() {
 	}
 }
 
-func (p *program) hanging() (any bool) {
+func (p *program) hanging() (some bool) {
 	for range p.hung.Range {
-		any = true
+		some = true
 	}
-	return any
+	return some
 }
 
 // excuse lets members be not ready until they have recovered.
