@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -106,7 +107,7 @@ func (s *Store) transact(ctx context.Context, f func(tx *sql.Tx) error) error {
 		if err == nil || !s.sql.passing(err) {
 			return err
 		}
-		timer := time.NewTimer(pause)
+		timer := time.NewTimer(pause - rand.N(pause/5)) // or the transactions would meet again
 		select {
 		case <-timer.C:
 		case <-ctx.Done():

@@ -9,6 +9,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/kafka/sentinelproto"
 )
 
@@ -63,15 +64,15 @@ func (g *guard) Tell(w consumer.Will) {
 		Key: w.PeerKey}
 	g.mu.Lock()
 	g.member = m
-	s, wait := g.session, tellTime
+	s, timeout := g.session, tellTime
 	if g.stuck {
-		wait = 0
+		timeout = 0
 	}
 	g.mu.Unlock()
 	if s == nil {
 		return // the next sentinel is told
 	}
-	heard := s.send(&sentinelproto.Message{Member: m}, wait)
+	heard := s.send(&sentinelproto.Message{Member: m}, timeout)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if !heard && s == g.session && !g.stuck {
@@ -123,7 +124,7 @@ func (g *guard) open() (*session, error) {
 // keep sees to it that there is a sentinel, until Goodbye.
 func (g *guard) keep(s *session, err error) {
 	defer close(g.done)
-	for pause := leastPause; ; pause = min(2*pause, mostPause) {
+	for failures := 1; ; failures++ {
 		began := time.Now()
 		if err == nil {
 			err = g.watch(s)
@@ -136,12 +137,12 @@ func (g *guard) keep(s *session, err error) {
 		g.tellTrouble(err)
 		g.mu.Unlock()
 		if time.Since(began) > steady {
-			pause = leastPause
+			failures = 1
 		}
 		select {
 		case <-g.quit:
 			return
-		case <-time.After(pause):
+		case <-time.After(wait.Backoff(leastPause, mostPause, failures)):
 		}
 		s, err = g.open()
 	}

@@ -37,6 +37,10 @@ func New(cfg Config) (*Fetcher, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
+	// The jitter is drawn once, so that partitions that failed together are still
+	// retried in one request.
+	cfg.Backoff = wait.Backoff(cfg.Backoff, cfg.Backoff, 1)
+	cfg.MaxBackoff = max(cfg.Backoff, wait.Backoff(cfg.MaxBackoff, cfg.MaxBackoff, 1))
 	f := &Fetcher{
 		cfg: cfg, parts: map[strategy.TopicPartition]*Partition{}, brokers: map[int32]*broker{},
 		topics: map[string]*topic{}, lost: map[*Partition]bool{},

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -73,6 +74,7 @@ func (f *Fetcher) report(r Report) {
 
 // reporter delivers reports until the fetcher is closed, and what was reported by then.
 func (f *Fetcher) reporter() {
+	var limit wait.LogLimit // a broker may fail and recover with each request
 	for ended := false; !ended; {
 		select {
 		case <-f.ended.Done():
@@ -84,7 +86,7 @@ func (f *Fetcher) reporter() {
 		f.reports = nil
 		f.mu.Unlock()
 		for _, r := range reports {
-			log(f.cfg.Logger, r)
+			log(f.cfg.Logger, &limit, r)
 			if f.cfg.Report != nil {
 				f.cfg.Report(r)
 			}
@@ -93,12 +95,16 @@ func (f *Fetcher) reporter() {
 }
 
 // log logs a broker's failures. The caller logs the other reports.
-func log(l *slog.Logger, r Report) {
-	switch r, ok := r.(BrokerTrouble); {
+func log(l *slog.Logger, limit *wait.LogLimit, report Report) {
+	r, ok := report.(BrokerTrouble)
+	if !ok {
+		return
+	}
+	switch omitted, ok := limit.Allow(); {
 	case !ok:
 	case r.Err == nil:
-		l.Info("broker fetch recovered", "broker", r.Broker, "addr", r.Addr)
+		l.With(omitted...).Info("broker fetch recovered", "broker", r.Broker, "addr", r.Addr)
 	default:
-		l.Warn("broker fetch failed", "broker", r.Broker, "addr", r.Addr, "error", r.Err)
+		l.With(omitted...).Warn("broker fetch failed", "broker", r.Broker, "addr", r.Addr, "error", r.Err)
 	}
 }

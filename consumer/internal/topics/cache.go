@@ -9,6 +9,7 @@ package topics
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -41,8 +42,9 @@ func (t *Topic) replaces(was *Topic) bool { return was.ID != (ID{}) && was.ID !=
 
 // A Cache holds the latest metadata. It is safe for concurrent use.
 type Cache struct {
-	client *client
-	soon   wait.Signal // asks the watcher for a refresh
+	client   *client
+	soon     wait.Signal // asks the watcher for a refresh
+	failures wait.LogLimit
 
 	mu      sync.Mutex // also guards the watcher's state
 	known   map[string]Topic
@@ -108,6 +110,13 @@ func (c *Cache) RefreshSoon() { c.soon.Notify() }
 func (c *Cache) RefreshElsewhere() {
 	c.client.rotate()
 	c.RefreshSoon()
+}
+
+// warn logs a failed request, which may recur with each refresh.
+func (c *Cache) warn(log *slog.Logger, message string, args ...any) {
+	if omitted, ok := c.failures.Allow(); ok {
+		log.Warn(message, append(args, omitted...)...)
+	}
 }
 
 // Close closes the cache's connection.

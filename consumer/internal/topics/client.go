@@ -19,7 +19,10 @@ import (
 const RequestTimeout = 10 * time.Second
 
 const (
-	retryBackoff = 100 * time.Millisecond
+	// A failed request is retried after retryFirst, doubling up to retryMost. A
+	// failed refresh doubles up to RequestTimeout.
+	retryFirst = 100 * time.Millisecond
+	retryMost  = time.Second
 	// A response that has a topic as deleted or recreated is checked against up
 	// to verifyBrokers brokers. They have verifyTimeout, plus the time to connect.
 	verifyBrokers = 5
@@ -99,7 +102,7 @@ func (c *client) backoff(retries int) time.Duration {
 	case retry.Backoff != conn.SaramaDefaults().Metadata.Retry.Backoff:
 		return retry.Backoff
 	}
-	return retryBackoff
+	return wait.Backoff(retryFirst, retryMost, retries+1)
 }
 
 // fetchOnce returns the first response of any broker.

@@ -71,7 +71,7 @@ func (w *Static) Start(ctx context.Context) error {
 
 // Run refreshes until ctx ends.
 func (w *Static) Run(ctx context.Context) {
-	for delay := w.interval; ; {
+	for delay, failures := w.interval, 0; ; {
 		select {
 		case <-ctx.Done():
 			return
@@ -85,10 +85,13 @@ func (w *Static) Run(ctx context.Context) {
 		s, err := w.client.fetch(ctx, w.names, nil)
 		if err != nil {
 			if ctx.Err() == nil {
-				w.log.Warn("metadata refresh failed", "error", err)
+				w.warn(w.log, "metadata refresh failed", "error", err)
 			}
+			failures++
+			delay = min(w.interval, wait.Backoff(RetryInterval, RequestTimeout, failures))
 			continue
 		}
+		failures = 0
 		settled := !w.apply(s)
 		if settled {
 			delay = w.interval

@@ -106,7 +106,7 @@ func (w *Watcher) Start(ctx context.Context) error {
 func (w *Watcher) Run(ctx context.Context) {
 	interval := w.opts.Interval
 	delay, due := interval, time.Now().Add(interval)
-	for {
+	for failures := 0; ; {
 		all, joining := true, false
 		select {
 		case <-ctx.Done():
@@ -119,7 +119,7 @@ func (w *Watcher) Run(ctx context.Context) {
 		}
 		again, err := w.refresh(ctx, all)
 		if err != nil && ctx.Err() == nil {
-			w.opts.Log.Warn("metadata refresh failed", "error", err)
+			w.warn(w.opts.Log, "metadata refresh failed", "error", err)
 		}
 		if joining {
 			w.opts.RefreshedForJoin()
@@ -132,6 +132,11 @@ func (w *Watcher) Run(ctx context.Context) {
 		}
 		if delay = max(0, time.Until(due)); again {
 			delay = min(interval, time.Second, max(delay, minInterval))
+		}
+		if failures++; err == nil {
+			failures = 0
+		} else {
+			delay = min(interval, wait.Backoff(retryFirst, RequestTimeout, failures))
 		}
 	}
 }
@@ -209,7 +214,7 @@ func (w *Watcher) fetchAll(ctx context.Context) (snapshot, error) {
 	}
 	byName, err := w.fetch(ctx, omitted)
 	if err != nil {
-		w.opts.Log.Warn("metadata request for unlisted topics failed", "topics", len(omitted), "error", err)
+		w.warn(w.opts.Log, "metadata request for unlisted topics failed", "topics", len(omitted), "error", err)
 		for _, name := range omitted {
 			s.failed[name] = err
 		}
