@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/strategy"
@@ -22,6 +24,8 @@ const (
 // ErrUnanswered is part of the error when the context ends before an offset fetch
 // has succeeded.
 var ErrUnanswered = errors.New("the coordinator did not say which offsets are committed")
+
+var errPending = fmt.Errorf("an open transaction has not ended: %w", sarama.ErrUnstableOffsetCommit)
 
 // An Offset is a committed offset.
 type Offset struct {
@@ -40,19 +44,31 @@ type Offset struct {
 func (l *Client) Committed(
 	ctx context.Context, parts []strategy.TopicPartition,
 ) (map[strategy.TopicPartition]Offset, error) {
-	return l.committed(ctx, l.offsets, parts)
+	return l.committed(ctx, l.offsets, parts, math.MaxInt64)
 }
+
+// CommittedWithin is Committed, but waits only so long for open transactions. The
+// [*Refusal] then also has the partitions whose offsets are pending; see
+// [IsPending].
+func (l *Client) CommittedWithin(
+	ctx context.Context, parts []strategy.TopicPartition, patience time.Duration,
+) (map[strategy.TopicPartition]Offset, error) {
+	return l.committed(ctx, l.offsets, parts, patience)
+}
+
+// IsPending reports whether err says that an open transaction holds an offset.
+func IsPending(err error) bool { return errors.Is(err, sarama.ErrUnstableOffsetCommit) }
 
 // CommittedSoFar is Committed without waiting for open transactions. It has its own
 // connection, so that a starting partition never waits for it.
 func (l *Client) CommittedSoFar(
 	ctx context.Context, parts []strategy.TopicPartition,
 ) (map[strategy.TopicPartition]Offset, error) {
-	return l.committed(ctx, l.lags, parts)
+	return l.committed(ctx, l.lags, parts, 0)
 }
 
 func (l *Client) committed(
-	ctx context.Context, f *offsetConn, parts []strategy.TopicPartition,
+	ctx context.Context, f *offsetConn, parts []strategy.TopicPartition, patience time.Duration,
 ) (map[strategy.TopicPartition]Offset, error) {
 	if len(parts) == 0 {
 		return map[strategy.TopicPartition]Offset{}, nil
@@ -60,23 +76,33 @@ func (l *Client) committed(
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(l.ended, func() { cancel(errClosed) })()
-	var last error // the last error before ctx ended
-	for wait := leastWait; ; wait = min(2*wait, mostWait) {
+	var last error            // the last error before ctx ended
+	var pendingFrom time.Time // of the first response with a pending offset
+	for n := 1; ; n++ {
 		found, err := f.fetch(ctx, parts)
+		delay := wait.Backoff(leastWait, mostWait, n)
 		if _, refused := errors.AsType[*Refusal](err); err == nil || refused {
-			return found, err
-		}
-		if isPermanent(err) {
+			if !IsPending(err) {
+				return found, err
+			}
+			if pendingFrom.IsZero() {
+				pendingFrom = time.Now()
+			}
+			if delay = min(delay, patience-time.Since(pendingFrom)); delay <= 0 {
+				return found, err
+			}
+		} else if isPermanent(err) {
 			return nil, fmt.Errorf("the committed offsets of group %s: %w", l.cfg.Group, advise(err, l.cfg.Group))
 		}
 		if ctx.Err() == nil {
 			last = err
-			l.cfg.Logger.Debug("fetching committed offsets failed; retrying", "error", err, "after", wait)
+			if omitted, ok := f.retries.Allow(); ok {
+				l.cfg.Logger.With(omitted...).Debug("fetching committed offsets failed; retrying",
+					"error", err, "after", delay)
+			}
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, delay) {
 			return nil, unanswered(context.Cause(ctx), last, len(parts))
-		case <-time.After(wait):
 		}
 	}
 }
@@ -84,6 +110,9 @@ func (l *Client) committed(
 func unanswered(cause, last error, partitions int) error {
 	err := fmt.Errorf("%w (of %d partitions): %w", ErrUnanswered, partitions, cause)
 	if last != nil {
+		if _, refused := errors.AsType[*Refusal](last); refused {
+			last = errPending // with a Refusal, callers would use the other offsets
+		}
 		err = fmt.Errorf("%w; before that: %w", err, last)
 	}
 	return err
@@ -112,7 +141,8 @@ func advise(err error, group string) error {
 // An offsetConn is a connection to the coordinator outside the machine's lanes.
 type offsetConn struct {
 	client  *Client
-	stable  bool          // waits for open transactions
+	stable  bool // waits for open transactions
+	retries wait.LogLimit
 	turn    chan struct{} // held while the fields below are used
 	conn    *conn.Conn    // to the coordinator, or nil
 	timeout *conn.Timeout
@@ -258,6 +288,8 @@ func decodeOffsets(
 		switch {
 		case b == nil:
 			return nil, fmt.Errorf("the response lacks %s-%d", p.Topic, p.Partition)
+		case b.Err == sarama.ErrUnstableOffsetCommit: //nolint:errorlint // a code
+			refused[p] = errPending
 		case ofTopic(b.Err):
 			refused[p] = advise(b.Err, group)
 		case b.Err != sarama.ErrNoError:

@@ -21,22 +21,35 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// After a failed lookup, the finder waits from retryFirst to retryMost, doubling.
+const (
+	retryFirst = 50 * time.Millisecond
+	retryMost  = 2 * time.Second
+)
+
 var errNoLeader = errors.New("the partition has no leader")
 
 type committedOffsets = map[strategy.TopicPartition]groupclient.Offset
 
 // A finder looks up the offsets of ranges, over connections of its own.
 type finder struct {
-	opts   *Options
-	wake   wait.Signal
-	askers map[int32]*conn.Asker // by node id; for the finder's goroutine
+	opts *Options
+	wake wait.Signal
+	done chan *lookup // receives each lookup when it has ended
+
+	// These belong to the finder's goroutine.
+	askers  map[int32]*conn.Asker // by node id
+	running map[int32]*lookup     // by node id
 
 	mu     sync.Mutex
 	wanted map[*incarnation]bool
 }
 
 func newFinder(opts *Options) *finder {
-	return &finder{opts: opts, wake: wait.NewSignal(), askers: map[int32]*conn.Asker{}, wanted: map[*incarnation]bool{}}
+	return &finder{
+		opts: opts, wake: wait.NewSignal(), done: make(chan *lookup),
+		askers: map[int32]*conn.Asker{}, running: map[int32]*lookup{}, wanted: map[*incarnation]bool{},
+	}
 }
 
 // want looks up an incarnation's bounds or, if it has them, its late end.
@@ -71,60 +84,103 @@ func (f *finder) pending() map[strategy.TopicPartition]*incarnation {
 
 func (f *finder) run(ctx context.Context) {
 	defer func() {
+		for range f.running {
+			<-f.done
+		}
 		for _, a := range f.askers {
 			a.Close()
 		}
 	}()
-	for retry := (<-chan time.Time)(nil); ; {
+	var retry <-chan time.Time
+	var failing bool // retry follows a failure
+	for failures := 0; ; {
+		var failed map[*incarnation]error
 		select {
 		case <-ctx.Done():
 			return
+		case l := <-f.done:
+			delete(f.running, l.node)
+			if failed = l.failed; l.overtaken {
+				f.wake.Notify()
+			}
 		case <-f.wake:
+			failed = f.round(ctx)
 		case <-retry:
+			if retry = nil; failing {
+				failing = false
+				f.opts.Topics.RefreshSoon() // leaders may have moved; the refresh wakes the finder
+			}
+			failed = f.round(ctx)
 		}
-		if retry = nil; !f.round(ctx) {
-			f.opts.Topics.RefreshSoon() // leaders may have moved; the refresh wakes the finder
-			retry = time.After(topics.RetryInterval)
+		if ctx.Err() != nil {
+			return
+		}
+		f.report(failed)
+		switch {
+		case len(f.pending()) == 0:
+			failures, failing, retry = 0, false, nil
+		case len(failed) > 0 && !failing:
+			failures, failing = failures+1, true
+			retry = time.After(wait.Backoff(retryFirst, retryMost, failures))
+		case retry == nil: // an offset is pending, an end is not known yet, or a lookup runs
+			retry = time.After(wait.Backoff(topics.RetryInterval, topics.RetryInterval, 1))
 		}
 	}
 }
 
-// round asks each leader once, and reports whether nothing is left to find.
-func (f *finder) round(ctx context.Context) bool {
+// round starts a lookup at each leader that has none running. It returns the
+// incarnations that have no leader.
+func (f *finder) round(ctx context.Context) (failed map[*incarnation]error) {
 	pending := f.pending()
-	parts := slices.SortedFunc(maps.Keys(pending), strategy.TopicPartition.Compare)
-	committed, err := f.committed(ctx, parts, pending)
-	if err != nil {
-		return ctx.Err() != nil
+	for _, l := range f.running {
+		for _, inc := range l.list {
+			if pending[inc.reader.At] == inc {
+				delete(pending, inc.reader.At)
+			}
+		}
 	}
+	parts := slices.SortedFunc(maps.Keys(pending), strategy.TopicPartition.Compare)
+	committed, held, err := f.committed(ctx, parts, pending)
+	if err != nil {
+		return nil
+	}
+	for p, why := range held {
+		pending[p].reader.setTrouble(fmt.Errorf("the committed offset: %w", why))
+	}
+	parts = slices.DeleteFunc(parts, func(p strategy.TopicPartition) bool { return held[p] != nil })
 	led, leaderless := f.opts.Topics.ByLeader(parts)
-	failed := map[*incarnation]error{}
+	failed = map[*incarnation]error{}
 	for _, p := range leaderless {
 		if failed[pending[p]] = ErrNoPartition; f.opts.Topics.Exists(p) {
 			failed[pending[p]] = errNoLeader
 		}
 	}
-	var (
-		asking  sync.WaitGroup
-		lookups []*lookup
-	)
 	for leader, list := range led {
+		if l := f.running[leader.Node]; l != nil {
+			l.overtaken = true
+			continue
+		}
 		if f.askers[leader.Node] == nil {
 			f.askers[leader.Node] = conn.NewAsker(f.opts.Sarama, f.opts.Sarama.Net.ReadTimeout)
 		}
-		l := &lookup{finder: f, asker: f.askers[leader.Node], addr: leader.Addr, failed: map[*incarnation]error{}}
+		l := &lookup{
+			finder: f, asker: f.askers[leader.Node], node: leader.Node, addr: leader.Addr,
+			failed: map[*incarnation]error{},
+		}
 		for _, p := range list {
 			l.list = append(l.list, pending[p])
 		}
-		lookups = append(lookups, l)
-		asking.Go(func() { l.resolve(ctx, committed) })
+		f.running[leader.Node] = l
+		go func() {
+			l.resolve(ctx, committed)
+			f.done <- l
+		}()
 	}
-	if asking.Wait(); ctx.Err() != nil {
-		return true
-	}
-	for _, l := range lookups {
-		maps.Copy(failed, l.failed)
-	}
+	return failed
+}
+
+// report reports why lookups failed. A missing ACL ends Run.
+func (f *finder) report(failed map[*incarnation]error) {
 	for inc, err := range failed {
 		if errors.Is(err, sarama.ErrTopicAuthorizationFailed) {
 			f.opts.failRange(inc.reader.At, topics.ErrUnauthorized)
@@ -133,36 +189,49 @@ func (f *finder) round(ctx context.Context) bool {
 			inc.reader.setTrouble(err)
 		}
 	}
-	return len(failed) == 0 && len(f.pending()) == 0
 }
 
 // committed fetches the offsets of partitions that start at the committed one.
+// It also returns those whose offsets an open transaction holds.
 func (f *finder) committed(
 	ctx context.Context, parts []strategy.TopicPartition, pending map[strategy.TopicPartition]*incarnation,
-) (committedOffsets, error) {
-	parts = slices.DeleteFunc(slices.Clone(parts), func(p strategy.TopicPartition) bool {
-		return pending[p].from.From != callbacks.FromCommitted || pending[p].isResolved()
-	})
+) (found committedOffsets, held map[strategy.TopicPartition]error, err error) {
+	parts = slices.DeleteFunc(slices.Clone(parts),
+		func(p strategy.TopicPartition) bool { return !pending[p].needsCommitted() })
 	if len(parts) == 0 {
-		return nil, nil
+		return nil, nil, nil
 	}
-	found, err := f.opts.Client.Committed(ctx, parts)
+	found, err = f.opts.Client.CommittedWithin(ctx, parts, 0)
+	held, _ = groupclient.SplitRefusal(err)
+	if len(held) > 0 && !slices.ContainsFunc(parts, func(p strategy.TopicPartition) bool {
+		return held[p] != nil && !groupclient.IsPending(held[p])
+	}) {
+		return found, held, nil
+	}
 	if err != nil && ctx.Err() == nil {
 		if errors.Is(err, sarama.ErrGroupAuthorizationFailed) {
 			err = fmt.Errorf("%w (%w)", groupclient.ErrUnauthorized, err)
 		}
 		f.opts.Fail(fmt.Errorf("consumer: %w", err))
 	}
-	return found, err
+	return found, nil, err
+}
+
+// needsCommitted reports whether the incarnation waits for the group's offset.
+func (inc *incarnation) needsCommitted() bool {
+	return inc.from.From == callbacks.FromCommitted && !inc.isResolved()
 }
 
 // A lookup asks one leader.
 type lookup struct {
 	*finder
 	asker  *conn.Asker
+	node   int32
 	addr   string
 	list   []*incarnation
 	failed map[*incarnation]error
+
+	overtaken bool // more partitions wait for this leader; for the finder's goroutine
 }
 
 // logOffsets are where a log begins and ends.

@@ -269,7 +269,7 @@ func (r *reader) next(inc *incarnation) (*fetch.Batch, error) {
 		case errors.Is(err, fetch.ErrClosed) && r.Reading.Err() == nil:
 			r.Fetch.Store(nil)
 		case errors.Is(err, errEndTime):
-			r.set.finder.want(inc)
+			r.set.find(inc)
 			inc.endAsked = true
 		case errors.Is(err, context.Cause(ctx)):
 			return nil, errWoken

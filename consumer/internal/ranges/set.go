@@ -96,6 +96,7 @@ type Set struct {
 	opts     Options
 	commits  *commit.Standalone // nil without a group; set by Start
 	finder   *finder
+	resumer  *finder // for starts at committed offsets, so that only they wait for the coordinator
 	complete chan struct{}
 	working  sync.WaitGroup
 
@@ -117,7 +118,7 @@ func New(opts Options) *Set {
 		opts: opts, complete: make(chan struct{}), expanded: make([]bool, len(opts.Ranges)),
 		lacking: map[string]int{}, readers: map[strategy.TopicPartition]*reader{},
 	}
-	s.finder = newFinder(&s.opts)
+	s.finder, s.resumer = newFinder(&s.opts), newFinder(&s.opts)
 	for i := range opts.Ranges {
 		r := &opts.Ranges[i]
 		if r.Partitions == nil {
@@ -131,7 +132,21 @@ func New(opts Options) *Set {
 }
 
 // FindOffsets looks up the offsets of ranges until ctx ends.
-func (s *Set) FindOffsets(ctx context.Context) { s.finder.run(ctx) }
+func (s *Set) FindOffsets(ctx context.Context) {
+	var resuming sync.WaitGroup
+	resuming.Go(func() { s.resumer.run(ctx) })
+	s.finder.run(ctx)
+	resuming.Wait()
+}
+
+// find looks up an incarnation's bounds or, if it has them, its late end.
+func (s *Set) find(inc *incarnation) {
+	if inc.needsCommitted() {
+		s.resumer.want(inc)
+	} else {
+		s.finder.want(inc)
+	}
+}
 
 // Start starts to read. The committer is nil without a group.
 func (s *Set) Start(commits *commit.Standalone) {
@@ -297,7 +312,7 @@ func (s *Set) launch(r *reader) {
 			close(s.complete)
 		}
 	})
-	s.finder.want(r.current())
+	s.find(r.current())
 }
 
 func (s *Set) reader(p strategy.TopicPartition) *reader {

@@ -72,6 +72,7 @@ func (s *Set) Refreshed(settled bool) {
 		}
 	}
 	s.finder.wake.Notify()
+	s.resumer.wake.Notify()
 }
 
 func (s *Set) failTopic(topic string, err error) { s.opts.Fail(s.opts.RangeError(topic, -1, err)) }
@@ -87,7 +88,7 @@ func (s *Set) restart(topic string) {
 			s.failTopic(topic, ErrTopicGone)
 			return
 		}
-		s.finder.want(r.reincarnate())
+		s.find(r.reincarnate())
 	}
 }
 
