@@ -1,6 +1,7 @@
 package callbacks
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -16,6 +17,11 @@ type OnAssign interface {
 	// has agreed on the new generation by then, and partitions removed in the
 	// same rebalance have been revoked. No record of the added partitions has
 	// been fetched for delivery yet.
+	//
+	// A partition is left out while its committed offset is unknown, as when an
+	// open transaction holds it for more than a second. Another call adds it
+	// once the offset is known. In an eager group, the other partitions are
+	// revoked first, and that call adds them all.
 	//
 	// It runs on a goroutine that neither sends heartbeats nor handles records.
 	// No other callback runs at the same time, but handlers of the member's
@@ -40,9 +46,13 @@ type Assignment struct {
 	// Added lists the newly assigned partitions. It is never empty.
 	Added []strategy.TopicPartitions
 	// Committed holds the group's committed offsets for the added partitions. A
-	// partition is absent if it has no committed offset or the coordinator did
-	// not return one. The map is nil if the host did not fetch offsets.
+	// partition is absent if it has no committed offset, or if it is in Refused.
+	// The map is nil if the host did not fetch offsets.
 	Committed map[strategy.TopicPartition]Offset
+	// Refused holds the added partitions whose committed offsets the coordinator
+	// refused to return, as for a missing ACL. They may have one. Each waits for
+	// it, unless the callback sets a start.
+	Refused map[strategy.TopicPartition]error
 	// TopicIDs has Kafka's ids of the added topics. A recreated topic has a new
 	// id. An unknown id is zero, as with brokers before Kafka 2.8.
 	TopicIDs map[string][16]byte
@@ -54,6 +64,7 @@ type Assignment struct {
 	// the consumer's Workers. The offset after a record is then no place to resume.
 	Unordered bool
 
+	viewOf *Assignment // if set, its fields replace those below
 	mu     sync.Mutex
 	added  map[strategy.TopicPartition]bool // Added, once it has been asked for
 	starts map[strategy.TopicPartition]Start
@@ -70,6 +81,7 @@ type Assignment struct {
 // ([ErrEnded]). It is safe for concurrent use.
 func (a *Assignment) SetStart(p strategy.TopicPartition, s Start) error {
 	err := s.Check()
+	a = a.target()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch {
@@ -114,6 +126,7 @@ type ResetFunc func(ctx context.Context, r Reset) error
 // OnReset fails with [ErrEnded] once the callback has returned. It may be called
 // concurrently.
 func (a *Assignment) OnReset(f ResetFunc) error {
+	a = a.target()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.ended {
@@ -129,6 +142,7 @@ func (a *Assignment) OnReset(f ResetFunc) error {
 // registered with [Assignment.OnReset] in order, stopping at the first error.
 // It returns nil if none are registered.
 func (a *Assignment) Resets() ResetFunc {
+	a = a.target()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	resets := a.resets
@@ -156,19 +170,30 @@ func (a *Assignment) isAdded(p strategy.TopicPartition) bool {
 // End is for hosts and tests. It returns the start positions that were set, and
 // makes later calls of [Assignment.SetStart] fail.
 func (a *Assignment) End() map[strategy.TopicPartition]Start {
+	a = a.target()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.ended = true
 	return maps.Clone(a.starts)
 }
 
-// child returns an Assignment with the same content, whose starts are its own until adopted.
+// child returns an Assignment with a copy of the content, whose starts are its
+// own until adopted.
 func (a *Assignment) child() *Assignment {
 	return &Assignment{
-		Event: a.Event, Added: a.Added, Committed: a.Committed, TopicIDs: a.TopicIDs, SeekFunc: a.SeekFunc,
-		Unordered: a.Unordered,
+		Event: a.clone(), Added: cloneList(a.Added), Committed: maps.Clone(a.Committed),
+		Refused: maps.Clone(a.Refused), TopicIDs: maps.Clone(a.TopicIDs), SeekFunc: a.SeekFunc, Unordered: a.Unordered,
 	}
 }
+
+// view returns an Assignment with a copy of the content, whose methods act on a.
+func (a *Assignment) view() *Assignment {
+	v := a.child()
+	v.viewOf = a.target()
+	return v
+}
+
+func (a *Assignment) target() *Assignment { return cmp.Or(a.viewOf, a) }
 
 // adopt takes over what was set in a child, unless a has ended.
 func (a *Assignment) adopt(starts map[strategy.TopicPartition]Start, reset ResetFunc) {

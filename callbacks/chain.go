@@ -13,14 +13,14 @@ import (
 // run in reverse order, so that the first to set up is the last to clean up.
 // Those with an [OnPrepare] prepare in order, and discard in reverse order.
 //
-// An error or panic in one callback does not stop the others. A panic becomes a
-// [*strategy.PanicError]. The errors are joined, each prefixed with its
-// callback's position in the chain. Even if one callback fails on assignment,
-// all are called on revocation.
+// An error, panic or runtime.Goexit in one callback does not stop the others. A
+// panic becomes a [*strategy.PanicError]. The errors are joined, each prefixed
+// with its callback's position in the chain. Even if one callback fails on
+// assignment, all are called on revocation.
 //
-// The callbacks share one argument, so the last start position set wins. They
-// also share one deadline. Wrap a slow callback in [Timeout] to leave time for
-// the others.
+// Each callback gets its own copy of an assignment, revocation or loss. The last
+// start position set wins. The callbacks share one deadline. Wrap a slow callback
+// in [Timeout] to leave time for the others.
 func Chain(list ...Callbacks) Callbacks {
 	return chain(slices.DeleteFunc(slices.Clone(list), func(cb Callbacks) bool { return cb == nil }))
 }
@@ -30,7 +30,7 @@ type chain []Callbacks
 func (c chain) Assigned(ctx context.Context, a *Assignment) error {
 	errs := make([]error, 0, len(c))
 	for i, cb := range c {
-		errs = append(errs, c.call(i, func() error { return cb.Assigned(ctx, a) }))
+		errs = append(errs, c.call(i, func() error { return cb.Assigned(ctx, a.view()) }))
 	}
 	return errors.Join(errs...)
 }
@@ -38,7 +38,7 @@ func (c chain) Assigned(ctx context.Context, a *Assignment) error {
 func (c chain) Revoked(ctx context.Context, r *Revocation) error {
 	errs := make([]error, 0, len(c))
 	for i, cb := range slices.Backward(c) {
-		errs = append(errs, c.call(i, func() error { return cb.Revoked(ctx, r) }))
+		errs = append(errs, c.call(i, func() error { return cb.Revoked(ctx, r.child()) }))
 	}
 	return errors.Join(errs...)
 }
@@ -46,7 +46,7 @@ func (c chain) Revoked(ctx context.Context, r *Revocation) error {
 func (c chain) Lost(ctx context.Context, l *Loss) error {
 	errs := make([]error, 0, len(c))
 	for i, cb := range slices.Backward(c) {
-		errs = append(errs, c.call(i, func() error { return cb.Lost(ctx, l) }))
+		errs = append(errs, c.call(i, func() error { return cb.Lost(ctx, l.clone()) }))
 	}
 	return errors.Join(errs...)
 }

@@ -23,7 +23,8 @@
 //     can still commit offsets. OnLost runs instead of OnRevoke if the member
 //     has already lost ownership. Another member may then be reading the
 //     partition, and commits would be rejected. In a rebalance, removals come
-//     before additions.
+//     before additions. A partition whose committed offset is not known yet
+//     gets a later OnAssign; see [OnAssign].
 //  2. One at a time. Callbacks never run concurrently with each other, and each
 //     sees the effects of the earlier ones. Heartbeats continue while they run.
 //     The context carries the callback's deadline, and is cancelled when the
@@ -43,8 +44,8 @@
 //     removed. To see every generation, register an observer with the host. If
 //     OnAssign fails, no record of its partitions is delivered. The host then
 //     stops. If it is configured to retry, it instead calls OnRevoke and then
-//     OnAssign again. Setting a start position in OnAssign discards prefetched
-//     records.
+//     OnAssign again. Other rebalances go on between the attempts. Setting a
+//     start position in OnAssign discards prefetched records.
 //  7. Bounded draining. If a handler is still running when the drain timeout
 //     expires, its context is cancelled. If the handler still does not return,
 //     its partition is lost (OnLost, [LossUndrained]) and the other partitions

@@ -2,6 +2,7 @@ package callbacks
 
 import (
 	"iter"
+	"slices"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -25,6 +26,21 @@ type Event struct {
 	// Current lists all partitions that the member owns after this event. It
 	// includes added partitions and excludes removed ones.
 	Current []strategy.TopicPartitions
+}
+
+// clone returns a copy that shares no memory with e.
+func (e *Event) clone() Event {
+	own := *e
+	own.Current = cloneList(e.Current)
+	return own
+}
+
+func cloneList(list []strategy.TopicPartitions) []strategy.TopicPartitions {
+	list = slices.Clone(list)
+	for i := range list {
+		list[i].Partitions = slices.Clone(list[i].Partitions)
+	}
+	return list
 }
 
 // Each iterates over the partitions of a list, in order.

@@ -34,6 +34,11 @@ type Loss struct {
 	Err     error // the error that revealed the loss, if any
 }
 
+// clone returns a copy that shares no lists with l.
+func (l *Loss) clone() *Loss {
+	return &Loss{Event: l.Event.clone(), Removed: cloneList(l.Removed), Reason: l.Reason, Err: l.Err}
+}
+
 // A LossReason says why partitions were lost.
 type LossReason string
 

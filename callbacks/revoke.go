@@ -2,6 +2,7 @@ package callbacks
 
 import (
 	"context"
+	"maps"
 	"sync"
 
 	"github.com/assignkit/assignkit/strategy"
@@ -67,9 +68,12 @@ func (r *Revocation) isEnded() bool {
 	return r.ended
 }
 
-// child returns a Revocation with the same content, which ends apart from r but commits through it.
+// child returns a Revocation with a copy of the content. It ends apart from r,
+// but commits through it.
 func (r *Revocation) child() *Revocation {
-	return &Revocation{Event: r.Event, Removed: r.Removed, Positions: r.Positions, CommitFunc: r.send}
+	return &Revocation{
+		Event: r.clone(), Removed: cloneList(r.Removed), Positions: maps.Clone(r.Positions), CommitFunc: r.send,
+	}
 }
 
 // late returns r as what it is to one who hears of it too late.

@@ -3,6 +3,7 @@ package callbacks
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 
 	"github.com/assignkit/assignkit/strategy"
@@ -18,9 +19,10 @@ const defaultConcurrency = 8
 // be copied.
 //
 // Every value that Load or Prepare returns without an error is passed to exactly
-// one of Save and Drop, unless CatchUp replaces it. If some partitions fail or
-// panic, the others are still loaded or saved. The returned error joins one
-// [*PartitionError] per failed partition, in partition order.
+// one of Save and Drop, unless CatchUp replaces it. If some partitions fail,
+// panic or call runtime.Goexit, the others are still loaded or saved. The
+// returned error joins one [*PartitionError] per failed partition, in partition
+// order.
 //
 // Once the context is done, the remaining partitions fail with its cause. On
 // assignment, their values are not loaded. On revocation, their values are
@@ -51,14 +53,16 @@ type PartitionState[S any] struct {
 	Drop func(p strategy.TopicPartition, s S)
 	// Concurrency limits how many calls run at once. The default is 8. With 1,
 	// calls run one after another in partition order. Calls of Prepare are
-	// counted separately, and have no order.
+	// counted separately, and have no order. Their wait for a turn counts neither
+	// against the consumer's PrepareTimeout nor against a [Timeout], unless all
+	// running calls have outlasted their contexts by a second.
 	Concurrency int
 
 	mu   sync.RWMutex
 	held map[strategy.TopicPartition]S
 
-	prepared     map[strategy.TopicPartition]*preparedValue[S]
-	prepareSlots chan struct{}
+	prepared map[strategy.TopicPartition]*preparedValue[S]
+	slots    *slots // for Prepare
 }
 
 var _ Callbacks = (*PartitionState[int])(nil)
@@ -152,14 +156,11 @@ func (s *PartitionState[S]) each(list []strategy.TopicPartitions, op string, f f
 	errs := make([]error, strategy.Count(list))
 	slots := make(chan struct{}, s.concurrency())
 	var running sync.WaitGroup
-	i := 0
-	for p := range Each(list) {
+	for i, p := range slices.Collect(Each(list)) { // f may change the list
 		err := &errs[i]
-		i++
 		slots <- struct{}{}
 		running.Go(func() {
 			defer func() { <-slots }()
-			*err = &PartitionError{Op: op, Partition: p, Err: errExited} // unless protect returns
 			*err = about(op, p, protect(func() error { return f(p) }))
 		})
 	}

@@ -3,7 +3,10 @@ package callbacks
 import (
 	"context"
 	"errors"
+	"sync"
+	"time"
 
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -24,39 +27,91 @@ func (s *PartitionState[S]) prepare(ctx context.Context, p *Preparation) error {
 	if s.CatchUp == nil {
 		return errors.New("PartitionState has Prepare but no CatchUp, so a prepared value would stay outdated")
 	}
-	result := &preparedValue[S]{}
+	at, result := p.Partition, &preparedValue[S]{}
 	s.mu.Lock()
 	if ctx.Err() != nil { // the partition may be assigned or discarded already
 		s.mu.Unlock()
-		return about("prepare", p.Partition, context.Cause(ctx))
+		return about("prepare", at, context.Cause(ctx))
 	}
 	if s.prepared == nil {
 		s.prepared = map[strategy.TopicPartition]*preparedValue[S]{}
-		s.prepareSlots = make(chan struct{}, s.concurrency())
+		s.slots = &slots{taken: make(chan struct{}, s.concurrency()), stalled: make(chan struct{})}
 	}
-	s.prepared[p.Partition] = result
+	s.prepared[at] = result
 	s.mu.Unlock()
 
-	select {
-	case s.prepareSlots <- struct{}{}:
-		defer func() { <-s.prepareSlots }()
-	case <-ctx.Done():
-		return about("prepare", p.Partition, context.Cause(ctx))
+	release, err := s.slots.take(ctx)
+	if err != nil {
+		return about("prepare", at, err)
 	}
-	return about("prepare", p.Partition, protect(func() error {
+	defer release()
+	return about("prepare", at, protect(func() error {
 		value, err := s.Prepare(ctx, p)
 		if err != nil {
 			return err
 		}
 		s.mu.Lock()
 		result.value, result.ready = value, true
-		late := s.prepared[p.Partition] != result
+		late := s.prepared[at] != result
 		s.mu.Unlock()
 		if late {
-			s.drop(p.Partition, value)
+			s.drop(at, value)
 		}
 		return nil
 	}))
+}
+
+// slots limit the concurrent calls of Prepare.
+type slots struct {
+	taken chan struct{}
+
+	mu      sync.Mutex
+	overdue int           // calls that go on although their contexts have ended
+	stalled chan struct{} // closed while such calls hold all slots
+}
+
+// take waits for a slot. The wait does not count against ctx's time limits,
+// unless the slots stall: then nothing else would end it.
+func (s *slots) take(ctx context.Context) (release func(), err error) {
+	resume := guard.Pause(ctx)
+	defer resume()
+	s.mu.Lock()
+	stalled := s.stalled
+	s.mu.Unlock()
+	for {
+		select {
+		case s.taken <- struct{}{}:
+			returned := make(chan struct{})
+			stop := context.AfterFunc(ctx, func() { s.watch(returned) })
+			return func() { stop(); close(returned); <-s.taken }, nil
+		case <-stalled:
+			resume()
+			stalled = nil
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
+}
+
+// watch counts a cancelled call as overdue, unless it returns soon.
+func (s *slots) watch(returned <-chan struct{}) {
+	select {
+	case <-returned:
+		return
+	case <-time.After(prepareGrace):
+	}
+	s.mu.Lock()
+	if s.overdue++; s.overdue == cap(s.taken) {
+		close(s.stalled)
+	}
+	s.mu.Unlock()
+	<-returned
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.overdue == cap(s.taken) {
+		s.stalled = make(chan struct{})
+	}
+	s.overdue--
 }
 
 func (s *PartitionState[S]) discard(_ context.Context, p *Preparation) error {

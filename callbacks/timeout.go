@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -30,7 +31,8 @@ import (
 //
 // The limit also applies to an [OnPrepare] of cb, whose calls wait only for those
 // of the same partition. An assignment waits up to a second for them, before
-// its own limit begins.
+// its own limit begins. The limit excludes a preparation's wait for
+// [PartitionState.Concurrency].
 func Timeout(cb Callbacks, limit time.Duration) Callbacks {
 	return &timeout{inner: cb, limit: limit}
 }
@@ -59,9 +61,14 @@ func (t *timeout) preparer() OnPrepare {
 			if t.preparing == nil {
 				t.preparing = map[strategy.TopicPartition]*timeout{}
 			}
-			own := cmp.Or(t.preparing[p.Partition], &timeout{limit: t.limit})
+			own := cmp.Or(t.preparing[p.Partition], &timeout{})
 			t.preparing[p.Partition] = own
 			t.mu.Unlock()
+			if t.limit > 0 {
+				var cancel context.CancelFunc
+				ctx, cancel = guard.WithLimit(ctx, t.limit, context.DeadlineExceeded)
+				defer cancel()
+			}
 			_, err := own.run(ctx, func(ctx context.Context, _ bool) error { return f(ctx, p) })
 			return err
 		}
@@ -100,7 +107,7 @@ func (t *timeout) Revoked(ctx context.Context, r *Revocation) error {
 	defer own.End()
 	_, err := t.run(ctx, func(ctx context.Context, late bool) error {
 		if late {
-			return t.inner.Lost(ctx, r.late(context.Cause(ctx)))
+			return t.inner.Lost(ctx, own.late(context.Cause(ctx)))
 		}
 		return t.inner.Revoked(ctx, own)
 	})
@@ -108,7 +115,8 @@ func (t *timeout) Revoked(ctx context.Context, r *Revocation) error {
 }
 
 func (t *timeout) Lost(ctx context.Context, l *Loss) error {
-	_, err := t.run(ctx, func(ctx context.Context, _ bool) error { return t.inner.Lost(ctx, l) })
+	own := l.clone()
+	_, err := t.run(ctx, func(ctx context.Context, _ bool) error { return t.inner.Lost(ctx, own) })
 	return err
 }
 
@@ -122,16 +130,12 @@ func (t *timeout) run(ctx context.Context, f func(ctx context.Context, late bool
 	before, done := t.turn()
 	result := make(chan error, 1)
 	go func() {
-		err := errExited
-		defer func() {
-			result <- err
-			close(done)
-		}()
+		defer close(done)
 		if before != nil {
 			<-before
 		}
 		late := ctx.Err() != nil
-		err = protect(func() error { return f(ctx, late) })
+		result <- protect(func() error { return f(ctx, late) })
 	}()
 	select {
 	case err := <-result:

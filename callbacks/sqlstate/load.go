@@ -159,6 +159,9 @@ func (s *Store) claim(ctx context.Context, tx *sql.Tx, a *callbacks.Assignment, 
 		case claims[p].Epoch == 1 && a.Committed == nil && s.cfg.Start.From == callbacks.FromCommitted:
 			return fmt.Errorf("%s is new to the store, and its committed offset in Kafka is unknown: set Config.Start",
 				name(p))
+		case claims[p].Epoch == 1 && a.Refused[p] != nil && s.cfg.Start.From == callbacks.FromCommitted:
+			return fmt.Errorf("%s is new to the store, and Kafka refuses to return its committed offset: %w",
+				name(p), a.Refused[p])
 		}
 	}
 	return nil

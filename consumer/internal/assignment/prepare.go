@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -69,12 +70,14 @@ func (m *Manager) Prepare(generation int32, parts []strategy.TopicPartition, rea
 // prepare calls ready when OnPrepare returns or its time is up.
 func (m *Manager) prepare(ctx context.Context, p, previous *preparation, arg *callbacks.Preparation, ready func()) {
 	defer close(p.ended)
-	ctx, cancel := context.WithTimeoutCause(ctx, m.opts.PrepareTimeout,
+	at, event := arg.Partition, arg.Event // the application may change arg
+	list := strategy.ByTopic([]strategy.TopicPartition{at})
+	ctx, cancel := guard.WithLimit(ctx, m.opts.PrepareTimeout,
 		fmt.Errorf("OnPrepare exceeded PrepareTimeout, %v: %w", m.opts.PrepareTimeout, context.DeadlineExceeded))
 	context.AfterFunc(ctx, func() {
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 			m.opts.Log.Warn("OnPrepare exceeded PrepareTimeout; the partition moves anyway",
-				"partition", partition.Name(arg.Partition), "timeout", m.opts.PrepareTimeout)
+				"partition", partition.Name(at), "timeout", m.opts.PrepareTimeout)
 		}
 		ready()
 	})
@@ -83,7 +86,7 @@ func (m *Manager) prepare(ctx context.Context, p, previous *preparation, arg *ca
 	}
 	called := ctx.Err() == nil
 	if called {
-		m.callPreparer("prepare", arg, func() error {
+		m.callPreparer("prepare", list, func() error {
 			err := m.opts.Preparer.Preparing(ctx, arg)
 			_, panicked := errors.AsType[*strategy.PanicError](err)
 			if errors.Is(ctx.Err(), context.Canceled) && !panicked {
@@ -97,24 +100,16 @@ func (m *Manager) prepare(ctx context.Context, p, previous *preparation, arg *ca
 	if !<-p.assigned && called {
 		ctx, cancel := context.WithTimeout(m.opts.Shutdown.Callbacks, m.opts.RebalanceTimeout)
 		defer cancel()
-		m.logChange(slog.LevelInfo, "prepared partitions discarded", &arg.Event, listOf(arg))
-		m.callPreparer("discard", arg, func() error { return m.opts.Preparer.Discarded(ctx, arg) })
+		m.logChange(slog.LevelInfo, "prepared partitions discarded", &event, list)
+		m.callPreparer("discard", list, func() error { return m.opts.Preparer.Discarded(ctx, arg) })
 	}
 }
 
-// callPreparer survives a callback that ends its goroutine.
-func (m *Manager) callPreparer(kind string, arg *callbacks.Preparation, f func() error) {
-	began, err, done := time.Now(), errors.New("the callback exited its goroutine"), make(chan struct{})
-	go func() {
-		defer close(done)
-		err = f()
-	}()
-	<-done
-	m.opts.PreparerReturned(Returned{kind, listOf(arg), time.Since(began), err})
-}
-
-func listOf(p *callbacks.Preparation) []strategy.TopicPartitions {
-	return strategy.ByTopic([]strategy.TopicPartition{p.Partition})
+// callPreparer calls OnPrepare or OnDiscard, and reports the result.
+func (m *Manager) callPreparer(kind string, parts []strategy.TopicPartitions, f func() error) {
+	began := time.Now()
+	err := f()
+	m.opts.PreparerReturned(Returned{kind, parts, time.Since(began), err})
 }
 
 // A Claim holds the preparations of partitions that are about to be assigned.
