@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"cmp"
+	"fmt"
 	"net/netip"
 	"slices"
 	"time"
@@ -40,7 +41,7 @@ type Guarded struct {
 }
 
 // A Guard is a sentinel's handle for one member. The consumer calls one method at
-// a time.
+// a time. It reports a panic or runtime.Goexit as [SentinelTrouble], and goes on.
 type Guard interface {
 	// Tell sends the sentinel a [Will], which names the member to remove if the
 	// process dies. Tell blocks until delivery of the Will is guaranteed, but
@@ -67,16 +68,30 @@ type guardian struct {
 	runner *runner
 	guard  Guard
 	last   Will
+	failed bool // the last call of the sentinel panicked or exited
 }
 
 func (g *guardian) begin(r *runner) {
-	if g.runner = r; r.cfg.Sentinel != nil {
-		g.guard = r.cfg.Sentinel.Guard(Guarded{
-			Group: r.cfg.Group, InstanceID: r.cfg.InstanceID, Sarama: r.cfg.saramaConfig(),
-			SessionTimeout: r.cfg.SessionTimeout,
-			Report:         func(err error) { r.observe(SentinelTrouble{Err: err}) },
-		})
+	if g.runner = r; r.cfg.Sentinel == nil {
+		return
 	}
+	member := Guarded{
+		Group: r.cfg.Group, InstanceID: r.cfg.InstanceID, Sarama: r.cfg.saramaConfig(),
+		SessionTimeout: r.cfg.SessionTimeout,
+		Report:         func(err error) { r.observe(SentinelTrouble{Err: err}) },
+	}
+	g.call("Guard", func() { g.guard = r.cfg.Sentinel.Guard(member) })
+}
+
+// call reports a panic or a Goexit of the sentinel, and the next success.
+func (g *guardian) call(method string, f func()) {
+	err := enterCode(func() error { f(); return nil })
+	if err != nil {
+		g.runner.observe(SentinelTrouble{Err: fmt.Errorf("consumer: the sentinel's %s: %w", method, err)})
+	} else if g.failed && method == "Tell" {
+		g.runner.observe(SentinelTrouble{})
+	}
+	g.failed = err != nil
 }
 
 // update tells the sentinel of a changed identity. It runs on the event loop.
@@ -99,11 +114,12 @@ func (g *guardian) update(id loop.Identity) {
 		}
 	}
 	g.last = w
-	g.guard.Tell(w)
+	w.Peers = slices.Clone(w.Peers) // the member nudges these addresses
+	g.call("Tell", func() { g.guard.Tell(w) })
 }
 
 func (g *guardian) end() {
 	if g.guard != nil {
-		g.guard.Goodbye()
+		g.call("Goodbye", g.guard.Goodbye)
 	}
 }

@@ -22,8 +22,8 @@ const (
 )
 
 var rules = []rule{{
-	rulePanics, "Callbacks and handlers must return normally. A panic counts as a failure, " +
-		"and runtime.Goexit stops the consumer's goroutine.",
+	rulePanics, "Callbacks and handlers must return normally. A panic or runtime.Goexit counts as a failure, " +
+		"and runtime.Goexit in a handler ends Run.",
 }, {
 	ruleReturns, "A callback must return before its deadline, " +
 		"and must not wait for anything that depends on its return. A late callback blocks the group and " +

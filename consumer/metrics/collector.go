@@ -11,6 +11,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -108,7 +109,11 @@ func (m *Collector) Collect(out chan<- prometheus.Metric) {
 	c := m.watched
 	m.mu.Unlock()
 	if c != nil {
-		stats := c.Stats()
+		var stats consumer.Stats
+		if err := guard.Call(func() error { stats = c.Stats(); return nil }); err != nil {
+			out <- prometheus.NewInvalidMetric(m.gauges.state, fmt.Errorf("metrics: reading Stats failed: %w", err))
+			return
+		}
 		states := memberStates
 		if _, reads := c.(*consumer.Reader); reads {
 			states = readerStates

@@ -42,14 +42,14 @@ func (t *Table[K, V]) decode(m *consumer.Message) (s step[K, V], wanted bool, er
 		err = ErrNoKey
 	} else if s.key, err = call(t.cfg.Key, m.Key); err == nil && !s.delete {
 		part = "value"
-		if s.value, err = call(t.cfg.Value, m.Value); errors.Is(err, ErrSkip) {
+		if s.value, err = call(t.cfg.Value, m.Value); skips(err) {
 			s.delete, err = true, nil
 		}
 	}
 	switch {
 	case err == nil:
 		return s, true, nil
-	case errors.Is(err, ErrSkip):
+	case skips(err):
 		return s, false, nil
 	}
 	failed := &DecodeError{Partition: m.At(), Offset: m.Offset, Part: part, Err: err}
@@ -57,6 +57,12 @@ func (t *Table[K, V]) decode(m *consumer.Message) (s step[K, V], wanted bool, er
 		return s, false, failed
 	}
 	return s, false, t.cfg.OnDecodeError(failed)
+}
+
+// skips reports whether a decoder returned ErrSkip. A panic is always a failure.
+func skips(err error) bool {
+	_, panicked := errors.AsType[*strategy.PanicError](err)
+	return !panicked && errors.Is(err, ErrSkip)
 }
 
 func call[T any](decode func([]byte) (T, error), b []byte) (v T, err error) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
@@ -44,6 +45,8 @@ type Options struct {
 	Rebalance func(generation int32, reason string)
 
 	Events
+
+	failures *wait.LogLimit
 }
 
 // Events are what a [Planner] reports. They must not block.
@@ -57,12 +60,14 @@ type Events struct {
 type Planner struct {
 	opts      *Options
 	assignors map[string]*strategy.FallbackAssignor // by protocol name
+	names     []string                              // of opts.Assignors
 	hooks     *hookQueue
 	collector *collector
 }
 
 // New returns a planner whose measurements end with ctx.
 func New(ctx context.Context, opts Options) *Planner {
+	opts.failures = &wait.LogLimit{}
 	p := &Planner{
 		opts: &opts, assignors: map[string]*strategy.FallbackAssignor{},
 		hooks: &hookQueue{log: opts.Log}, collector: newCollector(ctx, &opts),
@@ -77,7 +82,7 @@ func New(ctx context.Context, opts Options) *Planner {
 		if own.Logger == nil {
 			own.Logger = opts.AssignorLogger
 		}
-		p.assignors[a.Name()] = &own
+		p.assignors[a.Name()], p.names = &own, append(p.names, a.Name())
 	}
 	return p
 }
@@ -146,7 +151,7 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 	p.collector.addSignals(ctx, plan)
 	ctx, cancel = context.WithTimeout(ctx, o.AssignTimeout)
 	defer cancel()
-	if err := plan.assign(ctx, o); err != nil {
+	if err := plan.assign(ctx, o, req.Protocol); err != nil {
 		result.Err = fmt.Errorf("consumer: the group cannot be assigned: %w", err)
 		return result
 	}
@@ -174,16 +179,17 @@ func withMissing(names []string, found []strategy.Topic) []strategy.Topic {
 func (p *Planner) UserData(done func(byAssignor map[string][]byte, useUptime []string)) bool {
 	_, ok := p.hooks.add("UserData", func() {
 		data, useUptime := map[string][]byte{}, []string(nil)
-		for _, a := range p.opts.Assignors {
+		for i, a := range p.opts.Assignors {
 			// An assignor that fails sends nothing; the join goes ahead.
-			p.opts.guard("getting an assignor's user data", a.Name(), func() (err error) {
-				data[a.Name()], err = strategy.UserDataFor(a, p.opts.Topics.Subscribed())
+			p.opts.guard("getting an assignor's user data", p.names[i], func() error {
+				own, err := strategy.UserDataFor(a, p.opts.Topics.Subscribed())
+				data[p.names[i]] = slices.Clone(own) // the assignor may reuse its buffer
 				return err
 			})
 		}
-		for _, a := range p.opts.Assignors {
+		for i, a := range p.opts.Assignors {
 			if slices.Contains(p.opts.signalsOf(a), strategy.SignalUptime) {
-				useUptime = append(useUptime, a.Name())
+				useUptime = append(useUptime, p.names[i])
 			}
 		}
 		done(data, useUptime)
@@ -205,7 +211,7 @@ func (p *Planner) Notify(assignorName string, r strategy.Received) (await func()
 		} else if ours {
 			r.UserData = data.Assignor
 		}
-		r.Group = p.opts.Group
+		r.Group, r.UserData = p.opts.Group, slices.Clone(r.UserData) // the member still reads its own
 		p.opts.guard("notifying an assignor", assignorName, func() error {
 			strategy.Notify(assignor, r)
 			return nil
@@ -221,15 +227,26 @@ func (p *Planner) Notify(assignorName string, r strategy.Received) (await func()
 // guard calls into an assignor, and logs an error or a panic.
 func (o *Options) guard(what, assignor string, f func() error) {
 	if err := o.Call(f); err != nil {
-		o.Log.Error(what+" failed", "assignor", assignor, "error", err)
+		o.report(what, assignor, err)
+	}
+}
+
+// report logs an assignor's failure, which may recur with each measurement.
+func (o *Options) report(what, assignor string, err error) {
+	if omitted, ok := o.failures.Allow(); ok {
+		o.Log.With(omitted...).Error(what+" failed", "assignor", assignor, "error", err)
 	}
 }
 
 // signalsOf returns the names of the signals that an assignor uses.
 func (o *Options) signalsOf(a strategy.Assignor) (names []string) {
-	o.guard("listing an assignor's signals", a.Name(), func() error {
-		names = strategy.SignalsOf(a)
+	var name string
+	if err := o.Call(func() error {
+		name = a.Name()
+		names = slices.Clone(strategy.SignalsOf(a))
 		return nil
-	})
+	}); err != nil {
+		o.report("listing an assignor's signals", name, err)
+	}
 	return names
 }

@@ -30,19 +30,23 @@ type Plan struct {
 	snapshot *signalSnapshot
 }
 
-func (p *Plan) assign(ctx context.Context, o *Options) (err error) {
+func (p *Plan) assign(ctx context.Context, o *Options, name string) error {
 	own := *p.assignor
 	own.OnFailure = func(f strategy.Failure) {
 		p.Failures = append(p.Failures, f)
 		o.AssignorFailed(f)
 		if p.assignor.OnFailure != nil {
-			p.assignor.OnFailure(f)
+			o.guard("calling OnFailure", f.Assignor, func() error { p.assignor.OnFailure(f); return nil })
 		}
 	}
 	began := time.Now()
-	p.Assignment, err = own.Assign(ctx, p.Group)
+	err := o.Call(func() (err error) { // the fallback does not guard Name and Protocol
+		p.Assignment, err = own.Assign(ctx, p.Group)
+		return err
+	})
 	p.Took = time.Since(began)
-	p.noteDecider(o.SpecOf)
+	p.Spec = name
+	o.guard("describing an assignor", name, func() error { p.noteDecider(o.SpecOf); return nil })
 	return err
 }
 
@@ -50,12 +54,13 @@ func (p *Plan) assign(ctx context.Context, o *Options) (err error) {
 func (p *Plan) noteDecider(specOf func(strategy.Assignor) string) {
 	switch n := len(p.Failures); {
 	case n == 0:
-		p.DecidedBy, p.Spec = p.assignor.First, specOf(p.assignor.First)
+		p.DecidedBy = p.assignor.First
+		p.Spec = specOf(p.assignor.First)
 	case n <= len(p.assignor.Then):
-		p.DecidedBy, p.Spec = p.assignor.Then[n-1], specOf(p.assignor.Then[n-1])
-		if p.assignor.Protocol() == strategy.ProtocolCooperative {
+		if p.DecidedBy = p.assignor.Then[n-1]; p.assignor.Protocol() == strategy.ProtocolCooperative {
 			p.DecidedBy = strategy.Cooperative(p.DecidedBy)
 		}
+		p.Spec = specOf(p.assignor.Then[n-1])
 	default:
 		p.Spec = p.Failures[n-1].Next
 	}

@@ -56,7 +56,11 @@ func (c *collector) assignQuietly(ctx context.Context, was *Plan, g *strategy.Gr
 		failures++
 		hung = hung || f.Cause == strategy.CauseDeadline
 	}
-	result, err := quiet.Assign(ctx, g)
+	var result strategy.Assignment
+	err := c.opts.Call(func() (err error) {
+		result, err = quiet.Assign(ctx, g)
+		return err
+	})
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if hung && c.stable == was {

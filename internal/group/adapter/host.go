@@ -48,6 +48,7 @@ type Options struct {
 type Host struct {
 	assignor *strategy.FallbackAssignor
 	name     string
+	protocol strategy.Protocol
 	opts     Options
 	hook     chan struct{} // full while an assignor hook runs
 
@@ -70,7 +71,7 @@ func New(a strategy.Assignor, o Options) (*Host, error) {
 		f = strategy.Fallback(a)
 	}
 	o.Labels = maps.Clone(o.Labels)
-	h := &Host{assignor: f, name: a.Name(), opts: o, hook: make(chan struct{}, 1)}
+	h := &Host{assignor: f, name: a.Name(), protocol: f.Protocol(), opts: o, hook: make(chan struct{}, 1)}
 	h.previous.Generation = strategy.NoGeneration
 	if _, err := h.description().AppendBinary(nil); err != nil {
 		return nil, errors.Unwrap(err)
@@ -82,7 +83,7 @@ func New(a strategy.Assignor, o Options) (*Host, error) {
 func (h *Host) Name() string { return h.name }
 
 // Cooperative reports whether the assignor rebalances cooperatively.
-func (h *Host) Cooperative() bool { return h.assignor.Protocol() == strategy.ProtocolCooperative }
+func (h *Host) Cooperative() bool { return h.protocol == strategy.ProtocolCooperative }
 
 // Logger returns the logger in use.
 func (h *Host) Logger() *slog.Logger {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -69,12 +70,14 @@ type Result struct {
 	Failures   []strategy.Failure // of the assignors that were tried first
 	Took       time.Duration
 
-	host *Host
-	join *protocol.Join
+	signals []string // that the assignor uses
+	host    *Host
+	join    *protocol.Join
 }
 
 // Assign assigns the group and logs the outcome. It falls back when ctx ends,
-// and fails only if the group is invalid.
+// and fails only if the group is invalid, or the assignor's Name or Protocol
+// panics.
 func (h *Host) Assign(ctx context.Context, join *protocol.Join, round Round) (*Result, error) {
 	if h.opts.Timeout > 0 {
 		var cancel context.CancelFunc
@@ -89,15 +92,18 @@ func (h *Host) Assign(ctx context.Context, join *protocol.Join, round Round) (*R
 	f.OnFailure = func(failure strategy.Failure) {
 		r.Failures = append(r.Failures, failure)
 		if h.assignor.OnFailure != nil {
-			h.assignor.OnFailure(failure)
+			h.call("OnFailure", func() { h.assignor.OnFailure(failure) })
 		}
 	}
 	began := time.Now()
-	var err error
-	if r.Assignment, err = f.Assign(ctx, g); err != nil {
+	if err := guard.Call(func() (err error) { // the fallback does not guard Name and Protocol
+		r.Assignment, err = f.Assign(ctx, g)
+		return err
+	}); err != nil {
 		return nil, fmt.Errorf("the group cannot be assigned: %w", err)
 	}
 	r.Took = time.Since(began)
+	h.call("Signals", func() { r.signals = strategy.SignalsOf(h.assignor) })
 	r.log()
 	return r, nil
 }

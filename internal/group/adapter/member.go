@@ -2,12 +2,13 @@ package adapter
 
 import (
 	"cmp"
+	"errors"
 	"maps"
-	"runtime/debug"
 	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -71,7 +72,7 @@ func (h *Host) OnAssignment(generation int32, topics map[string][]int32, userDat
 		}
 	}
 	h.mu.Lock()
-	h.previous = protocol.Previous{Generation: generation, Partitions: r.Partitions}
+	h.previous = protocol.Previous{Generation: generation, Partitions: List(topics)} // not the assignor's copy
 	h.mu.Unlock()
 	h.runHook("OnAssignment", func() []byte {
 		strategy.Notify(h.assignor, r)
@@ -89,23 +90,28 @@ func (h *Host) SetGeneration(generation int32) {
 	}
 }
 
+// call calls the application's code, and logs a panic or a runtime.Goexit.
+func (h *Host) call(name string, f func()) {
+	err := guard.Call(func() error { f(); return nil })
+	if p, ok := errors.AsType[*strategy.PanicError](err); ok {
+		h.Logger().Warn("assignor panicked", "assignor", h.name, "in", name, "panic", p.Value, "stack", string(p.Stack))
+	} else if err != nil {
+		h.Logger().Warn("assignor exited its goroutine", "assignor", h.name, "in", name)
+	}
+}
+
 // runHook calls the assignor where no [strategy.FallbackAssignor] protects the
-// client from it. It returns nil if the hook panics or times out. Hooks never
+// client from it. It returns nil if the hook fails or times out. Hooks never
 // overlap, so one that hangs keeps the later ones from running.
 func (h *Host) runHook(name string, hook func() []byte) []byte {
 	timeout := time.NewTimer(cmp.Or(h.opts.Timeout, DefaultTimeout))
 	defer timeout.Stop()
 	done := make(chan []byte, 1)
 	run := func() {
-		defer func() {
-			if v := recover(); v != nil {
-				h.Logger().Warn("assignor panicked",
-					"assignor", h.name, "in", name, "panic", v, "stack", string(debug.Stack()))
-			}
-			<-h.hook
-			close(done)
-		}()
-		done <- hook()
+		var data []byte
+		h.call(name, func() { data = hook() })
+		<-h.hook
+		done <- data
 	}
 	for turn := h.hook; ; turn = nil {
 		select {

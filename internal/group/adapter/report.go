@@ -59,8 +59,8 @@ func unknownInputs(g *strategy.Group) string {
 // log reports all but failures, which the FallbackAssignor has logged.
 func (r *Result) log() {
 	log := r.host.Logger().With("group", r.Group.Name, "generation", r.Group.Generation, "assignor", r.host.name)
-	if signals := strategy.SignalsOf(r.host.assignor); len(signals) > 0 {
-		log.Warn("the assignor uses signals, which this leader does not measure", "signals", signals)
+	if len(r.signals) > 0 {
+		log.Warn("the assignor uses signals, which this leader does not measure", "signals", r.signals)
 	}
 	if u := r.unassigned(); u.count > 0 {
 		args := []any{"count", u.count, "partitions", u.names, "reasons", u.reasons}
@@ -81,8 +81,8 @@ func (r *Result) Warning() string {
 		list = append(list,
 			fmt.Sprintf("assignor %s failed (%s: %v), so %s was tried", f.Assignor, f.Cause, f.Err, f.Next))
 	}
-	if signals := strategy.SignalsOf(r.host.assignor); len(signals) > 0 {
-		list = append(list, "this leader does not measure the signals "+strings.Join(signals, ", "))
+	if len(r.signals) > 0 {
+		list = append(list, "this leader does not measure the signals "+strings.Join(r.signals, ", "))
 	}
 	if u := r.unassigned(); u.count > 0 {
 		var reasons []string
