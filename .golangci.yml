@@ -88,6 +88,7 @@ linters:
           files:
             - "${config-path}/internal/group/**"
             - "${config-path}/internal/format/**"
+            - "${config-path}/internal/guard/**"
             - "!$test"
           deny:
             - {pkg: github.com/assignkit/assignkit/cli, desc: it is in a higher layer}

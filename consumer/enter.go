@@ -15,6 +15,9 @@ import (
 // userCode is how the names of the functions begin through which the application's code is called: enterRecord, entering.Revoked.
 const userCode = "github.com/assignkit/assignkit/consumer.enter"
 
+// composedCode is userCode for the goroutines of package callbacks.
+const composedCode = "github.com/assignkit/assignkit/callbacks.enter"
+
 // calledBack reports that this goroutine is in a handler or a callback, however deep.
 func calledBack() bool {
 	callers := make([]uintptr, 256)
@@ -26,7 +29,7 @@ func calledBack() bool {
 	frames := runtime.CallersFrames(callers[:n])
 	for {
 		frame, more := frames.Next()
-		if strings.HasPrefix(frame.Function, userCode) {
+		if strings.HasPrefix(frame.Function, userCode) || strings.HasPrefix(frame.Function, composedCode) {
 			return true
 		}
 		if !more {

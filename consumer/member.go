@@ -150,7 +150,8 @@ func (m *member) wireAssignments() {
 		Table: m.table, Committer: m.committer, Topics: m.topics, Problems: &m.problems,
 		Shutdown: m.shutdown, Log: m.log,
 		MemberID: func() string { return m.loop.Status().MemberID }, LossReason: m.loop.LossReason,
-		Seek: m.consumer.Seek,
+		Seek: m.consumer.Seek, Eager: isEager(m.cfg.Assignors),
+		Call: m.loop.Call, Owns: m.loop.Owns, Fail: m.fail, Trouble: m.observeTrouble,
 		Events: assignment.Events{
 			CallbackBlocked:  func(e assignment.Blocked) { m.observe(CallbackBlocked(e)) },
 			CallbackReturned: func(e assignment.Returned) { m.rebalances.callbackReturned(CallbackReturned(e)) },

@@ -169,7 +169,9 @@ type startsKept struct {
 }
 
 func (k startsKept) Assigned(ctx context.Context, a *callbacks.Assignment) error {
-	own := &callbacks.Assignment{Event: a.Event, Added: a.Added, Committed: a.Committed, TopicIDs: a.TopicIDs}
+	own := &callbacks.Assignment{
+		Event: a.Event, Added: a.Added, Committed: a.Committed, Refused: a.Refused, TopicIDs: a.TopicIDs,
+	}
 	err := k.Callbacks.Assigned(ctx, own)
 	starts := own.End()
 	err = errors.Join(err, a.OnReset(own.Resets()))

@@ -14,56 +14,100 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Assign finds out where partitions start, and calls OnAssign. It asks for
-// committed offsets until ctx ends, even past the deadline, because Run does not
-// end for an unavailable broker.
+const (
+	// pendingPatience is how long an assignment waits for offsets that are pending
+	// in a transaction. That is enough for a transaction that is being committed.
+	pendingPatience = time.Second
+	// A deferred task waits from retryFirst to retryMost, doubling.
+	retryFirst = 100 * time.Millisecond
+	retryMost  = 10 * time.Second
+)
+
+// Assign finds out where partitions start, and calls OnAssign. It defers the
+// partitions whose committed offsets stay unknown, and those for which OnAssign
+// is to be retried. See [task].
 func (m *Manager) Assign(ctx context.Context, c Change) error {
-	defer c.Prepared.settle(false)
-	offsets, err := m.fetchOffsets(ctx, c)
+	m.keepPrepared(c.Prepared)
+	t := task{Change: c, deleted: m.takeDeleted(c.Generation), patience: min(pendingPatience, m.startTimeout()/2)}
+	bounded, cancel := context.WithTimeout(ctx, m.startTimeout())
+	defer cancel()
+	offsets, err := m.findStarts(bounded, t)
 	if err != nil {
-		return fmt.Errorf("consumer: fetching committed offsets: %w", err)
-	}
-	outdated := m.dropOutdated(ctx, c.Generation, offsets)
-	if len(offsets.Committed)+len(offsets.Refused) < len(c.Partitions) {
-		if err := m.opts.Topics.FindAdded(ctx, c.Partitions); err != nil {
-			return fmt.Errorf("consumer: fetching committed offsets: %w", err)
+		if ctx.Err() != nil || bounded.Err() == nil {
+			return err
 		}
+		m.opts.Log.Warn("fetching committed offsets failed; retrying", "partitions", len(c.Partitions), "error", err)
+		for _, p := range c.Partitions {
+			m.opts.Problems.Set(waitKey(p), 0, fmt.Errorf("%w: %w", errNoOffsets, errors.Unwrap(err)))
+		}
+		m.postpone(t, 0)
+		return nil
 	}
 	if c.Prepared.await(ctx); ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	c.Prepared.settle(true)
-	m.opts.Table.Track(c.Partitions, offsets)
+	return m.assign(ctx, m.postponeUnknown(t, offsets), offsets)
+}
+
+var errNoOffsets = errors.New("consumer: the group's committed offsets cannot be fetched")
+
+// startTimeout is how long other changes may wait while Assign fetches offsets.
+func (m *Manager) startTimeout() time.Duration { return min(m.opts.RebalanceTimeout/4, 10*time.Second) }
+
+// findStarts fetches what decides where partitions start. It retries until ctx
+// ends, because Run does not end for an unavailable broker.
+func (m *Manager) findStarts(ctx context.Context, t task) (partition.Offsets, error) {
+	offsets, err := m.opts.Table.FetchOffsets(ctx, t.Partitions, t.patience)
+	// The first time, pending offsets count too: later, others may have committed.
+	known := len(offsets.Committed) + len(offsets.Refused)
+	if t.polls > 0 {
+		known += len(offsets.Pending)
+	}
+	if err == nil && known < len(t.Partitions) {
+		err = m.opts.Topics.FindAdded(ctx, t.Partitions)
+	}
+	if err != nil {
+		return offsets, fmt.Errorf("consumer: fetching committed offsets: %w", err)
+	}
+	return offsets, nil
+}
+
+// assign calls OnAssign, and defers a retry if that fails. It needs the turn.
+func (m *Manager) assign(ctx context.Context, t task, offsets partition.Offsets) error {
+	if len(t.Partitions) == 0 {
+		return nil
+	}
+	outdated := m.dropOutdated(ctx, t, offsets)
+	m.settle(t.Partitions, true)
+	m.opts.Table.Track(t.Partitions, offsets)
 	// Otherwise the next owner would resume at the outdated offsets.
 	m.opts.Committer.Overwrite(outdated, func(err error) {
 		if err != nil {
 			m.opts.Log.Warn("resetting the offsets of a recreated topic failed", "error", err)
 		}
 	})
-	defer m.opts.Problems.Clear(m)
-	for attempt := 1; ; attempt++ {
-		err := m.callAssign(ctx, c, offsets)
-		if err == nil {
-			return nil
-		}
-		if !m.opts.RetryAssign || ctx.Err() != nil || errors.Is(err, callbacks.ErrMisconfigured) {
-			return fmt.Errorf("consumer: OnAssign: %w", err)
-		}
-		m.opts.Problems.Set(m, 0, fmt.Errorf("consumer: OnAssign failed and is retried: %w", err))
-		bounded, cancel := m.withCallbackDeadline(ctx, c.Deadline)
-		m.callRevoke(bounded, c.Generation, c.Partitions, nil)
-		cancel()
-		select {
-		case <-time.After(min(time.Duration(attempt)*100*time.Millisecond, 5*time.Second)):
-		case <-m.opts.Shutdown.Begun:
-			return fmt.Errorf("consumer: OnAssign: %w", err)
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
+	err := m.callAssign(ctx, t.Change, offsets)
+	if err == nil {
+		m.endWaits(t.Partitions)
+		return nil
 	}
+	if !m.opts.RetryAssign || ctx.Err() != nil || errors.Is(err, callbacks.ErrMisconfigured) {
+		return fmt.Errorf("consumer: OnAssign: %w", err)
+	}
+	err = fmt.Errorf("consumer: OnAssign failed and is retried: %w", err)
+	for _, p := range t.Partitions {
+		m.opts.Problems.Set(waitKey(p), 0, err)
+	}
+	bounded, cancel := m.withCallbackDeadline(ctx, t.Deadline)
+	defer cancel()
+	m.callRevoke(bounded, t.Generation, t.Partitions, nil)
+	t.failures++
+	m.postpone(t, wait.Backoff(retryFirst, retryMost, t.failures))
+	return nil
 }
 
 func (m *Manager) callAssign(ctx context.Context, c Change, offsets partition.Offsets) error {
@@ -71,9 +115,14 @@ func (m *Manager) callAssign(ctx context.Context, c Change, offsets partition.Of
 	a := &callbacks.Assignment{
 		Event: m.event(c.Generation), Added: strategy.ByTopic(c.Partitions), SeekFunc: m.opts.Seek,
 		Committed: make(commit.Offsets, len(offsets.Committed)), TopicIDs: map[string][16]byte{},
+		Refused: map[strategy.TopicPartition]error{},
 	}
-	for p, o := range offsets.Committed {
-		a.Committed[p] = callbacks.Offset{Offset: o.Offset, Metadata: finished.Application(o.Metadata)}
+	for _, p := range c.Partitions {
+		if o, ok := offsets.Committed[p]; ok {
+			a.Committed[p] = callbacks.Offset{Offset: o.Offset, Metadata: finished.Application(o.Metadata)}
+		} else if why := offsets.Refused[p]; why != nil {
+			a.Refused[p] = why
+		}
 	}
 	for _, added := range a.Added {
 		a.TopicIDs[added.Topic] = m.opts.Topics.ID(added.Topic)
@@ -94,35 +143,33 @@ func (m *Manager) withCallbackDeadline(ctx context.Context, deadline time.Time) 
 	return context.WithTimeout(ctx, max(time.Until(deadline), m.opts.RebalanceTimeout/2))
 }
 
-var errNoOffsets = errors.New("consumer: the group's committed offsets cannot be fetched")
-
-// fetchOffsets makes the member not ready once the deadline has passed.
-func (m *Manager) fetchOffsets(ctx context.Context, c Change) (partition.Offsets, error) {
-	defer m.opts.Problems.During(time.Until(c.Deadline), errNoOffsets)()
-	defer time.AfterFunc(time.Until(c.Deadline), func() {
-		m.opts.Log.Warn("fetching committed offsets failed; retrying", "partitions", len(c.Partitions))
-	}).Stop()
-	return m.opts.Table.FetchOffsets(ctx, c.Partitions)
-}
-
-// dropOutdated drops the committed offsets of partitions that were lost as
-// deleted since the last Assign: a commit for the old topic may have been stored
-// for the new one. A topic that is back with the same id was never deleted. It
-// returns offset 0 for each that it drops.
-func (m *Manager) dropOutdated(ctx context.Context, generation int32, offsets partition.Offsets) commit.Offsets {
+// takeDeleted returns the partitions that were lost as deleted since the last
+// Assign, with the ids of their topics.
+func (m *Manager) takeDeleted(generation int32) map[strategy.TopicPartition]topics.ID {
 	m.mu.Lock()
+	defer m.mu.Unlock()
 	deleted := m.deleted
 	m.deleted = nil
 	// The deletion and the creation take an epoch each. In any further one,
 	// which this member may not have seen, another can have committed.
 	if m.opts.SkipsEpochs && generation > m.deletedIn+2 {
-		deleted = nil
+		return nil
 	}
-	m.mu.Unlock()
-	maps.DeleteFunc(deleted, func(p strategy.TopicPartition, _ topics.ID) bool {
-		_, committed := offsets.Committed[p]
-		return !committed
-	})
+	return deleted
+}
+
+// dropOutdated drops the committed offsets of partitions that were lost as
+// deleted: a commit for the old topic may have been stored for the new one. A
+// topic that is back with the same id was never deleted. It returns offset 0 for
+// each that it drops.
+func (m *Manager) dropOutdated(ctx context.Context, t task, offsets partition.Offsets) commit.Offsets {
+	deleted := map[strategy.TopicPartition]topics.ID{}
+	for _, p := range t.Partitions {
+		id, was := t.deleted[p]
+		if _, committed := offsets.Committed[p]; was && committed {
+			deleted[p] = id
+		}
+	}
 	if len(deleted) == 0 {
 		return nil
 	}

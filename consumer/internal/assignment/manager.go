@@ -26,6 +26,7 @@ type Options struct {
 	Preparer         callbacks.OnPrepare // may be nil; it must not panic
 	PrepareTimeout   time.Duration
 	SkipsEpochs      bool // the group goes on without waiting for each member, as in KIP-848
+	Eager            bool // each rebalance revokes all partitions
 	RetryAssign      bool
 	RevokeTimeout    time.Duration
 	RebalanceTimeout time.Duration
@@ -43,6 +44,11 @@ type Options struct {
 	MemberID   func() string
 	LossReason func() callbacks.LossReason // of the latest loss
 	Seek       func(strategy.TopicPartition, callbacks.Start) error
+
+	Call    func(context.Context, func() error) error // is Post that waits
+	Owns    func(strategy.TopicPartition) bool        // for the event loop
+	Fail    func(error)                               // ends Run
+	Trouble func(strategy.TopicPartition, error)      // a nil error ends it
 
 	Events
 }
@@ -89,6 +95,7 @@ type Manager struct {
 
 	preparations map[strategy.TopicPartition]*preparation // each partition's latest; for the event loop
 	preparing    sync.WaitGroup
+	deferrals    deferrals
 
 	mu        sync.Mutex
 	deleted   map[strategy.TopicPartition]topics.ID // lost with that topic, since the last Assign

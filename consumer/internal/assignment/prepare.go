@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"time"
 
@@ -114,21 +115,21 @@ func (m *Manager) callPreparer(kind string, parts []strategy.TopicPartitions, f 
 
 // A Claim holds the preparations of partitions that are about to be assigned.
 type Claim struct {
-	taken []*preparation
+	taken map[strategy.TopicPartition]*preparation
 	busy  []<-chan struct{} // closed when a partition's callbacks have returned
 }
 
 // Claim interrupts the preparations of partitions. The caller must pass the
 // result to Assign. It is for the event loop.
 func (m *Manager) Claim(parts []strategy.TopicPartition) *Claim {
-	c := &Claim{}
+	c := &Claim{taken: map[strategy.TopicPartition]*preparation{}}
 	for _, at := range parts {
 		switch p := m.preparations[at]; {
 		case p == nil:
 		case p.wanted:
 			p.wanted = false
 			p.cancel(callbacks.ErrAssigned)
-			c.taken, c.busy = append(c.taken, p), append(c.busy, p.returned)
+			c.taken[at], c.busy = p, append(c.busy, p.returned)
 		default:
 			c.busy = append(c.busy, p.ended)
 		}
@@ -151,12 +152,21 @@ func (c *Claim) await(ctx context.Context) {
 	}
 }
 
-// settle says whether OnAssign is called. Later calls do nothing.
-func (c *Claim) settle(assigned bool) {
-	for _, p := range c.taken {
-		p.assigned <- assigned
+// keepPrepared holds a claim's preparations until settle. It needs the turn.
+func (m *Manager) keepPrepared(c *Claim) {
+	maps.Copy(c.taken, m.deferrals.prepared)
+	m.deferrals.prepared = c.taken
+}
+
+// settle tells the preparations of partitions whether OnAssign is called. It
+// needs the turn.
+func (m *Manager) settle(parts []strategy.TopicPartition, assigned bool) {
+	for _, at := range parts {
+		if p := m.deferrals.prepared[at]; p != nil {
+			delete(m.deferrals.prepared, at)
+			p.assigned <- assigned
+		}
 	}
-	c.taken = nil
 }
 
 // AwaitPreparations waits for OnPrepare and OnDiscard until the shutdown

@@ -196,7 +196,7 @@ func (s *Standalone) recommit(ctx context.Context) error {
 	for i, p := range parts {
 		list[i] = p.At
 	}
-	stored, err := s.Client.Committed(ctx, list) // waits for open transactions
+	stored, err := s.Client.CommittedWithin(ctx, list, 0) // a transaction renews its own offsets
 	refused, err := groupclient.SplitRefusal(err)
 	if err != nil {
 		return err

@@ -288,7 +288,7 @@ func decodeOffsets(
 		switch {
 		case b == nil:
 			return nil, fmt.Errorf("the response lacks %s-%d", p.Topic, p.Partition)
-		case b.Err == sarama.ErrUnstableOffsetCommit: //nolint:errorlint // a code
+		case b.Err == sarama.ErrUnstableOffsetCommit:
 			refused[p] = errPending
 		case ofTopic(b.Err):
 			refused[p] = advise(b.Err, group)

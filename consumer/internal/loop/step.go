@@ -136,6 +136,7 @@ func (l *Loop) runCallback(cb *membership.Callback) {
 	l.rebalances.callbacks = append(l.rebalances.callbacks, cb)
 	awaitNotify, manager := l.awaitNotify, l.parts.Assignments
 	go func() {
+		defer manager.Enter(change)()
 		awaitNotify()
 		var err error
 		var failed bool

@@ -6,6 +6,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -58,7 +59,13 @@ func (t *Table) Prefetch(coming, assigning []strategy.TopicPartition) {
 
 // open fetches partitions from where they would start now, if that is known.
 func (f *prefetcher) open(parts []strategy.TopicPartition) {
-	offsets, err := f.opts.fetchOffsets(f.opts.Shutdown.Handlers, parts)
+	ctx := f.opts.Shutdown.Handlers
+	offsets, err := f.opts.fetchOffsets(ctx, parts, 0)
+	if err == nil && len(offsets.Pending) > 0 {
+		// The offset before the transaction will do: take checks where the worker starts.
+		offsets.Committed, err = f.opts.Client.CommittedSoFar(ctx, parts)
+		offsets.Refused, err = groupclient.SplitRefusal(err)
+	}
 	if err != nil {
 		f.opts.Log.Debug("prefetching failed", "error", err)
 		return

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/IBM/sarama"
 
@@ -17,23 +18,38 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// PendingInterval is the longest time between requests for a pending offset.
+const PendingInterval = 500 * time.Millisecond
+
 // Offsets are the coordinator's response about committed offsets. A partition
-// in neither map has none.
+// in none of the maps has no offset.
 type Offsets struct {
 	Committed map[strategy.TopicPartition]groupclient.Offset
 	Refused   map[strategy.TopicPartition]error
+	Pending   map[strategy.TopicPartition]error // in an open transaction
 }
 
-// FetchOffsets asks for committed offsets until ctx ends. An error is about the
-// whole group.
-func (t *Table) FetchOffsets(ctx context.Context, parts []strategy.TopicPartition) (Offsets, error) {
-	return t.opts.fetchOffsets(ctx, parts)
+// FetchOffsets asks for committed offsets until ctx ends, and for pending ones
+// until patience has passed. An error is about the whole group.
+func (t *Table) FetchOffsets(
+	ctx context.Context, parts []strategy.TopicPartition, patience time.Duration,
+) (Offsets, error) {
+	return t.opts.fetchOffsets(ctx, parts, patience)
 }
 
-func (o *Options) fetchOffsets(ctx context.Context, parts []strategy.TopicPartition) (Offsets, error) {
-	committed, err := o.Client.Committed(ctx, parts)
+func (o *Options) fetchOffsets(
+	ctx context.Context, parts []strategy.TopicPartition, patience time.Duration,
+) (Offsets, error) {
+	committed, err := o.Client.CommittedWithin(ctx, parts, patience)
 	refused, err := groupclient.SplitRefusal(err)
-	return Offsets{committed, refused}, err
+	pending := map[strategy.TopicPartition]error{}
+	for p, why := range refused {
+		if groupclient.IsPending(why) {
+			pending[p] = why
+			delete(refused, p)
+		}
+	}
+	return Offsets{committed, refused, pending}, err
 }
 
 // ChooseStart returns where a partition starts: where the application says, at
@@ -82,7 +98,7 @@ func (t *Table) SetStarts(
 		e := t.entry(p)
 		o, ok := offsets.Committed[p]
 		e.start, e.refusal, e.onReset = t.opts.chooseStart(p, set[p], o.Offset, ok), nil, onReset
-		e.start.Metadata = o.Metadata
+		e.start.Metadata, e.settled = o.Metadata, true
 		e.commits.inherit(o.Offset, o.Metadata)
 		if why := offsets.Refused[p]; why != nil && set[p].From == callbacks.FromCommitted {
 			if errors.Is(why, sarama.ErrTopicAuthorizationFailed) {
@@ -191,14 +207,18 @@ func (r *offsetRetries) add(w *Worker) {
 // run asks until no worker waits.
 func (r *offsetRetries) run() {
 	ctx := r.opts.Shutdown.Handlers
-	for wait.Sleep(ctx, r.opts.RetryInterval) {
+	for interval := r.opts.RetryInterval; wait.Sleep(ctx, wait.Backoff(interval, interval, 1)); {
 		workers := r.waiting()
 		if len(workers) == 0 {
 			return
 		}
-		if err := r.retry(ctx, workers); err != nil && ctx.Err() == nil {
+		pending, err := r.retry(ctx, workers)
+		if err != nil && ctx.Err() == nil {
 			r.opts.Fail(fmt.Errorf("consumer: fetching committed offsets: %w", err))
 			return
+		}
+		if interval = r.opts.RetryInterval; pending {
+			interval = min(interval, PendingInterval)
 		}
 	}
 }
@@ -212,22 +232,28 @@ func (r *offsetRetries) waiting() []*Worker {
 	return slices.Clone(r.workers)
 }
 
-func (r *offsetRetries) retry(ctx context.Context, workers []*Worker) error {
+// retry asks once, and reports whether an offset is pending.
+func (r *offsetRetries) retry(ctx context.Context, workers []*Worker) (pending bool, err error) {
 	var parts []strategy.TopicPartition
 	for _, w := range workers {
 		parts = append(parts, w.At)
 	}
-	offsets, err := r.opts.fetchOffsets(ctx, parts)
-	if err == nil && len(offsets.Committed)+len(offsets.Refused) < len(parts) {
+	offsets, err := r.opts.fetchOffsets(ctx, parts, 0)
+	if err == nil && len(offsets.Committed)+len(offsets.Refused)+len(offsets.Pending) < len(parts) {
 		err = r.opts.Topics.FindAdded(ctx, parts)
 	}
 	if err != nil {
-		return err
+		return false, err
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, w := range workers {
-		if offsets.Refused[w.At] == nil {
+		if why := offsets.Pending[w.At]; why != nil {
+			why = fmt.Errorf("the committed offset of group %s: %w", r.opts.Group, why)
+			if before := w.refusal.Load(); before != nil { // else a seek has ended the wait
+				w.refusal.CompareAndSwap(before, &why)
+			}
+		} else if offsets.Refused[w.At] == nil {
 			r.workers = slices.DeleteFunc(r.workers, func(other *Worker) bool { return other == w })
 			o, ok := offsets.Committed[w.At]
 			start := r.opts.chooseStart(w.At, callbacks.Start{}, o.Offset, ok)
@@ -235,5 +261,5 @@ func (r *offsetRetries) retry(ctx context.Context, workers []*Worker) error {
 			w.resolved <- resolvedStart{start, o.LeaderEpoch}
 		}
 	}
-	return nil
+	return len(offsets.Pending) > 0, nil
 }

@@ -75,6 +75,7 @@ type ownership struct {
 	commits commitHistory
 
 	// These are for the worker to come.
+	settled bool // OnAssign has succeeded
 	start   Start
 	refusal error // why the committed offset is unknown
 	onReset callbacks.ResetFunc
@@ -142,12 +143,15 @@ func (t *Table) Forget(parts []strategy.TopicPartition) {
 	}
 }
 
-// Start starts the workers of partitions whose OnAssign has returned.
+// Start starts the workers of those partitions whose OnAssign has succeeded.
 func (t *Table) Start(parts []strategy.TopicPartition) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, p := range parts {
-		e := t.entry(p)
+		e := t.entries[p]
+		if e == nil || !e.settled || e.worker != nil {
+			continue
+		}
 		if e.seek != nil {
 			e.start, e.refusal, e.seek = Start{Start: *e.seek}, nil, nil
 			t.opts.Positions.Begin(p, NoOffset, NoOffset)

@@ -1,0 +1,234 @@
+package assignment
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A task is the work of assigning some partitions. Assign defers the part that
+// it cannot finish, so that other changes do not wait for it. For the group, a
+// deferred partition belongs to the member. For the application, it does not
+// until OnAssign is called with it.
+type task struct {
+	Change
+	deleted  map[strategy.TopicPartition]topics.ID // see dropOutdated
+	patience time.Duration                         // with pending offsets
+	polls    int                                   // consecutive times that the offsets were unknown
+	failures int                                   // of OnAssign
+}
+
+// with returns the task for other partitions.
+func (t task) with(parts []strategy.TopicPartition) task {
+	t.Partitions, t.patience = parts, 0
+	return t
+}
+
+// deferrals are a manager's deferred tasks. They take turns with the changes that
+// the event loop asks for, so that callbacks still run one at a time.
+type deferrals struct {
+	// These belong to whoever has the turn.
+	waiting  map[strategy.TopicPartition]*deferral
+	prepared map[strategy.TopicPartition]*preparation // until OnAssign is called or the partition leaves
+
+	mu      sync.Mutex
+	last    chan struct{}             // closed when the last turn has ended; may be nil
+	running []strategy.TopicPartition // of the deferred task that has the turn
+	cancel  context.CancelCauseFunc   // of that task
+}
+
+// A deferral is one deferred task's wait.
+type deferral struct {
+	left int // partitions that still wait
+	stop context.CancelFunc
+}
+
+// waitKey is the key of a deferred partition's readiness problem.
+type waitKey strategy.TopicPartition
+
+// turn waits for earlier turns, and returns the function that ends this one.
+func (d *deferrals) turn() (end func()) {
+	mine := make(chan struct{})
+	d.mu.Lock()
+	before := d.last
+	d.last = mine
+	d.mu.Unlock()
+	if before != nil {
+		<-before
+	}
+	return func() { close(mine) }
+}
+
+func (d *deferrals) setRunning(parts []strategy.TopicPartition, cancel context.CancelCauseFunc) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.running, d.cancel = parts, cancel
+}
+
+// Enter must precede Assign, Revoke and Lose, and the function that it returns
+// must follow them. It waits for the callbacks of a deferred task, and cancels
+// them if all their partitions are lost. The partitions of c stop waiting.
+func (m *Manager) Enter(c Change) (leave func()) {
+	d := &m.deferrals
+	d.mu.Lock()
+	if c.Deadline.IsZero() && len(d.running) > 0 {
+		if _, kept := split(d.running, c.Partitions); len(kept) == 0 {
+			d.cancel(partition.ErrLost)
+		}
+	}
+	d.mu.Unlock()
+	leave = d.turn()
+	m.endWaits(c.Partitions)
+	m.settle(c.Partitions, false)
+	return leave
+}
+
+// endWaits takes partitions out of their deferred tasks. It needs the turn.
+func (m *Manager) endWaits(parts []strategy.TopicPartition) {
+	for _, p := range parts {
+		if d := m.deferrals.waiting[p]; d != nil {
+			delete(m.deferrals.waiting, p)
+			m.opts.Problems.Clear(waitKey(p))
+			if d.left--; d.left == 0 {
+				d.stop()
+			}
+		}
+	}
+}
+
+// postpone runs a task after a delay, unless its partitions leave or shutdown
+// begins. It needs the turn.
+func (m *Manager) postpone(t task, delay time.Duration) {
+	if len(t.Partitions) == 0 {
+		return
+	}
+	ctx, stop := m.untilShutdown(m.opts.Shutdown.Handlers)
+	d := &deferral{left: len(t.Partitions), stop: stop}
+	if m.deferrals.waiting == nil {
+		m.deferrals.waiting = map[strategy.TopicPartition]*deferral{}
+	}
+	for _, p := range t.Partitions {
+		m.deferrals.waiting[p] = d
+	}
+	m.opts.Shutdown.Workers.Go(func() {
+		defer stop()
+		if !wait.Sleep(ctx, delay) {
+			return
+		}
+		offsets, err := m.findStarts(ctx, t)
+		if err == nil {
+			err = m.resume(ctx, t, d, offsets)
+		} else if ctx.Err() != nil {
+			return
+		}
+		if err != nil {
+			m.opts.Fail(err)
+		}
+	})
+}
+
+// untilShutdown returns a context that also ends when shutdown begins.
+func (m *Manager) untilShutdown(parent context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(parent)
+	go func() {
+		select {
+		case <-m.opts.Shutdown.Begun:
+			cancel(shutdown.ErrNotRunning)
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, func() { cancel(nil) }
+}
+
+// resume continues a deferred task whose offsets were fetched, and starts the
+// partitions that OnAssign accepts. An error ends Run.
+func (m *Manager) resume(waiting context.Context, t task, d *deferral, offsets partition.Offsets) error {
+	defer m.deferrals.turn()()
+	t.Partitions = slices.DeleteFunc(slices.Clone(t.Partitions),
+		func(p strategy.TopicPartition) bool { return m.deferrals.waiting[p] != d })
+	ctx, cancel := context.WithCancelCause(m.opts.Shutdown.Callbacks)
+	defer cancel(nil)
+	m.deferrals.setRunning(t.Partitions, cancel)
+	defer m.deferrals.setRunning(nil, nil)
+	var held []strategy.TopicPartition
+	if m.withHeld(t.Partitions, func(parts []strategy.TopicPartition) { held = parts }); waiting.Err() != nil {
+		return nil // the partitions are leaving
+	}
+	t.Partitions = held
+	t = m.postponeUnknown(t, offsets)
+	if len(t.Partitions) == 0 {
+		return nil
+	}
+	if owned := slices.Collect(callbacks.Each(m.opts.Table.Owned())); m.opts.Eager && len(owned) > 0 {
+		m.reassign(ctx, t, owned)
+		return nil
+	}
+	ctx, stop := m.untilShutdown(ctx)
+	defer stop()
+	if err := m.assign(ctx, t, offsets); err != nil && ctx.Err() == nil {
+		return err
+	}
+	m.withHeld(t.Partitions, m.opts.Table.Start)
+	return nil
+}
+
+// reassign revokes the owned partitions, and assigns them again together with
+// those of t. In an eager group, applications expect OnAssign and Sarama's Setup
+// to name all partitions.
+func (m *Manager) reassign(ctx context.Context, t task, owned []strategy.TopicPartition) {
+	m.Revoke(ctx, Change{
+		Generation: t.Generation, Partitions: owned, Deadline: time.Now().Add(m.opts.RebalanceTimeout),
+	})
+	m.opts.Table.Forget(owned)
+	t.deleted = maps.Clone(t.deleted)
+	for _, p := range owned {
+		delete(t.deleted, p) // the revocation has committed valid offsets
+	}
+	t = t.with(slices.SortedFunc(slices.Values(slices.Concat(owned, t.Partitions)), strategy.TopicPartition.Compare))
+	t.patience = m.startTimeout() // or that commit, if it is pending, would cause another revocation
+	m.postpone(t, 0)
+}
+
+// withHeld calls f on the event loop, with those partitions that are not lost.
+// It does nothing if the loop has ended.
+func (m *Manager) withHeld(parts []strategy.TopicPartition, f func([]strategy.TopicPartition)) {
+	_ = m.opts.Call(context.Background(), func() error {
+		f(slices.DeleteFunc(slices.Clone(parts), func(p strategy.TopicPartition) bool { return !m.opts.Owns(p) }))
+		return nil
+	})
+}
+
+// postponeUnknown defers the partitions whose committed offsets are unknown, and
+// returns the task for the others. It needs the turn.
+func (m *Manager) postponeUnknown(t task, offsets partition.Offsets) task {
+	var known, unknown []strategy.TopicPartition
+	for _, p := range t.Partitions {
+		why := offsets.Pending[p]
+		if why == nil {
+			if known = append(known, p); t.polls > 0 {
+				m.opts.Problems.Clear(waitKey(p))
+				m.opts.Trouble(p, nil)
+			}
+			continue
+		}
+		unknown, why = append(unknown, p), fmt.Errorf("the committed offset of group %s: %w", m.opts.Group, why)
+		if m.opts.Problems.Set(waitKey(p), 0, partition.Unreadable(p, why)); t.polls == 0 {
+			m.opts.Trouble(p, why)
+		}
+	}
+	later := t.with(unknown)
+	later.polls++
+	m.postpone(later, wait.Backoff(retryFirst, partition.PendingInterval, later.polls))
+	t.polls = 0
+	return t.with(known)
+}

@@ -1,0 +1,412 @@
+package consumer_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/strategies/roundrobin"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+var heldPartition = strategy.TopicPartition{Topic: "held"}
+
+// holdOffset makes the committed offset of held-0 pending, as an open
+// transaction does.
+func holdOffset(c *embedded.Cluster) *kfake.FaultHandle {
+	return c.Fake().Fault(kfake.Fault{
+		Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "held", Partitions: []int32{0},
+		Err: kerr.UnstableOffsetCommit, Count: -1,
+		When: func(r kmsg.Request) bool { return r.(*kmsg.OffsetFetchRequest).RequireStable },
+	})
+}
+
+// heldGroup returns a group that has committed offset 3 of held-0, held-1 and
+// other-0. Each has one more record.
+func heldGroup(t *testing.T) (*embedded.Cluster, consumer.Config) {
+	cluster := startCluster(t, embedded.Topic{Name: "held", Partitions: 2, Records: []int{3}},
+		embedded.Topic{Name: "other", Partitions: 1, Records: []int{3}})
+	cfg := config(cluster.Addrs(), "g", "held", "other")
+	first := start(t, "first", cfg, nil)
+	first.waitRecords(9)
+	first.closes()
+	embeddedtest.Produce(t, cluster, "held", 0, 1)
+	embeddedtest.Produce(t, cluster, "held", 1, 1)
+	embeddedtest.Produce(t, cluster, "other", 0, 1)
+	return cluster, cfg
+}
+
+// inBothProtocols runs a test on virtual time under each group protocol.
+func inBothProtocols(t *testing.T, test func(*testing.T, *embedded.Cluster, consumer.Config)) {
+	for name, protocol := range map[string]consumer.GroupProtocol{
+		"classic": consumer.GroupProtocolClassic, "consumer": consumer.GroupProtocolConsumer,
+	} {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			cluster, cfg := heldGroup(t)
+			cfg.GroupProtocol = protocol
+			test(t, cluster, cfg)
+		})
+	}
+}
+
+func (m *member) noteRecord(topic string, partition int32, offset int64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.records = append(m.records, fmt.Sprintf("%s-%d@%d", topic, partition, offset))
+	m.changed.Broadcast()
+}
+
+// A heldHandler expects every claim to start at offset 3 or later.
+type heldHandler struct {
+	*member
+	setups chan int // receives how many partitions each session claims
+}
+
+func (h heldHandler) Setup(s sarama.ConsumerGroupSession) error {
+	h.setups <- len(s.Claims()["held"]) + len(s.Claims()["other"])
+	s.MarkOffset("held", 0, 1, "") // ignored, as it is below the committed offset
+	return nil
+}
+
+func (heldHandler) Cleanup(sarama.ConsumerGroupSession) error { return nil }
+
+func (h heldHandler) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim) error {
+	if c.InitialOffset() < 3 {
+		h.t.Errorf("the initial offset of %s-%d is %d", c.Topic(), c.Partition(), c.InitialOffset())
+	}
+	for r := range c.Messages() {
+		h.noteRecord(r.Topic, r.Partition, r.Offset)
+		s.MarkMessage(r, "")
+	}
+	return nil
+}
+
+// startVia is start for any way of receiving records.
+func startVia(t *testing.T, via string, cfg consumer.Config) (m *member, setups chan int) {
+	if via == "Workers" {
+		cfg.Workers = 2
+	}
+	m, setups = newMember(t, via, cfg), make(chan int, 10)
+	note := func(_ context.Context, b *consumer.Batch) error {
+		for i := range b.Messages {
+			m.noteRecord(b.At().Topic, b.At().Partition, b.Messages[i].Offset)
+		}
+		return nil
+	}
+	ctx := context.WithoutCancel(t.Context())
+	switch via {
+	case "RunBatches":
+		go func() { m.result <- m.RunBatches(ctx, note) }()
+	case "SaramaHandler":
+		go func() { m.result <- consumer.SaramaHandler(heldHandler{m, setups}).Run(ctx, m.Consumer) }()
+	case "Poll":
+		go func() {
+			for batches, err := m.Poll(ctx, 10); err == nil; batches, err = m.Poll(ctx, 10) {
+				for _, b := range batches {
+					_ = note(ctx, b)
+				}
+			}
+			m.result <- m.Close()
+		}()
+	default:
+		m.run(nil)
+	}
+	t.Cleanup(func() { _ = m.Close() })
+	return m, setups
+}
+
+// needsOffsets fails the test if OnAssign lacks a committed offset.
+func needsOffsets(t *testing.T) callbacks.Callbacks {
+	return callbacks.Funcs{OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
+		if len(a.Committed) != strategy.Count(a.Added) {
+			t.Errorf("OnAssign of %v has the offsets %v", a.Added, a.Committed)
+		}
+		return nil
+	}}
+}
+
+func expectWaiting(t *testing.T, ready func() error) {
+	t.Helper()
+	embeddedtest.Eventually(t, "Ready names only held-0", func() bool {
+		err := ready()
+		return errors.Is(err, sarama.ErrUnstableOffsetCommit) && strings.Contains(err.Error(), "held-0") &&
+			!strings.Contains(err.Error(), "\n")
+	})
+}
+
+func expectRecords(t *testing.T, m *member, want ...string) {
+	t.Helper()
+	if got := slices.Sorted(slices.Values(m.handled())); !slices.Equal(got, want) {
+		t.Errorf("handled %q, want %q", got, want)
+	}
+}
+
+func TestPendingOffsetDelaysOnlyItsPartition(t *testing.T) {
+	for _, via := range []string{"Run", "RunBatches", "Poll", "Workers", "SaramaHandler"} {
+		t.Run(via, func(t *testing.T) {
+			inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {
+				cfg.Callbacks, cfg.TopicInterval = needsOffsets(t), 0
+				transaction := holdOffset(cluster)
+				m, _ := startVia(t, via, cfg)
+				m.waitRecords(2)
+				expectWaiting(t, m.Ready)
+				if err := m.Subscribe([]string{"held"}, consumer.Pattern{}); err != nil {
+					t.Fatal(err)
+				}
+				m.wait("the revocation", func() bool { return slices.Contains(m.log, "revoke other-0") })
+				time.Sleep(3 * time.Minute)
+				expectWaiting(t, m.Ready)
+				transaction.Remove()
+				takesAtMost(t, time.Second, "starting", func() { m.waitRecords(3) })
+				m.polls("readiness", func() bool { return m.Ready() == nil })
+				m.closes()
+				expectRecords(t, m, "held-0@3", "held-1@3", "other-0@3")
+				want := []string{"assign held-1 other-0", "revoke other-0", "assign held-0", "revoke held-0 held-1"}
+				if got := m.noted(); !slices.Equal(got, want) {
+					t.Errorf("callbacks %q, want %q", got, want)
+				}
+			})
+		})
+	}
+}
+
+func TestBrieflyPendingOffsetKeepsAssignmentWhole(t *testing.T) {
+	inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {
+		cluster.Fake().Fault(kfake.Fault{
+			Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "held", Err: kerr.UnstableOffsetCommit, Count: 4,
+		})
+		m := start(t, "a", cfg, nil)
+		m.waitRecords(3)
+		if got := m.noted(); len(got) != 1 {
+			t.Errorf("callbacks %q, want one", got)
+		}
+	})
+}
+
+func TestPartitionWithPendingOffsetLeavesWithoutCallbacks(t *testing.T) {
+	inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {
+		transaction := holdOffset(cluster)
+		closed := start(t, "closed", cfg, nil)
+		closed.waitRecords(2)
+		takesAtMost(t, time.Second, "Close", closed.closes)
+		m := start(t, "a", cfg, nil)
+		expectWaiting(t, m.Ready)
+		if err := m.Subscribe([]string{"other"}, consumer.Pattern{}); err != nil {
+			t.Fatal(err)
+		}
+		m.polls("readiness", func() bool { return m.Ready() == nil })
+		transaction.Remove()
+		time.Sleep(time.Minute)
+		if log := strings.Join(append(closed.noted(), m.noted()...), ", "); strings.Contains(log, "held-0") {
+			t.Errorf("callbacks: %s", log)
+		}
+	})
+}
+
+// In an eager group, Setup must see every partition of its session.
+func TestPendingOffsetInEagerGroup(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster, cfg := heldGroup(t)
+		cfg.Assignors = []strategy.Assignor{roundrobin.Assignor{}}
+		transaction := holdOffset(cluster)
+		m, setups := startVia(t, "SaramaHandler", cfg)
+		m.waitRecords(2)
+		transaction.Remove()
+		takesAtMost(t, time.Second, "starting", func() { m.waitRecords(3) })
+		m.closes()
+		expectRecords(t, m, "held-0@3", "held-1@3", "other-0@3")
+		if len(setups) != 2 || <-setups != 2 || <-setups != 3 {
+			t.Errorf("want a session of two partitions and one of three; callbacks %q", m.noted())
+		}
+	})
+}
+
+func TestDeferredOnAssignFails(t *testing.T) {
+	inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {
+		failure := errors.New("no state")
+		cfg.Callbacks = callbacks.Funcs{OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
+			if _, held := a.Committed[heldPartition]; held {
+				return failure
+			}
+			return nil
+		}}
+		transaction := holdOffset(cluster)
+		m := start(t, "a", cfg, nil)
+		m.waitRecords(2)
+		transaction.Remove()
+		if err := m.ended(); !errors.Is(err, failure) || m.count() != 0 || len(m.handled()) != 2 {
+			t.Errorf("Run returned %v after the callbacks %q and the records %q", err, m.noted(), m.handled())
+		}
+	})
+}
+
+func TestLossCancelsDeferredOnAssign(t *testing.T) {
+	inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {
+		var once sync.Once
+		cfg.Callbacks = callbacks.Funcs{OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
+			if _, held := a.Committed[heldPartition]; held {
+				once.Do(func() {
+					cluster.Fake().Fault(kfake.Fault{Keys: heartbeats, TopLevel: true, Err: kerr.UnknownMemberID})
+					takesAtMost(t, 10*time.Second, "cancelling", func() { <-ctx.Done() })
+				})
+			}
+			return nil
+		}}
+		transaction := holdOffset(cluster)
+		m := start(t, "a", cfg, nil)
+		m.waitRecords(2)
+		transaction.Remove()
+		m.wait("the loss", func() bool { return slices.Contains(m.log, "lost(expired) held-0 held-1 other-0") })
+	})
+}
+
+// While an assignment cannot be completed, another topic is revoked as usual.
+func TestRevocationOvertakesFailingAssignment(t *testing.T) {
+	for _, fault := range []string{"OnAssign", "OffsetFetch"} {
+		t.Run(fault, func(t *testing.T) {
+			inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {
+				var failing atomic.Bool
+				var attempts atomic.Int32
+				fails := func(in string) bool { return in == fault && failing.Load() && attempts.Add(1) > 0 }
+				cfg.Topics, cfg.RetryAssign = []string{"other"}, true
+				cfg.Callbacks = callbacks.Funcs{OnAssign: func(context.Context, *callbacks.Assignment) error {
+					if fails("OnAssign") {
+						return errors.New("no database")
+					}
+					return nil
+				}}
+				cluster.Fake().Fault(kfake.Fault{
+					Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "held", Err: kerr.CoordinatorLoadInProgress, Count: -1,
+					When: func(kmsg.Request) bool { return fails("OffsetFetch") },
+				})
+				m := start(t, "a", cfg, nil)
+				m.waitRecords(1)
+				failing.Store(true)
+				_ = m.Subscribe([]string{"held", "other"}, consumer.Pattern{})
+				m.polls("retries", func() bool { return attempts.Load() > 2 })
+				_ = m.Subscribe([]string{"held"}, consumer.Pattern{})
+				m.wait("the revocation", func() bool { return slices.Contains(m.log, "revoke other-0") })
+				if time.Sleep(2 * time.Minute); m.Ready() == nil ||
+					attempts.Load() > map[string]int32{"OnAssign": 25, "OffsetFetch": 400}[fault] {
+					t.Errorf("after %d attempts, Ready returns %v", attempts.Load(), m.Ready())
+				}
+				failing.Store(false)
+				m.waitRecords(3)
+				m.polls("readiness", func() bool { return m.Ready() == nil })
+				expectRecords(t, m, "held-0@3", "held-1@3", "other-0@3")
+				if log := strings.Join(m.noted(), ", "); strings.Contains(log, "lost") {
+					t.Errorf("callbacks: %s", log)
+				}
+			})
+		})
+	}
+}
+
+// An offset that is pending must not hold up one that was refused with it.
+func TestPendingOffsetAmongRefusedOnes(t *testing.T) {
+	inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {
+		var refused atomic.Int32
+		cfg.Callbacks = callbacks.Funcs{OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
+			refused.Add(int32(len(a.Refused)))
+			return nil
+		}}
+		acl := refuse(cluster, "held")
+		m := start(t, "a", cfg, nil)
+		m.waitRecords(1)
+		transaction := holdOffset(cluster)
+		acl.Remove()
+		m.waitRecords(2)
+		expectWaiting(t, m.Ready)
+		transaction.Remove()
+		m.waitRecords(3)
+		if expectRecords(t, m, "held-0@3", "held-1@3", "other-0@3"); refused.Load() != 2 {
+			t.Errorf("OnAssign was told of %d refused offsets, want 2", refused.Load())
+		}
+	})
+}
+
+func startHeldReader(t *testing.T, cfg consumer.Config, ranges ...consumer.Range) (*consumer.Reader, *member) {
+	reader, err := consumer.NewReader(consumer.ReaderConfig{
+		Brokers: cfg.Brokers, Group: cfg.Group, Sarama: cfg.Sarama, Logger: cfg.Logger, Ranges: ranges,
+		CommitInterval: cfg.CommitInterval,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := newMember(t, "reader", cfg) // only holds the records
+	go func() {
+		m.result <- reader.Run(context.WithoutCancel(t.Context()), func(_ context.Context, r *consumer.Message) error {
+			m.noteRecord(r.Topic, r.Partition, r.Offset)
+			return nil
+		})
+	}()
+	t.Cleanup(func() { _ = reader.Close() })
+	return reader, m
+}
+
+func TestReaderWithPendingOffset(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster, cfg := heldGroup(t)
+		transaction := holdOffset(cluster)
+		reader, m := startHeldReader(t, cfg, consumer.Range{Topic: "held"})
+		m.waitRecords(1)
+		expectWaiting(t, reader.Ready)
+		time.Sleep(time.Second)
+		renewals := cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Observe: true, Count: -1})
+		if time.Sleep(time.Minute); renewals.Hits() < 3 {
+			t.Errorf("the offset of held-1 was renewed %d times in a minute", renewals.Hits())
+		}
+		transaction.Remove()
+		takesAtMost(t, time.Second, "starting", func() { m.waitRecords(2) })
+		expectRecords(t, m, "held-0@3", "held-1@3")
+	})
+}
+
+func TestReaderStartsOtherRangesWithoutCoordinator(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster, cfg := heldGroup(t)
+		outage := cluster.Fake().Fault(kfake.Fault{
+			Keys: []kmsg.Key{kmsg.OffsetFetch}, Err: kerr.CoordinatorLoadInProgress, Count: -1,
+		})
+		_, m := startHeldReader(t, cfg, consumer.Range{Topic: "held"},
+			consumer.Range{Topic: "other", From: callbacks.Start{From: callbacks.FromOffset, Offset: 3}})
+		m.waitRecords(1)
+		outage.Remove()
+		m.waitRecords(3)
+	})
+}
+
+// A prepared partition keeps its preparation while it waits for its offset.
+func TestPendingOffsetOfPreparedPartition(t *testing.T) {
+	for outcome, ending := range map[string]func(*kfake.FaultHandle, *member){
+		"assign":  func(transaction *kfake.FaultHandle, _ *member) { transaction.Remove() },
+		"discard": func(_ *kfake.FaultHandle, b *member) { b.closes() },
+	} {
+		embeddedtest.RunVirtual(t, outcome, func(t *testing.T) {
+			cluster, cfg, _ := prepareGroup(t)
+			transaction := cluster.Fake().Fault(kfake.Fault{
+				Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "orders", Err: kerr.UnstableOffsetCommit, Count: -1,
+			})
+			cfg, calls := warmUpWith(cfg, takes(time.Second))
+			b := start(t, "b", cfg, nil)
+			b.polls("the wait", func() bool { return errors.Is(b.Ready(), sarama.ErrUnstableOffsetCommit) })
+			ending(transaction, b)
+			calls.await(t, 2, "prepare", "done", outcome)
+		})
+	}
+}
