@@ -49,6 +49,9 @@ func TestPersistentErrorsBackOff(t *testing.T) {
 		{kmsg.OffsetFetch, kerr.CoordinatorLoadInProgress, false, 200},
 		{kmsg.OffsetFetch, kerr.UnstableOffsetCommit, false, 300},
 		{kmsg.OffsetFetch, kerr.UnstableOffsetCommit, true, 300},
+		{kmsg.Heartbeat, kerr.CoordinatorLoadInProgress, false, 200},
+		{kmsg.Heartbeat, kerr.UnknownServerError, false, 200},
+		{kmsg.OffsetCommit, kerr.TopicAuthorizationFailed, false, 200},
 	} {
 		name := c.key.Name() + map[bool]string{true: " of a reader"}[c.reader]
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {

@@ -2,13 +2,13 @@ package consumer
 
 import (
 	"context"
-	"errors"
 	"runtime"
 	"strings"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -39,7 +39,7 @@ func calledBack() bool {
 }
 
 // errExited is the error of application code that called runtime.Goexit.
-var errExited = errors.New("the function exited its goroutine without returning")
+var errExited = guard.ErrExited
 
 // failIfExited ends Run if the goroutine is ending inside the application's code.
 // Defer it with an error that is errExited until that code has returned.
@@ -103,13 +103,7 @@ func (e enteringPreparer) Discarded(ctx context.Context, p *callbacks.Preparatio
 
 // enterCode returns f's error, its panic, or errExited. It runs f on a goroutine
 // of its own, so that the caller survives runtime.Goexit.
-func enterCode(f func() error) error {
-	err, done := errExited, make(chan struct{})
-	go func() {
-		defer close(done)
-		defer strategy.Recover(&err)
-		err = f()
-	}()
-	<-done
-	return err
-}
+func enterCode(f func() error) error { return guard.Call(func() error { return enter(f) }) }
+
+// enter only puts its name on the stack, for [calledBack].
+func enter(f func() error) error { return f() }

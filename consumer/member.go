@@ -80,7 +80,7 @@ func (m *member) wireLoop() {
 			RebalanceEnded:   m.rebalances.ended,
 			CoordinatorLost:  func(err error) { m.observe(CoordinatorLost{Err: err}) },
 			CoordinatorFound: func(after time.Duration) { m.observe(CoordinatorFound{Away: after}) },
-			Trouble:          func(err error) { m.observe(GroupTrouble{Err: err}) },
+			Trouble:          func(err error) { m.observeRepeated("group", GroupTrouble{Err: err}) },
 			BeforeSend:       m.guardian.update,
 		},
 	})

@@ -253,6 +253,6 @@ func (r *runner) commitReporter() *commit.Reporter {
 	return &commit.Reporter{
 		Problems: &r.problems, StalledAfter: r.cfg.StalledAfter,
 		Returned: func(result commit.Result) { r.observe(CommitReturned(result)) },
-		Failed:   func(err *callbacks.CommitError) { r.observe(CommitFailed{Err: err}) },
+		Failed:   func(err *callbacks.CommitError) { r.observeRepeated("commit", CommitFailed{Err: err}) },
 	}
 }

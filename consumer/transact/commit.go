@@ -11,6 +11,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -96,7 +97,7 @@ func (s *Session) settle(ctx context.Context, parts []*part) error {
 	var failure error // of the last transaction
 	for failures := 0; ; failures++ {
 		if failures > 0 {
-			s.pause(ctx, min(leastWait<<min(failures, 10), mostWait))
+			s.pause(ctx, wait.Backoff(leastWait, mostWait, failures+1))
 		}
 		if parts = s.gathered.living(parts); len(parts) == 0 || ctx.Err() != nil || s.gathered.failure() != nil {
 			return nil //nolint:nilerr // a context that ends is no failure of the session
@@ -109,7 +110,7 @@ func (s *Session) settle(ctx context.Context, parts []*part) error {
 				return err
 			} else if err != nil {
 				s.gathered.report(errors.Join(failure, err))
-				s.log.Warn("creating the producer failed; retrying", "error", err)
+				s.retries.Warn(s.log, "creating the producer failed; retrying", "error", err)
 				continue
 			}
 		}
@@ -137,7 +138,7 @@ func (s *Session) transact(ctx context.Context, parts []*part) (bool, error) {
 	}
 	s.gathered.report(err)
 	if ctx.Err() == nil {
-		s.log.Warn("transaction failed; retrying while the member owns the partitions",
+		s.retries.Warn(s.log, "transaction failed; retrying while the member owns the partitions",
 			"partitions", len(offsets(parts, mark)), "error", err)
 	}
 	if became >= broken {
@@ -245,8 +246,8 @@ func (s *Session) wasCommitted(ctx context.Context, parts []*part, mark string) 
 		if isLasting(err) {
 			return false, err
 		}
-		s.log.Warn("checking the transaction outcome failed; retrying", "error", err)
-		s.pause(ctx, min(leastWait<<min(attempt, 10), mostWait))
+		s.retries.Warn(s.log, "checking the transaction outcome failed; retrying", "error", err)
+		s.pause(ctx, wait.Backoff(leastWait, mostWait, attempt+1))
 	}
 	parts = s.gathered.living(parts)
 	want := offsets(parts, mark)

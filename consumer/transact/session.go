@@ -10,6 +10,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 
 // A Handler transforms a batch of records from one partition and passes the
@@ -30,6 +31,7 @@ type Session struct {
 	consumer   *consumer.Consumer
 	user       callbacks.Callbacks
 	log        *slog.Logger
+	retries    wait.LogLimit
 	id         string // transactional
 	gathered   *gathered
 	producer   *producer // the committing goroutine's, nil while there is none

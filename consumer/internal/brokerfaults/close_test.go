@@ -250,8 +250,9 @@ func TestCloseInterruptsAnAssignment(t *testing.T) {
 				s.start(w)
 				time.Sleep(10 * time.Second)
 				w.expectWrapped(s.shutDown())
-				s.expectLeft()
-				s.expectLog("assignment is slow")
+				if s.expectLeft(); name == "OnAssign" { // the offsets are fetched in the background by then
+					s.expectLog("assignment is slow")
+				}
 			})
 		})
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
@@ -29,7 +30,7 @@ func (l *Client) CommitOutside(ctx context.Context, offsets []wire.Offset) ([]wi
 	defer cancel(nil)
 	defer context.AfterFunc(l.ended, func() { cancel(errClosed) })()
 	var last error
-	for wait := leastWait; len(left) > 0; wait = min(2*wait, mostWait) {
+	for n := 1; len(left) > 0; n++ {
 		var err error
 		for err == nil && len(left) > 0 {
 			left, err = l.outside.commit(ctx, offsets, left, codes)
@@ -37,9 +38,10 @@ func (l *Client) CommitOutside(ctx context.Context, offsets []wire.Offset) ([]wi
 		if len(left) == 0 {
 			break
 		}
+		delay := wait.Backoff(leastWait, mostWait, n)
 		if ctx.Err() == nil {
 			last = err
-			l.cfg.Logger.Debug("commit failed; retrying", "error", err, "after", wait)
+			l.cfg.Logger.Debug("commit failed; retrying", "error", err, "after", delay)
 		}
 		select {
 		case <-ctx.Done():
@@ -49,7 +51,7 @@ func (l *Client) CommitOutside(ctx context.Context, offsets []wire.Offset) ([]wi
 				err = fmt.Errorf("%w; before that: %w", err, last)
 			}
 			return nil, err
-		case <-time.After(wait):
+		case <-time.After(delay):
 		}
 	}
 	return codes, nil

@@ -120,6 +120,7 @@ type Loop struct {
 	drainers       []chan error
 	rebalances     rebalances
 	outage         outage
+	unexpected     wait.LogLimit
 }
 
 // New returns a loop that is not running yet. What is posted waits for Run.

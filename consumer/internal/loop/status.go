@@ -85,7 +85,7 @@ func (l *Loop) reportTrouble(out *membership.Output) {
 		l.opts.Log.Warn("the hand-over is slow; leaving without it after a third of CloseTimeout")
 	}
 	if out.Unexpected != wire.None {
-		l.opts.Log.Warn("the coordinator returned an unexpected error; retrying",
+		l.unexpected.Warn(l.opts.Log, "the coordinator returned an unexpected error; retrying",
 			"error", sarama.KError(out.Unexpected))
 	}
 	if out.Retrying != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
@@ -98,6 +99,9 @@ func (t *Table) SetStarts(
 		e := t.entry(p)
 		o, ok := offsets.Committed[p]
 		e.start, e.refusal, e.onReset = t.opts.chooseStart(p, set[p], o.Offset, ok), nil, onReset
+		if ok && t.opts.skipsUnfinished(p, set[p], o) {
+			e.start = Start{Start: AtOffset(o.Offset), Resumed: true}
+		}
 		e.start.Metadata, e.settled = o.Metadata, true
 		e.commits.inherit(o.Offset, o.Metadata)
 		if why := offsets.Refused[p]; why != nil && set[p].From == callbacks.FromCommitted {
@@ -115,6 +119,22 @@ func (t *Table) SetStarts(
 			t.opts.Positions.Begin(p, NoOffset, NoOffset)
 		}
 	}
+}
+
+// skipsUnfinished reports whether the application has set a start just after the
+// highest record that workers finished out of order. It has then assumed offset
+// order, and would lose the unfinished records before it.
+func (o *Options) skipsUnfinished(p strategy.TopicPartition, set callbacks.Start, committed groupclient.Offset) bool {
+	if set.From != callbacks.FromOffset {
+		return false
+	}
+	ranges, _ := finished.Decode(committed.Metadata, o.Topics.ID(p.Topic), committed.Offset) // unreadable ones are none
+	if len(ranges) == 0 || ranges[len(ranges)-1].To != set.Offset {
+		return false
+	}
+	o.Log.Warn("OnAssign set a start past unfinished records; resuming at the committed offset. "+
+		"With Workers, save Revocation.Positions", "partition", Name(p), "start", set.Offset, "committed", committed.Offset)
+	return true
 }
 
 // logUncommitted logs where partitions without a committed offset start.

@@ -1,6 +1,7 @@
 package wait
 
 import (
+	"log/slog"
 	"math/rand/v2"
 	"sync"
 	"time"
@@ -31,6 +32,13 @@ type LogLimit struct {
 	mu              sync.Mutex
 	since           time.Time
 	logged, omitted int
+}
+
+// Warn logs a warning if that is allowed now.
+func (l *LogLimit) Warn(log *slog.Logger, message string, args ...any) {
+	if omitted, ok := l.Allow(); ok {
+		log.Warn(message, append(args, omitted...)...)
+	}
 }
 
 // Allow reports whether to log the message now. The attributes then say how many

@@ -51,14 +51,15 @@ type member struct {
 	ended    map[string]bool     // deleted topics, no longer subscribed, of which the member has partitions
 	vanished set                 // owned or assigned partitions that were deleted
 
-	requests    uint64 // the last ID of each
-	callbacks   uint64
-	flights     [slots]*inFlightRequest
-	contact     Time // when the last answered request was sent; the session lasts at least from then
-	calm        Time // the rebalance timeout has not begun before then
-	heartbeatAt Time
-	retryAt     Time // for what the state sends
-	attempt     int
+	requests       uint64 // the last ID of each
+	callbacks      uint64
+	flights        [slots]*inFlightRequest
+	contact        Time // when the last answered request was sent; the session lasts at least from then
+	calm           Time // the rebalance timeout has not begun before then
+	heartbeatAt    Time
+	heartbeatTries int  // consecutive heartbeats with a transient error
+	retryAt        Time // for what the state sends
+	attempt        int
 
 	commits     []*commit
 	asked       uint64 // counts commits

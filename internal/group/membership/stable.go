@@ -65,6 +65,9 @@ func (m *Machine) beaten(f *inFlightRequest, code wire.Code) {
 	if f.generation != present {
 		return
 	}
+	if m.heartbeatTries++; code.Kind() != wire.Passing {
+		m.heartbeatTries = 0
+	}
 	switch {
 	case code == wire.None:
 		m.contact, m.calm = max(m.contact, f.sent), f.sent
@@ -72,7 +75,7 @@ func (m *Machine) beaten(f *inFlightRequest, code wire.Code) {
 	case code == wire.RebalanceInProgress:
 		m.contact = max(m.contact, f.sent)
 	case code.Kind() == wire.Passing:
-		m.heartbeatAt = m.now + m.cfg.backoff(1, m.requests)
+		m.heartbeatAt = m.now + min(m.cfg.backoff(m.heartbeatTries, m.requests), max(m.cfg.Heartbeat, m.cfg.RetryMin))
 		return
 	case code == wire.IllegalGeneration:
 		if m.state == Assigning || m.state == Joining {
