@@ -74,6 +74,7 @@ type program struct {
 	down      atomic.Bool
 	downCalls atomic.Int64
 	instances sync.Map // by client name
+	excused   bool     // members may be not ready; for the test's goroutine
 }
 
 const stuckAfter = 15 * time.Second
@@ -211,10 +212,10 @@ func (p *program) operate() {
 		err := m.consumer.Ready()
 		// A batch can fail for a long time, each time at another record.
 		failing := p.API == viaBatch && (errors.Is(err, errSink) || errors.Is(err, errPoison))
-		if p.Clean && err != nil && i.wasReady && !failing {
+		if p.Clean && err != nil && i.wasReady && !failing && !p.excused {
 			p.fail("not ready without a reason", "%s: %v", m.name, err)
 		}
-		i.wasReady = err == nil && !p.down.Load() && !p.hanging()
+		i.wasReady = err == nil
 		for _, s := range m.consumer.Stats().Partitions {
 			if id, blocks := i.blocking.LoadAndDelete(blocker{s.Partition, s.Position}); blocks {
 				p.handled.add(id.(sim.RecordID))
@@ -235,17 +236,14 @@ func (p *program) produceUncommitted() {
 	}
 }
 
-func (p *program) hanging() (some bool) {
-	for range p.hung.Range {
-		some = true
-	}
-	return some
-}
-
-// excuse lets members be not ready until they have recovered.
-func (p *program) excuse() {
-	for _, m := range p.members {
-		p.instanceOf(m).wasReady = false
+// excuse lets members be not ready, until the returned function has waited for
+// them to recover.
+func (p *program) excuse() (await func()) {
+	p.excused = true
+	return func() {
+		p.settle()
+		p.pass(5 * time.Second)
+		p.excused = false
 	}
 }
 
@@ -318,7 +316,7 @@ func (r *run) hangPartitions() {
 	if r.Workers == 1 {
 		return
 	}
-	r.program.excuse()
+	defer r.program.excuse()()
 	for _, p := range hung {
 		r.note("the handlers of %s hang", name(p))
 		r.program.hung.Store(p, true)
@@ -329,7 +327,6 @@ func (r *run) hangPartitions() {
 	r.await("a healthy partition is blocked", func() error { return r.handled.hasAll(ids) })
 	r.await("ready while a handler hangs", func() error { return r.unreadyOwners(hung) })
 	r.program.hung.Clear()
-	r.settle()
 }
 
 // failDownstream makes all calls fail for a while. They must be few, and the
@@ -338,7 +335,7 @@ func (r *run) failDownstream() {
 	r.settle()
 	r.note("all calls fail")
 	p, began := r.program, time.Now()
-	p.excuse()
+	defer p.excuse()()
 	p.downCalls.Store(0)
 	p.down.Store(true)
 	parts := r.partitions()
@@ -355,7 +352,6 @@ func (r *run) failDownstream() {
 		r.fail("too many retries", "%d calls in %v", calls, time.Since(began))
 	}
 	p.down.Store(false)
-	r.settle()
 }
 
 func (r *run) unreadyOwners(parts []strategy.TopicPartition) error {
