@@ -99,7 +99,8 @@ func TestDeadLetterEndsWithItsContext(t *testing.T) {
 }
 
 func TestDeadLetterRefusesItsOwnTopic(t *testing.T) {
-	if err := deadLetter(t.Context(), &sarama.ConsumerMessage{Topic: "dead"}, nil); !errors.Is(err, callbacks.ErrMisconfigured) {
+	err := deadLetter(t.Context(), &sarama.ConsumerMessage{Topic: "dead"}, nil)
+	if !errors.Is(err, callbacks.ErrMisconfigured) {
 		t.Errorf("got %v", err)
 	}
 }

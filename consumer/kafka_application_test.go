@@ -50,7 +50,8 @@ func kafkaPauseAndSeek(t *testing.T, c *realCluster, topic string) {
 			read.add("a", record)
 			return nil
 		}
-		err := errors.Join(client.Pause(at), client.Seek(at, callbacks.Start{From: callbacks.FromOffset, Offset: m.Offset}))
+		here := callbacks.Start{From: callbacks.FromOffset, Offset: m.Offset}
+		err := errors.Join(client.Pause(at), client.Seek(at, here))
 		time.AfterFunc(5*time.Millisecond, func() { client.Resume(at) })
 		return err
 	})
@@ -74,7 +75,7 @@ func kafkaDeadLetters(t *testing.T, c *realCluster) {
 	reject := func(context.Context, *consumer.Message) error { return consumer.Permanent(errors.New("malformed")) }
 
 	cfg := named(c, "a", topic, topic)
-	cfg.Failure = consumer.FailurePolicy{Then: consumer.ThenSkip, DeadLetter: consumer.DeadLetterTo(producer, "no-such")}
+	cfg.Failure.Then, cfg.Failure.DeadLetter = consumer.ThenSkip, consumer.DeadLetterTo(producer, "no-such")
 	if err := start(t, "a", cfg, reject).ended(); !errors.Is(err, sarama.ErrUnknownTopicOrPartition) {
 		t.Errorf("with a missing topic, Run returned %v", err)
 	}

@@ -131,7 +131,8 @@ func (c *saramaClaim) serve() {
 // noteLast reports the error of a ConsumeClaim whose claim has ended. The failure
 // policy does not see it.
 func (c *saramaClaim) noteLast(err error) {
-	if _, postponed := errors.AsType[*NotBeforeError](err); err == nil || postponed || errors.Is(err, context.Canceled) {
+	_, postponed := errors.AsType[*NotBeforeError](err)
+	if err == nil || postponed || errors.Is(err, context.Canceled) {
 		return
 	}
 	m := c.session.member

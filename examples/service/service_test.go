@@ -119,7 +119,8 @@ func TestRecipeWithOtherDeliveries(t *testing.T) {
 			s := &service{producer: producer, delay: time.Second / 2, out: log.New(out, "", 0)}
 			cfg := consumer.Config{
 				Brokers: brokers, Group: "billing", Topics: []string{ordersTopic, retryTopic}, Workers: 4,
-				Failure: consumer.FailurePolicy{Retries: 2, DeadLetter: s.forward}, Logger: slog.New(slog.DiscardHandler),
+				Failure: consumer.FailurePolicy{Retries: 2, DeadLetter: s.forward},
+				Logger:  slog.New(slog.DiscardHandler),
 			}
 			if delivery == "batches" { // the service bills at once, so a batch must not fail halfway
 				cfg.Workers, cfg.Batch.MaxRecords = 0, 1
@@ -140,7 +141,9 @@ func TestRecipeWithOtherDeliveries(t *testing.T) {
 func runWith(ctx context.Context, c *consumer.Consumer, delivery string, handle consumer.Handler) error {
 	switch delivery {
 	case "batches":
-		return c.RunBatches(ctx, func(ctx context.Context, b *consumer.Batch) error { return handle(ctx, &b.Messages[0]) })
+		return c.RunBatches(ctx, func(ctx context.Context, b *consumer.Batch) error {
+			return handle(ctx, &b.Messages[0])
+		})
 	case "deferred":
 		return c.Run(ctx, func(ctx context.Context, m *consumer.Message) error {
 			ack := m.Defer()

@@ -17,7 +17,8 @@ func TestPermanentErrorIsNotRetried(t *testing.T) {
 	withPolicy(t, 1, func(w *world, s setup) {
 		var calls, dead callLog
 		s.config.Failure = consumer.FailurePolicy{
-			Retries: -1, DeadLetter: func(_ context.Context, m *consumer.Message, _ error) error { dead.add(m); return nil },
+			Retries:    -1,
+			DeadLetter: func(_ context.Context, m *consumer.Message, _ error) error { dead.add(m); return nil },
 		}
 		s.handler = func(_ context.Context, m *consumer.Message) error {
 			if attempt := calls.add(m); attempt != m.Attempt() {
@@ -67,7 +68,9 @@ func TestNotBeforeIsNoFailure(t *testing.T) {
 
 func TestNotBeforeDelaysNoRevocation(t *testing.T) {
 	withPolicy(t, 4, func(w *world, s setup) {
-		s.handler = func(context.Context, *consumer.Message) error { return consumer.NotBefore(time.Now().Add(time.Hour)) }
+		s.handler = func(context.Context, *consumer.Message) error {
+			return consumer.NotBefore(time.Now().Add(time.Hour))
+		}
 		a := w.start(s)
 		time.Sleep(10 * time.Second)
 		began := time.Now()
@@ -80,7 +83,10 @@ func TestNotBeforeDelaysNoRevocation(t *testing.T) {
 func TestNotBeforeInThePastBacksOff(t *testing.T) {
 	withPolicy(t, 1, func(w *world, s setup) {
 		var calls atomic.Int64
-		s.handler = func(context.Context, *consumer.Message) error { calls.Add(1); return consumer.NotBefore(time.Time{}) }
+		s.handler = func(context.Context, *consumer.Message) error {
+			calls.Add(1)
+			return consumer.NotBefore(time.Time{})
+		}
 		w.start(s)
 		if time.Sleep(10 * time.Second); calls.Load() < 10 || calls.Load() > 101 {
 			w.t.Errorf("%d calls in 10 s", calls.Load())
@@ -108,7 +114,9 @@ func TestConsumeClaimSaysWhatFollowsItsError(t *testing.T) {
 		})
 		a := w.start(setup{
 			config: consumer.Config{Failure: consumer.FailurePolicy{Retries: 1}},
-			serve:  func(ctx context.Context, a *app) error { return consumer.SaramaHandler(handler).Run(ctx, a.consumer) },
+			serve: func(ctx context.Context, a *app) error {
+				return consumer.SaramaHandler(handler).Run(ctx, a.consumer)
+			},
 		})
 		a.expectFailure(errPoison.Error())
 		if failed := eventsOf[consumer.HandlerFailed](a); len(failed) != 1 {

@@ -379,7 +379,8 @@ func (i *instance) checkDelivery(records []record) {
 		}
 		for _, earlier := range i.unhandled(log, r.offset) {
 			if slices.Equal(i.key(log.Records[earlier]), i.key(r.id)) {
-				i.fail("key order", "offset %d of %s began before %d had finished", r.offset, name(r.partition), earlier)
+				i.fail("key order", "offset %d of %s began before %d had finished",
+					r.offset, name(r.partition), earlier)
 			}
 		}
 	}
@@ -447,7 +448,8 @@ func (i *instance) checkEnd(a *app, err error) {
 	}
 	for p, want := range i.last {
 		if got, _ := i.committed.Load(p); !i.Manual && !i.seeks() && (got == nil || got.(int64) < want) {
-			i.fail("Close hid a failed commit", "%s had to commit %d for %s, and committed %v", a.name, want, name(p), got)
+			i.fail("Close hid a failed commit", "%s had to commit %d for %s, and committed %v",
+				a.name, want, name(p), got)
 		}
 	}
 }

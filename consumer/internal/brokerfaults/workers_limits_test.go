@@ -95,7 +95,8 @@ func TestBufferBoundsPendingRecords(t *testing.T) {
 		w.CreateTopic(orders, partitions)
 		ids := w.produceAll(partitions, 200) // 92 MiB
 		before, release := liveHeap(), make(chan struct{})
-		w.start(setup{config: consumer.Config{Workers: 8, Buffer: buffer}, handle: func(*consumer.Message) { <-release }})
+		cfg := consumer.Config{Workers: 8, Buffer: buffer}
+		w.start(setup{config: cfg, handle: func(*consumer.Message) { <-release }})
 		time.Sleep(10 * time.Second)
 		held := liveHeap() - before
 		close(release)
@@ -112,7 +113,8 @@ func TestInheritedMetadataEndsWhenTheOffsetMoves(t *testing.T) {
 		foreign := strings.Repeat("x", 3000)
 		a := w.start(setup{config: consumer.Config{Commits: consumer.CommitManual}, noCommits: true})
 		time.Sleep(5 * time.Second)
-		w.must(a.consumer.Commit(w.t.Context(), map[strategy.TopicPartition]callbacks.Offset{at(0): {Metadata: foreign}}))
+		own := map[strategy.TopicPartition]callbacks.Offset{at(0): {Metadata: foreign}}
+		w.must(a.consumer.Commit(w.t.Context(), own))
 		a.stop()
 		w.start(setup{config: keyed(4, 2)})
 		if time.Sleep(10 * time.Second); w.Metadata(group, at(0)) != foreign {

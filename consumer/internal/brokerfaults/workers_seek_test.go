@@ -13,9 +13,9 @@ import (
 )
 
 // startWith starts a member whose handler can call the consumer.
-func (w *world) startWith(s setup, handle func(context.Context, *consumer.Consumer, *consumer.Message) error) *app {
+func (w *world) startWith(s setup, handle func(*consumer.Consumer, *consumer.Message) error) *app {
 	var client atomic.Pointer[consumer.Consumer]
-	s.handler = func(ctx context.Context, m *consumer.Message) error { return handle(ctx, client.Load(), m) }
+	s.handler = func(_ context.Context, m *consumer.Message) error { return handle(client.Load(), m) }
 	s.built = client.Store
 	return w.start(s)
 }
@@ -38,7 +38,7 @@ func TestHandlersSeekKeepsEarlierRecords(t *testing.T) {
 				var sought atomic.Bool
 				cfg := keyed(4, 2)
 				cfg.Failure.Retries = -1
-				w.startWith(setup{config: cfg}, func(_ context.Context, c *consumer.Consumer, m *consumer.Message) error {
+				w.startWith(setup{config: cfg}, func(c *consumer.Consumer, m *consumer.Message) error {
 					time.Sleep(time.Millisecond)
 					switch {
 					case m.Offset == 0 && time.Since(w.began) < 10*time.Second:
@@ -63,7 +63,7 @@ func TestHandlersSeekBackKeepsEarlierRecords(t *testing.T) {
 	withOrders(t, 1, 6, func(w *world) {
 		var done callLog
 		var sought atomic.Bool
-		w.startWith(setup{config: keyed(4, 2)}, func(_ context.Context, c *consumer.Consumer, m *consumer.Message) error {
+		w.startWith(setup{config: keyed(4, 2)}, func(c *consumer.Consumer, m *consumer.Message) error {
 			if m.Offset == 0 {
 				time.Sleep(5 * time.Second)
 			} else if m.Offset == 5 && !sought.Swap(true) {
