@@ -118,6 +118,10 @@ func (d batchDispatcher) narrow(original []Message, err error) bool {
 		return false
 	}
 	one := original[i : i+1]
+	named, ok := errors.AsType[*RecordError](err)
+	if ok && len(original) > 1 && isPermanent(err) != isPermanent(named) {
+		return d.try(one) && d.try(original[i+1:]) // the permanent error may be another record's
+	}
 	if !d.begin(one) {
 		return d.reading()
 	}

@@ -26,8 +26,8 @@ import (
 //   - A commit fails with [ErrNotOwned] if its offset is lower than the offset
 //     at which the member resumed the partition. Such an offset is left over
 //     from an earlier assignment.
-//   - With [Config.Workers], an offset vouches only for the record before it.
-//     If an earlier record is unfinished, its offset is committed instead.
+//   - With [Config.Workers], offset n counts only record n-1 as processed. If an
+//     earlier record is unfinished, its offset is committed instead.
 //   - If the following offsets hold no records, as with transaction markers,
 //     the consumer commits past them. This lets the group's lag reach 0.
 func (c *Consumer) Commit(ctx context.Context, offsets map[strategy.TopicPartition]callbacks.Offset) error {

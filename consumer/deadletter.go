@@ -5,12 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/IBM/sarama"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
@@ -35,25 +38,29 @@ const maxErrorHeader = 1024
 // as [HeaderError], and the current time. Give the producer RequiredAcks WaitForAll,
 // and close it after Run has returned.
 //
-// The function retries through a broker outage, until the partition is revoked or
-// lost. If the broker rejects the record itself, as when it is too large, Then
-// applies. If the topic is missing or denied, or is the record's own, Run ends.
+// The function retries through a broker outage, until the partition is revoked,
+// lost or repositioned. If the broker rejects the record even when it is sent
+// alone, as when it is too large, Then applies.
+// If the topic is missing or denied, or is the record's own, Run ends.
 func DeadLetterTo(producer sarama.SyncProducer, topic string) func(context.Context, *Message, error) error {
 	return func(ctx context.Context, m *Message, cause error) error {
 		if producer == nil || topic == "" || topic == m.Topic {
 			return misconfigured(fmt.Sprintf("DeadLetterTo needs a producer, and a topic other than %q", m.Topic))
 		}
-		waiting, report := ctx, func(error) {}
+		waiting, report, obsolete := ctx, func(error) {}, func() bool { return false }
 		if m.leased() {
 			s := m.lease.sink
 			defer s.problems.Clear(m)
-			waiting, report = s.Reading, func(err error) {
+			waiting, obsolete, report = s.Reading, s.Repositioned, func(err error) {
 				s.problems.Set(m, min(s.cfg.StuckAfter, failingTime), fmt.Errorf("consumer: %w", err))
 				s.logRepeated(slog.LevelWarn, "producing a dead letter failed; retrying", "error", err)
 			}
 		}
 		for attempt := 1; ; attempt++ {
-			err := send(ctx, producer, deadLetterOf(m, topic, cause))
+			err := send(ctx, producer, deadLetterOf(m, topic, cause), 1)
+			if isAny(err, recordRefusals) { // the broker rejects a whole batch for one record
+				err = send(ctx, producer, deadLetterOf(m, topic, cause), alone)
+			}
 			if err == nil {
 				return nil
 			}
@@ -64,7 +71,12 @@ func DeadLetterTo(producer sarama.SyncProducer, topic string) func(context.Conte
 			case isAny(err, topicRefusals), unsupported:
 				return fmt.Errorf("%w: %w", callbacks.ErrMisconfigured, err)
 			}
-			if report(err); !wait.Sleep(waiting, wait.Backoff(100*time.Millisecond, 10*time.Second, attempt)) {
+			report(err)
+			delay, cancel := context.WithTimeout(waiting, wait.Backoff(100*time.Millisecond, 10*time.Second, attempt))
+			sought := wait.Until(delay, obsolete)
+			if cancel(); sought {
+				return errors.Join(err, callbacks.ErrRepositioned)
+			} else if waiting.Err() != nil {
 				return errors.Join(err, waiting.Err())
 			}
 		}
@@ -84,10 +96,22 @@ func isAny(err error, targets []error) bool {
 	return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
 }
 
+// sending has a semaphore for each dead-letter topic. A send with the weight alone
+// shares its record batch with no other dead letter.
+var sending sync.Map
+
+const alone = math.MaxInt32
+
 // send stops waiting when ctx ends, which SendMessage cannot.
-func send(ctx context.Context, producer sarama.SyncProducer, m *sarama.ProducerMessage) error {
+func send(ctx context.Context, producer sarama.SyncProducer, m *sarama.ProducerMessage, weight int64) error {
+	stored, _ := sending.LoadOrStore(m.Topic, semaphore.NewWeighted(alone))
+	turns := stored.(*semaphore.Weighted)
+	if err := turns.Acquire(ctx, weight); err != nil {
+		return err
+	}
 	result := make(chan error, 1)
 	go func() {
+		defer turns.Release(weight)
 		err := enterCode(func() error {
 			_, _, err := producer.SendMessage(m)
 			return err

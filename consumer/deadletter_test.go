@@ -63,7 +63,7 @@ func TestDeadLetterTellsRefusalsApart(t *testing.T) {
 	}{
 		{sarama.ErrOutOfBrokers, 5, false},
 		{sarama.ErrNotEnoughReplicas, 5, false},
-		{sarama.ErrMessageSizeTooLarge, 1, false},
+		{sarama.ErrMessageSizeTooLarge, 2, false},
 		{sarama.ErrUnknownTopicOrPartition, 1, true},
 		{sarama.ErrTopicAuthorizationFailed, 1, true},
 		{sarama.ConfigurationError("Producing headers requires Kafka at least v0.11"), 1, true},
@@ -76,7 +76,7 @@ func TestDeadLetterTellsRefusalsApart(t *testing.T) {
 				}
 				return test.refusal
 			})
-			if calls != test.calls || errors.Is(err, test.refusal) != (calls == 1) ||
+			if calls != test.calls || errors.Is(err, test.refusal) != (calls < 5) ||
 				errors.Is(err, callbacks.ErrMisconfigured) != test.misconfigured {
 				t.Errorf("%v: got %v after %d calls", test.refusal, err, calls)
 			}

@@ -2,6 +2,8 @@ package consumer
 
 import (
 	"context"
+	"fmt"
+	"reflect"
 	"runtime"
 	"strings"
 
@@ -42,12 +44,23 @@ func calledBack() bool {
 var errExited = guard.ErrExited
 
 // failIfExited ends Run if the goroutine is ending inside the application's code.
-// Defer it with an error that is errExited until that code has returned.
+// Defer it with an error that is errExited until that code has returned. It also
+// applies checkNil.
 func (s *sink) failIfExited(offset int64, err *error) {
 	if *err == errExited { //nolint:errorlint // a wrapped one was returned
 		s.Stop()
 		s.failRun(&HandlerError{Partition: s.At, Offset: offset, Err: *err}, 1)
 	}
+	*err = checkNil(*err)
+}
+
+// checkNil replaces an error that is a nil pointer. Its methods would panic, and
+// its author meant no error at all.
+func checkNil(err error) error {
+	if v := reflect.ValueOf(err); err != nil && v.Kind() == reflect.Pointer && v.IsNil() {
+		return misconfigured(fmt.Sprintf("the error is a nil %T; return an untyped nil", err))
+	}
+	return err
 }
 
 func enterRecord(s *sink, h Handler, m *Message) (err error) {
@@ -105,5 +118,5 @@ func (e enteringPreparer) Discarded(ctx context.Context, p *callbacks.Preparatio
 // of its own, so that the caller survives runtime.Goexit.
 func enterCode(f func() error) error { return guard.Call(func() error { return enter(f) }) }
 
-// enter only puts its name on the stack, for [calledBack].
-func enter(f func() error) error { return f() }
+// enter puts its name on the stack, for [calledBack].
+func enter(f func() error) error { return checkNil(f()) }

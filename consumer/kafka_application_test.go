@@ -25,6 +25,7 @@ func kafkaApplication(t *testing.T, c *realCluster) {
 			kafkaPauseAndSeek(t, c.consumerProtocol(), "reread-848")
 		}},
 		{"dead letters", kafkaDeadLetters},
+		{"dead letters in a rejected batch", kafkaRejectedBatch},
 	})
 }
 
@@ -97,5 +98,39 @@ func kafkaDeadLetters(t *testing.T, c *realCluster) {
 	}
 	if want := []string{"true small letters 1 malformed"}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("read %q and %v, want %q", got, err, want)
+	}
+}
+
+// The dead-letter topic takes one record at a time, but not a batch of them.
+func kafkaRejectedBatch(t *testing.T, c *realCluster) {
+	const topic, records = "batched", 60
+	c.Create(t, topic, 1)
+	c.Produce(t, topic, 0, slices.Repeat([]string{strings.Repeat("x", 5000)}, records)...)
+	conf := sarama.NewConfig()
+	conf.Producer.Return.Successes, conf.Producer.RequiredAcks = true, sarama.WaitForAll
+	admin, err := sarama.NewClusterAdmin(c.Addrs(), conf)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer admin.Close()
+	err = admin.CreateTopic("batched-dead", &sarama.TopicDetail{
+		NumPartitions: 1, ReplicationFactor: 1, ConfigEntries: map[string]*string{"max.message.bytes": new("8000")},
+	}, false)
+	producer, producerErr := sarama.NewSyncProducer(c.Addrs(), conf)
+	if err := errors.Join(err, producerErr); err != nil {
+		t.Fatal(err)
+	}
+	defer producer.Close()
+	eventually(t, "the dead-letter topic", func() (string, bool) {
+		_, _, err := producer.SendMessage(&sarama.ProducerMessage{Topic: "batched-dead"})
+		return fmt.Sprint(err), err == nil
+	})
+	cfg := named(c, "a", topic, topic)
+	cfg.Workers = 32
+	cfg.Failure.Then, cfg.Failure.DeadLetter = consumer.ThenSkip, consumer.DeadLetterTo(producer, "batched-dead")
+	a := start(t, "a", cfg, func(context.Context, *consumer.Message) error { return errors.New("malformed") })
+	c.waitCommitted(t, topic, topic, 1)
+	if a.closes(); c.ends(t, "batched-dead", 1)[0] != 1+records {
+		t.Errorf("the dead-letter topic ends at %v, want %d", c.ends(t, "batched-dead", 1), 1+records)
 	}
 }

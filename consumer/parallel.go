@@ -128,7 +128,7 @@ func (m *Message) Defer() (ack func(error)) {
 		panic(errDeferTooLate)
 	}
 	return func(err error) {
-		if !call.Acknowledge(err) {
+		if !call.Acknowledge(checkNil(err)) {
 			s.logRepeated(slog.LevelWarn, "a record was acknowledged twice; ignoring the second result",
 				"partition", name(s.At), "offset", offset, "error", err)
 		}

@@ -28,7 +28,7 @@ func (s *sink) next(err error, attempt, retries int) (step, time.Duration) {
 		return stepLeave, 0
 	case s.repositionedBy(err):
 		return stepObsolete, 0
-	case next != stepGiveUp || isPermanent(err):
+	case next != stepGiveUp || isPermanent(err) && !errors.Is(err, ErrNotOwned):
 		return next, delay
 	case s.interrupted(err):
 		return stepLeave, 0
@@ -63,11 +63,15 @@ func (s *sink) interrupted(err error) bool {
 
 // repositionedBy reports whether a handler's error is only due to a seek.
 func (s *sink) repositionedBy(err error) bool {
-	if !s.Repositioned() || !errors.Is(err, callbacks.ErrRepositioned) && !errors.Is(err, ErrSought) {
+	if !s.Repositioned() || !announcesSeek(err) {
 		return false
 	}
 	s.logRepeated(slog.LevelWarn, "handler repositioned its partition", "partition", name(s.At), "error", err)
 	return true
+}
+
+func announcesSeek(err error) bool {
+	return errors.Is(err, callbacks.ErrRepositioned) || errors.Is(err, ErrSought)
 }
 
 // settle applies the policy to a handler's failure, and reports whether the
@@ -119,8 +123,11 @@ func (s *sink) giveUp(err error, attempt int, original []Message) bool {
 		s.failed(s.handlerError(err, original), attempt, "dead letter")
 		m := &s.lend(original)[0]
 		storeErr := enterInline(s, m.offset, func() error { return f.DeadLetter(s.Handlers, m, err) })
-		if storeErr == nil || s.cancelled() || s.interrupted(storeErr) {
-			return storeErr == nil
+		if storeErr == nil || s.repositionedBy(storeErr) {
+			return true
+		}
+		if s.cancelled() || s.interrupted(storeErr) {
+			return false
 		}
 		err, stop = errors.Join(err, storeErr), stop || errors.Is(storeErr, callbacks.ErrMisconfigured)
 	}

@@ -128,8 +128,8 @@ func (c *saramaClaim) serve() {
 	}
 }
 
-// noteLast reports the error of a ConsumeClaim whose claim has ended. The failure
-// policy does not see it.
+// noteLast reports the error of a ConsumeClaim whose claim has ended. Shutdown
+// returns one that would not have been retried.
 func (c *saramaClaim) noteLast(err error) {
 	_, postponed := errors.AsType[*NotBeforeError](err)
 	if err == nil || postponed || errors.Is(err, context.Canceled) {
@@ -137,7 +137,8 @@ func (c *saramaClaim) noteLast(err error) {
 	}
 	m := c.session.member
 	m.log.Warn("ConsumeClaim returned an error after its revocation", "partition", name(c.at), "error", err)
-	if m.shutdown.Handlers.Err() == nil && m.runContext.Err() == nil {
+	next, _ := m.cfg.Failure.next(err, 1, m.cfg.Failure.Retries)
+	if next != stepRetry && m.shutdown.Handlers.Err() == nil && m.runContext.Err() == nil {
 		m.shutdown.Report(&HandlerError{Partition: c.at, Offset: c.taken.Load(), Err: err})
 	}
 }

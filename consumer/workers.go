@@ -108,9 +108,10 @@ func (d *workerDispatcher) Absorb(to callbacks.Start, later func()) bool {
 	})
 	if result.Skipped > 0 {
 		d.log.Warn("seek skipped unfinished records",
-			"partition", name(d.At), "records", result.Skipped, "next", to.Offset)
+			"partition", name(d.At), "records", result.Skipped)
 	} else if result.Kept {
-		d.logRepeated(slog.LevelInfo, "seek keeps earlier unfinished records", "partition", name(d.At))
+		d.logRepeated(slog.LevelWarn, "seek counts as a handler's; earlier unfinished records are not skipped",
+			"partition", name(d.At), "first_unfinished", d.Progress.Committable())
 	}
 	return !result.Reposition
 }
@@ -186,8 +187,11 @@ func (j *job) Handle(c *pool.Call) error {
 }
 
 // Failed is one step of [sink.retry].
-func (j *job) Failed(err error) (pool.Verdict, time.Duration) {
+func (j *job) Failed(err error, repeated, skipped bool) (pool.Verdict, time.Duration) {
 	next, delay := j.next(err, j.attempt, j.cfg.Failure.Retries)
+	if next != stepStop && (skipped || repeated && announcesSeek(err)) {
+		next = stepObsolete
+	}
 	switch next {
 	case stepLeave, stepObsolete:
 		return pool.Leave, 0

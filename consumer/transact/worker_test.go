@@ -4,6 +4,7 @@ package transact_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -15,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/transact"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
@@ -168,5 +170,9 @@ func work(ctx context.Context, brokers []string) error {
 		default:
 		}
 	})
-	return s.Run(ctx, copying)
+	err = s.Run(ctx, copying)
+	if stopping.Err() != nil && (errors.Is(err, callbacks.ErrNotOwned) || errors.Is(err, consumer.ErrUnclean)) {
+		return nil // a fault during shutdown; the next owner repeats the records
+	}
+	return err
 }

@@ -2,7 +2,9 @@ package brokerfaults_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -141,4 +143,57 @@ func TestMisconfigurationEndsRun(t *testing.T) {
 			w.start(s).expectFailure("no such table")
 		})
 	}
+}
+
+func TestPermanentErrorOfOneRecordSparesTheOthers(t *testing.T) {
+	withOrders(t, 1, 6, func(w *world) {
+		var dead callLog
+		cfg := consumer.Config{Failure: consumer.FailurePolicy{Retries: -1}}
+		cfg.Failure.DeadLetter = func(_ context.Context, m *consumer.Message, _ error) error { dead.add(m); return nil }
+		handle := func(_ context.Context, b *consumer.Batch) (err error) {
+			for _, m := range b.Messages {
+				if m.Offset == 1 && m.Attempt() < 4 {
+					err = errors.Join(err, &consumer.RecordError{Offset: 1, Err: errSink})
+				} else if m.Offset == 4 {
+					err = errors.Join(err, &consumer.RecordError{Offset: 4, Err: consumer.Permanent(errPoison)})
+				}
+			}
+			return err
+		}
+		w.start(setup{api: viaBatch, config: cfg, serve: batches(handle)})
+		dead.expect(w, 4)
+		w.expectCommitted(at(0), 6)
+	})
+}
+
+func TestNilPointerAsAnErrorEndsRun(t *testing.T) {
+	withPolicy(t, 2, func(w *world, s setup) {
+		s.config.Failure.Then = consumer.ThenSkip
+		s.handler = func(context.Context, *consumer.Message) error { return (*fs.PathError)(nil) }
+		w.start(s).expectFailure("nil *fs.PathError")
+	})
+}
+
+// A downProducer cannot reach its brokers.
+type downProducer struct{ sarama.SyncProducer }
+
+func (downProducer) SendMessage(*sarama.ProducerMessage) (int32, int64, error) {
+	return 0, 0, sarama.ErrOutOfBrokers
+}
+
+func TestSeekEndsTheRetriesOfADeadLetter(t *testing.T) {
+	withOrders(t, 1, 3, func(w *world) {
+		var cfg consumer.Config
+		cfg.Failure.DeadLetter = consumer.DeadLetterTo(downProducer{}, "dead")
+		var done callLog
+		a := w.start(setup{config: cfg, handler: func(_ context.Context, m *consumer.Message) error {
+			done.add(m)
+			return map[int64]error{0: errPoison}[m.Offset]
+		}})
+		if time.Sleep(time.Minute); !errors.Is(a.consumer.Ready(), sarama.ErrOutOfBrokers) {
+			t.Errorf("Ready returned %v", a.consumer.Ready())
+		}
+		w.must(a.consumer.Seek(at(0), offset(1)))
+		done.expect(w, 0, 1, 2)
+	})
 }

@@ -217,12 +217,26 @@ func (p *program) operate() {
 		}
 		i.wasReady = err == nil
 		for _, s := range m.consumer.Stats().Partitions {
-			if id, blocks := i.blocking.LoadAndDelete(blocker{s.Partition, s.Position}); blocks {
-				p.handled.add(id.(sim.RecordID))
-				if m.consumer.Seek(s.Partition, offset(s.Position+1)) == nil {
-					i.blocking.Store(blocker{s.Partition, s.Position}, id) // in case the seek must be repeated
-				}
-			}
+			p.skipBlockers(m, s.Partition, s.Position)
+		}
+	}
+}
+
+// skipBlockers seeks past the records from an offset on that block the partition.
+func (p *program) skipBlockers(m *app, at strategy.TopicPartition, from int64) {
+	blocking, to := &p.instanceOf(m).blocking, from
+	ids := map[blocker]any{}
+	for ; ; to++ {
+		id, blocks := blocking.LoadAndDelete(blocker{at, to})
+		if !blocks {
+			break
+		}
+		p.handled.add(id.(sim.RecordID))
+		ids[blocker{at, to}] = id
+	}
+	if to > from && m.consumer.Seek(at, offset(to)) == nil {
+		for b, id := range ids { // in case the seek must be repeated
+			blocking.Store(b, id)
 		}
 	}
 }

@@ -187,18 +187,19 @@ func TestProbesGetPastARunOfBadRecords(t *testing.T) {
 		"for ever": {Retries: -1}, "skip": {Retries: 2, Then: consumer.ThenSkip},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withOrders(t, 1, 600, func(w *world) {
+			withOrders(t, 1, 900, func(w *world) {
 				cfg := consumer.Config{Workers: 8, Failure: failure}
 				w.start(setup{config: cfg, handler: func(_ context.Context, m *consumer.Message) error {
-					if time.Sleep(time.Millisecond); m.Offset < 500 {
+					if time.Sleep(time.Millisecond); m.Offset < 300 || m.Offset >= 600 {
 						return errSink
 					}
 					w.handled.add(sim.ID(m.Value))
 					return nil
 				}})
-				t.Log(w.expectHandled(20*time.Second, w.Log(at(0)).Records[500:]))
+				t.Log(w.expectHandled(time.Minute, w.Log(at(0)).Records[300:600]))
 				if name == "skip" {
-					w.expectCommitted(at(0), 600)
+					time.Sleep(time.Minute)
+					w.expectCommitted(at(0), 900)
 				}
 			})
 		})

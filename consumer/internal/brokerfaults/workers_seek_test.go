@@ -146,3 +146,71 @@ func TestAutomaticCommitFollowsAManualOneAfterASeek(t *testing.T) {
 		w.expectCommitted(at(0), 6)
 	})
 }
+
+func TestSeekToAWaitingRecordKeepsEarlierOnes(t *testing.T) {
+	withOrders(t, 1, 6, func(w *world) {
+		var done callLog
+		a := w.start(setup{config: keyed(4, 6), handler: func(_ context.Context, m *consumer.Message) error {
+			if m.Attempt() == 1 && (m.Offset == 1 || m.Offset == 4) {
+				return consumer.NotBefore(time.Now().Add(time.Duration(m.Offset) * time.Minute))
+			}
+			done.add(m)
+			return nil
+		}})
+		done.expect(w, 0, 2, 3, 5)
+		w.must(a.consumer.Seek(at(0), offset(4)))
+		done.expect(w, 4)
+		done.expect(w, 1)
+	})
+}
+
+func TestSeekPastAFailingRecordBesideASlowOne(t *testing.T) {
+	withOrders(t, 1, 3, func(w *world) {
+		cfg := keyed(4, 3)
+		cfg.Failure.Retries = -1
+		var done callLog
+		a := w.start(setup{config: cfg, handler: func(_ context.Context, m *consumer.Message) error {
+			if m.Offset == 0 {
+				return errSink
+			}
+			time.Sleep(20 * time.Second)
+			done.add(m)
+			return nil
+		}})
+		time.Sleep(10 * time.Second)
+		w.must(a.consumer.Seek(at(0), offset(1)))
+		done.expect(w, 1, 2)
+		w.expectCommitted(at(0), 3)
+	})
+}
+
+func TestFailureAfterAHandlersSeekIsReported(t *testing.T) {
+	withOrders(t, 1, 1, func(w *world) {
+		w.startWith(setup{config: keyed(2, 2)}, func(c *consumer.Consumer, m *consumer.Message) error {
+			if c.Seek(at(0), offset(0)); m.Attempt() == 1 {
+				return callbacks.ErrRepositioned
+			}
+			panic(errSink)
+		}).expectFailure(errSink.Error())
+	})
+}
+
+func TestSeekPastAFailingRecordThatDelaysAHandlersSeek(t *testing.T) {
+	withOrders(t, 1, 3, func(w *world) {
+		cfg := keyed(4, 3)
+		cfg.Failure.Retries = -1
+		var sought atomic.Bool
+		a := w.startWith(setup{config: cfg}, func(c *consumer.Consumer, m *consumer.Message) error {
+			if m.Offset == 0 {
+				return errSink
+			} else if m.Offset == 1 && !sought.Swap(true) {
+				return c.Seek(at(0), offset(100))
+			}
+			return nil
+		})
+		time.Sleep(10 * time.Second)
+		w.Produce(at(0), 100)
+		w.must(a.consumer.Seek(at(0), offset(1)))
+		w.expectCommitted(at(0), 103)
+	})
+}

@@ -86,7 +86,7 @@ func (w *Worker) finishedSet(next int64) finished.Set {
 }
 
 // limitCommit lowers the application's commit to the first unfinished record, as a
-// commit vouches only for the record just before its offset. It refuses one that
+// commit shows only that the record just before it is processed. It refuses one that
 // would undo a seek, since other handlers still run then.
 func (w *Worker) limitCommit(offset int64) (int64, error) {
 	switch seek, first := w.Target(), w.Progress.Committable(); {

@@ -71,8 +71,9 @@ func (c *Call) run() {
 		}
 	}
 	verdict, delay := Finish, time.Duration(0)
-	if err := c.err; err != nil && !c.repeat && !c.task.skipped {
-		q.pool.unlocked(func() { verdict, delay = job.Failed(err) })
+	if err := c.err; err != nil {
+		repeated, skipped := c.repeat, c.task.skipped
+		q.pool.unlocked(func() { verdict, delay = job.Failed(err, repeated, skipped) })
 	}
 	c.conclude(verdict, delay)
 }
@@ -84,7 +85,7 @@ func (c *Call) conclude(v Verdict, delay time.Duration) {
 	case t.skipped:
 		q.release(t)
 	case c.repeat:
-		q.retry(t, q.opts.RepeatAfter)
+		q.retry(t, max(delay, q.opts.RepeatAfter))
 	case v == Finish:
 		if c.err == nil || t.failed { // a run of bad records must be able to use up its retries
 			q.noteSuccess()

@@ -2,14 +2,16 @@ package pool
 
 import (
 	"container/heap"
+	"math/rand/v2"
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 
 const (
-	// outageFailures is how many records must fail in a row to suspend a queue.
-	outageFailures = 16
+	// outageFailures is how many records must fail in a row to suspend a queue,
+	// and ownFailures how many of them must be its own.
+	outageFailures, ownFailures = 16, 4
 	// probesPerRound is how many calls all suspended queues get in each round.
 	probesPerRound        = 4
 	firstRound, lastRound = 50 * time.Millisecond, time.Second
@@ -18,7 +20,7 @@ const (
 // An outage limits the calls of queues whose records all fail.
 //
 // Only a record's first failure counts. A record that is retried holds its key,
-// so a few bad keys never look like an outage. A queue is suspended by a failure
+// so a few bad keys never look like an outage. A queue is suspended by failures
 // of its own, so one whose calls succeed is never slowed by others.
 type outage struct {
 	failures  int // records of all queues that failed since the last success
@@ -37,7 +39,7 @@ func (q *Queue) noteFailure(t *task) {
 	t.failed = true
 	q.failures++
 	o.failures++
-	if q.suspended || max(q.failures, o.failures) < outageFailures {
+	if q.suspended || q.failures < ownFailures || max(q.failures, o.failures) < outageFailures {
 		return
 	}
 	q.suspended, o.suspended = true, append(o.suspended, q)
@@ -83,7 +85,7 @@ func (q *Queue) awaitsProbe() bool {
 	return q.suspended && q.pool.outage.probes == 0 && len(q.rejected) == 0
 }
 
-// takeProbe takes turns between the oldest record and the newest that has not
+// takeProbe takes turns between the oldest record and a random one that has not
 // failed, which gets past a run of bad records. A single worker keeps to offset
 // order, on which the application may rely.
 func (q *Queue) takeProbe() *task {
@@ -92,9 +94,13 @@ func (q *Queue) takeProbe() *task {
 		p.scheduleProbes()
 	}
 	if q.probeUntried = !q.probeUntried; q.probeUntried {
+		untried := 0
 		for i, t := range q.ready {
-			best := q.ready[chosen]
-			if !t.failed && t.Offset < q.barrier && (best.failed || (t.Offset > best.Offset) == (p.size > 1)) {
+			if t.failed || t.Offset >= q.barrier {
+				continue
+			}
+			if untried++; untried == 1 || p.size == 1 && t.Offset < q.ready[chosen].Offset ||
+				p.size > 1 && rand.N(untried) == 0 {
 				chosen = i
 			}
 		}

@@ -44,8 +44,8 @@ type Job interface {
 	// Handle makes one attempt.
 	Handle(c *Call) error
 	// Failed decides what follows a failed attempt. The delay is for [Retry] and
-	// [Postpone].
-	Failed(err error) (v Verdict, delay time.Duration)
+	// [Postpone]. Repeated and skipped say what a seek has already decided.
+	Failed(err error, repeated, skipped bool) (v Verdict, delay time.Duration)
 	// Finished runs with the pool's lock held, before the key's next record.
 	Finished()
 }
@@ -69,7 +69,8 @@ type task struct {
 	awaitsKey bool
 	call      *Call       // in flight
 	timer     *time.Timer // for its next call
-	failed    bool        // at least once
+	called    bool
+	failed    bool // at least once
 	skipped   bool
 }
 
@@ -213,6 +214,7 @@ func (q *Queue) take() (c *Call) {
 	} else {
 		c.task = heap.Pop(&q.ready).(*task)
 	}
+	c.task.called = true
 	c.task.call, c.element = c, q.inFlight.PushBack(c)
 	q.highest = max(q.highest, c.task.Offset)
 	q.reportInFlight()

@@ -38,28 +38,53 @@ type SeekResult struct {
 // the finished ones finished.
 //
 // A handler's seek means what it would if records ran in order: it leaves earlier
-// records alone, and overrides the seeks of later ones. A seek to a record in
-// flight counts as that record's, as a handler may seek from another goroutine.
+// records alone, and overrides the seeks of later ones. A seek to a delivered,
+// unfinished record counts as that record's, as a handler may seek from another
+// goroutine.
 func (q *Queue) Seek(s Seek) SeekResult {
 	self := goroutineID()
 	q.pool.mu.Lock()
 	defer q.pool.mu.Unlock()
 	defer q.pool.wake()
-	if c := q.findCall(func(c *Call) bool { return c.goroutine == self }); c != nil {
-		return c.seek(s)
+	for e := q.inFlight.Front(); e != nil; e = e.Next() {
+		if c := e.Value.(*Call); c.goroutine == self {
+			return c.seek(s)
+		}
 	}
-	c := q.findCall(func(c *Call) bool { return c.task.Offset == s.Offset })
-	switch {
-	case s.Pending && (c == nil || s.Offset <= s.PendingOffset):
-	case c != nil && (s.Pending || q.firstUnfinished() < s.Offset):
-		c.repeatRecord()
+	target, first := q.find(s.Offset), q.firstUnfinished()
+	if target != nil && (!target.called || target.skipped || s.Offset == q.barrier && target.call == nil) {
+		target = nil // no handler of it can be the caller
+	}
+	switch previous := q.find(s.Offset - 1); {
+	case s.Pending && (target == nil || s.Offset <= s.PendingOffset):
+	case target != nil && (s.Pending || first < s.Offset && !onlyBlocker(previous, target, first)):
+		target.repeat()
 		return SeekResult{Kept: true}
-	case c != nil: // nothing is lost, and the caller may mean to replay all that follows
-	case q.isUnfinished(s.Offset - 1):
+	case previous != nil:
 		return SeekResult{Skipped: q.skip(0, s.Offset)}
 	}
 	q.barrier, q.later = noBarrier, nil
-	return SeekResult{Reposition: true}
+	result := SeekResult{Reposition: true}
+	for e := q.tasks.Front(); e != nil && taskOf(e).Offset < s.Offset; e = e.Next() {
+		result.Skipped++
+	}
+	return result
+}
+
+// onlyBlocker reports whether a seek from a failing record to the next one can only
+// mean to skip it: the next one's handler has neither failed nor deferred.
+func onlyBlocker(previous, target *task, first int64) bool {
+	return previous != nil && previous.Offset == first && previous.failed &&
+		!target.failed && target.call != nil && !target.call.deferred
+}
+
+// repeat has a record that was delivered before delivered again.
+func (t *task) repeat() {
+	if t.call != nil {
+		t.call.repeatRecord()
+	} else if t.timer != nil {
+		t.timer.Reset(0)
+	}
 }
 
 // seek is a seek by the call's handler.
@@ -138,15 +163,6 @@ func (c *Call) expire(after time.Duration) {
 	})
 }
 
-func (q *Queue) findCall(matches func(*Call) bool) *Call {
-	for e := q.inFlight.Front(); e != nil; e = e.Next() {
-		if c := e.Value.(*Call); matches(c) {
-			return c
-		}
-	}
-	return nil
-}
-
 // firstUnfinished returns noBarrier if all records are finished.
 func (q *Queue) firstUnfinished() int64 {
 	for e := q.tasks.Front(); e != nil; e = e.Next() {
@@ -157,14 +173,15 @@ func (q *Queue) firstUnfinished() int64 {
 	return noBarrier
 }
 
-// isUnfinished also counts a skipped record whose call has not ended, so that a
-// repeated seek changes nothing.
-func (q *Queue) isUnfinished(offset int64) bool {
-	e := q.tasks.Front()
-	for e != nil && taskOf(e).Offset < offset {
-		e = e.Next()
+// find returns the task at an offset, or nil. It also finds a skipped one whose
+// call has not ended, so that a repeated seek changes nothing.
+func (q *Queue) find(offset int64) *task {
+	for e := q.tasks.Front(); e != nil && taskOf(e).Offset <= offset; e = e.Next() {
+		if t := taskOf(e); t.Offset == offset {
+			return t
+		}
 	}
-	return e != nil && taskOf(e).Offset == offset
+	return nil
 }
 
 // goroutineID identifies the calling goroutine. Consumer.Seek takes no context,
