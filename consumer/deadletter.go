@@ -17,6 +17,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -58,17 +59,18 @@ func DeadLetterTo(producer sarama.SyncProducer, topic string) func(context.Conte
 		}
 		for attempt := 1; ; attempt++ {
 			err := send(ctx, producer, deadLetterOf(m, topic, cause), 1)
-			if isAny(err, recordRefusals) { // the broker rejects a whole batch for one record
+			if transport.KindOf(err) == transport.Rejected { // the broker rejects a whole batch for one record
 				err = send(ctx, producer, deadLetterOf(m, topic, cause), alone)
 			}
 			if err == nil {
 				return nil
 			}
 			invalid, unsupported := errors.AsType[sarama.ConfigurationError](err)
+			kind := transport.KindOf(err)
 			switch err = fmt.Errorf("producing a dead letter to %s: %w", topic, err); {
-			case isAny(err, recordRefusals), strings.Contains(string(invalid), "MaxMessageBytes"):
+			case kind == transport.Rejected, strings.Contains(string(invalid), "MaxMessageBytes"):
 				return err
-			case isAny(err, topicRefusals), unsupported:
+			case kind == transport.Missing, kind == transport.Denied, isAny(err, producerRefusals), unsupported:
 				return fmt.Errorf("%w: %w", callbacks.ErrMisconfigured, err)
 			}
 			report(err)
@@ -83,14 +85,10 @@ func DeadLetterTo(producer sarama.SyncProducer, topic string) func(context.Conte
 	}
 }
 
-var (
-	topicRefusals = []error{
-		sarama.ErrUnknownTopicOrPartition, sarama.ErrInvalidTopic, sarama.ErrTopicAuthorizationFailed,
-		sarama.ErrClusterAuthorizationFailed, sarama.ErrShuttingDown, sarama.ErrClosedClient,
-		sarama.ErrTransactionNotReady,
-	}
-	recordRefusals = []error{sarama.ErrMessageSizeTooLarge, sarama.ErrMessageSetSizeTooLarge, sarama.ErrInvalidRecord}
-)
+// producerRefusals, like a missing or denied topic, fail every record.
+var producerRefusals = []error{
+	sarama.ErrClusterAuthorizationFailed, sarama.ErrShuttingDown, sarama.ErrClosedClient, sarama.ErrTransactionNotReady,
+}
 
 func isAny(err error, targets []error) bool {
 	return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })

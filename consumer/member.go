@@ -142,6 +142,7 @@ func (m *member) wirePartitions() {
 }
 
 func (m *member) wireAssignments() {
+	_, transactional := m.cfg.Callbacks.(resultWriter) // a transaction commits by name
 	m.assignments = assignment.New(assignment.Options{
 		Group: m.cfg.Group, Callbacks: entering{m.cfg.Callbacks, m.cfg.Workers > 0}, RetryAssign: m.cfg.RetryAssign,
 		Preparer: m.preparer(), PrepareTimeout: m.cfg.PrepareTimeout, Post: m.loop.Post,
@@ -151,7 +152,8 @@ func (m *member) wireAssignments() {
 		Shutdown: m.shutdown, Log: m.log,
 		MemberID: func() string { return m.loop.Status().MemberID }, LossReason: m.loop.LossReason,
 		Seek: m.consumer.Seek, Eager: isEager(m.cfg.Assignors),
-		Call: m.loop.Call, Owns: m.loop.Owns, Fail: m.fail, Trouble: m.observeTrouble,
+		CommitsByID: func() bool { return !transactional && m.client.CommitsByID() },
+		Call:        m.loop.Call, Owns: m.loop.Owns, Fail: m.fail, Trouble: m.observeTrouble,
 		Events: assignment.Events{
 			CallbackBlocked:  func(e assignment.Blocked) { m.observe(CallbackBlocked(e)) },
 			CallbackReturned: func(e assignment.Returned) { m.rebalances.callbackReturned(CallbackReturned(e)) },

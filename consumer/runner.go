@@ -63,6 +63,7 @@ func (r *runner) init(cfg *Config, report func(fetch.Report)) (err error) {
 	r.gate, r.registry = conn.NewGate(conn.DialerOf(r.conf)), &conn.Registry{Registry: r.conf.MetricRegistry}
 	r.conf.Net.Proxy.Enable, r.conf.Net.Proxy.Dialer, r.conf.MetricRegistry = true, r.gate, r.registry
 	r.brokers = conn.NewDirectory(nil)
+	r.brokers.OnReset = r.gate.Break
 	r.metadata = topics.NewCache(r.conf, r.brokers, r.connectFailed)
 	if r.fetcher, err = fetch.New(r.fetchConfig(report)); err != nil {
 		return err
@@ -85,6 +86,7 @@ func (r *runner) fetchConfig(report func(fetch.Report)) fetch.Config {
 	c := fetch.Config{
 		Sarama:          conf,
 		Brokers:         r.brokers,
+		Metadata:        r.metadata.Responses(),
 		TopicID:         r.metadata.ID,
 		Report:          report,
 		Logger:          r.log,
@@ -118,6 +120,7 @@ func (r *runner) openClient(rebalanceTimeout time.Duration, deliver func(groupcl
 	r.client = groupclient.New(groupclient.Config{
 		Sarama: r.conf, Brokers: r.brokers, Group: r.cfg.Group, Logger: r.log,
 		Rebalance: rebalanceTimeout, Request: r.conf.Net.ReadTimeout, ConsumerProtocol: r.cfg.brokerAssigns(),
+		TopicID: r.metadata.ID, UnknownID: r.metadata.RefreshSoon,
 	}, deliver)
 }
 

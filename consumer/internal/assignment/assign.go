@@ -163,6 +163,9 @@ func (m *Manager) takeDeleted(generation int32) map[strategy.TopicPartition]topi
 // topic that is back with the same id was never deleted. It returns offset 0 for
 // each that it drops.
 func (m *Manager) dropOutdated(ctx context.Context, t task, offsets partition.Offsets) commit.Offsets {
+	if m.opts.CommitsByID() {
+		return nil
+	}
 	deleted := map[strategy.TopicPartition]topics.ID{}
 	for _, p := range t.Partitions {
 		id, was := t.deleted[p]

@@ -40,10 +40,11 @@ type Options struct {
 	Shutdown  *shutdown.State
 	Log       *slog.Logger
 
-	Post       func(func()) bool // runs a function on the event loop
-	MemberID   func() string
-	LossReason func() callbacks.LossReason // of the latest loss
-	Seek       func(strategy.TopicPartition, callbacks.Start) error
+	Post        func(func()) bool // runs a function on the event loop
+	MemberID    func() string
+	CommitsByID func() bool                 // no commit can be stored for a recreated topic
+	LossReason  func() callbacks.LossReason // of the latest loss
+	Seek        func(strategy.TopicPartition, callbacks.Start) error
 
 	Call    func(context.Context, func() error) error // is Post that waits
 	Owns    func(strategy.TopicPartition) bool        // for the event loop

@@ -25,6 +25,7 @@ var actions = []action{
 	{(*run).silence, 1},
 	{(*run).throttle, 1},
 	{(*run).evictSessions, 1},
+	{(*run).rebootstrap, 2},
 	{(*run).freezeMetadata, 0},
 	{(*run).forgetTopics, 1},
 	{(*run).addPartitions, 0},
@@ -128,6 +129,13 @@ func (r *run) evictSessions() {
 	r.EvictSessions(b)
 }
 
+func (r *run) rebootstrap() {
+	if !r.Kafka24 {
+		r.note("the open connections require a rebootstrap")
+		r.Retire()
+	}
+}
+
 func (r *run) freezeMetadata() {
 	b := r.anyBroker()
 	r.note("broker %d gets no more metadata", b)
@@ -163,8 +171,8 @@ func (r *run) addPartitions() {
 }
 
 // recreate deletes a topic and creates it again, while the group is quiet.
-// Commits name a topic and not its id, so Kafka would store a commit that was
-// under way for the new topic. No client can prevent that.
+// Before Kafka 4.2, a commit that was under way would be stored for the new topic.
+// No client can prevent that.
 func (r *run) recreate() {
 	r.settle()
 	topic, gap := pick(r, topics...), pick(r, 0, time.Second, 3*topicInterval)

@@ -22,6 +22,10 @@ type Options struct {
 	// ids then, and fetch responses have no diverging epoch and no leader hint.
 	Kafka24 bool
 
+	// OffsetsByName makes commits name their topic, as before Kafka 4.2. The
+	// coordinator then stores a late commit for a recreated topic.
+	OffsetsByName bool
+
 	// RefuseSilent makes a dial fail if the address would never respond.
 	RefuseSilent bool
 

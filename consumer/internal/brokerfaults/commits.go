@@ -12,6 +12,9 @@ import (
 
 const offsetMetadataTooLarge wire.Code = 12
 
+// firstByID is the first version of OffsetCommit and OffsetFetch with topic ids.
+const firstByID = 10
+
 // An Offset is a committed offset with its leader epoch. Either may be -1.
 type Offset struct {
 	Offset int64
@@ -41,9 +44,25 @@ func (c *Cluster) Metadata(group string, at strategy.TopicPartition) string {
 func (c *Cluster) committed(group string) map[strategy.TopicPartition]wire.Offset {
 	stored := map[strategy.TopicPartition]wire.Offset{}
 	for _, o := range c.groups.machine.Committed(group) {
-		stored[o.TopicPartition] = o
+		if !c.isOutdated(o.Topic, o.TopicID) {
+			stored[o.TopicPartition] = o
+		}
 	}
 	return stored
+}
+
+// storedID returns the id that the coordinator stores with a commit by name.
+func (c *Cluster) storedID(view *state, name string) (id [16]byte) {
+	if t := view.topics[name]; t != nil && c.maxVersion(kmsg.OffsetCommit) >= firstByID {
+		return t.id
+	}
+	return id
+}
+
+// isOutdated reports whether an offset belongs to an earlier topic of that name.
+func (c *Cluster) isOutdated(name string, id [16]byte) bool {
+	t := c.state.topics[name]
+	return t != nil && id != [16]byte{} && id != t.id
 }
 
 func offsetOf(stored map[strategy.TopicPartition]wire.Offset, at strategy.TopicPartition) Offset {
@@ -58,24 +77,32 @@ func (c *Cluster) offsetCommit(conn *connection, r *kmsg.OffsetCommitRequest) km
 	response := kmsg.NewPtrOffsetCommitResponse()
 	refusal := cmp.Or(wire.Code(c.commitCode), c.checkCommitSize(r))
 	for _, t := range r.Topics {
-		results := kmsg.OffsetCommitResponseTopic{Topic: t.Topic}
+		results := kmsg.OffsetCommitResponseTopic{Topic: t.Topic, TopicID: t.TopicID}
+		if view := conn.broker.view(); r.Version >= firstByID {
+			t.Topic = view.name(t.TopicID)
+		} else {
+			t.TopicID = c.storedID(view, t.Topic)
+		}
 		for _, p := range t.Partitions {
 			at := strategy.TopicPartition{Topic: t.Topic, Partition: p.Partition}
 			code := wire.UnknownTopicOrPartition // a broker checks its own metadata first
-			if len(text(p.Metadata)) > cmp.Or(c.options.MaxMetadata, 4096) {
+			if t.Topic == "" {
+				code = wire.Code(kerr.UnknownTopicID.Code)
+			} else if len(text(p.Metadata)) > cmp.Or(c.options.MaxMetadata, 4096) {
 				code = offsetMetadataTooLarge
 			} else if refusal != wire.None {
 				code = refusal
 			} else if conn.broker.view().partition(t.Topic, p.Partition) != nil {
 				offset := wire.Offset{
 					TopicPartition: at, Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Metadata: text(p.Metadata),
+					TopicID: t.TopicID,
 				}
 				code = c.commit(conn, wire.Commit{
 					Group: r.Group, MemberID: r.MemberID, InstanceID: text(r.InstanceID), Generation: r.Generation,
 					Offsets: []wire.Offset{offset},
 				})
 			}
-			if code == wire.None && c.options.OnCommit != nil {
+			if code == wire.None && c.options.OnCommit != nil && !c.isOutdated(t.Topic, t.TopicID) {
 				c.options.OnCommit(Commit{
 					Client: conn.client.name, Partition: at, Log: c.partition(at).Log,
 					Before: offsetOf(before, at), After: Offset{p.Offset, p.LeaderEpoch},
@@ -111,7 +138,7 @@ func (c *Cluster) checkCommitSize(r *kmsg.OffsetCommitRequest) wire.Code {
 
 // offsetFetch serves both forms of the request: one group, and since version 8
 // a list of groups.
-func (c *Cluster) offsetFetch(r *kmsg.OffsetFetchRequest) kmsg.Response {
+func (c *Cluster) offsetFetch(view *state, r *kmsg.OffsetFetchRequest) kmsg.Response {
 	response := kmsg.NewPtrOffsetFetchResponse()
 	if r.Version < 8 {
 		response.Topics = c.fetchOffsets(r.Group, r.Topics)
@@ -121,12 +148,19 @@ func (c *Cluster) offsetFetch(r *kmsg.OffsetFetchRequest) kmsg.Response {
 		if g.Topics != nil {
 			asked = []kmsg.OffsetFetchRequestTopic{}
 		}
-		for _, t := range g.Topics {
-			asked = append(asked, kmsg.OffsetFetchRequestTopic{Topic: t.Topic, Partitions: t.Partitions})
-		}
 		group := kmsg.OffsetFetchResponseGroup{Group: g.Group}
+		for _, t := range g.Topics {
+			if r.Version >= firstByID {
+				t.Topic = view.name(t.TopicID)
+			}
+			if t.Topic == "" {
+				group.Topics = append(group.Topics, unknownID(t))
+			} else {
+				asked = append(asked, kmsg.OffsetFetchRequestTopic{Topic: t.Topic, Partitions: t.Partitions})
+			}
+		}
 		for _, t := range c.fetchOffsets(g.Group, asked) {
-			results := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic}
+			results := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic, TopicID: c.storedID(view, t.Topic)}
 			for _, p := range t.Partitions {
 				results.Partitions = append(results.Partitions, kmsg.OffsetFetchResponseGroupTopicPartition(p))
 			}
@@ -135,6 +169,16 @@ func (c *Cluster) offsetFetch(r *kmsg.OffsetFetchRequest) kmsg.Response {
 		response.Groups = append(response.Groups, group)
 	}
 	return response
+}
+
+func unknownID(t kmsg.OffsetFetchRequestGroupTopic) kmsg.OffsetFetchResponseGroupTopic {
+	results := kmsg.OffsetFetchResponseGroupTopic{TopicID: t.TopicID}
+	for _, p := range t.Partitions {
+		results.Partitions = append(results.Partitions, kmsg.OffsetFetchResponseGroupTopicPartition{
+			Partition: p, Offset: -1, LeaderEpoch: -1, ErrorCode: kerr.UnknownTopicID.Code,
+		})
+	}
+	return results
 }
 
 // fetchOffsets returns the offsets asked for. Nil asks for all of the group's.

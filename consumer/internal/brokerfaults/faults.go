@@ -79,6 +79,34 @@ func (c *Cluster) EvictSessions(broker int32) {
 	clear(c.brokers[broker].sessions)
 }
 
+// Sessions returns the number of fetch sessions that all brokers keep.
+func (c *Cluster) Sessions() (n int) {
+	defer c.lock()()
+	for _, b := range c.brokers {
+		n += len(b.sessions)
+	}
+	return n
+}
+
+// Retire makes the open connections require a rebootstrap, as a proxy does that
+// moves its clients (KIP-1102). They still serve all but Metadata. The function
+// that it returns counts those that are still open.
+func (c *Cluster) Retire() (open func() int) {
+	defer c.lock()()
+	for conn := range c.connections {
+		conn.retired = true
+	}
+	return func() (n int) {
+		defer c.lock()()
+		for conn := range c.connections {
+			if conn.retired {
+				n++
+			}
+		}
+		return n
+	}
+}
+
 // SetQuota limits the bytes a second that each client fetches from each broker.
 // Zero lifts the limit.
 func (c *Cluster) SetQuota(bytesPerSecond int) {

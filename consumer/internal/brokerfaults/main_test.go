@@ -12,6 +12,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
@@ -86,6 +87,12 @@ func onBothVersions(t *testing.T, o sim.Options, test func(w *world)) {
 	old := o
 	old.Kafka24 = true
 	t.Run("2.4", func(t *testing.T) { simulate(t, old, test) })
+}
+
+func forEachProtocol(t *testing.T, test func(*testing.T, consumer.GroupProtocol)) {
+	for _, protocol := range []consumer.GroupProtocol{consumer.GroupProtocolClassic, consumer.GroupProtocolConsumer} {
+		t.Run(string(protocol), func(t *testing.T) { test(t, protocol) })
+	}
 }
 
 func (w *world) shutDown() {

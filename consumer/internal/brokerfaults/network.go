@@ -142,8 +142,9 @@ type connection struct {
 	closed              chan struct{}
 
 	// Guarded by the cluster's mutex.
-	silent bool
-	keys   []kmsg.Key // of the requests so far
+	silent  bool
+	retired bool       // answers Metadata with REBOOTSTRAP_REQUIRED
+	keys    []kmsg.Key // of the requests so far
 }
 
 func (c *connection) carried(key kmsg.Key) bool { return slices.Contains(c.keys, key) }

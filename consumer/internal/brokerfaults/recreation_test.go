@@ -6,15 +6,17 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
 )
 
-// A commit names a topic and not its id, so Kafka stores a late commit for the
-// recreated topic. The member must not resume from that offset.
+// Before Kafka 4.2, a commit names a topic and not its id, so a late one is stored
+// for the recreated topic. The member must not resume from that offset.
 func TestLateCommitSkipsNothingOfRecreatedTopic(t *testing.T) {
 	var stored atomic.Bool
-	o := sim.Options{OnCommit: func(c sim.Commit) {
+	o := sim.Options{OffsetsByName: true, OnCommit: func(c sim.Commit) {
 		if c.Before.Offset == -1 && c.After.Offset == 10 {
 			stored.Store(true)
 		}
@@ -68,6 +70,33 @@ func TestLateCommitsDoNotOutliveTheirTopic(t *testing.T) {
 
 			ids := w.Produce(at(0), 600)
 			w.start(s)
+			w.expectHandled(time.Minute, ids)
+		})
+	})
+}
+
+// The member closes before it has noticed the new topic.
+func TestLastCommitSkipsNothingOfRecreatedTopic(t *testing.T) {
+	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
+		simulate(t, sim.Options{}, func(w *world) {
+			w.CreateTopic(orders, 1)
+			w.Produce(at(0), 500)
+			cfg := consumer.Config{GroupProtocol: protocol}
+			backlog := make(chan struct{})
+			a := w.start(setup{config: cfg, handle: func(m *consumer.Message) {
+				if m.Offset == 120 {
+					close(backlog)
+					time.Sleep(time.Millisecond)
+				}
+			}})
+			<-backlog
+			w.Ignore(kmsg.Metadata, kmsg.Fetch)
+			w.DeleteTopic(orders)
+			w.CreateTopic(orders, 1)
+			ids := w.Produce(at(0), 600)
+			_ = a.consumer.Close() // it may report the refused commit
+			w.Ignore()
+			w.start(setup{config: cfg})
 			w.expectHandled(time.Minute, ids)
 		})
 	})

@@ -60,7 +60,9 @@ func playSeeds(t *testing.T, newRun func(seed int) *run) {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {
 			t.Parallel()
 			r := newRun(seed)
-			simulate(t, sim.Options{Brokers: brokers, Kafka24: r.Kafka24, OnCommit: r.checkCommit}, r.play)
+			simulate(t, sim.Options{
+				Brokers: brokers, Kafka24: r.Kafka24, OffsetsByName: r.ByName, OnCommit: r.checkCommit,
+			}, r.play)
 			if t.Failed() {
 				t.Logf("repeat with: go test ./consumer/internal/brokerfaults -run '%s$' -seed %d -v", test, seed)
 			}
@@ -72,6 +74,7 @@ func playSeeds(t *testing.T, newRun func(seed int) *run) {
 type settings struct {
 	Protocol    consumer.GroupProtocol
 	Kafka24     bool
+	ByName      bool // commits name their topic
 	Latest      bool
 	Manual      bool
 	Eager       bool
@@ -114,6 +117,7 @@ func newRun(seed int) *run {
 	if seed%3 == 0 {
 		r.Protocol, r.Kafka24, r.Eager = consumer.GroupProtocolConsumer, false, false
 	}
+	r.ByName = seed%5 < 2
 	r.LateCommits = r.oneIn(2) && r.API != viaSarama
 	// Each seed leaves out about half of the actions. A fault then recurs often
 	// enough to meet itself, and no other fault hides its effect.

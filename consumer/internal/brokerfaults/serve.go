@@ -18,8 +18,8 @@ var maxVersions = map[kmsg.Key]struct{ newest, kafka24 int16 }{
 	kmsg.Fetch:                {18, 11},
 	kmsg.ListOffsets:          {10, 5},
 	kmsg.Metadata:             {13, 9},
-	kmsg.OffsetCommit:         {9, 8},
-	kmsg.OffsetFetch:          {9, 6},
+	kmsg.OffsetCommit:         {10, 8},
+	kmsg.OffsetFetch:          {10, 6},
 	kmsg.FindCoordinator:      {6, 3},
 	kmsg.JoinGroup:            {9, 6},
 	kmsg.Heartbeat:            {4, 4},
@@ -44,6 +44,8 @@ func (c *Cluster) maxVersion(key kmsg.Key) int16 {
 		return -1
 	case c.options.Kafka24:
 		return v.kafka24
+	case c.options.OffsetsByName && (key == kmsg.OffsetCommit || key == kmsg.OffsetFetch):
+		return firstByID - 1
 	}
 	return v.newest
 }
@@ -137,6 +139,9 @@ func (c *Cluster) handle(conn *connection, request kmsg.Request) kmsg.Response {
 	case *kmsg.ApiVersionsRequest:
 		return c.apiVersions(r.Version)
 	case *kmsg.MetadataRequest:
+		if conn.retired {
+			return &kmsg.MetadataResponse{ErrorCode: kerr.RebootstrapRequired.Code}
+		}
 		return conn.broker.metadata(r)
 	case *kmsg.FindCoordinatorRequest:
 		return conn.broker.findCoordinator(r)
@@ -165,7 +170,7 @@ func (c *Cluster) handle(conn *connection, request kmsg.Request) kmsg.Response {
 	case *kmsg.OffsetCommitRequest:
 		return c.offsetCommit(conn, r)
 	case *kmsg.OffsetFetchRequest:
-		return c.offsetFetch(r)
+		return c.offsetFetch(conn.broker.view(), r)
 	}
 	return nil
 }

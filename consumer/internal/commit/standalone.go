@@ -204,8 +204,10 @@ func (s *Standalone) recommit(ctx context.Context) error {
 	var offsets []wire.Offset
 	for _, p := range parts {
 		if o, ok := stored[p.At]; ok {
-			offsets = append(offsets,
-				wire.Offset{TopicPartition: p.At, Offset: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: o.Metadata})
+			offsets = append(offsets, wire.Offset{
+				TopicPartition: p.At, Offset: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: o.Metadata,
+				TopicID: o.TopicID,
+			})
 		} else if refused[p.At] == nil {
 			p.Committed.Store(partition.NoOffset) // if it has expired during an outage, it is due again
 		}

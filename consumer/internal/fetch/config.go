@@ -9,6 +9,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/consumer/internal/metadata"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
@@ -16,6 +17,8 @@ import (
 type Config struct {
 	Sarama  *sarama.Config // how to connect
 	Brokers *conn.Directory
+	// Metadata is the consumer's cache, which the fetcher watches. Nil: one of its own.
+	Metadata *metadata.Cache
 	// TopicID returns the id of the topic to read, or zero if it is unknown.
 	// Open calls it. A partition never reads a topic with another id. May be nil.
 	TopicID func(topic string) [16]byte

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/metadata"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -21,7 +22,6 @@ type Fetcher struct {
 	closed   bool
 	parts    map[strategy.TopicPartition]*Partition
 	brokers  map[int32]*broker
-	topics   map[string]*topic   // the latest metadata
 	lost     map[*Partition]bool // waiting for metadata
 	find     wait.Signal         // signals that a partition is lost
 	loops    int                 // running, of all brokers
@@ -43,10 +43,15 @@ func New(cfg Config) (*Fetcher, error) {
 	cfg.MaxBackoff = max(cfg.Backoff, wait.Backoff(cfg.MaxBackoff, cfg.MaxBackoff, 1))
 	f := &Fetcher{
 		cfg: cfg, parts: map[strategy.TopicPartition]*Partition{}, brokers: map[int32]*broker{},
-		topics: map[string]*topic{}, lost: map[*Partition]bool{},
+		lost: map[*Partition]bool{},
 		find: wait.NewSignal(), reported: wait.NewSignal(),
 	}
 	f.ended, f.end = context.WithCancel(context.Background())
+	if cfg.Metadata == nil {
+		f.cfg.Metadata = metadata.New(cfg.Sarama, cfg.Brokers, cfg.Timeout)
+		context.AfterFunc(f.ended, f.cfg.Metadata.Close)
+	}
+	f.cfg.Metadata.Watch(f.updated)
 	f.running.Go(f.refreshMetadata)
 	f.running.Go(f.reporter)
 	return f, nil
@@ -78,16 +83,16 @@ func (f *Fetcher) Open(at strategy.TopicPartition, start callbacks.Start, epoch 
 		return nil, fmt.Errorf("%w: %s-%d", ErrOpen, at.Topic, at.Partition)
 	}
 	f.parts[at] = p
-	if t := f.topics[at.Topic]; t != nil && (p.pinned || t.id == topicID{}) {
+	if t := f.cfg.Metadata.Topic(at.Topic); t != nil && (p.pinned || t.ID == topicID{}) {
 		_ = f.follow(p, t) // if that fails, route asks for new metadata
 	}
 	f.route(p)
 	return p, nil
 }
 
-// Close ends all partitions and connections, and waits until nothing runs any
-// more. What is under way is not waited for, but a Report that does not return
-// is.
+// Close ends all partitions, fetch sessions and connections, and waits until
+// nothing runs any more. What is under way is not waited for, but a Report that
+// does not return is.
 func (f *Fetcher) Close() {
 	f.mu.Lock()
 	f.closed = true
@@ -95,9 +100,21 @@ func (f *Fetcher) Close() {
 	for _, p := range f.parts {
 		p.close()
 	}
+	down := map[*broker]bool{} // before the cancelled requests fail
 	for _, b := range f.brokers {
-		b.closeSpare()
+		down[b] = b.down
 	}
 	f.mu.Unlock()
 	f.running.Wait()
+	var closing sync.WaitGroup
+	defer closing.Wait()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, b := range f.brokers {
+		if id := b.poll.session.id; id != 0 && !down[b] {
+			closing.Go(func() { b.closeSession(id) })
+		}
+		b.poll.session.id = 0
+		b.closeSpare()
+	}
 }

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -115,25 +117,9 @@ func timestamp(s callbacks.Start) int64 {
 	}
 }
 
-// A result is a response's entry for one partition.
-type result struct {
-	Position
-	code sarama.KError
-}
-
-// record adds each query's result, or notes its first error.
-func record(queries []*query, results map[strategy.TopicPartition]result) {
-	for _, q := range queries {
-		r, ok := results[q.at]
-		switch {
-		case q.err != nil:
-		case !ok:
-			q.err = sarama.ErrIncompleteResponse
-		case r.code != sarama.ErrNoError:
-			q.err = r.code
-		}
-		q.found = append(q.found, r.Position)
-	}
+// record adds a request's result, and keeps the first error.
+func (q *query) record(at Position, err error) {
+	q.found, q.err = append(q.found, at), cmp.Or(q.err, err)
 }
 
 // epochEnds asks where the epoch of each position ends in the leader's log. It
@@ -160,14 +146,22 @@ func (l *requestLoop) epochEnds(queries []*query) error {
 	if err != nil {
 		return err
 	}
-	results := map[strategy.TopicPartition]result{}
+	results := map[strategy.TopicPartition]*kmsg.OffsetForLeaderEpochResponseTopicPartition{}
 	for _, t := range response.Topics {
-		for _, p := range t.Partitions {
-			at := strategy.TopicPartition{Topic: t.Topic, Partition: p.Partition}
-			results[at] = result{Position{p.EndOffset, p.LeaderEpoch}, sarama.KError(p.ErrorCode)}
+		for i, p := range t.Partitions {
+			results[strategy.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = &t.Partitions[i]
 		}
 	}
-	record(queries, results)
+	for _, q := range queries {
+		switch p := results[q.at]; {
+		case p == nil:
+			q.record(Position{}, sarama.ErrIncompleteResponse)
+		case p.ErrorCode != 0:
+			q.record(Position{}, sarama.KError(p.ErrorCode))
+		default:
+			q.record(Position{p.EndOffset, p.LeaderEpoch}, nil)
+		}
+	}
 	return nil
 }
 
@@ -177,41 +171,17 @@ func (l *requestLoop) listOffsets(queries []*query, timestamp int64, committed b
 	if len(queries) == 0 {
 		return nil
 	}
-	r := kmsg.NewPtrListOffsetsRequest()
-	r.Version = l.link.Version(kmsg.ListOffsets)
-	if committed {
-		r.IsolationLevel = 1
-	}
+	asked := make([]transport.OffsetQuery, len(queries))
 	for i, q := range queries {
-		if i == 0 || q.at.Topic != queries[i-1].at.Topic {
-			r.Topics = append(r.Topics, kmsg.ListOffsetsRequestTopic{Topic: q.at.Topic})
-		}
-		t := &r.Topics[len(r.Topics)-1]
-		t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{
-			Partition: q.at.Partition, CurrentLeaderEpoch: q.leaderEpoch, Timestamp: cmp.Or(timestamp, q.timestamp),
-		})
-	}
-	response, err := do[*kmsg.ListOffsetsResponse](l, r, 0)
-	if err != nil {
-		return err
-	}
-	results := map[strategy.TopicPartition]result{}
-	for _, t := range response.Topics {
-		for _, p := range t.Partitions {
-			at := strategy.TopicPartition{Topic: t.Topic, Partition: p.Partition}
-			results[at] = result{Position{p.Offset, p.LeaderEpoch}, sarama.KError(p.ErrorCode)}
+		asked[i] = transport.OffsetQuery{
+			TopicPartition: q.at, Timestamp: cmp.Or(timestamp, q.timestamp), LeaderEpoch: q.leaderEpoch,
 		}
 	}
-	for _, q := range queries {
-		r, ok := results[q.at]
-		byTime := cmp.Or(timestamp, q.timestamp) >= 0
-		switch {
-		case ok && byTime && r.code == sarama.ErrUnsupportedForMessageFormat: // its records have no times
-			results[q.at] = result{Position: Position{unknown, unknown}}
-		case ok && !byTime && r.code == sarama.ErrNoError && r.Offset < 0: // every log has ends
-			results[q.at] = result{code: sarama.ErrOffsetNotAvailable}
-		}
+	began := time.Now()
+	results, err := transport.ListOffsets(l.link.ctx, l.link.Conn, asked, committed, l.timeout.Get())
+	l.timeout.Observe(time.Since(began), err)
+	for i, r := range results {
+		queries[i].record(Position{r.Offset, r.LeaderEpoch}, r.Err)
 	}
-	record(queries, results)
-	return nil
+	return err
 }

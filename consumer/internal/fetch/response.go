@@ -20,8 +20,6 @@ const (
 
 	replicaLease   = 5 * time.Minute  // after which the leader chooses a replica again
 	replicaPenalty = 10 * time.Second // of reading from the leader after a replica failed
-
-	errFetchSessionTopicID sarama.KError = 106
 )
 
 // failed handles a request that got no response.
@@ -120,9 +118,7 @@ func (l *requestLoop) rejected(r *round, code sarama.KError) {
 	list := entriesOf(r.asks)
 	if s := l.session; s != nil {
 		s.epoch = 0
-		lost := code == sarama.ErrFetchSessionIDNotFound || code == sarama.ErrInvalidFetchSessionEpoch ||
-			code == errFetchSessionTopicID
-		if lost && r.request.SessionEpoch != 0 {
+		if transport.KindOf(code) == transport.SessionLost && r.request.SessionEpoch != 0 {
 			return // the next request starts a new one
 		}
 		s.id, list = 0, s.entries()

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/IBM/sarama"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
 // patience is how many failures in a row make a doubtful response credible.
@@ -94,7 +94,7 @@ func (f *Fetcher) again(p *Partition, err error) {
 // relead looks up the partition's leader after an error.
 func (f *Fetcher) relead(p *Partition, err error) {
 	p.leader, p.replica = nobody, nobody
-	if errors.Is(err, sarama.ErrTopicAuthorizationFailed) {
+	if transport.KindOf(err) == transport.Denied {
 		f.setback(p, ErrUnauthorized)
 		return
 	}

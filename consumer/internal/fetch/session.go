@@ -1,11 +1,14 @@
 package fetch
 
 import (
+	"context"
 	"math"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
 // A key names a partition as requests do: by topic id from Fetch version 13 on,
@@ -111,5 +114,28 @@ func (s *session) advance(id int32) {
 	s.id, s.answered = id, time.Now()
 	if s.epoch = s.epoch%math.MaxInt32 + 1; id == 0 {
 		s.epoch = 0
+	}
+}
+
+// closeTimeout bounds closing a session, which only saves the broker a slot.
+const closeTimeout = 250 * time.Millisecond
+
+// closeSession frees a session's slot in the broker's cache, which keeps it until
+// another client evicts it. It needs no mutex. The poll's own connection is busy
+// with a long poll, so it makes a new one.
+func (b *broker) closeSession(id int32) {
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	defer cancel()
+	cfg := &b.fetcher.cfg
+	c, err := transport.Dial(ctx, cfg.Sarama, b.addr(), closeTimeout)
+	if err == nil {
+		defer c.Close()
+		r := kmsg.NewPtrFetchRequest()
+		r.Version, r.ReplicaID, r.SessionID, r.SessionEpoch = c.Version(kmsg.Fetch), -1, id, -1
+		c.OnRecords = func([]byte) {}
+		_, err = transport.Do[*kmsg.FetchResponse](ctx, c, r, closeTimeout)
+	}
+	if err != nil {
+		cfg.Logger.Debug("closing the fetch session failed", "broker", b.node, "error", err)
 	}
 }

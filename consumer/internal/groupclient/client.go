@@ -1,11 +1,11 @@
 package groupclient
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -32,7 +32,7 @@ const heldAfter = time.Second
 // errClosed ends the requests that are under way when the client is closed.
 var errClosed = errors.New("group client: closed")
 
-// Config configures a [Client]. The last two fields are optional.
+// Config configures a [Client]. The fields from Logger on are optional.
 type Config struct {
 	Sarama    *sarama.Config // how to connect; Version is 2.4 or newer
 	Brokers   *conn.Directory
@@ -42,6 +42,11 @@ type Config struct {
 	Logger    *slog.Logger  // nil: none
 
 	ConsumerProtocol bool // KIP-848, and not the classic protocol
+
+	// TopicID returns a topic's id, or zero if it is unknown. UnknownID says that
+	// the coordinator does not know one, so that it may be outdated.
+	TopicID   func(topic string) [16]byte
+	UnknownID func()
 }
 
 // A Client holds the connections to a group's coordinator. It is safe for
@@ -57,12 +62,12 @@ type Client struct {
 	end     context.CancelCauseFunc
 	running sync.WaitGroup
 
+	byID         atomic.Bool      // the last coordinator that was dialled takes topic ids
 	outsideLimit wire.CommitLimit // guarded by outside's turn
 
 	mu     sync.Mutex
-	addrs  map[int32]string // of coordinators, in case stale metadata lacks one
-	errs   [3]error         // what broke each lane, nil when it works again
-	latest membership.Lane  // the lane that broke last
+	errs   [3]error        // what broke each lane, nil when it works again
+	latest membership.Lane // the lane that broke last
 }
 
 // A Delivery is an input for the machine. It is valid only while [Client.Current]
@@ -82,7 +87,10 @@ func New(cfg Config, deliver func(Delivery)) *Client {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	l := &Client{cfg: cfg, deliver: deliver, addrs: map[int32]string{}}
+	if cfg.TopicID == nil {
+		cfg.TopicID, cfg.UnknownID = func(string) (none [16]byte) { return none }, func() {}
+	}
+	l := &Client{cfg: cfg, deliver: deliver}
 	l.ended, l.end = context.WithCancelCause(context.Background())
 	l.offsets, l.lags, l.outside = newOffsetConn(l, true), newOffsetConn(l, false), newOffsetConn(l, false)
 	for i := range l.conns {
@@ -94,6 +102,10 @@ func New(cfg Config, deliver func(Delivery)) *Client {
 
 // ConsumerProtocol reports whether the group uses the protocol of KIP-848.
 func (l *Client) ConsumerProtocol() bool { return l.cfg.ConsumerProtocol }
+
+// CommitsByID reports whether the coordinator takes offsets by topic id, as it does
+// from Kafka 4.2 on. It is known once offsets have been fetched.
+func (l *Client) CommitsByID() bool { return l.byID.Load() }
 
 // Send queues a request behind the earlier ones of its lane. It does not block.
 func (l *Client) Send(r membership.Request) { l.conns[r.Lane].add(r) }
@@ -120,11 +132,7 @@ func (l *Client) LastError() error {
 }
 
 // Addr returns a coordinator's address, or "" if it is unknown.
-func (l *Client) Addr(node int32) string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return cmp.Or(l.cfg.Brokers.Addr(node), l.addrs[node])
-}
+func (l *Client) Addr(node int32) string { return l.cfg.Brokers.Addr(node) }
 
 // Close breaks all connections, and waits for all requests and calls of deliver.
 func (l *Client) Close() {

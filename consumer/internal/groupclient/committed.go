@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -27,11 +28,14 @@ var ErrUnanswered = errors.New("the coordinator did not say which offsets are co
 
 var errPending = fmt.Errorf("an open transaction has not ended: %w", sarama.ErrUnstableOffsetCommit)
 
+var errUnknownID = fmt.Errorf("the coordinator does not know the topic's id: %w", transport.ErrUnknownTopicID)
+
 // An Offset is a committed offset.
 type Offset struct {
 	Offset      int64 // of the next record to process
 	LeaderEpoch int32 // of the record before it; -1 if unknown
 	Metadata    string
+	TopicID     [16]byte // zero if unknown
 }
 
 // Committed returns the committed offsets of those partitions that have one. It
@@ -56,8 +60,11 @@ func (l *Client) CommittedWithin(
 	return l.committed(ctx, l.offsets, parts, patience)
 }
 
-// IsPending reports whether err says that an open transaction holds an offset.
-func IsPending(err error) bool { return errors.Is(err, sarama.ErrUnstableOffsetCommit) }
+// IsPending reports whether err says that an offset will soon be known. Either an
+// open transaction holds it, or the metadata of one side is behind.
+func IsPending(err error) bool {
+	return errors.Is(err, sarama.ErrUnstableOffsetCommit) || errors.Is(err, transport.ErrUnknownTopicID)
+}
 
 // CommittedSoFar is Committed without waiting for open transactions. It has its own
 // connection, so that a starting partition never waits for it.
@@ -120,9 +127,6 @@ func unanswered(cause, last error, partitions int) error {
 
 // isPermanent reports whether a retry is useless.
 func isPermanent(err error) bool {
-	if _, ok := errors.AsType[sarama.PacketEncodingError](err); ok || errors.Is(err, sarama.ErrUnsupportedVersion) {
-		return true
-	}
 	code, ok := errors.AsType[sarama.KError](err)
 	return ok && wire.Code(code).Kind() == wire.Final
 }
@@ -132,7 +136,7 @@ func advise(err error, group string) error {
 	switch {
 	case errors.Is(err, sarama.ErrGroupAuthorizationFailed):
 		return fmt.Errorf("%w; an ACL is missing: Read on Group %s", err, group)
-	case errors.Is(err, sarama.ErrTopicAuthorizationFailed):
+	case transport.KindOf(err) == transport.Denied:
 		return fmt.Errorf("%w; an ACL is missing: Read on Topic", err)
 	}
 	return err
@@ -144,8 +148,10 @@ type offsetConn struct {
 	stable  bool // waits for open transactions
 	retries wait.LogLimit
 	turn    chan struct{} // held while the fields below are used
-	conn    *conn.Conn    // to the coordinator, or nil
+	conn    socket        // to the coordinator, if it is open
 	timeout *conn.Timeout
+
+	refreshed time.Time // when UnknownID was last called
 }
 
 func newOffsetConn(l *Client, stable bool) *offsetConn {
@@ -166,7 +172,7 @@ func (f *offsetConn) fetch(
 	if f.client.ended.Err() != nil {
 		return nil, errClosed
 	}
-	used := f.conn != nil
+	used := f.conn.Conn != nil
 	resp, err := f.first(ctx, parts)
 	if err != nil && used && (hungUp(err) || errors.Is(err, errSilent)) && ctx.Err() == nil {
 		resp, err = f.request(ctx, parts)
@@ -175,6 +181,10 @@ func (f *offsetConn) fetch(
 		return nil, err
 	}
 	found, err := decodeOffsets(resp, f.client.cfg.Group, parts)
+	if errors.Is(err, transport.ErrUnknownTopicID) && time.Since(f.refreshed) >= mostWait {
+		f.refreshed = time.Now() // a refresh may fetch offsets itself
+		f.client.cfg.UnknownID()
+	}
 	if _, refused := errors.AsType[*Refusal](err); err != nil && !refused {
 		err = fmt.Errorf("broker %s: %w", f.conn.Addr(), err)
 		if !errors.Is(err, sarama.ErrUnstableOffsetCommit) && !errors.Is(err, sarama.ErrOffsetsLoadInProgress) {
@@ -192,8 +202,8 @@ const idleTimeout = time.Second
 var errSilent = errors.New("no response")
 
 // first is request, with a short timeout if the connection is an old one.
-func (f *offsetConn) first(ctx context.Context, parts []strategy.TopicPartition) (*sarama.OffsetFetchResponse, error) {
-	if f.conn != nil {
+func (f *offsetConn) first(ctx context.Context, parts []strategy.TopicPartition) (*fetchedOffsets, error) {
+	if f.conn.Conn != nil {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, idleTimeout, errSilent)
 		defer cancel()
@@ -204,36 +214,22 @@ func (f *offsetConn) first(ctx context.Context, parts []strategy.TopicPartition)
 // request returns a response. If it fails, it closes the connection.
 func (f *offsetConn) request(
 	ctx context.Context, parts []strategy.TopicPartition,
-) (*sarama.OffsetFetchResponse, error) {
+) (*fetchedOffsets, error) {
 	if err := f.connect(ctx); err != nil {
 		return nil, err
 	}
-	byTopic := map[string][]int32{}
-	for _, p := range parts {
-		byTopic[p.Topic] = append(byTopic[p.Topic], p.Partition)
-	}
-	request := sarama.NewOffsetFetchRequest(f.client.cfg.Sarama.Version, f.client.cfg.Group, byTopic)
-	request.RequireStable = f.stable && request.Version >= 7
-	resp, err := call(ctx, f.conn, f.timeout, func(b *sarama.Broker) (*sarama.OffsetFetchResponse, error) {
-		resp, err := b.FetchOffset(request)
-		if err != nil && request.RequireStable && request.Version < 7 {
-			// The broker supports no version with the flag, so Sarama has sent nothing.
-			request.RequireStable = false
-			resp, err = b.FetchOffset(request)
-		}
-		return resp, err
+	resp, err := timed(f.timeout, func(timeout time.Duration) (*fetchedOffsets, error) {
+		return f.conn.fetchOffsets(ctx, &f.client.cfg, parts, f.stable, timeout)
 	})
 	if err != nil {
-		err = fmt.Errorf("broker %s: %w", f.conn.Addr(), conn.Explain(err))
 		f.drop()
-		return nil, err
 	}
-	return resp, nil
+	return resp, conn.Explain(err)
 }
 
 // connect finds the coordinator and connects to it, if there is no connection.
 func (f *offsetConn) connect(ctx context.Context) error {
-	if f.conn != nil {
+	if f.conn.Conn != nil {
 		return nil
 	}
 	found, err := f.client.find(ctx)
@@ -243,20 +239,20 @@ func (f *offsetConn) connect(ctx context.Context) error {
 	if found.Code != wire.None {
 		return fmt.Errorf("finding the coordinator: %w", sarama.KError(found.Code))
 	}
-	f.conn, err = f.client.dial(ctx, found.Node, f.timeout, f.client.cfg.Request)
+	f.conn, err = f.client.dial(ctx, found.Node, f.timeout)
 	return err
 }
 
 func (f *offsetConn) drop() {
 	f.conn.Close()
-	f.conn = nil
+	f.conn = socket{}
 }
 
 // close waits for a running request. The client is closed, so none follows.
 func (f *offsetConn) close() {
 	f.turn <- struct{}{}
 	defer func() { <-f.turn }()
-	if f.conn != nil {
+	if f.conn.Conn != nil {
 		f.drop()
 	}
 }
@@ -264,40 +260,33 @@ func (f *offsetConn) close() {
 // decodeOffsets needs every requested partition in the response. With a [*Refusal]
 // it still returns the other offsets.
 func decodeOffsets(
-	resp *sarama.OffsetFetchResponse, group string, parts []strategy.TopicPartition,
+	resp *fetchedOffsets, group string, parts []strategy.TopicPartition,
 ) (map[strategy.TopicPartition]Offset, error) {
-	switch code := resp.GroupError(); code { //nolint:exhaustive // all others are errors
+	found := make(map[strategy.TopicPartition]Offset, len(parts))
+	switch resp.code { //nolint:exhaustive // all others are errors
 	case sarama.ErrNoError:
 	case sarama.ErrGroupIDNotFound: // it has no offsets
-		return map[strategy.TopicPartition]Offset{}, nil
+		return found, nil
 	default:
-		return nil, code
+		return nil, resp.code
 	}
-	blocks := resp.Blocks
-	if resp.Version >= 8 {
-		g := resp.GetGroup(group)
-		if g == nil {
-			return nil, fmt.Errorf("the response lacks group %s", group)
-		}
-		blocks = g.Blocks
-	}
-	found := make(map[strategy.TopicPartition]Offset, len(parts))
 	refused := map[strategy.TopicPartition]error{}
 	for _, p := range parts {
-		b := blocks[p.Topic][p.Partition]
-		switch {
-		case b == nil:
+		switch o, ok := resp.partitions[p]; {
+		case !ok:
 			return nil, fmt.Errorf("the response lacks %s-%d", p.Topic, p.Partition)
-		case b.Err == sarama.ErrUnstableOffsetCommit:
+		case o.code == sarama.ErrUnstableOffsetCommit:
 			refused[p] = errPending
-		case ofTopic(b.Err):
-			refused[p] = advise(b.Err, group)
-		case b.Err != sarama.ErrNoError:
-			return nil, fmt.Errorf("%s-%d: %w", p.Topic, p.Partition, b.Err)
-		case b.Offset < -1:
-			return nil, fmt.Errorf("%s-%d: the response has offset %d", p.Topic, p.Partition, b.Offset)
-		case b.Offset >= 0:
-			found[p] = Offset{Offset: b.Offset, LeaderEpoch: b.LeaderEpoch, Metadata: b.Metadata}
+		case o.code == transport.ErrUnknownTopicID:
+			refused[p] = errUnknownID
+		case ofTopic(o.code):
+			refused[p] = advise(o.code, group)
+		case o.code != sarama.ErrNoError:
+			return nil, fmt.Errorf("%s-%d: %w", p.Topic, p.Partition, o.code)
+		case o.Offset.Offset < -1:
+			return nil, fmt.Errorf("%s-%d: the response has offset %d", p.Topic, p.Partition, o.Offset.Offset)
+		case o.Offset.Offset >= 0:
+			found[p] = o.Offset
 		}
 	}
 	if len(refused) > 0 {

@@ -9,8 +9,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/IBM/sarama"
-
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/wire"
@@ -55,13 +53,11 @@ func (a *connection) cut() {
 
 // drop closes the socket. It needs a.mu held.
 func (a *connection) drop() {
-	if a.conn == nil {
+	if a.conn.Conn == nil {
 		return
 	}
-	c := a.conn
-	a.conn = nil
-	c.Cut()
-	a.client.running.Go(c.Close) // waits for the request that is under way
+	a.conn.Close()
+	a.conn = socket{}
 }
 
 func (a *connection) at() uint64 {
@@ -144,7 +140,7 @@ func (a *connection) send(ctx context.Context, r *membership.Request, epoch uint
 		}
 		return a.client.find(ctx)
 	}
-	joinTimeout := firstJoinTimeout
+	cfg, joinTimeout := &a.client.cfg, firstJoinTimeout
 	for again := false; ; again = true {
 		c, used, err := a.socket(ctx, r.Node, epoch)
 		if err != nil || r.Body == nil {
@@ -154,12 +150,10 @@ func (a *connection) send(ctx context.Context, r *membership.Request, epoch uint
 		var resend bool
 		switch waits, repeatable := waitsForMembers(r.Body); {
 		case !waits:
-			began := time.Now()
-			reply, err = c.exchange(ctx, r.Body, a.timeout.Get())
-			a.timeout.Observe(time.Since(began), err)
+			reply, err = timed(a.timeout, func(d time.Duration) (wire.Reply, error) { return c.exchange(ctx, r.Body, d) })
 			resend = !again && used && a.id == membership.Offsets && hungUp(err)
 		case !repeatable:
-			reply, err = a.exchangeHeld(ctx, c, r.Body, 0, epoch)
+			reply, err = a.exchangeHeld(ctx, c, r.Body, max(cfg.Request, cfg.Rebalance+joinSlack), epoch)
 		default:
 			// A dead connection looks like a slow rebalance. The coordinator takes
 			// the repeated request in place of the first.
@@ -210,42 +204,27 @@ func waitsForMembers(r wire.Request) (waits, repeatable bool) {
 func (a *connection) socket(ctx context.Context, node int32, epoch uint64) (c socket, used bool, err error) {
 	addr := a.client.Addr(node)
 	a.mu.Lock()
-	if a.conn != nil && a.conn.Addr() == addr && a.epoch == epoch {
+	if a.conn.Conn != nil && a.conn.Addr() == addr && a.epoch == epoch {
 		defer a.mu.Unlock()
 		return a.conn, true, nil
 	}
 	a.drop()
 	a.mu.Unlock()
-	if c, err = a.dial(ctx, node); err != nil {
-		return nil, false, err
+	if c, err = a.client.dial(ctx, node, a.timeout); err != nil {
+		return c, false, err
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.epoch != epoch {
-		a.client.running.Go(c.Close)
-		return nil, false, conn.ErrCut
+		c.Close()
+		return c, false, conn.ErrCut
 	}
 	a.conn = c
 	return c, false, nil
 }
 
-// dial opens a socket for the group's protocol.
-func (a *connection) dial(ctx context.Context, node int32) (socket, error) {
-	cfg := &a.client.cfg
-	if cfg.ConsumerProtocol {
-		c, err := dialNode(ctx, a.client, node, a.timeout, a.client.openTransport)
-		return kmsgSocket{c}, err
-	}
-	timeout := cfg.Request
-	if a.id == membership.Group {
-		timeout = max(timeout, cfg.Rebalance+joinSlack)
-	}
-	c, err := a.client.dial(ctx, node, a.timeout, timeout)
-	return saramaSocket{c, cfg}, err
-}
-
 // hungUp reports whether the broker closed the connection. It may accept a new one.
 func hungUp(err error) bool {
-	return errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || errors.Is(err, sarama.ErrNotConnected) ||
+	return errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) ||
 		errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }

@@ -9,22 +9,9 @@ import (
 
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
-	"github.com/assignkit/assignkit/strategy"
 )
 
-func (s kmsgSocket) exchange(ctx context.Context, request wire.Request, timeout time.Duration) (wire.Reply, error) {
-	switch r := request.(type) {
-	case wire.ConsumerHeartbeat:
-		return s.heartbeat(ctx, &r, timeout)
-	case wire.ConsumerDescribe:
-		return s.describe(ctx, &r, timeout)
-	case wire.Commit:
-		return s.commit(ctx, &r, timeout)
-	}
-	return nil, fmt.Errorf("group client: request %T", request)
-}
-
-func (s kmsgSocket) heartbeat(
+func (s socket) heartbeat(
 	ctx context.Context, r *wire.ConsumerHeartbeat, timeout time.Duration,
 ) (wire.Reply, error) {
 	request := kmsg.NewPtrConsumerGroupHeartbeatRequest()
@@ -61,7 +48,7 @@ func (s kmsgSocket) heartbeat(
 	return reply, nil
 }
 
-func (s kmsgSocket) describe(ctx context.Context, r *wire.ConsumerDescribe, timeout time.Duration) (wire.Reply, error) {
+func (s socket) describe(ctx context.Context, r *wire.ConsumerDescribe, timeout time.Duration) (wire.Reply, error) {
 	request := kmsg.NewPtrConsumerGroupDescribeRequest()
 	if request.Version = s.Version(kmsg.ConsumerGroupDescribe); request.Version < 0 {
 		return wire.ConsumerDescribeReply{Code: wire.UnsupportedVersion}, nil
@@ -93,43 +80,6 @@ func listed(a kmsg.Assignment) (list []wire.TopicPartitions) {
 		list = append(list, wire.TopicPartitions{ID: t.TopicID, Partitions: t.Partitions})
 	}
 	return list
-}
-
-// commit returns a code for each offset, and a retriable one where the response
-// has none.
-func (s kmsgSocket) commit(ctx context.Context, r *wire.Commit, timeout time.Duration) (wire.Reply, error) {
-	request := kmsg.NewPtrOffsetCommitRequest()
-	request.Version = s.Version(kmsg.OffsetCommit)
-	request.Group, request.MemberID, request.Generation = r.Group, r.MemberID, r.Generation
-	request.InstanceID = optional(r.InstanceID)
-	for i, o := range r.Offsets {
-		if i == 0 || o.Topic != r.Offsets[i-1].Topic {
-			request.Topics = append(request.Topics, kmsg.OffsetCommitRequestTopic{Topic: o.Topic})
-		}
-		t := &request.Topics[len(request.Topics)-1]
-		t.Partitions = append(t.Partitions, kmsg.OffsetCommitRequestTopicPartition{
-			Partition: o.Partition, Offset: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: &r.Offsets[i].Metadata,
-		})
-	}
-	resp, err := transport.Do[*kmsg.OffsetCommitResponse](ctx, s.Conn, request, timeout)
-	if err != nil {
-		return nil, err
-	}
-	answered := make(map[strategy.TopicPartition]wire.Code, len(r.Offsets))
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			answered[strategy.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = wire.Code(p.ErrorCode)
-		}
-	}
-	codes := make([]wire.Code, len(r.Offsets))
-	for i, o := range r.Offsets {
-		code, ok := answered[o.TopicPartition]
-		if !ok {
-			code = wire.NetworkException
-		}
-		codes[i] = code
-	}
-	return wire.CommitReply{Codes: codes}, nil
 }
 
 func duration(millis int32) time.Duration { return time.Duration(millis) * time.Millisecond }

@@ -1,134 +1,123 @@
 package groupclient
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"strings"
 	"time"
 
-	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
 // protocolType is that of consumer groups.
 const protocolType = "consumer"
 
-// exchange sends a request and reads the response. It uses the newest versions for
-// the configured Kafka version; Sarama lowers them to what the broker supports.
-func exchange(b *sarama.Broker, cfg *Config, request wire.Request) (wire.Reply, error) {
-	reply, err := dispatch(b, cfg, request)
-	if err != nil {
-		return nil, fmt.Errorf("broker %s: %w", b.Addr(), err)
-	}
-	return reply, nil
-}
+// A socket is an open connection to a coordinator.
+type socket struct{ *transport.Conn }
 
-func dispatch(b *sarama.Broker, cfg *Config, request wire.Request) (wire.Reply, error) {
-	version := cfg.Sarama.Version
+// exchange sends a request. The broker may be silent for at most timeout.
+func (s socket) exchange(ctx context.Context, request wire.Request, timeout time.Duration) (wire.Reply, error) {
 	switch r := request.(type) {
 	case wire.Join:
-		return join(b, version, &r)
+		return s.join(ctx, &r, timeout)
 	case wire.Sync:
-		return syncGroup(b, version, &r)
+		return s.sync(ctx, &r, timeout)
 	case wire.Heartbeat:
-		return heartbeat(b, &r)
-	case wire.Commit:
-		return commit(b, &r)
+		return s.classicHeartbeat(ctx, &r, timeout)
 	case wire.Leave:
-		return leave(b, version, &r)
+		return s.leave(ctx, &r, timeout)
+	case wire.ConsumerHeartbeat:
+		return s.heartbeat(ctx, &r, timeout)
+	case wire.ConsumerDescribe:
+		return s.describe(ctx, &r, timeout)
+	case wire.Commit:
+		return s.commit(ctx, &r, timeout)
 	}
 	return nil, fmt.Errorf("group client: request %T", request)
 }
 
-func join(b *sarama.Broker, version sarama.KafkaVersion, r *wire.Join) (wire.Reply, error) {
-	request := sarama.NewJoinGroupRequest(version)
-	request.GroupId, request.MemberId, request.GroupInstanceId, request.ProtocolType = r.Group, r.MemberID, optional(r.InstanceID), protocolType
-	request.SessionTimeout, request.RebalanceTimeout = milliseconds(r.Session), milliseconds(r.Rebalance)
-	request.Reason = optional(short(r.Reason))
-	for _, o := range r.Offers {
-		request.AddGroupProtocol(o.Name, o.Metadata)
+// firstStaticJoin is the first version of JoinGroup with an instance id.
+const firstStaticJoin = 5
+
+func (s socket) join(ctx context.Context, r *wire.Join, timeout time.Duration) (wire.Reply, error) {
+	request := &kmsg.JoinGroupRequest{
+		Version: s.Version(kmsg.JoinGroup), Group: r.Group, MemberID: r.MemberID, InstanceID: optional(r.InstanceID),
+		SessionTimeoutMillis: milliseconds(r.Session), RebalanceTimeoutMillis: milliseconds(r.Rebalance),
+		ProtocolType: protocolType, Reason: optional(short(r.Reason)),
 	}
-	resp, err := b.JoinGroup(request)
+	if request.Version < 0 || r.InstanceID != "" && request.Version < firstStaticJoin {
+		return wire.JoinReply{Code: wire.UnsupportedVersion}, nil
+	}
+	for _, o := range r.Offers {
+		request.Protocols = append(request.Protocols, kmsg.JoinGroupRequestProtocol{Name: o.Name, Metadata: o.Metadata})
+	}
+	resp, err := transport.Do[*kmsg.JoinGroupResponse](ctx, s.Conn, request, timeout)
 	if err != nil {
 		return nil, err
 	}
-	reply := wire.JoinReply{Code: wire.Code(resp.Err), MemberID: resp.MemberId, Generation: resp.GenerationId, Protocol: resp.GroupProtocol, Leader: resp.LeaderId}
-	if len(resp.Members) > 0 {
-		reply.Members = make([]protocol.JoinMember, 0, len(resp.Members))
+	reply := wire.JoinReply{
+		Code: wire.Code(resp.ErrorCode), MemberID: resp.MemberID, Generation: resp.Generation,
+		Protocol: text(resp.Protocol), Leader: resp.LeaderID,
 	}
 	for _, m := range resp.Members {
-		reply.Members = append(reply.Members, protocol.JoinMember{ID: m.MemberId, InstanceID: text(m.GroupInstanceId), Metadata: m.Metadata})
+		reply.Members = append(reply.Members,
+			protocol.JoinMember{ID: m.MemberID, InstanceID: text(m.InstanceID), Metadata: m.ProtocolMetadata})
 	}
 	return reply, nil
 }
 
-// syncGroup names the chosen assignor, so that a coordinator that chose another
-// refuses.
-func syncGroup(b *sarama.Broker, version sarama.KafkaVersion, r *wire.Sync) (wire.Reply, error) {
-	request := &sarama.SyncGroupRequest{Version: 4, GroupId: r.Group, GenerationId: r.Generation, MemberId: r.MemberID, GroupInstanceId: optional(r.InstanceID)}
-	if version.IsAtLeast(sarama.V2_5_0_0) && r.Protocol != "" {
-		request.Version, request.ProtocolType, request.ProtocolName = 5, optional(protocolType), &r.Protocol
+// sync names the chosen assignor, so that a coordinator that chose another refuses.
+func (s socket) sync(ctx context.Context, r *wire.Sync, timeout time.Duration) (wire.Reply, error) {
+	request := &kmsg.SyncGroupRequest{
+		Version: s.Version(kmsg.SyncGroup), Group: r.Group, Generation: r.Generation, MemberID: r.MemberID,
+		InstanceID: optional(r.InstanceID), ProtocolType: new(protocolType), Protocol: &r.Protocol,
+	}
+	if r.Protocol == "" {
+		request.Version = min(request.Version, 4) // later ones need the assignor
 	}
 	for _, a := range r.Assignments {
-		request.AddGroupAssignment(a.ID, a.Assignment)
+		request.GroupAssignment = append(request.GroupAssignment,
+			kmsg.SyncGroupRequestGroupAssignment{MemberID: a.ID, MemberAssignment: a.Assignment})
 	}
-	resp, err := b.SyncGroup(request)
+	resp, err := transport.Do[*kmsg.SyncGroupResponse](ctx, s.Conn, request, timeout)
 	if err != nil {
 		return nil, err
 	}
-	return wire.SyncReply{Code: wire.Code(resp.Err), Assignment: resp.MemberAssignment}, nil
+	return wire.SyncReply{Code: wire.Code(resp.ErrorCode), Assignment: resp.MemberAssignment}, nil
 }
 
-func heartbeat(b *sarama.Broker, r *wire.Heartbeat) (wire.Reply, error) {
-	resp, err := b.Heartbeat(&sarama.HeartbeatRequest{Version: 4, GroupId: r.Group, GenerationId: r.Generation, MemberId: r.MemberID, GroupInstanceId: optional(r.InstanceID)})
+func (s socket) classicHeartbeat(ctx context.Context, r *wire.Heartbeat, timeout time.Duration) (wire.Reply, error) {
+	resp, err := transport.Do[*kmsg.HeartbeatResponse](ctx, s.Conn, &kmsg.HeartbeatRequest{
+		Version: s.Version(kmsg.Heartbeat), Group: r.Group, Generation: r.Generation, MemberID: r.MemberID,
+		InstanceID: optional(r.InstanceID),
+	}, timeout)
 	if err != nil {
 		return nil, err
 	}
-	return wire.HeartbeatReply{Code: wire.Code(resp.Err)}, nil
-}
-
-// commit returns a code for each offset, and a retriable one where the response has
-// none. Only brokers before 2.1 use the retention; 0 would expire offsets at once.
-func commit(b *sarama.Broker, r *wire.Commit) (wire.Reply, error) {
-	request := &sarama.OffsetCommitRequest{Version: 8, ConsumerGroup: r.Group, ConsumerGroupGeneration: r.Generation, ConsumerID: r.MemberID, GroupInstanceId: optional(r.InstanceID), RetentionTime: -1}
-	for _, o := range r.Offsets {
-		request.AddBlockWithLeaderEpoch(o.Topic, o.Partition, o.Offset, o.LeaderEpoch, 0, o.Metadata)
-	}
-	resp, err := b.CommitOffset(request)
-	if err != nil {
-		return nil, err
-	}
-	codes := make([]wire.Code, len(r.Offsets))
-	for i, o := range r.Offsets {
-		code, ok := resp.Errors[o.Topic][o.Partition]
-		if !ok {
-			code = sarama.ErrNetworkException
-		}
-		codes[i] = wire.Code(code)
-	}
-	return wire.CommitReply{Codes: codes}, nil
+	return wire.HeartbeatReply{Code: wire.Code(resp.ErrorCode)}, nil
 }
 
 // leave removes one member. The response has a separate code for it.
-func leave(b *sarama.Broker, version sarama.KafkaVersion, r *wire.Leave) (wire.Reply, error) {
-	request := &sarama.LeaveGroupRequest{Version: 4, GroupId: r.Group, MemberId: r.MemberID}
-	member := sarama.MemberIdentity{MemberId: r.MemberID, GroupInstanceId: optional(r.InstanceID)}
-	if version.IsAtLeast(sarama.V3_2_0_0) {
-		request.Version, member.Reason = 5, optional(short(r.Reason))
-	}
-	request.Members = []sarama.MemberIdentity{member}
-	resp, err := b.LeaveGroup(request)
+func (s socket) leave(ctx context.Context, r *wire.Leave, timeout time.Duration) (wire.Reply, error) {
+	resp, err := transport.Do[*kmsg.LeaveGroupResponse](ctx, s.Conn, &kmsg.LeaveGroupRequest{
+		Version: s.Version(kmsg.LeaveGroup), Group: r.Group, MemberID: r.MemberID,
+		Members: []kmsg.LeaveGroupRequestMember{
+			{MemberID: r.MemberID, InstanceID: optional(r.InstanceID), Reason: optional(short(r.Reason))},
+		},
+	}, timeout)
 	if err != nil {
 		return nil, err
 	}
-	reply := wire.LeaveReply{Code: wire.Code(resp.Err)}
+	code := resp.ErrorCode
 	for _, m := range resp.Members {
-		if reply.Code == wire.None {
-			reply.Code = wire.Code(m.Err)
-		}
+		code = cmp.Or(code, m.ErrorCode)
 	}
-	return reply, nil
+	return wire.LeaveReply{Code: wire.Code(code)}, nil
 }
 
 // reasonSize limits a reason, in bytes. Java's client has the same limit.

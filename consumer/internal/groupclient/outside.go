@@ -80,12 +80,10 @@ func (f *offsetConn) commit(
 	}
 	limit := &f.client.outsideLimit
 	request.Offsets = request.Offsets[:limit.Fit(request.Group, request.Offsets)]
-	reply, err := call(ctx, f.conn, f.timeout,
-		func(b *sarama.Broker) (wire.Reply, error) { return commit(b, &request) })
+	reply, err := timed(f.timeout, func(d time.Duration) (wire.Reply, error) { return f.conn.commit(ctx, &request, d) })
 	if err != nil {
-		err = fmt.Errorf("broker %s: %w", f.conn.Addr(), conn.Explain(err))
 		f.drop()
-		return left, err
+		return left, conn.Explain(err)
 	}
 	results := reply.(wire.CommitReply).Codes
 	moved, split := false, limit.Observe(request.Group, request.Offsets, results)

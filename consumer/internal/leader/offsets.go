@@ -13,14 +13,13 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
-	"github.com/assignkit/assignkit/internal/kafka/conn"
-	"github.com/assignkit/assignkit/internal/kafka/listoffsets"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // brokerConns are the collector's own connections by node id, so that neither
 // fetching nor the group waits for a measurement.
-type brokerConns map[int32]*conn.Asker
+type brokerConns map[int32]*transport.Asker
 
 func (b brokerConns) close() {
 	for _, asker := range b {
@@ -96,7 +95,7 @@ func (s *offsetSurvey) askLeaders(ctx context.Context, parts []strategy.TopicPar
 	var asking sync.WaitGroup
 	for leader, list := range led {
 		if s.brokers[leader.Node] == nil {
-			s.brokers[leader.Node] = conn.NewAsker(s.opts.Sarama, s.opts.Signals.measureTimeout())
+			s.brokers[leader.Node] = transport.NewAsker(s.opts.Sarama, s.opts.Signals.measureTimeout)
 		}
 		asker := s.brokers[leader.Node]
 		asking.Go(func() { s.askLeader(ctx, asker, leader.Addr, list) })
@@ -104,7 +103,9 @@ func (s *offsetSurvey) askLeaders(ctx context.Context, parts []strategy.TopicPar
 	asking.Wait()
 }
 
-func (s *offsetSurvey) askLeader(ctx context.Context, a *conn.Asker, addr string, parts []strategy.TopicPartition) {
+func (s *offsetSurvey) askLeader(
+	ctx context.Context, a *transport.Asker, addr string, parts []strategy.TopicPartition,
+) {
 	queries := make(partitionOffsets, len(parts))
 	for _, p := range parts {
 		queries[p] = sarama.OffsetNewest
@@ -125,7 +126,7 @@ func (s *offsetSurvey) askLeader(ctx context.Context, a *conn.Asker, addr string
 
 // storeLags stores the lags of one leader's partitions, once the committed
 // offsets are there.
-func (s *offsetSurvey) storeLags(ctx context.Context, a *conn.Asker, addr string, ends partitionOffsets) {
+func (s *offsetSurvey) storeLags(ctx context.Context, a *transport.Asker, addr string, ends partitionOffsets) {
 	<-s.fetched // closed by the end of ctx at the latest
 	if s.fetchErr != nil && s.refused == nil {
 		return
@@ -165,21 +166,20 @@ func (s *offsetSurvey) storeLags(ctx context.Context, a *conn.Asker, addr string
 // listOffsets asks a leader for one offset per partition. It leaves out and
 // counts the partitions that fail.
 func (s *offsetSurvey) listOffsets(
-	ctx context.Context, a *conn.Asker, addr string, queries partitionOffsets,
+	ctx context.Context, a *transport.Asker, addr string, queries partitionOffsets,
 ) partitionOffsets {
 	if len(queries) == 0 {
 		return nil
 	}
-	conf := s.opts.Sarama
-	request := listoffsets.Request{Version: conf.Version,
-		Committed: conf.Consumer.IsolationLevel == sarama.ReadCommitted}
 	parts := slices.SortedFunc(maps.Keys(queries), strategy.TopicPartition.Compare)
-	for _, p := range parts {
-		request.Ask(p, queries[p])
+	asked := make([]transport.OffsetQuery, len(parts))
+	for i, p := range parts {
+		asked[i] = transport.OffsetQuery{TopicPartition: p, Timestamp: queries[p], LeaderEpoch: -1}
 	}
-	responses, err := conn.Ask(ctx, a, []string{addr}, request.Send)
+	committed := s.opts.Sarama.Consumer.IsolationLevel == sarama.ReadCommitted
+	responses, err := transport.ListOffsetsAt(ctx, a, addr, asked, committed, s.opts.Signals.measureTimeout())
 	if err != nil {
-		s.noteFailed(fmt.Errorf("broker %s: %w", addr, err), len(parts))
+		s.noteFailed(err, len(parts))
 		return nil
 	}
 	found := make(partitionOffsets, len(parts))
@@ -187,7 +187,7 @@ func (s *offsetSurvey) listOffsets(
 		switch err := responses[i].Err; {
 		case err == nil:
 			found[p] = responses[i].Offset
-		case listoffsets.Elsewhere(err):
+		case transport.KindOf(err).NeedsLeader():
 			s.noteMoved(p)
 		default:
 			s.noteFailed(err, 1)

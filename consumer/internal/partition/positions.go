@@ -19,8 +19,9 @@ var ErrSeeked = errors.New("commit rejected: the partition was repositioned afte
 // Positions remembers what was read of each owned partition, as far as commits
 // need it. It is safe for concurrent use.
 type Positions struct {
-	mu    sync.Mutex
-	parts map[strategy.TopicPartition]*position
+	mu       sync.Mutex
+	parts    map[strategy.TopicPartition]*position
+	topicIDs map[strategy.TopicPartition][16]byte
 }
 
 // A position describes one partition. Offsets are NoOffset if unknown.
@@ -61,6 +62,22 @@ func (s *Positions) Begin(p strategy.TopicPartition, offset int64, epoch int32) 
 	}
 }
 
+// SetTopicID says which topic of that name the partition's offsets belong to.
+func (s *Positions) SetTopicID(p strategy.TopicPartition, id [16]byte) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.topicIDs == nil {
+		s.topicIDs = map[strategy.TopicPartition][16]byte{}
+	}
+	s.topicIDs[p] = id
+}
+
+func (s *Positions) topicID(p strategy.TopicPartition) [16]byte {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.topicIDs[p]
+}
+
 // with calls f with a partition's position, if it has one.
 func (s *Positions) with(p strategy.TopicPartition, f func(*position)) {
 	s.mu.Lock()
@@ -76,6 +93,7 @@ func (s *Positions) forget(parts []strategy.TopicPartition) {
 	defer s.mu.Unlock()
 	for _, p := range parts {
 		delete(s.parts, p)
+		delete(s.topicIDs, p)
 	}
 }
 
@@ -118,7 +136,7 @@ func (s *Positions) EpochBefore(p strategy.TopicPartition, offset int64) int32 {
 
 // Offset returns an offset to commit, with its leader epoch.
 func (s *Positions) Offset(p strategy.TopicPartition, offset int64) wire.Offset {
-	return wire.Offset{TopicPartition: p, Offset: offset, LeaderEpoch: s.EpochBefore(p, offset)}
+	return wire.Offset{TopicPartition: p, Offset: offset, LeaderEpoch: s.EpochBefore(p, offset), TopicID: s.topicID(p)}
 }
 
 func (at *position) epochBefore(offset int64) int32 {
@@ -141,7 +159,9 @@ func (at *position) skipGap(offset int64) int64 {
 // send.
 func (s *Positions) Admit(p strategy.TopicPartition, asked callbacks.Offset) (wire.Offset, error) {
 	offset := asked.Offset
-	o := wire.Offset{TopicPartition: p, Offset: offset, LeaderEpoch: NoOffset, Metadata: asked.Metadata}
+	o := wire.Offset{
+		TopicPartition: p, Offset: offset, LeaderEpoch: NoOffset, Metadata: asked.Metadata, TopicID: s.topicID(p),
+	}
 	if offset < 0 {
 		return o, fmt.Errorf("offset %d is negative", offset)
 	}

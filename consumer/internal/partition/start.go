@@ -2,20 +2,18 @@ package partition
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/IBM/sarama"
-
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -72,6 +70,7 @@ func (o *Options) chooseStart(p strategy.TopicPartition, set callbacks.Start, co
 // Track begins to track positions of partitions, so that OnAssign can commit.
 func (t *Table) Track(parts []strategy.TopicPartition, offsets Offsets) {
 	for _, p := range parts {
+		t.opts.Positions.SetTopicID(p, t.opts.Topics.ID(p.Topic))
 		if o, ok := offsets.Committed[p]; ok {
 			t.opts.Positions.Begin(p, o.Offset, o.LeaderEpoch)
 		} else {
@@ -105,7 +104,7 @@ func (t *Table) SetStarts(
 		e.start.Metadata, e.settled = o.Metadata, true
 		e.commits.inherit(o.Offset, o.Metadata)
 		if why := offsets.Refused[p]; why != nil && set[p].From == callbacks.FromCommitted {
-			if errors.Is(why, sarama.ErrTopicAuthorizationFailed) {
+			if transport.KindOf(why) == transport.Denied {
 				why = topics.ErrUnauthorized
 			}
 			e.start, e.refusal = Start{}, fmt.Errorf("the committed offset of group %s: %w", t.opts.Group, why)

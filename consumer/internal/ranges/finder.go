@@ -16,8 +16,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
-	"github.com/assignkit/assignkit/internal/kafka/conn"
-	"github.com/assignkit/assignkit/internal/kafka/listoffsets"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -38,8 +37,8 @@ type finder struct {
 	done chan *lookup // receives each lookup when it has ended
 
 	// These belong to the finder's goroutine.
-	askers  map[int32]*conn.Asker // by node id
-	running map[int32]*lookup     // by node id
+	askers  map[int32]*transport.Asker // by node id
+	running map[int32]*lookup          // by node id
 
 	mu     sync.Mutex
 	wanted map[*incarnation]bool
@@ -48,9 +47,11 @@ type finder struct {
 func newFinder(opts *Options) *finder {
 	return &finder{
 		opts: opts, wake: wait.NewSignal(), done: make(chan *lookup),
-		askers: map[int32]*conn.Asker{}, running: map[int32]*lookup{}, wanted: map[*incarnation]bool{},
+		askers: map[int32]*transport.Asker{}, running: map[int32]*lookup{}, wanted: map[*incarnation]bool{},
 	}
 }
+
+func (f *finder) timeout() time.Duration { return f.opts.Sarama.Net.ReadTimeout }
 
 // want looks up an incarnation's bounds or, if it has them, its late end.
 func (f *finder) want(inc *incarnation) {
@@ -161,7 +162,7 @@ func (f *finder) round(ctx context.Context) (failed map[*incarnation]error) {
 			continue
 		}
 		if f.askers[leader.Node] == nil {
-			f.askers[leader.Node] = conn.NewAsker(f.opts.Sarama, f.opts.Sarama.Net.ReadTimeout)
+			f.askers[leader.Node] = transport.NewAsker(f.opts.Sarama, f.timeout)
 		}
 		l := &lookup{
 			finder: f, asker: f.askers[leader.Node], node: leader.Node, addr: leader.Addr,
@@ -182,7 +183,7 @@ func (f *finder) round(ctx context.Context) (failed map[*incarnation]error) {
 // report reports why lookups failed. A missing ACL ends Run.
 func (f *finder) report(failed map[*incarnation]error) {
 	for inc, err := range failed {
-		if errors.Is(err, sarama.ErrTopicAuthorizationFailed) {
+		if transport.KindOf(err) == transport.Denied {
 			f.opts.failRange(inc.reader.At, topics.ErrUnauthorized)
 		}
 		if f.opts.WaitMissing || !errors.Is(err, ErrNoPartition) { // else the next refresh ends Run
@@ -225,7 +226,7 @@ func (inc *incarnation) needsCommitted() bool {
 // A lookup asks one leader.
 type lookup struct {
 	*finder
-	asker  *conn.Asker
+	asker  *transport.Asker
 	node   int32
 	addr   string
 	list   []*incarnation
@@ -288,6 +289,7 @@ func (l *lookup) resolve(ctx context.Context, committed committedOffsets) {
 		}
 		l.found(inc)
 		inc.bounds = b
+		l.opts.Positions.SetTopicID(r.At, l.opts.Topics.ID(r.At.Topic))
 		l.opts.Positions.Begin(r.At, b.begin, b.leaderEpoch)
 		r.setTrouble(nil)
 		close(inc.resolved)
@@ -341,11 +343,12 @@ type query func(*incarnation) (at int64, ok bool)
 // offsets sends one ListOffsets request. An offset is -1 where there is none. It
 // skips incarnations that have failed, and records those that fail.
 func (l *lookup) offsets(ctx context.Context, level sarama.IsolationLevel, q query) map[*incarnation]int64 {
-	request := listoffsets.Request{Version: l.opts.Sarama.Version, Committed: level == sarama.ReadCommitted}
+	var queries []transport.OffsetQuery
 	var asked []*incarnation
 	for _, inc := range l.list {
 		if at, ok := q(inc); ok && l.failed[inc] == nil {
-			request.Ask(inc.reader.At, at)
+			queries = append(queries,
+				transport.OffsetQuery{TopicPartition: inc.reader.At, Timestamp: at, LeaderEpoch: none})
 			asked = append(asked, inc)
 		}
 	}
@@ -353,7 +356,7 @@ func (l *lookup) offsets(ctx context.Context, level sarama.IsolationLevel, q que
 		return nil
 	}
 	found := make(map[*incarnation]int64, len(asked))
-	responses, err := conn.Ask(ctx, l.asker, []string{l.addr}, request.Send)
+	responses, err := transport.ListOffsetsAt(ctx, l.asker, l.addr, queries, level == sarama.ReadCommitted, l.timeout())
 	for i, inc := range asked {
 		switch {
 		case err != nil:

@@ -17,6 +17,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/consumer/internal/metadata"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/strategy"
@@ -120,7 +121,10 @@ func (c *Cache) warn(log *slog.Logger, message string, args ...any) {
 }
 
 // Close closes the cache's connection.
-func (c *Cache) Close() { c.client.close() }
+func (c *Cache) Close() { c.client.cache.Close() }
+
+// Responses returns the brokers' latest responses, which are not verified.
+func (c *Cache) Responses() *metadata.Cache { return c.client.cache }
 
 // expectedLocked returns the topics that should exist: the known ones, and an
 // empty one for each named topic that was not reported as missing yet.

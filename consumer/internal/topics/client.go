@@ -11,6 +11,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/consumer/internal/metadata"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
@@ -29,39 +30,30 @@ const (
 	verifyTimeout = time.Second / 2
 )
 
-// A filter selects topics from a response that lists all of them.
-type filter func(name string, internal bool) bool
-
-// A client sends metadata requests. It is safe for concurrent use.
+// A client retries and verifies metadata requests. It is safe for concurrent use.
 type client struct {
 	conf     *sarama.Config
-	brokers  *conn.Directory
+	cache    *metadata.Cache
 	expected func() map[string]Topic // set by the watcher
 
 	connectFailed func(error)
 
 	connectTime atomic.Int64 // nanoseconds that the first request took, with its dial
 
-	busy  chan struct{} // held while asker is used
-	asker *conn.Asker
+	busy chan struct{} // held during a request, so that responses come in order
 }
 
 func newClient(conf *sarama.Config, brokers *conn.Directory, connectFailed func(error)) *client {
-	own := *conf
-	own.Version = sarama.MaxVersion // older versions of the request return no topic ids
 	return &client{
-		conf: &own, brokers: brokers, connectFailed: connectFailed, busy: make(chan struct{}, 1), asker: newAsker(&own),
+		conf: conf, cache: metadata.New(conf, brokers, RequestTimeout/3), connectFailed: connectFailed,
+		busy: make(chan struct{}, 1),
 	}
-}
-
-func newAsker(conf *sarama.Config) *conn.Asker {
-	return conn.NewAsker(conf, min(RequestTimeout/3, conf.Net.ReadTimeout))
 }
 
 // fetch requests the named topics, or all that keep selects, until a broker
 // responds. It starts no attempt after RequestTimeout, but waits for a dial that
 // is under way.
-func (c *client) fetch(ctx context.Context, names []string, keep filter) (snapshot, error) {
+func (c *client) fetch(ctx context.Context, names []string, keep metadata.Filter) (snapshot, error) {
 	limit := RequestTimeout
 	if timeout := c.conf.Metadata.Timeout; timeout > 0 {
 		var cancel context.CancelFunc
@@ -106,7 +98,7 @@ func (c *client) backoff(retries int) time.Duration {
 }
 
 // fetchOnce returns the first response of any broker.
-func (c *client) fetchOnce(ctx context.Context, names []string, keep filter) (snapshot, error) {
+func (c *client) fetchOnce(ctx context.Context, names []string, keep metadata.Filter) (snapshot, error) {
 	select {
 	case c.busy <- struct{}{}:
 		defer func() { <-c.busy }()
@@ -114,34 +106,16 @@ func (c *client) fetchOnce(ctx context.Context, names []string, keep filter) (sn
 		return snapshot{}, context.Cause(ctx)
 	}
 	began := time.Now()
-	s, err := conn.Ask(ctx, c.asker, c.brokers.Addrs(), request(names, keep))
+	r, err := c.cache.Refresh(ctx, names, keep)
 	if err != nil {
-		return s, err
+		return snapshot{}, err
 	}
 	c.connectTime.CompareAndSwap(0, max(1, int64(time.Since(began))))
-	c.brokers.Replace(s.nodes)
+	s := decode(r, names)
 	if len(s.found) < len(names) {
-		c.asker.Rotate(unconfirmedGrace / 2) // another broker may know more
+		c.cache.Rotate(unconfirmedGrace / 2) // another broker may know more
 	}
 	return s, nil
-}
-
-// request returns a function that asks one broker.
-func request(names []string, keep filter) func(*sarama.Broker) (snapshot, error) {
-	return func(b *sarama.Broker) (snapshot, error) {
-		req := sarama.NewMetadataRequest(sarama.MaxVersion, names)
-		req.AllowAutoTopicCreation = false
-		resp, err := b.GetMetadata(req)
-		if err == nil && len(resp.Brokers) == 0 {
-			err = errors.New("it knows no brokers yet")
-		}
-		if err != nil {
-			return snapshot{}, fmt.Errorf("broker %s: %w", b.Addr(), conn.AfterOpen(err))
-		}
-		s := decode(resp, keep)
-		s.names = names
-		return s, nil
-	}
 }
 
 // verify asks other brokers about expected topics that s lacks, or has with
@@ -172,9 +146,10 @@ func (c *client) verify(ctx context.Context, s *snapshot) {
 	responses := make(chan snapshot)
 	for _, addr := range addrs {
 		go func() {
-			asker := newAsker(c.conf)
-			other, _ := conn.Ask(ctx, asker, []string{addr}, request(disputed, nil)) // a failure confirms nothing
-			asker.Close()
+			var other snapshot
+			if r, err := c.cache.AskAt(ctx, addr, disputed); err == nil { // a failure confirms nothing
+				other = decode(r, disputed)
+			}
 			responses <- other
 		}()
 	}
@@ -196,17 +171,4 @@ func (c *client) verify(ctx context.Context, s *snapshot) {
 }
 
 // rotate sends the next request to another broker, unless one is under way.
-func (c *client) rotate() {
-	select {
-	case c.busy <- struct{}{}:
-		c.asker.Close()
-		<-c.busy
-	default:
-	}
-}
-
-func (c *client) close() {
-	c.busy <- struct{}{}
-	defer func() { <-c.busy }()
-	c.asker.Close()
-}
+func (c *client) rotate() { c.cache.Rotate(0) }

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/IBM/sarama"
-
+	"github.com/assignkit/assignkit/consumer/internal/metadata"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -26,26 +26,18 @@ func (s *snapshot) namesAndFound(names []string) []string {
 	return sortedSet(slices.AppendSeq(slices.Clone(names), maps.Keys(s.found)))
 }
 
-func decode(resp *sarama.MetadataResponse, keep filter) snapshot {
-	s := snapshot{found: map[string]Topic{}, failed: map[string]error{}, nodes: map[int32]string{}}
-	racks := map[int32]string{}
-	for _, b := range resp.Brokers {
-		s.nodes[b.ID()], racks[b.ID()] = b.Addr(), b.Rack()
-	}
-	for _, m := range resp.Topics {
-		if keep != nil && !keep(m.Name, m.IsInternal) {
-			continue
-		}
-		switch m.Err { //nolint:exhaustive // all others are transient, or local to this broker
-		case sarama.ErrNoError, sarama.ErrLeaderNotAvailable, sarama.ErrReplicaNotAvailable:
+func decode(r *metadata.Response, names []string) snapshot {
+	s := snapshot{names: names, found: map[string]Topic{}, failed: map[string]error{}, nodes: r.Addrs}
+	for name, m := range r.Topics {
+		switch kind := transport.KindOf(m.Err); {
+		case m.Err == nil || kind == transport.Leaderless:
 			if len(m.Partitions) > 0 {
-				s.found[m.Name] = Topic{describe(m, racks), m.Uuid, m.IsInternal, leaders(m)}
+				s.found[name] = Topic{describe(m, r.Racks), m.ID, m.Internal, leaders(m)}
 			}
-		case sarama.ErrUnknownTopicOrPartition, sarama.ErrInvalidTopic:
-		case sarama.ErrTopicAuthorizationFailed:
-			s.denied = append(s.denied, m.Name)
-		default:
-			s.failed[m.Name] = fmt.Errorf("metadata: %w", m.Err)
+		case kind == transport.Denied:
+			s.denied = append(s.denied, name)
+		case kind != transport.Missing: // it is transient, or local to this broker
+			s.failed[name] = fmt.Errorf("metadata: %w", m.Err)
 		}
 	}
 	slices.Sort(s.denied)
@@ -54,10 +46,10 @@ func decode(resp *sarama.MetadataResponse, keep filter) snapshot {
 
 // describe returns a topic as assignors see it. Racks are set only if brokers
 // have them.
-func describe(m *sarama.TopicMetadata, racks map[int32]string) strategy.Topic {
+func describe(m *metadata.Topic, racks map[int32]string) strategy.Topic {
 	topic := strategy.Topic{Name: m.Name}
 	for _, p := range m.Partitions {
-		topic.Partitions = max(topic.Partitions, p.ID+1)
+		topic.Partitions = max(topic.Partitions, p.Partition+1)
 	}
 	replicaRacks, leaderRacks := make([][]string, topic.Partitions), make([]string, topic.Partitions)
 	for _, p := range m.Partitions {
@@ -68,10 +60,10 @@ func describe(m *sarama.TopicMetadata, racks map[int32]string) strategy.Topic {
 			}
 		}
 		slices.Sort(list)
-		if replicaRacks[p.ID] = slices.Compact(list); len(list) > 0 {
+		if replicaRacks[p.Partition] = slices.Compact(list); len(list) > 0 {
 			topic.Racks = replicaRacks
 		}
-		if leaderRacks[p.ID] = racks[p.Leader]; leaderRacks[p.ID] != "" {
+		if leaderRacks[p.Partition] = racks[p.Leader]; leaderRacks[p.Partition] != "" {
 			topic.LeaderRacks = leaderRacks
 		}
 	}
@@ -79,13 +71,13 @@ func describe(m *sarama.TopicMetadata, racks map[int32]string) strategy.Topic {
 }
 
 // leaders returns the leader of each partition, or -1 where there is none.
-func leaders(m *sarama.TopicMetadata) []int32 {
+func leaders(m *metadata.Topic) []int32 {
 	var list []int32
 	for _, p := range m.Partitions {
-		for int(p.ID) >= len(list) {
+		for int(p.Partition) >= len(list) {
 			list = append(list, -1)
 		}
-		list[p.ID] = p.Leader
+		list[p.Partition] = p.Leader
 	}
 	return list
 }

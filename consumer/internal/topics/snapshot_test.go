@@ -4,17 +4,16 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/IBM/sarama"
-
+	"github.com/assignkit/assignkit/consumer/internal/metadata"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // TestDescribe has a topic with a partition that nobody leads, and another that is told out of order.
 func TestDescribe(t *testing.T) {
-	m := &sarama.TopicMetadata{Name: "orders", Partitions: []*sarama.PartitionMetadata{
-		{ID: 2, Leader: 3, Replicas: []int32{3, 1}},
-		{ID: 0, Leader: 1, Replicas: []int32{1, 2}},
-		{ID: 1, Leader: -1, Replicas: []int32{2}},
+	m := &metadata.Topic{Name: "orders", Partitions: []metadata.Partition{
+		{Partition: 2, Leader: 3, Replicas: []int32{3, 1}},
+		{Partition: 0, Leader: 1, Replicas: []int32{1, 2}},
+		{Partition: 1, Leader: -1, Replicas: []int32{2}},
 	}}
 	racks := map[int32]string{1: "north", 2: "south"}
 	want := strategy.Topic{

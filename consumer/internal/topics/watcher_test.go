@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/assignkit/assignkit/consumer/internal/metadata"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -179,22 +181,22 @@ func TestEvicts(t *testing.T) {
 // TestDecodeAllTopics has a list of all topics in which some make no sense, which is no reason to know
 // nothing of the others.
 func TestDecodeAllTopics(t *testing.T) {
-	some := []*sarama.PartitionMetadata{{ID: 0, Leader: 1, Replicas: []int32{1}}}
-	resp := &sarama.MetadataResponse{Topics: []*sarama.TopicMetadata{
-		{Name: "a1", Partitions: some}, {Name: "a2", Err: sarama.ErrUnknown},
-		{Name: "a3", Err: sarama.ErrTopicAuthorizationFailed}, {Name: "b", Partitions: some},
-		{Name: "a4", Err: sarama.ErrLeaderNotAvailable}, {Name: "ax", IsInternal: true, Partitions: some},
+	resp := &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{
+		listedTopic("ax", 1, 0), listedTopic("a1", 1, 0), listedTopic("a2", 0, sarama.ErrUnknown),
+		listedTopic("a3", 0, sarama.ErrTopicAuthorizationFailed), listedTopic("b", 1, 0),
+		listedTopic("a4", 0, sarama.ErrLeaderNotAvailable),
 	}}
+	resp.Topics[0].IsInternal = true
 	p, err := expressions{Match: []string{"a.*"}}.compile()
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := decode(resp, p.matches)
+	s := decode(metadata.Decode(resp, p.matches), nil)
 	if len(s.found) != 1 || s.found["a1"].Partitions != 1 || len(s.failed) != 1 ||
 		!slices.Equal(s.denied, []string{"a3"}) {
 		t.Errorf("%+v", s)
 	}
-	if s := decode(resp, nil); !errors.Is(s.failed["a2"], sarama.ErrUnknown) {
+	if s := decode(metadata.Decode(resp, nil), nil); !errors.Is(s.failed["a2"], sarama.ErrUnknown) {
 		t.Errorf("by name: %+v", s)
 	}
 }
@@ -203,26 +205,29 @@ func TestDecodeAllTopics(t *testing.T) {
 func BenchmarkPatternOfMany(b *testing.B) {
 	for _, n := range []int{1000, 10_000, 100_000} {
 		b.Run(fmt.Sprint("topics=", n), func(b *testing.B) {
-			resp := &sarama.MetadataResponse{}
+			resp := &kmsg.MetadataResponse{}
 			for i := range n {
-				m := &sarama.TopicMetadata{Name: fmt.Sprintf("tenant-%d.events", i)}
-				for p := range int32(4) {
-					m.Partitions = append(m.Partitions,
-						&sarama.PartitionMetadata{ID: p, Leader: 1, Replicas: []int32{1, 2, 3}})
-				}
-				resp.Topics = append(resp.Topics, m)
+				resp.Topics = append(resp.Topics, listedTopic(fmt.Sprintf("tenant-%d.events", i), 4, 0))
 			}
 			p, err := expressions{Match: []string{`tenant-\d+00\.events`}, Exclude: []string{".*dead"}}.compile()
 			if err != nil {
 				b.Fatal(err)
 			}
 			for b.Loop() {
-				if s := decode(resp, p.matches); len(s.found) != n/100-1 {
+				if s := decode(metadata.Decode(resp, p.matches), nil); len(s.found) != n/100-1 {
 					b.Fatal(len(s.found))
 				}
 			}
 		})
 	}
+}
+
+func listedTopic(name string, partitions int32, code sarama.KError) kmsg.MetadataResponseTopic {
+	t := kmsg.MetadataResponseTopic{Topic: &name, ErrorCode: int16(code)}
+	for p := range partitions {
+		t.Partitions = append(t.Partitions, metadata.Partition{Partition: p, Leader: 1, Replicas: []int32{1, 2, 3}})
+	}
+	return t
 }
 
 // A broker that has not heard of new partitions yet does not delete them. Without ids, fewer partitions are

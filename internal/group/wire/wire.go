@@ -72,6 +72,7 @@ type Offset struct {
 	Offset      int64
 	LeaderEpoch int32 // under which the record before it was written; -1 if that is not known
 	Metadata    string
+	TopicID     [16]byte // of the topic that was read; zero if unknown
 }
 
 // Fetch asks for stored offsets.

@@ -1,6 +1,7 @@
 package conn
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -21,16 +22,23 @@ var SaramaDefaults = sync.OnceValue(sarama.NewConfig)
 // broker. All parts of a consumer share one, so what one learns helps the
 // others. It is safe for concurrent use.
 type Directory struct {
+	// OnReset breaks the connections to the old brokers. It may be nil. Set it
+	// before the first use.
+	OnReset func()
+
 	mu    sync.Mutex
 	seeds []string
 	nodes map[int32]string
+	named map[int32]string // by Set; they outlast Replace, as stale metadata may lack a coordinator
 	turn  int
 }
 
 // NewDirectory returns a directory that knows only the bootstrap addresses.
 func NewDirectory(seeds []string) *Directory {
 	// Members start at different brokers, to spread their requests.
-	return &Directory{seeds: slices.Clone(seeds), nodes: map[int32]string{}, turn: rand.IntN(1 << 16)}
+	return &Directory{
+		seeds: slices.Clone(seeds), nodes: map[int32]string{}, named: map[int32]string{}, turn: rand.IntN(1 << 16),
+	}
 }
 
 // SetSeeds replaces the bootstrap addresses.
@@ -52,14 +60,26 @@ func (d *Directory) Replace(nodes map[int32]string) {
 func (d *Directory) Set(node int32, addr string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.nodes[node] = addr
+	d.nodes[node], d.named[node] = addr, addr
+}
+
+// Reset forgets all brokers, so that connections start again from the bootstrap
+// addresses (KIP-1102).
+func (d *Directory) Reset() {
+	d.mu.Lock()
+	clear(d.nodes)
+	clear(d.named)
+	d.mu.Unlock()
+	if d.OnReset != nil {
+		d.OnReset()
+	}
 }
 
 // Addr returns a broker's address, or "" if it is unknown.
 func (d *Directory) Addr(node int32) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.nodes[node]
+	return cmp.Or(d.nodes[node], d.named[node])
 }
 
 // Brokers returns the addresses of the known brokers, sorted.

@@ -55,6 +55,11 @@ func (g *Gate) DialContext(ctx context.Context, network, addr string) (net.Conn,
 // Shut breaks all connections and lets none through any more; dialling fails with cause. The first cause stays.
 func (g *Gate) Shut(cause error) {
 	g.cancel(cause)
+	g.Break()
+}
+
+// Break breaks the present connections. New ones can be made.
+func (g *Gate) Break() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for c := range g.conns {

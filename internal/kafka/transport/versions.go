@@ -36,10 +36,20 @@ var releases = map[kmsg.Key][]release{
 	},
 	// Before version 3 it needs a cluster ACL, which consumers lack.
 	kmsg.OffsetForLeaderEpoch: {{sarama.V2_3_0_0, 3}, {sarama.V2_8_0_0, 4}},
-	// These are for the consumer protocol. Version 0 of its heartbeat was a preview.
+	// Other brokers than Kafka may offer only older versions of the group requests.
+	kmsg.FindCoordinator: {{sarama.V0_11_0_0, 1}, {sarama.V2_4_0_0, 3}},
+	kmsg.JoinGroup:       {{sarama.V0_11_0_0, 2}, {sarama.V2_4_0_0, 6}, {sarama.V2_5_0_0, 7}, {sarama.V3_2_0_0, 9}},
+	kmsg.SyncGroup:       {{sarama.V0_11_0_0, 1}, {sarama.V2_4_0_0, 4}, {sarama.V2_5_0_0, 5}},
+	kmsg.Heartbeat:       {{sarama.V0_11_0_0, 1}, {sarama.V2_4_0_0, 4}},
+	kmsg.LeaveGroup:      {{sarama.V0_11_0_0, 1}, {sarama.V2_4_0_0, 4}, {sarama.V3_2_0_0, 5}},
+	kmsg.OffsetCommit:    {{sarama.V0_11_0_0, 3}, {sarama.V2_4_0_0, 8}, {sarama.V3_6_0_0, 9}, {sarama.V4_2_0_0, 10}},
+	kmsg.OffsetFetch: {
+		{sarama.V0_11_0_0, 3}, {sarama.V2_4_0_0, 6}, {sarama.V2_5_0_0, 7}, {sarama.V3_0_0_0, 8}, {sarama.V3_7_0_0, 9},
+		{sarama.V4_2_0_0, 10},
+	},
+	// Version 0 of this heartbeat was a preview.
 	kmsg.ConsumerGroupHeartbeat: {{sarama.V4_0_0_0, 1}},
 	kmsg.ConsumerGroupDescribe:  {{sarama.V3_7_0_0, 0}},
-	kmsg.OffsetCommit:           {{sarama.V3_6_0_0, 9}},
 }
 
 // allowed returns the versions of a request that the configuration allows.

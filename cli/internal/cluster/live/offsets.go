@@ -13,7 +13,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
-	"github.com/assignkit/assignkit/internal/kafka/listoffsets"
+	"github.com/assignkit/assignkit/cli/internal/cluster/listoffsets"
 	"github.com/assignkit/assignkit/strategy"
 )
 

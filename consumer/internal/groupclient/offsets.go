@@ -1,0 +1,144 @@
+package groupclient
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// firstByID is the first version of OffsetCommit and OffsetFetch that names topics
+// by id. A name may belong to a recreated topic by the time a request arrives.
+const firstByID = 10
+
+// topicIDs are the ids of a request's topics. An unknown one is zero.
+type topicIDs map[string][16]byte
+
+// version returns the version for a request: one with names if an id is unknown.
+func (ids topicIDs) version(s socket, key kmsg.Key) int16 {
+	version := s.Version(key)
+	for _, id := range ids {
+		if id == [16]byte{} {
+			return min(version, firstByID-1)
+		}
+	}
+	return version
+}
+
+// commit returns a code for each offset, and a retriable one where the response
+// has none.
+func (s socket) commit(ctx context.Context, r *wire.Commit, timeout time.Duration) (wire.Reply, error) {
+	request, ids := kmsg.NewPtrOffsetCommitRequest(), topicIDs{}
+	request.Group, request.MemberID, request.Generation = r.Group, r.MemberID, r.Generation
+	request.InstanceID = optional(r.InstanceID)
+	for i, o := range r.Offsets {
+		if i == 0 || o.Topic != r.Offsets[i-1].Topic || o.TopicID != r.Offsets[i-1].TopicID {
+			ids[o.Topic] = o.TopicID
+			request.Topics = append(request.Topics, kmsg.OffsetCommitRequestTopic{Topic: o.Topic, TopicID: o.TopicID})
+		}
+		t := &request.Topics[len(request.Topics)-1]
+		t.Partitions = append(t.Partitions, kmsg.OffsetCommitRequestTopicPartition{
+			Partition: o.Partition, Offset: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: &r.Offsets[i].Metadata,
+		})
+	}
+	request.Version = ids.version(s, kmsg.OffsetCommit)
+	resp, err := transport.Do[*kmsg.OffsetCommitResponse](ctx, s.Conn, request, timeout)
+	if err != nil {
+		return nil, err
+	}
+	// The response names a topic either way, so both are keys.
+	type key struct {
+		strategy.TopicPartition
+		id [16]byte
+	}
+	answered := make(map[key]sarama.KError, len(r.Offsets))
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			at := strategy.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+			answered[key{at, t.TopicID}] = sarama.KError(p.ErrorCode)
+		}
+	}
+	codes := make([]wire.Code, len(r.Offsets))
+	for i, o := range r.Offsets {
+		k := key{TopicPartition: o.TopicPartition}
+		if request.Version >= firstByID {
+			k.Topic, k.id = "", o.TopicID
+		}
+		switch code, ok := answered[k]; {
+		case !ok:
+			codes[i] = wire.NetworkException
+		case code == transport.ErrUnknownTopicID:
+			codes[i] = wire.UnknownTopicOrPartition
+		default:
+			codes[i] = wire.Code(code)
+		}
+	}
+	return wire.CommitReply{Codes: codes}, nil
+}
+
+// A fetchedOffset is a partition of an OffsetFetch response.
+type fetchedOffset struct {
+	Offset
+	code sarama.KError
+}
+
+// A fetchedOffsets is an OffsetFetch response of any version.
+type fetchedOffsets struct {
+	code       sarama.KError // of the group
+	partitions map[strategy.TopicPartition]fetchedOffset
+}
+
+// fetchOffsets sends an OffsetFetch request. Brokers before Kafka 2.5 ignore stable.
+func (s socket) fetchOffsets(
+	ctx context.Context, cfg *Config, parts []strategy.TopicPartition, stable bool, timeout time.Duration,
+) (*fetchedOffsets, error) {
+	request, group, ids := kmsg.NewPtrOffsetFetchRequest(), kmsg.NewOffsetFetchRequestGroup(), topicIDs{}
+	request.Group, request.RequireStable, group.Group = cfg.Group, stable, cfg.Group
+	for _, t := range strategy.ByTopic(slices.SortedFunc(slices.Values(parts), strategy.TopicPartition.Compare)) {
+		ids[t.Topic] = cfg.TopicID(t.Topic)
+		request.Topics = append(request.Topics, kmsg.OffsetFetchRequestTopic{Topic: t.Topic, Partitions: t.Partitions})
+		group.Topics = append(group.Topics,
+			kmsg.OffsetFetchRequestGroupTopic{Topic: t.Topic, TopicID: ids[t.Topic], Partitions: t.Partitions})
+	}
+	request.Version, request.Groups = ids.version(s, kmsg.OffsetFetch), []kmsg.OffsetFetchRequestGroup{group}
+	resp, err := transport.Do[*kmsg.OffsetFetchResponse](ctx, s.Conn, request, timeout)
+	if err != nil {
+		return nil, err
+	}
+	out := &fetchedOffsets{sarama.KError(resp.ErrorCode), make(map[strategy.TopicPartition]fetchedOffset, len(parts))}
+	add := func(topic string, p kmsg.OffsetFetchResponseTopicPartition) {
+		out.partitions[strategy.TopicPartition{Topic: topic, Partition: p.Partition}] = fetchedOffset{
+			Offset{p.Offset, p.LeaderEpoch, text(p.Metadata), ids[topic]}, sarama.KError(p.ErrorCode),
+		}
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			add(t.Topic, p)
+		}
+	}
+	if request.Version < 8 { // later ones have a list of groups
+		return out, nil
+	}
+	if len(resp.Groups) != 1 || resp.Groups[0].Group != cfg.Group {
+		return nil, fmt.Errorf("broker %s: the response lacks group %s", s.Addr(), cfg.Group)
+	}
+	out.code = sarama.KError(resp.Groups[0].ErrorCode)
+	names := make(map[[16]byte]string, len(ids))
+	for name, id := range ids {
+		names[id] = name
+	}
+	for _, t := range resp.Groups[0].Topics {
+		for _, p := range t.Partitions {
+			add(cmp.Or(t.Topic, names[t.TopicID]), kmsg.OffsetFetchResponseTopicPartition(p))
+		}
+	}
+	return out, nil
+}

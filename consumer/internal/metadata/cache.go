@@ -1,0 +1,218 @@
+// Package metadata sends a consumer's Metadata requests, and keeps the latest
+// response about each topic. Package fetch finds leaders in it. Package topics
+// judges from the responses whether topics were created or deleted.
+package metadata
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
+)
+
+// maxAge is how long a topic stays in the cache if no response has it.
+const maxAge = time.Minute
+
+// A Topic is what a response says about one. It must not be changed.
+type Topic struct {
+	Name       string
+	ID         [16]byte // zero with brokers before Kafka 2.8
+	Internal   bool
+	Err        error       // a [sarama.KError], or nil
+	Partitions []Partition // sorted
+	Received   time.Time
+}
+
+// A Partition is what a response says about one.
+type Partition = kmsg.MetadataResponseTopicPartition
+
+// Partition returns nil if the topic lacks it.
+func (t *Topic) Partition(n int32) *Partition {
+	i, ok := slices.BinarySearchFunc(t.Partitions, n, func(p Partition, n int32) int { return int(p.Partition - n) })
+	if !ok {
+		return nil
+	}
+	return &t.Partitions[i]
+}
+
+// A Response is one broker's metadata.
+type Response struct {
+	Topics       map[string]*Topic
+	Addrs, Racks map[int32]string // by node id
+}
+
+// A Filter selects topics from a response that lists all of them.
+type Filter func(name string, internal bool) bool
+
+// A Cache is safe for concurrent use. It keeps one connection. A request that
+// finds it busy opens another, so that a leader's lookup never waits for a listing
+// of all topics.
+type Cache struct {
+	conf    *sarama.Config
+	brokers *conn.Directory
+	timeout conn.Timeout
+
+	mu      sync.Mutex
+	idle    *transport.Asker // or nil
+	closed  bool
+	topics  map[string]*Topic
+	updated func(*Response)
+}
+
+// New returns an empty cache. A silent connection is first replaced after timeout.
+func New(conf *sarama.Config, brokers *conn.Directory, timeout time.Duration) *Cache {
+	own := *conf
+	own.Version = sarama.MaxVersion // older versions of the request return no topic ids
+	return &Cache{
+		conf: &own, brokers: brokers, topics: map[string]*Topic{}, updated: func(*Response) {},
+		timeout: conn.Timeout{Min: timeout, Max: conf.Net.ReadTimeout},
+	}
+}
+
+// Watch sets the function that gets each response, on the requester's goroutine.
+// Call it before the first Refresh.
+func (c *Cache) Watch(updated func(*Response)) { c.updated = updated }
+
+// Topic returns the latest metadata of a topic, or nil.
+func (c *Cache) Topic(name string) *Topic {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.topics[name]
+}
+
+var errRebootstrap = errors.New("it requires a rebootstrap")
+
+// Refresh stores and returns the first response of any broker. Without names, it
+// asks for all topics, and keeps those that keep selects. That may be nil.
+func (c *Cache) Refresh(ctx context.Context, names []string, keep Filter) (*Response, error) {
+	asker := c.borrow()
+	defer c.giveBack(asker)
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	began := time.Now()
+	r, err := conn.Hedge(ctx, asker, c.brokers.Addrs(), func(ctx context.Context, to *transport.Conn) (*Response, error) {
+		r, err := c.ask(ctx, to, names, keep)
+		if errors.Is(err, errRebootstrap) {
+			cancel(err) // another old broker would bring the old cluster back
+		}
+		return r, err
+	})
+	if c.timeout.Observe(time.Since(began), err); errors.Is(context.Cause(ctx), errRebootstrap) {
+		c.brokers.Reset()
+		return nil, context.Cause(ctx)
+	} else if err != nil {
+		return nil, err
+	}
+	c.brokers.Replace(r.Addrs)
+	c.mu.Lock()
+	maps.DeleteFunc(c.topics, func(_ string, t *Topic) bool { return time.Since(t.Received) > maxAge })
+	maps.Copy(c.topics, r.Topics)
+	c.mu.Unlock()
+	c.updated(r)
+	return r, nil
+}
+
+// AskAt asks one broker on a connection of its own. It stores nothing.
+func (c *Cache) AskAt(ctx context.Context, addr string, names []string) (*Response, error) {
+	to, err := transport.Dial(ctx, c.conf, addr, c.timeout.Get())
+	if err != nil {
+		return nil, err
+	}
+	defer to.Close()
+	return c.ask(ctx, to, names, nil)
+}
+
+func (c *Cache) ask(ctx context.Context, to *transport.Conn, names []string, keep Filter) (*Response, error) {
+	request := kmsg.NewPtrMetadataRequest()
+	request.Version, request.AllowAutoTopicCreation = to.Version(kmsg.Metadata), false
+	for _, name := range names {
+		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	response, err := transport.Do[*kmsg.MetadataResponse](ctx, to, request, c.timeout.Get())
+	switch {
+	case err != nil:
+		return nil, conn.AfterOpen(err)
+	case sarama.KError(response.ErrorCode) == transport.ErrRebootstrapRequired:
+		err = errRebootstrap
+	case response.ErrorCode != 0:
+		err = sarama.KError(response.ErrorCode)
+	case len(response.Brokers) == 0:
+		err = errors.New("it knows no brokers yet")
+	default:
+		return Decode(response, keep), nil
+	}
+	return nil, fmt.Errorf("broker %s: %w", to.Addr(), err)
+}
+
+// Decode returns the topics that keep selects, or all if it is nil.
+func Decode(response *kmsg.MetadataResponse, keep Filter) *Response {
+	r := &Response{Topics: map[string]*Topic{}, Addrs: map[int32]string{}, Racks: map[int32]string{}}
+	for _, b := range response.Brokers {
+		if r.Addrs[b.NodeID] = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))); b.Rack != nil {
+			r.Racks[b.NodeID] = *b.Rack
+		}
+	}
+	for _, m := range response.Topics {
+		if m.Topic == nil || keep != nil && !keep(*m.Topic, m.IsInternal) {
+			continue
+		}
+		t := &Topic{Name: *m.Topic, ID: m.TopicID, Internal: m.IsInternal, Received: time.Now()}
+		if m.ErrorCode != 0 {
+			t.Err = sarama.KError(m.ErrorCode)
+		}
+		t.Partitions = slices.DeleteFunc(m.Partitions, func(p Partition) bool { return p.Partition < 0 })
+		slices.SortFunc(t.Partitions, func(a, b Partition) int { return cmp.Compare(a.Partition, b.Partition) })
+		r.Topics[t.Name] = t
+	}
+	return r
+}
+
+func (c *Cache) borrow() *transport.Asker {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	asker := c.idle
+	if c.idle = nil; asker == nil {
+		asker = transport.NewAsker(c.conf, c.timeout.Get)
+	}
+	return asker
+}
+
+func (c *Cache) giveBack(asker *transport.Asker) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.idle != nil || c.closed {
+		asker.Close()
+	} else {
+		c.idle = asker
+	}
+}
+
+// Rotate sends the next request to another broker, if the idle connection is at
+// least that old. The broker that was asked may be behind.
+func (c *Cache) Rotate(age time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.idle != nil {
+		c.idle.Rotate(age)
+	}
+}
+
+// Close closes the connection, and any other once its request has ended.
+func (c *Cache) Close() {
+	c.mu.Lock()
+	c.closed = true
+	c.mu.Unlock()
+	c.Rotate(0)
+}

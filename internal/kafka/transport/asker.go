@@ -1,0 +1,21 @@
+package transport
+
+import (
+	"context"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/kafka/conn"
+)
+
+// An Asker keeps a connection for [conn.Hedge].
+type Asker = conn.Hedger[*Conn]
+
+// NewAsker returns one that is not connected. A broker may be silent for timeout
+// before its first response.
+func NewAsker(conf *sarama.Config, timeout func() time.Duration) *Asker {
+	return &Asker{Open: func(ctx context.Context, addr string) (*Conn, error) {
+		return Dial(ctx, conf, addr, timeout())
+	}}
+}

@@ -1,0 +1,88 @@
+package transport
+
+import (
+	"context"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// An OffsetQuery asks a leader for one offset of a partition.
+type OffsetQuery struct {
+	strategy.TopicPartition
+	// Timestamp is in milliseconds, or [sarama.OffsetOldest] or OffsetNewest.
+	Timestamp   int64
+	LeaderEpoch int32 // that the broker must have; -1 for any
+}
+
+// A ListedOffset is the result of an [OffsetQuery].
+type ListedOffset struct {
+	Offset      int64 // -1 if no record has that time or a later one
+	LeaderEpoch int32
+	Err         error // a [sarama.KError], or sarama.ErrIncompleteResponse
+}
+
+// ListOffsets returns a result for each query. With committed set, a log ends at
+// its last stable offset.
+func ListOffsets(
+	ctx context.Context, c *Conn, queries []OffsetQuery, committed bool, timeout time.Duration,
+) ([]ListedOffset, error) {
+	r := kmsg.NewPtrListOffsetsRequest()
+	if r.Version = c.Version(kmsg.ListOffsets); committed {
+		r.IsolationLevel = 1
+	}
+	topics := map[string]int{}
+	for _, q := range queries {
+		if _, ok := topics[q.Topic]; !ok {
+			topics[q.Topic], r.Topics = len(r.Topics), append(r.Topics, kmsg.ListOffsetsRequestTopic{Topic: q.Topic})
+		}
+		t := &r.Topics[topics[q.Topic]]
+		t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{
+			Partition: q.Partition, CurrentLeaderEpoch: q.LeaderEpoch, Timestamp: q.Timestamp,
+		})
+	}
+	response, err := Do[*kmsg.ListOffsetsResponse](ctx, c, r, timeout)
+	if err != nil {
+		return nil, err
+	}
+	found := make(map[strategy.TopicPartition]*kmsg.ListOffsetsResponseTopicPartition, len(queries))
+	for _, t := range response.Topics {
+		for i, p := range t.Partitions {
+			found[strategy.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = &t.Partitions[i]
+		}
+	}
+	results := make([]ListedOffset, len(queries))
+	for i, q := range queries {
+		results[i] = listed(found[q.TopicPartition], q.Timestamp >= 0)
+	}
+	return results, nil
+}
+
+func listed(p *kmsg.ListOffsetsResponseTopicPartition, byTime bool) ListedOffset {
+	none := ListedOffset{Offset: -1, LeaderEpoch: -1}
+	switch {
+	case p == nil:
+		none.Err = sarama.ErrIncompleteResponse
+	case byTime && sarama.KError(p.ErrorCode) == sarama.ErrUnsupportedForMessageFormat: // its records have no times
+	case p.ErrorCode != 0:
+		none.Err = sarama.KError(p.ErrorCode)
+	case !byTime && p.Offset < 0: // every log has ends
+		none.Err = sarama.ErrOffsetNotAvailable
+	default:
+		return ListedOffset{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch}
+	}
+	return none
+}
+
+// ListOffsetsAt is ListOffsets on an asker's connection to a leader.
+func ListOffsetsAt(
+	ctx context.Context, a *Asker, addr string, queries []OffsetQuery, committed bool, timeout time.Duration,
+) ([]ListedOffset, error) {
+	return conn.Hedge(ctx, a, []string{addr}, func(ctx context.Context, c *Conn) ([]ListedOffset, error) {
+		return ListOffsets(ctx, c, queries, committed, timeout)
+	})
+}
