@@ -93,6 +93,7 @@ func (m *member) wireTopics() {
 		Subscription: subscription, Interval: m.cfg.TopicInterval, Start: m.cfg.Start, Group: m.client, Log: m.log,
 		Owned:   func() []strategy.TopicPartitions { return m.table.Owned() },
 		Changed: m.loop.TopicsChanged, RefreshedForJoin: m.loop.TopicsRefreshed, Events: m.topicEvents(),
+		StoreBaselines: m.cfg.brokerAssigns() || m.cfg.Conversion == ConversionAllow, Commit: m.loop.Commit,
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"time"
 
@@ -67,7 +68,23 @@ func (l *Client) CommittedSoFar(
 	return l.committed(ctx, l.lags, parts, 0)
 }
 
+// Stored is CommittedWithin without patience. It also returns the commits that
+// have only metadata, whose offset is -1.
+func (l *Client) Stored(
+	ctx context.Context, parts []strategy.TopicPartition,
+) (map[strategy.TopicPartition]Offset, error) {
+	return l.stored(ctx, l.offsets, parts, 0)
+}
+
 func (l *Client) committed(
+	ctx context.Context, f *offsetConn, parts []strategy.TopicPartition, patience time.Duration,
+) (map[strategy.TopicPartition]Offset, error) {
+	found, err := l.stored(ctx, f, parts, patience)
+	maps.DeleteFunc(found, func(_ strategy.TopicPartition, o Offset) bool { return o.Offset < 0 })
+	return found, err
+}
+
+func (l *Client) stored(
 	ctx context.Context, f *offsetConn, parts []strategy.TopicPartition, patience time.Duration,
 ) (map[strategy.TopicPartition]Offset, error) {
 	if len(parts) == 0 {
@@ -296,7 +313,7 @@ func decodeOffsets(
 			return nil, fmt.Errorf("%s-%d: %w", p.Topic, p.Partition, b.Err)
 		case b.Offset < -1:
 			return nil, fmt.Errorf("%s-%d: the response has offset %d", p.Topic, p.Partition, b.Offset)
-		case b.Offset >= 0:
+		case b.Offset >= 0 || b.Metadata != "":
 			found[p] = Offset{Offset: b.Offset, LeaderEpoch: b.LeaderEpoch, Metadata: b.Metadata}
 		}
 	}

@@ -32,6 +32,17 @@ func (l *Loop) SendCommit(offsets []wire.Offset, rewind bool, done func([]wire.C
 	l.step(membership.Commit{ID: l.lastCommitID, Offsets: offsets, Rewind: rewind})
 }
 
+// Commit is SendCommit for other goroutines. It waits for the codes.
+func (l *Loop) Commit(ctx context.Context, offsets []wire.Offset) ([]wire.Code, error) {
+	var codes []wire.Code
+	done := make(chan error, 1)
+	l.Post(func() { l.SendCommit(offsets, false, func(c []wire.Code) { codes = c; done <- nil }) })
+	if err := l.await(ctx, done); err != nil {
+		return nil, err
+	}
+	return codes, nil
+}
+
 // Owns reports whether the member may commit a partition. It runs on the loop.
 func (l *Loop) Owns(p strategy.TopicPartition) bool { return l.parts.Machine.Owns(p) }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -37,6 +38,12 @@ type Options struct {
 	Changed func(wait bool)
 	// RefreshedForJoin ends what [Watcher.RefreshForJoin] began.
 	RefreshedForJoin func()
+
+	// StoreBaselines says that no leader tells the member which partitions were
+	// added. Members then store that in the group's offsets.
+	StoreBaselines bool
+	// Commit commits offsets of owned partitions, and returns a code for each.
+	Commit func(context.Context, []wire.Offset) ([]wire.Code, error)
 
 	Events
 }
