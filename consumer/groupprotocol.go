@@ -44,11 +44,11 @@ const (
 	// ConversionAllow lets the broker convert the group, at a price. The member
 	// sends no nudges. If it is static and has Assignors, Labels or a Capacity,
 	// each restart causes a rebalance. The leader no longer tells it which
-	// partitions were added before it started. Such a partition without a
-	// committed offset begins at Start, which can skip records; for the latest
-	// record, only if the group has no offset for the whole topic. The broker
-	// still refuses during a hand-over, and while an assignor sends data to
-	// members, as the eager "sticky" does.
+	// partitions were added, so members commit markers with the offset -1. A
+	// topic that was created just before its first owner started has none, and
+	// begins at Start, which can skip records. The broker still refuses during a
+	// hand-over, and while an assignor sends data to members, as the eager
+	// "sticky" does.
 	ConversionAllow Conversion = "allow"
 	// ConversionRefuse keeps the group classic while this member is in it. The
 	// newcomer fails, with [ErrConversionRefused] if it is a [Consumer]. The

@@ -162,7 +162,7 @@ func (c *Cluster) consumerDescribe(r *kmsg.ConsumerGroupDescribeRequest) kmsg.Re
 	for _, id := range slices.Sorted(maps.Keys(g.members)) {
 		m := g.members[id]
 		group.Members = append(group.Members, kmsg.ConsumerGroupDescribeResponseGroupMember{
-			MemberID: id, MemberEpoch: m.epoch,
+			MemberID: id, MemberEpoch: m.epoch, SubscribedTopics: m.topics,
 			Assignment: listed(slices.Concat(m.assigned, m.revoking)), TargetAssignment: listed(g.target(id)),
 		})
 	}

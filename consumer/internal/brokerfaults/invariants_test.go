@@ -36,6 +36,9 @@ func (r *run) unhandled(log sim.Log, end int64) (offsets []int) {
 // checkCommit judges each stored offset by where the next owner would resume.
 // So a commit of records that are lost is fine if its epoch gives that away.
 func (r *run) checkCommit(c sim.Commit) {
+	if c.Before.Offset < 0 && c.After.Offset < 0 { // a marker
+		return
+	}
 	before, after := c.Log.Resume(c.Before), c.Log.Resume(c.After)
 	if missing := r.unhandled(c.Log, after); len(missing) > 0 {
 		r.fail("commit skips records", "%s committed %+v for %s, but %d records from offset %d on are not handled",

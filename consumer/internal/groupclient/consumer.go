@@ -83,6 +83,7 @@ func (s kmsgSocket) describe(ctx context.Context, r *wire.ConsumerDescribe, time
 		m := &g.Members[i]
 		reply.Members = append(reply.Members, wire.DescribedMember{
 			ID: m.MemberID, Epoch: m.MemberEpoch, Owned: listed(m.Assignment), Target: listed(m.TargetAssignment),
+			Topics: m.SubscribedTopics,
 		})
 	}
 	return reply, nil

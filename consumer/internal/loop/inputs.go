@@ -64,7 +64,10 @@ func (l *Loop) updateTopics() {
 	}
 	changed := l.viewed && !slices.Equal(view.Subscribed, l.subscribed)
 	l.subscribed, l.viewed = view.Subscribed, true
-	l.step(membership.Subscribe{Topics: view.Subscribed, Gone: view.Deleted, Denied: view.Denied, Known: known})
+	l.step(membership.Subscribe{
+		Topics: view.Subscribed, Gone: view.Deleted, Denied: view.Denied, Matched: view.Matched,
+		Unmarked: view.Unmarked, Known: known,
+	})
 	if changed {
 		l.requestUserData()
 	}

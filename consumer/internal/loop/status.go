@@ -135,6 +135,8 @@ func (l *Loop) Problems() (errs []error) {
 		errs = append(errs, errors.New("consumer: the group's coordinator cannot be reached"))
 	case l.Status().Generation == strategy.NoGeneration:
 		errs = append(errs, errors.New("consumer: removed from the group and not yet rejoined"))
+	case l.Status().Problem != nil:
+		errs = append(errs, fmt.Errorf("consumer: %w", l.Status().Problem))
 	}
 	return append(errs, slices.DeleteFunc(l.opts.Problems.Errors(), func(err error) bool {
 		// Commits wait for a rebalance, and a rebalance for its coordinator.

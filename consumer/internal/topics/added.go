@@ -2,17 +2,20 @@ package topics
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // The configured start is for the partitions that a topic had when the group
 // began to read it. Partitions added later are read from their beginning. A member
-// knows which those are from three sources, and any of them is enough:
+// knows which those are from four sources, and any of them is enough:
 //
 //   - It saw the topic grow.
 //   - The leader says so, along with the assignment.
@@ -20,6 +23,11 @@ import (
 //     this is not its first start. The leader checks that before it assigns the
 //     topic, when no member can have committed yet. The consumer protocol has no
 //     leader, so each member checks before it joins.
+//   - A marker says so. Where no leader can, a partition's first owner commits the
+//     offset -1, which clients take for none, with the baseline as its metadata.
+
+// markerFormat is the metadata of a marker. It is a stored format.
+const markerFormat = "assignkit:first-added=%d"
 
 // checkTimeout is how long checking offsets may delay a join or a refresh.
 const checkTimeout = 5 * time.Second
@@ -28,6 +36,7 @@ const checkTimeout = 5 * time.Second
 type baseline struct {
 	firstAdded int32
 	checked    bool // the group's offsets were taken into account
+	stored     bool // the group has a marker, or an offset for each partition
 }
 
 // StartOf returns where a partition without a committed offset starts.
@@ -46,18 +55,111 @@ func (w *Watcher) isAdded(p strategy.TopicPartition) bool {
 	return w.missing[p.Topic] || ok && p.Partition >= b.firstAdded
 }
 
-// FindAdded makes sure that StartOf is right for the partitions.
+// FindAdded makes sure that StartOf is right for partitions that the member owns
+// and has not started, also for their next owners.
 func (w *Watcher) FindAdded(ctx context.Context, parts []strategy.TopicPartition) error {
 	if w.opts.Start.From == callbacks.FromEarliest {
 		return nil
 	}
 	w.Confirm(ctx, parts, false)
-	return w.CheckOffsets(ctx, topicsOf(parts))
+	if err := w.CheckOffsets(ctx, topicsOf(parts)); err != nil || !w.opts.StoreBaselines {
+		return err
+	}
+	vacant, err := w.readMarkers(ctx, topicsOf(parts))
+	if err != nil {
+		return err
+	}
+	return w.writeMarkers(ctx, slices.DeleteFunc(slices.Clone(parts), func(p strategy.TopicPartition) bool {
+		return !vacant[p]
+	}))
+}
+
+// readMarkers applies the markers of topics. It returns the partitions for which
+// the group has neither a marker nor an offset, not even a pending one.
+func (w *Watcher) readMarkers(ctx context.Context, names []string) (map[strategy.TopicPartition]bool, error) {
+	var parts []strategy.TopicPartition
+	w.mu.Lock()
+	for _, name := range names {
+		for p := range w.known[name].Partitions {
+			parts = append(parts, strategy.TopicPartition{Topic: name, Partition: p})
+		}
+	}
+	w.mu.Unlock()
+	stored, err := w.opts.Group.Stored(ctx, parts)
+	refused, err := groupclient.SplitRefusal(err)
+	if err != nil {
+		return nil, err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	vacant, incomplete := map[strategy.TopicPartition]bool{}, map[string]bool{}
+	for _, p := range parts {
+		b, subscribed := w.baselines[p.Topic]
+		if o, ok := stored[p]; !ok {
+			vacant[p], incomplete[p.Topic] = refused[p] == nil, true
+		} else if first, ok := parseMarker(o); ok && subscribed {
+			b.firstAdded, b.stored = min(b.firstAdded, first), true
+			w.baselines[p.Topic] = b
+		}
+	}
+	for _, name := range names {
+		if b, ok := w.baselines[name]; ok && !incomplete[name] {
+			b.stored = true
+			w.baselines[name] = b
+		}
+	}
+	return vacant, nil
+}
+
+func parseMarker(o groupclient.Offset) (firstAdded int32, ok bool) {
+	_, err := fmt.Sscanf(o.Metadata, markerFormat, &firstAdded)
+	return firstAdded, o.Offset < 0 && err == nil && firstAdded >= 0
+}
+
+// writeMarkers waits for its commit. A marker that came later could replace an
+// offset that a transaction has committed.
+func (w *Watcher) writeMarkers(ctx context.Context, parts []strategy.TopicPartition) error {
+	var markers []wire.Offset
+	w.mu.Lock()
+	for _, p := range parts {
+		if b, ok := w.baselines[p.Topic]; ok {
+			markers = append(markers, wire.Offset{
+				TopicPartition: p, Offset: -1, LeaderEpoch: -1, Metadata: fmt.Sprintf(markerFormat, b.firstAdded),
+			})
+		}
+	}
+	w.mu.Unlock()
+	if len(markers) == 0 {
+		return nil
+	}
+	codes, err := w.opts.Commit(ctx, markers)
+	if err != nil {
+		return fmt.Errorf("storing which partitions were added: %w", err)
+	}
+	if i := slices.IndexFunc(codes, func(c wire.Code) bool { return c != wire.None }); i >= 0 {
+		w.opts.Log.Warn("storing which partitions were added failed; a new member may skip their records",
+			"topic", markers[i].Topic, "error", codes[i])
+	}
+	return nil
+}
+
+// unmarkedLocked returns the subscribed topics that may be newer than the group,
+// although neither this member nor the group's offsets say so.
+func (w *Watcher) unmarkedLocked() []string {
+	if !w.opts.StoreBaselines || w.opts.Start.From == callbacks.FromEarliest {
+		return nil
+	}
+	return slices.DeleteFunc(w.subscribedLocked(), func(name string) bool {
+		return w.baselines[name].stored || w.baselines[name].firstAdded == 0
+	})
 }
 
 // CheckOffsets asks whether the group has read topics before, once per topic.
 func (w *Watcher) CheckOffsets(ctx context.Context, names []string) error {
-	if w.opts.Start.From != callbacks.FromLatest { // other starts do not depend on when they are resolved
+	// Other starts do not depend on when they are resolved, so a leader's word is
+	// enough for them.
+	from := w.opts.Start.From
+	if from == callbacks.FromEarliest || from != callbacks.FromLatest && !w.opts.StoreBaselines {
 		return nil
 	}
 	var parts []strategy.TopicPartition
@@ -80,7 +182,7 @@ func (w *Watcher) CheckOffsets(ctx context.Context, names []string) error {
 			if _, committed := stored[p]; committed {
 				b.firstAdded = 0
 			}
-			w.baselines[p.Topic] = baseline{b.firstAdded, true}
+			w.baselines[p.Topic] = baseline{b.firstAdded, true, b.stored}
 		}
 	}
 	return nil
@@ -89,12 +191,16 @@ func (w *Watcher) CheckOffsets(ctx context.Context, names []string) error {
 // checkEarly checks the subscribed topics under the consumer protocol. By the time
 // partitions arrive, others may have committed theirs of the same assignment.
 func (w *Watcher) checkEarly(ctx context.Context) {
-	if w.opts.Start.From != callbacks.FromLatest || !w.opts.Group.ConsumerProtocol() {
+	if w.opts.Start.From == callbacks.FromEarliest || !w.opts.Group.ConsumerProtocol() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	_ = w.CheckOffsets(ctx, w.Subscribed()) // after a failure, FindAdded checks again
+	w.mu.Lock()
+	unmarked := w.unmarkedLocked()
+	w.mu.Unlock()
+	_, _ = w.readMarkers(ctx, unmarked) // the same
 }
 
 // ShareBaselines adds the leader's baselines to each member's hints, for the
@@ -127,7 +233,7 @@ func (w *Watcher) AdoptBaselines(userData []byte) {
 	defer w.mu.Unlock()
 	for p := range callbacks.Each(u.FirstAdded) {
 		if b, ok := w.baselines[p.Topic]; ok {
-			w.baselines[p.Topic] = baseline{min(b.firstAdded, p.Partition), true}
+			w.baselines[p.Topic] = baseline{min(b.firstAdded, p.Partition), true, b.stored}
 		}
 	}
 }

@@ -49,6 +49,8 @@ type View struct {
 	Denied     []string // subscribed topics that the user may not describe
 	Subscribed []string
 	Deleted    []string // topics of the pattern, since the previous view
+	Matched    []string // subscribed topics that only the pattern selects
+	Unmarked   []string // subscribed topics of which only other members can know that they are new
 	Known      []Topic
 }
 
@@ -57,6 +59,7 @@ func (w *Watcher) View() View {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	v := View{Subscribed: w.subscribedLocked(), Deleted: slices.Sorted(maps.Keys(w.deleted))}
+	v.Matched, v.Unmarked = slices.Sorted(maps.Keys(w.matched)), w.unmarkedLocked()
 	clear(w.deleted)
 	for _, name := range v.Subscribed {
 		if errors.Is(w.unavailable[name], ErrUnauthorized) {

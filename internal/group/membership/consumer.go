@@ -26,6 +26,7 @@ type ConsumerMachine struct {
 	unreleased set // no longer granted, but the broker waits for the member
 
 	denied     []string          // subscribed topics that the user may not describe
+	matched    []string          // subscribed topics that only a pattern selects
 	acked      *wire.MemberState // as of the last successful heartbeat
 	asking     bool              // a heartbeat may have been applied without a response
 	askedAt    Time              // when the first such heartbeat was sent
@@ -42,6 +43,7 @@ type ConsumerMachine struct {
 
 	reported *Assigned // last put out
 	move     move
+	deferred deferral
 }
 
 // brokerChanged is the reason of a rebalance that the member did not cause.
@@ -75,6 +77,7 @@ func (m *ConsumerMachine) Step(now Time, in Input) Output {
 			m.lookBy = 0
 			m.resolve()
 		}
+		m.followDeferral()
 		m.settle()
 		m.reportAssignment()
 		m.readAhead()
@@ -86,12 +89,16 @@ func (m *ConsumerMachine) Step(now Time, in Input) Output {
 	if len(m.unreleased) > 0 {
 		release = m.calm + m.cfg.Rebalance
 	}
-	m.out.Wake = m.wakeAt(release, m.mutedUntil, m.lookBy, m.move.holdUntil, m.move.describeAt)
+	m.out.Wake = m.wakeAt(release, m.mutedUntil, m.lookBy, m.move.holdUntil, m.move.describeAt, m.deferred.wakeAt)
 	return m.out
 }
 
 // Status returns the member's status.
-func (m *ConsumerMachine) Status() Status { return m.status(strategy.ProtocolCooperative) }
+func (m *ConsumerMachine) Status() Status {
+	s := m.status(strategy.ProtocolCooperative)
+	s.Problem = m.deferred.problem()
+	return s
+}
 
 // Describe renders the member on one line, for logs and failures.
 func (m *ConsumerMachine) Describe() string { return m.describe(m.move.holdUntil) }
@@ -103,7 +110,8 @@ func (m *ConsumerMachine) take(in Input) {
 			m.becomeDiscovering(Reason{FirstJoin, "joining for the first time"})
 		}
 	case Subscribe:
-		if m.denied = in.Denied; m.setTopics(in) {
+		m.deferTopics(in.Unmarked)
+		if m.denied, m.matched = in.Denied, in.Matched; m.setTopics(in) {
 			m.because(Reason{Subscribed, "the subscription changed"})
 		}
 		if in.Known != nil {
@@ -152,7 +160,11 @@ func (m *ConsumerMachine) replied(in Replied) {
 	case wire.ConsumerHeartbeatReply:
 		m.beaten(f, &body)
 	case wire.ConsumerDescribeReply:
-		m.described(&body)
+		if m.deferred.asking {
+			m.describedBeforeJoin(&body)
+		} else {
+			m.described(&body)
+		}
 	case wire.CommitReply:
 		m.commitAnswered(f, body.Codes)
 	default:
@@ -171,6 +183,9 @@ func (m *ConsumerMachine) settle() {
 		case Discovering, Rediscovering:
 			m.locate()
 		case Joining, Stable:
+			if m.describeBeforeJoin() {
+				break
+			}
 			if m.move.hasTurn { // or a throttled member might never describe
 				m.describeGroup()
 			}

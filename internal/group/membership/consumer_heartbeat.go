@@ -71,15 +71,17 @@ func (m *ConsumerMachine) sendToGroup(request wire.Request) {
 }
 
 // subscription leaves out topics that the user may not describe, because the
-// broker would refuse the whole heartbeat.
+// broker would refuse the whole heartbeat. It also leaves out deferred topics.
 func (m *ConsumerMachine) subscription() []string {
 	if m.draining {
 		return nil
 	}
-	if len(m.denied) == 0 {
+	if len(m.denied)+len(m.deferred.topics) == 0 {
 		return m.topics
 	}
-	return slices.DeleteFunc(slices.Clone(m.topics), func(t string) bool { return slices.Contains(m.denied, t) })
+	return slices.DeleteFunc(slices.Clone(m.topics), func(t string) bool {
+		return slices.Contains(m.denied, t) || contains(m.deferred.topics, t)
+	})
 }
 
 // unsubscribed reports whether the broker knows that the member wants nothing.
@@ -122,6 +124,8 @@ func (m *ConsumerMachine) accepted(r *wire.ConsumerHeartbeatReply) {
 		m.state = Stable
 	}
 	if r.Epoch != m.generation {
+		// Another member may have found a new topic.
+		m.out.Look = m.generation != strategy.NoGeneration && m.cfg.Look > 0 && !m.draining && m.state != Leaving
 		m.generation, m.commitAt, m.commitTries = r.Epoch, m.now, 0
 		m.move.wanted, m.move.outdatedAt = true, 0
 	}

@@ -27,6 +27,11 @@ type Subscribe struct {
 	Gone []string
 	// Denied are those of Topics that the user may not describe.
 	Denied []string
+	// Matched are those of Topics that only a pattern selects.
+	Matched []string
+	// Unmarked are those of Topics of which only running members can know whether
+	// they are newer than the group. A [ConsumerMachine] lets those members go first.
+	Unmarked []string
 	// Known is a [Metadata] that comes with it, so that both become one rebalance; nil for none.
 	Known []TopicCount
 }

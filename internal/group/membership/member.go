@@ -116,6 +116,7 @@ type Status struct {
 	Protocol    strategy.Protocol
 	Reason      Reason
 	LossCode    wire.Code
+	Problem     error // why the member does not read all that it should; nil if it does
 }
 
 func (m *member) status(p strategy.Protocol) Status {

@@ -51,7 +51,8 @@ type Output struct {
 	// Requests are to be sent, in order.
 	Requests []Request
 
-	// Look asks for a look at the topics, which the next join waits for, and owes Looked.
+	// Look asks for a metadata refresh if the member has a pattern, and owes Looked.
+	// A classic member's next join waits for it.
 	Look bool
 
 	// Refresh asks for a metadata refresh, whose result comes as usual.

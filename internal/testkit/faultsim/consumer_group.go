@@ -311,7 +311,7 @@ func (g *consumerGroup) describe() wire.ConsumerDescribeReply {
 	for _, id := range slices.Sorted(maps.Keys(g.members)) {
 		owned := where(g.holders, func(h holder) bool { return h.member == id && (!h.revoking || !g.old) })
 		r.Members = append(r.Members, wire.DescribedMember{
-			ID: id, Epoch: g.members[id].epoch,
+			ID: id, Epoch: g.members[id].epoch, Topics: g.members[id].topics,
 			Owned:  byTopic(slices.DeleteFunc(owned, deleted)),
 			Target: byTopic(slices.DeleteFunc(g.target(id), deleted)),
 		})

@@ -1,0 +1,101 @@
+package membership
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/group/wire"
+)
+
+// maxDeferral covers a running member's metadata refresh and two heartbeats, at
+// their default intervals.
+const maxDeferral = 20 * time.Second
+
+// A deferral keeps a new member from subscribing to [Subscribe.Unmarked] topics.
+// A running member may have seen such a topic appear. That member gets its
+// partitions meanwhile, and stores what it knows in the group's offsets.
+type deferral struct {
+	topics []string // sorted
+	asking bool     // a description is to show whether members are running
+	until  Time     // 0 until the group is described
+	wakeAt Time
+}
+
+func contains(sorted []string, topic string) bool {
+	_, ok := slices.BinarySearch(sorted, topic)
+	return ok
+}
+
+// deferTopics takes the unmarked topics. After the start it only drops topics.
+func (m *ConsumerMachine) deferTopics(unmarked []string) {
+	d := &m.deferred
+	if m.state == Down {
+		d.topics = slices.Clone(unmarked)
+	}
+	d.topics = slices.DeleteFunc(d.topics, func(t string) bool { return !contains(unmarked, t) })
+}
+
+// describeBeforeJoin reports whether the join must wait for a description.
+func (m *ConsumerMachine) describeBeforeJoin() bool {
+	d := &m.deferred
+	switch {
+	case len(d.topics) == 0 && !d.asking || d.until > 0:
+		return false
+	case !m.laneFree():
+	case d.asking: // there was no response
+		d.asking, d.until, d.wakeAt = false, m.now+maxDeferral, m.now+refreshPause
+		return false
+	default:
+		d.asking = true
+		m.sendToGroup(wire.ConsumerDescribe{Group: m.cfg.Group})
+	}
+	return true
+}
+
+// describedBeforeJoin ends the deferral of topics that no running member can
+// know. A description does not show members' patterns, so any member may know a
+// topic that this member's pattern selects.
+func (m *ConsumerMachine) describedBeforeJoin(r *wire.ConsumerDescribeReply) {
+	defer m.throttle(r.Throttle)
+	d := &m.deferred
+	switch d.asking = false; {
+	case r.Code.Kind() == wire.Moved:
+		m.loseCoordinator()
+		return
+	case r.Code.Kind() == wire.Passing:
+		m.retry()
+		return
+	case r.Code == wire.None || r.Code == wire.GroupIDNotFound:
+		known := map[string]bool{}
+		for _, other := range r.Members {
+			if other.Epoch != wire.StaticLeaveEpoch {
+				for _, t := range slices.Concat(other.Topics, m.matched) {
+					known[t] = true
+				}
+			}
+		}
+		d.topics = slices.DeleteFunc(d.topics, func(t string) bool { return !known[t] })
+	}
+	d.until = m.now + maxDeferral
+}
+
+// followDeferral has the group's offsets read again, until it is time to stop.
+func (m *ConsumerMachine) followDeferral() {
+	switch d := &m.deferred; {
+	case d.until == 0:
+	case len(d.topics) == 0 || m.now >= d.until:
+		d.topics, d.wakeAt = nil, 0
+	default:
+		m.refresh()
+		d.wakeAt = min(m.refreshAt, d.until)
+	}
+}
+
+func (d *deferral) problem() error {
+	if len(d.topics) == 0 {
+		return nil
+	}
+	return fmt.Errorf("waiting up to %v for running members to show whether topic %s is new to the group",
+		maxDeferral, d.topics[0])
+}
