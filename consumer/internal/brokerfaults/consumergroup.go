@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"maps"
+	"regexp"
 	"slices"
 	"time"
 
@@ -16,19 +17,26 @@ import (
 const (
 	ConsumerSessionTimeout = 15 * time.Second
 	consumerHeartbeat      = 3 * time.Second
+	regexRefreshPause      = 10 * time.Second
 )
 
 // A consumerGroup is the coordinator's side of the consumer protocol (KIP-848),
-// for one group of dynamic members. It notices timeouts at the next request.
+// for one group. It notices timeouts at the next request.
 type consumerGroup struct {
 	epoch   int32
 	members map[string]*consumerMember
 	targets map[partitionID]string
+
+	resolved   map[string][]string // the topics of each regex
+	resolvedAt time.Time
 }
 
 type consumerMember struct {
 	epoch, previous    int32
 	topics             []string
+	instance, regex    string
+	rack               *string
+	left               bool // a static member waits for its successor
 	assigned, revoking []partitionID
 	rebalanceTimeout   time.Duration
 	seen, toldToRevoke time.Time
@@ -52,13 +60,43 @@ func (g *consumerGroup) expire() {
 	}
 }
 
+// AddDepartedMember adds a static member of the consumer protocol that has just
+// shut down.
+func (c *Cluster) AddDepartedMember(instance, regex, rack string) {
+	defer c.lock()()
+	c.groups.consumer.members["departed-"+instance] = &consumerMember{
+		instance: instance, regex: regex, rack: &rack, left: true, seen: time.Now(),
+	}
+}
+
+// resolveRegexes matches the members' regexes against all topics. Like Kafka, it
+// does so at most once in regexRefreshPause, and after the response.
+func (g *consumerGroup) resolveRegexes(topics map[string]*topic) {
+	if len(g.resolved) > 0 && time.Since(g.resolvedAt) <= regexRefreshPause {
+		return
+	}
+	resolved := map[string][]string{}
+	for _, m := range g.members {
+		if m.regex != "" {
+			r := regexp.MustCompile("^(?:" + m.regex + ")$")
+			resolved[m.regex] = slices.DeleteFunc(slices.Sorted(maps.Keys(topics)), func(name string) bool {
+				return !r.MatchString(name)
+			})
+		}
+	}
+	if !maps.EqualFunc(resolved, g.resolved, slices.Equal) {
+		g.resolved, g.resolvedAt = resolved, time.Now()
+	}
+}
+
 // retarget shares each topic among its subscribers in turn, which moves many
 // partitions. A new target, or a changed member, raises the epoch.
 func (g *consumerGroup) retarget(topics map[string]*topic, changed bool) {
 	targets := map[partitionID]string{}
 	for name, t := range topics {
 		ids := slices.DeleteFunc(slices.Sorted(maps.Keys(g.members)), func(id string) bool {
-			return !slices.Contains(g.members[id].topics, name)
+			m := g.members[id]
+			return !slices.Contains(m.topics, name) && !slices.Contains(g.resolved[m.regex], name)
 		})
 		for i := 0; i < len(t.partitions) && len(ids) > 0; i++ {
 			targets[partitionID{t.id, int32(i)}] = ids[(i+len(name))%len(ids)]
@@ -118,7 +156,19 @@ func (c *Cluster) consumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest) kmsg.
 	m, full := g.members[r.MemberID], r.Topics != nil
 	response := &kmsg.ConsumerGroupHeartbeatResponse{HeartbeatIntervalMillis: int32(consumerHeartbeat.Milliseconds())}
 	switch {
+	case r.RackID != nil && *r.RackID == "":
+		response.ErrorCode = int16(wire.InvalidRequest)
+		return response
+	case r.ServerAssignor != nil && *r.ServerAssignor == "":
+		response.ErrorCode = int16(wire.UnsupportedAssignor)
+		return response
 	case r.MemberEpoch == wire.JoinEpoch:
+		for id, former := range g.members {
+			if former.left && former.instance == text(r.InstanceID) { // it passes on all its fields
+				delete(g.members, id)
+				m, former.left, former.epoch = former, false, 0
+			}
+		}
 		m = cmp.Or(m, &consumerMember{})
 		g.members[r.MemberID] = m
 	case m == nil:
@@ -129,7 +179,7 @@ func (c *Cluster) consumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest) kmsg.
 		response.MemberEpoch = wire.LeaveEpoch
 		return response
 	case r.MemberEpoch == wire.StaticLeaveEpoch: // it keeps its partitions until its session expires
-		response.MemberEpoch = wire.StaticLeaveEpoch
+		m.left, response.MemberEpoch = true, wire.StaticLeaveEpoch
 		return response
 	case r.MemberEpoch != m.epoch && (r.MemberEpoch != m.previous || !full ||
 		slices.ContainsFunc(owned, func(p partitionID) bool { return !slices.Contains(m.assigned, p) })):
@@ -141,6 +191,10 @@ func (c *Cluster) consumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest) kmsg.
 		m.topics = r.SubscribedTopicNames
 		m.rebalanceTimeout = time.Duration(r.RebalanceTimeoutMillis) * time.Millisecond
 	}
+	if m.instance, m.rack = text(r.InstanceID), cmp.Or(r.RackID, m.rack); r.SubscribedTopicRegex != nil {
+		m.regex = *r.SubscribedTopicRegex
+	}
+	defer g.resolveRegexes(c.state.topics)
 	g.retarget(c.state.topics, changed || m.epoch == 0)
 	g.reconcile(r.MemberID, func(p partitionID) bool { return !full || slices.Contains(owned, p) })
 	response.MemberID, response.MemberEpoch = &r.MemberID, m.epoch
@@ -161,8 +215,12 @@ func (c *Cluster) consumerDescribe(r *kmsg.ConsumerGroupDescribeRequest) kmsg.Re
 	group := kmsg.ConsumerGroupDescribeResponseGroup{Group: r.Groups[0], Epoch: g.epoch, AssignmentEpoch: g.epoch}
 	for _, id := range slices.Sorted(maps.Keys(g.members)) {
 		m := g.members[id]
+		epoch := m.epoch
+		if m.left {
+			epoch = wire.StaticLeaveEpoch
+		}
 		group.Members = append(group.Members, kmsg.ConsumerGroupDescribeResponseGroupMember{
-			MemberID: id, MemberEpoch: m.epoch, SubscribedTopics: m.topics,
+			MemberID: id, MemberEpoch: epoch, SubscribedTopics: m.topics, RackID: m.rack,
 			Assignment: listed(slices.Concat(m.assigned, m.revoking)), TargetAssignment: listed(g.target(id)),
 		})
 	}

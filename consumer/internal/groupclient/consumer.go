@@ -36,7 +36,9 @@ func (s kmsgSocket) heartbeat(
 	if state := r.State; state != nil {
 		request.RackID, request.ServerAssignor = optional(state.Rack), optional(state.Assignor)
 		request.RebalanceTimeoutMillis = milliseconds(state.Rebalance)
-		// A null list would mean "unchanged".
+		// Null means "unchanged", even from a static member's predecessor. The broker
+		// refuses an empty rack or assignor, so those cannot be cleared.
+		request.SubscribedTopicRegex = new("")
 		request.SubscribedTopicNames = append([]string{}, state.Topics...)
 		request.Topics = make([]kmsg.ConsumerGroupHeartbeatRequestTopic, len(state.Owned))
 		for i, t := range state.Owned {
@@ -83,7 +85,7 @@ func (s kmsgSocket) describe(ctx context.Context, r *wire.ConsumerDescribe, time
 		m := &g.Members[i]
 		reply.Members = append(reply.Members, wire.DescribedMember{
 			ID: m.MemberID, Epoch: m.MemberEpoch, Owned: listed(m.Assignment), Target: listed(m.TargetAssignment),
-			Topics: m.SubscribedTopics,
+			Topics: m.SubscribedTopics, Rack: text(m.RackID),
 		})
 	}
 	return reply, nil

@@ -91,6 +91,9 @@ func (l *Loop) reportTrouble(out *membership.Output) {
 	if out.Retrying != nil {
 		l.opts.Trouble(fmt.Errorf("the coordinator refused a heartbeat; retrying: %w", out.Retrying))
 	}
+	for _, err := range out.Trouble {
+		l.opts.Trouble(err)
+	}
 	switch p := out.Plain; {
 	case p == nil:
 	case p.Code == wire.None:

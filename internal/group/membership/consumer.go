@@ -2,6 +2,7 @@ package membership
 
 import (
 	"cmp"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"slices"
@@ -44,6 +45,10 @@ type ConsumerMachine struct {
 	reported *Assigned // last put out
 	move     move
 	deferred deferral
+
+	unreadAt     Time  // since when granted partitions are not assigned; 0 if all are
+	unread       error // set once that has lasted too long
+	rackReported bool
 }
 
 // brokerChanged is the reason of a rebalance that the member did not cause.
@@ -78,6 +83,7 @@ func (m *ConsumerMachine) Step(now Time, in Input) Output {
 			m.resolve()
 		}
 		m.followDeferral()
+		m.checkUnread()
 		m.settle()
 		m.reportAssignment()
 		m.readAhead()
@@ -96,7 +102,7 @@ func (m *ConsumerMachine) Step(now Time, in Input) Output {
 // Status returns the member's status.
 func (m *ConsumerMachine) Status() Status {
 	s := m.status(strategy.ProtocolCooperative)
-	s.Problem = m.deferred.problem()
+	s.Problem = cmp.Or(m.unread, m.deferred.problem())
 	return s
 }
 
@@ -236,6 +242,27 @@ func (m *ConsumerMachine) resolve() {
 	m.retain(m.retainable(m.assigned.minus(given)), given)
 	m.assign(given)
 	m.expect()
+}
+
+// checkUnread reports granted partitions whose topic the member cannot name. It
+// first gives the metadata and the broker two heartbeats to agree.
+func (m *ConsumerMachine) checkUnread() {
+	switch {
+	case len(m.assigned) >= len(m.granted) || m.state == Leaving:
+		m.unreadAt, m.unread = 0, nil
+	case m.unreadAt == 0:
+		m.unreadAt = max(m.now, 1)
+	case m.unread == nil && m.now >= m.unreadAt+2*m.interval+noticeSlack:
+		for _, t := range toWire(m.granted) {
+			if !slices.ContainsFunc(m.known, func(k TopicCount) bool { return k.ID == t.ID }) {
+				m.unread = fmt.Errorf("the broker assigned partitions of the topic with id %s, which this member does "+
+					"not read: it has not subscribed to that topic, or gets no metadata for it",
+					base64.RawURLEncoding.EncodeToString(t.ID[:]))
+				m.out.Trouble = append(m.out.Trouble, m.unread)
+				break
+			}
+		}
+	}
 }
 
 // reportAssignment tells observers of a new epoch or assignment. A member

@@ -3,6 +3,7 @@ package membership
 import (
 	"encoding/base64"
 	"encoding/binary"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -113,6 +114,11 @@ func (m *ConsumerMachine) describeGroup() {
 func (m *ConsumerMachine) described(r *wire.ConsumerDescribeReply) {
 	defer m.throttle(r.Throttle)
 	self := slices.IndexFunc(r.Members, func(d wire.DescribedMember) bool { return d.ID == m.memberID })
+	if self >= 0 && m.cfg.Rack == "" && r.Members[self].Rack != "" && !m.rackReported {
+		m.rackReported = true
+		m.out.Trouble = append(m.out.Trouble, fmt.Errorf("the broker keeps the rack %q of this instance id's "+
+			"previous member; set Rack, or restart once with LeaveOnClose set to LeaveAlways", r.Members[self].Rack))
+	}
 	switch {
 	case m.state == Leaving:
 	case r.Code.Kind() == wire.Moved:

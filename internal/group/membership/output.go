@@ -61,6 +61,9 @@ type Output struct {
 	// Retrying is a refused heartbeat that may succeed later.
 	Retrying error
 
+	// Trouble has problems to report that do not end the membership.
+	Trouble []error
+
 	// Plain is set when the member stops handing partitions over for a while.
 	Plain *Plain
 

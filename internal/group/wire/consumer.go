@@ -58,6 +58,7 @@ type ConsumerDescribeReply struct {
 type DescribedMember struct {
 	ID     string
 	Epoch  int32
+	Rack   string
 	Topics []string          // subscribed to by name
 	Owned  []TopicPartitions // later brokers include those that it still has to release
 	Target []TopicPartitions
