@@ -30,7 +30,8 @@ type ConsumerMachine struct {
 	matched    []string          // subscribed topics that only a pattern selects
 	acked      *wire.MemberState // as of the last successful heartbeat
 	asking     bool              // a heartbeat may have been applied without a response
-	askedAt    Time              // when the first such heartbeat was sent
+	askedAt    Time              // no such heartbeat has started the rebalance timeout before then
+	repeated   bool              // the last heartbeat was not the first such one
 	beatAt     Time              // when the last response came
 	urgent     bool              // the next heartbeat does not wait for its interval
 	interval   Time              // the broker's

@@ -46,7 +46,7 @@ func (m *ConsumerMachine) beat() {
 			Topics: topics, Owned: toWire(owned),
 		},
 	}
-	switch {
+	switch m.repeated = m.asking; {
 	case m.asking:
 		// The previous heartbeat may have been applied, or may still be. Only the
 		// response to a full one would show what it has changed.
@@ -89,7 +89,11 @@ func (m *ConsumerMachine) unsubscribed() bool { return m.acked != nil && len(m.a
 
 // beaten applies the response to a heartbeat.
 func (m *ConsumerMachine) beaten(f *inFlightRequest, r *wire.ConsumerHeartbeatReply) {
-	switch request := f.body.(wire.ConsumerHeartbeat); {
+	request := f.body.(wire.ConsumerHeartbeat)
+	if request.Epoch >= wire.JoinEpoch {
+		m.discountRefused(f.sent, r.Code)
+	}
+	switch {
 	case r.Code.Kind() == wire.Moved:
 		m.loseCoordinator()
 	case r.Code.Kind() == wire.Passing:
@@ -107,6 +111,19 @@ func (m *ConsumerMachine) beaten(f *inFlightRequest, r *wire.ConsumerHeartbeatRe
 		m.accepted(r)
 	}
 	m.throttle(r.Throttle)
+}
+
+// discountRefused notes that a heartbeat has changed nothing, if its code proves
+// that. NOT_COORDINATOR and COORDINATOR_NOT_AVAILABLE do not: they also follow a
+// write whose outcome is unknown.
+func (m *ConsumerMachine) discountRefused(sent Time, code wire.Code) {
+	if code != wire.CoordinatorLoading && code != wire.TopicAuthorizationFailed {
+		return
+	}
+	m.asking, m.urgent, m.fullUntil = m.repeated, true, m.now+m.cfg.Session
+	if code == wire.CoordinatorLoading { // it starts each rebalance timeout anew when it has loaded the group
+		m.askedAt, m.calm = sent, sent
+	}
 }
 
 // throttle holds back the lane's next request, but not until the session is over.
