@@ -79,7 +79,7 @@ func (s kmsgSocket) describe(ctx context.Context, r *wire.ConsumerDescribe, time
 	g := &resp.Groups[0]
 	reply := wire.ConsumerDescribeReply{
 		Code: wire.Code(g.ErrorCode), Throttle: duration(resp.ThrottleMillis),
-		Epoch: g.Epoch, AssignmentEpoch: g.AssignmentEpoch,
+		Epoch: g.Epoch, AssignmentEpoch: g.AssignmentEpoch, Bytes: len(resp.AppendTo(nil)),
 	}
 	for i := range g.Members {
 		m := &g.Members[i]

@@ -97,8 +97,8 @@ func (l *Loop) reportTrouble(out *membership.Output) {
 	switch p := out.Plain; {
 	case p == nil:
 	case p.Code == wire.None:
-		l.opts.Trouble(fmt.Errorf("the group has %d members, too many to describe; partitions move without hand-over",
-			p.Members))
+		l.opts.Trouble(fmt.Errorf("a description of the group has %d bytes, too large for each of %d members to "+
+			"fetch; partitions move without hand-over", p.Bytes, p.Members))
 	default:
 		l.opts.Trouble(fmt.Errorf("describing the group failed; partitions move without hand-over: %w", p.Code))
 	}

@@ -76,6 +76,9 @@ func (m *ConsumerMachine) Step(now Time, in Input) Output {
 	}
 	m.now, m.out = max(m.now, now), Output{}
 	if m.state != Ended {
+		if m.describing() && m.now >= m.flights[slotGroup].deadline {
+			m.abandonDescribe(wire.RequestTimedOut)
+		}
 		m.expire()
 		m.take(in)
 		m.expireMembership()
@@ -143,7 +146,11 @@ func (m *ConsumerMachine) take(in Input) {
 	case Replied:
 		m.replied(in)
 	case Disconnected:
-		m.disconnected(in.Lane)
+		if in.Lane == Group && m.describing() {
+			m.abandonDescribe(wire.NetworkException)
+		} else {
+			m.disconnected(in.Lane)
+		}
 	case CallbackDone:
 		m.callbackDone(in)
 	case Commit:

@@ -41,15 +41,19 @@ const (
 	// only within a heartbeat, and at most once a second.
 	outdatedPulse = 250 * time.Millisecond
 
+	// Every member describes the group in each epoch, and a description has every
+	// member's topics. describeBudget bounds the bytes of such a round.
+	describeBudget = 2 << 20
 	// A member that holds partitions describes the group every describePause, or
-	// every describeCost for each member if that is longer.
+	// less often if all members together would exceed one budget per second.
 	describePause = 200 * time.Millisecond
-	describeCost  = 4 * time.Millisecond
-	// Each member of a group larger than maxDescribed would fetch a large response
-	// in each epoch. There, and without permission, members use the plain protocol
-	// and try again after describeRetry.
-	maxDescribed  = 500
-	describeRetry = 10 * time.Minute
+	// describeTimeout is how long a describe request may delay the next heartbeat.
+	describeTimeout = 5 * time.Second
+	// A member that cannot describe the group uses the plain protocol, and tries
+	// again after describeRetry. It waits that long for each budget that a round
+	// would cost, but not beyond maxDescribeRetry.
+	describeRetry    = 10 * time.Minute
+	maxDescribeRetry = 4 * time.Hour
 
 	// noticeSlack is how much later than a heartbeat interval a peer may learn of
 	// a move.
@@ -61,6 +65,7 @@ type move struct {
 	wanted      bool // a description, as soon as possible
 	describeAt  Time // or then; 0 for none
 	hasTurn     bool // the last request was a heartbeat
+	failed      bool // the last describe request
 	pausedUntil Time // no describe request is sent before then
 	outdatedAt  Time // since when the member waits for a target; 0 if it does not
 
@@ -89,14 +94,17 @@ func isPeer(d *wire.DescribedMember) bool {
 
 func (m *ConsumerMachine) mayDescribe() bool { return m.cfg.HandOver && m.now >= m.move.pausedUntil }
 
+// describing reports whether a describe request is in flight.
+func (m *ConsumerMachine) describing() (is bool) {
+	if f := m.flights[slotGroup]; f != nil {
+		_, is = f.body.(wire.ConsumerDescribe)
+	}
+	return is
+}
+
 // awaitsTarget reports whether the member will soon know more of its target.
 func (m *ConsumerMachine) awaitsTarget() bool {
-	if f := m.flights[slotGroup]; f != nil {
-		if _, describing := f.body.(wire.ConsumerDescribe); describing {
-			return true
-		}
-	}
-	return m.move.wanted || m.move.outdatedAt > 0
+	return m.describing() || m.move.wanted || m.move.outdatedAt > 0
 }
 
 // describeGroup sends a describe request if one is due.
@@ -105,6 +113,7 @@ func (m *ConsumerMachine) describeGroup() {
 	switch {
 	case !m.mayDescribe():
 		v.wanted, v.describeAt = false, 0
+	case v.failed && (m.urgent || m.asking): // a heartbeat must succeed first
 	case m.laneFree() && (v.wanted || v.describeAt > 0 && m.now >= v.describeAt):
 		v.wanted, v.describeAt = false, 0
 		m.sendToGroup(wire.ConsumerDescribe{Group: m.cfg.Group})
@@ -121,21 +130,46 @@ func (m *ConsumerMachine) described(r *wire.ConsumerDescribeReply) {
 	}
 	switch {
 	case m.state == Leaving:
-	case r.Code.Kind() == wire.Moved:
-		m.move.wanted = true
-		m.loseCoordinator()
-	case r.Code.Kind() == wire.Passing:
-		m.move.wanted = true
-		m.retry()
+	case r.Code.Kind() == wire.Moved || r.Code.Kind() == wire.Passing:
+		m.describeFailed(r.Code)
 	case r.Code == wire.GroupIDNotFound || r.Code == wire.None && self < 0:
 		m.urgent = true // the member was removed
-	case r.Code != wire.None || len(r.Members) > maxDescribed:
-		m.move = move{pausedUntil: m.now + describeRetry}
-		m.out.Plain = &Plain{Code: r.Code, Members: len(r.Members)}
-		m.expect()
+	case r.Code != wire.None || budgets(r) > 1:
+		pause := min(max(budgets(r), 1)*float64(describeRetry), float64(maxDescribeRetry))
+		m.usePlain(Time(pause), Plain{Code: r.Code, Members: len(r.Members), Bytes: r.Bytes})
 	default:
+		m.move.failed = false
 		m.follow(r, &r.Members[self])
 	}
+}
+
+// budgets returns what it costs if all members fetch a description.
+func budgets(r *wire.ConsumerDescribeReply) float64 {
+	return float64(len(r.Members)) * float64(r.Bytes) / describeBudget
+}
+
+// abandonDescribe gives up the describe request in flight, but not the coordinator.
+func (m *ConsumerMachine) abandonDescribe(code wire.Code) {
+	if m.closeLane(Group); !m.deferred.asking && m.state != Leaving {
+		m.describeFailed(code)
+	}
+}
+
+// describeFailed lets a heartbeat show whether the coordinator is at fault. If
+// that succeeds and the next describe request fails too, it is not.
+func (m *ConsumerMachine) describeFailed(code wire.Code) {
+	if m.urgent = true; m.move.failed {
+		m.usePlain(describeRetry, Plain{Code: code})
+		return
+	}
+	m.move.failed, m.move.wanted = true, true
+	m.retry()
+}
+
+// usePlain ends the member's hand-overs for a while.
+func (m *ConsumerMachine) usePlain(pause Time, why Plain) {
+	m.move, m.out.Plain = move{pausedUntil: m.now + pause}, &why
+	m.expect()
 }
 
 // follow applies a description of the group.
@@ -194,7 +228,7 @@ func (m *ConsumerMachine) follow(r *wire.ConsumerDescribeReply, self *wire.Descr
 	case v.readyIn > 0: // another move has changed the next owners
 		v.readyIn, v.holdUntil = 0, m.holdFor(m.notice())
 	}
-	pause := max(describePause, describeCost*Time(len(r.Members)))
+	pause := max(describePause, Time(budgets(r)*float64(time.Second)))
 	if v.readyIn > 0 && len(v.incoming) == 0 {
 		pause = max(pause, earlyPulse)
 	}

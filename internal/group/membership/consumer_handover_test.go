@@ -88,35 +88,20 @@ func TestConsumerHoldsAgainForAnotherNextOwner(t *testing.T) {
 }
 
 func TestConsumerFallsBackToThePlainProtocol(t *testing.T) {
-	for _, c := range []struct {
-		code    wire.Code
-		members int
-		plain   bool
-	}{
-		{wire.GroupAuthorizationFailed, 2, true},
-		{wire.TopicAuthorizationFailed, 2, true},
-		{wire.UnsupportedVersion, 2, true},
-		{wire.None, 501, true},
-		{wire.None, 500, false},
+	for _, code := range []wire.Code{
+		wire.GroupAuthorizationFailed, wire.TopicAuthorizationFailed, wire.UnsupportedVersion,
 	} {
 		r := joinedRig(t, handingOver)
-		r.group.Code, r.group.Members = c.code, make([]wire.DescribedMember, c.members-2)
+		r.group.Code = code
 		r.revoke(peerID, 1)
-		if r.called(membership.Revoke) != c.plain || (r.plain != nil) != c.plain {
-			t.Fatalf("%+v: revoked %t, plain %+v", c, r.called(membership.Revoke), r.plain)
-		}
-		if !c.plain {
-			r.run(3 * time.Second)
-			if got := r.describeAt[1] - r.describeAt[0]; got != 2*time.Second {
-				t.Errorf("%+v: %v between describes, want 2s", c, got)
-			}
-			continue
+		if !r.called(membership.Revoke) || r.plain == nil {
+			t.Fatalf("%v: revoked %t, plain %+v", code, r.called(membership.Revoke), r.plain)
 		}
 		for _, want := range []int{1, 2} { // in a new epoch, before and after ten minutes
 			r.epoch++
 			r.run(10 * time.Minute)
-			if len(r.describeAt) != want || r.plain.Code != c.code {
-				t.Errorf("%+v: %d describes, want %d; plain %+v", c, len(r.describeAt), want, r.plain)
+			if len(r.describeAt) != want || r.plain.Code != code {
+				t.Errorf("%v: %d describes, want %d; plain %+v", code, len(r.describeAt), want, r.plain)
 			}
 		}
 	}

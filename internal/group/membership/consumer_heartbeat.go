@@ -66,8 +66,11 @@ func (m *ConsumerMachine) laneFree() bool {
 }
 
 func (m *ConsumerMachine) sendToGroup(request wire.Request) {
-	_, m.move.hasTurn = request.(wire.ConsumerHeartbeat)
-	m.send(slotGroup, Group, m.generation, min(m.cfg.Request, m.cfg.Session/2), request)
+	timeout := min(m.cfg.Request, m.cfg.Session/2)
+	if _, m.move.hasTurn = request.(wire.ConsumerHeartbeat); !m.move.hasTurn {
+		timeout = min(timeout, describeTimeout)
+	}
+	m.send(slotGroup, Group, m.generation, timeout, request)
 }
 
 // subscription leaves out topics that the user may not describe, because the

@@ -95,6 +95,7 @@ type Output struct {
 type Plain struct {
 	Code    wire.Code // [wire.None] if the group is too large
 	Members int
+	Bytes   int // of one description
 }
 
 // A Lane is a connection. Requests of different lanes do not wait for each other.

@@ -52,6 +52,7 @@ type ConsumerDescribeReply struct {
 	Epoch           int32
 	AssignmentEpoch int32 // below Epoch while the targets are out of date
 	Members         []DescribedMember
+	Bytes           int // the size of the response
 }
 
 // A DescribedMember is one member of a [ConsumerDescribeReply].
