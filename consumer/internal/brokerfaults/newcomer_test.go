@@ -147,7 +147,7 @@ func TestOldTopicStartsAtLatestInRunningGroup(t *testing.T) {
 					if err := a.consumer.Ready(); err == nil || !strings.Contains(err.Error(), orders) {
 						w.t.Errorf("Ready returned %v while the member waits", err)
 					}
-					time.Sleep(15 * time.Second)
+					time.Sleep(25 * time.Second)
 				}
 				w.expectHandled(time.Second, w.produceAll(2, 1))
 				w.within(time.Second, a.consumer.Ready)

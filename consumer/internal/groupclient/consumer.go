@@ -38,7 +38,7 @@ func (s kmsgSocket) heartbeat(
 		request.RebalanceTimeoutMillis = milliseconds(state.Rebalance)
 		// Null means "unchanged", even from a static member's predecessor. The broker
 		// refuses an empty rack or assignor, so those cannot be cleared.
-		request.SubscribedTopicRegex = new("")
+		request.SubscribedTopicRegex = &state.Regex
 		request.SubscribedTopicNames = append([]string{}, state.Topics...)
 		request.Topics = make([]kmsg.ConsumerGroupHeartbeatRequestTopic, len(state.Owned))
 		for i, t := range state.Owned {

@@ -66,7 +66,7 @@ func (l *Loop) updateTopics() {
 	l.subscribed, l.viewed = view.Subscribed, true
 	l.step(membership.Subscribe{
 		Topics: view.Subscribed, Gone: view.Deleted, Denied: view.Denied, Matched: view.Matched,
-		Unmarked: view.Unmarked, Known: known,
+		Created: view.Created, Regex: view.Regex, Unmarked: view.Unmarked, Known: known,
 	})
 	if changed {
 		l.requestUserData()

@@ -15,7 +15,9 @@ func (w *Watcher) Subscribe(s *Subscription) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.subscription, w.listed, w.reported = s, false, nil
+	w.matchDenied = false
 	clear(w.matched)
+	clear(w.created)
 	for name, topic := range w.known {
 		if !s.has(name) && s.pattern.matches(name, topic.internal) {
 			w.matched[name] = true
@@ -51,6 +53,8 @@ type View struct {
 	Deleted    []string // topics of the pattern, since the previous view
 	Matched    []string // subscribed topics that only the pattern selects
 	Unmarked   []string // subscribed topics of which only other members can know that they are new
+	Created    []string // those of Matched that appeared while the member had the pattern
+	Regex      string   // the pattern for a broker; "" if it would select other topics there
 	Known      []Topic
 }
 
@@ -60,6 +64,10 @@ func (w *Watcher) View() View {
 	defer w.mu.Unlock()
 	v := View{Subscribed: w.subscribedLocked(), Deleted: slices.Sorted(maps.Keys(w.deleted))}
 	v.Matched, v.Unmarked = slices.Sorted(maps.Keys(w.matched)), w.unmarkedLocked()
+	v.Created = slices.Sorted(maps.Keys(w.created))
+	if p := w.subscription.pattern; p != nil && !w.matchDenied {
+		v.Regex = p.regex
+	}
 	clear(w.deleted)
 	for _, name := range v.Subscribed {
 		if errors.Is(w.unavailable[name], ErrUnauthorized) {
@@ -154,7 +162,7 @@ func (w *Watcher) applyFound(topic Topic) {
 	if _, ok := w.baselines[name]; !ok {
 		w.baselines[name] = baseline{firstAdded: topic.Partitions}
 		if !named && w.listed {
-			w.baselines[name] = baseline{} // a new topic
+			w.baselines[name], w.created[name] = baseline{}, true
 		}
 	}
 	switch {
@@ -176,6 +184,7 @@ func (w *Watcher) applyDenied(name string) (unsure bool) {
 	}
 	if w.matched[name] {
 		w.unsubscribe(name)
+		w.matchDenied = true
 		return false
 	}
 	return true
@@ -214,6 +223,7 @@ func (w *Watcher) setUnavailable(name string, err error) {
 
 func (w *Watcher) unsubscribe(name string) {
 	delete(w.matched, name)
+	delete(w.created, name)
 	delete(w.baselines, name)
 	delete(w.absent, name)
 	delete(w.unavailable, name)

@@ -48,7 +48,10 @@ func CheckName(name string) error {
 	return nil
 }
 
-type pattern struct{ match, exclude []*regexp.Regexp }
+type pattern struct {
+	match, exclude []*regexp.Regexp
+	regex          string // selects the same topics on a broker; "" if no regex does
+}
 
 // compilePattern returns nil if there are no expressions.
 func compilePattern(match, exclude []string) (*pattern, error) {
@@ -74,7 +77,46 @@ func compilePattern(match, exclude []string) (*pattern, error) {
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
+	if len(exclude) == 0 {
+		p.regex = brokerRegex(match)
+	}
 	return p, nil
+}
+
+// brokerRegex joins valid expressions. It returns "" if one may match a name that
+// begins with an underscore, as a broker also matches internal topics.
+func brokerRegex(expressions []string) string {
+	var parts []string
+	for _, e := range expressions {
+		parsed, err := syntax.Parse(e, syntax.Perl)
+		if err != nil {
+			return ""
+		}
+		prog, err := syntax.Compile(parsed.Simplify())
+		if err != nil || mayBeginWith(prog, uint32(prog.Start), '_', map[uint32]bool{}) {
+			return ""
+		}
+		parts = append(parts, "(?:"+parsed.String()+")")
+	}
+	return strings.Join(parts, "|")
+}
+
+// mayBeginWith reports whether a program can consume r first, from instruction pc.
+func mayBeginWith(prog *syntax.Prog, pc uint32, r rune, seen map[uint32]bool) bool {
+	if seen[pc] {
+		return false
+	}
+	seen[pc] = true
+	switch inst := &prog.Inst[pc]; inst.Op {
+	case syntax.InstMatch, syntax.InstFail:
+		return false
+	case syntax.InstAlt, syntax.InstAltMatch:
+		return mayBeginWith(prog, inst.Out, r, seen) || mayBeginWith(prog, inst.Arg, r, seen)
+	case syntax.InstCapture, syntax.InstEmptyWidth, syntax.InstNop:
+		return mayBeginWith(prog, inst.Out, r, seen)
+	default:
+		return inst.MatchRune(r)
+	}
 }
 
 // compileAnchored compiles an expression that must match a whole name. It must

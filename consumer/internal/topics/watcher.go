@@ -70,6 +70,8 @@ type Watcher struct {
 	// Guarded by Cache.mu.
 	subscription *Subscription
 	matched      map[string]bool      // topics that the pattern selects
+	created      map[string]bool      // those of them that appeared after the first listing
+	matchDenied  bool                 // a topic of the pattern has lost its ACL, which a broker notices late
 	deleted      map[string]bool      // matched topics that were deleted since the last View
 	listed       bool                 // all topics were listed once, so later matches are new topics
 	reported     []string             // the matches that were reported last; nil before the first report
@@ -85,6 +87,7 @@ func NewWatcher(c *Cache, opts Options) *Watcher {
 	w := &Watcher{
 		Cache: c, opts: opts, started: make(chan struct{}), joining: wait.NewSignal(), subscription: opts.Subscription,
 		matched: map[string]bool{}, deleted: map[string]bool{}, baselines: map[string]baseline{},
+		created:     map[string]bool{},
 		unavailable: map[string]error{}, unsure: map[string]bool{}, refreshed: map[string]time.Time{},
 	}
 	c.client.expected = w.expected

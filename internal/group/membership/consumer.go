@@ -46,6 +46,7 @@ type ConsumerMachine struct {
 	reported *Assigned // last put out
 	move     move
 	deferred deferral
+	regex    regexSubscription
 
 	unreadAt     Time  // since when granted partitions are not assigned; 0 if all are
 	unread       error // set once that has lasted too long
@@ -88,6 +89,7 @@ func (m *ConsumerMachine) Step(now Time, in Input) Output {
 		}
 		m.followDeferral()
 		m.checkUnread()
+		m.followRegex()
 		m.settle()
 		m.reportAssignment()
 		m.readAhead()
@@ -121,6 +123,7 @@ func (m *ConsumerMachine) take(in Input) {
 		}
 	case Subscribe:
 		m.deferTopics(in.Unmarked)
+		m.setRegex(&in)
 		if m.denied, m.matched = in.Denied, in.Matched; m.setTopics(in) {
 			m.because(Reason{Subscribed, "the subscription changed"})
 		}
@@ -267,6 +270,7 @@ func (m *ConsumerMachine) checkUnread() {
 					"not read: it has not subscribed to that topic, or gets no metadata for it",
 					base64.RawURLEncoding.EncodeToString(t.ID[:]))
 				m.out.Trouble = append(m.out.Trouble, m.unread)
+				m.regex.dropped = m.regex.text // another member's ACLs may have resolved it
 				break
 			}
 		}

@@ -3,14 +3,12 @@ package membership
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// maxDeferral covers a running member's metadata refresh and two heartbeats, at
-// their default intervals.
-const maxDeferral = 20 * time.Second
+// maxDeferral is how long running members may take to get a new topic.
+const maxDeferral = regexPatience
 
 // A deferral keeps a new member from subscribing to [Subscribe.Unmarked] topics.
 // A running member may have seen such a topic appear. That member gets its

@@ -29,7 +29,7 @@ func (m *ConsumerMachine) beat() {
 	}
 	topics, releases := m.subscription(), len(m.unreleased) > 0 && m.lookBy == 0 && m.released()
 	if !m.urgent && !m.asking && !releases && m.now < m.heartbeatAt &&
-		m.acked != nil && slices.Equal(topics, m.acked.Topics) {
+		m.acked != nil && slices.Equal(topics, m.acked.Topics) && m.regexStated() {
 		return
 	}
 	// The broker gives away at once what it has taken back and is not listed, so
@@ -43,7 +43,7 @@ func (m *ConsumerMachine) beat() {
 		Epoch: max(m.generation, wire.JoinEpoch),
 		State: &wire.MemberState{
 			Rack: m.cfg.Rack, Assignor: m.cfg.ServerAssignor, Rebalance: m.cfg.Rebalance,
-			Topics: topics, Owned: toWire(owned),
+			Topics: topics, Regex: m.activeRegex(), Owned: toWire(owned),
 		},
 	}
 	switch m.repeated = m.asking; {
@@ -74,21 +74,24 @@ func (m *ConsumerMachine) sendToGroup(request wire.Request) {
 }
 
 // subscription leaves out topics that the user may not describe, because the
-// broker would refuse the whole heartbeat. It also leaves out deferred topics.
+// broker would refuse the whole heartbeat. It also leaves out deferred topics, and
+// those that the regex implies.
 func (m *ConsumerMachine) subscription() []string {
 	if m.draining {
 		return nil
 	}
-	if len(m.denied)+len(m.deferred.topics) == 0 {
+	if len(m.denied)+len(m.deferred.topics)+len(m.regex.implied) == 0 {
 		return m.topics
 	}
 	return slices.DeleteFunc(slices.Clone(m.topics), func(t string) bool {
-		return slices.Contains(m.denied, t) || contains(m.deferred.topics, t)
+		return slices.Contains(m.denied, t) || contains(m.deferred.topics, t) || m.regex.implied[t] > 0
 	})
 }
 
 // unsubscribed reports whether the broker knows that the member wants nothing.
-func (m *ConsumerMachine) unsubscribed() bool { return m.acked != nil && len(m.acked.Topics) == 0 }
+func (m *ConsumerMachine) unsubscribed() bool {
+	return m.acked != nil && len(m.acked.Topics) == 0 && m.acked.Regex == ""
+}
 
 // beaten applies the response to a heartbeat.
 func (m *ConsumerMachine) beaten(f *inFlightRequest, r *wire.ConsumerHeartbeatReply) {
@@ -213,6 +216,9 @@ func (m *ConsumerMachine) heartbeatRefused(r *wire.ConsumerHeartbeatReply, joini
 		m.rejoin(wire.IllegalGeneration, Reason{OtherGeneration, "heartbeat refused: the member's epoch is fenced"})
 	case code == wire.UnknownMemberID || code == wire.GroupIDNotFound:
 		m.rejoin(wire.UnknownMemberID, Reason{UnknownMember, "heartbeat refused: the group does not know the member"})
+	case code == wire.InvalidRegularExpression:
+		m.regex.dropped = m.regex.text
+		m.out.Trouble = append(m.out.Trouble, fmt.Errorf("the broker refused the pattern; subscribing by name: %w", err))
 	case code == wire.TopicAuthorizationFailed:
 		m.out.Retrying = err
 		m.refresh()

@@ -29,6 +29,10 @@ type Subscribe struct {
 	Denied []string
 	// Matched are those of Topics that only a pattern selects.
 	Matched []string
+	// Created are those of Matched that appeared while the member had the pattern.
+	Created []string
+	// Regex selects the same topics as the pattern, on a broker; "" for none.
+	Regex string
 	// Unmarked are those of Topics of which only running members can know whether
 	// they are newer than the group. A [ConsumerMachine] lets those members go first.
 	Unmarked []string

@@ -34,6 +34,7 @@ const (
 	UnreleasedInstanceID      Code = 111
 	UnsupportedAssignor       Code = 112
 	StaleMemberEpoch          Code = 113
+	InvalidRegularExpression  Code = 128
 )
 
 // A Kind is what a code is about, and with it what a member does about it.
@@ -80,6 +81,7 @@ var codes = map[Code]struct {
 	UnreleasedInstanceID:      {"UNRELEASED_INSTANCE_ID", OfRequest},
 	UnsupportedAssignor:       {"UNSUPPORTED_ASSIGNOR", OfRequest},
 	StaleMemberEpoch:          {"STALE_MEMBER_EPOCH", OfMember},
+	InvalidRegularExpression:  {"INVALID_REGULAR_EXPRESSION", OfRequest},
 }
 
 // Kind returns what a code is about.

@@ -29,6 +29,7 @@ type MemberState struct {
 	Assignor  string // "" for the broker's default
 	Rebalance time.Duration
 	Topics    []string
+	Regex     string // selects further topics; "" for none
 	Owned     []TopicPartitions
 }
 
