@@ -1,0 +1,116 @@
+//go:build kafka
+
+package consumer_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+)
+
+// kafkaLeaderless has what the broker or the offsets do in a leader's place.
+func kafkaLeaderless(t *testing.T, c *realCluster) {
+	c.consumerProtocol().tryAtOnce(t, []trial{
+		{"newcomer", newcomerReadsWhatIsNew}, {"inherited", inheritedFields}, {"regex", newTopicMovesNothing},
+		{"large", largeDescription},
+	})
+}
+
+func newcomerReadsWhatIsNew(t *testing.T, c *realCluster) {
+	const name = "newcomer"
+	c.Create(t, name, 2)
+	c.fill(t, name, 2, 5)
+	cfg := c.config(name)
+	cfg.Pattern.Match, cfg.TopicInterval = []string{name + ".*"}, time.Hour
+	cfg.Start.From, cfg.Commits = callbacks.FromLatest, consumer.CommitManual
+	a := start(t, "a", cfg, nil)
+	a.waitOwned(2)
+	c.Create(t, name+"-new", 4)
+	c.fill(t, name+"-new", 4, 10)
+	if err := c.Admin.CreatePartitions(name, 4, nil, false); err != nil {
+		t.Fatal(err)
+	}
+	c.Await(t, name, 4)
+	c.produce(t, name, 2, 10)
+	c.produce(t, name, 3, 10)
+	b := start(t, "b", cfg, nil)
+	b.waitOwned(4)
+	a.closes()
+	eventually(t, "the new records", func() (string, bool) { // nothing is committed, so b gets them all
+		got := slices.Compact(slices.Sorted(slices.Values(b.handled())))
+		return fmt.Sprint(got), len(got) == 60 && len(b.has()) == 8
+	})
+}
+
+func inheritedFields(t *testing.T, c *realCluster) {
+	g := c.live(t)
+	c.Create(t, "inherited-other", 1)
+	static := func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.InstanceID = new("one") }
+	g.heartbeat("former", 0, func(r *kmsg.ConsumerGroupHeartbeatRequest) {
+		static(r)
+		r.SubscribedTopicRegex, r.RackID, r.RebalanceTimeoutMillis = new("inherited-.*"), new("old"), 60_000
+		r.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+	})
+	g.heartbeat("former", -2, static)
+	a := g.join("a", func(cfg *consumer.Config) { cfg.InstanceID = "one" })
+	g.share(a)
+	a.seesTrouble(`rack "old"`)
+	d := g.described(a)
+	if d.SubscribedTopicRegex != nil && *d.SubscribedTopicRegex != "" || len(d.Assignment.TopicPartitions) != 1 {
+		t.Errorf("the broker has %+v", d)
+	}
+}
+
+func (m *member) seesTrouble(text string) {
+	m.t.Helper()
+	m.sees(text, func(e consumer.Event) bool {
+		trouble, ok := e.(consumer.GroupTrouble)
+		return ok && strings.Contains(trouble.Err.Error(), text)
+	})
+}
+
+func newTopicMovesNothing(t *testing.T, c *realCluster) {
+	const name = "regex"
+	c.Create(t, name+"-a", 8)
+	cfg := c.config(name)
+	cfg.Pattern.Match = []string{name + "-.*"}
+	members := make([]*member, 4)
+	for i := range members {
+		members[i] = start(t, fmt.Sprint("m", i), cfg, nil)
+	}
+	c.waitShared(t, name, 4, 8)
+	calls := make([]int, len(members))
+	for i, m := range members {
+		m.waitOwned(2)
+		calls[i] = len(m.noted())
+	}
+	c.Create(t, name+"-b", 8)
+	c.waitShared(t, name, 4, 16)
+	for i, m := range members {
+		if m.waitOwned(4); len(m.noted()) != calls[i]+1 {
+			t.Errorf("%s: %q", m.name, m.noted()[calls[i]:])
+		}
+	}
+}
+
+func largeDescription(t *testing.T, c *realCluster) {
+	g := c.live(t)
+	for n := range 2 {
+		g.heartbeat(fmt.Sprint("large-", n), 0, func(r *kmsg.ConsumerGroupHeartbeatRequest) {
+			r.RebalanceTimeoutMillis, r.Topics = 60_000, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+			for i := range 2000 {
+				r.SubscribedTopicNames = append(r.SubscribedTopicNames, fmt.Sprintf("%0240d", i))
+			}
+		})
+	}
+	a := g.join("a")
+	a.seesTrouble("too large")
+	g.share(a)
+}
