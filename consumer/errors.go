@@ -3,6 +3,7 @@ package consumer
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -35,13 +36,14 @@ var (
 	// join the group.
 	ErrGroupUnauthorized = groupclient.ErrUnauthorized
 	// ErrNoCommonAssignor ends Run when the group's other members offer none of
-	// this member's assignors.
+	// this member's assignors. The brokers return the same error for a group of
+	// another kind, and for one that admits no classic members.
 	ErrNoCommonAssignor = errors.New("consumer: the group's other members offer none of this member's assignors, " +
-		"or are not consumers; give them one in common")
+		"or the group admits no classic consumers")
 	// ErrSession ends Run when the brokers do not allow the session timeout.
 	ErrSession = errors.New("consumer: the brokers refuse the session timeout; see their group.min.session.timeout.ms and group.max.session.timeout.ms")
 	// ErrGroupFull ends Run when the group has reached its maximum size.
-	ErrGroupFull = errors.New("consumer: the group is full; see the brokers' group.max.size")
+	ErrGroupFull = errors.New("consumer: the group is full")
 	// ErrUnclean is wrapped by Run's error if a step of shutdown exceeded its
 	// share of [Config.CloseTimeout], and unfinished work was abandoned.
 	ErrUnclean = shutdown.ErrUnclean
@@ -140,7 +142,7 @@ func (c *Config) explain(err error) error {
 		return ErrSticky
 	}
 	if errors.Is(err, membership.ErrBrokerAssigns) {
-		return brokerAssignsError("labels and capacities")
+		return brokerAssignsError("labels, and capacities above 1,")
 	}
 	code, ok := errors.AsType[wire.Code](err)
 	if !ok {
@@ -154,7 +156,7 @@ func (c *Config) explain(err error) error {
 		wire.GroupMaxSizeReached:       ErrGroupFull,
 	}
 	if c.brokerAssigns() {
-		known[wire.UnreleasedInstanceID] = fmt.Errorf("%w, or wait until its session has expired", ErrFenced)
+		known[wire.UnreleasedInstanceID] = ErrFenced
 		known[wire.UnsupportedVersion] = ErrProtocolUnsupported
 		known[wire.GroupIDNotFound] = ErrConversionRefused
 	}
@@ -164,10 +166,49 @@ func (c *Config) explain(err error) error {
 	} else if c.brokerAssigns() { // Sarama has no words for this protocol's codes
 		cause = brokerMessage{code.Error(), cause}
 	}
+	advice := c.advice(code, cause.Error())
 	if e, ok := known[code]; ok {
-		return fmt.Errorf("%w (%w)", e, cause)
+		return fmt.Errorf("%w%s (%w)", e, advice, cause)
 	}
-	return fmt.Errorf("consumer: the group coordinator returned an error: %w", cause)
+	return fmt.Errorf("consumer: the group coordinator returned an error: %w%s", cause, advice)
+}
+
+// advice returns a clause with the fix for a code that has several causes. Where
+// the broker's message does not tell them apart, it covers all of them.
+func (c *Config) advice(code wire.Code, message string) string {
+	const (
+		otherKind = "the name belongs to a Connect, Streams or share group, use another Group"
+		allow     = "; first deploy Conversion \"allow\" (--conversion allow) on all its classic members, " +
+			"with an assignor that sends them no data"
+		policy = "the brokers' group.consumer.migration.policy"
+	)
+	says := func(words string) bool { return code == wire.GroupIDNotFound && strings.Contains(message, words) }
+	switch {
+	case code == wire.InconsistentGroupProtocol:
+		return "; give the members one assignor in common. If some use the consumer protocol, check " + policy +
+			". If " + otherKind
+	case code == wire.GroupMaxSizeReached && !c.brokerAssigns():
+		return "; see the brokers' group.max.size, or group.consumer.max.size if the group has been converted"
+	case !c.brokerAssigns():
+	case code == wire.GroupMaxSizeReached, says("maximum size"):
+		return "; see the brokers' group.consumer.max.size"
+	case code == wire.UnreleasedInstanceID:
+		return ". If that process has crashed, set SessionTimeout to the group's consumer.session.timeout.ms, " +
+			"so that a restart waits long enough"
+	case code == wire.UnsupportedAssignor:
+		return "; set ServerAssignor to one of the brokers' group.consumer.assignors"
+	case says("upgrade is disabled"):
+		return "; see " + policy
+	case says("not a consumer group"), says("does not use the consumer"):
+		return "; if " + otherKind
+	case says("malformed"):
+		return "; stop the classic member whose subscription or assignment the broker cannot read"
+	case says("custom assignor"):
+		return allow
+	case code == wire.GroupIDNotFound:
+		return allow + ", and check " + policy
+	}
+	return ""
 }
 
 // A brokerMessage is an error code, in the broker's words instead of Sarama's.

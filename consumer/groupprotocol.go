@@ -80,11 +80,9 @@ var (
 	// [GroupProtocolConsumer].
 	ErrProtocolUnsupported = errors.New("consumer: the brokers do not offer the consumer group protocol; it needs " +
 		"Kafka 4.0 or later, with group.version 1 and \"consumer\" in group.coordinator.rebalance.protocols")
-	// ErrConversionRefused ends Run when a classic group cannot be converted to
-	// [GroupProtocolConsumer].
-	ErrConversionRefused = errors.New("consumer: the group cannot be converted to the consumer group protocol; " +
-		"first deploy Conversion \"allow\" (--conversion allow) on all its classic members, " +
-		"and check the brokers' group.consumer.migration.policy")
+	// ErrConversionRefused ends Run when an existing group cannot be converted to
+	// [GroupProtocolConsumer]. Run's error has the broker's reason, and the fix.
+	ErrConversionRefused = errors.New("consumer: the group cannot be converted to the consumer group protocol")
 )
 
 func (c *Config) brokerAssigns() bool { return c.GroupProtocol == GroupProtocolConsumer }
@@ -141,7 +139,7 @@ func (c *Config) checkProtocol() error {
 	}
 	if !c.HandOver.Off && c.HandOver.After > c.maxHold() {
 		errs = append(errs, fmt.Errorf("consumer: HandOver.After is %v, but RebalanceTimeout and RevokeTimeout "+
-			"leave only %v for it; raise RebalanceTimeout", c.HandOver.After, c.maxHold()))
+			"leave only %v for it; raise RebalanceTimeout, or lower After", c.HandOver.After, c.maxHold()))
 	}
 	return errors.Join(errs...)
 }
