@@ -1,6 +1,13 @@
 package consumer_test
 
 import (
+	"maps"
+	"path"
+	"reflect"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -8,9 +15,18 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
+// Each test that starts a member is in one of these tables. The function init
+// fills them, because the tests refer back to them.
+var (
+	bothProtocols []func(*testing.T)
+	oneProtocol   map[string][]func(*testing.T) // by the reason
+)
+
 // TestConsumerProtocol runs tests again with only Config.GroupProtocol changed.
-func TestConsumerProtocol(t *testing.T) {
-	embeddedtest.Rerun(t,
+func TestConsumerProtocol(t *testing.T) { embeddedtest.Rerun(t, bothProtocols...) }
+
+func init() {
+	bothProtocols = []func(*testing.T){
 		// The callbacks' contract.
 		TestRun, TestMembersComeAndGo, TestOneCallbackAtATime, TestCallbackIsGivenUp, TestLossWaitsForHandlers,
 		TestAssignFails, TestAssignIsRetriedPastItsTime, TestCloseInACallback, TestHandlerContextCauses,
@@ -41,10 +57,106 @@ func TestConsumerProtocol(t *testing.T) {
 		// Hand-over.
 		TestHandOver, TestCloseHandsOver, TestHandOverSlowRevoke, TestReadAhead, TestPrepareInterrupted,
 		TestPrepareThatFails, TestPrepareThatIgnoresItsContext, TestCloseInPrepare,
-	)
+		// All others, by name.
+		TestAskedWhileItBegins, TestBatchIsDeliveredWhenFullOrDue, TestBatchLimitsNeedRunBatches,
+		TestBatchOfSeveralFetchesIsSplit, TestBatchSizes, TestBatchesFitPartitionBuffer,
+		TestBrieflyPendingOffsetKeepsAssignmentWhole, TestBrokerThatIsBehind, TestBrokerTroubleIsTold,
+		TestCloseInComposedCallback, TestCloseInDepth, TestCloseIsNoTrouble, TestCloseOnCallsStopAfterAFailure,
+		TestCloseOnEndedContextDoesNotConnect, TestCloseOnLetsHandlersFinish, TestCloseReportsASeekThatIsLost,
+		TestCloseSaysWhatItGaveUp, TestCloseWaitsForPrepare, TestCloseWhileConnecting, TestCloseWithRecordsInHand,
+		TestCloseWithoutTime, TestCommitsBesideTheEnd, TestCommittedHidesWorkersMetadata,
+		TestCommittedOfOneTopicRefused, TestCommittedOffsetsAreWaitedFor, TestCommittedRefusedNotNeeded,
+		TestConnectErrorBeginsWithItsCause, TestDeadLetter, TestDeferredOnAssignFails,
+		TestDeletionSeenFirstByTheCoordinator, TestDrainInside, TestEndWhileAssignIsRetried, TestEpochIsKept,
+		TestFirstConnectionIsLogged, TestFullIsNotStalled, TestGiveBack, TestGiveBackAfterSeek, TestHandlerFails,
+		TestLeaderMovedIsTold, TestLeaveWhenNobodyPolls, TestLossCancelsDeferredOnAssign,
+		TestNarrowingStopsWhereTheDeadLetterFails, TestNobodyPolls,
+		TestPartitionWithPendingOffsetLeavesWithoutCallbacks, TestPatternAsksOnce, TestPatternBesideTopics,
+		TestPauseBetweenRecords, TestPauseEndsWithThePartition, TestPauseHoldsAWaitingBatch, TestPauseInOnAssign,
+		TestPauseSarama, TestPendingOffsetAmongRefusedOnes, TestPendingOffsetDelaysOnlyItsPartition,
+		TestPendingOffsetOfPreparedPartition, TestPersistentErrorsBackOff, TestPollIsFair, TestPollOfWhatFails,
+		TestPollWithoutWaiting, TestReadErrorNamesThePlaceOnce,
+		TestReaderStartsOtherRangesWithoutCoordinator, TestReaderWithPendingOffset, TestReadyNamesAPendingCommit,
+		TestReadyWhileClosing, TestRefreshTopics, TestRefreshTopicsEndsWithRun, TestRetryIsCutShort,
+		TestRevocationOvertakesFailingAssignment, TestSaramaHandlerCancelled, TestSaramaHandlerCommitsByItself,
+		TestSaramaHandlerConsumesAll, TestSaramaHandlerDoesNotRunAhead, TestSaramaHandlerFails,
+		TestSaramaHandlerInitialOffset, TestSaramaHandlerOutlivesTheDrain, TestSaramaHandlerRetries,
+		TestSaramaHandlerSetup, TestSeek, TestSeekAndManualCommits, TestSeekBackIsCommittedAgain,
+		TestSeekBackToWhatIsNotKnown, TestSeekDropsAWaitingBatch, TestSeekEndsRetries, TestSeekInHandler,
+		TestSeekInOnAssign, TestSeekInOnAssignThatFails, TestSeekIsHeededAtOnce, TestSeekIsRefused,
+		TestSeekOutlivesClose, TestSeekOvertakesCommits, TestSeekWhileItGoes, TestSentinelMethodsAreGuarded,
+		TestShownOnce, TestSlowPoll, TestStalledFetchResumesAfterABatch, TestStalledReadingIsBegunAnew,
+		TestStartTimeKeepsARecordWrittenMeanwhile, TestStopIsAfterTheRecordInWork, TestSubscribeConcurrently,
+		TestSubscribeRefused, TestTwoPolls, TestUnclean, TestWaitingRecordsAreNotProcessed, TestWild17CloseAtAnyTime,
+		TestWorkersNeedRun,
+	}
+	oneProtocol = map[string][]func(*testing.T){
+		"It needs a client-side assignor.": {
+			TestNewPartitionIsNotDeleted,
+			TestActive, TestAssignorLooksElsewhere, TestAssignorMethodsAreGuarded, TestAssignorThatDoesNotReturn,
+			TestBadSignals, TestCloseInAnAssignor, TestCommittedOffsetsAreRefused, TestCommittedOffsetsAreSilent,
+			TestDecision, TestDescriptionBesideSticky, TestEagerGroup, TestLag, TestLeaderMovesBetweenMeasurements,
+			TestLeaderReportsUnassignedPartitions, TestLeavingWhileJoining, TestLessIsKnown, TestNoTryBeforeAPlan,
+			TestNothingIsMeasuredInVain, TestPauseIsOverWhenItComesBack, TestPendingOffsetInEagerGroup,
+			TestPlanOfARoundThatIsOver, TestPlanTakesWhatIsKnown, TestRack, TestRate, TestRoundsSeeTheSame,
+			TestSaramaHandlerEager, TestSeekIsOverWhenItComesBack, TestSetLabels, TestSignalComesBack,
+			TestSignalsHaveTheGroupRebalance, TestSilentBroker, TestSlowUserData, TestSpecDoesNotBlockTheEventLoop,
+			TestSticky, TestTimeOfAnAssignor, TestToldBeforeCallbacks, TestTraceOfFailures, TestTriesOfAChainThatHangs,
+			TestTriesThatHang, TestUnmeasuredSignal, TestUptime, TestUserDataIsOfTheLastAssignment,
+			TestWild07and08MixedLists,
+		},
+		"It chooses the consumer protocol itself.": {
+			TestGroupProtocolEndsRun, TestGroupProtocolRefusesCalls, TestHandOverAfterCoversPrepare,
+			TestPartitionsMoveWithoutDescribe,
+		},
+		"It expects a leader to know that a partition's owner does not hand over.": {
+			TestPrepareIsSkipped,
+		},
+		"It calls Rejoin.": {
+			TestGenerationsDuringCallback, TestPause, TestPausedAtTheEnd,
+		},
+		"It needs labels, a capacity or nudges, which the broker cannot pass on.": {
+			TestNudgedByWhoLeaves, TestNudgesOfStrangers, TestNudgesUnheard, TestSetCapacity, TestTrace,
+		},
+		"It expects moves to wait for OnPrepare, which takes a leader.": {
+			TestMoveIsBoundedWhenPrepareHangs, TestPrepareHoldsUpNoOtherMove, TestPrepareWhileOldOwnerProcesses,
+			TestQueueingDoesNotCountAgainstPrepareTimeout,
+		},
+		"It holds or awaits a JoinGroup or SyncGroup request.": {
+			TestNotReadyInAnEndlessRebalance, TestReadAheadOutOfRange, TestReadyExpired, TestSyncNamesTheAssignor,
+		},
+		"It expects the log lines of a classic join.": {
+			TestLogFollowsAMember,
+		},
+		"It counts members with DescribeGroups, which shows only classic groups.": {
+			TestLeaveOnClose,
+		},
+		"Its HandOver.After is longer than the broker would wait.": {
+			TestReadAheadEnds,
+		},
+		"kfake answers an outside commit to a consumer group with UNSUPPORTED_VERSION, unlike Kafka.": {
+			TestReaderCommits,
+		},
+	}
 }
 
-func brokerAssigns(t *testing.T) bool { return embeddedtest.Protocol(t) != "" }
+// listedTests returns the names of the tests in the tables.
+var listedTests = sync.OnceValue(func() map[string]bool {
+	names := map[string]bool{"TestConsumerProtocol": true}
+	for _, test := range slices.Concat(append(slices.Collect(maps.Values(oneProtocol)), bothProtocols)...) {
+		names[path.Ext(runtime.FuncForPC(reflect.ValueOf(test).Pointer()).Name())[1:]] = true
+	}
+	return names
+})
+
+// brokerAssigns reports whether a test runs under the consumer protocol. It fails
+// a test that is in neither table, unless that test runs on real brokers.
+func brokerAssigns(t *testing.T) bool {
+	if name, _, _ := strings.Cut(t.Name(), "/"); !listedTests()[name] && !strings.Contains(name, "Kafka") {
+		t.Errorf("add %s to bothProtocols in rerun_test.go, or to oneProtocol with the reason", name)
+	}
+	return embeddedtest.Protocol(t) != ""
+}
 
 // runnable drops the case "eager" under the consumer protocol, which has none.
 func runnable[T any](t *testing.T, cases map[string]T) map[string]T {
