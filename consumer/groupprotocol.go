@@ -44,11 +44,11 @@ const (
 	// ConversionAllow lets the broker convert the group, at a price. The member
 	// sends no nudges. If it is static and has Assignors, Labels or a Capacity,
 	// each restart causes a rebalance. The leader no longer tells it which
-	// partitions were added before it started. Such a partition without a
-	// committed offset begins at Start, which can skip records; for the latest
-	// record, only if the group has no offset for the whole topic. The broker
-	// still refuses during a hand-over, and while an assignor sends data to
-	// members, as the eager "sticky" does.
+	// partitions were added, so members commit markers with the offset -1. A
+	// topic that was created just before its first owner started has none, and
+	// begins at Start, which can skip records. The broker still refuses during a
+	// hand-over, and while an assignor sends data to members, as the eager
+	// "sticky" does.
 	ConversionAllow Conversion = "allow"
 	// ConversionRefuse keeps the group classic while this member is in it. The
 	// newcomer fails, with [ErrConversionRefused] if it is a [Consumer]. The
@@ -80,11 +80,9 @@ var (
 	// [GroupProtocolConsumer].
 	ErrProtocolUnsupported = errors.New("consumer: the brokers do not offer the consumer group protocol; it needs " +
 		"Kafka 4.0 or later, with group.version 1 and \"consumer\" in group.coordinator.rebalance.protocols")
-	// ErrConversionRefused ends Run when a classic group cannot be converted to
-	// [GroupProtocolConsumer].
-	ErrConversionRefused = errors.New("consumer: the group cannot be converted to the consumer group protocol; " +
-		"first deploy Conversion \"allow\" (--conversion allow) on all its classic members, " +
-		"and check the brokers' group.consumer.migration.policy")
+	// ErrConversionRefused ends Run when an existing group cannot be converted to
+	// [GroupProtocolConsumer]. Run's error has the broker's reason, and the fix.
+	ErrConversionRefused = errors.New("consumer: the group cannot be converted to the consumer group protocol")
 )
 
 func (c *Config) brokerAssigns() bool { return c.GroupProtocol == GroupProtocolConsumer }
@@ -141,7 +139,7 @@ func (c *Config) checkProtocol() error {
 	}
 	if !c.HandOver.Off && c.HandOver.After > c.maxHold() {
 		errs = append(errs, fmt.Errorf("consumer: HandOver.After is %v, but RebalanceTimeout and RevokeTimeout "+
-			"leave only %v for it; raise RebalanceTimeout", c.HandOver.After, c.maxHold()))
+			"leave only %v for it; raise RebalanceTimeout, or lower After", c.HandOver.After, c.maxHold()))
 	}
 	return errors.Join(errs...)
 }

@@ -23,7 +23,9 @@ func (s socket) heartbeat(
 	if state := r.State; state != nil {
 		request.RackID, request.ServerAssignor = optional(state.Rack), optional(state.Assignor)
 		request.RebalanceTimeoutMillis = milliseconds(state.Rebalance)
-		// A null list would mean "unchanged".
+		// Null means "unchanged", even from a static member's predecessor. The broker
+		// refuses an empty rack or assignor, so those cannot be cleared.
+		request.SubscribedTopicRegex = &state.Regex
 		request.SubscribedTopicNames = append([]string{}, state.Topics...)
 		request.Topics = make([]kmsg.ConsumerGroupHeartbeatRequestTopic, len(state.Owned))
 		for i, t := range state.Owned {
@@ -64,12 +66,13 @@ func (s socket) describe(ctx context.Context, r *wire.ConsumerDescribe, timeout 
 	g := &resp.Groups[0]
 	reply := wire.ConsumerDescribeReply{
 		Code: wire.Code(g.ErrorCode), Throttle: duration(resp.ThrottleMillis),
-		Epoch: g.Epoch, AssignmentEpoch: g.AssignmentEpoch,
+		Epoch: g.Epoch, AssignmentEpoch: g.AssignmentEpoch, Bytes: len(resp.AppendTo(nil)),
 	}
 	for i := range g.Members {
 		m := &g.Members[i]
 		reply.Members = append(reply.Members, wire.DescribedMember{
 			ID: m.MemberID, Epoch: m.MemberEpoch, Owned: listed(m.Assignment), Target: listed(m.TargetAssignment),
+			Topics: m.SubscribedTopics, Rack: text(m.RackID),
 		})
 	}
 	return reply, nil

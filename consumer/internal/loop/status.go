@@ -91,11 +91,14 @@ func (l *Loop) reportTrouble(out *membership.Output) {
 	if out.Retrying != nil {
 		l.opts.Trouble(fmt.Errorf("the coordinator refused a heartbeat; retrying: %w", out.Retrying))
 	}
+	for _, err := range out.Trouble {
+		l.opts.Trouble(err)
+	}
 	switch p := out.Plain; {
 	case p == nil:
 	case p.Code == wire.None:
-		l.opts.Trouble(fmt.Errorf("the group has %d members, too many to describe; partitions move without hand-over",
-			p.Members))
+		l.opts.Trouble(fmt.Errorf("a description of the group has %d bytes, too large for each of %d members to "+
+			"fetch; partitions move without hand-over", p.Bytes, p.Members))
 	default:
 		l.opts.Trouble(fmt.Errorf("describing the group failed; partitions move without hand-over: %w", p.Code))
 	}
@@ -135,6 +138,8 @@ func (l *Loop) Problems() (errs []error) {
 		errs = append(errs, errors.New("consumer: the group's coordinator cannot be reached"))
 	case l.Status().Generation == strategy.NoGeneration:
 		errs = append(errs, errors.New("consumer: removed from the group and not yet rejoined"))
+	case l.Status().Problem != nil:
+		errs = append(errs, fmt.Errorf("consumer: %w", l.Status().Problem))
 	}
 	return append(errs, slices.DeleteFunc(l.opts.Problems.Errors(), func(err error) bool {
 		// Commits wait for a rebalance, and a rebalance for its coordinator.

@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -38,6 +39,12 @@ type Options struct {
 	// RefreshedForJoin ends what [Watcher.RefreshForJoin] began.
 	RefreshedForJoin func()
 
+	// StoreBaselines says that no leader tells the member which partitions were
+	// added. Members then store that in the group's offsets.
+	StoreBaselines bool
+	// Commit commits offsets of owned partitions, and returns a code for each.
+	Commit func(context.Context, []wire.Offset) ([]wire.Code, error)
+
 	Events
 }
 
@@ -63,6 +70,8 @@ type Watcher struct {
 	// Guarded by Cache.mu.
 	subscription *Subscription
 	matched      map[string]bool      // topics that the pattern selects
+	created      map[string]bool      // those of them that appeared after the first listing
+	matchDenied  bool                 // a topic of the pattern has lost its ACL, which a broker notices late
 	deleted      map[string]bool      // matched topics that were deleted since the last View
 	listed       bool                 // all topics were listed once, so later matches are new topics
 	reported     []string             // the matches that were reported last; nil before the first report
@@ -78,6 +87,7 @@ func NewWatcher(c *Cache, opts Options) *Watcher {
 	w := &Watcher{
 		Cache: c, opts: opts, started: make(chan struct{}), joining: wait.NewSignal(), subscription: opts.Subscription,
 		matched: map[string]bool{}, deleted: map[string]bool{}, baselines: map[string]baseline{},
+		created:     map[string]bool{},
 		unavailable: map[string]error{}, unsure: map[string]bool{}, refreshed: map[string]time.Time{},
 	}
 	c.client.expected = w.expected

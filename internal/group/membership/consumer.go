@@ -2,6 +2,7 @@ package membership
 
 import (
 	"cmp"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"slices"
@@ -26,9 +27,11 @@ type ConsumerMachine struct {
 	unreleased set // no longer granted, but the broker waits for the member
 
 	denied     []string          // subscribed topics that the user may not describe
+	matched    []string          // subscribed topics that only a pattern selects
 	acked      *wire.MemberState // as of the last successful heartbeat
 	asking     bool              // a heartbeat may have been applied without a response
-	askedAt    Time              // when the first such heartbeat was sent
+	askedAt    Time              // no such heartbeat has started the rebalance timeout before then
+	repeated   bool              // the last heartbeat was not the first such one
 	beatAt     Time              // when the last response came
 	urgent     bool              // the next heartbeat does not wait for its interval
 	interval   Time              // the broker's
@@ -42,6 +45,12 @@ type ConsumerMachine struct {
 
 	reported *Assigned // last put out
 	move     move
+	deferred deferral
+	regex    regexSubscription
+
+	unreadAt     Time  // since when granted partitions are not assigned; 0 if all are
+	unread       error // set once that has lasted too long
+	rackReported bool
 }
 
 // brokerChanged is the reason of a rebalance that the member did not cause.
@@ -68,6 +77,9 @@ func (m *ConsumerMachine) Step(now Time, in Input) Output {
 	}
 	m.now, m.out = max(m.now, now), Output{}
 	if m.state != Ended {
+		if m.describing() && m.now >= m.flights[slotGroup].deadline {
+			m.abandonDescribe(wire.RequestTimedOut)
+		}
 		m.expire()
 		m.take(in)
 		m.expireMembership()
@@ -75,6 +87,9 @@ func (m *ConsumerMachine) Step(now Time, in Input) Output {
 			m.lookBy = 0
 			m.resolve()
 		}
+		m.followDeferral()
+		m.checkUnread()
+		m.followRegex()
 		m.settle()
 		m.reportAssignment()
 		m.readAhead()
@@ -86,12 +101,16 @@ func (m *ConsumerMachine) Step(now Time, in Input) Output {
 	if len(m.unreleased) > 0 {
 		release = m.calm + m.cfg.Rebalance
 	}
-	m.out.Wake = m.wakeAt(release, m.mutedUntil, m.lookBy, m.move.holdUntil, m.move.describeAt)
+	m.out.Wake = m.wakeAt(release, m.mutedUntil, m.lookBy, m.move.holdUntil, m.move.describeAt, m.deferred.wakeAt)
 	return m.out
 }
 
 // Status returns the member's status.
-func (m *ConsumerMachine) Status() Status { return m.status(strategy.ProtocolCooperative) }
+func (m *ConsumerMachine) Status() Status {
+	s := m.status(strategy.ProtocolCooperative)
+	s.Problem = cmp.Or(m.unread, m.deferred.problem())
+	return s
+}
 
 // Describe renders the member on one line, for logs and failures.
 func (m *ConsumerMachine) Describe() string { return m.describe(m.move.holdUntil) }
@@ -103,7 +122,9 @@ func (m *ConsumerMachine) take(in Input) {
 			m.becomeDiscovering(Reason{FirstJoin, "joining for the first time"})
 		}
 	case Subscribe:
-		if m.denied = in.Denied; m.setTopics(in) {
+		m.deferTopics(in.Unmarked)
+		m.setRegex(&in)
+		if m.denied, m.matched = in.Denied, in.Matched; m.setTopics(in) {
 			m.because(Reason{Subscribed, "the subscription changed"})
 		}
 		if in.Known != nil {
@@ -128,7 +149,11 @@ func (m *ConsumerMachine) take(in Input) {
 	case Replied:
 		m.replied(in)
 	case Disconnected:
-		m.disconnected(in.Lane)
+		if in.Lane == Group && m.describing() {
+			m.abandonDescribe(wire.NetworkException)
+		} else {
+			m.disconnected(in.Lane)
+		}
 	case CallbackDone:
 		m.callbackDone(in)
 	case Commit:
@@ -152,7 +177,11 @@ func (m *ConsumerMachine) replied(in Replied) {
 	case wire.ConsumerHeartbeatReply:
 		m.beaten(f, &body)
 	case wire.ConsumerDescribeReply:
-		m.described(&body)
+		if m.deferred.asking {
+			m.describedBeforeJoin(&body)
+		} else {
+			m.described(&body)
+		}
 	case wire.CommitReply:
 		m.commitAnswered(f, body.Codes)
 	default:
@@ -171,6 +200,9 @@ func (m *ConsumerMachine) settle() {
 		case Discovering, Rediscovering:
 			m.locate()
 		case Joining, Stable:
+			if m.describeBeforeJoin() {
+				break
+			}
 			if m.move.hasTurn { // or a throttled member might never describe
 				m.describeGroup()
 			}
@@ -221,6 +253,28 @@ func (m *ConsumerMachine) resolve() {
 	m.retain(m.retainable(m.assigned.minus(given)), given)
 	m.assign(given)
 	m.expect()
+}
+
+// checkUnread reports granted partitions whose topic the member cannot name. It
+// first gives the metadata and the broker two heartbeats to agree.
+func (m *ConsumerMachine) checkUnread() {
+	switch {
+	case len(m.assigned) >= len(m.granted) || m.state == Leaving:
+		m.unreadAt, m.unread = 0, nil
+	case m.unreadAt == 0:
+		m.unreadAt = max(m.now, 1)
+	case m.unread == nil && m.now >= m.unreadAt+2*m.interval+noticeSlack:
+		for _, t := range toWire(m.granted) {
+			if !slices.ContainsFunc(m.known, func(k TopicCount) bool { return k.ID == t.ID }) {
+				m.unread = fmt.Errorf("the broker assigned partitions of the topic with id %s, which this member does "+
+					"not read: it has not subscribed to that topic, or gets no metadata for it",
+					base64.RawURLEncoding.EncodeToString(t.ID[:]))
+				m.out.Trouble = append(m.out.Trouble, m.unread)
+				m.regex.dropped = m.regex.text // another member's ACLs may have resolved it
+				break
+			}
+		}
+	}
 }
 
 // reportAssignment tells observers of a new epoch or assignment. A member

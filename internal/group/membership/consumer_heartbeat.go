@@ -29,7 +29,7 @@ func (m *ConsumerMachine) beat() {
 	}
 	topics, releases := m.subscription(), len(m.unreleased) > 0 && m.lookBy == 0 && m.released()
 	if !m.urgent && !m.asking && !releases && m.now < m.heartbeatAt &&
-		m.acked != nil && slices.Equal(topics, m.acked.Topics) {
+		m.acked != nil && slices.Equal(topics, m.acked.Topics) && m.regexStated() {
 		return
 	}
 	// The broker gives away at once what it has taken back and is not listed, so
@@ -43,10 +43,10 @@ func (m *ConsumerMachine) beat() {
 		Epoch: max(m.generation, wire.JoinEpoch),
 		State: &wire.MemberState{
 			Rack: m.cfg.Rack, Assignor: m.cfg.ServerAssignor, Rebalance: m.cfg.Rebalance,
-			Topics: topics, Owned: toWire(owned),
+			Topics: topics, Regex: m.activeRegex(), Owned: toWire(owned),
 		},
 	}
-	switch {
+	switch m.repeated = m.asking; {
 	case m.asking:
 		// The previous heartbeat may have been applied, or may still be. Only the
 		// response to a full one would show what it has changed.
@@ -66,28 +66,40 @@ func (m *ConsumerMachine) laneFree() bool {
 }
 
 func (m *ConsumerMachine) sendToGroup(request wire.Request) {
-	_, m.move.hasTurn = request.(wire.ConsumerHeartbeat)
-	m.send(slotGroup, Group, m.generation, min(m.cfg.Request, m.cfg.Session/2), request)
+	timeout := min(m.cfg.Request, m.cfg.Session/2)
+	if _, m.move.hasTurn = request.(wire.ConsumerHeartbeat); !m.move.hasTurn {
+		timeout = min(timeout, describeTimeout)
+	}
+	m.send(slotGroup, Group, m.generation, timeout, request)
 }
 
 // subscription leaves out topics that the user may not describe, because the
-// broker would refuse the whole heartbeat.
+// broker would refuse the whole heartbeat. It also leaves out deferred topics, and
+// those that the regex implies.
 func (m *ConsumerMachine) subscription() []string {
 	if m.draining {
 		return nil
 	}
-	if len(m.denied) == 0 {
+	if len(m.denied)+len(m.deferred.topics)+len(m.regex.implied) == 0 {
 		return m.topics
 	}
-	return slices.DeleteFunc(slices.Clone(m.topics), func(t string) bool { return slices.Contains(m.denied, t) })
+	return slices.DeleteFunc(slices.Clone(m.topics), func(t string) bool {
+		return slices.Contains(m.denied, t) || contains(m.deferred.topics, t) || m.regex.implied[t] > 0
+	})
 }
 
 // unsubscribed reports whether the broker knows that the member wants nothing.
-func (m *ConsumerMachine) unsubscribed() bool { return m.acked != nil && len(m.acked.Topics) == 0 }
+func (m *ConsumerMachine) unsubscribed() bool {
+	return m.acked != nil && len(m.acked.Topics) == 0 && m.acked.Regex == ""
+}
 
 // beaten applies the response to a heartbeat.
 func (m *ConsumerMachine) beaten(f *inFlightRequest, r *wire.ConsumerHeartbeatReply) {
-	switch request := f.body.(wire.ConsumerHeartbeat); {
+	request := f.body.(wire.ConsumerHeartbeat)
+	if request.Epoch >= wire.JoinEpoch {
+		m.discountRefused(f.sent, r.Code)
+	}
+	switch {
 	case r.Code.Kind() == wire.Moved:
 		m.loseCoordinator()
 	case r.Code.Kind() == wire.Passing:
@@ -107,6 +119,19 @@ func (m *ConsumerMachine) beaten(f *inFlightRequest, r *wire.ConsumerHeartbeatRe
 	m.throttle(r.Throttle)
 }
 
+// discountRefused notes that a heartbeat has changed nothing, if its code proves
+// that. NOT_COORDINATOR and COORDINATOR_NOT_AVAILABLE do not: they also follow a
+// write whose outcome is unknown.
+func (m *ConsumerMachine) discountRefused(sent Time, code wire.Code) {
+	if code != wire.CoordinatorLoading && code != wire.TopicAuthorizationFailed {
+		return
+	}
+	m.asking, m.urgent, m.fullUntil = m.repeated, true, m.now+m.cfg.Session
+	if code == wire.CoordinatorLoading { // it starts each rebalance timeout anew when it has loaded the group
+		m.askedAt, m.calm = sent, sent
+	}
+}
+
 // throttle holds back the lane's next request, but not until the session is over.
 func (m *ConsumerMachine) throttle(d time.Duration) {
 	m.mutedUntil = m.now + min(d, m.cfg.Session/3)
@@ -122,6 +147,8 @@ func (m *ConsumerMachine) accepted(r *wire.ConsumerHeartbeatReply) {
 		m.state = Stable
 	}
 	if r.Epoch != m.generation {
+		// Another member may have found a new topic.
+		m.out.Look = m.generation != strategy.NoGeneration && m.cfg.Look > 0 && !m.draining && m.state != Leaving
 		m.generation, m.commitAt, m.commitTries = r.Epoch, m.now, 0
 		m.move.wanted, m.move.outdatedAt = true, 0
 	}
@@ -189,6 +216,9 @@ func (m *ConsumerMachine) heartbeatRefused(r *wire.ConsumerHeartbeatReply, joini
 		m.rejoin(wire.IllegalGeneration, Reason{OtherGeneration, "heartbeat refused: the member's epoch is fenced"})
 	case code == wire.UnknownMemberID || code == wire.GroupIDNotFound:
 		m.rejoin(wire.UnknownMemberID, Reason{UnknownMember, "heartbeat refused: the group does not know the member"})
+	case code == wire.InvalidRegularExpression:
+		m.regex.dropped = m.regex.text
+		m.out.Trouble = append(m.out.Trouble, fmt.Errorf("the broker refused the pattern; subscribing by name: %w", err))
 	case code == wire.TopicAuthorizationFailed:
 		m.out.Retrying = err
 		m.refresh()

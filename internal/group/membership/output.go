@@ -51,7 +51,8 @@ type Output struct {
 	// Requests are to be sent, in order.
 	Requests []Request
 
-	// Look asks for a look at the topics, which the next join waits for, and owes Looked.
+	// Look asks for a metadata refresh if the member has a pattern, and owes Looked.
+	// A classic member's next join waits for it.
 	Look bool
 
 	// Refresh asks for a metadata refresh, whose result comes as usual.
@@ -59,6 +60,9 @@ type Output struct {
 
 	// Retrying is a refused heartbeat that may succeed later.
 	Retrying error
+
+	// Trouble has problems to report that do not end the membership.
+	Trouble []error
 
 	// Plain is set when the member stops handing partitions over for a while.
 	Plain *Plain
@@ -91,6 +95,7 @@ type Output struct {
 type Plain struct {
 	Code    wire.Code // [wire.None] if the group is too large
 	Members int
+	Bytes   int // of one description
 }
 
 // A Lane is a connection. Requests of different lanes do not wait for each other.

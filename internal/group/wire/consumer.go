@@ -29,6 +29,7 @@ type MemberState struct {
 	Assignor  string // "" for the broker's default
 	Rebalance time.Duration
 	Topics    []string
+	Regex     string // selects further topics; "" for none
 	Owned     []TopicPartitions
 }
 
@@ -52,12 +53,15 @@ type ConsumerDescribeReply struct {
 	Epoch           int32
 	AssignmentEpoch int32 // below Epoch while the targets are out of date
 	Members         []DescribedMember
+	Bytes           int // the size of the response
 }
 
 // A DescribedMember is one member of a [ConsumerDescribeReply].
 type DescribedMember struct {
 	ID     string
 	Epoch  int32
+	Rack   string
+	Topics []string          // subscribed to by name
 	Owned  []TopicPartitions // later brokers include those that it still has to release
 	Target []TopicPartitions
 }
