@@ -36,7 +36,7 @@ func TestKafka(t *testing.T) {
 		{"accept", kafkaAccept}, {"balance strategy", kafkaBalanceStrategy}, {"poll", kafkaPoll}, {"pattern", kafkaPattern},
 		{"signals", kafkaSignals}, {"reader", kafkaReader}, {"wild", kafkaWild}, {"mixed", kafkaMixed},
 		{"converted", kafkaConverted}, {"consumer protocol", kafkaConsumerProtocol}, {"application", kafkaApplication},
-		{"leaderless", kafkaLeaderless},
+		{"leaderless", kafkaLeaderless}, {"recreated", kafkaRecreated},
 	})
 }
 

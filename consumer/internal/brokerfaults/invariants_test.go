@@ -47,10 +47,18 @@ func (r *run) checkCommit(c sim.Commit) {
 	if r.program != nil {
 		r.program.noteCommit(c)
 	}
-	if after < before && !r.program.mayGoBack(c) {
+	if after < before && !r.mayGoBack(c) {
 		r.fail("commit goes back", "%s committed %+v for %s after %+v, of which the log still has %d",
 			c.Client, c.After, name(c.Partition), c.Before, before)
 	}
+}
+
+// mayGoBack reports whether a commit may be lower than the one before. If commits
+// name their topic, a member cannot always tell whether another one has had a
+// recreated topic in between. It then starts at 0, which loses nothing.
+func (r *run) mayGoBack(c sim.Commit) bool {
+	return r.program.seeks() || (r.ByName || r.Kafka24) && c.After.Offset == 0 &&
+		slices.ContainsFunc(r.actions, func(a action) bool { return a.is((*run).recreate) })
 }
 
 // A stall is a time in which a partition's first unhandled record stays so.

@@ -165,14 +165,6 @@ func (p *program) seeks() bool {
 	return p != nil && (p.has(rereads, seeksPast, seeksBack, losesAck) || p.has(poisoned) && p.Policy == retrying)
 }
 
-// mayGoBack reports whether a commit may be lower than the one before. If commits
-// name their topic, a member cannot always tell whether another one has had a
-// recreated topic in between. It then starts at 0, which loses nothing.
-func (p *program) mayGoBack(c sim.Commit) bool {
-	return p.seeks() || p != nil && (p.ByName || p.Kafka24) && c.After.Offset == 0 &&
-		slices.ContainsFunc(p.actions, func(a action) bool { return a.is((*run).recreate) })
-}
-
 // habitOf returns the habit that applies to a record, if any.
 func (p *program) habitOf(id sim.RecordID) habit {
 	random := rand.New(rand.NewPCG(p.seed, uint64(id)))

@@ -1,0 +1,53 @@
+//go:build kafka
+
+package consumer_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/consumer"
+)
+
+func kafkaRecreated(t *testing.T, c *realCluster) {
+	c.tryAtOnce(t, []trial{{"classic", lateCommit}})
+	c.consumerProtocol().tryAtOnce(t, []trial{{"consumer", lateCommit}})
+}
+
+// lateCommit has a member commit after its topic was recreated, and close before it
+// notices. That needs Kafka 4.2.
+func lateCommit(t *testing.T, c *realCluster) {
+	name := "late-commit-" + string(c.protocol)
+	c.Create(t, name, 1)
+	c.fill(t, name, 1, 20)
+	cfg := c.config(name, name)
+	cfg.TopicInterval = time.Hour
+	reached, recreated := make(chan struct{}), make(chan struct{})
+	a := start(t, "a", cfg, func(_ context.Context, m *consumer.Message) error {
+		if m.Offset == 10 {
+			close(reached)
+			<-recreated
+		}
+		return nil
+	})
+	<-reached
+	if err := c.Admin.DeleteTopic(name); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the topic's deletion", func() (string, bool) {
+		topics, err := c.Admin.ListTopics()
+		_, exists := topics[name]
+		return fmt.Sprint(err), err == nil && !exists
+	})
+	c.Create(t, name, 1)
+	c.fill(t, name, 1, 30)
+	a.Stop()
+	close(recreated)
+	_ = a.Close() // it reports the refused commit, unless it has noticed the new topic
+	b := start(t, "b", cfg, nil)
+	eventually(t, "all records of the new topic", func() (string, bool) {
+		return fmt.Sprint(b.handled()), len(b.handled()) == 30
+	})
+}
