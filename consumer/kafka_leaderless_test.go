@@ -78,11 +78,13 @@ func (m *member) seesTrouble(text string) {
 
 func newTopicMovesNothing(t *testing.T, c *realCluster) {
 	const name = "regex"
+	c.ConfigureGroup(t, name, "consumer.assignment.interval.ms=0") // or one target could cover all members
 	c.Create(t, name+"-a", 8)
 	cfg := c.config(name)
 	cfg.Pattern.Match = []string{name + "-.*"}
 	members := make([]*member, 4)
 	for i := range members {
+		cfg.TopicInterval = time.Duration(i+1) * 700 * time.Millisecond // they find the topic at different times
 		members[i] = start(t, fmt.Sprint("m", i), cfg, nil)
 	}
 	c.waitShared(t, name, 4, 8)

@@ -218,7 +218,8 @@ func (m *ConsumerMachine) heartbeatRefused(r *wire.ConsumerHeartbeatReply, joini
 		m.rejoin(wire.UnknownMemberID, Reason{UnknownMember, "heartbeat refused: the group does not know the member"})
 	case code == wire.InvalidRegularExpression:
 		m.regex.dropped = m.regex.text
-		m.out.Trouble = append(m.out.Trouble, fmt.Errorf("the broker refused the pattern; subscribing by name: %w", err))
+		m.out.Trouble = append(m.out.Trouble,
+			fmt.Errorf("the broker refused the pattern; subscribing by name: %w", err))
 	case code == wire.TopicAuthorizationFailed:
 		m.out.Retrying = err
 		m.refresh()
