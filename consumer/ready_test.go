@@ -143,9 +143,10 @@ func testReadyAfterADeletion(t *testing.T) {
 	m := start(t, "a", config(cluster.Addrs(), "g", "orders", "gone"), nil)
 	m.waitOwned(2)
 	deleteTopic(t, cluster, "gone")
-	m.sees("the trouble", func(e consumer.Event) bool {
+	m.sees("the trouble", func(e consumer.Event) bool { // from the fetcher or the watcher, whichever is first
 		r, ok := e.(consumer.ReadTrouble)
-		return ok && r.Partition.Topic == "gone" && r.Err != nil
+		_, missing := e.(consumer.TopicMissing)
+		return missing || ok && r.Partition.Topic == "gone" && r.Err != nil
 	})
 	m.waitOwned(1)
 	m.notReady("topic gone does not exist")

@@ -13,6 +13,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
@@ -102,12 +103,25 @@ func (m *Manager) assign(ctx context.Context, t task, offsets partition.Offsets)
 	for _, p := range t.Partitions {
 		m.opts.Problems.Set(waitKey(p), 0, err)
 	}
-	bounded, cancel := m.withCallbackDeadline(ctx, t.Deadline)
-	defer cancel()
-	m.callRevoke(bounded, t.Generation, t.Partitions, nil)
+	m.undoAssign(ctx, t)
 	t.failures++
 	m.postpone(t, wait.Backoff(retryFirst, retryMost, t.failures))
 	return nil
+}
+
+// undoAssign calls OnRevoke after a failed OnAssign. The beginning of shutdown ends
+// a deferred task's context, but must leave OnRevoke its time.
+func (m *Manager) undoAssign(assigning context.Context, t task) {
+	ctx, interrupt := context.WithCancelCause(context.WithoutCancel(assigning))
+	defer interrupt(nil)
+	defer context.AfterFunc(assigning, func() {
+		if cause := context.Cause(assigning); !errors.Is(cause, shutdown.ErrNotRunning) {
+			interrupt(cause)
+		}
+	})()
+	ctx, cancel := m.withCallbackDeadline(ctx, t.Deadline)
+	defer cancel()
+	m.callRevoke(ctx, t.Generation, t.Partitions, nil)
 }
 
 func (m *Manager) callAssign(ctx context.Context, c Change, offsets partition.Offsets) error {

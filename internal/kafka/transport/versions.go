@@ -37,8 +37,9 @@ var releases = map[kmsg.Key][]release{
 	// Before version 3 it needs a cluster ACL, which consumers lack.
 	kmsg.OffsetForLeaderEpoch: {{sarama.V2_3_0_0, 3}, {sarama.V2_8_0_0, 4}},
 	// Other brokers than Kafka may offer only older versions of the group requests.
+	// JoinGroup 9 would hide from a static leader that it has replaced itself.
 	kmsg.FindCoordinator: {{sarama.V0_11_0_0, 1}, {sarama.V2_4_0_0, 3}},
-	kmsg.JoinGroup:       {{sarama.V0_11_0_0, 2}, {sarama.V2_4_0_0, 6}, {sarama.V2_5_0_0, 7}, {sarama.V3_2_0_0, 9}},
+	kmsg.JoinGroup:       {{sarama.V0_11_0_0, 2}, {sarama.V2_4_0_0, 6}, {sarama.V2_5_0_0, 7}, {sarama.V3_2_0_0, 8}},
 	kmsg.SyncGroup:       {{sarama.V0_11_0_0, 1}, {sarama.V2_4_0_0, 4}, {sarama.V2_5_0_0, 5}},
 	kmsg.Heartbeat:       {{sarama.V0_11_0_0, 1}, {sarama.V2_4_0_0, 4}},
 	kmsg.LeaveGroup:      {{sarama.V0_11_0_0, 1}, {sarama.V2_4_0_0, 4}, {sarama.V3_2_0_0, 5}},

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -80,7 +81,30 @@ func (h *hook) run(ctx context.Context, what string, e *callbacks.Event, list []
 		if cause := context.Cause(ctx); cause != nil {
 			err = cause
 		}
-		return fmt.Errorf("--%s: %w", h.flag, err)
+		return &hookError{what, fmt.Errorf("--%s: %w", h.flag, err)}
 	}
 	return nil
+}
+
+type hookError struct {
+	event string
+	error
+}
+
+func (e *hookError) Unwrap() error { return e.error }
+
+// withoutLateHooks drops the failures of hooks during shutdown from Run's error.
+// They were printed as events, and do not change the exit code.
+func withoutLateHooks(err error) error {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok && err.Error() == errors.Join(joined.Unwrap()...).Error() {
+		var rest []error
+		for _, part := range joined.Unwrap() {
+			rest = append(rest, withoutLateHooks(part))
+		}
+		return errors.Join(rest...)
+	}
+	if h, ok := errors.AsType[*hookError](err); ok && h.event != "assign" {
+		return nil
+	}
+	return err
 }

@@ -14,7 +14,7 @@ const defaultStrategy = "sticky?cooperative"
 var flagNames = strings.NewReplacer(
 	"consumer: HandOver.After", "--hand-over-after",
 	"RebalanceTimeout and RevokeTimeout leave", "the rebalance timeout leaves",
-	"; raise RebalanceTimeout", "",
+	"; raise RebalanceTimeout, or lower After", "",
 	"consumer: Config.Sarama.Version", "--kafka-version",
 	"consumer: Labels cannot", "$ASSIGNKIT_LABELS cannot",
 	"consumer: Capacity cannot", "$ASSIGNKIT_CAPACITY cannot",

@@ -58,7 +58,7 @@ func run(ctx context.Context, o *options) error {
 	if errors.Is(err, sarama.KError(wire.UnsupportedAssignor)) {
 		err = fmt.Errorf("--server-assignor %s: not in the brokers' group.consumer.assignors", o.serverAssignor)
 	}
-	return errors.Join(s.failed(), err)
+	return errors.Join(s.failed(), withoutLateHooks(err))
 }
 
 // A session is one run.
