@@ -102,7 +102,8 @@ func (c *Cache) Refresh(ctx context.Context, names []string, keep Filter) (*Resp
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	began := time.Now()
-	r, err := conn.Hedge(ctx, asker, c.brokers.Addrs(), func(ctx context.Context, to *transport.Conn) (*Response, error) {
+	addrs := c.brokers.Addrs()
+	r, err := conn.Hedge(ctx, asker, addrs, func(ctx context.Context, to *transport.Conn) (*Response, error) {
 		r, err := c.ask(ctx, to, names, keep)
 		if errors.Is(err, errRebootstrap) {
 			cancel(err) // another old broker would bring the old cluster back
