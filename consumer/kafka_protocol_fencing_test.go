@@ -135,7 +135,7 @@ func commitAfterMove(t *testing.T, c *realCluster) {
 	d := g.described(a)
 	resp, err := kafkatest.AskCoordinator[*kmsg.OffsetCommitResponse](t.Context(), c.Client, g.name,
 		&kmsg.OffsetCommitRequest{
-			Group: g.name, MemberID: d.MemberID, Generation: d.MemberEpoch,
+			Version: 9, Group: g.name, MemberID: d.MemberID, Generation: d.MemberEpoch,
 			Topics: []kmsg.OffsetCommitRequestTopic{{
 				Topic: g.name, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Partition: moved.Partition}},
 			}},

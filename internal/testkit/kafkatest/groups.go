@@ -39,7 +39,9 @@ func AskCoordinator[R kmsg.Response](ctx context.Context, c *Client, group strin
 		return none, err
 	}
 	defer conn.Close()
-	request.SetVersion(conn.Version(kmsg.Key(request.Key())))
+	if request.GetVersion() == 0 { // else the caller needs that one
+		request.SetVersion(conn.Version(kmsg.Key(request.Key())))
+	}
 	return transport.Do[R](ctx, conn, request, patience)
 }
 
