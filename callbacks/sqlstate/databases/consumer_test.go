@@ -70,6 +70,14 @@ func inserting(m *sqlstate.Member) consumer.BatchHandler {
 // run runs a consumer until there are so many results, and then stops it.
 func run(t *testing.T, db *database, cfg consumer.Config, h consumer.BatchHandler, results int64) {
 	t.Helper()
+	if err := runUntil(t, db, cfg, h, results); err != nil {
+		t.Error(err)
+	}
+}
+
+// runUntil is run that returns the consumer's error.
+func runUntil(t *testing.T, db *database, cfg consumer.Config, h consumer.BatchHandler, results int64) (err error) {
+	t.Helper()
 	c, err := consumer.New(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -78,11 +86,10 @@ func run(t *testing.T, db *database, cfg consumer.Config, h consumer.BatchHandle
 	go func() { ended <- c.RunBatches(t.Context(), h) }()
 	defer func() {
 		c.Stop()
-		if err := <-ended; err != nil {
-			t.Error(err)
-		}
+		err = <-ended
 	}()
 	await(t, func() bool { return db.number(t, "SELECT count(*) FROM results") >= results })
+	return nil
 }
 
 // once fails if not every record has a result, or one has two.
@@ -174,7 +181,9 @@ func TestDual(t *testing.T) {
 				failures.Add(1)
 			}
 		})
-		run(t, db, cfg, inserting(m), 300)
+		if err := runUntil(t, db, cfg, inserting(m), 300); !errors.Is(err, sarama.ErrOffsetMetadataTooLarge) {
+			t.Errorf("Run returned %v, and not the refusal of its last commit", err)
+		}
 		db.once(t, 300)
 		if failures.Load() == 0 {
 			t.Error("no commit has failed, or nobody was told")
