@@ -21,16 +21,22 @@ func TestPrepare(t *testing.T) {
 	r.cluster.Settle(t, 1)
 
 	inside := make(chan trace.SpanContext, 1)
-	stop := r.run(r.consumer(consumer.Config{Callbacks: callbacks.Funcs{
+	errDrop, result := errors.New("cannot drop"), make(chan error, 1)
+	c := r.consumer(consumer.Config{Callbacks: callbacks.Funcs{
 		OnPrepare: func(ctx context.Context, _ *callbacks.Preparation) error {
 			inside <- trace.SpanContextFromContext(ctx)
 			<-ctx.Done()
 			return nil
 		},
-		OnDiscard: func(context.Context, *callbacks.Preparation) error { return errors.New("cannot drop") },
-	}}), nothing)
+		OnDiscard: func(context.Context, *callbacks.Preparation) error { return errDrop },
+	}})
+	go func() { result <- c.Run(ambient(), r.Handler(nothing)) }()
+	defer c.Stop()
 	r.cluster.Wait(t, "OnPrepare runs", func() bool { return len(inside) > 0 })
-	stop()
+	c.Stop()
+	if err := <-result; !errors.Is(err, errDrop) {
+		t.Errorf("Run returned %v", err)
+	}
 
 	prepare, discard := r.await(1, "prepare")[0], r.await(1, "discard")[0]
 	check(t, prepare, trace.SpanKindInternal, noParent, "assignkit.partition.count=1", "error.type=")
