@@ -79,6 +79,9 @@ func (m *ConsumerMachine) Step(now Time, in Input) Output {
 	if m.state != Ended {
 		if m.describing() && m.now >= m.flights[slotGroup].deadline {
 			m.abandonDescribe(wire.RequestTimedOut)
+			if d, ok := in.(Disconnected); ok && d.Lane == Group { // the same timeout, seen by the connection
+				in = Tick{}
+			}
 		}
 		m.expire()
 		m.take(in)
