@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -180,8 +181,15 @@ func (s *lateSentinel) strike() {
 
 // die has a member guarded, and its process killed before the sentinel can have said anything.
 func (p *plan) die() {
-	g := new(sentinel.Sentinel).Guard(consumer.Guarded{Group: p.Group, Sarama: saramaConfig(), SessionTimeout: cmp.Or(p.Session, embeddedtest.Patience), Report: func(error) {}})
+	reports := make(chan error, 8)
+	g := new(sentinel.Sentinel).Guard(consumer.Guarded{
+		Group: p.Group, Sarama: saramaConfig(), SessionTimeout: cmp.Or(p.Session, embeddedtest.Patience),
+		Report: func(err error) { reports <- err },
+	})
 	g.Tell(consumer.Will{MemberID: "m-1", Brokers: p.Brokers})
+	if len(reports) > 0 && errors.Is(<-reports, sentinel.ErrStuck) {
+		<-reports // on a busy machine, Tell returns before it has written
+	}
 	_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
 }
 
