@@ -236,6 +236,7 @@ func (r *run) leave() {
 	i := r.random.IntN(len(r.members))
 	m := r.members[i]
 	r.members = slices.Delete(r.members, i, i+1)
+	ended := m.done
 	switch way := r.random.IntN(4); {
 	case way == 0 && !r.Clean:
 		r.note("%s crashes", m.name)
@@ -245,7 +246,11 @@ func (r *run) leave() {
 		m.cancel()
 	default:
 		r.note("%s is closed", m.name)
-		go m.close()
+		closed := make(chan struct{})
+		go func() { _ = m.close(); close(closed) }()
+		if m.api == viaPoll { // its own loop may still sleep in a record
+			ended = closed
+		}
 	}
-	r.leaving.Go(func() { r.checkShutdown(m) })
+	r.leaving.Go(func() { r.checkShutdown(m, ended) })
 }

@@ -105,9 +105,9 @@ func (r *run) looksHealthy(p strategy.TopicPartition) bool {
 	return len(responsible) > 0 && !slices.ContainsFunc(responsible, notReady)
 }
 
-func (r *run) checkShutdown(m *app) {
+func (r *run) checkShutdown(m *app, ended <-chan struct{}) {
 	select {
-	case <-m.done:
+	case <-ended:
 	case <-time.After(maxShutdown):
 		r.fail("slow shutdown", "%s still runs after %v", m.name, maxShutdown)
 	}

@@ -85,7 +85,10 @@ func TestReadyWhileJoinGroupWaits(t *testing.T) {
 		s.network.Reset()
 		time.Sleep(2 * time.Second)
 		s.stays(time.Minute, "")
-		s.expectLog("coordinator unavailable")
+		// Under KIP-848, a describe may be first to find the reset, and reconnect.
+		if s.config.GroupProtocol != consumer.GroupProtocolConsumer {
+			s.expectLog("coordinator unavailable")
+		}
 	})
 }
 
