@@ -42,6 +42,31 @@ func (c *copier) copy(messages []Message) []Message {
 	return c.messages
 }
 
+// save keeps what restore needs to copy one message. Few calls fail, so it
+// copies only bytes, which spares the garbage collector's write barriers.
+func (c *copier) save(m *Message) {
+	c.data = c.data[:0]
+	c.data = append(c.data, m.Key...)
+	c.data = append(c.data, m.Value...)
+	if m.headers != nil {
+		c.headers, c.pointers, c.lists = c.headers[:0], c.pointers[:0], c.lists[:0]
+		m.headers = c.copyHeaders(*m.headers)
+	}
+}
+
+// restore returns what copy would have returned for a saved message.
+func (c *copier) restore(m Message) []Message {
+	key, value := len(m.Key), len(m.Value)
+	if key > 0 {
+		m.Key = c.data[:key:key]
+	}
+	if value > 0 {
+		m.Value = c.data[key : key+value : key+value]
+	}
+	m.Place = nil
+	return []Message{m}
+}
+
 func (c *copier) copyBytes(b []byte) []byte {
 	if len(b) == 0 {
 		if b == nil {

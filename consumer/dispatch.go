@@ -84,10 +84,16 @@ func (s *sink) ownPlace() Place {
 // sharedPlace is ownPlace for many messages. It makes a new one after a seek, or
 // if the application has changed the last.
 func (s *sink) sharedPlace() *Place {
-	if place := s.ownPlace(); s.place == nil || *s.place != place {
-		s.place = new(place)
+	if s.place == nil || !s.isPlace(s.place) {
+		s.place = new(s.ownPlace())
 	}
 	return s.place
+}
+
+// isPlace reports whether p equals ownPlace. It runs for every record.
+func (s *sink) isPlace(p *Place) bool {
+	return p.lease.sink == s && p.lease.epoch == s.SeekEpoch.Load() && p.lease.call == nil &&
+		p.Partition == s.At.Partition && p.Topic == s.At.Topic
 }
 
 // read makes the next n messages.
@@ -177,9 +183,12 @@ func (d recordDispatcher) Dispatch(b *fetch.Batch) bool {
 		if p.Progress.Begin(offset); p.Interrupted() && !d.resume(p.Reading, offset) {
 			return d.reading()
 		}
-		m.Place = d.sharedPlace()
-		original := spare.copy(messages[i : i+1])
-		if err := enterRecord(d.sink, d.handle, m); err != nil && !d.settle(err, original, d.call) {
+		if !d.isPlace(m.Place) {
+			m.Place = d.sharedPlace()
+		}
+		saved := *m
+		spare.save(&saved)
+		if err := enterRecord(d.sink, d.handle, m); err != nil && !d.settle(err, spare.restore(saved), d.call) {
 			return false
 		}
 		p.Progress.Advance(offset + 1)
