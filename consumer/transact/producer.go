@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
 // A producer is one of Sarama's with a client of its own, whose connections can be cut: Sarama knows no contexts. It is for one goroutine.
@@ -76,35 +78,19 @@ func (p *producer) connect(ctx context.Context, cfg *Config, conf *sarama.Config
 	return nil
 }
 
-// needed are the versions in which a group's coordinator is told who commits, and asked for offsets that do not change any more. Sarama would
-// send older ones to brokers that know no better.
-var needed = map[int16]int16{
-	28: 3, // TxnOffsetCommit
-	9:  7, // OffsetFetch
-}
-
 // patience is how long a broker has to answer before the next one is asked.
 const patience = 10 * time.Second
 
-// knows refuses brokers that are too old: the first that answers stands for all.
+// knows refuses brokers that cannot fence a member's offsets or wait for pending
+// ones (KIP-447). The first broker that responds stands for all.
 func knows(ctx context.Context, addrs []string, conf *sarama.Config) error {
-	asker := conn.NewAsker(conf, patience)
-	defer asker.Close()
-	answer, err := conn.Ask(ctx, asker, addrs, func(b *sarama.Broker) (*sarama.ApiVersionsResponse, error) {
-		return b.ApiVersions(&sarama.ApiVersionsRequest{})
-	})
-	if err != nil {
-		return fmt.Errorf("transact: connecting to brokers %s failed: %w", strings.Join(addrs, ", "),
-			conn.ExplainOpen(err, conf))
-	}
-	missing := len(needed)
-	for _, k := range answer.ApiKeys {
-		if least, ok := needed[k.ApiKey]; ok && k.MaxVersion >= least {
-			missing--
-		}
-	}
-	if missing > 0 {
-		return fmt.Errorf("%w (broker %s)", ErrOldBrokers, asker.Addr())
+	c, err := transport.Ask(ctx, conf, addrs, patience,
+		func(_ context.Context, c *transport.Conn) (*transport.Conn, error) { return c, nil })
+	switch {
+	case err != nil:
+		return fmt.Errorf("transact: connecting to brokers %s failed: %w", strings.Join(addrs, ", "), err)
+	case c.Version(kmsg.TxnOffsetCommit) < 3 || c.Version(kmsg.OffsetFetch) < 7:
+		return fmt.Errorf("%w (broker %s)", ErrOldBrokers, c.Addr())
 	}
 	return nil
 }

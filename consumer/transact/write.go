@@ -8,8 +8,9 @@ import (
 	"slices"
 
 	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
 // windows limits the bytes in flight for topics that have refused a record
@@ -101,32 +102,33 @@ func (p *producer) explain(ctx context.Context, brokers []string, parts []*part,
 	if !isAny(failed, misattributed) {
 		return failed
 	}
-	conf, first := p.client.Config(), firstByTopic(parts)
-	asker := conn.NewAsker(conf, patience)
-	defer asker.Close()
-	resp, err := conn.Ask(ctx, asker, brokers, func(b *sarama.Broker) (*sarama.MetadataResponse, error) {
-		req := sarama.NewMetadataRequest(conf.Version, slices.Sorted(maps.Keys(first)))
-		req.IncludeTopicAuthorizedOperations = true
-		return b.GetMetadata(req)
-	})
+	first := firstByTopic(parts)
+	resp, err := transport.Ask(ctx, p.client.Config(), brokers, patience,
+		func(ctx context.Context, c *transport.Conn) (*kmsg.MetadataResponse, error) {
+			request := &kmsg.MetadataRequest{Version: c.Version(kmsg.Metadata), IncludeTopicAuthorizedOperations: true}
+			for _, topic := range slices.Sorted(maps.Keys(first)) {
+				request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
+			}
+			return transport.Do[*kmsg.MetadataResponse](ctx, c, request, patience)
+		})
 	if err != nil {
 		return failed
 	}
 	for _, t := range resp.Topics {
-		// Brokers that do not report operations send a negative number.
-		ops := t.TopicAuthorizedOperations
-		denied := t.Err == sarama.ErrNoError && ops > 0 && ops&(1<<sarama.AclOperationWrite) == 0
-		x := first[t.Name]
-		if x == nil {
+		if t.Topic == nil || first[*t.Topic] == nil {
 			continue
 		}
-		if denied || t.Err == sarama.ErrTopicAuthorizationFailed {
-			return &ProduceError{Topic: t.Name, From: x.at, First: x.first, Err: sarama.ErrTopicAuthorizationFailed}
+		x, code := first[*t.Topic], sarama.KError(t.ErrorCode)
+		// Brokers that do not report operations send a negative number.
+		ops := t.AuthorizedOperations
+		denied := code == sarama.ErrNoError && ops > 0 && ops&(1<<sarama.AclOperationWrite) == 0
+		if denied || transport.KindOf(code) == transport.Denied {
+			return &ProduceError{Topic: *t.Topic, From: x.at, First: x.first, Err: sarama.ErrTopicAuthorizationFailed}
 		}
 		for _, part := range t.Partitions {
 			if part.Leader < 0 && errors.Is(failed, sarama.ErrLeaderNotAvailable) {
-				cause := fmt.Errorf("partition %d: %w", part.ID, sarama.ErrLeaderNotAvailable)
-				failed = &ProduceError{Topic: t.Name, From: x.at, First: x.first, Err: cause}
+				cause := fmt.Errorf("partition %d: %w", part.Partition, sarama.ErrLeaderNotAvailable)
+				failed = &ProduceError{Topic: *t.Topic, From: x.at, First: x.first, Err: cause}
 			}
 		}
 	}

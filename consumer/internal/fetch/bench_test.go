@@ -8,7 +8,6 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
-	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
 // readAll reads n records of each of some partitions, and returns their bytes.
@@ -45,8 +44,8 @@ func readAll(b *testing.B, f *fetch.Fetcher, topic string, partitions int32, n i
 
 // readRaw does the same with nothing but Sarama's Broker.Fetch, on one connection.
 func readRaw(b *testing.B, conf *sarama.Config, addr, topic string, partitions int32, n int) int64 {
-	c, err := conn.Open(b.Context(), conf, addr, conf.Net.ReadTimeout, conf.Net.ReadTimeout)
-	if err != nil {
+	c := sarama.NewBroker(addr)
+	if err := c.Open(conf); err != nil {
 		b.Fatal(err)
 	}
 	defer c.Close()
@@ -56,7 +55,7 @@ func readRaw(b *testing.B, conf *sarama.Config, addr, topic string, partitions i
 		for i := range partitions {
 			request.AddBlock(topic, i, next[i], 1<<20, -1)
 		}
-		resp, err := conn.Do(c, func(b *sarama.Broker) (*sarama.FetchResponse, error) { return b.Fetch(request) })
+		resp, err := c.Fetch(request)
 		if err != nil {
 			b.Fatal(err)
 		}

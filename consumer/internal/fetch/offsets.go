@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -177,9 +178,9 @@ func (l *requestLoop) listOffsets(queries []*query, timestamp int64, committed b
 			TopicPartition: q.at, Timestamp: cmp.Or(timestamp, q.timestamp), LeaderEpoch: q.leaderEpoch,
 		}
 	}
-	began := time.Now()
-	results, err := transport.ListOffsets(l.link.ctx, l.link.Conn, asked, committed, l.timeout.Get())
-	l.timeout.Observe(time.Since(began), err)
+	results, err := conn.Timed(&l.timeout, func(timeout time.Duration) ([]transport.ListedOffset, error) {
+		return transport.ListOffsets(l.link.ctx, l.link.Conn, asked, committed, timeout)
+	})
 	for i, r := range results {
 		queries[i].record(Position{r.Offset, r.LeaderEpoch}, r.Err)
 	}

@@ -235,7 +235,7 @@ func (f *offsetConn) request(
 	if err := f.connect(ctx); err != nil {
 		return nil, err
 	}
-	resp, err := timed(f.timeout, func(timeout time.Duration) (*fetchedOffsets, error) {
+	resp, err := conn.Timed(f.timeout, func(timeout time.Duration) (*fetchedOffsets, error) {
 		return f.conn.fetchOffsets(ctx, &f.client.cfg, parts, f.stable, timeout)
 	})
 	if err != nil {

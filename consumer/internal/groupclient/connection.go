@@ -150,7 +150,7 @@ func (a *connection) send(ctx context.Context, r *membership.Request, epoch uint
 		var resend bool
 		switch waits, repeatable := waitsForMembers(r.Body); {
 		case !waits:
-			reply, err = timed(a.timeout, func(d time.Duration) (wire.Reply, error) {
+			reply, err = conn.Timed(a.timeout, func(d time.Duration) (wire.Reply, error) {
 				return c.exchange(ctx, r.Body, d)
 			})
 			resend = !again && used && a.id == membership.Offsets && hungUp(err)

@@ -43,14 +43,6 @@ func (l *Client) open(ctx context.Context, addr string, firstByte time.Duration)
 	return transport.Dial(ctx, l.cfg.Sarama, addr, firstByte)
 }
 
-// timed sends a request that the coordinator answers without waiting for members.
-func timed[T any](timeout *conn.Timeout, send func(time.Duration) (T, error)) (T, error) {
-	began := time.Now()
-	response, err := send(timeout.Get())
-	timeout.Observe(time.Since(began), err)
-	return response, err
-}
-
 // errNoCoordinator heads the list of each broker's failure.
 var errNoCoordinator = fmt.Errorf("finding the coordinator failed: %w", sarama.ErrOutOfBrokers)
 
@@ -66,14 +58,11 @@ func (l *Client) find(ctx context.Context) (wire.FindCoordinatorReply, error) {
 		return wire.FindCoordinatorReply{}, errors.Join(errNoCoordinator, err)
 	case resp.ErrorCode != 0:
 		return wire.FindCoordinatorReply{Code: wire.Code(resp.ErrorCode), Node: -1}, nil
-	case resp.NodeID < 0 || resp.Host == "":
-		return wire.FindCoordinatorReply{Code: wire.CoordinatorNotAvailable, Node: -1}, nil
 	}
 	l.cfg.Brokers.Set(resp.NodeID, net.JoinHostPort(resp.Host, strconv.Itoa(int(resp.Port))))
 	return wire.FindCoordinatorReply{Node: resp.NodeID}, nil
 }
 
 func (l *Client) findAt(ctx context.Context, c *transport.Conn) (*kmsg.FindCoordinatorResponse, error) {
-	request := &kmsg.FindCoordinatorRequest{Version: c.Version(kmsg.FindCoordinator), CoordinatorKey: l.cfg.Group}
-	return transport.Do[*kmsg.FindCoordinatorResponse](ctx, c, request, l.cfg.Request)
+	return transport.FindCoordinator(ctx, c, l.cfg.Group, l.cfg.Request)
 }

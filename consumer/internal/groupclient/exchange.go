@@ -1,7 +1,6 @@
 package groupclient
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -102,20 +101,12 @@ func (s socket) classicHeartbeat(ctx context.Context, r *wire.Heartbeat, timeout
 	return wire.HeartbeatReply{Code: wire.Code(resp.ErrorCode)}, nil
 }
 
-// leave removes one member. The response has a separate code for it.
 func (s socket) leave(ctx context.Context, r *wire.Leave, timeout time.Duration) (wire.Reply, error) {
-	resp, err := transport.Do[*kmsg.LeaveGroupResponse](ctx, s.Conn, &kmsg.LeaveGroupRequest{
-		Version: s.Version(kmsg.LeaveGroup), Group: r.Group, MemberID: r.MemberID,
-		Members: []kmsg.LeaveGroupRequestMember{
-			{MemberID: r.MemberID, InstanceID: optional(r.InstanceID), Reason: optional(short(r.Reason))},
-		},
+	code, err := transport.LeaveGroup(ctx, s.Conn, r.Group, kmsg.LeaveGroupRequestMember{
+		MemberID: r.MemberID, InstanceID: optional(r.InstanceID), Reason: optional(short(r.Reason)),
 	}, timeout)
 	if err != nil {
 		return nil, err
-	}
-	code := resp.ErrorCode
-	for _, m := range resp.Members {
-		code = cmp.Or(code, m.ErrorCode)
 	}
 	return wire.LeaveReply{Code: wire.Code(code)}, nil
 }

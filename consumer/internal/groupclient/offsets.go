@@ -54,7 +54,7 @@ func (s socket) commit(ctx context.Context, r *wire.Commit, timeout time.Duratio
 	if err != nil {
 		return nil, err
 	}
-	// The response names a topic either way, so both are keys.
+	// A response has a topic's name or its id, by its version.
 	type key struct {
 		strategy.TopicPartition
 		id [16]byte

@@ -9,7 +9,6 @@ package topics
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -111,13 +110,6 @@ func (c *Cache) RefreshSoon() { c.soon.Notify() }
 func (c *Cache) RefreshElsewhere() {
 	c.client.rotate()
 	c.RefreshSoon()
-}
-
-// warn logs a failed request, which may recur with each refresh.
-func (c *Cache) warn(log *slog.Logger, message string, args ...any) {
-	if omitted, ok := c.failures.Allow(); ok {
-		log.Warn(message, append(args, omitted...)...)
-	}
 }
 
 // Close closes the cache's connection.

@@ -85,7 +85,7 @@ func (w *Static) Run(ctx context.Context) {
 		s, err := w.client.fetch(ctx, w.names, nil)
 		if err != nil {
 			if ctx.Err() == nil {
-				w.warn(w.log, "metadata refresh failed", "error", err)
+				w.failures.Warn(w.log, "metadata refresh failed", "error", err)
 			}
 			failures++
 			delay = min(w.interval, wait.Backoff(RetryInterval, RequestTimeout, failures))

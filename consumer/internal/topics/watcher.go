@@ -129,7 +129,7 @@ func (w *Watcher) Run(ctx context.Context) {
 		}
 		again, err := w.refresh(ctx, all)
 		if err != nil && ctx.Err() == nil {
-			w.warn(w.opts.Log, "metadata refresh failed", "error", err)
+			w.failures.Warn(w.opts.Log, "metadata refresh failed", "error", err)
 		}
 		if joining {
 			w.opts.RefreshedForJoin()
@@ -224,7 +224,7 @@ func (w *Watcher) fetchAll(ctx context.Context) (snapshot, error) {
 	}
 	byName, err := w.fetch(ctx, omitted)
 	if err != nil {
-		w.warn(w.opts.Log, "metadata request for unlisted topics failed", "topics", len(omitted), "error", err)
+		w.failures.Warn(w.opts.Log, "metadata request for unlisted topics failed", "topics", len(omitted), "error", err)
 		for _, name := range omitted {
 			s.failed[name] = err
 		}

@@ -42,3 +42,11 @@ func (t *Timeout) Observe(waited time.Duration, err error) {
 		t.current = min(2*max(t.current, t.Min), t.Max)
 	}
 }
+
+// Timed calls send with the next timeout, and observes how it ends.
+func Timed[T any](t *Timeout, send func(timeout time.Duration) (T, error)) (T, error) {
+	began := time.Now()
+	response, err := send(t.Get())
+	t.Observe(time.Since(began), err)
+	return response, err
+}

@@ -4,13 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/internal/group/wire"
-	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
 const (
@@ -50,21 +53,18 @@ func (k *sentinel) attempt(ctx context.Context, coordinator string) (done bool, 
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	c, err := conn.Open(ctx, k.conf, coordinator, patience, patience)
+	c, err := transport.Dial(ctx, k.conf, coordinator, patience)
 	if err != nil {
 		return false, err
 	}
 	defer c.Close()
-	defer context.AfterFunc(ctx, c.Cut)()
-	resp, err := conn.Do(c, func(b *sarama.Broker) (*sarama.LeaveGroupResponse, error) { return b.LeaveGroup(k.request()) })
+	member := kmsg.LeaveGroupRequestMember{MemberID: k.member.ID, Reason: new(reason)}
+	if k.hello.Instance != "" {
+		member.InstanceID = &k.hello.Instance
+	}
+	code, err := transport.LeaveGroup(ctx, c, k.hello.Group, member, patience)
 	if err != nil {
 		return false, fmt.Errorf("leaving group %s: %w", k.hello.Group, err)
-	}
-	code := resp.Err
-	for _, m := range resp.Members { // a member's code is not at the top
-		if code == sarama.ErrNoError {
-			code = m.Err
-		}
 	}
 	switch code { // whoever has taken the member out, or has its instance id now, or has deleted the group
 	case sarama.ErrNoError, sarama.ErrUnknownMemberId, sarama.ErrFencedInstancedId, sarama.ErrGroupIDNotFound:
@@ -74,38 +74,21 @@ func (k *sentinel) attempt(ctx context.Context, coordinator string) (done bool, 
 	return kind == wire.Final, fmt.Errorf("leaving group %s: %w", k.hello.Group, code)
 }
 
-func (k *sentinel) request() *sarama.LeaveGroupRequest {
-	r := &sarama.LeaveGroupRequest{Version: 4, GroupId: k.hello.Group, MemberId: k.member.ID}
-	member := sarama.MemberIdentity{MemberId: k.member.ID}
-	if k.hello.Instance != "" {
-		member.GroupInstanceId = &k.hello.Instance
-	}
-	if k.conf.Version.IsAtLeast(sarama.V3_2_0_0) {
-		text := reason
-		r.Version, member.Reason = 5, &text
-	}
-	r.Members = []sarama.MemberIdentity{member}
-	return r
-}
-
 // find asks brokers for the coordinator.
 func (k *sentinel) find(ctx context.Context) (string, error) {
 	addrs := slices.Clone(k.member.Brokers)
 	if k.member.Coordinator != "" && !slices.Contains(addrs, k.member.Coordinator) {
 		addrs = append(addrs, k.member.Coordinator)
 	}
-	asker := conn.NewAsker(k.conf, patience)
-	defer asker.Close()
-	resp, err := conn.Ask(ctx, asker, addrs, func(b *sarama.Broker) (*sarama.FindCoordinatorResponse, error) {
-		return b.FindCoordinator(&sarama.FindCoordinatorRequest{Version: 3, CoordinatorKey: k.hello.Group, CoordinatorType: sarama.CoordinatorGroup})
-	})
-	switch {
-	case err != nil:
-		return "", fmt.Errorf("finding the coordinator: %w", err)
-	case resp.Err != sarama.ErrNoError:
-		return "", fmt.Errorf("finding the coordinator: %w", resp.Err)
-	case resp.Coordinator == nil || resp.Coordinator.ID() < 0:
-		return "", fmt.Errorf("finding the coordinator: %w", sarama.ErrConsumerCoordinatorNotAvailable)
+	resp, err := transport.Ask(ctx, k.conf, addrs, patience,
+		func(ctx context.Context, c *transport.Conn) (*kmsg.FindCoordinatorResponse, error) {
+			return transport.FindCoordinator(ctx, c, k.hello.Group, patience)
+		})
+	if err == nil && resp.ErrorCode != 0 {
+		err = sarama.KError(resp.ErrorCode)
 	}
-	return resp.Coordinator.Addr(), nil
+	if err != nil {
+		return "", fmt.Errorf("finding the coordinator: %w", err)
+	}
+	return net.JoinHostPort(resp.Host, strconv.Itoa(int(resp.Port))), nil
 }

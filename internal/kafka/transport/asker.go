@@ -19,3 +19,13 @@ func NewAsker(conf *sarama.Config, timeout func() time.Duration) *Asker {
 		return Dial(ctx, conf, addr, timeout())
 	}}
 }
+
+// Ask is [conn.Hedge] on connections that are closed afterwards.
+func Ask[T any](
+	ctx context.Context, conf *sarama.Config, addrs []string, timeout time.Duration,
+	send func(context.Context, *Conn) (T, error),
+) (T, error) {
+	asker := NewAsker(conf, func() time.Duration { return timeout })
+	defer asker.Close()
+	return conn.Hedge(ctx, asker, addrs, send)
+}

@@ -48,6 +48,7 @@ var releases = map[kmsg.Key][]release{
 		{sarama.V0_11_0_0, 3}, {sarama.V2_4_0_0, 6}, {sarama.V2_5_0_0, 7}, {sarama.V3_0_0_0, 8}, {sarama.V3_7_0_0, 9},
 		{sarama.V4_2_0_0, 10},
 	},
+	kmsg.TxnOffsetCommit: {{sarama.V0_11_0_0, 0}, {sarama.V2_5_0_0, 3}}, // Sarama's producer sends it
 	// Version 0 of this heartbeat was a preview.
 	kmsg.ConsumerGroupHeartbeat: {{sarama.V4_0_0_0, 1}},
 	kmsg.ConsumerGroupDescribe:  {{sarama.V3_7_0_0, 0}},

@@ -1,0 +1,85 @@
+package conn_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+)
+
+// An address is a connection to itself.
+type address string
+
+func (address) Close() {}
+
+// newHedger cannot connect to "refusing", and waits for ever for "silent".
+func newHedger() *conn.Hedger[address] {
+	return &conn.Hedger[address]{Open: func(ctx context.Context, addr string) (address, error) {
+		switch addr {
+		case "refusing":
+			return "", errors.New("refused")
+		case "silent":
+			<-ctx.Done()
+			return "", context.Cause(ctx)
+		}
+		return address(addr), nil
+	}}
+}
+
+func echo(_ context.Context, a address) (address, error) { return a, nil }
+
+func TestHedgePassesOver(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		h := newHedger()
+		if got, err := conn.Hedge(t.Context(), h, []string{"refusing", "silent", "a", "b"}, echo); got != "a" {
+			t.Fatalf("%q responded: %v", got, err)
+		}
+		if got, err := conn.Hedge(t.Context(), h, nil, echo); got != "a" {
+			t.Errorf("the connection is not kept: %q, %v", got, err)
+		}
+		h.Close()
+		if _, err := conn.Hedge(t.Context(), h, nil, echo); !errors.Is(err, sarama.ErrOutOfBrokers) {
+			t.Errorf("without addresses: %v", err)
+		}
+	})
+}
+
+func TestHedgeUntilOneSucceeds(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		h, addrs, calls, behind := newHedger(), []string{"a", "b", "c"}, 0, errors.New("it is behind")
+		send := func(_ context.Context, a address) (address, error) {
+			if calls++; calls < 4 {
+				return a, behind
+			}
+			return a, nil
+		}
+		if _, err := conn.Hedge(t.Context(), h, addrs, send); !errors.Is(err, behind) || calls != 3 {
+			t.Errorf("%d were asked: %v", calls, err)
+		}
+		if _, err := conn.Hedge(t.Context(), h, addrs, send); err != nil || calls != 4 {
+			t.Errorf("%d were asked: %v", calls, err)
+		}
+	})
+}
+
+// The context ends while connecting, and while waiting for a response.
+func TestHedgeEndsWithItsContext(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		enough := errors.New("enough")
+		for _, addr := range []string{"silent", "a"} {
+			ctx, cancel := context.WithTimeoutCause(t.Context(), time.Minute, enough)
+			_, err := conn.Hedge(ctx, newHedger(), []string{addr}, func(ctx context.Context, a address) (any, error) {
+				<-ctx.Done()
+				return a, ctx.Err()
+			})
+			if cancel(); !errors.Is(err, enough) {
+				t.Errorf("%s: %v", addr, err)
+			}
+		}
+	})
+}
