@@ -1,0 +1,27 @@
+// Package uneven measures a consumer group's end-to-end latency under uneven
+// load. Six members read 450 records a second from 48 partitions, which is 75%
+// of their capacity. Handlers sleep instead of computing.
+//
+// The benchmark is a test, because virtual time needs a test binary:
+//
+//	go test ./bench/uneven -run TestReport -v -timeout 0 -report
+//
+// It runs the real consumer against an in-memory broker. With -tags kafka it
+// starts a real broker, and all runs go side by side in real time.
+//
+// The report has a row for each workload, mode and setup, with medians over the
+// seeds. Repeated and lost records are totals. A record that is unfinished at
+// the end counts with its age, so large latencies are lower bounds. A seed
+// fixes the records, but not the order in which goroutines run.
+//
+// The flags are:
+//
+//	-workloads, -modes, -setups REGEX  select by whole name
+//	-seeds N     runs per row
+//	-for D       how long records arrive
+//	-members N   members at full strength
+//	-each        also print each seed
+//	-timeline    print each second and each move; also -args -trace
+//	-chart FILE  draw the mode one-slot as SVG
+//	-fewest      find the fewest members that keep the p99 under 1 s
+package uneven

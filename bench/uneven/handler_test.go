@@ -1,0 +1,74 @@
+package uneven
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+// realSlack is the longest delay in waking up that costs a slot no capacity.
+const realSlack = 0.05
+
+// A limit is a first-in, first-out semaphore. It holds the time at which each
+// of its slots becomes free.
+type limit []float64
+
+// reserve books the next free slot, and returns when the work ends. If the slot
+// became free after notBefore, the work starts at that moment.
+func (l limit) reserve(notBefore, seconds float64) float64 {
+	i := slices.Index(l, slices.Min(l))
+	l[i] = max(l[i], notBefore) + seconds
+	return l[i]
+}
+
+// handler returns m's handler, which sleeps for as long as the records cost.
+func (g *group) handler(m *member) handler {
+	return func(ctx context.Context, partition int32, offsets ...int64) error {
+		timer := time.NewTimer(g.schedule(m, partition, offsets))
+		defer timer.Stop()
+		select {
+		case <-timer.C:
+		case <-g.draining:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		for _, offset := range offsets {
+			if r := &g.logs[partition].records[offset]; r.handled {
+				g.result.repeated++
+			} else {
+				r.handled, r.finished = true, g.now()
+				g.logs[partition].lag--
+			}
+		}
+		return nil
+	}
+}
+
+// schedule returns how long the records take, with the wait for a slot.
+func (g *group) schedule(m *member, partition int32, offsets []int64) time.Duration {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	now, cost, produced := g.now(), g.load.batchCost, 0.0
+	for _, offset := range offsets {
+		r := g.logs[partition].records[offset]
+		cost, produced = cost+r.cost, max(produced, r.produced)
+	}
+	cost *= g.load.slowness(now, m.number)
+	stretched := cost * float64(g.mode.parallel)
+	switch {
+	case g.load.downstream != nil:
+		return duration(g.downstream.reserve(now, cost*g.load.downstream(now)) - now)
+	case g.load.unlimited:
+		return duration(cost)
+	case g.mode.workers:
+		return duration(stretched)
+	case g.cluster != nil && len(m.limit) == 1 && produced <= m.limit[0] && now-m.limit[0] < realSlack:
+		return duration(m.limit.reserve(produced, stretched) - now)
+	default:
+		return duration(m.limit.reserve(now, stretched) - now)
+	}
+}
+
+func duration(seconds float64) time.Duration { return time.Duration(seconds * float64(time.Second)) }

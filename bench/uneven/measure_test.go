@@ -1,0 +1,115 @@
+package uneven
+
+import (
+	"fmt"
+	"slices"
+)
+
+const (
+	needsFrom = 15.0 // the second from which members needed are sampled
+	window    = 20.0 // the seconds that count as a run's start, and as its end
+)
+
+// A result is what one run measured. Times are in seconds.
+type result struct {
+	p99      float64
+	p99Late  float64 // of the records that were produced after the first 20 s
+	p99Last  float64 // of the records that were unfinished 20 s before the end
+	moves    int
+	lastMove float64 // 0 without moves
+
+	needs     []float64 // members needed as reported, each second; 0: no report
+	trueNeeds []float64
+
+	repeated, lost int
+	timeline       string // if the scenario asks for it
+}
+
+// sample notes the members needed, and writes the members to the timeline.
+func (g *group) sample(t float64) {
+	need, values := 0.0, make([]any, len(g.members))
+	for i, m := range g.members {
+		if m.consumer == nil || m.left {
+			continue
+		}
+		need = max(need, reportedNeed(m.consumer))
+		if g.trace {
+			values[i] = traceValue(m.consumer)
+		}
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if t >= needsFrom {
+		g.result.needs = append(g.result.needs, need)
+		g.result.trueNeeds = append(g.result.trueNeeds, g.load.membersNeeded(t))
+	}
+	for i, m := range g.members {
+		if g.trace && !m.left {
+			g.traceMember(t, m, values[i])
+		}
+	}
+}
+
+func (g *group) traceMember(t float64, m *member, value any) {
+	work, lag, owned := 0.0, 0, 0
+	for _, l := range g.logs {
+		if l.owner == m {
+			work, lag, owned = work+g.load.work(t, l.number), lag+l.lag, owned+1
+		}
+	}
+	role := "member"
+	if m == g.leader {
+		role = "leader"
+	}
+	g.tracef("%s %d load %.2f lag %4d owns %2d %+v",
+		role, m.number, work*g.load.slowness(t, m.number), lag, owned, value)
+}
+
+// tracef adds a line to the timeline. The caller holds the lock.
+func (g *group) tracef(format string, args ...any) {
+	if g.trace {
+		fmt.Fprintf(&g.timeline, "%6.1f %s\n", g.now(), fmt.Sprintf(format, args...))
+	}
+}
+
+// finish ends the measurement. Unfinished records count with their age.
+func (g *group) finish() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.measuring = false
+	end := g.now()
+	var all, late, last []float64
+	for _, l := range g.logs {
+		for _, r := range l.records {
+			if !r.handled {
+				r.finished = end
+			}
+			latency := r.finished - r.produced
+			all = append(all, latency)
+			if r.produced >= window {
+				late = append(late, latency)
+			}
+			if r.finished > end-window {
+				last = append(last, latency)
+			}
+		}
+	}
+	g.result.p99, g.result.p99Late, g.result.p99Last = quantile(all, 0.99), quantile(late, 0.99), quantile(last, 0.99)
+	g.result.timeline = g.timeline.String()
+}
+
+// quantile returns 0 for an empty list.
+func quantile(list []float64, q float64) float64 {
+	if len(list) == 0 {
+		return 0
+	}
+	return slices.Sorted(slices.Values(list))[int(q*float64(len(list)-1))]
+}
+
+func median(results []result, of func(result) float64) float64 {
+	values := make([]float64, len(results))
+	for i, r := range results {
+		values[i] = of(r)
+	}
+	return quantile(values, 0.5)
+}

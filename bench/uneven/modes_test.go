@@ -1,0 +1,88 @@
+package uneven
+
+import (
+	"context"
+	"errors"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer"
+)
+
+// A mode is a way in which an application handles records.
+type mode struct {
+	name string
+	// parallel is how many records a member handles at once. Each takes that
+	// many times longer, so a member's capacity is the same in every mode.
+	parallel int
+	workers  bool // Config.Workers is the limit, and the handler has none
+	franz    bool // the setup franz-go has this mode too
+	consume  func(context.Context, *consumer.Consumer, handler) error
+}
+
+// A handler processes records of one partition.
+type handler func(ctx context.Context, partition int32, offsets ...int64) error
+
+var modes = []mode{
+	{name: "one-slot", parallel: 1, franz: true, consume: consumeRecords},
+	{name: "four-slots", parallel: 4, franz: true, consume: consumeRecords},
+	{name: "workers", parallel: 4, workers: true, consume: consumeRecords},
+	{name: "batches", parallel: 1, consume: consumeBatches},
+	{name: "poll", parallel: 1, consume: consumePolls},
+	{name: "sarama", parallel: 1, consume: consumeClaims},
+}
+
+func (m mode) String() string { return m.name }
+
+func consumeRecords(ctx context.Context, c *consumer.Consumer, h handler) error {
+	return c.Run(ctx, func(ctx context.Context, m *consumer.Message) error { return h(ctx, m.Partition, m.Offset) })
+}
+
+func consumeBatches(ctx context.Context, c *consumer.Consumer, h handler) error {
+	return c.RunBatches(ctx, h.batch)
+}
+
+func consumePolls(ctx context.Context, c *consumer.Consumer, h handler) error {
+	for {
+		batches, err := c.Poll(ctx, 500)
+		if errors.Is(err, consumer.ErrNotRunning) {
+			return c.Close()
+		}
+		if err != nil {
+			return err
+		}
+		for _, b := range batches {
+			if err := h.batch(ctx, b); err != nil {
+				c.GiveBack()
+				return err
+			}
+		}
+	}
+}
+
+func consumeClaims(ctx context.Context, c *consumer.Consumer, h handler) error {
+	return consumer.SaramaHandler(h).Run(ctx, c)
+}
+
+func (h handler) batch(ctx context.Context, b *consumer.Batch) error {
+	offsets := make([]int64, len(b.Messages))
+	for i := range b.Messages {
+		offsets[i] = b.Messages[i].Offset
+	}
+	return h(ctx, b.Partition, offsets...)
+}
+
+func (handler) Setup(sarama.ConsumerGroupSession) error   { return nil }
+func (handler) Cleanup(sarama.ConsumerGroupSession) error { return nil }
+
+func (h handler) ConsumeClaim(s sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
+	// A revocation ends the session's context, but the record should finish.
+	ctx := context.WithoutCancel(s.Context())
+	for m := range claim.Messages() {
+		if err := h(ctx, m.Partition, m.Offset); err != nil {
+			return err
+		}
+		s.MarkMessage(m, "")
+	}
+	return nil
+}

@@ -1,0 +1,91 @@
+package uneven
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+)
+
+// A scenario describes one run.
+type scenario struct {
+	profile  profile
+	mode     mode
+	setup    setup
+	seed     uint64
+	length   time.Duration // 0: 90 s
+	strength int           // the members at full strength; 0: 6
+	trace    bool          // fills result.timeline
+	cluster  *cluster      // nil: an in-memory broker, on virtual time
+}
+
+// A cluster is a real Kafka that runs share.
+type cluster struct {
+	brokers []string
+	create  func(topic string)
+	topics  atomic.Int32
+}
+
+// newScenario looks a scenario up by its names. Its seed is 1.
+func newScenario(t *testing.T, workload, mode, setup string) scenario {
+	t.Helper()
+	return scenario{
+		profile: selectByName(t, profiles, workload)[0],
+		mode:    selectByName(t, modes, mode)[0],
+		setup:   selectByName(t, setups, setup)[0],
+		seed:    1,
+	}
+}
+
+func (s scenario) String() string {
+	return fmt.Sprintf("%v, %v, %v, seed %d", s.profile, s.mode, s.setup, s.seed)
+}
+
+// run runs a scenario once. An error of a member fails the test. Call it
+// outside a synctest bubble.
+func run(t *testing.T, s scenario) (r result) {
+	t.Helper()
+	var err error
+	if s.cluster != nil {
+		topic := fmt.Sprint("uneven-", s.cluster.topics.Add(1))
+		s.cluster.create(topic)
+		r, err = runOn(t.Context(), s, s.cluster.brokers, topic)
+	} else {
+		embeddedtest.Virtual(t, func(t *testing.T) {
+			c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "uneven", Partitions: partitions})
+			r, err = runOn(t.Context(), s, c.Addrs(), "uneven")
+		})
+	}
+	if err != nil {
+		t.Errorf("%v: %v", s, err)
+	}
+	return r
+}
+
+func runOn(ctx context.Context, s scenario, brokers []string, topic string) (result, error) {
+	s.length, s.strength = cmp.Or(s.length, 90*time.Second), cmp.Or(s.strength, fleet)
+	g := &group{
+		scenario: s, load: s.profile.workload(s.seed), brokers: brokers, topic: topic,
+		draining: make(chan struct{}), byID: map[string]*member{}, downstream: make(limit, fleet),
+	}
+	g.fail(g.measure(ctx))
+	g.close()
+	return g.result, g.err
+}
+
+func (g *group) measure(ctx context.Context) error {
+	if err := g.join(max(1, g.strength+g.load.extra)); err != nil {
+		return err
+	}
+	if err := g.settle(); err != nil {
+		return err
+	}
+	defer g.drain()
+	defer g.finish()
+	return g.produce(ctx)
+}

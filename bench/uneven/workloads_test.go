@@ -1,0 +1,156 @@
+package uneven
+
+import (
+	"math"
+	"math/rand/v2"
+)
+
+const (
+	partitions = 48
+	fleet      = 6     // the members that the workloads are sized for
+	totalRate  = 450.0 // records per second
+	meanCost   = 0.010 // seconds per record
+	slowMember = 2
+
+	// targetUtilisation is how busy a needed member may be.
+	targetUtilisation = 0.8
+)
+
+// A workload is the truth about a run. Times are seconds since the first
+// record. Partitions are numbered in the order of their first owners, so that a
+// seed gives every setup the same start.
+type workload struct {
+	rate     func(t float64, p int) float64      // records per second
+	cost     func(t float64, p int) float64      // mean member-seconds per record
+	slowness func(t float64, member int) float64 // multiplies the cost
+
+	// batchCost is added to each batch, in member-seconds. Without batches it
+	// is added to each record. The true loads leave it out.
+	batchCost float64
+	// unlimited removes the handler's limit. Records then take their plain
+	// cost in every mode.
+	unlimited bool
+	// downstream, if set, replaces the handler's limit with six slots that all
+	// members share. It returns their slowness.
+	downstream func(t float64) float64
+
+	extra   int      // members at the start, beyond the full strength
+	changes []change // in order of time
+}
+
+// A change adds or removes members.
+type change struct {
+	at           float64
+	join         int
+	leave        []int // members, numbered in the order of their start
+	leaderLeaves bool
+}
+
+// A profile turns the even workload into a named one.
+type profile struct {
+	name  string
+	shape func(w *workload, d draw)
+}
+
+var profiles = []profile{
+	{"zipf", func(w *workload, d draw) { w.rate = d.skewed }},
+	{"cost", func(w *workload, d draw) { w.cost = d.costly }},
+	{"slow", func(w *workload, _ draw) { w.slowness = slowBetween(3, 20, 60) }},
+	{"shift", func(w *workload, d draw) { w.rate = d.shifted }},
+	{"scaleout", func(w *workload, d draw) {
+		w.rate, w.extra, w.changes = d.skewed, -2, []change{{at: 30, join: 2}}
+	}},
+	{"leader", func(w *workload, d draw) {
+		w.rate, w.extra, w.changes = d.skewed, 1, []change{{at: 45, leaderLeaves: true}}
+	}},
+	{"noise", func(w *workload, d draw) { w.rate = d.noisy }},
+	{"slowstays", func(w *workload, _ draw) { w.slowness = slowBetween(3, 20, math.Inf(1)) }},
+	{"slow20", func(w *workload, _ draw) { w.slowness = slowBetween(20, 20, math.Inf(1)) }},
+	{"flap", func(w *workload, _ draw) {
+		slow := slowBetween(3, 20, 25)
+		w.slowness = func(t float64, member int) float64 { return slow(math.Mod(t, 25), member) }
+	}},
+	{"bornslow", func(w *workload, d draw) { w.cost, w.slowness = d.costly, slowBetween(3, 0, math.Inf(1)) }},
+	{"shared", func(w *workload, _ draw) {
+		slow := slowBetween(2, 20, 50)
+		w.downstream = func(t float64) float64 { return slow(t, slowMember) }
+	}},
+	{"nolimit", func(w *workload, d draw) { w.rate, w.cost, w.unlimited = d.skewed, constant(0.015), true }},
+}
+
+func (p profile) String() string { return p.name }
+
+func (p profile) workload(seed uint64) workload {
+	w := workload{rate: constant(totalRate / partitions), cost: constant(meanCost), slowness: constant(1)}
+	r := rand.New(rand.NewPCG(seed, 7))
+	p.shape(&w, draw{seed: seed, rates: zipfRates(r), laterRates: zipfRates(r), rank: r.Perm(partitions)})
+	return w
+}
+
+// work returns the member-seconds that arrive for a partition each second.
+func (w workload) work(t float64, p int) float64 { return w.rate(t, p) * w.cost(t, p) }
+
+// membersNeeded returns the true need. No partition can use more than one.
+func (w workload) membersNeeded(t float64) (sum float64) {
+	for p := range partitions {
+		sum += min(1, w.work(t, p)/targetUtilisation)
+	}
+	return sum
+}
+
+// A draw holds the random choices of one seed.
+type draw struct {
+	seed              uint64
+	rates, laterRates []float64
+	rank              []int
+}
+
+func (d draw) skewed(_ float64, p int) float64 { return d.rates[p] }
+
+// shifted makes other partitions hot after 30 s.
+func (d draw) shifted(t float64, p int) float64 {
+	if t >= 30 {
+		return d.laterRates[p]
+	}
+	return d.rates[p]
+}
+
+// costly makes eight partitions ten times as costly, and keeps the mean.
+func (d draw) costly(_ float64, p int) float64 {
+	if d.rank[p] < 8 {
+		return 4 * meanCost
+	}
+	return 0.4 * meanCost
+}
+
+// noisy varies the even rate by up to 30%, anew every 5 s.
+func (d draw) noisy(t float64, p int) float64 {
+	r := rand.New(rand.NewPCG(d.seed<<20+uint64(t/5), uint64(p)*0x9e3779b97f4a7c15))
+	return (0.7 + 0.6*r.Float64()) * totalRate / partitions
+}
+
+func constant(x float64) func(float64, int) float64 {
+	return func(float64, int) float64 { return x }
+}
+
+func slowBetween(factor, from, until float64) func(float64, int) float64 {
+	return func(t float64, member int) float64 {
+		if member == slowMember && from <= t && t < until {
+			return factor
+		}
+		return 1
+	}
+}
+
+// zipfRates splits the total rate by Zipf's law, with an exponent of 0.8.
+func zipfRates(r *rand.Rand) []float64 {
+	var total float64
+	for i := range partitions {
+		total += math.Pow(float64(i+1), -0.8)
+	}
+	rates := make([]float64, partitions)
+	for i, p := range r.Perm(partitions) {
+		rates[p] = totalRate * math.Pow(float64(i+1), -0.8) / total
+	}
+	return rates
+}
