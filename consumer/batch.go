@@ -100,7 +100,12 @@ func (d batchDispatcher) advance(messages []Message) {
 
 // call gives messages to the handler as one batch.
 func (d batchDispatcher) call(messages []Message) error {
-	b := newBatch(messages)
+	b, records := newBatch(messages), len(messages)
+	if messages[0].retries > 0 { // a repeat adds to the records' cost
+		records = 0
+	}
+	d.watch.Start()
+	defer d.watch.Stop(records)
 	return enterInline(d.sink, b.first, func() error { return d.handle(d.Handlers, b) })
 }
 

@@ -98,6 +98,12 @@ type Config struct {
 	// such as lag.
 	Signals Signals
 
+	// MeasureLoad makes the member measure and report its load, whatever its
+	// assignors and group protocol. A member whose assignor uses load signals does
+	// so anyway. Reports are stored in the group whose name is Group plus
+	// ".assignkit-load". See [Stats] and docs/load.md.
+	MeasureLoad bool
+
 	// HandOver configures how partitions move in a cooperative group. It is on by
 	// default.
 	HandOver HandOver
@@ -188,6 +194,7 @@ type Config struct {
 	Sarama *sarama.Config
 
 	ownAssignors bool // the caller has set Assignors
+	usesLoad     bool // one of them uses a load signal
 }
 
 // HandOver configures how partitions move without a pause. The leader announces
@@ -291,7 +298,8 @@ func (c *Config) validate() error {
 	if c.brokerAssigns() { // an upper bound for the broker's interval
 		heartbeat = max(cmp.Or(c.SessionTimeout, defaultSessionTimeout)/3, time.Millisecond)
 	}
-	errs = append(errs, c.Signals.validate(c.RebalanceTimeout))
+	c.checkLoad()
+	errs = append(errs, c.Signals.validate(c.RebalanceTimeout, c.usesLoad))
 	for _, d := range []struct {
 		name        string
 		value       *time.Duration

@@ -7,6 +7,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/meter"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/pool"
 )
@@ -44,7 +45,8 @@ type sink struct {
 	// commit commits offsets of messages that were delivered in a seek epoch.
 	commit func(ctx context.Context, offsets commit.Offsets, epoch uint64) error
 
-	place *Place // of the current seek epoch
+	place *Place           // of the current seek epoch
+	watch *meter.Stopwatch // for the partition's goroutine; nil if load is not measured
 }
 
 func (*sink) Idle()                   {}
@@ -114,7 +116,9 @@ func (s *sink) read(b *fetch.Batch, n int) []Message {
 		}
 	}
 	if len(messages) > 0 {
-		s.Delivering(b, messages[len(messages)-1].Offset)
+		last := messages[len(messages)-1].Offset
+		s.Delivering(b, last)
+		s.Account.Read(len(messages), last, place.lease.epoch)
 	}
 	return messages
 }
@@ -172,6 +176,7 @@ func recordsTo(h Handler) handlerDelivery {
 func (d recordDispatcher) Dispatch(b *fetch.Batch) bool {
 	p := d.Partition
 	defer p.Progress.Idle()
+	defer d.watch.Stop(0)
 	spare := newCopier()
 	defer spare.release()
 	messages := d.messages(b)
@@ -180,15 +185,20 @@ func (d recordDispatcher) Dispatch(b *fetch.Batch) bool {
 			return false
 		}
 		m, offset := &messages[i], messages[i].offset
-		if p.Progress.Begin(offset); p.Interrupted() && !d.resume(p.Reading, offset) {
-			return d.reading()
+		if p.Progress.Begin(offset); p.Interrupted() {
+			if d.watch.Stop(0); !d.resume(p.Reading, offset) {
+				return d.reading()
+			}
 		}
 		if !d.isPlace(m.Place) {
 			m.Place = d.sharedPlace()
 		}
 		saved := *m
 		spare.save(&saved)
-		if err := enterRecord(d.sink, d.handle, m); err != nil && !d.settle(err, spare.restore(saved), d.call) {
+		d.watch.Start()
+		if err := enterRecord(d.sink, d.handle, m); err == nil {
+			d.watch.Lap()
+		} else if d.watch.Stop(1); !d.settle(err, spare.restore(saved), d.call) {
 			return false
 		}
 		p.Progress.Advance(offset + 1)
@@ -196,4 +206,9 @@ func (d recordDispatcher) Dispatch(b *fetch.Batch) bool {
 	return !p.Stopped()
 }
 
-func (d recordDispatcher) call(one []Message) error { return enterRecord(d.sink, d.handle, &one[0]) }
+// call repeats a record, which adds to its cost.
+func (d recordDispatcher) call(one []Message) error {
+	d.watch.Start()
+	defer d.watch.Stop(0)
+	return enterRecord(d.sink, d.handle, &one[0])
+}

@@ -20,6 +20,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -46,6 +47,7 @@ type member struct {
 	assignments *assignment.Manager
 	rebalances  rebalanceReporter
 	guardian    guardian
+	load        loadWiring
 }
 
 // newMember connects to nothing. Unless it fails, the caller must call run.
@@ -63,8 +65,10 @@ func newMember(ctx context.Context, c *Consumer, cfg *Config, d delivery) (*memb
 	m.wireLoop()
 	m.openClient(cfg.RebalanceTimeout, m.loop.Deliver)
 	m.wireTopics()
+	m.wireMeter()
 	m.wirePlanner()
 	m.wirePartitions()
+	m.wireReporter()
 	m.committer = commit.New(m.loop, m.table, m.commitReporter(), m.shutdown, cfg.Commits == CommitManual)
 	m.wireAssignments()
 	return m, nil
@@ -100,7 +104,7 @@ func (m *member) wireTopics() {
 func (m *member) wirePlanner() {
 	opts := leader.Options{
 		Group: m.cfg.Group, Assignors: m.cfg.Assignors, AssignTimeout: m.cfg.AssignTimeout,
-		AssignorLogger: m.cfg.Logger, Signals: m.cfg.Signals.options(),
+		AssignorLogger: m.cfg.Logger, Signals: m.cfg.Signals.options(m.cfg.usesLoad),
 		Sarama: m.conf, Topics: m.topics, Client: m.client, Log: m.log,
 		Call: enterCode, SpecOf: specOf, Rebalance: m.loop.SignalsChanged,
 		Events: leader.Events{
@@ -112,6 +116,9 @@ func (m *member) wirePlanner() {
 	if h := m.cfg.HandOver; !h.Off {
 		opts.HandOver = &handover.Timing{After: h.After, Grace: h.Grace}
 	}
+	if store := m.load.store; store != nil {
+		opts.LoadReports = func(ctx context.Context) (workload.Reports, error) { return store.Read(ctx, nil) }
+	}
 	m.planner = leader.New(m.shutdown.Callbacks, opts)
 }
 
@@ -120,7 +127,7 @@ func (m *member) wirePartitions() {
 		Group: m.cfg.Group, ManualCommits: m.cfg.Commits == CommitManual, RetryInterval: m.cfg.TopicInterval,
 		NoFloor: m.usesMarks(), // a session has no stale marks, and its ResetOffset may go back
 		Fetcher: m.fetcher, Client: m.client, Topics: m.topics, Positions: &m.positions,
-		Shutdown: m.shutdown, Log: m.log,
+		Meter: m.load.meter, Shutdown: m.shutdown, Log: m.log,
 		NewDispatcher: func(w *partition.Worker) partition.Dispatcher { return m.delivery.dispatcher(m.newSink(w), w) },
 		CallReset: func(w *partition.Worker, f callbacks.ResetFunc, r callbacks.Reset) bool {
 			return m.newSink(w).callReset(f, r)
@@ -218,6 +225,9 @@ func (m *member) preparer() callbacks.OnPrepare {
 // run is [Consumer.Run]. The order of its shutdown steps matters.
 func (m *member) run(ctx context.Context) error {
 	defer m.close()
+	if m.load.store != nil {
+		defer m.load.store.Close()
+	}
 	defer m.shutdown.Release()
 	defer m.closeLoop()
 	connecting, connected := m.loop.UntilStopped(ctx)
@@ -239,6 +249,9 @@ func (m *member) run(ctx context.Context) error {
 	var watchers sync.WaitGroup
 	watchers.Go(func() { m.topics.Run(watching) })
 	watchers.Go(func() { m.watchdog.Run(watching) })
+	if m.load.reporter != nil {
+		watchers.Go(func() { m.load.reporter.Run(watching) })
+	}
 	result := m.runLoop(ctx, nudger)
 	m.closeLoop() // before the connections, whose goroutines may be posting to it
 	m.shutdown.CancelHandlers()
@@ -282,7 +295,7 @@ func (m *member) fetchReported(report fetch.Report) {
 
 // newSink returns what delivers a worker's records.
 func (m *member) newSink(w *partition.Worker) *sink {
-	return &sink{Partition: &w.Partition, runner: &m.runner,
+	return &sink{Partition: &w.Partition, runner: &m.runner, watch: w.Account.Stopwatch(),
 		commit: func(ctx context.Context, offsets commit.Offsets, epoch uint64) error {
 			if !w.Owned() {
 				return commit.Failures{w.At: ErrNotOwned}.Err()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/meter"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
@@ -21,11 +22,13 @@ type poller struct {
 	ended    chan struct{} // closed when workers are to stop waiting for held records
 
 	mu       sync.Mutex
-	polls    uint64    // calls begun plus calls returned: odd during a Poll
-	returned time.Time // when the last Poll returned
-	ready    []*offer  // that have records to take, oldest first
-	held     []*offer  // whose records the application holds
-	refills  int       // how many offers are refilling
+	polls    uint64       // calls begun plus calls returned: odd during a Poll
+	returned time.Time    // when the last Poll returned
+	ready    []*offer     // that have records to take, oldest first
+	held     []*offer     // whose records the application holds
+	refills  int          // how many offers are refilling
+	meter    *meter.Meter // nil if load is not measured
+	holding  meter.Span   // the time for which the application has the held records
 }
 
 // An offer is the dispatcher of one partition. The poller's lock guards it.
@@ -138,6 +141,13 @@ func (p *poller) deliver(taken []*offer) (batches []*Batch) {
 		p.releaseLocked(false)
 		return nil
 	}
+	if p.meter != nil {
+		parts := make([]meter.Part, len(taken))
+		for i, o := range taken {
+			parts[i] = meter.Part{Account: o.Account, Records: len(o.held)}
+		}
+		p.meter.BeginPoll(&p.holding, parts)
+	}
 	return batches
 }
 
@@ -204,6 +214,9 @@ func (p *poller) release(processed bool) {
 
 // releaseLocked takes back all records that the application holds.
 func (p *poller) releaseLocked(processed bool) {
+	if p.holding.InFlight() {
+		p.meter.EndPoll(&p.holding, processed)
+	}
 	for i, o := range p.held {
 		held := o.held
 		p.held[i], o.held = nil, nil

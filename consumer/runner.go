@@ -117,11 +117,16 @@ func (r *runner) fetchConfig(report func(fetch.Report)) fetch.Config {
 
 // openClient makes the client for the group's coordinator.
 func (r *runner) openClient(rebalanceTimeout time.Duration, deliver func(groupclient.Delivery)) {
-	r.client = groupclient.New(groupclient.Config{
-		Sarama: r.conf, Brokers: r.brokers, Group: r.cfg.Group, Logger: r.log,
-		Rebalance: rebalanceTimeout, Request: r.conf.Net.ReadTimeout, ConsumerProtocol: r.cfg.brokerAssigns(),
-		TopicID: r.metadata.ID, UnknownID: r.metadata.RefreshSoon,
-	}, deliver)
+	cfg := r.clientConfig()
+	cfg.Rebalance = rebalanceTimeout
+	r.client = groupclient.New(cfg, deliver)
+}
+
+func (r *runner) clientConfig() groupclient.Config {
+	return groupclient.Config{
+		Sarama: r.conf, Brokers: r.brokers, Group: r.cfg.Group, Logger: r.log, Request: r.conf.Net.ReadTimeout,
+		ConsumerProtocol: r.cfg.brokerAssigns(), TopicID: r.metadata.ID, UnknownID: r.metadata.RefreshSoon,
+	}
 }
 
 // connect calls fetchMetadata for the first contact with the brokers. It ends

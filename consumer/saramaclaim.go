@@ -38,7 +38,8 @@ type saramaClaim struct {
 	failed     atomic.Pointer[HandlerError] // of the last attempt, until a later record is taken
 	firstFetch sync.Once
 	attempt    atomic.Pointer[saramaAttempt]
-	handing    sync.Mutex // held while a record is handed to ConsumeClaim, until it is noted as taken
+	timer      *claimTimer // nil if load is not measured
+	handing    sync.Mutex  // held while a record is handed to ConsumeClaim, until it is noted as taken
 
 	mu      sync.Mutex
 	pumping bool // the pump closes messages
@@ -56,6 +57,9 @@ type saramaAttempt struct {
 func newSaramaClaim(s *saramaSession, at strategy.TopicPartition, initial int64, before *saramaClaim) *saramaClaim {
 	c := &saramaClaim{run: s.run, session: s, at: at, initial: initial, before: before, messages: make(chan *sarama.ConsumerMessage), returned: make(chan struct{})}
 	c.ctx, c.cancel = context.WithCancel(s.ctx)
+	if s.member.load.meter != nil {
+		c.timer = &claimTimer{}
+	}
 	c.taken.Store(initial)
 	c.attempt.Store(c.newAttempt(initial))
 	return c
@@ -208,9 +212,13 @@ func (c *saramaClaim) feed(d saramaDispatcher, a *saramaAttempt, messages []Mess
 	ctx, cancel := context.WithCancel(d.Reading)
 	defer cancel()
 	defer context.AfterFunc(a.over, cancel)()
+	c.timer.begin(d.watch)
+	defer c.timer.end()
 	for {
 		for i := range messages {
-			d.Progress.Begin(messages[i].offset)
+			if d.Progress.Begin(messages[i].offset); d.Interrupted() {
+				c.timer.idling()
+			}
 			if d.Interrupted() && !d.resume(ctx, messages[i].offset) || !c.hand(ctx, &messages[i]) {
 				return d.Reading.Err() == nil
 			}
@@ -243,6 +251,7 @@ func (c *saramaClaim) hand(ctx context.Context, m *Message) bool {
 	select {
 	case c.messages <- m.Sarama():
 		c.taken.Store(m.offset)
+		c.timer.took(m.offset)
 		if failed := c.failed.Load(); failed != nil && m.offset > failed.Offset &&
 			c.failed.CompareAndSwap(failed, nil) {
 			c.session.member.problems.Clear(c)

@@ -459,12 +459,23 @@ type saramaDispatcher struct {
 	worker *partition.Worker
 }
 
-func (d saramaDispatcher) Dispatch(b *fetch.Batch) bool {
+func (d saramaDispatcher) claim() *saramaClaim {
 	d.run.mu.Lock()
-	c := d.run.claims[d.At]
-	d.run.mu.Unlock()
-	if c != nil {
+	defer d.run.mu.Unlock()
+	return d.run.claims[d.At]
+}
+
+func (d saramaDispatcher) Dispatch(b *fetch.Batch) bool {
+	if c := d.claim(); c != nil {
 		c.pump(d, b)
 	}
 	return false
+}
+
+func (d saramaDispatcher) Idle() {
+	if d.watch != nil {
+		if c := d.claim(); c != nil {
+			c.timer.idling()
+		}
+	}
 }

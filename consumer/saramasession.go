@@ -157,7 +157,11 @@ func (r *saramaRun) mark(s *saramaSession, p strategy.TopicPartition, offset int
 	if m := r.marks[p]; m != nil && r.session == s && offset > m.offset &&
 		(m.offered == nil || offset <= m.offered.Load()+1) {
 		m.offset, m.metadata, m.marked, m.dirty = offset, metadata, true, true
-		s.member.problems.Clear(r.claims[p]) // a ConsumeClaim that has failed is past that
+		c := r.claims[p]
+		s.member.problems.Clear(c) // a ConsumeClaim that has failed is past that
+		if c != nil {
+			c.timer.marked(offset)
+		}
 	}
 }
 

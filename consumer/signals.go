@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,7 +24,7 @@ import (
 //     previous measurement.
 //
 // Members report [strategy.SignalUptime] themselves, if one of their assignors
-// uses it.
+// uses it. The same goes for the load signals, such as [strategy.SignalLoadWork].
 //
 // An assignment waits at most Timeout for a measurement. The assignor then runs
 // without the missing values, which is reported as [SignalMissing]. All rounds of
@@ -38,18 +39,23 @@ type Signals struct {
 	// Measure lists the application's own signals. A signal named "lag" or
 	// "rate" replaces the built-in signal of that name.
 	Measure []Signal
-	// Interval is the time between two measurements. 0: 30 s
+	// Interval is the time between two measurements. 0: 30 s, or 1 s if an
+	// assignor uses load signals.
 	Interval time.Duration
 	// Timeout is how long an assignment waits for a measurement, if earlier values
 	// are missing or too old. 0: 1 s, or a sixth of RebalanceTimeout if that is
 	// less.
 	Timeout time.Duration
-	// MaxAge is how long a measured value stays usable. 0: twice Interval
+	// MaxAge is how long a measured value stays usable. 0: twice Interval, or
+	// 10 s with the default Interval for load signals.
 	MaxAge time.Duration
 	// HoldDown is the minimum time between two rebalances that signals trigger.
 	// The time doubles after each such rebalance that does not settle the
-	// group, up to 64 times HoldDown. If HoldDown is negative, signals never
-	// trigger a rebalance, but other rebalances still use them. 0: 5 min
+	// group, up to 64 times HoldDown. The doubling does not apply once the worst
+	// member's lag has grown by half. A member whose measured utilisation is 1.3 or
+	// more waits only 2 s, up to four times in a row. If HoldDown is negative,
+	// signals never trigger a rebalance, but other rebalances still use them.
+	// 0: 5 min, or 3 s if an assignor uses load signals.
 	HoldDown time.Duration
 }
 
@@ -74,8 +80,19 @@ type Signal struct {
 	Members func(ctx context.Context, members []strategy.Member) (map[string]float64, error)
 }
 
-// validate fills defaults in, for a group whose members wait for a plan for so long.
-func (s *Signals) validate(rebalance time.Duration) error {
+// With load signals, an assignor knows whether moves are needed, so it may react
+// sooner. Its hold-down keeps doubling until it has been calm for loadCalm.
+const loadInterval, loadMaxAge, loadHoldDown, loadCalm = time.Second, 10 * time.Second, 3 * time.Second, 20 * time.Second
+
+// validate fills in the defaults, which depend on the rebalance timeout and on
+// whether an assignor uses load signals.
+func (s *Signals) validate(rebalance time.Duration, usesLoad bool) error {
+	if usesLoad && s.Interval == 0 {
+		s.Interval, s.MaxAge = loadInterval, cmp.Or(s.MaxAge, loadMaxAge)
+	}
+	if usesLoad {
+		s.HoldDown = cmp.Or(s.HoldDown, loadHoldDown)
+	}
 	var errs []error
 	seen := map[string]bool{}
 	for i, m := range s.Measure {
@@ -117,8 +134,11 @@ func (s *Signals) validate(rebalance time.Duration) error {
 	return errors.Join(errs...)
 }
 
-func (s *Signals) options() leader.SignalOptions {
+func (s *Signals) options(usesLoad bool) leader.SignalOptions {
 	o := leader.SignalOptions{Interval: s.Interval, Timeout: s.Timeout, MaxAge: s.MaxAge, HoldDown: s.HoldDown}
+	if usesLoad {
+		o.Calm = loadCalm
+	}
 	for _, custom := range s.Measure {
 		o.Custom = append(o.Custom, leader.Signal(custom))
 	}

@@ -21,6 +21,7 @@ type Stats struct {
 
 	Owned      []strategy.TopicPartitions // as [Consumer.Owned] returns it
 	Partitions []PartitionStats           // the owned partitions that are being read, sorted
+	Load       *LoadStats                 // nil unless the member measures its load
 }
 
 // PartitionStats is a snapshot of one partition's progress.
@@ -76,6 +77,7 @@ func (c *Consumer) Stats() Stats {
 	status := m.loop.Status()
 	s.Topics, s.Member, s.Generation = m.topics.Subscribed(), status.MemberID, status.Generation
 	s.State, s.Owned = m.loop.State(), m.table.Owned()
+	s.Load = m.load.stats()
 	for _, w := range m.table.Workers() {
 		s.Partitions = append(s.Partitions, c.statsOf(w))
 	}

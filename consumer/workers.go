@@ -178,11 +178,16 @@ type job struct {
 // Handle gives each call a message of its own, so that a late acknowledgement
 // cannot settle a later call.
 func (j *job) Handle(c *pool.Call) error {
-	if j.called {
-		j.original[0].retries++
+	records := 1
+	if j.called { // a repeat adds to the record's cost
+		j.original[0].retries, records = j.original[0].retries+1, 0
 	}
 	m := &j.lend(j.original)[0]
 	m.lease.call, j.called = c, true
+	if j.Account != nil {
+		call := j.Account.BeginCall()
+		defer call.End(records)
+	}
 	return enterRecord(j.sink, j.handle, m)
 }
 

@@ -13,6 +13,23 @@ const (
 	SignalUptime = "uptime" // per member: Member.Uptime
 )
 
+// Names of the load signals, which members measure if one of their assignors
+// uses one. Work is in seconds of handler time on a member of normal speed. All
+// are 0 for partitions until members have reported. See docs/load.md.
+const (
+	SignalLoadWork     = "load_work"     // per partition: work that arrives per second
+	SignalLoadBacklog  = "load_backlog"  // per partition: work that waits for the handler
+	SignalLoadArrivals = "load_arrivals" // per partition: records that arrive per second
+	SignalLoadCost     = "load_cost"     // per partition: work per record
+
+	SignalLoadSpeed = "load_speed" // per member: work that it can do per second
+	// SignalLoadPartitionSpeed is the work that a member can do per second for
+	// one partition.
+	SignalLoadPartitionSpeed = "load_partition_speed"
+	// SignalLoadSlowdown is how many times slower a member is than it was.
+	SignalLoadSlowdown = "load_slowdown"
+)
+
 // SignalUser is an optional interface for an [Assignor] that uses signals,
 // which are runtime measurements such as lag. No signals are collected for an
 // assignor that does not implement it.

@@ -7,6 +7,7 @@
 package standard
 
 import (
+	_ "github.com/assignkit/assignkit/strategies/load"       // load
 	_ "github.com/assignkit/assignkit/strategies/range"      // range, range-even
 	_ "github.com/assignkit/assignkit/strategies/roundrobin" // roundrobin
 	_ "github.com/assignkit/assignkit/strategies/rules"      // rules

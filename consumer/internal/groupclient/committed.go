@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -83,6 +84,14 @@ func (l *Client) Stored(
 	return l.stored(ctx, l.offsets, parts, 0)
 }
 
+// Annotations is Stored on the connection of CommittedSoFar. With nil for parts, it
+// returns all of the group's. The client must have no TopicID function.
+func (l *Client) Annotations(
+	ctx context.Context, parts []strategy.TopicPartition,
+) (map[strategy.TopicPartition]Offset, error) {
+	return l.fetchUntilAnswered(ctx, l.lags, parts, 0)
+}
+
 func (l *Client) committed(
 	ctx context.Context, f *offsetConn, parts []strategy.TopicPartition, patience time.Duration,
 ) (map[strategy.TopicPartition]Offset, error) {
@@ -97,6 +106,12 @@ func (l *Client) stored(
 	if len(parts) == 0 {
 		return map[strategy.TopicPartition]Offset{}, nil
 	}
+	return l.fetchUntilAnswered(ctx, f, parts, patience)
+}
+
+func (l *Client) fetchUntilAnswered(
+	ctx context.Context, f *offsetConn, parts []strategy.TopicPartition, patience time.Duration,
+) (map[strategy.TopicPartition]Offset, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(l.ended, func() { cancel(errClosed) })()
@@ -196,6 +211,9 @@ func (f *offsetConn) fetch(
 	}
 	if err != nil {
 		return nil, err
+	}
+	if parts == nil {
+		parts = slices.Collect(maps.Keys(resp.partitions))
 	}
 	found, err := decodeOffsets(resp, f.client.cfg.Group, parts)
 	if errors.Is(err, transport.ErrUnknownTopicID) && time.Since(f.refreshed) >= mostWait {

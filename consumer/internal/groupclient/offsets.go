@@ -109,6 +109,9 @@ func (s socket) fetchOffsets(
 			kmsg.OffsetFetchRequestGroupTopic{Topic: t.Topic, TopicID: ids[t.Topic], Partitions: t.Partitions})
 	}
 	request.Version, request.Groups = ids.version(s, kmsg.OffsetFetch), []kmsg.OffsetFetchRequestGroup{group}
+	if parts == nil { // asks for all; the response must then name its topics
+		request.Version = min(request.Version, firstByID-1)
+	}
 	resp, err := transport.Do[*kmsg.OffsetFetchResponse](ctx, s.Conn, request, timeout)
 	if err != nil {
 		return nil, err

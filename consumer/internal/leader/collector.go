@@ -11,6 +11,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -18,6 +19,7 @@ import (
 type SignalOptions struct {
 	Custom                              []Signal
 	Interval, Timeout, MaxAge, HoldDown time.Duration
+	Calm                                time.Duration // see [signals.Trigger]
 }
 
 // measureTimeout bounds a measurement, so that two do not overlap.
@@ -45,6 +47,8 @@ type collector struct {
 	troubles map[string]error // by signal
 	changed  chan struct{}    // closed and replaced when a value arrives or a measurement ends
 
+	sightings map[workload.Writer]sighting
+
 	begun, ended int                // counts of measurements
 	measuring    *signals.Scope     // of the running measurement; nil if there is none
 	cancel       context.CancelFunc // of the running measurement
@@ -60,7 +64,7 @@ func newCollector(ctx context.Context, opts *Options) *collector {
 	c := &collector{
 		ctx: ctx, opts: opts, custom: map[string]*customSignal{}, began: time.Now(), changed: make(chan struct{}),
 		store: signals.New(o.MaxAge), rates: signals.NewRates(o.Interval / 2), troubles: map[string]error{},
-		trigger: signals.Trigger{HoldDown: o.HoldDown}, cancelTrial: func() {},
+		trigger: signals.Trigger{HoldDown: o.HoldDown, Calm: o.Calm}, cancelTrial: func() {},
 	}
 	for _, s := range o.Custom {
 		c.custom[s.Name] = &customSignal{Signal: s, running: make(chan struct{}, 1)}
@@ -164,6 +168,10 @@ func (c *collector) setSignals(scope *signals.Scope, names []string) (unmeasured
 			scope.OfMembers = append(scope.OfMembers, name)
 		case custom != nil, name == strategy.SignalLag, name == strategy.SignalRate:
 			scope.OfPartitions = append(scope.OfPartitions, name)
+		case c.opts.LoadReports != nil && workload.PartitionSignals[name] != nil:
+			scope.OfPartitions = append(scope.OfPartitions, name)
+		case c.opts.LoadReports != nil && workload.MemberSignals[name] != nil:
+			scope.OfMembers = append(scope.OfMembers, name)
 		case name != strategy.SignalUptime:
 			unmeasured = append(unmeasured, name)
 		}
@@ -198,13 +206,18 @@ func (c *collector) measure(ctx context.Context, brokers brokerConns) {
 	defer cancel()
 	number, scope := c.begin(cancel)
 	var measuring sync.WaitGroup
-	var builtIn []string
+	var builtIn, ofLoad []string
 	for _, name := range slices.Concat(scope.OfPartitions, scope.OfMembers) {
 		if custom := c.custom[name]; custom != nil {
 			measuring.Go(func() { c.report(ctx, name, c.measureCustom(ctx, custom, &scope)) })
+		} else if workload.IsSignal(name) {
+			ofLoad = append(ofLoad, name)
 		} else {
 			builtIn = append(builtIn, name)
 		}
+	}
+	if len(ofLoad) > 0 {
+		measuring.Go(func() { c.measureLoad(ctx, &scope, ofLoad) })
 	}
 	if len(builtIn) > 0 {
 		c.measureOffsets(ctx, brokers, &scope, builtIn)

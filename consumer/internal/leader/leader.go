@@ -17,6 +17,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -36,6 +37,10 @@ type Options struct {
 	Topics *topics.Watcher
 	Client *groupclient.Client
 	Log    *slog.Logger
+
+	// LoadReports reads all members' load reports. It is nil if this member does not
+	// measure load.
+	LoadReports func(context.Context) (workload.Reports, error)
 
 	// Call runs the application's code, and returns a panic as an error.
 	Call func(func() error) error

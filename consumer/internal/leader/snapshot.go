@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
+	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -22,6 +23,7 @@ type MissingSignal struct {
 
 var (
 	errUnmeasured = errors.New("consumer: nobody measures it; add it to Config.Signals.Measure")
+	errNoLoad     = errors.New("consumer: no assignor used load when the member was created; restart the members")
 	errNoUptime   = errors.New(
 		"consumer: members do not report their uptime; they run an older version, or assignors that do not use it")
 )
@@ -57,7 +59,11 @@ func (c *collector) addSignals(ctx context.Context, p *Plan) {
 	}
 	c.mu.Unlock()
 	for _, name := range unmeasured {
-		missing = append(missing, MissingSignal{Signal: name, Err: errUnmeasured})
+		err := errUnmeasured
+		if workload.IsSignal(name) {
+			err = errNoLoad
+		}
+		missing = append(missing, MissingSignal{Signal: name, Err: err})
 	}
 	if ids := p.withoutUptime(); len(ids) > 0 && slices.Contains(p.uses, strategy.SignalUptime) {
 		missing = append(missing, MissingSignal{Signal: strategy.SignalUptime, Members: ids, Err: errNoUptime})

@@ -37,8 +37,12 @@ func (c *collector) trial(ctx context.Context) {
 		return
 	}
 	moved := max(countMoved(&was.Assignment, &result), countMoved(&result, &was.Assignment))
+	trial := signals.Trial{Moves: moved > 0}
+	if trial.Moves {
+		trial.Meant, trial.Strain = activeChanged(was.Group, g), strainOf(g)
+	}
 	c.mu.Lock()
-	rebalance := c.stable == was && c.trigger.Tried(c.now(), moved > 0, activeChanged(was.Group, g))
+	rebalance := c.stable == was && c.trigger.Tried(c.now(), trial)
 	c.mu.Unlock()
 	if rebalance {
 		c.opts.Rebalance(was.Group.Generation,

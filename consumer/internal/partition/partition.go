@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/meter"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -50,6 +51,8 @@ type Partition struct {
 	Progress   Progress
 	Positions  *Positions
 	Dispatcher Dispatcher
+	// Account measures the partition's load. It is nil if the member does not.
+	Account *meter.Account
 	// Limit ends a reader's range, and is nil otherwise. It belongs to the
 	// partition's goroutine.
 	Limit *Limit

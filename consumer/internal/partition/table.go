@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/consumer/internal/meter"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/strategy"
@@ -30,6 +31,7 @@ type Options struct {
 	Client    *groupclient.Client
 	Topics    *topics.Watcher
 	Positions *Positions
+	Meter     *meter.Meter // nil if load is not measured
 	Shutdown  *shutdown.State
 	Log       *slog.Logger
 

@@ -65,6 +65,7 @@ func (t *Table) newWorker(at strategy.TopicPartition, start Start) *Worker {
 	if start.Resumed {
 		w.Committed.Store(start.Offset)
 	}
+	w.Account = t.opts.Meter.NewAccount()
 	w.Dispatcher = t.opts.NewDispatcher(w)
 	w.parallel, _ = w.Dispatcher.(ParallelDispatcher)
 	return w

@@ -30,8 +30,12 @@ type pseudonyms map[string]map[string]string
 
 // public are names that say nothing about who uses them, and that mean something to readers.
 var public = map[string][]string{
-	"assignor": {"range", "roundrobin", "sticky", "uniform"},
-	"signal":   {strategy.SignalLag, strategy.SignalRate, strategy.SignalActive, strategy.SignalUptime},
+	"assignor": {"load", "range", "roundrobin", "sticky", "uniform"},
+	"signal": {
+		strategy.SignalLag, strategy.SignalRate, strategy.SignalActive, strategy.SignalUptime,
+		strategy.SignalLoadWork, strategy.SignalLoadBacklog, strategy.SignalLoadArrivals, strategy.SignalLoadCost,
+		strategy.SignalLoadSpeed, strategy.SignalLoadPartitionSpeed, strategy.SignalLoadSlowdown,
+	},
 
 	// Other programs write traces too, and readers take any text in these fields.
 	"source":   {SourceRecords, SourceLog},

@@ -5,44 +5,75 @@ import (
 	"time"
 )
 
-// A Trigger decides when what was measured is worth a rebalance. Its zero value does at the first chance, and HoldDown later again.
-//
-// An assignor that moves something at each try, whatever was done about it, would have its group rebalance for ever. So after each rebalance
-// it holds down for twice as long, until a try shows that nothing is to be moved.
-type Trigger struct {
-	HoldDown time.Duration // the least time between two rebalances that were asked for; negative: none is asked for
+const (
+	// maxDoublings bounds the hold-down, by default at five hours.
+	maxDoublings = 6
+	// severe is the utilisation at which a member cannot wait for the hold-down.
+	severe = 1.3
+	// maxUrgent is how many rebalances in a row may skip the hold-down.
+	maxUrgent = 4
+	// settleTime is how long measurements take to show the effect of a move.
+	settleTime = 2 * time.Second
+	// worsening is the growth of the worst lag that undoes the doublings.
+	worsening = 1.5
+)
 
-	asked   bool
-	last    Time
-	showing int
-	vain    int // rebalances that were asked for since a try showed nothing
+// A Trigger decides when measurements are worth a rebalance. An assignor may want
+// moves at every trial, so the hold-down doubles after each rebalance until the
+// trials show nothing to move.
+type Trigger struct {
+	HoldDown time.Duration // the least time between two rebalances; if negative, there are none
+	// Calm is how long trials must show nothing before the doublings are undone.
+	Calm time.Duration
+
+	asked    bool
+	last     Time    // of the last rebalance
+	lastLag  float64 // at that time
+	lastMove Time    // of the last trial with moves
+	showing  int     // trials in a row with moves
+	vain     int     // rebalances since the trials showed nothing
 }
 
-// mostVain bounds how often the time is doubled: from five minutes to five hours.
-const mostVain = 6
+// A Trial is the result of running the assignor on a stable group.
+type Trial struct {
+	Moves bool
+	Meant bool // a signal has changed on purpose, so it is no noise
+	Strain
+}
 
-// Tried takes whether the assignor would move anything by what was just measured, and returns whether to ask for a rebalance. That is so when
-// it would for the second time in a row, as numbers have their ups and downs; or at once, if the change is one that is meant. No time is
-// lost by that while the group holds down: what shows then all along is asked for when that is over.
-func (t *Trigger) Tried(now Time, moves, meant bool) bool {
-	if !moves {
-		t.showing, t.vain = 0, 0
+// A Strain says how badly the worst member fares. Unmeasured values are 0.
+type Strain struct{ Utilisation, Lag float64 }
+
+// Tried reports whether to ask for a rebalance. That takes two trials in a row
+// with moves, unless the change is meant or a member is severely overloaded.
+func (t *Trigger) Tried(now Time, trial Trial) bool {
+	if !trial.Moves {
+		if t.showing = 0; now-t.lastMove >= t.Calm {
+			t.vain = 0
+		}
 		return false
 	}
-	if t.showing = min(t.showing+1, 2); t.showing < 2 && !meant {
+	urgent := trial.Utilisation >= severe && t.vain < maxUrgent
+	if t.showing, t.lastMove = min(t.showing+1, 2), now; t.showing < 2 && !trial.Meant && !urgent {
 		return false
 	}
-	if t.HoldDown < 0 || t.asked && now-t.last < t.wait() {
+	wait := t.wait()
+	if urgent {
+		wait = min(t.HoldDown, settleTime)
+	} else if t.lastLag > 0 && trial.Lag >= worsening*t.lastLag {
+		wait = t.HoldDown
+	}
+	if t.HoldDown < 0 || t.asked && now-t.last < wait {
 		return false
 	}
-	t.asked, t.last, t.showing, t.vain = true, now, 0, min(t.vain+1, mostVain+1)
+	t.asked, t.last, t.lastLag, t.showing, t.vain = true, now, trial.Lag, 0, min(t.vain+1, maxDoublings+1)
 	return true
 }
 
-// Settled says that the group has been assigned anew: what showed before was about another assignment.
+// Settled says that the group has a new assignment, so earlier trials do not count.
 func (t *Trigger) Settled() { t.showing = 0 }
 
-// wait is the least time until the next rebalance.
+// wait returns the hold-down with its doublings.
 func (t *Trigger) wait() time.Duration {
 	times := max(0, t.vain-1)
 	if wait := t.HoldDown << times; wait>>times == t.HoldDown {

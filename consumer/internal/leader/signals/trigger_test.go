@@ -37,7 +37,7 @@ func TestTrigger(t *testing.T) {
 				continue
 			}
 			now += time.Second
-			if trigger.Tried(now, x != '.', x == 'M') {
+			if trigger.Tried(now, Trial{Moves: x != '.', Meant: x == 'M'}) {
 				answers = append(answers, 'A')
 			} else {
 				answers = append(answers, '.')
@@ -55,7 +55,7 @@ func TestTriggerDoublesNoTimeBeyondAll(t *testing.T) {
 	now, asked := Time(0), 0
 	for range 12 {
 		for range 2 {
-			if trigger.Tried(now, true, false) {
+			if trigger.Tried(now, Trial{Moves: true}) {
 				asked++
 			}
 		}

@@ -1,0 +1,23 @@
+package uneven
+
+import (
+	"fmt"
+
+	"github.com/assignkit/assignkit/consumer"
+)
+
+// reportedNeed returns the members that c says the group needs, or 0.
+func reportedNeed(c *consumer.Consumer) float64 {
+	if load := c.Stats().Load; load != nil {
+		return load.MembersNeeded
+	}
+	return 0
+}
+
+// traceValue returns what the timeline prints for c, or nil.
+func traceValue(c *consumer.Consumer) any {
+	if l := c.Stats().Load; l != nil {
+		return fmt.Sprintf("measured %.2f, slots %d, slowdown %.2f", l.Utilisation, l.Slots, l.Slowdown)
+	}
+	return nil
+}

@@ -1,0 +1,107 @@
+package leader
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
+	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const (
+	// A slow member without partitions is believed to double its speed in this time.
+	// The time doubles each time that it loses them again, up to maxRetrial.
+	firstRetrial, maxRetrial = 20 * time.Second, 10 * time.Minute
+	// clearlySlower is a ratio of slowdowns that noise does not explain.
+	clearlySlower = 1.5
+)
+
+// A sighting is what a member last said of itself. One without partitions has
+// nowhere to report, and would otherwise pass for a new member.
+type sighting struct {
+	workload.Member
+	at      time.Time // when it last had a report
+	absent  bool
+	retrial time.Duration
+}
+
+// measureLoad reads the members' reports, and stores the named signals.
+func (c *collector) measureLoad(ctx context.Context, scope *signals.Scope, names []string) {
+	reports, err := c.opts.LoadReports(ctx)
+	if reports != nil {
+		survey := workload.NewSurvey(reports, scope.Members, time.Now())
+		g := &strategy.Group{Topics: slices.Clone(scope.Topics), Members: slices.Clone(scope.Members)}
+		c.update(func() {
+			c.recall(survey, g.Members)
+			survey.Apply(g)
+			err = errors.Join(err, c.storeLoad(g, names))
+		})
+	}
+	for _, name := range names {
+		c.report(ctx, name, err)
+	}
+}
+
+// recall adds the members without reports that were slow. It lets them regain
+// their speed bit by bit, until the assignor tries them again.
+func (c *collector) recall(s *workload.Survey, members []strategy.Member) {
+	now, sightings := time.Now(), make(map[workload.Writer]sighting, len(members))
+	for i := range members {
+		w := workload.WriterOf(members[i].ID)
+		last, known := c.sightings[w]
+		if m, reports := s.Members[w]; reports {
+			if last.Member, last.at, last.absent = m, now, false; m.Slowdown < clearlySlower {
+				last.retrial = 0
+			}
+		} else if known && last.Slowdown >= clearlySlower {
+			if !last.absent {
+				last.absent, last.retrial = true, min(maxRetrial, max(firstRetrial, 2*last.retrial))
+			}
+			s.Members[w] = last.Recovering(now.Sub(last.at).Seconds() / last.retrial.Seconds())
+		} else {
+			continue
+		}
+		sightings[w] = last
+	}
+	c.sightings = sightings
+}
+
+func (c *collector) storeLoad(g *strategy.Group, names []string) error {
+	var errs []error
+	for _, name := range names {
+		byTopic, byMember := map[string][]float64{}, map[string]float64{}
+		for i := range g.Topics {
+			byTopic[g.Topics[i].Name] = g.Topics[i].Signals[name]
+		}
+		for i := range g.Members {
+			byMember[g.Members[i].ID] = g.Members[i].Signals[name]
+		}
+		// The store takes the one kind that its scope has.
+		errs = append(errs, c.store.PutTopics(c.now(), name, byTopic), c.store.PutMembers(c.now(), name, byMember))
+	}
+	return errors.Join(errs...)
+}
+
+// strainOf measures how badly the members fare with what they own.
+func strainOf(g *strategy.Group) (s signals.Strain) {
+	t, err := strategy.Tabulate(g)
+	if err != nil {
+		return s
+	}
+	if model := workload.ModelOf(t); model != nil && len(g.Members) > 0 {
+		s.Utilisation = slices.Max(model.Utilisation(t.Keepers()))
+	}
+	lags := make([]float64, len(g.Members))
+	for topic := range t.Group.Topics {
+		for p, lag := range t.Group.Topics[topic].Signals[strategy.SignalLag] {
+			if m := t.Keeper(t.Base(topic) + p); m >= 0 {
+				lags[m] += lag
+				s.Lag = max(s.Lag, lags[m])
+			}
+		}
+	}
+	return s
+}

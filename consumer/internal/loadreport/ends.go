@@ -1,0 +1,71 @@
+package loadreport
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer/internal/meter"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// endTimeout keeps a silent broker from delaying the reports of other partitions.
+const endTimeout = Interval
+
+// read fills in the readings. Fetch responses tell where logs end, but a
+// partition that is far behind fetches seldom, so its leader is asked.
+func (r *Reporter) read(ctx context.Context, workers []*partition.Worker, readings []meter.Reading) {
+	positions, index := make([]int64, len(workers)), map[strategy.TopicPartition]int{}
+	var stale []strategy.TopicPartition
+	for i, w := range workers {
+		s := w.Stats()
+		readings[i], positions[i] = meter.Reading{Account: w.Account, End: s.End, Paused: w.Paused()}, s.Position
+		if f := w.Fetch.Load(); f != nil && f.State().Full {
+			readings[i].End, index[w.At], stale = partition.NoOffset, i, append(stale, w.At)
+		}
+		readings[i].Lag = max(0, s.End-s.Position)
+	}
+	ctx, cancel := context.WithTimeout(ctx, endTimeout)
+	defer cancel()
+	led, _ := r.opts.Topics.ByLeader(stale)
+	var asking sync.WaitGroup
+	for leader, parts := range led {
+		if r.leaders[leader.Node] == nil {
+			r.leaders[leader.Node] = transport.NewAsker(r.opts.Sarama, func() time.Duration { return endTimeout })
+		}
+		asker := r.leaders[leader.Node]
+		asking.Go(func() {
+			for k, end := range r.listEnds(ctx, asker, leader.Addr, parts) {
+				if i := index[parts[k]]; end.Err == nil {
+					readings[i].End, readings[i].Lag = end.Offset, max(0, end.Offset-positions[i])
+				}
+			}
+		})
+	}
+	asking.Wait()
+	for i, position := range positions {
+		if position < 0 {
+			readings[i].Lag = 0
+		}
+	}
+}
+
+// listEnds returns nothing after a failure. The next response makes up for it.
+func (r *Reporter) listEnds(
+	ctx context.Context, a *transport.Asker, addr string, parts []strategy.TopicPartition,
+) []transport.ListedOffset {
+	queries := make([]transport.OffsetQuery, len(parts))
+	for i, p := range parts {
+		queries[i] = transport.OffsetQuery{TopicPartition: p, Timestamp: sarama.OffsetNewest, LeaderEpoch: -1}
+	}
+	committed := r.opts.Sarama.Consumer.IsolationLevel == sarama.ReadCommitted
+	ends, err := transport.ListOffsetsAt(ctx, a, addr, queries, committed, endTimeout)
+	if err != nil && ctx.Err() == nil {
+		r.warnings.Warn(r.opts.Log, "listing log ends for load reports failed", "addr", addr, "error", err)
+	}
+	return ends
+}

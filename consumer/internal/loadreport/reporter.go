@@ -1,0 +1,203 @@
+package loadreport
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"math"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer/internal/meter"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const (
+	// Interval is the time between two measurements.
+	Interval = time.Second
+	// surveyInterval is the time between two counts of the members needed.
+	surveyInterval = 5 * time.Second
+	requestTimeout = 5 * time.Second
+	// tolerance is the relative change that is worth a new report.
+	tolerance = 0.05
+)
+
+// Options configure a [Reporter].
+type Options struct {
+	Meter    *meter.Meter
+	Store    *Store
+	Table    *partition.Table
+	Topics   *topics.Watcher
+	Sarama   *sarama.Config
+	Log      *slog.Logger
+	MemberID func() string
+	// Trouble reports that reports cannot be shared, or with nil that they can again.
+	Trouble func(error)
+}
+
+// A Status is a member's latest measurement.
+type Status struct {
+	Partitions    []strategy.TopicPartition // sorted
+	Results       []meter.Result            // of each partition
+	MembersNeeded float64                   // 0 unless this member counts them
+}
+
+// A Reporter measures a member's partitions at intervals, and stores the reports.
+type Reporter struct {
+	opts   Options
+	status atomic.Pointer[Status]
+
+	// The rest belongs to Run.
+	owned    map[*partition.Worker]*history
+	leaders  map[int32]*transport.Asker
+	needed   float64
+	surveyed time.Time
+	failing  bool
+	warnings wait.LogLimit
+}
+
+// A history is what a reporter remembers of one partition.
+type history struct {
+	stored workload.Report
+	tooHot bool
+}
+
+// New returns a reporter that is not running yet.
+func New(opts Options) *Reporter {
+	r := &Reporter{opts: opts, leaders: map[int32]*transport.Asker{}}
+	r.status.Store(&Status{})
+	return r
+}
+
+// Status returns the latest measurement. Any goroutine may call it.
+func (r *Reporter) Status() *Status { return r.status.Load() }
+
+// Run measures and reports until ctx ends.
+func (r *Reporter) Run(ctx context.Context) {
+	defer func() {
+		for _, asker := range r.leaders {
+			asker.Close()
+		}
+	}()
+	for wait.Sleep(ctx, Interval) {
+		requests, cancel := context.WithTimeout(ctx, requestTimeout)
+		err := r.report(requests)
+		if cancel(); ctx.Err() == nil && r.failing != (err != nil) {
+			r.failing = err != nil
+			r.opts.Trouble(err)
+		}
+	}
+}
+
+func (r *Reporter) report(ctx context.Context) error {
+	workers := r.opts.Table.Workers()
+	status, readings := &Status{}, make([]meter.Reading, len(workers))
+	for _, w := range workers {
+		status.Partitions = append(status.Partitions, w.At)
+	}
+	inheriting := r.inherit(ctx, workers)
+	r.read(ctx, workers, readings)
+	status.Results, status.MembersNeeded = r.opts.Meter.Update(readings), r.needed
+	r.status.Store(status)
+	for i, w := range workers {
+		r.warnIfHot(w, &status.Results[i])
+	}
+	return errors.Join(r.write(ctx, workers, status.Results), inheriting, r.survey(ctx, status.Partitions))
+}
+
+// inherit gives new partitions what their previous owners have measured.
+func (r *Reporter) inherit(ctx context.Context, workers []*partition.Worker) error {
+	owned := make(map[*partition.Worker]*history, len(workers))
+	var parts []strategy.TopicPartition
+	for _, w := range workers {
+		if owned[w] = r.owned[w]; owned[w] == nil {
+			owned[w], parts = &history{}, append(parts, w.At)
+		}
+	}
+	if r.owned = owned; len(parts) == 0 {
+		return nil
+	}
+	reports, err := r.opts.Store.Read(ctx, parts)
+	for _, w := range workers {
+		if report, ok := reports[w.At]; ok && time.Since(report.At) < workload.MaxAge {
+			w.Account.Inherit(report.Arrivals, report.Cost)
+		}
+	}
+	return err
+}
+
+// write stores the reports that have changed, or are about to expire.
+func (r *Reporter) write(ctx context.Context, workers []*partition.Worker, results []meter.Result) error {
+	id, now, due := r.opts.MemberID(), time.Now(), workload.Reports{}
+	for i, w := range workers {
+		report, stored := results[i].Report, &r.owned[w].stored
+		report.Writer, report.At = workload.WriterOf(id), now
+		if id != "" && results[i].Known && differs(&report, stored, len(workers), len(due) == 0) {
+			due[w.At] = report
+		}
+	}
+	if len(due) == 0 {
+		return nil
+	}
+	if err := r.opts.Store.Write(ctx, due); err != nil {
+		return err
+	}
+	for _, w := range workers {
+		if report, ok := due[w.At]; ok {
+			r.owned[w].stored = report
+		}
+	}
+	return nil
+}
+
+// differs reports whether a report is worth storing. One report is enough to
+// carry the member's speed, so only the first is stored for that.
+func differs(now, stored *workload.Report, partitions int, first bool) bool {
+	far := func(a, b, least float64) bool { return math.Abs(a-b) > tolerance*max(a, b, least) }
+	speed := now.Member().Speed
+	share := speed / float64(partitions) // of an average partition on a full member
+	return now.Writer != stored.Writer || now.At.Sub(stored.At) >= workload.Refresh ||
+		far(now.Work(), stored.Work(), share) || far(now.Backlog(), stored.Backlog(), 4*share) ||
+		(now.Work() == 0) != (stored.Work() == 0) ||
+		first && (far(speed, stored.Member().Speed, 0) || far(now.Slowdown, stored.Slowdown, 0))
+}
+
+// survey counts the members that the group needs. That reads all reports, so only
+// the owner of the group's first partition does it.
+func (r *Reporter) survey(ctx context.Context, owned []strategy.TopicPartition) error {
+	subscribed := r.opts.Topics.Subscribed()
+	first := slices.IndexFunc(subscribed, func(topic string) bool {
+		return r.opts.Topics.Exists(strategy.TopicPartition{Topic: topic})
+	})
+	if first < 0 || !slices.Contains(owned, strategy.TopicPartition{Topic: subscribed[first]}) {
+		r.needed, r.surveyed = 0, time.Time{}
+		return nil
+	}
+	if time.Since(r.surveyed) < surveyInterval && !r.failing {
+		return nil
+	}
+	reports, err := r.opts.Store.Read(ctx, nil)
+	if s := workload.NewSurvey(reports, nil, time.Now()); len(s.Reports) > 0 {
+		r.needed, r.surveyed = s.MembersNeeded(), time.Now()
+	} else {
+		r.needed = 0
+	}
+	return err
+}
+
+func (r *Reporter) warnIfHot(w *partition.Worker, result *meter.Result) {
+	h := r.owned[w]
+	if result.TooHot && !h.tooHot {
+		r.warnings.Warn(r.opts.Log, "partition has more work than one member can do; "+workload.HotAdvice,
+			"partition", partition.Name(w.At), "times", math.Round(result.Work()/result.Member().PartitionSpeed*10)/10)
+	}
+	h.tooHot = result.TooHot
+}

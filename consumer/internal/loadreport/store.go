@@ -1,0 +1,79 @@
+// Package loadreport shares the load that members measure. A [Store] keeps their
+// reports on the brokers, and a [Reporter] writes one member's.
+package loadreport
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A Store reads and writes a group's load reports. It is safe for concurrent use.
+type Store struct {
+	group  string
+	client *groupclient.Client
+}
+
+// NewStore returns the store of the group in cfg. It connects on demand.
+func NewStore(cfg groupclient.Config) *Store {
+	cfg.Group += workload.GroupSuffix
+	cfg.TopicID, cfg.UnknownID = nil, nil // a report for a recreated topic does no harm
+	return &Store{cfg.Group, groupclient.New(cfg, func(groupclient.Delivery) {})}
+}
+
+// Close ends all requests.
+func (s *Store) Close() { s.client.Close() }
+
+// Read returns the reports of some partitions, or with nil all of the group's. If
+// some are unreadable, it returns the others and an error.
+func (s *Store) Read(ctx context.Context, parts []strategy.TopicPartition) (workload.Reports, error) {
+	stored, err := s.client.Annotations(ctx, parts)
+	if stored == nil {
+		return nil, fmt.Errorf("reading load reports failed: %w", err)
+	}
+	reports, first := make(workload.Reports, len(stored)), strategy.TopicPartition{}
+	for p, o := range stored {
+		r, unreadable := workload.Decode(o.Metadata)
+		if unreadable == nil {
+			reports[p] = r
+		} else if err == nil || p.Compare(first) < 0 {
+			first, err = p, fmt.Errorf("%s-%d in group %s is unreadable: %w", p.Topic, p.Partition, s.group, unreadable)
+		}
+	}
+	return reports, err
+}
+
+// Write stores reports.
+func (s *Store) Write(ctx context.Context, reports workload.Reports) error {
+	var offsets []wire.Offset
+	for _, p := range slices.SortedFunc(maps.Keys(reports), strategy.TopicPartition.Compare) {
+		r := reports[p]
+		offsets = append(offsets,
+			wire.Offset{TopicPartition: p, Offset: workload.NoOffset, LeaderEpoch: -1, Metadata: r.Encode()})
+	}
+	codes, err := s.client.CommitOutside(ctx, offsets)
+	for _, code := range codes {
+		if code != wire.None && code != wire.UnknownTopicOrPartition { // it may just have been deleted
+			err = sarama.KError(code)
+		}
+	}
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, sarama.ErrGroupAuthorizationFailed):
+		err = fmt.Errorf("%w; an ACL is missing: Read on Group %s", err, s.group)
+	case transport.KindOf(err) == transport.Denied:
+		err = fmt.Errorf("%w; an ACL is missing: Read on Topic", err)
+	}
+	return fmt.Errorf("storing load reports in group %s failed: %w", s.group, err)
+}

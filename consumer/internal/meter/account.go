@@ -1,0 +1,127 @@
+package meter
+
+import (
+	"math"
+	"sync/atomic"
+)
+
+const (
+	// Memories, in seconds. Averages also keep so many records, however old.
+	arrivalMemory, costMemory, densityMemory = 6, 3, 30
+	fewestArrivals, fewestCalls              = 30, 10
+	// surprise is the number of standard deviations that ends an average's memory.
+	surprise = 4
+)
+
+// An Account measures one partition for as long as the member owns it. A nil
+// Account measures nothing.
+type Account struct {
+	meter *Meter
+
+	records, offsets atomic.Int64 // that were read
+	next             int64        // the offset after them; it belongs to the reader
+	epoch            uint64
+
+	// The meter's lock guards the rest.
+	tick           usage
+	calls, logTime float64 // for the limit
+	expected       float64 // seconds per record, to divide polls
+	batches        batchFit
+
+	last      usage // of the latest update
+	end       int64
+	unseen    float64 // seconds since end was read
+	density   ratio   // records per offset
+	arrivals  ratio   // offsets per second
+	finished  ratio   // records per second
+	cost      ratio   // seconds per record
+	needed    float64 // the share of cost that larger batches would not save
+	age       float64
+	inherited inheritance
+	normal    float64 // the cost on a normal member; 0 until it is known
+	hotFor    float64
+}
+
+// usage is what spans have taken since the last update.
+type usage struct{ seconds, inFlight, records float64 }
+
+// An inheritance is what the partition's previous owner has measured.
+type inheritance struct{ arrivals, cost float64 }
+
+// NewAccount returns an account, or nil for a nil meter.
+func (m *Meter) NewAccount() *Account {
+	if m == nil {
+		return nil
+	}
+	return &Account{meter: m, next: -1, end: -1, expected: 1, needed: 1}
+}
+
+// Inherit starts the account from an earlier owner's report.
+func (a *Account) Inherit(arrivals, cost float64) {
+	a.meter.mu.Lock()
+	defer a.meter.mu.Unlock()
+	a.inherited = inheritance{arrivals, cost}
+}
+
+// Read notes that records were read, up to the offset last, in a seek epoch.
+// Transaction markers and compaction leave offsets without records.
+func (a *Account) Read(records int, last int64, epoch uint64) {
+	if a == nil {
+		return
+	}
+	if a.next >= 0 && a.epoch == epoch && last >= a.next {
+		a.records.Add(int64(records))
+		a.offsets.Add(last + 1 - a.next)
+	}
+	a.next, a.epoch = last+1, epoch
+}
+
+// update takes in the last dt seconds. End is that of the log, or negative.
+func (a *Account) update(dt float64, end int64) {
+	a.last, a.tick, a.age = a.tick, usage{}, a.age+dt
+	a.density.add(fade(dt, densityMemory), float64(a.records.Swap(0)), float64(a.offsets.Swap(0)))
+	a.finished.add(fade(dt, arrivalMemory), a.last.records, dt)
+	a.updateCost(dt)
+	if a.unseen += dt; end < 0 {
+		return
+	}
+	if a.end >= 0 && end >= a.end {
+		a.updateArrivals(a.unseen, float64(end-a.end))
+	}
+	a.end, a.unseen = end, 0
+}
+
+func (a *Account) updateArrivals(dt, offsets float64) {
+	if rate := a.inherited.arrivals / a.recordsPerOffset(); a.arrivals.units == 0 && rate > 0 {
+		a.arrivals = ratio{rate * arrivalMemory, arrivalMemory}
+	}
+	keep, expected := fade(dt, arrivalMemory), a.arrivals.value()*dt
+	if math.Abs(offsets-expected) > surprise*math.Sqrt(expected+1)+expected/2 {
+		keep = min(keep, dt/2/max(dt, a.arrivals.units))
+	} else if a.arrivals.amount < fewestArrivals && a.arrivals.units < densityMemory {
+		keep = 1
+	}
+	a.arrivals.add(keep, offsets, dt)
+}
+
+func (a *Account) updateCost(dt float64) {
+	if a.last.records == 0 && a.last.seconds == 0 {
+		return
+	}
+	keep := max(fade(dt, costMemory), min(1, fewestCalls/max(1, a.cost.units+a.last.records)))
+	if change := a.last.seconds / a.last.records / a.cost.value(); a.last.records >= 2 && (change > 2 || change < 0.5) {
+		keep = min(keep, a.last.records/4/a.cost.units)
+	}
+	a.cost.add(keep, a.last.seconds, a.last.records)
+}
+
+// measuredCost returns the seconds per record on this member. A first call that
+// is still running counts as one record.
+func (a *Account) measuredCost() float64 { return a.needed * a.cost.amount / max(1, a.cost.units) }
+
+func (a *Account) recordsPerOffset() float64 {
+	if a.density.amount == 0 {
+		return 1
+	}
+	return a.density.value()
+}

@@ -1,0 +1,56 @@
+package meter
+
+import (
+	"math"
+	"time"
+)
+
+// A ratio is a moving average of an amount per unit.
+type ratio struct{ amount, units float64 }
+
+func (r *ratio) add(keep, amount, units float64) {
+	r.amount, r.units = r.amount*keep+amount, r.units*keep+units
+}
+
+func (r *ratio) value() float64 {
+	if r.units == 0 {
+		return 0
+	}
+	return r.amount / r.units
+}
+
+// fade returns the weight that a memory of so many seconds keeps after dt.
+func fade(dt, memory float64) float64 { return math.Exp(-dt / memory) }
+
+// A batchFit is a linear regression of a call's time on its number of records. A
+// handler with a fixed cost per call is always busy, as its batches shrink when
+// it has room. Only the cost per record shows how much more it can take.
+type batchFit struct{ calls, n, t, nn, nt float64 }
+
+// batchMemory is in calls.
+const batchMemory = 200
+
+func (f *batchFit) add(records int, took time.Duration) {
+	const keep = 1 - 1.0/batchMemory
+	if n, t := float64(records), took.Seconds(); n > 0 {
+		*f = batchFit{f.calls*keep + 1, f.n*keep + n, f.t*keep + t, f.nn*keep + n*n, f.nt*keep + n*t}
+	}
+}
+
+// needed returns the share of the measured time that full batches would take.
+func (f *batchFit) needed(maxBatch int) float64 {
+	if f.calls < 5 || f.t == 0 {
+		return 1
+	}
+	size := f.n / f.calls
+	variance := f.nn/f.calls - size*size
+	if variance < 0.1 {
+		return 1
+	}
+	perRecord := (f.nt/f.calls - size*f.t/f.calls) / variance
+	variable := min(1, max(0, perRecord*f.n/f.t))
+	if variable > 0.75 { // the rest may be noise
+		return 1
+	}
+	return variable + (1-variable)*min(1, size/float64(maxBatch))
+}

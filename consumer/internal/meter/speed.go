@@ -1,0 +1,96 @@
+package meter
+
+import (
+	"math"
+	"slices"
+)
+
+const (
+	// normalMemory is the seconds in which a partition's normal cost follows a
+	// change that the member's other partitions do not share.
+	normalMemory = 20
+	// slownessMemory is the seconds in which a member that keeps up comes to regard
+	// its speed as normal. Without it, errors would add up for ever.
+	slownessMemory = 1800
+	// enoughCalls make a partition's cost known.
+	enoughCalls = 5
+	// slowerThanExpected is a ratio of costs that noise does not explain.
+	slowerThanExpected = 1.6
+	maxSlowness        = 1e6
+)
+
+// A speed tells a slow member from costly partitions. A change of cost that most
+// of its partitions share is the member's. Each partition has a normal cost,
+// which moves with it and so compares the members.
+type speed struct {
+	slowness float64 // measured cost ÷ normal cost
+	usual    float64 // the slowness that the member began with
+}
+
+func (s *speed) update(dt float64, accounts []*Account, keepsUp bool) {
+	var changes, newcomers []float64
+	for _, a := range accounts {
+		switch cost := a.measuredCost(); {
+		case cost == 0:
+		case a.normal > 0 && a.last.seconds > 0:
+			changes = append(changes, cost/a.normal)
+		case a.normal == 0 && a.inherited.cost > 0 && a.cost.units >= enoughCalls:
+			newcomers = append(newcomers, cost/a.inherited.cost)
+		}
+	}
+	known := slices.ContainsFunc(accounts, func(a *Account) bool { return a.normal > 0 })
+	if len(changes) > 0 {
+		s.slowness = medianNear(changes, s.slowness)
+	}
+	if len(newcomers) > 0 {
+		s.calibrate(medianNear(newcomers, s.slowness), known, accounts)
+	}
+	s.slowness = min(maxSlowness, max(1/maxSlowness, s.slowness))
+	if keepsUp {
+		kept := 1 - min(1, dt/slownessMemory)
+		s.usual = math.Pow(s.usual, kept)
+		s.rescale(math.Pow(s.slowness, kept), accounts)
+	}
+	for _, a := range accounts {
+		switch own := a.measuredCost() / s.slowness; {
+		case own == 0:
+		case a.normal > 0:
+			a.normal *= math.Pow(own/a.normal, 1-fade(dt, normalMemory))
+		case a.cost.units >= enoughCalls:
+			a.normal = own
+		}
+	}
+}
+
+// calibrate takes in the slowness that new partitions show. If the member has
+// known partitions, it believes only bad news, and half of it: the previous owner
+// may have been the odd one.
+func (s *speed) calibrate(shown float64, known bool, accounts []*Account) {
+	switch {
+	case !known && s.slowness == s.usual: // it is new
+		s.slowness, s.usual = shown, shown
+	case !known:
+		s.slowness = shown
+	case shown > slowerThanExpected*s.slowness:
+		times := math.Sqrt(shown / s.slowness)
+		s.usual *= times
+		s.rescale(s.slowness*times, accounts)
+	}
+}
+
+// rescale changes the slowness, and the normal costs to match.
+func (s *speed) rescale(slowness float64, accounts []*Account) {
+	for _, a := range accounts {
+		a.normal *= s.slowness / slowness
+	}
+	s.slowness = slowness
+}
+
+// medianNear returns the median. Between two in the middle, it stays near last.
+func medianNear(list []float64, last float64) float64 {
+	if len(list)%2 == 0 {
+		list = append(list, last)
+	}
+	slices.Sort(list)
+	return list[len(list)/2]
+}

@@ -1,0 +1,112 @@
+package consumer
+
+import (
+	"slices"
+
+	"github.com/assignkit/assignkit/consumer/internal/loadreport"
+	"github.com/assignkit/assignkit/consumer/internal/meter"
+	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// LoadStats is a member's measured load. See [Config.MeasureLoad].
+type LoadStats struct {
+	// Utilisation is the work that arrives, as a share of what the member can do.
+	// Above 1, its lag grows.
+	Utilisation float64
+	// Slots is how many handler calls the member was seen to serve at once.
+	Slots int
+	// Slowdown is how many times slower the member's handler is than it was.
+	Slowdown float64
+	// MembersNeeded is how many members the group's work needs at a utilisation of
+	// 0.8. Only the owner of the first topic's partition 0 counts them. For other
+	// members it is 0.
+	MembersNeeded float64
+	Partitions    []PartitionLoad // sorted
+}
+
+// PartitionLoad is the measured load of one partition.
+type PartitionLoad struct {
+	Partition strategy.TopicPartition
+	Arrivals  float64 // records per second
+	Cost      float64 // the handler's seconds per record, on this member
+	Share     float64 // the work that arrives, as a share of what the member can do
+	// TooHot says that the partition has more work than one member can do for it.
+	// Only Workers or a better key can help.
+	TooHot bool
+}
+
+// loadTrouble is the [SignalTrouble] of a member that cannot share its reports.
+const loadTrouble = "load"
+
+// measuresLoad reports whether the member is to measure its load.
+func (c *Config) measuresLoad() bool { return c.MeasureLoad || c.usesLoad }
+
+// checkLoad notes whether an assignor uses a load signal. An assignor that fails
+// here fails again when it leads, which is reported.
+func (c *Config) checkLoad() {
+	replaced := func(name string) bool {
+		return slices.ContainsFunc(c.Signals.Measure, func(s Signal) bool { return s.Name == name })
+	}
+	for _, a := range c.Assignors {
+		_ = enterCode(func() error {
+			for _, name := range strategy.SignalsOf(a) {
+				c.usesLoad = c.usesLoad || workload.IsSignal(name) && !replaced(name)
+			}
+			return nil
+		})
+	}
+}
+
+// A loadWiring is the parts that measure load. All are nil if the member does not.
+type loadWiring struct {
+	meter    *meter.Meter
+	store    *loadreport.Store
+	reporter *loadreport.Reporter
+}
+
+// wireMeter runs before the parts that use the meter or the store.
+func (m *member) wireMeter() {
+	if !m.cfg.measuresLoad() {
+		return
+	}
+	opts := meter.Options{MaxSlots: m.cfg.Workers}
+	switch m.delivery.(type) {
+	case batchDelivery:
+		opts.MaxBatch = m.cfg.Batch.records()
+	case *poller:
+		opts.MaxSlots, opts.MaxBatch = 1, chunk
+	}
+	m.load.meter, m.load.store = meter.New(opts), loadreport.NewStore(m.clientConfig())
+	if p, polls := m.delivery.(*poller); polls {
+		p.meter = m.load.meter
+	}
+}
+
+func (m *member) wireReporter() {
+	if m.load.meter != nil {
+		m.load.reporter = loadreport.New(loadreport.Options{
+			Meter: m.load.meter, Store: m.load.store, Table: m.table, Topics: m.topics, Sarama: m.conf, Log: m.log,
+			MemberID: func() string { return m.loop.Status().MemberID },
+			Trouble:  func(err error) { m.observe(SignalTrouble{Signal: loadTrouble, Err: err}) },
+		})
+	}
+}
+
+// stats returns nil if the member does not measure.
+func (l *loadWiring) stats() *LoadStats {
+	if l.reporter == nil {
+		return nil
+	}
+	status := l.reporter.Status()
+	s := &LoadStats{MembersNeeded: status.MembersNeeded, Slowdown: 1}
+	for i, r := range status.Results {
+		member := r.Member()
+		s.Utilisation, s.Slots, s.Slowdown = s.Utilisation+member.Utilisation(r.Work()), int(r.Slots), r.Slowdown
+		s.Partitions = append(s.Partitions, PartitionLoad{
+			Partition: status.Partitions[i], Arrivals: r.Arrivals, Cost: r.Cost * r.Slowness,
+			Share: r.Work() / member.Speed, TooHot: r.TooHot,
+		})
+	}
+	return s
+}

@@ -1,0 +1,88 @@
+package consumer
+
+import (
+	"sync"
+
+	"github.com/assignkit/assignkit/consumer/internal/meter"
+)
+
+// A claimTimer times a ConsumeClaim, which has no calls. A record takes until the
+// handler takes the next. If there is no next, it takes until it is marked,
+// provided that the handler marks every record. A nil claimTimer does nothing.
+type claimTimer struct {
+	mu          sync.Mutex
+	watch       *meter.Stopwatch // nil while no records are offered
+	taken, mark int64            // offsets after the last taken and the last marked record
+	pending     bool             // the last taken record is not counted yet
+	idle        bool             // no record is offered
+	marksLate   bool
+}
+
+// begin and end enclose the time in which a worker offers records.
+func (t *claimTimer) begin(watch *meter.Stopwatch) {
+	if t != nil {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.watch = watch
+	}
+}
+
+func (t *claimTimer) end() {
+	if t != nil {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.watch.Drop()
+		t.watch, t.pending = nil, false
+	}
+}
+
+// took notes that the handler has taken the record at an offset.
+func (t *claimTimer) took(offset int64) {
+	if t == nil {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.marksLate = t.marksLate || t.mark < t.taken; t.pending && t.idle && t.marksLate {
+		t.watch.Drop()
+	} else if t.pending {
+		t.watch.Lap()
+	}
+	t.taken, t.pending, t.idle = offset+1, true, false
+	t.watch.Start()
+}
+
+// marked notes a mark.
+func (t *claimTimer) marked(offset int64) {
+	if t == nil {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.mark = offset; t.idle {
+		t.stopLocked()
+	}
+}
+
+// idling notes that no record will be offered for a while.
+func (t *claimTimer) idling() {
+	if t == nil {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.idle = true
+	t.stopLocked()
+}
+
+func (t *claimTimer) stopLocked() {
+	switch {
+	case !t.pending:
+	case t.mark >= t.taken:
+		t.watch.Stop(1)
+		t.pending = false
+	case t.marksLate:
+		t.watch.Drop()
+		t.pending = false
+	}
+}

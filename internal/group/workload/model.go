@@ -1,0 +1,176 @@
+package workload
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// TargetUtilisation is the utilisation for which members are counted.
+const TargetUtilisation = 0.8
+
+// HotAdvice says what helps a partition that no member can keep up with.
+const HotAdvice = "use Workers, or a key that spreads its records over more partitions"
+
+// A Member holds a member's load signals.
+type Member struct{ Speed, PartitionSpeed, Slowdown float64 }
+
+// Utilisation returns the share of the member that a partition's work takes up.
+// A partition cannot use more than PartitionSpeed, however much work it has.
+func (m Member) Utilisation(work float64) float64 { return min(work, m.PartitionSpeed) / m.Speed }
+
+// usual returns the member as it was before it slowed down.
+func (m Member) usual() Member {
+	times := max(1, m.Slowdown)
+	return Member{m.Speed * times, m.PartitionSpeed * times, 1}
+}
+
+// Recovering returns a slow member whose speed has doubled so many times, up to
+// its usual one. It keeps its Slowdown, as the recovery is only a guess.
+func (m Member) Recovering(doublings float64) Member {
+	times := min(math.Exp2(doublings), max(1, m.Slowdown))
+	return Member{m.Speed * times, m.PartitionSpeed * times, m.Slowdown}
+}
+
+// A Model holds a group's load signals, indexed as in its [strategy.Table].
+type Model struct {
+	Work, Backlog []float64
+	Members       []Member
+}
+
+// ModelOf returns the model of a group, or nil if no partition has measured
+// work. A member without signals is taken for a typical one.
+func ModelOf(t *strategy.Table) *Model {
+	g := t.Group
+	measured := func(t strategy.Topic) bool {
+		return slices.ContainsFunc(t.Signals[strategy.SignalLoadWork], isPositive) ||
+			slices.ContainsFunc(t.Signals[strategy.SignalLoadBacklog], isPositive)
+	}
+	if !slices.ContainsFunc(g.Topics, measured) {
+		return nil
+	}
+	m := &Model{
+		Work: signalOf(t, strategy.SignalLoadWork), Backlog: signalOf(t, strategy.SignalLoadBacklog),
+		Members: make([]Member, len(g.Members)),
+	}
+	for i := range g.Members {
+		signals := g.Members[i].Signals
+		if speed := signals[strategy.SignalLoadSpeed]; isPositive(speed) {
+			m.Members[i] = Member{speed, speed, 1}
+			if n := signals[strategy.SignalLoadPartitionSpeed]; isPositive(n) {
+				m.Members[i].PartitionSpeed = min(n, speed)
+			}
+			if n := signals[strategy.SignalLoadSlowdown]; isPositive(n) {
+				m.Members[i].Slowdown = n
+			}
+		}
+	}
+	fillUnknown(m.Members, g.Members)
+	return m
+}
+
+// isPositive leaves out numbers so small that their quotients could overflow.
+func isPositive(n float64) bool { return n > 1e-30 }
+
+func signalOf(t *strategy.Table, name string) []float64 {
+	values := make([]float64, t.Len())
+	for topic := range t.Group.Topics {
+		for p, n := range t.Group.Topics[topic].Signals[name] {
+			values[t.Base(topic)+p] = max(0, n)
+		}
+	}
+	return values
+}
+
+// fillUnknown gives each member without a speed the typical one for its capacity.
+func fillUnknown(list []Member, members []strategy.Member) {
+	capacity := func(i int) float64 { return float64(max(1, members[i].Capacity)) }
+	var known []Member
+	for i, m := range list {
+		if m.Speed > 0 {
+			m.Speed /= capacity(i)
+			known = append(known, m)
+		}
+	}
+	t := typical(known)
+	for i := range list {
+		if list[i].Speed == 0 {
+			list[i] = Member{t.Speed * capacity(i), min(t.PartitionSpeed, t.Speed*capacity(i)), t.Slowdown}
+		}
+	}
+}
+
+// typical returns the median of each signal. Of two in the middle it takes the
+// better, as one slow member of two says nothing about the group.
+func typical(members []Member) Member {
+	if len(members) == 0 {
+		return Member{1, 1, 1}
+	}
+	at := func(i int, signal func(Member) float64) float64 {
+		values := make([]float64, len(members))
+		for k, m := range members {
+			values[k] = signal(m)
+		}
+		slices.Sort(values)
+		return values[i]
+	}
+	n := len(members)
+	return Member{
+		Speed:          at(n/2, func(m Member) float64 { return m.Speed }),
+		PartitionSpeed: at(n/2, func(m Member) float64 { return m.PartitionSpeed }),
+		Slowdown:       at((n-1)/2, func(m Member) float64 { return m.Slowdown }),
+	}
+}
+
+// Typical returns the median member.
+func (m *Model) Typical() Member { return typical(m.Members) }
+
+// Utilisation returns the work that arrives for each member, as a share of what
+// it can do. Owner has each partition's member, or a negative number.
+func (m *Model) Utilisation(owner []int32) []float64 {
+	list := make([]float64, len(m.Members))
+	for i, o := range owner {
+		if o >= 0 {
+			list[o] += m.Members[o].Utilisation(m.Work[i])
+		}
+	}
+	return list
+}
+
+// MembersNeeded returns how many typical members the arriving work needs, at
+// TargetUtilisation. It is at least 1. A partition counts as one member at most.
+// Members count with their usual speed, because more of them would not help if
+// all have slowed down together.
+func (m *Model) MembersNeeded() float64 {
+	usual := make([]Member, len(m.Members))
+	for i, member := range m.Members {
+		usual[i] = member.usual()
+	}
+	t := typical(usual)
+	var needed, large float64
+	for _, work := range m.Work {
+		share := t.Utilisation(work)
+		if needed += min(1, share/TargetUtilisation); share > 0.5 {
+			large++ // no two of these fit on one member
+		}
+	}
+	return max(1, needed, large)
+}
+
+// TooHot returns the partitions that no member could keep up with, even at its
+// usual speed, the hottest first.
+func (m *Model) TooHot() (hot []int) {
+	best := 0.0
+	for _, member := range m.Members {
+		best = max(best, member.usual().PartitionSpeed)
+	}
+	for i, work := range m.Work {
+		if best > 0 && work > best {
+			hot = append(hot, i)
+		}
+	}
+	slices.SortStableFunc(hot, func(a, b int) int { return cmp.Compare(m.Work[b], m.Work[a]) })
+	return hot
+}

@@ -1,0 +1,111 @@
+// Package workload describes the load of a group: the [Report] that an owner
+// writes for each partition, the signals that a [Survey] makes of all reports,
+// and the [Model] that assignors and tools compute with. It does no I/O.
+package workload
+
+import (
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// GroupSuffix names the group in whose commit metadata members store their
+// reports. A group of its own keeps reports away from the real offsets, which an
+// application or a transaction may commit at any time.
+const GroupSuffix = ".assignkit-load"
+
+// NoOffset is the offset of every report. Tools take it for no commit.
+const NoOffset = -1
+
+const (
+	prefix  = "assignkit-load:"
+	version = "1"
+	// maxValue keeps the products of a report's numbers valid signals.
+	maxValue = 1e12
+)
+
+// A Writer is a hash of a member's id.
+type Writer uint64
+
+// WriterOf returns the writer of a member's reports.
+func WriterOf(memberID string) Writer {
+	h := fnv.New64a()
+	_, _ = h.Write([]byte(memberID)) // never fails
+	return Writer(h.Sum64())
+}
+
+// A Report is what a member has measured of one partition, and of itself.
+type Report struct {
+	Writer Writer
+	At     time.Time
+
+	Arrivals float64 // records per second
+	Cost     float64 // handler seconds per record, on a member of normal speed
+	Waiting  float64 // records that wait for the handler
+
+	Slowness float64 // the member's handler time, relative to normal
+	Slowdown float64 // the part of Slowness that arose while it was running
+	Slots    float64 // handler calls that it serves at once
+	// PartitionSlots is how many of those one partition can use.
+	PartitionSlots float64
+}
+
+// Work returns the handler seconds that arrive per second.
+func (r *Report) Work() float64 { return min(r.Arrivals*r.Cost, maxValue) }
+
+// Backlog returns the handler seconds that wait.
+func (r *Report) Backlog() float64 { return min(r.Waiting*r.Cost, maxValue) }
+
+// Member returns what the report says of its writer.
+func (r *Report) Member() Member {
+	return Member{
+		Speed: min(r.Slots/r.Slowness, maxValue), PartitionSpeed: min(r.PartitionSlots/r.Slowness, maxValue),
+		Slowdown: r.Slowdown,
+	}
+}
+
+func (r *Report) numbers() []*float64 {
+	return []*float64{&r.Arrivals, &r.Cost, &r.Waiting, &r.Slowness, &r.Slowdown, &r.Slots, &r.PartitionSlots}
+}
+
+// Encode returns the report as commit metadata.
+func (r *Report) Encode() string {
+	text := fmt.Appendf(nil, "%s%s %x %d", prefix, version, uint64(r.Writer), r.At.UnixMilli())
+	for _, n := range r.numbers() {
+		text = strconv.AppendFloat(append(text, ' '), min(*n, maxValue), 'g', 3, 64)
+	}
+	return string(text)
+}
+
+// Decode reads a report. It ignores further fields, which later releases may add.
+func Decode(metadata string) (r Report, err error) {
+	fields, numbers := strings.Fields(metadata), r.numbers()
+	if len(fields) == 0 || !strings.HasPrefix(fields[0], prefix) {
+		return Report{}, errors.New("it is no load report")
+	}
+	if v := fields[0][len(prefix):]; v != version {
+		return Report{}, fmt.Errorf("format version %q is unknown", v)
+	}
+	if len(fields) < 3+len(numbers) {
+		return Report{}, errors.New("the report is incomplete")
+	}
+	writer, badWriter := strconv.ParseUint(fields[1], 16, 64)
+	millis, badTime := strconv.ParseInt(fields[2], 10, 64)
+	if badWriter != nil || badTime != nil {
+		return Report{}, errors.New("the report's writer or time is invalid")
+	}
+	r.Writer, r.At = Writer(writer), time.UnixMilli(millis)
+	for i, n := range numbers {
+		if *n, err = strconv.ParseFloat(fields[3+i], 64); err != nil || math.IsNaN(*n) || *n < 0 || *n > maxValue {
+			return Report{}, fmt.Errorf("%q is no valid number", fields[3+i])
+		}
+	}
+	if min(r.Slowness, r.Slowdown, r.Slots, r.PartitionSlots) < 1/maxValue {
+		return Report{}, errors.New("the report's member has no speed")
+	}
+	return r, nil
+}

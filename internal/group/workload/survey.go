@@ -1,0 +1,138 @@
+package workload
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const (
+	// Refresh is how often an owner rewrites a report that has not changed.
+	Refresh = 20 * time.Second
+	// MaxAge is how long a report counts.
+	MaxAge = 3 * Refresh
+)
+
+// PartitionSignals and MemberSignals compute the load signals, by name.
+var (
+	PartitionSignals = map[string]func(*Report) float64{
+		strategy.SignalLoadWork:     (*Report).Work,
+		strategy.SignalLoadBacklog:  (*Report).Backlog,
+		strategy.SignalLoadArrivals: func(r *Report) float64 { return r.Arrivals },
+		strategy.SignalLoadCost:     func(r *Report) float64 { return r.Cost },
+	}
+	MemberSignals = map[string]func(Member) float64{
+		strategy.SignalLoadSpeed:          func(m Member) float64 { return m.Speed },
+		strategy.SignalLoadPartitionSpeed: func(m Member) float64 { return m.PartitionSpeed },
+		strategy.SignalLoadSlowdown:       func(m Member) float64 { return m.Slowdown },
+	}
+)
+
+// IsSignal reports whether name is that of a load signal.
+func IsSignal(name string) bool { return PartitionSignals[name] != nil || MemberSignals[name] != nil }
+
+// Reports are the latest ones of a group's partitions.
+type Reports = map[strategy.TopicPartition]Report
+
+// A Survey holds the reports that count.
+type Survey struct {
+	Reports Reports
+	// Members has what each writer said last of itself.
+	Members map[Writer]Member
+}
+
+// NewSurvey leaves out old reports. Those of the given members are compared with
+// their writer's newest report, so that a member's clock may be wrong.
+func NewSurvey(reports Reports, members []strategy.Member, now time.Time) *Survey {
+	newest, present := map[Writer]Report{}, map[Writer]bool{}
+	for i := range members {
+		present[WriterOf(members[i].ID)] = true
+	}
+	for _, r := range reports {
+		if last, ok := newest[r.Writer]; !ok || r.At.After(last.At) {
+			newest[r.Writer] = r
+		}
+	}
+	s := &Survey{Reports: make(Reports, len(reports)), Members: map[Writer]Member{}}
+	for p, r := range reports {
+		last, until := newest[r.Writer], now
+		if present[r.Writer] {
+			until = last.At
+		}
+		if until.Sub(r.At) <= MaxAge {
+			s.Reports[p], s.Members[r.Writer] = r, last.Member()
+		}
+	}
+	return s
+}
+
+// Apply adds the load signals to a group, in new maps. A partition without a
+// report gets the mean arrivals and cost of those with one. A member without
+// reports is taken for a typical one.
+func (s *Survey) Apply(g *strategy.Group) {
+	mean := s.meanReport(g)
+	for i := range g.Topics {
+		t := &g.Topics[i]
+		reports := make([]Report, t.Partitions)
+		for p := range reports {
+			var ok bool
+			if reports[p], ok = s.Reports[strategy.TopicPartition{Topic: t.Name, Partition: int32(p)}]; !ok {
+				reports[p] = mean
+			}
+		}
+		t.Signals = cloneOrMake(t.Signals)
+		for name, value := range PartitionSignals {
+			list := make([]float64, len(reports))
+			for p := range list {
+				list[p] = value(&reports[p])
+			}
+			t.Signals[name] = list
+		}
+	}
+	members := make([]Member, len(g.Members))
+	for i := range members {
+		members[i] = s.Members[WriterOf(g.Members[i].ID)]
+	}
+	fillUnknown(members, g.Members)
+	for i := range g.Members {
+		m := &g.Members[i]
+		m.Signals = cloneOrMake(m.Signals)
+		for name, value := range MemberSignals {
+			m.Signals[name] = value(members[i])
+		}
+	}
+}
+
+func cloneOrMake[V any](m map[string]V) map[string]V {
+	clone := make(map[string]V, len(m))
+	maps.Copy(clone, m)
+	return clone
+}
+
+// meanReport sums in the group's order, so that the result is reproducible.
+func (s *Survey) meanReport(g *strategy.Group) Report {
+	var arrivals, work, n float64
+	for i := range g.Topics {
+		for p := range g.Topics[i].Partitions {
+			if r, ok := s.Reports[strategy.TopicPartition{Topic: g.Topics[i].Name, Partition: p}]; ok {
+				arrivals, work, n = arrivals+r.Arrivals, work+r.Work(), n+1
+			}
+		}
+	}
+	if arrivals == 0 {
+		return Report{}
+	}
+	return Report{Arrivals: arrivals / n, Cost: work / arrivals}
+}
+
+// MembersNeeded is [Model.MembersNeeded] for all partitions that have a report.
+func (s *Survey) MembersNeeded() float64 {
+	m := Model{Members: slices.Collect(maps.Values(s.Members))}
+	for _, r := range s.Reports {
+		m.Work = append(m.Work, r.Work())
+	}
+	slices.Sort(m.Work)
+	return m.MembersNeeded()
+}

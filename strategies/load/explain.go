@@ -1,0 +1,87 @@
+package load
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/strategies/sticky"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+var _ strategy.Explainer = Assignor{}
+
+// Explain says which of the steps listed at [Assignor] placed a partition. It
+// computes the assignment again.
+func (a Assignor) Explain(
+	ctx context.Context, g *strategy.Group, answer *strategy.Assignment, of strategy.TopicPartition,
+) (strategy.Explanation, error) {
+	t, err := strategy.Tabulate(g)
+	if err != nil {
+		return strategy.Explanation{}, err
+	}
+	model := workload.ModelOf(t)
+	if model == nil {
+		e, err := sticky.Assignor{}.Explain(ctx, t.Group, answer, of)
+		e.Assignor, e.Notes = a.Name(), append(e.Notes, "no load is measured, so load assigns as sticky does")
+		return e, err
+	}
+	terms := strategy.Terms{Assignor: a.Name(), Weights: model.Work, Capacities: make([]float64, len(model.Members))}
+	for m, member := range model.Members {
+		if !t.Group.Members[m].Draining {
+			terms.Capacities[m] = member.Speed
+		}
+	}
+	e, err := strategy.Derive(t.Group, answer, of, terms)
+	holder := e.Holder()
+	if err != nil || holder == nil {
+		return e, err
+	}
+	p, err := solve(ctx, t, model)
+	if err != nil {
+		return e, err
+	}
+	topic, _ := t.Topic(of.Topic)
+	i := t.Base(topic) + int(of.Partition)
+	if slices.Contains(model.TooHot(), i) {
+		e.Notes = append(e.Notes, "no member can keep up with this partition; "+workload.HotAdvice)
+	}
+	if to := p.owner[i]; to >= 0 && t.Group.Members[to].ID == holder.Member {
+		e.Decided, e.Why = p.explain(i)
+		holder.Says = e.Why
+	}
+	return e, nil
+}
+
+func (p *plan) explain(i int) (strategy.Objective, string) {
+	from, to := p.table.Keeper(i), int(p.owner[i])
+	before, after := p.Utilisation(p.table.Keepers()), p.Utilisation(p.owner)
+	change := func(m int) string {
+		return fmt.Sprintf("%s goes from %.0f%% to %.0f%%", p.table.Group.Members[m].ID, 100*before[m], 100*after[m])
+	}
+	objective, why := strategy.ObjectiveBalance, ""
+	switch c := p.causes[i]; {
+	case from == to && c == causeNone && len(p.table.Readers(int(p.topic[i]))) == 1:
+		objective, why = strategy.ObjectiveSubscription, "No other member can take it."
+	case from == to:
+		objective, why = strategy.ObjectiveMovement, "It stays, as moving it would help no member to keep up."
+	case from < 0:
+		why = "It had no owner, and goes to the member with the most room."
+	case p.table.Group.Members[from].Draining:
+		objective, why = strategy.ObjectiveDraining, "Its owner is draining."
+	case c == causeFill:
+		why = "Its new owner had less than its share of the work."
+	case c == causeTooSlow:
+		why = "Its owner's handler calls are too slow to keep up with it."
+	case c == causeMakeRoom:
+		why = "Its owner makes room for a larger partition of a member that is behind."
+	default:
+		why = "Its owner is behind, and another member has room."
+	}
+	why += fmt.Sprintf(" It takes %.0f%% of a member. In utilisation, ", 100*p.Work[i]/p.Members[to].Speed)
+	if from >= 0 && from != to {
+		why += change(from) + ", and "
+	}
+	return objective, why + change(to) + "."
+}

@@ -1,0 +1,95 @@
+package load
+
+import (
+	"context"
+	"slices"
+)
+
+// underfilled is the share of the even load below which a member is filled up.
+const underfilled = 0.75
+
+// underused returns the members that should get more work although all keep up.
+func (p *plan) underused() (list []int32) {
+	for _, m := range p.active {
+		if len(p.owned[m]) == 0 || p.weight != nil && p.isUnderfilled(m) {
+			list = append(list, m)
+		}
+	}
+	return list
+}
+
+func (p *plan) isUnderfilled(m int32) bool { return p.level(m, p.load[m]) < underfilled*p.evenLevel() }
+
+// fill moves partitions from the highest members to the underused ones, for as
+// long as that evens them out. Placed says that these may have got enough.
+func (p *plan) fill(ctx context.Context, underused []int32, placed bool) {
+	if placed {
+		underused = slices.DeleteFunc(underused, func(m int32) bool { return !p.isUnderfilled(m) })
+	}
+	typical := p.Typical()
+	for len(underused) > 0 && ctx.Err() == nil {
+		k := 0
+		for j, m := range underused {
+			if p.level(m, p.load[m]) < p.level(underused[k], p.load[underused[k]]) {
+				k = j
+			}
+		}
+		to := underused[k]
+		i := int32(-1)
+		if len(p.owned[to]) == 0 && p.Members[to].Slowdown > clearlyFaster*typical.Slowdown {
+			underused = slices.Delete(underused, k, k+1)
+			if i = p.probeFor(to); i >= 0 {
+				p.move(i, to, causeFill)
+			}
+		} else if i = p.bestFor(to); i >= 0 {
+			p.move(i, to, causeFill)
+		} else {
+			underused = slices.Delete(underused, k, k+1)
+		}
+	}
+}
+
+// probeFor returns one light partition with which to try a slow member again, or
+// -1 if the member could not keep up with any.
+func (p *plan) probeFor(to int32) int32 {
+	best := int32(-1)
+	for i, from := range p.owner {
+		// An idle partition would show nothing.
+		if from >= 0 && len(p.owned[from]) > 1 && p.Work[i] > 0 && (best < 0 || p.demand[i] < p.demand[best]) &&
+			p.table.Subscribed(int(to), int(p.topic[i])) {
+			best = int32(i)
+		}
+	}
+	if best < 0 || p.demand[best] > comfortable*p.Members[to].PartitionSpeed {
+		return -1
+	}
+	return best
+}
+
+// bestFor returns the partition that should move to an underused member, or -1.
+// It takes it from the highest member that has one to give.
+func (p *plan) bestFor(to int32) int32 {
+	best, highest := int32(-1), p.level(to, p.load[to])
+	for _, from := range p.active {
+		level := p.level(from, p.load[from])
+		if level <= highest || len(p.owned[from]) < 2 {
+			continue
+		}
+		peak := level - min(leastGain*p.even, p.reserve/p.Members[from].Speed/2)
+		for _, i := range p.owned[from] {
+			with := p.level(to, p.load[to]+p.share(i, to))
+			after := max(with, p.level(from, p.load[from]-p.share(i, from)))
+			if after < peak && p.causes[i] != causeFill && p.fits(i, to, with) {
+				best, peak, highest = i, after, level
+			}
+		}
+	}
+	return best
+}
+
+// fits reports whether an underused member may take a partition, which would
+// bring it to a level. Going far past the even load would only cause more moves.
+func (p *plan) fits(i, to int32, level float64) bool {
+	return (level <= goal*p.evenLevel() || len(p.owned[to]) == 0) &&
+		!p.tooSlow(i, to, p.Members[p.owner[i]].PartitionSpeed) && p.table.Subscribed(int(to), int(p.topic[i]))
+}

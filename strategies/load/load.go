@@ -1,0 +1,74 @@
+// Package load assigns partitions by the work that members measure. It moves
+// partitions off members that cannot keep up, and otherwise leaves them alone:
+//
+//	Assignors: []strategy.Assignor{strategy.Cooperative(load.Assignor{})}
+//
+// Members of package consumer then measure their load by themselves. See
+// docs/load.md.
+package load
+
+import (
+	"context"
+
+	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/strategies/sticky"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Assignor is the load assignor. It is stateless and safe for concurrent use.
+// Without measured work, it assigns as [sticky.Assignor] does. Otherwise:
+//
+//  1. Partitions without an owner, and those of draining members, go to the
+//     least utilised subscribers.
+//  2. A member without partitions gets its share of the work. If capacities
+//     differ, so does a member that has much less than its share.
+//  3. A member that falls behind gives up partitions, if others have room.
+type Assignor struct{}
+
+func init() {
+	strategy.Register("load", strategy.Definition{
+		Summary: "moves partitions off members that cannot keep up, by measured load; without measurements, as sticky",
+		New:     func(strategy.Spec) (strategy.Assignor, error) { return Assignor{}, nil },
+	})
+}
+
+// Name returns the protocol name, "load".
+func (Assignor) Name() string { return "load" }
+
+// Signals returns the load signals that the assignor uses.
+func (Assignor) Signals() []string {
+	return []string{
+		strategy.SignalLoadBacklog, strategy.SignalLoadPartitionSpeed, strategy.SignalLoadSlowdown,
+		strategy.SignalLoadSpeed, strategy.SignalLoadWork,
+	}
+}
+
+// Assign returns an assignment by the steps listed at [Assignor].
+func (Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	t, err := strategy.Tabulate(g)
+	if err != nil {
+		return strategy.Assignment{}, err
+	}
+	model := workload.ModelOf(t)
+	if model == nil {
+		return sticky.Assignor{}.Assign(ctx, t.Group)
+	}
+	p, err := solve(ctx, t, model)
+	if err != nil {
+		return strategy.Assignment{}, err
+	}
+	return t.Assignment(p.owner), nil
+}
+
+func solve(ctx context.Context, t *strategy.Table, model *workload.Model) (*plan, error) {
+	p := newPlan(t, model)
+	underused := p.underused()
+	placed := p.place(ctx)
+	// A follow-up round only completes the moves of the one before.
+	if !strategy.HasPromises(ctx) {
+		if p.fill(ctx, underused, placed); !placed {
+			p.relieve(ctx)
+		}
+	}
+	return p, ctx.Err()
+}

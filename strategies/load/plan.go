@@ -1,0 +1,163 @@
+package load
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const (
+	// catchUp is the seconds in which a backlog should be gone.
+	catchUp = 30
+	// reserve is the share of the members that is spread over all partitions, so
+	// that idle ones are balanced by count.
+	reserve = 0.01
+	// comfortable is the load up to which a member takes work without need.
+	comfortable = workload.TargetUtilisation
+	// leastGain is what a move must gain, as a share of the even load.
+	leastGain = 0.02
+)
+
+// A cause says why a partition has moved.
+type cause uint8
+
+const (
+	causeNone     cause = iota
+	causeUnowned        // or its owner is draining
+	causeFill           // its new owner had less than its share
+	causeOverload       // its owner was behind
+	causeTooSlow        // its owner was too slow for this one partition
+	causeMakeRoom       // its owner takes a larger one
+)
+
+// A plan is an assignment in the making. A member's load is its utilisation,
+// with a part of its backlog.
+type plan struct {
+	*workload.Model
+	table *strategy.Table
+
+	demand []float64 // of each partition: its work and a part of its backlog
+	topic  []int32
+	owner  []int32
+	causes []cause
+
+	owned   [][]int32 // of each member
+	load    []float64
+	active  []int32   // the members that are not draining
+	weight  []float64 // turns a load into a share of the member's Capacity; nil if all are equal
+	steep   float64   // above the level of any comfortable member
+	even    float64   // the load of each member if work could be divided freely
+	reserve float64   // work per partition
+}
+
+func newPlan(t *strategy.Table, model *workload.Model) *plan {
+	n, members := t.Len(), t.Group.Members
+	p := &plan{
+		Model: model, table: t, demand: make([]float64, n), topic: make([]int32, n), owner: t.Unowned(),
+		causes: make([]cause, n), owned: make([][]int32, len(members)), load: make([]float64, len(members)),
+	}
+	var speed, capacity, fastest, total float64
+	for m := range members {
+		if fastest = max(fastest, p.Members[m].PartitionSpeed); !members[m].Draining {
+			p.active = append(p.active, int32(m))
+			speed, capacity = speed+p.Members[m].Speed, capacity+float64(members[m].Share())
+		}
+	}
+	p.reserve = reserve * speed / float64(n)
+	for topic := range t.Group.Topics {
+		readers := t.Readers(topic)
+		for i := t.Base(topic); i < t.Base(topic+1) && len(readers) > 0; i++ {
+			p.demand[i], p.topic[i] = p.Work[i]+p.Backlog[i]/catchUp, int32(topic)
+			total += min(p.demand[i], fastest) + p.reserve
+			if m := t.Keeper(i); m >= 0 && (!members[m].Draining || members[readers[0]].Draining) {
+				p.move(int32(i), int32(m), causeNone)
+			}
+		}
+	}
+	if len(p.active) == 0 {
+		return p
+	}
+	p.even = total / speed
+	differs := func(m int32) bool { return members[m].Share() != members[p.active[0]].Share() }
+	if slices.ContainsFunc(p.active, differs) {
+		for m := range members {
+			p.weight = append(p.weight, p.Members[m].Speed/speed*capacity/float64(max(1, members[m].Share())))
+		}
+		p.steep = slices.Max(p.weight)
+	}
+	return p
+}
+
+// share returns the load that partition i puts on member m.
+func (p *plan) share(i, m int32) float64 {
+	member := &p.Members[m]
+	return (min(p.demand[i], member.PartitionSpeed) + p.reserve) / member.Speed
+}
+
+// level is what placing and filling make even. It follows Capacity while the
+// member is comfortable, and the measured load after that.
+func (p *plan) level(m int32, load float64) float64 {
+	if p.weight == nil {
+		return load
+	}
+	if load > comfortable {
+		return p.steep + load
+	}
+	return load * p.weight[m]
+}
+
+// evenLevel returns the level of each member if work could be divided freely.
+func (p *plan) evenLevel() float64 {
+	if p.weight != nil && p.even > comfortable {
+		return p.steep + p.even
+	}
+	return p.even
+}
+
+func (p *plan) move(i, to int32, why cause) {
+	if from := p.owner[i]; from >= 0 {
+		k := slices.Index(p.owned[from], i)
+		p.owned[from], p.load[from] = slices.Delete(p.owned[from], k, k+1), p.load[from]-p.share(i, from)
+	}
+	p.owner[i], p.causes[i] = to, why
+	p.owned[to], p.load[to] = append(p.owned[to], i), p.load[to]+p.share(i, to)
+}
+
+// tooSlow reports whether member m could not keep up with partition i alone,
+// although one that is clearly faster could do better.
+func (p *plan) tooSlow(i, m int32, other float64) bool {
+	speed := p.Members[m].PartitionSpeed
+	return p.Work[i] > overloaded*speed && other > clearlyFaster*speed
+}
+
+// place assigns the partitions without an owner, the largest first. It reports
+// whether there were any.
+func (p *plan) place(ctx context.Context) bool {
+	var free []int32
+	for topic := range p.table.Group.Topics {
+		for i := p.table.Base(topic); i < p.table.Base(topic+1) && len(p.table.Readers(topic)) > 0; i++ {
+			if p.owner[i] < 0 {
+				free = append(free, int32(i))
+			}
+		}
+	}
+	slices.SortStableFunc(free, func(a, b int32) int { return cmp.Compare(p.demand[b], p.demand[a]) })
+	typical := p.Typical().PartitionSpeed
+	for _, i := range free {
+		if ctx.Err() != nil {
+			break
+		}
+		best, bestLevel, bestSlow := int32(-1), 0.0, false
+		for _, m := range p.table.Readers(int(p.topic[i])) {
+			level, slow := p.level(m, p.load[m]+p.share(i, m)), p.tooSlow(i, m, typical)
+			if best < 0 || bestSlow && !slow || slow == bestSlow && level < bestLevel {
+				best, bestLevel, bestSlow = m, level, slow
+			}
+		}
+		p.move(i, best, causeUnowned)
+	}
+	return len(free) > 0
+}

@@ -1,0 +1,151 @@
+package load
+
+import (
+	"cmp"
+	"context"
+	"slices"
+)
+
+const (
+	// A member gives up partitions if its load is above overloaded, and above
+	// uneven times the even load. It must also be behind by so many seconds.
+	overloaded = 0.9
+	uneven     = 1.1
+	behind     = 0.4
+	// It stops at goal times the even load, or at relaxed if that is more.
+	goal    = 1.05
+	relaxed = 0.7
+	// clearlyFaster is a ratio of speeds that noise does not explain.
+	clearlyFaster = 1.3
+)
+
+// relieve moves partitions off the members that fall behind.
+func (p *plan) relieve(ctx context.Context) {
+	var shedding []int32
+	shared := p.Typical().Slowdown
+	for _, m := range p.active {
+		// If most members have slowed down, they share a cause that moves do not cure.
+		if shared > clearlyFaster && p.Members[m].Slowdown < 2*shared {
+			continue
+		}
+		if p.isOverloaded(m) {
+			shedding = append(shedding, m)
+		}
+		p.rescue(m)
+	}
+	for len(shedding) > 0 && ctx.Err() == nil {
+		from := slices.MaxFunc(shedding, func(a, b int32) int { return cmp.Compare(p.load[a], p.load[b]) })
+		if p.load[from] <= p.goal() || !p.shed(from, causeOverload) && !p.exchange(from) {
+			shedding = slices.DeleteFunc(shedding, func(m int32) bool { return m == from })
+		}
+	}
+}
+
+func (p *plan) goal() float64 { return max(relaxed, goal*p.even) }
+
+func (p *plan) isOverloaded(m int32) bool {
+	backlog := 0.0
+	for _, i := range p.owned[m] {
+		// The backlog of a partition that has a full slot says nothing about the member.
+		if member := p.Members[m]; p.Work[i] < member.PartitionSpeed || member.PartitionSpeed == member.Speed {
+			backlog += p.Backlog[i]
+		}
+	}
+	return p.load[m] > max(overloaded, uneven*p.even) && backlog > behind*p.Members[m].Speed
+}
+
+// rescue moves the partitions that are behind because their member's single calls
+// are too slow, however many slots it has free.
+func (p *plan) rescue(from int32) {
+	speed := p.Members[from].PartitionSpeed
+	for _, i := range slices.Clone(p.owned[from]) {
+		if speed == p.Members[from].Speed || p.Work[i] <= overloaded*speed || p.Backlog[i] <= behind*speed {
+			continue
+		}
+		best, lowest := int32(-1), max(1, p.load[from])
+		for _, m := range p.table.Readers(int(p.topic[i])) {
+			if with := p.load[m] + p.share(i, m); with < lowest && p.tooSlow(i, from, p.Members[m].PartitionSpeed) {
+				best, lowest = m, with
+			}
+		}
+		if best >= 0 {
+			p.move(i, best, causeTooSlow)
+		}
+	}
+}
+
+// lightest returns the other member that would have the least load with
+// partition i, and that load. It returns -1 if all would have limit or more.
+func (p *plan) lightest(i int32, limit float64) (best int32, load float64) {
+	best, from := -1, p.owner[i]
+	for _, m := range p.table.Readers(int(p.topic[i])) {
+		if p.load[m] >= limit || m == from {
+			continue
+		}
+		if with := p.load[m] + p.share(i, m); with < limit && !p.tooSlow(i, m, p.Members[from].PartitionSpeed) {
+			best, limit = m, with
+		}
+	}
+	return best, limit
+}
+
+// shed makes the one move that lowers the higher of the two loads most. It reports
+// whether there was one.
+func (p *plan) shed(from int32, why cause) bool {
+	best, to, peak := int32(-1), int32(-1), p.load[from]-leastGain*p.even
+	// Large ones come first, so that the small ones need no search.
+	slices.SortFunc(p.owned[from], p.largerFirst)
+	for _, i := range p.owned[from] {
+		without := p.load[from] - p.share(i, from)
+		if without >= peak {
+			break
+		}
+		if m, with := p.lightest(i, peak); m >= 0 {
+			best, to, peak = i, m, max(with, without)
+		}
+	}
+	if best >= 0 {
+		p.move(best, to, why)
+	}
+	return best >= 0
+}
+
+func (p *plan) largerFirst(a, b int32) int {
+	return cmp.Or(cmp.Compare(p.demand[b], p.demand[a]), cmp.Compare(a, b))
+}
+
+// exchange helps a member whose partitions are too large for any single move. It
+// gives the second largest to a member that makes room for it, if that pays.
+func (p *plan) exchange(from int32) bool {
+	if len(p.owned[from]) < 2 || p.load[from] <= max(overloaded, uneven*p.even) {
+		return false
+	}
+	i, to, room := p.owned[from][1], int32(-1), 0.0 // shed has sorted them
+	for _, m := range p.table.Readers(int(p.topic[i])) {
+		if m == from || len(p.owned[m]) == 0 || p.tooSlow(i, m, p.Members[from].PartitionSpeed) {
+			continue
+		}
+		largest := slices.MinFunc(p.owned[m], p.largerFirst)
+		if free := p.load[from] - p.share(largest, m) - p.share(i, m); free > room {
+			to, room = m, free
+		}
+	}
+	if to < 0 {
+		return false
+	}
+	before, owner, causes := p.load[from], slices.Clone(p.owner), slices.Clone(p.causes)
+	had := slices.Clone(p.owned[to])
+	p.move(i, to, causeOverload)
+	for p.load[to] > p.goal() && p.shed(to, causeMakeRoom) {
+	}
+	had = append(had, i)
+	pays := p.load[to]*uneven < before && !slices.ContainsFunc(had, func(j int32) bool {
+		return p.load[p.owner[j]]*uneven >= before
+	})
+	for _, j := range had {
+		if !pays && p.owner[j] != owner[j] {
+			p.move(j, owner[j], causes[j])
+		}
+	}
+	return pays
+}
