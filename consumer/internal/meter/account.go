@@ -23,10 +23,10 @@ type Account struct {
 	epoch            uint64
 
 	// The meter's lock guards the rest.
-	tick           usage
-	calls, logTime float64 // for the limit
-	expected       float64 // seconds per record, to divide polls
-	batches        batchFit
+	tick     usage
+	service  serviceTime
+	expected float64 // seconds per record, to divide polls
+	batches  batchFit
 
 	last      usage // of the latest update
 	end       int64

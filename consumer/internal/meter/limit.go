@@ -1,107 +1,137 @@
 package meter
 
 import (
-	"maps"
 	"math"
-	"slices"
 	"time"
 )
 
 const (
 	unlimited = math.MaxInt
-	// limitMemory is how long evidence of the limit lasts, in updates that had any.
-	limitMemory = 60
-	// residual is the part of a running call that a new one waits for, on average.
-	residual = 0.7
-	// betterFit is by how much another limit must fit better to replace the last.
-	betterFit = 3
+	// limitMemory is how many calls' evidence the limit keeps. It takes at most
+	// maxSamples from one update.
+	limitMemory, maxSamples = 2000, 200
+	// maxError keeps one odd call from outweighing many.
+	maxError = 3
+	// Another candidate replaces the last if its error is less than betterFit
+	// times the last one's, with leastEvidence to spare.
+	betterFit, leastEvidence = 0.85, 1
+	// peakMemory is the seconds for which a number of concurrent calls counts.
+	peakMemory = 600
 )
 
-// A limit estimates how many calls a member serves at once. Calls that begin
-// beyond that number take longer, in proportion to how many are before them. For
-// each candidate, the limit sums up how well that explains the calls' times. It
-// compares only calls of the same update, as a slowdown also raises both.
-type limit struct {
-	levels map[int]level // since the last update, by the number of other calls
-	fit    []float64     // by index of candidates: the variance that it explains
-	seen   []float64     // likewise: calls that ran with so many at once
-	best   int           // index of candidates
-}
-
-// A level sums up the logarithms of calls' times, relative to their partition's.
-type level struct{ calls, sum float64 }
-
-// candidates are 1 to 10, and then about a tenth apart.
+// candidates are the numbers of slots that are tried: 1 to 18, and then about a
+// tenth apart.
 var candidates = func() (list []int) {
-	for n := 1; n < 1<<14; n += max(1, n/9) {
+	for n := 1; n < len(limit{}.ends); n += max(1, n/9) {
 		list = append(list, n)
 	}
 	return list
 }()
 
-func (l *limit) add(a *Account, others int, took time.Duration, records int) {
-	if l.levels == nil {
-		l.levels = map[int]level{}
-	}
-	y := math.Log(float64(max(1, took)) / float64(records))
-	a.calls = min(a.calls+1, 50)
-	a.logTime += (y - a.logTime) / a.calls
-	at := l.levels[others]
-	l.levels[others] = level{at.calls + 1, at.sum + y - a.logTime}
+// A limit estimates how many calls a member serves at once. If calls wait in a
+// queue for so many slots, it follows from the other calls' ends when each was
+// served. The right number leaves the most regular service times.
+//
+// Lists are indexed by candidate. Their last entry stands for no limit, and for
+// all candidates that no call has reached.
+type limit struct {
+	ends  [512]time.Duration // of the latest calls, as a ring
+	ended int
+
+	errors  []float64 // sums of squares
+	samples int       // since the last update
+	found   int       // 0 if there is no sign of a limit
+
+	peak, newPeak int // the most calls at once: lately, and since peakAt
+	peakAt        time.Duration
 }
 
-// update returns the estimate. Without signs of a limit, that is the most calls
-// that have lately run at once.
-func (l *limit) update(running int) int {
-	levels := slices.Sorted(maps.Keys(l.levels))
-	if l.fit == nil {
-		l.fit, l.seen = make([]float64, len(candidates)), make([]float64, len(candidates))
+// A serviceTime is a partition's mean logarithm of the time per record.
+type serviceTime struct {
+	means   []float64
+	samples float64
+}
+
+// end notes the end of a span. If it finished records, it is a sample.
+func (l *limit) end(s *Span, now time.Duration, records int) {
+	if l.newPeak = max(l.newPeak, s.others+1); records > 0 && l.samples < maxSamples {
+		l.samples++
+		l.sample(s, now, records)
 	}
-	if len(levels) == 0 && running == 0 {
-		return candidates[l.best]
+	l.ends[l.ended%len(l.ends)] = now
+	l.ended++
+}
+
+func (l *limit) sample(s *Span, now time.Duration, records int) {
+	reached := 0
+	for reached < len(candidates) && candidates[reached] <= s.others {
+		reached++
 	}
-	top := 0
-	for c, slots := range candidates {
-		explained, reached := l.explain(levels, slots)
-		if running >= slots {
-			reached++
+	t := &s.account.service
+	l.errors = extend(l.errors, reached+1)
+	t.means, t.samples = extend(t.means, len(l.errors)), min(t.samples+1, 20)
+	whole := float64(max(1, now-s.began))
+	for c := range l.errors {
+		took := whole
+		if c < reached {
+			took = max(float64(l.service(s, now, candidates[c])), whole/float64(20*(s.others+1)))
 		}
-		if len(levels) > 1 {
-			l.fit[c] = l.fit[c]*(1-1.0/limitMemory) + explained
-		}
-		if l.seen[c] = l.seen[c]*(1-1.0/limitMemory) + reached; l.seen[c] >= 0.5 {
-			top = c
+		d := math.Log(took/float64(records)) - t.means[c]
+		if t.means[c] += d / t.samples; t.samples > 1 {
+			l.errors[c] = l.errors[c]*(1-1.0/limitMemory) + min(d*d, maxError)
 		}
 	}
-	clear(l.levels)
-	best := top
-	for c := range top {
-		if l.fit[c] > max(l.fit[best], betterFit) {
+}
+
+// extend repeats the last entry until there are n.
+func extend(list []float64, n int) []float64 {
+	if len(list) == 0 {
+		list = append(list, 0)
+	}
+	for len(list) < n {
+		list = append(list, list[len(list)-1])
+	}
+	return list
+}
+
+// service returns for how long a span that ends now was served, if it found all of
+// so many slots taken.
+func (l *limit) service(s *Span, now time.Duration, slots int) time.Duration {
+	freeing := s.endedBefore + s.others - slots // the call whose end gave it a slot
+	if slots > 1 && freeing < l.ended && l.ended-freeing <= len(l.ends) {
+		return now - l.ends[freeing%len(l.ends)]
+	}
+	// It has overtaken others. With one slot, the order does not matter.
+	if l.ended == s.endedBefore {
+		return now - s.began
+	}
+	return min(now-s.began, time.Duration(slots)*(now-l.ends[(l.ended-1)%len(l.ends)]))
+}
+
+// update returns the limit, or 0 if there is no sign of one. It also returns the
+// most calls that have lately run at once.
+func (l *limit) update(now time.Duration, running int) (found, peak int) {
+	l.samples, l.newPeak = 0, max(l.newPeak, running)
+	if l.peak = max(1, l.peak, l.newPeak); now-l.peakAt > peakMemory*time.Second {
+		l.peak, l.newPeak, l.peakAt = max(1, l.newPeak), 0, now
+	}
+	if len(l.errors) == 0 {
+		return 0, l.peak
+	}
+	none := len(l.errors) - 1
+	best, last := none, none
+	for c := range none {
+		if l.errors[c] < l.errors[best] {
 			best = c
 		}
-	}
-	if l.best >= top || l.fit[l.best] < betterFit || l.fit[best] > l.fit[l.best]+betterFit {
-		l.best = best
-	}
-	return candidates[l.best]
-}
-
-// explain returns how much a number of slots lowers the sum of squared errors,
-// and how many calls needed that many.
-func (l *limit) explain(levels []int, slots int) (explained, reached float64) {
-	var n, x, y, xx, xy float64
-	for _, others := range levels {
-		at, wait := l.levels[others], 0.0
-		if others >= slots {
-			wait = math.Log(1 + (float64(others-slots)+residual)/float64(slots))
+		if candidates[c] == l.found {
+			last = c
 		}
-		if others+1 >= slots {
-			reached += at.calls
+	}
+	if l.errors[best]+leastEvidence < betterFit*l.errors[last] {
+		if l.found = 0; best != none {
+			l.found = candidates[best]
 		}
-		n, x, y, xx, xy = n+at.calls, x+at.calls*wait, y+at.sum, xx+at.calls*wait*wait, xy+wait*at.sum
 	}
-	if n == 0 {
-		return 0, 0
-	}
-	return 2*(xy-x*y/n) - (xx - x*x/n), reached
+	return l.found, l.peak
 }

@@ -7,6 +7,7 @@
 package meter
 
 import (
+	"cmp"
 	"sync"
 	"time"
 )
@@ -21,12 +22,14 @@ type Meter struct {
 	waiting *Span // the oldest that has no slot; &head if there is none
 	running int
 	serving int
-	slots   int
+	serves  int // how many spans get a slot
 	limit   limit
 
 	// The rest is for Update.
 	updated time.Duration
-	updates int
+	slots   int  // as reported
+	started bool // an update has seen calls
+	cpu     cpuLimit
 	speed   speed
 	polls   batchFit
 }
@@ -43,7 +46,7 @@ type Options struct {
 // New returns a meter that has measured nothing.
 func New(opts Options) *Meter {
 	m := &Meter{
-		opts: opts, began: time.Now(), slots: unlimited, speed: speed{slowness: 1, usual: 1},
+		opts: opts, began: time.Now(), serves: cmp.Or(opts.MaxSlots, unlimited), slots: max(1, opts.MaxSlots), speed: speed{slowness: 1, usual: 1},
 	}
 	m.head.next, m.head.previous, m.waiting = &m.head, &m.head, &m.head
 	return m
@@ -58,11 +61,11 @@ type Span struct {
 	account        *Account // nil for a poll
 	parts          []Part   // of a poll
 
-	began   time.Duration
-	served  time.Duration // since when it has a slot and is not charged
-	charged time.Duration
-	hasSlot bool
-	others  int // spans in flight when it began
+	began               time.Duration
+	served              time.Duration // since when it has a slot and is not charged
+	charged             time.Duration
+	hasSlot             bool
+	others, endedBefore int // spans that were in flight, and that had ended, when it began
 }
 
 // A Part is one partition's records in a poll.
@@ -84,7 +87,8 @@ func (m *Meter) begin(s *Span, a *Account, parts []Part) {
 	now := m.now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	*s = Span{previous: m.head.previous, next: &m.head, account: a, parts: parts, began: now, others: m.running}
+	s.previous, s.next, s.account, s.parts = m.head.previous, &m.head, a, parts
+	s.began, s.others, s.endedBefore = now, m.running, m.limit.ended
 	s.previous.next, m.head.previous = s, s
 	if m.running++; m.waiting == &m.head {
 		m.waiting = s
@@ -94,7 +98,7 @@ func (m *Meter) begin(s *Span, a *Account, parts []Part) {
 
 // serve gives free slots to the oldest spans.
 func (m *Meter) serve(now time.Duration) {
-	for ; m.serving < m.slots && m.waiting != &m.head; m.waiting = m.waiting.next {
+	for ; m.serving < m.serves && m.waiting != &m.head; m.waiting = m.waiting.next {
 		m.waiting.hasSlot, m.waiting.served = true, now
 		m.serving++
 	}
@@ -111,8 +115,8 @@ func (m *Meter) End(s *Span, records int) time.Duration {
 		if a.tick.records += float64(records); m.opts.MaxBatch > 0 {
 			a.batches.add(records, s.charged)
 		}
-		m.limit.add(a, s.others, took, records)
 	}
+	m.limit.end(s, now, records)
 	m.remove(s, now)
 	return took
 }
@@ -137,7 +141,9 @@ func (m *Meter) EndPoll(s *Span, processed bool) {
 func (m *Meter) Drop(s *Span) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.remove(s, m.now())
+	now := m.now()
+	m.limit.end(s, now, 0)
+	m.remove(s, now)
 }
 
 func (m *Meter) remove(s *Span, now time.Duration) {
@@ -174,13 +180,13 @@ func (m *Meter) charge(s *Span, now time.Duration) {
 	}
 }
 
-// setSlots charges the spans in flight, so that a stuck call counts before it
+// setServes charges the spans in flight, so that a stuck call counts before it
 // ends, and then shares out a new number of slots.
-func (m *Meter) setSlots(slots func() int, now time.Duration) {
+func (m *Meter) setServes(slots int, now time.Duration) {
 	for s := m.head.next; s != &m.head; s = s.next {
 		m.charge(s, now)
 		s.hasSlot = false
 	}
-	m.slots, m.serving, m.waiting = slots(), 0, m.head.next
+	m.serves, m.serving, m.waiting = slots, 0, m.head.next
 	m.serve(now)
 }

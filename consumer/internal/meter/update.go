@@ -2,13 +2,12 @@ package meter
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/assignkit/assignkit/internal/group/workload"
 )
 
 const (
-	// warmUp is the number of updates with calls that only estimate the slots.
-	warmUp = 1
 	// heldUp is the seconds of arrivals that a partition may lag while its handler
 	// is idle. With more, it waits for something else, such as a retry.
 	heldUp = 2
@@ -36,23 +35,23 @@ type Result struct {
 func (m *Meter) Update(readings []Reading) []Result {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now, before := m.now(), m.slots
+	now, before := m.now(), m.serves
 	dt := (now - m.updated).Seconds()
-	m.setSlots(func() int { return min(m.limit.update(m.running), cmp.Or(m.opts.MaxSlots, unlimited)) }, now)
+	m.updateSlots(now)
 	m.updated = now
-	accounts, served := make([]*Account, len(readings)), 0.0
+	accounts, served, calls := make([]*Account, len(readings)), 0.0, 0.0
 	for i, r := range readings {
 		accounts[i] = r.Account
 		r.Account.update(dt, r.End)
-		served += r.Account.last.seconds / dt
+		served, calls = served+r.Account.last.seconds/dt, calls+r.Account.last.inFlight/dt
 	}
-	if m.updates < warmUp && served == 0 {
-		m.slots = unlimited
-	} else if m.updates++; m.miscounted(accounts, dt, before) {
+	// Costs that were charged to another number of slots are not comparable.
+	if before != m.serves && (!m.started || calls > 0.5*float64(min(before, m.serves))) {
 		for _, a := range accounts {
 			a.cost, a.normal, a.batches = ratio{}, 0, batchFit{}
 		}
 	}
+	m.started = m.started || served > 0
 	busy := served > workload.TargetUtilisation*float64(m.slots)
 	m.updateCosts(accounts)
 	m.speed.update(dt, accounts, !busy)
@@ -63,17 +62,15 @@ func (m *Meter) Update(readings []Reading) []Result {
 	return results
 }
 
-// miscounted reports whether the last estimate of slots has distorted the costs.
-func (m *Meter) miscounted(accounts []*Account, dt float64, before int) bool {
-	calls := 0.0
-	for _, a := range accounts {
-		calls += a.last.inFlight / dt
+func (m *Meter) updateSlots(now time.Duration) {
+	found, peak := m.limit.update(now, m.running)
+	processors := m.cpu.update(now, now-m.updated, processTime())
+	serves := min(cmp.Or(found, unlimited), cmp.Or(processors, unlimited), cmp.Or(m.opts.MaxSlots, unlimited))
+	// Until a limit shows, only the calls that were seen at once are certain.
+	if m.slots = serves; found == 0 {
+		m.slots = min(serves, max(peak, m.opts.MaxSlots))
 	}
-	if before == unlimited {
-		return m.opts.MaxSlots != 1
-	}
-	// More slots than before are only the sign of more calls.
-	return min(calls, float64(before)) > 1.5*float64(m.slots)
+	m.setServes(serves, now)
 }
 
 func (m *Meter) updateCosts(accounts []*Account) {
@@ -94,9 +91,6 @@ func (m *Meter) updateCosts(accounts []*Account) {
 
 func (m *Meter) result(r Reading, dt float64, busy bool) Result {
 	a, slots := r.Account, float64(m.slots)
-	if m.slots == unlimited {
-		slots = 1
-	}
 	report := workload.Report{
 		Arrivals: a.arrivals.value() * a.recordsPerOffset(), Waiting: float64(r.Lag) * a.recordsPerOffset(),
 		Cost: a.measuredCost() / m.speed.slowness, Slots: slots, PartitionSlots: 1,
@@ -116,8 +110,9 @@ func (m *Meter) result(r Reading, dt float64, busy bool) Result {
 		report.Arrivals, report.Waiting = min(report.Arrivals, a.finished.value()), 0
 	}
 	report.Waiting = max(0, report.Waiting-1) // one is in the handler
+	known := report.Cost > 0 || report.Waiting == 0 && a.last.inFlight == 0 && a.age > heldUp
 	if a.hotFor += dt; report.Work()*min(m.speed.slowness, m.speed.usual) <= report.PartitionSlots {
 		a.hotFor = 0
 	}
-	return Result{Report: report, Known: m.slots != unlimited || a.age > heldUp, TooHot: a.hotFor >= hotAfter}
+	return Result{Report: report, Known: known, TooHot: a.hotFor >= hotAfter}
 }
