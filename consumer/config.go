@@ -91,7 +91,7 @@ type Config struct {
 	RebalanceTimeout time.Duration
 	// HeartbeatInterval is the time between heartbeats. With
 	// [GroupProtocolConsumer] it can only shorten the broker's interval, which is
-	// then the default. 0: 3 s
+	// then the default. 0: 3 s, or 1 s if an assignor uses load signals.
 	HeartbeatInterval time.Duration
 
 	// Signals configures how the leader measures values that assignors use,
@@ -295,10 +295,12 @@ func (c *Config) validate() error {
 	errs = append(errs, c.checkProtocol())
 	c.RebalanceTimeout = cmp.Or(c.RebalanceTimeout, defaultRebalanceTimeout)
 	heartbeat := 3 * time.Second
+	if c.checkLoad(); c.usesLoad { // members learn of a rebalance from heartbeats
+		heartbeat = min(time.Second, max(cmp.Or(c.SessionTimeout, defaultSessionTimeout)/3, time.Millisecond))
+	}
 	if c.brokerAssigns() { // an upper bound for the broker's interval
 		heartbeat = max(cmp.Or(c.SessionTimeout, defaultSessionTimeout)/3, time.Millisecond)
 	}
-	c.checkLoad()
 	errs = append(errs, c.Signals.validate(c.RebalanceTimeout, c.usesLoad))
 	for _, d := range []struct {
 		name        string

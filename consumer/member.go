@@ -104,7 +104,7 @@ func (m *member) wireTopics() {
 func (m *member) wirePlanner() {
 	opts := leader.Options{
 		Group: m.cfg.Group, Assignors: m.cfg.Assignors, AssignTimeout: m.cfg.AssignTimeout,
-		AssignorLogger: m.cfg.Logger, Signals: m.cfg.Signals.options(m.cfg.usesLoad),
+		AssignorLogger: m.cfg.Logger, Signals: m.cfg.Signals.options(),
 		Sarama: m.conf, Topics: m.topics, Client: m.client, Log: m.log,
 		Call: enterCode, SpecOf: specOf, Rebalance: m.loop.SignalsChanged,
 		Events: leader.Events{

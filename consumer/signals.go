@@ -81,8 +81,8 @@ type Signal struct {
 }
 
 // With load signals, an assignor knows whether moves are needed, so it may react
-// sooner. Its hold-down keeps doubling until it has been calm for loadCalm.
-const loadInterval, loadMaxAge, loadHoldDown, loadCalm = time.Second, 10 * time.Second, 3 * time.Second, 20 * time.Second
+// sooner.
+const loadInterval, loadMaxAge, loadHoldDown = time.Second, 10 * time.Second, 3 * time.Second
 
 // validate fills in the defaults, which depend on the rebalance timeout and on
 // whether an assignor uses load signals.
@@ -134,11 +134,8 @@ func (s *Signals) validate(rebalance time.Duration, usesLoad bool) error {
 	return errors.Join(errs...)
 }
 
-func (s *Signals) options(usesLoad bool) leader.SignalOptions {
+func (s *Signals) options() leader.SignalOptions {
 	o := leader.SignalOptions{Interval: s.Interval, Timeout: s.Timeout, MaxAge: s.MaxAge, HoldDown: s.HoldDown}
-	if usesLoad {
-		o.Calm = loadCalm
-	}
 	for _, custom := range s.Measure {
 		o.Custom = append(o.Custom, leader.Signal(custom))
 	}

@@ -17,7 +17,8 @@ func reportedNeed(c *consumer.Consumer) float64 {
 // traceValue returns what the timeline prints for c, or nil.
 func traceValue(c *consumer.Consumer) any {
 	if l := c.Stats().Load; l != nil {
-		return fmt.Sprintf("measured %.2f, slots %d, slowdown %.2f", l.Utilisation, l.Slots, l.Slowdown)
+		return fmt.Sprintf("measured %.2f, slots %d, slowdown %.2f, needed %.1f",
+			l.Utilisation, l.Slots, l.Slowdown, l.MembersNeeded)
 	}
 	return nil
 }

@@ -76,6 +76,33 @@ var profiles = []profile{
 		w.downstream = func(t float64) float64 { return slow(t, slowMember) }
 	}},
 	{"nolimit", func(w *workload, d draw) { w.rate, w.cost, w.unlimited = d.skewed, constant(0.015), true }},
+
+	// These check what the ones above were not made for.
+	{"bursts", func(w *workload, _ draw) { // 5 s of records arrive within one
+		w.rate = func(t float64, _ int) float64 { return step(math.Mod(t, 5) < 1, 5, 0) * totalRate / partitions }
+	}},
+	{"wave", func(w *workload, _ draw) { // each rate swings by 80 % in a minute
+		w.rate = func(t float64, p int) float64 {
+			return (1 + 0.8*math.Sin(2*math.Pi*(t/60+float64(p/8)/fleet))) * totalRate / partitions
+		}
+	}},
+	{"tenant", func(w *workload, d draw) { // two partitions turn six times as costly
+		w.cost = func(t float64, p int) float64 { return step(t >= 30 && d.rank[p] < 2, 6, 0.8) * meanCost }
+	}},
+	{"rolling", func(w *workload, d draw) {
+		w.rate = d.skewed
+		for m := range fleet {
+			at := float64(15 + 10*m)
+			w.changes = append(w.changes, change{at: at, join: 1}, change{at: at + 5, leave: []int{m}})
+		}
+	}},
+	{"sparse", func(w *workload, d draw) { // few records of 200 ms
+		w.rate, w.cost = func(t float64, p int) float64 { return d.skewed(t, p) / 20 }, constant(20*meanCost)
+	}},
+	{"flush", func(w *workload, d draw) { w.rate, w.batchCost = d.skewed, meanCost/5 }},
+	{"toohot", func(w *workload, d draw) { // one partition needs 1.5 members
+		w.rate = func(_ float64, p int) float64 { return step(d.rank[p] == 0, 150, 5) }
+	}},
 }
 
 func (p profile) String() string { return p.name }
@@ -127,6 +154,13 @@ func (d draw) costly(_ float64, p int) float64 {
 func (d draw) noisy(t float64, p int) float64 {
 	r := rand.New(rand.NewPCG(d.seed<<20+uint64(t/5), uint64(p)*0x9e3779b97f4a7c15))
 	return (0.7 + 0.6*r.Float64()) * totalRate / partitions
+}
+
+func step(cond bool, yes, no float64) float64 {
+	if cond {
+		return yes
+	}
+	return no
 }
 
 func constant(x float64) func(float64, int) float64 {

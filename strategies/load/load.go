@@ -38,8 +38,8 @@ func (Assignor) Name() string { return "load" }
 // Signals returns the load signals that the assignor uses.
 func (Assignor) Signals() []string {
 	return []string{
-		strategy.SignalLoadBacklog, strategy.SignalLoadPartitionSpeed, strategy.SignalLoadSlowdown,
-		strategy.SignalLoadSpeed, strategy.SignalLoadWork,
+		strategy.SignalLoadBacklog, strategy.SignalLoadCost, strategy.SignalLoadPartitionSpeed,
+		strategy.SignalLoadSlowdown, strategy.SignalLoadSpeed, strategy.SignalLoadWork,
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 
 const (
 	// catchUp is the seconds in which a backlog should be gone.
-	catchUp = 30
+	catchUp = 20
 	// reserve is the share of the members that is spread over all partitions, so
 	// that idle ones are balanced by count.
 	reserve = 0.01
@@ -126,11 +126,11 @@ func (p *plan) move(i, to int32, why cause) {
 	p.owned[to], p.load[to] = append(p.owned[to], i), p.load[to]+p.share(i, to)
 }
 
-// tooSlow reports whether member m could not keep up with partition i alone,
+// tooSlow reports whether member m could hardly keep up with partition i alone,
 // although one that is clearly faster could do better.
 func (p *plan) tooSlow(i, m int32, other float64) bool {
 	speed := p.Members[m].PartitionSpeed
-	return p.Work[i] > overloaded*speed && other > clearlyFaster*speed
+	return p.Work[i] > comfortable*speed && other > clearlyFaster*speed
 }
 
 // place assigns the partitions without an owner, the largest first. It reports

@@ -3,15 +3,18 @@ package load
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 )
 
 const (
 	// A member gives up partitions if its load is above overloaded, and above
-	// uneven times the even load. It must also be behind by so many seconds.
+	// uneven times the even load. It must also be behind by so many seconds,
+	// and by more records than queue up by chance.
 	overloaded = 0.9
 	uneven     = 1.1
 	behind     = 0.4
+	queue      = 8
 	// It stops at goal times the even load, or at relaxed if that is more.
 	goal    = 1.05
 	relaxed = 0.7
@@ -44,25 +47,37 @@ func (p *plan) relieve(ctx context.Context) {
 func (p *plan) goal() float64 { return max(relaxed, goal*p.even) }
 
 func (p *plan) isOverloaded(m int32) bool {
-	backlog := 0.0
+	var backlog, records float64
 	for _, i := range p.owned[m] {
 		// The backlog of a partition that has a full slot says nothing about the member.
 		if member := p.Members[m]; p.Work[i] < member.PartitionSpeed || member.PartitionSpeed == member.Speed {
-			backlog += p.Backlog[i]
+			backlog, records = backlog+p.Backlog[i], records+p.waiting(i)
 		}
 	}
-	return p.load[m] > max(overloaded, uneven*p.even) && backlog > behind*p.Members[m].Speed
+	if p.load[m] > 1 { // it will not catch up by itself
+		backlog *= 2
+	}
+	return p.load[m] > max(overloaded, uneven*p.even) && backlog > behind*p.Members[m].Speed && records >= queue
 }
 
-// rescue moves the partitions that are behind because their member's single calls
-// are too slow, however many slots it has free.
+// waiting returns the records of a partition's backlog. Without a cost, any backlog
+// counts as a queue.
+func (p *plan) waiting(i int32) float64 {
+	if p.Cost[i] == 0 {
+		return math.Ceil(p.Backlog[i]) * queue
+	}
+	return p.Backlog[i] / p.Cost[i]
+}
+
+// rescue moves the partitions that are behind because their member is too slow
+// even for one of them.
 func (p *plan) rescue(from int32) {
 	speed := p.Members[from].PartitionSpeed
 	for _, i := range slices.Clone(p.owned[from]) {
-		if speed == p.Members[from].Speed || p.Work[i] <= overloaded*speed || p.Backlog[i] <= behind*speed {
+		if p.Work[i] <= overloaded*speed || p.Backlog[i] <= behind*speed || p.waiting(i) < queue/2 {
 			continue
 		}
-		best, lowest := int32(-1), max(1, p.load[from])
+		best, lowest := int32(-1), max(1, p.load[from], p.Work[i]/speed)
 		for _, m := range p.table.Readers(int(p.topic[i])) {
 			if with := p.load[m] + p.share(i, m); with < lowest && p.tooSlow(i, from, p.Members[m].PartitionSpeed) {
 				best, lowest = m, with

@@ -19,7 +19,6 @@ import (
 type SignalOptions struct {
 	Custom                              []Signal
 	Interval, Timeout, MaxAge, HoldDown time.Duration
-	Calm                                time.Duration // see [signals.Trigger]
 }
 
 // measureTimeout bounds a measurement, so that two do not overlap.
@@ -64,7 +63,7 @@ func newCollector(ctx context.Context, opts *Options) *collector {
 	c := &collector{
 		ctx: ctx, opts: opts, custom: map[string]*customSignal{}, began: time.Now(), changed: make(chan struct{}),
 		store: signals.New(o.MaxAge), rates: signals.NewRates(o.Interval / 2), troubles: map[string]error{},
-		trigger: signals.Trigger{HoldDown: o.HoldDown, Calm: o.Calm}, cancelTrial: func() {},
+		trigger: signals.Trigger{HoldDown: o.HoldDown}, cancelTrial: func() {},
 	}
 	for _, s := range o.Custom {
 		c.custom[s.Name] = &customSignal{Signal: s, running: make(chan struct{}, 1)}

@@ -37,10 +37,7 @@ func (c *collector) trial(ctx context.Context) {
 		return
 	}
 	moved := max(countMoved(&was.Assignment, &result), countMoved(&result, &was.Assignment))
-	trial := signals.Trial{Moves: moved > 0}
-	if trial.Moves {
-		trial.Meant, trial.Strain = activeChanged(was.Group, g), strainOf(g)
-	}
+	trial := signals.Trial{Moves: moved > 0, Meant: activeChanged(was.Group, g), Strain: strainOf(g)}
 	c.mu.Lock()
 	rebalance := c.stable == was && c.trigger.Tried(c.now(), trial)
 	c.mu.Unlock()

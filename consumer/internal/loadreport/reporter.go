@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"math"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -22,9 +21,7 @@ import (
 
 const (
 	// Interval is the time between two measurements.
-	Interval = time.Second
-	// surveyInterval is the time between two counts of the members needed.
-	surveyInterval = 5 * time.Second
+	Interval       = time.Second
 	requestTimeout = 5 * time.Second
 	// tolerance is the relative change that is worth a new report.
 	tolerance = 0.05
@@ -58,8 +55,7 @@ type Reporter struct {
 	// The rest belongs to Run.
 	owned    map[*partition.Worker]*history
 	leaders  map[int32]*transport.Asker
-	needed   float64
-	surveyed time.Time
+	census   census
 	failing  bool
 	warnings wait.LogLimit
 }
@@ -105,7 +101,7 @@ func (r *Reporter) report(ctx context.Context) error {
 	}
 	inheriting := r.inherit(ctx, workers)
 	r.read(ctx, workers, readings)
-	status.Results, status.MembersNeeded = r.opts.Meter.Update(readings), r.needed
+	status.Results, status.MembersNeeded = r.opts.Meter.Update(readings), r.census.needed
 	r.status.Store(status)
 	for i, w := range workers {
 		r.warnIfHot(w, &status.Results[i])
@@ -168,29 +164,6 @@ func differs(now, stored *workload.Report, partitions int, first bool) bool {
 		far(now.Work(), stored.Work(), share) || far(now.Backlog(), stored.Backlog(), 4*share) ||
 		(now.Work() == 0) != (stored.Work() == 0) ||
 		first && (far(speed, stored.Member().Speed, 0) || far(now.Slowdown, stored.Slowdown, 0))
-}
-
-// survey counts the members that the group needs. That reads all reports, so only
-// the owner of the group's first partition does it.
-func (r *Reporter) survey(ctx context.Context, owned []strategy.TopicPartition) error {
-	subscribed := r.opts.Topics.Subscribed()
-	first := slices.IndexFunc(subscribed, func(topic string) bool {
-		return r.opts.Topics.Exists(strategy.TopicPartition{Topic: topic})
-	})
-	if first < 0 || !slices.Contains(owned, strategy.TopicPartition{Topic: subscribed[first]}) {
-		r.needed, r.surveyed = 0, time.Time{}
-		return nil
-	}
-	if time.Since(r.surveyed) < surveyInterval && !r.failing {
-		return nil
-	}
-	reports, err := r.opts.Store.Read(ctx, nil)
-	if s := workload.NewSurvey(reports, nil, time.Now()); len(s.Reports) > 0 {
-		r.needed, r.surveyed = s.MembersNeeded(), time.Now()
-	} else {
-		r.needed = 0
-	}
-	return err
 }
 
 func (r *Reporter) warnIfHot(w *partition.Worker, result *meter.Result) {

@@ -11,6 +11,8 @@ const (
 	fewestArrivals, fewestCalls              = 30, 10
 	// surprise is the number of standard deviations that ends an average's memory.
 	surprise = 4
+	// bursty is the number of recent surprises at which they are the rule.
+	bursty = 3.5
 )
 
 // An Account measures one partition for as long as the member owns it. A nil
@@ -28,25 +30,29 @@ type Account struct {
 	expected float64 // seconds per record, to divide polls
 	batches  batchFit
 
-	last      usage // of the latest update
-	end       int64
-	unseen    float64 // seconds since end was read
-	density   ratio   // records per offset
-	arrivals  ratio   // offsets per second
-	finished  ratio   // records per second
-	cost      ratio   // seconds per record
-	needed    float64 // the share of cost that larger batches would not save
-	age       float64
-	inherited inheritance
-	normal    float64 // the cost on a normal member; 0 until it is known
-	hotFor    float64
+	last         usage // of the latest update
+	end          int64
+	unseen       float64 // seconds since end was read
+	density      ratio   // records per offset
+	arrivals     ratio   // offsets per second
+	surprises    float64 // recent sudden changes of arrivals
+	finished     ratio   // records per second
+	cost         ratio   // seconds per record
+	needed       float64 // the share of cost that larger batches would not save
+	age, idleFor float64
+	inherited    inheritance
+	normal       float64 // the cost on a normal member; 0 until it is known
+	hotFor       float64
 }
 
 // usage is what spans have taken since the last update.
 type usage struct{ seconds, inFlight, records float64 }
 
 // An inheritance is what the partition's previous owner has measured.
-type inheritance struct{ arrivals, cost float64 }
+type inheritance struct {
+	arrivals, cost float64
+	compared       bool // the cost has served to compare the two members
+}
 
 // NewAccount returns an account, or nil for a nil meter.
 func (m *Meter) NewAccount() *Account {
@@ -60,7 +66,7 @@ func (m *Meter) NewAccount() *Account {
 func (a *Account) Inherit(arrivals, cost float64) {
 	a.meter.mu.Lock()
 	defer a.meter.mu.Unlock()
-	a.inherited = inheritance{arrivals, cost}
+	a.inherited = inheritance{arrivals: arrivals, cost: cost}
 }
 
 // Read notes that records were read, up to the offset last, in a seek epoch.
@@ -77,11 +83,12 @@ func (a *Account) Read(records int, last int64, epoch uint64) {
 }
 
 // update takes in the last dt seconds. End is that of the log, or negative.
-func (a *Account) update(dt float64, end int64) {
+// Jumped says that the member's costs have suddenly changed.
+func (a *Account) update(dt float64, end int64, jumped bool) {
 	a.last, a.tick, a.age = a.tick, usage{}, a.age+dt
 	a.density.add(fade(dt, densityMemory), float64(a.records.Swap(0)), float64(a.offsets.Swap(0)))
 	a.finished.add(fade(dt, arrivalMemory), a.last.records, dt)
-	a.updateCost(dt)
+	a.updateCost(dt, jumped)
 	if a.unseen += dt; end < 0 {
 		return
 	}
@@ -96,23 +103,37 @@ func (a *Account) updateArrivals(dt, offsets float64) {
 		a.arrivals = ratio{rate * arrivalMemory, arrivalMemory}
 	}
 	keep, expected := fade(dt, arrivalMemory), a.arrivals.value()*dt
-	if math.Abs(offsets-expected) > surprise*math.Sqrt(expected+1)+expected/2 {
+	surprised := math.Abs(offsets-expected) > surprise*math.Sqrt(expected+1)+expected/4
+	if a.surprises *= fade(dt, 2*densityMemory); surprised {
+		a.surprises++
+	}
+	switch {
+	case a.surprises > bursty:
+		keep = fade(dt, densityMemory)
+	case surprised:
 		keep = min(keep, dt/2/max(dt, a.arrivals.units))
-	} else if a.arrivals.amount < fewestArrivals && a.arrivals.units < densityMemory {
+	case a.arrivals.amount < fewestArrivals && a.arrivals.units < densityMemory:
 		keep = 1
 	}
 	a.arrivals.add(keep, offsets, dt)
 }
 
-func (a *Account) updateCost(dt float64) {
-	if a.last.records == 0 && a.last.seconds == 0 {
+func (a *Account) updateCost(dt float64, jumped bool) {
+	if a.idleFor += dt; a.last.records == 0 && a.last.seconds == 0 {
 		return
 	}
+	a.idleFor = 0
 	keep := max(fade(dt, costMemory), min(1, fewestCalls/max(1, a.cost.units+a.last.records)))
-	if change := a.last.seconds / a.last.records / a.cost.value(); a.last.records >= 2 && (change > 2 || change < 0.5) {
+	if a.last.records > 0 && (jumped || isJump(a.last.records, a.last.seconds, a.last.records*a.cost.value())) {
 		keep = min(keep, a.last.records/4/a.cost.units)
 	}
 	a.cost.add(keep, a.last.seconds, a.last.records)
+}
+
+// isJump reports whether records took so much more or less time than expected that
+// earlier ones no longer count.
+func isJump(records, seconds, expected float64) bool {
+	return records >= 3 && (seconds > 2*expected || seconds < expected/2)
 }
 
 // measuredCost returns the seconds per record on this member. A first call that

@@ -2,6 +2,7 @@ package meter
 
 import (
 	"math"
+	"slices"
 	"time"
 )
 
@@ -15,6 +16,8 @@ const (
 	// Another candidate replaces the last if its error is less than betterFit
 	// times the last one's, with leastEvidence to spare.
 	betterFit, leastEvidence = 0.85, 1
+	// rarely is a share of calls that races explain.
+	rarely = 0.03
 	// peakMemory is the seconds for which a number of concurrent calls counts.
 	peakMemory = 600
 )
@@ -38,9 +41,10 @@ type limit struct {
 	ends  [512]time.Duration // of the latest calls, as a ring
 	ended int
 
-	errors  []float64 // sums of squares
-	samples int       // since the last update
-	found   int       // 0 if there is no sign of a limit
+	errors     []float64 // sums of squares
+	overtaking []ratio   // the share of calls that ended before they could have had a slot
+	samples    int       // since the last update
+	found      int       // 0 if there is no sign of a limit
 
 	peak, newPeak int // the most calls at once: lately, and since peakAt
 	peakAt        time.Duration
@@ -68,25 +72,30 @@ func (l *limit) sample(s *Span, now time.Duration, records int) {
 		reached++
 	}
 	t := &s.account.service
-	l.errors = extend(l.errors, reached+1)
+	const keep = 1 - 1.0/limitMemory
+	l.errors, l.overtaking = extend(l.errors, reached+1), extend(l.overtaking, reached+1)
 	t.means, t.samples = extend(t.means, len(l.errors)), min(t.samples+1, 20)
 	whole := float64(max(1, now-s.began))
 	for c := range l.errors {
 		took := whole
 		if c < reached {
-			took = max(float64(l.service(s, now, candidates[c])), whole/float64(20*(s.others+1)))
+			service, overtook := l.service(s, now, candidates[c])
+			took = max(float64(service), whole/float64(20*(s.others+1)))
+			if !s.tied {
+				l.overtaking[c].add(keep, overtook, 1)
+			}
 		}
 		d := math.Log(took/float64(records)) - t.means[c]
 		if t.means[c] += d / t.samples; t.samples > 1 {
-			l.errors[c] = l.errors[c]*(1-1.0/limitMemory) + min(d*d, maxError)
+			l.errors[c] = l.errors[c]*keep + min(d*d, maxError)
 		}
 	}
 }
 
 // extend repeats the last entry until there are n.
-func extend(list []float64, n int) []float64 {
+func extend[T any](list []T, n int) []T {
 	if len(list) == 0 {
-		list = append(list, 0)
+		list = make([]T, 1)
 	}
 	for len(list) < n {
 		list = append(list, list[len(list)-1])
@@ -95,17 +104,18 @@ func extend(list []float64, n int) []float64 {
 }
 
 // service returns for how long a span that ends now was served, if it found all of
-// so many slots taken.
-func (l *limit) service(s *Span, now time.Duration, slots int) time.Duration {
+// so many slots taken. Overtook is 1 if it cannot have waited for its turn.
+func (l *limit) service(s *Span, now time.Duration, slots int) (took time.Duration, overtook float64) {
 	freeing := s.endedBefore + s.others - slots // the call whose end gave it a slot
-	if slots > 1 && freeing < l.ended && l.ended-freeing <= len(l.ends) {
-		return now - l.ends[freeing%len(l.ends)]
+	if freeing >= l.ended {
+		overtook = 1
+	} else if slots > 1 { // with one slot, the order does not matter
+		return now - l.ends[max(freeing, l.ended-len(l.ends))%len(l.ends)], 0
 	}
-	// It has overtaken others. With one slot, the order does not matter.
 	if l.ended == s.endedBefore {
-		return now - s.began
+		return now - s.began, overtook
 	}
-	return min(now-s.began, time.Duration(slots)*(now-l.ends[(l.ended-1)%len(l.ends)]))
+	return min(now-s.began, time.Duration(slots)*(now-l.ends[(l.ended-1)%len(l.ends)])), overtook
 }
 
 // update returns the limit, or 0 if there is no sign of one. It also returns the
@@ -119,19 +129,38 @@ func (l *limit) update(now time.Duration, running int) (found, peak int) {
 		return 0, l.peak
 	}
 	none := len(l.errors) - 1
-	best, last := none, none
+	best, last, scores := none, none, l.scores()
 	for c := range none {
-		if l.errors[c] < l.errors[best] {
+		if scores[c] < scores[best] {
 			best = c
 		}
 		if candidates[c] == l.found {
 			last = c
 		}
 	}
-	if l.errors[best]+leastEvidence < betterFit*l.errors[last] {
+	if scores[best]+leastEvidence < betterFit*scores[last] {
 		if l.found = 0; best != none {
 			l.found = candidates[best]
 		}
 	}
 	return l.found, l.peak
+}
+
+// scores returns the errors, with a handicap for slots that the order of ends
+// does not need. In a long queue, too many slots add up the service times of
+// several calls, which looks more regular than one.
+func (l *limit) scores() []float64 {
+	scores, needed := slices.Clone(l.errors), 0
+	for c := range scores {
+		slots := l.peak
+		if c < len(scores)-1 {
+			slots = candidates[c]
+		}
+		if needed > 0 {
+			scores[c] *= math.Pow(max(1, float64(slots)/float64(needed)), 1.5)
+		} else if o := l.overtaking[c]; o.units > 0 && o.value() < rarely {
+			needed = slots
+		}
+	}
+	return scores
 }

@@ -12,6 +12,9 @@ import (
 	"time"
 )
 
+// tie is the time within which the order of two goroutines is chance.
+const tie = 50 * time.Microsecond
+
 // A Meter measures one member. It is safe for concurrent use.
 type Meter struct {
 	opts  Options
@@ -26,12 +29,14 @@ type Meter struct {
 	limit   limit
 
 	// The rest is for Update.
-	updated time.Duration
-	slots   int  // as reported
-	started bool // an update has seen calls
-	cpu     cpuLimit
-	speed   speed
-	polls   batchFit
+	updated    time.Duration
+	slots      int     // as reported
+	usualSlots int     // before a slowdown
+	owned      int     // partitions at the last update
+	active     float64 // seconds with calls
+	cpu        cpuLimit
+	speed      speed
+	polls      batchFit
 }
 
 // Options say how records are delivered.
@@ -65,7 +70,8 @@ type Span struct {
 	served              time.Duration // since when it has a slot and is not charged
 	charged             time.Duration
 	hasSlot             bool
-	others, endedBefore int // spans that were in flight, and that had ended, when it began
+	tied                bool // it began with the span before it, so either may be served first
+	others, endedBefore int  // spans that were in flight, and that had ended, when it began
 }
 
 // A Part is one partition's records in a poll.
@@ -89,6 +95,7 @@ func (m *Meter) begin(s *Span, a *Account, parts []Part) {
 	defer m.mu.Unlock()
 	s.previous, s.next, s.account, s.parts = m.head.previous, &m.head, a, parts
 	s.began, s.others, s.endedBefore = now, m.running, m.limit.ended
+	s.tied = m.running > 0 && now-s.previous.began < tie
 	s.previous.next, m.head.previous = s, s
 	if m.running++; m.waiting == &m.head {
 		m.waiting = s
@@ -111,6 +118,13 @@ func (m *Meter) End(s *Span, records int) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	a, took := s.account, now-s.began
+	if holder := m.waiting.previous; !s.hasSlot && holder.hasSlot {
+		// It has ended, so it was served in that span's place.
+		from := max(holder.served, s.began)
+		holder.chargeSlot(from)
+		holder.served, s.served = now, from
+		s.chargeSlot(now)
+	}
 	if m.charge(s, now); records > 0 {
 		if a.tick.records += float64(records); m.opts.MaxBatch > 0 {
 			a.batches.add(records, s.charged)
@@ -157,13 +171,20 @@ func (m *Meter) remove(s *Span, now time.Duration) {
 	m.serve(now)
 }
 
-// charge adds a span's time up to now to its accounts. A poll's time is divided
-// by what its records are expected to cost.
+// charge adds a span's time up to now to its accounts.
 func (m *Meter) charge(s *Span, now time.Duration) {
 	if a := s.account; a != nil {
 		a.tick.inFlight += max(0, now-max(s.began, m.updated)).Seconds()
 	}
-	if !s.hasSlot || now < s.served {
+	if s.hasSlot {
+		s.chargeSlot(now)
+	}
+}
+
+// chargeSlot adds the time for which a span was served. A poll's time is divided
+// by what its records are expected to cost.
+func (s *Span) chargeSlot(now time.Duration) {
+	if now < s.served {
 		return
 	}
 	took := now - s.served

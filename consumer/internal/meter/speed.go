@@ -12,6 +12,8 @@ const (
 	// slownessMemory is the seconds in which a member that keeps up comes to regard
 	// its speed as normal. Without it, errors would add up for ever.
 	slownessMemory = 1800
+	// recent is the seconds for which a partition's cost says something of the member.
+	recent = 5
 	// enoughCalls make a partition's cost known.
 	enoughCalls = 5
 	// slowerThanExpected is a ratio of costs that noise does not explain.
@@ -32,10 +34,10 @@ func (s *speed) update(dt float64, accounts []*Account, keepsUp bool) {
 	for _, a := range accounts {
 		switch cost := a.measuredCost(); {
 		case cost == 0:
-		case a.normal > 0 && a.last.seconds > 0:
+		case a.normal > 0 && a.idleFor < recent:
 			changes = append(changes, cost/a.normal)
-		case a.normal == 0 && a.inherited.cost > 0 && a.cost.units >= enoughCalls:
-			newcomers = append(newcomers, cost/a.inherited.cost)
+		case !a.inherited.compared && a.inherited.cost > 0 && a.cost.units >= enoughCalls:
+			newcomers, a.inherited.compared = append(newcomers, cost/a.inherited.cost), true
 		}
 	}
 	known := slices.ContainsFunc(accounts, func(a *Account) bool { return a.normal > 0 })

@@ -8,6 +8,8 @@ import (
 )
 
 const (
+	// settled is the seconds of calls after which the first estimates are over.
+	settled = 8
 	// heldUp is the seconds of arrivals that a partition may lag while its handler
 	// is idle. With more, it waits for something else, such as a retry.
 	heldUp = 2
@@ -35,23 +37,30 @@ type Result struct {
 func (m *Meter) Update(readings []Reading) []Result {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now, before := m.now(), m.serves
+	now, before, slots := m.now(), m.serves, m.slots
 	dt := (now - m.updated).Seconds()
 	m.updateSlots(now)
 	m.updated = now
 	accounts, served, calls := make([]*Account, len(readings)), 0.0, 0.0
+	jumped := costsJumped(readings)
 	for i, r := range readings {
 		accounts[i] = r.Account
-		r.Account.update(dt, r.End)
+		r.Account.update(dt, r.End, jumped)
 		served, calls = served+r.Account.last.seconds/dt, calls+r.Account.last.inFlight/dt
 	}
-	// Costs that were charged to another number of slots are not comparable.
-	if before != m.serves && (!m.started || calls > 0.5*float64(min(before, m.serves))) {
+	if before != m.serves && (m.active == 0 || calls > 0.5*float64(min(before, m.serves))) {
+		m.recount(accounts, served > workload.TargetUtilisation*float64(min(slots, m.slots)))
+	}
+	if m.opts.MaxSlots == 1 && m.opts.MaxBatch > 0 && m.owned != len(accounts) {
+		// Polls blur the costs of partitions, so a new mix is no change of speed.
 		for _, a := range accounts {
-			a.cost, a.normal, a.batches = ratio{}, 0, batchFit{}
+			a.normal, a.inherited.compared = 0, true
 		}
 	}
-	m.started = m.started || served > 0
+	m.owned, m.usualSlots = len(accounts), max(m.usualSlots, m.slots)
+	if served > 0 {
+		m.active += dt
+	}
 	busy := served > workload.TargetUtilisation*float64(m.slots)
 	m.updateCosts(accounts)
 	m.speed.update(dt, accounts, !busy)
@@ -60,6 +69,35 @@ func (m *Meter) Update(readings []Reading) []Result {
 		results[i] = m.result(r, dt, busy)
 	}
 	return results
+}
+
+// recount drops the costs that were charged to another number of slots. If a member
+// that was measured before is now busy, the new number is rather the effect of a
+// slowdown, and the normal costs still hold.
+func (m *Meter) recount(accounts []*Account, busy bool) {
+	slowed := m.active > settled && m.cpu.until < m.updated &&
+		(busy || m.speed.slowness > slowerThanExpected*m.speed.usual)
+	for _, a := range accounts {
+		if a.cost, a.batches = (ratio{}), (batchFit{}); !slowed {
+			a.normal = 0
+		}
+	}
+	if !slowed {
+		m.usualSlots = m.slots
+	}
+}
+
+// costsJumped looks at all partitions together, as a slow member finishes too few
+// records of each.
+func costsJumped(readings []Reading) bool {
+	var records, seconds, expected float64
+	for _, r := range readings {
+		if a := r.Account; a.cost.units > 0 && a.tick.records > 0 {
+			records, seconds = records+a.tick.records, seconds+a.tick.seconds
+			expected += a.tick.records * a.cost.value()
+		}
+	}
+	return isJump(records, seconds, expected)
 }
 
 func (m *Meter) updateSlots(now time.Duration) {
@@ -94,7 +132,8 @@ func (m *Meter) result(r Reading, dt float64, busy bool) Result {
 	report := workload.Report{
 		Arrivals: a.arrivals.value() * a.recordsPerOffset(), Waiting: float64(r.Lag) * a.recordsPerOffset(),
 		Cost: a.measuredCost() / m.speed.slowness, Slots: slots, PartitionSlots: 1,
-		Slowness: m.speed.slowness, Slowdown: max(1/maxSlowness, m.speed.slowness/m.speed.usual),
+		Slowness: m.speed.slowness,
+		Slowdown: max(1/maxSlowness, m.speed.slowness/m.speed.usual*float64(m.usualSlots)/slots),
 	}
 	if m.opts.MaxSlots > 0 {
 		report.PartitionSlots = slots

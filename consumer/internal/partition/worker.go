@@ -313,10 +313,13 @@ func (w *Worker) Stats() Stats {
 	if w.target != nil {
 		return s
 	}
+	offered := w.Progress.InFlight()
 	switch first, known := w.first.Load().Start(); {
 	case state.Bytes == 0 && s.Pending == 0 && state.Next != NoOffset && !isClosed(state.Err):
 		s.Position = state.Next // nothing is buffered or in flight, so gaps count as processed
 	case s.Position != NoOffset:
+	case offered != NoOffset:
+		s.Position = offered // a Sarama handler has no progress but its marks
 	case w.start.From == callbacks.FromOffset && first.Offset < w.start.Offset:
 		s.Position = w.start.Offset // the prefetch began earlier
 	case known:

@@ -12,7 +12,7 @@ import (
 const TargetUtilisation = 0.8
 
 // HotAdvice says what helps a partition that no member can keep up with.
-const HotAdvice = "use Workers, or a key that spreads its records over more partitions"
+const HotAdvice = "use (more) Workers, or a key that spreads its records over more partitions"
 
 // A Member holds a member's load signals.
 type Member struct{ Speed, PartitionSpeed, Slowdown float64 }
@@ -21,23 +21,19 @@ type Member struct{ Speed, PartitionSpeed, Slowdown float64 }
 // A partition cannot use more than PartitionSpeed, however much work it has.
 func (m Member) Utilisation(work float64) float64 { return min(work, m.PartitionSpeed) / m.Speed }
 
-// usual returns the member as it was before it slowed down.
-func (m Member) usual() Member {
-	times := max(1, m.Slowdown)
-	return Member{m.Speed * times, m.PartitionSpeed * times, 1}
-}
+// times returns the member with a multiple of its speed.
+func (m Member) times(n float64) Member { return Member{m.Speed * n, m.PartitionSpeed * n, m.Slowdown} }
 
 // Recovering returns a slow member whose speed has doubled so many times, up to
 // its usual one. It keeps its Slowdown, as the recovery is only a guess.
 func (m Member) Recovering(doublings float64) Member {
-	times := min(math.Exp2(doublings), max(1, m.Slowdown))
-	return Member{m.Speed * times, m.PartitionSpeed * times, m.Slowdown}
+	return m.times(min(math.Exp2(doublings), max(1, m.Slowdown)))
 }
 
 // A Model holds a group's load signals, indexed as in its [strategy.Table].
 type Model struct {
-	Work, Backlog []float64
-	Members       []Member
+	Work, Backlog, Cost []float64
+	Members             []Member
 }
 
 // ModelOf returns the model of a group, or nil if no partition has measured
@@ -53,7 +49,7 @@ func ModelOf(t *strategy.Table) *Model {
 	}
 	m := &Model{
 		Work: signalOf(t, strategy.SignalLoadWork), Backlog: signalOf(t, strategy.SignalLoadBacklog),
-		Members: make([]Member, len(g.Members)),
+		Cost: signalOf(t, strategy.SignalLoadCost), Members: make([]Member, len(g.Members)),
 	}
 	for i := range g.Members {
 		signals := g.Members[i].Signals
@@ -144,11 +140,14 @@ func (m *Model) Utilisation(owner []int32) []float64 {
 // Members count with their usual speed, because more of them would not help if
 // all have slowed down together.
 func (m *Model) MembersNeeded() float64 {
-	usual := make([]Member, len(m.Members))
+	before := make([]Member, len(m.Members))
 	for i, member := range m.Members {
-		usual[i] = member.usual()
+		before[i] = member.times(member.Slowdown)
 	}
-	t := typical(usual)
+	t := m.Typical()
+	if usual := typical(before); usual.Speed > t.Speed {
+		t = usual
+	}
 	var needed, large float64
 	for _, work := range m.Work {
 		share := t.Utilisation(work)
@@ -164,7 +163,7 @@ func (m *Model) MembersNeeded() float64 {
 func (m *Model) TooHot() (hot []int) {
 	best := 0.0
 	for _, member := range m.Members {
-		best = max(best, member.usual().PartitionSpeed)
+		best = max(best, member.PartitionSpeed*max(1, member.Slowdown))
 	}
 	for i, work := range m.Work {
 		if best > 0 && work > best {

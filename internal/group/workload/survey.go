@@ -127,12 +127,13 @@ func (s *Survey) meanReport(g *strategy.Group) Report {
 	return Report{Arrivals: arrivals / n, Cost: work / arrivals}
 }
 
-// MembersNeeded is [Model.MembersNeeded] for all partitions that have a report.
-func (s *Survey) MembersNeeded() float64 {
-	m := Model{Members: slices.Collect(maps.Values(s.Members))}
+// Model returns the model of all partitions with a report, in no group's order. It
+// has only Work and Members.
+func (s *Survey) Model() *Model {
+	m := &Model{Members: slices.Collect(maps.Values(s.Members))}
 	for _, r := range s.Reports {
 		m.Work = append(m.Work, r.Work())
 	}
 	slices.Sort(m.Work)
-	return m.MembersNeeded()
+	return m
 }

@@ -8,6 +8,8 @@ import (
 const (
 	// maxDoublings bounds the hold-down, by default at five hours.
 	maxDoublings = 6
+	// keepsUp is the highest utilisation at which a rebalance has helped.
+	keepsUp = 1
 	// severe is the utilisation at which a member cannot wait for the hold-down.
 	severe = 1.3
 	// maxUrgent is how many rebalances in a row may skip the hold-down.
@@ -20,18 +22,15 @@ const (
 
 // A Trigger decides when measurements are worth a rebalance. An assignor may want
 // moves at every trial, so the hold-down doubles after each rebalance until the
-// trials show nothing to move.
+// trials show nothing to move, and all members keep up.
 type Trigger struct {
 	HoldDown time.Duration // the least time between two rebalances; if negative, there are none
-	// Calm is how long trials must show nothing before the doublings are undone.
-	Calm time.Duration
 
-	asked    bool
-	last     Time    // of the last rebalance
-	lastLag  float64 // at that time
-	lastMove Time    // of the last trial with moves
-	showing  int     // trials in a row with moves
-	vain     int     // rebalances since the trials showed nothing
+	asked   bool
+	last    Time    // of the last rebalance
+	lastLag float64 // at that time
+	showing int     // trials in a row with moves
+	vain    int     // rebalances since the trials showed nothing
 }
 
 // A Trial is the result of running the assignor on a stable group.
@@ -48,13 +47,13 @@ type Strain struct{ Utilisation, Lag float64 }
 // with moves, unless the change is meant or a member is severely overloaded.
 func (t *Trigger) Tried(now Time, trial Trial) bool {
 	if !trial.Moves {
-		if t.showing = 0; now-t.lastMove >= t.Calm {
+		if t.showing = 0; trial.Utilisation <= keepsUp {
 			t.vain = 0
 		}
 		return false
 	}
 	urgent := trial.Utilisation >= severe && t.vain < maxUrgent
-	if t.showing, t.lastMove = min(t.showing+1, 2), now; t.showing < 2 && !trial.Meant && !urgent {
+	if t.showing = min(t.showing+1, 2); t.showing < 2 && !trial.Meant && !urgent {
 		return false
 	}
 	wait := t.wait()

@@ -1,0 +1,64 @@
+package loadreport
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const (
+	// surveyInterval is the time between two counts of the members needed.
+	surveyInterval = 5 * time.Second
+	// sharedSlowdown is the median slowdown that points to a common cause.
+	sharedSlowdown = 1.5
+)
+
+// A census is the count of the members that a group needs.
+type census struct {
+	needed float64
+	at     time.Time
+	// perRecord has the last two counts without a slowdown, divided by the arrivals.
+	// The later one may already show a slowdown's beginning.
+	perRecord [2]float64
+}
+
+// count lets only arrivals raise the count while most members are slowed down. Their
+// usual speed is a rough guess then.
+func (c *census) count(s *workload.Survey) {
+	model, arrivals := s.Model(), 0.0
+	for _, r := range s.Reports {
+		arrivals += r.Arrivals
+	}
+	c.needed, c.at = model.MembersNeeded(), time.Now()
+	if model.Typical().Slowdown < sharedSlowdown && arrivals > 0 {
+		c.perRecord = [2]float64{c.perRecord[1], c.needed / arrivals}
+	} else if c.perRecord[0] > 0 {
+		c.needed = max(1, min(c.needed, c.perRecord[0]*arrivals))
+	}
+}
+
+// survey counts the members that the group needs. That reads all reports, so only
+// the owner of the group's first partition does it.
+func (r *Reporter) survey(ctx context.Context, owned []strategy.TopicPartition) error {
+	subscribed := r.opts.Topics.Subscribed()
+	first := slices.IndexFunc(subscribed, func(topic string) bool {
+		return r.opts.Topics.Exists(strategy.TopicPartition{Topic: topic})
+	})
+	if first < 0 || !slices.Contains(owned, strategy.TopicPartition{Topic: subscribed[first]}) {
+		r.census = census{}
+		return nil
+	}
+	if time.Since(r.census.at) < surveyInterval && !r.failing {
+		return nil
+	}
+	reports, err := r.opts.Store.Read(ctx, nil)
+	if s := workload.NewSurvey(reports, nil, time.Now()); len(s.Reports) > 0 {
+		r.census.count(s)
+	} else {
+		r.census.needed = 0
+	}
+	return err
+}
