@@ -25,9 +25,8 @@ func TestRebootstrapReplacesAllConnections(t *testing.T) {
 			w.expectHandled(5*time.Second, w.produceAll(6, 5))
 			w.expectCommitted(at(0), 10)
 			w.expectNoRepeats()
-			if err := a.consumer.Ready(); err != nil {
-				t.Error(err)
-			}
+			// A heartbeat may have found its connection closed just now.
+			w.within(time.Second, a.consumer.Ready)
 		})
 	})
 }
