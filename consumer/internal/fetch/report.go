@@ -100,11 +100,14 @@ func log(l *slog.Logger, limit *wait.LogLimit, report Report) {
 	if !ok {
 		return
 	}
+	if l = l.With("broker", r.Broker); r.Addr != "" { // a rebootstrap forgets addresses
+		l = l.With("addr", r.Addr)
+	}
 	switch omitted, ok := limit.Allow(); {
 	case !ok:
 	case r.Err == nil:
-		l.With(omitted...).Info("broker fetch recovered", "broker", r.Broker, "addr", r.Addr)
+		l.With(omitted...).Info("broker fetch recovered")
 	default:
-		l.With(omitted...).Warn("broker fetch failed", "broker", r.Broker, "addr", r.Addr, "error", r.Err)
+		l.With(omitted...).Warn("broker fetch failed", "error", r.Err)
 	}
 }
