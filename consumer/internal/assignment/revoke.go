@@ -113,7 +113,7 @@ func (m *Manager) drain(ctx context.Context, parts []strategy.TopicPartition) []
 	}
 	if !await(ctx, workers, DrainTimeout(ctx, m.opts.RevokeTimeout), m.opts.Shutdown.Hurry) {
 		for _, w := range workers {
-			if offset := w.Progress.InFlight(); offset != partition.NoOffset {
+			if offset := w.Progress.InFlight(); offset != partition.NoOffset && !WasLost(ctx) {
 				m.opts.HandlerLate(w.At, offset, time.Since(began))
 			}
 			w.Cancel(partition.ErrUndrained)
@@ -232,6 +232,8 @@ func (m *Manager) callLost(
 	}
 	if reason != callbacks.LossDeleted {
 		m.opts.Committer.Lost(workers, LossError(reason))
+	} else {
+		m.opts.Committer.Deleted(parts)
 	}
 	if parts = m.remove(parts); len(parts) == 0 {
 		return

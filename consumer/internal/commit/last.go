@@ -94,6 +94,18 @@ func (c *Committer) Lost(workers []*partition.Worker, cause error) {
 	}
 }
 
+// Deleted drops the failed commits of partitions whose topic was deleted, as
+// nobody needs their offsets.
+func (c *Committer) Deleted(parts []strategy.TopicPartition) {
+	c.loop.Post(func() { // after the step that fails their open commits
+		c.last.mu.Lock()
+		defer c.last.mu.Unlock()
+		for _, p := range parts {
+			delete(c.last.results, p)
+		}
+	})
+}
+
 // Err returns a [*callbacks.CommitError] for what shutdown could not commit, or
 // nil.
 func (c *Committer) Err() error {
