@@ -91,13 +91,13 @@ func (l *Loop) SignalsChanged(generation int32, reason string) {
 
 // SetLabels replaces the member's labels.
 func (l *Loop) SetLabels(labels map[string]string) error {
-	return l.Call(context.Background(), func() error { return l.try(membership.Labels{To: labels}) })
+	return l.Call(context.Background(), func() error { return l.try(membership.Labels{To: labels}).Refused })
 }
 
 // SetCapacity changes the member's capacity. Any but 0 ends a Drain.
 func (l *Loop) SetCapacity(n int32) error {
 	return l.Call(context.Background(), func() error {
-		err := l.try(membership.Capacity{To: n})
+		err := l.try(membership.Capacity{To: n}).Refused
 		if err == nil && n > 0 {
 			l.endDrain(ErrDrainEnded)
 		}
@@ -110,7 +110,7 @@ func (l *Loop) Drain(ctx context.Context) error {
 	done := make(chan error, 1)
 	l.Post(func() {
 		l.drainers = append(l.drainers, done)
-		if err := l.try(membership.Drain{}); err != nil {
+		if err := l.try(membership.Drain{}).Refused; err != nil {
 			l.endDrain(err)
 		}
 	})

@@ -117,6 +117,7 @@ type Loop struct {
 
 	callback       *membership.Callback // the running one
 	cancelCallback context.CancelCauseFunc
+	stopMarking    context.CancelFunc // nil until linger has begun
 	drainers       []chan error
 	rebalances     rebalances
 	outage         outage
@@ -187,6 +188,12 @@ func (l *Loop) Run(ctx context.Context, parts Parts) Result {
 		l.opts.Log.Info("left the group", "member", l.memberID)
 	default:
 		l.opts.Log.Info("stopped without leaving the group", "member", l.memberID)
+	}
+	if l.stopMarking != nil {
+		l.stopMarking()
+	}
+	if parts.Topics.UsesBaselines() {
+		parts.Topics.MarkAfterLeaving(l.opts.Shutdown.Callbacks)
 	}
 	return result
 }
@@ -299,5 +306,7 @@ func (l *Loop) leave(reason string, prompt bool) {
 		return
 	}
 	l.beginShutdown(reason)
-	l.step(membership.Leave{Reason: reason, Farewell: l.opts.AlwaysLeave, Stay: l.opts.NeverLeave, Prompt: prompt})
+	l.step(membership.Leave{
+		Reason: reason, Farewell: l.opts.AlwaysLeave, Stay: l.opts.NeverLeave, Prompt: prompt, Linger: l.linger(),
+	})
 }

@@ -91,6 +91,9 @@ func (l *Loop) reportTrouble(out *membership.Output) {
 	if out.Retrying != nil {
 		l.opts.Trouble(fmt.Errorf("the coordinator refused a heartbeat; retrying: %w", out.Retrying))
 	}
+	if len(out.Deferred) > 0 {
+		l.opts.Log.Info("waiting for running members to mark topics as new or old", "topics", out.Deferred)
+	}
 	for _, err := range out.Trouble {
 		l.opts.Trouble(err)
 	}

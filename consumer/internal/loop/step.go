@@ -15,13 +15,13 @@ import (
 )
 
 // step gives the machine an input and carries out its output.
-func (l *Loop) step(in membership.Input) { _ = l.try(in) }
+func (l *Loop) step(in membership.Input) { l.try(in) }
 
-// try is step for an input that the machine may refuse. The order of its
-// actions is part of the machine's contract; see [membership.Output].
-func (l *Loop) try(in membership.Input) (refusal error) {
+// try is step for an input that the machine answers or may refuse. The order of
+// its actions is part of the machine's contract; see [membership.Output].
+func (l *Loop) try(in membership.Input) membership.Output {
 	if l.end != nil {
-		return nil
+		return membership.Output{}
 	}
 	p := &l.parts
 	previous := l.Status().Generation
@@ -96,7 +96,7 @@ func (l *Loop) try(in membership.Input) (refusal error) {
 	if out.Look && !p.Topics.RefreshForJoin() {
 		l.step(membership.Looked{})
 	}
-	return out.Refused
+	return out
 }
 
 // stopWorkers stops delivery. Partitions that no callback revokes are lost, so

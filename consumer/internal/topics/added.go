@@ -2,6 +2,7 @@ package topics
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -23,8 +24,9 @@ import (
 //     this is not its first start. The leader checks that before it assigns the
 //     topic, when no member can have committed yet. The consumer protocol has no
 //     leader, so each member checks before it joins.
-//   - A marker says so. Where no leader can, a partition's first owner commits the
-//     offset -1, which clients take for none, with the baseline as its metadata.
+//   - A marker says so. That is the offset -1, which clients take for none, with
+//     the baseline as its metadata. An added partition's first owner commits it,
+//     or a member that shuts down. Without a leader, old partitions get one too.
 
 // markerFormat is the metadata of a marker. It is a stored format.
 const markerFormat = "assignkit:first-added=%d"
@@ -37,7 +39,11 @@ type baseline struct {
 	firstAdded int32
 	checked    bool // the group's offsets were taken into account
 	stored     bool // the group has a marker, or an offset for each partition
+	saved      bool // the group's offsets tell a new member of the added partitions
 }
+
+// A commitFunc commits offsets, and returns a code for each.
+type commitFunc func(context.Context, []wire.Offset) ([]wire.Code, error)
 
 // StartOf returns where a partition without a committed offset starts.
 func (w *Watcher) StartOf(p strategy.TopicPartition) callbacks.Start {
@@ -62,24 +68,43 @@ func (w *Watcher) FindAdded(ctx context.Context, parts []strategy.TopicPartition
 		return nil
 	}
 	w.Confirm(ctx, parts, false)
-	if err := w.CheckOffsets(ctx, topicsOf(parts)); err != nil || !w.opts.StoreBaselines {
+	if err := w.CheckOffsets(ctx, topicsOf(parts)); err != nil {
 		return err
 	}
 	vacant, err := w.readMarkers(ctx, topicsOf(parts))
 	if err != nil {
 		return err
 	}
-	return w.writeMarkers(ctx, slices.DeleteFunc(slices.Clone(parts), func(p strategy.TopicPartition) bool {
-		return !vacant[p]
-	}))
+	parts = slices.DeleteFunc(slices.Clone(parts), func(p strategy.TopicPartition) bool {
+		return !vacant[p] || !w.opts.StoreBaselines && !w.isAdded(p)
+	})
+	err = w.writeMarkers(ctx, w.opts.Commit, parts)
+	if _, refused := errors.AsType[wire.Code](err); refused {
+		w.warnUnmarked(topicsOf(parts), err)
+		return nil
+	}
+	return err
+}
+
+func (w *Watcher) warnUnmarked(names []string, err error) {
+	w.opts.Log.Warn("storing which partitions were added failed; a new member may skip their records",
+		"topics", names, "error", err)
+}
+
+// offsetsShowAge reports whether a new member takes any offset of a topic to
+// mean that its other partitions were added.
+func (w *Watcher) offsetsShowAge() bool {
+	return w.opts.Start.From == callbacks.FromLatest || w.opts.StoreBaselines
 }
 
 // readMarkers applies the markers of topics. It returns the partitions for which
 // the group has neither a marker nor an offset, not even a pending one.
 func (w *Watcher) readMarkers(ctx context.Context, names []string) (map[strategy.TopicPartition]bool, error) {
 	var parts []strategy.TopicPartition
+	asked := map[string]Topic{}
 	w.mu.Lock()
 	for _, name := range names {
+		asked[name] = w.known[name]
 		for p := range w.known[name].Partitions {
 			parts = append(parts, strategy.TopicPartition{Topic: name, Partition: p})
 		}
@@ -93,18 +118,28 @@ func (w *Watcher) readMarkers(ctx context.Context, names []string) (map[strategy
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	vacant, incomplete := map[strategy.TopicPartition]bool{}, map[string]bool{}
+	uncommitted := map[string]bool{} // topics with a marker, or an added partition without an offset
 	for _, p := range parts {
 		b, subscribed := w.baselines[p.Topic]
-		if o, ok := stored[p]; !ok {
-			vacant[p], incomplete[p.Topic] = refused[p] == nil, true
-		} else if first, ok := parseMarker(o); ok && subscribed {
-			b.firstAdded, b.stored = min(b.firstAdded, first), true
-			w.baselines[p.Topic] = b
+		o, ok := stored[p]
+		if !subscribed || w.known[p.Topic].ID != asked[p.Topic].ID {
+			continue
 		}
+		if !ok {
+			vacant[p], incomplete[p.Topic] = refused[p] == nil, true
+			uncommitted[p.Topic] = uncommitted[p.Topic] || p.Partition >= b.firstAdded
+		} else if first, ok := parseMarker(o); ok {
+			b.saved = b.saved || first <= b.firstAdded
+			b.firstAdded, b.stored, uncommitted[p.Topic] = min(b.firstAdded, first), true, true
+		} else if o.Offset >= 0 && w.offsetsShowAge() {
+			b.saved = true
+		}
+		w.baselines[p.Topic] = b
 	}
 	for _, name := range names {
-		if b, ok := w.baselines[name]; ok && !incomplete[name] {
-			b.stored = true
+		if b, ok := w.baselines[name]; ok && w.known[name].ID == asked[name].ID {
+			b.stored = b.stored || !incomplete[name]
+			b.saved = b.saved || !uncommitted[name] && w.known[name].Partitions == asked[name].Partitions
 			w.baselines[name] = b
 		}
 	}
@@ -117,8 +152,8 @@ func parseMarker(o groupclient.Offset) (firstAdded int32, ok bool) {
 }
 
 // writeMarkers waits for its commit. A marker that came later could replace an
-// offset that a transaction has committed.
-func (w *Watcher) writeMarkers(ctx context.Context, parts []strategy.TopicPartition) error {
+// offset that a transaction has committed. A refusal is a [wire.Code].
+func (w *Watcher) writeMarkers(ctx context.Context, commit commitFunc, parts []strategy.TopicPartition) error {
 	var markers []wire.Offset
 	w.mu.Lock()
 	for _, p := range parts {
@@ -133,15 +168,21 @@ func (w *Watcher) writeMarkers(ctx context.Context, parts []strategy.TopicPartit
 	if len(markers) == 0 {
 		return nil
 	}
-	codes, err := w.opts.Commit(ctx, markers)
+	codes, err := commit(ctx, markers)
 	if err != nil {
 		return fmt.Errorf("storing which partitions were added: %w", err)
 	}
-	if i := slices.IndexFunc(codes, func(c wire.Code) bool { return c != wire.None }); i >= 0 {
-		w.opts.Log.Warn("storing which partitions were added failed; a new member may skip their records",
-			"topic", markers[i].Topic, "error", codes[i])
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for i, o := range markers {
+		if b, ok := w.baselines[o.Topic]; codes[i] != wire.None {
+			err = codes[i]
+		} else if ok && w.known[o.Topic].ID == o.TopicID {
+			b.saved = true
+			w.baselines[o.Topic] = b
+		}
 	}
-	return nil
+	return err
 }
 
 // unmarkedLocked returns the subscribed topics that may be newer than the group,
@@ -159,8 +200,7 @@ func (w *Watcher) unmarkedLocked() []string {
 func (w *Watcher) CheckOffsets(ctx context.Context, names []string) error {
 	// Other starts do not depend on when they are resolved, so a leader's word is
 	// enough for them.
-	from := w.opts.Start.From
-	if from == callbacks.FromEarliest || from != callbacks.FromLatest && !w.opts.StoreBaselines {
+	if !w.UsesBaselines() || !w.offsetsShowAge() {
 		return nil
 	}
 	var parts []strategy.TopicPartition
@@ -180,10 +220,11 @@ func (w *Watcher) CheckOffsets(ctx context.Context, names []string) error {
 	defer w.mu.Unlock()
 	for _, p := range parts {
 		if b, ok := w.baselines[p.Topic]; ok && refused[p] == nil {
-			if _, committed := stored[p]; committed {
-				b.firstAdded = 0
+			if _, committed := stored[p]; committed && b.firstAdded > 0 {
+				b.firstAdded, b.saved = 0, true
 			}
-			w.baselines[p.Topic] = baseline{b.firstAdded, true, b.stored}
+			b.checked = true
+			w.baselines[p.Topic] = b
 		}
 	}
 	return nil
@@ -234,7 +275,7 @@ func (w *Watcher) AdoptBaselines(userData []byte) {
 	defer w.mu.Unlock()
 	for p := range callbacks.Each(u.FirstAdded) {
 		if b, ok := w.baselines[p.Topic]; ok {
-			w.baselines[p.Topic] = baseline{min(b.firstAdded, p.Partition), true, b.stored}
+			w.baselines[p.Topic] = baseline{min(b.firstAdded, p.Partition), true, b.stored, b.saved}
 		}
 	}
 }

@@ -165,7 +165,7 @@ func (w *Watcher) applyFound(topic Topic) {
 			w.baselines[name], w.created[name] = baseline{}, true
 		}
 	}
-	switch {
+	switch b := w.baselines[name]; {
 	case w.missing[name]:
 		delete(w.missing, name)
 		w.baselines[name] = baseline{}
@@ -173,6 +173,9 @@ func (w *Watcher) applyFound(topic Topic) {
 	case topic.replaces(&was):
 		w.baselines[name] = baseline{}
 		w.opts.Recreated(name, topic.Partitions)
+	case topic.Partitions > was.Partitions:
+		b.saved = false
+		w.baselines[name] = b
 	}
 }
 

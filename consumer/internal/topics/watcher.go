@@ -12,7 +12,6 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
-	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -40,10 +39,10 @@ type Options struct {
 	RefreshedForJoin func()
 
 	// StoreBaselines says that no leader tells the member which partitions were
-	// added. Members then store that in the group's offsets.
+	// added. Members then mark the other partitions too.
 	StoreBaselines bool
-	// Commit commits offsets of owned partitions, and returns a code for each.
-	Commit func(context.Context, []wire.Offset) ([]wire.Code, error)
+	// Commit commits offsets of owned or reserved partitions.
+	Commit commitFunc
 
 	Events
 }

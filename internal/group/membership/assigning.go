@@ -33,6 +33,7 @@ func (m *Machine) computed(in Computed) {
 		}
 		return
 	}
+	m.plan = []assignedTopic{} // a leader's is never nil
 	for _, t := range sortedCounts(in.Topics) {
 		m.plan = append(m.plan, assignedTopic{TopicCount: t})
 	}

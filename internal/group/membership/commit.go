@@ -30,7 +30,7 @@ func (m *member) commitAsked(in Commit) {
 	c := &commit{id: in.ID, number: m.asked, rewind: in.Rewind && m.cfg.bug != "rewind ignored", offsets: in.Offsets, codes: make([]wire.Code, len(in.Offsets)),
 		open: make([]bool, len(in.Offsets)), left: len(in.Offsets)}
 	for i, o := range in.Offsets {
-		if c.open[i] = m.owns(o.TopicPartition); !c.open[i] {
+		if c.open[i] = m.owns(o.TopicPartition) || m.linger.reserved.has(o.TopicPartition); !c.open[i] {
 			c.settle(i, wire.UnknownMemberID)
 		}
 	}
@@ -85,6 +85,9 @@ func (m *member) answerCommits() {
 // while none can succeed: without a coordinator or a generation, and between a
 // join's response and the assignment.
 func (m *member) pumpCommits() {
+	if len(m.linger.reserved) > 0 && m.linger.generation != m.generation {
+		m.endReservation()
+	}
 	if len(m.commits) == 0 && !m.confirms() || m.flights[slotCommit] != nil || m.now < m.commitAt || m.node < 0 {
 		return
 	}

@@ -163,6 +163,10 @@ func (m *ConsumerMachine) take(in Input) {
 		m.commitAsked(in)
 	case Leave:
 		m.leaveAsked(in)
+	case Reserve:
+		m.reserve(sorted(slices.Clone(in.Partitions)))
+	case EndLinger:
+		m.endLinger()
 	case Tick, UserData, Looked, Nudged, Prepared: // nobody can be told of a preparation
 	default:
 		panic(fmt.Sprintf("membership: input %T", in))

@@ -43,6 +43,7 @@ func (m *ConsumerMachine) describeBeforeJoin() bool {
 	case !m.laneFree():
 	case d.asking: // there was no response
 		d.asking, d.until, d.wakeAt = false, m.now+maxDeferral, m.now+refreshPause
+		m.out.Deferred = slices.Clone(d.topics)
 		return false
 	default:
 		d.asking = true
@@ -53,7 +54,8 @@ func (m *ConsumerMachine) describeBeforeJoin() bool {
 
 // describedBeforeJoin ends the deferral of topics that no running member can
 // know. A description does not show members' patterns, so any member may know a
-// topic that this member's pattern selects.
+// topic that this member's pattern selects. One that is handing over before it
+// leaves shows no subscription, so it may know any topic.
 func (m *ConsumerMachine) describedBeforeJoin(r *wire.ConsumerDescribeReply) {
 	defer m.throttle(r.Throttle)
 	d := &m.deferred
@@ -65,17 +67,18 @@ func (m *ConsumerMachine) describedBeforeJoin(r *wire.ConsumerDescribeReply) {
 		m.retry()
 		return
 	case r.Code == wire.None || r.Code == wire.GroupIDNotFound:
-		known := map[string]bool{}
+		known, parting := map[string]bool{}, false
 		for _, other := range r.Members {
 			if other.Epoch != wire.StaticLeaveEpoch {
 				for _, t := range slices.Concat(other.Topics, m.matched) {
 					known[t] = true
 				}
+				parting = parting || len(other.Topics) == 0 && len(other.Owned) > 0
 			}
 		}
-		d.topics = slices.DeleteFunc(d.topics, func(t string) bool { return !known[t] })
+		d.topics = slices.DeleteFunc(d.topics, func(t string) bool { return !known[t] && !parting })
 	}
-	d.until = m.now + maxDeferral
+	d.until, m.out.Deferred = m.now+maxDeferral, slices.Clone(d.topics)
 }
 
 // followDeferral has the group's offsets read again, until it is time to stop.
@@ -83,6 +86,10 @@ func (m *ConsumerMachine) followDeferral() {
 	switch d := &m.deferred; {
 	case d.until == 0:
 	case len(d.topics) == 0 || m.now >= d.until:
+		if len(d.topics) > 0 {
+			m.out.Trouble = append(m.out.Trouble, fmt.Errorf("no member has marked topics %v within %v, so they begin "+
+				"at Start; that skips records if they are new to the group", d.topics, maxDeferral))
+		}
 		d.topics, d.wakeAt = nil, 0
 	default:
 		m.refresh()

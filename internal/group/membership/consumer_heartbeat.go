@@ -78,13 +78,14 @@ func (m *ConsumerMachine) sendToGroup(request wire.Request) {
 // those that the regex implies.
 func (m *ConsumerMachine) subscription() []string {
 	if m.draining {
-		return nil
+		return m.linger.topics
 	}
 	if len(m.denied)+len(m.deferred.topics)+len(m.regex.implied) == 0 {
 		return m.topics
 	}
 	return slices.DeleteFunc(slices.Clone(m.topics), func(t string) bool {
-		return slices.Contains(m.denied, t) || contains(m.deferred.topics, t) || m.regex.implied[t] > 0
+		return slices.Contains(m.denied, t) || contains(m.deferred.topics, t) ||
+			m.regex.implied[t] > 0 && !contains(m.linger.topics, t)
 	})
 }
 

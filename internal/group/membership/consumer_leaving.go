@@ -52,7 +52,7 @@ func (m *ConsumerMachine) advanceLeaving() {
 	switch {
 	case m.node < 0 && (tell || !clean) && !late:
 		m.locate()
-	case !clean:
+	case !clean || m.lingering():
 		if m.generation != strategy.NoGeneration {
 			m.beat()
 		}

@@ -120,7 +120,15 @@ type Leave struct {
 	Farewell bool
 	Stay     bool
 	Prompt   bool
+	Linger   bool // stay in the group until EndLinger, if there is time
 }
+
+// Reserve asks for partitions that a lingering member may commit; see
+// [Output.Reserved].
+type Reserve struct{ Partitions []strategy.TopicPartition }
+
+// EndLinger lets a lingering member leave.
+type EndLinger struct{}
 
 // Nudged says that somebody knows of a rebalance: the member looks for it by a heartbeat. It may be untrue and come at any time; those that come
 // soon after another share one heartbeat, after a pause.
@@ -147,6 +155,8 @@ func (Commit) input()       {}
 func (Rejoin) input()       {}
 func (Drain) input()        {}
 func (Leave) input()        {}
+func (Reserve) input()      {}
+func (EndLinger) input()    {}
 func (Nudged) input()       {}
 func (Prepared) input()     {}
 func (Tick) input()         {}

@@ -34,6 +34,7 @@ func (m *Machine) advanceLeaving() {
 		m.locate()
 	case !clean || m.unnamed() && !late:
 		m.beat()
+	case m.lingering():
 	case farewell:
 		m.sayFarewell()
 	case len(m.announced) == 0:

@@ -3,6 +3,7 @@ package membership
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
@@ -27,6 +28,7 @@ type Machine struct {
 	syncTook Time           // from then until the assignment
 	claimed  set            // in the last join that was sent
 	previous set            // the last assignment, for assignors that claim after giving up
+	applied  appliedRound   // in which previous came
 
 	// What it wants.
 	userData  map[string][]byte
@@ -114,6 +116,10 @@ func (m *Machine) take(in Input) {
 		m.drain()
 	case Leave:
 		m.leaveAsked(in)
+	case Reserve:
+		m.reserve(sorted(slices.Clone(in.Partitions)))
+	case EndLinger:
+		m.endLinger()
 	case Nudged:
 		m.nudged()
 	case Prepared:

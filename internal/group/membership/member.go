@@ -71,6 +71,7 @@ type member struct {
 	doubtful    map[strategy.TopicPartition]int64       // sent on a connection that broke; see commit_unknown.go
 	confirmAt   Time
 
+	linger  linger
 	leave   leaving
 	parting *leaving // leave, once the partitions are handed over
 	partBy  Time     // or by then

@@ -64,6 +64,14 @@ type Output struct {
 	// Trouble has problems to report that do not end the membership.
 	Trouble []error
 
+	// Reserved answers [Reserve]. Only this member can commit these partitions,
+	// and only in this generation. ReserveAgain says that more may follow.
+	Reserved     []strategy.TopicPartition
+	ReserveAgain bool
+
+	// Deferred has the topics for whose markers a new member begins to wait.
+	Deferred []string
+
 	// Plain is set when the member stops handing partitions over for a while.
 	Plain *Plain
 

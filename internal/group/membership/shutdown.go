@@ -23,6 +23,7 @@ type leaving struct {
 }
 
 func (m *member) leaveAsked(in Leave) {
+	m.linger.on = m.linger.on || in.Linger
 	switch m.state {
 	case Down:
 		m.becomeEnded()

@@ -84,7 +84,7 @@ func (m *Machine) apply(given set, userData []byte) {
 	if m.state == Leaving {
 		return // all it wanted was a generation to commit with
 	}
-	m.previous = given
+	m.previous, m.applied = given, appliedRound{m.round, m.plan}
 	m.follow(given, userData)
 }
 

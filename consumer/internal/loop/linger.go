@@ -1,0 +1,32 @@
+package loop
+
+import (
+	"context"
+
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// linger has added partitions marked while the member shuts down. It reports
+// whether it has begun that now, so that the machine must wait for it.
+func (l *Loop) linger() bool {
+	if l.stopMarking != nil || !l.parts.Topics.UsesBaselines() {
+		return false
+	}
+	ctx, cancel := l.opts.Shutdown.Step(l.opts.Shutdown.Callbacks, true)
+	l.stopMarking = cancel
+	l.opts.Shutdown.Workers.Go(func() {
+		l.parts.Topics.MarkBeforeLeaving(ctx, l.reserve)
+		l.postStep(membership.EndLinger{})
+	})
+	return true
+}
+
+// reserve is a [topics.Reserve].
+func (l *Loop) reserve(ctx context.Context, parts []strategy.TopicPartition) ([]strategy.TopicPartition, bool) {
+	var out membership.Output
+	if l.Call(ctx, func() error { out = l.try(membership.Reserve{Partitions: parts}); return nil }) != nil {
+		return nil, false
+	}
+	return out.Reserved, out.ReserveAgain
+}

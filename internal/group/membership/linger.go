@@ -1,0 +1,92 @@
+package membership
+
+import (
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// reservePatience is how long a member of the consumer protocol waits for
+// partitions. Another member that gets them needs a heartbeat interval.
+const reservePatience = 7 * time.Second
+
+// A linger keeps a leaving member in the group after its last revocation, so
+// that it can commit partitions for which no callback has run. It gets only
+// those that no other member can commit in its generation.
+type linger struct {
+	on         bool
+	until      Time     // 0 before the first reservation
+	topics     []string // to subscribe to
+	reserved   set
+	generation int32 // in which they were reserved
+}
+
+// lingering reports whether the member must not leave the group yet.
+func (m *member) lingering() bool {
+	return m.linger.on && m.generation != strategy.NoGeneration && m.now < m.leaveBy()
+}
+
+// mayReserve reports whether all is revoked and committed. Until then, it has
+// the driver ask again.
+func (m *member) mayReserve() bool {
+	if m.state != Leaving {
+		m.out.ReserveAgain = true
+		return false
+	}
+	clean := len(m.announced) == 0 && len(m.commits) == 0
+	m.out.ReserveAgain = m.lingering() && !clean
+	return m.lingering() && clean
+}
+
+func (m *member) setReserved(s set) {
+	m.linger.reserved, m.linger.generation, m.out.Reserved = s, m.generation, s
+}
+
+// endReservation refuses reserved partitions, with their open commits.
+func (m *member) endReservation() {
+	m.settleCommits(m.linger.reserved)
+	m.linger.reserved = nil
+}
+
+func (m *member) endLinger() {
+	m.endReservation()
+	m.linger.on = false
+}
+
+// reserve subscribes to the topics of partitions, and takes what the broker has
+// granted. The member cannot release a partition without a new epoch.
+func (m *ConsumerMachine) reserve(wanted set) {
+	if !m.mayReserve() {
+		return
+	}
+	if m.linger.until == 0 {
+		m.linger.until = m.now + reservePatience
+	}
+	m.linger.topics = nil
+	for _, t := range wanted.lists() {
+		m.linger.topics = append(m.linger.topics, t.Topic)
+	}
+	m.setReserved(wanted.and(m.byName(m.granted)))
+	m.urgent, m.out.ReserveAgain = true, m.now < m.linger.until
+}
+
+// An appliedRound is what a classic member knows of its last assignment.
+type appliedRound struct {
+	generation int32
+	plan       []assignedTopic // nil unless the member computed it
+}
+
+// reserve takes the member's last assignment. A leader also takes the
+// partitions that it did not know when it assigned, as they have no owner.
+func (m *Machine) reserve(wanted set) {
+	if !m.mayReserve() || m.applied.generation != m.generation {
+		return
+	}
+	plan := m.applied.plan
+	m.setReserved(wanted.filter(func(p strategy.TopicPartition) bool {
+		return m.previous.has(p) || plan != nil && !slices.ContainsFunc(plan, func(t assignedTopic) bool {
+			return t.Topic == p.Topic && p.Partition < t.Partitions
+		})
+	}))
+}
