@@ -24,9 +24,10 @@ import (
 //     this is not its first start. The leader checks that before it assigns the
 //     topic, when no member can have committed yet. The consumer protocol has no
 //     leader, so each member checks before it joins.
-//   - A marker says so. That is the offset -1, which clients take for none, with
-//     the baseline as its metadata. An added partition's first owner commits it,
-//     or a member that shuts down. Without a leader, old partitions get one too.
+//   - A marker says so. That is the offset -1, which clients take for none,
+//     with the baseline as its metadata. An added partition's first owner
+//     commits it, or a member that shuts down. Without a leader, old partitions
+//     get one too.
 
 // markerFormat is the metadata of a marker. It is a stored format.
 const markerFormat = "assignkit:first-added=%d"
