@@ -21,7 +21,8 @@ import (
 //     [Config.Start]. With read-committed isolation, open transactions do not
 //     count.
 //   - [strategy.SignalRate] is the number of new offsets per second since the
-//     previous measurement.
+//     previous measurement. The first one counts the records whose timestamps are
+//     within the last Interval.
 //
 // Members report [strategy.SignalUptime] themselves, if one of their assignors
 // uses it. The same goes for the load signals, such as [strategy.SignalLoadWork].

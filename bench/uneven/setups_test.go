@@ -25,7 +25,7 @@ var setups = []setup{
 	{name: "true-weights", configure: withTrueWeights},
 	{name: "load", configure: withSpec("load?cooperative")},
 	{name: "rules", configure: withRules("../../examples/rules/load.yaml")},
-	{name: "lag", configure: withRules("../../examples/rules/lag.yaml")},
+	{name: "lag", configure: withRules("../../examples/rules/testdata/lag.yaml")},
 }
 
 func (s setup) String() string { return s.name }

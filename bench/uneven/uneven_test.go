@@ -1,6 +1,7 @@
 package uneven
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -18,5 +19,35 @@ func TestStickyLagsOnSkewedRates(t *testing.T) {
 	}
 	if r.p99 <= 1 {
 		t.Errorf("p99 is %.2f s; want more than 1 s", r.p99)
+	}
+}
+
+// The limits leave room for the order in which goroutines run.
+func TestLoadKeepsUp(t *testing.T) {
+	for _, c := range []struct {
+		workload, mode string
+		p99            float64
+		moves          int
+	}{
+		{"zipf", "one-slot", 2, 20}, {"cost", "one-slot", 4, 30}, {"slow", "four-slots", 4, 25},
+		{"slow", "workers", 4, 25}, {"noise", "one-slot", 1, 0}, {"nolimit", "one-slot", 10, 8},
+	} {
+		t.Run(c.workload+"/"+c.mode, func(t *testing.T) {
+			t.Parallel()
+			s := newScenario(t, c.workload, c.mode, "load")
+			s.length = 50 * time.Second
+			if r := run(t, s); r.lost != 0 || r.repeated != 0 || r.p99 > c.p99 || r.moves > c.moves {
+				t.Errorf("%d records lost, %d repeated, p99 %.2f s and %d moves; want at most %v s and %d",
+					r.lost, r.repeated, r.p99, r.moves, c.p99, c.moves)
+			}
+		})
+	}
+}
+
+func TestSharedSlowdownNeedsNoMembers(t *testing.T) {
+	s := newScenario(t, "shared", "one-slot", "load")
+	s.length = 50 * time.Second // twice as slow from second 20
+	if r := run(t, s); slices.Max(r.needs) > fleet+1 || r.moves > 8 {
+		t.Errorf("%d moves; members needed: %.1f", r.moves, r.needs)
 	}
 }

@@ -19,7 +19,7 @@ const (
 // The recipe is no worse balanced and moves a fifth at most. Run with -v to see by how much.
 func TestAgainst(t *testing.T) {
 	t.Parallel()
-	recipe, err := rules.Load("lag.yaml")
+	recipe, err := rules.Load("testdata/lag.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}

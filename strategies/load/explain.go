@@ -60,7 +60,8 @@ func (p *plan) explain(i int) (strategy.Objective, string) {
 	change := func(m int) string {
 		return fmt.Sprintf("%s goes from %.0f%% to %.0f%%", p.table.Group.Members[m].ID, 100*before[m], 100*after[m])
 	}
-	objective, why := strategy.ObjectiveBalance, ""
+	var why string
+	objective := strategy.ObjectiveBalance
 	switch c := p.causes[i]; {
 	case from == to && c == causeNone && len(p.table.Readers(int(p.topic[i]))) == 1:
 		objective, why = strategy.ObjectiveSubscription, "No other member can take it."

@@ -35,15 +35,15 @@ func (p *plan) fill(ctx context.Context, underused []int32, placed bool) {
 			}
 		}
 		to := underused[k]
-		i := int32(-1)
-		if len(p.owned[to]) == 0 && p.Members[to].Slowdown > clearlyFaster*typical.Slowdown {
-			underused = slices.Delete(underused, k, k+1)
-			if i = p.probeFor(to); i >= 0 {
-				p.move(i, to, causeFill)
-			}
-		} else if i = p.bestFor(to); i >= 0 {
+		choose, slow := p.bestFor, len(p.owned[to]) == 0 && p.Members[to].Slowdown > clearlyFaster*typical.Slowdown
+		if slow {
+			choose = p.probeFor
+		}
+		i := choose(to)
+		if i >= 0 {
 			p.move(i, to, causeFill)
-		} else {
+		}
+		if i < 0 || slow {
 			underused = slices.Delete(underused, k, k+1)
 		}
 	}

@@ -35,6 +35,7 @@ func (p *plan) relieve(ctx context.Context) {
 			shedding = append(shedding, m)
 		}
 		p.rescue(m)
+		p.separate(m)
 	}
 	for len(shedding) > 0 && ctx.Err() == nil {
 		from := slices.MaxFunc(shedding, func(a, b int32) int { return cmp.Compare(p.load[a], p.load[b]) })
@@ -74,7 +75,7 @@ func (p *plan) waiting(i int32) float64 {
 func (p *plan) rescue(from int32) {
 	speed := p.Members[from].PartitionSpeed
 	for _, i := range slices.Clone(p.owned[from]) {
-		if p.Work[i] <= overloaded*speed || p.Backlog[i] <= behind*speed || p.waiting(i) < queue/2 {
+		if !p.isSaturated(i) {
 			continue
 		}
 		best, lowest := int32(-1), max(1, p.load[from], p.Work[i]/speed)
@@ -86,6 +87,36 @@ func (p *plan) rescue(from int32) {
 		if best >= 0 {
 			p.move(i, best, causeTooSlow)
 		}
+	}
+}
+
+// isSaturated reports whether a partition is behind although it gets nearly all
+// that its member can do for one partition.
+func (p *plan) isSaturated(i int32) bool {
+	speed := p.Members[p.owner[i]].PartitionSpeed
+	return p.Work[i] > overloaded*speed && p.Backlog[i] > behind*speed && p.waiting(i) >= queue/2
+}
+
+// separate spreads saturated partitions over the members. A member cannot tell
+// whether they hold each other up, as it never sees one run alone.
+func (p *plan) separate(from int32) {
+	saturated := func(m int32) []int32 {
+		return slices.DeleteFunc(slices.Clone(p.owned[m]), func(i int32) bool { return !p.isSaturated(i) })
+	}
+	list := saturated(from)
+	for len(list) > 1 && p.Members[from].PartitionSpeed < p.Members[from].Speed {
+		i, best, lowest := list[len(list)-1], int32(-1), comfortable
+		for _, m := range p.table.Readers(int(p.topic[i])) {
+			if p.load[m] < lowest && m != from && len(saturated(m)) < len(list)-1 &&
+				!p.tooSlow(i, m, p.Members[from].PartitionSpeed) {
+				best, lowest = m, p.load[m]
+			}
+		}
+		if best < 0 {
+			return
+		}
+		p.move(i, best, causeOverload)
+		list = list[:len(list)-1]
 	}
 }
 

@@ -246,9 +246,10 @@ func (r *run) leave() {
 		m.cancel()
 	default:
 		r.note("%s is closed", m.name)
-		closed := make(chan struct{})
-		go func() { _ = m.close(); close(closed) }()
-		if m.api == viaPoll { // its own loop may still sleep in a record
+		go m.close()
+		if m.api == viaPoll { // its own loop may sleep in a record for longer
+			closed := make(chan struct{})
+			go func() { _ = m.consumer.Close(); close(closed) }()
 			ended = closed
 		}
 	}

@@ -2,11 +2,13 @@ package brokerfaults
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -102,7 +104,8 @@ func (c *Cluster) offsetCommit(conn *connection, r *kmsg.OffsetCommitRequest) km
 					Offsets: []wire.Offset{offset},
 				})
 			}
-			if code == wire.None && c.options.OnCommit != nil && !c.isOutdated(t.Topic, t.TopicID) {
+			if code == wire.None && c.options.OnCommit != nil && !holdsReports(r.Group) &&
+				!c.isOutdated(t.Topic, t.TopicID) {
 				c.options.OnCommit(Commit{
 					Client: conn.client.name, Partition: at, Log: c.partition(at).Log,
 					Before: offsetOf(before, at), After: Offset{p.Offset, p.LeaderEpoch},
@@ -115,6 +118,9 @@ func (c *Cluster) offsetCommit(conn *connection, r *kmsg.OffsetCommitRequest) km
 	}
 	return response
 }
+
+// holdsReports reports whether a group has only load reports, and no members.
+func holdsReports(group string) bool { return strings.HasSuffix(group, workload.GroupSuffix) }
 
 // checkCommitSize refuses a commit whose records do not fit in one batch of
 // __consumer_offsets. The coordinator of Kafka 4 reports that as an unknown

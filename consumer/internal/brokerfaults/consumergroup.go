@@ -244,7 +244,7 @@ func listed(list []partitionID) (a kmsg.Assignment) {
 // commit stores offsets in the classic coordinator. For a consumer group it
 // checks only the member's epoch, as Kafka does, and not who owns the partition.
 func (c *Cluster) commit(conn *connection, r wire.Commit) wire.Code {
-	if g := &c.groups.consumer; g.epoch > 0 {
+	if g := &c.groups.consumer; g.epoch > 0 && !holdsReports(r.Group) {
 		g.expire()
 		switch m := g.members[r.MemberID]; {
 		case m == nil:

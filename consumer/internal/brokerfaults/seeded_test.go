@@ -17,6 +17,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
+	"github.com/assignkit/assignkit/strategies/load"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -75,6 +76,7 @@ type settings struct {
 	Protocol    consumer.GroupProtocol
 	Kafka24     bool
 	ByName      bool // commits name their topic
+	Load        bool // members measure load, and assign by it if they can
 	Latest      bool
 	Manual      bool
 	Eager       bool
@@ -117,7 +119,7 @@ func newRun(seed int) *run {
 	if seed%3 == 0 {
 		r.Protocol, r.Kafka24, r.Eager = consumer.GroupProtocolConsumer, false, false
 	}
-	r.ByName = seed%5 < 2
+	r.ByName, r.Load = seed%5 < 2, seed%7 < 2
 	r.LateCommits = r.oneIn(2) && r.API != viaSarama
 	// Each seed leaves out about half of the actions. A fault then recurs often
 	// enough to meet itself, and no other fault hides its effect.
@@ -223,8 +225,13 @@ func (r *run) join() {
 	if r.Manual {
 		s.config.Commits = consumer.CommitManual
 	}
-	if r.Eager {
+	switch s.config.MeasureLoad = r.Load; {
+	case r.Eager && r.Load:
+		s.config.Assignors = []strategy.Assignor{load.Assignor{}}
+	case r.Eager:
 		s.config.Assignors = []strategy.Assignor{sticky.Assignor{}}
+	case r.Load && r.Protocol != consumer.GroupProtocolConsumer:
+		s.config.Assignors = []strategy.Assignor{strategy.Cooperative(load.Assignor{})}
 	}
 	if r.program != nil {
 		r.members = append(r.members, r.program.startInstance(s))

@@ -80,7 +80,9 @@ func (f *offsetConn) commit(
 	}
 	limit := &f.client.outsideLimit
 	request.Offsets = request.Offsets[:limit.Fit(request.Group, request.Offsets)]
-	reply, err := conn.Timed(f.timeout, func(d time.Duration) (wire.Reply, error) { return f.conn.commit(ctx, &request, d) })
+	reply, err := conn.Timed(f.timeout, func(d time.Duration) (wire.Reply, error) {
+		return f.conn.commit(ctx, &request, d)
+	})
 	if err != nil {
 		f.drop()
 		return left, conn.Explain(err)

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/IBM/sarama"
 
@@ -43,6 +44,7 @@ type offsetSurvey struct {
 	results sync.Mutex
 	moved   []strategy.TopicPartition // whose leader must be looked up again
 	failed  map[string]int            // counts of partitions, by error
+	recent  partitionOffsets          // offsets of the last Interval, where the rate is unknown
 }
 
 // measureOffsets measures lag, rate or both. A silent broker costs only the
@@ -50,7 +52,8 @@ type offsetSurvey struct {
 func (c *collector) measureOffsets(ctx context.Context, brokers brokerConns, scope *signals.Scope, names []string) {
 	s := &offsetSurvey{
 		collector: c, brokers: brokers, fetched: make(chan struct{}), failed: map[string]int{},
-		lag: slices.Contains(names, strategy.SignalLag), rate: slices.Contains(names, strategy.SignalRate),
+		recent: partitionOffsets{},
+		lag:    slices.Contains(names, strategy.SignalLag), rate: slices.Contains(names, strategy.SignalRate),
 	}
 	var parts []strategy.TopicPartition
 	for i := range scope.Topics {
@@ -71,6 +74,7 @@ func (c *collector) measureOffsets(ctx context.Context, brokers brokerConns, sco
 		c.opts.Topics.RefreshLeaders(ctx, retry)
 		s.askLeaders(ctx, retry)
 	}
+	s.storeFirstRates()
 	<-s.fetched
 	if len(s.moved) > 0 {
 		s.failed["no broker leads them"] += len(s.moved) // or the topic was deleted
@@ -112,16 +116,40 @@ func (s *offsetSurvey) askLeader(
 	}
 	ends := s.listOffsets(ctx, a, addr, queries)
 	maps.DeleteFunc(ends, func(_ strategy.TopicPartition, end int64) bool { return end < 0 })
+	since, unknown := time.Now().Add(-s.opts.Signals.Interval).UnixMilli(), partitionOffsets{}
 	s.update(func() {
 		for p, end := range ends {
 			if rate, ok := s.rates.Add(s.now(), p, end); ok && s.rate {
 				s.store.PutPartition(s.now(), strategy.SignalRate, p, rate)
+			} else if s.rate {
+				unknown[p] = since
 			}
 		}
 	})
 	if s.lag {
 		s.storeLags(ctx, a, addr, ends)
 	}
+	firsts := s.listOffsets(ctx, a, addr, unknown)
+	s.results.Lock()
+	defer s.results.Unlock()
+	for p, first := range firsts {
+		if s.recent[p] = 0; first >= 0 {
+			s.recent[p] = max(0, ends[p]-first)
+		}
+	}
+}
+
+// storeFirstRates takes rates from the records' timestamps, so that a new leader
+// has them at once. If no record is recent, the timestamps may be meaningless.
+func (s *offsetSurvey) storeFirstRates() {
+	if !slices.ContainsFunc(slices.Collect(maps.Values(s.recent)), func(n int64) bool { return n > 0 }) {
+		return
+	}
+	s.update(func() {
+		for p, n := range s.recent {
+			s.store.PutPartition(s.now(), strategy.SignalRate, p, float64(n)/s.opts.Signals.Interval.Seconds())
+		}
+	})
 }
 
 // storeLags stores the lags of one leader's partitions, once the committed

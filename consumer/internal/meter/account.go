@@ -43,6 +43,7 @@ type Account struct {
 	inherited    inheritance
 	normal       float64 // the cost on a normal member; 0 until it is known
 	hotFor       float64
+	result       Result // the latest known one
 }
 
 // usage is what spans have taken since the last update.

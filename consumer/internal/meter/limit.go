@@ -2,7 +2,6 @@ package meter
 
 import (
 	"math"
-	"slices"
 	"time"
 )
 
@@ -31,9 +30,9 @@ var candidates = func() (list []int) {
 	return list
 }()
 
-// A limit estimates how many calls a member serves at once. If calls wait in a
-// queue for so many slots, it follows from the other calls' ends when each was
-// served. The right number leaves the most regular service times.
+// A limit estimates how many calls a member serves at once. For each number of
+// slots, it works out how long each call was served: if calls queue for the slots,
+// and if they share them. The right number leaves the most regular service times.
 //
 // Lists are indexed by candidate. Their last entry stands for no limit, and for
 // all candidates that no call has reached.
@@ -41,53 +40,62 @@ type limit struct {
 	ends  [512]time.Duration // of the latest calls, as a ring
 	ended int
 
-	errors     []float64 // sums of squares
-	overtaking []ratio   // the share of calls that ended before they could have had a slot
-	samples    int       // since the last update
-	found      int       // 0 if there is no sign of a limit
+	errors     []disciplines // sums of squares
+	overtaking []ratio       // the share of calls that ended before their turn
+	samples    int           // since the last update
+	found      int           // 0 if there is no sign of a limit
 
 	peak, newPeak int // the most calls at once: lately, and since peakAt
 	peakAt        time.Duration
 }
 
+// disciplines has a value for calls that queue, and one for calls that share.
+type disciplines [2]float64
+
 // A serviceTime is a partition's mean logarithm of the time per record.
 type serviceTime struct {
-	means   []float64
+	means   []disciplines
 	samples float64
 }
 
-// end notes the end of a span. If it finished records, it is a sample.
-func (l *limit) end(s *Span, now time.Duration, records int) {
+// end notes the end of a span. If it finished records, it is a sample. Calls is the
+// mean number that were in flight during it.
+func (l *limit) end(s *Span, now time.Duration, records int, calls float64) {
 	if l.newPeak = max(l.newPeak, s.others+1); records > 0 && l.samples < maxSamples {
 		l.samples++
-		l.sample(s, now, records)
+		l.sample(s, now, records, calls)
 	}
 	l.ends[l.ended%len(l.ends)] = now
 	l.ended++
 }
 
-func (l *limit) sample(s *Span, now time.Duration, records int) {
+func (l *limit) sample(s *Span, now time.Duration, records int, calls float64) {
+	const keep = 1 - 1.0/limitMemory
 	reached := 0
 	for reached < len(candidates) && candidates[reached] <= s.others {
 		reached++
 	}
 	t := &s.account.service
-	const keep = 1 - 1.0/limitMemory
 	l.errors, l.overtaking = extend(l.errors, reached+1), extend(l.overtaking, reached+1)
 	t.means, t.samples = extend(t.means, len(l.errors)), min(t.samples+1, 20)
 	whole := float64(max(1, now-s.began))
 	for c := range l.errors {
-		took := whole
+		queued, shared := whole, whole
 		if c < reached {
 			service, overtook := l.service(s, now, candidates[c])
-			took = max(float64(service), whole/float64(20*(s.others+1)))
+			queued = max(float64(service), whole/float64(20*(s.others+1)))
 			if !s.tied {
 				l.overtaking[c].add(keep, overtook, 1)
 			}
 		}
-		d := math.Log(took/float64(records)) - t.means[c]
-		if t.means[c] += d / t.samples; t.samples > 1 {
-			l.errors[c] = l.errors[c]*keep + min(d*d, maxError)
+		if c < len(l.errors)-1 && calls > float64(candidates[c]) {
+			shared *= float64(candidates[c]) / calls
+		}
+		for k, took := range (disciplines{queued, shared}) {
+			d := math.Log(took/float64(records)) - t.means[c][k]
+			if t.means[c][k] += d / t.samples; t.samples > 1 {
+				l.errors[c][k] = l.errors[c][k]*keep + min(d*d, maxError)
+			}
 		}
 	}
 }
@@ -146,17 +154,17 @@ func (l *limit) update(now time.Duration, running int) (found, peak int) {
 	return l.found, l.peak
 }
 
-// scores returns the errors, with a handicap for slots that the order of ends
-// does not need. In a long queue, too many slots add up the service times of
-// several calls, which looks more regular than one.
+// scores returns each candidate's lower error. In a long queue, too many slots add
+// up the service times of several calls, which looks more regular than one. So
+// slots that the order of ends does not need have a handicap.
 func (l *limit) scores() []float64 {
-	scores, needed := slices.Clone(l.errors), 0
-	for c := range scores {
+	scores, needed := make([]float64, len(l.errors)), 0
+	for c, errors := range l.errors {
 		slots := l.peak
 		if c < len(scores)-1 {
 			slots = candidates[c]
 		}
-		if needed > 0 {
+		if scores[c] = min(errors[0], errors[1]); needed > 0 {
 			scores[c] *= math.Pow(max(1, float64(slots)/float64(needed)), 1.5)
 		} else if o := l.overtaking[c]; o.units > 0 && o.value() < rarely {
 			needed = slots

@@ -20,19 +20,22 @@ type Meter struct {
 	opts  Options
 	began time.Time
 
-	mu      sync.Mutex
-	head    Span  // of a ring of the spans in flight, oldest first
-	waiting *Span // the oldest that has no slot; &head if there is none
-	running int
-	serving int
-	serves  int // how many spans get a slot
-	limit   limit
+	mu         sync.Mutex
+	head       Span  // of a ring of the spans in flight, oldest first
+	waiting    *Span // the oldest that has no slot; &head if there is none
+	running    int
+	serving    int
+	callTime   float64 // seconds in flight of all spans together, up to callTimeAt
+	callTimeAt time.Duration
+	serves     int // how many spans get a slot
+	limit      limit
 
 	// The rest is for Update.
 	updated    time.Duration
 	slots      int     // as reported
 	usualSlots int     // before a slowdown
 	owned      int     // partitions at the last update
+	calls      float64 // in flight, on average, before the last update
 	active     float64 // seconds with calls
 	cpu        cpuLimit
 	speed      speed
@@ -51,7 +54,8 @@ type Options struct {
 // New returns a meter that has measured nothing.
 func New(opts Options) *Meter {
 	m := &Meter{
-		opts: opts, began: time.Now(), serves: cmp.Or(opts.MaxSlots, unlimited), slots: max(1, opts.MaxSlots), speed: speed{slowness: 1, usual: 1},
+		opts: opts, began: time.Now(), serves: cmp.Or(opts.MaxSlots, unlimited), slots: max(1, opts.MaxSlots),
+		speed: speed{slowness: 1, usual: 1},
 	}
 	m.head.next, m.head.previous, m.waiting = &m.head, &m.head, &m.head
 	return m
@@ -69,6 +73,7 @@ type Span struct {
 	began               time.Duration
 	served              time.Duration // since when it has a slot and is not charged
 	charged             time.Duration
+	callTime            float64 // the meter's when it began
 	hasSlot             bool
 	tied                bool // it began with the span before it, so either may be served first
 	others, endedBefore int  // spans that were in flight, and that had ended, when it began
@@ -94,13 +99,21 @@ func (m *Meter) begin(s *Span, a *Account, parts []Part) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s.previous, s.next, s.account, s.parts = m.head.previous, &m.head, a, parts
-	s.began, s.others, s.endedBefore = now, m.running, m.limit.ended
+	s.began, s.others, s.endedBefore, s.callTime = now, m.running, m.limit.ended, m.advance(now)
 	s.tied = m.running > 0 && now-s.previous.began < tie
 	s.previous.next, m.head.previous = s, s
 	if m.running++; m.waiting == &m.head {
 		m.waiting = s
 	}
 	m.serve(now)
+}
+
+// advance brings callTime up to now, and returns it.
+func (m *Meter) advance(now time.Duration) float64 {
+	if now > m.callTimeAt {
+		m.callTime, m.callTimeAt = m.callTime+float64(m.running)*(now-m.callTimeAt).Seconds(), now
+	}
+	return m.callTime
 }
 
 // serve gives free slots to the oldest spans.
@@ -130,7 +143,7 @@ func (m *Meter) End(s *Span, records int) time.Duration {
 			a.batches.add(records, s.charged)
 		}
 	}
-	m.limit.end(s, now, records)
+	m.limit.end(s, now, records, (m.advance(now)-s.callTime)/max(1, took).Seconds())
 	m.remove(s, now)
 	return took
 }
@@ -156,11 +169,12 @@ func (m *Meter) Drop(s *Span) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := m.now()
-	m.limit.end(s, now, 0)
+	m.limit.end(s, now, 0, 0)
 	m.remove(s, now)
 }
 
 func (m *Meter) remove(s *Span, now time.Duration) {
+	m.advance(now)
 	if m.running--; s.hasSlot {
 		m.serving--
 	} else if m.waiting == s {

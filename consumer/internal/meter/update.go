@@ -57,7 +57,7 @@ func (m *Meter) Update(readings []Reading) []Result {
 			a.normal, a.inherited.compared = 0, true
 		}
 	}
-	m.owned, m.usualSlots = len(accounts), max(m.usualSlots, m.slots)
+	m.calls, m.owned, m.usualSlots = calls, len(accounts), max(m.usualSlots, m.slots)
 	if served > 0 {
 		m.active += dt
 	}
@@ -66,7 +66,10 @@ func (m *Meter) Update(readings []Reading) []Result {
 	m.speed.update(dt, accounts, !busy)
 	results := make([]Result, len(readings))
 	for i, r := range readings {
-		results[i] = m.result(r, dt, busy)
+		if results[i] = m.result(r, dt, busy); results[i].Known || !r.Account.result.Known {
+			r.Account.result = results[i]
+		}
+		results[i] = r.Account.result
 	}
 	return results
 }
@@ -75,7 +78,7 @@ func (m *Meter) Update(readings []Reading) []Result {
 // that was measured before is now busy, the new number is rather the effect of a
 // slowdown, and the normal costs still hold.
 func (m *Meter) recount(accounts []*Account, busy bool) {
-	slowed := m.active > settled && m.cpu.until < m.updated &&
+	slowed := m.active > settled && !m.cpu.limits &&
 		(busy || m.speed.slowness > slowerThanExpected*m.speed.usual)
 	for _, a := range accounts {
 		if a.cost, a.batches = (ratio{}), (batchFit{}); !slowed {
@@ -102,7 +105,7 @@ func costsJumped(readings []Reading) bool {
 
 func (m *Meter) updateSlots(now time.Duration) {
 	found, peak := m.limit.update(now, m.running)
-	processors := m.cpu.update(now, now-m.updated, processTime())
+	processors := m.cpu.update(now-m.updated, processTime(), m.calls)
 	serves := min(cmp.Or(found, unlimited), cmp.Or(processors, unlimited), cmp.Or(m.opts.MaxSlots, unlimited))
 	// Until a limit shows, only the calls that were seen at once are certain.
 	if m.slots = serves; found == 0 {

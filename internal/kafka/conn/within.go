@@ -23,9 +23,10 @@ var grace atomic.Int64
 // notice that its connection is cut. Zero restores the default.
 func SetGrace(d time.Duration) { grace.Store(int64(d)) }
 
-// Within returns what send does, or [ErrCut] if gone is closed and send does not notice. A request that does not is one that Sarama has not
-// sent yet, and holds back as long as the broker has asked for with its last answer, which may be for weeks: nothing ends that. It is left
-// behind, so send writes to nothing that is used again.
+// Within returns send's result, or [ErrCut] if gone is closed and send does not
+// notice. Sarama holds a request back for as long as the broker has throttled it,
+// and nothing ends that. Such a call is left behind, so send must not write to
+// anything that is used again.
 func Within[T any](gone <-chan struct{}, send func() (T, error)) (answer T, err error) {
 	type result struct {
 		answer T

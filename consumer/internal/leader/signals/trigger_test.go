@@ -2,6 +2,7 @@ package signals
 
 import (
 	"math"
+	"slices"
 	"testing"
 	"time"
 )
@@ -63,5 +64,27 @@ func TestTriggerDoublesNoTimeBeyondAll(t *testing.T) {
 	}
 	if asked != 2 {
 		t.Errorf("it asks %d times", asked)
+	}
+}
+
+// Each trial wants moves. The hold-down is 10 s.
+func TestTriggerUnderStrain(t *testing.T) {
+	for name, c := range map[string]struct {
+		strain func(second int) Strain
+		want   []int // seconds of the rebalances
+	}{
+		"steady":      {func(int) Strain { return Strain{Utilisation: 1.1, Lag: 100} }, []int{1, 11, 31}},
+		"severe":      {func(int) Strain { return Strain{Utilisation: 5.6} }, []int{0, 2, 4, 6}},
+		"growing lag": {func(s int) Strain { return Strain{Lag: math.Exp(float64(s) / 10)} }, []int{1, 11, 21, 31, 41}},
+	} {
+		trigger, got := Trigger{HoldDown: 10 * time.Second}, []int(nil)
+		for s := range 50 {
+			if trigger.Tried(time.Duration(s)*time.Second, Trial{Moves: true, Strain: c.strain(s)}) {
+				got = append(got, s)
+			}
+		}
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%s: rebalances at %v, want %v", name, got, c.want)
+		}
 	}
 }

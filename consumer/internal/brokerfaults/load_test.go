@@ -1,0 +1,233 @@
+package brokerfaults_test
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/assignkit/assignkit/consumer"
+	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
+	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/strategies/load"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const (
+	reportGroup = group + workload.GroupSuffix
+	recordCost  = 10 * time.Millisecond
+)
+
+// oneAtATime returns a handler that serves one record at a time.
+func oneAtATime(before func(*consumer.Message)) consumer.Handler {
+	slot := make(chan struct{}, 1)
+	return func(_ context.Context, m *consumer.Message) error {
+		if before != nil {
+			before(m)
+		}
+		slot <- struct{}{}
+		time.Sleep(recordCost)
+		<-slot
+		return nil
+	}
+}
+
+// feed writes so many records to each partition, ten times a second.
+func (w *world) feed(d time.Duration, records ...int) (ids []sim.RecordID) {
+	for range d / (100 * time.Millisecond) {
+		for p, n := range records {
+			if n > 0 {
+				ids = append(ids, w.Produce(at(p), n)...)
+			}
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+	return ids
+}
+
+func (w *world) expectNear(what string, got, want float64) {
+	w.t.Helper()
+	if math.Abs(got-want) > 0.2*want {
+		w.t.Errorf("%s is %.3g, want %.3g", what, got, want)
+	}
+}
+
+func (w *world) report(p int) workload.Report {
+	w.t.Helper()
+	r, err := workload.Decode(w.Metadata(reportGroup, at(p)))
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return r
+}
+
+func TestEveryDeliveryMeasuresLoad(t *testing.T) {
+	forEachService(t, func(w *world, s *service) {
+		if s.config.MeasureLoad, s.handle = true, oneAtATime(nil); s.api == viaRun {
+			s.config.Commits = consumer.CommitManual
+		}
+		s.start(w)
+		w.feed(25*time.Second, 4, 2)
+		l, r := s.Stats().Load, w.report(0)
+		w.expectNear("the utilisation", l.Utilisation, 0.6)
+		w.expectNear("the share of partition 0", l.Partitions[0].Share, 0.4)
+		w.expectNear("the members needed", l.MembersNeeded, 1)
+		w.expectNear("the stored arrivals", r.Arrivals, 40)
+		w.expectNear("the stored cost", r.Cost*r.Slowness/r.Slots, recordCost.Seconds())
+		if metadata := w.Metadata(group, at(0)); strings.Contains(metadata, "load") {
+			w.t.Errorf("the group's own offset has the metadata %q", metadata)
+		}
+	})
+}
+
+func TestLoadIsMeasuredOnlyOnRequest(t *testing.T) {
+	simulate(t, sim.Options{}, func(w *world) {
+		w.CreateTopic(orders, 2)
+		s := (&service{}).start(w)
+		w.feed(10*time.Second, 1, 1)
+		if l, stored := s.Stats().Load, w.Metadata(reportGroup, at(0)); l != nil || stored != "" {
+			t.Errorf("measured %+v, and stored %q", l, stored)
+		}
+	})
+}
+
+// The partition's buffer is full, so no fetch tells where its log ends.
+func TestLoadOfAStuckPartition(t *testing.T) {
+	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
+		onBothVersions(t, sim.Options{}, func(w *world) {
+			if strings.HasSuffix(w.t.Name(), "2.4") && protocol == consumer.GroupProtocolConsumer {
+				w.t.Skip("Kafka 2.4 has no consumer protocol")
+			}
+			w.CreateTopic(orders, 2)
+			release := make(chan struct{})
+			defer close(release)
+			s := (&service{
+				config: consumer.Config{MeasureLoad: true, GroupProtocol: protocol, PartitionBuffer: 1024},
+				handle: oneAtATime(func(m *consumer.Message) {
+					if m.Partition == 0 && m.Offset == 200 {
+						<-release
+					}
+				}),
+			}).start(w)
+			w.feed(40*time.Second, 2, 2)
+			r := w.report(0)
+			w.expectNear("the arrivals", r.Arrivals, 20)
+			w.expectNear("the waiting records", r.Waiting, 600)
+			if l := s.Stats().Load; !l.Partitions[0].TooHot || l.Partitions[1].TooHot || l.MembersNeeded > 2 {
+				w.t.Errorf("%+v", l)
+			}
+			s.expectLog(workload.HotAdvice)
+		})
+	})
+}
+
+func TestAPausedPartitionIsNoLoad(t *testing.T) {
+	simulate(t, sim.Options{}, func(w *world) {
+		w.CreateTopic(orders, 2)
+		s := (&service{config: consumer.Config{MeasureLoad: true}, handle: oneAtATime(nil)}).start(w)
+		w.feed(10*time.Second, 4, 2)
+		if err := s.Pause(at(0)); err != nil {
+			t.Fatal(err)
+		}
+		w.feed(40*time.Second, 4, 2)
+		w.expectNear("the utilisation", s.Stats().Load.Utilisation, 0.2)
+		if r := w.report(0); r.Waiting != 0 {
+			t.Errorf("%+v", r)
+		}
+	})
+}
+
+func TestRefusedLoadReportsAreLogged(t *testing.T) {
+	simulate(t, sim.Options{}, func(w *world) {
+		w.CreateTopic(orders, 2)
+		w.RefuseCommits(kerr.GroupAuthorizationFailed.Code)
+		s := (&service{config: consumer.Config{MeasureLoad: true, Commits: consumer.CommitManual}}).start(w)
+		w.expectHandled(time.Second, w.feed(10*time.Second, 1, 1))
+		s.expectLog("an ACL is missing: Read on Group " + reportGroup)
+	})
+}
+
+// Whichever member gets the two hot partitions gives one up. The next leader keeps
+// the balance, as it reads the same reports.
+func TestLoadBalancesAndOutlivesItsLeader(t *testing.T) {
+	for _, via := range []api{viaRun, viaBatch, viaPoll, viaSarama} {
+		for _, a := range []strategy.Assignor{strategy.Cooperative(load.Assignor{}), load.Assignor{}} {
+			t.Run(fmt.Sprint(via, "/", a.Name()), func(t *testing.T) {
+				simulate(t, sim.Options{}, func(w *world) { balanceLoad(w, via, a) })
+			})
+		}
+	}
+}
+
+func balanceLoad(w *world, via api, a strategy.Assignor) {
+	w.CreateTopic(orders, 6)
+	var members []*service
+	for range 3 {
+		s := &service{api: via, config: consumer.Config{Assignors: []strategy.Assignor{a}}, handle: oneAtATime(nil)}
+		members = append(members, s.start(w))
+		time.Sleep(10 * time.Second)
+	}
+	rates, hot := slices.Repeat([]int{1}, 6), members[1].Owned()[0].Partitions
+	rates[hot[0]], rates[hot[1]] = 6, 6
+	for range 2 {
+		w.expectHandled(time.Second, w.feed(40*time.Second, rates...))
+		for _, s := range members {
+			owned := s.Owned()[0].Partitions
+			if slices.Contains(owned, hot[0]) && slices.Contains(owned, hot[1]) {
+				w.t.Fatalf("one member has both of %v", hot)
+			}
+		}
+		if err := members[0].Close(); err != nil {
+			w.t.Fatal(err)
+		}
+		members = members[1:]
+	}
+	w.expectNoRepeats()
+}
+
+// rateSeer notes the rates of its latest assignment.
+type rateSeer struct {
+	load.Assignor
+	rates atomic.Pointer[[]float64]
+}
+
+func (*rateSeer) Signals() []string { return []string{strategy.SignalRate} }
+
+func (s *rateSeer) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	s.rates.Store(new(g.Topics[0].Signals[strategy.SignalRate]))
+	return s.Assignor.Assign(ctx, g)
+}
+
+func TestANewLeaderHasRates(t *testing.T) {
+	simulate(t, sim.Options{}, func(w *world) {
+		w.CreateTopic(orders, 3)
+		w.feed(time.Minute, 4, 1, 0)
+		seer := &rateSeer{}
+		(&service{config: consumer.Config{Assignors: []strategy.Assignor{seer}}}).start(w)
+		w.feed(5*time.Second, 4, 1, 0)
+		rates := *seer.rates.Load()
+		if len(rates) != 3 {
+			t.Fatalf("rates %v", rates)
+		}
+		for p, want := range []float64{40, 10, 0} {
+			w.expectNear("a rate", rates[p], want)
+		}
+	})
+}
+
+func TestLagOfASaramaHandler(t *testing.T) {
+	simulate(t, sim.Options{}, func(w *world) {
+		w.CreateTopic(orders, 1)
+		w.Produce(at(0), 1000)
+		s := (&service{api: viaSarama, handle: oneAtATime(nil)}).start(w)
+		time.Sleep(8 * time.Second)
+		lag, _ := s.Stats().Partitions[0].Lag()
+		w.expectNear("the lag", float64(lag), 500)
+	})
+}
