@@ -15,7 +15,8 @@ var pageText string
 var page = sync.OnceValue(func() *template.Template { return template.Must(template.New("status").Parse(pageText)) })
 
 // Status returns a handler that shows the member's state, its partitions with
-// their lag and pending records, and the rebalances in h, which may be nil.
+// their lag and pending records, its load if it measures that, and the
+// rebalances in h, which may be nil.
 //
 // It responds with HTML if the request accepts text/html, as a browser's does,
 // and otherwise with JSON. The code is 200 even if the member is not ready.
@@ -46,6 +47,7 @@ type status struct {
 	Partitions  []partition        `json:"partitions"`
 	Rebalancing *trigger           `json:"rebalancing,omitempty"`
 	Rebalances  []rebalance        `json:"rebalances"`
+	Load        *load              `json:"load,omitempty"`
 }
 
 // A partition's offsets and lag are nil while they are unknown.
@@ -66,7 +68,7 @@ func newStatus(source Source, h *History) *status {
 	s := &status{
 		Group: stats.Group, Member: stats.Member, Generation: stats.Generation, State: stats.State,
 		Ready: err == nil, Problems: []string{}, Owned: byTopic(stats.Owned), Partitions: []partition{},
-		Rebalances: append([]rebalance{}, finished...),
+		Rebalances: append([]rebalance{}, finished...), Load: newLoad(stats.Load),
 	}
 	if err != nil {
 		s.Problems = strings.Split(err.Error(), "\n")

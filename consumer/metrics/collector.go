@@ -43,6 +43,7 @@ type Collector struct {
 	cfg    Config
 	events events
 	gauges gauges
+	load   loadGauges
 
 	mu       sync.Mutex
 	watched  Watched // nil before Watch
@@ -59,7 +60,7 @@ func New(cfg Config) *Collector {
 	cfg.Group = strings.ToValidUTF8(cfg.Group, "\uFFFD")
 	cfg.Client = strings.ToValidUTF8(cfg.Client, "\uFFFD")
 	labels := prometheus.Labels{"group": cfg.Group, "client": cfg.Client}
-	return &Collector{cfg: cfg, events: newEvents(labels), gauges: newGauges(labels)}
+	return &Collector{cfg: cfg, events: newEvents(labels), gauges: newGauges(labels), load: newLoadGauges(labels)}
 }
 
 // Watch sets the consumer or reader whose state the collector exports, and
@@ -99,6 +100,7 @@ func (m *Collector) Describe(out chan<- *prometheus.Desc) {
 	}
 	m.events.describe(out)
 	m.gauges.describe(out)
+	m.load.describe(out)
 }
 
 // Collect implements [prometheus.Collector]. It does not contact the brokers or
@@ -129,6 +131,7 @@ func (m *Collector) show(out chan<- prometheus.Metric, s *consumer.Stats, states
 	moved := m.progress // which is not changed any more
 	m.mu.Unlock()
 	m.gauges.collect(out, s, states, moved)
+	m.load.collect(out, s.Load)
 }
 
 // Observe implements [consumer.Observer]. It updates the metrics for e.

@@ -1,0 +1,46 @@
+package health
+
+import (
+	"fmt"
+
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/group/workload"
+)
+
+// A load is the part of a status that only a member that measures has.
+type load struct {
+	Utilisation   share           `json:"utilisation"`
+	Slowdown      float64         `json:"slowdown"`
+	MembersNeeded float64         `json:"members_needed,omitempty"`
+	Partitions    []partitionLoad `json:"partitions"`
+}
+
+type partitionLoad struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Share     share  `json:"share"`
+	TooHot    bool   `json:"too_hot"`
+	Advice    string `json:"advice,omitempty"`
+}
+
+// A share is a fraction in JSON, and a percentage on the page.
+type share float64
+
+func (s share) String() string { return fmt.Sprintf("%.0f%%", 100*float64(s)) }
+
+func newLoad(s *consumer.LoadStats) *load {
+	if s == nil {
+		return nil
+	}
+	l := &load{share(s.Utilisation), s.Slowdown, s.MembersNeeded, []partitionLoad{}}
+	for _, p := range s.Partitions {
+		row := partitionLoad{
+			Topic: p.Partition.Topic, Partition: p.Partition.Partition, Share: share(p.Share), TooHot: p.TooHot,
+		}
+		if p.TooHot {
+			row.Advice = workload.HotAdvice
+		}
+		l.Partitions = append(l.Partitions, row)
+	}
+	return l
+}

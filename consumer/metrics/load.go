@@ -1,0 +1,56 @@
+package metrics
+
+import (
+	"strconv"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assignkit/assignkit/consumer"
+)
+
+// loadGauges exist only for a member that measures its load.
+type loadGauges struct{ utilisation, slowdown, needed, share, tooHot *prometheus.Desc }
+
+func newLoadGauges(labels prometheus.Labels) loadGauges {
+	desc := func(name, help string, by ...string) *prometheus.Desc {
+		return prometheus.NewDesc(prefix+name, help, by, labels)
+	}
+	return loadGauges{
+		utilisation: desc("utilisation", "Work that arrives, as a share of what the member can do."),
+		slowdown:    desc("slowdown", "How many times slower the member's handler is than it was."),
+		needed: desc("members_needed",
+			"Members that the group's work needs at a utilisation of 0.8. Only one member exports it."),
+		share: desc("partition_share", "Work that arrives for the partition, as a share of what the member can do.",
+			"topic", "partition"),
+		tooHot: desc("partition_too_hot", "1 if the partition has more work than one member can do for it, else 0.",
+			"topic", "partition"),
+	}
+}
+
+func (g *loadGauges) describe(out chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{g.utilisation, g.slowdown, g.needed, g.share, g.tooHot} {
+		out <- d
+	}
+}
+
+func (g *loadGauges) collect(out chan<- prometheus.Metric, s *consumer.LoadStats) {
+	if s == nil {
+		return
+	}
+	gauge := func(d *prometheus.Desc, value float64, by ...string) {
+		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, by...)
+	}
+	gauge(g.utilisation, s.Utilisation)
+	gauge(g.slowdown, s.Slowdown)
+	if s.MembersNeeded > 0 {
+		gauge(g.needed, s.MembersNeeded)
+	}
+	for _, p := range s.Partitions {
+		topic, partition, hot := label(p.Partition.Topic), strconv.Itoa(int(p.Partition.Partition)), 0.0
+		if p.TooHot {
+			hot = 1
+		}
+		gauge(g.share, p.Share, topic, partition)
+		gauge(g.tooHot, hot, topic, partition)
+	}
+}
