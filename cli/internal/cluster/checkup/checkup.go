@@ -81,6 +81,10 @@ func Run(ctx context.Context, cluster Cluster, o Options) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
+	if len(o.Groups) == 0 { // a group of load reports has no consumers to check
+		reports := func(r live.Result) bool { return r.Err == nil && r.Group.ReportsOf() != "" }
+		results = slices.DeleteFunc(results, reports)
+	}
 	start := time.Now()
 	report := &Report{}
 	var names []string

@@ -97,6 +97,9 @@ func (r *Report) add(w *watched, lasted time.Duration) {
 		found(f, "offsets of member %s stood still for at least %s while lag grew to %d: %s",
 			member, seconds(w.polled.Sub(w.positions[stalled[member][0]].grew)), f.Lag, listed(partitions))
 	}
+	if g.BalancesLoad() {
+		return
+	}
 	if b, err := g.Balance(); err != nil {
 		r.Notes = append(r.Notes, "balance was not checked: "+err.Error())
 	} else if !b.Even && b.Moves > 0 {

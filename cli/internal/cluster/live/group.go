@@ -35,6 +35,10 @@ type Group struct {
 	Topics      []Topic  // that members read or have, and those with committed offsets; by name
 	// Remarks says what was odd or could not be read, a sentence each: members' metadata first, then topics.
 	Remarks []string
+	// Load is nil unless [Options.Load] is set and a member has a report. LoadErr
+	// says why the reports could not be fetched.
+	Load    *Load
+	LoadErr error
 
 	committed offsets // until Topics has them
 }
@@ -155,6 +159,7 @@ func (g *Group) Unconsumed() []strategy.TopicPartitions {
 //
 // Lags become [strategy.SignalLag], unknown ones 0, of the topics whose ends are known, and weights; where no partition of the group lags,
 // there are no weights, as members that all carry nothing cannot be told apart.
+// Load reports become the load signals.
 func (g *Group) Strategy() strategy.Group {
 	out := strategy.Group{Name: g.Name, Generation: g.Epoch + 1}
 	lags := slices.ContainsFunc(g.Topics, func(t Topic) bool { return t.TotalLag() > 0 })
@@ -186,6 +191,9 @@ func (g *Group) Strategy() strategy.Group {
 			ID: m.ID, InstanceID: m.InstanceID, Rack: m.Rack, Topics: topics, Owned: m.Owned, Generation: m.Epoch,
 			Labels: m.Labels, Capacity: m.Capacity, Draining: m.Draining,
 		})
+	}
+	if g.Load != nil {
+		g.Load.survey.Apply(&out)
 	}
 	return out
 }

@@ -23,6 +23,8 @@ type Options struct {
 	// Meanwhile, if not nil, is called once with a group whose rebalance has
 	// lasted a second and is still waited for.
 	Meanwhile func(*Group) error
+	// Load has the members' load reports read too, into [Group.Load].
+	Load bool
 }
 
 const defaultWait = 30 * time.Second
@@ -48,6 +50,11 @@ func Read(ctx context.Context, client *connect.Client, name string, o Options) (
 	}
 	if err := s.complete(g); err != nil {
 		return nil, err
+	}
+	if o.Load {
+		if err := s.load(g); err != nil {
+			return nil, err
+		}
 	}
 	return g, nil
 }

@@ -38,7 +38,7 @@ that shows the details.
   stalled     a member's offsets do not advance while its lag grows
   unstable    5 or more rebalances in 10 minutes, not counting scaling
   empty       the group has lag and no members
-  unbalanced  partition counts could be more even
+  unbalanced  partition counts could be more even, unless the strategy is load
 
 If a group looks stuck or stalled, the command watches it for up to 15 seconds.
 With --watch, the command watches all groups for the time that you give. This

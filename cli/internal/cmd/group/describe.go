@@ -38,13 +38,18 @@ subscribes to their topic. If the group has no members, the line lists every
 partition. A member's load is its partition count divided by its capacity. "-"
 marks an unknown value: no offset is committed, or an ACL is missing.
 
+If members measure their load, the command also shows each member's utilisation,
+each partition's share of its member, and how many members the group needs. It
+names the partitions that no member can keep up with.
+
 During a rebalance, the command shows the members and waits for the rebalance to
 finish. If the rebalance takes longer than --wait, the exit code is 1.
 
 If a member's metadata cannot be decoded, the member is marked "set aside". A
 group leader would assign no partitions to such a member.
 
-Required ACLs: Describe on the group and on its topics.`
+Required ACLs: Describe on the group and on its topics. To show measured load,
+also Describe on the group GROUP.assignkit-load.`
 
 func newDescribe(io *iostreams.Streams, runF func(context.Context, *describeOptions) error) *cobra.Command {
 	opts := &describeOptions{io: io}
@@ -122,7 +127,7 @@ func runDescribe(ctx context.Context, o *describeOptions) error {
 // readSettled waits for the end of a rebalance, and meanwhile shows the members.
 // Output for programs has one document, so it shows them only if the wait fails.
 func (o *describeOptions) readSettled(ctx context.Context, client *connect.Client) (*live.Group, error) {
-	options, shown := live.Options{Wait: cmp.Or(o.wait, -1), Moving: true}, false
+	options, shown := live.Options{Wait: cmp.Or(o.wait, -1), Moving: true, Load: true}, false
 	if o.format != output.JSON && o.format != output.YAML {
 		options.Meanwhile = func(g *live.Group) error {
 			shown = true

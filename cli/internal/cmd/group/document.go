@@ -20,6 +20,7 @@ type description struct {
 	Members      []memberDoc        `json:"members"`
 	Topics       []topicDoc         `json:"topics"`
 	Remarks      []string           `json:"remarks"`
+	Load         *loadDoc           `json:"load,omitempty"`
 }
 
 type balanceDoc struct {
@@ -47,6 +48,8 @@ type memberDoc struct {
 	Assignment map[string][]int32 `json:"assignment"`
 	SetAside   bool               `json:"set_aside,omitempty"`
 	Problem    string             `json:"problem,omitempty"`
+
+	Utilisation *float64 `json:"utilisation,omitempty"`
 }
 
 type topicDoc struct {
@@ -62,6 +65,7 @@ type partitionDoc struct {
 	End       *int64   `json:"end"`
 	Lag       *int64   `json:"lag"`
 	Racks     []string `json:"racks,omitempty"`
+	Share     *float64 `json:"share,omitempty"`
 }
 
 func groupDocument(g *live.Group, c *live.Balance) description {
@@ -70,6 +74,7 @@ func groupDocument(g *live.Group, c *live.Balance) description {
 		Group: g.Name, Type: g.Type, ProtocolType: g.ProtocolType, Strategy: g.Protocol, State: g.State, Epoch: epoch(g.Epoch),
 		Coordinator: broker{g.Coordinator.ID, g.Coordinator.Addr}, Lag: all, Unconsumed: byTopic(g.Unconsumed()),
 		Members: make([]memberDoc, len(g.Members)), Topics: make([]topicDoc, len(g.Topics)), Remarks: append([]string{}, g.Remarks...),
+		Load: loadDocument(g.Load),
 	}
 	if c.Members > 0 && !g.Moving() {
 		d.Balance = &balanceDoc{Max: c.Max, Min: c.Min, BestMax: c.BestMax, BestMin: c.BestMin, Moves: c.Moves,
@@ -80,7 +85,7 @@ func groupDocument(g *live.Group, c *live.Balance) description {
 		d.Members[i] = memberDoc{
 			ID: m.ID, Instance: m.InstanceID, ClientID: m.ClientID, Host: m.Host, Rack: m.Rack, Epoch: epoch(m.Epoch),
 			Topics: append([]string{}, m.Topics...), Pattern: m.Pattern, Labels: m.Labels, Partitions: m.Count(), Lag: lags[i],
-			Assignment: byTopic(m.Owned), SetAside: m.SetAside, Problem: m.Problem,
+			Assignment: byTopic(m.Owned), SetAside: m.SetAside, Problem: m.Problem, Utilisation: utilisation(g, i),
 		}
 		switch {
 		case m.Draining:
@@ -94,6 +99,7 @@ func groupDocument(g *live.Group, c *live.Balance) description {
 		doc := topicDoc{Topic: t.Name, Subscribed: t.Subscribed, Partitions: make([]partitionDoc, len(t.Owner))}
 		for p, o := range t.Owner {
 			doc.Partitions[p] = partitionDoc{Partition: p, Committed: known(t.Committed[p]), End: known(t.End[p]), Lag: known(t.Lag(p))}
+			doc.Partitions[p].Share = share(g, t.Name, p)
 			if o >= 0 {
 				doc.Partitions[p].Member = &g.Members[o].ID
 			}

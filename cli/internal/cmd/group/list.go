@@ -77,7 +77,7 @@ func appendList(dst []byte, groups []live.Summary, p output.Terminal) []byte {
 		g.Row(output.Cell{Text: output.Clean(s.Name)}, output.Cell{Text: address(s.Coordinator.Addr, s.Coordinator.ID)},
 			dash(s.Type), dash(s.ProtocolType), dash(s.Protocol), dash(s.State), members)
 	}
-	return g.Append(dst, p)
+	return appendReportGroups(g.Append(dst, p), groups, p)
 }
 
 type groupList struct {

@@ -61,6 +61,10 @@ var memberColumns = []struct {
 		Column: output.Column{Title: "LAG", Right: true},
 		cell:   func(r *report, i int) output.Cell { return output.Cell{Text: strconv.FormatInt(r.lags[i], 10)} },
 	},
+	{
+		Column: output.Column{Title: "UTILISATION", Right: true},
+		cell:   func(r *report, i int) output.Cell { return percent(utilisation(r.group, i)) },
+	},
 	{Column: output.Column{Title: "ASSIGNMENT", Fold: true}, cell: assignmentCell},
 }
 
@@ -80,7 +84,7 @@ func (r *report) membersWith(repeats bool) *output.Grid {
 	var cells []func(*report, int) output.Cell
 	for _, c := range memberColumns {
 		switch {
-		case c.wide && !r.wide, c.show != nil && !has(members, c.show):
+		case c.wide && !r.wide, c.show != nil && !has(members, c.show), c.Title == "UTILISATION" && r.group.Load == nil:
 			continue
 		case hidesOwners(r.group) && slices.Contains([]string{"TOPICS", "#PARTITIONS", "LAG", "ASSIGNMENT"}, c.Title):
 			continue

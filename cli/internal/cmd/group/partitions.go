@@ -20,6 +20,9 @@ func (r *report) partitionGrid() *output.Grid {
 		{Title: "LOG-END-OFFSET", Right: true}, {Title: "LAG", Right: true}, {Title: "CONSUMER-ID"}}}
 	g.Legend = legend
 	racks := r.wide && slices.ContainsFunc(r.group.Topics, func(t live.Topic) bool { return t.Racks != nil })
+	if r.group.Load != nil {
+		g.Columns = append(g.Columns, output.Column{Title: "SHARE", Right: true})
+	}
 	if racks {
 		g.Columns = append(g.Columns, output.Column{Title: "RACKS"})
 	}
@@ -27,6 +30,9 @@ func (r *report) partitionGrid() *output.Grid {
 		t := &r.group.Topics[i]
 		for p := range t.Owner {
 			row := []output.Cell{{Text: output.Clean(t.Name)}, {Text: strconv.Itoa(p)}, offset(t.Committed[p]), offset(t.End[p]), offset(t.Lag(p)), r.owner(t, p)}
+			if r.group.Load != nil {
+				row = append(row, percent(share(r.group, t.Name, p)))
+			}
 			if racks {
 				at := ""
 				if t.Racks != nil {
@@ -94,6 +100,8 @@ func (r *report) topicGrid() *output.Grid {
 // legend explains the columns of a group's tables, other than Kafka's own.
 var legend = output.Legend{
 	"CAPACITY":    "the member's share of the load, relative to other members",
+	"UTILISATION": "measured work that arrives, as a share of what the member can do",
+	"SHARE":       "the partition's measured work, as a share of what its member can do",
 	"RACKS":       "racks of the partition's replicas",
 	"OWNED":       "partitions that have an owner",
 	"MOST-BEHIND": "the partition with the highest lag, and that lag",

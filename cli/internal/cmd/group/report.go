@@ -47,7 +47,7 @@ func newReport(g *live.Group, c *live.Balance, o *describeOptions) *report {
 func (r *report) append(dst []byte) []byte {
 	dst = r.head().Append(dst, r.term)
 	dst = r.say(append(dst, '\n'), output.Plain, r.summary())
-	dst = r.standOut(dst)
+	dst = r.standOut(r.appendLoad(dst))
 	if len(r.group.Members) > 0 {
 		dst = r.memberGrid().Append(append(dst, '\n'), r.term)
 	}
@@ -103,7 +103,7 @@ func (r *report) summary() string {
 	if n := r.unknown(); n > 0 {
 		text += fmt.Sprintf(" (partitions with unknown lag: %d)", n)
 	}
-	if c := balanceText(r.comparison); c != "" && !g.Moving() {
+	if c := balanceText(r.comparison); c != "" && !g.Moving() && (g.Load == nil || !g.BalancesLoad()) {
 		text += "; " + c
 	}
 	return text

@@ -48,7 +48,7 @@ func (o *describeOptions) watchGroup(ctx context.Context, client *connect.Client
 func (o *describeOptions) look(ctx context.Context, client *connect.Client) ([]byte, error) {
 	// Programs that read the documents rely on each to have a complete assignment.
 	tables := o.format != output.JSON && o.format != output.YAML
-	g, err := live.Read(ctx, client, o.group, live.Options{Wait: -1, Moving: tables})
+	g, err := live.Read(ctx, client, o.group, live.Options{Wait: -1, Moving: tables, Load: true})
 	if err != nil {
 		return nil, err
 	}

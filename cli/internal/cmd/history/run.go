@@ -248,6 +248,8 @@ func (a *findings) nothing(group string) error {
 		case l.ofGroup == 0:
 			text += fmt.Sprintf(": %s has no record of it among %d; the group never existed, or it was deleted and "+
 				"compacted away", where, l.Records)
+		case l.commits == l.ofGroup && live.ReportsOf(group, 0) != "":
+			text += fmt.Sprintf(": it only stores the load reports of group %q", live.ReportsOf(group, 0))
 		case l.commits == l.ofGroup:
 			text += fmt.Sprintf(", only committed offsets (%s in %s); either its consumers assign partitions "+
 				"manually, or its membership records were compacted away",

@@ -1,0 +1,163 @@
+package live
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Load is what the members of a group have measured. Its maps lack the members
+// and partitions without a report.
+type Load struct {
+	Utilisation   map[string]float64                  // by member id
+	Shares        map[strategy.TopicPartition]float64 // of the partition's owner
+	MembersNeeded float64
+	TooHot        []strategy.TopicPartition // sorted
+
+	survey *workload.Survey
+}
+
+// BalancesLoad reports whether the group's assignor is load, which does not
+// balance partition counts.
+func (g *Group) BalancesLoad() bool { return strings.TrimPrefix(g.Protocol, "cooperative-") == "load" }
+
+// ReportsOf returns the group whose load reports g stores, or "" if g is an
+// ordinary group.
+func (g *Group) ReportsOf() string {
+	if len(g.Topics) > 0 { // it has real offsets
+		return ""
+	}
+	return ReportsOf(g.Name, len(g.Members))
+}
+
+// ReportsOf is [Group.ReportsOf] for a group whose offsets are not known.
+func ReportsOf(name string, members int) string {
+	if of, ok := strings.CutSuffix(name, workload.GroupSuffix); ok && members == 0 {
+		return of
+	}
+	return ""
+}
+
+// load adds the members' reports to a complete group. Most groups have none, and
+// their users no ACL for them, so only a group that needs reports gets a remark
+// if they cannot be fetched.
+func (s *session) load(g *Group) error {
+	if of := g.ReportsOf(); of != "" {
+		g.Remarks = append(g.Remarks, fmt.Sprintf("this group only stores the load reports of group %q", of))
+	}
+	if len(g.Members) == 0 || g.Moving() && g.Type == Classic {
+		return nil
+	}
+	name := g.Name + workload.GroupSuffix
+	blocks, err := s.fetchReports(name)
+	if err != nil {
+		g.LoadErr = fmt.Errorf("reading load reports failed: %w", s.explain(err, describeGroup(name)))
+		if strings.HasSuffix(g.Protocol, "load") {
+			g.Remarks = append(g.Remarks, strings.Join(strings.Fields(g.LoadErr.Error()), " "))
+		}
+		return s.ctx.Err()
+	}
+	group := g.Strategy()
+	survey := workload.NewSurvey(g.decodeReports(blocks), group.Members, time.Now())
+	reports := func(m Member) bool { return survey.Members[workload.WriterOf(m.ID)].Speed > 0 }
+	if !slices.ContainsFunc(g.Members, reports) {
+		return nil
+	}
+	survey.Apply(&group)
+	t, err := strategy.Tabulate(&group)
+	if err != nil {
+		return fmt.Errorf("group %q: %w", g.Name, err)
+	}
+	g.Load = newLoad(survey, t)
+	return nil
+}
+
+type reportBlocks = map[string]map[int32]*sarama.OffsetFetchResponseBlock
+
+// fetchReports asks the report group's own coordinator.
+func (s *session) fetchReports(name string) (reportBlocks, error) {
+	if err := s.findCoordinator(name); err != nil {
+		return nil, err
+	}
+	resp, err := ask(s, s.broker(s.coordinator.ID), func(b *sarama.Broker) (*sarama.OffsetFetchResponse, error) {
+		return b.FetchOffset(sarama.NewOffsetFetchRequest(s.version(), name, nil))
+	})
+	if err != nil {
+		return nil, err
+	}
+	fetched := &sarama.OffsetFetchResponseGroup{Blocks: resp.Blocks, Err: resp.Err}
+	if resp.Version >= 8 {
+		fetched = cmp.Or(resp.GetGroup(name), fetched)
+	}
+	if fetched.Err != sarama.ErrNoError && !errors.Is(fetched.Err, sarama.ErrGroupIDNotFound) {
+		return nil, fetched.Err
+	}
+	return fetched.Blocks, nil
+}
+
+// decodeReports returns the reports of the group's partitions, and adds one
+// remark for all that are unreadable.
+func (g *Group) decodeReports(blocks reportBlocks) workload.Reports {
+	reports, unreadable, first := workload.Reports{}, 0, ""
+	for i := range g.Topics {
+		t := &g.Topics[i]
+		for p := range int32(len(t.Owner)) {
+			b := blocks[t.Name][p]
+			if b == nil || b.Err == sarama.ErrNoError && b.Offset == workload.NoOffset && b.Metadata == "" {
+				continue
+			}
+			r, err := workload.Decode(b.Metadata)
+			if b.Err != sarama.ErrNoError {
+				err = b.Err
+			}
+			if err == nil {
+				reports[strategy.TopicPartition{Topic: t.Name, Partition: p}] = r
+			} else if unreadable++; unreadable == 1 {
+				first = fmt.Sprintf("%s-%d: %v", t.Name, p, err)
+			}
+		}
+	}
+	if unreadable > 0 {
+		g.Remarks = append(g.Remarks, fmt.Sprintf("unreadable load reports in group %s: %d; the first is of %s",
+			g.Name+workload.GroupSuffix, unreadable, first))
+	}
+	return reports
+}
+
+func newLoad(survey *workload.Survey, t *strategy.Table) *Load {
+	l := &Load{
+		Utilisation: map[string]float64{}, Shares: map[strategy.TopicPartition]float64{}, MembersNeeded: 1,
+		survey: survey,
+	}
+	utilisation := make([]float64, len(t.Group.Members))
+	if model := workload.ModelOf(t); model != nil { // nil if the group is idle
+		utilisation, l.MembersNeeded = model.Utilisation(t.Keepers()), model.MembersNeeded()
+		for _, i := range model.TooHot() {
+			if _, measured := survey.Reports[t.Name(i)]; measured {
+				l.TooHot = append(l.TooHot, t.Name(i))
+			}
+		}
+		slices.SortFunc(l.TooHot, strategy.TopicPartition.Compare)
+	}
+	speeds := make([]float64, len(t.Group.Members))
+	for m := range speeds {
+		id := t.Group.Members[m].ID
+		if speeds[m] = survey.Members[workload.WriterOf(id)].Speed; speeds[m] > 0 {
+			l.Utilisation[id] = utilisation[m]
+		}
+	}
+	for i, m := range t.Keepers() {
+		if r, measured := survey.Reports[t.Name(i)]; measured && m >= 0 && speeds[m] > 0 {
+			l.Shares[t.Name(i)] = r.Work() / speeds[m]
+		}
+	}
+	return l
+}
