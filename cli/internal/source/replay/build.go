@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/format/trace"
+	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -16,6 +17,7 @@ func (p *Past) build(lines []*trace.Rebalance) {
 	ids := identities{}
 	complete := true
 	var before *strategy.Group
+	followUp := false // the last round withheld partitions
 	for i, r := range lines {
 		names := ids.of(r.Asked.Members)
 		group := renamed(r.Asked, names)
@@ -28,7 +30,7 @@ func (p *Past) build(lines []*trace.Rebalance) {
 		if i == 0 {
 			p.Scenario.Group = *group
 			p.Answers, p.Moments = append(p.Answers, nil), append(p.Moments, moment)
-		} else if e, changed := compare(before, group); changed {
+		} else if e, changed := compare(before, group, !followUp); changed {
 			e.Label = fmt.Sprintf("generation %d", r.Generation)
 			p.Scenario.Events = append(p.Scenario.Events, e)
 			p.Answers, p.Moments = append(p.Answers, nil), append(p.Moments, moment)
@@ -36,6 +38,7 @@ func (p *Past) build(lines []*trace.Rebalance) {
 		rounds := &p.Answers[len(p.Answers)-1]
 		*rounds = append(*rounds, answer)
 		before, p.Now = group, after(group, r.Answer, &answer)
+		followUp = answer.Withholds()
 	}
 	if !complete {
 		p.Answers = nil
@@ -109,8 +112,9 @@ func after(g *strategy.Group, recorded, answer *strategy.Assignment) strategy.Gr
 	return c
 }
 
-// compare returns what happened from one generation to the next.
-func compare(before, after *strategy.Group) (e simulation.Change, changed bool) {
+// compare returns what happened from one generation to the next. With load, a
+// change of load signals counts, as it causes rebalances of its own.
+func compare(before, after *strategy.Group, load bool) (e simulation.Change, changed bool) {
 	was := make(map[string]*strategy.Member, len(before.Members))
 	for i := range before.Members {
 		was[before.Members[i].ID] = &before.Members[i]
@@ -123,12 +127,12 @@ func compare(before, after *strategy.Group) (e simulation.Change, changed bool) 
 			e.Join = append(e.Join, newcomer(m))
 		case old.InstanceID != m.InstanceID:
 			e.Leave, e.Join = append(e.Leave, m.ID), append(e.Join, newcomer(m))
-		case !sameMember(old, &m):
+		case !sameMember(old, &m), load && !sameSpeed(old, &m):
 			e.Set = append(e.Set, m)
 		}
 	}
 	e.Leave = append(e.Leave, slices.Sorted(maps.Keys(was))...)
-	if !sameTopics(before.Topics, after.Topics) {
+	if !sameTopics(before.Topics, after.Topics) || load && !sameWork(before.Topics, after.Topics) {
 		e.Topics = slices.Clone(after.Topics)
 		if e.Topics == nil {
 			e.Topics = []strategy.Topic{}
@@ -146,6 +150,32 @@ func newcomer(m strategy.Member) strategy.Member {
 // sameMember says whether two of one id say the same about themselves. Uptimes and signals are measured, and differ each time.
 func sameMember(a, b *strategy.Member) bool {
 	return a.Rack == b.Rack && a.Share() == b.Share() && maps.Equal(a.Labels, b.Labels) && sameSet(a.Topics, b.Topics)
+}
+
+// sameSpeed compares the load signals of two members.
+func sameSpeed(a, b *strategy.Member) bool {
+	for name := range workload.MemberSignals {
+		if a.Signals[name] != b.Signals[name] {
+			return false
+		}
+	}
+	return true
+}
+
+// sameWork compares the load signals of topics, in any order.
+func sameWork(a, b []strategy.Topic) bool {
+	was := make(map[string]map[string][]float64, len(a))
+	for i := range a {
+		was[a[i].Name] = a[i].Signals
+	}
+	for i := range b {
+		for name := range workload.PartitionSignals {
+			if !slices.Equal(was[b[i].Name][name], b[i].Signals[name]) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // sameSet compares names in any order.

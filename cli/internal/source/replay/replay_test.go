@@ -420,3 +420,30 @@ func FuzzRead(f *testing.F) {
 		}
 	})
 }
+
+// Load signals cause rebalances, so a change of them is a step, except in a
+// follow-up round.
+func TestLoadSignalsAreAChange(t *testing.T) {
+	g := newGroup(t, "billing", strategy.Cooperative(&sticky.Assignor{}), 2)
+	measure := func(work float64) {
+		g.topics[0].Signals = map[string][]float64{strategy.SignalLoadWork: {work, 0.1}}
+		g.rebalance()
+	}
+	g.join("a")
+	measure(0)
+	g.join("b")
+	measure(0.2)
+	measure(0.3) // the follow-up round
+	g.member("b").Signals = map[string]float64{strategy.SignalLoadSpeed: 2}
+	measure(0.9)
+	p := past(t, g.lines...)
+	r, err := simulation.PlayBack(t.Context(), &p.Scenario, "recorded", p.Answers)
+	if err != nil || len(r.Steps) != 3 {
+		t.Fatalf("events %v, error %v", p.Scenario.Events, err)
+	}
+	last := r.Steps[2].Group
+	if last.Topics[0].Signals[strategy.SignalLoadWork][0] != 0.9 ||
+		last.Members[1].Signals[strategy.SignalLoadSpeed] != 2 {
+		t.Errorf("the last step has old signals: %+v", last)
+	}
+}
