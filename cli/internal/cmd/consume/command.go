@@ -44,6 +44,7 @@ type options struct {
 	onRevoke   string
 	onLost     string
 	noRecords  bool
+	measure    bool
 
 	onPrepare, onDiscard string
 	prepareTimeout       time.Duration
@@ -171,6 +172,8 @@ version stays in use.`,
 	f.Int32Var(&o.capacity, "capacity", 0,
 		"the member's capacity: it takes `N` times as much load as a member with capacity 1 (default "+
 			"$ASSIGNKIT_CAPACITY, or 1)")
+	f.BoolVar(&o.measure, "measure-load", false,
+		"measure and report the member's load for 'group describe' and 'simulate', whatever the strategy")
 	f.DurationVar(&o.session, "session-timeout", 0,
 		"how long the coordinator waits for a heartbeat before it removes the member (default 45s)")
 	f.DurationVar(&o.heartbeat, "heartbeat", 0, "time between heartbeats (default 3s)")

@@ -89,7 +89,7 @@ func (s *session) config(client *connect.Client) (*consumer.Config, error) {
 	conf := *client.Config()
 	cfg := &consumer.Config{
 		Brokers: client.Addrs(), Group: o.group, Topics: o.topics, Pattern: consumer.Pattern{Match: o.patterns, Exclude: o.exclude},
-		Callbacks: s.callbacks(), PrepareTimeout: o.prepareTimeout, Sarama: &conf,
+		Callbacks: s.callbacks(), PrepareTimeout: o.prepareTimeout, Sarama: &conf, MeasureLoad: o.measure,
 		GroupProtocol: consumer.GroupProtocol(o.protocol), ServerAssignor: o.serverAssignor,
 		Conversion:     consumer.Conversion(o.conversion),
 		HandOver:       consumer.HandOver{After: o.handOverAfter},

@@ -45,6 +45,10 @@ func warning(e consumer.Event) string {
 	case consumer.AssignorFailed:
 		return fmt.Sprintf("strategy %s failed: %v; falling back to %s", e.Failure.Assignor, e.Failure.Err,
 			e.Failure.Next)
+	case consumer.SignalTrouble:
+		if e.Err != nil {
+			return fmt.Sprintf("measuring %s failed: %v", e.Signal, e.Err)
+		}
 	case consumer.GroupTrouble:
 		return e.Err.Error()
 	case consumer.CoordinatorLost:
