@@ -26,7 +26,7 @@ func (o *Options) liveGroup(ctx context.Context) ([]Case, error) {
 		return nil, err
 	}
 	defer func() { _ = client.Close() }() // it was only asked
-	g, err := live.Read(ctx, client, o.Group, live.Options{})
+	g, err := live.Read(ctx, client, o.Group, live.Options{Load: true})
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +38,9 @@ func (o *Options) liveGroup(ctx context.Context) ([]Case, error) {
 	for _, remark := range g.Remarks {
 		o.Say(fmt.Sprintf("%s: group %s: %s", o.IO.Name, output.Clean(g.Name), output.Clean(remark)))
 	}
-	origin := &Origin{Protocol: g.Protocol, BrokerAssigned: g.Type == live.Consumer, Clients: map[string]string{}}
+	origin := &Origin{
+		Protocol: g.Protocol, BrokerAssigned: g.Type == live.Consumer, Clients: map[string]string{}, LoadErr: g.LoadErr,
+	}
 	for _, m := range g.Members {
 		origin.addClient(m.ID, cmp.Or(m.InstanceID, m.ClientID))
 	}
@@ -91,6 +93,12 @@ func (o *Options) liveNote(where string, g *live.Group, group *strategy.Group) s
 	mixed := slices.ContainsFunc(group.Members, func(m strategy.Member) bool { return !slices.Equal(m.Topics, group.Members[0].Topics) })
 	if mixed && slices.ContainsFunc(o.Events, func(e simulation.Event) bool { _, joins := e.(simulation.Join); return joins }) {
 		note += "; assumed: new members subscribe to all of these topics"
+	}
+	if g.Load != nil {
+		note += fmt.Sprintf("; %d of the members report their load", len(g.Load.Utilisation))
+		if loads != "" {
+			loads = "; weights are lags, but load balances measured work and sticky balances partition counts"
+		}
 	}
 	return note + loads
 }

@@ -22,6 +22,8 @@ type Origin struct {
 	Clients map[string]string
 	// Hint says what the input may lack, in case the model does not fit.
 	Hint string
+	// LoadErr says why a live group's load reports could not be fetched.
+	LoadErr error
 }
 
 func (origin *Origin) addClient(member, name string) {

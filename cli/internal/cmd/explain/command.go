@@ -154,6 +154,9 @@ func run(ctx context.Context, o *options) (err error) {
 	if err != nil {
 		return err
 	}
+	if note := inputs[0].Unmeasured(spec, a, result.Steps); note != "" {
+		o.Say(o.IO.Name + ": " + note)
+	}
 	if o.step >= len(result.Steps) {
 		return cmdutil.Usage("--step %d: must be between 0 (the start) and %d", o.step, len(result.Steps)-1)
 	}

@@ -88,6 +88,13 @@ func (d *document) result(name string, r *simulation.Result, own *ownStrategy, f
 		return err
 	}
 	d.last = append(append(d.last, `],"total":`...), total...)
+	if l := measureLoad(r); l != nil {
+		text, err := json.Marshal(l)
+		if err != nil {
+			return err
+		}
+		d.last = append(append(d.last, `,"load":`...), text...)
+	}
 	if failed != nil {
 		d.last = appendFailures(d.last, failed)
 	}

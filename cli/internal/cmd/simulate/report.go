@@ -26,6 +26,7 @@ func (o *options) appendReport(dst []byte, c *outcomes) []byte {
 	for _, r := range c.results {
 		dst = report.AppendSummary(dst, r, term)
 	}
+	dst = o.appendUtilisation(dst, c.results, names)
 	dst = report.AppendCosts(dst, c.results, c.costs, names, o.format == output.Wide, term)
 	return o.appendExplained(dst, c, term)
 }

@@ -29,6 +29,18 @@ type runner struct {
 	// For a live or imported group:
 	counts bool     // tables count partitions, although they have weights
 	notes  []string // how far the preview can be trusted
+
+	say func(note string) // nil unless standard output has a document alone
+}
+
+// note adds a note, unless it is empty or known.
+func (r *runner) note(text string) {
+	if text == "" || slices.Contains(r.notes, text) {
+		return
+	}
+	if r.notes = append(r.notes, text); r.say != nil {
+		r.say(text)
+	}
 }
 
 // candidate is a strategy and how it was named.
@@ -130,6 +142,7 @@ func (r *runner) run(ctx context.Context, s *source.Case) (*outcomes, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
 		}
+		r.note(s.Unmeasured(c.spec, c.assignor, result.Steps))
 		account, err := r.question.explain(ctx, result, c.assignor)
 		if err != nil {
 			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
@@ -188,6 +201,9 @@ func run(ctx context.Context, o *options) (err error) {
 	defer func() { err = errors.Join(err, r.close()) }()
 	specs.Attend(o.IO, r.assignors()...)
 	r.question, r.protocols = o.question, &o.protocols
+	if o.structured() {
+		r.say = func(note string) { o.Say(o.IO.Name + ": " + note) }
+	}
 	if inputs[0].Origin != nil {
 		if err := o.prepareReal(ctx, r, &inputs[0]); err != nil {
 			return err
@@ -264,6 +280,7 @@ func (o *options) runWhatIf(ctx context.Context, r *runner, inputs []source.Case
 	if err != nil {
 		return err
 	}
+	r.noteWhatIf(&inputs[0])
 	if o.structured() {
 		doc, err := json.Marshal(map[string]any{"results": list})
 		if err != nil {

@@ -1,0 +1,54 @@
+package source
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Measured returns the table and the load model of a valid group. The model is
+// nil if the group has no measured work.
+func Measured(g *strategy.Group) (*strategy.Table, *workload.Model) {
+	signals := func(t strategy.Topic) bool {
+		return t.Signals[strategy.SignalLoadWork] != nil || t.Signals[strategy.SignalLoadBacklog] != nil
+	}
+	if !slices.ContainsFunc(g.Topics, signals) {
+		return nil, nil // a large group is not tabulated for nothing
+	}
+	t, err := strategy.Tabulate(g)
+	if err != nil {
+		return nil, nil // running the group reports this
+	}
+	return t, workload.ModelOf(t)
+}
+
+// Unmeasured returns a note if an assignor uses load signals and no step has
+// measured work. Otherwise it returns "".
+func (s *Case) Unmeasured(spec string, a strategy.Assignor, steps []simulation.Step) string {
+	measured := func(step simulation.Step) bool {
+		_, model := Measured(step.Group)
+		return model != nil
+	}
+	if !slices.ContainsFunc(strategy.SignalsOf(a), workload.IsSignal) || slices.ContainsFunc(steps, measured) {
+		return ""
+	}
+	note := Prefix(s.Name) + "Strategy " + output.Clean(spec) + " has no measurements of this group"
+	if strings.TrimPrefix(a.Name(), "cooperative-") == "load" {
+		note += ", so it assigns as sticky does"
+	}
+	note += ". Members measure their load with Config.MeasureLoad, while records arrive."
+	switch {
+	case s.Origin == nil && s.Past == nil:
+		note += fmt.Sprintf(" In a scenario, give topics the signal %s.", strategy.SignalLoadWork)
+	case s.Origin != nil && s.Origin.LoadErr != nil:
+		note += " They may do so already, but " + output.Clean(oneLine(s.Origin.LoadErr))
+	}
+	return note
+}
+
+func oneLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }
