@@ -25,6 +25,7 @@ type options struct {
 	io     *iostreams.Streams
 	format output.Format
 
+	scene      string
 	topics     []strategy.Topic
 	members    int
 	strategies []string
@@ -70,7 +71,12 @@ line for each group, once that group is stable again.
 Each partition receives a record every 25 ms. The gap is the longest time that a
 partition went unprocessed. When a member is killed, the gap lasts for the
 session timeout (3 s) under every strategy. Such gaps are therefore reported
-separately.`
+separately.
+
+--scene load shows something else, in 20 s. Two groups, of sticky and of load,
+each start with a member that gets more records than it can handle. Every 2 s, a
+line shows each group's worst latency, its members' utilisation and its moves.
+Only --duration and --output apply to this scene.`
 
 // NewCommand returns the command; runF, if it is not nil, runs in place of what it does.
 func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) error) *cobra.Command {
@@ -85,11 +91,21 @@ func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) erro
 		Example: `  assignctl demo --duration 4s --pace 500ms
   assignctl demo --strategy 'sticky?cooperative,range' --topics orders=12 \
     --members 3 --seed 7 --duration 4s --pace 500ms --html demo.html
-  assignctl demo --duration 3s -o json`,
+  assignctl demo --duration 3s -o json
+  assignctl demo --scene load --duration 4s`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o.empty = cmd.Flags().Changed("html") && o.html == ""
-			if err := o.check(cmd.Flags().Changed("duration")); err != nil {
+			var err error
+			switch o.scene {
+			case sceneChanges:
+				err = o.check(cmd.Flags().Changed("duration"))
+			case sceneLoad:
+				err = o.checkLoadScene(cmd.Flags())
+			default:
+				err = cmdutil.Usage("--scene %q: must be %s or %s", o.scene, sceneChanges, sceneLoad)
+			}
+			if err != nil {
 				return err
 			}
 			return runF(cmd.Context(), o)
@@ -104,6 +120,10 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	o.strategies = []string{"sticky?cooperative", "sticky", "range"}
 	f := cmd.Flags()
 	f.SortFlags = false
+	f.StringVar(&o.scene, "scene", sceneChanges,
+		"the `SCENE`: changes, in which members come and go, or load, in which one is overloaded")
+	_ = cmd.RegisterFlagCompletionFunc("scene",
+		cobra.FixedCompletions([]string{sceneChanges, sceneLoad}, cobra.ShellCompDirectiveNoFileComp))
 	f.FuncP("strategy", "s", "run one group for each strategy: `SPEC`,... (default "+strings.Join(o.strategies,
 		",")+")", o.setStrategies)
 	f.Func("topics", "topics to consume: `TOPIC=N`,... where N is the partition count (default orders=12,payments=6)",

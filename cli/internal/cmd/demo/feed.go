@@ -34,6 +34,11 @@ func interval(partitions int) time.Duration {
 
 // newFeed begins to produce. What goes wrong is told to fail, and ends it.
 func newFeed(c *embedded.Cluster, topics []strategy.Topic, fail func(error)) (*feed, error) {
+	return startFeed(c, fail, func(ctx context.Context, f *feed) { f.run(ctx, c, topics) })
+}
+
+// startFeed calls run on a goroutine. When ctx ends, run must close the producer.
+func startFeed(c *embedded.Cluster, fail func(error), run func(context.Context, *feed)) (*feed, error) {
 	conf := c.Config("producer")
 	conf.Producer.Partitioner = sarama.NewManualPartitioner
 	conf.Producer.RequiredAcks = sarama.WaitForLocal
@@ -51,7 +56,7 @@ func newFeed(c *embedded.Cluster, topics []strategy.Topic, fail func(error)) (*f
 			}
 		}
 	})
-	f.running.Go(func() { f.run(ctx, c, topics) })
+	f.running.Go(func() { run(ctx, f) })
 	return f, nil
 }
 

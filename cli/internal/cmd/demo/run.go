@@ -54,6 +54,9 @@ type show struct {
 const start = "start"
 
 func run(ctx context.Context, o *options) error {
+	if o.scene == sceneLoad {
+		return playLoad(ctx, o)
+	}
 	var c console
 	if o.live() {
 		c = newTerminal(o.io)

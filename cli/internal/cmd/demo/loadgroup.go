@@ -1,0 +1,125 @@
+package demo
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/assignkit/assignkit/cli/internal/specs"
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A loadGroup is one strategy's group in the load scene, with a topic of its own.
+type loadGroup struct {
+	name, spec string
+	members    []*consumer.Consumer
+	rates      [loadPartitions]int // set before the first record
+
+	mu      sync.Mutex
+	handler [loadPartitions]string // the member that handled the last record
+	recent  time.Duration          // the worst latency since the last sample
+	tally   tally
+}
+
+// A tally is what a group's handlers have seen so far.
+type tally struct {
+	worst          time.Duration // latency
+	last           time.Duration // the worst latency in the last sample
+	moves, records int
+}
+
+func (g *loadGroup) topic() string { return "orders-" + g.name }
+
+// start creates the topic and starts the members, which run until ctx ends.
+func (g *loadGroup) start(ctx context.Context, c *embedded.Cluster, running *sync.WaitGroup, fail func(error)) error {
+	if err := c.Create(ctx, embedded.Topic{Name: g.topic(), Partitions: int32(loadPartitions)}); err != nil {
+		return err
+	}
+	a, err := specs.ParseForMember(g.spec) // stateless, so members share it
+	if err != nil {
+		return err
+	}
+	for i := range rates {
+		name := fmt.Sprintf("member-%d", i+1)
+		conf := c.Config(name)
+		conf.Consumer.MaxWaitTime = heartbeat
+		m, err := consumer.New(consumer.Config{
+			Brokers: c.Addrs(), Group: g.name, Topics: []string{g.topic()}, Assignors: []strategy.Assignor{a},
+			MeasureLoad: true, Sarama: conf, HeartbeatInterval: heartbeat, CloseTimeout: closing,
+			Logger: slog.New(slog.DiscardHandler),
+		})
+		if err != nil {
+			return err
+		}
+		g.members = append(g.members, m)
+		busy := make(chan struct{}, 1) // a mutex would stop virtual time
+		running.Go(func() {
+			err := m.Run(ctx, func(_ context.Context, r *consumer.Message) error {
+				busy <- struct{}{}
+				time.Sleep(recordCost)
+				<-busy
+				g.handled(name, r)
+				return nil
+			})
+			if err != nil {
+				fail(fmt.Errorf("%s, %s: %w", g.spec, name, err))
+			}
+		})
+	}
+	return nil
+}
+
+// takeRates sets the partitions' rates, and reports whether each member has the
+// partitions for them.
+func (g *loadGroup) takeRates() bool {
+	clear(g.rates[:])
+	for i, m := range g.members {
+		owned := m.Stats().Owned
+		if strategy.Count(owned) != len(rates[i]) {
+			return false
+		}
+		for k, p := range owned[0].Partitions {
+			if g.rates[p] != 0 { // it moved just now
+				return false
+			}
+			g.rates[p] = rates[i][k]
+		}
+	}
+	return true
+}
+
+func (g *loadGroup) handled(member string, r *consumer.Message) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if last := g.handler[r.Partition]; last != "" && last != member {
+		g.tally.moves++
+	}
+	g.handler[r.Partition], g.recent = member, max(g.recent, time.Since(r.Timestamp()))
+	g.tally.worst = max(g.tally.worst, g.recent)
+	g.tally.records++
+}
+
+// sample ends a sample, and returns the members' utilisation.
+func (g *loadGroup) sample() (utilisation []float64) {
+	for _, m := range g.members {
+		n := 0.0
+		if l := m.Stats().Load; l != nil {
+			n = l.Utilisation
+		}
+		utilisation = append(utilisation, n)
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.tally.last, g.recent = g.recent, 0
+	return utilisation
+}
+
+func (g *loadGroup) totals() tally {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.tally
+}

@@ -1,0 +1,145 @@
+package demo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/spf13/pflag"
+
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+)
+
+// The scenes of the demo.
+const (
+	sceneChanges = "changes"
+	sceneLoad    = "load"
+)
+
+const (
+	recordCost   = 10 * time.Millisecond // of the handler
+	loadSample   = 2 * time.Second       // between two lines of a group
+	loadDuration = 20 * time.Second
+	maxDuration  = 10 * time.Minute // all records stay in memory
+)
+
+// rates has the records per second of the partitions that each member starts
+// with. A member can handle 100, so the first has too many.
+var rates = [...][4]int{{50, 40, 30, 20}, {12, 10, 8, 6}, {12, 10, 8, 6}}
+
+const loadPartitions = len(rates) * len(rates[0])
+
+// checkLoadScene refuses the flags that only the other scene has a use for.
+func (o *options) checkLoadScene(flags *pflag.FlagSet) error {
+	for _, name := range []string{"strategy", "topics", "members", "pace", "seed", "html"} {
+		if flags.Changed(name) {
+			return cmdutil.Usage("--%s cannot be used with --scene load", name)
+		}
+	}
+	if !flags.Changed("duration") {
+		o.duration = loadDuration
+	}
+	if o.duration < loadSample || o.duration > maxDuration {
+		return cmdutil.Usage("--duration %v: with --scene load, it must be between %v and %v",
+			o.duration, loadSample, maxDuration)
+	}
+	return nil
+}
+
+// playLoad runs the load scene until its time is up or ctx ends.
+func playLoad(ctx context.Context, o *options) error {
+	o.io.Linger.Store(int64(2 * closing))
+	cluster, err := embedded.Start(ctx, o.cluster)
+	if err != nil {
+		return err
+	}
+	defer cluster.Close()
+	var members sync.WaitGroup
+	defer members.Wait()
+	scene, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	groups := []*loadGroup{{name: "sticky", spec: "sticky?cooperative"}, {name: "load", spec: "load?cooperative"}}
+	for _, g := range groups {
+		if err := g.start(scene, cluster, &members, fail); err != nil {
+			return err
+		}
+	}
+	r := &loadReport{report: report{io: o.io, format: o.format}, groups: groups}
+	if err := r.introduce(); err != nil {
+		return err
+	}
+	if err := awaitEven(scene, groups); err != nil {
+		return err
+	}
+	f, err := startFeed(cluster, fail, func(ctx context.Context, f *feed) { f.runSkewed(ctx, groups) })
+	if err != nil {
+		return err
+	}
+	defer f.close()
+	r.began = time.Now()
+	for at := time.Duration(0); at < o.duration; {
+		if at += loadSample; o.duration-at < loadSample/2 { // no very short last sample
+			at = o.duration
+		}
+		select {
+		case <-scene.Done():
+			if ctx.Err() == nil {
+				return context.Cause(scene)
+			}
+			return r.summarise()
+		case <-time.After(time.Until(r.began.Add(at))):
+		}
+		if err := r.sample(); err != nil {
+			return err
+		}
+	}
+	return r.summarise()
+}
+
+// awaitEven waits until all members have as many partitions, and then gives
+// these their rates. So both groups start with the same utilisation, whichever
+// partitions their members got.
+func awaitEven(ctx context.Context, groups []*loadGroup) error {
+	late := time.After(patience)
+	for slices.ContainsFunc(groups, func(g *loadGroup) bool { return !g.takeRates() }) {
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-late:
+			return errors.New("the groups did not become stable within " + patience.String())
+		case <-time.After(frame):
+		}
+	}
+	return nil
+}
+
+// runSkewed produces to the groups' topics at their rates, until ctx ends.
+func (f *feed) runSkewed(ctx context.Context, groups []*loadGroup) {
+	defer f.producer.AsyncClose()
+	tick := time.NewTicker(recordCost)
+	defer tick.Stop()
+	began, sent := time.Now(), make([][loadPartitions]int, len(groups))
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		now := time.Now()
+		for i, g := range groups {
+			for p, rate := range g.rates {
+				for n := &sent[i][p]; *n < int(now.Sub(began).Seconds()*float64(rate)); *n++ {
+					f.producer.Input() <- &sarama.ProducerMessage{
+						Topic: g.topic(), Partition: int32(p), Timestamp: now,
+						Value: sarama.StringEncoder(fmt.Sprintf("number %d", *n)),
+					}
+				}
+			}
+		}
+	}
+}
