@@ -281,7 +281,10 @@ func TestLayout(t *testing.T) {
 			refs[target.RefID] = true
 		}
 	}
-	if want := []string{"Rebalances", "Partitions and lag", "Commits", "Handlers and callbacks", "Measured load", "Plugins"}; !slices.Equal(rows, want) {
+	want := []string{
+		"Rebalances", "Partitions and lag", "Commits", "Handlers and callbacks", "Measured load", "Plugins",
+	}
+	if !slices.Equal(rows, want) {
 		t.Errorf("rows %q, want %q", rows, want)
 	}
 }

@@ -135,7 +135,8 @@ func (r *runner) run(ctx context.Context, s *source.Case) (*outcomes, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
 		}
-		out.results, out.explained, out.costs = append(out.results, s.Recorded), append(out.explained, account), append(out.costs, costs)
+		out.results, out.explained = append(out.results, s.Recorded), append(out.explained, account)
+		out.costs = append(out.costs, costs)
 	}
 	for _, c := range r.strategies {
 		result, err := simulation.Run(ctx, &s.Scenario, c.spec, c.assignor)
@@ -151,7 +152,8 @@ func (r *runner) run(ctx context.Context, s *source.Case) (*outcomes, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
 		}
-		out.results, out.explained, out.costs = append(out.results, result), append(out.explained, account), append(out.costs, costs)
+		out.results, out.explained = append(out.results, result), append(out.explained, account)
+		out.costs = append(out.costs, costs)
 	}
 	if err := r.assert(ctx, s, out); err != nil {
 		return nil, err
@@ -229,7 +231,8 @@ func run(ctx context.Context, o *options) (err error) {
 	return r.verdicts.Err()
 }
 
-// print runs all cases and prints what comes of them, behind the files of --junit and --html: if one cannot be written, nothing is printed.
+// print runs all cases and prints what comes of them, behind the files of
+// --junit and --html: if one cannot be written, nothing is printed.
 func (o *options) print(ctx context.Context, r *runner, inputs []source.Case) error {
 	if o.structured() {
 		return o.printJSON(ctx, r, inputs)

@@ -145,7 +145,8 @@ func utilisationRows(g *output.Grid, columns []utilisations, names *output.Names
 		})
 	}
 	row("at 100% or more", func(u utilisations) output.Cell {
-		return membersCell(len(slices.DeleteFunc(slices.Collect(maps.Values(u)), func(n float64) bool { return n < 1 })))
+		keepsUp := func(n float64) bool { return n < 1 }
+		return membersCell(len(slices.DeleteFunc(slices.Collect(maps.Values(u)), keepsUp)))
 	})
 	g.Heading(fmt.Sprintf("--full shows all %d members", len(all)))
 }
