@@ -100,6 +100,9 @@ var profiles = []profile{
 		w.rate, w.cost = func(t float64, p int) float64 { return d.skewed(t, p) / 20 }, constant(20*meanCost)
 	}},
 	{"flush", func(w *workload, d draw) { w.rate, w.batchCost = d.skewed, meanCost/5 }},
+	{"sharedzipf", func(w *workload, d draw) {
+		w.rate, w.downstream = d.skewed, func(t float64) float64 { return step(t >= 20, 2, 1) }
+	}},
 	{"toohot", func(w *workload, d draw) { // one partition needs 1.5 members
 		w.rate = func(_ float64, p int) float64 { return step(d.rank[p] == 0, 150, 5) }
 	}},

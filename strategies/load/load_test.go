@@ -113,7 +113,7 @@ func TestWorkedCases(t *testing.T) {
 				{work: times(7, 0.1)},
 				{work: times(7, 0.1)},
 			},
-			[]int{1, 4, 9, 9}, "is behind",
+			[]int{2, 3, 9, 9}, "is behind",
 		},
 		"joins": {
 			[]member{{work: []float64{0.3, 0.1, 0.1, 0.1}}, {}},
@@ -233,7 +233,7 @@ func TestAnySignals(t *testing.T) {
 				err = strategy.Validate(g, &a, strategy.ProtocolCooperative)
 			}
 			if err != nil || round == 30 {
-				t.Fatalf("round %d: %v", round, err)
+				t.Fatalf("round %d: %v; %+v becomes %+v", round, err, g, a)
 			}
 			reversed := g.Clone()
 			slices.Reverse(reversed.Members)

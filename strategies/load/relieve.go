@@ -27,8 +27,8 @@ func (p *plan) relieve(ctx context.Context) {
 	var shedding []int32
 	shared := p.Typical().Slowdown
 	for _, m := range p.active {
-		// If most members have slowed down, they share a cause that moves do not cure.
-		if shared > clearlyFaster && p.Members[m].Slowdown < 2*shared {
+		// If most members have slowed down and lack room, moves do not cure the cause.
+		if shared > clearlyFaster && p.even > relaxed && p.Members[m].Slowdown < 2*shared {
 			continue
 		}
 		if p.isOverloaded(m) {
@@ -37,10 +37,22 @@ func (p *plan) relieve(ctx context.Context) {
 		p.rescue(m)
 		p.separate(m)
 	}
+	overloadedAtFirst := slices.Clone(shedding)
 	for len(shedding) > 0 && ctx.Err() == nil {
 		from := slices.MaxFunc(shedding, func(a, b int32) int { return cmp.Compare(p.load[a], p.load[b]) })
-		if p.load[from] <= p.goal() || !p.shed(from, causeOverload) && !p.exchange(from) {
+		to, why := int32(-1), causeMakeRoom
+		if slices.Contains(overloadedAtFirst, from) {
+			why = causeOverload
+		}
+		if p.load[from] > p.goal() {
+			if to = p.shed(from, why); to < 0 && p.exchange(from) {
+				continue
+			}
+		}
+		if to < 0 {
 			shedding = slices.DeleteFunc(shedding, func(m int32) bool { return m == from })
+		} else if p.load[to] > max(overloaded, uneven*p.even) && !slices.Contains(shedding, to) {
+			shedding = append(shedding, to)
 		}
 	}
 }
@@ -105,11 +117,11 @@ func (p *plan) separate(from int32) {
 	}
 	list := saturated(from)
 	for len(list) > 1 && p.Members[from].PartitionSpeed < p.Members[from].Speed {
-		i, best, lowest := list[len(list)-1], int32(-1), comfortable
+		i, best, lowest := list[len(list)-1], int32(-1), overloaded
 		for _, m := range p.table.Readers(int(p.topic[i])) {
-			if p.load[m] < lowest && m != from && len(saturated(m)) < len(list)-1 &&
+			if with := p.load[m] + p.share(i, m); with < lowest && len(saturated(m)) < len(list)-1 &&
 				!p.tooSlow(i, m, p.Members[from].PartitionSpeed) {
-				best, lowest = m, p.load[m]
+				best, lowest = m, with
 			}
 		}
 		if best < 0 {
@@ -135,9 +147,9 @@ func (p *plan) lightest(i int32, limit float64) (best int32, load float64) {
 	return best, limit
 }
 
-// shed makes the one move that lowers the higher of the two loads most. It reports
-// whether there was one.
-func (p *plan) shed(from int32, why cause) bool {
+// shed makes the one move that lowers the higher of the two loads most. It returns
+// the receiver, or -1.
+func (p *plan) shed(from int32, why cause) int32 {
 	best, to, peak := int32(-1), int32(-1), p.load[from]-leastGain*p.even
 	// Large ones come first, so that the small ones need no search.
 	slices.SortFunc(p.owned[from], p.largerFirst)
@@ -153,7 +165,7 @@ func (p *plan) shed(from int32, why cause) bool {
 	if best >= 0 {
 		p.move(best, to, why)
 	}
-	return best >= 0
+	return to
 }
 
 func (p *plan) largerFirst(a, b int32) int {
@@ -182,7 +194,8 @@ func (p *plan) exchange(from int32) bool {
 	before, owner, causes := p.load[from], slices.Clone(p.owner), slices.Clone(p.causes)
 	had := slices.Clone(p.owned[to])
 	p.move(i, to, causeOverload)
-	for p.load[to] > p.goal() && p.shed(to, causeMakeRoom) {
+	for more := true; more && p.load[to] > p.goal(); {
+		more = p.shed(to, causeMakeRoom) >= 0
 	}
 	had = append(had, i)
 	pays := p.load[to]*uneven < before && !slices.ContainsFunc(had, func(j int32) bool {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -38,11 +39,19 @@ func oneAtATime(before func(*consumer.Message)) consumer.Handler {
 	}
 }
 
-// feed writes so many records to each partition, ten times a second.
+// lockBatches makes a batch handler serve one whole batch at a time.
+func (s *service) lockBatches() {
+	if s.api == viaBatch {
+		s.batchSlot = make(chan struct{}, 1)
+	}
+}
+
+// feed writes records ten times a second: to each partition so many on average.
 func (w *world) feed(d time.Duration, records ...int) (ids []sim.RecordID) {
+	random := rand.New(rand.NewPCG(1, 1))
 	for range d / (100 * time.Millisecond) {
-		for p, n := range records {
-			if n > 0 {
+		for p, mean := range records {
+			if n := random.IntN(2*mean + 1); n > 0 {
 				ids = append(ids, w.Produce(at(p), n)...)
 			}
 		}
@@ -72,6 +81,7 @@ func TestEveryDeliveryMeasuresLoad(t *testing.T) {
 		if s.config.MeasureLoad, s.handle = true, oneAtATime(nil); s.api == viaRun {
 			s.config.Commits = consumer.CommitManual
 		}
+		s.lockBatches()
 		s.start(w)
 		w.feed(25*time.Second, 4, 2)
 		l, r := s.Stats().Load, w.report(0)
@@ -170,6 +180,7 @@ func balanceLoad(w *world, via api, a strategy.Assignor) {
 	var members []*service
 	for range 3 {
 		s := &service{api: via, config: consumer.Config{Assignors: []strategy.Assignor{a}}, handle: oneAtATime(nil)}
+		s.lockBatches()
 		members = append(members, s.start(w))
 		time.Sleep(10 * time.Second)
 	}

@@ -26,11 +26,13 @@ const serviceCloseTimeout = 30 * time.Second
 // log, and the partitions that lack an OnRevoke or OnLost with a live context.
 type service struct {
 	*consumer.Consumer
-	api     api
-	config  consumer.Config
-	funcs   callbacks.Funcs
-	handle  consumer.Handler // may be nil
-	cleanup func() error     // of a Sarama session; may be nil
+	api    api
+	config consumer.Config
+	funcs  callbacks.Funcs
+	handle consumer.Handler // may be nil
+	// batchSlot, if not nil, is a semaphore that is held for each batch.
+	batchSlot chan struct{}
+	cleanup   func() error // of a Sarama session; may be nil
 
 	world   *world
 	network *sim.Client
@@ -134,6 +136,10 @@ func (s *service) process(ctx context.Context, m *consumer.Message) error {
 }
 
 func (s *service) processBatch(ctx context.Context, b *consumer.Batch) (err error) {
+	if s.batchSlot != nil {
+		s.batchSlot <- struct{}{}
+		defer func() { <-s.batchSlot }()
+	}
 	for i := range b.Messages {
 		err = errors.Join(err, s.process(ctx, &b.Messages[i]))
 	}

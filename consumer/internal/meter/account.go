@@ -38,6 +38,8 @@ type Account struct {
 	surprises    float64 // recent sudden changes of arrivals
 	finished     ratio   // records per second
 	cost         ratio   // seconds per record
+	costs        int     // updates that cost has taken in
+	unfinished   float64 // seconds since a record was last finished
 	needed       float64 // the share of cost that larger batches would not save
 	age, idleFor float64
 	inherited    inheritance
@@ -124,11 +126,15 @@ func (a *Account) updateCost(dt float64, jumped bool) {
 		return
 	}
 	a.idleFor = 0
+	if a.unfinished += a.last.seconds; a.last.records == 0 {
+		return
+	}
 	keep := max(fade(dt, costMemory), min(1, fewestCalls/max(1, a.cost.units+a.last.records)))
-	if a.last.records > 0 && (jumped || isJump(a.last.records, a.last.seconds, a.last.records*a.cost.value())) {
+	if jumped || isJump(a.last.records, a.unfinished, a.last.records*a.cost.value()) {
 		keep = min(keep, a.last.records/4/a.cost.units)
 	}
-	a.cost.add(keep, a.last.seconds, a.last.records)
+	a.cost.add(keep, a.unfinished, a.last.records)
+	a.unfinished, a.costs = 0, a.costs+1
 }
 
 // isJump reports whether records took so much more or less time than expected that
@@ -137,9 +143,15 @@ func isJump(records, seconds, expected float64) bool {
 	return records >= 3 && (seconds > 2*expected || seconds < expected/2)
 }
 
-// measuredCost returns the seconds per record on this member. A first call that
-// is still running counts as one record.
-func (a *Account) measuredCost() float64 { return a.needed * a.cost.amount / max(1, a.cost.units) }
+// measuredCost returns the seconds per record on this member. A call that is still
+// running counts once it has taken longer than the largest call should.
+func (a *Account) measuredCost() float64 {
+	largest := float64(max(1, a.meter.opts.MaxBatch))
+	if a.unfinished <= largest*a.cost.value() {
+		return a.cost.value()
+	}
+	return (a.cost.amount + a.unfinished) / (a.cost.units + largest)
+}
 
 func (a *Account) recordsPerOffset() float64 {
 	if a.density.amount == 0 {

@@ -39,7 +39,7 @@ func (f *batchFit) add(records int, took time.Duration) {
 
 // needed returns the share of the measured time that full batches would take.
 func (f *batchFit) needed(maxBatch int) float64 {
-	if f.calls < 5 || f.t == 0 {
+	if f.calls < 15 || f.t == 0 {
 		return 1
 	}
 	size := f.n / f.calls

@@ -15,6 +15,8 @@ const (
 	// Another candidate replaces the last if its error is less than betterFit
 	// times the last one's, with leastEvidence to spare.
 	betterFit, leastEvidence = 0.85, 1
+	// sharingHandicap offsets that dividing by the calls in flight smooths any times.
+	sharingHandicap = 1.15
 	// rarely is a share of calls that races explain.
 	rarely = 0.03
 	// peakMemory is the seconds for which a number of concurrent calls counts.
@@ -44,6 +46,7 @@ type limit struct {
 	overtaking []ratio       // the share of calls that ended before their turn
 	samples    int           // since the last update
 	found      int           // 0 if there is no sign of a limit
+	sharing    bool          // calls share the slots, instead of queueing
 
 	peak, newPeak int // the most calls at once: lately, and since peakAt
 	peakAt        time.Duration
@@ -137,7 +140,8 @@ func (l *limit) update(now time.Duration, running int) (found, peak int) {
 		return 0, l.peak
 	}
 	none := len(l.errors) - 1
-	best, last, scores := none, none, l.scores()
+	best, last := none, none
+	scores, sharing := l.scores()
 	for c := range none {
 		if scores[c] < scores[best] {
 			best = c
@@ -150,25 +154,34 @@ func (l *limit) update(now time.Duration, running int) (found, peak int) {
 		if l.found = 0; best != none {
 			l.found = candidates[best]
 		}
+		last = best
 	}
+	l.sharing = sharing[last]
 	return l.found, l.peak
 }
 
 // scores returns each candidate's lower error. In a long queue, too many slots add
 // up the service times of several calls, which looks more regular than one. So
 // slots that the order of ends does not need have a handicap.
-func (l *limit) scores() []float64 {
-	scores, needed := make([]float64, len(l.errors)), 0
+func (l *limit) scores() (scores []float64, sharing []bool) {
+	scores, sharing = make([]float64, len(l.errors)), make([]bool, len(l.errors))
+	needed, handicap := 0, 1.0
 	for c, errors := range l.errors {
 		slots := l.peak
 		if c < len(scores)-1 {
 			slots = candidates[c]
 		}
-		if scores[c] = min(errors[0], errors[1]); needed > 0 {
-			scores[c] *= math.Pow(max(1, float64(slots)/float64(needed)), 1.5)
+		if needed > 0 {
+			handicap = math.Pow(max(1, float64(slots)/float64(needed)), 1.5)
 		} else if o := l.overtaking[c]; o.units > 0 && o.value() < rarely {
 			needed = slots
 		}
+		scores[c] = handicap * errors[0]
 	}
-	return scores
+	for c, errors := range l.errors { // calls that share have no order, like those without a limit
+		if score := sharingHandicap * handicap * errors[1]; score < scores[c] {
+			scores[c], sharing[c] = score, true
+		}
+	}
+	return scores, sharing
 }

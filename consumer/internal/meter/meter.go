@@ -3,7 +3,8 @@
 //
 // The member's limit is often hidden in the handler, as a pool or the CPU. So the
 // meter estimates how many calls are served at once, its slots, and charges time
-// only to that many of the oldest calls. The others count as waiting.
+// only to that many of the oldest calls. The others count as waiting. If calls
+// rather take turns on the slots, each is charged an equal share.
 package meter
 
 import (
@@ -26,8 +27,10 @@ type Meter struct {
 	running    int
 	serving    int
 	callTime   float64 // seconds in flight of all spans together, up to callTimeAt
+	shareTime  float64 // seconds that a span was served until then, if spans share the slots
 	callTimeAt time.Duration
-	serves     int // how many spans get a slot
+	serves     int  // how many spans get a slot
+	sharing    bool // all spans are charged a share of the slots
 	limit      limit
 
 	// The rest is for Update.
@@ -74,6 +77,7 @@ type Span struct {
 	served              time.Duration // since when it has a slot and is not charged
 	charged             time.Duration
 	callTime            float64 // the meter's when it began
+	shareTime           float64 // the meter's when it was last charged
 	hasSlot             bool
 	tied                bool // it began with the span before it, so either may be served first
 	others, endedBefore int  // spans that were in flight, and that had ended, when it began
@@ -100,6 +104,7 @@ func (m *Meter) begin(s *Span, a *Account, parts []Part) {
 	defer m.mu.Unlock()
 	s.previous, s.next, s.account, s.parts = m.head.previous, &m.head, a, parts
 	s.began, s.others, s.endedBefore, s.callTime = now, m.running, m.limit.ended, m.advance(now)
+	s.shareTime = m.shareTime
 	s.tied = m.running > 0 && now-s.previous.began < tie
 	s.previous.next, m.head.previous = s, s
 	if m.running++; m.waiting == &m.head {
@@ -108,10 +113,12 @@ func (m *Meter) begin(s *Span, a *Account, parts []Part) {
 	m.serve(now)
 }
 
-// advance brings callTime up to now, and returns it.
+// advance brings callTime and shareTime up to now, and returns callTime.
 func (m *Meter) advance(now time.Duration) float64 {
 	if now > m.callTimeAt {
-		m.callTime, m.callTimeAt = m.callTime+float64(m.running)*(now-m.callTimeAt).Seconds(), now
+		dt := (now - m.callTimeAt).Seconds()
+		m.callTime, m.callTimeAt = m.callTime+float64(m.running)*dt, now
+		m.shareTime += dt * min(1, float64(m.serves)/float64(max(1, m.running)))
 	}
 	return m.callTime
 }
@@ -131,7 +138,7 @@ func (m *Meter) End(s *Span, records int) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	a, took := s.account, now-s.began
-	if holder := m.waiting.previous; !s.hasSlot && holder.hasSlot {
+	if holder := m.waiting.previous; !s.hasSlot && holder.hasSlot && !m.sharing {
 		// It has ended, so it was served in that span's place.
 		from := max(holder.served, s.began)
 		holder.chargeSlot(from)
@@ -190,7 +197,10 @@ func (m *Meter) charge(s *Span, now time.Duration) {
 	if a := s.account; a != nil {
 		a.tick.inFlight += max(0, now-max(s.began, m.updated)).Seconds()
 	}
-	if s.hasSlot {
+	if m.advance(now); m.sharing {
+		s.served = now - time.Duration((m.shareTime-s.shareTime)*float64(time.Second))
+	}
+	if s.shareTime = m.shareTime; s.hasSlot || m.sharing {
 		s.chargeSlot(now)
 	}
 }
@@ -222,6 +232,7 @@ func (m *Meter) setServes(slots int, now time.Duration) {
 		m.charge(s, now)
 		s.hasSlot = false
 	}
-	m.serves, m.serving, m.waiting = slots, 0, m.head.next
+	m.advance(now)
+	m.serves, m.sharing, m.serving, m.waiting = slots, m.limit.sharing, 0, m.head.next
 	m.serve(now)
 }

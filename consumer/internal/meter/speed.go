@@ -14,8 +14,8 @@ const (
 	slownessMemory = 1800
 	// recent is the seconds for which a partition's cost says something of the member.
 	recent = 5
-	// enoughCalls make a partition's cost known.
-	enoughCalls = 5
+	// So many calls make a partition's cost known, and so many updates its normal one.
+	enoughCalls, enoughUpdates = 5, 3
 	// slowerThanExpected is a ratio of costs that noise does not explain.
 	slowerThanExpected = 1.6
 	maxSlowness        = 1e6
@@ -37,7 +37,7 @@ func (s *speed) update(dt float64, accounts []*Account, keepsUp bool) {
 		case a.normal > 0 && a.idleFor < recent:
 			changes = append(changes, cost/a.normal)
 		case !a.inherited.compared && a.inherited.cost > 0 && a.cost.units >= enoughCalls:
-			newcomers, a.inherited.compared = append(newcomers, cost/a.inherited.cost), true
+			newcomers, a.inherited.compared = append(newcomers, a.needed*cost/a.inherited.cost), true
 		}
 	}
 	known := slices.ContainsFunc(accounts, func(a *Account) bool { return a.normal > 0 })
@@ -58,7 +58,7 @@ func (s *speed) update(dt float64, accounts []*Account, keepsUp bool) {
 		case own == 0:
 		case a.normal > 0:
 			a.normal *= math.Pow(own/a.normal, 1-fade(dt, normalMemory))
-		case a.cost.units >= enoughCalls:
+		case a.cost.units >= enoughCalls && a.costs >= enoughUpdates:
 			a.normal = own
 		}
 	}

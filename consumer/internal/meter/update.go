@@ -62,7 +62,7 @@ func (m *Meter) Update(readings []Reading) []Result {
 		m.active += dt
 	}
 	busy := served > workload.TargetUtilisation*float64(m.slots)
-	m.updateCosts(accounts)
+	m.updateCosts(readings)
 	m.speed.update(dt, accounts, !busy)
 	results := make([]Result, len(readings))
 	for i, r := range readings {
@@ -81,7 +81,7 @@ func (m *Meter) recount(accounts []*Account, busy bool) {
 	slowed := m.active > settled && !m.cpu.limits &&
 		(busy || m.speed.slowness > slowerThanExpected*m.speed.usual)
 	for _, a := range accounts {
-		if a.cost, a.batches = (ratio{}), (batchFit{}); !slowed {
+		if a.cost, a.costs, a.batches = (ratio{}), 0, (batchFit{}); !slowed {
 			a.normal = 0
 		}
 	}
@@ -96,7 +96,7 @@ func costsJumped(readings []Reading) bool {
 	var records, seconds, expected float64
 	for _, r := range readings {
 		if a := r.Account; a.cost.units > 0 && a.tick.records > 0 {
-			records, seconds = records+a.tick.records, seconds+a.tick.seconds
+			records, seconds = records+a.tick.records, seconds+a.unfinished+a.tick.seconds
 			expected += a.tick.records * a.cost.value()
 		}
 	}
@@ -114,14 +114,18 @@ func (m *Meter) updateSlots(now time.Duration) {
 	m.setServes(serves, now)
 }
 
-func (m *Meter) updateCosts(accounts []*Account) {
+func (m *Meter) updateCosts(readings []Reading) {
 	var mean ratio
-	for _, a := range accounts {
-		mean.add(1, a.cost.amount, a.cost.units)
+	for _, r := range readings {
+		mean.add(1, r.Account.cost.amount, r.Account.cost.units)
 	}
-	for _, a := range accounts {
+	for _, r := range readings {
+		a := r.Account
 		if a.needed = a.batches.needed(m.opts.MaxBatch); m.opts.MaxSlots > 0 {
 			a.needed = m.polls.needed(m.opts.MaxBatch)
+		}
+		if r.Lag > int64(2*m.opts.MaxBatch) { // its batches cannot grow
+			a.needed = 1
 		}
 		// Relative to the mean, so that 1 suits a partition that is new.
 		if cost := a.cost.value(); cost > 0 {
@@ -134,7 +138,7 @@ func (m *Meter) result(r Reading, dt float64, busy bool) Result {
 	a, slots := r.Account, float64(m.slots)
 	report := workload.Report{
 		Arrivals: a.arrivals.value() * a.recordsPerOffset(), Waiting: float64(r.Lag) * a.recordsPerOffset(),
-		Cost: a.measuredCost() / m.speed.slowness, Slots: slots, PartitionSlots: 1,
+		Cost: a.needed * a.measuredCost() / m.speed.slowness, Slots: slots, PartitionSlots: 1,
 		Slowness: m.speed.slowness,
 		Slowdown: max(1/maxSlowness, m.speed.slowness/m.speed.usual*float64(m.usualSlots)/slots),
 	}

@@ -9,7 +9,7 @@ const (
 	// maxDoublings bounds the hold-down, by default at five hours.
 	maxDoublings = 6
 	// keepsUp is the highest utilisation at which a rebalance has helped.
-	keepsUp = 1
+	keepsUp = 0.97
 	// severe is the utilisation at which a member cannot wait for the hold-down.
 	severe = 1.3
 	// maxUrgent is how many rebalances in a row may skip the hold-down.
@@ -22,7 +22,8 @@ const (
 
 // A Trigger decides when measurements are worth a rebalance. An assignor may want
 // moves at every trial, so the hold-down doubles after each rebalance until the
-// trials show nothing to move, and all members keep up.
+// trials show nothing to move. While a member is overloaded, that takes a pause of
+// twice the hold-down, and a minute at least.
 type Trigger struct {
 	HoldDown time.Duration // the least time between two rebalances; if negative, there are none
 
@@ -47,7 +48,7 @@ type Strain struct{ Utilisation, Lag float64 }
 // with moves, unless the change is meant or a member is severely overloaded.
 func (t *Trigger) Tried(now Time, trial Trial) bool {
 	if !trial.Moves {
-		if t.showing = 0; trial.Utilisation <= keepsUp {
+		if t.showing = 0; trial.Utilisation <= keepsUp || (now-t.last)/2 >= max(t.wait(), time.Minute/2) {
 			t.vain = 0
 		}
 		return false
