@@ -34,6 +34,7 @@ var checks = []struct {
 	{"pattern", pattern},
 	{"compression", compression},
 	{"reader", reader},
+	{"load", measureLoad},
 	{"transactions", transactions},
 	{"group", groupCommands},
 	{"coordinator", coordinatorCommand},

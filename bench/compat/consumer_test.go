@@ -13,6 +13,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/transact"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
+	"github.com/assignkit/assignkit/strategies/load"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -182,4 +183,14 @@ func copyBatch(_ context.Context, batch *consumer.Batch, out *transact.Output) e
 		}
 	}
 	return nil
+}
+
+// measureLoad has one member read the reports of both.
+func measureLoad(t *trial) {
+	cfg := t.config()
+	cfg.Assignors = []strategy.Assignor{strategy.Cooperative(load.Assignor{})}
+	a, b := t.pair(cfg, cfg)
+	t.await("a count of the members needed", func() bool {
+		return a.Stats().Load.MembersNeeded+b.Stats().Load.MembersNeeded > 0
+	})
 }

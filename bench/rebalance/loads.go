@@ -61,6 +61,7 @@ var readers = []reader{
 	{"sarama Broker.Fetch", readBroker},
 	{batchReader, readAssignkitBatches},
 	{recordReader, readAssignkitRecords},
+	{loadReader, readAssignkitRecords},
 }
 
 // A tally counts records. Its partitions do not share cache lines, so that it costs all readers alike, and little.
@@ -128,6 +129,7 @@ func readAssignkitBatches(ctx context.Context, l load, t *tally) error {
 func newAssignkitReader(l load, t *tally) (*consumer.Consumer, error) {
 	conf := consumer.Config{
 		Brokers: l.Brokers, Group: l.Group, Topics: []string{l.Topic}, Logger: slog.New(slog.DiscardHandler),
+		MeasureLoad: l.Reader == loadReader,
 	}
 	if l.Rate > 0 {
 		conf.Start.From = callbacks.FromLatest

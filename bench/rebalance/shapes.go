@@ -53,6 +53,7 @@ const (
 	franzReader  = "franz-go group"
 	batchReader  = "assignkit batches"
 	recordReader = "assignkit records"
+	loadReader   = "assignkit measuring load"
 )
 
 // quickPartitions is the most partitions that a shape has with -quick.
