@@ -95,7 +95,9 @@ func (r *Report) applicationSummary() table {
 
 // costSummary has a row for each shape, with our CPU time relative to the peers'.
 func (r *Report) costSummary() table {
-	t := table{head: []string{"records", "Run ÷ franz-go", "RunBatches ÷ franz-go", "Run ÷ Sarama", "MeasureLoad ÷ Run"}}
+	t := table{head: []string{
+		"records", "Run ÷ franz-go", "RunBatches ÷ franz-go", "Run ÷ Sarama", "MeasureLoad ÷ Run",
+	}}
 	pairs := [][2]string{{recordReader, franzReader}, {batchReader, franzReader},
 		{recordReader, "sarama ConsumerGroup"}, {loadReader, recordReader}}
 	for i, s := range shapes {

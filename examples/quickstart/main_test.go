@@ -23,7 +23,8 @@ func TestReadmeShowsThisProgram(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, block, _ := strings.Cut(string(readme), "```go\n")
+	_, section, _ := strings.Cut(string(readme), "## Consume with your own assignor")
+	_, block, _ := strings.Cut(section, "```go\n")
 	if block, _, _ = strings.Cut(block, "```"); block == "" || !strings.Contains(string(source), block) {
 		t.Errorf("main.go lacks the README's code:\n%s", block)
 	}

@@ -36,8 +36,8 @@ func groupOf(members ...member) *strategy.Group {
 		}
 		speed := cmp.Or(m.speed, 1)
 		g.Members = append(g.Members, strategy.Member{
-			ID: fmt.Sprintf("m%03d", i), Topics: []string{"t"}, Capacity: m.capacity, Draining: m.draining, Generation: 1,
-			Owned: []strategy.TopicPartitions{{Topic: "t", Partitions: owned}},
+			ID: fmt.Sprintf("m%03d", i), Topics: []string{"t"}, Capacity: m.capacity, Draining: m.draining,
+			Generation: 1, Owned: []strategy.TopicPartitions{{Topic: "t", Partitions: owned}},
 			Signals: map[string]float64{
 				strategy.SignalLoadSpeed: speed, strategy.SignalLoadPartitionSpeed: cmp.Or(m.perPart, speed),
 				strategy.SignalLoadSlowdown: cmp.Or(m.slowdown, 1),
@@ -166,7 +166,8 @@ func TestWorkedCases(t *testing.T) {
 
 func firstMove(t *testing.T, g *strategy.Group, a *strategy.Assignment) string {
 	for p := range g.Topics[0].Partitions {
-		e, err := strategy.Explain(t.Context(), load.Assignor{}, g, a, strategy.TopicPartition{Topic: "t", Partition: p})
+		of := strategy.TopicPartition{Topic: "t", Partition: p}
+		e, err := strategy.Explain(t.Context(), load.Assignor{}, g, a, of)
 		if err != nil {
 			t.Fatal(err)
 		}

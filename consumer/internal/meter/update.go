@@ -37,7 +37,7 @@ type Result struct {
 func (m *Meter) Update(readings []Reading) []Result {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now, before, slots := m.now(), m.serves, m.slots
+	now, oldServes, oldSlots := m.now(), m.serves, m.slots
 	dt := (now - m.updated).Seconds()
 	m.updateSlots(now)
 	m.updated = now
@@ -48,8 +48,9 @@ func (m *Meter) Update(readings []Reading) []Result {
 		r.Account.update(dt, r.End, jumped)
 		served, calls = served+r.Account.last.seconds/dt, calls+r.Account.last.inFlight/dt
 	}
-	if before != m.serves && (m.active == 0 || calls > 0.5*float64(min(before, m.serves))) {
-		m.recount(accounts, served > workload.TargetUtilisation*float64(min(slots, m.slots)))
+	// Another number of slots changes costs only if calls came near it.
+	if oldServes != m.serves && (m.active == 0 || calls > 0.5*float64(min(oldServes, m.serves))) {
+		m.recount(accounts, served > workload.TargetUtilisation*float64(min(oldSlots, m.slots)))
 	}
 	if m.opts.MaxSlots == 1 && m.opts.MaxBatch > 0 && m.owned != len(accounts) {
 		// Polls blur the costs of partitions, so a new mix is no change of speed.
