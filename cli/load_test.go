@@ -93,7 +93,7 @@ func (g *reportingGroup) describe(r kmsg.Request) (kmsg.Response, error, bool) {
 
 func reportOf(member string, work float64) string {
 	r := workload.Report{
-		Writer: workload.WriterOf(member), At: time.Now(), Arrivals: 100 * work, Cost: 0.01,
+		Writer: workload.WriterOf(member, ""), At: time.Now(), Arrivals: 100 * work, Cost: 0.01,
 		Slowness: 1, Slowdown: 1, Slots: 1, PartitionSlots: 1,
 	}
 	return r.Encode()

@@ -87,8 +87,8 @@ func (m *member) wireReporter() {
 	if m.load.meter != nil {
 		m.load.reporter = loadreport.New(loadreport.Options{
 			Meter: m.load.meter, Store: m.load.store, Table: m.table, Topics: m.topics, Sarama: m.conf, Log: m.log,
-			MemberID: func() string { return m.loop.Status().MemberID },
-			Trouble:  func(err error) { m.observe(SignalTrouble{Signal: loadTrouble, Err: err}) },
+			MemberID: func() string { return m.loop.Status().MemberID }, InstanceID: m.cfg.InstanceID,
+			Trouble: func(err error) { m.observe(SignalTrouble{Signal: loadTrouble, Err: err}) },
 		})
 	}
 }

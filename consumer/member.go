@@ -20,7 +20,6 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/membership"
-	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -117,7 +116,7 @@ func (m *member) wirePlanner() {
 		opts.HandOver = &handover.Timing{After: h.After, Grace: h.Grace}
 	}
 	if store := m.load.store; store != nil {
-		opts.LoadReports = func(ctx context.Context) (workload.Reports, error) { return store.Read(ctx, nil) }
+		opts.LoadReports = store.ReadAll
 	}
 	m.planner = leader.New(m.shutdown.Callbacks, opts)
 }

@@ -202,16 +202,63 @@ func balanceLoad(w *world, via api, a strategy.Assignor) {
 	w.expectNoRepeats()
 }
 
-// rateSeer notes the rates of its latest assignment.
-type rateSeer struct {
-	load.Assignor
-	rates atomic.Pointer[[]float64]
+// The restart changes the member's id without a rebalance.
+func TestLoadOfARestartedStaticMember(t *testing.T) {
+	simulate(t, sim.Options{}, func(w *world) {
+		w.CreateTopic(orders, 4)
+		start := func(instance string, handle consumer.Handler) *service {
+			assignors := []strategy.Assignor{strategy.Cooperative(load.Assignor{})}
+			s := (&service{config: consumer.Config{Assignors: assignors, InstanceID: instance}, handle: handle}).start(w)
+			w.feed(15*time.Second, 1, 1, 1, 1)
+			return s
+		}
+		start("leader", oneAtATime(nil))
+		if err := start("other", oneAtATime(nil)).Close(); err != nil {
+			t.Fatal(err)
+		}
+		var calls atomic.Int32 // of handle, for each record
+		calls.Store(1)
+		handle := oneAtATime(nil)
+		s := start("other", func(ctx context.Context, m *consumer.Message) (err error) {
+			for range calls.Load() {
+				err = handle(ctx, m)
+			}
+			return err
+		})
+		calls.Store(7)
+		if w.feed(15*time.Second, 1, 1, 1, 1); strategy.Count(s.Owned()) > 1 {
+			t.Errorf("the slow member still has %v", s.Owned())
+		}
+	})
 }
 
-func (*rateSeer) Signals() []string { return []string{strategy.SignalRate} }
+func TestReportsThatAreNotRenewedExpire(t *testing.T) {
+	simulate(t, sim.Options{}, func(w *world) {
+		w.CreateTopic(orders, 1)
+		seer := &signalSeer{name: strategy.SignalLoadWork}
+		config := consumer.Config{Assignors: []strategy.Assignor{seer}, Commits: consumer.CommitManual}
+		(&service{config: config, handle: oneAtATime(nil)}).start(w)
+		w.feed(20*time.Second, 4)
+		w.expectNear("the work", seer.latest()[0], 0.4)
+		w.RefuseCommits(kerr.GroupAuthorizationFailed.Code)
+		w.feed(workload.MaxAge+5*time.Second, 4)
+		w.expectNear("the work", seer.latest()[0], 0)
+	})
+}
 
-func (s *rateSeer) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
-	s.rates.Store(new(g.Topics[0].Signals[strategy.SignalRate]))
+// A signalSeer notes the values of one signal in its latest call.
+type signalSeer struct {
+	load.Assignor
+	name   string
+	values atomic.Pointer[[]float64]
+}
+
+func (s *signalSeer) Signals() []string { return []string{s.name} }
+
+func (s *signalSeer) latest() []float64 { return *s.values.Load() }
+
+func (s *signalSeer) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	s.values.Store(new(g.Topics[0].Signals[s.name]))
 	return s.Assignor.Assign(ctx, g)
 }
 
@@ -219,10 +266,10 @@ func TestANewLeaderHasRates(t *testing.T) {
 	simulate(t, sim.Options{}, func(w *world) {
 		w.CreateTopic(orders, 3)
 		w.feed(time.Minute, 4, 1, 0)
-		seer := &rateSeer{}
+		seer := &signalSeer{name: strategy.SignalRate}
 		(&service{config: consumer.Config{Assignors: []strategy.Assignor{seer}}}).start(w)
 		w.feed(5*time.Second, 4, 1, 0)
-		rates := *seer.rates.Load()
+		rates := seer.latest()
 		if len(rates) != 3 {
 			t.Fatalf("rates %v", rates)
 		}

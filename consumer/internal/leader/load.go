@@ -50,7 +50,7 @@ func (c *collector) measureLoad(ctx context.Context, scope *signals.Scope, names
 func (c *collector) recall(s *workload.Survey, members []strategy.Member) {
 	now, sightings := time.Now(), make(map[workload.Writer]sighting, len(members))
 	for i := range members {
-		w := workload.WriterOf(members[i].ID)
+		w := workload.WriterOf(members[i].ID, members[i].InstanceID)
 		last, known := c.sightings[w]
 		if m, reports := s.Members[w]; reports {
 			if last.Member, last.at, last.absent = m, now, false; m.Slowdown < clearlySlower {

@@ -54,7 +54,7 @@ func (r *Reporter) survey(ctx context.Context, owned []strategy.TopicPartition) 
 	if time.Since(r.census.at) < surveyInterval && !r.failing {
 		return nil
 	}
-	reports, err := r.opts.Store.Read(ctx, nil)
+	reports, err := r.opts.Store.ReadAll(ctx)
 	if s := workload.NewSurvey(reports, nil, time.Now()); len(s.Reports) > 0 {
 		r.census.count(s)
 	} else {

@@ -29,13 +29,14 @@ const (
 
 // Options configure a [Reporter].
 type Options struct {
-	Meter    *meter.Meter
-	Store    *Store
-	Table    *partition.Table
-	Topics   *topics.Watcher
-	Sarama   *sarama.Config
-	Log      *slog.Logger
-	MemberID func() string
+	Meter      *meter.Meter
+	Store      *Store
+	Table      *partition.Table
+	Topics     *topics.Watcher
+	Sarama     *sarama.Config
+	Log        *slog.Logger
+	MemberID   func() string
+	InstanceID string
 	// Trouble reports that reports cannot be shared, or with nil that they can again.
 	Trouble func(error)
 }
@@ -135,7 +136,7 @@ func (r *Reporter) write(ctx context.Context, workers []*partition.Worker, resul
 	id, now, due := r.opts.MemberID(), time.Now(), workload.Reports{}
 	for i, w := range workers {
 		report, stored := results[i].Report, &r.owned[w].stored
-		report.Writer, report.At = workload.WriterOf(id), now
+		report.Writer, report.At = workload.WriterOf(id, r.opts.InstanceID), now
 		if id != "" && results[i].Known && differs(&report, stored, len(workers), len(due) == 0) {
 			due[w.At] = report
 		}

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/IBM/sarama"
 
@@ -22,20 +24,61 @@ import (
 type Store struct {
 	group  string
 	client *groupclient.Client
+
+	mu   sync.Mutex
+	seen map[strategy.TopicPartition]seenReport
+}
+
+// A seenReport is a report that ReadAll has read, and when it first did.
+type seenReport struct {
+	workload.Report
+	since time.Time
 }
 
 // NewStore returns the store of the group in cfg. It connects on demand.
 func NewStore(cfg groupclient.Config) *Store {
 	cfg.Group += workload.GroupSuffix
 	cfg.TopicID, cfg.UnknownID = nil, nil // a report for a recreated topic does no harm
-	return &Store{cfg.Group, groupclient.New(cfg, func(groupclient.Delivery) {})}
+	return &Store{
+		group: cfg.Group, client: groupclient.New(cfg, func(groupclient.Delivery) {}),
+		seen: map[strategy.TopicPartition]seenReport{},
+	}
 }
 
 // Close ends all requests.
 func (s *Store) Close() { s.client.Close() }
 
-// Read returns the reports of some partitions, or with nil all of the group's. If
-// some are unreadable, it returns the others and an error.
+// ReadAll is Read for all of the group's reports. Each counts for MaxAge from when
+// it was first read. So reports outlast the deletion of their group, and those of a
+// member that can no longer write expire.
+func (s *Store) ReadAll(ctx context.Context) (workload.Reports, error) {
+	reports, err := s.Read(ctx, nil)
+	if reports == nil {
+		return nil, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for p, r := range reports {
+		if s.seen[p].Report != r {
+			s.seen[p] = seenReport{r, time.Now()}
+		}
+	}
+	for p, seen := range s.seen {
+		_, stored := reports[p]
+		switch {
+		case time.Since(seen.since) <= workload.MaxAge:
+			reports[p] = seen.Report
+		case stored:
+			delete(reports, p)
+		default:
+			delete(s.seen, p)
+		}
+	}
+	return reports, err
+}
+
+// Read returns the reports of partitions. If some are unreadable, it returns the
+// others and an error.
 func (s *Store) Read(ctx context.Context, parts []strategy.TopicPartition) (workload.Reports, error) {
 	stored, err := s.client.Annotations(ctx, parts)
 	if stored == nil {

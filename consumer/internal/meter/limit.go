@@ -12,6 +12,8 @@ const (
 	limitMemory, maxSamples = 2000, 200
 	// maxError keeps one odd call from outweighing many.
 	maxError = 3
+	// maxWeight is the most records that a call counts for.
+	maxWeight = 8
 	// Another candidate replaces the last if its error is less than betterFit
 	// times the last one's, with leastEvidence to spare.
 	betterFit, leastEvidence = 0.85, 1
@@ -62,7 +64,7 @@ type serviceTime struct {
 }
 
 // end notes the end of a span. If it finished records, it is a sample. Calls is the
-// mean number that were in flight during it.
+// harmonic mean of the number that were in flight during it.
 func (l *limit) end(s *Span, now time.Duration, records int, calls float64) {
 	if l.newPeak = max(l.newPeak, s.others+1); records > 0 && l.samples < maxSamples {
 		l.samples++
@@ -81,7 +83,7 @@ func (l *limit) sample(s *Span, now time.Duration, records int, calls float64) {
 	t := &s.account.service
 	l.errors, l.overtaking = extend(l.errors, reached+1), extend(l.overtaking, reached+1)
 	t.means, t.samples = extend(t.means, len(l.errors)), min(t.samples+1, 20)
-	whole := float64(max(1, now-s.began))
+	whole, weight := float64(max(1, now-s.began)), float64(min(records, maxWeight))
 	for c := range l.errors {
 		queued, shared := whole, whole
 		if c < reached {
@@ -97,7 +99,7 @@ func (l *limit) sample(s *Span, now time.Duration, records int, calls float64) {
 		for k, took := range (disciplines{queued, shared}) {
 			d := math.Log(took/float64(records)) - t.means[c][k]
 			if t.means[c][k] += d / t.samples; t.samples > 1 {
-				l.errors[c][k] = l.errors[c][k]*keep + min(d*d, maxError)
+				l.errors[c][k] = l.errors[c][k]*keep + min(d*d, maxError)*weight
 			}
 		}
 	}

@@ -28,8 +28,8 @@ type Meter struct {
 	sharing bool  // all are charged a share of the slots instead
 	limit   limit
 
-	// Two clocks, in seconds up to clocksAt. CallTime adds up all spans in flight.
-	// ShareTime runs at the share of a slot that each of them gets.
+	// Two clocks, in seconds up to clocksAt. They run at the share that each span in
+	// flight would get: callTime of one slot, and shareTime of the member's slots.
 	callTime, shareTime float64
 	clocksAt            time.Duration
 
@@ -58,7 +58,7 @@ type Options struct {
 func New(opts Options) *Meter {
 	m := &Meter{
 		opts: opts, began: time.Now(), serves: cmp.Or(opts.MaxSlots, unlimited), slots: max(1, opts.MaxSlots),
-		speed: speed{slowness: 1, usual: 1},
+		speed: speed{slowness: 1, usual: 1}, cpu: cpuLimit{quota: readQuota(quotaFile)},
 	}
 	m.head.next, m.head.previous, m.waiting = &m.head, &m.head, &m.head
 	return m

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"runtime"
 	"sync"
 	"testing"
@@ -88,6 +90,22 @@ func TestProcessorsAsTheLimit(t *testing.T) {
 		used += time.Duration(step.busy * float64(processors) * 1e9)
 		if got := c.update(time.Second, used, step.calls*float64(processors)); (got == processors) != step.limits {
 			t.Errorf("step %d: the limit is %d", i, got)
+		}
+	}
+}
+
+func TestAContainersQuota(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "cpu.max")
+	for text, want := range map[string]int{"50000 100000\n": 1, "max 100000\n": 0} {
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		c, got := cpuLimit{quota: readQuota(path)}, 0
+		for second := range time.Duration(4) {
+			got = c.update(time.Second, (second+1)*time.Second/2, 8)
+		}
+		if got != want {
+			t.Errorf("%q: the limit is %d, want %d", text, got, want)
 		}
 	}
 }

@@ -56,7 +56,7 @@ func (m *Meter) begin(s *Span, a *Account, parts []Part) {
 func (m *Meter) advance(now time.Duration) float64 {
 	if now > m.clocksAt {
 		dt := (now - m.clocksAt).Seconds()
-		m.callTime, m.clocksAt = m.callTime+float64(m.running)*dt, now
+		m.callTime, m.clocksAt = m.callTime+dt/float64(max(1, m.running)), now
 		m.shareTime += dt * min(1, float64(m.serves)/float64(max(1, m.running)))
 	}
 	return m.callTime
@@ -88,7 +88,7 @@ func (m *Meter) End(s *Span, records int) time.Duration {
 	if a.tick.records += float64(records); m.opts.MaxBatch > 0 {
 		a.batches.add(records, s.charged)
 	}
-	m.limit.end(s, now, records, (m.advance(now)-s.callTime)/max(1, took).Seconds())
+	m.limit.end(s, now, records, took.Seconds()/max(1e-9, m.advance(now)-s.callTime))
 	m.remove(s, now)
 	return took
 }

@@ -65,6 +65,9 @@ func (m *Meter) Update(readings []Reading) []Result {
 	busy := served > workload.TargetUtilisation*float64(m.slots)
 	m.updateCosts(readings)
 	m.speed.update(dt, accounts, !busy)
+	if m.cpu.limits { // more members would help, unlike with a slow downstream
+		m.speed.usual, m.usualSlots = m.speed.slowness, m.slots
+	}
 	results := make([]Result, len(readings))
 	for i, r := range readings {
 		if results[i] = m.result(r, dt, busy); results[i].Known || !r.Account.result.Known {

@@ -4,6 +4,7 @@
 package workload
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/fnv"
@@ -28,13 +29,14 @@ const (
 	maxValue = 1e12
 )
 
-// A Writer is a hash of a member's id.
+// A Writer is a hash that identifies a member.
 type Writer uint64
 
-// WriterOf returns the writer of a member's reports.
-func WriterOf(memberID string) Writer {
+// WriterOf returns the writer of a member's reports. It prefers the instance id, as
+// a static member's restart changes its member id without telling the leader.
+func WriterOf(memberID, instanceID string) Writer {
 	h := fnv.New64a()
-	_, _ = h.Write([]byte(memberID)) // never fails
+	_, _ = h.Write([]byte(cmp.Or(instanceID, memberID))) // never fails
 	return Writer(h.Sum64())
 }
 

@@ -48,7 +48,7 @@ type Survey struct {
 func NewSurvey(reports Reports, members []strategy.Member, now time.Time) *Survey {
 	newest, present := map[Writer]Report{}, map[Writer]bool{}
 	for i := range members {
-		present[WriterOf(members[i].ID)] = true
+		present[WriterOf(members[i].ID, members[i].InstanceID)] = true
 	}
 	for _, r := range reports {
 		if last, ok := newest[r.Writer]; !ok || r.At.After(last.At) {
@@ -93,7 +93,7 @@ func (s *Survey) Apply(g *strategy.Group) {
 	}
 	members := make([]Member, len(g.Members))
 	for i := range members {
-		members[i] = s.Members[WriterOf(g.Members[i].ID)]
+		members[i] = s.Members[WriterOf(g.Members[i].ID, g.Members[i].InstanceID)]
 	}
 	fillUnknown(members, g.Members)
 	for i := range g.Members {

@@ -18,7 +18,7 @@ var now = time.UnixMilli(1700000000000)
 
 func TestVersion1(t *testing.T) {
 	want := workload.Report{
-		Writer: workload.WriterOf("a"), At: now, Arrivals: 120, Cost: 0.004, Waiting: 35,
+		Writer: workload.WriterOf("a", ""), At: now, Arrivals: 120, Cost: 0.004, Waiting: 35,
 		Slowness: 1.5, Slowdown: 1.25, Slots: 4, PartitionSlots: 1,
 	}
 	for _, text := range []string{sample, sample + " 7 later"} {
@@ -75,7 +75,7 @@ func group(partitions int32, ids ...string) *strategy.Group {
 
 func report(writer string, age time.Duration, work, slots float64) workload.Report {
 	return workload.Report{
-		Writer: workload.WriterOf(writer), At: now.Add(-age), Arrivals: work, Cost: 1,
+		Writer: workload.WriterOf(writer, ""), At: now.Add(-age), Arrivals: work, Cost: 1,
 		Slowness: 1, Slowdown: 1, Slots: slots, PartitionSlots: 1,
 	}
 }

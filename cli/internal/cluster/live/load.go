@@ -67,7 +67,7 @@ func (s *session) load(g *Group) error {
 	}
 	group := g.Strategy()
 	survey := workload.NewSurvey(g.decodeReports(blocks), group.Members, time.Now())
-	reports := func(m Member) bool { return survey.Members[workload.WriterOf(m.ID)].Speed > 0 }
+	reports := func(m Member) bool { return survey.Members[workload.WriterOf(m.ID, m.InstanceID)].Speed > 0 }
 	if !slices.ContainsFunc(g.Members, reports) {
 		return nil
 	}
@@ -150,7 +150,7 @@ func newLoad(survey *workload.Survey, t *strategy.Table) *Load {
 	speeds := make([]float64, len(t.Group.Members))
 	for m := range speeds {
 		id := t.Group.Members[m].ID
-		if speeds[m] = survey.Members[workload.WriterOf(id)].Speed; speeds[m] > 0 {
+		if speeds[m] = survey.Members[workload.WriterOf(id, t.Group.Members[m].InstanceID)].Speed; speeds[m] > 0 {
 			l.Utilisation[id] = utilisation[m]
 		}
 	}
