@@ -47,7 +47,8 @@ func TestLoadKeepsUp(t *testing.T) {
 func TestSharedSlowdownNeedsNoMembers(t *testing.T) {
 	s := newScenario(t, "shared", "one-slot", "load")
 	s.length = 50 * time.Second // twice as slow from second 20
-	if r := run(t, s); slices.Max(r.needs) > fleet+1 || r.moves > 8 {
-		t.Errorf("%d moves; members needed: %.1f", r.moves, r.needs)
+	// Partitions may move until most members have reported the slowdown.
+	if r := run(t, s); slices.Max(r.needs) > fleet+1 || r.lastMove > 35 {
+		t.Errorf("%d moves, the last at %.0f s; members needed: %.1f", r.moves, r.lastMove, r.needs)
 	}
 }

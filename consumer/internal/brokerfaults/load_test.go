@@ -208,7 +208,8 @@ func TestLoadOfARestartedStaticMember(t *testing.T) {
 		w.CreateTopic(orders, 4)
 		start := func(instance string, handle consumer.Handler) *service {
 			assignors := []strategy.Assignor{strategy.Cooperative(load.Assignor{})}
-			s := (&service{config: consumer.Config{Assignors: assignors, InstanceID: instance}, handle: handle}).start(w)
+			config := consumer.Config{Assignors: assignors, InstanceID: instance}
+			s := (&service{config: config, handle: handle}).start(w)
 			w.feed(15*time.Second, 1, 1, 1, 1)
 			return s
 		}

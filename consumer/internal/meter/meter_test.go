@@ -24,6 +24,7 @@ func serve(slots int, cost time.Duration, spread float64) (results []Result) {
 		readings[p].Account = m.NewAccount()
 		watch, r := readings[p].Account.Stopwatch(), rand.New(rand.NewPCG(uint64(p), 1))
 		partitions.Go(func() {
+			time.Sleep(time.Duration(p) * time.Millisecond) // calls that start together have no fixed order
 			for next := time.Now(); ctx.Err() == nil; time.Sleep(time.Until(next)) {
 				watch.Start()
 				limit <- struct{}{}
