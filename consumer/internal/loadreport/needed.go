@@ -14,6 +14,9 @@ const (
 	surveyInterval = 5 * time.Second
 	// sharedSlowdown is the median slowdown that points to a common cause.
 	sharedSlowdown = 1.5
+	// After the first counts, the count per record rises by maxRise at most. Members
+	// need some seconds to tell a slowdown from costlier records.
+	firstCounts, maxRise = 4, 1.1
 )
 
 // A census is the count of the members that a group needs.
@@ -23,6 +26,7 @@ type census struct {
 	// perRecord has the last two counts without a slowdown, divided by the arrivals.
 	// The later one may already show a slowdown's beginning.
 	perRecord [2]float64
+	counts    int
 }
 
 // count lets only arrivals raise the count while most members are slowed down. Their
@@ -33,6 +37,9 @@ func (c *census) count(s *workload.Survey) {
 		arrivals += r.Arrivals
 	}
 	c.needed, c.at = model.MembersNeeded(), time.Now()
+	if c.counts++; c.counts > firstCounts && c.perRecord[1] > 0 {
+		c.needed = max(1, min(c.needed, maxRise*slices.Max(c.perRecord[:])*arrivals))
+	}
 	if model.Typical().Slowdown < sharedSlowdown && arrivals > 0 {
 		c.perRecord = [2]float64{c.perRecord[1], c.needed / arrivals}
 	} else if c.perRecord[0] > 0 {
