@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -193,8 +194,9 @@ type Config struct {
 	// Nil: Sarama's defaults, with the newest version.
 	Sarama *sarama.Config
 
-	ownAssignors bool // the caller has set Assignors
-	usesLoad     bool // one of them uses a load signal
+	defaultAssignors bool // Assignors was nil
+	ownAssignors     bool // the caller has set Assignors
+	usesLoad         bool // one of them uses a load signal
 }
 
 // HandOver configures how partitions move without a pause. The leader announces
@@ -356,7 +358,7 @@ func (c *Config) validate() error {
 }
 
 func (c *Config) checkAssignors() error {
-	if c.Assignors == nil {
+	if c.defaultAssignors = c.Assignors == nil; c.defaultAssignors {
 		c.Assignors = []strategy.Assignor{strategy.Cooperative(sticky.Assignor{})}
 	}
 	var errs []error
@@ -371,8 +373,10 @@ func (c *Config) checkAssignors() error {
 			seen[a.Name()] = true
 		}
 	}
-	if seen[protocol.StickyName] && (len(c.Labels) > 0 || c.Capacity > 1) {
+	if described := len(c.Labels) > 0 || c.Capacity > 1; described && seen[protocol.StickyName] {
 		errs = append(errs, ErrSticky)
+	} else if described && slices.ContainsFunc(c.Assignors, protocol.IsRaw) {
+		errs = append(errs, fmt.Errorf("%w; nor do they with a Sarama strategy under its own name", ErrSticky))
 	}
 	if len(c.Assignors) == 0 {
 		errs = append(errs, errors.New("consumer: Assignors is empty; nil is the default"))

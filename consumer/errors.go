@@ -52,7 +52,8 @@ var (
 	ErrUndrained = loop.ErrDrainEnded
 	// ErrSticky is returned if you use labels, a capacity or draining with an
 	// assignor whose protocol name is "sticky". Kafka's wire format for that
-	// protocol cannot carry these settings.
+	// protocol cannot carry these settings. Neither can that of a Sarama strategy
+	// which runs under its own name.
 	ErrSticky = errors.New("consumer: Labels, Capacity and draining do not work with an assignor " +
 		"whose protocol name is \"sticky\", as Kafka's format for it has no room for them; " +
 		"use another one, such as sticky?cooperative")

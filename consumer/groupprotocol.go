@@ -87,6 +87,13 @@ var (
 
 func (c *Config) brokerAssigns() bool { return c.GroupProtocol == GroupProtocolConsumer }
 
+// isEager reports whether a member gives up all partitions in each rebalance.
+func isEager(assignors []strategy.Assignor) bool {
+	return slices.ContainsFunc(assignors, func(a strategy.Assignor) bool {
+		return strategy.ProtocolOf(a) != strategy.ProtocolCooperative
+	})
+}
+
 // checkConversion runs before Assignors gets its default.
 func (c *Config) checkConversion() error {
 	c.Conversion = cmp.Or(c.Conversion, ConversionAuto)

@@ -20,6 +20,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -70,6 +71,9 @@ func newMember(ctx context.Context, c *Consumer, cfg *Config, d delivery) (*memb
 	m.wireReporter()
 	m.committer = commit.New(m.loop, m.table, m.commitReporter(), m.shutdown, cfg.Commits == CommitManual)
 	m.wireAssignments()
+	if d, ok := d.(saramaDelivery); ok {
+		d.bind(m)
+	}
 	return m, nil
 }
 
@@ -207,7 +211,8 @@ func (m *member) newMachine(nudgeAddr netip.AddrPort) (loop.Machine, error) {
 	}
 	c.Conversion, c.OwnAssignors = cfg.statedConversion(), cfg.ownAssignors
 	for _, a := range cfg.Assignors {
-		c.Offers = append(c.Offers, membership.Offer{Name: a.Name(), Protocol: strategy.ProtocolOf(a)})
+		offer := membership.Offer{Name: a.Name(), Protocol: strategy.ProtocolOf(a), Raw: protocol.IsRaw(a)}
+		c.Offers = append(c.Offers, offer)
 	}
 	return membership.New(c)
 }
@@ -312,7 +317,7 @@ func (m *member) slowCallback() time.Duration { return min(m.cfg.StuckAfter, m.c
 
 // usesMarks reports whether a Sarama session decides what is committed.
 func (m *member) usesMarks() bool {
-	_, ok := m.delivery.(*saramaRun)
+	_, ok := m.delivery.(saramaDelivery)
 	return ok
 }
 

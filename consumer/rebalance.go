@@ -27,8 +27,8 @@ type rebalanceReporter struct {
 // A rebalanceFollower is a [delivery] that follows the member's rebalances. Its
 // methods run on the event loop, and must not block.
 type rebalanceFollower interface {
-	rebalanceBegan(m *member)
-	rebalanceEnded(m *member, r *loop.Rebalance)
+	rebalanceBegan()
+	rebalanceEnded(*loop.Rebalance)
 }
 
 func (r *rebalanceReporter) init(m *member) {
@@ -42,7 +42,7 @@ func (r *rebalanceReporter) began(b *loop.Rebalance) {
 	m.observe(RebalanceBegan{Generation: b.Previous, Cause: b.Cause, Reason: b.Reason},
 		"member", cmp.Or(m.loop.Status().MemberID, "none"))
 	if f, ok := m.delivery.(rebalanceFollower); ok {
-		f.rebalanceBegan(m)
+		f.rebalanceBegan()
 	}
 }
 
@@ -78,7 +78,7 @@ func (r *rebalanceReporter) ended(b *loop.Rebalance) {
 		}
 	}
 	if f, ok := m.delivery.(rebalanceFollower); ok {
-		f.rebalanceEnded(m, b)
+		f.rebalanceEnded(b)
 	}
 	r.record(&e, b.Plan)
 }

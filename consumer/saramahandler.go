@@ -1,26 +1,27 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"sync"
 	"time"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/consumer/internal/assignment"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/loop"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
-	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/consumer/internal/session"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // A SaramaGroup runs a handler that was written for a sarama.ConsumerGroup. It is made by [SaramaHandler].
 type SaramaGroup struct {
-	handler sarama.ConsumerGroupHandler
-	between *func() // a pointer keeps the type comparable
+	handler    sarama.ConsumerGroupHandler
+	between    *func() // a pointer keeps the type comparable
+	lateClaims bool
 }
 
 // SaramaHandler runs a handler that was written for a sarama.ConsumerGroup on a
@@ -31,7 +32,8 @@ type SaramaGroup struct {
 //
 // Run continues through all rebalances, so it needs no loop around it. If your
 // loop does something between two calls of Consume, pass that code to
-// [SaramaGroup.BetweenSessions].
+// [SaramaGroup.BetweenSessions]. To keep the loop and Sarama's exact behaviour,
+// use package consumer/saramagroup instead.
 //
 // # Sessions
 //
@@ -41,11 +43,16 @@ type SaramaGroup struct {
 // and removed. Its Claims and GenerationID change accordingly.
 //
 // Setup runs before the first claim of a session. Call MarkOffset or
-// ResetOffset in Setup to set where a claim starts. For partitions that a
-// cooperative session gains later, use OnAssign. Cleanup runs when all calls of
-// ConsumeClaim have returned, before the partitions are revoked and the last
-// marks are committed. Config.Callbacks are called as well, before Setup and
-// after Cleanup. The context of Setup's session ends with the session.
+// ResetOffset in Setup to set where a claim starts. Setup has no deadline. Its
+// context ends with the session, and when shutdown begins during Setup. Cleanup
+// runs when all calls of ConsumeClaim have returned, before the partitions are
+// revoked and the last marks are committed. Config.Callbacks are called as well,
+// before Setup and after Cleanup.
+//
+// Setup does not run for partitions that a cooperative session gains later. State
+// that it loaded is then missing, or stale for a partition that has come back. Load
+// such state in OnAssign. Without an OnAssign, the first such partition causes a
+// warning; see [SaramaGroup.AllowLateClaims].
 //
 // Each partition's ConsumeClaim runs on its own goroutine, until the partition
 // is revoked or lost or Run ends. The Messages channel is then closed, and the
@@ -83,8 +90,9 @@ type SaramaGroup struct {
 // [NotBefore] errors.
 //
 // If Setup returns an error, Cleanup runs, and the error is then treated like
-// an error from OnAssign. See [Config.RetryAssign]. An error from Cleanup is
-// reported, and during shutdown also returned by Run.
+// an error from OnAssign. See [Config.RetryAssign]. If Setup took more than a
+// second, a retry repeats only Setup. An error from Cleanup is reported, and
+// during shutdown also returned by Run.
 func SaramaHandler(h sarama.ConsumerGroupHandler) *SaramaGroup { return &SaramaGroup{handler: h} }
 
 // BetweenSessions returns a group that calls f after one session's Cleanup and
@@ -92,10 +100,19 @@ func SaramaHandler(h sarama.ConsumerGroupHandler) *SaramaGroup { return &SaramaG
 //
 //	group := consumer.SaramaHandler(h).BetweenSessions(func() { h.ready = make(chan bool) })
 func (g *SaramaGroup) BetweenSessions(f func()) *SaramaGroup {
-	if f == nil {
-		return SaramaHandler(g.handler)
+	own := *g
+	if own.between = nil; f != nil {
+		own.between = &f
 	}
-	return &SaramaGroup{handler: g.handler, between: &f}
+	return &own
+}
+
+// AllowLateClaims returns a group whose handler is known to cope with partitions
+// that arrive after Setup. They then cause no warning.
+func (g *SaramaGroup) AllowLateClaims() *SaramaGroup {
+	own := *g
+	own.lateClaims = true
+	return &own
 }
 
 // Run is like [Consumer.Run], but uses the Sarama handler. You may call it for
@@ -112,370 +129,100 @@ func (g *SaramaGroup) Run(ctx context.Context, c *Consumer) error {
 			"handle failed records in ConsumeClaim")
 	}
 	cfg := c.cfg
-	r := &saramaRun{
-		handler: g.handler, consumer: c, cfg: &cfg, auto: cfg.Commits == CommitAuto,
-		claims: map[strategy.TopicPartition]*saramaClaim{}, abandoned: map[strategy.TopicPartition]*saramaClaim{},
-		marks:   map[strategy.TopicPartition]*saramaMark{},
-		between: g.between, eager: isEager(cfg.Assignors), idle: newQueue(), turn: make(turnLock, 1),
-	}
-	defer r.idle.close(c.ended)
-	cfg.Commits = CommitManual
-	cfg.Callbacks = callbacks.Chain(startsKept{cfg.Callbacks, r}, r)
-	if r.auto {
-		committing, stop := context.WithCancel(context.WithoutCancel(ctx))
-		var committer sync.WaitGroup
-		committer.Go(func() { r.commitAtIntervals(committing) })
-		defer committer.Wait()
-		defer stop()
-	}
-	return c.run(ctx, &cfg, r)
-}
-
-// A saramaRun is one Run: callbacks that begin and end sessions and claims.
-type saramaRun struct {
-	handler  sarama.ConsumerGroupHandler
-	consumer *Consumer
-	cfg      *Config
-	auto     bool // marks are committed at intervals, and before partitions go
-	between  *func()
-	eager    bool
-	idle     *queue // for sessions without partitions
-
-	turn   turnLock                                    // held by who begins or ends sessions and claims
-	starts map[strategy.TopicPartition]callbacks.Start // that the application has set for what is being assigned
-	begun  bool                                        // there has been a session
-
-	mu        sync.Mutex
-	session   *saramaSession // nil between sessions
-	claims    map[strategy.TopicPartition]*saramaClaim
-	abandoned map[strategy.TopicPartition]*saramaClaim // given up, and not returned; the last one of a partition
-	marks     map[strategy.TopicPartition]*saramaMark  // of what is claimed
-}
-
-// A turnLock is a mutex that may be held while time passes. A goroutine that
-// waits for a sync.Mutex would stop the clock of a test on virtual time.
-type turnLock chan struct{}
-
-func (l turnLock) Lock()   { l <- struct{}{} }
-func (l turnLock) Unlock() { <-l }
-
-var _ callbacks.Callbacks = (*saramaRun)(nil)
-
-// startsKept are the application's callbacks. The starts that they set are kept for the claims that begin then: who is behind them in a chain
-// does not see them.
-type startsKept struct {
-	callbacks.Callbacks
-	run *saramaRun
-}
-
-func (k startsKept) Assigned(ctx context.Context, a *callbacks.Assignment) error {
-	own := &callbacks.Assignment{
-		Event: a.Event, Added: a.Added, Committed: a.Committed, Refused: a.Refused, TopicIDs: a.TopicIDs,
-	}
-	err := k.Callbacks.Assigned(ctx, own)
-	starts := own.End()
-	err = errors.Join(err, a.OnReset(own.Resets()))
-	for p, s := range starts {
-		err = errors.Join(err, a.SetStart(p, s))
-	}
-	k.run.turn.Lock()
-	defer k.run.turn.Unlock()
-	k.run.starts = starts
-	return err
-}
-
-// Revoked follows the last commit of marks, during which partitions may be lost.
-func (k startsKept) Revoked(ctx context.Context, r *callbacks.Revocation) error {
-	if m, err := k.run.consumer.running(); err == nil && assignment.WasLost(ctx) {
-		return assignment.LoseInstead(ctx, k.Callbacks, r, m.loop.LossReason())
-	}
-	return k.Callbacks.Revoked(ctx, r)
-}
-
-// Assigned begins a session if there is none, and the claims of what was added.
-func (r *saramaRun) Assigned(ctx context.Context, a *callbacks.Assignment) error {
-	r.awaitIdle(ctx)
-	r.turn.Lock()
-	defer r.turn.Unlock()
-	m, err := r.consumer.running()
-	if err != nil {
-		return err
-	}
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
-	starts := r.prepareMarks(m, a)
-	s := r.session
-	if s == nil {
-		if s, err = r.begin(m, a.Current, identity{a.Member, a.Generation}); err != nil {
-			return err
+	provided, ok := g.handler.(session.Provided)
+	if !ok {
+		if cfg.Sarama != nil && cfg.defaultAssignors { // an explicit range looks just like Sarama's default
+			cfg.Logger.Warn("the strategy range of Config.Sarama is not used; the member offers cooperative-sticky",
+				"fix", "set Config.Assignors, or use package saramagroup")
 		}
+		provided.Run = session.New(session.Options{
+			Handler: g.handler, Between: *cmp.Or(g.between, new(func())),
+			WarnLate: !g.lateClaims && !hasOnAssign(cfg.Callbacks) && !isEager(cfg.Assignors),
+		})
 	}
-	s.claim(a.Current)
-	s.ending = false
-	for p := range callbacks.Each(a.Added) {
-		err = errors.Join(err, r.start(s, p, starts[p], a))
-	}
-	return errors.Join(err, a.OnReset(r.rewound))
+	d := saramaDelivery{provided.Run, cfg.Commits == CommitAuto}
+	cfg.Commits, cfg.Callbacks = CommitManual, d.Callbacks(cfg.Callbacks)
+	return c.run(ctx, &cfg, d)
 }
 
-// prepareMarks gives each added partition a mark at its start, which Setup may
-// move. It returns the starts.
-func (r *saramaRun) prepareMarks(m *member, a *callbacks.Assignment) map[strategy.TopicPartition]callbacks.Start {
-	starts := map[strategy.TopicPartition]callbacks.Start{}
-	for p := range callbacks.Each(a.Added) {
-		committed, ok := a.Committed[p]
-		from := m.table.ChooseStart(p, r.starts[p], committed.Offset, ok)
-		mark := &saramaMark{offset: none}
-		if starts[p] = from.Start; from.From == callbacks.FromOffset {
-			mark.offset = from.Offset // so that marks before it count for nothing
-		}
-		if from.Resumed {
-			mark.metadata = committed.Metadata
-		}
-		r.mu.Lock()
-		r.marks[p] = mark
-		r.mu.Unlock()
+func hasOnAssign(cb callbacks.Callbacks) bool {
+	switch funcs := cb.(type) {
+	case callbacks.Funcs:
+		return funcs.OnAssign != nil
+	case *callbacks.Funcs:
+		return funcs.OnAssign != nil
 	}
-	return starts
+	return true
 }
 
-func (r *saramaRun) begin(m *member, claims []strategy.TopicPartitions, id identity) (*saramaSession, error) {
-	s := newSaramaSession(r, m, id)
-	s.claim(claims)
-	r.set(s)
-	err := enterCode(func() error {
-		if r.begun && r.between != nil {
-			(*r.between)()
-		}
-		r.begun = true
-		return r.handler.Setup(s)
-	})
-	if err == nil {
-		return s, nil
-	}
-	err = errors.Join(fmt.Errorf("consumer: Setup: %w", err), r.endSession(s))
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	clear(r.marks)
-	return nil, err
+// A saramaDelivery connects sessions to a member.
+type saramaDelivery struct {
+	*session.Run
+	autoCommit bool // of marks
 }
 
-// set makes a session the current one.
-func (r *saramaRun) set(s *saramaSession) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.session = s
-}
-
-func (r *saramaRun) endSession(s *saramaSession) error {
-	s.identity() // for the last time
-	s.cancel()
-	err := enterCode(func() error { return r.handler.Cleanup(s) })
-	r.set(nil)
-	if err != nil {
-		return fmt.Errorf("consumer: Cleanup: %w", err)
-	}
-	return nil
-}
-
-// start begins a claim, at its mark if Setup has moved that.
-func (r *saramaRun) start(
-	s *saramaSession, p strategy.TopicPartition, from callbacks.Start, a *callbacks.Assignment,
-) (err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if m := r.marks[p]; m.marked {
-		if from = (callbacks.Start{From: callbacks.FromOffset, Offset: m.offset}); m.offset < 0 {
-			from = r.cfg.Start // as Sarama goes by Offsets.Initial
-		}
-		err = a.SetStart(p, from)
-	}
-	c := newSaramaClaim(s, p, initial(from), r.abandoned[p])
-	r.claims[p] = c
-	s.member.shutdown.Workers.Go(c.serve)
-	return err
-}
-
-// initial is a start in Sarama's terms.
-func initial(s callbacks.Start) int64 {
-	switch s.From {
-	case callbacks.FromOffset:
-		return s.Offset
-	case callbacks.FromLatest:
-		return sarama.OffsetNewest
-	case callbacks.FromCommitted, callbacks.FromEarliest, callbacks.FromTimestamp:
-	}
-	return sarama.OffsetOldest
-}
-
-// Revoked ends claims, and the session unless that outlasts the rebalance, and commits what is marked.
-func (r *saramaRun) Revoked(ctx context.Context, rev *callbacks.Revocation) error {
-	r.turn.Lock()
-	defer r.turn.Unlock()
-	leaving := r.leaving(rev.Removed)
-	if len(leaving) == 0 {
-		return nil
-	}
-	m := leaving[0].session.member
-	if (r.eager || m.shutdown.HasBegun()) && len(rev.Current) == 0 {
-		leaving[0].session.revocation.Store(&ctx)
-	}
-	bound := assignment.DrainTimeout(ctx, r.cfg.RevokeTimeout)
-	for _, c := range r.await(ctx, leaving, bound, m.shutdown.Hurry) {
-		r.giveUp(c)
-		m.observe(HandlerStuck{Err: &StuckError{Partition: c.at, Offset: c.taken.Load(), For: bound}, Lost: true})
-	}
-	err := r.finish(leaving, rev.Current, r.eager || m.shutdown.HasBegun())
-	if r.auto {
-		committing, done := m.assignments.CommitContext(ctx)
-		r.commit(committing, m, leaving)
-		done()
-	}
-	cause := ErrNotOwned
-	if ctx.Err() != nil && !assignment.WasLost(ctx) {
-		cause = ErrUnclean
-	}
-	r.forget(leaving, cause)
-	return err
-}
-
-// Lost ends claims, and the session if they were its last ones.
-func (r *saramaRun) Lost(ctx context.Context, l *callbacks.Loss) error {
-	r.turn.Lock()
-	defer r.turn.Unlock()
-	leaving := r.leaving(l.Removed)
-	if len(leaving) == 0 {
-		return nil
-	}
-	bound := shutdown.Grace
-	if l.Reason == callbacks.LossUndrained {
-		bound = 0 // it was over
-	}
-	for _, c := range r.await(ctx, leaving, bound, nil) {
-		r.giveUp(c)
-	}
-	cause := assignment.LossError(l.Reason)
-	if l.Reason == callbacks.LossDeleted {
-		cause = nil // there is nothing to commit for
-	}
-	r.forget(leaving, cause)
-	return r.finish(leaving, l.Current, true)
-}
-
-// leaving takes out the claims of partitions that go, and ends them. Without a claim are those whose Setup has failed.
-func (r *saramaRun) leaving(removed []strategy.TopicPartitions) []*saramaClaim {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	var list []*saramaClaim
-	for p := range callbacks.Each(removed) {
-		if c := r.claims[p]; c != nil {
-			delete(r.claims, p)
-			list = append(list, c)
-		}
-	}
-	return list
-}
-
-// await ends claims and returns those that have not returned when the bound is over, or hurry or ctx are.
-func (r *saramaRun) await(ctx context.Context, claims []*saramaClaim, bound time.Duration, hurry <-chan struct{}) (late []*saramaClaim) {
-	for _, c := range claims {
-		c.end()
-	}
-	over, cancel := context.WithTimeout(ctx, bound)
-	defer cancel()
-	for _, c := range claims {
-		select {
-		case <-c.returned:
-			continue
-		default:
-		}
-		select {
-		case <-c.returned:
-			continue
-		case <-over.Done():
-		case <-hurry:
-		}
-		late = append(late, c)
-	}
-	return late
-}
-
-// giveUp notes a claim that does not return.
-func (r *saramaRun) giveUp(c *saramaClaim) {
-	r.mu.Lock()
-	r.abandoned[c.at] = c
-	r.mu.Unlock()
-	c.session.member.shutdown.Workers.Go(func() {
-		<-c.returned
-		r.turn.Lock()
-		defer r.turn.Unlock()
-		r.mu.Lock()
-		if r.abandoned[c.at] == c {
-			delete(r.abandoned, c.at)
-		}
-		r.mu.Unlock()
-		m := c.session.member
-		m.observe(HandlerReturned{Partition: c.at})
-		if err := r.endIfOver(c.session); err != nil {
-			m.log.Error("ending a session after its late claim failed", "error", err)
-			m.shutdown.Report(err)
-		}
+func (d saramaDelivery) bind(m *member) {
+	cfg := m.cfg
+	d.Bind(session.Member{
+		Loop: m.loop, Table: m.table, Committer: m.committer, Assignments: m.assignments,
+		Shutdown: m.shutdown, Problems: &m.problems, Log: m.log,
+		Eager: isEager(cfg.Assignors), AutoCommit: d.autoCommit, RetryAssign: cfg.RetryAssign, Start: cfg.Start,
+		CommitInterval: cfg.CommitInterval, RevokeTimeout: cfg.RevokeTimeout, CloseTimeout: cfg.CloseTimeout,
+		SlowCall: m.slowCallback(), FailingTime: failingTime,
+		RunContext: m.runContext, Enter: enterCode, Fail: m.fail, Retry: m.retryClaim, FailedLate: m.claimFailedLate,
+		Stuck: func(p strategy.TopicPartition, offset int64, after time.Duration) {
+			m.observe(HandlerStuck{Err: &StuckError{Partition: p, Offset: offset, For: after}, Lost: true})
+		},
+		Returned: m.watchdog.Returned,
 	})
 }
 
-// finish updates the session of claims that have ended. If last is set and it
-// has no others, it ends.
-func (r *saramaRun) finish(ended []*saramaClaim, current []strategy.TopicPartitions, last bool) error {
-	s := ended[0].session
-	if len(current) > 0 || !last {
-		s.claim(current) // otherwise Cleanup sees what there was
-	}
-	s.ending = last
-	return r.endIfOver(s)
-}
-
-func (r *saramaRun) endIfOver(s *saramaSession) error {
-	r.mu.Lock()
-	over := s.ending && r.session == s && len(r.claims) == 0 && len(r.abandoned) == 0
-	r.mu.Unlock()
-	if !over {
-		return nil
-	}
-	return r.endSession(s)
-}
-
-func (r *saramaRun) dispatcher(s *sink, w *partition.Worker) partition.Dispatcher {
-	return saramaDispatcher{s, r, w}
-}
-
-func (*saramaRun) late(e HandlerCancelled) Event { return e }
-
-// A saramaDispatcher feeds a partition's claim. One Dispatch lasts as long as the
-// claim, and takes further batches from the worker itself.
-type saramaDispatcher struct {
-	*sink
-	run    *saramaRun
-	worker *partition.Worker
-}
-
-func (d saramaDispatcher) claim() *saramaClaim {
-	d.run.mu.Lock()
-	defer d.run.mu.Unlock()
-	return d.run.claims[d.At]
-}
-
-func (d saramaDispatcher) Dispatch(b *fetch.Batch) bool {
-	if c := d.claim(); c != nil {
-		c.pump(d, b)
-	}
-	return false
-}
-
-func (d saramaDispatcher) Idle() {
-	if d.watch != nil {
-		if c := d.claim(); c != nil {
-			c.timer.idling()
+// retryClaim applies the failure policy to a ConsumeClaim, and waits for its retry.
+// It returns false if Run ends or ctx does.
+func (m *member) retryClaim(ctx context.Context, key any, f session.Failure, tries *int) bool {
+	if errors.Is(f.Err, context.Canceled) || errors.Is(f.Err, sarama.ErrSessionConsumeClaimExited) {
+		// ConsumeClaim may watch a context that ends before the claim's.
+		if !wait.Sleep(ctx, cancelSpread) || m.closing() {
+			return false
 		}
 	}
+	delay, again := m.retryOrStop(key, &HandlerError{Partition: f.Partition, Offset: f.Offset, Err: f.Err}, tries)
+	return again && wait.Sleep(ctx, delay)
 }
+
+// claimFailedLate reports the error of a ConsumeClaim whose claim has ended. Shutdown
+// returns one that would not have been retried.
+func (m *member) claimFailedLate(f session.Failure) {
+	_, postponed := errors.AsType[*NotBeforeError](f.Err)
+	if f.Err == nil || postponed || errors.Is(f.Err, context.Canceled) {
+		return
+	}
+	m.log.Warn("ConsumeClaim returned an error after its revocation", "partition", name(f.Partition), "error", f.Err)
+	next, _ := m.cfg.Failure.next(f.Err, 1, m.cfg.Failure.Retries)
+	if next != stepRetry && m.shutdown.Handlers.Err() == nil && m.runContext.Err() == nil {
+		m.shutdown.Report(&HandlerError{Partition: f.Partition, Offset: f.Offset, Err: f.Err})
+	}
+}
+
+func (d saramaDelivery) dispatcher(s *sink, w *partition.Worker) partition.Dispatcher {
+	return d.Dispatcher(w, s.watch, func(b *fetch.Batch) []session.Record {
+		messages := s.messages(b)
+		records := make([]session.Record, len(messages))
+		for i := range messages {
+			records[i] = session.Record{Offset: messages[i].offset, Message: messages[i].Sarama()}
+		}
+		return records
+	})
+}
+
+func (d saramaDelivery) rebalanceBegan() { d.Rebalancing() }
+
+func (d saramaDelivery) rebalanceEnded(e *loop.Rebalance) {
+	if len(e.Assigned) == 0 && !e.Expecting { // Setup waits for partitions that are being handed over
+		d.AssignedNothing(e.MemberID, e.Generation)
+	}
+}
+
+func (saramaDelivery) late(e HandlerCancelled) Event { return e }
+
+func (d saramaDelivery) end(*member) error { return d.End() }

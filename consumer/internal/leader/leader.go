@@ -66,6 +66,7 @@ type Planner struct {
 	opts      *Options
 	assignors map[string]*strategy.FallbackAssignor // by protocol name
 	names     []string                              // of opts.Assignors
+	raw       map[string]bool                       // by protocol name; see [protocol.IsRaw]
 	hooks     *hookQueue
 	collector *collector
 }
@@ -74,7 +75,7 @@ type Planner struct {
 func New(ctx context.Context, opts Options) *Planner {
 	opts.failures = &wait.LogLimit{}
 	p := &Planner{
-		opts: &opts, assignors: map[string]*strategy.FallbackAssignor{},
+		opts: &opts, assignors: map[string]*strategy.FallbackAssignor{}, raw: map[string]bool{},
 		hooks: &hookQueue{log: opts.Log}, collector: newCollector(ctx, &opts),
 	}
 	for _, a := range opts.Assignors {
@@ -88,6 +89,7 @@ func New(ctx context.Context, opts Options) *Planner {
 			own.Logger = opts.AssignorLogger
 		}
 		p.assignors[a.Name()], p.names = &own, append(p.names, a.Name())
+		p.raw[a.Name()] = protocol.IsRaw(a)
 	}
 	return p
 }
@@ -139,7 +141,11 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 		result.Err = fmt.Errorf("consumer: the group chose assignor %q, which this member did not offer", req.Protocol)
 		return result
 	}
-	join := protocol.DecodeJoin(req.Protocol, req.Members)
+	decode := protocol.DecodeJoin
+	if p.raw[req.Protocol] {
+		decode = protocol.DecodeRawJoin
+	}
+	join := decode(req.Protocol, req.Members)
 	for _, r := range join.Remarks {
 		o.Log.Warn("a member sent unusual subscription metadata", "remark", r.String())
 	}
@@ -210,10 +216,12 @@ func (p *Planner) Notify(assignorName string, r strategy.Received) (await func()
 		if assignor == nil {
 			return
 		}
-		if data, ours, err := protocol.DecodeUserData(r.UserData); err != nil {
+		switch data, ours, err := protocol.DecodeUserData(r.UserData); {
+		case p.raw[assignorName]:
+		case err != nil:
 			p.opts.Log.Warn("decoding the assignment's user data failed", "error", err)
 			r.UserData = nil
-		} else if ours {
+		case ours:
 			r.UserData = data.Assignor
 		}
 		r.Group, r.UserData = p.opts.Group, slices.Clone(r.UserData) // the member still reads its own

@@ -47,6 +47,12 @@ func (p *Plan) assign(ctx context.Context, o *Options, name string) error {
 	p.Took = time.Since(began)
 	p.Spec = name
 	o.guard("describing an assignor", name, func() error { p.noteDecider(o.SpecOf); return nil })
+	// Another client's strategy uses an error to refuse a group, as when its topics
+	// are not co-partitioned. The last resort would do the harm that it prevents.
+	if _, foreign := strategy.As[protocol.Foreign](own.First); foreign && len(own.Then) == 0 &&
+		len(p.Failures) > 0 && p.Failures[0].Cause == strategy.CauseError {
+		return p.Failures[0].Err
+	}
 	return err
 }
 

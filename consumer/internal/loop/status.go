@@ -36,6 +36,32 @@ func (l *Loop) LossReason() callbacks.LossReason {
 	return callbacks.LossFailed
 }
 
+// Identity returns the member's id and generation, as of the last step.
+func (l *Loop) Identity() (memberID string, generation int32) {
+	status := l.Status()
+	return status.MemberID, status.Generation
+}
+
+// SessionCause returns the cause that Sarama gives a session that ends now. It is
+// nil for a shutdown.
+func (l *Loop) SessionCause() error {
+	switch status := l.Status(); {
+	case status.LossCode == wire.FencedInstanceID:
+		return sarama.ErrFencedInstancedId
+	case l.opts.Shutdown.HasBegun() || status.State == membership.Leaving:
+		return nil
+	case status.Reason.Cause == membership.UnknownMember:
+		return sarama.ErrUnknownMemberId
+	case status.Reason.Cause == membership.OtherGeneration:
+		return sarama.ErrIllegalGeneration
+	case status.Generation == strategy.NoGeneration:
+		return sarama.ErrSessionHeartbeatFailed
+	case status.Reason.Cause == membership.TopicsChanged:
+		return sarama.ErrSessionPartitionCountChanged
+	}
+	return sarama.ErrRebalanceInProgress
+}
+
 // health is what readiness depends on.
 type health struct {
 	state       membership.State

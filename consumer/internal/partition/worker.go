@@ -179,13 +179,6 @@ func (w *Worker) open(from callbacks.Start) error {
 	return nil
 }
 
-// Reread fetches again from an offset. It is for the worker's goroutine.
-func (w *Worker) Reread(from int64) error {
-	w.Fetch.Load().Close()
-	w.position, w.skip = from, 0
-	return w.open(AtOffset(from))
-}
-
 // AtOffset returns a start at an offset.
 func AtOffset(offset int64) callbacks.Start {
 	return callbacks.Start{From: callbacks.FromOffset, Offset: offset}

@@ -87,6 +87,7 @@ type Config struct {
 type Offer struct {
 	Name     string // on the wire
 	Protocol strategy.Protocol
+	Raw      bool   // see [protocol.IsRaw]
 	UserData []byte // what the assignor sends along with the subscription; see [Subscribe] for changing it
 }
 
@@ -148,9 +149,10 @@ func (c *Config) setDefaults() error {
 	return errors.Join(errs...)
 }
 
-// sticky says whether the member offers Java's sticky.
+// sticky reports whether an offer has no room for this project's user data, as
+// Java's sticky has none.
 func (c *Config) sticky() bool {
-	return slices.ContainsFunc(c.Offers, func(o Offer) bool { return o.Name == protocol.StickyName })
+	return slices.ContainsFunc(c.Offers, func(o Offer) bool { return o.Name == protocol.StickyName || o.Raw })
 }
 
 // protocol is cooperative if the member keeps what it owns while it joins: only if every assignor that it offers is made for that.
@@ -164,7 +166,7 @@ func (c *Config) protocol() strategy.Protocol {
 func (c *Config) cooperative() bool { return c.protocol() == strategy.ProtocolCooperative }
 
 // handsOver says whether the member takes part in hand-overs.
-func (c *Config) handsOver() bool { return c.HandOver && c.cooperative() }
+func (c *Config) handsOver() bool { return c.HandOver && c.cooperative() && !c.sticky() }
 
 // backoff is how long to wait before retry number attempt, from 1.
 func (c *Config) backoff(attempt int, salt uint64) time.Duration {

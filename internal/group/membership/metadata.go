@@ -40,9 +40,12 @@ func (m *Machine) offers() ([]wire.Offer, error) {
 			Version: protocol.Newest, Topics: topics, Owned: owned, Generation: generation, Rack: m.cfg.Rack,
 		}
 		var err error
-		if o.Name != protocol.StickyName {
+		switch {
+		case o.Name != protocol.StickyName && o.Raw:
+			s.UserData = m.userData[o.Name]
+		case o.Name != protocol.StickyName:
 			s.UserData, err = m.userDataOf(&o, releasing)
-		} else if m.generation != strategy.NoGeneration {
+		case m.generation != strategy.NoGeneration:
 			s.UserData, err = protocol.AppendSticky(nil, m.previous.lists(), m.generation)
 		}
 		if err == nil {

@@ -101,6 +101,9 @@ func (m *Machine) compareWithFormer(given set, a *protocol.Assignment, encoded [
 // mayHaveChanged reports whether an assignment may be for a member that differs
 // from this one. See [protocol.Conversion] for those without a checksum.
 func (m *Machine) mayHaveChanged(a *protocol.Assignment, encoded []byte) bool {
+	if slices.ContainsFunc(m.cfg.Offers, func(o Offer) bool { return o.Raw && o.Name == m.protocol }) {
+		return false // no leader confirms anything
+	}
 	if len(a.UserData) > 0 {
 		u, _, err := protocol.DecodeUserData(a.UserData)
 		return err == nil && (u.Heard != 0 && u.Heard != protocol.Checksum(m.topics, m.cfg.Rack, m.described()) ||

@@ -43,6 +43,7 @@ type Join struct {
 
 	heard  []uint64 // of each member that is to be told, else 0
 	name   string   // of the assignor, on the wire
+	raw    bool     // see [IsRaw]
 	claims [][]byte // of each member, the bytes that its Owned was read from, where they are as this package would write them
 }
 
@@ -69,7 +70,9 @@ func (r Remark) String() string {
 // Claims are where [Subscription.Claims] says; those of an eager member that claims nothing there, and is not one of [StickyName], are what
 // it previously had, if its user data tells. Labels, capacity and draining are taken off a member's user data, if it is a [UserData],
 // and its assignor's part becomes the member's UserData; other user data becomes that as it is.
-func DecodeJoin(name string, members []JoinMember) *Join {
+func DecodeJoin(name string, members []JoinMember) *Join { return decodeJoin(name, members, false) }
+
+func decodeJoin(name string, members []JoinMember, raw bool) *Join {
 	members = ordered(members)
 	size := 0
 	for i := range members {
@@ -77,6 +80,7 @@ func DecodeJoin(name string, members []JoinMember) *Join {
 	}
 	j := &Join{Members: make([]strategy.Member, len(members)), Follows: make([]bool, len(members)), Started: make([]time.Time, len(members)), Nudge: make([]netip.AddrPort, len(members)), heard: make([]uint64, len(members)), name: name, claims: make([][]byte, len(members))}
 	j.Preparations, j.Conversions = make([]Preparation, len(members)), make([]Conversion, len(members))
+	j.raw = raw
 	p := newPool(size)
 	for i := range members {
 		j.member(i, &members[i], p)
@@ -120,7 +124,7 @@ func (j *Join) member(i int, from *JoinMember, p *pool) {
 		j.remark(m, err)
 	}
 	j.claims[i] = p.written(m.Owned)
-	if j.name != StickyName {
+	if j.name != StickyName && !j.raw {
 		j.userData(i, p)
 	}
 }

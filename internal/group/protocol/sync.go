@@ -75,6 +75,11 @@ func (part *memberPart) measure(j *Join, i int, a *strategy.Assignment, hints ma
 		part.size += part.list + 4
 		return nil
 	}
+	if j.raw {
+		part.empty = a.UserData[m.ID]
+		part.size += len(part.empty)
+		return nil
+	}
 	u, hinted := hints[m.ID]
 	assignor := a.UserData[m.ID]
 	conversion := j.Conversions[i]

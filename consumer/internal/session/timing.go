@@ -1,44 +1,43 @@
-package consumer
+package session
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"github.com/assignkit/assignkit/consumer/internal/meter"
 )
 
 // A claimTimer times a ConsumeClaim, which has no calls. A record takes until the
 // handler takes the next. If there is no next, it takes until it is marked,
-// provided that the handler marks every record. A nil claimTimer does nothing.
+// provided that the handler marks every record. It does nothing without a stopwatch.
 type claimTimer struct {
+	on          atomic.Bool // it has a stopwatch
 	mu          sync.Mutex
-	watch       *meter.Stopwatch // nil while no records are offered
-	taken, mark int64            // offsets after the last taken and the last marked record
-	pending     bool             // the last taken record is not counted yet
-	idle        bool             // no record is offered
+	watch       *meter.Stopwatch
+	taken, mark int64 // offsets after the last taken and the last marked record
+	pending     bool  // the last taken record is not counted yet
+	idle        bool  // no record is offered
 	marksLate   bool
 }
 
-// begin and end enclose the time in which a worker offers records.
 func (t *claimTimer) begin(watch *meter.Stopwatch) {
-	if t != nil {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		t.watch = watch
-	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.watch = watch
+	t.on.Store(watch != nil)
 }
 
-func (t *claimTimer) end() {
-	if t != nil {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		t.watch.Drop()
-		t.watch, t.pending = nil, false
-	}
+// drop forgets the record in flight, whose ConsumeClaim has ended.
+func (t *claimTimer) drop() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.watch.Drop()
+	t.pending, t.taken = false, 0
 }
 
 // took notes that the handler has taken the record at an offset.
 func (t *claimTimer) took(offset int64) {
-	if t == nil {
+	if !t.on.Load() {
 		return
 	}
 	t.mu.Lock()
@@ -54,7 +53,7 @@ func (t *claimTimer) took(offset int64) {
 
 // marked notes a mark.
 func (t *claimTimer) marked(offset int64) {
-	if t == nil {
+	if !t.on.Load() {
 		return
 	}
 	t.mu.Lock()
@@ -66,7 +65,7 @@ func (t *claimTimer) marked(offset int64) {
 
 // idling notes that no record will be offered for a while.
 func (t *claimTimer) idling() {
-	if t == nil {
+	if !t.on.Load() {
 		return
 	}
 	t.mu.Lock()

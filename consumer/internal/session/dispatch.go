@@ -1,0 +1,138 @@
+package session
+
+import (
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/meter"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+)
+
+// A Record is a message with the offset that it had before interceptors ran.
+type Record struct {
+	Offset  int64
+	Message *sarama.ConsumerMessage
+}
+
+// A Dispatcher hands one worker's records to whichever attempt its feed has.
+type Dispatcher struct {
+	worker *partition.Worker
+	run    *Run
+	read   func(*fetch.Batch) []Record
+	watch  *meter.Stopwatch // nil if load is not measured
+
+	feed       *feed // found on first use, as the table is locked while a worker is made
+	dispatched bool
+}
+
+// Dispatcher returns a worker's dispatcher. Read takes some records off a batch.
+func (r *Run) Dispatcher(w *partition.Worker, watch *meter.Stopwatch, read func(*fetch.Batch) []Record) *Dispatcher {
+	return &Dispatcher{worker: w, run: r, read: read, watch: watch}
+}
+
+// findFeed returns false if the partition has left already.
+func (d *Dispatcher) findFeed() bool {
+	if d.feed == nil {
+		d.run.mu.Lock()
+		defer d.run.mu.Unlock()
+		if d.feed = d.run.feeds[d.worker.At]; d.feed != nil {
+			d.feed.timer.begin(d.watch)
+		}
+	}
+	d.worker.Progress.Reset(none) // a seek sets it, but only marks say what is processed
+	return d.feed != nil
+}
+
+// Dispatch implements [partition.Dispatcher].
+func (d *Dispatcher) Dispatch(b *fetch.Batch) bool {
+	if !d.findFeed() {
+		return false
+	}
+	w, f := d.worker, d.feed
+	defer w.Progress.Idle()
+	d.dispatched = true
+	f.highWater.Store(max(0, b.HighWatermark))
+	for _, record := range d.read(b) {
+		for !d.offer(record) {
+			w.Progress.Idle()
+			w.Progress.Retry()
+			if f.timer.idling(); d.stopped() || w.Repositioned() {
+				return !d.stopped()
+			}
+			select {
+			case <-f.attempted:
+			case <-w.Changes():
+			case <-w.Reading.Done():
+			}
+		}
+	}
+	return !d.stopped()
+}
+
+func (d *Dispatcher) stopped() bool { return d.worker.Stopped() || d.worker.Reading.Err() != nil }
+
+// offer reports whether an attempt has taken the record.
+func (d *Dispatcher) offer(record Record) bool {
+	w, f := d.worker, d.feed
+	f.handing.Lock()
+	defer f.handing.Unlock()
+	a := f.attempt.Load()
+	if w.Progress.Begin(record.Offset); a == nil || a.ctx.Err() != nil || w.Interrupted() || w.Stopped() {
+		return false
+	}
+	f.offered.Store(record.Offset)
+	f.offers.Add(1)
+	select {
+	case a.messages <- record.Message:
+	case <-a.ctx.Done():
+		return false
+	case <-w.Reading.Done():
+		return false
+	}
+	if f.first == none && f.position == f.start {
+		f.first = record.Offset
+	}
+	f.position = partition.AtOffset(record.Offset + 1)
+	f.taken.Store(record.Offset)
+	f.timer.took(record.Offset)
+	c := a.claim
+	if failed := c.failedAt.Load(); failed != nil && record.Offset > *failed && c.failedAt.CompareAndSwap(failed, nil) {
+		d.run.member.Problems.Clear(c)
+	}
+	return true
+}
+
+// Idle implements [partition.Dispatcher]. A stopped worker's last call ends the
+// claim. It waits for a supervised one, which so has a handler's time to drain.
+func (d *Dispatcher) Idle() {
+	if !d.findFeed() {
+		return
+	}
+	r, f := d.run, d.feed
+	if f.timer.idling(); !d.stopped() {
+		return
+	}
+	f.timer.drop()
+	r.mu.Lock()
+	if r.feeds[f.at] == f {
+		r.releaseLocked(f, r.endsSession())
+	}
+	c := f.claim
+	r.mu.Unlock()
+	if c != nil && d.dispatched && r.supervised() {
+		d.worker.Progress.Begin(f.taken.Load())
+		<-c.returned
+		d.worker.Progress.Idle()
+	}
+}
+
+// Changed implements [partition.Dispatcher].
+func (*Dispatcher) Changed() {}
+
+// QueuesWhilePaused implements [partition.Dispatcher].
+func (*Dispatcher) QueuesWhilePaused() bool { return false }
+
+// Oldest implements [partition.Dispatcher].
+func (d *Dispatcher) Oldest() partition.Call {
+	return partition.Call{Offset: d.worker.Progress.InFlight(), Attempt: d.worker.Progress.Retries()}
+}

@@ -1,0 +1,95 @@
+package session
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A feed is a partition, for as long as the member owns it.
+type feed struct {
+	at strategy.TopicPartition
+
+	// These are guarded by Run.mu.
+	mark      mark
+	start     callbacks.Start // applies while nothing is marked; writers also hold handing
+	committed int64           // when start was chosen, or none
+	session   *session        // the latest that claimed it, or nil
+	claim     *claim          // the latest, or nil
+	leaving   bool            // it gets no further claim
+	used      bool            // a Consume session has had it
+
+	attempt   atomic.Pointer[attempt] // the latest, or nil
+	attempted wait.Signal
+	gone      atomic.Bool  // the member no longer owns it
+	taken     atomic.Int64 // the offset of the last record taken; before that, of the start
+	offered   atomic.Int64 // the offset of the last record that ConsumeClaim could take
+	offers    atomic.Int64 // how many records were offered
+	highWater atomic.Int64
+	timer     claimTimer
+
+	// handing is held while a record is offered. Its holder lets go when the attempt ends.
+	handing  sync.Mutex
+	position callbacks.Start // of the next record
+	first    int64           // the offset that start has led to, or none
+}
+
+func newFeed(p strategy.TopicPartition, from partition.Start, metadata string) *feed {
+	f := &feed{at: p, start: from.Start, position: from.Start, first: none, attempted: wait.NewSignal()}
+	if f.mark.offset = none; from.From == callbacks.FromOffset {
+		f.mark.offset = from.Offset // so that lower marks do not count
+	}
+	if from.Resumed {
+		f.mark.metadata = metadata
+	}
+	f.taken.Store(initialOffset(from.Start))
+	return f
+}
+
+// initialOffset is a start in Sarama's terms.
+func initialOffset(s callbacks.Start) int64 {
+	switch s.From {
+	case callbacks.FromOffset:
+		return s.Offset
+	case callbacks.FromLatest:
+		return sarama.OffsetNewest
+	case callbacks.FromCommitted, callbacks.FromEarliest, callbacks.FromTimestamp:
+	}
+	return sarama.OffsetOldest
+}
+
+// moveToMarkLocked makes the mark the next record, and returns the attempt's
+// InitialOffset. Fetched records are kept if all that were taken are marked.
+func (f *feed) moveToMarkLocked(m *Member) int64 {
+	f.handing.Lock()
+	defer f.handing.Unlock()
+	f.timer.drop()
+	if f.mark.moved && f.mark.offset < 0 { // Sarama goes by Offsets.Initial then
+		f.start, f.first, f.committed, f.mark.moved = m.Start, none, none, false
+	}
+	to, initial := f.start, initialOffset(f.start)
+	if f.mark.moved {
+		to, initial = partition.AtOffset(f.mark.offset), f.mark.offset
+	} else if f.first != none { // the start may mean a later record by now
+		to = partition.AtOffset(f.first)
+	}
+	if to != f.position {
+		f.position = to
+		_ = m.Table.Seek(f.at, to) // it fails only for a stopped worker, which delivers nothing
+	}
+	return initial
+}
+
+// lastTaken is for an attempt that has ended. ConsumeClaim may return before the
+// worker has noted its last record.
+func (f *feed) lastTaken() int64 {
+	f.handing.Lock()
+	defer f.handing.Unlock()
+	return f.taken.Load()
+}

@@ -1,0 +1,233 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A failed Setup is retried after retryFirst to retryMost, doubling.
+const retryFirst, retryMost = 100 * time.Millisecond, 10 * time.Second
+
+// ErrNoSession says that the context of [Run.Consume] ended before Setup.
+var ErrNoSession = errors.New("no session has begun")
+
+// Consume runs one session, and returns the errors that Sarama's Consume would.
+// Calls must not overlap.
+func (r *Run) Consume(ctx context.Context, h sarama.ConsumerGroupHandler) error {
+	for {
+		s := r.begin(ctx, h)
+		if s == nil {
+			return ErrNoSession
+		}
+		if r.refreshMarks(s); s.ctx.Err() != nil {
+			r.finish(s)
+			continue
+		}
+		setupErr := s.run(nil)
+		if r.member.AutoCommit {
+			committing, cancel := context.WithTimeout(r.member.Shutdown.Callbacks, r.member.RevokeTimeout)
+			r.commit(committing, nil)
+			cancel()
+		}
+		if r.finish(s); s.cleanupErr != nil {
+			r.opts.Report(s.cleanupErr)
+		}
+		// The member stays in its group, so nothing else slows a failing loop down.
+		if setupErr != nil || errors.Is(context.Cause(s.ctx), sarama.ErrSessionConsumeClaimExited) {
+			wait.Sleep(ctx, retryFirst)
+		}
+		for _, err := range []error{setupErr, s.cleanupErr, s.panicErr} {
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+// supervise runs the handler's sessions until shutdown.
+func (r *Run) supervise() {
+	m := &r.member
+	var between func()
+	for failures := 0; ; between = r.opts.Between {
+		s := r.begin(m.Shutdown.Handlers, r.opts.Handler)
+		if s == nil {
+			return
+		}
+		err := s.run(between)
+		if s.cleanupErr != nil {
+			s.cleanupErr = fmt.Errorf("consumer: Cleanup: %w", s.cleanupErr)
+		}
+		if err != nil && !s.interrupted {
+			err = errors.Join(fmt.Errorf("consumer: Setup: %w", err), s.cleanupErr)
+			s.cleanupErr = nil
+		} else if err != nil {
+			m.Log.Warn("Setup failed after its session had ended", "error", err)
+			err = nil
+		}
+		told := err != nil && s.tellAssign(err)
+		if awaited := r.finish(s); !awaited && s.cleanupErr != nil {
+			m.Log.Error("ending a session failed", "error", s.cleanupErr)
+			m.Shutdown.Report(s.cleanupErr)
+		}
+		switch {
+		case err == nil || told:
+			failures = 0
+		case !m.RetryAssign:
+			m.Fail(err)
+			return
+		default:
+			failures++
+			m.Log.Error("Setup failed; retrying", "error", err)
+			over := m.Problems.During(0, err)
+			wait.Sleep(m.Shutdown.Handlers, wait.Backoff(retryFirst, retryMost, failures))
+			over()
+		}
+	}
+}
+
+// begin waits until the member's partitions are settled, and makes a session that
+// claims them. It returns nil if ctx ends first.
+func (r *Run) begin(ctx context.Context, h sarama.ConsumerGroupHandler) *session {
+	for ctx.Err() == nil {
+		if s := r.tryBegin(ctx, h); s != nil {
+			return s
+		}
+		select {
+		case <-r.changed:
+		case <-ctx.Done():
+		}
+	}
+	return nil
+}
+
+func (r *Run) tryBegin(ctx context.Context, h sarama.ConsumerGroupHandler) *session {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.ready || r.member.Shutdown.HasBegun() {
+		return nil
+	}
+	for _, f := range r.feeds {
+		if f.leaving {
+			return nil
+		}
+	}
+	s := newSession(ctx, r, h)
+	r.session = s
+	for _, f := range r.feeds {
+		f.session = s
+	}
+	s.listClaimsLocked()
+	return s
+}
+
+// finish removes a session. It reports whether a callback waits for its result.
+func (r *Run) finish(s *session) (awaited bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.session = nil
+	s.end(nil)
+	close(s.done)
+	return s.awaited
+}
+
+// run calls before, Setup, the claims and Cleanup, and returns Setup's error.
+func (s *session) run(before func()) error {
+	r := s.parent
+	if r.supervised() {
+		go s.interruptSetup()
+	}
+	err := s.call("Setup", func() error {
+		if before != nil {
+			before()
+		}
+		return s.handler.Setup(s)
+	})
+	r.mu.Lock()
+	if s.interrupted = s.ctx.Err() != nil; err == nil {
+		s.open = true
+		s.startClaimsLocked()
+	}
+	r.mu.Unlock()
+	if err == nil {
+		s.tellAssign(nil)
+		<-s.over.Done()
+	}
+	s.identity() // for the last time
+	s.end(nil)
+	r.mu.Lock() // no claim starts after this
+	running := wait.Done(&s.claiming)
+	r.mu.Unlock()
+	<-running
+	s.cleanupErr = s.call("Cleanup", func() error { return s.handler.Cleanup(s) })
+	return err
+}
+
+// call makes the member not ready while f takes too long.
+func (s *session) call(name string, f func() error) error {
+	m := &s.parent.member
+	defer m.Problems.During(m.SlowCall, fmt.Errorf("consumer: %s has not returned", name))()
+	return m.Enter(f)
+}
+
+// interruptSetup ends a session that is still in Setup when shutdown begins. It has
+// no records to hand over.
+func (s *session) interruptSetup() {
+	select {
+	case <-s.over.Done():
+	case <-s.parent.member.Shutdown.Begun:
+		s.parent.mu.Lock()
+		defer s.parent.mu.Unlock()
+		if !s.open {
+			s.end(nil)
+		}
+	}
+}
+
+// tellAssign gives Setup's result to the OnAssign that caused the session. It
+// returns false if that no longer waits.
+func (s *session) tellAssign(err error) bool {
+	r := s.parent
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.setup == nil || r.setup != s.setup {
+		return false
+	}
+	r.setup <- err
+	r.setup, r.ready = nil, r.ready && err == nil
+	return true
+}
+
+// refreshMarks moves the marks that an earlier session left to the committed
+// offsets, where Sarama starts each session. The application may have committed in
+// a transaction, or left marks uncommitted on purpose.
+func (r *Run) refreshMarks(s *session) {
+	r.mu.Lock()
+	var used []strategy.TopicPartition
+	for p, f := range r.feeds {
+		if f.used {
+			used = append(used, p)
+		}
+		f.used = true
+	}
+	r.mu.Unlock()
+	for len(used) > 0 && s.ctx.Err() == nil {
+		offsets, err := r.member.Table.FetchOffsets(s.ctx, used, partition.PendingInterval)
+		if err == nil && len(offsets.Pending) == 0 {
+			r.adoptCommitted(s, used, offsets)
+			return
+		}
+		if err != nil && s.ctx.Err() == nil {
+			r.opts.Report(fmt.Errorf("fetching committed offsets: %w", err))
+			wait.Sleep(s.ctx, time.Second)
+		}
+	}
+}

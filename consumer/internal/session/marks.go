@@ -1,0 +1,185 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/commit"
+	"github.com/assignkit/assignkit/consumer/internal/finished"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A mark is where a partition is to go on.
+type mark struct {
+	offset    int64 // negative if there is none
+	metadata  string
+	moved     bool // it overrides the feed's start
+	dirty     bool // it is not committed
+	truncated bool // the log was truncated
+}
+
+// claimedLocked returns a partition's feed if the session may mark it, or nil.
+func (r *Run) claimedLocked(s *session, p strategy.TopicPartition) *feed {
+	if f := r.feeds[p]; f != nil && f.session == s && r.session == s {
+		return f
+	}
+	return nil
+}
+
+func (r *Run) mark(s *session, p strategy.TopicPartition, offset int64, metadata string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	f := r.claimedLocked(s, p)
+	// A mark beyond what was offered is of a record from before a truncation.
+	if f == nil || offset <= f.mark.offset || f.mark.truncated && offset > f.offered.Load()+1 {
+		return
+	}
+	m := &f.mark
+	m.offset, m.metadata, m.moved, m.dirty = offset, metadata, true, true
+	r.member.Problems.Clear(f.claim) // a ConsumeClaim that has failed is past that
+	f.timer.marked(offset)
+}
+
+// reset takes a mark back. As after a seek, the next commit may go back, and
+// one that is on its way is refused.
+func (r *Run) reset(s *session, p strategy.TopicPartition, offset int64, metadata string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	f := r.claimedLocked(s, p)
+	if f == nil || offset > f.mark.offset {
+		return
+	}
+	m := &f.mark
+	m.offset, m.metadata, m.moved, m.dirty = offset, metadata, true, offset >= 0
+	if offset < 0 && s.open {
+		m.moved = false
+		r.member.Log.Warn("ResetOffset to a negative offset is not committed; call it in Setup",
+			"partition", partition.Name(p))
+	}
+	r.member.Table.Rewind(p)
+}
+
+// truncated takes a mark back to the new end of its log. It runs on the worker's
+// goroutine.
+func (r *Run) truncated(_ context.Context, reset callbacks.Reset) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	f, next := r.feeds[reset.Partition], reset.Next
+	if f == nil {
+		return nil
+	}
+	f.handing.Lock()
+	defer f.handing.Unlock()
+	if w := r.member.Table.Worker(f.at); w != nil && !w.Repositioned() {
+		f.position = partition.AtOffset(next)
+	}
+	if f.first == none || f.first > next {
+		f.first = next
+	}
+	f.offered.Store(next - 1)
+	m := &f.mark
+	if m.truncated = true; m.offset > next {
+		m.offset, m.moved, m.dirty = next, true, true
+	}
+	return nil
+}
+
+// adoptCommitted replaces marks with committed offsets, except those that an
+// automatic commit has yet to store.
+func (r *Run) adoptCommitted(s *session, parts []strategy.TopicPartition, offsets partition.Offsets) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, p := range parts {
+		f := r.claimedLocked(s, p)
+		if f == nil || offsets.Refused[p] != nil || f.mark.dirty && r.member.AutoCommit {
+			continue
+		}
+		m := &f.mark
+		o, ok := offsets.Committed[p]
+		switch {
+		case !ok || f.committed == o.Offset: // nothing was committed since the start was chosen
+			m.offset, m.moved = max(none, initialOffset(f.start)), false
+		case o.Offset != m.offset:
+			m.offset, m.moved, m.truncated = o.Offset, true, false
+		}
+		m.metadata, m.dirty = finished.Application(o.Metadata), false
+	}
+}
+
+func (r *Run) markOf(f *feed) int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return f.mark.offset
+}
+
+// forget removes feeds. Unless cause is nil, it says why some marks are not committed.
+func (r *Run) forget(feeds []*feed, cause error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, f := range feeds {
+		f.gone.Store(true)
+		r.noteUnsentLocked(f, cause)
+		delete(r.feeds, f.at)
+	}
+	r.changed.Notify()
+}
+
+// noteUnsentLocked makes shutdown fail if a mark is still due.
+func (r *Run) noteUnsentLocked(f *feed, cause error) {
+	if r.member.AutoCommit && cause != nil && f.mark.dirty {
+		r.member.Committer.Unsent(f.at, callbacks.Offset{Offset: f.mark.offset, Metadata: f.mark.metadata}, cause)
+	}
+}
+
+// commit commits the marks of some feeds, or with nil of all. It reports what fails.
+func (r *Run) commit(ctx context.Context, feeds []*feed) {
+	m := &r.member
+	r.mu.Lock()
+	if feeds == nil {
+		feeds = slices.Collect(maps.Values(r.feeds))
+	}
+	offsets := commit.Offsets{}
+	for _, f := range feeds {
+		if f.mark.dirty {
+			offsets[f.at] = callbacks.Offset{Offset: f.mark.offset, Metadata: f.mark.metadata}
+		}
+	}
+	epochs := m.Table.Epochs(offsets)
+	r.mu.Unlock()
+	if len(offsets) == 0 {
+		return
+	}
+	err := m.Committer.CommitInEpochs(ctx, offsets, epochs)
+	failed := commit.Failures{}
+	if partial, ok := errors.AsType[*callbacks.CommitError](err); ok {
+		maps.Copy(failed, partial.Failed)
+	} else if err != nil {
+		if ctx.Err() == nil {
+			m.Log.Error("marks were not committed", "error", err)
+		}
+		return
+	}
+	r.mu.Lock()
+	for _, f := range feeds {
+		o, sent := offsets[f.at]
+		if sent && failed[f.at] == nil && f.mark.offset == o.Offset && f.mark.metadata == o.Metadata {
+			f.mark.dirty = false
+		}
+	}
+	r.mu.Unlock()
+	maps.DeleteFunc(failed, func(_ strategy.TopicPartition, err error) bool {
+		return errors.Is(err, partition.ErrSeeked) // the mark is still due
+	})
+	m.Committer.ReportFailures(failed)
+}
+
+func (r *Run) commitAtIntervals() {
+	for ctx := r.member.Shutdown.Handlers; wait.Sleep(ctx, r.member.CommitInterval); {
+		r.commit(ctx, nil)
+	}
+}

@@ -1,0 +1,161 @@
+package saramagroup
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/group/adapter"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Assignor turns a Sarama strategy into an assignor, with the same name and rebalance
+// protocol. userData stands for Consumer.Group.Member.UserData, and may be nil. The
+// assignor keeps a member's user data, so make one for each member.
+//
+// Under the strategy's own name, user data goes on the wire as Sarama sends it. The
+// member can then share a group with Sarama's, but has no labels, capacity, draining
+// or hand-over. [strategy.Cooperative] gives an eager strategy a new name, and those.
+//
+// An error from Plan ends the leader's Run, unless a [strategy.Fallback] names another
+// assignor. A panic or an invalid plan is logged, and the last resort assigns.
+// Partitions that the plan omits count as ineligible.
+func Assignor(s sarama.BalanceStrategy, userData []byte) strategy.Assignor {
+	if s == nil {
+		return nil
+	}
+	return &assignor{strategy: s, static: userData, cooperative: supports(s, sarama.RebalanceProtocolCooperative)}
+}
+
+type assignor struct {
+	strategy    sarama.BalanceStrategy
+	static      []byte
+	cooperative bool
+
+	mu       sync.Mutex // Sarama never calls a member's strategy concurrently
+	received []byte     // with the last assignment
+}
+
+func (a *assignor) Name() string        { return a.strategy.Name() }
+func (a *assignor) ForeignName() string { return a.strategy.Name() }
+
+func (a *assignor) Protocol() strategy.Protocol {
+	if a.cooperative {
+		return strategy.ProtocolCooperative
+	}
+	return strategy.ProtocolEager
+}
+
+// UserData chooses as Sarama does: the strategy's, the leader's last, or the static.
+func (a *assignor) UserData(topics []string) ([]byte, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if s, ok := a.strategy.(sarama.SubscriptionUserDataBalanceStrategy); ok {
+		data, err := s.SubscriptionUserData(slices.Clone(topics))
+		if err == nil {
+			return data, nil
+		}
+		sarama.Logger.Printf("strategy %q has no user data; sending the static data: %v\n", s.Name(), err)
+	}
+	if a.received != nil {
+		return a.received, nil
+	}
+	return a.static, nil
+}
+
+func (a *assignor) OnAssignment(r strategy.Received) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.received = slices.Clone(r.UserData)
+	if s, ok := a.strategy.(sarama.OnAssignmentBalanceStrategy); ok {
+		topics := map[string][]int32{}
+		for _, t := range r.Partitions {
+			topics[t.Topic] = slices.Clone(t.Partitions)
+		}
+		s.OnAssignment(&sarama.ConsumerGroupMemberAssignment{Topics: topics, UserData: a.received}, r.Generation)
+	}
+}
+
+func (a *assignor) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	table, err := strategy.Tabulate(g)
+	if err != nil {
+		return strategy.Assignment{}, err
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	plan, err := a.strategy.Plan(a.describe(g))
+	if err != nil {
+		return strategy.Assignment{}, err
+	}
+	out := strategy.Assignment{Members: map[string][]strategy.TopicPartitions{}, UserData: map[string][]byte{}}
+	for _, m := range g.Members {
+		out.Members[m.ID] = nil
+	}
+	given := map[strategy.TopicPartition]bool{}
+	for _, id := range slices.Sorted(maps.Keys(plan)) {
+		out.Members[id] = adapter.List(plan[id])
+		for p := range callbacks.Each(out.Members[id]) {
+			given[p] = true
+		}
+		data, err := a.strategy.AssignmentData(id, plan[id], g.Generation)
+		if err != nil {
+			return strategy.Assignment{}, err
+		} else if data != nil {
+			out.UserData[id] = data
+		}
+	}
+	withholds := supports(a.strategy, sarama.RebalanceProtocolCooperative)
+	for i := range table.Len() {
+		if topic, _ := table.Locate(i); !given[table.Name(i)] && len(table.Subscribers(topic)) > 0 {
+			p, reason := table.Name(i), strategy.ReasonIneligible
+			if withholds && table.Owner(i) != strategy.NoOwner {
+				reason = strategy.ReasonWithheld
+			}
+			out.Unassigned = append(out.Unassigned, strategy.Unassigned{Topic: p.Topic, Partition: p.Partition, Reason: reason})
+		}
+	}
+	return out, nil
+}
+
+// describe returns the arguments of Plan. It hides a draining member from the topics
+// that others can read, as Sarama's strategies do not know draining.
+func (a *assignor) describe(g *strategy.Group) (map[string]sarama.ConsumerGroupMemberMetadata, map[string][]int32) {
+	staying := map[string]bool{}
+	for _, m := range g.Members {
+		for _, topic := range m.Topics {
+			staying[topic] = staying[topic] || !m.Draining
+		}
+	}
+	members, topics := map[string]sarama.ConsumerGroupMemberMetadata{}, map[string][]int32{}
+	for _, t := range g.Topics {
+		if _, read := staying[t.Name]; read {
+			for p := range t.Partitions {
+				topics[t.Name] = append(topics[t.Name], p)
+			}
+		}
+	}
+	for _, m := range g.Members {
+		meta := sarama.ConsumerGroupMemberMetadata{
+			Version: protocol.Newest, UserData: slices.Clone(m.UserData), GenerationID: m.Generation,
+			Topics: slices.DeleteFunc(slices.Clone(m.Topics), func(topic string) bool {
+				return topics[topic] == nil || m.Draining && staying[topic]
+			}),
+		}
+		if m.Rack != "" {
+			meta.RackID = &m.Rack
+		}
+		for _, t := range m.Owned {
+			meta.OwnedPartitions = append(meta.OwnedPartitions,
+				&sarama.OwnedPartition{Topic: t.Topic, Partitions: slices.Clone(t.Partitions)})
+		}
+		if len(meta.Topics) > 0 {
+			members[m.ID] = meta
+		}
+	}
+	return members, topics
+}

@@ -1,0 +1,87 @@
+package saramagroup
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
+)
+
+// translate sets what a Sarama configuration says. Unlike in consumer.Config.Sarama,
+// Sarama's defaults are values too. It returns the settings that have no effect.
+func translate(c *consumer.Config, config *sarama.Config) (ignored []string) {
+	s, zero := new(*config), conn.SaramaDefaults()
+	group, offsets := &s.Consumer.Group, &s.Consumer.Offsets
+	c.Sarama, c.SessionTimeout = s, group.Session.Timeout
+	c.AssignTimeout = group.Rebalance.Timeout / 2 // Sarama sets no limit, and its sticky strategy is slow
+	c.StalledAfter = max(3*s.Consumer.MaxWaitTime, zero.Net.ReadTimeout)
+	if offsets.Initial == sarama.OffsetNewest {
+		if c.Start.From = callbacks.FromLatest; group.ResetInvalidOffsets {
+			c.OutOfRange = consumer.OutOfRangeLatest
+		}
+	}
+	if !s.Version.IsAtLeast(sarama.V2_4_0_0) {
+		s.Version = zero.Version // versions are negotiated, so the brokers' one counts
+	}
+	// These are applied elsewhere, or tune parts of Sarama that have no counterpart.
+	group.Rebalance.Strategy, group.Rebalance.GroupStrategies = nil, zero.Consumer.Group.Rebalance.GroupStrategies
+	group.Member.UserData, s.Consumer.Return.Errors = nil, false
+	s.Consumer.MaxProcessingTime, s.ChannelBufferSize = zero.Consumer.MaxProcessingTime, zero.ChannelBufferSize
+	s.ApiVersionsRequest = true
+
+	for name, changed := range map[string]bool{
+		"Consumer.Fetch.Max":              reset(&s.Consumer.Fetch.Max, 0),
+		"Consumer.Group.Rebalance.Retry":  reset(&group.Rebalance.Retry, zero.Consumer.Group.Rebalance.Retry),
+		"Consumer.Offsets.CommitInterval": reset(&offsets.CommitInterval, 0),
+		"Consumer.Offsets.Retention":      reset(&offsets.Retention, 0),
+		"Consumer.Offsets.Retry.Max":      reset(&offsets.Retry.Max, zero.Consumer.Offsets.Retry.Max),
+		"Consumer.Retry.BackoffFunc":      s.Consumer.Retry.BackoffFunc != nil,
+		"Consumer.Retry.Max":              reset(&s.Consumer.Retry.Max, zero.Consumer.Retry.Max),
+	} {
+		if changed {
+			ignored = append(ignored, name)
+		}
+	}
+	s.Consumer.Retry.BackoffFunc = nil
+	slices.Sort(ignored)
+	return ignored
+}
+
+// reset sets a field to its default, and reports whether that has changed it.
+func reset[T comparable](field *T, zero T) bool {
+	changed := *field != zero
+	*field = zero
+	return changed
+}
+
+func strategiesOf(config *sarama.Config) []sarama.BalanceStrategy {
+	if one := config.Consumer.Group.Rebalance.Strategy; one != nil {
+		return []sarama.BalanceStrategy{one}
+	}
+	return config.Consumer.Group.Rebalance.GroupStrategies
+}
+
+func supports(s sarama.BalanceStrategy, p sarama.RebalanceProtocol) bool {
+	if s, ok := s.(sarama.RebalanceProtocolBalanceStrategy); ok {
+		return slices.Contains(s.SupportedProtocols(), p)
+	}
+	return p == sarama.RebalanceProtocolEager
+}
+
+func allSupport(list []sarama.BalanceStrategy, p sarama.RebalanceProtocol) bool {
+	return !slices.ContainsFunc(list, func(s sarama.BalanceStrategy) bool { return !supports(s, p) })
+}
+
+func checkStrategies(list []sarama.BalanceStrategy) error {
+	switch {
+	case len(list) == 0 || slices.Contains(list, nil):
+		return errors.New("saramagroup: Consumer.Group.Rebalance.GroupStrategies is empty or has a nil entry")
+	case !allSupport(list, sarama.RebalanceProtocolEager) && !allSupport(list, sarama.RebalanceProtocolCooperative):
+		return sarama.ConfigurationError("the balance strategies have no rebalance protocol in common")
+	}
+	return nil
+}

@@ -1,0 +1,16 @@
+// Package saramagroup is a sarama.ConsumerGroup that runs on assignkit's consumer.
+// A program switches by calling its constructor in place of Sarama's:
+//
+//	group, err := saramagroup.NewConsumerGroup(brokers, "billing", config)
+//
+// The member follows the sarama.Config, including its balance strategies, so it
+// shares a group with members that still use Sarama. Handlers see the same
+// sessions, and the loop around Consume stays as it is.
+//
+// [Options] add the hand-over and assignkit's assignors, with the same handler:
+//
+//	options := saramagroup.Options{Assignors: []strategy.Assignor{load.Assignor{}}}
+//	group, err := options.NewConsumerGroup(brokers, "billing", config)
+//
+// docs/from-sarama.md has the steps for a live group, and the differences.
+package saramagroup

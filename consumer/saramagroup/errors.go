@@ -1,0 +1,82 @@
+package saramagroup
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// An errorChannel is what a group's Errors returns.
+type errorChannel struct {
+	c      chan error
+	wanted bool // Consumer.Return.Errors
+
+	mu     sync.Mutex
+	closed bool
+}
+
+// send never blocks, as in Sarama. It reports whether the channel took the error.
+func (e *errorChannel) send(err error) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if !e.wanted || e.closed {
+		return false
+	}
+	select {
+	case e.c <- err:
+		return true
+	default:
+		return false
+	}
+}
+
+// close empties the channel, and returns the last error in it.
+func (e *errorChannel) close() (last error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.closed = true
+	close(e.c)
+	for last = range e.c { //nolint:revive // only the last one is needed
+	}
+	return last
+}
+
+// observe sends the events that are errors in Sarama. The consumer has logged them.
+func (e *errorChannel) observe(event consumer.Event) {
+	partitionFailed := func(p strategy.TopicPartition, err error) {
+		e.send(&sarama.ConsumerError{Topic: p.Topic, Partition: p.Partition, Err: saramaError(err)})
+	}
+	switch event := event.(type) {
+	case consumer.CommitFailed:
+		for _, p := range slices.SortedFunc(maps.Keys(event.Err.Failed), strategy.TopicPartition.Compare) {
+			partitionFailed(p, event.Err.Failed[p])
+		}
+	case consumer.ReadTrouble:
+		if errors.Is(event.Err, consumer.ErrTopicUnauthorized) {
+			partitionFailed(event.Partition, sarama.ErrTopicAuthorizationFailed)
+		} else if event.Err != nil {
+			partitionFailed(event.Partition, event.Err)
+		}
+	case consumer.BrokerTrouble:
+		if event.Err != nil {
+			e.send(event.Err)
+		}
+	case consumer.CoordinatorLost:
+		e.send(event.Err)
+	}
+}
+
+// saramaError returns the broker's error code that err wraps, or else err. Programs
+// compare such codes with ==, and the consumer has logged the rest.
+func saramaError(err error) error {
+	if code, ok := errors.AsType[sarama.KError](err); ok {
+		return code
+	}
+	return err
+}

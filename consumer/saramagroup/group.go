@@ -1,0 +1,226 @@
+package saramagroup
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/session"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// NewConsumerGroup replaces [sarama.NewConsumerGroup].
+func NewConsumerGroup(addrs []string, groupID string, config *sarama.Config) (sarama.ConsumerGroup, error) {
+	return Options{}.NewConsumerGroup(addrs, groupID, config)
+}
+
+// NewConsumerGroupFromClient replaces [sarama.NewConsumerGroupFromClient]. The member
+// takes the client's configuration and brokers, and opens its own connections. The
+// caller closes the client.
+func NewConsumerGroupFromClient(groupID string, client sarama.Client) (sarama.ConsumerGroup, error) {
+	return Options{}.NewConsumerGroupFromClient(groupID, client)
+}
+
+// NewConsumerGroup is the function [NewConsumerGroup] with options.
+func (o Options) NewConsumerGroup(addrs []string, groupID string, config *sarama.Config) (sarama.ConsumerGroup, error) {
+	client, err := sarama.NewClient(addrs, config) // so that it fails as Sarama's does
+	if err != nil {
+		return nil, err
+	}
+	g, err := o.newGroup(groupID, client)
+	if err != nil {
+		_ = client.Close() // the first error matters
+		return nil, err
+	}
+	g.seeds = slices.Clone(addrs)
+	return g, nil
+}
+
+// NewConsumerGroupFromClient is the function [NewConsumerGroupFromClient] with options.
+func (o Options) NewConsumerGroupFromClient(groupID string, client sarama.Client) (sarama.ConsumerGroup, error) {
+	if client == nil {
+		return nil, sarama.ConfigurationError("client must not be nil")
+	}
+	if client.Closed() {
+		return nil, sarama.ErrClosedClient
+	}
+	g, err := o.newGroup(groupID, client)
+	if err != nil {
+		return nil, err
+	}
+	return g, nil
+}
+
+// A group runs one member at a time. A member outlasts the calls of Consume, until
+// their context ends, their topics change or it fails.
+type group struct {
+	opts    Options
+	client  sarama.Client
+	seeds   []string // nil if the client is the application's
+	config  consumer.Config
+	restart bool // each change of ownership ends the session
+
+	closing   context.Context
+	close     context.CancelFunc
+	closeOnce sync.Once
+	errors    errorChannel
+	pauses    session.Pauses
+	run       atomic.Pointer[session.Run] // of the latest member
+
+	// turn is held by Consume, and guards the rest. It is a channel because a wait for
+	// a mutex would stop the virtual time of a test.
+	turn     chan struct{}
+	member   *member  // nil if none runs
+	topics   []string // of the latest member
+	fenced   bool
+	leaveErr error // of the latest member
+}
+
+func (o *Options) newGroup(groupID string, client sarama.Client) (*group, error) {
+	config := client.Config()
+	own, err := o.consumerConfig(groupID, config)
+	if err != nil {
+		return nil, err
+	}
+	g := &group{
+		opts: *o, client: client, config: own, turn: make(chan struct{}, 1),
+		restart: !allSupport(strategiesOf(config), sarama.RebalanceProtocolCooperative),
+		errors:  errorChannel{c: make(chan error, config.ChannelBufferSize), wanted: config.Consumer.Return.Errors},
+	}
+	g.closing, g.close = context.WithCancel(context.Background())
+	g.run.Store(session.New(session.Options{Pauses: &g.pauses}))
+	return g, nil
+}
+
+func (g *group) Consume(ctx context.Context, topics []string, handler sarama.ConsumerGroupHandler) error {
+	select {
+	case g.turn <- struct{}{}:
+		defer func() { <-g.turn }()
+	case <-g.closing.Done():
+		return sarama.ErrClosedConsumerGroup
+	}
+	switch {
+	case g.closing.Err() != nil:
+		return sarama.ErrClosedConsumerGroup
+	case len(topics) == 0:
+		return errors.New("no topics provided")
+	case handler == nil:
+		return errors.New("saramagroup: Consume needs a handler")
+	}
+	err := g.prepare(ctx, slices.Compact(slices.Sorted(slices.Values(topics))))
+	if err != nil {
+		return err
+	}
+	m := g.member
+	err = g.runSession(ctx, m, handler)
+	began := !errors.Is(err, session.ErrNoSession)
+	if ctx.Err() == nil && g.closing.Err() == nil && m.ended.Err() == nil {
+		// Sarama's member sends heartbeats only during Consume.
+		m.idle = time.AfterFunc(g.client.Config().Consumer.Group.Session.Timeout, m.expire)
+		return err
+	}
+	failed := ctx.Err() == nil && g.closing.Err() == nil
+	switch g.leave(); {
+	case failed && !(began && g.fenced): // Sarama reports fencing in the next call
+		err, g.leaveErr = saramaError(g.leaveErr), nil
+	case began:
+	case ctx.Err() != nil:
+		err = ctx.Err()
+	default:
+		err = sarama.ErrClosedConsumerGroup
+	}
+	return err
+}
+
+// prepare makes sure that a member with these topics runs.
+func (g *group) prepare(ctx context.Context, topics []string) error {
+	changed := g.topics != nil && !slices.Equal(topics, g.topics)
+	if m := g.member; m != nil {
+		expired, failed := !m.idle.Stop(), m.ended.Err() != nil
+		if expired || failed || changed || ctx.Err() != nil || g.client.Closed() {
+			g.leave()
+		}
+		if err := g.leaveErr; failed && !m.expired.Load() && err != nil {
+			g.leaveErr = nil
+			return saramaError(err)
+		}
+	}
+	switch {
+	case g.client.Closed():
+		return sarama.ErrClosedClient
+	case g.fenced: // a new member would fence the process that has the instance id now
+		return sarama.ErrFencedInstancedId
+	case g.member != nil:
+		return nil
+	case ctx.Err() != nil:
+		return ctx.Err()
+	}
+	// As in Sarama, this creates a missing topic if the brokers allow it, or fails.
+	if err := g.client.RefreshMetadata(topics...); err != nil {
+		return err
+	}
+	return g.join(topics, changed)
+}
+
+// runSession runs a session until it ends by itself, or with ctx, the group or the member.
+func (g *group) runSession(ctx context.Context, m *member, handler sarama.ConsumerGroupHandler) error {
+	parent := ctx
+	if g.opts.HandOverOnCancel {
+		parent = context.WithoutCancel(ctx)
+	}
+	running, cancel := context.WithCancel(parent)
+	defer cancel()
+	stop := func() {
+		if g.opts.handsOver() && m.run.InSession() {
+			m.consumer.Stop() // the last revocation ends the session
+		} else {
+			cancel()
+		}
+	}
+	if g.opts.HandOverOnCancel {
+		defer context.AfterFunc(ctx, stop)()
+	}
+	defer context.AfterFunc(g.closing, stop)()
+	defer context.AfterFunc(m.ended, cancel)()
+	return m.run.Consume(running, handler)
+}
+
+func (g *group) Errors() <-chan error { return g.errors.c }
+
+// Close waits for Consume. Like Sarama's, it returns the last error that nobody has read.
+func (g *group) Close() (err error) {
+	g.closeOnce.Do(func() {
+		g.close()
+		g.turn <- struct{}{}
+		if g.member != nil {
+			g.member.idle.Stop()
+			g.leave()
+		}
+		if err = g.errors.close(); err == nil && !g.fenced {
+			err = g.leaveErr
+		}
+		if g.seeds != nil {
+			if closeErr := g.client.Close(); closeErr != nil {
+				err = closeErr
+			}
+		}
+	})
+	return err
+}
+
+func (g *group) Pause(partitions map[string][]int32)  { g.run.Load().Pause(in(partitions)) }
+func (g *group) Resume(partitions map[string][]int32) { g.run.Load().Resume(in(partitions)) }
+func (g *group) PauseAll()                            { g.run.Load().Pause(all) }
+func (g *group) ResumeAll()                           { g.run.Load().Resume(all) }
+
+func all(strategy.TopicPartition) bool { return true }
+
+func in(partitions map[string][]int32) func(strategy.TopicPartition) bool {
+	return func(p strategy.TopicPartition) bool { return slices.Contains(partitions[p.Topic], p.Partition) }
+}

@@ -1,0 +1,83 @@
+package saramagroup
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/session"
+)
+
+// A member is one run of a consumer.
+type member struct {
+	consumer *consumer.Consumer
+	run      *session.Run
+	abort    context.CancelFunc // leaves without a hand-over
+	ended    context.Context    // when Run has returned
+	err      error              // of Run
+
+	idle    *time.Timer // runs between calls of Consume
+	expired atomic.Bool
+}
+
+func (m *member) expire() {
+	m.expired.Store(true)
+	m.abort()
+}
+
+// join starts a member. Changed says that the last one had other topics.
+func (g *group) join(topics []string, changed bool) error {
+	config, m := g.config, &member{}
+	if config.Topics, config.Brokers = topics, g.seeds; g.seeds == nil {
+		for _, b := range g.client.Brokers() {
+			config.Brokers = append(config.Brokers, b.Addr())
+		}
+	}
+	// A static member gets its old assignment back without a rebalance.
+	rejoin := changed && g.client.Config().Consumer.Group.InstanceId != "" && !g.opts.handsOver()
+	config.Observer = consumer.ObserverFunc(func(e consumer.Event) {
+		if _, joined := e.(consumer.RebalanceEnded); joined && rejoin {
+			rejoin = false
+			_ = m.consumer.Rejoin("the subscription changed") // it fails only if the member has ended
+		}
+		if g.errors.observe(e); g.config.Observer != nil {
+			g.config.Observer.Observe(e)
+		}
+	})
+	var err error
+	if m.consumer, err = consumer.New(config); err != nil {
+		return err
+	}
+	m.run = session.New(session.Options{Restart: g.restart, Pauses: &g.pauses, Report: func(err error) {
+		if !g.errors.send(err) {
+			config.Logger.Warn("a session had an error", "group", config.Group, "error", err)
+		}
+	}})
+	running, abort := context.WithCancel(context.Background())
+	ended, end := context.WithCancel(context.Background())
+	m.abort, m.ended = abort, ended
+	go func() {
+		defer end()
+		if m.err = consumer.SaramaHandler(session.Provided{Run: m.run}).Run(running, m.consumer); m.err != nil {
+			config.Logger.Warn("the member has ended with an error", "group", config.Group, "error", m.err)
+		}
+	}()
+	g.member, g.topics, g.leaveErr = m, topics, nil
+	g.run.Store(m.run)
+	return nil
+}
+
+// leave ends the member, which has no session, and waits for it.
+func (g *group) leave() {
+	m := g.member
+	m.abort()
+	<-m.ended.Done()
+	if g.member, g.leaveErr = nil, m.err; errors.Is(m.err, sarama.ErrFencedInstancedId) {
+		g.fenced = true
+		g.errors.send(sarama.ErrFencedInstancedId)
+	}
+}

@@ -1,0 +1,131 @@
+package saramagroup
+
+import (
+	"cmp"
+	"errors"
+	"log/slog"
+	"reflect"
+	"slices"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/strategies/sticky"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Options add assignkit's features to a group. The zero value adds none.
+type Options struct {
+	// HandOver makes the group cooperative on the wire. Partitions then move without
+	// a pause, also when a member calls Close. The configured strategy still decides,
+	// under the protocol name "cooperative-" plus its own. Sarama's sticky strategies
+	// are replaced by assignkit's "cooperative-sticky".
+	//
+	// The handler sees no difference. Unless its configured strategies are all
+	// cooperative, each change of its partitions ends the session, and Consume returns.
+	HandOver bool
+	// Assignors replace the configured strategies, and imply HandOver. They need
+	// not be wrapped in [strategy.Cooperative].
+	Assignors []strategy.Assignor
+	// Bridge also offers the configured strategies, so that the member can join a
+	// group that still uses them. Use it with HandOver or Assignors for one deploy.
+	// Until the next, partitions move as they did before.
+	Bridge bool
+	// HandOverOnCancel treats the end of Consume's context as Close does: the session
+	// goes on until other members have the partitions. The handler must keep reading
+	// until its session ends. It needs HandOver or Assignors.
+	HandOverOnCancel bool
+
+	// GroupProtocol may be [consumer.GroupProtocolConsumer], in which the broker assigns.
+	// That implies HandOver, and excludes Assignors and Bridge.
+	GroupProtocol consumer.GroupProtocol
+
+	// Callbacks are called for partitions that the member gains or gives up, and not
+	// for each session. OnAssign runs before their Setup, and OnRevoke after Cleanup.
+	Callbacks callbacks.Callbacks
+	Observer  consumer.Observer
+	Logger    *slog.Logger // nil: slog.Default()
+	// Configure may change other settings, such as Labels, Capacity or Nudge. It is
+	// called once. Brokers, Topics, Failure, Workers and Batch cannot be changed.
+	Configure func(*consumer.Config)
+}
+
+func (o *Options) handsOver() bool { return o.HandOver || len(o.Assignors) > 0 || o.brokerAssigns() }
+
+func (o *Options) brokerAssigns() bool { return o.GroupProtocol == consumer.GroupProtocolConsumer }
+
+func (o *Options) check() error {
+	switch {
+	case slices.Contains(o.Assignors, nil):
+		return errors.New("saramagroup: Assignors has a nil entry")
+	case o.brokerAssigns() && (o.Bridge || len(o.Assignors) > 0):
+		return errors.New("saramagroup: Assignors and Bridge need the classic group protocol")
+	case (o.Bridge || o.HandOverOnCancel) && !o.handsOver():
+		return errors.New("saramagroup: Bridge and HandOverOnCancel need HandOver or Assignors")
+	}
+	return nil
+}
+
+// assignors returns what the member offers, in order of preference.
+func (o *Options) assignors(config *sarama.Config) (list []strategy.Assignor) {
+	add := func(a strategy.Assignor) {
+		if !slices.ContainsFunc(list, func(b strategy.Assignor) bool { return a.Name() == b.Name() }) {
+			list = append(list, a)
+		}
+	}
+	userData := config.Consumer.Group.Member.UserData
+	switch {
+	case o.brokerAssigns():
+		return nil
+	case len(o.Assignors) > 0:
+		for _, a := range o.Assignors {
+			add(strategy.Cooperative(a))
+		}
+	case o.HandOver:
+		for _, s := range strategiesOf(config) {
+			if sameType(s, sarama.NewBalanceStrategySticky()) || sameType(s, sarama.NewBalanceStrategyCooperativeSticky()) {
+				add(strategy.Cooperative(sticky.Assignor{}))
+			} else { // even a cooperative one needs a new name, as its user data gets an envelope
+				add(strategy.Cooperative(&assignor{strategy: s, static: userData}))
+			}
+		}
+	}
+	if o.Bridge || !o.handsOver() {
+		for _, s := range strategiesOf(config) {
+			add(Assignor(s, userData))
+		}
+	}
+	return list
+}
+
+func sameType(a, b any) bool { return reflect.TypeOf(a) == reflect.TypeOf(b) }
+
+// consumerConfig returns the member's configuration, without Brokers and Topics.
+func (o *Options) consumerConfig(groupID string, config *sarama.Config) (consumer.Config, error) {
+	if err := errors.Join(o.check(), checkStrategies(strategiesOf(config))); err != nil {
+		return consumer.Config{}, err
+	}
+	c := consumer.Config{
+		Group: groupID, GroupProtocol: o.GroupProtocol, Assignors: o.assignors(config),
+		HandOver: consumer.HandOver{Off: !o.handsOver()}, Callbacks: o.Callbacks, Observer: o.Observer, Logger: o.Logger,
+	}
+	ignored := translate(&c, config)
+	if o.brokerAssigns() {
+		c.SessionTimeout, c.AssignTimeout, c.Sarama.Version = 0, 0, sarama.MaxVersion
+	}
+	if o.Configure != nil {
+		o.Configure(&c)
+	}
+	fixed := consumer.Config{Brokers: c.Brokers, Topics: c.Topics, Failure: c.Failure, Workers: c.Workers, Batch: c.Batch}
+	if !reflect.ValueOf(fixed).IsZero() {
+		return c, errors.New("saramagroup: Configure must not set Brokers, Topics, Failure, Workers or Batch")
+	}
+	if c.Logger = cmp.Or(c.Logger, slog.Default()); len(ignored) > 0 {
+		c.Logger.Warn("some settings of the sarama.Config have no effect", "group", groupID, "settings", ignored)
+	}
+	trial := c
+	trial.Brokers, trial.Topics = []string{"localhost:9092"}, []string{"topic"}
+	_, err := consumer.New(trial) // it connects to nothing
+	return c, err
+}
