@@ -1,0 +1,114 @@
+package saramagroup_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/saramagroup"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/strategies/load"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+func TestRefusedOptions(t *testing.T) {
+	c := embeddedCluster(t)
+	for want, options := range map[string]saramagroup.Options{
+		"need HandOver":              {Bridge: true},
+		"HandOverOnCancel need":      {HandOverOnCancel: true},
+		"nil entry":                  {Assignors: []strategy.Assignor{nil}},
+		"need the classic":           {GroupProtocol: "consumer", Assignors: []strategy.Assignor{load.Assignor{}}},
+		"invalid GroupProtocol":      {GroupProtocol: "other"},
+		"must not set":               {Configure: func(c *consumer.Config) { c.Workers = 2 }},
+		"Sarama strategy under its ": {Configure: func(c *consumer.Config) { c.Capacity = 2 }},
+	} {
+		if g, err := options.NewConsumerGroup(c.addrs, "g", c.config()); g != nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+	config := c.config()
+	config.Metadata.Retry.Max = 0
+	_, err := saramagroup.NewConsumerGroup([]string{embeddedtest.Nobody(t)}, "g", config)
+	if !errors.Is(err, sarama.ErrOutOfBrokers) {
+		t.Errorf("without brokers: %v", err)
+	}
+}
+
+func TestOneWarning(t *testing.T) {
+	r := newRig(t, embeddedCluster(t), &saramagroup.Options{}, 1)
+	r.adjust = func(c *sarama.Config) {
+		c.Version, c.Consumer.Offsets.Retention, c.Consumer.Fetch.Max = sarama.V2_0_0_0, 1e9, 1<<24
+	}
+	twice(r, &handler{consume: func(session, claim) error { return nil }})
+	if log := r.log.String(); strings.Count(log, "level=WARN") != 1 ||
+		!strings.Contains(log, "[Consumer.Fetch.Max Consumer.Offsets.Retention]") {
+		t.Error("there is not one warning with both settings")
+	}
+}
+
+func TestTheClientStaysOpen(t *testing.T) {
+	r := newRig(t, embeddedCluster(t), nil, 1)
+	client, err := sarama.NewClient(r.addrs, r.config())
+	r.must(err)
+	g, err := saramagroup.NewConsumerGroupFromClient(r.name, client)
+	r.must(err)
+	h := &handler{consume: func(session, claim) error { return nil }}
+	r.consume(r.Context(), g, h)
+	r.must(errors.Join(g.Close(), client.Close()))
+	if want := "setup [0]; claim from -1; cleanup [0]; returned <nil>"; h.String() != want {
+		t.Errorf("got %s", h)
+	}
+}
+
+func TestAPanicIsReturned(t *testing.T) {
+	r := newRig(t, embeddedCluster(t), &saramagroup.Options{}, 1)
+	h := &handler{consume: func(session, claim) error { panic(errBroken) }}
+	if err := r.group("a").Consume(t.Context(), []string{r.name}, h); !errors.Is(err, errBroken) {
+		t.Errorf("Consume returned %v", err)
+	}
+}
+
+type planner struct {
+	sarama.BalanceStrategy
+	plan func(member, topic string) (sarama.BalanceStrategyPlan, error)
+}
+
+func (p planner) Plan(
+	members map[string]sarama.ConsumerGroupMemberMetadata, _ map[string][]int32,
+) (sarama.BalanceStrategyPlan, error) {
+	for id, m := range members {
+		return p.plan(id, m.Topics[0])
+	}
+	return nil, errBroken
+}
+
+func TestOddPlans(t *testing.T) {
+	c := embeddedCluster(t)
+	giving := func(list ...int32) func(string, string) (sarama.BalanceStrategyPlan, error) {
+		return func(id, topic string) (sarama.BalanceStrategyPlan, error) {
+			return sarama.BalanceStrategyPlan{id: {topic: list}}, nil
+		}
+	}
+	for _, kind := range []string{"default", "hand-over"} {
+		for want, plan := range map[string]func(string, string) (sarama.BalanceStrategyPlan, error){
+			"setup [1]":   giving(1),
+			"setup [0 1]": giving(7), // invalid, so the last resort assigns
+			"broken":      func(string, string) (sarama.BalanceStrategyPlan, error) { return nil, errBroken },
+		} {
+			r := newRig(t, c, kinds[kind], 2)
+			r.adjust = func(c *sarama.Config) {
+				c.Consumer.Group.Rebalance.GroupStrategies[0] = planner{sarama.NewBalanceStrategyRange(), plan}
+			}
+			ctx, cancel := context.WithCancel(t.Context())
+			h := &handler{setup: func(session) error { cancel(); return nil }}
+			if r.consume(ctx, r.group("a"), h); !strings.Contains(h.String(), want) {
+				t.Errorf("%s: got %s, want %s", kind, h, want)
+			}
+			cancel()
+		}
+	}
+}

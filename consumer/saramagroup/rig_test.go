@@ -1,0 +1,239 @@
+package saramagroup_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/saramagroup"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+)
+
+func TestMain(m *testing.M) { embeddedtest.Main(m) }
+
+type (
+	session = sarama.ConsumerGroupSession
+	claim   = sarama.ConsumerGroupClaim
+)
+
+// kinds are the implementations. Nil is Sarama's own.
+var kinds = map[string]*saramagroup.Options{
+	"sarama": nil, "default": {}, "hand-over": {HandOver: true},
+	"consumer": {GroupProtocol: consumer.GroupProtocolConsumer},
+}
+
+// A cluster is an embedded or a real one.
+type cluster struct {
+	addrs  []string
+	config func() *sarama.Config
+	create func(t *testing.T, topic string, partitions int32)
+}
+
+func embeddedCluster(t *testing.T) cluster {
+	c := embeddedtest.Start(t, embedded.Options{})
+	return cluster{
+		addrs: c.Addrs(), config: func() *sarama.Config { return c.Config("test") },
+		create: func(t *testing.T, topic string, partitions int32) {
+			if err := c.Create(t.Context(), embedded.Topic{Name: topic, Partitions: partitions}); err != nil {
+				t.Fatal(err)
+			}
+		},
+	}
+}
+
+// A rig is a group and a topic of the same name.
+type rig struct {
+	*testing.T
+	cluster
+	name    string
+	options *saramagroup.Options
+	adjust  func(*sarama.Config) // may be nil
+	log     transcript
+}
+
+var rigs atomic.Int32
+
+func newRig(t *testing.T, c cluster, options *saramagroup.Options, partitions int32) *rig {
+	r := &rig{T: t, cluster: c, name: fmt.Sprint("orders", rigs.Add(1)), options: options}
+	c.create(t, r.name, partitions)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(r.log.String())
+		}
+	})
+	return r
+}
+
+func (r *rig) must(err error) {
+	r.Helper()
+	if err != nil {
+		r.Fatal(err)
+	}
+}
+
+func (r *rig) produce(partition int32, n int) {
+	var list []*sarama.ProducerMessage
+	for range n {
+		list = append(list, &sarama.ProducerMessage{Topic: r.name, Partition: partition, Value: sarama.StringEncoder("v")})
+	}
+	embeddedtest.Send(r, r.addrs, r.config(), list...)
+}
+
+func (r *rig) admin() sarama.ClusterAdmin {
+	admin, err := sarama.NewClusterAdmin(r.addrs, r.config())
+	r.must(err)
+	r.Cleanup(func() { _ = admin.Close() })
+	return admin
+}
+
+func (r *rig) committed() int64 {
+	response, err := r.admin().ListConsumerGroupOffsets(r.name, map[string][]int32{r.name: {0}})
+	r.must(err)
+	return response.GetBlock(r.name, 0).Offset
+}
+
+// group returns a member. Range orders members by id.
+func (r *rig) group(id string) sarama.ConsumerGroup {
+	config := r.config()
+	config.ClientID, config.Consumer.Return.Errors = id, true
+	config.Consumer.Offsets.Initial, config.Consumer.Offsets.AutoCommit.Interval = sarama.OffsetOldest, time.Hour
+	config.Consumer.Group.Heartbeat.Interval, config.Consumer.MaxWaitTime = 50*time.Millisecond, 50*time.Millisecond
+	config.Consumer.Group.Rebalance.Retry.Backoff = 100 * time.Millisecond
+	config.Consumer.Group.Rebalance.Retry.Max = 100
+	if r.adjust != nil {
+		r.adjust(config)
+	}
+	open := sarama.NewConsumerGroup
+	if r.options != nil {
+		options := *r.options
+		options.Logger = slog.New(slog.NewTextHandler(&r.log, nil)).With("client", id)
+		open = options.NewConsumerGroup
+	}
+	g, err := open(r.addrs, r.name, config)
+	r.must(err)
+	r.Cleanup(func() { _ = g.Close() })
+	return g
+}
+
+// consume runs one session.
+func (r *rig) consume(ctx context.Context, g sarama.ConsumerGroup, h *handler) {
+	h.note("returned %v", g.Consume(ctx, []string{r.name}, h))
+}
+
+// loop runs the usual loop around Consume, and returns the function that closes it.
+func (r *rig) loop(g sarama.ConsumerGroup, h sarama.ConsumerGroupHandler) (stop func()) {
+	var running sync.WaitGroup
+	running.Go(func() {
+		for {
+			err := g.Consume(context.WithoutCancel(r.Context()), []string{r.name}, h)
+			if errors.Is(err, sarama.ErrClosedConsumerGroup) {
+				return
+			} else if err != nil {
+				r.Errorf("Consume returned %v", err)
+				return
+			}
+		}
+	})
+	stop = func() { _ = g.Close(); running.Wait() }
+	r.Cleanup(stop)
+	return stop
+}
+
+func (r *rig) await(h *handler, text string, times int) {
+	r.Helper()
+	defer func() {
+		if r.Failed() {
+			r.Log(h.String())
+		}
+	}()
+	embeddedtest.Eventually(r, text, func() bool { return strings.Count(h.String(), text) >= times })
+}
+
+type transcript struct {
+	mu    sync.Mutex
+	notes []string
+}
+
+func (t *transcript) note(format string, args ...any) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.notes = append(t.notes, fmt.Sprintf(format, args...))
+}
+
+func (t *transcript) Write(b []byte) (int, error) {
+	t.note("%s", b)
+	return len(b), nil
+}
+
+func (t *transcript) String() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return strings.Join(t.notes, "; ")
+}
+
+// A handler notes its calls. Without consume, it reads until its channel closes.
+type handler struct {
+	transcript
+	setup, cleanup func(session) error
+	consume        func(session, claim) error
+	quiet          bool // about claims, whose order is random
+}
+
+func partitionsOf(s session) (list []int32) {
+	for _, partitions := range s.Claims() {
+		list = append(list, partitions...)
+	}
+	return list
+}
+
+func (h *handler) Setup(s session) error {
+	if h.note("setup %v", partitionsOf(s)); h.setup != nil {
+		return h.setup(s)
+	}
+	return nil
+}
+
+func (h *handler) Cleanup(s session) error {
+	if h.note("cleanup %v", partitionsOf(s)); h.cleanup != nil {
+		return h.cleanup(s)
+	}
+	return nil
+}
+
+func (h *handler) ConsumeClaim(s session, c claim) error {
+	if !h.quiet {
+		h.note("claim from %d", c.InitialOffset())
+	}
+	if h.consume != nil {
+		return h.consume(s, c)
+	}
+	return drain(c)
+}
+
+func drain(c claim) error {
+	for range c.Messages() { //nolint:revive // it waits for the end
+	}
+	return nil
+}
+
+// take notes the next record, and returns it.
+func (h *handler) take(c claim) *sarama.ConsumerMessage {
+	m := <-c.Messages()
+	h.note("got %d", m.Offset)
+	return m
+}
+
+func (h *handler) noteCause(s session) error {
+	h.note("cause %v", context.Cause(s.Context()))
+	return nil
+}
