@@ -1,4 +1,4 @@
-// Command migration moves a live group from another client to package consumer
+// Command migration moves a live group from another client to assignkit
 // with a rolling deploy, on an in-process cluster. It deploys the service
 // versions shown in docs/from-sarama.md and docs/from-franz-go.md.
 //
@@ -13,6 +13,10 @@ import (
 	"log"
 	"log/slog"
 	"os"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer/saramagroup"
 )
 
 // A version is one release of the service. It consumes until ctx ends.
@@ -23,7 +27,10 @@ type version struct {
 
 // migrations has the versions in the order in which they are deployed.
 var migrations = map[string][]version{
-	"sarama":   {{"before", saramaBefore}, {"bridge", saramaBridge}, {"after", saramaAfter}},
+	"sarama": {
+		saramaVersion("before", sarama.NewConsumerGroup), saramaVersion("switched", saramagroup.NewConsumerGroup),
+		saramaVersion("bridge", newBridgeGroup), saramaVersion("after", newFinalGroup),
+	},
 	"franz-go": {{"before", franzBefore}, {"after", franzAfter}},
 }
 

@@ -75,13 +75,15 @@ func TestOffsetsCarryOver(t *testing.T) {
 
 // The Go code of a guide is that of its programs, without their imports.
 func TestGuides(t *testing.T) {
-	for client, prefix := range map[string]string{"sarama": "sarama", "franz-go": "franz"} {
+	for client, files := range map[string][]string{
+		"sarama": {"sarama_after.go"}, "franz-go": {"franz_before.go", "franz_after.go"},
+	} {
 		var shown, programs []byte
 		migration, _, _ := strings.Cut(guide(t, client), "## Using only the assignors")
 		for _, block := range regexp.MustCompile("(?s)```go(\n.*?)```").FindAllStringSubmatch(migration, -1) {
 			shown = append(shown, block[1]...)
 		}
-		for _, file := range []string{prefix + "_before.go", prefix + "_after.go"} {
+		for _, file := range files {
 			_, code, _ := strings.Cut(read(t, file), "\n)\n")
 			programs = append(programs, code...)
 		}

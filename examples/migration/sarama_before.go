@@ -8,15 +8,18 @@ import (
 	"github.com/IBM/sarama"
 )
 
-func saramaBefore(ctx context.Context, brokers []string, process func([]byte) error) error {
-	group, err := sarama.NewConsumerGroup(brokers, "billing", saramaConfig())
-	if err != nil {
-		return err
-	}
-	for err == nil && ctx.Err() == nil { // Consume returns at every rebalance
-		err = group.Consume(ctx, []string{"orders"}, handler{process})
-	}
-	return errors.Join(err, group.Close())
+// saramaVersion returns the service. Its versions differ only in their constructor.
+func saramaVersion(name string, newGroup func([]string, string, *sarama.Config) (sarama.ConsumerGroup, error)) version {
+	return version{name, func(ctx context.Context, brokers []string, process func([]byte) error) error {
+		group, err := newGroup(brokers, "billing", saramaConfig())
+		if err != nil {
+			return err
+		}
+		for err == nil && ctx.Err() == nil { // Consume returns at every rebalance
+			err = group.Consume(ctx, []string{"orders"}, handler{process})
+		}
+		return errors.Join(err, group.Close())
+	}}
 }
 
 func saramaConfig() *sarama.Config {
