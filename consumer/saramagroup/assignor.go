@@ -116,7 +116,8 @@ func (a *assignor) Assign(_ context.Context, g *strategy.Group) (strategy.Assign
 			if withholds && table.Owner(i) != strategy.NoOwner {
 				reason = strategy.ReasonWithheld
 			}
-			out.Unassigned = append(out.Unassigned, strategy.Unassigned{Topic: p.Topic, Partition: p.Partition, Reason: reason})
+			out.Unassigned = append(out.Unassigned,
+				strategy.Unassigned{Topic: p.Topic, Partition: p.Partition, Reason: reason})
 		}
 	}
 	return out, nil

@@ -58,7 +58,8 @@ var comparisons = map[string]struct {
 			twice(r, h)
 			h.note("committed %d", r.committed())
 		},
-		want: strings.Repeat("setup [0]; claim from -2; got 0; got 1; cleanup [0]; returned <nil>; ", 2) + "committed -1",
+		want: strings.Repeat("setup [0]; claim from -2; got 0; got 1; cleanup [0]; returned <nil>; ", 2) +
+			"committed -1",
 	},
 	"a start that is not committed": {
 		config: func(c *sarama.Config) { c.Consumer.Offsets.AutoCommit.Enable = false },
@@ -225,8 +226,8 @@ var comparisons = map[string]struct {
 			leave()
 			r.await(h, "got", 2)
 		},
-		want: "setup [0]; claim from -2; got 0; cleanup [0]; " + rebalancing + "; setup []; cleanup []; " + rebalancing +
-			"; setup [0]; claim from 2; got 2",
+		want: "setup [0]; claim from -2; got 0; cleanup [0]; " + rebalancing + "; setup []; cleanup []; " +
+			rebalancing + "; setup [0]; claim from 2; got 2",
 		but: []string{"consumer"},
 	},
 	"a pause outlasts the session": {
@@ -251,7 +252,7 @@ var comparisons = map[string]struct {
 	},
 	"a cooperative session": {
 		config: func(c *sarama.Config) {
-			c.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{sarama.NewBalanceStrategyCooperativeSticky()}
+			c.Consumer.Group.Rebalance.GroupStrategies[0] = sarama.NewBalanceStrategyCooperativeSticky()
 		},
 		play: func(r *rig, h *handler) {
 			h.quiet, h.consume = true, func(s session, c claim) error {

@@ -133,7 +133,8 @@ func deploys(t *testing.T, c cluster) {
 			sarama.NewBalanceStrategyCooperativeSticky, saramagroup.Options{Assignors: byLoad}, "cooperative-load",
 		},
 		"own": {
-			func() sarama.BalanceStrategy { return byName{t} }, saramagroup.Options{HandOver: true}, "cooperative-by-name",
+			func() sarama.BalanceStrategy { return byName{t} },
+			saramagroup.Options{HandOver: true}, "cooperative-by-name",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -161,7 +162,9 @@ func deploys(t *testing.T, c cluster) {
 					for p := range int32(partitions) {
 						r.produce(p, 5)
 					}
-					embeddedtest.Eventually(t, "the group settles", func() bool { return counts.settled(len(members), records) })
+					embeddedtest.Eventually(t, "the group settles", func() bool {
+						return counts.settled(len(members), records)
+					})
 				}
 				if options == &test.options {
 					embeddedtest.Eventually(t, test.protocol, func() bool {

@@ -38,7 +38,7 @@ func (g *group) join(topics []string, changed bool) error {
 		}
 	}
 	// A static member gets its old assignment back without a rebalance.
-	rejoin := changed && g.client.Config().Consumer.Group.InstanceId != "" && !g.opts.handsOver()
+	rejoin := changed && g.client.Config().Consumer.Group.InstanceId != "" && !g.opts.brokerAssigns()
 	config.Observer = consumer.ObserverFunc(func(e consumer.Event) {
 		if _, joined := e.(consumer.RebalanceEnded); joined && rejoin {
 			rejoin = false

@@ -44,8 +44,8 @@ type Options struct {
 	// Callbacks are called for partitions that the member gains or gives up, and not
 	// for each session. OnAssign runs before their Setup, and OnRevoke after Cleanup.
 	Callbacks callbacks.Callbacks
-	Observer  consumer.Observer
-	Logger    *slog.Logger // nil: slog.Default()
+	Observer  consumer.Observer // receives the consumer's events; may be nil
+	Logger    *slog.Logger      // nil: slog.Default()
 	// Configure may change other settings, such as Labels, Capacity or Nudge. It is
 	// called once. Brokers, Topics, Failure, Workers and Batch cannot be changed.
 	Configure func(*consumer.Config)
@@ -84,7 +84,7 @@ func (o *Options) assignors(config *sarama.Config) (list []strategy.Assignor) {
 		}
 	case o.HandOver:
 		for _, s := range strategiesOf(config) {
-			if sameType(s, sarama.NewBalanceStrategySticky()) || sameType(s, sarama.NewBalanceStrategyCooperativeSticky()) {
+			if isSaramasSticky(s) {
 				add(strategy.Cooperative(sticky.Assignor{}))
 			} else { // even a cooperative one needs a new name, as its user data gets an envelope
 				add(strategy.Cooperative(&assignor{strategy: s, static: userData}))
@@ -99,7 +99,11 @@ func (o *Options) assignors(config *sarama.Config) (list []strategy.Assignor) {
 	return list
 }
 
-func sameType(a, b any) bool { return reflect.TypeOf(a) == reflect.TypeOf(b) }
+func isSaramasSticky(s sarama.BalanceStrategy) bool {
+	t := reflect.TypeOf(s)
+	return t == reflect.TypeOf(sarama.NewBalanceStrategySticky()) ||
+		t == reflect.TypeOf(sarama.NewBalanceStrategyCooperativeSticky())
+}
 
 // consumerConfig returns the member's configuration, without Brokers and Topics.
 func (o *Options) consumerConfig(groupID string, config *sarama.Config) (consumer.Config, error) {
@@ -108,7 +112,8 @@ func (o *Options) consumerConfig(groupID string, config *sarama.Config) (consume
 	}
 	c := consumer.Config{
 		Group: groupID, GroupProtocol: o.GroupProtocol, Assignors: o.assignors(config),
-		HandOver: consumer.HandOver{Off: !o.handsOver()}, Callbacks: o.Callbacks, Observer: o.Observer, Logger: o.Logger,
+		HandOver:  consumer.HandOver{Off: !o.handsOver()},
+		Callbacks: o.Callbacks, Observer: o.Observer, Logger: o.Logger,
 	}
 	ignored := translate(&c, config)
 	if o.brokerAssigns() {
@@ -117,7 +122,9 @@ func (o *Options) consumerConfig(groupID string, config *sarama.Config) (consume
 	if o.Configure != nil {
 		o.Configure(&c)
 	}
-	fixed := consumer.Config{Brokers: c.Brokers, Topics: c.Topics, Failure: c.Failure, Workers: c.Workers, Batch: c.Batch}
+	fixed := consumer.Config{
+		Brokers: c.Brokers, Topics: c.Topics, Failure: c.Failure, Workers: c.Workers, Batch: c.Batch,
+	}
 	if !reflect.ValueOf(fixed).IsZero() {
 		return c, errors.New("saramagroup: Configure must not set Brokers, Topics, Failure, Workers or Batch")
 	}

@@ -26,7 +26,8 @@ func TestRefusedOptions(t *testing.T) {
 		"must not set":               {Configure: func(c *consumer.Config) { c.Workers = 2 }},
 		"Sarama strategy under its ": {Configure: func(c *consumer.Config) { c.Capacity = 2 }},
 	} {
-		if g, err := options.NewConsumerGroup(c.addrs, "g", c.config()); g != nil || !strings.Contains(err.Error(), want) {
+		g, err := options.NewConsumerGroup(c.addrs, "g", c.config())
+		if g != nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
@@ -62,6 +63,34 @@ func TestTheClientStaysOpen(t *testing.T) {
 	if want := "setup [0]; claim from -1; cleanup [0]; returned <nil>"; h.String() != want {
 		t.Errorf("got %s", h)
 	}
+}
+
+// A partition that arrives during a cooperative session restarts at its committed
+// offset too.
+func TestUncommittedMarksOfALateClaim(t *testing.T) {
+	r := newRig(t, embeddedCluster(t), &saramagroup.Options{}, 2)
+	r.adjust = func(c *sarama.Config) {
+		c.Consumer.Offsets.AutoCommit.Enable = false
+		c.Consumer.Group.Rebalance.GroupStrategies[0] = sarama.NewBalanceStrategyCooperativeSticky()
+	}
+	first := &handler{}
+	leave := r.loop(r.group("a"), first)
+	r.await(first, "claim", 2)
+	h, end := &handler{}, make(chan struct{})
+	h.consume = func(s session, c claim) error {
+		s.MarkOffset(r.name, c.Partition(), 1, "")
+		select {
+		case <-end:
+		case <-s.Context().Done():
+		}
+		return nil
+	}
+	r.loop(r.group("b"), h)
+	r.await(h, "claim", 1)
+	leave()
+	r.await(h, "claim", 2)
+	end <- struct{}{}
+	r.await(h, "claim from -2", 4)
 }
 
 func TestAPanicIsReturned(t *testing.T) {

@@ -72,7 +72,7 @@ func pauseOfClose(r *rig) time.Duration {
 				case <-done:
 					return
 				case <-time.After(10 * time.Millisecond):
-					producer.Input() <- &sarama.ProducerMessage{Topic: r.name, Partition: p, Value: sarama.StringEncoder("v")}
+					producer.Input() <- &sarama.ProducerMessage{Topic: r.name, Partition: p}
 				}
 			}
 		})

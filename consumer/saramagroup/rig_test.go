@@ -84,7 +84,7 @@ func (r *rig) must(err error) {
 func (r *rig) produce(partition int32, n int) {
 	var list []*sarama.ProducerMessage
 	for range n {
-		list = append(list, &sarama.ProducerMessage{Topic: r.name, Partition: partition, Value: sarama.StringEncoder("v")})
+		list = append(list, &sarama.ProducerMessage{Topic: r.name, Partition: partition})
 	}
 	embeddedtest.Send(r, r.addrs, r.config(), list...)
 }

@@ -178,7 +178,8 @@ func playSaramaGroup(w *world, random *rand.Rand) {
 		}
 		members = append(members, p.open(w, options, func(c *sarama.Config) {
 			c.Consumer.Group.Rebalance.GroupStrategies[0] = []func() sarama.BalanceStrategy{
-				sarama.NewBalanceStrategyRange, sarama.NewBalanceStrategySticky, sarama.NewBalanceStrategyCooperativeSticky,
+				sarama.NewBalanceStrategyRange, sarama.NewBalanceStrategySticky,
+				sarama.NewBalanceStrategyCooperativeSticky,
 			}[balance]()
 		}).loop())
 	}

@@ -160,7 +160,7 @@ func (r *Run) addFeeds(a *callbacks.Assignment, starts map[strategy.TopicPartiti
 		if f.committed = none; ok {
 			f.committed = committed.Offset
 		}
-		r.feeds[p], f.session = f, s
+		r.feeds[p], f.session, f.used = f, s, s != nil
 		r.applyPauseLocked(p)
 	}
 	r.ready, r.id = true, identity{a.Member, a.Generation}
@@ -175,7 +175,7 @@ func (r *Run) addFeeds(a *callbacks.Assignment, starts map[strategy.TopicPartiti
 	s.startClaimsLocked()
 	if r.opts.WarnLate {
 		r.warning.Do(func() {
-			r.member.Log.Warn("partitions arrived after Setup; state that Setup loaded may be missing or stale for them",
+			r.member.Log.Warn("partitions arrived after Setup; their state may be missing or stale",
 				"partitions", partition.Ranges(a.Added),
 				"fix", "use package saramagroup, load the state in OnAssign, or call AllowLateClaims")
 		})
