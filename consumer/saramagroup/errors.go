@@ -42,7 +42,7 @@ func (e *errorChannel) close() (last error) {
 	defer e.mu.Unlock()
 	e.closed = true
 	close(e.c)
-	for last = range e.c { //nolint:revive // only the last one is needed
+	for last = range e.c {
 	}
 	return last
 }

@@ -127,7 +127,7 @@ func (g *group) Consume(ctx context.Context, topics []string, handler sarama.Con
 	}
 	failed := ctx.Err() == nil && g.closing.Err() == nil
 	switch g.leave(); {
-	case failed && !(began && g.fenced): // Sarama reports fencing in the next call
+	case failed && (!began || !g.fenced): // Sarama reports fencing in the next call
 		err, g.leaveErr = saramaError(g.leaveErr), nil
 	case began:
 	case ctx.Err() != nil:

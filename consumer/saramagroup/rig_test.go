@@ -221,7 +221,7 @@ func (h *handler) ConsumeClaim(s session, c claim) error {
 }
 
 func drain(c claim) error {
-	for range c.Messages() { //nolint:revive // it waits for the end
+	for range c.Messages() { // until it is closed
 	}
 	return nil
 }

@@ -3,9 +3,9 @@ package brokerfaults_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -124,7 +124,7 @@ func (p *saramaProgram) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.Con
 
 func forEachGroupMode(t *testing.T, test func(w *world, options saramagroup.Options)) {
 	for i, options := range groupModes {
-		t.Run(fmt.Sprint(i), func(t *testing.T) {
+		t.Run(strconv.Itoa(i), func(t *testing.T) {
 			simulate(t, sim.Options{}, func(w *world) {
 				w.CreateTopic(orders, 4)
 				test(w, options)
@@ -140,7 +140,7 @@ func TestSeededSaramaGroup(t *testing.T) {
 		last = *seeds
 	}
 	for seed := range last {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+		t.Run(strconv.Itoa(seed), func(t *testing.T) {
 			t.Parallel()
 			simulate(t, sim.Options{}, func(w *world) { playSaramaGroup(w, rand.New(rand.NewPCG(uint64(seed), 39))) })
 		})
