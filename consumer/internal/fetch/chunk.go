@@ -38,17 +38,20 @@ type chunk struct {
 type recordSet struct {
 	raw     []byte
 	valid   int   // bytes of whole batches with valid checksums
+	count   int64 // of the records in them
 	corrupt error // of the batch after them
 }
 
 // checkRecords runs while the records are still in the processor's cache.
 func checkRecords(raw []byte) recordSet {
-	for valid := 0; ; {
-		b, err := records.Split(raw[valid:])
+	for set := (recordSet{raw: raw}); ; {
+		b, err := records.Split(raw[set.valid:])
 		if b == nil {
-			return recordSet{raw, valid, err}
+			set.corrupt = err
+			return set
 		}
-		valid += len(b)
+		set.valid += len(b)
+		set.count += int64(b.Count())
 	}
 }
 

@@ -46,6 +46,7 @@ func (l *requestLoop) fetch() {
 		return
 	}
 	l.link.OnRecords = func(raw []byte) { r.sets = append(r.sets, checkRecords(raw)) }
+	l.link.CountBrokerFetch(l.broker.node)
 	began := time.Now()
 	response, err := do[*kmsg.FetchResponse](l, r.request, r.wait)
 	if err != nil {

@@ -60,6 +60,7 @@ func (l *requestLoop) answered(r *round, response *kmsg.FetchResponse) (news boo
 	var size int64
 	for _, a := range named {
 		if a.response.ErrorCode == 0 {
+			l.link.CountRecords(a.set.count)
 			a.chunk = newChunk(a, f.cfg.ReadCommitted)
 		}
 		if a.chunk != nil {

@@ -56,6 +56,7 @@ func (s socket) join(ctx context.Context, r *wire.Join, timeout time.Duration) (
 		request.Protocols = append(request.Protocols, kmsg.JoinGroupRequestProtocol{Name: o.Name, Metadata: o.Metadata})
 	}
 	resp, err := transport.Do[*kmsg.JoinGroupResponse](ctx, s.Conn, request, timeout)
+	s.CountJoin(r.Group, err != nil || resp.ErrorCode != 0)
 	if err != nil {
 		return nil, err
 	}
@@ -84,6 +85,7 @@ func (s socket) sync(ctx context.Context, r *wire.Sync, timeout time.Duration) (
 			kmsg.SyncGroupRequestGroupAssignment{MemberID: a.ID, MemberAssignment: a.Assignment})
 	}
 	resp, err := transport.Do[*kmsg.SyncGroupResponse](ctx, s.Conn, request, timeout)
+	s.CountSync(r.Group, err != nil || resp.ErrorCode != 0)
 	if err != nil {
 		return nil, err
 	}

@@ -129,6 +129,7 @@ func TestClientSettings(t *testing.T) {
 			"incoming-byte-rate", "outgoing-byte-rate", "request-rate", "response-rate", "request-size",
 			"response-size", "request-latency-in-ms", "consumer-fetch-rate", "consumer-fetch-rate-for-topic-a",
 			"consumer-fetch-rate-for-topic-b", "consumer-fetch-response-size", "protocol-requests-rate-12",
+			"consumer-fetch-rate-for-broker-0", "consumer-fetch-rate-for-broker-1",
 		} {
 			if count(c.MetricRegistry, name) == 0 {
 				t.Errorf("%s has counted nothing", name)
@@ -142,6 +143,43 @@ func TestClientSettings(t *testing.T) {
 			}
 		}
 	})
+	setting(t, "MetricRegistry batch size", func(t *testing.T, s *stage, c *sarama.Config) {
+		s.start()
+		s.await(s.caughtUp)
+		// Each partition's five batches of one record arrive in one response.
+		sizes, ok := c.MetricRegistry.Get("consumer-batch-size").(metrics.Histogram)
+		if !ok {
+			t.Fatal("consumer-batch-size is not a histogram")
+		}
+		if sizes.Max() != 5 || sizes.Sum() != int64(5*len(partitions)) {
+			t.Errorf("consumer-batch-size has the values %v", sizes.Sample().Values())
+		}
+	})
+	for _, syncFailures := range []int64{0, 1} {
+		name := fmt.Sprintf("MetricRegistry with %d failed syncs", syncFailures)
+		setting(t, name, func(t *testing.T, s *stage, c *sarama.Config) {
+			for range syncFailures {
+				s.cluster.ControlKey(kmsg.SyncGroup.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+					response := r.ResponseKind().(*kmsg.SyncGroupResponse)
+					response.ErrorCode = kerr.RebalanceInProgress.Code
+					return response, nil, true
+				})
+			}
+			s.read()
+			// As in Sarama, MEMBER_ID_REQUIRED counts as a failed join.
+			for name, want := range map[string]int64{
+				"join-total": 2 + syncFailures, "join-failed": 1,
+				"sync-total": 1 + syncFailures, "sync-failed": syncFailures,
+			} {
+				name = "consumer-group-" + name + "-" + group
+				if counter, ok := c.MetricRegistry.Get(name).(metrics.Counter); !ok {
+					t.Errorf("%s is not a counter", name)
+				} else if counter.Count() != want {
+					t.Errorf("%s is %d, want %d", name, counter.Count(), want)
+				}
+			}
+		})
+	}
 }
 
 func count(r metrics.Registry, name string) int64 {

@@ -17,7 +17,7 @@ type meters struct {
 	requestSize, responseSize, latency metrics.Histogram
 	inFlight                           metrics.Counter
 	fetches                            metrics.Meter
-	fetchSize                          metrics.Histogram
+	fetchSize, batchSize               metrics.Histogram
 }
 
 func newMeters(r metrics.Registry) meters {
@@ -33,6 +33,7 @@ func newMeters(r metrics.Registry) meters {
 		requestSize: histogram("request-size"), responseSize: histogram("response-size"),
 		latency: histogram("request-latency-in-ms"), inFlight: metrics.GetOrRegisterCounter("requests-in-flight", r),
 		fetches: meter("consumer-fetch-rate"), fetchSize: histogram("consumer-fetch-response-size"),
+		batchSize: histogram("consumer-batch-size"),
 	}
 }
 
@@ -64,4 +65,30 @@ func (m *meters) sent(key int16, size int) (received func(bodySize int)) {
 func (c *Conn) CountFetch(topic string) {
 	name := "consumer-fetch-rate-for-topic-" + strings.ReplaceAll(topic, ".", "_")
 	metrics.GetOrRegisterMeter(name, c.meters.registry).Mark(1)
+}
+
+// CountBrokerFetch counts a fetch request to a broker. The caller does this,
+// because a connection does not know its broker's id.
+func (c *Conn) CountBrokerFetch(node int32) {
+	metrics.GetOrRegisterMeter("consumer-fetch-rate-for-broker-"+strconv.Itoa(int(node)), c.meters.registry).Mark(1)
+}
+
+// CountRecords counts the records of one partition in a fetch response.
+func (c *Conn) CountRecords(n int64) { c.meters.batchSize.Update(n) }
+
+// CountJoin counts a JoinGroup request. As in Sarama, any error code is a
+// failure, even MEMBER_ID_REQUIRED.
+func (c *Conn) CountJoin(group string, failed bool) { c.meters.attempt("join", group, failed) }
+
+// CountSync counts a SyncGroup request.
+func (c *Conn) CountSync(group string, failed bool) { c.meters.attempt("sync", group, failed) }
+
+// attempt counts a group request. It also registers the counter of failures,
+// so that this reads 0 before the first one.
+func (m *meters) attempt(request, group string, failed bool) {
+	metrics.GetOrRegisterCounter("consumer-group-"+request+"-total-"+group, m.registry).Inc(1)
+	failures := metrics.GetOrRegisterCounter("consumer-group-"+request+"-failed-"+group, m.registry)
+	if failed {
+		failures.Inc(1)
+	}
 }

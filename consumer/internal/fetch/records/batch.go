@@ -106,6 +106,15 @@ func (b Batch) LeaderEpoch() int32 {
 	return int32At(b, epochAt)
 }
 
+// Count returns how many records the batch declares. A message of format 0 or 1
+// counts as one, even if it has others compressed in it.
+func (b Batch) Count() int {
+	if b.legacy() {
+		return 1
+	}
+	return max(0, int(int32At(b, countAt)))
+}
+
 // Control reports whether the batch holds a transaction marker.
 func (b Batch) Control() bool { return b.has(controlBit) }
 
