@@ -12,6 +12,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+var errNeedsBridge = errors.New("saramagroup: the group still uses another strategy; deploy with Options.Bridge first")
+
 // An errorChannel is what a group's Errors returns.
 type errorChannel struct {
 	c      chan error
@@ -64,8 +66,8 @@ func (e *errorChannel) observe(event consumer.Event) {
 			partitionFailed(event.Partition, event.Err)
 		}
 	case consumer.BrokerTrouble:
-		if event.Err != nil {
-			e.send(event.Err)
+		if event.Err != nil { // Sarama reports it for each partition
+			partitionFailed(strategy.TopicPartition{Partition: -1}, event.Err)
 		}
 	case consumer.CoordinatorLost:
 		e.send(event.Err)
@@ -75,7 +77,7 @@ func (e *errorChannel) observe(event consumer.Event) {
 // saramaError returns the broker's error code that err wraps, or else err. Programs
 // compare such codes with ==, and the consumer has logged the rest.
 func saramaError(err error) error {
-	if code, ok := errors.AsType[sarama.KError](err); ok {
+	if code, ok := errors.AsType[sarama.KError](err); ok && !errors.Is(err, errNeedsBridge) {
 		return code
 	}
 	return err

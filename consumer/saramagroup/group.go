@@ -156,14 +156,20 @@ func (g *group) prepare(ctx context.Context, topics []string) error {
 		return sarama.ErrClosedClient
 	case g.fenced: // a new member would fence the process that has the instance id now
 		return sarama.ErrFencedInstancedId
-	case g.member != nil:
+	case g.member != nil && g.member.run.InGroup():
 		return nil
 	case ctx.Err() != nil:
+		g.leave()
 		return ctx.Err()
 	}
-	// As in Sarama, this creates a missing topic if the brokers allow it, or fails.
+	// As in Sarama, this reports an outage. It also creates a missing topic if the
+	// brokers allow that, or fails.
 	if err := g.client.RefreshMetadata(topics...); err != nil {
+		g.leave()
 		return err
+	}
+	if g.member != nil {
+		return nil
 	}
 	return g.join(topics, changed)
 }

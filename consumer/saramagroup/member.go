@@ -3,6 +3,7 @@ package saramagroup
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -10,7 +11,12 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/session"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
+
+// leavePatience is how long leaving waits for an unreachable coordinator. The session
+// timeout removes the member anyway.
+const leavePatience = 3 * time.Second
 
 // A member is one run of a consumer.
 type member struct {
@@ -62,7 +68,11 @@ func (g *group) join(topics []string, changed bool) error {
 	m.abort, m.ended = abort, ended
 	go func() {
 		defer end()
-		if m.err = consumer.SaramaHandler(session.Provided{Run: m.run}).Run(running, m.consumer); m.err != nil {
+		m.err = consumer.SaramaHandler(session.Provided{Run: m.run}).Run(running, m.consumer)
+		if errors.Is(m.err, consumer.ErrNoCommonAssignor) && g.opts.handsOver() && !g.opts.Bridge {
+			m.err = fmt.Errorf("%w: %w", errNeedsBridge, m.err)
+		}
+		if m.err != nil {
 			config.Logger.Warn("the member has ended with an error", "group", config.Group, "error", m.err)
 		}
 	}()
@@ -71,11 +81,16 @@ func (g *group) join(topics []string, changed bool) error {
 	return nil
 }
 
-// leave ends the member, which has no session, and waits for it.
+// leave ends the member, if one runs, and waits for it. It must have no session.
 func (g *group) leave() {
 	m := g.member
+	if m == nil {
+		return
+	}
 	m.abort()
-	<-m.ended.Done()
+	for wait.Sleep(m.ended, leavePatience) {
+		m.run.GiveUp()
+	}
 	if g.member, g.leaveErr = nil, m.err; errors.Is(m.err, sarama.ErrFencedInstancedId) {
 		g.fenced = true
 		g.errors.send(sarama.ErrFencedInstancedId)

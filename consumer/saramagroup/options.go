@@ -24,6 +24,8 @@ type Options struct {
 	//
 	// The handler sees no difference. Unless its configured strategies are all
 	// cooperative, each change of its partitions ends the session, and Consume returns.
+	// So a loop that sleeps between two calls still pauses, and so does a member that
+	// stops by cancelling its context; see HandOverOnCancel.
 	HandOver bool
 	// Assignors replace the configured strategies, and imply HandOver. They need
 	// not be wrapped in [strategy.Cooperative].

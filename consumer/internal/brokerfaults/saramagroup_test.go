@@ -292,6 +292,63 @@ func TestSaramaGroupStops(t *testing.T) {
 	})
 }
 
+func TestSaramaGroupClosesWithASlowHandler(t *testing.T) {
+	forEachGroupMode(t, func(w *world, options saramagroup.Options) {
+		p := &saramaProgram{handle: func(*sarama.ConsumerMessage) error { time.Sleep(50 * time.Second); return nil }}
+		p.open(w, options, nil).loop()
+		time.Sleep(10 * time.Second)
+		w.Produce(at(0), 1)
+		time.Sleep(time.Second)
+		w.must(p.Close())
+		w.expectCommitted(at(0), 1)
+	})
+}
+
+func TestSaramaGroupInAnOutage(t *testing.T) {
+	forEach(t, []api{"cancel", "Close", "go on"}, func(t *testing.T, how api) {
+		forEachGroupMode(t, func(w *world, options saramagroup.Options) {
+			ctx, cancel := context.WithCancel(context.Background())
+			defer cancel()
+			p, result := (&saramaProgram{}).open(w, options, nil), make(chan error, 1)
+			go func() {
+				var err error
+				for err == nil {
+					err = p.Consume(ctx, []string{orders}, p)
+				}
+				result <- err
+			}()
+			time.Sleep(10 * time.Second)
+			p.network.Cut()
+			time.Sleep(time.Second)
+			began, limit, want := time.Now(), 8*time.Second, context.Canceled
+			switch how { //nolint:exhaustive // these are no deliveries
+			case "cancel":
+				cancel()
+			case "Close":
+				_, want = p.Close(), sarama.ErrClosedConsumerGroup
+			default:
+				limit, want = time.Minute, sarama.ErrOutOfBrokers // the consumer protocol's session is 45 s
+			}
+			if err := <-result; !errors.Is(err, want) || time.Since(began) > limit {
+				w.t.Errorf("Consume returned %v after %v", err, time.Since(began))
+			}
+		})
+	})
+}
+
+func TestSaramaGroupNamesTheBridge(t *testing.T) {
+	simulate(t, sim.Options{}, func(w *world) {
+		w.CreateTopic(orders, 1)
+		(&saramaProgram{}).open(w, saramagroup.Options{}, nil).loop()
+		time.Sleep(10 * time.Second)
+		p := (&saramaProgram{}).open(w, saramagroup.Options{HandOver: true}, nil)
+		err := p.Consume(context.Background(), []string{orders}, p)
+		if !errors.Is(err, sarama.ErrInconsistentGroupProtocol) || !strings.Contains(err.Error(), "Options.Bridge") {
+			t.Errorf("Consume returned %v", err)
+		}
+	})
+}
+
 func TestSaramaGroupBalancesLoad(t *testing.T) {
 	simulate(t, sim.Options{}, func(w *world) {
 		w.CreateTopic(orders, 4)

@@ -262,6 +262,18 @@ func (l *Loop) Stop() {
 	l.Post(func() { l.leave("closed", false) })
 }
 
+// GiveUp ends a shutdown that only waits for an unreachable coordinator. It does
+// nothing while a callback runs.
+func (l *Loop) GiveUp() {
+	l.Post(func() {
+		status := l.Status()
+		unreachable := status.Coordinator < 0 || l.parts.Client.LastError() != nil
+		if l.end == nil && l.callback == nil && status.State == membership.Leaving && unreachable {
+			l.end = &membership.End{LeaveCode: wire.RequestTimedOut}
+		}
+	})
+}
+
 // Stopped reports whether Stop was called.
 func (l *Loop) Stopped() bool { return l.stopping.Err() != nil }
 

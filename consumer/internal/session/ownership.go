@@ -67,7 +67,7 @@ func (app *application) Revoked(ctx context.Context, r *callbacks.Revocation) er
 // Rebalancing says that a rebalance has begun, and does not block. A member without
 // partitions gets no callbacks, so its session ends here.
 func (r *Run) Rebalancing() {
-	if !r.member.Eager && r.inGroup() {
+	if !r.member.Eager && r.InGroup() {
 		return
 	}
 	r.mu.Lock()
@@ -106,7 +106,7 @@ func (r *Run) keepsFeedsLocked() bool {
 // endsSession reports whether losing any partition now ends the session.
 func (r *Run) endsSession() bool {
 	m := &r.member
-	return m.Eager || r.opts.Restart || m.Shutdown.HasBegun() || !r.inGroup()
+	return m.Eager || r.opts.Restart || m.Shutdown.HasBegun() || !r.InGroup()
 }
 
 func (r *Run) assigned(ctx context.Context, a *callbacks.Assignment, app *application) error {

@@ -62,6 +62,7 @@ type Provided struct {
 type Loop interface {
 	Identity() (memberID string, generation int32)
 	LossReason() callbacks.LossReason
+	GiveUp()
 	// SessionCause returns the cause that Sarama gives a session that ends now.
 	SessionCause() error
 }
@@ -147,8 +148,19 @@ func (r *Run) Bind(m Member) {
 // supervised reports whether the run calls its handler by itself.
 func (r *Run) supervised() bool { return r.opts.Handler != nil }
 
-// inGroup reports whether the member has a generation.
-func (r *Run) inGroup() bool {
+// GiveUp ends a shutdown that only waits for an unreachable coordinator.
+func (r *Run) GiveUp() {
+	r.mu.Lock()
+	loop := r.member.Loop
+	r.mu.Unlock()
+	if loop != nil {
+		loop.GiveUp()
+	}
+}
+
+// InGroup reports whether the member has a generation. Call it only once a session
+// has begun, or from the member's callbacks.
+func (r *Run) InGroup() bool {
 	_, generation := r.member.Loop.Identity()
 	return generation != strategy.NoGeneration
 }
