@@ -18,8 +18,9 @@ func translate(c *consumer.Config, config *sarama.Config) (ignored []string) {
 	s, zero := new(*config), conn.SaramaDefaults()
 	group, offsets := &s.Consumer.Group, &s.Consumer.Offsets
 	c.Sarama, c.SessionTimeout = s, group.Session.Timeout
-	c.AssignTimeout = group.Rebalance.Timeout / 2                     // Sarama sets no limit, and its sticky strategy is slow
-	c.CloseTimeout = max(3*group.Rebalance.Timeout/2, 30*time.Second) // a handler gets as long as in a rebalance
+	c.AssignTimeout = group.Rebalance.Timeout / 2 // Sarama sets no limit, and its sticky strategy is slow
+	// Close gives a handler as long as a rebalance does.
+	c.CloseTimeout = max(3*group.Rebalance.Timeout/2, 30*time.Second)
 	c.StalledAfter = max(3*s.Consumer.MaxWaitTime, zero.Net.ReadTimeout)
 	if offsets.Initial == sarama.OffsetNewest {
 		if c.Start.From = callbacks.FromLatest; group.ResetInvalidOffsets {
