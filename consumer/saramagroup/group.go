@@ -118,8 +118,7 @@ func (g *group) Consume(ctx context.Context, topics []string, handler sarama.Con
 		return err
 	}
 	m := g.member
-	err = g.runSession(ctx, m, handler)
-	began := !errors.Is(err, session.ErrNoSession)
+	began, err := g.runSession(ctx, m, handler)
 	if ctx.Err() == nil && g.closing.Err() == nil && m.ended.Err() == nil {
 		// Sarama's member sends heartbeats only during Consume.
 		m.idle = time.AfterFunc(g.client.Config().Consumer.Group.Session.Timeout, m.expire)
@@ -175,7 +174,7 @@ func (g *group) prepare(ctx context.Context, topics []string) error {
 }
 
 // runSession runs a session until it ends by itself, or with ctx, the group or the member.
-func (g *group) runSession(ctx context.Context, m *member, handler sarama.ConsumerGroupHandler) error {
+func (g *group) runSession(ctx context.Context, m *member, h sarama.ConsumerGroupHandler) (began bool, err error) {
 	parent := ctx
 	if g.opts.HandOverOnCancel {
 		parent = context.WithoutCancel(ctx)
@@ -194,7 +193,7 @@ func (g *group) runSession(ctx context.Context, m *member, handler sarama.Consum
 	}
 	defer context.AfterFunc(g.closing, stop)()
 	defer context.AfterFunc(m.ended, cancel)()
-	return m.run.Consume(running, handler)
+	return m.run.Consume(running, h)
 }
 
 func (g *group) Errors() <-chan error { return g.errors.c }

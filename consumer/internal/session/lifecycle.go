@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,16 +17,13 @@ import (
 // A failed Setup is retried after retryFirst to retryMost, doubling.
 const retryFirst, retryMost = 100 * time.Millisecond, 10 * time.Second
 
-// ErrNoSession says that the context of [Run.Consume] ended before Setup.
-var ErrNoSession = errors.New("no session has begun")
-
 // Consume runs one session, and returns the errors that Sarama's Consume would.
-// Calls must not overlap.
-func (r *Run) Consume(ctx context.Context, h sarama.ConsumerGroupHandler) error {
+// It has not begun if ctx ends before Setup. Calls must not overlap.
+func (r *Run) Consume(ctx context.Context, h sarama.ConsumerGroupHandler) (began bool, err error) {
 	for {
 		s := r.begin(ctx, h)
 		if s == nil {
-			return ErrNoSession
+			return false, nil
 		}
 		if r.refreshMarks(s); s.ctx.Err() != nil {
 			r.finish(s)
@@ -44,12 +42,7 @@ func (r *Run) Consume(ctx context.Context, h sarama.ConsumerGroupHandler) error 
 		if setupErr != nil || errors.Is(context.Cause(s.ctx), sarama.ErrSessionConsumeClaimExited) {
 			wait.Sleep(ctx, retryFirst)
 		}
-		for _, err := range []error{setupErr, s.cleanupErr, s.panicErr} {
-			if err != nil {
-				return err
-			}
-		}
-		return nil
+		return true, cmp.Or(setupErr, s.cleanupErr, s.panicErr)
 	}
 }
 
