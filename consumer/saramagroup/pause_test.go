@@ -50,6 +50,7 @@ func pauseOfClose(r *rig) time.Duration {
 	r.adjust = func(c *sarama.Config) { c.Consumer.Group.Heartbeat.Interval = 3 * time.Second }
 	config := r.config()
 	config.Producer.Partitioner, config.Producer.Return.Errors = sarama.NewManualPartitioner, false
+	config.Producer.Return.Successes = false
 	producer, err := sarama.NewAsyncProducer(r.addrs, config)
 	r.must(err)
 	reader, err := sarama.NewConsumer(r.addrs, r.config())
