@@ -34,9 +34,14 @@ type row struct {
 	results []result
 }
 
+// Without -report, the test only checks that the flags select something.
 func TestReport(t *testing.T) {
+	scenarios := selectScenarios(t)
+	if len(scenarios) == 0 {
+		t.Fatal("the flags select no scenario")
+	}
 	if !*reportFlag {
-		t.Skip("needs -report")
+		return
 	}
 	if *seedsFlag < 1 || *membersFlag < 1 || *forFlag <= 0 {
 		t.Fatal("-seeds, -members and -for must be positive")
@@ -44,7 +49,6 @@ func TestReport(t *testing.T) {
 	if *fewestFlag && forFlag.Seconds() <= window {
 		t.Fatalf("-fewest needs -for above %v s", window)
 	}
-	scenarios := selectScenarios(t)
 	if *fewestFlag {
 		fmt.Print(fewestHeader)
 		measureRows(t, scenarios, findFewest, printFewest)

@@ -112,7 +112,7 @@ func TestLoadOfAStuckPartition(t *testing.T) {
 	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
 		onBothVersions(t, sim.Options{}, func(w *world) {
 			if strings.HasSuffix(w.t.Name(), "2.4") && protocol == consumer.GroupProtocolConsumer {
-				w.t.Skip("Kafka 2.4 has no consumer protocol")
+				return // Kafka 2.4 has no consumer protocol
 			}
 			w.CreateTopic(orders, 2)
 			release := make(chan struct{})
