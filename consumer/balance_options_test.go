@@ -58,7 +58,7 @@ func TestBalanceStrategyForSaysWhatIsMissing(t *testing.T) {
 		balancePlan(t, s, balanceGroup{"a": {Topics: []string{"t"}}}, map[string][]int32{"t": {0, 1}})
 		for _, want := range []string{
 			`racks of partitions failed" error="timed out"`, `partitions="t-0, t-1"`,
-			"no member sent a rack, the leader knows no racks of partitions",
+			"no member has a rack, no racks of partitions are known", `inputs="[member.rack partition.racks]"`,
 		} {
 			if !strings.Contains(log.String(), want) {
 				t.Errorf("%s is not in the log:\n%s", want, &log)

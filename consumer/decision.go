@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/assignkit/assignkit/consumer/internal/leader"
 	"github.com/assignkit/assignkit/strategy"
@@ -70,19 +69,4 @@ func decisionOf(p *leader.Plan) *Decision {
 		return nil
 	}
 	return &Decision{Group: p.Group, Assignment: &p.Assignment, Assignor: p.Spec, Failures: p.Failures, by: p.DecidedBy}
-}
-
-// unassigned returns what an assignment leaves without an owner for good.
-func unassigned(a *strategy.Assignment, generation int32, assignor string) (e PartitionsUnassigned, some bool) {
-	e = PartitionsUnassigned{Generation: generation, Assignor: assignor, Reasons: map[strategy.Reason]int{}}
-	var list []strategy.TopicPartition
-	for _, u := range a.Unassigned {
-		if u.Reason != strategy.ReasonWithheld {
-			list = append(list, strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition})
-			e.Reasons[u.Reason]++
-		}
-	}
-	slices.SortFunc(list, strategy.TopicPartition.Compare)
-	e.Partitions = strategy.ByTopic(list)
-	return e, len(list) > 0
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -69,7 +70,7 @@ func groupLine(e Event) logLine {
 			"member", e.MemberID, "generation", e.Generation, "assignor", e.Assignor, "leader", e.Leader,
 			"reason", cmp.Or(plainReasons[e.Cause], e.Reason), "joined", e.Joined, "took", e.Took)
 	case PartitionsUnassigned:
-		return line(slog.LevelWarn, "the assignor left partitions without an owner",
+		return line(slog.LevelWarn, policy.UnassignedMessage,
 			"generation", e.Generation, "assignor", e.Assignor, "count", strategy.Count(e.Partitions),
 			"partitions", partition.Names(e.Partitions), "reasons", e.Reasons)
 	case AssignorReplaced:

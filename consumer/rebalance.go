@@ -11,6 +11,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/loop"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/internal/format/trace"
+	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -73,7 +74,11 @@ func (r *rebalanceReporter) ended(b *loop.Rebalance) {
 	}
 	m.observe(e, r.ownership(b)...)
 	if d := e.Decision; d != nil {
-		if e, some := unassigned(d.Assignment, e.Generation, d.Assignor); some {
+		if u := policy.UnassignedOf(d.Group, d.Assignment); len(u.Partitions) > 0 {
+			e := PartitionsUnassigned{
+				Generation: e.Generation, Assignor: d.Assignor,
+				Partitions: strategy.ByTopic(u.Partitions), Reasons: u.Reasons,
+			}
 			m.observe(e)
 		}
 	}

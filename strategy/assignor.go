@@ -32,6 +32,7 @@ import (
 //   - [UserDataProvider], to send its own data with each join.
 //   - [Notifier], to be notified of each assignment.
 //   - [SignalUser], to use runtime measurements such as lag.
+//   - [InputUser], to get a warning where an input such as racks is missing.
 //   - [Explainer], to explain its decisions. By default, explanations are
 //     inferred from the assignment.
 //   - [io.Closer], to release resources. The code that created the assignor

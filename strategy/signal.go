@@ -1,7 +1,5 @@
 package strategy
 
-import "slices"
-
 // Names of the built-in signals; see [Topic.Signals] and [Member.Uptime]. The
 // application may define others.
 const (
@@ -43,17 +41,4 @@ type SignalUser interface {
 // SignalsOf returns the names of the signals that the assignor uses, sorted and
 // without duplicates. For a [*FallbackAssignor], it includes the signals of all
 // its assignors.
-func SignalsOf(a Assignor) []string {
-	var names []string
-	if u, ok := As[SignalUser](a); ok {
-		names = slices.Clone(u.Signals())
-	}
-	if f, ok := As[*FallbackAssignor](a); ok {
-		names = append(names, SignalsOf(f.First)...) // which may be one that asks several itself
-		for _, next := range f.Then {
-			names = append(names, SignalsOf(next)...)
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
+func SignalsOf(a Assignor) []string { return collectNames(a, SignalUser.Signals) }

@@ -171,3 +171,12 @@ func (a Assignor) hosts(g *strategy.Group) []int32 {
 	}
 	return hosts
 }
+
+// Inputs returns the inputs that the options need; see [strategy.InputUser].
+func (a Assignor) Inputs() []string {
+	names := solverinput.RackInputs(a.Locality, a.LeaderRacks)
+	if a.Host != "" {
+		names = append(names, strategy.InputLabels)
+	}
+	return names
+}

@@ -16,6 +16,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/strategy"
@@ -69,6 +70,7 @@ type Planner struct {
 	raw       map[string]bool                       // by protocol name; see [protocol.IsRaw]
 	hooks     *hookQueue
 	collector *collector
+	inputs    policy.Inputs
 }
 
 // New returns a planner whose measurements end with ctx.
@@ -167,6 +169,12 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 		return result
 	}
 	result.Plan = plan
+	o.guard("listing an assignor's inputs", req.Protocol, func() error { // addSignals has reported signals
+		if names := p.inputs.Missing(strategy.InputsOf(assignor), plan.Group); len(names) > 0 {
+			o.Log.Warn(policy.MissingMessage, "assignor", req.Protocol, "inputs", names)
+		}
+		return nil
+	})
 	sent, hints := p.arrange(join, plan)
 	result.Assignments, result.Err = join.EncodeAssignments(req.Generation, sent, hints)
 	return result

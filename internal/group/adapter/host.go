@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -50,6 +51,7 @@ type Host struct {
 	name     string
 	protocol strategy.Protocol
 	opts     Options
+	inputs   policy.Inputs
 	hook     chan struct{} // full while an assignor hook runs
 
 	mu       sync.Mutex

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
@@ -70,7 +71,7 @@ type Result struct {
 	Failures   []strategy.Failure // of the assignors that were tried first
 	Took       time.Duration
 
-	signals []string // that the assignor uses
+	missing []string // inputs that were not reported before
 	host    *Host
 	join    *protocol.Join
 }
@@ -103,7 +104,7 @@ func (h *Host) Assign(ctx context.Context, join *protocol.Join, round Round) (*R
 		return nil, fmt.Errorf("the group cannot be assigned: %w", err)
 	}
 	r.Took = time.Since(began)
-	h.call("Signals", func() { r.signals = strategy.SignalsOf(h.assignor) })
+	h.call("Signals", func() { r.missing = h.inputs.Missing(policy.Reads(h.assignor), g) })
 	r.log()
 	return r, nil
 }

@@ -48,9 +48,9 @@ func TestResult(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := "assignor f failed (panic: " + r.Failures[0].Err.Error() + "), so f was tried; " +
-		"this leader does not measure the signals lag; " +
+		"the assignor reads inputs that are missing here: signal lag; " +
 		"partitions without an owner (7 ineligible): t-0, t-1, t-2, t-3, t-4 and 2 more; " +
-		"no member sent labels, the leader knows no racks of partitions"
+		"no member has labels, no racks of partitions are known"
 	if got := r.Warning(); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}

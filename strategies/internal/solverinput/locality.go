@@ -64,3 +64,14 @@ func ExplainLocality(e *strategy.Explanation, localized bool) bool {
 	to.Says = e.Why
 	return true
 }
+
+// RackInputs returns the inputs without which the options for racks do nothing.
+func RackInputs(locality, leaders bool) []string {
+	switch {
+	case leaders:
+		return []string{strategy.InputMemberRack, strategy.InputLeaderRacks}
+	case locality:
+		return []string{strategy.InputMemberRack, strategy.InputRacks}
+	}
+	return nil
+}

@@ -1,0 +1,90 @@
+// Package policy has what all hosts of an assignor share: calling its hooks,
+// and reporting missing inputs and unassigned partitions.
+package policy
+
+import (
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// MissingMessage is the log message for the result of [Inputs.Missing].
+const MissingMessage = "the assignor reads inputs that are missing here"
+
+const signalPrefix = "signal "
+
+// Reads returns the inputs and signals that a reads. A signal is named as in
+// "signal lag".
+func Reads(a strategy.Assignor) []string {
+	names := strategy.InputsOf(a)
+	for _, name := range strategy.SignalsOf(a) {
+		names = append(names, signalPrefix+name)
+	}
+	return names
+}
+
+// Has reports whether any member or topic of g has an input that [Reads] named.
+// It looks at the group and not at the kind of host, because much depends on
+// versions and settings. A group with nothing to assign lacks nothing.
+func Has(g *strategy.Group, input string) bool {
+	member := func(has func(strategy.Member) bool) bool { return slices.ContainsFunc(g.Members, has) }
+	topic := func(has func(strategy.Topic) bool) bool { return slices.ContainsFunc(g.Topics, has) }
+	if len(g.Members) == 0 || !topic(func(t strategy.Topic) bool { return t.Partitions > 0 }) {
+		return true
+	}
+	switch input {
+	case strategy.InputGroupName:
+		return g.Name != ""
+	case strategy.InputInstanceID:
+		return member(func(m strategy.Member) bool { return m.InstanceID != "" })
+	case strategy.InputLabels:
+		return member(func(m strategy.Member) bool { return len(m.Labels) > 0 })
+	case strategy.InputMemberRack:
+		return member(func(m strategy.Member) bool { return m.Rack != "" })
+	case strategy.InputRacks:
+		return topic(func(t strategy.Topic) bool { return slices.ContainsFunc(t.Racks, hasRack) })
+	case strategy.InputLeaderRacks:
+		return topic(func(t strategy.Topic) bool { return hasRack(t.LeaderRacks) })
+	case strategy.InputWeights:
+		return topic(func(t strategy.Topic) bool { return len(t.Weights) > 0 })
+	case signalPrefix + strategy.SignalUptime:
+		return member(func(m strategy.Member) bool { return m.Uptime > 0 })
+	}
+	name, signal := strings.CutPrefix(input, signalPrefix)
+	return !signal || name == strategy.SignalLag && Has(g, strategy.InputWeights) || // weights stand in for lag
+		topic(func(t strategy.Topic) bool { return len(t.Signals[name]) > 0 }) ||
+		member(func(m strategy.Member) bool { _, ok := m.Signals[name]; return ok })
+}
+
+func hasRack(racks []string) bool {
+	return slices.ContainsFunc(racks, func(rack string) bool { return rack != "" })
+}
+
+// Inputs remembers which missing inputs a host has reported. The zero value is
+// ready, and it is safe for concurrent use.
+type Inputs struct{ reported sync.Map }
+
+// Missing returns the names in reads that g lacks, and that no earlier call
+// returned. unknown lists inputs whose absence a group does not show, such as
+// [strategy.InputDraining].
+func (in *Inputs) Missing(reads []string, g *strategy.Group, unknown ...string) (names []string) {
+	for _, name := range reads {
+		if Has(g, name) && !slices.Contains(unknown, name) {
+			continue
+		}
+		if _, reported := in.reported.LoadOrStore(name, true); !reported {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// MissingWarning returns the result of [Inputs.Missing] as one line, or "".
+func MissingWarning(names []string) string {
+	if len(names) == 0 {
+		return ""
+	}
+	return MissingMessage + ": " + strings.Join(names, ", ")
+}

@@ -1,0 +1,86 @@
+package policy
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// UnassignedMessage is the log message for an [Unassigned].
+const UnassignedMessage = "the assignor left partitions without an owner"
+
+// Unassigned summarizes the partitions that nobody reads until a later
+// rebalance. Those withheld for one cooperative round do not count.
+type Unassigned struct {
+	Partitions []strategy.TopicPartition // sorted
+	Reasons    map[strategy.Reason]int
+	// Hint names missing inputs that eligibility often depends on. It also
+	// helps with assignors that declare no inputs, such as plugins.
+	Hint string
+}
+
+// UnassignedOf summarizes an assignment of g.
+func UnassignedOf(g *strategy.Group, a *strategy.Assignment) Unassigned {
+	u := Unassigned{Reasons: map[strategy.Reason]int{}}
+	for _, p := range a.Unassigned {
+		if p.Reason != strategy.ReasonWithheld {
+			u.Partitions = append(u.Partitions, strategy.TopicPartition{Topic: p.Topic, Partition: p.Partition})
+			u.Reasons[p.Reason]++
+		}
+	}
+	slices.SortFunc(u.Partitions, strategy.TopicPartition.Compare)
+	var hints []string
+	for _, h := range []struct{ input, text string }{
+		{strategy.InputLabels, "no member has labels"},
+		{strategy.InputMemberRack, "no member has a rack"},
+		{strategy.InputRacks, "no racks of partitions are known"},
+	} {
+		if u.Reasons[strategy.ReasonIneligible] > 0 && !Has(g, h.input) {
+			hints = append(hints, h.text)
+		}
+	}
+	u.Hint = strings.Join(hints, ", ")
+	return u
+}
+
+// names lists the first few partitions.
+func (u Unassigned) names() string {
+	const most = 5
+	var names []string
+	for i, p := range u.Partitions {
+		if i == most {
+			return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(u.Partitions)-most)
+		}
+		names = append(names, fmt.Sprintf("%s-%d", p.Topic, p.Partition))
+	}
+	return strings.Join(names, ", ")
+}
+
+// LogArgs returns the attributes for [UnassignedMessage].
+func (u Unassigned) LogArgs() []any {
+	args := []any{"count", len(u.Partitions), "partitions", u.names(), "reasons", u.Reasons}
+	if u.Hint != "" {
+		args = append(args, "hint", u.Hint)
+	}
+	return args
+}
+
+// Warning returns the summary as one line, or "" if it has no partitions.
+func (u Unassigned) Warning() string {
+	if len(u.Partitions) == 0 {
+		return ""
+	}
+	var reasons []string
+	for _, reason := range strategy.Reasons() {
+		if n := u.Reasons[reason]; n > 0 {
+			reasons = append(reasons, fmt.Sprintf("%d %s", n, reason))
+		}
+	}
+	text := fmt.Sprintf("partitions without an owner (%s): %s", strings.Join(reasons, ", "), u.names())
+	if u.Hint != "" {
+		text += "; " + u.Hint
+	}
+	return text
+}

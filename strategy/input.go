@@ -1,0 +1,44 @@
+package strategy
+
+import "slices"
+
+// Names of the inputs that a [Group] may lack, besides signals. They are the
+// names of the variables in docs/rules.md.
+const (
+	InputGroupName   = "group.name"
+	InputDraining    = "group.draining"
+	InputInstanceID  = "member.instance"
+	InputLabels      = "member.labels"
+	InputMemberRack  = "member.rack"
+	InputRacks       = "partition.racks"
+	InputLeaderRacks = "partition.leader_rack"
+	InputWeights     = "partition.weight"
+)
+
+// InputUser is an optional interface for an [Assignor] that depends on inputs
+// that not every client or broker has. The code that runs the assignor warns
+// once about each one that is missing.
+type InputUser interface {
+	// Inputs returns names such as [InputRacks]. It may be called concurrently
+	// with Assign, and must not block.
+	Inputs() []string
+}
+
+// InputsOf is like [SignalsOf], for an [InputUser].
+func InputsOf(a Assignor) []string { return collectNames(a, InputUser.Inputs) }
+
+// collectNames returns the sorted names that a and its fallbacks list.
+func collectNames[T any](a Assignor, list func(T) []string) []string {
+	var names []string
+	if u, ok := As[T](a); ok {
+		names = slices.Clone(list(u))
+	}
+	if f, ok := As[*FallbackAssignor](a); ok {
+		names = append(names, collectNames(f.First, list)...) // which may have fallbacks itself
+		for _, next := range f.Then {
+			names = append(names, collectNames(next, list)...)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
