@@ -127,7 +127,12 @@ func (g *group) Consume(ctx context.Context, topics []string, handler sarama.Con
 	failed := ctx.Err() == nil && g.closing.Err() == nil
 	switch g.leave(); {
 	case failed && (!began || !g.fenced): // Sarama reports fencing in the next call
-		err, g.leaveErr = saramaError(g.leaveErr), nil
+		if err == nil {
+			err = saramaError(g.leaveErr) // unwrapped, as programs compare it with ==
+		} else {
+			err = errors.Join(err, g.leaveErr)
+		}
+		g.leaveErr = nil
 	case began:
 	case ctx.Err() != nil:
 		err = ctx.Err()

@@ -141,3 +141,35 @@ func TestOddPlans(t *testing.T) {
 		}
 	}
 }
+
+// loner is a cooperative strategy that fails for a second member.
+type loner struct{ sarama.BalanceStrategy }
+
+func (loner) SupportedProtocols() []sarama.RebalanceProtocol {
+	return []sarama.RebalanceProtocol{sarama.RebalanceProtocolCooperative}
+}
+
+func (l loner) Plan(
+	members map[string]sarama.ConsumerGroupMemberMetadata, topics map[string][]int32,
+) (sarama.BalanceStrategyPlan, error) {
+	if len(members) > 1 {
+		return nil, errBroken
+	}
+	return l.BalanceStrategy.Plan(members, topics)
+}
+
+func TestAFailedMemberKeepsTheSessionsError(t *testing.T) {
+	r := newRig(t, embeddedCluster(t), &saramagroup.Options{}, 1)
+	r.adjust = func(c *sarama.Config) {
+		c.Consumer.Group.Rebalance.GroupStrategies[0] = loner{sarama.NewBalanceStrategyRange()}
+	}
+	first := &handler{}
+	first.setup = func(s session) error { <-s.Context().Done(); return errors.New("state not loaded") }
+	go r.consume(r.Context(), r.group("a"), first)
+	r.await(first, "setup", 1)
+	go r.consume(r.Context(), r.group("b"), &handler{})
+	r.await(first, "returned", 1)
+	if !strings.Contains(first.String(), "state not loaded") {
+		t.Errorf("got %s", first)
+	}
+}
