@@ -9,7 +9,7 @@
 //
 // Integers are big-endian, as java.io.DataOutputStream writes them. A message
 // is an int32 size, at most [MaxMessage], and a body. Readers ignore bytes
-// after the last field that they know.
+// after the last field that they know. A missing optional field is 0.
 //
 //	bytes   int32 length, -1 for null, and so many bytes
 //	string  the same, in UTF-8
@@ -23,6 +23,7 @@
 //	  string  protocol name
 //	  int8    1 if cooperative, else 0
 //	  bytes   user data for the subscription of a classic member
+//	  int8    optional: features, 1 for member requests plus 2 for hooks
 //
 //	request
 //	  int8    kind: 1 from a classic leader, 2 from a broker
@@ -49,6 +50,26 @@
 //	  [member], in the order of the request
 //	    [int32 topic index, [int32 partition]]  assigned partitions
 //	    bytes  user data
+//	  int8    optional: 1 if a fallback or the last resort assigned
 //
-// The directory testdata has a sample of each, for other implementations.
+//	member request, if the greeting has the feature
+//	  int8      kind: 3 describe, 4 join, 5 assigned
+//	  int32     timeout in milliseconds
+//	  [string]  labels, as KEY=VALUE
+//	  int32     capacity
+//	  string    conversion
+//	  string    rack
+//	  [string]  subscribed topics; nothing follows unless the kind is 5
+//	  string    group
+//	  string    member id
+//	  int32     generation
+//	  [string topic, [int32 partition]]  assigned partitions, sorted
+//	  bytes     user data of the assignment
+//
+//	member response
+//	  string  error; nothing follows unless it is null
+//	  bytes   user data for the subscription
+//	  int8    optional: 1 if a static member may have changed
+//
+// The directory testdata has samples, for other implementations.
 package pipe

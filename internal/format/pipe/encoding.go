@@ -81,6 +81,9 @@ func (r *reader) bytes() []byte {
 
 func (r *reader) string() string { return string(r.bytes()) }
 
+// flag reads an optional last field.
+func (r *reader) flag() bool { return r.offset < len(r.data) && r.fixed(1)[0] != 0 }
+
 func (r *reader) rack() string {
 	b := r.bytes()
 	rack, ok := r.racks[string(b)]
@@ -142,6 +145,13 @@ func (w *writer) message() []byte {
 
 func (w *writer) int8(n int8)   { w.data = append(w.data, byte(n)) }
 func (w *writer) int32(n int32) { w.data = binary.BigEndian.AppendUint32(w.data, uint32(n)) }
+
+// flag writes an optional last field.
+func (w *writer) flag(set bool) {
+	if set {
+		w.int8(1)
+	}
+}
 
 func (w *writer) string(s string) {
 	w.int32(int32(len(s)))

@@ -15,7 +15,17 @@ type Greeting struct {
 	Protocol    string
 	Cooperative bool
 	UserData    []byte
+	Features    Features
 }
+
+// Features has a bit for each addition to version 1 that applies to a process.
+type Features int8
+
+// The bits of [Features].
+const (
+	MemberRequests Features = 1 << iota // it responds to a [MemberRequest]
+	Hooks                               // its strategy needs every Join and Assigned
+)
 
 // A Kind says who asks for an assignment.
 type Kind int8
@@ -61,6 +71,7 @@ type Partitions struct {
 type Response struct {
 	Error, Warning string
 	Members        []Assignment
+	Degraded       bool // the strategy failed, so a fallback or the last resort assigned
 }
 
 // An Assignment is what one member gets.
@@ -81,6 +92,9 @@ func (g *Greeting) Encode() []byte {
 		w.int8(0)
 	}
 	w.bytes(g.UserData)
+	if g.Features != 0 {
+		w.int8(int8(g.Features))
+	}
 	return w.message()
 }
 
@@ -118,6 +132,7 @@ func (p *Response) Encode() []byte {
 		writeList(w, a.Partitions, w.partitions)
 		w.bytes(a.UserData)
 	})
+	w.flag(p.Degraded)
 	return w.message()
 }
 
@@ -160,6 +175,7 @@ func DecodeResponse(body []byte, q *Request) (*Response, error) {
 		p.Members = readList(r, 8, func() Assignment {
 			return Assignment{Partitions: readList(r, 8, r.partitions), UserData: r.bytes()}
 		})
+		p.Degraded = r.flag()
 	}
 	if r.err != nil {
 		return nil, fmt.Errorf("invalid response: %w", r.err)

@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"os"
 	"runtime/debug"
-	"strings"
 	"sync"
 
 	"github.com/spf13/cobra"
@@ -22,6 +21,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/membertable"
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/internal/format/pipe"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/plugin"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -45,7 +46,8 @@ A broker also does not show which replica of a partition is the leader.
 
 Edits to the member table and the rules need no restart. They apply at the next
 rebalance, but do not trigger one. If an edited file is invalid, the previous
-version stays in effect and a warning is logged.`
+version stays in effect and a warning is logged. The same holds for a plugin that
+was replaced and locked again; the lock file is read every second.`
 
 type options struct {
 	io       *iostreams.Streams
@@ -81,34 +83,23 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	return cmd
 }
 
-// check returns the labels if the command line is valid.
-func (o *options) check() (map[string]string, error) {
+// check returns the member's description if the command line is valid.
+func (o *options) check() (*protocol.UserData, error) {
 	if o.strategy == "" {
 		return nil, cmdutil.Usage("--strategy is missing; see '%s strategies'", o.io.Name)
 	}
-	if o.capacity < 1 || o.capacity > strategy.MaxCapacity {
-		return nil, cmdutil.Usage("--capacity %d: must be from 1 to %d", o.capacity, strategy.MaxCapacity)
-	}
-	if o.capacity == 1 {
-		o.capacity = 0 // like our consumer, send no default
-	}
-	labels := map[string]string{}
-	for _, label := range o.labels {
-		key, value, ok := strings.Cut(label, "=")
-		key, value = strings.TrimSpace(key), strings.TrimSpace(value) // as typed in a properties file
-		if !ok || key == "" {
-			return nil, cmdutil.Usage("--label %s: must be KEY=VALUE", label)
-		}
-		labels[key] = value
+	self, err := describe(o.labels, o.capacity, "--label", "--capacity")
+	if err != nil {
+		return nil, &cmdutil.UsageError{Err: err}
 	}
 	if o.io.InTerminal || o.io.OutTerminal {
 		return nil, cmdutil.Usage("serve reads and writes binary messages, so it cannot use a terminal")
 	}
-	return labels, nil
+	return self, nil
 }
 
 func (o *options) run(ctx context.Context) (err error) {
-	labels, err := o.check()
+	self, err := o.check()
 	if err != nil {
 		return err
 	}
@@ -136,10 +127,11 @@ func (o *options) run(ctx context.Context) (err error) {
 		s.names = newTopicNames(addrs, conf, s.log)
 		background.Go(func() { s.names.run(ctx) })
 	}
-	greeting, err := s.start(ctx, labels, o.capacity)
+	greeting, err := s.start(ctx, self.Labels, self.Capacity)
 	if err != nil {
 		return err
 	}
+	background.Go(func() { keepReloading(ctx, s.log, plugin.ReloadAll) })
 	return o.exchange(ctx, s, greeting.Encode())
 }
 

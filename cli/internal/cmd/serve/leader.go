@@ -35,9 +35,12 @@ func (s *server) assignForLeader(ctx context.Context, q *pipe.Request) ([]pipe.A
 			round.Generation = max(round.Generation, m.Generation+1, 1)
 		}
 	}
-	result, err := s.host.Assign(ctx, join, round)
+	result, err := s.assignWithEager(ctx, join, round, sent.Members)
 	if err != nil {
 		return nil, err
+	}
+	if len(result.Failures) > 0 {
+		s.degraded.Store(true)
 	}
 	if warning := result.Warning(); warning != "" {
 		s.warn("%s", warning)

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/membertable"
@@ -23,7 +24,8 @@ type server struct {
 	names    *topicNames // nil without --brokers
 	log      *slog.Logger
 
-	warnings []string // for the response at hand
+	warnings []string    // for the response at hand
+	degraded atomic.Bool // likewise
 }
 
 // A starter is a plugin.
@@ -42,22 +44,35 @@ func (s *server) start(ctx context.Context, labels map[string]string, capacity i
 	if signals := strategy.SignalsOf(s.assignor); len(signals) > 0 {
 		s.log.Warn("the strategy uses signals, which serve does not measure", "signals", signals)
 	}
+	if f, ok := strategy.As[*strategy.FallbackAssignor](s.assignor); ok && f.OnFailure == nil {
+		f.OnFailure = func(strategy.Failure) { s.degraded.Store(true) } // a wrapper would hide it
+	}
 	var err error
 	s.host, err = adapter.New(s.assignor, adapter.Options{Labels: labels, Capacity: capacity, Logger: s.log})
 	if err != nil {
 		return nil, &cmdutil.UsageError{Err: err}
 	}
-	data := s.host.UserData(nil)
-	return &pipe.Greeting{Protocol: s.host.Name(), Cooperative: s.host.Cooperative(), UserData: data}, nil
+	return &pipe.Greeting{
+		Protocol: s.host.Name(), Cooperative: s.host.Cooperative(), UserData: s.host.UserData(nil),
+		Features: features(s.assignor),
+	}, nil
 }
 
-func (s *server) respond(ctx context.Context, body []byte) *pipe.Response {
+func (s *server) respond(ctx context.Context, body []byte) interface{ Encode() []byte } {
+	if pipe.IsMemberRequest(body) {
+		response, err := s.respondToMember(body)
+		if err != nil {
+			response.Error = err.Error()
+		}
+		return &response
+	}
 	s.warnings = nil
+	s.degraded.Store(false)
 	members, err := s.assign(ctx, body)
 	if err != nil {
 		return &pipe.Response{Error: strings.Join(append([]string{err.Error()}, s.warnings...), "; ")}
 	}
-	return &pipe.Response{Warning: strings.Join(s.warnings, "; "), Members: members}
+	return &pipe.Response{Warning: strings.Join(s.warnings, "; "), Members: members, Degraded: s.degraded.Load()}
 }
 
 func (s *server) assign(ctx context.Context, body []byte) ([]pipe.Assignment, error) {

@@ -1,9 +1,9 @@
 package io.github.assignkit;
 
 import java.lang.management.ManagementFactory;
-import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import javax.management.MalformedObjectNameException;
 import javax.management.ObjectName;
 import org.apache.kafka.common.config.ConfigException;
@@ -19,18 +19,17 @@ import org.apache.kafka.common.config.ConfigException;
 final class Allowlist {
     private static final String PREFIX = "assignkit.allowed.";
     /** The properties that cannot name a program, a file or an address. */
-    private static final Set<String> UNRESTRICTED = Set.of("timeout.ms", "unowned", "labels", "capacity", "name");
+    private static final Set<String> UNRESTRICTED =
+            Set.of("conversion", "timeout.ms", "unowned", "labels", "capacity", "name");
 
     private Allowlist() { }
 
     /** Throws ConfigException unless the property assignkit.NAME may have the value. */
     static void check(String name, Object value) {
-        List<String> entries = System.getProperties().stringPropertyNames().stream()
-                .filter(key -> key.startsWith(PREFIX)).toList();
-        if (UNRESTRICTED.contains(name) || entries.isEmpty() && !inConnectWorker()) {
+        if (UNRESTRICTED.contains(name) || !applies()) {
             return;
         }
-        boolean allowed = entries.stream().filter(key -> key.matches(Pattern.quote(PREFIX + name) + "(\\.\\d+)?"))
+        boolean allowed = entries().filter(key -> key.matches(Pattern.quote(PREFIX + name) + "(\\.\\d+)?"))
                 .map(System::getProperty).anyMatch(String.valueOf(value).trim()::equals);
         if (!allowed) {
             // A config provider may have put a secret into the value.
@@ -38,6 +37,14 @@ final class Allowlist {
                     + "Connect connector could have chosen. If you trust the value, start the JVM with -D" + PREFIX
                     + name + "=VALUE, for example through KAFKA_OPTS");
         }
+    }
+
+    static boolean applies() {
+        return entries().findAny().isPresent() || inConnectWorker();
+    }
+
+    private static Stream<String> entries() {
+        return System.getProperties().stringPropertyNames().stream().filter(key -> key.startsWith(PREFIX));
     }
 
     /**

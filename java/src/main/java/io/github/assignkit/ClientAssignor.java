@@ -1,32 +1,22 @@
 package io.github.assignkit;
 
-import io.github.assignkit.Group.Member;
 import io.github.assignkit.Group.Share;
 import io.github.assignkit.Group.Side;
-import io.github.assignkit.Group.Topic;
+import io.github.assignkit.Wire.MemberResponse;
 import java.io.IOException;
 import java.net.ProtocolException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
-import java.util.TreeMap;
-import java.util.TreeSet;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.stream.Stream;
+import java.util.concurrent.TimeUnit;
 import org.apache.kafka.clients.consumer.ConsumerGroupMetadata;
 import org.apache.kafka.clients.consumer.ConsumerPartitionAssignor;
 import org.apache.kafka.common.Cluster;
 import org.apache.kafka.common.Configurable;
-import org.apache.kafka.common.Node;
-import org.apache.kafka.common.PartitionInfo;
 import org.apache.kafka.common.TopicPartition;
-import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.config.ConfigException;
 import org.apache.kafka.common.utils.Utils;
 import org.slf4j.Logger;
@@ -35,35 +25,41 @@ import org.slf4j.LoggerFactory;
 /**
  * An assignor for the classic consumer that asks an assignctl process. Name it
  * in {@code partition.assignment.strategy} and set {@code assignkit.strategy}.
- * Consumers with equal {@code assignkit.*} properties share one process.
+ * Consumers that differ only in labels, capacity or conversion share a process.
  */
 public final class ClientAssignor implements ConsumerPartitionAssignor, Configurable {
     private static final Logger LOG = LoggerFactory.getLogger(ClientAssignor.class);
-    /** The groups whose last assignment was a fallback made in this JVM. */
-    private static final Map<String, Retry> DEGRADED = new ConcurrentHashMap<>();
-
-    private record Retry(Supervisor supervisor, long notBefore) { }
+    private static final int MAX_PAUSE_SECONDS = 30;
 
     private Settings settings;
-    private Supervisor supervisor;
+    private Self self;
+    private ConsumerLease lease;
     private Wire.Greeting greeting;
     private String groupId;
-    private byte[] userData;
+    /** The consumer is eager if any of its assignors is. */
+    private boolean mayBeEager;
+    /** The user data without the strategy's part and the last assignment. */
+    private byte[] description;
+    private Set<String> subscribed = Set.of();
+    private Previous previous;
+    private String memberId;
+    private boolean led;
+    /** The group, if the strategy failed to assign it in this rebalance. */
+    private Group failed;
+    private Thread recovery;
 
     /** Creates an assignor. Kafka then calls {@link #configure}. */
     public ClientAssignor() { }
 
     /**
-     * Reports, once, that a consumer in this JVM led the group with a fallback
-     * assignment and that the process is ready again. An assignor cannot start
-     * a rebalance, so call this in the poll loop:
+     * Reports, once, that the group needs a rebalance which the assignor could
+     * not start. That happens if it cannot reach the consumer's internals. To be
+     * independent of those, call this in the poll loop:
      *
      * <pre>if (ClientAssignor.shouldRebalance(groupId)) consumer.enforceRebalance();</pre>
      */
     public static boolean shouldRebalance(String groupId) {
-        Retry retry = DEGRADED.get(groupId);
-        return retry != null && System.nanoTime() - retry.notBefore() >= 0 && retry.supervisor().ready()
-                && DEGRADED.remove(groupId, retry);
+        return Rejoin.PENDING.remove(groupId);
     }
 
     /** Starts the process. If that fails, so does the consumer's constructor. */
@@ -71,15 +67,40 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
     public void configure(Map<String, ?> properties) {
         settings = Settings.parse(Side.CLIENT, properties);
         groupId = String.valueOf(properties.get("group.id"));
-        Supervisor.Lease lease = Supervisor.lease(settings, this);
-        supervisor = lease.supervisor();
+        self = Settings.self(properties);
+        String clientId = String.valueOf(properties.get("client.id"));
+        lease = new ConsumerLease(settings, clientId, this);
         try {
-            greeting = supervisor.greeting();
+            greeting = lease.supervisor().greeting();
+            if (greeting.takesMemberRequests()) {
+                description = check(lease.supervisor().callPatiently(self.describe())).userData();
+            } else {
+                useOldProcess(clientId);
+            }
         } catch (IOException e) {
-            lease.release().clean();
+            lease.release();
             throw new ConfigException("Starting " + settings.command() + " failed: " + e.getMessage());
         }
-        userData = greeting.memberData();
+        mayBeEager = !greeting.cooperative()
+                || String.valueOf(properties.get("partition.assignment.strategy")).contains(",");
+        if (!Subscriptions.HAVE_RACK && !self.rack().isEmpty()) {
+            LOG.warn("This kafka-clients is too old to read racks from subscriptions. As leader of group {}, it sees "
+                    + "member.rack only of members that put it into their user data, as this jar does.", groupId);
+        }
+    }
+
+    private void useOldProcess(String clientId) throws IOException {
+        if (!self.conversion().equals("auto")) {
+            throw new IOException("assignkit.conversion needs a newer assignctl");
+        }
+        LOG.warn("{} is older than this jar. Upgrade it for a plugin's UserData and OnAssignment, and for rebalances "
+                + "after a last resort or a static member's change.", settings.command().get(0));
+        ConsumerLease shared = lease;
+        lease = new ConsumerLease(settings.withFlags(self), clientId, this);
+        Supervisor supervisor = lease.supervisor();
+        shared.release();
+        greeting = supervisor.greeting();
+        description = greeting.memberData();
     }
 
     @Override
@@ -96,39 +117,78 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
 
     @Override
     public ByteBuffer subscriptionUserData(Set<String> topics) {
-        return Utils.wrapNullable(userData);
+        if (recovery != null) {
+            recovery.interrupt();
+        }
+        subscribed = Set.copyOf(topics);
+        led = false;
+        failed = null;
+        byte[] data = description;
+        try {
+            if (greeting.hasHooks()) {
+                data = check(lease.supervisor().call(self.join(topics), System.nanoTime())).userData();
+            }
+        } catch (IOException e) {
+            LOG.warn("UserData failed; joining group {} without the strategy's data: {}", groupId, e.getMessage());
+        }
+        try {
+            if (previous != null) {
+                data = previous.addTo(name(), greeting.cooperative(), data);
+            }
+        } catch (ProtocolException e) {
+            LOG.warn("Reporting the assignment of group {} failed; it may move: {}", groupId, e.getMessage());
+        }
+        return Utils.wrapNullable(data);
     }
 
     @Override
     public void onAssignment(Assignment assignment, ConsumerGroupMetadata metadata) {
-        if (greeting.cooperative()) {
-            return;
+        if (failed != null) { // not sooner, as Kafka forgets a request to rejoin when a rebalance ends
+            recoverLater(lease.supervisor(), failed);
+            failed = null;
         }
+        if (mayBeEager) {
+            previous = new Previous(metadata.generationId(), List.copyOf(assignment.partitions()));
+        }
+        // A static member with a new id may have been given the assignment of its former self.
+        boolean suspect = greeting.takesMemberRequests() && !led && metadata.groupInstanceId().isPresent()
+                && !metadata.memberId().equals(memberId);
+        memberId = metadata.memberId();
         try {
-            userData = new Previous(metadata.generationId(), assignment.partitions())
-                    .addTo(name(), greeting.memberData());
-        } catch (ProtocolException e) {
-            LOG.warn("Reporting the assignment of group {} failed; it may move: {}", groupId, e.getMessage());
-            userData = greeting.memberData();
+            if (suspect || greeting.hasHooks()) {
+                var request = self.assigned(subscribed, assignment, metadata);
+                suspect &= check(lease.supervisor().call(request, System.nanoTime())).changed();
+            }
+        } catch (IOException e) {
+            LOG.warn("OnAssignment failed for group {}: {}", groupId, e.getMessage());
+        }
+        if (suspect) {
+            Rejoin.request(this, groupId, "a restarted static member may have changed");
         }
     }
 
     @Override
     public GroupAssignment assign(Cluster cluster, GroupSubscription subscriptions) {
         long since = System.nanoTime();
-        Group group = describe(cluster, subscriptions.groupSubscription());
-        List<Share> shares;
+        led = true;
+        Rejoin.PENDING.remove(groupId);
+        ClassicGroup classic = new ClassicGroup(greeting, cluster, subscriptions.groupSubscription());
+        Group group = classic.forProcess();
+        List<Share> shares = new ArrayList<>();
         try {
-            shares = supervisor.assign(group, since);
-            DEGRADED.remove(groupId);
+            Wire.Response response = lease.supervisor().respond(group, since);
+            shares.addAll(response.shares());
+            failed = response.degraded() ? group : null;
         } catch (IOException e) {
-            Fallback fallback = Fallback.of(group, settings.placeUnowned());
+            Fallback fallback = Fallback.of(classic.forFallback(), settings.placeUnowned());
             LOG.error("Assigning group {} failed, so members keep their partitions: {} (unowned={} placed={}). "
-                    + "The policy applies again at the next rebalance; Consumer.enforceRebalance starts one.",
+                    + "The group rebalances when the strategy works again.",
                     groupId, e.getMessage(), fallback.unowned(), fallback.placed());
-            shares = fallback.shares();
-            // The pause keeps a lasting error from causing constant rebalances.
-            DEGRADED.put(groupId, new Retry(supervisor, System.nanoTime() + settings.timeout().toNanos()));
+            for (int i = 0; i < group.members().size(); i++) {
+                byte[] refusal = Previous.refusal(group.members().get(i).userData());
+                shares.add(new Share(fallback.shares().get(i).partitions(), refusal));
+            }
+            failed = group;
         }
         Map<String, Assignment> assignments = new HashMap<>();
         for (int i = 0; i < shares.size(); i++) {
@@ -141,54 +201,43 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
         return new GroupAssignment(assignments);
     }
 
-    private Group describe(Cluster cluster, Map<String, Subscription> subscriptions) {
-        Set<String> names = new TreeSet<>();
-        subscriptions.values().forEach(subscription -> names.addAll(subscription.topics()));
-        List<Topic> topics = new ArrayList<>();
-        Map<String, Integer> indexes = new HashMap<>();
-        for (String name : names) {
-            int count = cluster.partitionsForTopic(name).size();
-            if (count > 0) {
-                List<List<String>> racks = new ArrayList<>();
-                for (int partition = 0; partition < count; partition++) {
-                    racks.add(racks(cluster.partition(new TopicPartition(name, partition))));
+    /**
+     * Repeats the failed request until the strategy assigns it, and only then
+     * rebalances. A lasting error so causes no rebalances. The next join ends it.
+     */
+    private void recoverLater(Supervisor supervisor, Group group) {
+        recovery = Child.daemon("recovery", () -> {
+            try {
+                for (long seconds = 1; ; seconds = Math.min(2 * seconds, MAX_PAUSE_SECONDS)) {
+                    TimeUnit.SECONDS.sleep(seconds);
+                    if (lease.released()) {
+                        return;
+                    }
+                    if (assigns(supervisor, group)) {
+                        Rejoin.request(this, groupId, "the strategy works again");
+                        return;
+                    }
                 }
-                indexes.put(name, topics.size());
-                topics.add(new Topic(name, Uuid.ZERO_UUID, count, racks));
+            } catch (InterruptedException e) {
+                LOG.debug("Stopped retrying the assignment of group {}: it is rebalancing", groupId);
             }
-        }
-        List<Member> members = new ArrayList<>();
-        new TreeMap<>(subscriptions).forEach((id, each) -> members.add(member(id, each, topics, indexes)));
-        return new Group(Side.CLIENT, greeting.cooperative(), topics, members);
+        });
+        recovery.start();
     }
 
-    private Member member(String id, Subscription subscription, List<Topic> topics, Map<String, Integer> indexes) {
-        BitSet subscribed = new BitSet();
-        subscription.topics().stream().map(indexes::get).filter(Objects::nonNull).forEach(subscribed::set);
-        byte[] data = Utils.toNullableArray(subscription.userData());
-        Previous claims = greeting.cooperative() ? null : Previous.read(name(), data);
-        if (claims == null) {
-            claims = new Previous(subscription.generationId().orElse(-1), subscription.ownedPartitions());
+    private static boolean assigns(Supervisor supervisor, Group group) {
+        try {
+            return supervisor.ready() && !supervisor.respond(group, System.nanoTime()).degraded();
+        } catch (IOException e) {
+            LOG.debug("Retrying an assignment failed: {}", e.getMessage());
+            return false;
         }
-        Map<Integer, List<Integer>> owned = new TreeMap<>();
-        for (TopicPartition claim : claims.partitions()) {
-            Integer topic = indexes.get(claim.topic());
-            if (topic != null && claim.partition() >= 0 && claim.partition() < topics.get(topic).partitions()) {
-                owned.computeIfAbsent(topic, key -> new ArrayList<>()).add(claim.partition());
-            }
-        }
-        return new Member(id, subscription.groupInstanceId().orElse(null), subscription.rackId().orElse(null),
-                claims.generation(), subscribed, owned, data);
     }
 
-    /** Returns the racks of a partition's replicas, the leader's or "" first. */
-    private static List<String> racks(PartitionInfo partition) {
-        if (partition == null) {
-            return List.of();
+    private static MemberResponse check(MemberResponse response) throws IOException {
+        if (response.error() != null) {
+            throw new IOException(response.error());
         }
-        List<String> replicas = Arrays.stream(partition.replicas())
-                .filter(node -> node != null && node.hasRack()).map(Node::rack).toList();
-        String leader = partition.leader() != null && partition.leader().hasRack() ? partition.leader().rack() : "";
-        return replicas.isEmpty() ? replicas : Stream.concat(Stream.of(leader), replicas.stream()).distinct().toList();
+        return response;
     }
 }

@@ -21,10 +21,13 @@ record Previous(int generation, List<TopicPartition> partitions) {
     private static final String STICKY = "sticky";
     private static final byte[] HEAD = {-1, -1, -1, -1, 'a', 'k', 'i', 't', 1};
     private static final int TAG = 7;
+    private static final int EXPECTING = 8;
+    private static final int CONVERSION = 17;
+    private static final byte[] REFUSED = {2};
     private static final int MAX_USER_DATA = 64 << 10;
 
     /** Returns the member data with this added. */
-    byte[] addTo(String protocol, byte[] memberData) throws ProtocolException {
+    byte[] addTo(String protocol, boolean cooperative, byte[] memberData) throws ProtocolException {
         if (protocol.equals(STICKY)) {
             return writePartitions(new Output()).int32(generation).toArray();
         }
@@ -36,6 +39,23 @@ record Previous(int generation, List<TopicPartition> partitions) {
             rest = Wire.take(in, in.remaining());
         }
         items.put(TAG, writePartitions(new Output().int32(generation)).toArray());
+        if (cooperative) { // a leader in Go then reads only this item
+            items.put(EXPECTING, writePartitions(new Output()).toArray());
+        }
+        return write(items, rest);
+    }
+
+    /** Returns user data that blocks the group's conversion if the member refuses that, or null. */
+    static byte[] refusal(byte[] memberData) {
+        try {
+            return memberData != null && Arrays.equals(readItems(ByteBuffer.wrap(memberData)).get(CONVERSION), REFUSED)
+                    ? write(Map.of(CONVERSION, REFUSED), new Output().bytes(null).toArray()) : null;
+        } catch (ProtocolException e) {
+            return null; // the data of another client
+        }
+    }
+
+    private static byte[] write(Map<Integer, byte[]> items, byte[] rest) throws ProtocolException {
         Output framework = new Output();
         items.forEach((tag, value) -> framework.int8(tag).bytes(value));
         byte[] data = new Output().raw(HEAD).bytes(framework.toArray()).raw(rest).toArray();
@@ -88,11 +108,16 @@ record Previous(int generation, List<TopicPartition> partitions) {
         return partitions;
     }
 
-    private Output writePartitions(Output out) {
+    static Map<String, List<Integer>> byTopic(List<TopicPartition> partitions) {
         Map<String, List<Integer>> topics = new TreeMap<>();
         for (TopicPartition each : partitions) {
             topics.computeIfAbsent(each.topic(), key -> new ArrayList<>()).add(each.partition());
         }
+        return topics;
+    }
+
+    private Output writePartitions(Output out) {
+        Map<String, List<Integer>> topics = byTopic(partitions);
         out.int32(topics.size());
         topics.forEach((topic, numbers) -> {
             byte[] name = topic.getBytes(UTF_8);

@@ -14,8 +14,8 @@ import org.apache.kafka.common.config.ConfigDef.ValidString;
 import org.apache.kafka.common.config.ConfigDef.Validator;
 import org.apache.kafka.common.config.ConfigException;
 
-/** The assignkit.* properties of a consumer or a broker. */
-record Settings(List<String> command, Duration timeout, boolean placeUnowned, String name) {
+/** The assignkit.* properties of a consumer or a broker. Equal settings share a process. */
+record Settings(List<String> command, Duration timeout, boolean placeUnowned, String name, Resources resources) {
     static final String DEFAULT_NAME = "assignkit";
     private static final String PREFIX = "assignkit.";
 
@@ -38,14 +38,29 @@ record Settings(List<String> command, Duration timeout, boolean placeUnowned, St
         List<String> command = new ArrayList<>(List.of((String) values.get(PREFIX + "command"), "serve"));
         addFlag(command, "--strategy", values.get(PREFIX + "strategy"));
         addFlag(command, "--member-table", values.get(PREFIX + "members"));
-        if (values.get(PREFIX + "labels") instanceof List<?> labels) {
-            labels.forEach(label -> addFlag(command, "--label", label));
-        }
-        addFlag(command, "--capacity", values.get(PREFIX + "capacity"));
         addFlag(command, "--brokers", values.get(PREFIX + "brokers"));
         addFlag(command, "--command-config", values.get(PREFIX + "command.config"));
         return new Settings(List.copyOf(command), Duration.ofMillis((Integer) values.get(PREFIX + "timeout.ms")),
-                "place".equals(values.get(PREFIX + "unowned")), (String) values.get(PREFIX + "name"));
+                "place".equals(values.get(PREFIX + "unowned")), (String) values.get(PREFIX + "name"),
+                Resources.of(command));
+    }
+
+    /** Returns the properties in which the consumers of one process may differ. */
+    static Self self(Map<String, ?> properties) {
+        Map<String, Object> values = definition(Side.CLIENT).parse(properties);
+        return new Self(values.get(PREFIX + "labels") instanceof List<?> labels
+                ? labels.stream().map(String::valueOf).toList() : List.of(),
+                values.get(PREFIX + "capacity") instanceof Integer capacity ? capacity : 1,
+                (String) values.get(PREFIX + "conversion"),
+                properties.get("client.rack") instanceof String rack ? rack.trim() : "");
+    }
+
+    /** Returns the settings for an assignctl that takes no member requests. */
+    Settings withFlags(Self self) {
+        List<String> longer = new ArrayList<>(command);
+        self.labels().forEach(label -> addFlag(longer, "--label", label));
+        addFlag(longer, "--capacity", self.capacity() == 1 ? null : self.capacity());
+        return new Settings(List.copyOf(longer), timeout, placeUnowned, name, resources);
     }
 
     private static ConfigDef definition(Side side) {
@@ -63,6 +78,7 @@ record Settings(List<String> command, Duration timeout, boolean placeUnowned, St
         } else {
             define(all, "labels", Type.LIST, null, null);
             define(all, "capacity", Type.INT, null, null);
+            define(all, "conversion", Type.STRING, "auto", ValidString.in("auto", "allow", "refuse"));
         }
         return all;
     }

@@ -2,11 +2,14 @@ package io.github.assignkit;
 
 import io.github.assignkit.Group.Share;
 import io.github.assignkit.Wire.Greeting;
+import io.github.assignkit.Wire.Request;
 import io.github.assignkit.Wire.Response;
 import java.io.IOException;
 import java.lang.ref.Cleaner;
 import java.net.ProtocolException;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -29,17 +32,17 @@ final class Supervisor {
     private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
     /** An idle process that exits after this long is not in a crash loop. */
     private static final Duration STABLE = Duration.ofSeconds(10);
-    private static final Cleaner CLEANER = Cleaner.create();
+    static final Cleaner CLEANER = Cleaner.create();
     private static final Map<Settings, Supervisor> SHARED = new HashMap<>();
 
-    private record Call(Group group, long deadline, boolean repeated, CompletableFuture<Response> result) { }
+    private record Call<T>(Request<T> request, long deadline, boolean repeated, CompletableFuture<T> result) { }
 
     /** Wakes the thread when the process exits. */
-    private static final Call WAKE = new Call(null, 0, true, CompletableFuture.completedFuture(null));
+    private static final Call<?> WAKE = new Call<>(null, 0, true, CompletableFuture.completedFuture(null));
 
     private final Settings settings;
     private final Thread thread = Child.daemon("supervisor", this::run);
-    private final BlockingDeque<Call> calls = new LinkedBlockingDeque<>();
+    private final BlockingDeque<Call<?>> calls = new LinkedBlockingDeque<>();
     private final Breaker breaker = new Breaker();
     /** The result of the latest attempt to start a process. */
     private volatile CompletableFuture<Greeting> started = new CompletableFuture<>();
@@ -94,6 +97,27 @@ final class Supervisor {
      * @param since the System.nanoTime at which Kafka called the assignor
      */
     List<Share> assign(Group group, long since) throws IOException {
+        return respond(group, since).shares();
+    }
+
+    /** Like {@link #assign}, but returns the whole response. */
+    Response respond(Group group, long since) throws IOException {
+        Response response = call(Wire.request(group), since);
+        if (response.error() != null) {
+            throw new IOException(response.error());
+        }
+        if (response.warning() != null) {
+            Background.log(() -> LOG.warn("assignctl: {}", response.warning()));
+        }
+        return response;
+    }
+
+    /** Waits for a response as long as for a start, however busy or paused the process is. */
+    <T> T callPatiently(Request<T> request) throws IOException {
+        return submit(request, System.nanoTime() + START_TIMEOUT.toNanos());
+    }
+
+    <T> T call(Request<T> request, long since) throws IOException {
         String refusal = breaker.refusal();
         if (refusal != null) {
             throw new IOException(refusal);
@@ -103,17 +127,14 @@ final class Supervisor {
             throw new IOException("the process is still starting");
         }
         // The last tenth of the time is for the fallback.
-        Call call = new Call(group, since + timeout - timeout / 10, false, new CompletableFuture<>());
+        return submit(request, since + timeout - timeout / 10);
+    }
+
+    private <T> T submit(Request<T> request, long deadline) throws IOException {
+        Call<T> call = new Call<>(request, deadline, false, new CompletableFuture<>());
         calls.add(call);
         try {
-            Response response = await(call.result(), call.deadline() - System.nanoTime());
-            if (response.error() != null) {
-                throw new IOException(response.error());
-            }
-            if (response.warning() != null) {
-                Background.log(() -> LOG.warn("assignctl: {}", response.warning()));
-            }
-            return response.shares();
+            return await(call.result(), deadline - System.nanoTime());
         } finally {
             calls.removeIf(queued -> queued.result() == call.result());
         }
@@ -148,12 +169,13 @@ final class Supervisor {
     /** Starts a process and uses it until it fails. */
     private void runProcess() throws InterruptedException {
         Child child = null;
+        List<Path> files = new ArrayList<>();
         calls.remove(WAKE);
         try {
-            child = new Child(settings.command(), () -> calls.add(WAKE));
+            child = new Child(settings.resources().extract(settings.command(), files), () -> calls.add(WAKE));
             started.complete(child.greeting(START_TIMEOUT));
             while (child.alive()) {
-                Call call = calls.take();
+                Call<?> call = calls.take();
                 if (call != WAKE && call.deadline() - System.nanoTime() > 0) {
                     ask(child, call);
                 }
@@ -184,24 +206,26 @@ final class Supervisor {
             if (child != null) {
                 child.kill();
             }
+            files.forEach(file -> file.toFile().delete());
         }
     }
 
-    private void ask(Child child, Call call) throws IOException, TimeoutException, InterruptedException {
-        Group group = call.group();
+    private <T> void ask(Child child, Call<T> call) throws IOException, TimeoutException, InterruptedException {
+        Request<T> request = call.request();
         long start = System.nanoTime();
         int leftMs = (int) Math.max(1, TimeUnit.NANOSECONDS.toMillis(call.deadline() - start));
         try {
             // The process has the whole timeout before it is killed: it is not
             // at fault if the caller has spent most of it in the queue.
-            Response response = Wire.decodeResponse(
-                    child.exchange(Wire.encodeRequest(group, leftMs), Wire.maxResponse(group), settings.timeout()),
-                    group);
-            // A quick error concerns one group and holds up no other.
-            if (response.error() == null) {
-                breaker.succeed();
-            } else if (System.nanoTime() - start > settings.timeout().toNanos() / 3) {
-                breaker.fail(response.error());
+            T response = request.decoder().decode(
+                    child.exchange(request.encoder().apply(leftMs), request.limit(), settings.timeout()));
+            if (response instanceof Response assignment) {
+                // A quick error concerns one group and holds up no other.
+                if (assignment.error() == null) {
+                    breaker.succeed();
+                } else if (System.nanoTime() - start > settings.timeout().toNanos() / 3) {
+                    breaker.fail(assignment.error());
+                }
             }
             call.result().complete(response);
         } catch (ProtocolException e) {
@@ -213,7 +237,7 @@ final class Supervisor {
             if (call.repeated()) {
                 call.result().completeExceptionally(e);
             } else {
-                calls.addFirst(new Call(group, call.deadline(), true, call.result()));
+                calls.addFirst(new Call<>(request, call.deadline(), true, call.result()));
             }
             throw e;
         }

@@ -13,6 +13,7 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.IntFunction;
 
 /** The messages of the pipe protocol that "assignctl serve" speaks. */
 final class Wire {
@@ -21,10 +22,28 @@ final class Wire {
     private static final int VERSION = 1;
 
     /** The first message of a process. */
-    record Greeting(String name, boolean cooperative, byte[] memberData) { }
+    record Greeting(String name, boolean cooperative, byte[] memberData, int features) {
+        boolean takesMemberRequests() {
+            return (features & 1) != 0;
+        }
+
+        boolean hasHooks() {
+            return (features & 2) != 0;
+        }
+    }
 
     /** Either an error, or a share for each member and perhaps a warning. */
-    record Response(String error, String warning, List<Share> shares) { }
+    record Response(String error, String warning, List<Share> shares, boolean degraded) { }
+
+    /** Either an error, or user data and whether a static member may have changed. */
+    record MemberResponse(String error, byte[] userData, boolean changed) { }
+
+    /** A request: its encoding for a timeout in milliseconds, and its response's size limit and decoder. */
+    record Request<T>(IntFunction<byte[]> encoder, int limit, Decoder<T> decoder) { }
+
+    interface Decoder<T> {
+        T decode(ByteBuffer in) throws ProtocolException;
+    }
 
     private Wire() { }
 
@@ -40,7 +59,19 @@ final class Wire {
         if (name == null || name.isEmpty()) {
             throw new ProtocolException("the greeting names no protocol");
         }
-        return new Greeting(name, need(in, 1).get() != 0, bytes(in));
+        return new Greeting(name, need(in, 1).get() != 0, bytes(in), optional(in));
+    }
+
+    static Request<Response> request(Group group) {
+        return new Request<>(ms -> encodeRequest(group, ms), maxResponse(group), in -> decodeResponse(in, group));
+    }
+
+    static Request<MemberResponse> memberRequest(int kind, Output fields) {
+        return new Request<>(ms -> sized(new Output().int32(0).int8(kind).int32(ms).raw(fields.toArray())),
+                MAX_GREETING, in -> {
+                    String error = string(in);
+                    return new MemberResponse(error, error == null ? bytes(in) : null, optional(in) != 0);
+                });
     }
 
     /** Returns a request, preceded by its size. */
@@ -65,6 +96,10 @@ final class Wire {
             member.owned().forEach((topic, partitions) -> out.int32(topic).int32s(partitions));
             out.bytes(member.userData());
         }
+        return sized(out);
+    }
+
+    private static byte[] sized(Output out) {
         byte[] message = out.toArray();
         ByteBuffer.wrap(message).putInt(message.length - Integer.BYTES);
         return message;
@@ -80,7 +115,7 @@ final class Wire {
     static Response decodeResponse(ByteBuffer in, Group group) throws ProtocolException {
         String error = string(in);
         if (error != null) {
-            return new Response(error, null, null);
+            return new Response(error, null, null, false);
         }
         String warning = string(in);
         int members = count(in);
@@ -115,7 +150,7 @@ final class Wire {
             }
             shares.add(new Share(partitions, bytes(in)));
         }
-        return new Response(null, warning, shares);
+        return new Response(null, warning, shares, optional(in) != 0);
     }
 
     /** Reads the length of a list whose elements have four bytes or more. */
@@ -138,6 +173,10 @@ final class Wire {
         byte[] bytes = new byte[size];
         in.get(bytes);
         return bytes;
+    }
+
+    private static int optional(ByteBuffer in) {
+        return in.hasRemaining() ? in.get() : 0;
     }
 
     private static byte[] bytes(ByteBuffer in) throws ProtocolException {

@@ -5,8 +5,11 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.net.URL;
+import java.net.URLClassLoader;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -15,6 +18,7 @@ import org.apache.kafka.clients.consumer.ConsumerPartitionAssignor.Subscription;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.Uuid;
+import org.apache.kafka.common.config.ConfigException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
@@ -77,6 +81,56 @@ class AssignctlTest {
             String message = assertThrows(KafkaException.class, () -> new KafkaConsumer<>(properties,
                     new StringDeserializer(), new StringDeserializer()).close()).getCause().getMessage();
             assertTrue(message.contains("no such file"), message);
+        }
+    }
+
+    @Test
+    void consumersShareAProcessUntilTheLastCloses() throws Exception {
+        FakeProcess wrapper = new FakeProcess();
+        wrapper.on("start", "exec '" + System.getProperty("assignctl") + "' \"$@\"");
+        List<KafkaConsumer<String, String>> consumers = new ArrayList<>();
+        try (FakeBroker broker = new FakeBroker(Map.of())) {
+            for (int i = 0; i < 12; i++) {
+                consumers.add(new KafkaConsumer<>(wrapper.properties("bootstrap.servers", broker.address(),
+                        "group.id", "a:b", "partition.assignment.strategy", List.of(ClientAssignor.class.getName()),
+                        "enable.auto.commit", false, "assignkit.strategy", "range", "assignkit.labels", "n=" + i),
+                        new StringDeserializer(), new StringDeserializer()));
+            }
+            String pid = wrapper.lines("pids").get(0);
+            for (var consumer : consumers) {
+                assertTrue(FakeProcess.running(pid));
+                consumer.close();
+            }
+            FakeProcess.eventually("the process ends", () -> !FakeProcess.running(pid));
+            assertEquals(List.of(pid), wrapper.lines("pids"), consumers.size() + " consumers, still reachable");
+        }
+    }
+
+    @Test
+    void rulesAndTableComeFromTheClassPath() throws IOException {
+        Files.writeString(dir.resolve("r.yaml"), "{name: r, eligible: member.labels.tier == 'gold'}");
+        Files.writeString(dir.resolve("m.yaml"), "members: [{rack: r1, labels: {tier: gold}}]");
+        String command = System.getProperty("assignctl");
+        Map<String, String> values = Map.of(
+                "command", command, "strategy", "rules:classpath:r.yaml?cooperative", "members", "classpath:/m.yaml");
+        Map<String, Object> properties = new FakeProcess().properties();
+        values.forEach((key, value) -> properties.put("assignkit." + key, value));
+        ClassLoader original = Thread.currentThread().getContextClassLoader();
+        try (URLClassLoader application = new URLClassLoader(new URL[] {dir.toUri().toURL()})) {
+            Thread.currentThread().setContextClassLoader(application);
+            ClientAssignor assignor = new ClientAssignor();
+            assignor.configure(properties);
+            Subscription gold = new Subscription(List.of("orders"), null, List.of(), -1, Optional.of("r1"));
+            assertEquals("{a=[], b=[orders-0, orders-1, orders-2, orders-3]}",
+                    ClientAssignorTest.assign(assignor, ClientAssignorTest.member(-1), gold));
+
+            // Under an allowlist, the context loader may be a connector's.
+            values.forEach((key, value) -> System.setProperty("assignkit.allowed." + key, value));
+            assertEquals("Reading classpath:r.yaml failed: no such resource",
+                    assertThrows(ConfigException.class, () -> new ClientAssignor().configure(properties)).getMessage());
+        } finally {
+            Thread.currentThread().setContextClassLoader(original);
+            values.keySet().forEach(key -> System.clearProperty("assignkit.allowed." + key));
         }
     }
 

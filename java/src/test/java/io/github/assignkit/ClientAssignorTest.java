@@ -72,12 +72,14 @@ class ClientAssignorTest {
     @Test
     void moveWithoutRevocationFallsBackAndAsksForARebalance() throws Exception {
         process.send("response", FakeProcess.response(List.of(List.of(0), List.of(1, 2, 3))));
-        assignor.configure(process.properties("group.id", "billing", "assignkit.timeout.ms", 500));
+        assignor.configure(process.properties("group.id", "billing"));
         assertFalse(ClientAssignor.shouldRebalance("billing"));
-        long start = System.nanoTime();
         assertEquals("{a=[orders-0, orders-1], b=[]}", assign(assignor, member(1, 0, 1), member(1)));
+        give(assignor, 0, 1);
+        eventually("the request is repeated", () -> process.lines("pids").size() > 2);
+        assertFalse(ClientAssignor.shouldRebalance("billing"), "the process still fails");
+        process.send("response", FakeProcess.response(List.of(List.of(0), List.of(2, 3))));
         eventually("a rebalance is due", () -> ClientAssignor.shouldRebalance("billing"));
-        assertTrue(System.nanoTime() - start >= 500_000_000, "no pause before the rebalance");
         assertFalse(ClientAssignor.shouldRebalance("billing"));
     }
 
@@ -98,6 +100,20 @@ class ClientAssignorTest {
         assertEquals(List.of(RebalanceProtocol.EAGER), assignor.supportedProtocols());
         Subscription foreign = new Subscription(List.of("orders"), ByteBuffer.wrap(new byte[] {9, 9, 9, 9, 9}));
         assertEquals("{a=[orders-1, orders-3], b=[]}", assign(assignor, rejoin(assignor, 1, 3), foreign));
+    }
+
+    @Test
+    void eagerConsumerOfACooperativeStrategyKeepsWhatNobodyHolds() throws IOException {
+        process.send("response", new Output().string("bad rule"));
+        assignor.configure(process.properties("partition.assignment.strategy", "ClientAssignor,RangeAssignor"));
+        assertEquals("{a=[orders-1], b=[orders-3]}", assign(assignor, rejoin(assignor, 1, 3), member(2, 3)));
+    }
+
+    @Test
+    void oldProcessCannotTakeConversion() {
+        String message = assertThrows(ConfigException.class,
+                () -> assignor.configure(process.properties("assignkit.conversion", "refuse"))).getMessage();
+        assertTrue(message.contains("assignkit.conversion needs a newer assignctl"), message);
     }
 
     @Test
@@ -146,10 +162,14 @@ class ClientAssignorTest {
     }
 
     /** Gives an eager member partitions and returns its next subscription. */
-    @SuppressWarnings("removal") // only Kafka is meant to create the metadata
     static Subscription rejoin(ConsumerPartitionAssignor member, int... owned) {
-        member.onAssignment(new Assignment(orders(owned)), new ConsumerGroupMetadata("g", 7, "m", Optional.empty()));
+        give(member, owned);
         return new Subscription(List.of("orders"), member.subscriptionUserData(Set.of("orders")));
+    }
+
+    @SuppressWarnings("removal") // only Kafka is meant to create the metadata
+    private static void give(ConsumerPartitionAssignor member, int... owned) {
+        member.onAssignment(new Assignment(orders(owned)), new ConsumerGroupMetadata("g", 7, "m", Optional.empty()));
     }
 
     static Subscription member(int generation, int... owned) {

@@ -1,0 +1,119 @@
+package serve
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/assignkit/assignkit/internal/format/pipe"
+	"github.com/assignkit/assignkit/internal/group/adapter"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/guard"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// With "auto" a member states nothing, like our consumer with its own assignors.
+var conversions = map[string]protocol.Conversion{
+	"auto": 0, "allow": protocol.ConversionAllowed, "refuse": protocol.ConversionRefused,
+}
+
+// describe checks a member's labels and capacity. Errors call them by the given
+// names.
+func describe(labels []string, capacity int32, labelName, capacityName string) (*protocol.UserData, error) {
+	if capacity < 1 || capacity > strategy.MaxCapacity {
+		return nil, fmt.Errorf("%s %d: must be from 1 to %d", capacityName, capacity, strategy.MaxCapacity)
+	}
+	u := &protocol.UserData{Labels: map[string]string{}}
+	if capacity > 1 { // like our consumer, send no default
+		u.Capacity = capacity
+	}
+	for _, label := range labels {
+		key, value, ok := strings.Cut(label, "=")
+		key, value = strings.TrimSpace(key), strings.TrimSpace(value) // as typed in a properties file
+		if !ok || key == "" {
+			return nil, fmt.Errorf("%s %s: must be KEY=VALUE", labelName, label)
+		}
+		u.Labels[key] = value
+	}
+	return u, nil
+}
+
+func features(a strategy.Assignor) pipe.Features {
+	_, provides := strategy.As[strategy.UserDataProvider](a)
+	if _, listens := strategy.As[strategy.Notifier](a); provides || listens {
+		return pipe.MemberRequests | pipe.Hooks
+	}
+	return pipe.MemberRequests
+}
+
+func (s *server) respondToMember(body []byte) (response pipe.MemberResponse, err error) {
+	q, err := pipe.DecodeMemberRequest(body)
+	if err != nil {
+		return response, err
+	}
+	self, err := describe(q.Labels, q.Capacity, "assignkit.labels", "assignkit.capacity")
+	if err != nil {
+		return response, err
+	}
+	var known bool
+	if self.Conversion, known = conversions[q.Conversion]; !known {
+		return response, fmt.Errorf("assignkit.conversion %q: must be auto, allow or refuse", q.Conversion)
+	}
+	slices.Sort(q.Topics)
+	if q.Kind == pipe.Assigned {
+		s.notify(q)
+		response.Changed = s.host.Name() != protocol.StickyName && mayHaveChanged(q, self)
+	} else {
+		response.UserData, err = s.userData(q, self)
+	}
+	return response, err
+}
+
+// userData leaves out the member's last assignment, which the jar adds.
+func (s *server) userData(q *pipe.MemberRequest, self *protocol.UserData) ([]byte, error) {
+	host, err := adapter.New(s.assignor,
+		adapter.Options{Labels: self.Labels, Capacity: self.Capacity, Timeout: q.Timeout * 3 / 4, Logger: s.log})
+	if err != nil {
+		return nil, err
+	}
+	if host.Name() == protocol.StickyName {
+		if self.Conversion == protocol.ConversionAllowed {
+			err = fmt.Errorf("assignkit.conversion=allow cannot work with the protocol %q, whose assignments have "+
+				"user data; use sticky?cooperative", host.Name())
+		}
+		return nil, err
+	}
+	if self.Rack = q.Rack; q.Kind == pipe.Join {
+		u, _, err := protocol.DecodeUserData(host.UserData(q.Topics))
+		if err != nil {
+			return nil, err
+		}
+		self.Assignor = u.Assignor
+	}
+	return self.AppendBinary(nil)
+}
+
+func (s *server) notify(q *pipe.MemberRequest) {
+	r := strategy.Received{Group: q.Group, Member: q.Member, Generation: q.Generation, Partitions: q.Partitions}
+	if u, ours, err := protocol.DecodeUserData(q.UserData); ours {
+		s.host.Skipped("leader", err)
+		r.UserData = u.Assignor
+	} else if s.host.Name() != protocol.StickyName {
+		r.UserData = q.UserData
+	}
+	if err := guard.Call(func() error { strategy.Notify(s.assignor, r); return nil }); err != nil {
+		s.log.Warn("notifying the assignor failed", "in", "OnAssignment", "group", q.Group, "error", err)
+	}
+}
+
+// mayHaveChanged compares a static member with what its leader heard of it. The
+// broker gives a restarted one its old assignment without asking the leader.
+func mayHaveChanged(q *pipe.MemberRequest, self *protocol.UserData) bool {
+	if len(q.UserData) == 0 { // no checksum; see protocol.Conversion
+		return q.UserData != nil || self.Conversion != 0 || len(self.Labels) > 0 || self.Capacity > 1
+	}
+	u, _, err := protocol.DecodeUserData(q.UserData)
+	return err == nil && (u.Heard != 0 && u.Heard != protocol.Checksum(q.Topics, q.Rack, self) ||
+		u.Conversion != 0 && u.Conversion != cmp.Or(self.Conversion, protocol.ConversionUnstated))
+}

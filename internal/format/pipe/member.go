@@ -1,0 +1,114 @@
+package pipe
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// The kinds of [MemberRequest].
+const (
+	Describe Kind = 3 // asks for the member's user data, without the strategy's part
+	Join     Kind = 4 // asks for all of the user data
+	Assigned Kind = 5 // reports an assignment
+)
+
+// A MemberRequest comes from any member of a classic group. Each describes the
+// member in full, so members can share a process and survive its restart.
+type MemberRequest struct {
+	Kind       Kind
+	Timeout    time.Duration
+	Labels     []string // KEY=VALUE
+	Capacity   int32
+	Conversion string // "auto", "allow" or "refuse"
+	Rack       string // for Assigned, the one in the subscription; else one for the user data
+	Topics     []string
+
+	// The rest is for Assigned.
+	Group, Member string
+	Generation    int32
+	Partitions    []strategy.TopicPartitions
+	UserData      []byte
+}
+
+// A MemberResponse is the response to a [MemberRequest].
+type MemberResponse struct {
+	Error    string
+	UserData []byte
+	// Changed says that a static member's assignment may have been computed for
+	// another description of it.
+	Changed bool
+}
+
+// IsMemberRequest reports whether body is for [DecodeMemberRequest].
+func IsMemberRequest(body []byte) bool {
+	return len(body) > 0 && Kind(body[0]) >= Describe && Kind(body[0]) <= Assigned
+}
+
+// Encode returns the message with its size.
+func (q *MemberRequest) Encode() []byte {
+	w := newWriter()
+	w.int8(int8(q.Kind))
+	w.int32(int32(q.Timeout.Milliseconds()))
+	writeList(w, q.Labels, w.string)
+	w.int32(q.Capacity)
+	w.string(q.Conversion)
+	w.string(q.Rack)
+	writeList(w, q.Topics, w.string)
+	if q.Kind == Assigned {
+		w.string(q.Group)
+		w.string(q.Member)
+		w.int32(q.Generation)
+		writeList(w, q.Partitions, func(tp strategy.TopicPartitions) {
+			w.string(tp.Topic)
+			writeList(w, tp.Partitions, w.int32)
+		})
+		w.bytes(q.UserData)
+	}
+	return w.message()
+}
+
+// DecodeMemberRequest decodes a body that [Read] returned.
+func DecodeMemberRequest(body []byte) (*MemberRequest, error) {
+	r := &reader{data: body}
+	q := &MemberRequest{
+		Kind: Kind(r.fixed(1)[0]), Timeout: time.Duration(r.int32()) * time.Millisecond,
+		Labels: readList(r, 4, r.string), Capacity: r.int32(), Conversion: r.string(), Rack: r.string(),
+		Topics: readList(r, 4, r.string),
+	}
+	if q.Kind == Assigned {
+		q.Group, q.Member, q.Generation = r.string(), r.string(), r.int32()
+		q.Partitions = readList(r, 8, func() strategy.TopicPartitions {
+			return strategy.TopicPartitions{Topic: r.string(), Partitions: readList(r, 4, r.int32)}
+		})
+		q.UserData = r.bytes()
+	}
+	if r.err != nil {
+		return nil, fmt.Errorf("invalid request: %w", r.err)
+	}
+	return q, nil
+}
+
+// Encode returns the message with its size.
+func (p *MemberResponse) Encode() []byte {
+	w := newWriter()
+	if w.nullable(p.Error); p.Error == "" {
+		w.bytes(p.UserData)
+		w.flag(p.Changed)
+	}
+	return w.message()
+}
+
+// DecodeMemberResponse decodes a body that [Read] returned.
+func DecodeMemberResponse(body []byte) (*MemberResponse, error) {
+	r := &reader{data: body}
+	p := &MemberResponse{Error: r.string()}
+	if p.Error == "" {
+		p.UserData, p.Changed = r.bytes(), r.flag()
+	}
+	if r.err != nil {
+		return nil, fmt.Errorf("invalid response: %w", r.err)
+	}
+	return p, nil
+}

@@ -1,0 +1,76 @@
+package io.github.assignkit;
+
+import java.lang.management.ManagementFactory;
+import java.lang.ref.Cleaner;
+import java.lang.ref.WeakReference;
+import javax.management.JMException;
+import javax.management.MBeanServerDelegate;
+import javax.management.MBeanServerNotification;
+import javax.management.Notification;
+import javax.management.NotificationListener;
+import org.apache.kafka.common.utils.Sanitizer;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A consumer's share in a process. Kafka never closes assignors, but a consumer
+ * unregisters its app-info MBean when it closes.
+ */
+final class ConsumerLease implements NotificationListener {
+    private final Settings settings;
+    private final String mbean;
+    private final WeakReference<Object> assignor;
+    private Supervisor.Lease lease; // null after a release
+    private Cleaner.Cleanable cleanup;
+
+    ConsumerLease(Settings settings, String clientId, Object assignor) {
+        this.settings = settings;
+        this.assignor = new WeakReference<>(assignor);
+        mbean = "kafka.consumer:id=" + Sanitizer.jmxSanitize(clientId) + ",type=app-info";
+    }
+
+    /** Leases again if needed: the closed consumer may have been another with the same client.id. */
+    synchronized Supervisor supervisor() {
+        if (lease == null) {
+            lease = Supervisor.lease(settings, this);
+            cleanup = Supervisor.CLEANER.register(assignor.get(), this::release);
+            listen(true);
+        }
+        return lease.supervisor();
+    }
+
+    synchronized boolean released() {
+        return lease == null;
+    }
+
+    synchronized void release() {
+        if (lease != null) {
+            lease.release().clean();
+            lease = null;
+            cleanup.clean();
+            listen(false);
+        }
+    }
+
+    @Override
+    public void handleNotification(Notification notification, Object handback) {
+        if (notification instanceof MBeanServerNotification event
+                && event.getType().equals(MBeanServerNotification.UNREGISTRATION_NOTIFICATION)
+                && event.getMBeanName().getCanonicalName().equals(mbean) && !Rejoin.possible(assignor.get())) {
+            release();
+        }
+    }
+
+    private void listen(boolean on) {
+        try {
+            var server = ManagementFactory.getPlatformMBeanServer();
+            if (on) {
+                server.addNotificationListener(MBeanServerDelegate.DELEGATE_NAME, this, null, null);
+            } else {
+                server.removeNotificationListener(MBeanServerDelegate.DELEGATE_NAME, this);
+            }
+        } catch (JMException | SecurityException e) {
+            LoggerFactory.getLogger(ConsumerLease.class)
+                    .warn("Watching {} failed; assignctl may run until a garbage collection", mbean, e);
+        }
+    }
+}
