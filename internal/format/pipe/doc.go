@@ -9,7 +9,7 @@
 //
 // Integers are big-endian, as java.io.DataOutputStream writes them. A message
 // is an int32 size, at most [MaxMessage], and a body. Readers ignore bytes
-// after the last field that they know. A missing optional field is 0.
+// after the last field that they know. A missing optional field is 0 or null.
 //
 //	bytes   int32 length, -1 for null, and so many bytes
 //	string  the same, in UTF-8
@@ -43,6 +43,7 @@
 //	    [int32 topic index, [int32 partition]]  owned partitions; from a
 //	             broker, the member's last target
 //	    bytes    user data
+//	  string  optional: the group's name
 //
 //	response
 //	  string  error; nothing follows unless it is null

@@ -42,6 +42,7 @@ type Request struct {
 	Timeout time.Duration
 	Topics  []Topic
 	Members []Member
+	Group   string // empty from a broker, and from a jar that sends no member requests
 }
 
 // A Topic has a name in a [Classic] request, and an id in a [Broker] request.
@@ -118,6 +119,9 @@ func (q *Request) Encode() []byte {
 		writeList(w, m.Owned, w.partitions)
 		w.bytes(m.UserData)
 	})
+	if q.Group != "" {
+		w.string(q.Group)
+	}
 	return w.message()
 }
 
@@ -160,6 +164,9 @@ func DecodeRequest(body []byte) (*Request, error) {
 			Subscribed: r.subscription(), Owned: readList(r, 8, r.partitions), UserData: r.bytes(),
 		}
 	})
+	if r.offset < len(body) {
+		q.Group = r.string()
+	}
 	if r.err != nil {
 		return nil, fmt.Errorf("invalid request: %w", r.err)
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/testkit/golden"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // The values of the samples in testdata.
@@ -48,7 +49,7 @@ func TestSamples(t *testing.T) {
 	golden.Check(t, "testdata/greeting.bin", greeting.Encode())
 	for name, want := range map[string]*Request{"request-classic": classic, "request-broker": broker} {
 		golden.Check(t, "testdata/"+name+".bin", want.Encode())
-		got, err := DecodeRequest(append(want.Encode()[4:], "a later field"...))
+		got, err := DecodeRequest(append(want.Encode()[4:], "\xff\xff\xff\xffa later field"...))
 		if err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %+v, %v", name, got, err)
 		}
@@ -57,6 +58,31 @@ func TestSamples(t *testing.T) {
 		golden.Check(t, "testdata/"+name+".bin", want.Encode())
 		if got, err := DecodeResponse(want.Encode()[4:], classic); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %+v, %v", name, got, err)
+		}
+	}
+}
+
+func TestAdditions(t *testing.T) {
+	named := *classic
+	named.Group = "g"
+	for want, q := range map[string]*Request{"": classic, "g": &named} {
+		if got, err := DecodeRequest(q.Encode()[4:]); err != nil || got.Group != want {
+			t.Errorf("got %+v, %v", got, err)
+		}
+	}
+	q := &MemberRequest{
+		Kind: Assigned, Timeout: time.Second, Labels: []string{"a=b"}, Capacity: 2, Conversion: "auto", Rack: "r",
+		Topics: []string{"t"}, Group: "g", Member: "m", Generation: 7, UserData: []byte{},
+		Partitions: []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{1}}},
+	}
+	golden.Check(t, "testdata/request-member.bin", q.Encode())
+	body := q.Encode()[4:]
+	if got, err := DecodeMemberRequest(body); err != nil || !reflect.DeepEqual(got, q) {
+		t.Errorf("got %+v, %v", got, err)
+	}
+	for n := range body {
+		if _, err := DecodeMemberRequest(body[:n]); err == nil {
+			t.Errorf("a request of %d bytes was accepted", n)
 		}
 	}
 }

@@ -121,7 +121,7 @@ func (g javaGroup) testBesideRange() {
 		fleet: g.fleet, t: g.t, name: g.name + "-ours", classic: true, topics: g.topics, process: g.process,
 		assignor: strategy.Cooperative(policy), owners: owners{},
 	}, g.clients}
-	ledByOurs.start(member{name: "ours", tier: "gold", capacity: 1, run: runOurs})
+	ledByOurs.start(member{name: newcomer, tier: "gold", capacity: 1, run: runOurs})
 	ledByOurs.await("the leader", ledByOurs.balanced, nil)
 	for _, g := range []javaGroup{g, ledByOurs} {
 		for _, name := range []string{"b", "c", "a"} {
@@ -161,7 +161,7 @@ func (g javaGroup) testConversion() {
 	}
 }
 
-// A witness is a plugin that creates a file for each of its hooks' calls.
+// A witness is a plugin that creates a file for each notification.
 type witness struct {
 	dir     process
 	version string

@@ -39,8 +39,8 @@ cooperative strategy, because it moves partitions safely by itself.
 
 A broker shows only the IDs of topics. To look up their names, give --brokers or
 --command-config, with the Describe ACL for the topics. The cluster need not be
-running yet. The strategy never sees signals such as lag, or the group's name.
-A broker also does not show which replica of a partition is the leader.
+running yet. The strategy never sees signals such as lag. A broker also does not
+show the group's name, or which replica of a partition is the leader.
 
 ` + membertable.Help + `
 

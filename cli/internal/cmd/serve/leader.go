@@ -13,6 +13,11 @@ import (
 
 // assignForLeader assigns a classic group as assignkit's consumer would.
 func (s *server) assignForLeader(ctx context.Context, q *pipe.Request) ([]pipe.Assignment, error) {
+	if q.Group == "" && features(s.assignor)&pipe.Hooks != 0 {
+		s.oldJar.Do(func() {
+			s.log.Warn("the jar is too old to call a strategy's UserData at each join, or its OnAssignment")
+		})
+	}
 	sent := groupOf(q)
 	members := make([]protocol.JoinMember, len(sent.Members))
 	for i, m := range sent.Members {
@@ -27,7 +32,7 @@ func (s *server) assignForLeader(ctx context.Context, q *pipe.Request) ([]pipe.A
 	}
 	join := s.host.Decode(members)
 	s.table.ApplyAll(join.Members)
-	round := adapter.Round{Generation: strategy.NoGeneration, Topics: sent.Topics}
+	round := adapter.Round{Group: q.Group, Generation: strategy.NoGeneration, Topics: sent.Topics}
 	if s.host.Name() == protocol.StickyName {
 		// Members send this generation back with their claims, so it has to
 		// grow. Java does not reveal the real one.

@@ -191,7 +191,9 @@ func TestLeader(t *testing.T) {
 	spec, _ := policy(t)
 	p := start(t, "-s", spec, "--label", "tier = gold", "--capacity", "3")
 	data, _ := (&protocol.UserData{Labels: map[string]string{"tier": "gold"}, Capacity: 3}).AppendBinary(nil)
-	want := pipe.Greeting{Protocol: "cooperative-gold", Cooperative: true, UserData: data, Features: pipe.MemberRequests}
+	want := pipe.Greeting{
+		Protocol: "cooperative-gold", Cooperative: true, UserData: data, Features: pipe.MemberRequests,
+	}
 	if !bytes.Equal(p.greeting, want.Encode()[4:]) {
 		t.Errorf("greeting %q", p.greeting)
 	}

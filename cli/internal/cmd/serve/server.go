@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
@@ -23,6 +24,7 @@ type server struct {
 	table    *membertable.File
 	names    *topicNames // nil without --brokers
 	log      *slog.Logger
+	oldJar   sync.Once // warns
 
 	warnings []string    // for the response at hand
 	degraded atomic.Bool // likewise

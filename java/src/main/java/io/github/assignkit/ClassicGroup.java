@@ -25,7 +25,7 @@ import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.utils.Utils;
 
 /** Converts what Kafka gives the leader of a classic group. */
-record ClassicGroup(Wire.Greeting greeting, Cluster cluster, Map<String, Subscription> subscriptions) {
+record ClassicGroup(String groupId, Wire.Greeting greeting, Cluster cluster, Map<String, Subscription> subscriptions) {
     /** Returns the group for the process. Under a cooperative strategy, members own only what they hold. */
     Group forProcess() {
         return greeting.cooperative() ? describe(ClassicGroup::held) : forFallback();
@@ -69,7 +69,7 @@ record ClassicGroup(Wire.Greeting greeting, Cluster cluster, Map<String, Subscri
         List<Member> members = new ArrayList<>();
         new TreeMap<>(subscriptions).forEach(
                 (id, each) -> members.add(member(id, each, claims.apply(each), topics, indexes)));
-        return new Group(Side.CLIENT, greeting.cooperative(), topics, members);
+        return new Group(Side.CLIENT, greeting.cooperative(), topics, members, groupId);
     }
 
     private static Member member(

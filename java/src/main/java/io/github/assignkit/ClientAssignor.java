@@ -172,7 +172,7 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
         long since = System.nanoTime();
         led = true;
         Rejoin.PENDING.remove(groupId);
-        ClassicGroup classic = new ClassicGroup(greeting, cluster, subscriptions.groupSubscription());
+        ClassicGroup classic = new ClassicGroup(groupId, greeting, cluster, subscriptions.groupSubscription());
         Group group = classic.forProcess();
         List<Share> shares = new ArrayList<>();
         try {

@@ -11,8 +11,13 @@ import org.apache.kafka.common.Uuid;
  *
  * @param cooperative whether members still hold what they claim, so that it
  *     must be revoked before another member gets it
+ * @param name null on a broker
  */
-record Group(Side side, boolean cooperative, List<Topic> topics, List<Member> members) {
+record Group(Side side, boolean cooperative, List<Topic> topics, List<Member> members, String name) {
+    Group(Side side, boolean cooperative, List<Topic> topics, List<Member> members) {
+        this(side, cooperative, topics, members, null);
+    }
+
     /** Where the assignor runs. */
     enum Side { CLIENT, BROKER }
 

@@ -96,7 +96,7 @@ final class Wire {
             member.owned().forEach((topic, partitions) -> out.int32(topic).int32s(partitions));
             out.bytes(member.userData());
         }
-        return sized(out);
+        return sized(group.name() == null ? out : out.string(group.name()));
     }
 
     private static byte[] sized(Output out) {
