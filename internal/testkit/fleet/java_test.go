@@ -50,8 +50,8 @@ func TestKafkaJavaClients(t *testing.T) {
 		name string
 		run  func(javaGroup)
 	}{
-		{"restart", javaGroup.testRestart}, {"beside range", javaGroup.testBesideRange},
-		{"conversion", javaGroup.testConversion}, {"plugin", javaGroup.testPlugin},
+		{"restart", javaGroup.testRestart}, {"plugin", javaGroup.testPlugin}, {"idle", javaGroup.testIdleRestart},
+		{"conversion", javaGroup.testConversion}, {"beside range", javaGroup.testBesideRange},
 	}
 	for version, clients := range map[string]string{
 		oldestClient: filepath.Join(dir, "kafka-clients-"+oldestClient+".jar"), kafkatest.Version: "",
@@ -111,6 +111,19 @@ func (g javaGroup) testRestart() {
 		}
 		return false
 	}, nil)
+}
+
+// testIdleRestart promotes a follower without partitions. The broker rebalances
+// for a follower only if its subscription differs from the last.
+func (g javaGroup) testIdleRestart() {
+	g.topics = []string{"payments"}
+	g.startJava("leader")
+	g.await("the leader", g.stable, nil)
+	kill := g.startJava("a", "group.instance.id=a", "assignkit.labels=tier=silver")
+	g.await("the follower", g.stable, nil)
+	kill()
+	g.startJava("a", "group.instance.id=a")
+	g.await("its share", func() bool { return len(g.snapshot().of("a")["payments"]) == payments/2 }, nil)
 }
 
 // testBesideRange has eager members, led by one of them and then by ours.

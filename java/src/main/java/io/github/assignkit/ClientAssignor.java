@@ -147,9 +147,7 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
             recoverLater(lease.supervisor(), failed);
             failed = null;
         }
-        if (mayBeEager) {
-            previous = new Previous(metadata.generationId(), List.copyOf(assignment.partitions()));
-        }
+        previous = mayBeEager ? new Previous(metadata.generationId(), List.copyOf(assignment.partitions())) : null;
         // A static member with a new id may have been given the assignment of its former self.
         boolean suspect = greeting.takesMemberRequests() && !led && metadata.groupInstanceId().isPresent()
                 && !metadata.memberId().equals(memberId);
@@ -163,6 +161,9 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
             LOG.warn("OnAssignment failed for group {}: {}", groupId, e.getMessage());
         }
         if (suspect) {
+            if (previous == null) { // the broker ignores a follower that rejoins with the same bytes
+                previous = new Previous(metadata.generationId(), List.of());
+            }
             Rejoin.request(this, groupId, "a restarted static member may have changed");
         }
     }
