@@ -89,7 +89,8 @@ func (d description) equal(other description) bool {
 // error. A plugin that times out is killed, because it might never finish.
 //
 // Cancelling the context does not count as a plugin failure. The process exits
-// once its other calls have finished, and the next call starts a new one.
+// once its other calls have finished, and a new one replaces it. A process that
+// exits or is killed is also replaced, without waiting for the next call.
 //
 // An Assignor always implements [strategy.UserDataProvider],
 // [strategy.Notifier] and [strategy.SignalUser]. Each of them does nothing
@@ -126,10 +127,14 @@ func (a *Assignor) Stats() Stats { return a.supervisor.snapshot() }
 // Start starts the plugin if it is not running, and waits until it is ready.
 // Assign also starts the plugin, but the start then counts toward the call's
 // timeout. Call Start first if the plugin needs longer than that to start.
+// If the start fails, it is retried in the background until Close.
 func (a *Assignor) Start(ctx context.Context) error {
 	if a.closed.Load() {
 		return a.supervisor.fail("start", ErrClosed)
 	}
+	a.supervisor.mu.Lock()
+	a.supervisor.keepRunning = true
+	a.supervisor.mu.Unlock()
 	p, err := a.supervisor.acquire(ctx)
 	if err == nil {
 		a.supervisor.release(p)
@@ -190,6 +195,12 @@ func askAssign(ctx context.Context, c pluginproto.AssignorServiceClient, t *stra
 // Signals returns the names of the signals that the plugin uses. They come from
 // the lock file or, for an unlocked plugin, from the plugin itself.
 func (a *Assignor) Signals() []string { return slices.Clone(a.supervisor.says().signals) }
+
+// Hooks reports whether the plugin itself implements UserData and OnAssignment.
+func (a *Assignor) Hooks() (userData, onAssignment bool) {
+	said := a.supervisor.says()
+	return said.userData, said.onAssignment
+}
 
 // UserData returns the plugin's user data for a join, or nil if the plugin
 // sends none. It first waits for pending OnAssignment calls, and takes at most

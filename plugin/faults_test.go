@@ -121,8 +121,9 @@ var faultTable = map[string]fault{
 }
 
 func killed(t *testing.T, a *Assignor) {
+	before := a.Stats()
 	_ = syscall.Kill(pid(t, a), syscall.SIGKILL)
-	ended(t, a)
+	awaitFailure(t, a, before)
 }
 
 func stopped(t *testing.T, a *Assignor) {
@@ -131,9 +132,11 @@ func stopped(t *testing.T, a *Assignor) {
 }
 
 // ended waits until the plugin's end has been noticed.
-func ended(t *testing.T, a *Assignor) {
+func ended(t *testing.T, a *Assignor) { awaitFailure(t, a, Stats{}) }
+
+func awaitFailure(t *testing.T, a *Assignor, before Stats) {
 	eventually(t, "the plugin runs on", func() []string {
-		if a.Stats().Running {
+		if a.Stats().Failures == before.Failures {
 			return []string{"running"}
 		}
 		return nil

@@ -174,8 +174,9 @@ func kill(t testing.TB, a *Assignor) {
 	a.supervisor.mu.Lock()
 	p := a.supervisor.current
 	a.supervisor.mu.Unlock()
+	before := a.Stats().Failures
 	p.runner.kill()
-	until(t, "it has ended", func() bool { return !a.Stats().Running })
+	until(t, "it has ended", func() bool { return a.Stats().Failures > before })
 }
 
 func TestPrivateFoldersOfHosts(t *testing.T) {

@@ -58,6 +58,7 @@ type process struct {
 
 	// The supervisor's, under its lock.
 	image      *image
+	adopted    time.Time
 	calls      int   // in flight
 	retired    bool  // ends when there are none any more
 	unreported error // how it ended, until somebody is told

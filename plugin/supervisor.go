@@ -42,6 +42,9 @@ type supervisor struct {
 	running  map[*process]bool // also those that an upgrade has put aside
 	starting *attempt          // nil if none is being started
 	stats    Stats
+
+	keepRunning bool // the plugin has run, or Start was called
+	restarting  bool // restartLater's goroutine runs
 }
 
 func newSupervisor(name string, log *slog.Logger, i *image) *supervisor {
@@ -117,6 +120,7 @@ func (s *supervisor) dropUnused(i *image) {
 // adopt makes p the process that is asked. The caller holds the lock.
 func (s *supervisor) adopt(p *process) {
 	s.current, s.running[p] = p, true
+	s.keepRunning, p.adopted = true, time.Now()
 	s.stats.Starts++
 	s.stats.Version = p.said.GetVersion()
 	s.clearing.Go(func() {
@@ -159,7 +163,7 @@ func (s *supervisor) reportEnd(p *process) {
 	}
 	p.unreported = nil
 	s.mu.Unlock()
-	s.log.Warn("plugin exited; it restarts on the next call", "cause", cause, "wrote", p.out.last())
+	s.log.Warn("plugin exited; restarting it", "cause", cause, "wrote", p.out.last())
 }
 
 // answered releases p, which works.
@@ -186,6 +190,9 @@ func (s *supervisor) lost(p *process, cause error) {
 	if cause == nil {
 		cause = fmt.Errorf("%w: %s", ErrCrashed, p.runner.how())
 		p.unreported = cause
+		if p.calls == 0 && time.Since(p.adopted) > backoffMost {
+			s.backoff = backoff{} // this is no crash loop
+		}
 	}
 	s.failed(cause)
 }
@@ -201,6 +208,7 @@ func (s *supervisor) failed(err error) {
 	s.stats.Failures++
 	s.stats.LastFailure, s.stats.LastFailureTime = err.Error(), now
 	s.stats.Causes.count(err)
+	s.restartLater()
 }
 
 // says returns what the plugin says of itself, as far as it is known.
@@ -221,6 +229,7 @@ func (s *supervisor) putAside(p *process) {
 	if s.current == p {
 		s.current = nil
 		p.retired = true // the caller has yet to release it
+		s.restartLater()
 	}
 }
 
