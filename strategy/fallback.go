@@ -30,7 +30,7 @@ type Failure struct {
 	Generation int32
 	Assignor   string // the name of the assignor that failed
 	Position   int    // its index in the chain; 0 is First
-	Next       string // the name of the next assignor, or "last resort" after the last one
+	Next       string // the name of the next assignor, or after the last one "last resort" ("none" in Try)
 	Cause      Cause
 	Err        error // an [*InvalidError], a [*PanicError], [ErrUnanswered], or what Assign returned
 	Took       time.Duration
@@ -99,15 +99,38 @@ func (f *FallbackAssignor) Assign(ctx context.Context, g *Group) (Assignment, er
 	if err := g.Check(); err != nil {
 		return Assignment{}, err
 	}
+	if answer, err := f.try(ctx, g, lastResortName); err == nil {
+		return answer, nil
+	}
+	return lastResort(g, f.Protocol())
+}
+
+// Try is like Assign, but has no last resort. If all assignors fail, it returns
+// their errors.
+func (f *FallbackAssignor) Try(ctx context.Context, g *Group) (Assignment, error) {
+	if err := g.Check(); err != nil {
+		return Assignment{}, err
+	}
+	return f.try(ctx, g, "none")
+}
+
+// try asks each assignor. The last one's Failure has afterLast as its Next.
+func (f *FallbackAssignor) try(ctx context.Context, g *Group, afterLast string) (Assignment, error) {
 	protocol := f.Protocol()
 	assignors := f.assignors(protocol)
+	var errs []error
 	for i, a := range assignors {
 		started := time.Now()
 		answer, cause, err := f.ask(ctx, a, g, protocol, len(assignors)-i)
 		if err == nil {
 			return answer, nil
 		}
-		next := lastResortName
+		outcome := "failed"
+		if cause == CauseDeadline {
+			outcome = "timed out"
+		}
+		errs = append(errs, fmt.Errorf("assignor %s %s: %w", a.Name(), outcome, err))
+		next := afterLast
 		if i+1 < len(assignors) {
 			next = assignors[i+1].Name()
 		}
@@ -116,7 +139,7 @@ func (f *FallbackAssignor) Assign(ctx context.Context, g *Group) (Assignment, er
 			Cause: cause, Err: err, Took: time.Since(started),
 		})
 	}
-	return lastResort(g, protocol)
+	return Assignment{}, errors.Join(errs...)
 }
 
 // assignors lists all, with the protocol of the first.

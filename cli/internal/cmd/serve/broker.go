@@ -4,11 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 
 	"github.com/assignkit/assignkit/internal/format/pipe"
+	hostpolicy "github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -21,18 +20,40 @@ func (s *server) assignForBroker(ctx context.Context, q *pipe.Request) ([]pipe.A
 	if err := s.names.fill(ctx, q.Topics); err != nil {
 		return nil, err
 	}
+	refresh, cancel := context.WithTimeout(ctx, q.Timeout/5)
+	defer cancel()
+	if err := s.names.refreshRacks(refresh, q.Topics); err != nil {
+		s.warn("refreshing the racks of partitions failed, so the last known ones apply: %v", err)
+	}
 	g := groupOf(q)
+	s.names.addRacks(g, q.Topics)
 	s.table.ApplyAll(g.Members)
+	defer s.warnMissing(g) // afterwards, because assigning reloads rules
+	assignors := chain(s.assignor)
 	// A plugin may be cooperative by itself. Play its rounds to the end, since
 	// the broker does not ask again for what was withheld.
 	for range simulation.MaxRounds {
-		a, err := withoutFallback(ctx, bare(s.assignor), g)
+		f := strategy.Fallback(assignors[0], assignors[1:]...)
+		if slices.ContainsFunc(f.Then, isCooperative) {
+			f.First = strategy.Cooperative(f.First) // or withholding would be invalid
+		}
+		f.Logger = s.log
+		f.OnFailure = func(x strategy.Failure) {
+			s.degraded.Store(true)
+			if assignors = assignors[1:]; len(assignors) > 0 { // later rounds skip it
+				s.warn("assignor %s failed (%s), so its fallback %s applies", x.Assignor, x.Cause, x.Next)
+			}
+		}
+		// The jar has the last resort, which follows assignkit.unowned.
+		a, err := f.Try(ctx, g)
 		if err != nil {
 			return nil, err
 		}
 		if !a.Withholds() {
-			s.warnUnassigned(a.Unassigned)
-			return assignments(q, a, nil), nil
+			if warning := hostpolicy.UnassignedOf(g, &a).Warning(); warning != "" {
+				s.warn("%s", warning)
+			}
+			return assignments(q, &a, nil), nil
 		}
 		g = g.Clone() // a group must not change once an assignor has seen it
 		for i := range g.Members {
@@ -42,62 +63,64 @@ func (s *server) assignForBroker(ctx context.Context, q *pipe.Request) ([]pipe.A
 	return nil, fmt.Errorf("%s still withholds partitions after %d rounds", s.assignor.Name(), simulation.MaxRounds)
 }
 
-// withoutFallback returns a's own valid assignment in time, or an error.
-// Another assignor would break the policy.
-func withoutFallback(ctx context.Context, a strategy.Assignor, g *strategy.Group) (*strategy.Assignment, error) {
-	table, err := strategy.Tabulate(g)
-	if err != nil {
-		return nil, err
-	}
-	var assignment strategy.Assignment
-	done := make(chan error, 1)
-	go func() { // which is abandoned if it ignores ctx
-		var err error
-		defer func() { done <- err }()
-		defer strategy.Recover(&err)
-		if assignment, err = a.Assign(ctx, table.Group); err == nil {
-			err = table.Validate(&assignment, strategy.ProtocolOf(a))
-		}
-	}()
-	select {
-	case err = <-done:
-	case <-ctx.Done():
-		err = ctx.Err()
-	}
-	if errors.Is(err, context.DeadlineExceeded) {
-		return nil, fmt.Errorf("assignor %s timed out: %w", a.Name(), err)
-	} else if err != nil {
-		return nil, fmt.Errorf("assignor %s failed: %w", a.Name(), err)
-	}
-	return &assignment, nil
+func isCooperative(a strategy.Assignor) bool {
+	return strategy.ProtocolOf(a) == strategy.ProtocolCooperative
 }
 
-// bare removes the wrappers of [strategy.Fallback] and [strategy.Cooperative].
-func bare(a strategy.Assignor) strategy.Assignor {
-	w, wraps := a.(strategy.Wrapper)
-	_, fallback := a.(*strategy.FallbackAssignor)
-	if fallback || wraps && a.Name() == "cooperative-"+w.Unwrap().Name() {
-		return bare(w.Unwrap())
+// chain lists a and its fallbacks in order, without the wrappers of
+// [strategy.Fallback] and [strategy.Cooperative].
+func chain(a strategy.Assignor) []strategy.Assignor {
+	if f, ok := a.(*strategy.FallbackAssignor); ok {
+		list := chain(f.First)
+		for _, next := range f.Then {
+			list = append(list, chain(next)...)
+		}
+		return list
 	}
-	return a
+	if w, ok := a.(strategy.Wrapper); ok && a.Name() == "cooperative-"+w.Unwrap().Name() {
+		return chain(w.Unwrap())
+	}
+	return []strategy.Assignor{a}
 }
 
-// warnUnassigned counts partitions by topic and reason.
-func (s *server) warnUnassigned(list []strategy.Unassigned) {
-	const most = 10
-	counts := map[string]int{}
-	for _, u := range list {
-		counts[u.Topic+" ("+string(u.Reason)+")"]++
-	}
-	var parts []string
-	for i, key := range slices.Sorted(maps.Keys(counts)) {
-		if i == most {
-			parts = append(parts, "and more")
-			break
+// startChain starts the plugins among the assignor and its fallbacks. It fails
+// only if no assignor is usable.
+func (s *server) startChain(ctx context.Context) error {
+	assignors := chain(s.assignor)
+	var errs []error
+	for _, a := range assignors {
+		if plugin, ok := strategy.As[starter](a); ok {
+			if err := plugin.Start(ctx); err != nil {
+				errs = append(errs, err)
+			}
 		}
-		parts = append(parts, fmt.Sprintf("%d of %s", counts[key], key))
 	}
-	if len(parts) > 0 {
-		s.warn("partitions without an owner: %s", strings.Join(parts, ", "))
+	if len(errs) == len(assignors) {
+		return errors.Join(errs...)
+	}
+	for _, err := range errs {
+		s.log.Warn("starting a plugin failed; retrying", "error", err)
+	}
+	return nil
+}
+
+// warnMissing warns once about each input or hook that the strategy uses and
+// the broker lacks.
+func (s *server) warnMissing(g *strategy.Group) {
+	_, userData := strategy.As[strategy.UserDataProvider](s.assignor)
+	_, onAssignment := strategy.As[strategy.Notifier](s.assignor)
+	if plugin, ok := strategy.As[interface{ Hooks() (bool, bool) }](s.assignor); ok {
+		userData, onAssignment = plugin.Hooks()
+	}
+	var hooks []string
+	if userData {
+		hooks = append(hooks, "the UserData hook")
+	}
+	if onAssignment {
+		hooks = append(hooks, "the OnAssignment hook")
+	}
+	reads := slices.Concat(hostpolicy.Reads(s.assignor), hooks)
+	if missing := s.inputs.Missing(reads, g, append(hooks, strategy.InputDraining)...); len(missing) > 0 {
+		s.warn("%s", hostpolicy.MissingWarning(missing))
 	}
 }

@@ -34,13 +34,13 @@ input ends. For JSON lines, use 'assignctl assign'.
 Every assignment is validated. If the strategy fails or takes too long for the
 leader of a classic group, members keep their partitions and the rest go to the
 least loaded members, as in assignkit's consumer. A broker gets an error
-instead. A broker also gets the final assignment at once, even from a
-cooperative strategy, because it moves partitions safely by itself.
+instead. Both try a plugin's fallback first. A broker gets the final assignment
+at once, even from a cooperative strategy, because it moves partitions safely.
 
 A broker shows only the IDs of topics. To look up their names, give --brokers or
 --command-config, with the Describe ACL for the topics. The cluster need not be
-running yet. The strategy never sees signals such as lag. A broker also does not
-show the group's name, or which replica of a partition is the leader.
+running yet. That connection also supplies the racks of replicas and leaders.
+The strategy never sees signals such as lag, nor on a broker the group's name.
 
 ` + membertable.Help + `
 

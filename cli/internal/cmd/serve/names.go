@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -18,6 +19,7 @@ import (
 	"github.com/assignkit/assignkit/internal/format/pipe"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 const (
@@ -32,8 +34,8 @@ const (
 
 type topicID = [16]byte
 
-// topicNames caches the names of topic ids. An id never changes its name, so
-// only a missing id needs a request. One goroutine runs run; fill is for others.
+// topicNames caches the names and racks of topics by id. One goroutine runs run
+// and fetch; the other methods are for other goroutines.
 type topicNames struct {
 	addrs   []string
 	timeout time.Duration
@@ -41,8 +43,10 @@ type topicNames struct {
 	brokers conn.Hedger[*transport.Conn] // belongs to run
 	lookups chan lookup
 
+	hasRacks atomic.Bool // some broker has a rack
+
 	mu    sync.Mutex
-	known map[topicID]string
+	known map[topicID]strategy.Topic
 }
 
 // A lookup asks run to fetch some names.
@@ -54,7 +58,7 @@ type lookup struct {
 func newTopicNames(addrs []string, conf *sarama.Config, log *slog.Logger) *topicNames {
 	n := &topicNames{
 		addrs: slices.Clone(addrs), timeout: conf.Net.ReadTimeout, log: log,
-		lookups: make(chan lookup), known: map[topicID]string{},
+		lookups: make(chan lookup), known: map[topicID]strategy.Topic{},
 	}
 	n.brokers.Open = func(ctx context.Context, addr string) (*transport.Conn, error) {
 		return transport.Dial(ctx, conf, addr, n.timeout)
@@ -102,12 +106,16 @@ func (n *topicNames) lookUp(ctx context.Context, ids []topicID) error {
 	}
 }
 
-func (n *topicNames) fillKnown(topics []pipe.Topic) (missing []topicID) {
+func (n *topicNames) cached(id topicID) strategy.Topic {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	return n.known[id]
+}
+
+func (n *topicNames) fillKnown(topics []pipe.Topic) (missing []topicID) {
 	for i := range topics {
 		t := &topics[i]
-		if t.Name = cmp.Or(t.Name, n.known[t.ID]); t.Name == "" {
+		if t.Name = cmp.Or(t.Name, n.cached(t.ID).Name); t.Name == "" {
 			missing = append(missing, t.ID)
 		}
 	}
@@ -159,10 +167,17 @@ func (n *topicNames) fetch(ctx context.Context, ids []topicID) error {
 	if err != nil {
 		return err
 	}
-	names := make(map[topicID]string, len(response.Topics))
+	racks := map[int32]string{}
+	for _, b := range response.Brokers {
+		if b.Rack != nil && *b.Rack != "" {
+			racks[b.NodeID] = *b.Rack
+			n.hasRacks.Store(true)
+		}
+	}
+	names := make(map[topicID]strategy.Topic, len(response.Topics))
 	for _, t := range response.Topics {
 		if t.Topic != nil && *t.Topic != "" {
-			names[t.TopicID] = *t.Topic
+			names[t.TopicID] = describeTopic(&t, racks)
 		} else if err == nil {
 			err = sarama.KError(t.ErrorCode)
 		}

@@ -322,8 +322,8 @@ func TestNewTopic(t *testing.T) {
 	})
 	p.expect(q, "[1 4] [1 4]", "")
 	p.expect(q, "[1 4] [1 4]", "")
-	if n := lookups.Load(); n != 3 {
-		t.Errorf("%d lookups, want two that fail and one that is cached", n)
+	if n := lookups.Load(); n != 5 {
+		t.Errorf("%d lookups, want two that fail, one for the name, and one per request for racks", n)
 	}
 }
 

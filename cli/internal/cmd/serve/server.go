@@ -14,13 +14,15 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/membertable"
 	"github.com/assignkit/assignkit/internal/format/pipe"
 	"github.com/assignkit/assignkit/internal/group/adapter"
+	hostpolicy "github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // A server responds to one request at a time.
 type server struct {
 	assignor strategy.Assignor
-	host     *adapter.Host // runs assignor for classic groups
+	host     *adapter.Host     // runs assignor for classic groups
+	inputs   hostpolicy.Inputs // missing on the broker
 	table    *membertable.File
 	names    *topicNames // nil without --brokers
 	log      *slog.Logger
@@ -38,13 +40,8 @@ func (s *server) start(ctx context.Context, labels map[string]string, capacity i
 	if a, ok := strategy.As[interface{ LogTo(*slog.Logger) }](s.assignor); ok {
 		a.LogTo(s.log)
 	}
-	if plugin, ok := strategy.As[starter](s.assignor); ok {
-		if err := plugin.Start(ctx); err != nil {
-			return nil, err
-		}
-	}
-	if signals := strategy.SignalsOf(s.assignor); len(signals) > 0 {
-		s.log.Warn("the strategy uses signals, which serve does not measure", "signals", signals)
+	if err := s.startChain(ctx); err != nil {
+		return nil, err
 	}
 	if f, ok := strategy.As[*strategy.FallbackAssignor](s.assignor); ok && f.OnFailure == nil {
 		f.OnFailure = func(strategy.Failure) { s.degraded.Store(true) } // a wrapper would hide it

@@ -1,0 +1,82 @@
+package serve
+
+import (
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+func init() {
+	strategy.Register("chained", strategy.Definition{
+		Summary: "nests fallbacks as a plugin's specification does", Argument: "SPECS",
+		New: func(s strategy.Spec) (strategy.Assignor, error) {
+			head, rest, more := strings.Cut(s.Argument, ",")
+			first, err := strategy.Parse(head)
+			if err != nil || !more {
+				return first, err
+			}
+			next, err := strategy.Parse("chained:" + rest)
+			return strategy.Fallback(first, next), err
+		},
+	})
+}
+
+func TestBrokerHonoursFallback(t *testing.T) {
+	c := cluster(t)
+	q := request(c)
+	q.Members[0].Owned = allOrders
+	serve := func(specs string) *process { return start(t, "-s", "chained:"+specs, "--brokers", c.Addrs()[0]) }
+	serve("odd:error,range").expect(q, "[2 4] [2 4]", "odd failed (error), so its fallback")
+	serve("odd:panic,odd:invalid,range?cooperative").expect(q, "[2 4] [2 4]", "odd failed (invalid)")
+	serve("range,odd:start").expect(q, "[2 4] [2 4]", "")
+	serve("odd:start,range").ask(q)
+	serve("odd:invalid,odd:panic,odd:error").expectError(q, "odd failed: oops")
+}
+
+func TestBrokerWarnsOnceOfMissingInputs(t *testing.T) {
+	c := cluster(t)
+	rules := write(t, filepath.Join(t.TempDir(), "rules.yaml"), `{name: x, eligible: 'member.labels.tier != "x"'}`)
+	p := start(t, "-s", "rules:"+rules, "--brokers", c.Addrs()[0])
+	p.expect(request(c), "[2 4] [2 4]", strategy.InputLabels)
+	p.expect(request(c), "[2 4] [2 4]", "")
+}
+
+func TestBrokerRacksFollowMetadata(t *testing.T) {
+	c := cluster(t)
+	q := request(c)
+	q.Topics = q.Topics[:1]
+	for i, rack := range []string{"a", "b"} {
+		q.Members[i].Rack, q.Members[i].Subscribed = rack, []int32{0}
+	}
+	var leader atomic.Int32 // negative: the request fails
+	c.Fake().ControlKey(kmsg.Metadata.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		c.Fake().KeepControl()
+		topic := kmsg.MetadataResponseTopic{TopicID: q.Topics[0].ID, Topic: kmsg.StringPtr("payments")}
+		for p := range q.Topics[0].Partitions {
+			topic.Partitions = append(topic.Partitions,
+				kmsg.MetadataResponseTopicPartition{Partition: p, Leader: leader.Load(), Replicas: []int32{0, 1}})
+		}
+		if leader.Load() < 0 && len(r.(*kmsg.MetadataRequest).Topics) > 0 {
+			topic = kmsg.MetadataResponseTopic{TopicID: topic.TopicID, ErrorCode: 100}
+		}
+		response := r.ResponseKind().(*kmsg.MetadataResponse)
+		response.Topics = []kmsg.MetadataResponseTopic{topic}
+		response.Brokers = []kmsg.MetadataResponseBroker{
+			{NodeID: 0, Rack: kmsg.StringPtr("a")}, {NodeID: 1, Rack: kmsg.StringPtr("b")},
+		}
+		return response, nil, true
+	})
+	rules := write(t, filepath.Join(t.TempDir(), "rules.yaml"),
+		`{name: near, eligible: 'member.rack in partition.racks && member.rack == partition.leader_rack'}`)
+	p := start(t, "-s", "rules:"+rules, "--brokers", c.Addrs()[0])
+	p.expect(q, "[4] [0]", "")
+	leader.Store(1)
+	p.expect(q, "[0] [4]", "")
+	leader.Store(-1)
+	p.expect(q, "[0] [4]", "the last known ones apply")
+}
