@@ -35,7 +35,8 @@ const (
 
 // Options say what to check.
 type Options struct {
-	Groups []string // none: all consumer groups
+	Groups    []string // none: all consumer groups
+	Assignors []string // the expected ones; none: any
 	// Watch makes the check watch every group for that long. If it is zero,
 	// only suspects are watched, for at most DefaultWatch.
 	Watch    time.Duration
@@ -122,7 +123,7 @@ func Run(ctx context.Context, cluster Cluster, o Options) (*Report, error) {
 		return nil, err
 	}
 	for _, name := range names {
-		report.add(groups[name], cmp.Or(o.Watch, DefaultWatch)/2)
+		report.add(groups[name], cmp.Or(o.Watch, DefaultWatch)/2, o.Assignors)
 	}
 	report.sort()
 	return report, nil

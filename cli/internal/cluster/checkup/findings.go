@@ -21,12 +21,13 @@ const (
 	Stuck      Kind = "stuck"      // a rebalance does not end
 	Unowned    Kind = "unowned"    // subscribed partitions have no owner
 	Stalled    Kind = "stalled"    // a member's offsets stand still while lag grows
+	Assignor   Kind = "assignor"   // the group is not on an expected assignor
 	Unstable   Kind = "unstable"   // the group rebalances often
 	Empty      Kind = "empty"      // the group has lag and no members
 	Unbalanced Kind = "unbalanced" // partition counts could be more even
 )
 
-var worstFirst = []Kind{Stuck, Unowned, Stalled, Unstable, Empty, Unbalanced}
+var worstFirst = []Kind{Stuck, Unowned, Stalled, Assignor, Unstable, Empty, Unbalanced}
 
 // A Finding is one problem of a group, in its JSON form.
 type Finding struct {
@@ -38,11 +39,14 @@ type Finding struct {
 	Lag        int64              `json:"lag"` // of these partitions, else of the group
 	Moves      int                `json:"moves,omitempty"`
 	Rebalances int                `json:"rebalances,omitempty"`
-	Command    string             `json:"command"` // set by the caller
+	Command    string             `json:"command"`       // set by the caller
+	Fix        string             `json:"fix,omitempty"` // set by the caller
+
+	Reassignable bool `json:"-"` // [live.Reassign] may cure it
 }
 
 // add adds a group's findings. A stall or a rebalance must have lasted so long.
-func (r *Report) add(w *watched, lasted time.Duration) {
+func (r *Report) add(w *watched, lasted time.Duration, assignors []string) {
 	switch {
 	case w.gone():
 		r.Checked--
@@ -61,6 +65,14 @@ func (r *Report) add(w *watched, lasted time.Duration) {
 	}
 	for _, remark := range g.Remarks {
 		r.Notes = append(r.Notes, fmt.Sprintf("group %s: %s", g.Name, remark))
+	}
+	if len(assignors) > 0 && len(g.Members) > 0 && g.Protocol != "" && !slices.Contains(assignors, g.Protocol) {
+		hint := ""
+		if g.Type == live.Consumer {
+			hint = "; one member that names an assignor outvotes all that name none"
+		}
+		found(Finding{Kind: Assignor}, "uses the assignor %s, not %s%s",
+			g.Protocol, strings.Join(assignors, " or "), hint)
 	}
 	switch {
 	case w.activity.Churn() >= MaxChurn:
@@ -86,7 +98,9 @@ func (r *Report) add(w *watched, lasted time.Duration) {
 		}
 		return
 	case len(free) > 0:
-		found(about(Unowned, g, free), "%s without an owner: %s",
+		f := about(Unowned, g, free)
+		f.Reassignable = g.Type == live.Consumer
+		found(f, "%s without an owner: %s",
 			output.Count(strategy.Count(free), "partition"), listed(free))
 	}
 	stalled := w.stalled(lasted)

@@ -23,6 +23,7 @@ type checkOptions struct {
 	io      *iostreams.Streams
 	connect connect.Options
 	groups  []string
+	expect  []string
 	watch   time.Duration
 	format  output.Format
 
@@ -31,11 +32,13 @@ type checkOptions struct {
 
 const checkLong = `Check all consumer groups in a cluster, or only the groups that you name. The
 groups with the worst problems are listed first. Each finding names the command
-that shows the details.
+that shows the details. For unowned partitions in a KIP-848 group, it also names
+the command that makes the broker assign them.
 
   stuck       the group stays in a rebalance
   unowned     partitions have no owner, although a member subscribes to them
   stalled     a member's offsets do not advance while its lag grows
+  assignor    the group uses an assignor that --expect-assignor does not list
   unstable    5 or more rebalances in 10 minutes, not counting scaling
   empty       the group has lag and no members
   unbalanced  partition counts could be more even, unless the strategy is load
@@ -67,8 +70,11 @@ func newCheck(io *iostreams.Streams) *cobra.Command {
 			if cmd.Flags().Changed("watch") && o.watch < 2*minWatch {
 				return cmdutil.Usage("--watch %s: the minimum is %s", o.watch, 2*minWatch)
 			}
+			if cmd.Flags().Changed("expect-assignor") && (len(o.expect) == 0 || slices.Contains(o.expect, "")) {
+				return cmdutil.Usage("--expect-assignor: the name is empty")
+			}
 			err := cmd.Flags().ParseAll(io.Args, func(f *pflag.Flag, value string) error {
-				if !slices.Contains([]string{"group", "watch", "output"}, f.Name) {
+				if !slices.Contains([]string{"group", "watch", "expect-assignor", "output"}, f.Name) {
 					o.connectFlags = append(o.connectFlags, "--"+f.Name+"="+value)
 				}
 				return nil
@@ -84,6 +90,8 @@ func newCheck(io *iostreams.Streams) *cobra.Command {
 	flags.SortFlags = false
 	flags.StringArrayVarP(&o.groups, "group", "g", nil, "the `NAME` of a group; may be repeated")
 	flags.DurationVar(&o.watch, "watch", 0, "watch all groups for `DURATION`")
+	flags.StringSliceVar(&o.expect, "expect-assignor", nil,
+		"report groups whose assignor is none of these `NAMES`, separated by commas")
 	output.AddFlag(cmd, &o.format, output.Table, output.JSON, output.YAML)
 	connect.AddFlags(cmd, &o.connect)
 	return cmd
@@ -104,7 +112,7 @@ type notChecked struct {
 
 func (o *checkOptions) run(ctx context.Context, client *connect.Client) error {
 	report, err := checkup.Run(ctx, checkup.Of(client),
-		checkup.Options{Groups: o.groups, Watch: o.watch, Progress: o.progress})
+		checkup.Options{Groups: o.groups, Assignors: o.expect, Watch: o.watch, Progress: o.progress})
 	o.progress("")
 	if err != nil {
 		return err
@@ -113,6 +121,9 @@ func (o *checkOptions) run(ctx context.Context, client *connect.Client) error {
 	affected := map[string]bool{}
 	for _, f := range report.Findings {
 		f.Command, affected[f.Group] = o.command(&f), true
+		if f.Reassignable {
+			f.Fix = o.commandLine(f.Group, "group", "reassign")
+		}
 		doc.Findings = append(doc.Findings, f)
 	}
 	for _, r := range report.Failed {
@@ -147,9 +158,12 @@ func (o *checkOptions) command(f *checkup.Finding) string {
 		words = []string{"history", "--since=10m"}
 	case checkup.Unbalanced:
 		words = []string{"simulate"}
-	case checkup.Unowned, checkup.Stalled, checkup.Empty:
+	case checkup.Unowned, checkup.Stalled, checkup.Assignor, checkup.Empty:
 	}
-	group := f.Group
+	return o.commandLine(f.Group, words...)
+}
+
+func (o *checkOptions) commandLine(group string, words ...string) string {
 	if strings.HasPrefix(group, "-") {
 		group = "--group=" + group
 	}
@@ -174,6 +188,9 @@ func (o *checkOptions) print(doc *checkDocument) error {
 	for i, f := range doc.Findings {
 		line(output.Cell{Text: "group " + f.Group, Style: output.Bold}, output.Cell{Text: ": "},
 			output.Cell{Text: string(f.Kind), Style: output.Bad}, output.Cell{Text: ": " + f.Message})
+		if f.Fix != "" {
+			text = fmt.Appendf(text, "  fix:  %s\n", output.Clean(f.Fix))
+		}
 		if next := doc.Findings[i+1:]; len(next) == 0 || next[0].Command != f.Command {
 			text = fmt.Appendf(text, "  more: %s\n\n", output.Clean(f.Command)) // not wrapped, so that it can be pasted
 		}

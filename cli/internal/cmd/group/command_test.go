@@ -67,7 +67,7 @@ func TestDescribeOptions(t *testing.T) {
 func TestUnknownCommand(t *testing.T) {
 	for args, want := range map[string]string{
 		"lst":     `unknown command "lst"; did you mean "list"?`,
-		"explain": `unknown command "explain"; available commands: check, describe, list, remove-member`,
+		"explain": `unknown command "explain"; available commands: check, describe, list, reassign, remove-member`,
 	} {
 		streams, _, _ := iostreams.Test("")
 		root := &cobra.Command{Use: "assignctl"}

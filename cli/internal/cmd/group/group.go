@@ -1,5 +1,5 @@
-// Package group implements the group commands: list, check, describe and
-// remove-member. Package live queries the cluster; this package formats the
+// Package group implements the group commands: list, check, describe, reassign
+// and remove-member. Package live queries the cluster; this package formats the
 // output.
 package group
 
@@ -20,7 +20,7 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "group",
 		Short: "Inspect a cluster's consumer groups, or remove members",
-		Long:  "Inspect a cluster's consumer groups. Only remove-member changes anything.",
+		Long:  "Inspect consumer groups. Only reassign and remove-member change them.",
 		Example: `  assignctl group list --brokers embedded
   assignctl group check --brokers embedded
   assignctl group describe billing --brokers embedded`,
@@ -29,7 +29,7 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 
 		SuggestionsMinimumDistance: 2,
 	}
-	cmd.AddCommand(newList(io), newCheck(io), newDescribe(io, nil), newRemoveMember(io, nil))
+	cmd.AddCommand(newList(io), newCheck(io), newDescribe(io, nil), newReassign(io), newRemoveMember(io, nil))
 	return cmd
 }
 
