@@ -87,13 +87,17 @@ func runFranz(ctx context.Context, g *group, m member) error {
 			}
 		}
 	}
-	balancer, err := franzbalancer.New(g.assignor, franzbalancer.Options{Labels: m.labels(), Capacity: m.capacity})
-	if err != nil {
-		return err
+	protocol := kgo.ServerSideBalancer()
+	if g.classic {
+		balancer, err := franzbalancer.New(g.assignor, franzbalancer.Options{Labels: m.labels(), Capacity: m.capacity})
+		if err != nil {
+			return err
+		}
+		protocol = kgo.Balancers(balancer)
 	}
 	client, err := kgo.NewClient(
 		kgo.SeedBrokers(g.cluster.Addrs()...), kgo.ClientID(m.name), kgo.HeartbeatInterval(heartbeat),
-		kgo.ConsumerGroup(g.name), kgo.ConsumeTopics(g.topics...), kgo.Balancers(balancer),
+		kgo.ConsumerGroup(g.name), kgo.ConsumeTopics(g.topics...), protocol,
 		kgo.OnPartitionsAssigned(report("assigned")), kgo.OnPartitionsRevoked(report("revoked")),
 		kgo.OnPartitionsLost(report("lost")))
 	if err != nil {

@@ -14,14 +14,19 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/cli"
+	"github.com/assignkit/assignkit/plugin"
 	_ "github.com/assignkit/assignkit/strategies/standard"
+	"github.com/assignkit/assignkit/strategies/sticky"
 )
 
-// TestMain lets links to the test binary act as assignctl and as the proxy.
+// TestMain lets links to the test binary act as assignctl, a plugin and the proxy.
 func TestMain(m *testing.M) {
 	switch filepath.Base(os.Args[0]) {
 	case "assignctl":
 		os.Exit(cli.Main(context.Background(), os.Args[1:], cli.OS()))
+	case "plugin":
+		plugin.Serve(sticky.Assignor{})
+		return
 	case "proxy":
 		fmt.Fprintln(os.Stderr, "proxy:", process(filepath.Dir(os.Args[0])).relay())
 		os.Exit(1)

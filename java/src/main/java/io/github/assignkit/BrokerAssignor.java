@@ -33,7 +33,8 @@ import org.slf4j.LoggerFactory;
 public final class BrokerAssignor implements ConsumerGroupPartitionAssignor, Configurable {
     private static final Logger LOG = LoggerFactory.getLogger(BrokerAssignor.class);
     private static final String RECOVERY = "The broker asks again only when a member joins, leaves or changes its "
-            + "subscription, or when the partitions of a subscribed topic change.";
+            + "subscription, or when the partitions of a subscribed topic change. To make it ask, run "
+            + "'assignctl group reassign GROUP'; 'assignctl group check' finds groups with unowned partitions.";
 
     private volatile Settings settings;
     private volatile Supervisor supervisor;

@@ -1,9 +1,12 @@
 package io.github.assignkit;
 
 import io.github.assignkit.Group.Side;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.apache.kafka.common.config.ConfigException;
 import org.slf4j.Logger;
@@ -30,6 +33,26 @@ final class StaticConfig {
     private StaticConfig(Map<String, ?> properties) {
         settings = Settings.parse(Side.BROKER, properties);
         values = select(properties);
+        warnings(properties, settings.timeout().toMillis()).forEach(LOG::warn);
+    }
+
+    /** Lists the settings that are valid, but do less on a broker than they seem to. */
+    static List<String> warnings(Map<String, ?> properties, long timeoutMs) {
+        List<String> warnings = new ArrayList<>();
+        String[] assignors = String.valueOf(properties.get("group.consumer.assignors")).split(",");
+        if (assignors.length > 1 && assignors[0].contains(BrokerAssignor.class.getName())) {
+            warnings.add("One member that names another of group.consumer.assignors, as franz-go always does, can "
+                    + "take its group off the policy; list only BrokerAssignor and set assignkit.name=uniform");
+        }
+        String strategy = String.valueOf(properties.get("assignkit.strategy"));
+        if (strategy.matches(".*[?&]wire=.*")) {
+            warnings.add("wire= in assignkit.strategy names only a classic protocol; a broker uses assignkit.name");
+        }
+        Matcher timeout = Pattern.compile("[?&]timeout=(\\d{1,18})").matcher(strategy);
+        if (timeout.find() && Long.parseLong(timeout.group(1)) > timeoutMs) {
+            warnings.add("timeout= in assignkit.strategy exceeds assignkit.timeout.ms, which limits each call");
+        }
+        return warnings;
     }
 
     /**
