@@ -61,12 +61,15 @@ import (
 // or member id. If Sarama cannot decode a member's metadata, the leader's
 // session ends before any strategy is called.
 func BalanceStrategy(a strategy.Assignor) sarama.BalanceStrategy {
-	host, err := adapter.New(a, adapter.Options{Minimal: true})
+	host, err := adapter.New(a, adapter.Options{Minimal: true, Fix: saramaFix})
 	if err != nil {
 		return nil // a is nil
 	}
 	return &saramaStrategy{host: host}
 }
+
+// saramaFix is logged where a rebalance is due, as a strategy cannot start one.
+const saramaFix = "add or remove a member, or use package saramagroup"
 
 // BalanceOptions configures [BalanceStrategyFor]. The zero value is valid.
 type BalanceOptions struct {
@@ -82,17 +85,23 @@ type BalanceOptions struct {
 	// uses those. The caller closes it, after the group.
 	Client sarama.Client
 	// Timeout limits the time for an assignment, fallbacks included, and
-	// separately the time for Client. If it is 0, each assignor gets 5 s, or the
+	// each of two lookups by Client. If it is 0, each assignor gets 5 s, or the
 	// Timeout of its [strategy.FallbackAssignor], and Client gets 5 s.
 	Timeout time.Duration
 	// Logger logs each assignment, failed assignors and unassigned partitions.
 	// The default is the FallbackAssignor's logger, or else slog.Default().
 	Logger *slog.Logger
+	// Group is the group's name, for the assignor. With Client, the leader also
+	// looks up instance ids. A static member that restarts with other settings
+	// then logs a warning.
+	Group string
+	// Conversion is as [Config.Conversion].
+	Conversion Conversion
 }
 
 // BalanceStrategyFor is like [BalanceStrategy], but the member describes itself
-// as a [Consumer] does: with labels, a capacity, a rack and, if it is eager, its
-// previous partitions. Set Sarama's Version to 3.2 or later, so that cooperative
+// as a [Consumer] does: with labels, a capacity, a rack and its previous
+// partitions. Set Sarama's Version to 3.2 or later, so that cooperative
 // members also send their generation.
 //
 // It fails for invalid options, and with [ErrSticky] if the protocol name is
@@ -100,6 +109,7 @@ type BalanceOptions struct {
 func BalanceStrategyFor(a strategy.Assignor, o BalanceOptions) (sarama.BalanceStrategy, error) {
 	host, err := adapter.New(a, adapter.Options{
 		Labels: o.Labels, Capacity: o.Capacity, Rack: o.Rack, Timeout: o.Timeout, Logger: o.Logger,
+		Conversion: string(o.Conversion), Fix: saramaFix, MayBeEager: true,
 	})
 	switch {
 	case errors.Is(err, adapter.ErrSticky) && o.Rack != "":
@@ -109,7 +119,7 @@ func BalanceStrategyFor(a strategy.Assignor, o BalanceOptions) (sarama.BalanceSt
 	case err != nil:
 		return nil, fmt.Errorf("consumer: %w", err)
 	}
-	return &saramaStrategy{host: host, client: o.Client, timeout: o.Timeout}, nil
+	return &saramaStrategy{host: host, client: o.Client, group: o.Group, timeout: o.Timeout}, nil
 }
 
 // A saramaStrategy translates between Sarama and an [adapter.Host]. Sarama calls
@@ -117,12 +127,12 @@ func BalanceStrategyFor(a strategy.Assignor, o BalanceOptions) (sarama.BalanceSt
 // and AssignmentData on the leader, and then OnAssignment.
 type saramaStrategy struct {
 	host    *adapter.Host
-	client  sarama.Client // for racks; may be nil
+	client  sarama.Client // for racks and instance ids; may be nil
+	group   string
 	timeout time.Duration
 
-	mu       sync.Mutex
-	sent     map[string][]byte // what the assignor wants to send with the last plan, by member
-	refusing map[string]bool   // members of the last plan that refuse conversion
+	mu   sync.Mutex
+	sent map[string][]byte // the user data of the last plan, by member
 }
 
 // What Sarama looks for in a strategy.
@@ -152,17 +162,16 @@ func (s *saramaStrategy) Plan(members map[string]sarama.ConsumerGroupMemberMetad
 		return nil, err
 	}
 	list, sparse := listTopics(topics)
-	round := adapter.Round{Generation: strategy.NoGeneration, Topics: s.withRacks(list)}
+	round := adapter.Round{Group: s.group, Generation: strategy.NoGeneration, Topics: s.withRacks(list)}
 	result, err := s.host.Assign(context.Background(), join, round)
 	if err != nil {
 		return nil, fmt.Errorf("consumer: %w", err)
 	}
 	answer := result.Assignment
+	sent, err := result.UserData()
+	s.host.Skipped("assignment", err)
 	s.mu.Lock()
-	s.sent, s.refusing = answer.UserData, map[string]bool{}
-	for i, c := range join.Conversions {
-		s.refusing[join.Members[i].ID] = c == protocol.ConversionRefused
-	}
+	s.sent = sent
 	s.mu.Unlock()
 	plan := make(sarama.BalanceStrategyPlan, len(members))
 	for id := range members {
@@ -184,6 +193,7 @@ func (s *saramaStrategy) Plan(members map[string]sarama.ConsumerGroupMemberMetad
 // decode understands members as [protocol.DecodeJoin] does, which reads bytes: so what Sarama has read is written again.
 func (s *saramaStrategy) decode(members map[string]sarama.ConsumerGroupMemberMetadata) (*protocol.Join, error) {
 	list := make([]protocol.JoinMember, 0, len(members))
+	instances := s.instanceIDs()
 	for _, id := range slices.Sorted(maps.Keys(members)) {
 		m := members[id]
 		said := protocol.Subscription{
@@ -197,7 +207,7 @@ func (s *saramaStrategy) decode(members map[string]sarama.ConsumerGroupMemberMet
 		if m.RackID != nil {
 			said.Rack = *m.RackID
 		}
-		member, err := adapter.JoinMember(id, "", said)
+		member, err := adapter.JoinMember(id, instances[id], said)
 		if err != nil {
 			return nil, fmt.Errorf("consumer: %w", err)
 		}
@@ -234,17 +244,8 @@ func (s *saramaStrategy) AssignmentData(member string, topics map[string][]int32
 		return data, nil
 	}
 	s.mu.Lock()
-	u, refuses := protocol.UserData{Assignor: s.sent[member]}, s.refusing[member]
-	s.mu.Unlock()
-	if u.Assignor == nil {
-		if !refuses {
-			return nil, nil
-		}
-		u.Conversion = protocol.ConversionRefused
-	}
-	data, err := u.AppendBinary(nil)
-	s.host.Skipped("assignor", err)
-	return data, nil
+	defer s.mu.Unlock()
+	return s.sent[member], nil
 }
 
 // SubscriptionUserData never fails, as Sarama would then send its own user data.

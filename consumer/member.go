@@ -109,7 +109,7 @@ func (m *member) wirePlanner() {
 		Group: m.cfg.Group, Assignors: m.cfg.Assignors, AssignTimeout: m.cfg.AssignTimeout,
 		AssignorLogger: m.cfg.Logger, Signals: m.cfg.Signals.options(),
 		Sarama: m.conf, Topics: m.topics, Client: m.client, Log: m.log,
-		Call: enterCode, SpecOf: specOf, Rebalance: m.loop.SignalsChanged,
+		Call: enterCode, SpecOf: specOf, Rebalance: m.loop.SignalsChanged, Recovered: m.loop.AssignorRecovered,
 		Events: leader.Events{
 			AssignorFailed: func(f strategy.Failure) { m.notify(AssignorFailed{Failure: f}) },
 			SignalMissing:  func(e leader.MissingSignal) { m.observe(SignalMissing(e)) },

@@ -1,5 +1,5 @@
 // Package franzbalancer runs any [strategy.Assignor] in a franz-go client. Pass
-// the result of [New] to [kgo.Balancers].
+// the result of [New] to both [kgo.Balancers] and [kgo.WithHooks].
 //
 // Members send the same data as assignkit's own consumer, so both can share a
 // group with either as leader. A member's rack and instance id are those of
@@ -8,11 +8,12 @@
 //
 // # Limits
 //
-// The assignor gets no signals, such as lag. A [strategy.Notifier] gets no
-// group, member id or generation. A static member that restarts with other
-// labels or another capacity causes no rebalance; call
-// [kgo.Client.ForceRebalance] once it has joined. The group uses the classic
+// The assignor gets no signals, such as lag. The group uses the classic
 // protocol, because under KIP-848 only the broker assigns.
+//
+// As a hook, the balancer starts a rebalance when a static member restarts with
+// other settings, and when an assignor that failed works again. Otherwise it
+// only warns, and a [strategy.Notifier] gets no group, member id or generation.
 package franzbalancer
 
 import (
@@ -44,6 +45,10 @@ type Options struct {
 	// OnReport, if not nil, is called on the leader after each assignment. The
 	// group waits for it. It must not modify the report.
 	OnReport func(Report)
+	// Conversion says whether the broker may convert the group to KIP-848:
+	// "allow", "refuse", or by default "auto", with which static members block
+	// it. With "allow", each restart of a static member causes a rebalance.
+	Conversion string
 }
 
 // A Report describes an assignment that this member computed as leader.
@@ -66,7 +71,8 @@ type Report struct {
 // has no room for labels or a capacity, so those are invalid with it.
 func New(a strategy.Assignor, o Options) (kgo.GroupBalancer, error) {
 	host, err := adapter.New(a, adapter.Options{
-		Labels: o.Labels, Capacity: o.Capacity, Timeout: o.Timeout, Logger: o.Logger,
+		Labels: o.Labels, Capacity: o.Capacity, Timeout: o.Timeout, Logger: o.Logger, Conversion: o.Conversion,
+		Fix: "pass the balancer to kgo.WithHooks too",
 	})
 	if err != nil {
 		return nil, fmt.Errorf("franzbalancer: %w", err)
@@ -110,4 +116,14 @@ func (b *balancer) ParseSyncAssignment(data []byte) (map[string][]int32, error) 
 	}
 	b.host.OnAssignment(strategy.NoGeneration, topics, a.UserData)
 	return topics, nil
+}
+
+// OnNewClient implements [kgo.HookNewClient].
+func (b *balancer) OnNewClient(cl *kgo.Client) {
+	c := &adapter.Client{Context: cl.Context(), Member: cl.GroupMetadata, Rebalance: cl.ForceRebalance}
+	c.Group, _ = cl.OptValue(kgo.ConsumerGroup).(string)
+	c.Rack, _ = cl.OptValue(kgo.Rack).(string)
+	instance, _ := cl.OptValue(kgo.InstanceID).(string)
+	c.Static = instance != ""
+	b.host.Attach(c)
 }

@@ -19,7 +19,8 @@ func Example() {
 		log.Fatal(err)
 	}
 	options := []kgo.Opt{ // for kgo.NewClient
-		kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("payments"), kgo.Rack("eu-1a"), kgo.Balancers(balancer),
+		kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("payments"), kgo.Rack("eu-1a"),
+		kgo.Balancers(balancer), kgo.WithHooks(balancer),
 	}
 	fmt.Println(balancer.ProtocolName(), kgo.ValidateOpts(options...))
 	// Output: cooperative-sticky <nil>

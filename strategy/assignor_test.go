@@ -99,12 +99,19 @@ func TestOptionalInterfacesListed(t *testing.T) {
 	}
 	for _, o := range optional {
 		name, method := string(o[1]), string(o[2])
-		for _, want := range []string{"//   - [" + name + "], ", " As[" + name + "](", "func (a able) " + method +
-			"("} {
+		for _, want := range []string{"//   - [" + name + "], ", "[" + name + "](", "func (a able) " + method + "("} {
 			if !bytes.Contains(source, []byte(want)) {
 				t.Errorf("%s: there is no %q", name, want)
 			}
 		}
+	}
+}
+
+func (a able) Inputs() []string { return []string{InputRacks} }
+
+func TestInputsOfFallbacks(t *testing.T) {
+	if names := InputsOf(Cooperative(Fallback(answers{}, able{}, able{}))); !slices.Equal(names, []string{InputRacks}) {
+		t.Errorf("got %q", names)
 	}
 }
 

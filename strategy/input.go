@@ -25,7 +25,7 @@ type InputUser interface {
 }
 
 // InputsOf is like [SignalsOf], for an [InputUser].
-func InputsOf(a Assignor) []string { return collectNames(a, InputUser.Inputs) }
+func InputsOf(a Assignor) []string { return collectNames[InputUser](a, InputUser.Inputs) }
 
 // collectNames returns the sorted names that a and its fallbacks list.
 func collectNames[T any](a Assignor, list func(T) []string) []string {

@@ -41,4 +41,4 @@ type SignalUser interface {
 // SignalsOf returns the names of the signals that the assignor uses, sorted and
 // without duplicates. For a [*FallbackAssignor], it includes the signals of all
 // its assignors.
-func SignalsOf(a Assignor) []string { return collectNames(a, SignalUser.Signals) }
+func SignalsOf(a Assignor) []string { return collectNames[SignalUser](a, SignalUser.Signals) }

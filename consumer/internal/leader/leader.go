@@ -4,6 +4,7 @@
 package leader
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -24,6 +25,9 @@ import (
 
 // offsetCheckTimeout bounds the leader's wait for committed offsets.
 const offsetCheckTimeout = time.Second
+
+// HookTimeout is how long anybody waits for an assignor's hook.
+const HookTimeout = 2 * time.Second
 
 // Options configure a [Planner].
 type Options struct {
@@ -49,6 +53,8 @@ type Options struct {
 	SpecOf func(strategy.Assignor) string
 	// Rebalance asks for a rebalance if the group is still in that generation.
 	Rebalance func(generation int32, reason string)
+	// Recovered is like Rebalance, for an assignor that works again.
+	Recovered func(generation int32)
 
 	Events
 
@@ -68,7 +74,8 @@ type Planner struct {
 	assignors map[string]*strategy.FallbackAssignor // by protocol name
 	names     []string                              // of opts.Assignors
 	raw       map[string]bool                       // by protocol name; see [protocol.IsRaw]
-	hooks     *hookQueue
+	hooks     *policy.HookQueue
+	recovery  policy.Recovery
 	collector *collector
 	inputs    policy.Inputs
 }
@@ -78,12 +85,15 @@ func New(ctx context.Context, opts Options) *Planner {
 	opts.failures = &wait.LogLimit{}
 	p := &Planner{
 		opts: &opts, assignors: map[string]*strategy.FallbackAssignor{}, raw: map[string]bool{},
-		hooks: &hookQueue{log: opts.Log}, collector: newCollector(ctx, &opts),
+		hooks: &policy.HookQueue{Timeout: HookTimeout}, collector: newCollector(ctx, &opts),
+	}
+	p.hooks.OnHang = func(hook string) {
+		opts.Log.Error("an assignor's hook has not returned; its hooks are skipped until it does",
+			"hook", hook, "after", HookTimeout)
 	}
 	for _, a := range opts.Assignors {
-		f, ok := a.(*strategy.FallbackAssignor)
+		f, ok := policy.FallbackOf(a)
 		if !ok {
-			f = strategy.Fallback(a)
 			f.Timeout = opts.AssignTimeout
 		}
 		own := *f
@@ -100,20 +110,33 @@ func New(ctx context.Context, opts Options) *Planner {
 func (p *Planner) Lead() { p.collector.lead() }
 
 // Joining says that a rebalance has begun.
-func (p *Planner) Joining() { p.collector.joining() }
+func (p *Planner) Joining() {
+	p.recovery.Stop()
+	p.collector.joining()
+}
 
 // Assigned says which plan the group now follows: nil if another member made it.
 func (p *Planner) Assigned(plan *Plan) {
-	if p.collector.assigned(plan); plan == nil {
+	switch p.collector.assigned(plan); {
+	case plan == nil:
 		p.collector.follow()
+	case len(plan.Failures) == 0:
+		p.recovery.Reset()
+	default:
+		p.recovery.Start(p.collector.ctx, policy.Retry{
+			Assignor: plan.assignor.First, Group: plan.Group, Used: &plan.Assignment,
+			Timeout:   cmp.Or(plan.assignor.Timeout, p.opts.AssignTimeout),
+			Rebalance: func() { p.opts.Recovered(plan.Group.Generation) },
+		})
 	}
 }
 
 // Close stops measuring and calling hooks. It waits only briefly for the
 // application's code.
 func (p *Planner) Close() {
+	p.recovery.Stop()
 	p.collector.close()
-	p.hooks.close()
+	p.hooks.Close()
 }
 
 // A Request is a group as the coordinator describes it to the leader.
@@ -164,7 +187,7 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 	p.collector.addSignals(ctx, plan)
 	ctx, cancel = context.WithTimeout(ctx, o.AssignTimeout)
 	defer cancel()
-	if err := plan.assign(ctx, o, req.Protocol); err != nil {
+	if err := plan.assign(ctx, o, join, req.Protocol); err != nil {
 		result.Err = fmt.Errorf("consumer: the group cannot be assigned: %w", err)
 		return result
 	}
@@ -196,13 +219,12 @@ func withMissing(names []string, found []strategy.Topic) []strategy.Topic {
 // use uptime. It calls done on another goroutine, unless it returns false because
 // an earlier hook has not returned.
 func (p *Planner) UserData(done func(byAssignor map[string][]byte, useUptime []string)) bool {
-	_, ok := p.hooks.add("UserData", func() {
+	_, ok := p.hooks.Add("UserData", func() {
 		data, useUptime := map[string][]byte{}, []string(nil)
 		for i, a := range p.opts.Assignors {
 			// An assignor that fails sends nothing; the join goes ahead.
-			p.opts.guard("getting an assignor's user data", p.names[i], func() error {
-				own, err := strategy.UserDataFor(a, p.opts.Topics.Subscribed())
-				data[p.names[i]] = slices.Clone(own) // the assignor may reuse its buffer
+			p.opts.guard("getting an assignor's user data", p.names[i], func() (err error) {
+				data[p.names[i]], err = policy.JoinData(a, p.opts.Topics.Subscribed())
 				return err
 			})
 		}
@@ -219,20 +241,17 @@ func (p *Planner) UserData(done func(byAssignor map[string][]byte, useUptime []s
 // Notify tells the group's assignor what the member received. The returned
 // function waits for that, but not for a hook that hangs.
 func (p *Planner) Notify(assignorName string, r strategy.Received) (await func()) {
-	done, ok := p.hooks.add("OnAssignment", func() {
+	done, ok := p.hooks.Add("OnAssignment", func() {
 		assignor := p.assignors[assignorName]
 		if assignor == nil {
 			return
 		}
-		switch data, ours, err := protocol.DecodeUserData(r.UserData); {
-		case p.raw[assignorName]:
-		case err != nil:
+		var err error
+		if r.Group = p.opts.Group; p.raw[assignorName] {
+			r.UserData = slices.Clone(r.UserData) // the member still reads its own
+		} else if r.UserData, err = policy.ReceivedData(assignorName, r.UserData); err != nil {
 			p.opts.Log.Warn("decoding the assignment's user data failed", "error", err)
-			r.UserData = nil
-		case ours:
-			r.UserData = data.Assignor
 		}
-		r.Group, r.UserData = p.opts.Group, slices.Clone(r.UserData) // the member still reads its own
 		p.opts.guard("notifying an assignor", assignorName, func() error {
 			strategy.Notify(assignor, r)
 			return nil
@@ -240,7 +259,7 @@ func (p *Planner) Notify(assignorName string, r strategy.Received) (await func()
 	})
 	return func() {
 		if ok {
-			p.hooks.await(done)
+			p.hooks.Await(done)
 		}
 	}
 }

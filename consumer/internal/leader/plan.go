@@ -9,6 +9,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
 	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -30,7 +31,7 @@ type Plan struct {
 	snapshot *signalSnapshot
 }
 
-func (p *Plan) assign(ctx context.Context, o *Options, name string) error {
+func (p *Plan) assign(ctx context.Context, o *Options, join *protocol.Join, name string) error {
 	own := *p.assignor
 	own.OnFailure = func(f strategy.Failure) {
 		p.Failures = append(p.Failures, f)
@@ -40,10 +41,13 @@ func (p *Plan) assign(ctx context.Context, o *Options, name string) error {
 		}
 	}
 	began := time.Now()
-	err := o.Call(func() (err error) { // the fallback does not guard Name and Protocol
-		p.Assignment, err = own.Assign(ctx, p.Group)
-		return err
-	})
+	round := func(g *strategy.Group) (_ *strategy.Assignment, err error) {
+		p.Group, p.Failures = g, nil
+		p.Assignment, err = own.Assign(ctx, g)
+		return &p.Assignment, err
+	}
+	// The fallback does not guard Name and Protocol.
+	err := o.Call(func() error { return policy.WithEager(own.Protocol(), join, p.Group, round) })
 	p.Took = time.Since(began)
 	p.Spec = name
 	o.guard("describing an assignor", name, func() error { p.noteDecider(o.SpecOf); return nil })

@@ -82,9 +82,18 @@ func (l *Loop) Rejoin(reason string) { l.postStep(membership.Rejoin{Reason: reas
 // SignalsChanged asks for a rebalance if the group is still stable in that
 // generation.
 func (l *Loop) SignalsChanged(generation int32, reason string) {
+	l.rejoinIfStable(generation, membership.SignalsChanged, reason)
+}
+
+// AssignorRecovered is like SignalsChanged, for an assignor that works again.
+func (l *Loop) AssignorRecovered(generation int32) {
+	l.rejoinIfStable(generation, membership.Asked, "the assignor works again")
+}
+
+func (l *Loop) rejoinIfStable(generation int32, cause membership.Cause, reason string) {
 	l.Post(func() {
 		if s := l.Status(); s.Generation == generation && s.State == membership.Stable && !l.opts.Shutdown.HasBegun() {
-			l.step(membership.Rejoin{Reason: reason, Cause: membership.SignalsChanged})
+			l.step(membership.Rejoin{Reason: reason, Cause: cause})
 		}
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"log/slog"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/policy"
@@ -43,6 +44,17 @@ type Options struct {
 	// Minimal sends no user data unless the assignor has some, and logs only
 	// warnings.
 	Minimal bool
+	// Conversion is "auto" (or ""), "allow" or "refuse".
+	Conversion string
+	// Fix tells the user how to start a rebalance that the host cannot start. It
+	// is empty if the caller starts those.
+	Fix string
+	// MayBeEager says that the client may be eager under a cooperative assignor.
+	MayBeEager bool
+}
+
+var conversions = map[string]protocol.Conversion{
+	"": 0, "auto": 0, "allow": protocol.ConversionAllowed, "refuse": protocol.ConversionRefused,
 }
 
 // A Host runs an assignor for one member. It is safe for concurrent use.
@@ -52,28 +64,34 @@ type Host struct {
 	protocol strategy.Protocol
 	opts     Options
 	inputs   policy.Inputs
-	hook     chan struct{} // full while an assignor hook runs
+	hooks    policy.HookQueue
+	recovery policy.Recovery
+	client   atomic.Pointer[Client]
+	restart  sync.Once
 
 	mu       sync.Mutex
+	topics   []string          // of the last join, sorted
 	previous protocol.Previous // the member's last assignment
 }
 
 // New returns a host for a, which it wraps in [strategy.Fallback] if needed.
 func New(a strategy.Assignor, o Options) (*Host, error) {
-	switch {
+	switch conversion, known := conversions[o.Conversion]; {
 	case a == nil:
 		return nil, errors.New("the assignor is nil")
+	case !known:
+		return nil, fmt.Errorf(`invalid Conversion %q; use "auto", "allow" or "refuse"`, o.Conversion)
+	case conversion == protocol.ConversionAllowed && a.Name() == protocol.StickyName:
+		return nil, errors.New(`the protocol name "sticky" cannot allow conversion; use sticky?cooperative`)
 	case o.Timeout < 0:
 		return nil, fmt.Errorf("the timeout %v is negative", o.Timeout)
 	case a.Name() == protocol.StickyName && (len(o.Labels) > 0 || o.Capacity > 1 || o.Rack != ""):
 		return nil, ErrSticky
 	}
-	f, ok := a.(*strategy.FallbackAssignor)
-	if !ok {
-		f = strategy.Fallback(a)
-	}
+	f, _ := policy.FallbackOf(a)
 	o.Labels = maps.Clone(o.Labels)
-	h := &Host{assignor: f, name: a.Name(), protocol: f.Protocol(), opts: o, hook: make(chan struct{}, 1)}
+	h := &Host{assignor: f, name: a.Name(), protocol: f.Protocol(), opts: o}
+	h.hooks.Timeout = cmp.Or(o.Timeout, DefaultTimeout)
 	h.previous.Generation = strategy.NoGeneration
 	if _, err := h.description().AppendBinary(nil); err != nil {
 		return nil, errors.Unwrap(err)

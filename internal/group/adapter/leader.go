@@ -97,15 +97,19 @@ func (h *Host) Assign(ctx context.Context, join *protocol.Join, round Round) (*R
 		}
 	}
 	began := time.Now()
-	if err := guard.Call(func() (err error) { // the fallback does not guard Name and Protocol
-		r.Assignment, err = f.Assign(ctx, g)
-		return err
+	if err := guard.Call(func() error { // the fallback does not guard Name and Protocol
+		return policy.WithEager(h.protocol, join, g, func(g *strategy.Group) (_ *strategy.Assignment, err error) {
+			r.Group = g
+			r.Assignment, err = f.Assign(ctx, g)
+			return &r.Assignment, err
+		})
 	}); err != nil {
 		return nil, fmt.Errorf("the group cannot be assigned: %w", err)
 	}
 	r.Took = time.Since(began)
 	h.call("Signals", func() { r.missing = h.inputs.Missing(policy.Reads(h.assignor), g) })
 	r.log()
+	h.retry(r)
 	return r, nil
 }
 

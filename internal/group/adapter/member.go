@@ -1,26 +1,30 @@
 package adapter
 
 import (
-	"cmp"
 	"errors"
 	"maps"
 	"slices"
-	"time"
 
+	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 func (h *Host) description() *protocol.UserData {
-	return &protocol.UserData{Labels: h.opts.Labels, Capacity: h.opts.Capacity, Rack: h.opts.Rack}
+	return &protocol.UserData{
+		Labels: h.opts.Labels, Capacity: h.opts.Capacity, Rack: h.opts.Rack, Conversion: conversions[h.opts.Conversion],
+	}
 }
 
 // UserData returns the user data for the member's next subscription. It logs
 // and leaves out what cannot be sent.
 func (h *Host) UserData(topics []string) []byte {
+	h.recovery.Stop()
+	topics = slices.Sorted(slices.Values(topics))
 	h.mu.Lock()
 	last := h.previous
+	h.topics = topics
 	h.mu.Unlock()
 	if h.name == protocol.StickyName {
 		if last.Generation == strategy.NoGeneration {
@@ -31,14 +35,14 @@ func (h *Host) UserData(topics []string) []byte {
 		return data
 	}
 	u := h.description()
-	topics = slices.Sorted(slices.Values(topics))
-	u.Assignor = h.runHook("UserData", func() []byte {
-		own, err := strategy.UserDataFor(h.assignor, topics)
-		if h.Skipped("assignor", err); err != nil {
-			return nil
-		}
-		return own
-	})
+	var own []byte
+	if h.runHook("UserData", func() {
+		var err error
+		own, err = policy.JoinData(h.assignor, slices.Clone(topics))
+		h.Skipped("assignor", err)
+	}) {
+		u.Assignor = own
+	}
 	data, err := u.AppendBinary(nil)
 	if h.Skipped("assignor", err); err != nil {
 		u.Assignor = nil
@@ -49,7 +53,7 @@ func (h *Host) UserData(topics []string) []byte {
 		return protocol.AppendCooperativeSticky(nil, last.Generation)
 	case h.opts.Minimal && u.Assignor == nil:
 		return nil
-	case h.opts.Minimal || h.Cooperative():
+	case h.opts.Minimal || h.Cooperative() && (!h.opts.MayBeEager || !protocol.NamedCooperative(h.name)):
 		return data
 	}
 	// An eager member owns nothing when it joins.
@@ -64,20 +68,19 @@ func (h *Host) UserData(topics []string) []byte {
 // OnAssignment records the member's assignment and notifies the assignor.
 func (h *Host) OnAssignment(generation int32, topics map[string][]int32, userData []byte) {
 	r := strategy.Received{Generation: generation, Partitions: List(topics)}
-	if h.name != protocol.StickyName {
-		r.UserData = userData
-		if u, ok, err := protocol.DecodeUserData(userData); ok {
-			h.Skipped("leader", err)
-			r.UserData = u.Assignor
-		}
+	if c := h.client.Load(); c != nil {
+		r.Group = c.Group
+		r.Member, r.Generation = c.Member()
 	}
+	var err error
+	r.UserData, err = policy.ReceivedData(h.name, userData)
+	h.Skipped("leader", err)
 	h.mu.Lock()
+	subscribed := h.topics
 	h.previous = protocol.Previous{Generation: generation, Partitions: List(topics)} // not the assignor's copy
 	h.mu.Unlock()
-	h.runHook("OnAssignment", func() []byte {
-		strategy.Notify(h.assignor, r)
-		return nil
-	})
+	h.runHook("OnAssignment", func() { strategy.Notify(h.assignor, r) })
+	h.restart.Do(func() { h.checkRestart(subscribed, userData) })
 }
 
 // SetGeneration supplies the generation of the last assignment, if
@@ -100,30 +103,13 @@ func (h *Host) call(name string, f func()) {
 	}
 }
 
-// runHook calls the assignor where no [strategy.FallbackAssignor] protects the
-// client from it. It returns nil if the hook fails or times out. Hooks never
-// overlap, so one that hangs keeps the later ones from running.
-func (h *Host) runHook(name string, hook func() []byte) []byte {
-	timeout := time.NewTimer(cmp.Or(h.opts.Timeout, DefaultTimeout))
-	defer timeout.Stop()
-	done := make(chan []byte, 1)
-	run := func() {
-		var data []byte
-		h.call(name, func() { data = hook() })
-		<-h.hook
-		done <- data
+// runHook calls one of the assignor's hooks, and reports whether it has ended.
+func (h *Host) runHook(name string, hook func()) bool {
+	done, ok := h.hooks.Add(name, func() { h.call(name, hook) })
+	if ok = ok && h.hooks.Await(done); !ok {
+		h.Logger().Warn("assignor timed out", "assignor", h.name, "in", name)
 	}
-	for turn := h.hook; ; turn = nil {
-		select {
-		case turn <- struct{}{}:
-			go run()
-		case data := <-done:
-			return data
-		case <-timeout.C:
-			h.Logger().Warn("assignor timed out", "assignor", h.name, "in", name)
-			return nil
-		}
-	}
+	return ok
 }
 
 // List returns a sorted copy of a client's partitions by topic.

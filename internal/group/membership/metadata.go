@@ -91,7 +91,8 @@ func (m *Machine) userDataOf(o *Offer, releasing set) ([]byte, error) {
 		return nil, err
 	}
 	room := protocol.MaxUserData - len(data)
-	if len(m.previous) > 0 && o.Protocol != strategy.ProtocolCooperative && !m.cfg.cooperative() {
+	understood := o.Protocol != strategy.ProtocolCooperative || protocol.NamedCooperative(o.Name)
+	if len(m.previous) > 0 && understood && !m.cfg.cooperative() {
 		u.Previous = &protocol.Previous{Generation: m.generation, Partitions: protocol.Fit(m.previous.lists(), room-4)}
 	}
 	u.Releasing = protocol.Fit(releasing.lists(), room)

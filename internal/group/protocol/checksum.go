@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"cmp"
 	"encoding/binary"
 	"hash/fnv"
 	"maps"
@@ -31,4 +32,12 @@ func Checksum(topics []string, rack string, u *UserData) uint64 {
 	binary.BigEndian.PutUint32(length[:], uint32(m.Share()))
 	_, _ = h.Write(length[:])
 	return max(h.Sum64(), 1)
+}
+
+// Contradicts reports whether an assignment's user data shows that the leader
+// heard something else of a static member than self.
+func Contradicts(userData []byte, topics []string, rack string, self *UserData) bool {
+	u, _, err := DecodeUserData(userData)
+	return err == nil && (u.Heard != 0 && u.Heard != Checksum(topics, rack, self) ||
+		u.Conversion != 0 && u.Conversion != cmp.Or(self.Conversion, ConversionUnstated))
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/assignkit/assignkit/strategy"
@@ -38,6 +37,8 @@ type Join struct {
 	Preparations []Preparation
 	// Conversions has each member's choice; zero if it does not say.
 	Conversions []Conversion
+	// Released has, by id, the last assignment of each member that claims nothing.
+	Released map[string]*Previous
 	// Remarks says what was odd, in the order of the members.
 	Remarks []Remark
 
@@ -146,7 +147,13 @@ func (j *Join) userData(i int, p *pool) {
 	}
 	m.Labels, m.Capacity, m.Draining, m.UserData = u.Labels, u.Capacity, u.Draining, u.Assignor
 	m.Rack = cmp.Or(m.Rack, u.Rack)
-	if u.Previous != nil && len(m.Owned) == 0 && !strings.HasPrefix(j.name, cooperativePrefix) {
+	if u.Previous != nil && len(m.Owned) == 0 {
+		if j.Released == nil {
+			j.Released = map[string]*Previous{}
+		}
+		j.Released[m.ID] = u.Previous
+	}
+	if u.Previous != nil && len(m.Owned) == 0 && !NamedCooperative(j.name) {
 		m.Owned, m.Generation = u.Previous.Partitions, u.Previous.Generation
 		j.claims[i] = p.written(m.Owned)
 	}

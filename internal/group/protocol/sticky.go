@@ -13,6 +13,7 @@ package protocol
 import (
 	"encoding/binary"
 	"fmt"
+	"strings"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -100,3 +101,7 @@ func (s *Subscription) claims(name string, p *pool) ([]strategy.TopicPartitions,
 	}
 	return s.Owned, s.Generation, nil
 }
+
+// NamedCooperative reports whether a protocol name marks a cooperative assignor.
+// Under any other name, older leaders take [UserData.Previous] for claims.
+func NamedCooperative(name string) bool { return strings.HasPrefix(name, cooperativePrefix) }

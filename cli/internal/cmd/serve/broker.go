@@ -107,18 +107,7 @@ func (s *server) startChain(ctx context.Context) error {
 // warnMissing warns once about each input or hook that the strategy uses and
 // the broker lacks.
 func (s *server) warnMissing(g *strategy.Group) {
-	_, userData := strategy.As[strategy.UserDataProvider](s.assignor)
-	_, onAssignment := strategy.As[strategy.Notifier](s.assignor)
-	if plugin, ok := strategy.As[interface{ Hooks() (bool, bool) }](s.assignor); ok {
-		userData, onAssignment = plugin.Hooks()
-	}
-	var hooks []string
-	if userData {
-		hooks = append(hooks, "the UserData hook")
-	}
-	if onAssignment {
-		hooks = append(hooks, "the OnAssignment hook")
-	}
+	hooks := hostpolicy.Hooks(s.assignor)
 	reads := slices.Concat(hostpolicy.Reads(s.assignor), hooks)
 	if missing := s.inputs.Missing(reads, g, append(hooks, strategy.InputDraining)...); len(missing) > 0 {
 		s.warn("%s", hostpolicy.MissingWarning(missing))

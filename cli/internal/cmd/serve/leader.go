@@ -40,7 +40,7 @@ func (s *server) assignForLeader(ctx context.Context, q *pipe.Request) ([]pipe.A
 			round.Generation = max(round.Generation, m.Generation+1, 1)
 		}
 	}
-	result, err := s.assignWithEager(ctx, join, round, sent.Members)
+	result, err := s.host.Assign(ctx, join, round)
 	if err != nil {
 		return nil, err
 	}

@@ -1,13 +1,13 @@
 package serve
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/assignkit/assignkit/internal/format/pipe"
 	"github.com/assignkit/assignkit/internal/group/adapter"
+	hostpolicy "github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
@@ -96,12 +96,9 @@ func (s *server) userData(q *pipe.MemberRequest, self *protocol.UserData) ([]byt
 
 func (s *server) notify(q *pipe.MemberRequest) {
 	r := strategy.Received{Group: q.Group, Member: q.Member, Generation: q.Generation, Partitions: q.Partitions}
-	if u, ours, err := protocol.DecodeUserData(q.UserData); ours {
-		s.host.Skipped("leader", err)
-		r.UserData = u.Assignor
-	} else if s.host.Name() != protocol.StickyName {
-		r.UserData = q.UserData
-	}
+	var err error
+	r.UserData, err = hostpolicy.ReceivedData(s.host.Name(), q.UserData)
+	s.host.Skipped("leader", err)
 	if err := guard.Call(func() error { strategy.Notify(s.assignor, r); return nil }); err != nil {
 		s.log.Warn("notifying the assignor failed", "in", "OnAssignment", "group", q.Group, "error", err)
 	}
@@ -113,7 +110,5 @@ func mayHaveChanged(q *pipe.MemberRequest, self *protocol.UserData) bool {
 	if len(q.UserData) == 0 { // no checksum; see protocol.Conversion
 		return q.UserData != nil || self.Conversion != 0 || len(self.Labels) > 0 || self.Capacity > 1
 	}
-	u, _, err := protocol.DecodeUserData(q.UserData)
-	return err == nil && (u.Heard != 0 && u.Heard != protocol.Checksum(q.Topics, q.Rack, self) ||
-		u.Conversion != 0 && u.Conversion != cmp.Or(self.Conversion, protocol.ConversionUnstated))
+	return protocol.Contradicts(q.UserData, q.Topics, q.Rack, self)
 }

@@ -143,7 +143,7 @@ func (r *runner) run(ctx context.Context, s *source.Case) (*outcomes, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
 		}
-		r.note(s.Unmeasured(c.spec, c.assignor, result.Steps))
+		r.noteMissing(s, c, result.Steps)
 		account, err := r.question.explain(ctx, result, c.assignor)
 		if err != nil {
 			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)

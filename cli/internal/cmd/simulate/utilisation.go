@@ -159,6 +159,6 @@ func (r *runner) noteWhatIf(s *source.Case) {
 			output.MembersNeeded(model.MembersNeeded(), len(g.Members)) + ".")
 	}
 	for _, c := range r.strategies {
-		r.note(s.Unmeasured(c.spec, c.assignor, []simulation.Step{{Group: g}}))
+		r.noteMissing(s, c, []simulation.Step{{Group: g}})
 	}
 }

@@ -1,18 +1,15 @@
-package leader
+package policy
 
 import (
-	"log/slog"
 	"sync"
 	"time"
 )
 
-// HookTimeout is how long anybody waits for an assignor's hook.
-const HookTimeout = 2 * time.Second
-
-// hookQueue runs an assignor's UserData and OnAssignment hooks in order, outside
-// the event loop. While one hangs, it accepts no more.
-type hookQueue struct {
-	log *slog.Logger
+// A HookQueue runs an assignor's UserData and OnAssignment hooks in order, on
+// its own goroutine. While one hangs, it accepts no more. Hooks must not panic.
+type HookQueue struct {
+	Timeout time.Duration     // after which a hook counts as hanging
+	OnHang  func(hook string) // may be nil
 
 	mu      sync.Mutex
 	queue   []hook
@@ -28,11 +25,11 @@ type hook struct {
 	done chan struct{}
 }
 
-// add queues a call, and returns a channel that is closed once it has run.
-func (q *hookQueue) add(name string, call func()) (done <-chan struct{}, ok bool) {
+// Add queues a call, and returns a channel that is closed once it has run.
+func (q *HookQueue) Add(name string, call func()) (done <-chan struct{}, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.closed || q.running && time.Since(q.began) >= HookTimeout {
+	if q.closed || q.running && time.Since(q.began) >= q.Timeout {
 		return nil, false
 	}
 	next := hook{name: name, call: call, done: make(chan struct{})}
@@ -44,7 +41,7 @@ func (q *hookQueue) add(name string, call func()) (done <-chan struct{}, ok bool
 	return next.done, true
 }
 
-func (q *hookQueue) run() {
+func (q *HookQueue) run() {
 	for {
 		q.mu.Lock()
 		if len(q.queue) == 0 {
@@ -56,9 +53,10 @@ func (q *hookQueue) run() {
 		next := q.queue[0]
 		q.queue, q.began = q.queue[1:], time.Now()
 		q.mu.Unlock()
-		late := time.AfterFunc(HookTimeout, func() {
-			q.log.Error("an assignor's hook has not returned; its hooks are skipped until it does",
-				"hook", next.name, "after", HookTimeout)
+		late := time.AfterFunc(q.Timeout, func() {
+			if q.OnHang != nil {
+				q.OnHang(next.name)
+			}
 		})
 		next.call()
 		late.Stop()
@@ -69,25 +67,25 @@ func (q *hookQueue) run() {
 	}
 }
 
-// await waits for done, unless a hook hangs.
-func (q *hookQueue) await(done <-chan struct{}) {
+// Await waits for done. It returns false if a hook hangs.
+func (q *HookQueue) Await(done <-chan struct{}) bool {
 	for {
 		q.mu.Lock()
-		left := HookTimeout - time.Since(q.began)
+		left := q.Timeout - time.Since(q.began)
 		q.mu.Unlock()
 		if left <= 0 {
-			return
+			return false
 		}
 		select {
 		case <-done:
-			return
+			return true
 		case <-time.After(left):
 		}
 	}
 }
 
-// close drops the queued hooks, and waits for the running one unless it hangs.
-func (q *hookQueue) close() {
+// Close drops the queued hooks, and waits for the running one unless it hangs.
+func (q *HookQueue) Close() {
 	q.mu.Lock()
 	for _, dropped := range q.queue {
 		close(dropped.done)
@@ -96,6 +94,6 @@ func (q *hookQueue) close() {
 	running, idle := q.running, q.idle
 	q.mu.Unlock()
 	if running {
-		q.await(idle)
+		q.Await(idle)
 	}
 }

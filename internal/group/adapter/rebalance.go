@@ -1,0 +1,57 @@
+package adapter
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+)
+
+// A Client is what a client may reveal beyond its interface for assignors.
+type Client struct {
+	Context   context.Context // ends when the client closes
+	Group     string
+	Rack      string // in the subscription
+	Static    bool
+	Member    func() (id string, generation int32)
+	Rebalance func()
+}
+
+// Attach lets the host start rebalances. Without it, the host warns instead.
+func (h *Host) Attach(c *Client) { h.client.Store(c) }
+
+// checkRestart looks at the member's first assignment. The broker gives a
+// restarted static member its old one, without asking the leader.
+func (h *Host) checkRestart(topics []string, userData []byte) {
+	c, self := cmp.Or(h.client.Load(), &Client{}), h.description()
+	changed := protocol.Contradicts(userData, topics, c.Rack, self)
+	if len(userData) == 0 { // no checksum; see protocol.Conversion
+		changed = c.Static && (self.Conversion != 0 || len(self.Labels) > 0 || self.Capacity > 1) ||
+			userData != nil && self.Conversion == protocol.ConversionAllowed
+	}
+	switch {
+	case !changed || h.name == protocol.StickyName:
+	case c.Rebalance != nil:
+		c.Rebalance()
+	default:
+		h.Logger().Warn("this static member may have restarted with other labels, capacity, rack or topics; "+
+			"they apply at the next rebalance", "assignor", h.name, "fix", h.opts.Fix)
+	}
+}
+
+// retry has the group rebalance when an assignor that failed works again.
+func (h *Host) retry(r *Result) {
+	switch c := h.client.Load(); {
+	case len(r.Failures) == 0:
+		h.recovery.Reset()
+	case c != nil:
+		h.recovery.Start(c.Context, policy.Retry{
+			Assignor: h.assignor.First, Group: r.Group, Used: &r.Assignment, Rebalance: c.Rebalance,
+			Timeout: cmp.Or(h.assignor.Timeout, h.opts.Timeout, DefaultTimeout),
+		})
+	case h.opts.Fix != "":
+		h.Logger().Warn("the fallback's assignment stays until the next rebalance",
+			"assignor", h.name, "fix", h.opts.Fix)
+	}
+}

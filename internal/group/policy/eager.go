@@ -1,0 +1,78 @@
+package policy
+
+import (
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+type partitionSet = map[strategy.TopicPartition]bool
+
+// WithEager lets a cooperative assignor serve eager members too. A member is
+// eager if any of its assignors is. It joins without claims, so the assignor
+// sees its last assignment instead. It would not rejoin for what is withheld
+// from that, so WithEager calls assign again until nothing of it is.
+func WithEager(
+	p strategy.Protocol, join *protocol.Join, g *strategy.Group,
+	assign func(*strategy.Group) (*strategy.Assignment, error),
+) error {
+	if p != strategy.ProtocolCooperative || len(join.Released) == 0 {
+		_, err := assign(g)
+		return err
+	}
+	g = restoreClaims(join, g)
+	for {
+		a, err := assign(g)
+		if err != nil {
+			return err
+		}
+		withheld := partitionSet{}
+		for _, u := range a.Unassigned {
+			p := strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}
+			withheld[p] = u.Reason == strategy.ReasonWithheld
+		}
+		if g = g.Clone(); !dropClaims(join, g, withheld) {
+			return nil
+		}
+	}
+}
+
+// restoreClaims gives members what they released, except what others hold.
+func restoreClaims(join *protocol.Join, g *strategy.Group) *strategy.Group {
+	g, held := g.Clone(), partitionSet{}
+	for i := range g.Members {
+		m := &g.Members[i]
+		if last := join.Released[m.ID]; last != nil {
+			m.Owned, m.Generation, m.Expecting = last.Partitions, last.Generation, nil
+			continue
+		}
+		for _, tp := range m.Owned {
+			for _, p := range tp.Partitions {
+				held[strategy.TopicPartition{Topic: tp.Topic, Partition: p}] = true
+			}
+		}
+	}
+	dropClaims(join, g, held)
+	return g
+}
+
+func dropClaims(join *protocol.Join, g *strategy.Group, drop partitionSet) (dropped bool) {
+	for i := range g.Members {
+		m := &g.Members[i]
+		if join.Released[m.ID] == nil {
+			continue
+		}
+		var owned []strategy.TopicPartitions
+		for _, tp := range m.Owned {
+			kept := slices.DeleteFunc(slices.Clone(tp.Partitions), func(p int32) bool {
+				return drop[strategy.TopicPartition{Topic: tp.Topic, Partition: p}]
+			})
+			if dropped = dropped || len(kept) < len(tp.Partitions); len(kept) > 0 {
+				owned = append(owned, strategy.TopicPartitions{Topic: tp.Topic, Partitions: kept})
+			}
+		}
+		m.Owned = owned
+	}
+	return dropped
+}

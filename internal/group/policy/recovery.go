@@ -1,0 +1,112 @@
+package policy
+
+import (
+	"context"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/guard"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// FallbackOf returns a as a FallbackAssignor, and whether it had fallbacks. It
+// moves a [strategy.Cooperative] wrapper inside, or that would hide failures.
+func FallbackOf(a strategy.Assignor) (*strategy.FallbackAssignor, bool) {
+	if f, ok := a.(*strategy.FallbackAssignor); ok {
+		return f, true
+	}
+	if w, ok := a.(strategy.Wrapper); ok {
+		f, ok := w.Unwrap().(*strategy.FallbackAssignor)
+		if ok && reflect.TypeOf(a) == reflect.TypeOf(strategy.Cooperative(f)) {
+			own := *f
+			own.First = strategy.Cooperative(f.First)
+			return &own, true
+		}
+	}
+	return strategy.Fallback(a), false
+}
+
+const minRetry, maxRetry = 2 * time.Second, time.Minute
+
+// A Recovery retries an assignor that failed, so that a fallback's assignment
+// does not stay. The zero value is ready, and it is safe for concurrent use.
+type Recovery struct {
+	mu     sync.Mutex
+	cancel context.CancelFunc
+	// delay keeps growing over failed rebalances, in case only retries succeed.
+	delay time.Duration
+}
+
+// A Retry is a rebalance in which an assignor failed.
+type Retry struct {
+	Assignor  strategy.Assignor
+	Group     *strategy.Group
+	Used      *strategy.Assignment // the fallback's
+	Timeout   time.Duration
+	Rebalance func() // called once the assignor works, if it assigns differently
+}
+
+// Start retries in the background until success, Stop or the end of ctx.
+// Attempts do not overlap, so an assignor that hangs costs one goroutine.
+func (r *Recovery) Start(ctx context.Context, retry Retry) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.cancel != nil {
+		r.cancel()
+	}
+	ctx, r.cancel = context.WithCancel(ctx)
+	r.delay = min(max(2*r.delay, minRetry), maxRetry)
+	go retry.run(ctx, r.delay)
+}
+
+// Stop ends the retries, as a rebalance has begun.
+func (r *Recovery) Stop() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.cancel != nil {
+		r.cancel()
+	}
+}
+
+// Reset ends the backoff after a rebalance without failures.
+func (r *Recovery) Reset() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.delay = 0
+}
+
+func (r Retry) run(ctx context.Context, delay time.Duration) {
+	for ; ; delay = min(2*delay, maxRetry) {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(delay):
+		}
+		if guard.Call(func() error { return r.attempt(ctx) }) == nil {
+			return
+		}
+	}
+}
+
+func (r Retry) attempt(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
+	defer cancel()
+	a, err := r.Assignor.Assign(ctx, r.Group.Clone())
+	if err != nil {
+		return err
+	}
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if err := strategy.Validate(r.Group, &a, strategy.ProtocolOf(r.Assignor)); err != nil {
+		return err
+	}
+	if len(a.UserData) > 0 || slices.ContainsFunc(r.Group.Members, func(m strategy.Member) bool {
+		return !slices.EqualFunc(a.Members[m.ID], r.Used.Members[m.ID], strategy.TopicPartitions.Equal)
+	}) {
+		r.Rebalance()
+	}
+	return nil
+}

@@ -1,0 +1,47 @@
+package policy
+
+import (
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Hooks names the hooks that a has, for a host that cannot call them.
+func Hooks(a strategy.Assignor) (names []string) {
+	_, userData := strategy.As[strategy.UserDataProvider](a)
+	_, onAssignment := strategy.As[strategy.Notifier](a)
+	if plugin, ok := strategy.As[interface{ Hooks() (bool, bool) }](a); ok {
+		userData, onAssignment = plugin.Hooks()
+	}
+	if userData {
+		names = append(names, "the UserData hook")
+	}
+	if onAssignment {
+		names = append(names, "the OnAssignment hook")
+	}
+	return names
+}
+
+// JoinData returns what an assignor sends with a join; nothing if it fails.
+func JoinData(a strategy.Assignor, topics []string) ([]byte, error) {
+	data, err := strategy.UserDataFor(a, topics)
+	if err != nil {
+		return nil, err
+	}
+	return slices.Clone(data), nil // the assignor may reuse its buffer
+}
+
+// ReceivedData returns a copy of the assignor's part of an assignment's user
+// data, under the given protocol name.
+func ReceivedData(name string, data []byte) ([]byte, error) {
+	switch u, ours, err := protocol.DecodeUserData(data); {
+	case name == protocol.StickyName:
+		return nil, nil
+	case err != nil:
+		return nil, err
+	case ours:
+		data = u.Assignor
+	}
+	return slices.Clone(data), nil
+}
