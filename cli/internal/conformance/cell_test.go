@@ -1,0 +1,173 @@
+package conformance
+
+import (
+	"context"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// The topic has four partitions. Policies assign three, which no default does.
+const partitions, byPolicy = 4, 3
+
+// A cell is one feature's test in one host.
+type cell struct {
+	*testing.T
+	host                               host
+	dir, spec, topic, tier, conversion string
+	besideEager, refused               bool
+	cluster                            *embedded.Cluster
+	rejoin, stop                       func()
+
+	mu           sync.Mutex
+	log          strings.Builder
+	offered      string // contains the protocol name
+	member       string
+	sent, latest round
+}
+
+type round struct {
+	protocol.Assignment
+	generation int32
+}
+
+// start runs a specification until the member has an assignment.
+func (c *cell) start(spec string) {
+	c.spec = spec
+	c.host.start(c)
+	c.Cleanup(c.stop)
+	c.await(func() bool { return c.last().generation > 0 })
+}
+
+func (c *cell) rebalance() {
+	before := c.last().generation
+	c.rejoin()
+	c.await(func() bool { return c.last().generation > before })
+}
+
+// outcome waits for the feature to work, or for a warning with the given text.
+func (c *cell) outcome(warning string, works func() bool) string {
+	c.await(func() bool { return works() || c.logged(warning) })
+	switch {
+	case !c.logged(warning):
+		return "yes"
+	case c.refused:
+		return "fails"
+	}
+	return "warns"
+}
+
+func (c *cell) owns(n int) func() bool {
+	return func() bool { return strategy.Count(c.last().Partitions) == n }
+}
+
+// brokers starts the cluster, and records the assignments that leaders send it.
+func (c *cell) brokers() []string {
+	if c.cluster == nil {
+		c.cluster = embeddedtest.Start(c.T, embedded.Options{}, embedded.Topic{Name: c.topic, Partitions: partitions})
+		c.cluster.Fake().Control(func(request kmsg.Request) (kmsg.Response, error, bool) {
+			switch q := request.(type) {
+			case *kmsg.JoinGroupRequest:
+				c.update(func() { c.offered = q.Protocols[0].Name })
+				return c.readmit(q)
+			case *kmsg.SyncGroupRequest:
+				for _, m := range q.GroupAssignment {
+					a, _ := protocol.DecodeAssignment(m.MemberAssignment)
+					c.update(func() { c.member, c.sent = m.MemberID, round{a, q.Generation} })
+				}
+			case *kmsg.HeartbeatRequest: // the member has its assignment now
+				c.update(func() {
+					if c.sent.generation == q.Generation {
+						c.latest = c.sent
+					}
+				})
+			}
+			return nil, nil, false
+		})
+	}
+	return c.cluster.Addrs()
+}
+
+// readmit lets a restarted static member back in without a rebalance, as Kafka
+// does for a follower whatever its metadata says.
+func (c *cell) readmit(q *kmsg.JoinGroupRequest) (kmsg.Response, error, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if q.MemberID != "" || c.member == "" {
+		return nil, nil, false
+	}
+	c.cluster.Fake().KeepControl()
+	r := q.ResponseKind().(*kmsg.JoinGroupResponse)
+	r.MemberID, r.LeaderID, r.Generation = c.member, "another", c.sent.generation
+	r.ProtocolType, r.Protocol = &q.ProtocolType, &q.Protocols[0].Name
+	return r, nil, true
+}
+
+func (c *cell) record(generation int32, a protocol.Assignment) {
+	c.update(func() { c.latest = round{a, generation} })
+}
+
+func (c *cell) last() (r round) {
+	c.update(func() { r = c.latest })
+	return r
+}
+
+func (c *cell) Write(p []byte) (int, error) {
+	c.update(func() { c.log.Write(p) })
+	return len(p), nil
+}
+
+func (c *cell) logged(text string) (found bool) {
+	c.update(func() { found = text != "" && strings.Contains(c.log.String(), text) })
+	return found
+}
+
+func (c *cell) logger() *slog.Logger {
+	return slog.New(slog.NewTextHandler(c, &slog.HandlerOptions{Level: slog.LevelWarn}))
+}
+
+func (c *cell) labels() map[string]string { return map[string]string{"host": "h", "tier": c.tier} }
+
+func (c *cell) assignor() strategy.Assignor {
+	a, err := strategy.Parse(c.spec)
+	c.must(err)
+	c.Cleanup(func() { strategy.Close(a) })
+	return a
+}
+
+func (c *cell) write(name, text string) string {
+	path := filepath.Join(c.dir, name)
+	c.must(os.WriteFile(path, []byte(text), 0o600))
+	return path
+}
+
+func (c *cell) background(run func(context.Context)) {
+	ctx, cancel := context.WithCancel(c.Context())
+	var running sync.WaitGroup
+	running.Go(func() { run(ctx) })
+	c.stop = func() { cancel(); running.Wait() }
+}
+
+func (c *cell) update(f func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f()
+}
+
+func (c *cell) await(is func() bool) { embeddedtest.Eventually(c.T, "it works or warns", is) }
+
+func (c *cell) must(err error) {
+	if c.Helper(); err != nil {
+		c.Fatal(err)
+	}
+}

@@ -1,0 +1,194 @@
+package conformance
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A feature is a row of the table. Its name has what it covers in backquotes.
+type feature struct {
+	name string
+	test func(*cell) string
+	// except has the cells that are not run: "-" where the host has no such
+	// thing, and "jar" where Java code alone decides.
+	except map[string]string
+}
+
+// rules returns a policy that assigns three partitions if the condition holds.
+func (c *cell) rules(condition string) string {
+	return "rules:" + c.write("policy.yaml", "name: p\neligible: 'partition.number < 3 && "+condition+"'")
+}
+
+func variable(name, condition, warning string) feature {
+	return feature{name: "`" + name + "`", test: func(c *cell) string {
+		c.start(c.rules(name + condition))
+		return c.outcome(warning, c.owns(byPolicy))
+	}}
+}
+
+// options checks that a host takes options and has their inputs. Their effect
+// is inside the strategy.
+func options(name, spec string) feature {
+	return feature{name: name, test: func(c *cell) string {
+		c.start(spec)
+		return c.outcome("missing here", c.owns(partitions))
+	}}
+}
+
+var classicOnly = map[string]string{"Broker": "-", "simulate": "-"}
+
+var features = []feature{
+	variable("member.id", ` != ""`, ""),
+	variable("member.instance", ` == "i"`, "member.instance"),
+	variable("member.host", ` == "h"`, "member.labels"),
+	variable("member.rack", ` == "krack"`, "member.rack"),
+	variable("member.labels", `.tier == "gold"`, "member.labels"),
+	variable("member.capacity", ` == 2`, ""),
+	variable("member.topics", `[0] == "t"`, ""),
+	variable("partition.topic", ` == "t"`, ""),
+	variable("partition.number", ` >= 0`, ""),
+	variable("partition.racks", `[0] == "krack"`, "partition.racks"),
+	variable("partition.leader_rack", ` == "krack"`, "partition.leader_rack"),
+	variable("group.members", ` == 1`, ""),
+	variable("group.partitions", ` == 4`, ""),
+	variable("group.members_with", `["tier=gold"][0] == member.id`, "member.labels"),
+	variable("group.name", ` == "g"`, "group.name"),
+	variable("group.draining", ` == 0`, "group.draining"),
+	variable("partition.weight", ` == 5`, "partition.weight"),
+	variable("partition.lag", ` != nil && partition.lag < 2`, "signal lag"),
+	variable("partition.rate", ` != nil`, "signal rate"),
+	variable("partition.active", ` == false`, "signal active"),
+	variable("partition.signals", `.heat != nil`, "signal heat"),
+	variable("member.signals", `.cpu == 7`, "signal cpu"),
+	variable("member.uptime", ` > 0`, "signal uptime"),
+	variable("group.uptime", ` > 0`, "signal uptime"),
+	{name: "`SignalUser`", test: variable("partition.signals", `.lag != nil`, "signal lag").test},
+
+	options("`tolerance`, `budget`, `host`", "sticky?cooperative&tolerance=1&budget=99999&host=host"),
+	options("`locality`, `locality_moves`, `racks`, `InputUser`",
+		"sticky?cooperative&locality&locality_moves=2&racks=leader"),
+	{name: "`lock`, `folder`, `timeout`, `fallback`", test: func(c *cell) string {
+		c.topic = "hang"
+		c.start(fmt.Sprintf("plugin:dealer?lock=%[1]s/assignors.lock&folder=%[1]s&timeout=50&cooperative&fallback=%s",
+			plugins, c.rules("true")))
+		return c.outcome("", c.owns(byPolicy))
+	}},
+	{name: "`wire`", except: map[string]string{"Broker": "jar", "simulate": "-"}, test: offers("range?wire=ab", "ab")},
+	{name: "`UserDataProvider`", test: func(c *cell) string {
+		c.start(c.probe())
+		return c.outcome("UserData", c.saw("joined with [t]"))
+	}},
+	{name: "`Notifier`", test: func(c *cell) string {
+		c.start(c.probe())
+		return c.outcome("OnAssignment", c.saw("received 3 with hello"))
+	}},
+	{name: "`cooperative`, `Protocoler`", except: classicOnly, test: offers("range?cooperative", "cooperative-range")},
+	{name: "staying sticky beside an eager assignor", except: classicOnly, test: func(c *cell) string {
+		c.besideEager = true
+		c.start(c.probe() + "?cooperative")
+		c.rebalance()
+		return c.outcome("", c.saw("owned 3"))
+	}},
+	{name: "allowing conversion", except: classicOnly, test: func(c *cell) string {
+		c.conversion = "allow"
+		c.start(c.rules("true"))
+		return c.outcome("", func() bool { return len(c.last().UserData) == 0 })
+	}},
+	{name: "refusing it", except: classicOnly, test: func(c *cell) string {
+		c.conversion = "refuse"
+		c.start(c.rules("true"))
+		u, _, _ := protocol.DecodeUserData(c.last().UserData)
+		return c.outcome("", func() bool { return u.Conversion == protocol.ConversionRefused })
+	}},
+	{name: "A static member restarts with other labels", except: classicOnly, test: func(c *cell) string {
+		c.start(c.rules(`(member.labels.tier == "gold" || partition.number == 0)`))
+		if c.stop(); c.last().generation != 1 || c.logged("other labels") {
+			c.Error("a first start counted as a change")
+		}
+		c.tier = "silver"
+		c.start(c.spec)
+		return c.outcome("other labels", c.owns(1))
+	}},
+	{name: "Reloading rules", except: map[string]string{"simulate": "-"}, test: func(c *cell) string {
+		c.start(c.rules("true"))
+		c.rules("partition.number == 0")
+		c.rebalance()
+		return c.outcome("", c.owns(1))
+	}},
+	{name: "The strategy fails", test: func(c *cell) string {
+		c.start(c.probe() + "?broken")
+		return c.outcome("out of order", func() bool { return false })
+	}},
+	{
+		name: "A rebalance when it works again",
+		except: map[string]string{
+			"Java": "jar", "Broker": "[manual](#making-the-broker-assign-again)", "simulate": "-",
+		},
+		test: func(c *cell) string {
+			c.start(c.probe() + "?broken")
+			c.await(c.owns(partitions))
+			fmt.Fprintln(c, "mended")
+			return c.outcome("stays until the next rebalance", c.owns(byPolicy))
+		},
+	},
+}
+
+func offers(spec, name string) func(*cell) string {
+	return func(c *cell) string {
+		c.start(spec)
+		return c.outcome("", func() (ok bool) {
+			c.update(func() { ok = strings.Contains(c.offered, name) })
+			return ok
+		})
+	}
+}
+
+// A probe writes its calls to the cell's log.
+type probe struct {
+	strategy.Assignor
+	cell   *cell
+	broken bool // until the log says "mended"
+}
+
+var probes sync.Map // by directory
+
+func init() {
+	strategy.Register("probe", strategy.Definition{
+		Argument: "KEY", Parameters: []strategy.Parameter{{Name: "broken", Kind: strategy.KindBool}},
+		New: func(s strategy.Spec) (strategy.Assignor, error) {
+			c, _ := probes.Load(s.Argument)
+			a, err := strategy.Parse(c.(*cell).rules("true"))
+			return probe{a, c.(*cell), s.Bool("broken")}, err
+		},
+	})
+}
+
+func (c *cell) probe() string {
+	probes.Store(c.dir, c)
+	return "probe:" + c.dir
+}
+
+func (c *cell) saw(text string) func() bool { return func() bool { return c.logged(text) } }
+
+func (p probe) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	if p.broken && !p.cell.logged("mended") {
+		return strategy.Assignment{}, errors.New("out of order")
+	}
+	m := g.Members[0]
+	fmt.Fprintf(p.cell, "joined with %s, owned %d\n", m.UserData, strategy.Count(m.Owned))
+	a, err := p.Assignor.Assign(ctx, g)
+	a.UserData = map[string][]byte{m.ID: []byte("hello")}
+	return a, err
+}
+
+func (probe) UserData(topics []string) ([]byte, error) { return fmt.Append(nil, topics), nil }
+
+func (p probe) OnAssignment(r strategy.Received) {
+	fmt.Fprintf(p.cell, "received %d with %s\n", strategy.Count(r.Partitions), r.UserData)
+}

@@ -1,0 +1,230 @@
+package conformance
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/assignkit/assignkit/cli"
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/franzbalancer"
+	"github.com/assignkit/assignkit/internal/format/pipe"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/strategies/roundrobin"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const (
+	rack      = "krack" // of every embedded broker
+	heartbeat = 20 * time.Millisecond
+	patience  = embeddedtest.Patience
+)
+
+// A host starts one static member with all that it can supply, and sets the
+// cell's rejoin and stop.
+type host struct {
+	name  string
+	start func(*cell)
+}
+
+var hosts = []host{
+	{"Consumer", startConsumer}, {"franz-go", startFranz}, {"Sarama", startSarama},
+	{"Java", startJava}, {"Broker", startBroker}, {"simulate", startSimulate},
+}
+
+func startConsumer(c *cell) {
+	zeros := func(context.Context, []strategy.Topic) (map[string][]float64, error) {
+		return map[string][]float64{c.topic: make([]float64, partitions)}, nil
+	}
+	cpu := func(_ context.Context, members []strategy.Member) (map[string]float64, error) {
+		return map[string]float64{members[0].ID: 7}, nil
+	}
+	cfg := consumer.Config{
+		Brokers: c.brokers(), Group: "g", Topics: []string{c.topic}, Assignors: []strategy.Assignor{c.assignor()},
+		InstanceID: "i", Rack: rack, Labels: c.labels(), Capacity: 2, Conversion: consumer.Conversion(c.conversion),
+		Logger: c.logger(), HeartbeatInterval: heartbeat,
+		Signals: consumer.Signals{Timeout: 10 * time.Second, Measure: []consumer.Signal{
+			{Name: "active", Partitions: zeros}, {Name: "heat", Partitions: zeros}, {Name: "cpu", Members: cpu},
+		}},
+	}
+	if c.besideEager {
+		cfg.Assignors = append(cfg.Assignors, roundrobin.Assignor{})
+	}
+	// The first rate needs a recent record.
+	recent := &sarama.ProducerMessage{Topic: c.topic, Timestamp: time.Now().Add(time.Minute)}
+	embeddedtest.Send(c.T, c.brokers(), sarama.NewConfig(), recent)
+	member, err := consumer.New(cfg)
+	c.must(err)
+	c.background(func(ctx context.Context) {
+		member.Run(ctx, func(context.Context, *consumer.Message) error { return nil })
+	})
+	c.rejoin = func() { member.Rejoin("test") }
+}
+
+func startFranz(c *cell) {
+	b, err := franzbalancer.New(c.assignor(), franzbalancer.Options{
+		Labels: c.labels(), Capacity: 2, Conversion: c.conversion, Logger: c.logger(), Timeout: patience,
+	})
+	c.must(err)
+	balancers := []kgo.GroupBalancer{b}
+	if c.besideEager {
+		balancers = append(balancers, kgo.RangeBalancer())
+	}
+	client, err := kgo.NewClient(kgo.SeedBrokers(c.brokers()...), kgo.ConsumerGroup("g"), kgo.ConsumeTopics(c.topic),
+		kgo.Balancers(balancers...), kgo.WithHooks(b), kgo.InstanceID("i"), kgo.Rack(rack),
+		kgo.HeartbeatInterval(heartbeat), kgo.FetchMaxWait(heartbeat), kgo.DisableClientMetrics())
+	c.must(err)
+	c.rejoin, c.stop = client.ForceRebalance, sync.OnceFunc(client.Close)
+}
+
+func startSarama(c *cell) {
+	metadata, err := sarama.NewClient(c.brokers(), sarama.NewConfig())
+	c.must(err)
+	c.Cleanup(func() { metadata.Close() })
+	s, err := consumer.BalanceStrategyFor(c.assignor(), consumer.BalanceOptions{
+		Group: "g", Client: metadata, Rack: rack, Labels: c.labels(), Capacity: 2,
+		Conversion: consumer.Conversion(c.conversion), Logger: c.logger(), Timeout: patience,
+	})
+	c.must(err)
+	conf := sarama.NewConfig()
+	conf.Version, conf.Consumer.MaxWaitTime = sarama.V3_2_0_0, time.Millisecond
+	g := &conf.Consumer.Group
+	g.InstanceId, g.Heartbeat.Interval, g.Rebalance.GroupStrategies = "i", heartbeat, []sarama.BalanceStrategy{s}
+	if c.besideEager {
+		g.Rebalance.GroupStrategies = append(g.Rebalance.GroupStrategies, sarama.NewBalanceStrategyRange())
+	}
+	group, err := sarama.NewConsumerGroup(c.brokers(), "g", conf)
+	c.must(err)
+	var endSession atomic.Value
+	c.background(func(ctx context.Context) {
+		defer group.Close()
+		for ctx.Err() == nil {
+			session, cancel := context.WithCancel(ctx)
+			endSession.Store(cancel)
+			group.Consume(session, []string{c.topic}, idleHandler{})
+			cancel()
+		}
+	})
+	c.rejoin = func() { endSession.Load().(context.CancelFunc)() }
+}
+
+type idleHandler struct{}
+
+func (idleHandler) Setup(sarama.ConsumerGroupSession) error   { return nil }
+func (idleHandler) Cleanup(sarama.ConsumerGroupSession) error { return nil }
+
+func (idleHandler) ConsumeClaim(_ sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
+	for range claim.Messages() {
+	}
+	return nil
+}
+
+// serve starts the process as the jar does.
+func (c *cell) serve(args ...string) (exchange func([]byte) []byte) {
+	stdin, in := io.Pipe()
+	out, stdout := io.Pipe()
+	c.background(func(ctx context.Context) {
+		defer stdout.Close()
+		context.AfterFunc(ctx, func() { in.Close() })
+		cli.Main(context.WithoutCancel(ctx), append([]string{"serve", "-s", c.spec}, args...),
+			cli.Streams{In: stdin, Out: stdout, Err: c})
+	})
+	greeting, err := pipe.Read(out)
+	c.must(err)
+	c.update(func() { c.offered = string(greeting) })
+	return func(request []byte) []byte {
+		in.Write(request)
+		body, err := pipe.Read(out)
+		c.must(err)
+		return body
+	}
+}
+
+func (c *cell) ask(exchange func([]byte) []byte, q *pipe.Request, userData []byte) {
+	q.Timeout = patience
+	q.Members = []pipe.Member{{ID: "m", InstanceID: "i", Rack: rack, Subscribed: []int32{0}, UserData: userData}}
+	response, err := pipe.DecodeResponse(exchange(q.Encode()), q)
+	c.must(err)
+	fmt.Fprintln(c, response.Error, response.Warning)
+	var a protocol.Assignment
+	for _, m := range response.Members {
+		a.UserData = m.UserData
+		for _, p := range m.Partitions {
+			a.Partitions = append(a.Partitions, strategy.TopicPartitions{Topic: c.topic, Partitions: p.Numbers})
+		}
+	}
+	c.record(c.last().generation+1, a)
+}
+
+func startJava(c *cell) {
+	exchange := c.serve()
+	member := func(kind pipe.Kind) *pipe.MemberResponse {
+		last := c.last()
+		response, err := pipe.DecodeMemberResponse(exchange((&pipe.MemberRequest{
+			Kind: kind, Timeout: patience, Labels: []string{"host=h", "tier=" + c.tier}, Capacity: 2, Rack: rack,
+			Conversion: cmp.Or(c.conversion, "auto"), Topics: []string{c.topic},
+			Group: "g", Member: "m", Generation: last.generation, Partitions: last.Partitions, UserData: last.UserData,
+		}).Encode()))
+		c.must(err)
+		return response
+	}
+	c.rejoin = func() {
+		u, _, _ := protocol.DecodeUserData(member(pipe.Join).UserData)
+		if last := c.last(); last.generation > 0 {
+			u.Previous = &protocol.Previous{Generation: last.generation, Partitions: last.Partitions}
+		}
+		data, err := u.AppendBinary(nil)
+		c.must(err)
+		topic := pipe.Topic{Name: c.topic, Partitions: partitions, Racks: [][]string{{rack}, {rack}, {rack}, {rack}}}
+		c.ask(exchange, &pipe.Request{Kind: pipe.Classic, Group: "g", Topics: []pipe.Topic{topic}}, data)
+		member(pipe.Assigned)
+	}
+	if restarted := c.last().generation > 0; !restarted || member(pipe.Assigned).Changed {
+		c.rejoin()
+	}
+}
+
+// startBroker shows no racks of partitions, like Kafka 4.0.
+func startBroker(c *cell) {
+	table := c.write("members.yaml", "members: [{instance: i, capacity: 2, labels: {host: h, tier: gold}}]")
+	exchange := c.serve("--brokers", c.brokers()[0], "--member-table", table)
+	topic := pipe.Topic{ID: c.cluster.Fake().TopicInfo(c.topic).TopicID, Partitions: partitions}
+	c.rejoin = func() { c.ask(exchange, &pipe.Request{Kind: pipe.Broker, Topics: []pipe.Topic{topic}}, nil) }
+	c.rejoin()
+}
+
+const scenario = `group: g
+topics:
+  %s: {partitions: 4, racks: [[krack]], leader_racks: [krack], weights: [5],
+    signals: {lag: [0], rate: [0], active: [0], heat: [0]}}
+members:
+  - {id: m, instance: i, rack: krack, capacity: 2, labels: {host: h, tier: gold}, uptime: 1m, signals: {cpu: 7}}
+`
+
+func startSimulate(c *cell) {
+	var out bytes.Buffer
+	var doc struct {
+		Results []struct {
+			Steps []struct{ Assignment map[string]map[string][]int32 }
+		}
+	}
+	var a protocol.Assignment
+	args := []string{"simulate", c.write("group.yaml", fmt.Sprintf(scenario, c.topic)), "-s", c.spec, "-o", "json"}
+	if c.refused = cli.Main(c.Context(), args, cli.Streams{Out: &out, Err: c}) != 0; !c.refused {
+		c.must(json.Unmarshal(out.Bytes(), &doc))
+		owned := doc.Results[0].Steps[0].Assignment["m"][c.topic]
+		a.Partitions = []strategy.TopicPartitions{{Topic: c.topic, Partitions: owned}}
+	}
+	c.record(1, a)
+	c.stop = func() {}
+}

@@ -1,0 +1,134 @@
+package conformance
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/assignkit/assignkit/cli"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/golden"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
+	"github.com/assignkit/assignkit/plugin"
+	_ "github.com/assignkit/assignkit/strategies/standard"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const root = "../../../"
+
+var plugins string // the folder of the test plugin
+
+func TestMain(m *testing.M) {
+	strategy.Register("plugin", plugin.Definition(plugin.Config{Logger: slog.New(slog.DiscardHandler)}))
+	tune.Parallel(4)
+	embeddedtest.Main(m)
+}
+
+// The page holds the expected outcomes. A cell that neither works nor warns
+// fails even with -update.
+func TestTable(t *testing.T) {
+	buildPlugin(t)
+	dir, rows := t.TempDir(), make([][]string, len(features))
+	t.Run("cells", func(t *testing.T) {
+		for i, f := range features {
+			rows[i] = make([]string, len(hosts))
+			for k, h := range hosts {
+				if rows[i][k] = f.except[h.name]; rows[i][k] != "" {
+					continue
+				}
+				t.Run(f.name+"/"+h.name, func(t *testing.T) {
+					t.Parallel()
+					// A path with the test's name could pass for a warning.
+					c := &cell{T: t, host: h, dir: fmt.Sprintf("%s/%d-%d", dir, i, k), topic: "t", tier: "gold"}
+					c.must(os.Mkdir(c.dir, 0o700))
+					defer c.update(func() { t.Log(&c.log) })
+					rows[i][k] = f.test(c)
+				})
+			}
+		}
+	})
+	if !slices.Contains(slices.Concat(rows...), "") { // or some failed or were not selected
+		const page = "docs/any-client.md"
+		part := regexp.MustCompile(`(?s)<!-- hosts[^>]*-->\n(.*?)<!-- end -->`).FindStringSubmatchIndex(read(t, page))
+		golden.Check(t, root+page, read(t, page)[:part[2]]+format(rows)+read(t, page)[part[3]:])
+	}
+}
+
+// format merges neighbouring rows with the same outcomes.
+func format(rows [][]string) string {
+	text := "\n| Feature |"
+	for _, h := range hosts {
+		text += " " + h.name + " |"
+	}
+	lines := []string{text, "|---|" + strings.Repeat("---|", len(hosts))}
+	var names []string
+	for i, row := range rows {
+		if names = append(names, features[i].name); i+1 == len(rows) || !slices.Equal(row, rows[i+1]) {
+			lines, names = append(lines, "| "+strings.Join(names, ", ")+" | "+strings.Join(row, " | ")+" |"), nil
+		}
+	}
+	return strings.Join(lines, "\n") + "\n\n"
+}
+
+func TestTableIsComplete(t *testing.T) {
+	var names []string
+	for files, pattern := range map[string]string{
+		"docs/rules.md": "(?m)^\\| `(\\w+\\.\\w+)` \\|", // generated from the variables
+		"strategy/*.go": `// (\w+) is an optional interface for an \[Assignor\]`,
+	} {
+		found := regexp.MustCompile(pattern).FindAllStringSubmatch(read(t, files), -1)
+		if len(found) == 0 {
+			t.Errorf("found no features in %s", files)
+		}
+		for _, match := range found {
+			names = append(names, match[1])
+		}
+	}
+	for _, name := range strategy.Names() {
+		d, _ := strategy.Lookup(name)
+		for _, p := range d.Parameters {
+			names = append(names, p.Name)
+		}
+	}
+	for _, name := range names {
+		// "broken" is the probe's. Only strategy.Explain, strategy.Cooperative and
+		// the consumer's hand-over call these interfaces.
+		exempt := name == "broken" || name == "Explainer" || name == "UnitProvider"
+		covers := func(f feature) bool { return strings.Contains(f.name, "`"+name+"`") }
+		if !exempt && !slices.ContainsFunc(features, covers) {
+			t.Errorf("%s has no row", name)
+		}
+	}
+}
+
+func read(t *testing.T, pattern string) string {
+	files, _ := filepath.Glob(root + pattern)
+	var all []byte
+	for _, file := range files {
+		data, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, data...)
+	}
+	return string(all)
+}
+
+func buildPlugin(t *testing.T) {
+	plugins = t.TempDir()
+	path := filepath.Join(plugins, "assignor-dealer")
+	build := exec.CommandContext(t.Context(), "go", "build", "-o", path, root+"internal/testkit/testplugin")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	args := []string{"plugin", "lock", "--timeout=30s", "--start-timeout=30s", path}
+	if cli.Main(t.Context(), args, cli.Streams{Out: t.Output(), Err: t.Output()}) != 0 {
+		t.Fatal("locking the plugin failed")
+	}
+}
