@@ -6,6 +6,7 @@ package history
 import (
 	"cmp"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 	"unicode/utf8"
@@ -47,7 +48,8 @@ history goes back as far as log compaction allows.
 
 Broker logs (--broker-log) show why each rebalance started and how members left.
 Traces (--trace) show each rebalance as the members saw it. Logs and traces also
-work without a cluster.
+work without a cluster, so $ASSIGNKIT_BROKERS and $ASSIGNKIT_PROFILE apply only
+if you give no file.
 
 --save writes the history as a trace for 'assignctl replay'. --anonymise
 replaces the names in that trace.
@@ -108,13 +110,20 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	return cmd
 }
 
+// usesCluster reports whether a cluster is among the sources. The environment
+// counts only without files, which may well come from another cluster.
+func (o *options) usesCluster() bool {
+	return o.connect.Given() ||
+		len(o.logs)+len(o.traces) == 0 && os.Getenv("ASSIGNKIT_BROKERS")+os.Getenv("ASSIGNKIT_PROFILE") != ""
+}
+
 func (o *options) check(last bool) error {
 	switch {
 	case o.group == "":
 		return cmdutil.Usage("the group name is missing; give it as an argument or with --group")
 	case !utf8.ValidString(o.group):
 		return cmdutil.Usage("--group %q is not valid UTF-8", o.group)
-	case !o.connect.Given() && len(o.logs)+len(o.traces) == 0:
+	case !o.usesCluster() && len(o.logs)+len(o.traces) == 0:
 		return cmdutil.Usage("no source to read from; give --brokers, --profile, --broker-log or --trace")
 	case last && o.last < 1:
 		return cmdutil.Usage("--last %d: must be a positive number of generations, such as 5", o.last)
@@ -125,7 +134,7 @@ func (o *options) check(last bool) error {
 		return cmdutil.Usage("--save and --html need a file name; they cannot write to standard output")
 	case o.zone.Location != nil && len(o.logs) == 0:
 		return cmdutil.Usage("--log-zone has no effect without --broker-log")
-	case o.partitions > 0 && !o.connect.Given():
+	case o.partitions > 0 && !o.usesCluster():
 		return cmdutil.Usage("--partitions has no effect without --brokers or --profile")
 	case o.partitions < 0:
 		return cmdutil.Usage("--partitions %d: must be a positive number, such as 50", o.partitions)

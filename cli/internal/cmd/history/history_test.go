@@ -33,9 +33,13 @@ func cluster(t *testing.T, generations ...embedded.Generation) *embedded.Cluster
 
 // execute returns what the command prints of g, as one line.
 func execute(t *testing.T, c *embedded.Cluster) (string, error) {
-	streams, out, _ := iostreams.Test("")
+	return executeArgs(t, "", "--brokers", c.Addrs()[0])
+}
+
+func executeArgs(t *testing.T, stdin string, args ...string) (string, error) {
+	streams, out, _ := iostreams.Test(stdin)
 	cmd := NewCommand(streams)
-	cmd.SetArgs([]string{"-g", "g", "--brokers", c.Addrs()[0]})
+	cmd.SetArgs(append(args, "-g", "g"))
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
 	err := errors.Join(cmd.ExecuteContext(t.Context()), streams.Out.Flush())
 	return strings.Join(strings.Fields(out.String()), " "), err
@@ -85,5 +89,22 @@ func TestDenied(t *testing.T) {
 		if out, err := execute(t, c); !errors.Is(err, connect.ErrDenied) || !strings.Contains(err.Error(), acl+" on Topic __consumer_offsets") || out != "" {
 			t.Errorf("%s: %v\n%s", key.Name(), err, out)
 		}
+	}
+}
+
+func TestEnvironment(t *testing.T) {
+	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
+	t.Setenv("ASSIGNKIT_BROKERS", cluster(t, embedded.Generation{Number: 7, Members: []string{"a-1"}}).Addrs()[0])
+	if got, err := executeArgs(t, ""); err != nil || !strings.Contains(got, "generation 7") {
+		t.Errorf("brokers: %q, %v", got, err)
+	}
+	t.Setenv("ASSIGNKIT_BROKERS", "")
+	t.Setenv("ASSIGNKIT_PROFILE", "staging")
+	if _, err := executeArgs(t, ""); err == nil || !strings.Contains(err.Error(), "staging") {
+		t.Errorf("missing profile: %v", err)
+	}
+	const log = "2026-03-02 10:00:01 INFO Stabilized group g generation 5"
+	if _, err := executeArgs(t, log, "--broker-log", "-"); err != nil {
+		t.Errorf("a log needs no cluster: %v", err)
 	}
 }

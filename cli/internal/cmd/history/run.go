@@ -47,7 +47,7 @@ type logRead struct {
 
 func run(ctx context.Context, o *options) error {
 	a := &findings{}
-	if o.connect.Given() {
+	if o.usesCluster() {
 		if err := o.ask(ctx, a); err != nil {
 			return err
 		}
