@@ -119,10 +119,11 @@ func Compile(source string, o Options) (p *Program, err error) {
 		optional: map[string]bool{}, declared: map[string]bool{}, seen: map[ast.Node]bool{}, fromText: o.fromText(),
 	}
 	var compiled *vm.Program
-	checked, err := expr.Compile(source, options(o, nil)...)
+	lowered := lowerBooleans(source)
+	checked, err := expr.Compile(lowered, options(o, nil)...)
 	if err == nil { // the types are right, so the guard can rely on them
 		g.root = checked.Node().Location()
-		compiled, err = expr.Compile(source, options(o, g)...)
+		compiled, err = expr.Compile(lowered, options(o, g)...)
 	}
 	var known *file.Error
 	switch {

@@ -63,10 +63,11 @@ func options(o Options, g *guard) []expr.Option {
 	if g == nil {
 		return options
 	}
-	return append(append(options, arithmeticFunctions(o)...),
+	return append(slices.Concat(options, arithmeticFunctions(o), characterFunctions()),
 		expr.Function(stepName, step, (func(any) bool)(nil)),
 		expr.Function(lookupName, o.lookup, (func(any, any, any) any)(nil)),
-		expr.Patch(g), expr.Patch(missing{g, map[string]bool{}}), expr.Patch(arithmetic{g.root}))
+		expr.Patch(g), expr.Patch(missing{g, map[string]bool{}}), expr.Patch(arithmetic{g.root}),
+		expr.Patch(characters{}))
 }
 
 // withEnv is types of functions with the environment before their arguments.
