@@ -1,7 +1,6 @@
 package plugin
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -9,13 +8,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v4"
-	"go.yaml.in/yaml/v4/plugin/loaderlimits"
 
 	"github.com/assignkit/assignkit/internal/format/plaintext"
+	"github.com/assignkit/assignkit/internal/format/strictyaml"
 )
 
 const (
@@ -66,7 +64,14 @@ func checkLockFile(path string, f *os.File) error {
 	return checkPlace(path, target, info)
 }
 
-var lockLimits = yaml.WithPlugin(loaderlimits.New(loaderlimits.DepthValue(maxLockDeep)))
+var lockReader = strictyaml.Reader{Depth: maxLockDeep, Fail: lockError}
+
+func lockError(line, _ int, format string, args ...any) error {
+	if line == 0 {
+		return fmt.Errorf(format, args...)
+	}
+	return fmt.Errorf("line %d: %s", line, fmt.Sprintf(format, args...))
+}
 
 // parseLock reads what a lock file says. Only what is written by Write, or by hand as plainly, is understood.
 func parseLock(data []byte) (*Lock, error) {
@@ -82,8 +87,8 @@ func parseLock(data []byte) (*Lock, error) {
 	var version struct {
 		Version int `yaml:"version"`
 	}
-	if err := yaml.Load(data, &version, lockLimits); err != nil {
-		return nil, notYAML(err)
+	if err := yaml.Load(data, &version); err != nil {
+		return nil, lockReader.Explain(data, err)
 	}
 	switch {
 	case version.Version > LockVersion:
@@ -93,53 +98,31 @@ func parseLock(data []byte) (*Lock, error) {
 		return nil, errors.New("the format version is missing; a lock file begins with \"version: 1\"")
 	}
 	l := &Lock{}
-	if err := yaml.Load(data, l, lockLimits, yaml.WithKnownFields()); err != nil {
-		return nil, notYAML(err)
+	if err := yaml.Load(data, l, yaml.WithKnownFields()); err != nil {
+		return nil, lockReader.Explain(data, err)
 	}
 	return l, l.check()
 }
 
 // checkDocument refuses what is not one document of YAML, with fields, and plain.
 func checkDocument(data []byte) error {
-	loader, err := yaml.NewLoader(bytes.NewReader(data), lockLimits)
-	if err != nil {
+	root, err := lockReader.Load(data)
+	switch {
+	case err != nil:
 		return err
-	}
-	var document yaml.Node
-	if err := loader.Load(&document); errors.Is(err, io.EOF) {
+	case root == nil:
 		return errors.New("it is empty; a lock file begins with \"version: 1\"")
-	} else if err != nil {
-		return notYAML(err)
-	}
-	if err := loader.Load(&yaml.Node{}); !errors.Is(err, io.EOF) {
-		return errors.New("it has a second YAML document, after \"---\"")
-	}
-	if len(document.Content) != 1 || document.Content[0].Kind != yaml.MappingNode {
+	case root.Kind != yaml.MappingNode:
 		return errors.New("it is not a lock file, which begins with \"version: 1\"")
 	}
-	return plain(&document)
-}
-
-// notYAML says what was not understood, and where: the first thing of what may be many.
-func notYAML(err error) error {
-	e, ok := errors.AsType[*yaml.LoadError](err)
-	if !ok {
-		return err
-	}
-	message, _, _ := strings.Cut(e.Message, " in type ") // of Go
-	if at := cmp.Or(e.Mark.Line, e.ContextMark.Line); at > 0 {
-		return fmt.Errorf("line %d: %s", at, message)
-	}
-	return errors.New(message)
+	return plain(root)
 }
 
 // plain refuses what would make a lock file say something else than a reviewer sees, and what would take long to read.
 func plain(n *yaml.Node) error {
-	switch {
-	case n.Kind == yaml.AliasNode, n.Anchor != "":
-		return fmt.Errorf("line %d: anchors and aliases are not supported in lock files: write the values out", n.Line)
-	case n.Style&yaml.TaggedStyle != 0:
-		return fmt.Errorf("line %d: tags are not supported in lock files", n.Line)
+	switch err := lockReader.Plain(n); {
+	case err != nil:
+		return err
 	case n.Kind == yaml.MappingNode && len(n.Content)/2 > maxFields:
 		return fmt.Errorf("line %d: more than %d fields", n.Line, maxFields)
 	case n.Kind == yaml.SequenceNode && len(n.Content) > maxPlugins:

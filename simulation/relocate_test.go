@@ -48,7 +48,7 @@ func TestRelocateErrors(t *testing.T) {
 		"{t: {first: [a]}}":     "a partition must be",
 		"{t: {0: a}}":           "the racks of a partition must be a list, not a",
 		"{t: {0: []}}":          "partition 0 needs the racks of its replicas",
-		"{t: {1: [a], 1: [b]}}": "duplicate key 1",
+		"{t: {1: [a], 1: [b]}}": `duplicate key "1"`,
 	} {
 		_, err := Read("x", strings.NewReader("topics: {t: 3}\nmembers: [m]\nevents: [{relocate: "+event+"}]"))
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.HasPrefix(err.Error(), "x:3:") {

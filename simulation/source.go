@@ -84,6 +84,9 @@ func (s *source) at(n *node, format string, args ...any) error {
 
 // line returns a line of the file.
 func (s *source) line(number int) string {
+	if number < 1 {
+		return ""
+	}
 	rest := s.text
 	for range number - 1 {
 		_, after, ok := strings.Cut(rest, "\n")

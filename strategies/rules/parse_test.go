@@ -26,7 +26,7 @@ capacity: number(member.labels, "cpu", 1)
 prefer: "member.rack in partition.racks ? 1 : 0"
 together: partition.number
 limit: 20
-options: {tolerance: 0.05, hysteresis: 0, max_moves: 0}
+options: {tolerance: 0.05, hysteresis: 0, max_moves: 0, locality: FALSE}
 `
 
 func TestParse(t *testing.T) {

@@ -4,6 +4,7 @@ package membertable
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -29,12 +30,16 @@ apply, in order. Each overrides the capacity and the labels that it names, also
 those that the member itself sends.`
 
 // A Table is a list of entries. A nil Table is empty.
-type Table struct{ entries []entry }
+type Table struct {
+	file    string
+	entries []entry
+}
 
 type entry struct {
 	instance, rack pattern
 	labels         map[string]string
 	capacity       int32 // 0 if not set
+	line           int
 }
 
 func (e *entry) matches(m *strategy.Member) bool {
@@ -44,6 +49,38 @@ func (e *entry) matches(m *strategy.Member) bool {
 // Matches reports whether any entry applies to m.
 func (t *Table) Matches(m strategy.Member) bool {
 	return t != nil && slices.ContainsFunc(t.entries, func(e entry) bool { return e.matches(&m) })
+}
+
+// Unmatched returns a warning that names the entries that apply to none of
+// the members, or "" if there are no such entries or no members.
+func (t *Table) Unmatched(members []strategy.Member) string {
+	if t == nil || len(members) == 0 {
+		return ""
+	}
+	var unmatched []string
+	for _, e := range t.entries {
+		if !slices.ContainsFunc(members, func(m strategy.Member) bool { return e.matches(&m) }) {
+			unmatched = append(unmatched, e.describe())
+		}
+	}
+	const shown = 5
+	if n := len(unmatched); n == 0 {
+		return ""
+	} else if n > shown {
+		unmatched = append(unmatched[:shown], fmt.Sprintf("and %d more", n-shown))
+	}
+	return t.file + ": no member matches " + strings.Join(unmatched, ", ")
+}
+
+func (e *entry) describe() string {
+	var parts []string
+	if e.instance.text != "" {
+		parts = append(parts, fmt.Sprintf("instance %.60q", e.instance.text))
+	}
+	if e.rack.text != "" {
+		parts = append(parts, fmt.Sprintf("rack %.60q", e.rack.text))
+	}
+	return fmt.Sprintf("%s (line %d)", strings.Join(parts, " in "), e.line)
 }
 
 // Apply sets the labels and the capacity of m. It replaces m.Labels and does

@@ -41,6 +41,19 @@ members:
 	}
 }
 
+func TestUnmatched(t *testing.T) {
+	const dead = "- {instance: A, rack: r, capacity: 2}\n"
+	for count, want := range map[int]string{
+		0: "", 1: `t: no member matches instance "A" in rack "r" (line 3)`, 7: "(line 7), and 2 more",
+	} {
+		table, err := Parse("t", []byte("members:\n- {instance: a*, capacity: 2}\n"+strings.Repeat(dead, count)))
+		got := table.Unmatched([]strategy.Member{{}, {InstanceID: "a", Rack: "r"}})
+		if err != nil || !strings.HasSuffix(got, want) || (got == "") != (want == "") {
+			t.Errorf("got %q, %v, want %q", got, err, want)
+		}
+	}
+}
+
 func TestErrors(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                                     `1:1: a member table starts with "members:"`,
@@ -55,9 +68,9 @@ func TestErrors(t *testing.T) {
 		"members:\n- rack: [a, b]":             "2:9: rack must be one name",
 		"members:\n- rack: a[":                 `2:9: rack "a[" is a malformed pattern`,
 		"members:\n- rack: 'a '":               `2:9: rack "a " begins or ends with a space`,
-		"members:\n- rack: *-a":                "quote a pattern that begins with *",
-		"members:\n- rack: *":                  "quote a pattern that begins with *",
-		"members:\n\t- rack: a":                "indent with spaces, not tabs",
+		"members:\n- rack: *-a":                "quote a string that begins with *",
+		"members:\n- rack: *":                  "quote a string that begins with *",
+		"members:\n\t- rack: a":                "tabs cannot be used for indentation",
 		"members:\n- labels: {a: ' b'}":        `2:15: a " b" begins or ends with a space`,
 		"members:\n- capacity: 0":              `2:13: capacity "0" is not an integer from 1`,
 		"members:\n- capacity: 1.5":            `2:13: capacity "1.5" is not an integer`,

@@ -63,12 +63,30 @@ func (o *Options) Load(ctx context.Context) ([]Case, error) {
 			return nil, fmt.Errorf("%sthe group has no members to assign partitions to", Prefix(inputs[i].Name))
 		}
 	}
-	matches := func(c Case) bool { return slices.ContainsFunc(c.Scenario.Group.Members, table.Matches) }
-	if table.Table != nil && !slices.ContainsFunc(inputs, matches) {
-		o.Say(fmt.Sprintf("%s: %s matches none of the initial members; it goes by instance ID (see --static) and rack",
-			o.IO.Name, output.Clean(o.MemberTable)))
+	if table.Table != nil {
+		o.warnUnmatched(table.Table, inputs)
 	}
 	return inputs, nil
+}
+
+// warnUnmatched reports the table's entries that apply to no initial member,
+// and to none that joins by name.
+func (o *Options) warnUnmatched(table *membertable.Table, cases []Case) {
+	var members []strategy.Member
+	for _, c := range cases {
+		members = append(members, c.Scenario.Group.Members...)
+		for _, e := range c.Scenario.Events {
+			if join, ok := e.(simulation.Join); ok {
+				members = append(members, join.Members...)
+			}
+		}
+	}
+	if !slices.ContainsFunc(members, table.Matches) {
+		o.Say(fmt.Sprintf("%s: %s matches none of the initial members; it goes by instance ID (see --static) and rack",
+			o.IO.Name, output.Clean(o.MemberTable)))
+	} else if warning := table.Unmatched(members); warning != "" {
+		o.Say(o.IO.Name + ": " + output.Clean(warning) + " at the start")
+	}
 }
 
 // Prefix is what an error about a case begins with: its name, if it has one.

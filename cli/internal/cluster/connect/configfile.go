@@ -10,6 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/assignkit/assignkit/internal/format/strictyaml"
 	"github.com/assignkit/assignkit/internal/suggest"
 )
 
@@ -19,6 +20,7 @@ const maxConfig = 1 << 20
 // A configFile is read strictly: a key that does not exist, a value of another kind, a key twice or a second document is an error that
 // says where. Values are in no error, as somebody may have put a password where none belongs.
 type configFile struct {
+	strictyaml.Reader
 	path string
 	dir  string // that relative file names are relative to
 }
@@ -33,19 +35,19 @@ func readConfig(path string) (map[string]settings, error) {
 }
 
 func (c *configFile) read(text []byte) (map[string]settings, error) {
-	var document yaml.Node
-	if err := yaml.Load(text, &document); err != nil {
-		return nil, c.notYAML(err)
-	}
-	if document.Kind != yaml.DocumentNode || len(document.Content) != 1 {
+	c.Fail = c.fail
+	root, err := c.Load(text)
+	if err != nil {
+		return nil, err
+	} else if root == nil {
 		return nil, fmt.Errorf("%s: the file is empty; expected a \"profiles\" key", c.path)
 	}
 	profiles := map[string]settings{}
-	err := c.mapping(document.Content[0], "the file", keys{
+	err = c.mapping(root, "the file", keys{
 		"profiles": func(n *yaml.Node) error {
 			return c.each(n, "profiles", func(key, value *yaml.Node) error {
 				if key.Value == "" {
-					return c.at(key, "a profile has no name")
+					return c.At(key, "a profile has no name")
 				}
 				p, err := c.profile(value)
 				profiles[key.Value] = p
@@ -68,7 +70,7 @@ func (c *configFile) profile(n *yaml.Node) (settings, error) {
 				"password_file": c.file(&s.passwordFile),
 				"token_file":    c.file(&s.tokenFile),
 				"password": func(n *yaml.Node) error {
-					return c.at(n, "passwords are not allowed in this file; use password_file, or set "+
+					return c.At(n, "passwords are not allowed in this file; use password_file, or set "+
 						"ASSIGNKIT_SASL_PASSWORD")
 				},
 			})
@@ -93,7 +95,7 @@ func (c *configFile) brokers(n *yaml.Node, s *settings) error {
 	}
 	var err error
 	if s.brokers, err = addresses(strings.Join(list, ",")); err != nil {
-		return c.at(n, "%w", err)
+		return c.At(n, "%w", err)
 	}
 	return nil
 }
@@ -124,45 +126,36 @@ func (c *configFile) mapping(n *yaml.Node, what string, known keys) error {
 		if !ok {
 			all := slices.DeleteFunc(slices.Sorted(maps.Keys(known)), func(name string) bool { return name == "password" })
 			if near := suggest.Nearest(key.Value, all); near != "" {
-				return c.at(key, "%s has no key %q; did you mean %s?", what, key.Value, near)
+				return c.At(key, "%s has no key %q; did you mean %s?", what, key.Value, near)
 			}
 			// it may be password=...
-			return c.at(key, "unknown key in %s; valid keys: %s", what, strings.Join(all, ", "))
+			return c.At(key, "unknown key in %s; valid keys: %s", what, strings.Join(all, ", "))
 		}
 		return take(value)
 	})
 }
 
-// each goes through the keys and values of a mapping. All errors are reported.
+// each goes through the keys and values of a mapping. It joins the errors of take.
 func (c *configFile) each(n *yaml.Node, what string, take func(key, value *yaml.Node) error) error {
 	if n.Kind != yaml.MappingNode {
-		return c.at(n, "%s must be a mapping, not %s", what, kind(n))
+		return c.At(n, "%s must be a mapping, not %s", what, strictyaml.Kind(n))
 	}
-	seen := map[string]int{}
 	var errs []error
-	for i := 0; i+1 < len(n.Content); i += 2 {
-		key, value := n.Content[i], n.Content[i+1]
-		switch {
-		case key.Kind != yaml.ScalarNode:
-			errs = append(errs, c.at(key, "a key must be a string, not %s", kind(key)))
-		case seen[key.Value] > 0:
-			errs = append(errs, c.at(key, "duplicate key %q, first used in line %d", key.Value, seen[key.Value]))
-		default:
-			seen[key.Value] = key.Line
-			errs = append(errs, take(key, value))
-		}
-	}
-	return errors.Join(errs...)
+	err := c.Each(n, func(key, value *yaml.Node) error {
+		errs = append(errs, take(key, value))
+		return nil
+	})
+	return errors.Join(append(errs, err)...)
 }
 
 // checked takes a text that a function reads.
 func (c *configFile) checked(set func(string) error) func(*yaml.Node) error {
 	return func(n *yaml.Node) error {
 		if n.Kind != yaml.ScalarNode || n.ShortTag() == "!!null" {
-			return c.at(n, "must be a string, not %s", kind(n))
+			return c.At(n, "must be a string, not %s", strictyaml.Kind(n))
 		}
 		if err := set(n.Value); err != nil {
-			return c.at(n, "%w", err)
+			return c.At(n, "%w", err)
 		}
 		return nil
 	}
@@ -185,54 +178,13 @@ func (c *configFile) yesNo(to **bool) func(*yaml.Node) error {
 	return func(n *yaml.Node) error {
 		var b bool
 		if n.ShortTag() != "!!bool" || n.Decode(&b) != nil {
-			return c.at(n, "must be true or false, not %s", kind(n))
+			return c.At(n, "must be true or false, not %s", strictyaml.Kind(n))
 		}
 		*to = &b
 		return nil
 	}
 }
 
-// kind says what a value is, without the value.
-func kind(n *yaml.Node) string {
-	switch n.Kind {
-	case yaml.MappingNode:
-		return "a mapping"
-	case yaml.SequenceNode:
-		return "a list"
-	case yaml.AliasNode:
-		return "an alias"
-	}
-	switch n.ShortTag() {
-	case "!!null":
-		return "nothing"
-	case "!!bool":
-		return "a boolean"
-	case "!!int", "!!float":
-		return "a number"
-	}
-	return "a text"
-}
-
-func (c *configFile) at(n *yaml.Node, format string, args ...any) error {
-	return fmt.Errorf("%s:%d:%d: %w", c.path, n.Line, n.Column, fmt.Errorf(format, args...))
-}
-
-// notYAML says what the library could not read, and where.
-func (c *configFile) notYAML(err error) error {
-	var e *yaml.LoadError
-	if !errors.As(err, &e) {
-		return fmt.Errorf("%s: invalid YAML: %w", c.path, err)
-	}
-	message := strings.TrimPrefix(e.Message, "yaml: ")
-	if before, _, ok := strings.Cut(message, "anchor '"); ok { // which may be a password that begins with * or &
-		message = before + "anchor; quote a string that begins with * or &"
-	}
-	at := e.Mark
-	if at.Line == 0 {
-		at = e.ContextMark
-	}
-	if at.Line == 0 {
-		return fmt.Errorf("%s: %s", c.path, message)
-	}
-	return fmt.Errorf("%s:%d:%d: %s", c.path, at.Line, max(1, at.Column), message)
+func (c *configFile) fail(line, column int, format string, args ...any) error {
+	return fmt.Errorf("%s:%d:%d: %w", c.path, max(1, line), max(1, column), fmt.Errorf(format, args...))
 }

@@ -141,7 +141,7 @@ func TestConfigErrors(t *testing.T) {
 		text string
 		says []string // after the name of the file
 	}{
-		{"", []string{": no documents in stream"}},
+		{"", []string{": the file is empty"}},
 		{"profiles:\n", []string{":1:10: profiles must be a mapping, not nothing"}},
 		{"profile:\n  a: {}\n", []string{`:1:1: the file has no key "profile"; did you mean profiles?`}},
 		{"profiles:\n  a:\n    broker: [x:1]\n    tls: [1]\n",
@@ -153,7 +153,7 @@ func TestConfigErrors(t *testing.T) {
 		{"profiles:\n  a: {tls: {insecure: 1}}\n", []string{":2:23: must be true or false, not a number"}},
 		{"profiles:\n  a:\n    sasl: {mechanism: PLAIN, user: u, password: hunter2}\n",
 			[]string{":3:49: passwords are not allowed in this file; use password_file"}},
-		{"profiles:\n  a: {sasl: {password: *hunter2}}\n", []string{":2:24: unknown anchor; quote a string"}},
+		{"profiles:\n  a: {sasl: {password: *hunter2}}\n", []string{":2:24: anchors and aliases are not"}},
 		{"profiles:\n  a: {sasl: {password=hunter2: x}}\n",
 			[]string{":2:14: unknown key in sasl; valid keys: mechanism, password_file"}},
 		{"profiles:\n  a: {brokers: 'sasl://me:hunter2@x:1'}\n", []string{":2:16: an address contains credentials"}},

@@ -189,6 +189,9 @@ func (w *lineAssigner) assign(ctx context.Context, where string, line []byte) (a
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
+	if warning := w.members.Unmatched(group.Members); warning != "" {
+		warnings = append(warnings, warning)
+	}
 	w.warner.Warn(where, warnings)
 	w.members.ApplyAll(group.Members)
 	defer func() {

@@ -32,6 +32,12 @@ func (s *server) assignForLeader(ctx context.Context, q *pipe.Request) ([]pipe.A
 	}
 	join := s.host.Decode(members)
 	s.table.ApplyAll(join.Members)
+	// A broker does not warn, because its table serves all groups.
+	if warning := s.table.Unmatched(join.Members); warning != s.unmatched {
+		if s.unmatched = warning; warning != "" {
+			s.log.Warn("member table has unused entries", "group", q.Group, "entries", warning)
+		}
+	}
 	round := adapter.Round{Group: q.Group, Generation: strategy.NoGeneration, Topics: sent.Topics}
 	if s.host.Name() == protocol.StickyName {
 		// Members send this generation back with their claims, so it has to

@@ -28,6 +28,8 @@ type server struct {
 	log      *slog.Logger
 	oldJar   sync.Once // warns
 
+	unmatched string // the last warning about table
+
 	warnings []string    // for the response at hand
 	degraded atomic.Bool // likewise
 }

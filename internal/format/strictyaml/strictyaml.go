@@ -1,0 +1,159 @@
+// Package strictyaml reads YAML files that hold one document without duplicate
+// keys. Syntax errors have a position and show no value, since a value may be
+// a misplaced password.
+package strictyaml
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+	"go.yaml.in/yaml/v4/plugin/loaderlimits"
+
+	"github.com/assignkit/assignkit/internal/suggest"
+)
+
+// A Reader holds what differs between file formats.
+type Reader struct {
+	// Fail builds the format's error. The line is 0 if it is unknown.
+	Fail func(line, column int, format string, args ...any) error
+	// Depth limits nesting. 0 keeps the library's limit.
+	Depth int
+	// Quoting is advice for errors that missing quotes can cause. It is optional.
+	Quoting string
+}
+
+// At returns an error at the position of n.
+func (r Reader) At(n *yaml.Node, format string, args ...any) error {
+	return r.Fail(n.Line, n.Column, format, args...)
+}
+
+// Load returns the root of the only document in text, or nil if there is none.
+func (r Reader) Load(text []byte) (*yaml.Node, error) {
+	var options []yaml.Option
+	if r.Depth > 0 {
+		options = append(options, yaml.WithPlugin(loaderlimits.New(loaderlimits.DepthValue(r.Depth))))
+	}
+	var first, second yaml.Node
+	loader, err := yaml.NewLoader(bytes.NewReader(text), options...)
+	if err == nil {
+		err = loader.Load(&first)
+	}
+	if err == nil {
+		err = loader.Load(&second)
+	}
+	switch {
+	case err == nil:
+		return nil, r.At(&second, "unexpected second YAML document")
+	case !errors.Is(err, io.EOF):
+		return nil, r.Explain(text, err)
+	case len(first.Content) == 0:
+		return nil, nil
+	}
+	return first.Content[0], nil
+}
+
+// Explain converts an error that the YAML library returned for text.
+func (r Reader) Explain(text []byte, err error) error {
+	e, ok := errors.AsType[*yaml.LoadError](err)
+	if !ok {
+		return r.Fail(0, 0, "invalid YAML: %v", err)
+	}
+	at := e.Mark
+	if at.Line == 0 {
+		at = e.ContextMark
+	}
+	message, _, _ := strings.Cut(e.Message, " in type ") // a Go type
+	says := func(part string) bool { return strings.Contains(e.ContextMsg+" "+e.Message, part) }
+	switch {
+	case says("anchor '"), says("scanning an alias"), says("scanning an anchor"):
+		return r.Fail(at.Line, at.Column, "%s", r.noAliases())
+	case says("cannot start any token") && indentedWithTab(text, at.Line):
+		return r.Fail(at.Line, at.Column, "tabs cannot be used for indentation; use spaces")
+	case e.ContextMsg != "" && e.ContextMark.Line > 0 && !says("max depth"):
+		message = fmt.Sprintf("%s that begins in line %d, column %d: %s",
+			e.ContextMsg, e.ContextMark.Line, e.ContextMark.Column, message)
+	}
+	if r.Quoting != "" && (says("values are not allowed") || says("did not find expected") || says("any token")) {
+		message += "; " + r.Quoting
+	}
+	return r.Fail(at.Line, max(at.Column, min(at.Line, 1)), "%s", message)
+}
+
+func indentedWithTab(text []byte, number int) bool {
+	for line := range bytes.Lines(text) {
+		if number--; number == 0 {
+			return bytes.HasPrefix(bytes.TrimLeft(line, " "), []byte("\t"))
+		}
+	}
+	return false
+}
+
+func (r Reader) noAliases() string {
+	return "anchors and aliases are not supported; " + cmp.Or(r.Quoting, "quote a string that begins with * or &")
+}
+
+// Plain refuses an alias, an anchor or a tag on n itself.
+func (r Reader) Plain(n *yaml.Node) error {
+	switch {
+	case n.Kind == yaml.AliasNode, n.Anchor != "":
+		return r.At(n, "%s", r.noAliases())
+	case n.Style&yaml.TaggedStyle != 0:
+		return r.At(n, "tags are not supported; %s", cmp.Or(r.Quoting, "quote a string that begins with !"))
+	}
+	return nil
+}
+
+// Each calls f for each pair of the mapping n, until the first error. Keys must
+// be distinct scalars.
+func (r Reader) Each(n *yaml.Node, f func(key, value *yaml.Node) error) error {
+	lines := make(map[string]int, len(n.Content)/2)
+	for pair := range slices.Chunk(n.Content, 2) {
+		key := pair[0]
+		if key.Kind != yaml.ScalarNode {
+			return r.At(key, "a key must be a string, not %s", Kind(key))
+		}
+		if line, twice := lines[key.Value]; twice {
+			return r.At(key, "duplicate key %.40q, first defined in line %d", key.Value, line)
+		}
+		lines[key.Value] = key.Line
+		if err := f(key, pair[1]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Suggest returns advice for a key that is not among the known ones.
+func Suggest(key string, known []string) string {
+	if near := suggest.Nearest(key, known); near != "" {
+		return fmt.Sprintf("did you mean %q?", near)
+	}
+	return "choose from " + strings.Join(known, ", ")
+}
+
+// Kind describes a value without showing it.
+func Kind(n *yaml.Node) string {
+	switch n.Kind {
+	case yaml.MappingNode:
+		return "a mapping"
+	case yaml.SequenceNode:
+		return "a list"
+	case yaml.AliasNode:
+		return "an alias"
+	}
+	switch n.ShortTag() {
+	case "!!null":
+		return "nothing"
+	case "!!bool":
+		return "a boolean"
+	case "!!int", "!!float":
+		return "a number"
+	}
+	return "a text"
+}
