@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"regexp"
 	"slices"
@@ -19,10 +20,14 @@ import (
 var ErrUnsupported = errors.New("not supported")
 
 // Load is [Read], followed by [Properties.Brokers] and [Properties.Config].
+// It logs [Properties.Warnings] to the default logger.
 func Load(path string) (brokers []string, config *sarama.Config, err error) {
 	p, err := Read(path)
 	if err != nil {
 		return nil, nil, err
+	}
+	for _, warning := range p.Warnings() {
+		slog.Warn("client properties have a doubtful setting", "file", path, "warning", warning)
 	}
 	if config, err = p.Config(); err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", path, err)
@@ -34,6 +39,7 @@ func Load(path string) (brokers []string, config *sarama.Config, err error) {
 // of p. It reads the stores that p names, relative to the working directory as
 // in Java. It opens no connection: OAuth tokens are fetched at login.
 func (p Properties) Config() (*sarama.Config, error) {
+	p = p.withJavaNames()
 	protocol := strings.ToUpper(p["security.protocol"])
 	if !slices.Contains([]string{"", "PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}, protocol) {
 		return nil, fmt.Errorf("security.protocol=%s is not PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL, without quotes",
@@ -42,7 +48,7 @@ func (p Properties) Config() (*sarama.Config, error) {
 	c := sarama.NewConfig()
 	c.ClientID = cmp.Or(p["client.id"], c.ClientID)
 	c.Net.TLS.Enable, c.Net.SASL.Enable = strings.HasSuffix(protocol, "SSL"), strings.HasPrefix(protocol, "SASL")
-	err := p.check(c)
+	err := p.check()
 	if err == nil && c.Net.TLS.Enable {
 		c.Net.TLS.Config, err = p.tlsConfig()
 	}
@@ -73,8 +79,8 @@ var refusals = []struct {
 		lazy.Regexp(`^ssl\.engine\.factory\.class=`),
 		"a Java class cannot be loaded; use PEM, PKCS12 or JKS files",
 	}, {
-		lazy.Regexp(`^(sasl\.(mechanisms|username|password)|ssl\.(ca|crl|certificate|key)\.(location|pem))=`),
-		"this is a librdkafka setting; use Java's sasl.mechanism, sasl.jaas.config, ssl.truststore.* or ssl.keystore.*",
+		lazy.Regexp(`^ssl\.crl\.location=`),
+		"revocation lists are not checked; remove the setting to connect without one",
 	},
 }
 
@@ -90,21 +96,21 @@ var (
 
 // check refuses settings that would otherwise be dropped or misread. Like
 // Java, it ignores the ssl.* and sasl.* settings that the protocol does not use.
-func (p Properties) check(c *sarama.Config) error {
+func (p Properties) check() error {
 	keys := slices.Sorted(maps.Keys(p))
 	for _, key := range keys {
-		if meant := p.misspelled(key); meant != "" {
+		if meant := p.misspelled(key); p.secures(meant) {
 			return fmt.Errorf("there is no setting %q; did you mean %s?", key, meant)
 		}
 	}
-	used := map[string]bool{"bootstrap": true, "ssl": c.Net.TLS.Enable, "sasl": c.Net.SASL.Enable}
 	for _, key := range keys {
 		value := p[key]
 		if value != "" && p["security.protocol"] == "" && needsProtocol().MatchString(key) {
 			return fmt.Errorf("%s has no effect without security.protocol; set that, for example to SASL_SSL",
 				word(key))
 		}
-		if section, _, _ := strings.Cut(key, "."); !used[section] || value == "" || builtIn().MatchString(value) {
+		used := p.secures(key) || key == "bootstrap.servers"
+		if !used || value == "" || value == strimziHandler || builtIn().MatchString(value) {
 			continue
 		}
 		if p["config.providers"] != "" && placeholder().MatchString(value) {
@@ -117,6 +123,13 @@ func (p Properties) check(c *sarama.Config) error {
 		}
 	}
 	return nil
+}
+
+// secures reports whether key is a security setting that the protocol uses.
+func (p Properties) secures(key string) bool {
+	protocol := strings.ToUpper(p["security.protocol"])
+	return key == "security.protocol" || strings.HasPrefix(key, "ssl.") && strings.HasSuffix(protocol, "SSL") ||
+		strings.HasPrefix(key, "sasl.") && strings.HasPrefix(protocol, "SASL")
 }
 
 // essential lists the settings whose loss would change the connection.
@@ -135,7 +148,7 @@ func (p Properties) misspelled(key string) string {
 		for a != "" && b != "" && a[len(a)-1] == b[len(b)-1] {
 			a, b = a[:len(a)-1], b[:len(b)-1]
 		}
-		// sasl.mechanisms is librdkafka's name, which has its own refusal.
+		// sasl.mechanisms is librdkafka's name.
 		if _, set := p[name]; !set && max(len(a), len(b)) <= 2 && key != "sasl.mechanisms" {
 			return name
 		}

@@ -1,6 +1,6 @@
-// Package clientprops reads the client.properties file of a Java Kafka client
-// and returns its brokers and a sarama.Config with the same connection
-// settings.
+// Package clientprops reads the client.properties file of a Java Kafka client,
+// or a librdkafka or kcat configuration file, and returns its brokers and a
+// sarama.Config with the same connection settings.
 //
 // It reads bootstrap.servers, client.id, security.protocol and the ssl.* and
 // sasl.* settings: PEM, PKCS12 and JKS stores, and the SASL mechanisms PLAIN,

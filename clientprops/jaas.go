@@ -21,10 +21,14 @@ var (
 	jaasOption = lazy.Regexp(`^` + jaasSpace + `(` + jaasValue + `)\s*=\s*(` + jaasValue + `)`)
 	jaasEnd    = lazy.Regexp(`^` + jaasSpace + `;?` + jaasSpace + `$`)
 	jaasEscape = lazy.Regexp(`\\([0-3][0-7]{2}|[0-7]{1,2}|.)`)
+
+	jaasVariable = lazy.Regexp(`^([\w.]+\s*=\s*)?(\$[\w{(]|[{<])`)
+	jaasSection  = lazy.Regexp(`^\w+\s*\{`)
 )
 
 // parseJAAS returns the class and the options of the one login module in text.
 func parseJAAS(text string) (module string, options Properties, err error) {
+	whole := text
 	if m := jaasModule().FindStringSubmatch(text); m != nil {
 		module, options, text = m[1], Properties{}, text[len(m[0]):]
 		for m = jaasOption().FindStringSubmatch(text); m != nil; m = jaasOption().FindStringSubmatch(text) {
@@ -32,10 +36,40 @@ func parseJAAS(text string) (module string, options Properties, err error) {
 		}
 	}
 	if module == "" || !jaasEnd().MatchString(text) {
-		return "", nil, errors.New(`sasl.jaas.config must hold one login module, as in CLASS required name="value"; ` +
-			`use straight quotes, and end continued lines with \ (a separate JAAS file is not read)`)
+		if strings.HasSuffix(whole, "$"+text) { // the $ of ${...} was read as a value
+			text = "$" + text
+		}
+		return "", nil, explainJAAS(module, text)
 	}
 	return module, options, nil
+}
+
+// explainJAAS says why parsing stopped before rest. It quotes nothing, because
+// after a misplaced quote any part may belong to a password.
+func explainJAAS(module, rest string) error {
+	rest = strings.TrimSpace(rest)
+	problem := `has a malformed option; write name="value", with straight quotes and no commas between options`
+	switch at := placeholder().FindStringIndex(rest); {
+	case at != nil && !strings.ContainsAny(rest[:at[0]], `"' `):
+		return unsupported("the config provider in sasl.jaas.config", "write the value itself into the file")
+	case jaasVariable().MatchString(rest):
+		problem = "has a variable or template that was not filled in"
+	case module == "" && strings.IndexAny(rest, `"'`) == 0:
+		problem = "is in quotes; remove the outer ones"
+	case module == "" && jaasSection().MatchString(rest):
+		problem = "holds a section of a JAAS file; keep only the text between the braces"
+	case module == "" && strings.Contains(rest, "/") && !strings.ContainsAny(rest, " ="):
+		problem = "names a file; a separate JAAS file is not read, so copy its login module here"
+	case module == "":
+		problem = `must begin with a class and a flag, as in CLASS required; end continued lines with \`
+	case strings.HasPrefix(rest, ";"):
+		problem = "has text after the semicolon; it must hold one login module, and no # comment"
+	case strings.ContainsAny(rest, "“”‘’"):
+		problem = "has typographic quotes; use straight ones"
+	case strings.Count(rest, `"`)%2 == 1:
+		problem = `has an unclosed quote; write a quote inside a value as \\"`
+	}
+	return errors.New("sasl.jaas.config " + problem)
 }
 
 func unquote(value string) string {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/IBM/sarama"
 	krb5config "github.com/jcmturner/gokrb5/v8/config"
@@ -49,9 +50,23 @@ func (p Properties) kerberosConfig(options Properties) (sarama.GSSAPIConfig, err
 			return c, fmt.Errorf("the ticket cache is for %s@%s; run kinit %s",
 				c.Username, c.Realm, options["principal"])
 		}
-		return c, nil
+		return c, checkExpiry(cache, c.CCachePath)
 	}
 	return c, errors.New("Krb5LoginModule needs useKeyTab=true with keyTab and principal, or useTicketCache=true")
+}
+
+// checkExpiry refuses a cache whose tickets have all expired.
+func checkExpiry(cache *credentials.CCache, path string) error {
+	var end time.Time
+	for _, ticket := range cache.GetEntries() {
+		if ticket.EndTime.After(end) {
+			end = ticket.EndTime
+		}
+	}
+	if !end.IsZero() && time.Now().After(end) {
+		return fmt.Errorf("the Kerberos ticket in %s expired at %s; run kinit", path, end.UTC().Format(time.RFC3339))
+	}
+	return nil
 }
 
 func loadTicketCache(path string) (cache *credentials.CCache, err error) {

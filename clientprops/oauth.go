@@ -20,7 +20,7 @@ const tokenTimeout = 10 * time.Second
 
 // tokenProvider supplies OAUTHBEARER tokens. It is safe for concurrent use.
 type tokenProvider struct {
-	endpoint   *url.URL
+	endpoint   *url.URL // nil for a fixed token
 	grant      clientcredentials.Config
 	transport  *http.Transport
 	urlEncode  bool
@@ -32,6 +32,9 @@ type tokenProvider struct {
 }
 
 func (p Properties) tokenProvider(options Properties) (sarama.AccessTokenProvider, error) {
+	if p.usesStrimzi(options) {
+		return strimziProvider(options.under("oauth."))
+	}
 	const prefix = "sasl.oauthbearer."
 	endpoint, err := url.Parse(p[prefix+"token.endpoint.url"])
 	if err != nil || endpoint.Scheme != "https" && endpoint.Scheme != "http" && endpoint.Scheme != "file" {
@@ -46,35 +49,40 @@ func (p Properties) tokenProvider(options Properties) (sarama.AccessTokenProvide
 			TokenURL:     endpoint.String(),
 			AuthStyle:    oauth2.AuthStyleInHeader,
 		},
-		transport:  &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true},
 		urlEncode:  strings.EqualFold(p[prefix+"header.urlencode"], "true"),
-		extensions: map[string]string{},
+		extensions: options.under("extension_"),
 	}
 	if endpoint.Scheme != "file" && (t.grant.ClientID == "" || t.grant.ClientSecret == "") {
 		return nil, errors.New("OAUTHBEARER needs clientId and clientSecret in sasl.jaas.config, or " +
-			prefix + "client.credentials.client.id and .client.secret")
+			prefix + "client.credentials.client.id and .client.secret (librdkafka: without client.credentials)")
 	}
-	for key, value := range options {
-		if name, ok := strings.CutPrefix(key, "extension_"); ok {
-			t.extensions[name] = value
-		}
+	return t, t.configureTransport(options)
+}
+
+// configureTransport applies the endpoint's own ssl.* settings. As in Java,
+// they are among the JAAS options.
+func (t *tokenProvider) configureTransport(options Properties) error {
+	secured, err := options.tlsConfig()
+	if err != nil {
+		return fmt.Errorf("TLS settings of the OAuth endpoint: %w", err)
 	}
-	// As in Java, the endpoint has its own ssl.* settings, among the JAAS options.
-	t.transport.TLSClientConfig, err = options.tlsConfig()
-	return t, err
+	t.transport = &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, TLSClientConfig: secured}
+	return nil
 }
 
 // Token returns the cached token, or gets a new one.
 func (t *tokenProvider) Token() (*sarama.AccessToken, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.endpoint.Scheme == "file" {
+	switch {
+	case t.endpoint == nil:
+	case t.endpoint.Scheme == "file":
 		text, err := readFile(cmp.Or(t.endpoint.Opaque, t.endpoint.Path))
 		if err != nil {
 			return nil, fmt.Errorf("reading the OAuth token: %w", err)
 		}
 		t.token = string(decode(text))
-	} else if !time.Now().Before(t.refresh) {
+	case !time.Now().Before(t.refresh):
 		if err := t.fetch(); err != nil {
 			return nil, fmt.Errorf("getting an OAuth token from %s: %w", t.endpoint.Host, err)
 		}
@@ -91,6 +99,9 @@ func (t *tokenProvider) fetch() error {
 	}
 	token, err := t.grant.Token(context.WithValue(context.Background(), oauth2.HTTPClient, client))
 	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
+		if refused.ErrorCode == "invalid_grant" && t.grant.EndpointParams.Has("refresh_token") {
+			return errors.New("oauth.refresh.token is expired, revoked or invalid")
+		}
 		return fmt.Errorf("HTTP status %d; check the URL, client id, client secret and scope",
 			refused.Response.StatusCode)
 	} else if failed, ok := errors.AsType[*url.Error](err); ok {
@@ -107,7 +118,7 @@ func (t *tokenProvider) fetch() error {
 // RoundTrip undoes the library's URL encoding of the client id and secret:
 // Java sends them as they are by default, and some servers rely on that.
 func (t *tokenProvider) RoundTrip(r *http.Request) (*http.Response, error) {
-	if !t.urlEncode {
+	if !t.urlEncode && t.grant.AuthStyle == oauth2.AuthStyleInHeader {
 		r = r.Clone(r.Context())
 		r.SetBasicAuth(t.grant.ClientID, t.grant.ClientSecret)
 	}

@@ -28,7 +28,7 @@ type Properties map[string]string
 var (
 	lineEnd     = lazy.Regexp(`[ \t]*(\r\n|\r|\n|\z)`)
 	surrogates  = lazy.Regexp(`\\u(?i:d[89ab][0-9a-f]{2})\\u(?i:d[c-f][0-9a-f]{2})`)
-	settingName = lazy.Regexp(`^(acks|retries|[a-z]+(\.[a-z0-9]+)+)$`)
+	settingName = lazy.Regexp(`^(acks|retries|bootstrap-servers?|[a-z]+(\.[a-z0-9]+)+)$`)
 	listItem    = lazy.Regexp(`[^,\s]+`)
 	listener    = lazy.Regexp(`^[\w-]+://`)
 )
@@ -44,14 +44,15 @@ func Read(path string) (Properties, error) {
 	if !utf8.Valid(text) {
 		text, _ = charmap.ISO8859_1.NewDecoder().Bytes(text) // every byte is valid
 	}
+	// A space after a backslash would break a continued line.
+	text = keepBackslashes(lineEnd().ReplaceAll(text, []byte("\n")))
 	text = surrogates().ReplaceAllFunc(text, func(pair []byte) []byte { // the library decodes each half alone
 		var char string
 		_ = json.Unmarshal(fmt.Appendf(nil, `"%s"`, pair), &char) // the pattern admits only valid JSON
 		return []byte(char)
 	})
 	loader := properties.Loader{Encoding: properties.UTF8, DisableExpansion: true}
-	// A space after a backslash would break a continued line.
-	parsed, err := loader.LoadBytes(append(lineEnd().ReplaceAll(text, []byte("\n")), '\n'))
+	parsed, err := loader.LoadBytes(append(text, '\n'))
 	if err != nil {
 		return nil, fmt.Errorf(`%s: %w; write a backslash as \\, or use / in paths`, path, err)
 	}
@@ -65,14 +66,25 @@ func Read(path string) (Properties, error) {
 	return p, nil
 }
 
-// Brokers returns the addresses in bootstrap.servers, if any, without
-// prefixes such as SASL_SSL://.
+// Brokers returns the addresses in bootstrap.servers or metadata.broker.list,
+// without prefixes such as SASL_SSL://.
 func (p Properties) Brokers() []string {
-	brokers := listItem().FindAllString(p["bootstrap.servers"], -1)
+	brokers := listItem().FindAllString(p.withJavaNames()["bootstrap.servers"], -1)
 	for i, addr := range brokers {
 		brokers[i] = listener().ReplaceAllString(addr, "")
 	}
 	return brokers
+}
+
+// under returns the settings that begin with prefix, without that prefix.
+func (p Properties) under(prefix string) Properties {
+	found := Properties{}
+	for key, value := range p {
+		if name, ok := strings.CutPrefix(key, prefix); ok {
+			found[name] = value
+		}
+	}
+	return found
 }
 
 // decode drops a byte order mark, and converts UTF-16 to UTF-8.

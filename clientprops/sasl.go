@@ -12,18 +12,21 @@ import (
 )
 
 func (p Properties) configureSASL(c *sarama.Config) error {
-	module, options, err := parseJAAS(p["sasl.jaas.config"])
-	if err != nil {
-		return err
-	}
 	for key, value := range p {
 		if !strings.Contains(key, ".") && strings.HasSuffix(key+value, ";") &&
-			!strings.HasSuffix(p["sasl.jaas.config"], ";") {
+			p["sasl.jaas.config"] != "" && !strings.HasSuffix(p["sasl.jaas.config"], ";") {
 			return errors.New(`sasl.jaas.config lacks a backslash: end each of its lines but the last with \`)
 		}
 	}
 	sasl := &c.Net.SASL
 	mechanism := strings.ToUpper(cmp.Or(p["sasl.mechanism"], sarama.SASLTypeGSSAPI))
+	module, options, err := parseJAAS(p["sasl.jaas.config"])
+	if p["sasl.jaas.config"] == "" {
+		module, options, err = p.librdkafkaLogin(mechanism)
+	}
+	if err != nil {
+		return err
+	}
 	sasl.Mechanism = sarama.SASLMechanism(mechanism)
 	sasl.SCRAMClientGeneratorFunc = scram.For(sasl.Mechanism)
 	// The package of the class does not matter: shaded clients rename it.

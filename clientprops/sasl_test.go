@@ -91,4 +91,15 @@ func TestKerberos(t *testing.T) {
 	} {
 		refused(t, module+options, want)
 	}
+	librdkafka := saslSSL + "sasl.kerberos.principal=app\nsasl.kerberos.keytab=" + write(t, must(keys.Marshal()))
+	if c := load(t, librdkafka).Net.SASL.GSSAPI; c.AuthType != sarama.KRB5_KEYTAB_AUTH || c.ServiceName != "kafka" {
+		t.Errorf("%+v", c)
+	}
+	withTicket := func(end string) string {
+		const me = "\x00\x00\x00\x01\x00\x00\x00\x01\x00\x00\x00\x05REALM\x00\x00\x00\x02me"
+		cache := "\x05\x03" + me + me + me + strings.Repeat("\x00", 16) + end + strings.Repeat("\x00", 25)
+		return module + `useTicketCache=true ticketCache="` + write(t, cache) + `";`
+	}
+	load(t, withTicket("\x7f\xff\xff\xff"))
+	refused(t, withTicket("\x00\x00\x00\x3c"), "expired at 1970-01-01T00:01:00Z; run kinit")
 }

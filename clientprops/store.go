@@ -148,7 +148,7 @@ func (s *store) keyPairs() ([]tls.Certificate, error) {
 		}
 	}
 	if pairs == nil {
-		return nil, errors.New("ssl.keystore has no private key with a matching certificate; " +
+		return nil, errors.New("ssl.keystore (or ssl.key) has no private key with a matching certificate; " +
 			"remove the setting if the brokers do not ask for a client certificate")
 	}
 	return pairs, nil

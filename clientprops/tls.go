@@ -11,6 +11,9 @@ import (
 func (p Properties) tlsConfig() (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12, MaxVersion: tls.VersionTLS13}
 	trusted, err := p.openStore("ssl.truststore", p["ssl.truststore.certificates"], false)
+	if err == nil && trusted == nil {
+		trusted, err = p.openPEM("ssl.ca")
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -18,13 +21,18 @@ func (p Properties) tlsConfig() (*tls.Config, error) {
 		c.RootCAs = newPool(trusted.certs)
 	}
 	own, err := p.openStore("ssl.keystore", p["ssl.keystore.certificate.chain"]+p["ssl.keystore.key"], true)
+	if err == nil && own == nil {
+		own, err = p.openPEM("ssl.certificate", "ssl.key")
+	}
 	if err == nil && own != nil {
 		c.Certificates, err = own.keyPairs()
 	}
 	if err != nil {
 		return nil, err
 	}
-	if algorithm, set := p["ssl.endpoint.identification.algorithm"]; set && algorithm == "" {
+	if p.skipsVerification() {
+		c.InsecureSkipVerify = true
+	} else if algorithm, set := p[hostCheck]; set && algorithm == "" {
 		// Go can only turn off all checks, so the chain is verified here.
 		c.InsecureSkipVerify = true
 		c.VerifyConnection = func(s tls.ConnectionState) error {
@@ -59,7 +67,7 @@ func (p Properties) restrict(c *tls.Config) error {
 	}
 	if c.MinVersion > c.MaxVersion {
 		return fmt.Errorf("ssl.enabled.protocols or ssl.cipher.suites is %w: allow TLSv1.2 or TLSv1.3, "+
-			"and an ECDHE or TLS 1.3 cipher suite", ErrUnsupported)
+			"and an ECDHE or TLS 1.3 cipher suite by its IANA name (TLS_...)", ErrUnsupported)
 	}
 	return nil
 }

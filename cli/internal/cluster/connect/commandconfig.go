@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"strings"
 
@@ -15,7 +16,7 @@ import (
 
 // readCommandConfig returns the settings of --command-config, to use in place
 // of a profile's. Stores and credentials are in their properties field.
-func (o *Options) readCommandConfig() (settings, error) {
+func (o *Options) readCommandConfig(warn io.Writer) (settings, error) {
 	if o.profile != "" || o.file != "" {
 		return settings{}, cmdutil.Usage("--command-config replaces a profile; leave out --profile and --config")
 	}
@@ -24,6 +25,11 @@ func (o *Options) readCommandConfig() (settings, error) {
 		return settings{}, fmt.Errorf("--command-config: %w", err)
 	}
 	o.flags.override(p)
+	if warn != nil {
+		for _, warning := range p.Warnings() {
+			fmt.Fprintf(warn, "assignctl: warning: %s: %s\n", o.commandConfig, warning)
+		}
+	}
 	c, err := p.Config()
 	if brokers := p.Brokers(); err == nil && len(o.flags.brokers) == 0 && brokers != nil {
 		if _, invalid := addresses(strings.Join(brokers, ",")); invalid != nil { // its text may quote a secret
@@ -47,9 +53,13 @@ func (s settings) override(p clientprops.Properties) {
 	drop := func(prefix string) {
 		maps.DeleteFunc(p, func(key, _ string) bool { return strings.HasPrefix(key, prefix) })
 	}
+	// Dropping Java's settings below must not turn verification off either.
+	if s.tlsCA != "" || s.tlsServerName != "" || s.tlsInsecure != nil || p["sasl.jaas.config"] != "" {
+		drop("enable.ssl.certificate.verification")
+	}
 	protocol := strings.ToUpper(p["security.protocol"])
 	if s.mechanism != "" && (s.user != "" || s.tokenFile != "" ||
-		!strings.EqualFold(s.mechanism, p["sasl.mechanism"])) {
+		!strings.EqualFold(s.mechanism, cmp.Or(p["sasl.mechanism"], p["sasl.mechanisms"]))) {
 		drop("sasl.")
 		protocol = strings.TrimPrefix(protocol, "SASL_")
 	}
@@ -63,9 +73,12 @@ func (s settings) override(p clientprops.Properties) {
 	}
 	if s.tlsCA != "" {
 		drop("ssl.truststore.")
+		drop("ssl.ca.")
 	}
 	if s.tlsCert != "" {
 		drop("ssl.keystore.")
+		drop("ssl.certificate.")
+		drop("ssl.key.")
 	}
 	if s.tlsServerName != "" || s.tlsInsecure != nil {
 		drop("ssl.endpoint.identification.")

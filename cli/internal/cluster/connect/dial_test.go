@@ -149,7 +149,7 @@ func TestDialErrors(t *testing.T) {
 		},
 		"expired": {
 			fake(t, kfake.TLS(serverTLS(t, ca.Issue(t, "old", time.Now().Add(-24*time.Hour), "127.0.0.1")))),
-			[]string{"--tls-ca", ca.File}, ErrCertificate, "has a certificate that is valid only from ",
+			[]string{"--tls-ca", ca.File}, ErrCertificate, `has an invalid certificate: "CN=old" expired at `,
 		},
 		"wants ours": {fake(t, kfake.TLS(mutual)), []string{"--tls-ca", ca.File}, ErrCertificate,
 			"requires a client certificate"},

@@ -84,6 +84,9 @@ func TestKafkaLogins(t *testing.T) {
 				t.Errorf("%v, wanted %v", err, test.kind)
 			}
 			if err != nil {
+				if strings.HasPrefix(test.name, "expired") != strings.Contains(err.Error(), "token expired at") {
+					t.Errorf("wrong cause: %v", err)
+				}
 				if strings.Contains(fmt.Sprintf("%+v", err), "-pw") {
 					t.Errorf("there is a password in it: %v", err)
 				}

@@ -30,7 +30,7 @@ func AddFlags(cmd *cobra.Command, o *Options) {
 	cmd.Flags().StringVar(&o.file, "config", "",
 		"read profiles from `FILE` (default: assignkit/config.yaml in the user's configuration directory)")
 	cmd.Flags().StringVar(&o.commandConfig, "command-config", "",
-		"read brokers, TLS and SASL settings from a Java client.properties `FILE`; other flags override it")
+		"read brokers, TLS and SASL settings from a Java or librdkafka properties `FILE`; other flags override it")
 	_ = cmd.RegisterFlagCompletionFunc("profile", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 		return o.profileNames(), cobra.ShellCompDirectiveNoFileComp
 	})
@@ -68,7 +68,7 @@ type target struct {
 func (o *Options) resolve(warn io.Writer) (*target, error) {
 	read, named := o.readProfile, o.profile != ""
 	if o.commandConfig != "" {
-		read, named = o.readCommandConfig, true
+		read, named = func() (settings, error) { return o.readCommandConfig(warn) }, true
 	}
 	profile, err := read()
 	if err != nil {

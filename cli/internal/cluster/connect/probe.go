@@ -68,7 +68,10 @@ func (p *prober) probe() error {
 // login logs in once, with the secret, so that a login that fails is counted once by the broker.
 func (p *prober) login() error {
 	b := sarama.NewBroker(p.addr)
-	if err := b.Open(p.target.config(p.secured, p.gate)); err != nil {
+	config := p.target.config(p.secured, p.gate)
+	tokens := &expiryRecorder{AccessTokenProvider: config.Net.SASL.TokenProvider}
+	config.Net.SASL.TokenProvider = tokens // only OAUTHBEARER calls it
+	if err := b.Open(config); err != nil {
 		return fmt.Errorf("configuring a connection: %w", err)
 	}
 	result := make(chan error, 1)
@@ -104,6 +107,9 @@ func (p *prober) login() error {
 		hint = "check the token in " + p.target.tokenFile
 	} else if p.target.fileLogin() {
 		hint = "check the sasl.* settings of --command-config"
+	}
+	if expiry := tokens.expiry.Load(); expiry > 0 && expiry <= time.Now().Unix() {
+		hint = "the token expired at " + time.Unix(expiry, 0).UTC().Format(time.RFC3339) + "; " + hint
 	}
 	as := ""
 	if p.target.user != "" {
@@ -189,6 +195,8 @@ func (p *prober) explainAnswer(err error) error {
 		return broker(p.addr, ErrWantsTLS, err, "expects TLS: %s", p.target.switchTLS("add --tls"))
 	case p.secured != nil && alertOf(err) != 0:
 		return p.explainTLS(err) // TLS 1.3 looks at our certificate after its handshake
+	case closed(err) && p.explainExpiry(err) != nil:
+		return p.explainExpiry(err)
 	case closed(err):
 		return broker(p.addr, ErrUnreachable, err,
 			"closed the connection without a response; check that the port belongs to a Kafka broker")

@@ -57,6 +57,8 @@ func (p *prober) explainTLS(err error) error {
 			"check that the port uses TLS")
 	case closed(err) && p.speaksPlain():
 		return broker(p.addr, ErrNoTLS, err, "does not use TLS: %s", p.target.switchTLS("remove --tls"))
+	case closed(err) && p.explainExpiry(err) != nil:
+		return p.explainExpiry(err)
 	case closed(err):
 		return broker(p.addr, ErrNoTLS, err,
 			"closed the connection during the TLS handshake; check that the port is right and uses TLS")
@@ -76,15 +78,15 @@ func (p *prober) explainCertificate(err *tls.CertificateVerificationError) error
 			by = fmt.Sprintf(" by %q", err.UnverifiedCertificates[len(err.UnverifiedCertificates)-1].Issuer)
 		}
 		return broker(p.addr, ErrCertificate, err, "has a certificate signed%s, which is not a trusted CA: %s",
-			by, advice(p.target.tlsFile, "give the CA certificate with --tls-ca", "ssl.truststore.location"))
+			by, advice(p.target.tlsFile, "give the CA certificate with --tls-ca",
+				"ssl.truststore.location (librdkafka: ssl.ca.location)"))
 	case errors.As(err, &host):
 		return broker(p.addr, ErrCertificate, err,
 			"has a certificate for %s, not for %s; if it is the right cluster, set that name with --tls-server-name",
 			subjects(host.Certificate), host.Host)
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
 		return broker(p.addr, ErrCertificate, err,
-			"has a certificate that is valid only from %s to %s; renew it, or check this machine's clock",
-			invalid.Cert.NotBefore.Format("2006-01-02"), invalid.Cert.NotAfter.Format("2006-01-02"))
+			"has an invalid certificate: %s, or check this machine's clock", validity(invalid.Cert))
 	}
 	return broker(p.addr, ErrCertificate, err, "has an invalid certificate: %v", err.Err)
 }
@@ -106,11 +108,13 @@ func (p *prober) explainAlert(err error) error {
 	alert, ours := alertOf(err), len(p.secured.Certificates) > 0
 	switch alert {
 	case alertUnknownCA, alertCertificateUnknown, alertCertificateExpired, alertCertificateRequired, alertBadCertificate, alertHandshakeFailure:
-		if ours {
+		if expired := p.explainExpiry(err); expired != nil {
+			return expired
+		} else if ours {
 			return broker(p.addr, ErrCertificate, err,
 				"rejected the client certificate in %s (%s); check that it is the right one and that the broker "+
 					"trusts its CA",
-				cmp.Or(p.target.tlsCert, "ssl.keystore"), bare(err))
+				cmp.Or(p.target.tlsCert, "the key store"), bare(err))
 		}
 	}
 	switch alert {
