@@ -42,6 +42,7 @@ func TestLibrdkafka(t *testing.T) {
 	refused(t, base+"ssl.ca.location="+own.Key, "ssl.ca.location: no PEM certificate")
 	refused(t, base+"ssl.key.location=", "no private key")
 	refused(t, base+"ssl.key.location=-----BEGIN my-secret", "only a path")
+	refused(t, base+"sasl.mechanisms=SCRAM", "the SASL mechanism SCRAM is not")
 	refused(t, base+"sasl.mechanisms=", "needs sasl.mechanism")
 }
 

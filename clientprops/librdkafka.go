@@ -14,6 +14,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/internal/kafka/scram"
 	"github.com/assignkit/assignkit/internal/lazy"
 )
 
@@ -82,6 +83,10 @@ func (p Properties) librdkafkaLogin(mechanism string) (module string, options Pr
 			options["extension_"+name] = value
 		}
 		return "OAuthBearerLoginModule", options, nil
+	case mechanism != sarama.SASLTypeGSSAPI && mechanism != sarama.SASLTypePlaintext &&
+		scram.For(sarama.SASLMechanism(mechanism)) == nil:
+		return "", nil, unsupported("the SASL mechanism "+word(mechanism),
+			"use PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI")
 	case mechanism != sarama.SASLTypeGSSAPI && p["sasl.username"] != "" && p["sasl.password"] != "":
 		return "PlainLoginModule", Properties{"username": p["sasl.username"], "password": p["sasl.password"]}, nil
 	case mechanism == sarama.SASLTypeGSSAPI && p["sasl.username"] != "":
