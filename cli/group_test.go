@@ -21,7 +21,7 @@ func TestMainAssertion(t *testing.T) {
 	var out, errs bytes.Buffer
 	code := Main(context.Background(), []string{"group", "describe", "left", "--assert-owned", "--brokers", c.Addrs()[0]}, Streams{In: strings.NewReader(""), Out: &out, Err: &errs})
 	if want := "assignctl: group left has no members; partitions without an owner: t:0,1\n"; code != exitAssertion ||
-		errs.String() != want || !strings.Contains(out.String(), "NOBODY CONSUMES t:0,1\n") {
+		errs.String() != want || !strings.Contains(out.String(), "NO MEMBER OWNS t:0,1\n") {
 		t.Errorf("exit %d, %q\n%s", code, errs.String(), out.String())
 	}
 }

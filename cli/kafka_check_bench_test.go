@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -55,7 +56,7 @@ func BenchmarkKafkaCheck(b *testing.B) {
 		began := time.Now()
 		out, err := exec.CommandContext(b.Context(), program, "group", "check", "--brokers",
 			cluster.Addrs()[0]).CombinedOutput()
-		if err != nil || string(out) != "500 groups checked, 0 findings\n" {
+		if err != nil || !strings.HasSuffix(string(out), "500 groups checked, 0 findings\n") {
 			b.Fatalf("%v: %s", err, out)
 		}
 		ours, began = ours+time.Since(began), time.Now()

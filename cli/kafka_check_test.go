@@ -111,18 +111,24 @@ func (s *suite) testCheck(t *testing.T) {
 	if len(got) > 4 {
 		slices.Sort(got[3:5]) // by their numbers of rebalances, which vary
 	}
-	if a.code != exitAssertion || c.Checked != 10 || !slices.Equal(got, want) || len(c.Notes) > 0 {
+	if a.code != exitAssertion || c.Checked != 9 || len(c.NotChecked) != 1 || !slices.Equal(got, want) {
 		t.Fatalf("exit code %d, %q, want %q\n%s%s", a.code, got, want, a.out, a.errs)
 	}
 	if fmt.Sprint(c.Findings[1].Partitions) != "map[grown:[1 2]]" || c.Findings[6].Moves != 1 {
 		t.Errorf("%+v", c.Findings)
 	}
 	for _, f := range c.Findings {
-		if a := runMain(t.Context(), "", strings.Fields(f.Command)[1:]...); a.out == "" {
-			t.Errorf("%s: %+v", f.Command, a)
+		withoutFlags, _, _ := strings.Cut(f.Command, " --brokers")
+		for command, brokers := range map[string]string{f.Command: "", withoutFlags: s.Addrs()[0]} {
+			t.Setenv("ASSIGNKIT_BROKERS", brokers)
+			if a := runMain(t.Context(), "", strings.Fields(command)[1:]...); a.out == "" {
+				t.Errorf("%s: %+v", command, a)
+			}
 		}
 	}
-	if out := s.ok(t, "group", "check", "idle", "-g", "scaled", "standalone"); out != "3 groups checked, 0 findings\n" {
+	t.Setenv("ASSIGNKIT_BROKERS", "")
+	if out := s.ok(t, "group", "check", "idle", "-g", "scaled", "standalone"); !strings.HasSuffix(out,
+		"3 groups checked, 0 findings\n") {
 		t.Error(out)
 	}
 	t.Run("denied", s.testCheckDenied)
@@ -136,9 +142,10 @@ func (s *suite) testCheckDenied(t *testing.T) {
 		"--brokers", s.SecureAddrs()[0], "--timeout", "30s", "--tls-ca", s.Authority.File,
 		"--sasl", "SCRAM-SHA-256", "--sasl-user", "bob",
 	}
-	for name, resource := range map[string]sarama.AclResourceType{
-		"kafka-cluster": sarama.AclResourceCluster, "skewed": sarama.AclResourceGroup, "*": sarama.AclResourceTopic,
-	} {
+	if a := bob.run(t, "group", "check"); a.code != exitError || !strings.Contains(a.out, "are hidden") {
+		t.Errorf("without ACLs: %+v", a)
+	}
+	allow := func(resource sarama.AclResourceType, name string) {
 		acl := &sarama.Acl{
 			Principal: "User:bob", Host: "*", Operation: sarama.AclOperationDescribe,
 			PermissionType: sarama.AclPermissionAllow,
@@ -149,11 +156,17 @@ func (s *suite) testCheckDenied(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	allow(sarama.AclResourceGroup, "skewed")
+	bob.until(t, func(a answer) bool {
+		return a.code == exitError && strings.Contains(a.out, "not checked: skewed: lag is unknown: missing ACL")
+	}, "group", "check", "--ignore", "unbalanced")
+	allow(sarama.AclResourceTopic, "*")
+	allow(sarama.AclResourceCluster, "kafka-cluster")
 	a := bob.until(t, func(a answer) bool {
 		return a.code == exitAssertion && len(decoded[checked](t, a.out).NotChecked) == 9
 	}, "group", "check", "-o", "json")
 	c := decoded[checked](t, a.out)
-	if !slices.Equal(c.kinds(), []string{"skewed unbalanced"}) ||
+	if !slices.Equal(c.kinds(), []string{"skewed unbalanced"}) || strings.Contains(a.out, "are hidden") ||
 		!strings.Contains(c.NotChecked[0].Error, "Describe on Group abandoned") ||
 		!strings.Contains(fmt.Sprint(c.Notes), "Read on Topic __consumer_offsets") {
 		t.Error(a.out)

@@ -33,6 +33,9 @@ func TestKafkaOperator(t *testing.T) {
 	})
 	t.Run("check", s.testCheck)
 	t.Run("previews", s.testPreviews)
+	if os.Getenv("ASSIGNKIT_LONG_TESTS") != "" {
+		t.Run("lag", s.testLag)
+	}
 }
 
 // javaMembers starts testdata/Members.java and returns its input.

@@ -43,6 +43,7 @@ func startReportingGroup(t *testing.T, cfg consumer.Config) *reportingGroup {
 	c := embeddedtest.Start(t, embedded.Options{Brokers: 3}, embedded.Topic{Name: "t", Partitions: 4})
 	cfg.Brokers, cfg.Group, cfg.Topics, cfg.Sarama = c.Addrs(), "g", []string{"t"}, c.Config("a")
 	cfg.Logger, cfg.HeartbeatInterval = slog.New(slog.DiscardHandler), 100*time.Millisecond
+	cfg.CommitInterval = time.Hour // a commit would change the description
 	m, err := consumer.New(cfg)
 	if err != nil {
 		t.Fatal(err)

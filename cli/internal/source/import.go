@@ -2,7 +2,6 @@ package source
 
 import (
 	"bufio"
-	"cmp"
 	"fmt"
 	"strings"
 
@@ -54,7 +53,7 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Case, error) {
 	o.Say(fmt.Sprintf("%s: %s: %s; assumed: %s%s%s", o.IO.Name, name, size, assumed, counts, loads))
 	origin := &Origin{Protocol: g.Protocol, BrokerAssigned: g.BrokerAssigned, Clients: map[string]string{}}
 	for _, m := range g.Members {
-		origin.addClient(m.ID, cmp.Or(m.InstanceID, m.ClientID))
+		origin.addClient(m.ID, m.InstanceID, m.ClientID)
 	}
 	if subscriptions == kafkacli.AllTopics {
 		origin.Hint = " If members read different topics, add --subscriptions owned. If some are static, " +

@@ -1,7 +1,6 @@
 package source
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -42,7 +41,7 @@ func (o *Options) liveGroup(ctx context.Context) ([]Case, error) {
 		Protocol: g.Protocol, BrokerAssigned: g.Type == live.Consumer, Clients: map[string]string{}, LoadErr: g.LoadErr,
 	}
 	for _, m := range g.Members {
-		origin.addClient(m.ID, cmp.Or(m.InstanceID, m.ClientID))
+		origin.addClient(m.ID, m.InstanceID, m.ClientID)
 	}
 	return []Case{{Scenario: simulation.Scenario{Group: group}, Origin: origin}}, nil
 }

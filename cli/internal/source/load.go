@@ -50,11 +50,9 @@ func (o *Options) Load(ctx context.Context) ([]Case, error) {
 		if table.Table != nil {
 			s.Describe = table.Apply
 		}
-		s.Events = append(s.Events[:len(s.Events):len(s.Events)], o.Events...)
-		if origin := inputs[i].Origin; origin != nil {
-			for k, e := range s.Events {
-				s.Events[k] = origin.resolve(e)
-			}
+		s.Events = slices.Clip(s.Events)
+		for _, e := range o.Events {
+			s.Events = append(s.Events, inputs[i].resolve(e))
 		}
 		if len(s.Group.Topics) == 0 && len(s.Events) == 0 {
 			return nil, fmt.Errorf("%sthe group has no topics to assign", Prefix(inputs[i].Name))

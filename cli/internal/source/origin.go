@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -8,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/cli/internal/membername"
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
@@ -24,18 +26,50 @@ type Origin struct {
 	Hint string
 	// LoadErr says why a live group's load reports could not be fetched.
 	LoadErr error
+
+	clientIDs map[string]string // by member id
 }
 
-func (origin *Origin) addClient(member, name string) {
-	if origin.BrokerAssigned && !strings.HasPrefix(member, name) {
+func (origin *Origin) addClient(member, instance, client string) {
+	if origin.clientIDs == nil {
+		origin.clientIDs = map[string]string{}
+	}
+	origin.clientIDs[member] = client
+	if name := cmp.Or(instance, client); origin.BrokerAssigned && !strings.HasPrefix(member, name) {
 		origin.Clients[member] = name
 	}
 }
 
-// resolve lets an event name members by client id or instance id.
-func (origin *Origin) resolve(e simulation.Event) simulation.Event {
+// Names returns the names of the initial members and of those that join by name.
+func (s *Case) Names() (names []membername.Member) {
+	origin, seen := cmp.Or(s.Origin, &Origin{}), map[string]bool{}
+	add := func(members []strategy.Member) {
+		for _, m := range members {
+			if !seen[m.ID] {
+				seen[m.ID] = true
+				names = append(names,
+					membername.Member{ID: m.ID, Instance: m.InstanceID, Client: origin.clientIDs[m.ID]})
+			}
+		}
+	}
+	add(s.Scenario.Group.Members)
+	for _, e := range s.Scenario.Events {
+		if join, ok := e.(simulation.Join); ok {
+			add(join.Members)
+		}
+	}
+	return names
+}
+
+// resolve replaces the names of members in an event with their ids.
+func (s *Case) resolve(e simulation.Event) simulation.Event {
+	origin, names := cmp.Or(s.Origin, &Origin{}), s.Names()
 	ids := func(patterns []string) (out []string) {
 		for _, pattern := range patterns {
+			if found := membername.Find(pattern, names); found != nil {
+				out = append(out, found...)
+				continue
+			}
 			before := len(out)
 			for _, id := range slices.Sorted(maps.Keys(origin.Clients)) {
 				if byID, _ := path.Match(pattern, id); byID { // member ids win

@@ -29,16 +29,19 @@ const (
 	// that a change in the group's size explains.
 	MaxChurn = 5
 
-	recently   = 5 * time.Second // a log without a newer record seems idle
-	maxRecords = 1_000_000       // of __consumer_offsets
+	maxWatch   = 45 * time.Second // for a trend, where there is no history
+	recently   = 5 * time.Second  // a log without a newer record seems idle
+	maxRecords = 1_000_000        // of __consumer_offsets
 )
 
 // Options say what to check.
 type Options struct {
-	Groups    []string // none: all consumer groups
-	Assignors []string // the expected ones; none: any
+	Groups    []string               // none: all consumer groups
+	Assignors []string               // the expected ones; none: any
+	Ignore    []string               // kinds of findings
+	Relabel   func(*strategy.Member) // applies the member table; may be nil
 	// Watch makes the check watch every group for that long. If it is zero,
-	// only suspects are watched, for at most DefaultWatch.
+	// only suspects are watched, as a rule for at most DefaultWatch.
 	Watch    time.Duration
 	Progress func(status string)
 }
@@ -47,15 +50,17 @@ type Options struct {
 type Report struct {
 	Checked  int
 	Findings []Finding     // the worst first
-	Failed   []live.Result // groups that could not be read
+	Failed   []live.Result // groups that could not be read, or only in part
 	Notes    []string      // what else could not be checked
 }
 
 // A Cluster is what a check reads from.
 type Cluster struct {
-	Groups  func(ctx context.Context, names []string, progress func(done, total int)) ([]live.Result, error)
-	Recent  func(ctx context.Context, names []string, since time.Time) (map[string]*stored.Activity, error)
-	Written func(ctx context.Context, partitions []strategy.TopicPartition, since time.Time) (partitionSet, error)
+	Groups func(ctx context.Context, names []string, progress func(done, total int)) ([]live.Result, error)
+	Recent func(ctx context.Context, names []string, since time.Time) (map[string]*stored.Activity, error)
+	LookUp func(ctx context.Context, lookups []live.Lookup) (map[live.Lookup]int64, error)
+	// Started returns when the history begins, or the zero time.
+	Started func(ctx context.Context) time.Time
 }
 
 type partitionSet = map[strategy.TopicPartition]bool
@@ -67,9 +72,14 @@ func Of(client *connect.Client) Cluster {
 		Recent: func(ctx context.Context, names []string, since time.Time) (map[string]*stored.Activity, error) {
 			return stored.Recent(ctx, client, names, since, maxRecords)
 		},
-		Written: func(ctx context.Context, partitions []strategy.TopicPartition, since time.Time) (partitionSet,
-			error) {
-			return live.WrittenSince(ctx, client, partitions, since)
+		LookUp: func(ctx context.Context, lookups []live.Lookup) (map[live.Lookup]int64, error) {
+			return live.LookUp(ctx, client, lookups)
+		},
+		Started: func(ctx context.Context) (started time.Time) {
+			if live.IsEmbedded(ctx, client) { // its sample records are older than it is
+				started = time.Now()
+			}
+			return started
 		},
 	}
 }
@@ -83,8 +93,9 @@ func Run(ctx context.Context, cluster Cluster, o Options) (*Report, error) {
 		return nil, err
 	}
 	if len(o.Groups) == 0 { // a group of load reports has no consumers to check
-		reports := func(r live.Result) bool { return r.Err == nil && r.Group.ReportsOf() != "" }
-		results = slices.DeleteFunc(results, reports)
+		results = slices.DeleteFunc(results, func(r live.Result) bool {
+			return live.ReportsOf(r.Name, 0) != "" && (r.Err != nil || r.Group.ReportsOf() != "")
+		})
 	}
 	start := time.Now()
 	report := &Report{}
@@ -107,23 +118,37 @@ func Run(ctx context.Context, cluster Cluster, o Options) (*Report, error) {
 		return nil, ctx.Err()
 	case errors.Is(err, stored.ErrTooMany):
 		report.Notes = append(report.Notes,
-			"rebalances may be undercounted: __consumer_offsets has more than a million "+
+			"past rebalances and commits were checked only in part: __consumer_offsets has more than a million "+
 				"records from the last 10 minutes; name the groups to read fewer")
 	case err != nil:
 		report.Notes = append(report.Notes,
-			"past rebalances were not checked, but --watch counts those that it sees: "+err.Error())
+			"past rebalances and commits were not checked, but --watch=1m judges those that it sees: "+err.Error())
+	}
+	var historyFrom time.Time
+	if err == nil {
+		historyFrom = slices.MaxFunc([]time.Time{start.Add(-History), cluster.Started(ctx)}, time.Time.Compare)
 	}
 	groups := map[string]*watched{}
 	for _, r := range results {
 		if r.Err == nil {
-			groups[r.Name] = newWatched(r.Group, cmp.Or(activity[r.Name], &stored.Activity{}), start, o.Watch > 0)
+			past := cmp.Or(activity[r.Name], &stored.Activity{})
+			groups[r.Name] = newWatched(r.Group, past, historyFrom, start, o.Watch)
 		}
+	}
+	all := slices.Collect(maps.Values(groups))
+	if err := judge(ctx, cluster, all); err != nil {
+		return nil, err
 	}
 	if err := watch(ctx, cluster, o, names, groups, start); err != nil {
 		return nil, err
 	}
+	polled := slices.DeleteFunc(all, func(w *watched) bool { return w.polled.Equal(start) })
+	// After other errors, the groups that needed a lookup count as not checked.
+	if err := judge(ctx, cluster, polled); err != nil && ctx.Err() != nil {
+		return nil, err
+	}
 	for _, name := range names {
-		report.add(groups[name], cmp.Or(o.Watch, DefaultWatch)/2, o.Assignors)
+		report.add(groups[name], &o)
 	}
 	report.sort()
 	return report, nil
@@ -136,21 +161,31 @@ func watch(
 ) error {
 	limit := cmp.Or(o.Watch, DefaultWatch)
 	interval := min(limit/4, max(time.Second, limit/60))
-	var behind []strategy.TopicPartition
+	var behind []live.Lookup
 	for _, w := range groups {
-		behind = slices.AppendSeq(behind, maps.Keys(w.positions))
+		for p := range w.positions {
+			behind = append(behind, live.Lookup{Partition: p, At: start.Add(-recently).UnixMilli()})
+		}
 	}
-	var active partitionSet
+	active := partitionSet{}
 	if o.Watch == 0 && len(behind) > 0 {
-		var err error
-		if active, err = cluster.Written(ctx, behind, start.Add(-recently)); err != nil {
+		found, err := cluster.LookUp(ctx, behind)
+		if err != nil {
 			return err
+		}
+		for l, offset := range found {
+			active[l.Partition] = offset >= 0
 		}
 	}
 	names = slices.Clone(names)
-	for last := start; last.Sub(start) < limit; {
+	for last := start; last.Sub(start) < cmp.Or(o.Watch, maxWatch); {
 		if o.Watch == 0 {
-			names = slices.DeleteFunc(names, func(name string) bool { return !groups[name].suspect() })
+			if last.Sub(start) >= DefaultWatch {
+				limit = maxWatch
+			}
+			names = slices.DeleteFunc(names, func(name string) bool {
+				return !groups[name].rising() && (limit == maxWatch || !groups[name].suspect())
+			})
 		}
 		if len(names) == 0 {
 			break

@@ -149,6 +149,7 @@ func TestRun(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				start := time.Now()
 				report, err := Run(t.Context(), Cluster{
+					Started: func(context.Context) time.Time { return time.Time{} },
 					Groups: func(context.Context, []string, func(int, int)) ([]live.Result, error) {
 						if c.failFrom > 0 && time.Since(start) >= c.failFrom*time.Second {
 							return nil, errors.New("connection refused")
@@ -161,9 +162,14 @@ func TestRun(t *testing.T) {
 						}
 						return map[string]*stored.Activity{"g": c.activity()}, nil
 					},
-					Written: func(_ context.Context, partitions []strategy.TopicPartition, _ time.Time) (partitionSet,
-						error) {
-						return partitionSet{partitions[0]: c.active}, nil
+					LookUp: func(_ context.Context, lookups []live.Lookup) (map[live.Lookup]int64, error) {
+						found := map[live.Lookup]int64{}
+						for _, l := range lookups {
+							if found[l] = live.Unknown; c.active {
+								found[l] = 0
+							}
+						}
+						return found, nil
 					},
 				}, Options{Watch: c.watch, Progress: func(string) {}})
 				if err != nil {

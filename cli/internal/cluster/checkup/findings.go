@@ -3,7 +3,6 @@ package checkup
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -18,16 +17,20 @@ type Kind string
 
 // The kinds of findings.
 const (
-	Stuck      Kind = "stuck"      // a rebalance does not end
-	Unowned    Kind = "unowned"    // subscribed partitions have no owner
-	Stalled    Kind = "stalled"    // a member's offsets stand still while lag grows
-	Assignor   Kind = "assignor"   // the group is not on an expected assignor
-	Unstable   Kind = "unstable"   // the group rebalances often
-	Empty      Kind = "empty"      // the group has lag and no members
-	Unbalanced Kind = "unbalanced" // partition counts could be more even
+	Stuck       Kind = "stuck"       // a rebalance does not end
+	Unowned     Kind = "unowned"     // subscribed partitions have no owner
+	Stalled     Kind = "stalled"     // a member's offsets stand still while records wait
+	Uncommitted Kind = "uncommitted" // a member makes no first commit while records arrive
+	Behind      Kind = "behind"      // lag grows although commits advance
+	Missing     Kind = "missing"     // no subscribed topic exists
+	Assignor    Kind = "assignor"    // the group is not on an expected assignor
+	Unstable    Kind = "unstable"    // the group rebalances often
+	Empty       Kind = "empty"       // the group has lag, no members and no commits
+	Unbalanced  Kind = "unbalanced"  // partition counts could be more even
 )
 
-var worstFirst = []Kind{Stuck, Unowned, Stalled, Assignor, Unstable, Empty, Unbalanced}
+// Kinds lists all kinds, the worst first.
+var Kinds = []Kind{Stuck, Unowned, Stalled, Uncommitted, Behind, Missing, Assignor, Unstable, Empty, Unbalanced}
 
 // A Finding is one problem of a group, in its JSON form.
 type Finding struct {
@@ -36,7 +39,9 @@ type Finding struct {
 	Message    string             `json:"message"`
 	Member     string             `json:"member,omitempty"`
 	Partitions map[string][]int32 `json:"partitions,omitempty"`
-	Lag        int64              `json:"lag"` // of these partitions, else of the group
+	Lag        int64              `json:"lag"`             // of these partitions, else of the group
+	Rate       float64            `json:"rate,omitempty"`  // growth of lag, in records a second
+	Scope      string             `json:"scope,omitempty"` // partition, member, members or group
 	Moves      int                `json:"moves,omitempty"`
 	Rebalances int                `json:"rebalances,omitempty"`
 	Command    string             `json:"command"`       // set by the caller
@@ -45,23 +50,30 @@ type Finding struct {
 	Reassignable bool `json:"-"` // [live.Reassign] may cure it
 }
 
-// add adds a group's findings. A stall or a rebalance must have lasted so long.
-func (r *Report) add(w *watched, lasted time.Duration, assignors []string) {
-	switch {
-	case w.gone():
+// add adds a group's findings.
+func (r *Report) add(w *watched, o *Options) {
+	if w.gone() {
 		r.Checked--
 		return
-	case w.err != nil:
-		r.Notes = append(r.Notes, fmt.Sprintf("group %s could not be watched to the end: %v", w.last.Name, w.err))
 	}
-	g := cmp.Or(w.settled, w.last)
+	g, assignors := cmp.Or(w.settled, w.last), o.Assignors
+	lasted := cmp.Or(o.Watch, DefaultWatch) / 2 // the least for a stall or a rebalance
+	if err := w.unexamined(); err != nil {
+		r.Checked--
+		r.Failed = append(r.Failed, live.Result{Name: g.Name, Err: err})
+	}
+	if o.Relabel != nil {
+		g.Relabel(o.Relabel)
+	}
 	_, lag := g.Lags()
 	found := func(f Finding, format string, args ...any) {
 		f.Group, f.Message = g.Name, fmt.Sprintf(format, args...)
 		if f.Partitions == nil {
 			f.Lag = lag
 		}
-		r.Findings = append(r.Findings, f)
+		if !slices.Contains(o.Ignore, string(f.Kind)) {
+			r.Findings = append(r.Findings, f)
+		}
 	}
 	for _, remark := range g.Remarks {
 		r.Notes = append(r.Notes, fmt.Sprintf("group %s: %s", g.Name, remark))
@@ -91,8 +103,9 @@ func (r *Report) add(w *watched, lasted time.Duration, assignors []string) {
 	case w.settled == nil:
 		return
 	case len(g.Members) == 0:
-		// Consumers that assign partitions themselves commit without ever joining.
-		if lag > 0 && g.ProtocolType != "" {
+		if w.standalone {
+			r.addLag(w, lasted, found)
+		} else if lag > 0 {
 			found(about(Empty, g, free), "no members, so %s without an owner; lag %d",
 				output.Count(strategy.Count(free), "partition"), lag)
 		}
@@ -103,14 +116,10 @@ func (r *Report) add(w *watched, lasted time.Duration, assignors []string) {
 		found(f, "%s without an owner: %s",
 			output.Count(strategy.Count(free), "partition"), listed(free))
 	}
-	stalled := w.stalled(lasted)
-	for _, member := range slices.Sorted(maps.Keys(stalled)) {
-		partitions := strategy.ByTopic(stalled[member])
-		f := about(Stalled, g, partitions)
-		f.Member = member
-		found(f, "offsets of member %s stood still for at least %s while lag grew to %d: %s",
-			member, seconds(w.polled.Sub(w.positions[stalled[member][0]].grew)), f.Lag, listed(partitions))
+	if names := w.missingTopics(); names != nil {
+		found(Finding{Kind: Missing}, "no subscribed topic exists: %s", strings.Join(names, ", "))
 	}
+	r.addLag(w, lasted, found)
 	if g.BalancesLoad() {
 		return
 	}
@@ -152,7 +161,7 @@ func listed(partitions []strategy.TopicPartitions) string {
 // sort puts the worst group first, and keeps the findings of a group together.
 func (r *Report) sort() {
 	slices.SortStableFunc(r.Findings, func(a, b Finding) int {
-		return cmp.Or(cmp.Compare(slices.Index(worstFirst, a.Kind), slices.Index(worstFirst, b.Kind)),
+		return cmp.Or(cmp.Compare(slices.Index(Kinds, a.Kind), slices.Index(Kinds, b.Kind)),
 			cmp.Compare(b.Rebalances, a.Rebalances), cmp.Compare(b.Moves, a.Moves), cmp.Compare(b.Lag, a.Lag))
 	})
 	rank := map[string]int{}

@@ -22,6 +22,11 @@ type watched struct {
 	movingSince   time.Time // of the rebalance in the last poll
 	rebalances    int
 	positions     map[strategy.TopicPartition]position // of the partitions that may be stalled
+
+	tracks      map[strategy.TopicPartition]*track
+	historyFrom time.Time     // activity is complete from then on; zero if it is not
+	watch       time.Duration // as in Options
+	standalone  bool          // consumers commit without joining
 }
 
 // A position is where a member has been in a partition, without committing.
@@ -32,13 +37,16 @@ type position struct {
 	overdue        time.Time // when the group's usual commits cannot explain it any more
 }
 
-// newWatched starts with the first poll. Unless all is set, only partitions with
-// lag and an overdue commit are followed.
-func newWatched(g *live.Group, activity *stored.Activity, now time.Time, all bool) *watched {
-	w := &watched{activity: activity, first: g, last: g, began: now, movingSince: now}
+// newWatched starts with the first poll. Without a watch, only partitions with
+// lag and an overdue commit get a position.
+func newWatched(g *live.Group, activity *stored.Activity, historyFrom, now time.Time, watch time.Duration) *watched {
+	w := &watched{
+		activity: activity, first: g, last: g, began: now, movingSince: now, historyFrom: historyFrom, watch: watch,
+		standalone: len(g.Members) == 0 && (g.ProtocolType == "" || !historyFrom.IsZero() && activity.Standalone()),
+	}
 	w.update(live.Result{Group: g}, now, true)
 	maps.DeleteFunc(w.positions, func(_ strategy.TopicPartition, at position) bool {
-		return !all && (at.end <= at.committed || at.overdue.After(now))
+		return watch == 0 && (at.end <= at.committed || at.overdue.After(now))
 	})
 	return w
 }
@@ -60,6 +68,7 @@ func (w *watched) update(r live.Result, now time.Time, all bool) {
 	case !w.last.Moving():
 		w.movingSince = now
 	}
+	w.follow(g, now)
 	before := w.positions
 	w.last, w.polled, w.positions = g, now, map[strategy.TopicPartition]position{}
 	for i := range g.Topics {
@@ -96,7 +105,7 @@ func (w *watched) dropIdle(active partitionSet) {
 // suspect reports whether another poll could add or remove a finding. Between
 // the two rounds of a cooperative rebalance, partitions briefly have no owner.
 func (w *watched) suspect() bool {
-	return !w.gone() && (w.settled == nil || len(w.positions) > 0 ||
+	return !w.gone() && (w.settled == nil || len(w.positions) > 0 || w.unconfirmed() ||
 		w.polled.Sub(w.began) < 2*time.Second && len(w.last.Members) > 0 && len(w.last.Unconsumed()) > 0)
 }
 

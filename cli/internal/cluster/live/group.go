@@ -21,7 +21,7 @@ type Broker struct {
 	Addr string
 }
 
-// A Group is a consumer group at one moment. It is not changed once read.
+// A Group is a consumer group at one moment.
 type Group struct {
 	Name         string
 	Type         string // [Classic] or [Consumer]
@@ -39,6 +39,9 @@ type Group struct {
 	// says why the reports could not be fetched.
 	Load    *Load
 	LoadErr error
+
+	OffsetsUnknown bool // the coordinator did not return the committed offsets
+	CommitsUnknown bool // the caller could not find out which topics are Standalone
 
 	committed offsets // until Topics has them
 }
@@ -78,6 +81,7 @@ func (m *Member) Count() int { return strategy.Count(m.Owned) }
 type Topic struct {
 	Name       string
 	Subscribed bool // a member subscribes to it
+	Standalone bool // the caller found that a client commits for it without joining
 	// Gone topics do not exist, Denied ones may not be described. Of both only the partitions are listed that members have or that offsets
 	// are committed for.
 	Gone, Denied bool
@@ -133,12 +137,12 @@ func (g *Group) Partitions() int {
 }
 
 // Unconsumed returns the partitions that nobody has though a member subscribes to their topic; of a group without members, all partitions
-// of its topics.
+// of its topics that are not Standalone.
 func (g *Group) Unconsumed() []strategy.TopicPartitions {
 	var out []strategy.TopicPartitions
 	for i := range g.Topics {
 		t := &g.Topics[i]
-		if t.Gone || !t.Subscribed && len(g.Members) > 0 {
+		if t.Gone || t.Standalone || !t.Subscribed && len(g.Members) > 0 {
 			continue
 		}
 		var free []int32
@@ -196,4 +200,15 @@ func (g *Group) Strategy() strategy.Group {
 		g.Load.survey.Apply(&out)
 	}
 	return out
+}
+
+// Relabel lets apply change each member's labels and capacity, as a member
+// table does.
+func (g *Group) Relabel(apply func(*strategy.Member)) {
+	for i := range g.Members {
+		m := &g.Members[i]
+		s := strategy.Member{ID: m.ID, InstanceID: m.InstanceID, Rack: m.Rack, Labels: m.Labels, Capacity: m.Capacity}
+		apply(&s)
+		m.Labels, m.Capacity = s.Labels, s.Capacity
+	}
 }

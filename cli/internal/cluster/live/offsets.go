@@ -2,13 +2,11 @@ package live
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/IBM/sarama"
 
@@ -57,6 +55,7 @@ func (g *Group) takeOffsets(fetched *sarama.OffsetFetchResponseGroup) error {
 	case fetched.Err == sarama.ErrNoError:
 	case fetched.Err == sarama.ErrGroupIDNotFound: // nothing was ever committed, or the group is gone by now
 	case notReady(fetched.Err): // it moved just now
+		g.OffsetsUnknown = true
 		g.Remarks = append(g.Remarks, "committed offsets are unknown: the coordinator has moved")
 		return nil
 	default:
@@ -118,6 +117,7 @@ func (s *session) ends(groups []*Group, described map[string]*sarama.TopicMetada
 type ends struct {
 	session *session
 	at      int64 // what is asked for: sarama.OffsetNewest, or a time in milliseconds
+	stable  bool  // the end is the last stable offset
 
 	mu     sync.Mutex
 	moved  []strategy.TopicPartition // with another leader than the one asked
@@ -128,31 +128,6 @@ type ends struct {
 func (s *session) newEnds(at int64) *ends {
 	return &ends{session: s, at: at, found: map[strategy.TopicPartition]int64{},
 		failed: map[strategy.TopicPartition]string{}}
-}
-
-// WrittenSince returns those of the partitions that have a record with that
-// timestamp or a later one. It leaves out those whose leader does not respond.
-func WrittenSince(
-	ctx context.Context, client *connect.Client, partitions []strategy.TopicPartition, since time.Time,
-) (map[strategy.TopicPartition]bool, error) {
-	defer context.AfterFunc(ctx, client.Cut)()
-	s := &session{ctx: ctx, client: client}
-	partitions = slices.Compact(slices.SortedFunc(slices.Values(partitions), strategy.TopicPartition.Compare))
-	meta, err := s.metadata(names(partitions))
-	if err != nil {
-		return nil, err
-	}
-	described := map[string]*sarama.TopicMetadata{}
-	for _, t := range meta.Topics {
-		described[t.Name] = t
-	}
-	e := s.newEnds(since.UnixMilli())
-	e.ask(partitions, described)
-	written := map[strategy.TopicPartition]bool{}
-	for p, offset := range e.found {
-		written[p] = offset >= 0
-	}
-	return written, ctx.Err()
 }
 
 func (e *ends) fail(err error, partitions ...strategy.TopicPartition) {
@@ -196,7 +171,7 @@ func leaderOf(t *sarama.TopicMetadata, partition int32) int32 {
 }
 
 func (e *ends) askLeader(leader int32, list []strategy.TopicPartition) {
-	request := listoffsets.Request{Version: e.session.version()}
+	request := listoffsets.Request{Version: e.session.version(), Committed: e.stable}
 	for _, tp := range list {
 		request.Ask(tp, e.at)
 	}

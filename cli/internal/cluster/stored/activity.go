@@ -21,7 +21,8 @@ var ErrTooMany = errors.New("too many records")
 
 // Activity is what a group has recently written to [grouplog.Topic].
 type Activity struct {
-	Rebalances int // generations or group epochs
+	Rebalances int       // generations or group epochs
+	Rebalanced time.Time // when the members or their partitions last changed
 
 	generation  int32
 	members     int             // of the last classic generation
@@ -29,12 +30,39 @@ type Activity struct {
 	cooperative bool            // a join takes two generations
 	seen        map[string]bool // members of the consumer protocol
 	commits     map[strategy.TopicPartition]*commits
+	interval    time.Duration // the longest of all partitions; 0 until needed, -1 if unknown
 }
 
-// commits has the last three times at which a partition's offset changed.
+// commits is the recent past of a partition's offset.
 type commits struct {
 	offset int64
-	times  [3]time.Time
+	times  [3]time.Time // when it last changed
+	writes [3]time.Time // when it was last committed, changed or not
+	spaced []Commit
+}
+
+// A Commit is a change of a partition's offset.
+type Commit struct {
+	Time   time.Time
+	Offset int64
+}
+
+// The commits that are kept of a partition cover more than a minute.
+const (
+	commitSpacing = 4 * time.Second
+	keptCommits   = 20
+)
+
+// interval returns the longest of the last gaps between commits, or 0.
+func (c *commits) interval() (longest time.Duration) {
+	for _, times := range [][3]time.Time{c.times, c.writes} {
+		for i, from := range times[:2] {
+			if !from.IsZero() {
+				longest = max(longest, times[i+1].Sub(from))
+			}
+		}
+	}
+	return longest
 }
 
 // Recent returns the activity of groups since a time. After limit records it
@@ -78,6 +106,9 @@ func (a *Activity) Add(e *Entry) {
 	if a.seen == nil {
 		a.seen, a.commits = map[string]bool{}, map[strategy.TopicPartition]*commits{}
 	}
+	if r := &e.Record; r.State != nil || r.Kind == grouplog.ConsumerGroup || r.Kind == grouplog.ConsumerMember {
+		a.Rebalanced = e.Time
+	}
 	switch r := &e.Record; {
 	case r.Commit != nil:
 		c := a.commits[r.At]
@@ -85,7 +116,11 @@ func (a *Activity) Add(e *Entry) {
 			c = &commits{offset: -1}
 			a.commits[r.At] = c
 		}
+		c.writes, a.interval = [3]time.Time{c.writes[1], c.writes[2], e.Time}, 0
 		if c.offset != r.Commit.Offset {
+			if n := len(c.spaced); n == 0 || e.Time.Sub(c.spaced[n-1].Time) >= commitSpacing {
+				c.spaced = append(c.spaced[max(0, n+1-keptCommits):], Commit{e.Time, r.Commit.Offset})
+			}
 			c.offset, c.times = r.Commit.Offset, [3]time.Time{c.times[1], c.times[2], e.Time}
 		}
 	case r.State != nil && r.State.Generation != a.generation: // a static member's restart repeats the generation
@@ -126,4 +161,60 @@ func (a *Activity) Overdue(p strategy.TopicPartition, offset int64, now time.Tim
 		now = c.times[2]
 	}
 	return now.Add(2 * interval)
+}
+
+// Commits returns a partition's last commits, a few seconds apart or more.
+func (a *Activity) Commits(p strategy.TopicPartition) []Commit {
+	if c := a.commits[p]; c != nil {
+		return c.spaced
+	}
+	return nil
+}
+
+// Advanced returns when a partition's offset last changed, or the zero time.
+func (a *Activity) Advanced(p strategy.TopicPartition) time.Time {
+	if c := a.commits[p]; c != nil {
+		return c.times[2]
+	}
+	return time.Time{}
+}
+
+// Interval returns the time between a partition's commits. With too few of them,
+// it returns the longest of the other partitions, or else 0.
+func (a *Activity) Interval(p strategy.TopicPartition) time.Duration {
+	if c := a.commits[p]; c != nil && c.interval() > 0 {
+		return c.interval()
+	}
+	if a.interval == 0 {
+		a.interval = -1
+		for _, c := range a.commits {
+			if d := c.interval(); d > 0 {
+				a.interval = max(a.interval, d)
+			}
+		}
+	}
+	return max(0, a.interval)
+}
+
+// Standalone reports whether commits went on after the last member of a group
+// had left. A single commit is more likely an offset reset.
+func (a *Activity) Standalone() bool {
+	for _, c := range a.commits {
+		if c.writes[1].After(a.Rebalanced) {
+			return true
+		}
+	}
+	return false
+}
+
+// Committing returns the time of the last commit for a topic. It returns the
+// zero time if commits have stopped for two intervals and half a minute.
+func (a *Activity) Committing(topic string, now time.Time) (last time.Time) {
+	for p, c := range a.commits {
+		at, interval := c.writes[2], a.Interval(p)
+		if p.Topic == topic && at.After(last) && (interval == 0 || now.Sub(at) < max(2*interval, time.Minute/2)) {
+			last = at
+		}
+	}
+	return last
 }

@@ -6,6 +6,7 @@ package coordinator
 import (
 	"context"
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -34,9 +35,9 @@ selects a partition of __consumer_offsets, and that partition's leader is the
 coordinator. The table shows the hash, the partition and its replicas, and
 whether the cluster reports the same coordinator. Nothing is changed.
 
-Without --brokers or --profile, the command works offline. It then takes the
-topic's partition count from --partitions. The default is 50, as for the broker
-setting offsets.topic.num.partitions.
+Without --brokers, --profile or their variables, the command works offline. It
+then takes the topic's partition count from --partitions. The default is 50, as
+for the broker setting offsets.topic.num.partitions.
 
 With a cluster, the command uses the topic's actual partition count.
 --partitions then shows what would happen if that count changed. If a group then
@@ -105,10 +106,15 @@ func (o *options) check() error {
 			return cmdutil.Usage("--group %q is given twice", name)
 		}
 	}
-	if o.records && !o.connect.Given() {
+	if o.records && o.offline() {
 		return cmdutil.Usage("--records requires a cluster; give --brokers or --profile")
 	}
 	return nil
+}
+
+// offline reports whether neither a flag nor a variable names a cluster.
+func (o *options) offline() bool {
+	return !o.connect.Given() && os.Getenv("ASSIGNKIT_BROKERS")+os.Getenv("ASSIGNKIT_PROFILE") == ""
 }
 
 // counts are numbers of partitions.

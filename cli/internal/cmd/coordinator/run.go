@@ -33,7 +33,7 @@ type contents struct {
 
 func run(ctx context.Context, o *options) error {
 	a := &findings{groups: o.groups, counts: o.partitions}
-	if !o.connect.Given() {
+	if o.offline() {
 		if len(a.counts) == 0 {
 			a.counts = []int32{grouplog.DefaultPartitions}
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
+	"github.com/assignkit/assignkit/cli/internal/membername"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report/explanation"
 	"github.com/assignkit/assignkit/cli/internal/source"
@@ -86,7 +87,7 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	flags.StringVar(&opts.topic, "topic", "", "the partition's `TOPIC`; give TOPIC:PARTITION to omit --partition")
 	flags.Int32Var(&opts.partition, "partition", -1, "the partition's `NUMBER`, counted from 0")
 	flags.StringVar(&opts.member, "member", "",
-		"explain why `MEMBER` is not the owner; give a member ID, a unique member ID prefix, or an instance ID")
+		"explain why `MEMBER` is not the owner; give "+membername.Help)
 	flags.IntVar(&opts.step, "step", -1, "explain step `N`, 0 for the start (default the last)")
 	// or help would offer -1, which stands for "not given"
 	flags.Lookup("partition").DefValue, flags.Lookup("step").DefValue = "0", "0"
@@ -168,8 +169,11 @@ func run(ctx context.Context, o *options) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := account.Ask(o.member); err != nil {
-		return err
+	id, ambiguous := membername.One(o.member, inputs[0].Names())
+	if id == "" || account.Ask(id) != nil { // a restart may have changed the id
+		if err := account.Ask(o.member); err != nil {
+			return cmp.Or(ambiguous, err)
+		}
 	}
 	if o.format == output.JSON || o.format == output.YAML {
 		doc, err := output.EncodeJSON(account)

@@ -16,6 +16,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cluster/live"
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
+	"github.com/assignkit/assignkit/cli/internal/membertable"
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
@@ -24,6 +25,8 @@ type checkOptions struct {
 	connect connect.Options
 	groups  []string
 	expect  []string
+	ignore  []string
+	table   string
 	watch   time.Duration
 	format  output.Format
 
@@ -37,22 +40,26 @@ the command that makes the broker assign them.
 
   stuck       the group stays in a rebalance
   unowned     partitions have no owner, although a member subscribes to them
-  stalled     a member's offsets do not advance while its lag grows
+  stalled     a member's offsets do not advance while records wait
+  uncommitted a member makes no first commit while records arrive
+  behind      lag keeps growing although offsets advance
+  missing     none of the group's topics exists
   assignor    the group uses an assignor that --expect-assignor does not list
   unstable    5 or more rebalances in 10 minutes, not counting scaling
-  empty       the group has lag and no members
+  empty       the group has lag, but no members and no commits
   unbalanced  partition counts could be more even, unless the strategy is load
 
 If a group looks stuck or stalled, the command watches it for up to 15 seconds.
-With --watch, the command watches all groups for the time that you give. This
-also finds stalls on topics with little traffic.
+With --watch, the command watches all groups for the time that you give. Use at
+least a minute, and twice your longest commit interval.
 
 The exit code is 3 if there are findings. Without findings, the exit code is 1
-if the command could not query a broker, could not read a group that you named,
-or could not read any group at all.
+if the command could not query a broker, could not check a group that you named,
+or could not check any group at all.
 
-Required ACLs: Describe on the groups and their topics. To count past
-rebalances, the command also needs Read on the topic __consumer_offsets.`
+Required ACLs: Describe on the groups and their topics. To see past rebalances
+and commits, the command also needs Read on the topic __consumer_offsets.
+Without that, it watches growing lag for up to 45 seconds.`
 
 func newCheck(io *iostreams.Streams) *cobra.Command {
 	o := &checkOptions{io: io}
@@ -73,8 +80,14 @@ func newCheck(io *iostreams.Streams) *cobra.Command {
 			if cmd.Flags().Changed("expect-assignor") && (len(o.expect) == 0 || slices.Contains(o.expect, "")) {
 				return cmdutil.Usage("--expect-assignor: the name is empty")
 			}
+			for _, kind := range o.ignore {
+				if !slices.Contains(checkup.Kinds, checkup.Kind(kind)) {
+					return cmdutil.Usage("--ignore %q: the kinds of findings are %v", kind, checkup.Kinds)
+				}
+			}
+			own := []string{"group", "watch", "expect-assignor", "ignore", "member-table", "output"}
 			err := cmd.Flags().ParseAll(io.Args, func(f *pflag.Flag, value string) error {
-				if !slices.Contains([]string{"group", "watch", "expect-assignor", "output"}, f.Name) {
+				if !slices.Contains(own, f.Name) {
 					o.connectFlags = append(o.connectFlags, "--"+f.Name+"="+value)
 				}
 				return nil
@@ -92,6 +105,8 @@ func newCheck(io *iostreams.Streams) *cobra.Command {
 	flags.DurationVar(&o.watch, "watch", 0, "watch all groups for `DURATION`")
 	flags.StringSliceVar(&o.expect, "expect-assignor", nil,
 		"report groups whose assignor is none of these `NAMES`, separated by commas")
+	flags.StringSliceVar(&o.ignore, "ignore", nil, "do not report these `KINDS` of findings, separated by commas")
+	membertable.AddFlag(cmd, &o.table)
 	output.AddFlag(cmd, &o.format, output.Table, output.JSON, output.YAML)
 	connect.AddFlags(cmd, &o.connect)
 	return cmd
@@ -111,13 +126,23 @@ type notChecked struct {
 }
 
 func (o *checkOptions) run(ctx context.Context, client *connect.Client) error {
-	report, err := checkup.Run(ctx, checkup.Of(client),
-		checkup.Options{Groups: o.groups, Assignors: o.expect, Watch: o.watch, Progress: o.progress})
+	table, err := membertable.Open(o.table)
+	if err != nil {
+		return err
+	}
+	report, err := checkup.Run(ctx, checkup.Of(client), checkup.Options{
+		Groups: o.groups, Assignors: o.expect, Ignore: o.ignore, Relabel: table.Apply, Watch: o.watch,
+		Progress: o.progress,
+	})
 	o.progress("")
 	if err != nil {
 		return err
 	}
 	doc := checkDocument{report.Checked, []checkup.Finding{}, []notChecked{}, append([]string{}, report.Notes...)}
+	if len(o.groups) == 0 && live.MayHideGroups(ctx, client) {
+		doc.Notes = slices.Insert(doc.Notes, 0,
+			"groups that you may not describe are hidden and were not checked; Describe on the cluster names them")
+	}
 	affected := map[string]bool{}
 	for _, f := range report.Findings {
 		f.Command, affected[f.Group] = o.command(&f), true
@@ -134,9 +159,12 @@ func (o *checkOptions) run(ctx context.Context, client *connect.Client) error {
 	}
 	switch {
 	case len(affected) > 0:
-		return cmdutil.Assertion("findings in %d of %s", len(affected), output.Count(report.Checked, "group"))
+		return cmdutil.Assertion("findings in %d of %s", len(affected),
+			output.Count(report.Checked+len(report.Failed), "group"))
 	case len(report.Failed) > 0 && (len(o.groups) > 0 || report.Checked == 0 || report.Failed[0].Name == live.AnyGroup):
 		return errors.New("not all groups could be checked")
+	case report.Checked == 0:
+		return errors.New("nothing was checked: the cluster has no consumer groups that you are authorized to describe")
 	}
 	return nil
 }
@@ -158,7 +186,9 @@ func (o *checkOptions) command(f *checkup.Finding) string {
 		words = []string{"history", "--since=10m"}
 	case checkup.Unbalanced:
 		words = []string{"simulate"}
-	case checkup.Unowned, checkup.Stalled, checkup.Assignor, checkup.Empty:
+	}
+	if o.table != "" && f.Kind != checkup.Unstable {
+		words = append(words, "--member-table="+o.table)
 	}
 	return o.commandLine(f.Group, words...)
 }

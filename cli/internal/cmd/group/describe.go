@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cluster/live"
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
+	"github.com/assignkit/assignkit/cli/internal/membertable"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -27,6 +28,10 @@ type describeOptions struct {
 	assertOwned bool
 	full        bool
 	format      output.Format
+	tablePath   string
+
+	table   *membertable.Table
+	commits commitHistory
 }
 
 const describeLong = `Describe a consumer group. Show each member's partitions and lag, and any
@@ -35,8 +40,9 @@ balance.
 
 A line at the top lists partitions that have no owner although a member
 subscribes to their topic. If the group has no members, the line lists every
-partition. A member's load is its partition count divided by its capacity. "-"
-marks an unknown value: no offset is committed, or an ACL is missing.
+partition, unless a client commits without joining. A member's load is its
+partition count divided by its capacity. "-" marks an unknown value: no offset
+is committed, or an ACL is missing.
 
 If members measure their load, the command also shows each member's utilisation,
 each partition's share of its member, and how many members the group needs. It
@@ -95,6 +101,7 @@ func newDescribe(io *iostreams.Streams, runF func(context.Context, *describeOpti
 	flags.Lookup("watch").NoOptDefVal = "2s"
 	flags.DurationVar(&opts.wait, "wait", 30*time.Second, "wait at most `DURATION` for a rebalance to finish")
 	flags.BoolVar(&opts.full, "full", false, "show large groups in full")
+	membertable.AddFlag(cmd, &opts.tablePath)
 	output.AddFlag(cmd, &opts.format, output.Table, output.Wide, output.JSON, output.YAML)
 	connect.AddFlags(cmd, &opts.connect)
 	for _, name := range []string{"watch", "wait"} {
@@ -109,6 +116,11 @@ func isDuration(text string) bool {
 }
 
 func runDescribe(ctx context.Context, o *describeOptions) error {
+	file, err := membertable.Open(o.tablePath)
+	if err != nil {
+		return err
+	}
+	o.table = file.Table
 	return connected(ctx, o.io, &o.connect, func(client *connect.Client) error {
 		if o.watch > 0 {
 			return o.watchGroup(ctx, client)
@@ -117,6 +129,7 @@ func runDescribe(ctx context.Context, o *describeOptions) error {
 		if err != nil {
 			return err
 		}
+		o.commits.markStandalone(ctx, client, g)
 		if err := o.show(g); err != nil || !o.assertOwned {
 			return err
 		}
@@ -156,6 +169,7 @@ func (o *describeOptions) show(g *live.Group) error {
 
 // render returns what there is to say about a group, in the format that is asked for.
 func (o *describeOptions) render(g *live.Group) ([]byte, error) {
+	g.Relabel(o.table.Apply)
 	b, err := g.Balance()
 	if err != nil {
 		return nil, err

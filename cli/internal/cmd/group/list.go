@@ -17,6 +17,7 @@ type listOptions struct {
 	io      *iostreams.Streams
 	connect connect.Options
 	format  output.Format
+	lag     bool
 }
 
 func newList(io *iostreams.Streams) *cobra.Command {
@@ -39,6 +40,7 @@ authorized to describe.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return runList(cmd.Context(), opts) },
 	}
 	cmd.Flags().SortFlags = false
+	cmd.Flags().BoolVar(&opts.lag, "lag", false, "show each consumer group's total lag; needs Describe on its topics")
 	output.AddFlag(cmd, &opts.format, output.Table, output.Wide, output.JSON, output.YAML)
 	connect.AddFlags(cmd, &opts.connect)
 	return cmd
@@ -50,32 +52,60 @@ func runList(ctx context.Context, o *listOptions) error {
 		if err != nil {
 			return err
 		}
+		var lags map[string]*int64
+		if o.lag {
+			if lags, err = readLags(ctx, client); err != nil {
+				return err
+			}
+		}
 		if o.format == output.JSON || o.format == output.YAML {
-			doc, err := output.EncodeJSON(listDocument(groups))
+			doc, err := output.EncodeJSON(listDocument(groups, lags))
 			if err != nil {
 				return err
 			}
 			return output.Print(o.io.Out, o.format, doc)
 		}
-		_, err = o.io.Out.Write(appendList(nil, groups, term(o.io, o.format)))
+		_, err = o.io.Out.Write(appendList(nil, groups, lags, term(o.io, o.format)))
 		return err
 	})
 }
 
-func appendList(dst []byte, groups []live.Summary, p output.Terminal) []byte {
+// readLags returns the lag of each group that has a partition with known lag.
+func readLags(ctx context.Context, client *connect.Client) (map[string]*int64, error) {
+	results, err := (&live.Survey{Client: client}).Read(ctx, nil, func(int, int) {})
+	lags := map[string]*int64{}
+	for _, r := range results {
+		if r.Err == nil && unknownLags(r.Group) < r.Group.Partitions() {
+			_, lag := r.Group.Lags()
+			lags[r.Name] = &lag
+		}
+	}
+	return lags, err
+}
+
+func appendList(dst []byte, groups []live.Summary, lags map[string]*int64, p output.Terminal) []byte {
 	if len(groups) == 0 {
 		return append(dst, "no groups found; groups that you are not authorized to describe are hidden\n"...)
 	}
 	g := output.Grid{Columns: []output.Column{{Title: "GROUP"}, {Title: "COORDINATOR"}, {Title: "TYPE"}, {Title: "PROTOCOL"},
 		{Title: "ASSIGNMENT-STRATEGY"}, {Title: "STATE"}, {Title: "#MEMBERS", Right: true}}}
+	if lags != nil {
+		g.Columns = append(g.Columns, output.Column{Title: "LAG", Right: true})
+	}
 	for i := range groups {
 		s := &groups[i]
 		members := output.Cell{Text: strconv.Itoa(s.Members)}
 		if s.Members < 0 {
 			members = dash("")
 		}
-		g.Row(output.Cell{Text: output.Clean(s.Name)}, output.Cell{Text: address(s.Coordinator.Addr, s.Coordinator.ID)},
-			dash(s.Type), dash(s.ProtocolType), dash(s.Protocol), dash(s.State), members)
+		row := []output.Cell{{Text: output.Clean(s.Name)}, {Text: address(s.Coordinator.Addr, s.Coordinator.ID)},
+			dash(s.Type), dash(s.ProtocolType), dash(s.Protocol), dash(s.State), members}
+		if lag := lags[s.Name]; lag != nil {
+			row = append(row, offset(*lag))
+		} else if lags != nil {
+			row = append(row, dash(""))
+		}
+		g.Row(row...)
 	}
 	return appendReportGroups(g.Append(dst, p), groups, p)
 }
@@ -93,6 +123,7 @@ type listed struct {
 	State        string `json:"state"`
 	Members      *int   `json:"members"` // null if not known
 	Coordinator  broker `json:"coordinator"`
+	Lag          *int64 `json:"lag,omitempty"`
 }
 
 type broker struct {
@@ -100,7 +131,7 @@ type broker struct {
 	Address string `json:"address"`
 }
 
-func listDocument(groups []live.Summary) groupList {
+func listDocument(groups []live.Summary, lags map[string]*int64) groupList {
 	out := groupList{Groups: make([]listed, len(groups))}
 	for i := range groups {
 		s := &groups[i]
@@ -108,6 +139,7 @@ func listDocument(groups []live.Summary) groupList {
 		if s.Members >= 0 {
 			l.Members = &s.Members
 		}
+		l.Lag = lags[s.Name]
 		out.Groups[i] = l
 	}
 	return out

@@ -59,7 +59,7 @@ var memberColumns = []struct {
 	},
 	{
 		Column: output.Column{Title: "LAG", Right: true},
-		cell:   func(r *report, i int) output.Cell { return output.Cell{Text: strconv.FormatInt(r.lags[i], 10)} },
+		cell:   lagCell,
 	},
 	{
 		Column: output.Column{Title: "UTILISATION", Right: true},
@@ -132,6 +132,14 @@ func (r *report) selectMembers() []int {
 		return cmp.Or(cmp.Compare(r.lags[b], r.lags[a]), cmp.Compare(r.group.Members[b].Count(), r.group.Members[a].Count()))
 	})
 	return order[:most]
+}
+
+// lagCell never shows 0 for a member that may have lag.
+func lagCell(r *report, i int) output.Cell {
+	if r.lags[i] == 0 && r.unknownLag[int32(i)] {
+		return dash("")
+	}
+	return offset(r.lags[i])
 }
 
 func capacityCell(r *report, i int) output.Cell {

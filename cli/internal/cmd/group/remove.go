@@ -16,6 +16,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cluster/live"
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
+	"github.com/assignkit/assignkit/cli/internal/membername"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/suggest"
 )
@@ -37,7 +38,7 @@ const removeLong = `Remove members from a group, so that their partitions are re
 Use this command for static members that will not restart. Unless you remove
 them, they keep their partitions until their sessions time out.
 
-Name a static member by its instance ID and a dynamic member by its member ID.
+Name a member by any ID that 'group describe' shows for it and for no other.
 If any named member is not in the group, no member is removed. A member that is
 still running will rejoin, and at worst some records are processed twice. Stop
 the member first, or scale the deployment down.
@@ -82,7 +83,8 @@ func newRemoveMember(io *iostreams.Streams, runF func(context.Context, *removeOp
 	f.SortFlags = false
 	f.StringVarP(&o.group, "group", "g", "", "the `NAME` of the group")
 	f.StringSliceVar(&o.instances, "instance", nil, "remove the static members with these instance `IDS`, separated by commas")
-	f.StringSliceVar(&o.members, "member", nil, "remove the members with these member `IDS`, separated by commas")
+	f.StringSliceVar(&o.members, "member", nil,
+		"remove the members with these `IDS`, separated by commas; each is "+membername.Help)
 	f.BoolVar(&o.list, "list", false, "list the static members without removing any")
 	f.BoolVar(&o.dryRun, "dry-run", false, "show which members would be removed, without removing them")
 	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
@@ -152,21 +154,29 @@ func static(g *live.Group) (list []live.Member) {
 
 // choose finds the members that are named, each once, in the order of the group. It fails for all that it does not find.
 func (o *removeOptions) choose(g *live.Group) (list []live.Member, err error) {
-	var ids, instances []string
-	for i := range g.Members {
+	var ids, instances, unknown []string
+	var members []membername.Member
+	for i, m := range g.Members {
+		members = append(members, membername.Member{ID: m.ID, Instance: m.InstanceID, Client: m.ClientID})
 		ids = append(ids, g.Members[i].ID)
 		if id := g.Members[i].InstanceID; id != "" {
 			instances = append(instances, id)
 		}
 	}
-	err = errors.Join(missing(g, "instance id", o.instances, instances, "it is a member id: give it with --member", ids),
-		missing(g, "member id", o.members, ids, "it is an instance id: give it with --instance", instances))
+	wanted := map[string]bool{}
+	for _, name := range o.members {
+		id, err := membername.One(name, members)
+		if err != nil {
+			return nil, err
+		}
+		if wanted["member "+id] = true; id == "" {
+			unknown = append(unknown, name)
+		}
+	}
+	err = errors.Join(missing(g, "instance id", o.instances, instances, ids),
+		missing(g, "member id", unknown, slices.Concat(ids, instances), nil))
 	if err != nil {
 		return nil, err
-	}
-	wanted := map[string]bool{}
-	for _, id := range o.members {
-		wanted["member "+id] = true
 	}
 	for _, id := range o.instances {
 		wanted["instance "+id] = true
@@ -180,15 +190,15 @@ func (o *removeOptions) choose(g *live.Group) (list []live.Member, err error) {
 }
 
 // missing names what is not there, and says so of what is there, but of the other kind.
-func missing(g *live.Group, what string, wanted, there []string, hint string, others []string) error {
+func missing(g *live.Group, what string, wanted, there, memberIDs []string) error {
 	var errs []error
 	for i, id := range wanted {
 		if slices.Contains(there, id) || slices.Contains(wanted[:i], id) {
 			continue
 		}
 		text := fmt.Sprintf("group %s has no member with the %s %q", output.Clean(g.Name), what, id)
-		if slices.Contains(others, id) {
-			text += "; " + hint
+		if slices.Contains(memberIDs, id) {
+			text += "; it is a member id: give it with --member"
 		} else if near := suggest.Nearest(id, there); near != "" {
 			text += fmt.Sprintf("; did you mean %q?", near)
 		}

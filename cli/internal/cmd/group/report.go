@@ -22,8 +22,9 @@ const most = 10
 type report struct {
 	group      *live.Group
 	comparison *live.Balance
-	lags       []int64 // of the members
-	lag        int64   // of all partitions
+	lags       []int64        // of the members
+	lag        int64          // of all partitions
+	unknownLag map[int32]bool // members with a partition whose lag is unknown
 	names      *output.Names
 	full       bool
 	wide       bool
@@ -34,6 +35,14 @@ func newReport(g *live.Group, c *live.Balance, o *describeOptions) *report {
 	r := &report{group: g, comparison: c, full: o.full, wide: o.format == output.Wide, term: term(o.io, o.format),
 		names: output.FullNames()}
 	r.lags, r.lag = g.Lags()
+	r.unknownLag = map[int32]bool{}
+	for i := range g.Topics {
+		for p, owner := range g.Topics[i].Owner {
+			if t := &g.Topics[i]; t.Lag(p) == live.Unknown && t.End[p] != 0 {
+				r.unknownLag[owner] = true
+			}
+		}
+	}
 	if !r.wide {
 		ids := make([]string, len(g.Members))
 		for i := range g.Members {
@@ -100,7 +109,7 @@ func upright(columns []output.Column, row []output.Cell) *output.Grid {
 func (r *report) summary() string {
 	g := r.group
 	text := fmt.Sprintf("%s of %s, lag %d", output.Count(g.Partitions(), "partition"), output.Count(len(g.Topics), "topic"), r.lag)
-	if n := r.unknown(); n > 0 {
+	if n := unknownLags(g); n > 0 {
 		text += fmt.Sprintf(" (partitions with unknown lag: %d)", n)
 	}
 	if c := balanceText(r.comparison); c != "" && !g.Moving() && (g.Load == nil || !g.BalancesLoad()) {
@@ -109,11 +118,11 @@ func (r *report) summary() string {
 	return text
 }
 
-// unknown counts the partitions whose lag is not known.
-func (r *report) unknown() int {
+// unknownLags counts the partitions whose lag is not known.
+func unknownLags(g *live.Group) int {
 	n := 0
-	for i := range r.group.Topics {
-		t := &r.group.Topics[i]
+	for i := range g.Topics {
+		t := &g.Topics[i]
 		for p := range t.Owner {
 			if t.Lag(p) == live.Unknown {
 				n++
@@ -145,7 +154,14 @@ func (r *report) standOut(dst []byte) []byte {
 		if len(text) > maxListed && !r.full && !r.wide {
 			text = fmt.Sprintf("%s of %s; --full lists them", output.Count(strategy.Count(free), "partition"), output.Count(len(free), "topic"))
 		}
-		dst = r.say(dst, output.Bad, "NOBODY CONSUMES "+text)
+		label := "NOBODY CONSUMES "
+		if g.CommitsUnknown {
+			label = "NO MEMBER OWNS "
+		}
+		dst = r.say(dst, output.Bad, label+text)
+	}
+	for _, remark := range memberRemarks(g) {
+		dst = r.say(dst, output.Changed, "remark: "+output.Clean(remark))
 	}
 	shown := g.Remarks
 	if len(shown) > most && !r.full {

@@ -209,3 +209,14 @@ func TestAssertOwned(t *testing.T) {
 		}
 	}
 }
+
+func TestMemberRemarks(t *testing.T) {
+	g := &live.Group{Members: []live.Member{
+		{Topics: []string{"a", "b"}, Owned: []strategy.TopicPartitions{{Topic: "a", Partitions: []int32{0}}}},
+		{Topics: []string{"a"}}, {Topics: []string{"a"}, Draining: true}, {SetAside: true},
+	}}
+	const want = "idle members, without partitions: 1 of 4\nsubscriptions differ: only some members read b"
+	if got := strings.Join(memberRemarks(g), "\n"); got != want {
+		t.Error(got)
+	}
+}

@@ -52,6 +52,7 @@ func (o *describeOptions) look(ctx context.Context, client *connect.Client) ([]b
 	if err != nil {
 		return nil, err
 	}
+	o.commits.markStandalone(ctx, client, g)
 	return o.render(g)
 }
 

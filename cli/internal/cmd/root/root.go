@@ -73,6 +73,7 @@ group, and which partitions move when members join or leave. It works with or
 without a cluster.`,
 		Example: `  assignctl simulate --topics orders=12 --members 3 --join 1 \
     --strategy range,sticky
+  assignctl group check --brokers embedded
   assignctl strategies
   assignctl help exit-codes`,
 		Version:                    version.Text(),

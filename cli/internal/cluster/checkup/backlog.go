@@ -1,0 +1,263 @@
+package checkup
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/cli/internal/cluster/live"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const (
+	// slack is the lag that a consumer at the end of a log may show: a
+	// transaction marker, and one more if it commits the last offset it read.
+	slack = 2
+	// minWait is the least time for which records must have waited, or lag must
+	// have grown.
+	minWait = 30 * time.Second
+	// blindWait replaces twice the commit interval where that is unknown.
+	blindWait = 5 * time.Minute
+	// minGrowth is the least growth of a partition's lag that is reported.
+	minGrowth = 100
+	// trendWindow is how much of the past a trend covers, if commits allow.
+	trendWindow = time.Minute
+)
+
+// A track is what the polls have shown of a partition that is being consumed.
+type track struct {
+	member         string // "" in a group without members
+	committed, end int64
+	since          time.Time // of the first poll with this member and offset
+	samples        []sample  // from the polls that showed a new offset
+
+	verdict verdict
+	waiting int64   // records, if the verdict is overdue
+	rate    float64 // records a second, if the verdict is growing
+}
+
+// A sample is a partition just after a commit. Lag is lowest then, so samples
+// are comparable whatever the commit interval is.
+type sample struct {
+	time           time.Time
+	committed, end int64
+}
+
+func (s sample) lag() int64 { return max(0, s.end-s.committed) }
+
+type verdict int
+
+const (
+	fine      verdict = iota
+	undecided         // records wait, but a healthy consumer could explain it
+	overdue           // records have waited for too long
+	growing           // lag grows although commits advance
+	failed            // the leader did not respond
+)
+
+// judge sets the verdicts of the groups' tracks. A first pass only collects the
+// offsets that the verdicts need, so that all groups share the requests.
+func judge(ctx context.Context, cluster Cluster, groups []*watched) error {
+	var found map[live.Lookup]int64
+	pass := func() (missing []live.Lookup) {
+		for _, w := range groups {
+			for p, t := range w.tracks {
+				before := len(missing)
+				t.verdict = w.verdict(p, t, func(at int64) int64 {
+					l := live.Lookup{Partition: p, At: at}
+					offset, ok := found[l]
+					if !ok {
+						missing = append(missing, l)
+					}
+					if !ok || offset < 0 {
+						return t.end
+					}
+					return offset
+				})
+				if len(missing) > before {
+					t.verdict = failed
+				}
+			}
+		}
+		return missing
+	}
+	var err error
+	if lookups := pass(); len(lookups) > 0 {
+		found, err = cluster.LookUp(ctx, lookups)
+		pass()
+	}
+	return err
+}
+
+// verdict judges a track. Its lookups must not depend on each other's results.
+func (w *watched) verdict(p strategy.TopicPartition, t *track, lookUp func(at int64) int64) verdict {
+	lag := t.end - max(0, t.committed)
+	if lag <= slack {
+		return fine
+	}
+	endAt := func(at time.Time) int64 { return lookUp(at.Unix() * 1000) } // whole seconds share requests
+	t.rate = cmp.Or(trend(t.samples, lag), trend(t.samples[len(t.samples)/2:], lag))
+	if t.rate == 0 && (w.watch < trendWindow || len(t.samples) < quarters) {
+		t.rate = trend(w.pastSamples(p, lag, endAt), lag)
+	}
+	result := fine
+	if since := w.unchangedSince(p, t); w.historyFrom.IsZero() || w.polled.Sub(since) >= minWait {
+		patience, known := w.patience(p, t)
+		from, end := max(t.committed, lookUp(live.LogStart)), lookUp(live.StableEnd)
+		if min(end, endAt(w.polled.Add(-minWait)))-from > slack && (!known || t.committed < 0) && t.samples == nil {
+			result = undecided
+		}
+		if w.polled.Sub(since) >= patience {
+			if t.committed < 0 { // the member may have started at the end of the log
+				from = max(from, endAt(since))
+			}
+			if t.waiting = end - from; min(end, endAt(w.polled.Add(-patience)))-from > slack {
+				return overdue
+			}
+		}
+	}
+	if t.rate > 0 {
+		return growing
+	}
+	return result
+}
+
+// unchangedSince returns since when a partition is known to have had its owner
+// and its offset.
+func (w *watched) unchangedSince(p strategy.TopicPartition, t *track) time.Time {
+	if w.historyFrom.IsZero() || t.since.After(w.began) {
+		return t.since
+	}
+	return slices.MaxFunc([]time.Time{w.historyFrom, w.activity.Rebalanced, w.activity.Advanced(p)}, time.Time.Compare)
+}
+
+// patience returns how long records may wait for a commit, and whether that
+// follows from the group's own commits.
+func (w *watched) patience(p strategy.TopicPartition, t *track) (time.Duration, bool) {
+	interval := w.activity.Interval(p)
+	if n := len(t.samples); n > 1 {
+		interval = max(interval, t.samples[n-1].time.Sub(t.samples[n-2].time))
+	}
+	switch {
+	case interval > 0:
+		return max(minWait, 2*interval), true
+	case w.watch >= 2*minWait:
+		return w.watch / 2, false
+	case t.member == "": // Flink and its kind commit at checkpoints
+		return History, false
+	}
+	return blindWait, false
+}
+
+// pastSamples returns samples from before the check. It spares the lookups if
+// the lag is about what one commit covers.
+func (w *watched) pastSamples(p strategy.TopicPartition, lag int64, endAt func(time.Time) int64) []sample {
+	commits := w.activity.Commits(p)
+	n := len(commits)
+	if w.historyFrom.IsZero() || n < quarters || lag < minGrowth ||
+		2*lag < 3*(commits[n-1].Offset-commits[n-2].Offset) {
+		return nil
+	}
+	for len(commits) > quarters && w.began.Sub(commits[1].Time) >= trendWindow {
+		commits = commits[1:]
+	}
+	samples := make([]sample, len(commits))
+	for i, c := range commits {
+		samples[i] = sample{c.Time, c.Offset, endAt(c.Time)}
+	}
+	return samples
+}
+
+const quarters = 4
+
+// trend returns by how many records a second lag grows, or 0. The lowest lag
+// must rise from each quarter of the samples to the next. After a burst, or
+// between bursts that the consumer keeps up with, it does not.
+func trend(samples []sample, lag int64) float64 {
+	n := len(samples)
+	if n < quarters || samples[n-1].time.Sub(samples[0].time) < minWait {
+		return 0
+	}
+	previous, latest := samples[n-2], samples[n-1]
+	if latest.lag() <= latest.committed-previous.committed { // one commit covers it
+		return 0
+	}
+	for i, s := range samples[:n-1] {
+		if s.lag() < minGrowth && samples[i+1].time.Sub(s.time) > 3*latest.time.Sub(previous.time) {
+			return 0 // the consumer was idle
+		}
+	}
+	var lows [quarters]sample
+	for i := range lows {
+		lows[i] = slices.MinFunc(samples[i*n/quarters:(i+1)*n/quarters],
+			func(a, b sample) int { return cmp.Compare(a.lag(), b.lag()) })
+		if i > 0 && !rises(lows[i-1], lows[i]) {
+			return 0
+		}
+	}
+	first, last := lows[0], lows[quarters-1]
+	recovering := latest.lag() < samples[(quarters-1)*n/quarters].lag()
+	if recovering || last.lag()-first.lag() < minGrowth || lag < last.lag() {
+		return 0
+	}
+	return float64(last.lag()-first.lag()) / last.time.Sub(first.time).Seconds()
+}
+
+// rises reports whether lag grew by more than 5% of the records that arrived.
+func rises(from, to sample) bool { return 20*(to.lag()-from.lag()) > max(0, to.end-from.end) }
+
+// follow takes a poll into the tracks.
+func (w *watched) follow(g *live.Group, now time.Time) {
+	before := w.tracks
+	w.tracks = make(map[strategy.TopicPartition]*track, len(before))
+	for i := range g.Topics {
+		topic := &g.Topics[i]
+		for n, owner := range topic.Owner {
+			member, committed, end := "", topic.Committed[n], topic.End[n]
+			if end < 0 || g.OffsetsUnknown || owner < 0 && (len(g.Members) > 0 || committed < 0) {
+				continue
+			}
+			if owner >= 0 {
+				member = g.Members[owner].ID
+			}
+			p := strategy.TopicPartition{Topic: topic.Name, Partition: int32(n)}
+			t := before[p]
+			switch {
+			case t == nil || t.member != member:
+				t = &track{member: member, since: now}
+			case t.committed != committed:
+				t.since, t.verdict, t.samples = now, fine, append(t.samples, sample{now, committed, end})
+				w.standalone = w.standalone || member == ""
+			}
+			t.committed, t.end, w.tracks[p] = committed, end, t
+		}
+	}
+}
+
+// unconfirmed reports whether a commit could still clear the group. Timestamps
+// of records may be older than their arrival, so they prove nothing alone.
+func (w *watched) unconfirmed() bool {
+	blind := w.historyFrom.IsZero()
+	for _, t := range w.tracks {
+		switch {
+		case t.verdict == overdue && (t.member != "" || w.standalone),
+			blind && t.member == "" && t.samples == nil && t.end-t.committed > slack,
+			blind && len(t.samples) == 1 && t.samples[0].lag() >= minGrowth:
+			return true
+		}
+	}
+	return false
+}
+
+// rising reports whether lag has grown while watched, with no history to show
+// whether that is a trend.
+func (w *watched) rising() bool {
+	for _, t := range w.tracks {
+		if n := len(t.samples); w.historyFrom.IsZero() && n > 1 && t.samples[n-1].lag() >= minGrowth &&
+			rises(t.samples[0], t.samples[n-1]) && trend(t.samples, t.end-t.committed) == 0 {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,169 @@
+package checkup
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A reportFunc adds a finding with a message.
+type reportFunc func(f Finding, format string, args ...any)
+
+// with returns the partitions that have a verdict, in order.
+func (w *watched) with(v verdict) (partitions []strategy.TopicPartition) {
+	for p, t := range w.tracks {
+		if t.verdict == v {
+			partitions = append(partitions, p)
+		}
+	}
+	slices.SortFunc(partitions, strategy.TopicPartition.Compare)
+	return partitions
+}
+
+// addLag reports the partitions that are consumed too slowly or not at all.
+func (r *Report) addLag(w *watched, lasted time.Duration, found reportFunc) {
+	stalled, uncommitted := w.stalled(lasted), map[string][]strategy.TopicPartition{}
+	for _, partitions := range stalled {
+		for _, p := range partitions {
+			w.tracks[p].verdict = fine // one finding is enough
+		}
+	}
+	for _, p := range w.with(overdue) {
+		if t := w.tracks[p]; t.committed < 0 {
+			uncommitted[t.member] = append(uncommitted[t.member], p)
+		} else {
+			stalled[t.member] = append(stalled[t.member], p)
+		}
+	}
+	for _, member := range slices.Sorted(maps.Keys(stalled)) {
+		f, stood, list := w.standstill(Stalled, member, stalled[member])
+		if member == "" {
+			f.Kind = Empty
+			found(f, "no members, and offsets stood still for at least %s with lag %d: %s", stood, f.Lag, list)
+		} else {
+			found(f, "offsets of member %s stood still for at least %s with lag %d: %s", member, stood, f.Lag, list)
+		}
+	}
+	for _, member := range slices.Sorted(maps.Keys(uncommitted)) {
+		f, stood, list := w.standstill(Uncommitted, member, uncommitted[member])
+		for _, p := range uncommitted[member] {
+			f.Lag += w.tracks[p].waiting
+		}
+		found(f, "member %s made no first commit in %s while %d records arrived: %s; "+
+			"it is stuck, or stores its offsets elsewhere", member, stood, f.Lag, list)
+	}
+	if partitions := w.with(growing); len(partitions) > 0 {
+		w.behind(partitions, found)
+	}
+	var waiting, unstarted []strategy.TopicPartition
+	for _, p := range w.with(undecided) {
+		if w.tracks[p].committed < 0 {
+			unstarted = append(unstarted, p)
+		} else {
+			waiting = append(waiting, p)
+		}
+	}
+	if waiting != nil {
+		r.Notes = append(r.Notes, fmt.Sprintf("group %s may be stalled: records wait in %s, and its commit interval "+
+			"is unknown; --watch=1m or longer decides", w.last.Name, listed(strategy.ByTopic(waiting))))
+	}
+	if unstarted != nil {
+		r.Notes = append(r.Notes, fmt.Sprintf("group %s: lag is unknown, as no offset is committed for %s",
+			w.last.Name, listed(strategy.ByTopic(unstarted))))
+	}
+}
+
+// standstill returns a finding, how long its offsets have stood, and their list.
+func (w *watched) standstill(kind Kind, member string, all []strategy.TopicPartition) (Finding, time.Duration, string) {
+	stood := time.Duration(math.MaxInt64)
+	for _, p := range all {
+		stood = min(stood, w.polled.Sub(w.unchangedSince(p, w.tracks[p])))
+	}
+	slices.SortFunc(all, strategy.TopicPartition.Compare)
+	partitions := strategy.ByTopic(all)
+	f := about(kind, w.last, partitions)
+	f.Member = member
+	return f, seconds(stood), listed(partitions)
+}
+
+// behind reports growing lag with its scope, since the cures differ.
+func (w *watched) behind(all []strategy.TopicPartition, found reportFunc) {
+	partitions := strategy.ByTopic(all)
+	f := about(Behind, w.last, partitions)
+	slow, owners := map[string]bool{}, map[string]bool{}
+	for _, t := range w.tracks {
+		owners[t.member] = true
+	}
+	for _, p := range all {
+		f.Rate += w.tracks[p].rate
+		slow[w.tracks[p].member] = true
+	}
+	if f.Rate = math.Round(10*f.Rate) / 10; len(slow) == 1 {
+		f.Member = w.tracks[all[0]].member
+	}
+	var where, cure string
+	switch {
+	case len(all) == 1:
+		f.Scope, where, cure = "partition", "one partition", "look for a hot key or slow records"
+	case len(slow) == len(owners):
+		f.Scope, where, cure = "group", "all consumers", "add consumers or speed them up"
+	case len(slow) == 1:
+		f.Scope, where, cure = "member", "member "+f.Member, "check its host, or move partitions off it"
+	default:
+		f.Scope, where = "members", fmt.Sprintf("%d of %d members", len(slow), len(owners))
+		cure = "check their hosts, or move partitions off them"
+	}
+	found(f, "falling behind by %s records a second on %s, lag %d: %s; %s",
+		output.Number(f.Rate), where, f.Lag, listed(partitions), cure)
+}
+
+// unexamined returns why some of the group's lag could not be judged, or nil.
+func (w *watched) unexamined() error {
+	g := w.last
+	var reasons []string
+	for i := range g.Topics {
+		switch t := &g.Topics[i]; {
+		case t.Gone || !t.Subscribed && len(g.Members) > 0:
+		case t.Denied:
+			reasons = append(reasons, "missing ACL: Describe on Topic "+t.Name)
+		case len(t.End) == 0 || slices.Min(t.End) < 0:
+			reasons = append(reasons, "log end offsets of topic "+t.Name+" are unknown")
+		}
+	}
+	switch lost := w.with(failed); {
+	case w.err != nil:
+		return fmt.Errorf("could not be watched to the end: %w", w.err)
+	case reasons != nil:
+		return errors.New("lag is unknown: " + strings.Join(reasons, "; "))
+	case g.OffsetsUnknown:
+		return errors.New("lag is unknown: the coordinator has moved")
+	case lost != nil:
+		return errors.New("looking up offsets failed for " + listed(strategy.ByTopic(lost)))
+	case len(g.Members) == 0 && len(g.Topics) == 0 && g.ReportsOf() == "":
+		return errors.New("no members, and no offsets in topics that you are authorized to describe")
+	}
+	return nil
+}
+
+// missingTopics returns the group's subscriptions if no topic matches any.
+func (w *watched) missingTopics() (names []string) {
+	for i := range w.settled.Topics {
+		if t := &w.settled.Topics[i]; t.Subscribed && !t.Gone {
+			return nil
+		}
+	}
+	for _, m := range w.settled.Members {
+		if names = append(names, m.Topics...); m.Pattern != "" {
+			names = append(names, "/"+m.Pattern+"/")
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}

@@ -1,0 +1,77 @@
+package live
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A Lookup asks for an offset of a partition.
+type Lookup struct {
+	Partition strategy.TopicPartition
+	At        int64 // a time in milliseconds, [LogStart] or [StableEnd]
+}
+
+// The ends of what a reader of committed records can see.
+const (
+	LogStart  = sarama.OffsetOldest
+	StableEnd = sarama.OffsetNewest
+)
+
+// LookUp returns the offset for each lookup. For a time, that is the first
+// record of that time or later, or [Unknown] if there is none. Lookups whose
+// leader fails are left out.
+func LookUp(ctx context.Context, client *connect.Client, lookups []Lookup) (map[Lookup]int64, error) {
+	defer context.AfterFunc(ctx, client.Cut)()
+	s := &session{ctx: ctx, client: client}
+	topics, byTime := map[string]bool{}, map[int64][]strategy.TopicPartition{}
+	for _, l := range lookups {
+		topics[l.Partition.Topic], byTime[l.At] = true, append(byTime[l.At], l.Partition)
+	}
+	meta, err := s.metadata(slices.Sorted(maps.Keys(topics)))
+	if err != nil {
+		return nil, err
+	}
+	described := map[string]*sarama.TopicMetadata{}
+	for _, t := range meta.Topics {
+		described[t.Name] = t
+	}
+	found, e := map[Lookup]int64{}, s.newEnds(0)
+	for at, partitions := range byTime { // a request may name a partition only once
+		partitions = slices.DeleteFunc(partitions, func(p strategy.TopicPartition) bool { return e.failed[p] != "" })
+		slices.SortFunc(partitions, strategy.TopicPartition.Compare)
+		e.at, e.stable = at, at == StableEnd
+		e.ask(slices.Compact(partitions), described)
+		for p, offset := range e.found {
+			found[Lookup{p, at}] = offset
+		}
+		clear(e.found)
+	}
+	return found, ctx.Err()
+}
+
+// MayHideGroups reports whether the user is known to lack Describe on the
+// cluster. Brokers then list only the groups that the user may describe.
+func MayHideGroups(ctx context.Context, client *connect.Client) bool {
+	resp, err := aboutCluster(ctx, client)
+	return err == nil && resp.Version >= 8 && resp.ClusterAuthorizedOperations == 0
+}
+
+// IsEmbedded reports whether the cluster is an in-process one.
+func IsEmbedded(ctx context.Context, client *connect.Client) bool {
+	resp, err := aboutCluster(ctx, client)
+	return err == nil && text(resp.ClusterID) == "assignkit-embedded"
+}
+
+func aboutCluster(ctx context.Context, client *connect.Client) (*sarama.MetadataResponse, error) {
+	s := &session{ctx: ctx, client: client}
+	req := sarama.NewMetadataRequest(s.version(), []string{"__consumer_offsets"}) // none would mean all
+	// Only versions 8 to 10 have the field.
+	req.Version, req.IncludeClusterAuthorizedOperations = min(req.Version, 10), true
+	return askAny(s, func(b *sarama.Broker) (*sarama.MetadataResponse, error) { return b.GetMetadata(req) })
+}

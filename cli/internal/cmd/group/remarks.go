@@ -1,0 +1,87 @@
+package group
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assignkit/assignkit/cli/internal/cluster/checkup"
+	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
+	"github.com/assignkit/assignkit/cli/internal/cluster/live"
+	"github.com/assignkit/assignkit/cli/internal/cluster/stored"
+	"github.com/assignkit/assignkit/cli/internal/output"
+)
+
+// memberRemarks points out idle members and differing subscriptions.
+func memberRemarks(g *live.Group) (remarks []string) {
+	if g.Moving() {
+		return nil
+	}
+	idle, understood, subscribers := 0, 0, map[string]int{}
+	for _, m := range g.Members {
+		if m.SetAside {
+			continue
+		}
+		if understood++; m.Count() == 0 && !m.Draining {
+			idle++
+		}
+		for _, topic := range m.Topics {
+			subscribers[topic]++
+		}
+	}
+	if idle > 0 {
+		remarks = append(remarks, fmt.Sprintf("idle members, without partitions: %d of %d", idle, len(g.Members)))
+	}
+	var partial []string
+	for topic, n := range subscribers {
+		if n < understood {
+			partial = append(partial, topic)
+		}
+	}
+	if slices.Sort(partial); len(partial) > most {
+		partial = []string{output.Count(len(partial), "topic")}
+	}
+	if partial != nil {
+		remarks = append(remarks, "subscriptions differ: only some members read "+strings.Join(partial, ", "))
+	}
+	return remarks
+}
+
+// commitHistory caches a group's commits, so that --watch seldom reads them.
+type commitHistory struct {
+	read     time.Time
+	activity map[string]*stored.Activity
+	err      error
+}
+
+// markStandalone finds the topics of a group without members that are consumed
+// all the same.
+func (h *commitHistory) markStandalone(ctx context.Context, client *connect.Client, g *live.Group) {
+	if len(g.Members) > 0 || len(g.Topics) == 0 {
+		return
+	}
+	if time.Since(h.read) > checkup.DefaultWatch {
+		h.read = time.Now()
+		h.activity, h.err = checkup.Of(client).Recent(ctx, []string{g.Name}, h.read.Add(-checkup.History))
+	}
+	if g.CommitsUnknown = h.err != nil; g.CommitsUnknown {
+		g.Remarks = append(g.Remarks, "consumers may commit without joining; reading recent commits failed: "+
+			strings.Join(strings.Fields(h.err.Error()), " "))
+		return
+	}
+	a := h.activity[g.Name]
+	if g.ProtocolType != "" && !a.Standalone() {
+		return
+	}
+	for i := range g.Topics {
+		t := &g.Topics[i]
+		if last := a.Committing(t.Name, h.read); !last.IsZero() {
+			t.Standalone = true
+			g.Remarks = append(g.Remarks, fmt.Sprintf(
+				"a client commits offsets of topic %q without joining, last %s ago",
+				t.Name, max(0, time.Since(last)).Round(time.Second)))
+		}
+	}
+}
