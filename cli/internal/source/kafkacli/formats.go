@@ -14,11 +14,10 @@ type format struct {
 	parse  func(p *parser, text string) error
 }
 
+const tableCommands = "kafka-consumer-groups --describe, rpk group describe, kafkactl describe consumer-group"
+
 var formats = []format{
-	{
-		"kafka-consumer-groups --describe, rpk group describe, kafkactl describe consumer-group",
-		hasTables, (*parser).tables,
-	},
+	{tableCommands, hasTables, (*parser).tables},
 	{"kafka-topics --describe", hasTopics, (*parser).topicLines},
 	{"assignctl group describe -o json", hasDocuments, (*parser).documents},
 }

@@ -33,6 +33,7 @@ billing orders 0         5              12             7   c-1         /10.0.0.3
 	ordersLag  = "orders/3[7 -1 0]"
 	twoMembers = " | a-1,,/10.0.0.1,a [{orders [0 2]}] | b-1,,/10.0.0.2,b [{orders [1]}]"
 	lastLook   = "billing: orders/1[7] | c-1,,/10.0.0.3,c [{orders [0]}]"
+	twoLooks   = "billing: orders/3[7 -1 -1] | c-1,,/10.0.0.3,c [{orders [0]}]"
 )
 
 // outputs are texts with the groups in them, and a part of the expected notes.
@@ -76,8 +77,8 @@ billing 10.0.0.9:9092  (1) range Stable 4 4 2
 		" | a-1,,/10.0.0.1,a [{orders [0 2]}] | b-1,pod-b,/10.0.0.2,b [{orders [1]}] | c-1,,/10.0.0.3,c []", ""},
 	{"idle member", offsetsText + stateText, "billing roundrobin: " + ordersLag + twoMembers + " | idle-1,,, []",
 		"idle-N"},
-	{"two descriptions", membersText + offsetsText + laterText, lastLook, "only the last description"},
-	{"rebalance over", "Warning: Consumer group 'billing' is rebalancing.\n" + offsetsText + laterText, lastLook,
+	{"two descriptions", membersText + offsetsText + laterText, twoLooks, "only the last description"},
+	{"rebalance over", "Warning: Consumer group 'billing' is rebalancing.\n" + offsetsText + laterText, twoLooks,
 		"only the last"},
 	{"second try", "Error: Executing consumer group command failed due to a timeout\n" + laterText, lastLook,
 		"a timeout"},

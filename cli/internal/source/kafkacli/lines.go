@@ -2,6 +2,7 @@ package kafkacli
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
@@ -16,7 +17,7 @@ var (
 	summary      = lazy.Regexp(`(?:^|[ >])(GROUP|STATE|BALANCER|MEMBERS) +(\S+(?: \S+)*)$`) // of rpk
 	command      = lazy.Regexp(`--describe\b|\bdescribe (?:consumer-group|cg)\b|\bgroup describe\b|^\S*[$#] \w`)
 	commandGroup = lazy.Regexp(`(?:--group[= ]+|describe (?:consumer-group|cg) +|group describe +)` +
-		`["']?(\w[\w.-]*)`)
+		`(?:'([^'$]+)'|"([^"$]+)"|([\pL\w/@.](?:[^\s;|&<>"'(){}$]*[\pL\w/.-])?))`)
 	omission = lazy.Regexp(`^[\[(<]?(?:` + ellipsis + `|snip\b)`)
 	capitals = lazy.Regexp(`^[A-Z#(][A-Z#()_ -]*$`)
 
@@ -92,6 +93,9 @@ func (r *tableReader) read(line string) error {
 	}
 	if t != nil {
 		if t.kind() == lagRows && endsInPartOfColumn(line) {
+			if len(t.unknown) > 1 {
+				return r.unknownTable(t.unknown)
+			}
 			return r.fail(wrapped)
 		}
 		r.headers[line], r.table, r.start, r.first, r.paused = t, t, r.line, "", false
@@ -99,6 +103,10 @@ func (r *tableReader) read(line string) error {
 	}
 	if strings.Contains(line, "CONSUMER-ID") && capitals().MatchString(row) && r.table == nil && r.failure == nil {
 		r.failure = r.fail(wrapped)
+		unknown := slices.DeleteFunc(strings.Fields(row), func(name string) bool { return columns[name] != column{} })
+		if len(unknown) > 2 || len(unknown) > 0 && !endsInPartOfColumn(row) && !strings.HasPrefix(row, unknown[0]) {
+			r.failure = r.unknownTable(unknown)
+		}
 	}
 	if done, err := r.remark(line); done || err != nil {
 		r.table = nil
@@ -115,6 +123,11 @@ func (r *tableReader) read(line string) error {
 		}
 	}
 	return nil
+}
+
+func (p *parser) unknownTable(words []string) error {
+	return p.fail("the table has unknown columns (%s); --import reads the tables of %s",
+		clip(strings.Join(words, " ")), tableCommands)
 }
 
 // endsInPartOfColumn reports whether a header was cut within a column's name.
@@ -157,7 +170,7 @@ func (r *tableReader) remark(line string) (bool, error) {
 		return false, nil
 	}
 	if m := commandGroup().FindStringSubmatch(line); m != nil {
-		r.current = m[1]
+		r.current = m[1] + m[2] + m[3]
 	}
 	return true, nil
 }
@@ -180,6 +193,9 @@ func (r *tableReader) interruption(line string) error {
 	case surelyRow().MatchString(line),
 		!r.paused && !message().MatchString(line) && (r.first == "" && r.line == r.start+1 && r.resembles(line) ||
 			first == r.first || maybeRow().MatchString(line)):
+		if u := r.table.unknown; r.first == "" && (len(u) > 1 || len(u) == 1 && !endsInPartOfColumn(u[0])) {
+			return r.unknownTable(u)
+		}
 		cause := "it may be cut off, wrapped or edited"
 		if len(strings.Fields(line)) > len(r.table.columns) {
 			cause += ", or have a name with spaces, which needs the columns aligned as the command prints them"

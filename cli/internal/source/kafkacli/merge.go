@@ -75,18 +75,28 @@ func (m *merger) merge(h *history) error {
 	}
 	m.members()
 	m.idleMembers()
+	if slices.ContainsFunc(m.rows[assignmentRows], reconciling) {
+		m.note("members have not reached their target assignment; partitions in transit start without an owner")
+	}
 	m.BrokerAssigned = m.BrokerAssigned || m.Protocol == "uniform" ||
 		len(m.Members) > 0 && !slices.ContainsFunc(m.Members, hasClassicID)
 	if m.own != nil {
 		m.Notes = append(m.Notes, m.own.unknownTopics()...)
 	}
-	return m.countPartitions()
+	return m.countPartitions(h.sections[:first])
 }
 
 var (
 	rebalancing = lazy.Regexp(`(?i)rebalance|AwaitingSync|Assigning|Reconciling`)
 	base64UUID  = lazy.Regexp(`^[\w-]{22}$`)
 )
+
+// reconciling reports whether a member has a target other than its partitions.
+func reconciling(r row) bool {
+	slices.SortFunc(r.target, strategy.TopicPartition.Compare)
+	owned := slices.SortedFunc(slices.Values(r.partitions), strategy.TopicPartition.Compare)
+	return r.target != nil && !slices.Equal(r.target, owned)
+}
 
 // hasClassicID is false for the bare base64 UUIDs of KIP-848 members. A classic
 // id begins with the client id or the instance id.
@@ -232,12 +242,22 @@ func (m *merger) idleMembers() {
 }
 
 // countPartitions fills in the topics and their lags.
-func (m *merger) countPartitions() error {
+func (m *merger) countPartitions(earlier []*section) error {
 	counts := map[string]int32{}
 	shown := map[strategy.TopicPartition]bool{}
 	for _, r := range slices.Concat(m.rows[lagRows], m.rows[ownerRows], m.rows[clientRows], m.rows[assignmentRows]) {
-		for _, tp := range r.partitions {
+		for _, tp := range slices.Concat(r.partitions, r.target) {
 			counts[tp.Topic], shown[tp] = max(counts[tp.Topic], tp.Partition+1), true
+		}
+	}
+	// A table from the middle of a rebalance may lack the highest partitions.
+	for _, s := range earlier {
+		for _, r := range s.rows {
+			for _, tp := range r.partitions {
+				if counts[tp.Topic] > 0 {
+					counts[tp.Topic] = max(counts[tp.Topic], tp.Partition+1)
+				}
+			}
 		}
 	}
 	var unread []string

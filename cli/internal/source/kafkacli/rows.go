@@ -42,6 +42,7 @@ type section struct {
 type row struct {
 	cells
 	partitions []strategy.TopicPartition
+	target     []strategy.TopicPartition
 	epoch      int32
 }
 
@@ -67,6 +68,9 @@ func (p *parser) add(start int, k kind, lags bool, c cells) error {
 	return err
 }
 
+// markup matches what a paste glues to the last cell, such as </pre> or {code}.
+var markup = lazy.Regexp(`[<{\["'].*`)
+
 func (p *parser) parseRow(c cells) (r row, err error) {
 	r = row{cells: c, epoch: strategy.NoGeneration}
 	if n, err := strconv.ParseUint(c[epochField], 10, 30); err == nil {
@@ -77,6 +81,9 @@ func (p *parser) parseRow(c cells) (r row, err error) {
 		return r, err
 	}
 	if r.partitions, err = p.assignment(c[assignmentField]); err != nil {
+		return r, err
+	}
+	if r.target, err = p.assignment(markup().ReplaceAllString(c[targetField], "")); err != nil {
 		return r, err
 	}
 	if n := c[countField]; c[assignmentField] != "" && n != "" && n != strconv.Itoa(len(r.partitions)) {

@@ -26,6 +26,7 @@ const (
 	countField // of a member's partitions
 	epochField
 	assignmentField
+	targetField  // the assignment that a KIP-848 member is moving to
 	numbersField // a member's partitions of one topic
 	strategyField
 	stateField
@@ -75,7 +76,7 @@ var columns = map[string]column{
 	"CURRENT-EPOCH":       {epochField, number, ""},
 	"CURRENT-ASSIGNMENT":  {assignmentField, assignment, ""},
 	"TARGET-EPOCH":        {ignored, number, ""},
-	"TARGET-ASSIGNMENT":   {ignored, assignment, "?"},
+	"TARGET-ASSIGNMENT":   {targetField, assignment, "?"},
 	"ASSIGNED_PARTITIONS": {numbersField, `\d+(?:, ?\d+)*`, "?"},
 	"COORDINATOR":         {ignored, `\S+ +\(-?\d+\)`, ""},
 	"ASSIGNMENT-STRATEGY": {strategyField, "", "?"},
@@ -95,6 +96,7 @@ type table struct {
 	values  []*regexp.Regexp // of each column
 	words   *regexp.Regexp   // a row whose values are separated by any spaces
 	prefix  *regexp.Regexp   // what stands before the header, and so before rows
+	unknown []string         // words of the header that name no known column
 	borders bool             // pipes separate the columns
 }
 
@@ -120,7 +122,10 @@ func parseHeader(line string) *table {
 	}
 	line = strings.NewReplacer("(ID)", "    ", "*", " ", `\#`, "#").Replace(borders.Replace(line))
 	for _, w := range word().FindAllStringIndex(line, maxColumns) {
-		c := columns[line[w[0]:w[1]]]
+		c, known := columns[line[w[0]:w[1]]]
+		if !known {
+			t.unknown = append(t.unknown, line[w[0]:w[1]])
+		}
 		t.has[c.field] = true
 		t.columns, t.starts = append(t.columns, c), append(t.starts, len([]rune(line[:w[0]])))
 	}
