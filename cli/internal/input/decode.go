@@ -28,8 +28,18 @@ func (s *Source) Read(p []byte) (int, error) {
 }
 
 func (s *Source) decode() io.Reader {
-	start, in := sniff(s.raw)
+	start, in := sniff(readerFunc(func(p []byte) (int, error) {
+		n, err := s.raw.Read(p)
+		s.consumed.Add(int64(n))
+		return n, err
+	}))
 	if bytes.HasPrefix(start, []byte("\x1f\x8b")) {
+		if s.limit != nil {
+			s.limit.tooLarge = fmt.Errorf("%w after decompression", s.limit.tooLarge)
+		}
+		if s.expandsPastLimit() {
+			return failing(s.limit.tooLarge)
+		}
 		start, in = sniff(gunzip(s.Name, in))
 	}
 	if s.limit != nil {
@@ -40,6 +50,25 @@ func (s *Source) decode() io.Reader {
 		in = unicode.UTF16(endianness, unicode.IgnoreBOM).NewDecoder().Reader(in)
 	}
 	return transform.NewReader(transform.NewReader(in, &escapeStripper{}), &cleaner{})
+}
+
+// expandsPastLimit measures a gzipped file, which is much faster than parsing
+// it up to the limit. The size in its trailer is no help: it wraps at 4 GiB.
+func (s *Source) expandsPastLimit() bool {
+	const sample = 32 << 20
+	file, ok := s.raw.(io.ReaderAt)
+	if !ok || s.limit == nil || s.Size < 0 {
+		return false
+	}
+	packed := io.NewSectionReader(file, 0, s.Size)
+	text := gunzip(s.Name, packed)
+	n, _ := io.CopyN(io.Discard, text, sample) // Read reports any damage
+	used, _ := packed.Seek(0, io.SeekCurrent)
+	if float64(n)*float64(s.Size) <= float64(s.limit.left)*float64(used) { // it will probably fit
+		return false
+	}
+	rest, _ := io.CopyN(io.Discard, text, s.limit.left-n+1)
+	return n+rest > s.limit.left
 }
 
 // sniff returns the first bytes of r, at least two if there are that many, and

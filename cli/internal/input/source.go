@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 )
@@ -23,10 +24,11 @@ type Source struct {
 	Name string // for messages
 	Size int64  // in bytes, -1 where that is not known
 
-	raw    io.Reader
-	text   io.Reader // raw, decoded; nil before the first Read
-	limit  *limited  // nil without a limit
-	closer io.Closer
+	raw      io.Reader
+	text     io.Reader // raw, decoded; nil before the first Read
+	limit    *limited  // nil without a limit
+	closer   io.Closer
+	consumed atomic.Int64 // bytes of raw
 }
 
 // Open opens what name says. The caller closes it.

@@ -49,7 +49,7 @@ history goes back as far as log compaction allows.
 Broker logs (--broker-log) show why each rebalance started and how members left.
 Traces (--trace) show each rebalance as the members saw it. Logs and traces also
 work without a cluster, so $ASSIGNKIT_BROKERS and $ASSIGNKIT_PROFILE apply only
-if you give no file.
+if you give no file. A file may have up to 4 GiB after decompression.
 
 --save writes the history as a trace for 'assignctl replay'. --anonymise
 replaces the names in that trace.

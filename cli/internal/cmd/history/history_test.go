@@ -108,3 +108,18 @@ func TestEnvironment(t *testing.T) {
 		t.Errorf("a log needs no cluster: %v", err)
 	}
 }
+
+func TestLogsWithoutCause(t *testing.T) {
+	for line, want := range map[string]string{
+		"[GroupCoordinator 1]: Loading group metadata for g with generation 4": "show no rebalance",
+		"[GroupCoordinator 1]: Stabilized group g.2 generation 4":              "do not mention",
+		"polling, group: g":               "a client's log",
+		"Stabilized group g generation 4": "cause not recorded",
+		"Static member i joins group g in Stable state. Replacing previously mapped member a": "returned 1 time",
+	} {
+		got := fmt.Sprint(executeArgs(t, "2026-03-02 10:00:01 INFO "+line, "--broker-log", "-"))
+		if !strings.Contains(got, want) {
+			t.Errorf("%s: no %q in %q", line, want, got)
+		}
+	}
+}

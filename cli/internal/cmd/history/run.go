@@ -205,19 +205,24 @@ func (o *options) readLogs(ctx context.Context, a *findings) error {
 	if l.YearAssumed {
 		a.remark("timestamps without a year are assumed to be from the last twelve months")
 	}
-	if l.Dropped > 0 {
-		a.remark("skipped %s about the group: the logs have too many", output.Count(l.Dropped, "line"))
-	}
 	notes := l.Notes()
+	if l.Returns > 0 {
+		a.remark("a static member returned %s, which by itself starts no rebalance", output.Count(l.Returns, "time"))
+	}
 	switch n := len(notes); {
 	case n == 0 && l.Understood > 0:
 		a.remark("the logs name no generation in %s about the group; give a longer excerpt",
 			output.Count(l.Understood, "line"))
+	case n == 0 && l.Unclear == 0 && l.Mentions > 0:
+		a.remark("the logs have the group's name in %s, but show no rebalance of it", output.Count(l.Mentions, "line"))
 	case n == 0 && l.Unclear == 0:
 		a.remark("the logs do not mention the group (%s read)", output.Count(l.Lines, "line"))
 	case n > 0 && !notes[n-1].Held && len(a.snapshots) == 0:
 		a.remark("the rebalance to generation %d began at %s and does not complete in the logs",
 			notes[n-1].Generation, stamp(notes[n-1].Time))
+	}
+	if !l.ByBroker && l.Lines > 0 {
+		a.remark("no line looks like a broker's; if this is a client's log, give the coordinator's server.log instead")
 	}
 	a.notes = append(notes, a.notes...)
 	return nil
@@ -236,6 +241,7 @@ func (o *options) read(ctx context.Context, name string, with func(name string, 
 	if err != nil {
 		return err
 	}
+	defer s.ShowProgress(o.io.Err, o.io.ErrTerminal)()
 	return with(s.Name, input.Until(ctx, in))
 }
 

@@ -235,6 +235,9 @@ const maxNames = 4
 func why(g *history.Generation, names *output.Names) string {
 	var words []string
 	if text := causes[g.Cause]; text != "" && (g.Cause != history.Unknown || g.Reason == "") {
+		if g.Noted && g.Cause == history.Unknown { // the members may well have changed
+			text = "cause not recorded"
+		}
 		words = append(words, text)
 	}
 	if g.Cause != history.First {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/assignkit/assignkit/cli/internal/history"
 )
@@ -14,6 +15,9 @@ type collector struct {
 	pending history.Note
 	reasons []string
 	any     bool
+
+	target   map[string]bool // the members as of notes[targetAt]; nil if unknown
+	targetAt int
 }
 
 // maxReasons is how many reasons of one generation are told.
@@ -24,7 +28,14 @@ func (c *collector) add(e *event) {
 		e.generation++ // these name the old generation
 	}
 	members := slices.DeleteFunc(strings.Split(e.members, ", "), func(id string) bool { return id == "" })
-	if (e.what == computed || e.what == synced) && c.amend(e) {
+	if e.what == returned {
+		if c.target[e.name] {
+			delete(c.target, e.name)
+			c.target[e.members] = true
+		}
+		return
+	}
+	if (e.what == computed || e.what == synced) && c.amend(e) || c.amendExit(e) {
 		return
 	}
 	if e.generation > 0 && c.pending.Generation > 0 && e.generation != c.pending.Generation {
@@ -38,7 +49,9 @@ func (c *collector) add(e *event) {
 	}
 	c.reason(e.reason)
 	for _, id := range members {
-		if c.exit(id, e.exit); e.exit.How == history.NotTold && !slices.Contains(c.pending.Joined, id) {
+		if e.exit.How != history.NotTold {
+			setExit(&c.pending, id, e.exit)
+		} else if !slices.Contains(c.pending.Joined, id) {
 			c.pending.Joined = append(c.pending.Joined, id)
 		}
 	}
@@ -51,6 +64,7 @@ func (c *collector) add(e *event) {
 	case held, removed, synced:
 		c.pending.Generation, c.pending.Count, c.pending.Held = e.generation, e.count, true
 		c.close(e)
+		c.compareTarget(len(c.notes)-1, e)
 		return
 	}
 	if !c.any {
@@ -62,9 +76,10 @@ func (c *collector) add(e *event) {
 // amend adds e to the note of its generation, if there is one. Later epochs may
 // have begun before the target of an epoch is computed.
 func (c *collector) amend(e *event) bool {
-	for _, n := range slices.Backward(c.notes) {
+	for i, n := range slices.Backward(c.notes) {
 		if n.Generation == e.generation {
 			n.Assignor, n.Count = e.name, max(n.Count, e.count)
+			c.compareTarget(i, e)
 			return true
 		}
 		if n.Generation < e.generation || n.Protocol != history.Consumer || n.Assignor != "" {
@@ -74,21 +89,73 @@ func (c *collector) amend(e *event) bool {
 	return false
 }
 
+// maxTrail is how long after a rebalance a line may still be part of it.
+const maxTrail = 5 * time.Second
+
+// amendExit adds an exit to the last generation if its line only trails that
+// generation's, and reports whether it did.
+func (c *collector) amendExit(e *event) bool {
+	if e.what != gone && e.what != wasGone || e.exit == neverJoined || e.members == "" || len(c.notes) == 0 {
+		return false
+	}
+	n := c.notes[len(c.notes)-1]
+	_, repeated := n.Exits[e.members]
+	trails := c.pending.Generation == 0 && e.at.Sub(n.Time) <= maxTrail && (e.what == wasGone || n.Count == 0)
+	if n.Protocol != history.Classic || !repeated && !trails { // KIP-848 members rejoin with the same id
+		return false
+	}
+	for id := range strings.SplitSeq(e.members, ", ") {
+		setExit(n, id, e.exit)
+	}
+	return true
+}
+
+// compareTarget completes notes[at] from the members of its target assignment.
+// It adds the changes since the previous target that no other line reported.
+func (c *collector) compareTarget(at int, e *event) {
+	if e.target == "" {
+		return
+	}
+	n, before, from := c.notes[at], c.target, c.targetAt
+	ids := strings.Split(e.target, ", ")
+	n.Count, c.target, c.targetAt = len(ids), map[string]bool{}, at
+	for _, id := range ids {
+		c.target[id] = true
+	}
+	if before == nil || from >= at || c.notes[from].Generation >= n.Generation {
+		return
+	}
+	for _, since := range c.notes[from+1 : at+1] {
+		for _, id := range since.Joined {
+			before[id] = true
+		}
+		for id := range since.Exits {
+			delete(before, id)
+		}
+	}
+	for _, id := range ids {
+		if !before[id] && !slices.Contains(n.Joined, id) {
+			n.Joined = append(n.Joined, id)
+		}
+		delete(before, id)
+	}
+	for id := range before {
+		setExit(n, id, history.Exit{})
+	}
+}
+
 func (c *collector) reason(text string) {
 	if text != "" && len(c.reasons) <= maxReasons && !slices.Contains(c.reasons, text) {
 		c.reasons = append(c.reasons, text)
 	}
 }
 
-func (c *collector) exit(member string, exit history.Exit) {
-	if exit.How == history.NotTold {
-		return
+func setExit(n *history.Note, member string, exit history.Exit) {
+	if n.Exits == nil {
+		n.Exits = map[string]history.Exit{}
 	}
-	if c.pending.Exits == nil {
-		c.pending.Exits = map[string]history.Exit{}
-	}
-	if c.pending.Exits[member].Why == "" {
-		c.pending.Exits[member] = exit
+	if n.Exits[member].Why == "" {
+		n.Exits[member] = exit
 	}
 }
 

@@ -2,6 +2,7 @@ package brokerlog
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -19,10 +20,20 @@ import (
 const maxRecord = 64 << 20
 
 // records calls each for every line, or for all lines of an indented JSON
-// object at once. It returns the number of the line at which it stopped.
-func records(in io.Reader, each func(number int, text string)) (number int, err error) {
+// object at once. It stops at the first error of check, which it calls after
+// each line, and returns the number of the line at which it stopped.
+func records(in io.Reader, each func(number int, text string), check func() error) (number int, err error) {
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, maxRecord)
+	searched := 0 // ScanLines alone searches a long line again after every read
+	lines.Split(func(data []byte, atEOF bool) (int, []byte, error) {
+		if !atEOF && bytes.IndexByte(data[searched:], '\n') < 0 {
+			searched = len(data)
+			return 0, nil, nil
+		}
+		searched = 0
+		return bufio.ScanLines(data, atEOF)
+	})
 	var object []string
 	indent, size := 0, 0
 	flush := func(next int) { // the lines were no object after all
@@ -50,6 +61,9 @@ func records(in io.Reader, each func(number int, text string)) (number int, err 
 		} else {
 			each(number, text)
 		}
+		if err := check(); err != nil {
+			return number, err
+		}
 	}
 	if flush(number); errors.Is(lines.Err(), bufio.ErrTooLong) {
 		return number, fmt.Errorf("the line is longer than %d MiB", maxRecord>>20)
@@ -69,6 +83,12 @@ var (
 // unwrap calls take with each text that mentions the group, once JSON and
 // quoting are removed, and with the texts that may hold its timestamp.
 func unwrap(text string, outer []string, mention *regexp.Regexp, take func(text string, outer []string)) {
+	if !strings.Contains(text, `"`) { // the usual case, and the searches below are slow
+		if mention.MatchString(text) {
+			take(text, outer)
+		}
+		return
+	}
 	if at := jsonStart().FindStringIndex(text); at != nil && !mention.MatchString(text[:at[0]]) {
 		decoder := json.NewDecoder(strings.NewReader(text[at[0]:]))
 		decoder.UseNumber()

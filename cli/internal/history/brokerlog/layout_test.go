@@ -131,6 +131,28 @@ func TestMessages(t *testing.T) {
 			stable + "\nMember a in group g has failed, removing it from the group",
 			"5 count -1; 6 count -1 unfinished -a lost (heartbeat expiration)",
 		},
+		{ // 3.x logs a leave after its effects
+			"Preparing to rebalance group g with old generation 4 (reason: Removing member a on LeaveGroup)\n" +
+				"Group g with generation 5 is now empty\n" + leave + "; client reason: closed",
+			"5 count 0 because Removing member a on LeaveGroup -a left (closed)",
+		},
+		{stable + "\n" + leave + "\nStabilized group g generation 6", "5 count -1 -a left (); 6 count -1"},
+		{stable + "\nPreparing to rebalance group g with old generation 5\n" + leave,
+			"5 count -1; 6 count -1 unfinished -a left ()"},
+		{target(4, "a") + "\n" + target(5, "b", "a") + "\n" + target(6, "b"),
+			"4 count 1; 5 count 2 +b; 6 count 1 -a  ()"},
+		{
+			target(4, "a", "b") + "\n[GroupId g] Member a left the consumer group.\n" +
+				"[GroupId g] Bumped group epoch to 5.\n[GroupId g] Bumped group epoch to 6.\n" + target(6, "b", "c"),
+			"4 count 2; 5 count -1 -a left (); 6 count 2 +c",
+		},
+		{
+			target(4, "a") + "\n[GroupId g] Static member with instance id i re-joins the consumer group using the " +
+				"consumer protocol. Created a new member b to replace the existing member a.\n" + target(5, "b"),
+			"4 count 1; 5 count 1",
+		},
+		{target(4, "a") + "\n" + target(1, "b"), "4 count 1; 1 count 1"}, // recreated
+		{strings.TrimSuffix(target(4, "a", "b"), "}."), "4 count -1"},    // cut off
 		{stable + "\nPending member a in group g has been removed after session timeout expiration.", "5 count -1"},
 	} {
 		l := read(t, "[2026-03-02 10:00:01,000] INFO "+
@@ -139,6 +161,24 @@ func TestMessages(t *testing.T) {
 		if got != test.want || l.Unclear != 0 {
 			t.Errorf("%s\n%d lines not understood\n got %s\nwant %s", test.messages, l.Unclear, got, test.want)
 		}
+	}
+}
+
+const leave = "Member MemberMetadata(memberId=a, clientId=c) has left group g through explicit `LeaveGroup`"
+
+func target(epoch int, ids ...string) string {
+	const partitions = "=MemberAssignment(partitions={t=[0, 1], u=[2]})"
+	return fmt.Sprintf("[GroupId g] Computed a new target assignment for epoch %d: {%s}.", epoch,
+		strings.Join(ids, partitions+", ")+partitions)
+}
+
+type endless struct{}
+
+func (endless) Read(p []byte) (int, error) { return copy(p, strings.Repeat(".", 999)+"\n"), nil }
+
+func TestEndlessInput(t *testing.T) {
+	if err := brokerlog.New("g", time.UTC).Read("pipe", endless{}); !errors.Is(err, brokerlog.ErrFormat) {
+		t.Error(err)
 	}
 }
 
@@ -194,6 +234,7 @@ func TestClientLogs(t *testing.T) {
 		"2026/03/02 10:00:04 client/coordinator coordinator for consumergroup g is #1",
 		`{"level":"INFO","logger":"kafkajs","message":"[ConsumerGroup] Consumer has joined the group","groupId":"g"}`,
 		"INFO:kafka.coordinator.consumer:Setting newly assigned partitions",
+		`{"level":"info","msg":"heartbeat errored","group":"g"}`,
 		"[INFO] joined, balancing group; group: g, member_id: kgo-1",
 	} {
 		err := brokerlog.New("g", time.UTC).Read("app.log", strings.NewReader("starting\n"+line))

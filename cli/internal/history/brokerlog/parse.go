@@ -2,6 +2,7 @@ package brokerlog
 
 import (
 	"regexp"
+	"regexp/syntax"
 	"strconv"
 	"strings"
 	"time"
@@ -22,6 +23,8 @@ const (
 	synced                // the leader's assignment for a generation
 	joined                // a member
 	gone                  // a member
+	wasGone               // a member, logged after the rebalance that it caused or completed
+	returned              // a static member, under a new id
 	says                  // something else about a member
 )
 
@@ -34,7 +37,8 @@ type event struct {
 	members    string // separated by ", "; a string keeps events comparable
 	reason     string
 	exit       history.Exit
-	name       string // the assignor
+	name       string // the assignor, or the old id of a member that returned
+	target     string // the members of a target assignment, like members
 }
 
 // A message is the pattern of something that coordinators log. GROUP stands
@@ -78,7 +82,7 @@ var messages = []message{
 		` (?:for this member )?and add`},
 	{`Member(?:\[.*member\.id | )` + member + `\]? in group GROUP has left`, gone, left},
 	{`Member (?:MemberMetadata\(memberId=` + member + `, .*|` + member + `) has left group GROUP ` +
-		leaveGroup, gone, left},
+		leaveGroup, wasGone, left},
 	{`Member ` + member + ` in group GROUP has failed`, gone, expired},
 	{`Pending member ` + member + ` in group GROUP has been removed`, gone, neverJoined},
 	{`Group GROUP removed? dynamic members who haven.t joined: ` + memberSet, gone, notRejoined},
@@ -86,7 +90,10 @@ var messages = []message{
 
 	{what: bumped, pattern: tagged + `Bumped group epoch to ` + generation},
 	{what: computed, pattern: tagged + `Computed a new target assignment for epoch ` + generation +
-		`(?: with '(?P<name>[^']*)')?`},
+		`(?: with '(?P<name>[^']*)')?(?:[^{]*: \{(?P<target>.*\}[)\]])\})?`},
+	{what: returned, pattern: `Static member .*? joins group GROUP in .*? Replacing previously mapped member`},
+	{what: returned, pattern: tagged + `member .*? re-joins the consumer group` +
+		`(?:.*? new member (?P<members>\S+) to replace the existing member (?P<name>\S+)\.)?`},
 	{what: joined, pattern: tagged + `[Mm]ember (?P<members>\S+)` + instance + ` joins the consumer group`},
 	{what: says, pattern: tagged + `Member (?P<reason>\S+ updated its subscribed .*)`},
 	{tagged + `[Mm]ember ` + member + instance + ` left the consumer group`, gone, left},
@@ -114,21 +121,38 @@ var routine = lazy.Regexp(`(?i)unknown member id|adding new static member|` +
 // A matcher is a message for one group.
 type matcher struct {
 	message
+	literal  string // in every match, and far cheaper to search for
 	compiled func() *regexp.Regexp
 }
 
 func compile(group string, list []message) (matchers []matcher) {
 	for _, m := range list {
 		pattern := strings.ReplaceAll(m.pattern, "GROUP", regexp.QuoteMeta(group))
-		matchers = append(matchers, matcher{m, lazy.Regexp(pattern)})
+		matchers = append(matchers, matcher{m, longestLiteral(pattern), lazy.Regexp(pattern)})
 	}
 	return matchers
+}
+
+func longestLiteral(pattern string) (longest string) {
+	re, err := syntax.Parse(pattern, syntax.Perl)
+	if err != nil || re.Op != syntax.OpConcat {
+		return ""
+	}
+	for _, part := range re.Sub {
+		if part.Op == syntax.OpLiteral && part.Flags&syntax.FoldCase == 0 && len(part.Rune) > len(longest) {
+			longest = string(part.Rune)
+		}
+	}
+	return longest
 }
 
 // parse returns the event of the first message that is in text, and where that
 // message starts. It returns nil if there is none.
 func parse(matchers []matcher, text string) (e *event, start int) {
 	for _, m := range matchers {
+		if !strings.Contains(text, m.literal) {
+			continue
+		}
 		parts := m.compiled().FindStringSubmatch(text)
 		if parts == nil || m.what == gone && strings.Contains(parts[0], " temporarily left") { // it is still a member
 			continue
@@ -149,6 +173,8 @@ func parse(matchers []matcher, text string) (e *event, start int) {
 	return nil, 0
 }
 
+var targetMember = lazy.Regexp(`(?:^|, )([^\s=]+)=\w*Assignment`)
+
 func (e *event) set(field, value string) {
 	number, _ := strconv.Atoi(value)
 	switch field {
@@ -158,6 +184,12 @@ func (e *event) set(field, value string) {
 		e.count = number
 	case "members":
 		e.members = value
+	case "target":
+		var ids []string
+		for _, m := range targetMember().FindAllStringSubmatch(value, -1) {
+			ids = append(ids, m[1])
+		}
+		e.target = strings.Join(ids, ", ")
 	case "name":
 		e.name = value
 	case "why":

@@ -8,13 +8,18 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/assignkit/assignkit/cli/internal/history"
 	"github.com/assignkit/assignkit/internal/lazy"
 )
 
-// maxEvents is how many lines about the group are kept.
-const maxEvents = 1 << 20
+const (
+	maxMessages  = 1_000_000 // about the group, in all files
+	maxPreamble  = 16 << 20  // bytes before a file's first log line
+	clientSample = 256 << 10 // bytes that are searched for a client's lines, which is slow
+)
 
 // ErrFormat means: a file is no log of a broker, or is in a format that is not known.
 var ErrFormat = errors.New("not a broker log line")
@@ -46,13 +51,16 @@ type Log struct {
 	messages []matcher
 	zone     *time.Location
 	events   []event
+	taken    int // messages about the group
 
 	Lines       int    // with a level, or a message about the group
 	Understood  int    // lines about the group
 	Unclear     int    // that seem to tell of the group, and cannot be understood
 	First       string // of these, with its file and number
 	Undated     int    // of these, the ones that only lack a date and time
-	Dropped     int    // lines about the group that there was no room for
+	Mentions    int    // lines with the group's name, whoever wrote them
+	Returns     int    // of static members; set by Notes
+	ByBroker    bool   // some line is recognisably a broker's
 	YearAssumed bool   // some time had no year
 	UnknownZone string // an abbreviation, such as PST, that the zone given to New lacks
 }
@@ -68,7 +76,9 @@ var (
 	// trailer is what a layout adds after the message: the logger, or more columns.
 	trailer = lazy.Regexp(`\t| (?:[(\[]|[|-] )(?:\w+\.)*` +
 		`Group(?:Coordinator|MetadataManager)\w*(?:[)\]:]| [(|]|$)`)
-	byBroker = lazy.Regexp(`\[Group(Coordinator|MetadataManager|Id) |` +
+	// brokerWords spare most lines the search for byBroker.
+	brokerWords = []string{"[Group", "kafka.server.", "kafka.log.", "kafka.cluster.", "kafka.controller.", ".group."}
+	byBroker    = lazy.Regexp(`\[Group(Coordinator|MetadataManager|Id) |` +
 		`\bkafka\.(server|log|cluster|controller|coordinator\.group)\.[A-Z]`)
 	byClient = lazy.Regexp(`\[(Consumer|Producer) (client|instance)Id=|(Consumer|Abstract)Coordinator|` + // Java
 		`ConsumerConfig values|Successfully joined group|\(Re-\)joining group|partitions (assigned|revoked): \[|` +
@@ -76,6 +86,8 @@ var (
 		`\[[Ss]arama\]|client/(metadata|coordinator|brokers) |consumer/broker/\d|consumergroup/|` +
 		`kafkajs\\?"|\[ConsumerGroup\]|kafka\.(coordinator\.consumer|consumer\.[a-z]|conn\b)|` + // KafkaJS, Python
 		`manage the group lifecycle|joined, balancing group|new group session begun|` +
+		`beginning (heartbeat|autocommit) loop|heartbeat errored|group manage loop|next-gen group|` +
+		`revoking prior assigned|assigning partitions|\bk(go|zap)[@/]|` +
 		`[Jj]oined group \S+ as member`) // Go
 )
 
@@ -85,32 +97,51 @@ func (l *Log) Read(name string, in io.Reader) error {
 	var first *Error
 	lines, events := l.Lines, len(l.events)
 	broker, client := false, 0 // whether a broker wrote a line; the first line of a client
-	previous := ""
+	previous, size, sampled := "", 0, 0
 	number, err := records(in, func(number int, text string) {
 		var outer []string
 		if strings.HasPrefix(text, "INFO: ") { // java.util.logging puts the time on the previous line
 			outer = []string{previous}
 		}
-		previous = text
+		previous, size = text, size+len(text)+1
 		if first == nil && strings.TrimSpace(text) != "" {
 			first = &Error{File: name, Line: number, Text: text[:min(len(text), 80)], Err: ErrFormat}
 		}
 		unclear, known := l.Unclear, l.Understood+l.Undated
-		if strings.Contains(text, l.group) || strings.Contains(text, `\`) { // JSON may escape the name
+		named := containsName(text, l.group)
+		if named {
+			l.Mentions++
+		}
+		if (named || strings.Contains(text, `\`)) && strings.Contains(text, "roup") { // JSON may escape the name
 			unwrap(text, outer, l.mention, l.take)
 		}
 		if l.First == "" && l.Unclear > unclear {
 			l.First = fmt.Sprintf("%s:%d", name, number)
 		}
 		found := l.Understood+l.Undated > known
-		if found || slices.ContainsFunc(levels, func(level string) bool { return strings.Contains(text, level) }) {
+		contains := func(word string) bool { return strings.Contains(text, word) }
+		if found || slices.ContainsFunc(levels, contains) {
 			l.Lines++
 		}
-		broker = broker || found || byBroker().MatchString(text)
-		if !broker && client == 0 && byClient().MatchString(text) {
-			client = number
+		broker = broker || found ||
+			slices.ContainsFunc(brokerWords, contains) && byBroker().MatchString(text)
+		if !broker && client == 0 && (sampled < clientSample || named && sampled < 2*clientSample) {
+			if sampled += len(text) + 1; byClient().MatchString(text[:min(len(text), clientSample)]) {
+				client = number
+			}
 		}
+	}, func() error {
+		switch {
+		case l.taken > maxMessages:
+			return fmt.Errorf("more than %d lines are about the group; give a shorter excerpt", maxMessages)
+		case size > maxPreamble && !broker && l.Lines == lines && client > 0:
+			return ErrClientLog
+		case size > maxPreamble && !broker && l.Lines == lines:
+			return fmt.Errorf("%w, nor is any in the first %d MiB", ErrFormat, maxPreamble>>20)
+		}
+		return nil
 	})
+	l.ByBroker = l.ByBroker || broker
 	switch {
 	case err != nil:
 		return fmt.Errorf("%s:%d: %w", name, number, err)
@@ -128,6 +159,27 @@ func (l *Log) Read(name string, in io.Reader) error {
 	return nil
 }
 
+// containsName reports whether text has name, other than within a longer name.
+func containsName(text, name string) bool {
+	inName := func(i int) bool {
+		return i >= 0 && i < len(text) && text[i] < utf8.RuneSelf &&
+			(text[i] == '-' || text[i] == '_' || unicode.In(rune(text[i]), unicode.Letter, unicode.Digit))
+	}
+	for start := 0; start < len(text); start++ {
+		i := strings.Index(text[start:], name)
+		if i < 0 {
+			break
+		}
+		start += i
+		end := start + len(name)
+		dotted := strings.HasSuffix(text[:start], ".") || strings.HasPrefix(text[end:], ".") && inName(end+1)
+		if !dotted && !inName(start-1) && !inName(end) {
+			return true
+		}
+	}
+	return false
+}
+
 func byTime(a, b event) int { return a.at.Compare(b.at) }
 
 // take reads a text that mentions the group. outer holds the timestamps of
@@ -136,6 +188,7 @@ func (l *Log) take(text string, outer []string) {
 	if strings.Contains(text, "[Consumer clientId=") { // the most common client line, skipped early for speed
 		return
 	}
+	l.taken++
 	end := l.mention.FindStringIndex(text)[1] - 1
 	if at := trailer().FindStringIndex(text[end:]); at != nil {
 		end += at[0]
@@ -153,9 +206,8 @@ func (l *Log) take(text string, outer []string) {
 	if e.at, dated = l.findTime(slices.Concat([]string{text[:start]}, outer, []string{text[start:]})); !dated {
 		l.Unclear++
 		l.Undated++
-	} else if l.Understood++; len(l.events) == maxEvents {
-		l.Dropped++
 	} else {
+		l.Understood++
 		l.events = append(l.events, *e)
 	}
 }
@@ -165,6 +217,7 @@ func (l *Log) take(text string, outer []string) {
 func (l *Log) Notes() []*history.Note {
 	slices.SortStableFunc(l.events, byTime)
 	c := collector{}
+	l.Returns = 0
 	var seen map[event]bool // in one millisecond
 	for i, e := range l.events {
 		if i == 0 || !e.at.Equal(l.events[i-1].at) {
@@ -172,7 +225,9 @@ func (l *Log) Notes() []*history.Note {
 		}
 		if e.at = e.at.UTC(); !seen[e] {
 			seen[e] = true
-			c.add(&e)
+			if c.add(&e); e.what == returned {
+				l.Returns++
+			}
 		}
 	}
 	return c.end()

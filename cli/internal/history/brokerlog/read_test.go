@@ -95,7 +95,7 @@ func TestVersions(t *testing.T) {
 			if got := tell(l.Notes()); got != test.want {
 				t.Errorf("got:\n%swant:\n%s", got, test.want)
 			}
-			if l.Unclear != 0 || l.Dropped != 0 {
+			if l.Unclear != 0 {
 				t.Errorf("%d lines are not understood, the first %s", l.Unclear, l.First)
 			}
 		})

@@ -1,0 +1,42 @@
+package input
+
+import (
+	"fmt"
+	"io"
+	"path/filepath"
+	"time"
+)
+
+// ShowProgress reports to w how much has been read, until stop is called. On a
+// terminal it rewrites one line, which stop clears. Short reads print nothing.
+func (s *Source) ShowProgress(w io.Writer, terminal bool) (stop func()) {
+	interval, erase, end := 10*time.Second, "", "\n"
+	if terminal {
+		interval, erase, end = time.Second, "\r\x1b[K", ""
+	}
+	stopping, stopped := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(stopped)
+		for shown := ""; ; shown = erase {
+			select {
+			case <-time.After(interval):
+				fmt.Fprint(w, erase, s.progress(), end)
+			case <-stopping:
+				fmt.Fprint(w, shown)
+				return
+			}
+		}
+	}()
+	return func() {
+		close(stopping)
+		<-stopped
+	}
+}
+
+func (s *Source) progress() string {
+	name, n := filepath.Base(s.Name), s.consumed.Load()
+	if s.Size > 0 {
+		return fmt.Sprintf("reading %.60s: %d%%", name, min(100, 100*n/s.Size))
+	}
+	return fmt.Sprintf("reading %.30s until it ends: %d MiB so far", name, n>>20)
+}
