@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -84,7 +85,7 @@ func TestTimeoutOrdersPrepareAndAssign(t *testing.T) {
 	for overrun, wait := range map[time.Duration]time.Duration{
 		time.Millisecond: time.Millisecond, time.Hour: time.Second,
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		tune.Bubble(t, func(t *testing.T) {
 			cb := callbacks.Timeout(callbacks.Funcs{OnPrepare: func(context.Context, *callbacks.Preparation) error {
 				time.Sleep(time.Minute + overrun)
 				return nil
@@ -103,7 +104,7 @@ func TestTimeoutOrdersPrepareAndAssign(t *testing.T) {
 }
 
 func TestAbandonedPrepareLeavesAssignItsLimit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
 		release := make(chan struct{})
 		defer close(release)
 		cb := callbacks.Timeout(callbacks.Funcs{
@@ -132,7 +133,7 @@ func TestPartitionStatePrepares(t *testing.T) {
 		"Prepare is late": {late: true, value: "loaded", dropped: []string{"prepared"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			tune.Bubble(t, func(t *testing.T) {
 				var dropped []string
 				s := &callbacks.PartitionState[string]{
 					Prepare: func(context.Context, *callbacks.Preparation) (string, error) {

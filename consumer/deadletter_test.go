@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // A sendFunc is a producer that only sends single messages.
@@ -68,7 +68,7 @@ func TestDeadLetterTellsRefusalsApart(t *testing.T) {
 		{sarama.ErrTopicAuthorizationFailed, 1, true},
 		{sarama.ConfigurationError("Producing headers requires Kafka at least v0.11"), 1, true},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		tune.Bubble(t, func(t *testing.T) {
 			calls := 0
 			err := deadLetter(t.Context(), &sarama.ConsumerMessage{}, func(*sarama.ProducerMessage) error {
 				if calls++; calls == 5 {
@@ -85,7 +85,7 @@ func TestDeadLetterTellsRefusalsApart(t *testing.T) {
 }
 
 func TestDeadLetterEndsWithItsContext(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		err := deadLetter(ctx, &sarama.ConsumerMessage{}, func(*sarama.ProducerMessage) error {

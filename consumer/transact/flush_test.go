@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -65,7 +66,7 @@ func (f *resetFixture) nextAfter(want time.Duration) {
 }
 
 func TestFlushWaitsForCommit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
 		f := newResetFixture(t)
 		f.addPart(0)
 		done := f.startReset(t.Context())
@@ -86,7 +87,7 @@ func TestFlushWaitsForCommit(t *testing.T) {
 }
 
 func TestFlushWakesCommitter(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
 		f := newResetFixture(t)
 		f.addPart(0)
 		go func() {
@@ -101,7 +102,7 @@ func TestFlushWakesCommitter(t *testing.T) {
 }
 
 func TestFlushEndsWithContext(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
 		f := newResetFixture(t)
 		f.addPart(0)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -113,7 +114,7 @@ func TestFlushEndsWithContext(t *testing.T) {
 }
 
 func TestFlushEndsWhenSessionFails(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
 		f := newResetFixture(t)
 		f.addPart(0)
 		done := f.startReset(t.Context())

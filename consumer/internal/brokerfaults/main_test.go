@@ -73,7 +73,7 @@ type world struct {
 // simulate runs a test on virtual time. A failed test prints its journal.
 func simulate(t *testing.T, o sim.Options, test func(w *world)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
 		o.RefuseSilent = *refuseSilent
 		w := &world{Cluster: sim.New(t, o), t: t, began: time.Now()}
 		t.Cleanup(w.shutDown)

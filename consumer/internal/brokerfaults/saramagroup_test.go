@@ -138,6 +138,8 @@ func TestSeededSaramaGroup(t *testing.T) {
 	last := tune.Cases(100)
 	if *seeds > 0 {
 		last = *seeds
+	} else if testing.Short() {
+		last = shortSeeds / 2
 	}
 	for seed := range last {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {

@@ -23,7 +23,7 @@ import (
 )
 
 var (
-	seeds   = flag.Int("seeds", 0, "number of seeds to run (default 75, with -short 30)")
+	seeds   = flag.Int("seeds", 0, "number of seeds to run (default 75, with -short 12)")
 	oneSeed = flag.Int("seed", 0, "run only this seed; seeds start at 1")
 )
 
@@ -38,6 +38,9 @@ const (
 	topicInterval  = 5 * time.Second
 	fetchMaxWait   = 2 * time.Second
 )
+
+// shortSeeds is for the race detector, which makes a seed ten times dearer.
+const shortSeeds = 12
 
 var topics = []string{orders, "refunds"}
 
@@ -54,7 +57,7 @@ func playSeeds(t *testing.T, newRun func(seed int) *run) {
 	case *seeds > 0:
 		last = *seeds
 	case testing.Short():
-		last = 30
+		last = shortSeeds
 	}
 	test := t.Name()
 	for seed := first; seed <= last; seed++ {

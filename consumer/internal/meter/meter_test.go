@@ -10,8 +10,9 @@ import (
 	"runtime"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // serve runs eight partitions with 10 records a second each through a handler with
@@ -52,7 +53,7 @@ func TestFindsTheHandlersLimit(t *testing.T) {
 		for _, load := range []float64{0.6, 1.2} {
 			for _, spread := range []float64{0, 0.5} {
 				t.Run(fmt.Sprint(slots, " slots, load ", load, ", spread ", spread), func(t *testing.T) {
-					synctest.Test(t, func(t *testing.T) {
+					tune.Bubble(t, func(t *testing.T) {
 						results, sum := serve(slots, time.Duration(load*float64(slots)/80*1e9), spread), 0.0
 						for _, r := range results {
 							sum += r.Member().Utilisation(r.Work())

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -16,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -206,7 +206,7 @@ func bubble(t *testing.T, name string, f func(*testing.T)) {
 
 // virtually runs f on virtual time.
 func virtually(t *testing.T, f func(*testing.T)) {
-	synctest.Test(t, func(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Hour) }) // timers and slow dials must end inside the bubble
 		f(t)
 	})

@@ -3,8 +3,9 @@ package wait
 import (
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 func TestBackoffDoublesWithJitter(t *testing.T) {
@@ -23,7 +24,7 @@ func TestBackoffDoublesWithJitter(t *testing.T) {
 }
 
 func TestLogLimitCountsWhatItOmits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
 		var l LogLimit
 		for i := range 25 {
 			if attrs, ok := l.Allow(); ok != (i < 10) || attrs != nil {

@@ -5,10 +5,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/rcrowley/go-metrics"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // virtualTests has the running virtual-time tests as its keys.
@@ -21,7 +22,7 @@ var virtualStart = time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC)
 // never ends, so it must start outside a bubble.
 var startMeters = sync.OnceFunc(func() { metrics.NewMeter().Stop() })
 
-// Virtual runs test on virtual time, in a [synctest] bubble. There [Start],
+// Virtual runs test on virtual time, in a [testing/synctest] bubble. There [Start],
 // [Listen], [Silent] and [Nobody] use an in-memory network, which clients reach
 // through [Dialer]. The package's TestMain must call [Main].
 //
@@ -44,7 +45,7 @@ func Virtual(t *testing.T, test func(*testing.T)) {
 			panic(r)
 		}
 	}()
-	synctest.Test(t, func(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
 		time.Sleep(time.Until(virtualStart))
 		virtualTests.Store(t, true)
 		t.Cleanup(func() {
