@@ -4,6 +4,8 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 3 * * 1" # the weekly long run
 
 permissions:
   contents: read
@@ -11,7 +13,7 @@ permissions:
 jobs:
   check:
     runs-on: ubuntu-latest
-    timeout-minutes: 75
+    timeout-minutes: ${{ github.event_name == 'schedule' && 180 || 75 }}
     # As root in a container, .ci/run installs Java, Python, PostgreSQL and a browser.
     container: golang:1.26-bookworm
     steps:
@@ -28,4 +30,4 @@ jobs:
             /go/pkg/mod
           key: ci-${{ hashFiles('**/go.sum', '**/pom.xml', '.ci/run') }}
           restore-keys: ci-
-      - run: .ci/run
+      - run: .ci/run ${{ github.event_name == 'schedule' && '--long' || '' }}
