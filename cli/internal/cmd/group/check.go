@@ -18,6 +18,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/cli/internal/membertable"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 type checkOptions struct {
@@ -130,8 +131,13 @@ func (o *checkOptions) run(ctx context.Context, client *connect.Client) error {
 	if err != nil {
 		return err
 	}
+	var members []strategy.Member
+	relabel := func(m *strategy.Member) {
+		table.Apply(m)
+		members = append(members, *m)
+	}
 	report, err := checkup.Run(ctx, checkup.Of(client), checkup.Options{
-		Groups: o.groups, Assignors: o.expect, Ignore: o.ignore, Relabel: table.Apply, Watch: o.watch,
+		Groups: o.groups, Assignors: o.expect, Ignore: o.ignore, Relabel: relabel, Watch: o.watch,
 		Progress: o.progress,
 	})
 	o.progress("")
@@ -142,6 +148,9 @@ func (o *checkOptions) run(ctx context.Context, client *connect.Client) error {
 	if len(o.groups) == 0 && live.MayHideGroups(ctx, client) {
 		doc.Notes = slices.Insert(doc.Notes, 0,
 			"groups that you may not describe are hidden and were not checked; Describe on the cluster names them")
+	}
+	if warning := table.Unmatched(members); warning != "" {
+		doc.Notes = append(doc.Notes, warning)
 	}
 	affected := map[string]bool{}
 	for _, f := range report.Findings {

@@ -170,6 +170,9 @@ func (o *describeOptions) show(g *live.Group) error {
 // render returns what there is to say about a group, in the format that is asked for.
 func (o *describeOptions) render(g *live.Group) ([]byte, error) {
 	g.Relabel(o.table.Apply)
+	if warning := o.table.Unmatched(g.Strategy().Members); warning != "" && !g.Moving() {
+		g.Remarks = append(g.Remarks, warning)
+	}
 	b, err := g.Balance()
 	if err != nil {
 		return nil, err
