@@ -93,7 +93,8 @@ type BalanceOptions struct {
 	Logger *slog.Logger
 	// Group is the group's name, for the assignor. With Client, the leader also
 	// looks up instance ids. A static member that restarts with other settings
-	// then logs a warning.
+	// then logs a warning. Under other leaders, a member with labels or a
+	// capacity warns at each start, if its Client has the InstanceId.
 	Group string
 	// Conversion is as [Config.Conversion].
 	Conversion Conversion
@@ -110,6 +111,7 @@ func BalanceStrategyFor(a strategy.Assignor, o BalanceOptions) (sarama.BalanceSt
 	host, err := adapter.New(a, adapter.Options{
 		Labels: o.Labels, Capacity: o.Capacity, Rack: o.Rack, Timeout: o.Timeout, Logger: o.Logger,
 		Conversion: string(o.Conversion), Fix: saramaFix, MayBeEager: true,
+		Static: o.Client != nil && o.Client.Config().Consumer.Group.InstanceId != "",
 	})
 	switch {
 	case errors.Is(err, adapter.ErrSticky) && o.Rack != "":

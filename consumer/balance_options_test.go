@@ -10,6 +10,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategies/sticky"
@@ -36,6 +37,7 @@ type hungClient struct {
 }
 
 func (c hungClient) RefreshMetadata(...string) error          { <-c.release; return nil }
+func (hungClient) Config() *sarama.Config                     { return sarama.NewConfig() }
 func (hungClient) Brokers() []*sarama.Broker                  { return nil }
 func (hungClient) WritablePartitions(string) ([]int32, error) { return nil, nil }
 func (hungClient) Replicas(string, int32) ([]int32, error)    { return nil, nil }
@@ -65,4 +67,45 @@ func TestBalanceStrategyForSaysWhatIsMissing(t *testing.T) {
 			}
 		}
 	})
+}
+
+type instanceClient struct {
+	sarama.Client
+	id string
+}
+
+func (c instanceClient) Config() *sarama.Config {
+	conf := sarama.NewConfig()
+	conf.Consumer.Group.InstanceId = c.id
+	return conf
+}
+
+// A Sarama leader without Client and Group sends no checksums.
+func TestBalanceStrategyForStaticWithoutChecksum(t *testing.T) {
+	assignorData, _ := (&protocol.UserData{Assignor: []byte("x")}).AppendBinary(nil)
+	for name, c := range map[string]struct {
+		instance     string
+		data         []byte
+		leads, warns bool
+	}{
+		"dynamic":         {},
+		"static":          {instance: "i", warns: true},
+		"assignor's data": {instance: "i", data: assignorData, warns: true},
+		"leader":          {instance: "i", leads: true},
+	} {
+		var log strings.Builder
+		s, err := consumer.BalanceStrategyFor(strategy.Cooperative(sticky.Assignor{}), consumer.BalanceOptions{
+			Capacity: 2, Client: instanceClient{id: c.instance}, Logger: slog.New(slog.NewTextHandler(&log, nil)),
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c.leads {
+			balancePlan(t, s, balanceGroup{"a": {Topics: []string{"t"}}}, nil)
+		}
+		s.(sarama.OnAssignmentBalanceStrategy).OnAssignment(&sarama.ConsumerGroupMemberAssignment{UserData: c.data}, 1)
+		if strings.Contains(log.String(), "other labels") != c.warns {
+			t.Errorf("%s: want a warning: %t, got %q", name, c.warns, &log)
+		}
+	}
 }

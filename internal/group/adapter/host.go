@@ -51,6 +51,8 @@ type Options struct {
 	Fix string
 	// MayBeEager says that the client may be eager under a cooperative assignor.
 	MayBeEager bool
+	// Static says that the member is known to have an instance id.
+	Static bool
 }
 
 var conversions = map[string]protocol.Conversion{
@@ -68,6 +70,7 @@ type Host struct {
 	recovery policy.Recovery
 	client   atomic.Pointer[Client]
 	restart  sync.Once
+	led      atomic.Bool // it has assigned, and so has read its own settings
 
 	mu       sync.Mutex
 	topics   []string          // of the last join, sorted

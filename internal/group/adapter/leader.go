@@ -85,6 +85,7 @@ func (h *Host) Assign(ctx context.Context, join *protocol.Join, round Round) (*R
 		ctx, cancel = context.WithTimeout(ctx, h.opts.Timeout)
 		defer cancel()
 	}
+	h.led.Store(true)
 	// Pin keeps the moves that an earlier leader had members warm up for.
 	g := handover.Pin(join, join.Group(round.Group, round.Generation, round.Leader, round.Topics))
 	r := &Result{Group: g, host: h, join: join}

@@ -24,12 +24,9 @@ func (h *Host) Attach(c *Client) { h.client.Store(c) }
 // checkRestart looks at the member's first assignment. The broker gives a
 // restarted static member its old one, without asking the leader.
 func (h *Host) checkRestart(topics []string, userData []byte) {
-	c, self := cmp.Or(h.client.Load(), &Client{}), h.description()
-	changed := protocol.Contradicts(userData, topics, c.Rack, self)
-	if len(userData) == 0 { // no checksum; see protocol.Conversion
-		changed = c.Static && (self.Conversion != 0 || len(self.Labels) > 0 || self.Capacity > 1) ||
-			userData != nil && self.Conversion == protocol.ConversionAllowed
-	}
+	c, self := cmp.Or(h.client.Load(), &Client{Static: h.opts.Static && !h.led.Load()}), h.description()
+	changed := protocol.Contradicts(userData, topics, c.Rack, self) || c.Static && policy.Unconfirmed(userData, self) ||
+		userData != nil && len(userData) == 0 && self.Conversion == protocol.ConversionAllowed
 	switch {
 	case !changed || h.name == protocol.StickyName:
 	case c.Rebalance != nil:

@@ -45,3 +45,11 @@ func ReceivedData(name string, data []byte) ([]byte, error) {
 	}
 	return slices.Clone(data), nil
 }
+
+// Unconfirmed reports whether a static member has settings that the leader may
+// not have seen, because the assignment's user data has no checksum. A Sarama
+// leader sends none unless it can look up instance ids.
+func Unconfirmed(userData []byte, self *protocol.UserData) bool {
+	u, _, err := protocol.DecodeUserData(userData)
+	return (err != nil || u.Heard == 0) && (self.Conversion != 0 || len(self.Labels) > 0 || self.Capacity > 1)
+}

@@ -107,8 +107,7 @@ func (s *server) notify(q *pipe.MemberRequest) {
 // mayHaveChanged compares a static member with what its leader heard of it. The
 // broker gives a restarted one its old assignment without asking the leader.
 func mayHaveChanged(q *pipe.MemberRequest, self *protocol.UserData) bool {
-	if len(q.UserData) == 0 { // no checksum; see protocol.Conversion
-		return q.UserData != nil || self.Conversion != 0 || len(self.Labels) > 0 || self.Capacity > 1
-	}
-	return protocol.Contradicts(q.UserData, q.Topics, q.Rack, self)
+	dropped := q.UserData != nil && len(q.UserData) == 0 // see protocol.Conversion
+	return dropped || hostpolicy.Unconfirmed(q.UserData, self) ||
+		protocol.Contradicts(q.UserData, q.Topics, q.Rack, self)
 }
