@@ -27,6 +27,8 @@ type cell struct {
 	dir, spec, topic, tier, conversion string
 	besideEager, refused               bool
 	cluster                            *embedded.Cluster
+	grow                               func() // adds a second member
+	explain                            func() // logs the explanation of partition 0
 	rejoin, stop                       func()
 
 	mu           sync.Mutex
@@ -43,7 +45,7 @@ type round struct {
 
 // start runs a specification until the member has an assignment.
 func (c *cell) start(spec string) {
-	c.spec = spec
+	c.spec, c.grow = spec, c.startFollower
 	c.host.start(c)
 	c.Cleanup(c.stop)
 	c.await(func() bool { return c.last().generation > 0 })
@@ -103,7 +105,7 @@ func (c *cell) brokers() []string {
 func (c *cell) readmit(q *kmsg.JoinGroupRequest) (kmsg.Response, error, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if q.MemberID != "" || c.member == "" {
+	if q.MemberID != "" || q.InstanceID == nil || c.member == "" {
 		return nil, nil, false
 	}
 	c.cluster.Fake().KeepControl()

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"sync"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/plugin"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -15,10 +17,17 @@ import (
 type feature struct {
 	name string
 	test func(*cell) string
-	// except has the cells that are not run: "-" where the host has no such
-	// thing, and "jar" where Java code alone decides.
+	// except has "-" for the hosts that have no such thing.
 	except map[string]string
+	// external has the cells that need the jar or a real broker.
+	external map[string]externalTest
+	serial   bool
 }
+
+// An externalTest establishes a cell's outcome in another test suite.
+type externalTest struct{ outcome, file, function string }
+
+const javaTests, fleetTests = "java/src/test/java/io/github/assignkit/", "internal/testkit/fleet/"
 
 // rules returns a policy that assigns three partitions if the condition holds.
 func (c *cell) rules(condition string) string {
@@ -41,7 +50,10 @@ func options(name, spec string) feature {
 	}}
 }
 
-var classicOnly = map[string]string{"Broker": "-", "simulate": "-"}
+var (
+	classicOnly = map[string]string{"Broker": "-", "simulate": "-"}
+	liveOnly    = map[string]string{"simulate": "-"}
+)
 
 var features = []feature{
 	variable("member.id", ` != ""`, ""),
@@ -79,7 +91,12 @@ var features = []feature{
 			plugins, c.rules("true")))
 		return c.outcome("", c.owns(byPolicy))
 	}},
-	{name: "`wire`", except: map[string]string{"Broker": "jar", "simulate": "-"}, test: offers("range?wire=ab", "ab")},
+	{
+		name: "`wire`", except: liveOnly, test: offers("range?wire=ab", "ab"),
+		external: map[string]externalTest{
+			"Broker": {"warns", javaTests + "StaticConfigTest.java", "warnsOfOptionsThatBrokerPropertiesOverride"},
+		},
+	},
 	{name: "`UserDataProvider`", test: func(c *cell) string {
 		c.start(c.probe())
 		return c.outcome("UserData", c.saw("joined with [t]"))
@@ -88,6 +105,19 @@ var features = []feature{
 		c.start(c.probe())
 		return c.outcome("OnAssignment", c.saw("received 3 with hello"))
 	}},
+	{name: "`UnitProvider`", except: map[string]string{"Broker": "-"}, test: func(c *cell) string {
+		c.start(c.probe() + "?cooperative")
+		c.grow()
+		return c.outcome("", c.saw("asked for a unit"))
+	}},
+	{
+		name: "`Explainer`", except: map[string]string{"franz-go": "-", "Sarama": "-", "Java": "-", "Broker": "-"},
+		test: func(c *cell) string {
+			c.start(c.probe())
+			c.explain()
+			return c.outcome("", c.saw("noted by the probe"))
+		},
+	},
 	{name: "`cooperative`, `Protocoler`", except: classicOnly, test: offers("range?cooperative", "cooperative-range")},
 	{name: "staying sticky beside an eager assignor", except: classicOnly, test: func(c *cell) string {
 		c.besideEager = true
@@ -115,20 +145,23 @@ var features = []feature{
 		c.start(c.spec)
 		return c.outcome("other labels", c.owns(1))
 	}},
-	{name: "Reloading rules", except: map[string]string{"simulate": "-"}, test: func(c *cell) string {
+	{name: "Reloading rules", except: liveOnly, test: func(c *cell) string {
 		c.start(c.rules("true"))
 		c.rules("partition.number == 0")
 		c.rebalance()
 		return c.outcome("", c.owns(1))
 	}},
+	// Serial, because any serve reloads the plugins of the whole process.
+	{name: "Reloading plugins", except: liveOnly, serial: true, test: reloadPlugin},
 	{name: "The strategy fails", test: func(c *cell) string {
 		c.start(c.probe() + "?broken")
 		return c.outcome("out of order", func() bool { return false })
 	}},
 	{
-		name: "A rebalance when it works again",
-		except: map[string]string{
-			"Java": "jar", "Broker": "[manual](#making-the-broker-assign-again)", "simulate": "-",
+		name: "A rebalance when it works again", except: liveOnly,
+		external: map[string]externalTest{
+			"Java":   {"yes", fleetTests + "java_test.go", "testPlugin"},
+			"Broker": {"[manual](#making-the-broker-assign-again)", fleetTests + "recovery_test.go", "testBadRules"},
 		},
 		test: func(c *cell) string {
 			c.start(c.probe() + "?broken")
@@ -137,6 +170,30 @@ var features = []feature{
 			return c.outcome("stays until the next rebalance", c.owns(byPolicy))
 		},
 	},
+}
+
+// reloadPlugin tells versions apart by the tenant in the test plugin's error.
+func reloadPlugin(c *cell) string {
+	install := func(tenant string) {
+		path := c.write("assignor-p", fmt.Sprintf("#!/bin/sh\nTENANT=%s exec %q/assignor-dealer\n", tenant, plugins))
+		c.must(os.Chmod(path, 0o700))
+		lockPlugin(c.T, path)
+	}
+	c.topic = "refused"
+	install("old")
+	c.start("plugin:p?timeout=30000&lock=" + c.dir + "/assignors.lock")
+	c.await(c.saw("is not for old"))
+	install("new")
+	outcome := "yes"
+	if c.host.name != "Java" && c.host.name != "Broker" {
+		outcome = "[on request](plugins.md#upgrade-a-plugin)"
+		c.must(plugin.ReloadAll(c.Context()))
+	}
+	c.await(func() bool {
+		c.rebalance()
+		return c.logged("is not for new")
+	})
+	return outcome
 }
 
 func offers(spec, name string) func(*cell) string {
@@ -185,6 +242,19 @@ func (p probe) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignme
 	a, err := p.Assignor.Assign(ctx, g)
 	a.UserData = map[string][]byte{m.ID: []byte("hello")}
 	return a, err
+}
+
+func (p probe) Unit(*strategy.Group, *strategy.Topic, int32) string {
+	fmt.Fprintln(p.cell, "asked for a unit")
+	return ""
+}
+
+func (p probe) Explain(
+	ctx context.Context, g *strategy.Group, a *strategy.Assignment, of strategy.TopicPartition,
+) (strategy.Explanation, error) {
+	e, err := strategy.Explain(ctx, p.Assignor, g, a, of)
+	e.Notes = append(e.Notes, "noted by the probe")
+	return e, err
 }
 
 func (probe) UserData(topics []string) ([]byte, error) { return fmt.Append(nil, topics), nil }

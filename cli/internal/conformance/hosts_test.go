@@ -60,6 +60,17 @@ func startConsumer(c *cell) {
 	if c.besideEager {
 		cfg.Assignors = append(cfg.Assignors, roundrobin.Assignor{})
 	}
+	var decision atomic.Pointer[consumer.Decision]
+	cfg.Observer = consumer.ObserverFunc(func(e consumer.Event) {
+		if r, ok := e.(consumer.RebalanceEnded); ok && r.Decision != nil {
+			decision.Store(r.Decision)
+		}
+	})
+	c.explain = func() {
+		c.await(func() bool { return decision.Load() != nil })
+		e, err := decision.Load().Explain(c.Context(), strategy.TopicPartition{Topic: c.topic})
+		fmt.Fprintln(c, e.Notes, err)
+	}
 	// The first rate needs a recent record.
 	recent := &sarama.ProducerMessage{Topic: c.topic, Timestamp: time.Now().Add(time.Minute)}
 	embeddedtest.Send(c.T, c.brokers(), sarama.NewConfig(), recent)
@@ -85,6 +96,18 @@ func startFranz(c *cell) {
 		kgo.HeartbeatInterval(heartbeat), kgo.FetchMaxWait(heartbeat), kgo.DisableClientMetrics())
 	c.must(err)
 	c.rejoin, c.stop = client.ForceRebalance, sync.OnceFunc(client.Close)
+}
+
+// startFollower joins with the probe's protocol name, but without the probe.
+func (c *cell) startFollower() {
+	a, err := strategy.Parse(c.rules("true") + "?cooperative")
+	c.must(err)
+	b, err := franzbalancer.New(a, franzbalancer.Options{Logger: c.logger()})
+	c.must(err)
+	client, err := kgo.NewClient(kgo.SeedBrokers(c.brokers()...), kgo.ConsumerGroup("g"), kgo.ConsumeTopics(c.topic),
+		kgo.Balancers(b), kgo.HeartbeatInterval(heartbeat), kgo.FetchMaxWait(heartbeat), kgo.DisableClientMetrics())
+	c.must(err)
+	c.Cleanup(client.Close)
 }
 
 func startSarama(c *cell) {
@@ -152,7 +175,8 @@ func (c *cell) serve(args ...string) (exchange func([]byte) []byte) {
 
 func (c *cell) ask(exchange func([]byte) []byte, q *pipe.Request, userData []byte) {
 	q.Timeout = patience
-	q.Members = []pipe.Member{{ID: "m", InstanceID: "i", Rack: rack, Subscribed: []int32{0}, UserData: userData}}
+	q.Members = append(q.Members,
+		pipe.Member{ID: "m", InstanceID: "i", Rack: rack, Subscribed: []int32{0}, UserData: userData})
 	response, err := pipe.DecodeResponse(exchange(q.Encode()), q)
 	c.must(err)
 	fmt.Fprintln(c, response.Error, response.Warning)
@@ -178,6 +202,11 @@ func startJava(c *cell) {
 		c.must(err)
 		return response
 	}
+	var others []pipe.Member
+	c.grow = func() {
+		others = []pipe.Member{{ID: "follower", Subscribed: []int32{0}}}
+		c.rejoin()
+	}
 	c.rejoin = func() {
 		u, _, _ := protocol.DecodeUserData(member(pipe.Join).UserData)
 		if last := c.last(); last.generation > 0 {
@@ -186,7 +215,8 @@ func startJava(c *cell) {
 		data, err := u.AppendBinary(nil)
 		c.must(err)
 		topic := pipe.Topic{Name: c.topic, Partitions: partitions, Racks: [][]string{{rack}, {rack}, {rack}, {rack}}}
-		c.ask(exchange, &pipe.Request{Kind: pipe.Classic, Group: "g", Topics: []pipe.Topic{topic}}, data)
+		q := &pipe.Request{Kind: pipe.Classic, Group: "g", Topics: []pipe.Topic{topic}, Members: others}
+		c.ask(exchange, q, data)
 		member(pipe.Assigned)
 	}
 	if restarted := c.last().generation > 0; !restarted || member(pipe.Assigned).Changed {
@@ -227,4 +257,8 @@ func startSimulate(c *cell) {
 	}
 	c.record(1, a)
 	c.stop = func() {}
+	again := func(flag string) func() {
+		return func() { cli.Main(c.Context(), append(args, flag), cli.Streams{Out: c, Err: c}) }
+	}
+	c.grow, c.explain = again("--join=1"), again("--explain=t:0")
 }

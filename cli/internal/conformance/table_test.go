@@ -39,11 +39,20 @@ func TestTable(t *testing.T) {
 		for i, f := range features {
 			rows[i] = make([]string, len(hosts))
 			for k, h := range hosts {
+				if e, ok := f.external[h.name]; ok {
+					if !strings.Contains(read(t, e.file), " "+e.function+"(") {
+						t.Errorf("%s in %s: %s has no test %s", f.name, h.name, e.file, e.function)
+					}
+					rows[i][k] = e.outcome
+					continue
+				}
 				if rows[i][k] = f.except[h.name]; rows[i][k] != "" {
 					continue
 				}
 				t.Run(f.name+"/"+h.name, func(t *testing.T) {
-					t.Parallel()
+					if !f.serial {
+						t.Parallel()
+					}
 					// A path with the test's name could pass for a warning.
 					c := &cell{T: t, host: h, dir: fmt.Sprintf("%s/%d-%d", dir, i, k), topic: "t", tier: "gold"}
 					c.must(os.Mkdir(c.dir, 0o700))
@@ -97,9 +106,7 @@ func TestTableIsComplete(t *testing.T) {
 		}
 	}
 	for _, name := range names {
-		// "broken" is the probe's. Only strategy.Explain, strategy.Cooperative and
-		// the consumer's hand-over call these interfaces.
-		exempt := name == "broken" || name == "Explainer" || name == "UnitProvider"
+		exempt := name == "broken" // the probe's
 		covers := func(f feature) bool { return strings.Contains(f.name, "`"+name+"`") }
 		if !exempt && !slices.ContainsFunc(features, covers) {
 			t.Errorf("%s has no row", name)
@@ -127,6 +134,10 @@ func buildPlugin(t *testing.T) {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
+	lockPlugin(t, path)
+}
+
+func lockPlugin(t *testing.T, path string) {
 	args := []string{"plugin", "lock", "--timeout=30s", "--start-timeout=30s", path}
 	if cli.Main(t.Context(), args, cli.Streams{Out: t.Output(), Err: t.Output()}) != 0 {
 		t.Fatal("locking the plugin failed")
