@@ -1,14 +1,15 @@
 package balance
 
-// laneCounts has numbers for each member while the lanes of a topic are made.
+// laneCounts holds per-member counters for building one topic's lanes.
 type laneCounts struct {
-	topic      []int32 // partitions that it has of the topic
-	have, mine []int32 // that it has, and owns, of the lot at hand
-	ways       []int32 // lanes that lead to it
+	topic      []int32 // partitions held of the topic
+	have, mine []int32 // partitions held, and owned, of the current lot
+	ways       []int32 // lanes that lead to the member
 	pair       []int32 // its pair node, 0 while it has none
 }
 
-// makeArcs lays out lots, pairs, members, hosts and the sink, with the flow of the assignment at hand.
+// makeArcs builds all arcs, with flows that match the current assignment. Nodes
+// are numbered in this order: lots, members, hosts, the sink, pair nodes.
 func (b *exchangeBuilder) makeArcs() {
 	p, x := b.problem, b.x
 	member := int32(len(x.lots))
@@ -43,7 +44,7 @@ func (b *exchangeBuilder) makeLanes(i int32, c *laneCounts) {
 			mine[given[at]]++
 		}
 	}
-	lanes := b.laneRoom[:0]
+	lanes := b.laneBuffer[:0]
 	for _, m := range takers {
 		high := int32(len(l.partitions))
 		if !b.prices.gains(l.topic, m) {
@@ -63,11 +64,12 @@ func (b *exchangeBuilder) makeLanes(i int32, c *laneCounts) {
 		}
 		c.ways[m]++
 	}
-	l.lanes, b.laneRoom = lanes, b.laneRoom[len(lanes):]
+	l.lanes, b.laneBuffer = lanes, b.laneBuffer[len(lanes):]
 }
 
-// makePairs puts the cost of spread on the lanes of a topic, which are the arcs from first on: on a member's only lane, or behind a node that its
-// lanes lead to.
+// makePairs adds the spread cost to topic t, whose lanes are arcs[first:]. If a
+// member has one lane, that lane carries the cost. Otherwise its lanes merge in
+// a pair node, whose outgoing arc carries it.
 func (b *exchangeBuilder) makePairs(t int32, first int, c *laneCounts) {
 	x := b.x
 	member, lanes := int32(len(x.lots)), x.arcs[first:]
@@ -75,7 +77,7 @@ func (b *exchangeBuilder) makePairs(t int32, first int, c *laneCounts) {
 		a := &lanes[k]
 		m := a.to - member
 		if c.ways[m] == 1 {
-			a.square, a.linear = 1, a.linear+2*int64(c.topic[m]-a.flow) // it has those beside
+			a.square, a.linear = 1, a.linear+2*int64(c.topic[m]-a.flow) // partitions held outside this lane
 			continue
 		}
 		if c.pair[m] == 0 {
@@ -87,7 +89,7 @@ func (b *exchangeBuilder) makePairs(t int32, first int, c *laneCounts) {
 	}
 }
 
-// makeLoads makes the arcs from members, over their hosts if they have any, to the sink.
+// makeLoads connects each member to the sink, through its host if it has one.
 func (b *exchangeBuilder) makeLoads() {
 	x := b.x
 	member, host := int32(len(x.lots)), x.sink-b.hosts

@@ -18,7 +18,8 @@ func benchmark(b *testing.B, name string, p *Problem) {
 	})
 }
 
-// phases benchmarks a group from nothing, unchanged, one join, one leave, and with owners at random.
+// phases benchmarks five cases: no owners, no change, one join, one leave and
+// random owners.
 func phases(b *testing.B, p *Problem) {
 	r := rand.New(rand.NewPCG(3, 4))
 	benchmark(b, "step=fresh", p)

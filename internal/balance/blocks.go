@@ -2,8 +2,8 @@ package balance
 
 import "math/bits"
 
-// balance finds the least sum of load²/capacity. Draining members take part only in a problem of their own, with
-// the classes that nobody else may take.
+// balance minimizes the sum of load²/capacity. Draining members are balanced
+// separately, over the classes that have no other subscriber.
 func (n *network) balance() {
 	capacity := n.problem.Capacity
 	drains := func(m int32) bool { return capacity != nil && capacity[n.caller[m]] == 0 }
@@ -19,7 +19,7 @@ func (n *network) balance() {
 		}
 	}
 	classes := n.problem.memory.int32s(int(n.classN))[:0]
-	var forlorn []int32 // only draining members subscribe
+	var drainingOnly []int32
 	for c := range n.classN {
 		open := len(draining) == 0
 		for i := n.rowStart[c]; !open && i < n.rowStart[c+1]; i++ {
@@ -28,15 +28,16 @@ func (n *network) balance() {
 		if open {
 			classes = append(classes, c)
 		} else {
-			forlorn = append(forlorn, c)
+			drainingOnly = append(drainingOnly, c)
 		}
 		n.keepOwned(c, live, open)
 	}
 	n.split(classes, members)
-	n.split(forlorn, draining)
+	n.split(drainingOnly, draining)
 }
 
-// keepOwned lets owners keep what they have, for a start.
+// keepOwned starts the flow of class c from its current owners. If open is
+// true, the class has a live subscriber, and draining owners keep nothing.
 func (n *network) keepOwned(c int32, live []uint64, open bool) {
 	for i := n.rowStart[c]; i < n.rowStart[c+1]; i++ {
 		w := &n.row[i]
@@ -46,7 +47,7 @@ func (n *network) keepOwned(c int32, live []uint64, open bool) {
 		}
 		w.holds |= x
 		w.free &^= x
-		for ; x != 0; x &= x - 1 { // the same as add, all at once
+		for ; x != 0; x &= x - 1 { // add, inlined for a whole word
 			b := lowest(x)
 			m, pair := w.place*64+b, w.pair(b)
 			n.columnOf(m, c>>6).returns |= bit(c)
@@ -57,10 +58,13 @@ func (n *network) keepOwned(c int32, live []uint64, open bool) {
 	}
 }
 
-// split divides classes and members into blocks. Members are filled up to low, then to high. If units are left, then
-// the members reached from them and the others part: every optimal assignment respects this, as a unit
-// that crosses from the classes not reached to the members reached could travel on to a cheaper place. If
-// all is placed, low ≤ load ≤ high, and every choice of the tied units is equally good: a block.
+// split balances the loads and divides classes and members into blocks.
+//
+// It computes the ideal loads, then fills members up to low and next up to
+// high. If that places all units, the set is a block. Otherwise the members
+// reachable from the unplaced units are a bottleneck, and are solved separately
+// from the rest. No optimal assignment sends them a unit of an unreached class,
+// because that unit has a cheaper place elsewhere.
 func (n *network) split(classes, members []int32) {
 	todo := append(make([]block, 0, 8), block{classes: classes, members: members})
 	for len(todo) > 0 {
@@ -107,7 +111,8 @@ func (n *network) split(classes, members []int32) {
 	}
 }
 
-// part moves the elements that are not in the mask to the front of the list, keeping the order, and returns their number.
+// part moves the elements that are not in the mask to the front of the list,
+// keeping the order, and returns their number.
 func part(list, buffer []int32, mask []uint64) int {
 	front, back := 0, 0
 	for _, v := range list {
@@ -123,7 +128,8 @@ func part(list, buffer []int32, mask []uint64) int {
 	return front
 }
 
-// flow places what it can within the limits, starting from what is held, and returns the units left.
+// flow extends the current flow to a maximum flow within the members' limits.
+// It returns the number of units that remain unplaced.
 func (n *network) flow(classes, members []int32) (left int64) {
 	clear(n.room)
 	n.work.spend(n.memWords + len(members))
@@ -158,7 +164,8 @@ func (n *network) flow(classes, members []int32) (left int64) {
 	}
 }
 
-// trim takes units from a member until it is at its limit: moved ones first, then those of the most flexible classes.
+// trim removes units from m until it is at its limit. Units that m does not own
+// go first. Within each kind, classes with more subscribers go first.
 func (n *network) trim(m int32) {
 	for pass := range 2 {
 		n.work.spend(int(n.columnStart[m+1] - n.columnStart[m]))
@@ -189,7 +196,7 @@ func (n *network) trim(m int32) {
 	}
 }
 
-// keep gives units that are left back to owners with room.
+// keep returns unplaced units to their owners, up to the owners' limits.
 func (n *network) keep(classes []int32) {
 	for _, c := range classes {
 		if n.left[c] == 0 {
@@ -208,7 +215,7 @@ func (n *network) keep(classes []int32) {
 	}
 }
 
-// give places units that are left.
+// give assigns sent unplaced units of class c to member m.
 func (n *network) give(c, m int32, w *classWord, pair, sent int32) {
 	n.add(c, m, w, pair, sent)
 	n.left[c] -= sent
@@ -218,8 +225,10 @@ func (n *network) give(c, m int32, w *classWord, pair, sent int32) {
 	}
 }
 
-// deal places units that are left at targets one arc away, evenly over those with room. These are shortest paths of
-// their own, so that it may run before any blocking flow, and it spreads the units where a blocking flow would heap them up.
+// deal spreads unplaced units evenly over the targets that are one arc away,
+// and returns how many it placed. These are shortest paths, so deal may run
+// before any blocking flow. A blocking flow alone would pile a class on few
+// members.
 func (n *network) deal(classes []int32) (got int64) {
 	for _, c := range classes {
 		if n.left[c] == 0 {

@@ -66,8 +66,8 @@ func TestBruteHosts(t *testing.T) {
 	testBrute(t, 9, 3000, 4000, 7, recipe{topics: 4, members: 4, partitions: 4, hosts: true, equal: true})
 }
 
-// The fewest moves within the tolerance of the range of each member's optimal loads; among those the best balance,
-// then racks, then spread.
+// With a tolerance, Solve minimizes moves within the widened load ranges. Ties
+// go to balance, then racks, then spread.
 func TestBruteTolerance(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(10, 8))

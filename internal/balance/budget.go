@@ -1,6 +1,7 @@
 package balance
 
-// DefaultBudget is the work allowed if Options.Budget is 0: about a tenth of a second.
+// DefaultBudget is the work allowed if Options.Budget is 0: about a tenth of a
+// second.
 const DefaultBudget = 100_000_000
 
 const unlimited = int64(1) << 62
@@ -8,9 +9,9 @@ const unlimited = int64(1) << 62
 // A Stage is an objective that the solver works on, in this order.
 type Stage uint8
 
-// The stages; Complete is none of them but the end.
+// The stages, preceded by Complete.
 const (
-	Complete Stage = iota // every stage came to its end
+	Complete Stage = iota // every stage finished
 	Balance               // least sum of load²/capacity, and of the hosts' loads
 	Moves                 // fewest partitions that a subscribed owner loses
 	Racks                 // fewest partitions at a member of another rack
@@ -33,7 +34,8 @@ func (s Stage) String() string {
 	return "unknown stage"
 }
 
-// A meter counts work. Work is what the algorithm does, never time, so that the answer is the same on every machine.
+// A meter tracks the remaining budget. It counts steps rather than time, so
+// that the result is the same on every machine.
 type meter struct {
 	left int64
 }

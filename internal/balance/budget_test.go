@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// plainGreedy gives each partition to the live subscriber whose next one is cheapest, to a draining one if there is no other.
+// plainGreedy gives each partition to the subscriber whose next unit is
+// cheapest. It uses draining members only as a last resort.
 func plainGreedy(p *Problem) []int32 {
 	owner := make([]int32, 0, p.total())
 	load := make([]int64, p.Members)
@@ -90,8 +91,8 @@ func TestBudget(t *testing.T) {
 	}
 }
 
-// chain is a group in which topic t is for members t and t+1 and the last member joins: every unit that it gets is
-// passed on by all the others.
+// chain returns a group in which members t and t+1 read topic t, and the last
+// member has just joined. Balancing must pass units along the whole chain.
 func chain(length int) *Problem {
 	p := &Problem{Members: length + 1, Start: []int32{0}}
 	for t := range length {

@@ -47,8 +47,9 @@ func (p *Problem) ledger(owner []int32) *ledger {
 	return l
 }
 
-// certified proves balance and moves optimal at any size: with (load, moves) as costs of the arcs, the residual
-// network of topics, members and a sink each for live and draining members has no negative cycle.
+// certified reports whether balance and moves are optimal, at any group size.
+// It checks that the residual network has no negative cycle, with (load, moves)
+// as arc costs. Live and draining members have separate sinks.
 func certified(p *Problem, owner []int32) bool {
 	const multiple, unit = 12, int64(1) << 24 // multiple of all capacities; more than the moves on any path
 	l := p.ledger(owner)
@@ -157,7 +158,8 @@ func TestCertificateRejects(t *testing.T) {
 	}
 }
 
-// reference places one unit after the other along a shortest path of the residual network, which is slow and plain.
+// reference is a slow, simple solver that places each unit along a shortest
+// path.
 func reference(p *Problem) (balance int64, moves int64) {
 	const far = int64(1) << 40
 	l := p.ledger(nil)

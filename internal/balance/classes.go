@@ -2,15 +2,17 @@ package balance
 
 import "slices"
 
-// classes are sets of topics with equal subscriber sets: their partitions are interchangeable as far as loads and moves
-// go. Class c has topics[start[c]:start[c+1]], ascending; sets.row(c) is its subscribers. Classes ascend by number
-// of subscribers, then by their first topic. Topics without partitions or without subscribers are in no class.
+// classes are sets of topics with equal subscriber sets: their partitions are
+// interchangeable as far as loads and moves go. Class c has
+// topics[start[c]:start[c+1]], ascending; sets.row(c) is its subscribers.
+// Classes ascend by number of subscribers, then by their first topic. Topics
+// without partitions or without subscribers are in no class.
 type classes struct {
 	count  int
 	start  []int32
 	topics []int32
 	sets   rows
-	full   int // words of a set without gaps
+	full   int // words in a dense bit set of members
 }
 
 var hashMask = ^uint64(0) // tests make every hash collide
@@ -34,7 +36,7 @@ func newClasses(p *Problem) *classes {
 	for size < 2*len(topics) {
 		size *= 2
 	}
-	slots := p.memory.int32s(size) // by hash, number of a class and 1
+	slots := p.memory.int32s(size) // hash table of class+1; 0 is empty
 	for i, t := range topics {
 		from := len(words)
 		words = appendRow(words, p.Subscribers[p.Start[t]:p.Start[t+1]])
@@ -77,7 +79,8 @@ func (k *classes) group(topics, class []int32, m *memory) {
 
 func (k *classes) of(c int32) []int32 { return k.topics[k.start[c]:k.start[c+1]] }
 
-// sortedTopics lists the topics that can be assigned by ascending number of subscribers, then by number (counting sort).
+// sortedTopics lists the assignable topics by ascending number of subscribers,
+// then by index. It uses a counting sort.
 func sortedTopics(p *Problem) []int32 {
 	degree := func(t int) int32 {
 		if p.Partitions[t] == 0 {

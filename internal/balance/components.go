@@ -7,7 +7,7 @@ func (n *network) fewestMoves() {
 			n.stopped = Moves
 			return
 		}
-		if len(j.members) < 2 || len(j.classes) == 0 || n.keepsMost(j.classes, j.members) {
+		if len(j.members) < 2 || len(j.classes) == 0 || n.movesAreMinimal(j.classes, j.members) {
 			continue
 		}
 		n.focus(j.classes, j.members)
@@ -18,17 +18,18 @@ func (n *network) fewestMoves() {
 				return
 			}
 			if len(part.members) < 2 || len(part.classes) == 0 || len(part.classes) == 1 && !part.tie {
-				continue // one way only
+				continue // only one flow is possible
 			}
-			if len(parts) == 1 || !n.keepsMost(part.classes, part.members) {
+			if len(parts) == 1 || !n.movesAreMinimal(part.classes, part.members) {
 				n.focus(part.classes, part.members)
-				n.shift(part.classes, part.members)
+				n.minimizeMoves(part.classes, part.members)
 			}
 		}
 	}
 }
 
-// ranges narrows low and high of every member down to the loads that it has in some optimal assignment.
+// ranges narrows each member's low and high to the loads that it has in some
+// optimal assignment.
 func (n *network) ranges() {
 	for _, j := range n.blocks {
 		if j.tie {
@@ -38,8 +39,9 @@ func (n *network) ranges() {
 	}
 }
 
-// keepsMost tells whether the present assignment keeps as many owned units as loads alone allow.
-func (n *network) keepsMost(classes, members []int32) bool {
+// movesAreMinimal reports whether the flow keeps as many owned units as the
+// load bounds allow. The test ignores subscriptions, so false proves nothing.
+func (n *network) movesAreMinimal(classes, members []int32) bool {
 	owned := n.ownedBy
 	for _, m := range members {
 		owned[m] = 0
@@ -76,12 +78,15 @@ func (n *network) keepsMost(classes, members []int32) bool {
 	return kept == bound+min(above, units-low)
 }
 
-// A walker finds strong components (Kosaraju) of: class -> subscriber, member -> class of which it holds units,
-// member below high -> sink -> member above low. Nodes: classes, members from classN, the sink last.
+// A walker finds the strongly connected components of the residual network with
+// Kosaraju's algorithm. Arcs lead from a class to its subscribers, and from a
+// member to the classes that it holds. They also lead from members below high
+// to the sink, and from the sink to members above low. Nodes are numbered in
+// this order: classes, members, the sink.
 type walker struct {
 	*network
 	sink         int32
-	up, down     []uint64 // members that can take, and give, a unit of the tied level
+	up, down     []uint64 // members below high, and members above low
 	sinkNew      bool
 	sinkPlace    int
 	componentN   int32
@@ -89,8 +94,10 @@ type walker struct {
 	order, stack []int32
 }
 
-// components divides the block in focus: pairs across components hold nothing in every optimal assignment, and only loads in the
-// sink's component can vary. low and high of the others become their load. tie marks the sink's component.
+// components splits the block in focus into strongly connected components. No
+// optimally balanced assignment sends units between them. Loads can vary only
+// in the sink's component, which has tie set. All other members get their low
+// and high fixed at their load.
 func (n *network) components(j block) []block {
 	w := &walker{network: n, sink: n.classN + n.memberN, up: n.room, down: n.target, sinkAt: -1, order: n.order[:0], stack: n.stack[:0]}
 	clear(w.up)
@@ -126,7 +133,7 @@ func (w *walker) enterClass(place int, x uint64) {
 	w.stack = append(w.stack, int32(place)*64+b)
 }
 
-// forward lists the nodes in the order in which a depth first walk leaves them.
+// forward lists the nodes in depth-first postorder.
 func (w *walker) forward(j block) {
 	copy(w.newMembers, w.inMembers)
 	copy(w.newClasses, w.inClasses)
@@ -162,7 +169,8 @@ func (w *walker) walk() {
 	}
 }
 
-// descend enters one more new node that v leads to.
+// descend pushes one unvisited successor of v, and reports whether it found
+// one.
 func (w *walker) descend(v int32) bool {
 	switch {
 	case v < w.classN:
@@ -206,7 +214,8 @@ func (w *walker) descend(v int32) bool {
 	return false
 }
 
-// backward numbers the components, walking against the arcs from the node left last.
+// backward numbers the components by following reversed arcs, in reverse
+// postorder.
 func (w *walker) backward(j block) {
 	copy(w.newMembers, w.inMembers)
 	copy(w.newClasses, w.inClasses)
@@ -242,7 +251,7 @@ func (w *walker) backward(j block) {
 	}
 }
 
-// ascend enters all new nodes that lead to v.
+// ascend pushes all unvisited predecessors of v.
 func (w *walker) ascend(v int32) {
 	switch {
 	case v < w.classN:
@@ -276,7 +285,8 @@ func (w *walker) ascend(v int32) {
 	}
 }
 
-// lists sorts the block's classes and members by component (counting sort, in place).
+// lists sorts the block's classes and members by component (counting sort, in
+// place).
 func (w *walker) lists(j block) []block {
 	starts := w.problem.memory.int32s(int(2*w.componentN + 2))
 	sc, sm := starts[:w.componentN+1], starts[w.componentN+1:]

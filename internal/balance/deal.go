@@ -1,13 +1,14 @@
 package balance
 
-// A dealer gives pooled partitions to receivers, the members below their quota, in turn.
+// A dealer assigns pooled (unassigned) partitions round-robin. Its ring holds
+// the receivers, which are the members below their quota.
 type dealer struct {
 	*placement
 	before    int32 // the member whose turn was last
-	receivers int32 // in the ring
+	receivers int32 // size of the ring
 
-	floor  int32 // no receiver has fewer of the topic at hand
-	looked int32 // at how many receivers, since the floor was found
+	floor  int32 // every receiver holds at least this many of the current topic
+	looked int32 // receivers scanned since floor was computed
 }
 
 // deal gives out the pooled partitions, topic by topic.
@@ -46,7 +47,7 @@ func (s *placement) deal(topics, members []int32) {
 	}
 }
 
-// dealAlone gives what is pooled of a topic to the only receiver.
+// dealAlone gives a topic's pooled partitions to the only receiver.
 func (d *dealer) dealAlone(owner []int32, pooled int32) {
 	d.owned[d.before] += pooled
 	for i := len(owner) - 1; pooled > 0; i-- {
@@ -57,7 +58,8 @@ func (d *dealer) dealAlone(owner []int32, pooled int32) {
 	}
 }
 
-// dealRounds deals whole rounds of a topic of which nobody has anything, as long as all receivers want more. It returns the rest.
+// dealRounds deals whole rounds of a fully pooled topic, and stops before any
+// receiver reaches its quota. It returns the part of owner still to be dealt.
 func (d *dealer) dealRounds(owner []int32) []int32 {
 	size := int(d.receivers)
 	if len(owner) < 3*size {
@@ -78,7 +80,7 @@ func (d *dealer) dealRounds(owner []int32) []int32 {
 	return owner[len(dealt):]
 }
 
-// dealAll deals partitions of a topic one by one, without regard to what receivers have of it.
+// dealAll deals partitions one by one in ring order, ignoring spread.
 func (d *dealer) dealAll(owner []int32) {
 	ring, before := d.ring, d.before
 	owned, quota := d.owned[:len(ring)], d.quota[:len(ring)]
@@ -95,7 +97,8 @@ func (d *dealer) dealAll(owner []int32) {
 	d.before = before
 }
 
-// dealSome deals what is pooled of a topic. It looks a little ahead for a receiver in the right rack that has little of it.
+// dealSome deals a topic's pooled partitions. For each, it prefers a nearby
+// receiver in the ring that is in the right rack and holds few of the topic.
 func (d *dealer) dealSome(from, to, pooled int32) {
 	owner, seen := d.owner[from:to], d.seen
 	tally(seen, owner)
@@ -117,13 +120,14 @@ func (d *dealer) dealSome(from, to, pooled int32) {
 	untally(seen, owner)
 }
 
-// choose returns the member before the one in the ring that should get the partition at i.
+// choose picks the receiver of partition i. It returns the receiver's
+// predecessor in the ring, so that the caller can unlink the receiver.
 func (d *dealer) choose(i int32) int32 {
 	ahead := int32(16)
 	if d.racks {
 		ahead = 64
 	}
-	if d.looked >= d.receivers { // looking at all costs no more than what was spent in vain
+	if d.looked >= d.receivers { // the full scan is amortized over earlier failed scans
 		d.findFloor()
 	}
 	ring, seen := d.ring, d.seen
@@ -147,7 +151,8 @@ func (d *dealer) choose(i int32) int32 {
 	return best
 }
 
-// findFloor looks how few a receiver has of the topic at hand.
+// findFloor sets floor to the fewest partitions of the current topic that any
+// receiver holds.
 func (d *dealer) findFloor() {
 	m, floor := d.before, int32(1<<30)
 	for range d.receivers {

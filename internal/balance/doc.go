@@ -1,60 +1,104 @@
-// Package balance decides which member gets each partition of each topic, where members subscribe to some of
-// the topics and have integer capacities. It is the solver behind the sticky assignor and behind metrics that compare an
-// assignment with the best one. It works on numbers only, in integers, on one goroutine, and its answer depends on
-// nothing but the problem and the options.
+// Package balance assigns partitions to members by count. It is the solver
+// behind the sticky assignor, and behind metrics that compare an assignment
+// with the optimum. It runs on one goroutine, and its result depends only on
+// the problem and the options.
+//
+// # Terms
+//
+//   - A member owns the partitions that it had before the call. It holds those
+//     that it has in the assignment under construction.
+//   - A member's load is the number of partitions that it holds.
+//   - A move takes a partition from an owner that still subscribes to it.
+//   - A rack miss is a partition held by a member outside its racks.
+//   - A class is a set of topics with the same subscribers.
+//   - A unit is one partition of a class, where it does not matter which.
+//   - A block is a set of classes and members. Every optimally balanced
+//     assignment keeps a block's units among the block's members.
+//   - A topic's takers are its subscribers within its block.
 //
 // # Objectives
 //
-// Solve minimises, each among the assignments that are best in all before:
+// Solve minimizes these in order. Each only breaks the ties of those before.
 //
-//  1. the partitions on draining members (capacity 0): they get only what nobody else may take;
-//  2. the sum of load²/capacity, and with it, where capacities are equal, every other convex measure of balance, the maximum
-//     included (for partitions that only draining members may take, the sum of their load²);
-//  3. where hosts are given, the sum of the hosts' load²;
-//  4. the partitions that an owner loses although it subscribes to them;
-//  5. where racks are given, the partitions with known racks at a member with another known rack;
-//  6. the sum over topics and members of the square of the partitions that the member has of the topic.
+//  1. Partitions on draining members, whose capacity is 0.
+//  2. Balance: the sum of load²/capacity. With equal capacities this minimizes
+//     every convex measure, including the maximum load. Draining members are
+//     balanced among themselves, as if each had capacity 1.
+//  3. Hosts, if given: the sum of the hosts' squared loads.
+//  4. Moves.
+//  5. Rack misses, where both the member's and the partition's racks are known.
+//  6. Spread: the sum of the squares of each member's count of each topic.
 //
-// What is still open then follows the order of topics, partitions and members.
+// Remaining ties follow the order of topics, partitions and members.
 //
-// With Options.Tolerance the order is: 1; then the fewest moves such that every member's load lies within the tolerance of the
-// range of the loads that it has in assignments best in 2; then 2, 5 and 6. Hosts play no role then.
+// [Options.Tolerance] widens each member's range of optimal loads. Within those
+// ranges the order is 1, 4, 2, 5, 6, and hosts are ignored. [Options.Locality]
+// ranks 5 above 4.
 //
-// With Options.Locality, 5 comes before 4. Both are then exact in groups of any
-// size unless the budget ends or LocalityMoves binds; 6 and the balance within
-// a tolerance are not (locality.go).
+// # Algorithm
 //
-// # What is exact
+// Steps 1 to 3 decide how many units of each class a member gets. If all
+// subscriptions are equal and all capacities are 1, a formula replaces them
+// (equal.go). The later steps decide which partitions those are.
 //
-// Objectives 1, 2 and 3 always are, and 4 is with one exception: where hosts are given and subscriptions or capacities
-// differ, large groups get the fewest moves for the loads chosen for the hosts, not over all such loads. Objectives 5 and 6,
-// that exception, and the balance within a tolerance (unless the capacities have a huge common multiple) are exact in
-// groups of up to refineArcs subscriptions, and improved by local exchanges in larger ones. Without a limit on the budget
-// groups of every size get the exact work, as long as the packed costs fit an integer. Result.Proven says whether it was done.
+//  1. Merge topics into classes (classes.go), and build a flow network from
+//     classes to members (network.go). Its arcs are bit sets, so searches
+//     handle 64 nodes at a time (search.go).
+//  2. Balance. Compute the ideal loads, ignoring subscriptions (thresholds.go),
+//     and try to reach them with a maximum flow. If that fails, split the group
+//     at the minimum cut and repeat on both sides (blocks.go). This yields the
+//     blocks, and load bounds low and high that differ by at most one.
+//  3. Minimize moves with a primal-dual minimum-cost flow (mincost.go), in each
+//     strongly connected component of a block (components.go). hosts.go and
+//     tolerance.go repeat or replace this step with other bounds. Cheap swaps
+//     then improve spread (smooth.go).
+//  4. Place partitions (place.go). Members above their quota give some up
+//     (giveup.go), and the others receive them round-robin (deal.go).
+//  5. Refine racks and spread (refine.go). Large groups get only swaps
+//     (racks.go). Small groups get a second network, the exchange, in which
+//     every objective is a convex arc cost (exchange.go). It is solved by
+//     shortest paths (paths.go) or by cancelling negative cycles (queue.go).
+//     parts.go, polish.go, prices.go and groups.go shrink or avoid it.
+//  6. With Locality, trade moves for fewer rack misses (locality.go).
 //
-// # Method
+// For example, let members A, B and C read a topic of 4 partitions, and let A
+// alone read another of 5. The ideal load is 3, but 2 of A's 5 units then stay
+// unplaced. Step 2 splits off A as a block with load 5. B and C form a second
+// block with 2 each, and steps 3 to 5 only choose who gets which.
 //
-// Where all subscriptions are equal and all capacities one, loads follow from a formula (equal.go), and partitions are dealt
-// in time linear in their number (place.go, deal.go).
+// The loads of step 2 are an optimal semi-matching with capacities (Harvey,
+// Ladner, Lovász, Tamir). That is a decreasingly minimal element of an M-convex
+// set (Frank, Murota).
 //
-// Otherwise partitions are units that flow from topics to members. Topics with equal subscribers are merged
-// (classes.go). Loads are an optimal semi-matching with capacities (Harvey, Ladner, Lovász, Tamir), which is a
-// decreasingly minimal element of an M-convex set (Frank, Murota): thresholds.go finds what members would take without
-// regard to subscriptions; where a maximum flow cannot realise this, the group falls into two parts that no
-// optimal assignment mixes (blocks.go). Inside a block the fewest moves are a minimum cost flow, found by the primal-dual
-// method from the kept units (mincost.go), if a simple bound does not show that the flow at hand is
-// optimal, and in each strong component of the residual network by itself (components.go). Searches
-// (search.go) treat sixty-four nodes at a time.
+// # Invariants
 //
-// Small groups are then put, partition by partition, into one network in which every objective is a convex cost of arcs (exchange.go, refine.go).
-// Left out of it are parts of the group that have nothing to exchange and are as good as a simple bound allows (parts.go), and what the dual of the
-// fewest moves rules out (prices.go); where nobody owns anything, groups of equal topics and members take their places (groups.go). Where node labels
-// can be guessed well, the network is solved by shortest paths (paths.go); elsewhere cycles of negative cost are cancelled until there is none
-// (queue.go). Large groups get swaps (smooth.go, racks.go).
+//   - After step 2, loads stay within their bounds and units stay within their
+//     blocks. Any such assignment is optimally balanced, so later steps need
+//     not measure balance. Only a tolerance relaxes the bounds and blocks.
+//   - Every step leaves a valid assignment when the budget runs out.
+//   - No decision depends on a clock or on map iteration order.
+//   - A Result never points into the pooled scratch memory (memory.go).
+//
+// # Exactness
+//
+// Unless the budget runs out, objectives 1 to 4 are exact, with one exception.
+// With hosts and unequal subscriptions or capacities, step 3 minimizes moves
+// for only one of the optimal choices of loads.
+//
+// The exchange removes that exception, and makes objectives 5 and 6 exact. It
+// does the same for balance within a tolerance, unless the capacities have a
+// huge common multiple. It runs for up to refineArcs subscriptions, or for any
+// number if the budget is unlimited, provided that its costs fit an int64.
+// [Result.Proven] reports success.
+//
+// With Locality, objectives 5 and 4 are exact at any size, unless the budget or
+// LocalityMoves stops the search. Spread and balance within a tolerance are
+// then not exact.
 //
 // # Budget
 //
-// Work is counted in steps of the algorithm, never in time. When the budget ends, the best assignment so far is completed
-// (greedy.go): it is never less balanced than one that gives each partition in turn to the subscriber with the cheapest
-// next unit. Placing partitions, that greedy assignment and making the network of a small group are not counted.
+// Work is counted in steps, never in time. If the budget runs out in step 2,
+// greedy.go completes the assignment. The result is at least as balanced as
+// giving each partition in turn to the subscriber whose next unit is cheapest.
+// That completion, step 4 and building the exchange are not counted.
 package balance

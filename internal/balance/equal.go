@@ -1,7 +1,8 @@
 package balance
 
-// equal tells whether every topic that can be assigned has the same subscribers, all with capacity 1. It returns these
-// subscribers and the topics.
+// equal reports whether every topic that can be assigned has the same
+// subscribers, all with capacity 1. It returns these subscribers and the
+// topics.
 func (p *Problem) equal(all []int32) (members, topics []int32, is bool) {
 	topics = p.memory.int32s(len(p.Partitions))[:0]
 	for t := range p.Partitions {
@@ -40,9 +41,10 @@ func sameMembers(a, b []int32) bool {
 	return true
 }
 
-// quotas finds the load of each member where all have the same subscriptions, in closed form. With total = quotient*members + rest, rest
-// members get one more than the quotient; those that own more than the quotient come first, as each of them then keeps
-// one more: the moves are Σ max(0, owned-quotient) - min(rest, members that own more). rest is what is not given out.
+// quotas computes each member's load when all subscriptions are equal. Every
+// member gets total/len(members) partitions, and the remainder is handed out
+// one each. Members that own more than the quotient come first, since each of
+// them then loses one partition fewer.
 func quotas(members, owned []int32, total int64, quota []int32) (low, high int32) {
 	low = int32(total / int64(len(members)))
 	rest := total % int64(len(members))
@@ -69,9 +71,10 @@ func quotas(members, owned []int32, total int64, quota []int32) (low, high int32
 	return low, high
 }
 
-// tolerantQuotas gives loads within [low, high] with the fewest moves, and among those the best balanced: members
-// keep what they own up to high; if what is free does not lift everyone to low, the highest give the difference;
-// the free units go to the lowest.
+// tolerantQuotas computes the loads in [low, high] with the fewest moves, and
+// among those the best balanced. Members keep their partitions up to high, and
+// the rest go to the lowest quotas. If that cannot lift everyone to low, the
+// highest quotas supply the difference.
 func tolerantQuotas(members, owned []int32, total int64, low, high int32, quota []int32) {
 	free := total
 	for _, m := range members {
@@ -83,21 +86,21 @@ func tolerantQuotas(members, owned []int32, total int64, low, high int32, quota 
 		missing += int64(max(0, low-quota[m]))
 	}
 	if missing > free {
-		lower(members, quota, missing-free)
+		lowerHighest(members, quota, missing-free)
 		free = missing
 	}
-	level(members, quota, free)
+	raiseLowest(members, quota, free)
 }
 
-// lower takes so many units from the highest quotas.
-func lower(members, quota []int32, units int64) {
+// lowerHighest removes units in total, always from the highest quota.
+func lowerHighest(members, quota []int32, units int64) {
 	top := func(cut int32) (above int64) {
 		for _, m := range members {
 			above += int64(max(0, quota[m]-cut))
 		}
 		return above
 	}
-	var a, b int32 // top(a) > units or a unset, top(b) <= units
+	var a, b int32 // binary search for the least b with top(b) <= units
 	for _, m := range members {
 		b = max(b, quota[m])
 	}
@@ -118,8 +121,8 @@ func lower(members, quota []int32, units int64) {
 	}
 }
 
-// level gives so many units to the lowest quotas.
-func level(members, quota []int32, units int64) {
+// raiseLowest adds units in total, always to the lowest quota.
+func raiseLowest(members, quota []int32, units int64) {
 	need := func(to int32) (sum int64) {
 		for _, m := range members {
 			sum += int64(max(0, to-quota[m]))
@@ -144,10 +147,10 @@ func level(members, quota []int32, units int64) {
 	}
 }
 
-// hostQuotas is quotas with the hosts' loads as even as the members' numbers allow. A host takes at most one of the
-// rest for each of its members. Filling the lowest hosts first leaves a choice only among hosts at
-// the last height; there those come first that have one more member which owns more than the quotient, so that
-// the moves are the fewest for the best hosts' loads too.
+// hostQuotas is like quotas, but uses the remainder to even out the hosts'
+// loads. The least loaded hosts are filled first, with at most one extra
+// partition per member. Ties go to a host where the extra partition saves a
+// move.
 func hostQuotas(members, owned, host []int32, total int64, quota []int32) (low, high int32) {
 	low = int32(total / int64(len(members)))
 	rest := total % int64(len(members))
@@ -166,7 +169,7 @@ func hostQuotas(members, owned, host []int32, total int64, quota []int32) (low, 
 		}
 	}
 	height := func(g int) int64 { return int64(len(groups[g]))*int64(low) + int64(extra[g]) }
-	// The height to which hosts are filled, by halving.
+	// Binary search for the load up to which hosts are filled.
 	fill := func(to int64) (sum int64) {
 		for g := range groups {
 			sum += max(0, min(to-height(g), int64(len(groups[g]))))
@@ -206,7 +209,8 @@ func hostQuotas(members, owned, host []int32, total int64, quota []int32) (low, 
 	return low, high
 }
 
-// hostGroups lists the members by host, in the order of each host's first member.
+// hostGroups lists the members by host, in the order of each host's first
+// member.
 func hostGroups(members, host []int32) [][]int32 {
 	var groups [][]int32
 	place := make(map[int32]int)

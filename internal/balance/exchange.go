@@ -2,11 +2,15 @@ package balance
 
 import "math"
 
-// An exchange is the whole problem as a network small enough for exact work on the later objectives. Units flow from
-// lots (the partitions of a topic with the same racks) over lanes to members, where a topic has several lots over a
-// pair node that sees all a member has of the topic, then over the host to a sink. Every objective is a sum of
-// convex costs of single arcs, so an assignment is optimal exactly if no cycle of the residual network has a negative
-// cost. The objectives are packed into one number, each weighing more than all the lower ones can on one cycle.
+// An exchange is the flow network that optimizes the later objectives exactly.
+// Units flow from lots along lanes to members, then through hosts to the sink.
+// If a member has several lanes for one topic, they merge in a pair node, which
+// counts the member's partitions of that topic.
+//
+// Every objective is a sum of convex arc costs. An assignment is therefore
+// optimal if and only if the residual network has no negative cycle. The
+// objectives share one integer cost, weighted so that each outweighs all lower
+// ones on any cycle. A label is a node's potential.
 type exchange struct {
 	memory *memory
 	nodes  int
@@ -15,26 +19,28 @@ type exchange struct {
 	sides
 	lots   []lot
 	label  []int64
-	parent []int32 // the side that a node was last lowered along, -1: none
-	up     []int32 // the node that this side leads from, -1: none. Walks take this alone, and there are many
+	parent []int32 // side that last lowered each node's label, or -1
+	up     []int32 // tail of that side, or -1; cached to speed up walks
 	mark   []int32
 	queue
 	guesser
-	loads int32 // arc that leads from member 0; those of the others follow
+	loads int32 // member m's outgoing arc is arcs[loads+m]
 }
 
-// A lot is a set of partitions of one topic that differ in their owners alone; lanes are its arcs.
+// A lot is a set of partitions with the same topic and racks. Its lanes are its
+// arcs to members.
 type lot struct {
 	topic      int32
 	partitions []int32
 	lanes      []lane
-	takers     int32 // of its topic
+	takers     int32 // number of members that may take the topic
 }
 
 type lane struct{ member, arc int32 }
 
-// An arc carries low ≤ flow ≤ high units. The next one costs linear + square*(2*flow+1), and moving once all owned
-// ones are on it. A square is that of the flow as even as can be over so many parts; 0: it is one.
+// An arc carries low ≤ flow ≤ high units. The next unit costs linear +
+// square*(2*flow+1), plus moving if flow ≥ owned. If parts > 1, the arc stands
+// for that many parallel arcs that share the flow evenly.
 type arc struct {
 	from, to               int32
 	flow, low, high, owned int32
@@ -42,14 +48,16 @@ type arc struct {
 	moving, linear, square int64
 }
 
-// sides are what searches need of arcs, close together: arc i forward is side 2i, and backward it is side 2i+1.
+// sides holds the residual arcs in compact arrays. Side 2i follows arc i, and
+// side 2i+1 runs against it.
 type sides struct {
-	costs []int64 // of one unit more or one less, or never
-	tails []int32 // node that the side leads from; that of side^1 is where it leads to
+	costs []int64 // cost of sending one unit along the side, or infinite
+	tails []int32 // start node of the side; tails[side^1] is its end node
 }
 
-// never is so much that adding any label to it is no gain: labels are at most 0 and stay above math.MinInt64/2.
-const never = math.MaxInt64 / 2
+// infinite is the cost of a saturated side. Such a side never lowers a label,
+// because labels stay in (math.MinInt64/2, 0].
+const infinite = math.MaxInt64 / 2
 
 func (a *arc) next(flow int32) int64 {
 	part := flow
@@ -65,7 +73,7 @@ func (a *arc) next(flow int32) int64 {
 
 func (x *exchange) update(i int32) {
 	a, cost := &x.arcs[i], x.costs[2*i:2*i+2]
-	cost[0], cost[1] = never, never
+	cost[0], cost[1] = infinite, infinite
 	if a.flow < a.high {
 		cost[0] = a.next(a.flow)
 	}
@@ -85,11 +93,13 @@ func (x *exchange) prepare() {
 	x.label = x.memory.int64s(x.nodes)
 }
 
-// settle makes the flow optimal and returns true, unless the work is used up first.
-func (x *exchange) settle(work *meter) bool {
+// optimize makes the flow optimal. It returns false if the budget runs out.
+func (x *exchange) optimize(work *meter) bool {
 	x.prepare()
-	if x.near && work.left > routeWork*int64(len(x.arcs)+x.nodes) { // what little work there is goes further with cycles, each of which is a gain
-		if x.guess(); x.route(work, mostPhases) {
+	// Routing is all or nothing. A small budget is better spent on cycles, each
+	// of which improves the flow.
+	if x.near && work.left > routeWork*int64(len(x.arcs)+x.nodes) {
+		if x.guess(); x.route(work, maxPhases) {
 			return true
 		}
 	}
@@ -97,8 +107,9 @@ func (x *exchange) settle(work *meter) bool {
 	return x.cancelCycles(work)
 }
 
-// send moves as many units along the cycle through v as lower the cost: each unit more costs twice the squares on
-// the way more than the one before, until an arc reaches a bound or its owned units.
+// send pushes units around the cycle through v while that lowers the cost. Each
+// unit costs slope more than the one before. It stops early where an arc
+// reaches a bound or its owned count, because the cost jumps there.
 func (x *exchange) send(v int32, work *meter) {
 	var cost, slope int64
 	most := int64(math.MaxInt32)

@@ -6,20 +6,21 @@ import (
 	"testing"
 )
 
-// Prices and shortest paths only save work: results are as good as those of cancelling cycles in the whole network, also where they give up half way.
+// Prices and shortest paths are only optimizations. Results must be as good as
+// plain cycle cancelling, even if the shortcuts give up halfway.
 func TestShortcuts(t *testing.T) {
-	defer func(passes, phases int) { mostPasses, mostPhases = passes, phases }(mostPasses, mostPhases)
+	defer func(passes, phases int) { maxPasses, maxPhases = passes, phases }(maxPasses, maxPhases)
 	r := rand.New(rand.NewPCG(71, 72))
 	ways := []struct{ passes, phases, other int }{{64, 0, 0}, {2, 2, 0}, {64, 1 << 30, 0}}
 	compared := 0
 	for n := range 600 {
 		p := shortcutCase(t, r, n)
 		o := Options{Tolerance: int32(max(0, n%11-9))}
-		mostPasses, mostPhases = 0, 0
+		maxPasses, maxPhases = 0, 0
 		want := mustSolve(t, p, o)
 		for k := range ways {
 			way := &ways[k]
-			mostPasses, mostPhases = way.passes, way.phases
+			maxPasses, maxPhases = way.passes, way.phases
 			got := mustSolve(t, p, o)
 			check(t, p, got)
 			if !got.Proven || !want.Proven {
@@ -39,8 +40,9 @@ func TestShortcuts(t *testing.T) {
 	}
 }
 
-// Where nothing has to move only what is free is in the network, so that it stays small enough for a proof with hosts and racks, too.
-func TestStillIsProven(t *testing.T) {
+// If nothing has to move, the exchange holds only the unowned partitions. It is
+// then small enough to solve exactly, even with hosts and racks.
+func TestNoMovesIsProven(t *testing.T) {
 	r := rand.New(rand.NewPCG(79, 80))
 	p := written(30, 40, 25).withRacks(r)
 	for m := range int32(p.Members) {
@@ -56,7 +58,7 @@ func TestStillIsProven(t *testing.T) {
 	}
 }
 
-// shortcutCase is a group of any kind, or one that was settled until a member came or went.
+// shortcutCase returns a random group, or a balanced one after a join or leave.
 func shortcutCase(t *testing.T, r *rand.Rand, n int) *Problem {
 	t.Helper()
 	if n%4 < 2 {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// problemFrom makes a problem, malformed ones included, of any bytes.
+// problemFrom decodes arbitrary bytes into a problem, which may be malformed.
 func problemFrom(data []byte) (*Problem, Options) {
 	next := func() int {
 		if len(data) == 0 {

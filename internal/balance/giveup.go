@@ -5,11 +5,12 @@ import (
 	"slices"
 )
 
-// An item is a partition that its owner might have to give up, with the place of its topic in the class's list.
+// An item is a partition that its owner may have to give up. topic is an index
+// into the class's topics.
 type item struct{ at, topic int32 }
 
-// divide makes room in the list for the partitions of each member with more than its quota.
-func (s *placement) divide(members []int32, excess int) {
+// reserveItems reserves a range of items for each member above its quota.
+func (s *placement) reserveItems(members []int32, excess int) {
 	if s.end == nil {
 		s.end = s.problem.memory.int32s(s.problem.Members)
 		fill(s.end, -1)
@@ -27,9 +28,9 @@ func (s *placement) divide(members []int32, excess int) {
 	}
 }
 
-// A run is what a member has of one topic.
+// A run is the range of a member's items that belong to one topic.
 type run struct {
-	topic, from, to int32 // place in the class's list of topics; places in the member's list of partitions
+	topic, from, to int32 // index into the class's topics; range of the member's items
 }
 
 // giveUp makes members with more than their quota give up the difference.
@@ -63,7 +64,8 @@ func (s *placement) giveUp(members []int32, receivers int32) {
 	}
 }
 
-// dropMisses gives up partitions in the wrong rack first; it returns what the member still has.
+// dropMisses gives up at most *off partitions that are in the wrong rack, and
+// subtracts them from *off. It returns the remaining items.
 func (s *placement) dropMisses(mine []item, m int32, off *int32) []item {
 	kept := mine[:0]
 	for _, it := range mine {
@@ -78,8 +80,9 @@ func (s *placement) dropMisses(mine []item, m int32, off *int32) []item {
 	return kept
 }
 
-// dropBest gives up one partition of the topic that the member has most of; where it makes little difference, of the
-// topic of which little is pooled, so that the receivers get a bit of everything.
+// dropBest gives up one partition, from the topic of which the member holds the
+// most. It favours topics with few pooled partitions, so that receivers get a
+// mix of topics.
 func (s *placement) dropBest(mine []item, runs []run, receivers int32) {
 	best, value := -1, int64(0)
 	for j := range runs {
@@ -100,10 +103,12 @@ func (s *placement) drop(mine []item, r *run) {
 	s.pooled[r.topic]++
 }
 
-// dropLevel gives up partitions so that no topic has more than a level, as low as can be, and returns how many are
-// still to be given up: fewer than there are topics at the level. Those come from the topics with the fewest pooled.
+// dropLevel is a bulk form of dropBest. It cuts the longest runs down to a
+// common length, giving up at most off partitions. A large remainder comes from
+// the topics with the fewest pooled partitions. It returns how many partitions
+// are still to be given up.
 func (s *placement) dropLevel(mine []item, runs []run, off int32) int32 {
-	a, b := int32(0), int32(0) // dropping to b takes at most off
+	a, b := int32(0), int32(0) // cutting all runs to b gives up at most off partitions
 	for _, r := range runs {
 		b = max(b, r.to-r.from)
 	}

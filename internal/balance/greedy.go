@@ -4,7 +4,8 @@ import (
 	"math/big"
 )
 
-// A heap of the subscribers of one class, the one with the cheapest next unit on top; the caller's lower number first.
+// A heap orders the subscribers of one class by the cost of their next unit.
+// Ties go to the lower member number in the Problem.
 type heap struct {
 	*network
 	load []int32
@@ -34,7 +35,8 @@ func (h *heap) down(i int) {
 	}
 }
 
-// open makes the heap of the subscribers of a class; draining members only if there are no others.
+// open fills the heap with the subscribers of class c. It includes draining
+// members only if there are no others.
 func (h *heap) open(c int32) {
 	capacity := h.problem.Capacity
 	h.list = h.list[:0]
@@ -61,9 +63,10 @@ func (h *heap) take() int32 {
 	return m
 }
 
-// settle makes a complete assignment after the budget ended during balance: the units left are placed greedily, and if that is
-// less balanced than a greedy assignment of all partitions in their order, the latter is taken.
-func (n *network) settle() {
+// finishGreedily completes the assignment after the budget ran out during
+// balancing. It places the remaining units greedily. It also builds a greedy
+// assignment from scratch, and takes that one if it is better balanced.
+func (n *network) finishGreedily() {
 	h := &heap{network: n, load: n.load}
 	class := make([]int32, len(n.problem.Partitions))
 	for c := range n.classN {
@@ -107,8 +110,8 @@ func (n *network) settle() {
 	copy(n.load, h.load)
 }
 
-// lessBalanced tells whether loads a have a greater sum of load²/capacity than loads b (draining members first: their
-// sum of loads), exactly.
+// lessBalanced reports whether loads a are worse than loads b by objectives 1
+// and 2. It uses exact arithmetic.
 func (n *network) lessBalanced(a, b []int32) bool {
 	var drained, drainedSquares int64
 	more := make([]int64, len(n.capacities))

@@ -4,23 +4,25 @@ import (
 	"slices"
 )
 
-// ungrouped has no work done by groups, for a test that compares results.
+// ungrouped disables grouping, so that a test can compare the results.
 var ungrouped bool
 
-// A grouping is the exact work where nobody owns anything and racks and hosts play no role: topics of one size with the same takers are alike then,
-// and members with the same topics and bounds are. Groups of them exchange units as one; within a group the parts are as even as they can be,
-// which is what objective 6 asks for. Any flow between groups can be divided so.
+// A grouping shrinks the exchange when there are no owners, racks or hosts.
+// Topics with the same size and takers are then interchangeable, as are members
+// with the same topics and bounds. Each such group becomes one node. Any flow
+// between groups can be split evenly inside them, which is optimal for spread.
 type grouping struct {
 	*placement
 	bounds  *limits
 	topics  [][]int32
 	members [][]int32
-	groupOf []int32 // of a member
+	groupOf []int32 // group of each member
 	takers  [][]int32
 	x       *exchange
 }
 
-// grouped does the exact work of refine by groups, if it may be done so.
+// grouped refines the assignment with a grouping. It returns false, and changes
+// nothing, if the problem does not allow one.
 func (s *placement) grouped(o Options, work *meter, bounds *limits, r *Result) (done bool) {
 	p := s.problem
 	if ungrouped || s.racks || p.Host != nil || o.Tolerance > 0 || p.Start == nil || s.voluntary > 0 || !s.fresh() {
@@ -34,7 +36,7 @@ func (s *placement) grouped(o Options, work *meter, bounds *limits, r *Result) (
 		share.left = min(share.left, refineWork)
 	}
 	allowed := share.left
-	r.Proven = g.x.settle(share)
+	r.Proven = g.x.optimize(share)
 	if work.spend(int(allowed - share.left)); work.empty() {
 		r.Stopped = Spread
 	}
@@ -42,7 +44,7 @@ func (s *placement) grouped(o Options, work *meter, bounds *limits, r *Result) (
 	return true
 }
 
-// fresh tells whether nobody owns anything.
+// fresh reports whether nobody owns anything.
 func (s *placement) fresh() bool {
 	for _, o := range s.problem.Owner {
 		if o >= 0 {
@@ -52,7 +54,7 @@ func (s *placement) fresh() bool {
 	return true
 }
 
-// group finds the groups: members in the order of their first ones, then topics.
+// group groups the members and then the topics, in order of first appearance.
 func (g *grouping) group() {
 	p := g.problem
 	reads := g.topicsOfMembers()
@@ -94,7 +96,8 @@ func (g *grouping) group() {
 	}
 }
 
-// topicsOfMembers lists the topics with partitions that each member subscribes to, as keys with room for three more numbers.
+// topicsOfMembers encodes each member's non-empty topics as a map key. Each key
+// has spare capacity for three more numbers.
 func (g *grouping) topicsOfMembers() [][]byte {
 	p := g.problem
 	counts := p.memory.int32s(p.Members)
@@ -113,7 +116,8 @@ func (g *grouping) topicsOfMembers() [][]byte {
 	return keys
 }
 
-// takersOf lists the groups of members that may have partitions of a topic, ascending.
+// takersOf lists the groups of members that may have partitions of a topic,
+// ascending.
 func (g *grouping) takersOf(list []int32, t int32) []int32 {
 	block := g.bounds.block
 	for _, m := range g.problem.subscribers(t, nil) {
@@ -128,7 +132,7 @@ func append32(key []byte, n int32) []byte {
 	return append(key, byte(n), byte(n>>8), byte(n>>16), byte(n>>24))
 }
 
-// build makes the network of groups, with the flow of the assignment at hand.
+// build builds the network of groups, with the flow of the current assignment.
 func (g *grouping) build() {
 	p := g.problem
 	lots, groups := len(g.topics), len(g.members)
@@ -168,8 +172,9 @@ func (g *grouping) build() {
 	g.x = x
 }
 
-// divideUp gives out what groups have: to the topics of a group in turn, then to the members of a group in turn, each one's partitions together. So no
-// two parts within a group, and no two loads, differ by more than one.
+// divideUp turns the flow between groups into owners. It splits each flow
+// round-robin over the group's topics, then over the group's members. Within a
+// group, both loads and per-topic counts differ by at most one.
 func (g *grouping) divideUp(r *Result) {
 	next := g.problem.memory.int32s(len(g.members))
 	clear(r.Loads)
@@ -177,7 +182,8 @@ func (g *grouping) divideUp(r *Result) {
 		k := int32(len(topics))
 		for j, t := range topics {
 			at, before := g.bases[t], int32(0)
-			turn := func(n int32) int32 { return (n + k - 1 - int32(j)) / k } // of the first n units, how many are of this topic
+			// turn counts this topic's share of the first n units.
+			turn := func(n int32) int32 { return (n + k - 1 - int32(j)) / k }
 			for _, lane := range g.x.lots[i].lanes {
 				after := before + g.x.arcs[lane.arc].flow
 				members := g.members[lane.member]
@@ -191,7 +197,8 @@ func (g *grouping) divideUp(r *Result) {
 	}
 }
 
-// shareOut gives partitions to members evenly, what is left over to those from the first on, and returns whose turn is next.
+// shareOut splits partitions evenly over members. The remainder goes
+// round-robin from members[first]. It returns the index at which to continue.
 func shareOut(owner, members []int32, first int32, loads []int32) (next int32) {
 	size := int32(len(members))
 	each, rest := int32(len(owner))/size, int32(len(owner))%size

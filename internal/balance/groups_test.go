@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Groups of topics and members that are alike lead to results that are as good as those of every topic and member by itself.
+// Grouping interchangeable topics and members must not worsen the result.
 func TestGrouped(t *testing.T) {
 	defer func() { ungrouped = false }()
 	r := rand.New(rand.NewPCG(73, 74))

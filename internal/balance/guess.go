@@ -1,15 +1,19 @@
 package balance
 
-// A guesser is what guess has to know of the problem.
+// A guesser holds the inputs of guess.
 type guesser struct {
 	sizes []int32 // partitions of each topic
-	moves int64   // weight
-	tied  bool    // loads are bounded, and nothing else is asked of them
-	near  bool    // the guess is likely to be near the optimum: racks and spread are the only costs, and the lots of a part have the same takers
+	moves int64   // cost of one move
+	tied  bool    // loads have bounds but no cost
+	// near means that the guess is probably close to the optimum. It is set if
+	// racks and spread are the only costs, and the lots of each part share
+	// their takers.
+	near bool
 }
 
-// guess sets the labels that a search begins with. They leave little to do where topics are spread evenly and few partitions move: a unit less costs
-// a lot as much as the next one would cost an even part, and a member that gives up some would save a move with each.
+// guess sets the initial labels. It assumes that topics are spread evenly and
+// that few partitions move. A lot's label is then minus the marginal cost of an
+// even share. A poor guess only costs work.
 func (x *exchange) guess() {
 	clear(x.label)
 	x.guessMembers()
@@ -26,7 +30,9 @@ func (x *exchange) guess() {
 	}
 }
 
-// guessMembers lowers the labels of members that give up partitions. If they may have more, so does everybody who could give them some.
+// guessMembers lowers by one move the labels of members that lose partitions.
+// If any of them is below its upper bound, it also lowers the sink and all
+// members above their lower bound.
 func (x *exchange) guessMembers() {
 	pass := false
 	for i := range x.lots {

@@ -2,21 +2,22 @@ package balance
 
 import "math/bits"
 
-// A hostSearch evens out what the members of each host have together, without changing what balance has reached: units of the
-// tied level pass between members of one block, and a host that receives one may pass on another in any block.
-// The sum of the hosts' squares is least exactly if no such path leads from a host to one whose sum
-// is lower by two or more.
+// A hostSearch evens out the hosts' total loads while members stay within their
+// bounds. It passes units along paths between members of one block. A host that
+// receives a unit may pass on another in any block. The result is optimal when
+// no path leads from a host to one whose load is lower by two or more.
 type hostSearch struct {
 	*network
 	hostOf  []int32   // per member
 	members [][]int32 // per host
 	sum     []int64
-	blockAt []int32 // of a class
-	from    []int32 // node before each node: classes, members, hosts
+	blockAt []int32 // block of each class
+	from    []int32 // predecessor of each node: classes, members, then hosts
 	queue   []int32
 }
 
-// evenHosts finds the least sum of the hosts' squares and tells whether it changed any load.
+// evenHosts minimizes the sum of the hosts' squared loads. It reports whether
+// any load changed.
 func (n *network) evenHosts() (changed bool) {
 	h := &hostSearch{network: n, hostOf: make([]int32, n.memberN), blockAt: make([]int32, n.classN)}
 	for g, group := range hostGroups(n.problem.memory.numbers(n.problem.Members), n.problem.Host) {
@@ -58,10 +59,10 @@ func (n *network) evenHosts() (changed bool) {
 
 const (
 	unreached = -1
-	dead      = -2 // nothing lower can be reached from here
+	dead      = -2 // no sufficiently light host is reachable from this node
 )
 
-// highest is the host with the greatest sum of those that are not done.
+// highest returns the most loaded host that is not done.
 func (h *hostSearch) highest(done []bool) int32 {
 	best := -1
 	h.work.spend(len(done))
@@ -73,9 +74,10 @@ func (h *hostSearch) highest(done []bool) int32 {
 	return int32(best)
 }
 
-// relieve takes one unit from the highest host if it finds a path to a host with two less or fewer. If there is none, what it
-// has reached is dead: hosts come by falling sums, so that nobody later finds a lower one there, and later paths avoid
-// it, so that none opens.
+// relieve moves one unit from host g to a host whose load is lower by at least
+// two. If there is no path, it marks all visited nodes dead and returns false.
+// They stay dead because hosts are tried by descending load, and later paths
+// never touch them.
 func (h *hostSearch) relieve(g int32) bool {
 	hosts := h.classN + h.memberN
 	if h.from[hosts+g] == dead {
@@ -127,8 +129,8 @@ func (h *hostSearch) reachMember(m, from int32) {
 	h.queue = append(h.queue, h.classN+m)
 }
 
-// fromMember reaches the host, if the member can keep a unit more, and the classes of which it can pass one on. It
-// returns the host if its sum is as low as wanted.
+// fromMember visits m's host, if m can take another unit, and the classes that
+// m holds. It returns the host if its load is at most wanted, else unreached.
 func (h *hostSearch) fromMember(m int32, wanted int64) int32 {
 	host := h.hostOf[m]
 	if v := h.classN + h.memberN + host; h.load[m] < h.high[m] && h.from[v] == unreached {
@@ -153,7 +155,7 @@ func (h *hostSearch) fromMember(m int32, wanted int64) int32 {
 	return unreached
 }
 
-// fromClass reaches the subscribers in the block of the class.
+// fromClass visits the subscribers of c that are in its block.
 func (h *hostSearch) fromClass(c int32) {
 	row := h.row[h.rowStart[c]:h.rowStart[c+1]]
 	h.work.spend(2*len(row) + 4)

@@ -17,8 +17,8 @@ type locality struct {
 	node  []int32 // of each partition; 0 if it has no subscriber
 }
 
-// A toll is what one unit on an arc adds to the objectives. The last, changes
-// to Solve's choice, keeps as much of its spread of topics as possible.
+// A toll is the cost of one unit on an arc, by objective. changes counts
+// differences from the assignment so far; minimizing it preserves spread.
 type toll struct{ misses, moves, changes int64 }
 
 // localize changes a balanced assignment with the fewest moves into one with
@@ -35,7 +35,7 @@ func (s *placement) localize(limit int32, work *meter, bounds *limits, r *Result
 	first := second * second
 	var start []arc
 	solved := true
-	if limit != 0 { // start from the best that needs no further move
+	if limit != 0 { // start from the best flow that adds no move
 		solved = l.minimize(toll{misses: second, moves: first, changes: 1}, work)
 		start = slices.Clone(l.arcs)
 	}
@@ -61,7 +61,7 @@ func (s *placement) anyMiss() bool {
 	return false
 }
 
-// newLocality builds the network, with the flow of the assignment at hand.
+// newLocality builds the network, with the flow of the current assignment.
 func (s *placement) newLocality(bounds *limits) *locality {
 	p := s.problem
 	l := &locality{node: p.memory.int32s(len(s.owner))}
@@ -187,8 +187,9 @@ type rotation struct {
 	sides []int32
 }
 
-// ration goes back to the flow of start, and then toward the present flow as
-// far as limit more moves allow. Rotations that gain most per move come first.
+// ration limits the moves that locality adds. It restores the flow of start,
+// then reapplies rotations worth up to limit moves. Rotations that remove the
+// most rack misses per move come first.
 func (l *locality) ration(start []arc, limit int64) {
 	rotations := slices.DeleteFunc(l.unwind(start), func(r rotation) bool { return r.misses >= 0 })
 	slices.SortStableFunc(rotations, func(a, b rotation) int { return cmp.Compare(a.misses*b.moves, b.misses*a.moves) })

@@ -69,7 +69,7 @@ func TestBruteLocality(t *testing.T) {
 	}
 }
 
-// withhold is the owners after a cooperative round that aims at target.
+// withhold returns the owners after the first cooperative round toward target.
 func withhold(p *Problem, target []int32) []int32 {
 	next := slices.Clone(target)
 	for i, m := range p.Owner {
@@ -123,9 +123,9 @@ func TestLocalityRounds(t *testing.T) {
 	}
 }
 
-// drifted is a balanced and local group in three racks, after one partition in
-// every few got a random rack. A member subscribes to a topic with the
-// probability dense.
+// drifted returns a balanced, rack-local group in three racks, after some
+// partitions moved to a random rack. dense is the probability of a
+// subscription.
 func drifted(t testing.TB, members, topics, partitions, every int, dense float64) *Problem {
 	r := rand.New(rand.NewPCG(13, 8))
 	p := &Problem{Members: members, Start: []int32{0}, RackStart: numbers(topics*partitions + 1)}
@@ -152,14 +152,15 @@ func drifted(t testing.TB, members, topics, partitions, every int, dense float64
 	return p
 }
 
-// The default budget is enough for a large group. A small one is reported, and
-// moves nothing.
+// The default budget is enough for a large group. With too small a budget,
+// Solve reports that it stopped and moves nothing.
 func TestLocalityBudget(t *testing.T) {
 	t.Parallel()
 	p := drifted(t, 1000, 100, 100, 10, 1)
 	got := solveFully(t, p, Options{Locality: true})
 	check(t, p, got)
-	// All subscribe to everything, so only what exceeds a rack's share misses.
+	// Subscriptions are equal, so only partitions beyond a rack's share are
+	// misses.
 	excess, want := [3]int64{-3340, -3330, -3330}, int64(0)
 	for _, rack := range p.PartitionRacks {
 		if excess[rack]++; excess[rack] > 0 {

@@ -1,17 +1,17 @@
 package balance
 
-// exchangeBuilder turns the assignment at hand into an exchange.
+// An exchangeBuilder turns the current assignment into an exchange.
 type exchangeBuilder struct {
 	*division
 	bounds       *limits
 	tolerant     bool
-	prices       *prices // nil: moves are a cost like the others
-	most         int     // lanes that are not too many; 0: any number
+	prices       *prices // if nil, moves are part of the arc costs
+	most         int     // maximum number of lanes; 0 means no limit
 	x            *exchange
-	lanes, pairs int     // at most
-	anyMixed     bool    // some lot is of a mixed part
-	laneRoom     []lane  // memory for the lanes of lots
-	hostNode     []int32 // node after each member
+	lanes, pairs int     // upper bounds, for allocation
+	anyMixed     bool    // some lot belongs to a mixed part
+	laneBuffer   []lane  // memory for the lanes of lots
+	hostNode     []int32 // host index of each member
 	hosts        int32
 	weight       weights
 }
@@ -19,7 +19,7 @@ type exchangeBuilder struct {
 // weights of the objectives in the packed cost.
 type weights struct {
 	hosts, moves, racks int64
-	balance             []int64 // per member, for a unit of load²; nil: balance is a matter of bounds
+	balance             []int64 // per member, the weight of load²; nil if only bounds apply
 }
 
 func (b *exchangeBuilder) build() *exchange {
@@ -28,7 +28,7 @@ func (b *exchangeBuilder) build() *exchange {
 	switch {
 	case p.Owner == nil:
 	case b.voluntary == 0:
-		b.prices = stillPrices(p)
+		b.prices = noMovePrices(p)
 	case p.Host == nil && !b.tolerant:
 		b.prices = b.findPrices(b.bounds)
 	}
@@ -38,25 +38,25 @@ func (b *exchangeBuilder) build() *exchange {
 		return nil
 	}
 	b.x.arcs = p.memory.arcs.take(b.pairs + b.lanes + p.Members + int(b.hosts))[:0]
-	b.laneRoom = p.memory.lanes.take(b.lanes)
+	b.laneBuffer = p.memory.lanes.take(b.lanes)
 	b.makeArcs()
 	b.x.guesser = guesser{sizes: p.Partitions, moves: b.weight.moves, tied: b.hosts == 0 && !b.tolerant}
 	b.x.near = b.x.tied && b.x.moves == 0 && (!b.anyMixed || len(b.x.lots) == 1)
 	return b.x
 }
 
-// makeLots divides the partitions that may change hands by topics and racks.
+// makeLots groups the movable partitions by topic and racks.
 func (b *exchangeBuilder) makeLots() {
 	p := b.problem
 	room, most := p.memory.int32s(len(b.owner)), len(p.Partitions)
 	ends := p.memory.int32s(most)
 	at := 0
 	for t := range int32(len(ends)) {
-		list := b.loose(t, room[at:at])
+		list := b.movable(t, room[at:at])
 		if b.racks {
-			b.sortByHome(list)
+			b.sortByRacks(list)
 			for i := 1; i < len(list); i++ {
-				if !b.sameHome(list[i-1], list[i]) {
+				if !b.sameRacks(list[i-1], list[i]) {
 					most++
 				}
 			}
@@ -72,8 +72,10 @@ func (b *exchangeBuilder) makeLots() {
 	}
 }
 
-// loose lists the partitions of a topic that may change hands: none where its part cannot be better, and none that prices leave with their owners.
-func (b *exchangeBuilder) loose(t int32, list []int32) []int32 {
+// movable appends the partitions of topic t that may be reassigned. It omits
+// parts that are already optimal, and partitions that prices pin to their
+// owner.
+func (b *exchangeBuilder) movable(t int32, list []int32) []int32 {
 	if !b.isOpen(t) || b.gainers(t) == 0 {
 		return list
 	}
@@ -95,7 +97,8 @@ func (b *exchangeBuilder) gainers(t int32) (count int) {
 	return count
 }
 
-// addLots adds the lots of a topic, whose partitions are sorted by their racks, and counts how many lanes and pairs they may need.
+// addLots adds the lots of a topic, whose partitions are sorted by their racks,
+// and counts how many lanes and pairs they may need.
 func (b *exchangeBuilder) addLots(t int32, list []int32) {
 	if len(list) == 0 {
 		return
@@ -105,7 +108,7 @@ func (b *exchangeBuilder) addLots(t int32, list []int32) {
 	for ; len(list) > 0; lots++ {
 		n := len(list)
 		if b.racks {
-			for n = 1; n < len(list) && b.sameHome(list[0], list[n]); {
+			for n = 1; n < len(list) && b.sameRacks(list[0], list[n]); {
 				n++
 			}
 		}
@@ -117,7 +120,8 @@ func (b *exchangeBuilder) addLots(t int32, list []int32) {
 	}
 }
 
-// countHosts numbers the hosts from 0; members without a host have one of their own.
+// countHosts numbers the hosts from 0; members without a host have one of their
+// own.
 func (b *exchangeBuilder) countHosts() {
 	if b.problem.Host == nil {
 		return
@@ -131,12 +135,12 @@ func (b *exchangeBuilder) countHosts() {
 	}
 }
 
-// weigh chooses the weights from how much each objective can change along one cycle, lowest objective first. False:
-// the numbers are too large.
+// weigh weights each objective above the most that all lower ones can change
+// along one cycle. It returns false if costs could overflow.
 func (b *exchangeBuilder) weigh() bool {
 	p := b.problem
 	nodes := p.Members + int(b.hosts) + len(b.x.lots) + b.pairs + 1
-	most := int64(0) // partitions of a topic
+	most := int64(0) // size of the largest topic
 	for i := range b.x.lots {
 		most = max(most, int64(p.Partitions[b.x.lots[i].topic]))
 	}

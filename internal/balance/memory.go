@@ -2,7 +2,8 @@ package balance
 
 import "sync"
 
-// A memory is what a call of Solve works in, and the next one works in again. Nothing of a result is in it.
+// A memory is the scratch space of one Solve call, pooled between calls. A
+// Result must never point into it.
 type memory struct {
 	problem   Problem
 	placement placement
@@ -30,7 +31,8 @@ type memory struct {
 
 var memories = sync.Pool{New: func() any { return new(memory) }}
 
-// borrow returns a copy of the problem that has a memory, which has to be given back.
+// borrow returns a shallow copy of p with scratch memory attached. The caller
+// must release the memory.
 func (p *Problem) borrow() *Problem {
 	m := memories.Get().(*memory)
 	m.problem = *p
@@ -38,8 +40,8 @@ func (p *Problem) borrow() *Problem {
 	return &m.problem
 }
 
-// giveBack frees the memory, which forgets the caller's lists.
-func (m *memory) giveBack() {
+// release drops references to the caller's slices and returns m to the pool.
+func (m *memory) release() {
 	clear(m.lists.block)
 	m.problem, m.placement, m.network = Problem{}, placement{}, network{}
 	for _, a := range [...]interface{ free() }{
@@ -51,19 +53,21 @@ func (m *memory) giveBack() {
 	memories.Put(m)
 }
 
-// An arena gives out parts of a block, one after the other. The first call takes what it needs from the heap, as if there were none; the next one
-// begins with a block that is as large as all of that.
+// An arena is a bump allocator that falls back to the heap when its block is
+// full. The next Solve call gets a block large enough for all requests of the
+// previous one.
 type arena[T any] struct {
 	block []T
 	used  int
-	asked int // in all, since it was free
-	last  int // what that was before
+	asked int // elements requested since the last free
+	last  int // elements requested by the previous Solve call
 }
 
-// mostKept is how many of a kind are kept for the next call.
-const mostKept = 1 << 20
+// maxRetained is the most elements that an arena keeps between calls.
+const maxRetained = 1 << 20
 
-// take returns a list of n zeros that does not grow into what is given out later.
+// take returns n zeroed elements. The capacity is n too, so append cannot
+// overwrite other slices.
 func (a *arena[T]) take(n int) []T {
 	const small, several = 16, 64
 	if a.asked == 0 && len(a.block) < a.last {
@@ -82,10 +86,10 @@ func (a *arena[T]) take(n int) []T {
 	return list
 }
 
-// free makes all of it free.
+// free resets the arena, which invalidates all slices taken from it.
 func (a *arena[T]) free() {
 	a.last = a.asked
-	if a.last > mostKept {
+	if a.last > maxRetained {
 		a.last, a.block = 0, nil
 	}
 	a.used, a.asked = 0, 0

@@ -11,14 +11,15 @@ type costState struct {
 	ownedBy                 []int32
 	component               []int32
 	order, stack            []int32
-	saved                   []int32 // held before
-	base                    []int32 // low without tolerance, if there is any
+	saved                   []int32 // copy of held, for restore
+	base                    []int32 // low before the tolerance widened it; nil without tolerance
 }
 
-// shift finds the fewest moves among the classes and members in focus, with low ≤ load ≤ high. It starts from owned
-// units up to low, which cost nothing and so are optimal for their number, and places the others by
-// shortest paths: first to low everywhere, then up to high. If the budget ends, what was held before stands.
-func (n *network) shift(classes, members []int32) {
+// minimizeMoves solves the minimum-cost flow for the classes and members in
+// focus, with low ≤ load ≤ high. It starts from the owned units, up to low,
+// which cost nothing. Shortest paths then fill every member to low, and place
+// the rest up to high. If the budget runs out, it restores the previous flow.
+func (n *network) minimizeMoves(classes, members []int32) {
 	n.save(classes)
 	need, left := n.startFromOwned(classes, members)
 	n.costs = true
@@ -33,7 +34,7 @@ func (n *network) shift(classes, members []int32) {
 		}
 		steps := toHigh
 		if n.base != nil {
-			steps = byAndBy
+			steps = gradually
 		}
 		ok = n.ship(classes, members, left, steps)
 	}
@@ -43,12 +44,14 @@ func (n *network) shift(classes, members []int32) {
 	}
 }
 
-// Steps are the limits that ship tries one after the other before it raises prices. The last must be the widest.
+// Steps are the limits that ship tries one after the other before it raises
+// prices. The last must be the widest.
 var (
 	toLow  = []int32{math.MinInt32}
 	toHigh = []int32{math.MaxInt32}
-	// byAndBy fills members evenly as far as this is free. Steps count from the load without tolerance.
-	byAndBy = []int32{0, 1, 2, 4, 8, 16, 32, math.MaxInt32}
+	// gradually raises the limits in small steps above base, which fills
+	// members evenly where that costs no move.
+	gradually = []int32{0, 1, 2, 4, 8, 16, 32, math.MaxInt32}
 )
 
 // allow sets the members' limits to a step.
@@ -70,8 +73,9 @@ func (n *network) allow(members []int32, step int32) {
 	}
 }
 
-// startFromOwned keeps what both the present assignment and the owners agree on, up to low. It returns the units
-// that members need to reach low, and all units not placed.
+// startFromOwned resets the flow to owned units only, up to low per member, and
+// all prices to 0. It returns the units needed to lift all members to low, and
+// the total of unplaced units.
 func (n *network) startFromOwned(classes, members []int32) (need, left int64) {
 	for _, c := range classes {
 		for i := n.rowStart[c]; i < n.rowStart[c+1]; i++ {
@@ -120,8 +124,8 @@ func (n *network) emptyPrice(p int) {
 	n.emptyLevel(&n.classesAt, p, n.claWords)
 }
 
-// ship places so many units by shortest paths, cost being moves; balance has shown that they fit. False: the
-// budget ended.
+// ship places need units along the paths with the fewest moves. The balance
+// stage has shown that they fit. It returns false if the budget runs out.
 func (n *network) ship(classes, members []int32, need int64, steps []int32) bool {
 	for need > 0 {
 		for _, step := range steps {
@@ -141,7 +145,7 @@ func (n *network) ship(classes, members []int32, need int64, steps []int32) bool
 	return true
 }
 
-// atThisPrice places what it can without raising a price.
+// atThisPrice places as many units as possible without raising a price.
 func (n *network) atThisPrice(classes, members []int32, need int64) (got int64) {
 	for got < need && !n.work.empty() {
 		clear(n.target)
@@ -185,7 +189,7 @@ func (n *network) raise() {
 	}
 }
 
-// lift moves what is in the mask from one price to the next.
+// lift moves the nodes in mask from one price's set to the next.
 func lift(from, to, mask []uint64) {
 	for i, x := range from {
 		x &= mask[i]
@@ -194,7 +198,7 @@ func lift(from, to, mask []uint64) {
 	}
 }
 
-// pairs is the range of the pairs of a class.
+// pairs returns the range of indexes in held and owned that belong to class c.
 func (n *network) pairs(c int32) (from, to int32) {
 	end := int32(len(n.held))
 	if k := n.rowStart[c+1]; int(k) < len(n.row) {
@@ -203,7 +207,7 @@ func (n *network) pairs(c int32) (from, to int32) {
 	return n.row[n.rowStart[c]].first, end
 }
 
-// save notes what is held of the classes.
+// save records the current flow of the classes.
 func (n *network) save(classes []int32) {
 	if n.saved == nil {
 		n.saved = n.problem.memory.int32s(len(n.held))
@@ -215,7 +219,7 @@ func (n *network) save(classes []int32) {
 	}
 }
 
-// restore goes back to what was saved.
+// restore reverts to the saved flow and records that the Moves stage stopped.
 func (n *network) restore(classes []int32) {
 	for _, c := range classes {
 		for i := n.rowStart[c]; i < n.rowStart[c+1]; i++ {

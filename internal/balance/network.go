@@ -5,33 +5,38 @@ import (
 	"slices"
 )
 
-// A classWord is one word of a class's row over members, with the arcs that lead from the class.
+// A classWord holds the arcs from one class to 64 members, as bit sets.
 type classWord struct {
 	row   uint64 // subscribers
 	holds uint64 // members with units of the class
-	free  uint64 // members that own more units than they have: one more is no move
+	free  uint64 // members that hold fewer units than they own, so the next is free
 	place int32
-	first int32 // pair of the lowest bit of row
+	first int32 // pair index of the lowest bit of row
 }
 
 func (w *classWord) pair(b int32) int32 {
 	return w.first + int32(bits.OnesCount64(w.row&(1<<uint(b)-1)))
 }
 
-// A memberWord is one word of a member's row over classes, with the arcs that lead from the member.
+// A memberWord holds the arcs from one member to 64 classes, as bit sets.
 type memberWord struct {
 	row     uint64 // subscribed classes
-	returns uint64 // classes of which it has units, all owned: taking one away is a move (or undoes none)
-	saves   uint64 // classes of which it has more units than it owns: taking one away saves a move
+	returns uint64 // classes with 0 < held ≤ owned: removing a unit saves no move
+	saves   uint64 // classes with held > owned: removing a unit saves a move
 	place   int32
 }
 
-// A network is the problem as flow of units (partitions) from classes to members, in numbers of its own: classes
-// ascend by number of subscribers, members by number of subscribed classes. A scan from the lowest bit
-// then meets the least flexible node first, which saves most searches when subscriptions are nested.
+// A network models the problem as a flow of units from classes to members. It
+// renumbers both by ascending degree. A scan from the lowest bit then meets the
+// least flexible node first, which saves most searches when subscriptions are
+// nested. A pair is a class and one of its subscribers.
 //
-// Invariants: held ≥ 0 per (class, member) pair; for each class the units held and the units left add up to all its
-// units; load of a member is what it holds; holds, free, returns and saves agree with held and owned.
+// Invariants:
+//
+//   - held ≥ 0 for every pair.
+//   - A class's held units plus its left units equal its total units.
+//   - A member's load is the sum of its held units.
+//   - The bit sets holds, free, returns and saves agree with held and owned.
 type network struct {
 	*classes
 	work     *meter
@@ -48,11 +53,11 @@ type network struct {
 	row                   []classWord
 	column                []memberWord
 
-	units       []int32 // of a class
+	units       []int32 // partitions in each class
 	left        []int32 // units of a class that are not placed
 	held, owned []int32 // per pair
 	load        []int32 // per member
-	limit       []int32 // how far a member is filled at present
+	limit       []int32 // maximum load of each member in the current phase
 	low, high   []int32 // bounds of a member's load in its block
 
 	capacities []int32 // distinct ones, ascending; 0 counts as 1
@@ -66,8 +71,8 @@ type network struct {
 	costState
 }
 
-// A block is a set of classes and members that exchange units in some optimal assignment. tie: some members may
-// have either of two loads.
+// A block is a set of classes and members that can be solved on its own. If tie
+// is set, some members may have either of two loads.
 type block struct {
 	classes, members []int32
 	tie              bool
@@ -94,7 +99,7 @@ func newNetwork(p *Problem, k *classes, work *meter) *network {
 	n.inClasses, n.newClasses = cutMask(n.claWords), cutMask(n.claWords)
 	n.nothing = masks
 
-	const few = 8 // mostly there are no more; if there are, lists grow
+	const few = 8 // initial capacity, usually enough
 	levels := func() [][]uint64 { return p.memory.levels.take(few)[:0] }
 	n.memberLvl, n.classLvl, n.membersAt, n.classesAt, n.blocks = levels(), levels(), levels(), levels(), p.memory.blocks.take(few)[:0]
 
@@ -135,7 +140,8 @@ func (n *network) arrange() {
 	}
 }
 
-// sortMembers numbers the members by ascending number of classes, then by index (counting sort).
+// sortMembers numbers the members by ascending number of classes, then by index
+// (counting sort).
 func (n *network) sortMembers(r rows) {
 	degree := n.problem.memory.int32s(int(n.memberN))
 	place := n.problem.memory.int32s(int(n.classN) + 2)
@@ -174,8 +180,8 @@ func (n *network) setCapacities() {
 	n.raised, n.cheapest = mem.bools.take(j), mem.bools.take(j)
 }
 
-// own counts the owners. Those that do not subscribe are skipped.
-func (n *network) own(bases []int32) {
+// countOwners fills owned. It ignores owners that do not subscribe.
+func (n *network) countOwners(bases []int32) {
 	owner := n.problem.Owner
 	if owner == nil {
 		return
@@ -183,10 +189,10 @@ func (n *network) own(bases []int32) {
 	for c := range n.classN {
 		from, to := n.pairs(c)
 		if n.units[c] < (to-from)/4 {
-			n.ownOneByOne(c, bases)
+			n.countOwnersSparse(c, bases)
 			continue
 		}
-		counts := n.ownedBy // by the caller's numbers
+		counts := n.ownedBy // indexed by the caller's member numbers
 		clear(counts)
 		for _, t := range n.of(c) {
 			tally(counts, owner[bases[t]:bases[t+1]])
@@ -206,8 +212,9 @@ func (n *network) own(bases []int32) {
 	}
 }
 
-// ownOneByOne counts the owners of a class that has few partitions for its members.
-func (n *network) ownOneByOne(c int32, bases []int32) {
+// countOwnersSparse counts the owners of a class that has far fewer partitions
+// than subscribers.
+func (n *network) countOwnersSparse(c int32, bases []int32) {
 	row := n.row[n.rowStart[c]:n.rowStart[c+1]]
 	dense := len(row) == n.memWords
 	for _, t := range n.of(c) {
@@ -230,8 +237,8 @@ func (n *network) ownOneByOne(c int32, bases []int32) {
 	}
 }
 
-// still tells whether every unit has an owner, who keeps it.
-func (n *network) still() bool { return slices.Equal(n.held, n.owned) }
+// unchanged reports whether every unit stays with its owner.
+func (n *network) unchanged() bool { return slices.Equal(n.held, n.owned) }
 
 // wordOf finds the word of a class's row, nil if it is empty.
 func (n *network) wordOf(c, place int32) *classWord {
@@ -269,7 +276,8 @@ func (n *network) columnOf(m, place int32) *memberWord {
 	return &n.column[a]
 }
 
-// add changes what member m holds of class c, in word w, and keeps the arc sets in step. It leaves load and left alone.
+// add adds change to m's units of class c, and updates the bit sets. The caller
+// must update load and left.
 func (n *network) add(c, m int32, w *classWord, pair, change int32) {
 	before, owned := n.held[pair], n.owned[pair]
 	after := before + change
@@ -306,7 +314,7 @@ func (n *network) voluntary() (count int64) {
 	return count
 }
 
-// focus makes these classes and members the ones that searches see.
+// focus restricts searches to the given classes and members.
 func (n *network) focus(classes, members []int32) {
 	clear(n.inMembers)
 	clear(n.inClasses)

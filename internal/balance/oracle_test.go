@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// A score is what an assignment costs, in the order of the objectives: partitions on draining members, sum of
-// load²·12/capacity of the others, sum of load² of draining ones, sum of the hosts' load², moves, rack misses, spread.
+// A score holds an assignment's cost for each objective, in priority order.
+// Balance is the sum of load²·12/capacity, which keeps it an integer.
 type score [7]int64
 
 const (
@@ -62,7 +62,7 @@ func (p *Problem) subscribes(t int, m int32) bool {
 	return m >= 0 && int(m) < p.Members && slices.Contains(p.subscribers(int32(t), numbers(p.Members)), m)
 }
 
-// loadScore fills in what depends on loads alone.
+// loadScore fills in the parts of s that depend only on loads.
 func (p *Problem) loadScore(load []int32, s *score) {
 	s[scoreBalance], s[scoreDrained], s[scoreHosts], s[scoreDraining] = 0, 0, 0, 0
 	for m, l := range load {
@@ -119,7 +119,7 @@ func (p *Problem) scoreOf(owner []int32) (s score) {
 	return s
 }
 
-// check verifies that a result is an assignment and reports itself rightly.
+// check verifies that r is a valid assignment with correct totals.
 func check(t testing.TB, p *Problem, r Result) {
 	t.Helper()
 	load := make([]int32, p.Members)
@@ -171,7 +171,8 @@ func (p *Problem) movesOf(owner []int32) (moves int64) {
 	return moves
 }
 
-// enumerate calls leaf for every assignment with its score but for what depends on loads; it reuses all arguments.
+// enumerate calls leaf for every assignment, reusing the arguments between
+// calls. The score lacks the parts that loadScore computes.
 func (p *Problem) enumerate(leaf func(owner, load []int32, s *score)) {
 	all := numbers(p.Members)
 	total := p.total()
@@ -250,7 +251,7 @@ func (p *Problem) ways(limit int) int {
 	return n
 }
 
-// A recipe says what randomProblem makes.
+// A recipe configures randomProblem.
 type recipe struct {
 	topics, members, partitions int // at most
 	capacity                    int // capacities 0 to this; 0: none given

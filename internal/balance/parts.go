@@ -1,21 +1,24 @@
 package balance
 
-// undivided has all parts searched together and none polished, for a test that compares results.
+// undivided disables the per-part shortcuts and polishing, so that a test can
+// compare the results.
 var undivided bool
 
-// A division is a group in parts that have nothing to exchange: members that may take partitions of one topic are in one part. Each part is as good
-// as it can be by itself.
+// A division splits the members into independent parts with a union-find
+// structure. All takers of a topic are in the same part, so each part can be
+// optimized on its own.
 type division struct {
 	*placement
-	takers [][]int32 // of each topic: the members that its partitions may go to
+	takers [][]int32 // per topic, the members that may get its partitions
 	free   []int32   // memory for takers
-	part   []int32   // of a member: another one of its part, or itself if it stands for the part
-	size   []int32   // of the part that a member stands for
-	mixed  []bool    // whether not all topics of this part have the same takers
-	open   []bool    // whether racks or spread of this part may be better yet
+	part   []int32   // per member, its union-find parent
+	size   []int32   // per root, the number of members
+	mixed  []bool    // per root, whether the part's topics differ in their takers
+	open   []bool    // per root, whether racks or spread might still improve
 }
 
-// findParts divides the group. Takers of a topic are its subscribers in the block that has it: no assignment that is as good gives it to others.
+// findParts builds the division. A topic's takers are its subscribers within
+// its block; giving it to any other member would worsen balance.
 func (s *placement) findParts(bounds *limits) *division {
 	p := s.problem
 	d := &division{
@@ -38,7 +41,7 @@ func (s *placement) findParts(bounds *limits) *division {
 		if bounds.block != nil {
 			list = d.inBlock(list, bounds.block, bounds.block[s.owner[s.bases[t]]])
 		}
-		if d.takers[t] = list; !sameMembers(list, last) { // often they are
+		if d.takers[t] = list; !sameMembers(list, last) { // consecutive topics often share takers
 			d.join(list)
 			last = list
 		}
@@ -68,10 +71,10 @@ func (d *division) inBlock(list, blockOf []int32, block int32) []int32 {
 	return list
 }
 
-// root is the member that stands for the part of m.
+// root returns the representative of m's part.
 func (d *division) root(m int32) int32 {
 	for d.part[m] != m {
-		d.part[m] = d.part[d.part[m]] // the way is shorter the next time
+		d.part[m] = d.part[d.part[m]] // path halving
 		m = d.part[m]
 	}
 	return m
@@ -85,42 +88,42 @@ func (d *division) join(takers []int32) {
 	}
 }
 
-// look finds out by a simple bound which parts may be better yet, and tells whether there are any: a part is as good as can be if it has no misses,
-// and no topic of which two takers have numbers that differ by more than one.
-func (d *division) look() (some bool) {
+// markOpen marks the parts that might still improve, and reports whether there
+// are any. A part is optimal if all its topics pass meetsBound.
+func (d *division) markOpen() (some bool) {
 	clear(d.open)
 	for t, takers := range d.takers {
 		if len(takers) == 0 {
 			continue
 		}
-		if root := d.root(takers[0]); !d.open[root] && !d.least(int32(t)) {
+		if root := d.root(takers[0]); !d.open[root] && !d.meetsBound(int32(t)) {
 			d.open[root], some = true, true
 		}
 	}
 	return some
 }
 
-// openAll says that every part may be better.
+// openAll marks every part as open to improvement.
 func (d *division) openAll() {
 	for i := range d.open {
 		d.open[i] = true
 	}
 }
 
-// isOpen tells whether the part of a topic may be better yet.
+// isOpen reports whether the part of topic t might still improve.
 func (d *division) isOpen(t int32) bool {
 	takers := d.takers[t]
 	return len(takers) > 0 && d.open[d.root(takers[0])]
 }
 
-// isMixed tells whether the part of a topic has topics with other takers.
+// isMixed reports whether the topics in t's part differ in their takers.
 func (d *division) isMixed(t int32) bool {
 	takers := d.takers[t]
 	return len(takers) > 0 && d.mixed[d.root(takers[0])]
 }
 
-// least is the bound of look for one topic.
-func (d *division) least(t int32) bool {
+// meetsBound reports whether topic t has no rack miss and is spread evenly.
+func (d *division) meetsBound(t int32) bool {
 	from, to := d.bases[t], d.bases[t+1]
 	if d.racks {
 		for i := from; i < to; i++ {
@@ -129,17 +132,18 @@ func (d *division) least(t int32) bool {
 			}
 		}
 	}
-	return evenly(d.owner[from:to], d.takers[t], d.seen)
+	return isEven(d.owner[from:to], d.takers[t], d.seen)
 }
 
-// evenly tells whether the numbers that takers have of a topic differ by one at most. seen is zero, and is left so.
-func evenly(owners, takers, seen []int32) bool {
+// isEven reports whether the takers' counts of a topic differ by at most one.
+// seen is scratch space, all zero before and after the call.
+func isEven(owners, takers, seen []int32) bool {
 	tally(seen, owners)
 	low, look := int32(len(owners)/len(takers)), takers
 	if low == 0 {
 		look = owners
 	}
-	above := int32(0) // negative where one has less
+	above := int32(0) // becomes negative if any count is below low
 	for _, m := range look {
 		above |= seen[m] - low
 	}

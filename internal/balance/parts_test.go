@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// beside is a group of two that have no topic and no member in common, without owners.
+// beside combines two groups into one with disjoint topics and members, and no
+// owners.
 func (p *Problem) beside(other *Problem) *Problem {
 	q := &Problem{Members: p.Members + other.Members, Partitions: slices.Concat(p.Partitions, other.Partitions), Start: slices.Clone(p.Start)}
 	q.Subscribers = slices.Clone(p.Subscribers)
@@ -19,10 +20,10 @@ func (p *Problem) beside(other *Problem) *Problem {
 	return q
 }
 
-// numbers is 0 to n-1.
+// numbers returns the integers from 0 to n-1.
 func numbers(n int) []int32 { return new(memory).numbers(n) }
 
-// written is a group in which everybody subscribes to everything, with subscriptions written out.
+// written is like uniform, but lists the subscriptions explicitly.
 func written(topics, partitions, members int) *Problem {
 	p := uniform(topics, partitions, members)
 	p.Start = []int32{0}
@@ -33,7 +34,7 @@ func written(topics, partitions, members int) *Problem {
 	return p
 }
 
-// Searching only those parts of a group that may be better leads to results that are as good as searching all of it.
+// Skipping the parts that meet the lower bound must not worsen the result.
 func TestParts(t *testing.T) {
 	defer func() { undivided = false }()
 	r := rand.New(rand.NewPCG(75, 76))

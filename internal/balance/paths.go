@@ -1,32 +1,37 @@
 package balance
 
-// A router solves an exchange by the primal-dual method (Ahuja, Magnanti and Orlin, Network Flows, 9.8 and 14.4). Every arc gets the flow that is best
-// at the guessed labels, which leaves some nodes with units too many and others with too few; those then travel along shortest paths, in each phase all
-// that can. Where the guess is near, that is a few looks at each arc, and cancelling cycles is one for each cycle.
+// A router solves an exchange by the primal-dual method (Ahuja, Magnanti and
+// Orlin, Network Flows, 9.8 and 14.4). Each arc first gets the flow that is
+// optimal for the guessed labels. That leaves excesses and deficits at nodes,
+// which each phase reduces along shortest paths. With a good guess it needs a
+// few passes over the arcs, whereas cycle cancelling needs one per cycle.
 type router struct {
 	*exchange
 	work     *meter
-	excess   []int32 // of a node; negative: it lacks units
+	excess   []int32 // per node; negative for a deficit
 	distance []int64
-	resume   []int32 // the link at which a node goes on looking for a way, or closed
-	asFar    []int32 // nodes that are as far as the one at hand
+	resume   []int32 // per node, the next link to try, or closed
+	ties     []int32 // nodes at the current distance, which bypass the heap
 	far      frontier
 }
 
-// closed is a node that is on the way at hand, or from which no way leads on.
+// closed marks a node that is on the current path or is a dead end.
 const closed = -1
 
-// mostPhases is how long a guess counts as near. It takes about one for each unit by which the flow on an arc is guessed wrong.
-var mostPhases = 8
+// maxPhases is the number of phases after which optimize gives up on routing.
+// Each unit of error in an arc's guessed flow takes about one phase.
+var maxPhases = 8
 
-// routeWork is about what that many phases cost, for each arc and node.
+// routeWork estimates the cost of maxPhases phases, per arc and node.
 const routeWork = 100
 
-// route makes the flow optimal and returns true, or leaves it as it was if that takes too long.
+// route makes the flow optimal. If it runs out of phases or budget, it restores
+// the flow and returns false.
 func (x *exchange) route(work *meter, phases int) bool {
 	r := &router{
 		exchange: x, work: work, excess: x.memory.int32s(x.nodes), distance: x.memory.int64s(x.nodes),
-		resume: x.memory.int32s(x.nodes), asFar: x.memory.int32s(x.nodes)[:0], far: x.memory.reached.take(2 * x.nodes)[:0],
+		resume: x.memory.int32s(x.nodes), ties: x.memory.int32s(x.nodes)[:0],
+		far: x.memory.reached.take(2 * x.nodes)[:0],
 	}
 	was := x.memory.int32s(len(x.arcs))
 	for i := range x.arcs {
@@ -54,7 +59,8 @@ func (x *exchange) route(work *meter, phases int) bool {
 	return false
 }
 
-// unbalance gives each arc the flow that is best at the labels, the nearest if there are several.
+// unbalance changes each arc's flow until neither side has a negative reduced
+// cost. It records the resulting excesses.
 func (r *router) unbalance() {
 	label, costs, tails := r.label, r.costs, r.tails
 	for side := range costs {
@@ -69,7 +75,7 @@ func (r *router) unbalance() {
 	r.work.spend(2 * len(costs))
 }
 
-// span is how many units can take a side at the cost of the first.
+// span returns how many units a side can carry at its current cost.
 func (r *router) span(side int32) int32 {
 	a := &r.arcs[side>>1]
 	switch {
@@ -91,14 +97,15 @@ func (r *router) pass(side, units int32) {
 	r.work.spend(12)
 }
 
-// relabel adds to each label the distance from the nearest node with an excess, by Dijkstra's method, so that a way without cost leads to every node that
-// lacks units. It returns false if none does.
+// relabel adds to each label the distance from the nearest excess, using
+// Dijkstra's algorithm. Every deficit is then reachable at zero reduced cost.
+// It returns false if no deficit remains.
 func (r *router) relabel() bool {
 	lacking := 0
-	r.asFar, r.far = r.asFar[:0], r.far[:0]
+	r.ties, r.far = r.ties[:0], r.far[:0]
 	for v, excess := range r.excess {
-		if r.distance[v] = never / 2; excess > 0 {
-			r.distance[v], r.asFar = 0, append(r.asFar, int32(v))
+		if r.distance[v] = infinite / 2; excess > 0 {
+			r.distance[v], r.ties = 0, append(r.ties, int32(v))
 		} else if excess < 0 {
 			lacking++
 		}
@@ -121,11 +128,12 @@ func (r *router) relabel() bool {
 	return true
 }
 
-// nearest takes the next node whose distance is final. There is one while some node lacks units, as the flow was balanced once.
+// nearest pops the next node whose distance is final. One exists while a
+// deficit is unreached, because the original flow was feasible.
 func (r *router) nearest() int32 {
-	if n := len(r.asFar) - 1; n >= 0 {
-		u := r.asFar[n]
-		r.asFar = r.asFar[:n]
+	if n := len(r.ties) - 1; n >= 0 {
+		u := r.ties[n]
+		r.ties = r.ties[:n]
 		return u
 	}
 	for {
@@ -136,7 +144,7 @@ func (r *router) nearest() int32 {
 	}
 }
 
-// reach shortens the distances of the neighbours of u.
+// reach relaxes the links that leave u.
 func (r *router) reach(u int32) {
 	links, label, costs, distance := r.links[r.start[u]:r.start[u+1]], r.label, r.costs, r.distance
 	r.work.spend(2*len(links) + 4)
@@ -148,14 +156,15 @@ func (r *router) reach(u int32) {
 			continue
 		}
 		if distance[l.to] = d; d == here {
-			r.asFar = append(r.asFar, l.to)
+			r.ties = append(r.ties, l.to)
 		} else {
 			r.far.push(reached{d, l.to})
 		}
 	}
 }
 
-// carry takes up to so many units from u to nodes that lack them, along sides without cost, and returns how many.
+// carry sends at most units from u to deficits, along sides of zero reduced
+// cost. It returns the number sent.
 func (r *router) carry(u, units int32) (carried int32) {
 	if r.excess[u] < 0 {
 		carried = min(units, -r.excess[u])
@@ -180,7 +189,8 @@ func (r *router) carry(u, units int32) (carried int32) {
 	return carried
 }
 
-// A frontier is a heap of nodes by the distances at which they were reached. container/heap would take an allocation for each.
+// A frontier is a min-heap of nodes by distance. It avoids container/heap,
+// which would allocate on every push.
 type frontier []reached
 
 type reached struct {

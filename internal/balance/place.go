@@ -2,26 +2,27 @@ package balance
 
 import "slices"
 
-// A placement turns loads and counts into owners of partitions. Owners keep as many of their partitions as they may;
-// what they give up and who gets it is chosen for racks first and then for the spread of each topic.
+// A placement turns per-member counts into an owner for each partition. Owners
+// keep as many partitions as their quota allows. The choice of which partitions
+// move, and where, favours racks first and spread second.
 type placement struct {
-	problem *Problem
-	bases   []int32
-	racks   bool
-	homes           // if there are racks
-	owner   []int32 // result
-	quota   []int32 // per member: what it may still get in the class at hand; zero between classes
-	owned   []int32 // per member: what it has in the class at hand; zero between classes
-	seen    []int32 // per member: what it has of the topic at hand; zero between topics
-	pooled  []int32 // per topic of the class at hand: partitions to be dealt
-	member  []uint64
-	ring    []int32 // next receiver of each member
-	pool    []int32
-	loads   []int32 // result
-	items   []item  // partitions of members with more than their quota
-	runs    []run   // memory for giveUp
-	highest []int32 // memory for dropLevel
-	end     []int32 // per member: end of its items, -1: none; all -1 between classes
+	problem   *Problem
+	bases     []int32
+	racks     bool
+	rackMasks         // set only if racks is true
+	owner     []int32 // result
+	quota     []int32 // per member, its allotment of the current class; zero between classes
+	owned     []int32 // per member, its count of the current class; zero between classes
+	seen      []int32 // per member, its count of the current topic; zero between topics
+	pooled    []int32 // per topic of the current class, partitions to be dealt
+	member    []uint64
+	ring      []int32 // next receiver of each member
+	pool      []int32
+	loads     []int32 // result
+	items     []item  // partitions of members with more than their quota
+	runs      []run   // memory for giveUp
+	highest   []int32 // memory for dropLevel
+	end       []int32 // per member: end of its items, -1: none; all -1 between classes
 
 	voluntary, placed int64
 }
@@ -35,7 +36,7 @@ func newPlacement(p *Problem, bases []int32) *placement {
 		pooled: p.memory.int32s(len(p.Partitions)),
 	}
 	if s.racks {
-		s.homes = newHomes(p)
+		s.rackMasks = newRackMasks(p)
 	}
 	return s
 }
@@ -49,7 +50,8 @@ func (p *Problem) offsets() []int32 {
 	return bases
 }
 
-// misses tells whether the partition at i would have a known rack other than the member's, also known.
+// misses reports whether member m is in none of partition i's racks. It returns
+// false if the racks of either are unknown.
 func (p *Problem) misses(i, m int32) bool {
 	rack := p.MemberRack[m]
 	if rack < 0 {
@@ -70,7 +72,7 @@ func (s *placement) unassigned(all []int32) {
 	}
 }
 
-// subscribed makes the row the subscribers of the class at hand.
+// subscribed sets the subscribers of the current class.
 func (s *placement) subscribed(row []rowWord) {
 	if s.member == nil {
 		s.member = s.problem.memory.uint64s((s.problem.Members + 63) / 64)
@@ -81,7 +83,7 @@ func (s *placement) subscribed(row []rowWord) {
 	}
 }
 
-// ownerOf is the present owner of the partition at i, None if it is not a subscriber.
+// ownerOf returns the owner of partition i, or None if it does not subscribe.
 func (s *placement) ownerOf(i int32) int32 {
 	if s.problem.Owner == nil {
 		return None
@@ -92,7 +94,8 @@ func (s *placement) ownerOf(i int32) int32 {
 	return None
 }
 
-// topic places the partitions of one topic: members are those with a quota, which add up to all its partitions.
+// topic places the partitions of topic t. The members' quotas must add up to
+// its partition count.
 func (s *placement) topic(t int32, members []int32) {
 	if s.pool == nil {
 		s.pool = s.problem.memory.int32s(int(slices.Max(s.problem.Partitions)))
@@ -128,8 +131,9 @@ func (s *placement) topic(t int32, members []int32) {
 	}
 }
 
-// class places the partitions of topics with the same subscribers. The members' quotas add up to all partitions, and
-// owned is what they have of these topics now.
+// class places the partitions of topics with the same subscribers. The members'
+// quotas must add up to the partition count, and s.owned must count the current
+// owners.
 func (s *placement) class(topics, members []int32) {
 	if len(topics) == 1 && !s.racks {
 		s.topic(topics[0], members)
@@ -149,10 +153,10 @@ func (s *placement) class(topics, members []int32) {
 	}
 	s.pooled = s.pooled[:len(topics)]
 	if excess > 0 {
-		s.divide(members, excess)
+		s.reserveItems(members, excess)
 	}
 	for k, t := range topics {
-		s.pooled[k] = s.takeOver(int32(k), s.bases[t], s.bases[t+1], excess > 0)
+		s.pooled[k] = s.inheritOwners(int32(k), s.bases[t], s.bases[t+1], excess > 0)
 		s.placed += int64(s.pooled[k])
 	}
 	if excess > 0 {
@@ -164,9 +168,10 @@ func (s *placement) class(topics, members []int32) {
 	}
 }
 
-// takeOver copies the present owners of a topic and lists the partitions of those with too many. It returns the
-// number of partitions without an owner.
-func (s *placement) takeOver(topic, from, to int32, list bool) (missing int32) {
+// inheritOwners copies a topic's current owners into the result. If list is
+// true, it records the items of members above their quota. It returns the
+// number of unowned partitions.
+func (s *placement) inheritOwners(topic, from, to int32, list bool) (missing int32) {
 	if s.problem.Owner == nil {
 		fill(s.owner[from:to], None)
 		return to - from
@@ -186,13 +191,14 @@ func (s *placement) takeOver(topic, from, to int32, list bool) (missing int32) {
 	return missing
 }
 
-// copyOwners copies the owners of a topic, with None for those that are not among its subscribers, and returns how many those are.
+// copyOwners copies a topic's owners, replacing non-subscribers with None. It
+// returns the number of unowned partitions.
 func (p *Problem) copyOwners(to, from []int32, subscribers []uint64) (missing int32) {
 	members := uint32(p.Members)
 	to = to[:len(from)]
 	if p.Start == nil {
 		for i, o := range from {
-			none := int32((int64(members) - 1 - int64(uint32(o))) >> 63) // -1 or 0, without a branch that cannot be foreseen
+			none := int32((int64(members) - 1 - int64(uint32(o))) >> 63) // -1 or 0; avoids an unpredictable branch
 			to[i], missing = o|none, missing-none
 		}
 		return missing
@@ -207,7 +213,7 @@ func (p *Problem) copyOwners(to, from []int32, subscribers []uint64) (missing in
 	return missing
 }
 
-// tally adds up how many partitions each member has. Owners that are none are passed over.
+// tally adds each member's partitions to counts. It skips owners out of range.
 func tally(counts, owners []int32) {
 	for _, m := range owners {
 		if uint(m) < uint(len(counts)) {
@@ -216,7 +222,7 @@ func tally(counts, owners []int32) {
 	}
 }
 
-// untally makes counts zero again that were so before the owners, all of them members, were tallied.
+// untally resets counts to zero after tally. All owners must be in range.
 func untally(counts, owners []int32) {
 	if len(counts) <= 8*len(owners) {
 		clear(counts)
@@ -228,7 +234,7 @@ func untally(counts, owners []int32) {
 }
 
 func fill(list []int32, value int32) {
-	const piece = 1024 // that is copied
+	const piece = 1024 // most elements per copy
 	n := min(len(list), 16)
 	for i := range n {
 		list[i] = value
@@ -245,13 +251,13 @@ func (s *placement) keep(topics []int32) {
 	}
 }
 
-// fromNetwork places what the network found, class by class.
+// fromNetwork turns the network's flow into owners, class by class.
 func (s *placement) fromNetwork(n *network) {
 	s.loads = make([]int32, n.memberN)
 	for m, load := range n.load {
 		s.loads[n.caller[m]] = load
 	}
-	if n.still() {
+	if n.unchanged() {
 		s.keep(n.topics)
 		return
 	}

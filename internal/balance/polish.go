@@ -1,30 +1,34 @@
 package balance
 
-// polishWork is how much polishing may cost. It takes the place of exact work that costs more.
+// polishWork is the budget for polishing, which often saves the costlier
+// exchange.
 const polishWork = 300_000
 
-// A polisher improves racks and spread by steps that two members can take by themselves: one passes a partition on to the other, or they swap two.
-// Loads stay within their bounds and nothing more moves. Mostly that leaves nothing for the exact work, which looks at the whole group.
+// A polisher improves racks and spread with transfers and swaps between two
+// members. Loads stay within their bounds, and no moves are added. The result
+// is often provably optimal, so that no exchange is needed.
 type polisher struct {
 	*division
 	bounds *limits
 	share  *meter
 	count  []int32   // per topic and member
 	topic  []int32   // of each partition
-	lists  [][]int32 // per member
-	done   []bool    // of a topic: all its partitions are settled
+	lists  [][]int32 // partitions of each member
+	done   []bool    // per topic, whether all its partitions are settled
 }
 
-// missed is what a partition in the wrong rack costs, more than any spread.
-const missed = int64(1) << 32
+// missCost is the cost of a rack miss. It outweighs any change in spread.
+const missCost = int64(1) << 32
 
-// worthPolishing tells whether so many partitions have found a new place that exact work on racks would be long.
+// worthPolishing reports whether enough partitions changed owner to make the
+// exact optimization of racks slow.
 func (s *placement) worthPolishing(r *Result) bool {
 	return s.racks && (r.Placed+r.Voluntary)*int64(s.subscriptions()) > int64(refineArcs)*int64(len(s.problem.Partitions))
 }
 
-// polish takes steps until there are none that help, or the work is used up, and tells whether it has begun. Mixed parts it leaves alone: there it costs
-// more than it saves, as what helps are longer ways.
+// polish applies improving steps until none is left or its budget runs out. It
+// reports whether it ran at all. It skips mixed parts, where improvements
+// usually involve more than two members.
 func (s *division) polish(bounds *limits, work *meter) (begun bool) {
 	topics, members := len(s.problem.Partitions), s.problem.Members
 	var todo []int32
@@ -63,7 +67,7 @@ func (s *division) polish(bounds *limits, work *meter) (begun bool) {
 	return true
 }
 
-// polishTopic takes the steps that help partitions of one topic, and tells whether there were any.
+// polishTopic improves the partitions of topic t and reports whether any moved.
 func (p *polisher) polishTopic(t int32) (some bool) {
 	takers := p.takers[t]
 	least := p.fewest(t, takers)
@@ -79,12 +83,12 @@ func (p *polisher) polishTopic(t int32) (some bool) {
 	return some
 }
 
-// kept tells whether the partition at i is its owner's still.
+// kept reports whether partition i is still with its owner.
 func (p *polisher) kept(i int32) bool {
 	return p.problem.Owner != nil && p.problem.Owner[i] == p.owner[i]
 }
 
-// fewest is the fewest partitions that one of the takers has of a topic.
+// fewest returns the lowest count of topic t among its takers.
 func (p *polisher) fewest(t int32, takers []int32) int32 {
 	p.share.spend(len(takers) / 2)
 	least := *p.at(t, takers[0])
@@ -94,17 +98,17 @@ func (p *polisher) fewest(t int32, takers []int32) int32 {
 	return least
 }
 
-// settled tells whether the partition at i is as well off as it can be: in the right rack, if any, at a member that has one more of the topic
-// than the least at most.
+// settled reports whether partition i needs no improvement: it is no rack miss,
+// and its member holds at most least+1 partitions of the topic.
 func (p *polisher) settled(i, least int32) bool {
 	m := p.owner[i]
 	return *p.at(p.topic[i], m) <= least+1 && !p.misses(i, m)
 }
 
-// at is where the number of partitions is that m has of topic t.
+// at returns a pointer to m's count of topic t.
 func (p *polisher) at(t, m int32) *int32 { return &p.count[int(t)*p.problem.Members+int(m)] }
 
-// gain is what it is worth that the partition at i goes from one member to another.
+// gain returns the cost saved by moving partition i between two members.
 func (p *polisher) gain(i, from, to int32) int64 {
 	t := p.topic[i]
 	return 2*int64(*p.at(t, from)-*p.at(t, to)-1) + p.racksGain(i, from, to)
@@ -112,15 +116,16 @@ func (p *polisher) gain(i, from, to int32) int64 {
 
 func (p *polisher) racksGain(i, from, to int32) (gain int64) {
 	if p.misses(i, from) {
-		gain += missed
+		gain += missCost
 	}
 	if p.misses(i, to) {
-		gain -= missed
+		gain -= missCost
 	}
 	return gain
 }
 
-// improve finds a member that the partition at i is better with, and that can take it.
+// improve tries to transfer or swap partition i to a member where it costs
+// less.
 func (p *polisher) improve(i int32, takers []int32) bool {
 	from := p.owner[i]
 	p.share.spend(2 * len(takers))
@@ -148,10 +153,13 @@ func (p *polisher) improve(i int32, takers []int32) bool {
 	return false
 }
 
-// swap looks for what the member could give for the partition at i, and swaps if there is something.
+// swap trades partition i for one of other's partitions, if that lowers the
+// cost.
 func (p *polisher) swap(i, other int32, gain int64) bool {
 	mine, t := p.owner[i], p.topic[i]
-	back := p.problem.Owner != nil && p.problem.Owner[i] == other // it moves less with i, and may move more with another one
+	// Returning i to its owner saves a move, which the other half of the swap
+	// may spend.
+	back := p.problem.Owner != nil && p.problem.Owner[i] == other
 	p.share.spend(8 * len(p.lists[other]))
 	for _, j := range p.lists[other] {
 		if back != p.kept(j) {
@@ -159,7 +167,7 @@ func (p *polisher) swap(i, other int32, gain int64) bool {
 		}
 		sum := gain
 		if u := p.topic[j]; u != t {
-			if sum += p.gain(j, other, mine); sum <= 0 || p.problem.Start != nil && !p.takes(u, mine) {
+			if sum += p.gain(j, other, mine); sum <= 0 || p.problem.Start != nil && !p.subscribes(u, mine) {
 				continue
 			}
 		} else if sum = p.racksGain(i, mine, other) + p.racksGain(j, other, mine); sum <= 0 {

@@ -1,42 +1,49 @@
 package balance
 
-// prices are a proof that the assignment at hand has the fewest moves: a solution of the dual problem, in which a unit that is not with its owner
-// costs 1. By complementary slackness all assignments with as few moves agree with them, so that they tell, for a topic and a taker:
+// prices prove that the current assignment has the fewest moves. They solve the
+// dual of the flow problem in which a unit away from its owner costs 1. By
+// complementary slackness, every assignment with equally few moves obeys these
+// rules:
 //
-//   - the taker's price is one above the topic's: it keeps all that it owns of the topic, and may gain more;
-//   - they are equal: it may have what it owns or less, and gains nothing;
-//   - it is below: it has nothing of the topic.
+//   - A taker priced one above a topic keeps all that it owns of the topic, and
+//     may gain more.
+//   - A taker priced the same may keep its own partitions, but gains none.
+//   - A taker priced lower holds none of the topic.
+//   - A member's load may change only if its price equals the sink's.
 //
-// A load may change only where the member's price is the sink's. Exact work on racks and spread within these bounds is work on a fraction of the
-// network, and never has to look at moves.
+// An exchange built within these rules is much smaller, and can ignore moves.
 type prices struct {
 	topic, member []int32
 	sink          int32
 }
 
-// A holding is what a member has of a topic, where it has or owns anything.
+// A holding describes a member that holds or owns partitions of a topic.
 type holding struct {
 	member  int32
 	holds   bool
-	surplus int32 // the sign of what it has more than it owns
+	surplus int32 // sign of held minus owned
 }
 
-// mostPasses bounds the search for prices. It takes about as many as a partition's worth of load passes through members.
-var mostPasses = 64
+// maxPasses bounds findPrices, which needs about one pass per member on the
+// longest chain of transfers.
+var maxPasses = 64
 
-// stillPrices are those of a group in which nothing moves, whatever its hosts and tolerance: owners keep all, and anybody may gain the rest.
-func stillPrices(p *Problem) *prices {
+// noMovePrices returns the prices of an assignment without moves. Owners keep
+// everything, and any taker may gain unowned partitions. They are valid with
+// hosts and tolerance too.
+func noMovePrices(p *Problem) *prices {
 	c := &prices{topic: p.memory.int32s(len(p.Partitions)), member: p.memory.int32s(p.Members)}
 	fill(c.topic, -1)
 	return c
 }
 
-// findPrices finds prices for the open parts by Bellman and Ford. It returns nil if that takes too long.
+// findPrices computes prices for the open parts with the Bellman-Ford
+// algorithm. It returns nil if they do not converge within maxPasses.
 func (d *division) findPrices(bounds *limits) *prices {
 	p := d.problem
 	c := &prices{topic: p.memory.int32s(len(p.Partitions)), member: p.memory.int32s(p.Members)}
 	holdings, start := d.holdings()
-	for range mostPasses {
+	for range maxPasses {
 		lowered := false
 		for t, takers := range d.takers {
 			lowered = c.lowerAlong(t, takers, holdings[start[t]:start[t+1]]) || lowered
@@ -48,7 +55,7 @@ func (d *division) findPrices(bounds *limits) *prices {
 	return nil
 }
 
-// holdings lists those of topic t from start[t] to start[t+1].
+// holdings returns all holdings. Topic t has list[start[t]:start[t+1]].
 func (d *division) holdings() (list []holding, start []int32) {
 	p := d.problem
 	list, start = p.memory.holdings.take(min(d.subscriptions(), 2*len(d.owner)))[:0], p.memory.int32s(len(p.Partitions)+1)
@@ -71,7 +78,8 @@ func (d *division) holdings() (list []holding, start []int32) {
 	return list, start
 }
 
-// lowerAlong lowers the price of a topic to what its holders ask for a unit, and those of its takers to what a unit costs them then.
+// lowerAlong relaxes the arcs from topic t's holders to t, then from t to its
+// takers. It reports whether t's price fell.
 func (c *prices) lowerAlong(t int, takers []int32, holdings []holding) bool {
 	price := c.topic[t]
 	for _, h := range holdings {
@@ -94,7 +102,8 @@ func (c *prices) lowerAlong(t int, takers []int32, holdings []holding) bool {
 	return true
 }
 
-// lowerOverSink passes the lowest price of members that may have one more on to those that may have one less.
+// lowerOverSink relaxes the arcs into the sink, then those out of it. It
+// reports whether the sink's price fell.
 func (c *prices) lowerOverSink(loads []int32, bounds *limits) bool {
 	price := c.sink
 	for m, load := range loads {
@@ -114,8 +123,9 @@ func (c *prices) lowerOverSink(loads []int32, bounds *limits) bool {
 	return true
 }
 
-// gains tells whether a taker of a topic may have partitions of it that are not its own. Without prices everybody may.
+// gains reports whether m may get partitions of t that it does not own. It is
+// always true if c is nil.
 func (c *prices) gains(t, m int32) bool { return c == nil || c.member[m] > c.topic[t] }
 
-// gives tells whether a taker of a topic may or may not keep what it owns of it, and has nothing else.
+// gives reports whether m may keep or lose its partitions of t, but gain none.
 func (c *prices) gives(t, m int32) bool { return c != nil && c.member[m] == c.topic[t] }

@@ -9,33 +9,38 @@ import (
 // None is the owner of a partition that nobody owns.
 const None = -1
 
-// A Problem says who may take which partitions and who has them now. Solve only reads it.
+// A Problem describes subscriptions and current owners. Topics, members and
+// racks are numbered from 0. Solve only reads it.
 type Problem struct {
 	// Partitions is the number of partitions of each topic.
 	Partitions []int32
 	// Members is the number of members.
 	Members int
-	// Capacity of each member, below 1<<20. Nil: all 1. A member with capacity 0 is draining.
+	// Capacity of each member, below 1<<20. Nil: all 1. A member with capacity
+	// 0 is draining.
 	Capacity []int32
-	// Topic t is subscribed by Subscribers[Start[t]:Start[t+1]], strictly ascending.
-	// Start nil: every member subscribes to every topic.
+	// The subscribers of topic t are Subscribers[Start[t]:Start[t+1]], strictly
+	// ascending. If Start is nil, every member subscribes to every topic.
 	Start       []int32
 	Subscribers []int32
-	// Owner of each partition: partition p of topic t stands at Base(t)+p. Nil: nobody owns anything.
-	// An owner that is out of range or does not subscribe to the topic counts as None.
+	// Owner holds the current owner of partition p of topic t at index
+	// Base(t)+p. If it is nil, nothing is owned. An owner that is out of range
+	// or does not subscribe to the topic counts as None.
 	Owner []int32
-	// MemberRack is the rack of each member, negative if unknown. Nil: racks play no role.
+	// MemberRack is the rack of each member, negative if unknown. Nil: racks
+	// play no role.
 	MemberRack []int32
-	// The racks of the partition at i are PartitionRacks[RackStart[i]:RackStart[i+1]]; none: not known.
+	// The racks of partition i are PartitionRacks[RackStart[i]:RackStart[i+1]].
+	// An empty list means that they are unknown.
 	RackStart, PartitionRacks []int32
-	// Host of each member, negative if unknown (the member counts as a host of its own).
-	// Nil: hosts play no role.
+	// Host of each member, negative if unknown (the member counts as a host of
+	// its own). Nil: hosts play no role.
 	Host []int32
 
-	memory *memory // to work in, of a copy that was borrowed
+	memory *memory // scratch space; set only on the copy that borrow returns
 }
 
-// Base is the place of the first partition of topic t in Owner.
+// Base returns the index in Owner of the first partition of topic t.
 func (p *Problem) Base(t int) int {
 	base := 0
 	for _, n := range p.Partitions[:t] {
@@ -46,15 +51,18 @@ func (p *Problem) Base(t int) int {
 
 // Options limit what Solve may do.
 type Options struct {
-	// Tolerance is how far loads may lie outside the range of the optimal ones, in favour of fewer moves.
+	// Tolerance is how far loads may lie outside the range of the optimal ones,
+	// in favour of fewer moves.
 	Tolerance int32
-	// Budget is the number of units of work (about a nanosecond each). 0: DefaultBudget; negative: no limit.
+	// Budget is the number of units of work (about a nanosecond each). 0:
+	// DefaultBudget; negative: no limit.
 	Budget int64
 	// Locality ranks racks above moves. It cannot be combined with hosts.
 	Locality bool
-	// LocalityMoves limits the moves that Locality adds. 0: no limit; negative:
-	// none. With a limit there are none either if a partition needs an owner,
-	// which is how the follow-up round of a cooperative rebalance looks.
+	// LocalityMoves limits the moves that Locality adds. Zero means no limit,
+	// and a negative value allows none. A positive limit also allows none if
+	// any partition needs an owner, as in the second round of a cooperative
+	// rebalance.
 	LocalityMoves int32
 }
 
@@ -64,21 +72,23 @@ type Result struct {
 	Owner []int32
 	// Loads is the number of partitions of each member.
 	Loads []int32
-	// Voluntary counts the partitions that an owner lost although it subscribes to their topic.
+	// Voluntary counts the partitions that an owner lost although it subscribes
+	// to their topic.
 	Voluntary int64
 	// Placed counts the partitions that have an owner now and had none before.
 	Placed int64
 	// Localized lists, ascending, the partitions that leave their owner only
 	// because of Options.Locality.
 	Localized []int32
-	// Stopped is the stage at which the budget ended; Complete if it did not.
+	// Stopped is the stage at which the budget ran out, or Complete.
 	Stopped Stage
-	// Proven tells whether racks and spread are known to be least too. In large groups they are improved with
-	// a small share of the budget and seldom proven, which is no reason for Stopped.
+	// Proven reports whether racks and spread are known to be optimal too.
+	// Large groups get only heuristics for these, so Proven is usually false
+	// for them even if Stopped is Complete.
 	Proven bool
 }
 
-// Optimal tells what an optimal assignment reaches.
+// Optimal holds the loads and the number of moves of an optimal assignment.
 type Optimal struct {
 	Loads     []int32
 	Voluntary int64
@@ -182,7 +192,8 @@ func (p *Problem) validateSubscribers() error {
 	return nil
 }
 
-// ascending checks that the offsets start at 0 or above, never fall and end within the list.
+// ascending checks that the offsets start at 0 or above, never fall and end
+// within the list.
 func ascending(what string, offsets []int32, length int) error {
 	last := int32(0)
 	for i, o := range offsets {
@@ -194,7 +205,7 @@ func ascending(what string, offsets []int32, length int) error {
 	return nil
 }
 
-// subscribers of topic t; all is every member in order.
+// subscribers returns the subscribers of topic t. all must come from everyone.
 func (p *Problem) subscribers(t int32, all []int32) []int32 {
 	if p.Start == nil {
 		return all
@@ -202,7 +213,7 @@ func (p *Problem) subscribers(t int32, all []int32) []int32 {
 	return p.Subscribers[p.Start[t]:p.Start[t+1]]
 }
 
-// numbers is 0 to n-1.
+// numbers returns the integers from 0 to n-1.
 func (m *memory) numbers(n int) []int32 {
 	list := m.int32s(n)
 	for i := range list {

@@ -2,22 +2,26 @@ package balance
 
 import "math"
 
-// A queue is what cancelCycles works with: nodes whose links are to be looked at, in a ring of count nodes from head on.
+// A queue is the state of cancelCycles. Its ring buffer holds the nodes that
+// wait to be scanned.
 type queue struct {
 	ring        []int32
 	head, count int
 	queued      []bool
-	links       []link // of node v: from start[v] to start[v+1]
+	links       []link // node v has links[start[v]:start[v+1]]
 	start       []int32
-	lowest      int64 // label
+	lowest      int64 // lowest label, watched to prevent overflow
 	cycle       []int32
 }
 
-// A link leads from a node along an arc, in its direction or against it: side is as in parent.
+// A link is an entry in a node's adjacency list: a side and its end node.
 type link struct{ side, to int32 }
 
-// cancelCycles sends units along cycles of negative cost until there are none (true) or the work is used up. Labels are lowered from a queue of nodes
-// that were. The arcs along which they were last lowered are a forest, and one that would close a cycle in it closes one of negative cost.
+// cancelCycles sends units around negative cycles until none is left. It
+// returns false if the budget runs out first.
+//
+// It runs Bellman-Ford with a queue. The sides that last lowered each label
+// form a forest, and any cycle that appears in that forest has a negative cost.
 func (x *exchange) cancelCycles(work *meter) bool {
 	x.begin()
 	work.spend(12*len(x.arcs) + 2*x.nodes)
@@ -41,7 +45,7 @@ func (x *exchange) cancelCycles(work *meter) bool {
 func (x *exchange) begin() {
 	x.ring, x.queued = x.memory.int32s(x.nodes), x.memory.bools.take(x.nodes)
 	x.parent, x.up, x.mark = x.memory.int32s(x.nodes), x.memory.int32s(x.nodes), x.memory.int32s(x.nodes)
-	x.uproot()
+	x.clearParents()
 	for side, cost := range x.costs {
 		if from, to := x.tails[side], x.tails[side^1]; x.label[from]+cost < x.label[to] {
 			x.enqueue(from)
@@ -49,8 +53,8 @@ func (x *exchange) begin() {
 	}
 }
 
-// uproot forgets along which sides nodes were lowered.
-func (x *exchange) uproot() {
+// clearParents makes every node a root of the forest.
+func (x *exchange) clearParents() {
 	fill(x.parent, -1)
 	fill(x.up, -1)
 }
@@ -59,7 +63,7 @@ func (x *exchange) uproot() {
 func (x *exchange) restart() {
 	x.lowest = 0
 	clear(x.label)
-	x.uproot()
+	x.clearParents()
 	for v := range int32(x.nodes) {
 		x.enqueue(v)
 	}
@@ -88,7 +92,7 @@ func (x *exchange) next() int32 {
 	return v
 }
 
-// link lists the links of each node.
+// link builds the adjacency lists.
 func (x *exchange) link() {
 	x.start = x.memory.int32s(x.nodes + 1)
 	for _, v := range x.tails {
@@ -119,9 +123,9 @@ func (x *exchange) scan(u int32, work *meter) {
 		if lower >= label[l.to] {
 			continue
 		}
-		closes := x.busy(l.to) && x.above(u, l.to, work)
+		closes := x.hasManyLinks(l.to) && x.hasAncestor(u, l.to, work)
 		if x.parent[l.to], x.up[l.to] = l.side, u; closes {
-			x.undo(l.to, work)
+			x.cancelCycle(l.to, work)
 			return
 		}
 		label[l.to], x.lowest = lower, min(x.lowest, lower)
@@ -129,13 +133,15 @@ func (x *exchange) scan(u int32, work *meter) {
 	}
 }
 
-// busy tells whether a node has many links. Nearly all cycles go through one that has, and are looked for when they come to it.
-func (x *exchange) busy(v int32) bool { return x.start[v+1]-x.start[v] > 8 }
+// hasManyLinks selects the nodes at which scan checks for a cycle. Nearly every
+// cycle passes through such a node.
+func (x *exchange) hasManyLinks(v int32) bool { return x.start[v+1]-x.start[v] > 8 }
 
-// hangs tells whether v is near a root, and not below u.
-func (x *exchange) hangs(v, u int32, work *meter) bool {
+// nearRoot reports whether v reaches a root within maxWalk steps without
+// passing u.
+func (x *exchange) nearRoot(v, u int32, work *meter) bool {
 	steps := 0
-	for v != u && v >= 0 && steps < longWalk {
+	for v != u && v >= 0 && steps < maxWalk {
 		v = x.up[v]
 		steps++
 	}
@@ -143,13 +149,14 @@ func (x *exchange) hangs(v, u int32, work *meter) bool {
 	return v < 0
 }
 
-// longWalk is how far above looks. Cycles mostly are much shorter; the others are found by sweep.
-const longWalk = 12
+// maxWalk bounds walks up the forest. Most cycles are much shorter, and sweep
+// finds the others.
+const maxWalk = 12
 
-// above tells whether v is a little above u in the forest, or is u.
-func (x *exchange) above(u, v int32, work *meter) bool {
+// hasAncestor reports whether v is u, or at most maxWalk steps above u.
+func (x *exchange) hasAncestor(u, v int32, work *meter) bool {
 	steps := 0
-	for u != v && u >= 0 && steps < longWalk {
+	for u != v && u >= 0 && steps < maxWalk {
 		u = x.up[u]
 		steps++
 	}
@@ -157,7 +164,7 @@ func (x *exchange) above(u, v int32, work *meter) bool {
 	return u == v
 }
 
-// sweep cancels the cycles that lowering labels has closed unnoticed.
+// sweep cancels the cycles in the forest that scan missed.
 func (x *exchange) sweep(work *meter) {
 	clear(x.mark)
 	work.spend(x.nodes)
@@ -168,14 +175,14 @@ func (x *exchange) sweep(work *meter) {
 			u = x.up[u]
 		}
 		if u >= 0 && x.mark[u] == v+1 {
-			x.undo(u, work)
+			x.cancelCycle(u, work)
 		}
 	}
 }
 
-// undo sends along the cycle of v. Its nodes then hang from other arcs that are as good, if there are any: the next cycle mostly goes
-// through some of them.
-func (x *exchange) undo(v int32, work *meter) {
+// cancelCycle sends units around the cycle through v. It then reattaches the
+// cycle's nodes to the forest, because the next cycle usually shares some.
+func (x *exchange) cancelCycle(v int32, work *meter) {
 	x.send(v, work)
 	cycle := x.cycle[:0]
 	for u := v; x.parent[u] >= 0; { // once around
@@ -191,14 +198,15 @@ func (x *exchange) undo(v int32, work *meter) {
 	}
 }
 
-// attach finds an arc on which a node without one can hang: one from a node that is near a root, and so not below it.
+// attach gives u a parent over a side of zero reduced cost, if it finds one
+// that closes no cycle.
 func (x *exchange) attach(u int32, work *meter) {
 	links := x.links[x.start[u]:x.start[u+1]]
 	work.spend(2 * len(links))
 	at := x.label[u]
 	for _, l := range links {
 		back := l.side ^ 1
-		if x.label[l.to]+x.costs[back] == at && x.hangs(l.to, u, work) {
+		if x.label[l.to]+x.costs[back] == at && x.nearRoot(l.to, u, work) {
 			x.parent[u], x.up[u] = back, l.to
 			return
 		}

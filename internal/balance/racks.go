@@ -2,9 +2,9 @@ package balance
 
 import "slices"
 
-// swapRacks lowers the rack misses of groups too large for exact work. Two members swap partitions of one topic, so
-// that loads and spread stay, if that makes fewer misses and no more moves. Then a member that would lose a partition
-// to one in the wrong rack keeps it and gives another in its place.
+// swapRacks reduces rack misses in groups too large for an exchange. It first
+// swaps partitions within a topic, which preserves loads and spread, and never
+// adds moves. replaceRacks then tries the remaining misses.
 func (s *placement) swapRacks(work *meter, r *Result) {
 	if !s.racks {
 		return
@@ -28,7 +28,7 @@ func (s *placement) swapRacks(work *meter, r *Result) {
 	}
 }
 
-// swapRack looks for a partition of the topic to swap the one at i with.
+// swapRack tries to fix partition i's rack miss by a swap within topic t.
 func (s *placement) swapRack(t, i int32, share *meter, r *Result) bool {
 	a := s.owner[i]
 	for j := s.bases[t]; j < s.bases[t+1] && !share.empty(); j++ {
@@ -47,19 +47,20 @@ func (s *placement) swapRack(t, i int32, share *meter, r *Result) bool {
 	return false
 }
 
-// moved is 1 if the partition at i moves away from a subscribed owner when m has it.
+// moved returns 1 if giving partition i to m counts as a move, and 0 otherwise.
 func (s *placement) moved(t, i, m int32) int64 {
 	if s.problem.Owner == nil {
 		return 0
 	}
-	if o := s.problem.Owner[i]; o < 0 || o == m || !s.takes(t, o) {
+	if o := s.problem.Owner[i]; o < 0 || o == m || !s.subscribes(t, o) {
 		return 0
 	}
 	return 1
 }
 
-// replaceRacks gives partitions in the wrong rack back to their owners, who give another of theirs that they still have: loads
-// and moves stay. Of several the one is taken of whose topic the other member has least.
+// replaceRacks returns partitions that moved to the wrong rack to their owners.
+// The owner gives up another partition instead, so loads and moves do not
+// change. It picks the topic of which the receiver holds the fewest.
 func (s *placement) replaceRacks(share *meter) {
 	lists := make([][]int32, s.problem.Members)
 	topic := make([]int32, len(s.owner))
@@ -78,7 +79,7 @@ func (s *placement) replaceRacks(share *meter) {
 		if share.empty() {
 			return
 		}
-		if b < 0 || a < 0 || a == b || !s.misses(i, b) || !s.takes(topic[i], a) || s.misses(i, a) {
+		if b < 0 || a < 0 || a == b || !s.misses(i, b) || !s.subscribes(topic[i], a) || s.misses(i, a) {
 			continue
 		}
 		for _, j := range lists[b] {
@@ -87,7 +88,7 @@ func (s *placement) replaceRacks(share *meter) {
 		best := -1
 		for k, j := range lists[a] {
 			share.spend(12)
-			if s.problem.Owner[j] == a && s.takes(topic[j], b) && !s.misses(j, b) &&
+			if s.problem.Owner[j] == a && s.subscribes(topic[j], b) && !s.misses(j, b) &&
 				(best < 0 || have[topic[j]] < have[topic[lists[a][best]]]) {
 				best = k
 			}

@@ -2,14 +2,15 @@ package balance
 
 import "slices"
 
-// refineWork is the share of the budget for exact work on racks and spread.
+// refineWork is the most budget that optimizing an exchange may use.
 const refineWork = 4_000_000
 
-// refineArcs is the number of subscriptions up to which groups are refined exactly; with racks there may be four times as
-// many lanes, and there may be 32 times as many partitions.
+// refineArcs is the most subscriptions that a group may have to be refined
+// exactly. The limit on lanes is 4 times this, and that on partitions 32 times.
 var refineArcs = 2048
 
-// refine makes the later objectives exact where the group is small enough, or no limit is set.
+// refine optimizes racks and spread. It is exact if the group is small or the
+// budget is unlimited, and uses swaps otherwise.
 func (s *placement) refine(o Options, work *meter, bounds *limits, r *Result) {
 	if r.Voluntary == 0 && r.Placed == 0 { // any other assignment moves something
 		r.Proven = true
@@ -20,9 +21,9 @@ func (s *placement) refine(o Options, work *meter, bounds *limits, r *Result) {
 		return
 	}
 	d := s.findParts(bounds)
-	if undivided || o.Tolerance > 0 || s.problem.Host != nil { // loads are not settled yet, or parts have hosts in common
+	if undivided || o.Tolerance > 0 || s.problem.Host != nil { // loads may still change, or parts share hosts
 		d.openAll()
-	} else if !d.look() || s.worthPolishing(r) && d.polish(bounds, work) && !d.look() {
+	} else if !d.markOpen() || s.worthPolishing(r) && d.polish(bounds, work) && !d.markOpen() {
 		r.Proven = true
 		return
 	}
@@ -43,7 +44,7 @@ func (s *placement) refine(o Options, work *meter, bounds *limits, r *Result) {
 		share.left = min(share.left, refineWork)
 	}
 	allowed := share.left
-	r.Proven = x.settle(share)
+	r.Proven = x.optimize(share)
 	work.spend(int(allowed - share.left))
 	if work.empty() {
 		if r.Stopped = Spread; s.racks {
@@ -53,7 +54,8 @@ func (s *placement) refine(o Options, work *meter, bounds *limits, r *Result) {
 	s.apply(x, r)
 }
 
-// subscriptions is the number of pairs of a topic with partitions and a subscriber.
+// subscriptions is the number of pairs of a topic with partitions and a
+// subscriber.
 func (s *placement) subscriptions() int {
 	p := s.problem
 	count := 0
@@ -69,7 +71,8 @@ func (s *placement) subscriptions() int {
 	return count
 }
 
-// apply gives out what the exchange found. Owners keep, lowest partition first, as many as their lane allows.
+// apply turns the exchange's flow into owners. Each owner keeps as many of its
+// partitions as its lane carries, lowest partition first.
 func (s *placement) apply(x *exchange, r *Result) {
 	quota := s.quota
 	clear(quota)
@@ -110,8 +113,8 @@ func (s *placement) apply(x *exchange, r *Result) {
 	}
 }
 
-// takes tells whether the member subscribes to the topic.
-func (s *placement) takes(t, m int32) bool {
+// subscribes reports whether member m subscribes to topic t.
+func (s *placement) subscribes(t, m int32) bool {
 	if int(m) >= s.problem.Members {
 		return false
 	}

@@ -10,7 +10,8 @@ func bit(i int32) uint64 { return 1 << uint(i&63) }
 
 func has(mask []uint64, i int32) bool { return mask[i>>6]>>uint(i&63)&1 != 0 }
 
-// rows is a sparse bit matrix: row i has words[start[i]:start[i+1]], ascending by place. Empty words are left out.
+// rows is a sparse bit matrix: row i has words[start[i]:start[i+1]], ascending
+// by place. Empty words are left out.
 type rows struct {
 	start []int32
 	words []rowWord
@@ -18,12 +19,13 @@ type rows struct {
 
 type rowWord struct {
 	bits  uint64
-	place int32 // which 64 columns
+	place int32 // the word covers columns 64*place to 64*place+63
 }
 
 func (r *rows) row(i int32) []rowWord { return r.words[r.start[i]:r.start[i+1]] }
 
-// transpose turns a matrix of height x width around: bit by bit if sparse, else in blocks of 64 x 64.
+// transpose transposes a height x width matrix. It works bit by bit if the
+// matrix is sparse, and in blocks of 64 x 64 otherwise.
 func transpose(a rows, height, width int, m *memory) rows {
 	set := 0
 	for _, w := range a.words {

@@ -1,6 +1,6 @@
 package balance
 
-// searchState is what searches and blocking flows work with.
+// searchState is the state of the breadth-first searches and blocking flows.
 type searchState struct {
 	costs      bool     // follow only arcs of reduced cost 0
 	inMembers  []uint64 // the block or component worked on
@@ -12,9 +12,9 @@ type searchState struct {
 	newClasses []uint64
 	memberLvl  [][]uint64 // levels of the search: member level k is reached from class level k-1
 	classLvl   [][]uint64
-	lastLvl    int // member level at which the search stopped as it had met enough room, or -1
+	lastLvl    int // member level at which the search found enough room, or -1
 
-	nextRow, nextColumn       []int32 // where a node goes on looking for arcs
+	nextRow, nextColumn       []int32 // per node, the next word to scan for arcs
 	sources                   []int32
 	queue                     []int32
 	classBuffer, memberBuffer []int32
@@ -29,7 +29,8 @@ func (n *network) emptyLevel(levels *[][]uint64, k, words int) []uint64 {
 	return level
 }
 
-// fromClass returns the masks of members that arcs from the class may lead to: by moving, and free of charge.
+// fromClass returns the members that a search may enter from class c: those
+// admissible at the cost of a move, and those admissible at no cost.
 func (n *network) fromClass(c int32) (moving, free []uint64) {
 	if n.costs {
 		price := n.priceClass[c]
@@ -38,7 +39,8 @@ func (n *network) fromClass(c int32) (moving, free []uint64) {
 	return n.inMembers, n.nothing
 }
 
-// fromMember returns the masks of classes that a unit may be taken back for: an owned one, and one that saves a move.
+// fromMember returns the classes that a search may enter from member m: those
+// admissible by removing an owned unit, and those by undoing a move.
 func (n *network) fromMember(m int32) (returning, saving []uint64) {
 	if n.costs {
 		price := n.priceMember[m]
@@ -50,9 +52,11 @@ func (n *network) fromMember(m int32) (returning, saving []uint64) {
 	return n.inClasses, n.inClasses
 }
 
-// search fills the levels breadth first from the classes with units left. It goes on until the targets met have room
-// for need units, as one blocking flow then serves several distances. False: no target is reachable (newMembers and
-// newClasses hold what is not reached), or the budget has ended.
+// search builds the level graph, breadth first from the classes with unplaced
+// units. It continues until the targets found have room for need units, so one
+// blocking flow serves several distances. It returns false if no target is
+// reachable or the budget ran out. The unreached nodes remain in newMembers and
+// newClasses.
 func (n *network) search(classes []int32, need int64) bool {
 	var room int64
 	n.lastLvl = -1
@@ -125,7 +129,7 @@ func (n *network) classesToMembers(queue []int32, reached []uint64) {
 }
 
 func (n *network) membersToClasses(reached, further []uint64) {
-	n.work.spend(4 * (n.memWords + n.claWords)) // for all that a level costs
+	n.work.spend(4 * (n.memWords + n.claWords)) // fixed cost of a level
 	for place, x := range reached {
 		for ; x != 0; x &= x - 1 {
 			m := int32(place)*64 + lowest(x)
@@ -144,8 +148,8 @@ func (n *network) membersToClasses(reached, further []uint64) {
 	}
 }
 
-// push sends up to want units of class c, reached before member level k, along the levels and returns how many
-// it could place. A node that cannot place what it is asked to leaves its level.
+// push sends up to want units of class c to the members of level k and onward.
+// It returns the number placed. Dead ends are removed from their level.
 func (n *network) push(c int32, k int, want int32) (got int32) {
 	moving, free := n.fromClass(c)
 	level := n.memberLvl[k]
@@ -202,7 +206,8 @@ func (n *network) push(c int32, k int, want int32) (got int32) {
 	return got
 }
 
-// pushOn makes room for up to want units at member m of level k by taking units of other classes from it.
+// pushOn makes room for up to want units at member m of level k by taking units
+// of other classes from it.
 func (n *network) pushOn(m int32, k int, want int32) (got int32) {
 	returning, saving := n.fromMember(m)
 	level := n.classLvl[k]

@@ -8,8 +8,8 @@ import (
 // shapes are patterns of subscriptions for larger groups.
 var shapes = []string{"half", "nested", "nested tied", "suffix", "random prefix", "interval", "band", "few each", "sets"}
 
-// shaped makes a group of topics with so many partitions each and members that subscribe in the pattern; nobody owns
-// anything. capacity: 0 to this, or none.
+// shaped returns a group without owners, whose subscriptions follow shape. If
+// capacity is positive, members get random capacities up to it.
 func shaped(r *rand.Rand, topics, partitions, members int, shape string, capacity int) *Problem {
 	takes := make([][]int32, topics)
 	sets := make([][]int, 0, 8)
@@ -76,7 +76,7 @@ func uniform(topics, partitions, members int) *Problem {
 	return p
 }
 
-// owned is the problem after these owners were found.
+// ownedBy returns a copy of p with the given owners.
 func (p *Problem) ownedBy(owner []int32) *Problem {
 	q := *p
 	q.Owner = owner
@@ -96,7 +96,8 @@ func (p *Problem) scattered(r *rand.Rand) *Problem {
 	return p.ownedBy(owner)
 }
 
-// without is the problem after a member left. Topics that nobody subscribes to any more stay.
+// without is the problem after a member left. Topics that nobody subscribes to
+// any more stay.
 func (p *Problem) without(x int32) *Problem {
 	q := *p
 	q.Members--
@@ -134,7 +135,7 @@ func (p *Problem) without(x int32) *Problem {
 	return &q
 }
 
-// joined is the problem before its last member joined, solved, and then with that member: owners are those of the others.
+// joined returns p as if its last member had just joined a balanced group.
 func (p *Problem) joined() *Problem {
 	before := p.without(int32(p.Members - 1))
 	r, err := Solve(before, Options{})

@@ -2,16 +2,16 @@ package balance
 
 import "math/bits"
 
-// A smoother evens out what the members hold of each class, in groups too large for exact work: where one has two
-// units more of a class than another, they swap one for a unit of another class that makes nothing worse. Loads and the
-// number of moves stay as they are.
+// A smoother is a cheap heuristic for spread. If a member holds at least two
+// more units of a class than another member, it transfers or swaps one. Neither
+// balance nor the number of moves gets worse.
 type smoother struct {
 	*network
 	share *meter
 }
 
-// smooth improves the spread of every block with a share of the budget that grows with the size of the group. The first
-// pass is for the worst: twice an even part.
+// smooth improves the spread in every block, with a budget proportional to the
+// group's size. The first pass handles only members above twice an even share.
 func (n *network) smooth(partitions int) {
 	share := min(n.work.left, int64(3*partitions+4*len(n.held)))
 	s := &smoother{network: n, share: &meter{left: share}}
@@ -38,7 +38,7 @@ func (n *network) smooth(partitions int) {
 	}
 }
 
-// class swaps units of a class away from members that have more than an even part of it.
+// class moves units of c away from members that hold more than an even share.
 func (s *smoother) class(c int32, worst bool) (changed bool) {
 	row := s.row[s.rowStart[c]:s.rowStart[c+1]]
 	able := int32(0)
@@ -70,12 +70,13 @@ func (s *smoother) class(c int32, worst bool) (changed bool) {
 	return changed
 }
 
-// relieve takes a unit of class c from a member if somebody with two less can take it.
+// relieve tries to move a unit of class c to a member that holds at least two
+// fewer.
 func (s *smoother) relieve(c, from int32, w *classWord, pair int32) bool {
 	row := s.row[s.rowStart[c]:s.rowStart[c+1]]
 	most := s.held[pair] - 2
 	cost := s.lessCost(pair)
-	first := int(uint32(from) % uint32(len(row))) // not always the same members
+	first := int(uint32(from) % uint32(len(row))) // vary the receivers
 	for k := range row {
 		v := &row[(first+k)%len(row)]
 		for x := v.row & s.inMembers[v.place]; x != 0; x &= x - 1 {
@@ -103,7 +104,8 @@ func (s *smoother) relieve(c, from int32, w *classWord, pair int32) bool {
 	return false
 }
 
-// passes tells whether a member may pass a unit to another without harm to balance.
+// passes reports whether a member may pass a unit to another without harm to
+// balance.
 func (s *smoother) passes(from, to int32) bool {
 	if s.problem.Host != nil || s.load[from] == s.low[from] || s.load[to] == s.high[to] {
 		return false
@@ -126,7 +128,8 @@ func (s *smoother) moreCost(pair int32) int {
 	return 1
 }
 
-// swap passes a unit of some class of which from has more than to, if that keeps the number of moves.
+// swap makes the return half of a swap, from a class of which from holds more
+// than to. moves is the cost of the first half; together they must add no move.
 func (s *smoother) swap(from, to int32, moves int) bool {
 	a, b := s.column[s.columnStart[from]:s.columnStart[from+1]], s.column[s.columnStart[to]:s.columnStart[to+1]]
 	s.share.spend(2 * min(len(a), len(b)))

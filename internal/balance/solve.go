@@ -2,8 +2,9 @@ package balance
 
 import "slices"
 
-// Solve returns the best assignment; see the package comment for what that means. An error says that the problem
-// is malformed. Solve keeps nothing of p and changes nothing in it, and may be called from several goroutines.
+// Solve returns the best assignment, as the package comment defines it. It
+// fails only if the problem is malformed. It neither retains nor modifies p,
+// and is safe for concurrent use.
 func Solve(p *Problem, o Options) (Result, error) {
 	if err := p.validate(o); err != nil {
 		return Result{}, err
@@ -11,7 +12,7 @@ func Solve(p *Problem, o Options) (Result, error) {
 	o.Tolerance = min(o.Tolerance, int32(p.total()))
 	work := newMeter(o.Budget)
 	p = p.borrow()
-	defer p.memory.giveBack()
+	defer p.memory.release()
 	all := everyone(p)
 	s := newPlacement(p, p.offsets())
 	bounds := &limits{low: p.memory.int32s(p.Members), high: p.memory.int32s(p.Members)}
@@ -25,17 +26,17 @@ func Solve(p *Problem, o Options) (Result, error) {
 		stopped = n.stopped
 		n.limits(bounds)
 		if stopped == Complete {
-			if !n.still() {
+			if !n.unchanged() {
 				n.smooth(len(s.owner))
 			}
 			if stopped = n.stopped; stopped == Spread && s.racks {
-				stopped = Racks // they come first and were not seen to
+				stopped = Racks // racks rank above spread and are not optimized yet
 			}
 		}
 		s.fromNetwork(n)
 	}
 	r := Result{Owner: s.owner, Loads: s.loads, Voluntary: s.voluntary, Placed: s.placed, Stopped: stopped}
-	// What is dealt in turn from the start is as even as can be in every topic.
+	// Round-robin from an empty assignment already spreads every topic evenly.
 	r.Proven = equal && p.Owner == nil && !s.racks && p.Host == nil && o.Tolerance == 0
 	if stopped == Complete && !r.Proven {
 		s.refine(o, work, bounds, &r)
@@ -46,7 +47,8 @@ func Solve(p *Problem, o Options) (Result, error) {
 	return r, nil
 }
 
-// Optimum tells what Solve would reach in loads and voluntary moves, without placing partitions.
+// Optimum returns the loads and voluntary moves that Solve would reach. Where
+// it can, it skips placing the partitions.
 func Optimum(p *Problem, o Options) (Optimal, error) {
 	if err := p.validate(o); err != nil {
 		return Optimal{}, err
@@ -57,7 +59,7 @@ func Optimum(p *Problem, o Options) (Optimal, error) {
 		return Optimal{Loads: r.Loads, Voluntary: r.Voluntary, Stopped: r.Stopped}, err
 	}
 	p = p.borrow()
-	defer p.memory.giveBack()
+	defer p.memory.release()
 	all := everyone(p)
 	if members, topics, is := p.equal(all); is {
 		s := &placement{problem: p, quota: make([]int32, p.Members), owned: make([]int32, p.Members)}
@@ -85,7 +87,9 @@ func everyone(p *Problem) []int32 {
 	return p.memory.numbers(p.Members)
 }
 
-// limits are the loads that members may have, and the blocks that units may not cross. block nil: all one.
+// limits are the constraints that preserve balance in later stages. Member m's
+// load stays in [low[m], high[m]], and partitions stay within their block. If
+// block is nil, all members are in one block.
 type limits struct {
 	low, high []int32
 	block     []int32
@@ -93,10 +97,10 @@ type limits struct {
 
 func solveNetwork(p *Problem, o Options, work *meter, bases []int32) *network {
 	n := newNetwork(p, newClasses(p), work)
-	n.own(bases)
+	n.countOwners(bases)
 	n.balance()
 	if n.stopped == Balance {
-		n.settle()
+		n.finishGreedily()
 		return n
 	}
 	if o.Tolerance > 0 {
@@ -114,8 +118,9 @@ func solveNetwork(p *Problem, o Options, work *meter, bases []int32) *network {
 	return n
 }
 
-// settleHosts evens out the hosts' loads and finds the fewest moves for the loads that this leads to. The bounds
-// stay as wide as balance allows, for the exact work on small groups.
+// settleHosts evens out the hosts' loads, then minimizes moves with the
+// members' loads fixed. It restores the load bounds afterwards, so that refine
+// can try other loads.
 func (n *network) settleHosts() {
 	if !n.evenHosts() || n.stopped != Complete {
 		return
@@ -131,7 +136,7 @@ func (n *network) settleHosts() {
 	copy(n.high, high)
 }
 
-// limits translates the bounds of the members' loads.
+// limits exports the load bounds and blocks in the caller's member numbering.
 func (n *network) limits(to *limits) {
 	to.block = n.problem.memory.int32s(int(n.memberN))
 	for m, caller := range n.caller {
@@ -140,7 +145,8 @@ func (n *network) limits(to *limits) {
 	}
 }
 
-// quotas counts owners and finds the members' loads where all subscriptions are equal.
+// quotas counts owners and finds the members' loads where all subscriptions are
+// equal.
 func (s *placement) quotas(members, topics, bases []int32, tolerance int32, bounds *limits) {
 	p := s.problem
 	if p.Start != nil {
@@ -176,7 +182,8 @@ func (s *placement) quotas(members, topics, bases []int32, tolerance int32, boun
 	}
 }
 
-// keepsAll tells whether every partition has an owner, who keeps it. Quotas add up to all partitions.
+// keepsAll reports whether every partition stays with its owner. Comparing
+// counts is enough, because the quotas add up to all partitions.
 func (s *placement) keepsAll(topics, members []int32) bool {
 	if s.problem.Owner == nil || len(topics) == 0 {
 		return false

@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// After a cooperative round has withheld what moves, the next needs no further voluntary move, and then nothing changes.
+// The second round of a cooperative rebalance makes no voluntary move, and a
+// third changes nothing.
 func TestTwoRounds(t *testing.T) {
 	r := rand.New(rand.NewPCG(77, 78))
 	for n := range 2000 {
@@ -40,7 +41,8 @@ func TestTwoRounds(t *testing.T) {
 	}
 }
 
-// A member that joins an even group takes floor(P/(n+1)); when one leaves nobody else loses anything.
+// A member that joins an even group takes floor(P/(n+1)); when one leaves
+// nobody else loses anything.
 func TestChurn(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	joins, leaves := 0, 0
@@ -73,7 +75,7 @@ func TestChurn(t *testing.T) {
 	t.Logf("%d joins, %d leaves", joins, leaves)
 }
 
-// topicParts is what each member has of a topic.
+// topicParts returns each member's partition count for topic t.
 func topicParts(p *Problem, r Result, t int) []int {
 	parts := make([]int, p.Members)
 	for _, m := range r.Owner[p.Base(t):p.Base(t+1)] {
@@ -100,7 +102,8 @@ func TestNewcomerGetsOfEveryTopic(t *testing.T) {
 	}
 }
 
-// The same in groups too large for exact work: no member gets more of a topic than an even part, give or take one.
+// In groups too large for exact refinement, no member exceeds an even share of
+// a topic by more than one.
 func TestLargeSpread(t *testing.T) {
 	p := uniform(200, 50, 100)
 	fresh := mustSolve(t, p, Options{})
@@ -127,8 +130,9 @@ func TestLargeSpread(t *testing.T) {
 	}
 }
 
-// Members 0 to 2 have two partitions each in every optimal assignment, although others of their block have one or two:
-// the bounds count from what a member really may have.
+// The tolerance applies to each member's own range of optimal loads. Members 0
+// to 2 always have two partitions, although others in their block have one or
+// two.
 func TestToleranceStartsFromRanges(t *testing.T) {
 	p := &Problem{
 		Members: 5, Partitions: []int32{6, 3},
@@ -156,7 +160,8 @@ func (p *Problem) withRacks(r *rand.Rand) *Problem {
 	return &q
 }
 
-// In groups too large for exact work nearly all partitions still find a member in one of their racks.
+// In groups too large for exact work nearly all partitions still find a member
+// in one of their racks.
 func TestLargeRacks(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for name, p := range map[string]*Problem{
@@ -173,7 +178,8 @@ func TestLargeRacks(t *testing.T) {
 	}
 }
 
-// Where units without owners may go anywhere within the tolerance, they go where they make loads even.
+// Unowned partitions even out the loads, even if the tolerance allows other
+// places.
 func TestToleranceFillsEvenly(t *testing.T) {
 	p := shaped(rand.New(rand.NewPCG(1, 2)), 100, 50, 60, "half", 0)
 	best, got := mustSolve(t, p, Options{}), mustSolve(t, p, Options{Tolerance: 20})
@@ -182,8 +188,8 @@ func TestToleranceFillsEvenly(t *testing.T) {
 	}
 }
 
-// Without the exact work on small groups, everything but racks and spread is still exact, apart from the moves where
-// hosts play a role; and without a limit on the budget there is no group without it.
+// Without refinement, only racks, spread and moves under host balancing may be
+// suboptimal. An unlimited budget always refines.
 func TestWithoutRefinement(t *testing.T) {
 	defer func(arcs int) { refineArcs = arcs }(refineArcs)
 	refineArcs = -1
@@ -228,7 +234,8 @@ func TestHashCollisions(t *testing.T) {
 	}
 }
 
-// Every member subscribing to everything is the same whether said or written out, capacities of one or not given.
+// Explicit full subscriptions and equal capacities behave like the nil
+// defaults.
 func TestEqualWrittenOut(t *testing.T) {
 	r := rand.New(rand.NewPCG(61, 62))
 	for range 300 {
@@ -251,7 +258,8 @@ func TestEqualWrittenOut(t *testing.T) {
 	}
 }
 
-// A newcomer is not starved by tolerance, and nothing moves while loads are within it.
+// A newcomer is not starved by tolerance, and nothing moves while loads are
+// within it.
 func TestToleranceLarge(t *testing.T) {
 	for _, p := range []*Problem{
 		uniform(20, 50, 10).joined(),

@@ -2,7 +2,7 @@ package balance
 
 import "cmp"
 
-// thresholdState holds, per distinct capacity, what thresholds works with.
+// thresholdState is scratch space for thresholds, indexed like capacities.
 type thresholdState struct {
 	members  []int64 // members with this capacity
 	level    []int64 // units that each of them takes for certain
@@ -10,9 +10,11 @@ type thresholdState struct {
 	cheapest []bool
 }
 
-// thresholds finds, for so many units over the members without regard to subscriptions, the marginal cost of the
-// last unit: low is the number of units of a member that are cheaper, high those that are not dearer. The k-th unit on a member of
-// capacity c costs (2k-1)/c; quotients are compared by multiplication. tie: low and high differ somewhere.
+// thresholds sets low and high to the ideal loads, ignoring subscriptions. The
+// k-th unit on a member of capacity c costs (2k-1)/c. Units are taken cheapest
+// first, and the cost of the last one is the threshold. If only some members
+// can get a unit at that cost, all candidates have high = low+1, and tie is
+// true.
 func (n *network) thresholds(units int64, members []int32) (tie bool) {
 	count, level := n.members, n.level
 	clear(count)
@@ -26,9 +28,9 @@ func (n *network) thresholds(units int64, members []int32) (tie bool) {
 	var sum int64
 	for j, c := range n.capacities {
 		level[j] = 0
-		// With a threshold x at least (x*capacity+members)/2 units cost x or less, so that x is at least
-		// (2*units-members)/capacity. Start with the units that cost at most this: their sum never
-		// exceeds units, as at equality every quotient is whole.
+		// At most (x*capacity+members)/2 units cost x or less, so the threshold
+		// is at least (2*units-members)/capacity. Start with the units up to
+		// that cost, whose number cannot exceed units.
 		if v := int64(c)*(2*units-int64(len(members))) + capacity; v > 0 {
 			level[j] = v / (2 * capacity)
 		}
@@ -58,7 +60,8 @@ func (n *network) thresholds(units int64, members []int32) (tie bool) {
 	return tie
 }
 
-// cheapestUnits marks the capacities whose next unit costs least and returns the number of members that have them.
+// cheapestUnits marks the capacities whose next unit costs least and returns
+// the number of members that have them.
 func (n *network) cheapestUnits() (members int64) {
 	best := -1
 	n.work.spend(len(n.capacities))

@@ -2,9 +2,9 @@ package balance
 
 import "slices"
 
-// tolerate widens the members' bounds by the tolerance and finds the fewest moves within them. The bounds start from
-// the loads that the member has in some optimal assignment. Units may then cross between blocks, so that
-// all live members form one problem, and draining ones with the classes that nobody else may take another.
+// tolerate widens each member's range of optimal loads by the tolerance, and
+// minimizes moves within the new bounds. Units may now cross between blocks.
+// The blocks are therefore merged into two: live members and draining members.
 func (n *network) tolerate(tolerance int32) {
 	n.ranges()
 	if n.work.empty() {
@@ -32,10 +32,10 @@ func (n *network) tolerate(tolerance int32) {
 			continue
 		}
 		n.blocks = append(n.blocks, j)
-		if len(j.classes) == 0 || n.keepsMost(j.classes, j.members) {
+		if len(j.classes) == 0 || n.movesAreMinimal(j.classes, j.members) {
 			continue
 		}
 		n.focus(j.classes, j.members)
-		n.shift(j.classes, j.members)
+		n.minimizeMoves(j.classes, j.members)
 	}
 }

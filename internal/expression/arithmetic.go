@@ -22,8 +22,9 @@ var (
 	errOverflow    = errors.New("a whole number overflows 64 bits")
 )
 
-// arithmetic replaces operators and builtins with checked functions. Those of
-// expr wrap around or give Inf and NaN, which a comparison then hides.
+// arithmetic replaces operators and builtins with checked functions. The
+// versions in expr overflow silently or return Inf and NaN, which a comparison
+// then hides.
 type arithmetic struct {
 	root file.Location // a division here needs no check: the evaluator checks the result
 }
@@ -79,7 +80,7 @@ func (a arithmetic) Visit(n *ast.Node) {
 			}
 		}
 	case *ast.ConditionalNode:
-		if isNil(node.Exp1) || isNil(node.Exp2) { // likewise
+		if isNil(node.Exp1) || isNil(node.Exp2) { // erases the inferred type, as above
 			*n = call("·finite", node, node)
 		}
 	}
@@ -148,8 +149,8 @@ func sum(x ...any) (total any, err error) {
 	return total, err
 }
 
-// compare orders two texts that are numbers by value, as labels are always
-// text and "16" is expected to be more than "4".
+// compare orders two values, and compares numeric strings as numbers. Labels
+// are always strings, and users expect "16" to be greater than "4".
 func compare(x ...any) (any, error) {
 	a, b, ok := both[string](x[0], x[1])
 	switch {

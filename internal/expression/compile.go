@@ -15,10 +15,10 @@ import (
 	"github.com/expr-lang/expr/vm"
 )
 
-// Bounds of a source, see the package comment.
+// Limits on an expression; see the package comment.
 const (
 	MaxSource  = 4096 // bytes
-	MaxNesting = 64   // brackets within brackets
+	MaxNesting = 64   // depth of brackets
 
 	maxNodes   = 1500
 	maxText    = 4096 // bytes
@@ -26,14 +26,14 @@ const (
 	maxPattern = 500 // characters and operators, with repetitions written out
 )
 
-// A Kind is what an expression has to give.
+// A Kind is the result type that an expression must have.
 type Kind uint8
 
-// The kinds there are.
+// The result types.
 const (
 	Bool   Kind = iota + 1 // true or false
-	Number                 // a number, whole or not
-	Key                    // a number, text, or true or false: something to be equal to another
+	Number                 // an integer or a float
+	Key                    // a number, string or boolean, used for grouping
 )
 
 func (k Kind) String() string {
@@ -46,29 +46,33 @@ func (k Kind) String() string {
 	return "a number or text"
 }
 
-// A Function is one that expressions may call.
+// A Function is a Go function that expressions may call.
 type Function struct {
 	Name string
-	// Usage is how it is called, for errors: "number(labels, name, otherwise)".
+	// Usage is the call syntax shown in errors, such as "number(labels, name,
+	// otherwise)".
 	Usage string
-	// Call gets the environment of the evaluation and the arguments, whose types are as one of Types says. It must be bounded by the
-	// size of its arguments, and give a result whose size is.
+	// Call receives the environment and arguments that match one of Types. Its
+	// running time and result size must be bounded by the arguments' size.
 	Call func(env any, arguments ...any) (any, error)
-	// Types are nil functions of the arguments and the result, such as (func(string, float64) float64)(nil).
+	// Types lists the signatures as nil function values, such as (func(string,
+	// float64) float64)(nil).
 	Types []any
-	// Entry says that of its first argument, a mapping, it looks at no more than what the second one names, and has an answer where that
-	// is missing.
+	// Entry declares that the first two arguments are a map and a key. The
+	// function reads only that entry, and handles its absence.
 	Entry bool
 }
 
-// Options say what a source is compiled for.
+// Options configure [Compile].
 type Options struct {
-	Env       any // a struct that embeds [Env], or a pointer to one, of which only the type matters; names are the fields' expr tags
+	// Env is a struct that embeds [Env], or a pointer to one. Only its type
+	// matters. The fields' expr tags name the variables.
+	Env       any
 	Want      Kind
 	At        Position
 	Functions []Function
 	Elsewhere []string // variables that other expressions have and this one does not, for errors
-	FromText  string   // what makes a number of a text, for errors: "float(...)" if it is ""
+	FromText  string   // text-to-number conversion that hints suggest; default "float(...)"
 
 	// Missing reports whether a field of a variable holds a stand-in for an
 	// unknown value, so that ?? and == nil treat it as nil. It may be nil.
@@ -77,21 +81,23 @@ type Options struct {
 
 func (o Options) fromText() string { return cmp.Or(o.FromText, "float(...)") }
 
-// A Program is a compiled expression. It is not changed once made, and may be run by several evaluators at once.
+// A Program is a compiled expression. It is immutable, so several evaluators
+// may run it at once.
 type Program struct {
 	source  string
 	at      Position
 	want    Kind
 	env     reflect.Type
 	program *vm.Program
-	looks   map[string]int // how often a variable ("member"), or a field of one ("member.rack"), is looked at
-	inner   map[string]int // how often only for the sake of a field of it
-	through map[string]int // how often a value of a mapping is looked at by a function that does without it
+	looks   map[string]int // reads of each path, such as "member.rack"
+	inner   map[string]int // reads that only select a field
+	through map[string]int // reads through an Entry function
 
 	optional map[string]bool // paths that are tested for nil
 }
 
-// Compile checks a source and compiles it. An error is an [*Error]. It takes no longer than milliseconds, whatever the source is.
+// Compile checks and compiles source. Any error is an [*Error]. It takes at
+// most milliseconds for any input.
 func Compile(source string, o Options) (p *Program, err error) {
 	if len(source) > MaxSource {
 		problem := fmt.Sprintf("the expression is %d bytes long; the limit is %d", len(source), MaxSource)
@@ -107,7 +113,7 @@ func Compile(source string, o Options) (p *Program, err error) {
 		return nil, e
 	}
 	defer func() {
-		if r := recover(); r != nil { // a fault of the compiler must not end the program
+		if r := recover(); r != nil { // a compiler bug must not crash the program
 			p, err = nil, fault(source, o.At, 1, 0, fmt.Sprintf("the expression cannot be compiled: %v", r), "")
 		}
 	}()
@@ -131,7 +137,7 @@ func Compile(source string, o Options) (p *Program, err error) {
 		problem, hint := explain(known.Message, o)
 		return nil, fault(source, o.At, known.Line, known.Column, problem, hint)
 	case err != nil:
-		first, _, _ := strings.Cut(err.Error(), "\n") // what follows is a stack
+		first, _, _ := strings.Cut(err.Error(), "\n") // drop the stack trace
 		return nil, fault(source, o.At, 1, 0, "the expression cannot be compiled: "+first, "")
 	case g.problem != "":
 		line, column := place(source, g.offset)
@@ -146,25 +152,27 @@ func Compile(source string, o Options) (p *Program, err error) {
 	}, nil
 }
 
-// Source returns what was compiled.
+// Source returns the expression's text.
 func (p *Program) Source() string { return p.source }
 
-// LooksAt tells whether the result can depend on a variable ("member"), a field of one ("partition.number") or a value of a mapping in
-// one ("member.labels.tier").
+// LooksAt reports whether the result can depend on path. A path names a
+// variable ("member"), a field ("partition.number") or a map entry
+// ("member.labels.tier").
 func (p *Program) LooksAt(path string) bool {
 	if p.looks[path] > 0 {
 		return true
 	}
 	for i, r := range path {
 		if r == '.' && p.looks[path[:i]] > p.inner[path[:i]] {
-			return true // what has it is used as a whole somewhere
+			return true // an enclosing value is used as a whole
 		}
 	}
 	return false
 }
 
-// Entries names the fields of a variable, or the values of a mapping, that are looked at by names that are written out, sorted:
-// "tier" of "member.labels" for member.labels.tier. Those whose names are computed are not among them.
+// Entries returns the sorted fields or map keys that the expression reads below
+// a path. For member.labels.tier, Entries("member.labels") returns "tier".
+// Computed keys are not included.
 func (p *Program) Entries(of string) []string {
 	var names []string
 	for path := range p.looks {
@@ -176,9 +184,9 @@ func (p *Program) Entries(of string) []string {
 	return names
 }
 
-// Needs tells whether a value of a mapping ("member.labels.tier") is looked at by its name and not only through a function that does
-// without it, see [Function]. What uses the mapping as a whole does not count.
-// A value that the expression tests for nil is not needed either.
+// Needs reports whether the expression reads a map entry by name without
+// handling its absence. A test for nil handles it, as does [Function.Entry].
+// Uses of the whole map do not count.
 func (p *Program) Needs(path string) bool {
 	return p.looks[path] > p.through[path] && !p.Optional(path)
 }
@@ -187,7 +195,7 @@ func (p *Program) Needs(path string) bool {
 // handles its absence itself.
 func (p *Program) Optional(path string) bool { return p.optional[path] }
 
-// checkNesting counts brackets before anything recursive sees the source.
+// checkNesting limits the depth of brackets before the recursive parser runs.
 func checkNesting(source string, at Position) *Error {
 	depth, quote, escaped := 0, rune(0), false
 	for i, r := range source {
@@ -213,7 +221,7 @@ func checkNesting(source string, at Position) *Error {
 	return nil
 }
 
-// place turns an offset in characters into a line from 1 and a character of it from 0.
+// place converts a character offset to a 1-based line and a 0-based column.
 func place(source string, offset int) (line, column int) {
 	line = 1
 	for _, r := range source {
@@ -229,8 +237,8 @@ func place(source string, offset int) (line, column int) {
 	return line, column
 }
 
-// checkResult compares the type of what a node gives with what is wanted, wherever the compiler knows it. line and column are what a
-// fault is told of, which for branches is where they are.
+// checkResult checks n's static type, if known, against o.Want. It reports a
+// mismatch at line and column, or at the offending branch.
 func checkResult(n ast.Node, source string, o Options, line, column int) error {
 	branches := []ast.Node{}
 	switch node := n.(type) {
@@ -251,7 +259,8 @@ func checkResult(n ast.Node, source string, o Options, line, column int) error {
 			return e
 		}
 	}
-	if t := n.Type(); len(branches) == 0 && t != nil && t.Kind() != reflect.Interface { // else an evaluation finds out
+	// Other types are checked at run time.
+	if t := n.Type(); len(branches) == 0 && t != nil && t.Kind() != reflect.Interface {
 		if problem, hint := o.Want.check(t, o.fromText()); problem != "" {
 			return fault(source, o.At, line, column, problem, hint)
 		}
@@ -295,7 +304,7 @@ func isScalar(t reflect.Type) bool {
 	return t != nil && (isNumber(t) || t.Kind() == reflect.String || t.Kind() == reflect.Bool)
 }
 
-// typeName is how a type is called in errors.
+// typeName returns the name of a type for error messages.
 func typeName(t reflect.Type) string {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()

@@ -1,19 +1,22 @@
-// Package expression compiles and runs single expressions of expr-lang/expr, so that one written by somebody who means harm, or by
-// mistake, can neither hang the program, nor exhaust its memory, nor crash it.
+// Package expression compiles and runs expr-lang/expr expressions safely. A
+// malicious or mistaken expression cannot hang the program, crash it or exhaust
+// its memory. The package provides limits, type checks and error positions.
+// Callers define the variables and interpret the results.
 //
-// What belongs here: bounds, checks of types, positions in errors. What does not: which variables there are, and what a result is good for.
+// # Limits
 //
-// # Bounds
+// An expression has at most MaxSource bytes, MaxNesting levels of brackets and
+// maxNodes nodes. It may call only the builtins listed by [Builtins]. The
+// remaining sources of unbounded work each have their own limit:
 //
-// A source has MaxSource bytes, brackets nest MaxNesting deep, the tree has maxNodes nodes, and only the builtins that Builtins lists
-// exist. Of what is left, these could still grow without end or take for ever, and each has a bound of its own:
+//   - Loops such as all, filter and map cost one step per element. An
+//     [Evaluator] checks its budget and its context at every step.
+//   - Concatenation yields at most maxText bytes. No builtin lengthens text.
+//   - Lists and maps contain only scalars or literals. This rules out nested
+//     lists with shared elements, which take exponential time to compare.
+//   - A range must follow "in" and have literal bounds.
+//   - A "matches" pattern must be a literal, and small when compiled.
 //
-//   - Loops (all, filter, map and so on) count a step for each element. An Evaluator has a budget of steps, and looks at its context while
-//     it counts.
-//   - Text that is put together by + has maxText bytes at most. No builtin makes text longer otherwise.
-//   - Lists and mappings are made of numbers, text and booleans, or are written out. Lists of lists that share their elements, which take
-//     exponential time to compare, cannot be made.
-//   - Ranges stand behind "in" only, with their bounds written out. Patterns of "matches" are written out, and are small once compiled.
-//
-// So what one evaluation does outside of loops is bounded by the length of the source and of the host's own texts.
+// Outside loops, the work is therefore bounded by the length of the expression
+// and of the caller's strings.
 package expression

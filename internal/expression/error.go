@@ -5,26 +5,26 @@ import (
 	"strings"
 )
 
-// A Position is where a source begins, for errors. Line and Column count from 1; 0 means that the source is in no file, and only the
-// place within it is told.
+// A Position locates the start of an expression in a file. Line and Column
+// count from 1. If Line is 0, errors give positions within the expression.
 type Position struct {
 	File         string
 	Line, Column int
-	Indent       int    // what stands before each line but the first, in characters
+	Indent       int    // indentation of the lines after the first, in characters
 	What         string // what the expression is for, such as "weight"
 }
 
-// An Error says what is wrong with an expression, or why it could not be evaluated, with the line at fault and a mark below it.
+// An Error describes a failure to compile or evaluate an expression.
 type Error struct {
-	Position        // of the fault
+	Position        // where the problem is
 	Problem  string // what is wrong
 	Hint     string // what to do about it, "" if that is not known
 	Source   string // the line of the source, "" if the fault is in none
-	Mark     int    // the character of Source that is at fault, from 0
-	Err      error  // what ended an evaluation from outside, or ErrBudget; else nil
+	Mark     int    // 0-based index of the offending character in Source
+	Err      error  // the context's error, ErrBudget or nil
 }
 
-// Error is one line, and below it the line of the source with its mark.
+// Error returns a one-line message, followed by the source line and a caret.
 func (e *Error) Error() string {
 	var b strings.Builder
 	if e.File != "" {
@@ -51,10 +51,10 @@ func (e *Error) Error() string {
 
 func (e *Error) Unwrap() error { return e.Err }
 
-// excerpt is how much of a line an error shows around its mark.
+// excerpt is the number of characters shown on each side of the caret.
 const excerpt = 60
 
-// fault makes the error for a place in the source: a line from 1 and a character of it from 0.
+// fault returns an Error at a 1-based line and 0-based column of source.
 func fault(source string, at Position, line, column int, problem, hint string) *Error {
 	e := &Error{Position: at, Problem: problem, Hint: hint}
 	lines := strings.Split(source, "\n")

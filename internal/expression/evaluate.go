@@ -13,32 +13,36 @@ import (
 	"github.com/expr-lang/expr/vm"
 )
 
-// ErrBudget is found in the error of an evaluation that takes more steps than its evaluator has, or than [MaxSteps].
+// ErrBudget is wrapped by the error of an evaluation that exceeds its
+// evaluator's budget or [MaxSteps].
 var ErrBudget = errors.New("evaluation exceeded its step budget")
 
-// DefaultBudget is how many steps an [Evaluator] has if nothing else is said: an evaluation is one, and each element that a loop
-// looks at. A step takes about 100 nanoseconds.
+// DefaultBudget is the default number of steps for an [Evaluator]. Each
+// evaluation and each loop iteration is one step, of about 100 nanoseconds.
 const DefaultBudget = 50_000_000
 
-// MaxSteps is how many steps one evaluation may take of its evaluator's budget, about half a second's worth.
+// MaxSteps limits a single evaluation, to about half a second.
 const MaxSteps = 5_000_000
 
-// Env is embedded by structs that expressions are evaluated on. [Evaluator.Attach] fills it in.
+// Env is embedded by structs that expressions are evaluated on.
+// [Evaluator.Attach] fills it in.
 type Env struct{ evaluator *Evaluator }
 
 func (e Env) running() *Evaluator { return e.evaluator }
 
-// An Evaluator runs programs, one after another: it is for one goroutine. All that it runs shares one budget and one context.
+// An Evaluator runs programs under one shared budget and context. It is not
+// safe for concurrent use.
 type Evaluator struct {
 	vm    vm.VM
-	left  int64 // of the budget
-	taken int64 // by the evaluation that runs
+	left  int64 // remaining budget
+	taken int64 // steps of the current evaluation
 	ended atomic.Bool
 	ctx   context.Context
 	stop  func() bool
 }
 
-// NewEvaluator makes an evaluator that ends with ctx, or when budget steps are done; 0 means [DefaultBudget]. [Evaluator.Close] it.
+// NewEvaluator returns an evaluator that stops when ctx is done or after budget
+// steps. Zero means [DefaultBudget]. The caller must call [Evaluator.Close].
 func NewEvaluator(ctx context.Context, budget int64) *Evaluator {
 	if budget == 0 {
 		budget = DefaultBudget
@@ -50,13 +54,14 @@ func NewEvaluator(ctx context.Context, budget int64) *Evaluator {
 	return e
 }
 
-// Attach makes an environment one that this evaluator runs programs on.
+// Attach binds env to e, so that loops count against e's budget.
 func (e *Evaluator) Attach(env *Env) { env.evaluator = e }
 
-// Close lets go of the context.
+// Close stops watching the context.
 func (e *Evaluator) Close() { e.stop() }
 
-// count takes a step.
+// count charges one step. It fails if the budget is spent or the context is
+// done.
 func (e *Evaluator) count() error {
 	e.left--
 	if e.taken++; e.left < 0 || e.taken > MaxSteps {
@@ -80,7 +85,8 @@ func step(arguments ...any) (any, error) {
 	return true, nil
 }
 
-// run evaluates a program. env is of the type that it was compiled for, and attached to e.
+// run evaluates p. env must have the type that p was compiled for, and be
+// attached to e.
 func (e *Evaluator) run(p *Program, env any) (any, error) {
 	if reflect.TypeOf(env) != p.env {
 		return nil, fmt.Errorf("expression: compiled for %v, run on %T", p.env, env)
@@ -96,7 +102,7 @@ func (e *Evaluator) run(p *Program, env any) (any, error) {
 	return result, nil
 }
 
-// failed makes an error of what an evaluation ended with.
+// failed converts a run-time error to an [*Error].
 func (p *Program) failed(err error) error {
 	var known *file.Error
 	if !errors.As(err, &known) {
@@ -120,7 +126,8 @@ func (p *Program) wrong(what string) error {
 	return fault(p.source, p.at, 1, 0, fmt.Sprintf("expected %s, got %s", p.want, what), "")
 }
 
-// Unfit is the error for a number that this program gave and that its caller has no use for; wanted says what would be of use.
+// Unfit returns the error for a result x that the caller rejects. wanted
+// describes the acceptable values.
 func (p *Program) Unfit(x float64, wanted string) error {
 	return fault(p.source, p.at, 1, 0, fmt.Sprintf("expected %s, got %v", wanted, x), "")
 }
@@ -138,7 +145,8 @@ func (e *Evaluator) Bool(p *Program, env any) (bool, error) {
 	return b, nil
 }
 
-// Number evaluates a program that was compiled for Number. The number is finite.
+// Number evaluates a program that was compiled for Number. The number is
+// finite.
 func (e *Evaluator) Number(p *Program, env any) (float64, error) {
 	result, err := e.run(p, env)
 	if err != nil {
@@ -151,7 +159,8 @@ func (e *Evaluator) Number(p *Program, env any) (float64, error) {
 	return x, nil
 }
 
-// Key evaluates a program that was compiled for Key: results that are equal have equal keys, and no others.
+// Key evaluates a program that was compiled for Key. Two results have the same
+// key if and only if they are equal.
 func (e *Evaluator) Key(p *Program, env any) (string, error) {
 	result, err := e.run(p, env)
 	if err != nil {
@@ -170,7 +179,7 @@ func (e *Evaluator) Key(p *Program, env any) (string, error) {
 	return fmt.Sprint(x + 0), nil // + 0 makes -0 the same as 0
 }
 
-// number is a number as the compiler may give it.
+// number converts a result of any numeric type to float64.
 func number(result any) (float64, bool) {
 	switch x := result.(type) {
 	case float64:
@@ -192,7 +201,7 @@ func number(result any) (float64, bool) {
 	return 0, false
 }
 
-// shown is a result as errors show it.
+// shown formats a result for an error message.
 func shown(result any) string {
 	switch x := result.(type) {
 	case nil:

@@ -18,7 +18,8 @@ var (
 	mismatch     = regexp.MustCompile(`^invalid operation: (\S+) \(mismatched types? (.+)\)$`)
 )
 
-// explain puts the compiler's message into the words of who writes expressions, with what was probably meant.
+// explain rewords a compiler message for the expression's author, and suggests
+// a fix.
 func explain(message string, o Options) (problem, hint string) {
 	if m := unknownName.FindStringSubmatch(message); m != nil {
 		names := slices.Concat(builtins, fields(reflect.TypeOf(o.Env)))
@@ -87,7 +88,7 @@ func conversion(operator, types, fromText string) string {
 	return ""
 }
 
-// plainTypes replaces the names of Go's types that the compiler may mention.
+// plainTypes replaces Go type names with the terms of the rules language.
 func plainTypes(text string) string {
 	for _, pair := range [][2]string{
 		{"float64", "number"}, {"int", "number"}, {"string", "text"}, {"bool", "boolean"},
@@ -98,7 +99,7 @@ func plainTypes(text string) string {
 	return text
 }
 
-// meant suggests the nearest name, or lists those that there are.
+// meant suggests the nearest name, or else lists the available names.
 func meant(written string, names, listed []string) string {
 	if best := suggest.Nearest(written, names); best != "" {
 		return fmt.Sprintf("did you mean %q?", best)
@@ -106,7 +107,7 @@ func meant(written string, names, listed []string) string {
 	return "available names: " + strings.Join(listed, ", ")
 }
 
-// fields lists the names that expressions know the fields of a struct by, sorted.
+// fields returns the sorted names of a struct's fields, as used in expressions.
 func fields(t reflect.Type) (names []string) {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
 		t = t.Elem()
@@ -130,7 +131,8 @@ func nameOf(f reflect.StructField) string {
 	return f.Name
 }
 
-// owner finds the struct that the compiler calls by its Go type, and the name of the variable that it is reached by.
+// owner searches t for the Go type named wanted. It returns the name of the
+// variable that has this type, and the type.
 func owner(t reflect.Type, name, wanted string, depth int) (string, reflect.Type) {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
 		t = t.Elem()

@@ -127,7 +127,7 @@ func TestResults(t *testing.T) {
 
 var update = flag.Bool("update", false, "write the errors as they are now")
 
-// The errors are in testdata as they look, for reviews of what they say.
+// The error messages are kept in testdata, so that changes show up in review.
 func TestErrors(t *testing.T) {
 	on := sample()
 	run := expression.NewEvaluator(t.Context(), 0)
@@ -245,7 +245,7 @@ func TestLooksAt(t *testing.T) {
 	}
 }
 
-// Values of mappings are told apart, unless the mapping as a whole is used.
+// LooksAt distinguishes map entries, unless the whole map is used.
 func TestLooksAtLabels(t *testing.T) {
 	for source, want := range map[string][2]bool{
 		`member.labels.tier == ""`:                       {true, false},
@@ -267,7 +267,7 @@ func TestLooksAtLabels(t *testing.T) {
 	}
 }
 
-// What is looked at by its name is told, and whether it can be done without.
+// Entries lists the entries read by name, and Needs selects the required ones.
 func TestEntries(t *testing.T) {
 	either := expression.Function{
 		Name: "either", Usage: "either(labels, name, otherwise)", Entry: true,
@@ -307,7 +307,7 @@ func TestEntries(t *testing.T) {
 
 const loopOverLoops = `count(big, count(big, count(big, # > 1) > 1) > 1)`
 
-// A loop over loops ends with its context, long before it would by itself.
+// Cancelling the context stops a long nested loop.
 func TestAbandon(t *testing.T) {
 	p, err := compile(loopOverLoops, expression.Number)
 	if err != nil {
@@ -327,7 +327,7 @@ func TestAbandon(t *testing.T) {
 	}
 }
 
-// Where its context does not end it, the budget does.
+// The budget stops a long nested loop.
 func TestEndless(t *testing.T) {
 	p, err := compile(loopOverLoops, expression.Number)
 	if err != nil {
@@ -348,7 +348,8 @@ func TestEndless(t *testing.T) {
 	}
 }
 
-// A pattern is refused before anybody expands it: what its compilation would take is more than all else that expressions may take.
+// A large pattern is refused before it is compiled, because compiling is the
+// expensive part.
 func TestPatternsAreRefusedEarly(t *testing.T) {
 	source := `member.id matches "` + strings.Repeat(".{1000}", 570) + `"`
 	var before, after runtime.MemStats
@@ -362,7 +363,8 @@ func TestPatternsAreRefusedEarly(t *testing.T) {
 	}
 }
 
-// A program is never run on another type, where field numbers would mean other fields.
+// A program is never run on another type, where field numbers would mean other
+// fields.
 func TestOtherType(t *testing.T) {
 	p, err := compile(`member.load`, expression.Number)
 	if err != nil {
@@ -380,7 +382,7 @@ func TestOtherType(t *testing.T) {
 	}
 }
 
-// Whatever the source is: compiling and running it ends soon, and an error is one of ours.
+// Any source compiles and runs quickly, or fails with an *Error.
 func FuzzExpression(f *testing.F) {
 	for _, s := range hostile {
 		f.Add(s[:min(len(s), 600)]) // long ones make for slow mutations

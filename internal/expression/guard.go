@@ -20,31 +20,33 @@ var builtins = []string{
 	"trimPrefix", "trimSuffix", "upper",
 }
 
-// Names of the functions that the guard puts in. No source can spell them.
+// Names of the functions that the guard inserts. They are not valid
+// identifiers, so expressions cannot call them.
 const (
 	stepName = "·step"
 
-	hostPrefix = "·host·" // before the name of a function of the host, for what has the environment as its first argument
+	hostPrefix = "·host·" // marks the variant of a Function that also takes the environment
 )
 
-// A guard is shown every node of an expression, inner ones first, once their types are known. It notes the first one that is not
-// allowed, counts what is looked at, and puts counters into loops.
+// A guard visits a type-checked expression from the leaves up. It records the
+// first forbidden node, counts variable reads, and adds step counters to loops.
 type guard struct {
 	problem  string // the first, "" if there is none
 	hint     string
 	offset   int                 // of the problem, in characters
-	looks    map[string]int      // how often what is looked at, by its path
-	inner    map[string]int      // how often only for the sake of a field
-	through  map[string]int      // how often only by a function that does without it
+	looks    map[string]int      // reads of each path
+	inner    map[string]int      // reads that only select a field
+	through  map[string]int      // reads through an Entry function
 	optional map[string]bool     // paths that are tested for nil
 	declared map[string]bool     // names of let variables
-	seen     map[ast.Node]bool   // a < b < c shares the node b, which is shown twice
+	seen     map[ast.Node]bool   // a < b < c visits the node b twice
 	root     file.Location       // of the outermost node
 	fromText string              // see Options
-	hosts    map[string]Function // of the host
+	hosts    map[string]Function // the caller's functions, by name
 }
 
-// options are what a source is checked with, and compiled with if there is a guard.
+// options returns the expr options for type checking if g is nil, and for the
+// final compilation otherwise.
 func options(o Options, g *guard) []expr.Option {
 	options := []expr.Option{expr.Env(o.Env), expr.MaxNodes(maxNodes), expr.DisableAllBuiltins(), expr.Optimize(g != nil)}
 	for _, name := range builtins {
@@ -70,7 +72,7 @@ func options(o Options, g *guard) []expr.Option {
 		expr.Patch(characters{}))
 }
 
-// withEnv is types of functions with the environment before their arguments.
+// withEnv adds the environment as the first parameter of each signature.
 func withEnv(functions []any) []any {
 	list := make([]any, len(functions))
 	for k, function := range functions {
@@ -87,7 +89,7 @@ func withEnv(functions []any) []any {
 	return list
 }
 
-// Visit is called by the compiler.
+// Visit implements [ast.Visitor].
 func (g *guard) Visit(n *ast.Node) {
 	if g.seen[*n] {
 		return
@@ -130,7 +132,8 @@ func (g *guard) refuse(n ast.Node, problem, hint string) {
 	}
 }
 
-// hidden calls a function of the guard's own with the environment.
+// hidden builds a call of an inserted function, with the environment as its
+// first argument.
 func (g *guard) hidden(name string, arguments ...ast.Node) *ast.CallNode {
 	env := &ast.IdentifierNode{Value: "$env"}
 	c := &ast.CallNode{Callee: &ast.IdentifierNode{Value: name}, Arguments: append([]ast.Node{env}, arguments...)}
@@ -138,7 +141,7 @@ func (g *guard) hidden(name string, arguments ...ast.Node) *ast.CallNode {
 	return c
 }
 
-// member notes which variable or field of one a field is taken of.
+// member records the read of a field.
 func (g *guard) member(n *ast.MemberNode) {
 	field, ok := n.Property.(*ast.StringNode)
 	if of := path(n.Node); ok && of != "" {
@@ -147,7 +150,7 @@ func (g *guard) member(n *ast.MemberNode) {
 	}
 }
 
-// path is how a node would be written if it is a variable or a field of one, and of that only; else "".
+// path returns the dotted path of a variable or field, or "" for other nodes.
 func path(n ast.Node) string {
 	switch node := n.(type) {
 	case *ast.IdentifierNode:
@@ -163,14 +166,14 @@ func path(n ast.Node) string {
 	return ""
 }
 
-// element checks what a list or a mapping is made of.
+// element refuses a list or map element that is neither a scalar nor a literal.
 func (g *guard) element(n ast.Node) {
 	if !isScalar(n.Type()) && !written(n) {
 		g.refuse(n, "elements of a list or mapping must be numbers, text, booleans or literals", "")
 	}
 }
 
-// written tells whether a node is written out: what it is does not depend on anything.
+// written reports whether n consists only of literals.
 func written(n ast.Node) bool {
 	switch node := n.(type) {
 	case *ast.NilNode, *ast.IntegerNode, *ast.FloatNode, *ast.BoolNode, *ast.StringNode:
@@ -187,7 +190,7 @@ func written(n ast.Node) bool {
 	return false
 }
 
-// call hands the environment on to functions of the host.
+// call rewrites a call of a [Function] to pass the environment too.
 func (g *guard) call(n *ast.CallNode) {
 	var f Function
 	name, ok := n.Callee.(*ast.IdentifierNode)
@@ -275,7 +278,8 @@ func presentType(n ast.Node) reflect.Type {
 
 const rangeProblem = `a range is allowed only after "in"`
 
-// span notes a range as a problem, which it is not if it turns out to stand behind "in".
+// span refuses a range. If a valid range turns out to follow "in", binary
+// withdraws the refusal.
 func (g *guard) span(n *ast.BinaryNode) {
 	from, ok := n.Left.(*ast.IntegerNode)
 	to, too := n.Right.(*ast.IntegerNode)

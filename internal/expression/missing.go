@@ -101,7 +101,7 @@ func (m missing) nullable(n *ast.Node) {
 		*n = &c
 	case *ast.ConditionalNode:
 		if isNil(node.Exp1) || isNil(node.Exp2) {
-			return // the expression says itself when it is nil
+			return // the expression has an explicit nil branch
 		}
 		c := *node
 		m.nullable(&c.Exp1)

@@ -7,8 +7,9 @@ import (
 	"github.com/expr-lang/expr/parser"
 )
 
-// checkPatterns looks at what stands behind "matches" before the compiler does, which would expand {1000} into a thousand parts. A source that
-// cannot be parsed is left to the compiler.
+// checkPatterns checks the patterns of "matches" before the compiler expands
+// repetitions such as {1000}. It leaves the expression's syntax errors to the
+// compiler.
 func checkPatterns(source string, at Position) error {
 	p := &patterns{}
 	if tree, err := parser.Parse(source); err == nil {
@@ -27,7 +28,7 @@ type patterns struct {
 	offset        int // in characters
 }
 
-// Visit is called for every node.
+// Visit implements [ast.Visitor].
 func (p *patterns) Visit(n *ast.Node) {
 	node, ok := (*n).(*ast.BinaryNode)
 	if !ok || node.Operator != "matches" || p.problem != "" {
@@ -47,7 +48,7 @@ func (p *patterns) Visit(n *ast.Node) {
 	}
 }
 
-// weigh estimates how large a pattern is once its repetitions are written out, without doing so.
+// weigh estimates the size of a pattern with its repetitions expanded.
 func weigh(p *syntax.Regexp) int {
 	size := 1 + len(p.Rune)/16
 	for _, sub := range p.Sub {
@@ -56,5 +57,5 @@ func weigh(p *syntax.Regexp) int {
 	if p.Op == syntax.OpRepeat {
 		size *= max(1, p.Min, p.Max)
 	}
-	return min(size, 1<<20) // the depth of a pattern is bounded, and so is the product
+	return min(size, 1<<20) // the cap prevents overflow
 }

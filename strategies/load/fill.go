@@ -8,7 +8,8 @@ import (
 // underfilled is the share of the even load below which a member is filled up.
 const underfilled = 0.75
 
-// underused returns the members that should get more work although all keep up.
+// underused returns the members that should get more work even if no member is
+// behind.
 func (p *plan) underused() (list []int32) {
 	for _, m := range p.active {
 		if len(p.owned[m]) == 0 || p.weight != nil && p.isUnderfilled(m) {
@@ -20,8 +21,9 @@ func (p *plan) underused() (list []int32) {
 
 func (p *plan) isUnderfilled(m int32) bool { return p.level(m, p.load[m]) < underfilled*p.evenLevel() }
 
-// fill moves partitions from the highest members to the underused ones, for as
-// long as that evens them out. Placed says that these may have got enough.
+// fill moves partitions from the most loaded members to the underused ones,
+// while that improves balance. If placed is true, unowned partitions were just
+// assigned, so it first rechecks which members are still underused.
 func (p *plan) fill(ctx context.Context, underused []int32, placed bool) {
 	if placed {
 		underused = slices.DeleteFunc(underused, func(m int32) bool { return !p.isUnderfilled(m) })
@@ -49,12 +51,12 @@ func (p *plan) fill(ctx context.Context, underused []int32, placed bool) {
 	}
 }
 
-// probeFor returns one light partition with which to try a slow member again, or
-// -1 if the member could not keep up with any.
+// probeFor returns one light partition with which to try a slow member again,
+// or -1 if the member could not keep up with any.
 func (p *plan) probeFor(to int32) int32 {
 	best := int32(-1)
 	for i, from := range p.owner {
-		// An idle partition would show nothing.
+		// An idle partition would not measure the member's speed.
 		if from >= 0 && len(p.owned[from]) > 1 && p.Work[i] > 0 && (best < 0 || p.demand[i] < p.demand[best]) &&
 			p.table.Subscribed(int(to), int(p.topic[i])) {
 			best = int32(i)
@@ -67,7 +69,7 @@ func (p *plan) probeFor(to int32) int32 {
 }
 
 // bestFor returns the partition that should move to an underused member, or -1.
-// It takes it from the highest member that has one to give.
+// It picks from the most loaded member that can spare one.
 func (p *plan) bestFor(to int32) int32 {
 	best, highest := int32(-1), p.level(to, p.load[to])
 	for _, from := range p.active {
@@ -88,7 +90,8 @@ func (p *plan) bestFor(to int32) int32 {
 }
 
 // fits reports whether an underused member may take a partition, which would
-// bring it to a level. Going far past the even load would only cause more moves.
+// bring it to a level. Going far past the even load would only cause more
+// moves.
 func (p *plan) fits(i, to int32, level float64) bool {
 	return (level <= goal*p.evenLevel() || len(p.owned[to]) == 0) &&
 		!p.tooSlow(i, to, p.Members[p.owner[i]].PartitionSpeed) && p.table.Subscribed(int(to), int(p.topic[i]))

@@ -16,7 +16,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A member owns partitions with so much work, and each has backlog seconds of it.
+// A member describes a test member: the work of each partition, and the backlog
+// per partition in seconds.
 type member struct {
 	work                     []float64
 	backlog                  float64
@@ -223,8 +224,8 @@ func drawGroup(t *rapid.T) *strategy.Group {
 	return g
 }
 
-// With any signals, assignments are valid and reproducible. With the same signals,
-// rebalances come to an end.
+// Assignments are valid and reproducible for any signals. If the signals stay
+// the same, repeated rebalances converge.
 func TestAnySignals(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g, assignor := drawGroup(t), strategy.Cooperative(load.Assignor{})

@@ -10,12 +10,12 @@ import (
 )
 
 const (
-	// catchUp is the seconds in which a backlog should be gone.
+	// catchUp is the time allowed for clearing a backlog, in seconds.
 	catchUp = 20
-	// reserve is the share of the members that is spread over all partitions, so
-	// that idle ones are balanced by count.
+	// reserve is the fraction of the group's total speed that is added as work,
+	// evenly over all partitions. It makes idle partitions balance by count.
 	reserve = 0.01
-	// comfortable is the load up to which a member takes work without need.
+	// comfortable is the highest load at which a member still has spare room.
 	comfortable = workload.TargetUtilisation
 	// leastGain is what a move must gain, as a share of the even load.
 	leastGain = 0.02
@@ -33,8 +33,8 @@ const (
 	causeMakeRoom       // its owner takes a larger one
 )
 
-// A plan is an assignment in the making. A member's load is its utilisation,
-// with a part of its backlog.
+// A plan is an assignment under construction. A member's load is its
+// utilisation plus the work needed to clear its backlog within catchUp.
 type plan struct {
 	*workload.Model
 	table *strategy.Table
@@ -48,7 +48,7 @@ type plan struct {
 	load    []float64
 	active  []int32   // the members that are not draining
 	weight  []float64 // turns a load into a share of the member's Capacity; nil if all are equal
-	steep   float64   // above the level of any comfortable member
+	steep   float64   // offset that ranks busy members above all comfortable ones
 	even    float64   // the load of each member if work could be divided freely
 	reserve float64   // work per partition
 }
@@ -97,8 +97,9 @@ func (p *plan) share(i, m int32) float64 {
 	return (min(p.demand[i], member.PartitionSpeed) + p.reserve) / member.Speed
 }
 
-// level is what placing and filling make even. It follows Capacity while the
-// member is comfortable, and the measured load after that.
+// level returns the value that place and fill equalize. Up to the comfortable
+// load, it is scaled by the configured Capacity. Above that, only the measured
+// load counts.
 func (p *plan) level(m int32, load float64) float64 {
 	if p.weight == nil {
 		return load
@@ -126,8 +127,8 @@ func (p *plan) move(i, to int32, why cause) {
 	p.owned[to], p.load[to] = append(p.owned[to], i), p.load[to]+p.share(i, to)
 }
 
-// tooSlow reports whether member m could hardly keep up with partition i alone,
-// although one that is clearly faster could do better.
+// tooSlow reports whether partition i alone would strain member m, and the
+// speed other is clearly higher than m's.
 func (p *plan) tooSlow(i, m int32, other float64) bool {
 	speed := p.Members[m].PartitionSpeed
 	return p.Work[i] > comfortable*speed && other > clearlyFaster*speed

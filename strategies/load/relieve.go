@@ -8,14 +8,14 @@ import (
 )
 
 const (
-	// A member gives up partitions if its load is above overloaded, and above
-	// uneven times the even load. It must also be behind by so many seconds,
-	// and by more records than queue up by chance.
+	// A member gives up partitions if its load exceeds both overloaded and
+	// uneven times the even load. Its backlog must also exceed behind seconds
+	// and reach queue records, which rules out random bursts.
 	overloaded = 0.9
 	uneven     = 1.1
 	behind     = 0.4
 	queue      = 8
-	// It stops at goal times the even load, or at relaxed if that is more.
+	// Shedding stops at a load of max(goal * even load, relaxed).
 	goal    = 1.05
 	relaxed = 0.7
 	// clearlyFaster is a ratio of speeds that noise does not explain.
@@ -27,7 +27,8 @@ func (p *plan) relieve(ctx context.Context) {
 	var shedding []int32
 	shared := p.Typical().Slowdown
 	for _, m := range p.active {
-		// If most members have slowed down and lack room, moves do not cure the cause.
+		// If most members have slowed down and lack room, moves do not cure the
+		// cause.
 		if shared > clearlyFaster && p.even > relaxed && p.Members[m].Slowdown < 2*shared {
 			continue
 		}
@@ -62,7 +63,8 @@ func (p *plan) goal() float64 { return max(relaxed, goal*p.even) }
 func (p *plan) isOverloaded(m int32) bool {
 	var backlog, records float64
 	for _, i := range p.owned[m] {
-		// The backlog of a partition that has a full slot says nothing about the member.
+		// Skip partitions that are capped by the per-partition speed. Their
+		// backlog does not show that the member is overloaded.
 		if member := p.Members[m]; p.Work[i] < member.PartitionSpeed || member.PartitionSpeed == member.Speed {
 			backlog, records = backlog+p.Backlog[i], records+p.waiting(i)
 		}
@@ -73,8 +75,8 @@ func (p *plan) isOverloaded(m int32) bool {
 	return p.load[m] > max(overloaded, uneven*p.even) && backlog > behind*p.Members[m].Speed && records >= queue
 }
 
-// waiting returns the records of a partition's backlog. Without a cost, any backlog
-// counts as a queue.
+// waiting returns a partition's backlog in records. If the cost per record is
+// unknown, any backlog counts as at least queue records.
 func (p *plan) waiting(i int32) float64 {
 	if p.Cost[i] == 0 {
 		return math.Ceil(p.Backlog[i]) * queue
@@ -147,11 +149,11 @@ func (p *plan) lightest(i int32, limit float64) (best int32, load float64) {
 	return best, limit
 }
 
-// shed makes the one move that lowers the higher of the two loads most. It returns
-// the receiver, or -1.
+// shed makes the one move that lowers the higher of the two loads most. It
+// returns the receiver, or -1.
 func (p *plan) shed(from int32, why cause) int32 {
 	best, to, peak := int32(-1), int32(-1), p.load[from]-leastGain*p.even
-	// Large ones come first, so that the small ones need no search.
+	// Try large partitions first, so that the loop can stop early.
 	slices.SortFunc(p.owned[from], p.largerFirst)
 	for _, i := range p.owned[from] {
 		without := p.load[from] - p.share(i, from)
@@ -172,8 +174,9 @@ func (p *plan) largerFirst(a, b int32) int {
 	return cmp.Or(cmp.Compare(p.demand[b], p.demand[a]), cmp.Compare(a, b))
 }
 
-// exchange helps a member whose partitions are too large for any single move. It
-// gives the second largest to a member that makes room for it, if that pays.
+// exchange helps a member whose partitions are too large for any single move.
+// It gives the second largest to another member, which sheds partitions to make
+// room. It reverts these moves unless the peak load clearly falls.
 func (p *plan) exchange(from int32) bool {
 	if len(p.owned[from]) < 2 || p.load[from] <= max(overloaded, uneven*p.even) {
 		return false

@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Three partitions while consumers come and go: nobody gets more than ⌈3/C⌉, and the fourth consumer gets nothing.
+// Three partitions while consumers come and go: nobody gets more than ⌈3/C⌉,
+// and the fourth consumer gets nothing.
 func ExampleAssignor() {
 	for _, consumers := range []int{1, 2, 3, 4, 3, 2, 1} {
 		g := &strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: 3}}}
@@ -41,7 +42,7 @@ func ExampleAssignor() {
 	// c0 [0 1 2]
 }
 
-// The two ways to cut differ where the partitions do not come out even.
+// The two variants differ when the partitions do not divide evenly.
 func ExampleAssignor_even() {
 	for _, size := range []struct{ partitions, consumers int }{{3, 2}, {5, 4}, {7, 3}, {9, 8}, {10, 4}} {
 		g := &strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: int32(size.partitions)}}}

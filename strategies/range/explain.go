@@ -30,7 +30,7 @@ func (a Assignor) Explain(_ context.Context, g *strategy.Group, answer *strategy
 	readers := t.Readers(topic)
 	place := slices.IndexFunc(readers, func(m int32) bool { return t.Group.Members[m].ID == holder.Member })
 	if place < 0 {
-		return e, nil // the answer is not one of this assignor's
+		return e, nil // another assignor made this assignment
 	}
 	e.Decided = strategy.ObjectiveOrder
 	part := make([]int32, t.Group.Topics[topic].Partitions)
@@ -48,7 +48,7 @@ func (a Assignor) Explain(_ context.Context, g *strategy.Group, answer *strategy
 	return e, nil
 }
 
-// cut divides a topic without a look at racks, and says how.
+// cut divides a topic without regard to racks, and describes the method.
 func (a Assignor) cut(part, readers []int32) string {
 	if a.Even {
 		cutEven(part, readers)

@@ -10,7 +10,7 @@ import (
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 )
 
-// TestJava compares answers with those that Java's RangeAssignor gave for the same groups.
+// TestJava compares assignments with those recorded from Java's RangeAssignor.
 func TestJava(t *testing.T) {
 	text, err := os.ReadFile("../../testdata/cases/java-assign.jsonl")
 	if err != nil {

@@ -7,11 +7,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// alignRacks divides all topics evenly with an eye to racks, if there is any topic for which that makes a difference. Otherwise it
-// does nothing and done is false.
+// alignRacks divides all topics evenly, preferring members in a replica's rack.
+// If racks matter for no topic, it does nothing and done is false.
 //
-// The details are those of Kafka's assignor, as members of one group must answer alike whoever leads: one topic for which racks
-// matter makes all topics that are divided alike go by racks, and a member that names no rack is at home in every one.
+// It matches Kafka's assignor in detail, so that the result does not depend on
+// which client leads the group. If racks matter for one topic, all
+// co-partitioned topics follow racks. A member without a rack matches any rack.
 func (d *division) alignRacks(ctx context.Context) (done bool, err error) {
 	if !slices.ContainsFunc(d.table.Group.Members, func(m strategy.Member) bool { return m.Rack != "" }) {
 		return false, nil
@@ -40,12 +41,13 @@ func (d *division) alignRacks(ctx context.Context) (done bool, err error) {
 	return true, nil
 }
 
-// A cohort is topics that are divided alike: of the same number of partitions, among the same members.
+// A cohort is a set of co-partitioned topics: they have the same partition
+// count and the same subscribers.
 type cohort struct {
 	topics  []int
 	readers []int32
 	racks   map[string]bool // of the readers
-	matters bool            // for at least one of the topics it matters in which rack a reader is
+	matters bool            // racksMatter is true for at least one topic
 }
 
 // cohorts sorts the topics that have partitions and readers into cohorts.
@@ -75,14 +77,15 @@ func (d *division) cohorts() []*cohort {
 	return all
 }
 
-// racksMatter says whether it matters who gets which partition: some reader is in a rack of the topic, and not every partition
-// is in all of its racks.
+// racksMatter reports whether racks can affect a topic's assignment. Some
+// reader must be in one of the topic's racks, and some partition must lack a
+// replica in one of them.
 func racksMatter(topic *strategy.Topic, readers map[string]bool) bool {
 	if len(readers) == 0 || len(topic.Racks) == 0 {
 		return false
 	}
-	last := map[string]int{} // every rack of the topic, with the partition that it was last seen at
-	fewest := -1             // racks of any one partition
+	last := map[string]int{} // rack -> last partition seen in it
+	fewest := -1             // fewest racks of any partition
 	for p, racks := range topic.Racks {
 		distinct := 0
 		for _, rack := range racks {
@@ -106,7 +109,8 @@ func racksMatter(topic *strategy.Topic, readers map[string]bool) bool {
 	return false
 }
 
-// divideCohort finds one division for all topics of a cohort: first what racks allow, then the rest as if there were no racks.
+// divideCohort computes one division for all topics of a cohort. It assigns
+// rack-local partitions first, then the rest.
 func (d *division) divideCohort(c *cohort) {
 	s := newShares(d, c)
 	switch {
@@ -121,14 +125,15 @@ func (d *division) divideCohort(c *cohort) {
 	}
 }
 
-// shares keeps to the even division while partitions are given away in another order: each reader gets size, and extra of
-// them one more, whoever comes first.
+// shares keeps a division even while partitions are assigned out of order. Each
+// reader gets size partitions, and the first extra readers to exceed that get
+// one more.
 type shares struct {
 	*cohort
 	topicRacks  [][][]string // of each topic of the cohort
 	readerRacks []string     // of each reader
-	place       []int32      // of each partition the member it goes to
-	has         []int        // of each reader: partitions so far
+	place       []int32      // member assigned to each partition
+	has         []int        // partitions that each reader has so far
 	size, extra int
 }
 
@@ -171,7 +176,8 @@ func (s *shares) give(p int, reader int) {
 	}
 }
 
-// alignTogether gives each partition number to the first reader that has room and is in a rack of that partition of every topic.
+// alignTogether gives each partition number to the first reader that has room
+// and is in a rack of that partition of every topic.
 func (s *shares) alignTogether() {
 	waiting := map[string][]int{} // readers by rack, in order; those at the front may have no room left
 	for i, rack := range s.readerRacks {
@@ -199,7 +205,8 @@ func (s *shares) alignTogether() {
 	}
 }
 
-// common returns the readers' racks in which partition number p of every topic has a replica.
+// common returns the readers' racks in which partition number p of every topic
+// has a replica.
 func (s *shares) common(p int) []string {
 	var common []string
 	for k, racks := range s.topicRacks {
@@ -215,9 +222,10 @@ func (s *shares) common(p int) []string {
 	return common
 }
 
-// alignAlone gives each reader, in order, the first partitions of the one topic that are in its rack, as many as it has room for.
+// alignAlone handles a cohort of one topic. It fills each reader in turn with
+// the lowest free partitions in its rack.
 func (s *shares) alignAlone() {
-	within := map[string][]int{} // partitions by rack, in order; some may be gone
+	within := map[string][]int{} // partitions by rack, ascending; some may be assigned already
 	for p, racks := range s.topicRacks[0] {
 		for _, rack := range racks {
 			if s.racks[rack] {
@@ -225,7 +233,7 @@ func (s *shares) alignAlone() {
 			}
 		}
 	}
-	next := 0 // no partition below is left
+	next := 0 // all lower partitions are assigned
 	for i, rack := range s.readerRacks {
 		if rack == "" {
 			next = s.take(i, next)
@@ -242,7 +250,7 @@ func (s *shares) alignAlone() {
 	}
 }
 
-// fill gives away what is left, whatever the racks.
+// fill assigns the remaining partitions, ignoring racks.
 func (s *shares) fill() {
 	next := 0
 	for i := range s.readers {
@@ -250,7 +258,8 @@ func (s *shares) fill() {
 	}
 }
 
-// take gives a reader the partitions from number next on that are left, as many as it has room for, and returns where it stopped.
+// take fills a reader with free partitions, starting at next. It returns the
+// partition at which it stopped.
 func (s *shares) take(reader, next int) int {
 	for room := s.room(reader); room > 0 && next < len(s.place); next++ {
 		if s.place[next] == strategy.NoOwner {

@@ -11,8 +11,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestRacksByHand works thousands of small answers out again by walking through every partition and member as the rule is told:
-// first what fits the racks, topics of one shape together, then the rest.
+// TestRacksByHand compares small assignments with a naive implementation. That
+// assigns rack-local partitions first, keeping topics co-partitioned, and then
+// the rest.
 func TestRacksByHand(t *testing.T) {
 	random := rand.New(rand.NewPCG(881, 0))
 	moved := 0
@@ -169,7 +170,8 @@ func deal(place []string, q *quota, members []*strategy.Member, may func(p int, 
 	}
 }
 
-// differ says whether a topic has partitions in different racks, and subscribers in some of these.
+// differ says whether a topic has partitions in different racks, and
+// subscribers in some of these.
 func differ(topic *strategy.Topic, members []*strategy.Member) bool {
 	var all []string
 	for _, racks := range topic.Racks {

@@ -20,7 +20,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// wireName is the protocol name of either variant unless it is given one of its own. It is that of Kafka's clients.
+// wireName is the default protocol name of both variants, as in Kafka's
+// clients.
 const wireName = "range"
 
 // Assignor assigns contiguous ranges of partitions. The zero value uses chunks
@@ -75,11 +76,11 @@ func (a Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 	return t.Assignment(d.owner), nil
 }
 
-// A division is the work of one call.
+// A division is the state of one Assign call.
 type division struct {
 	table   *strategy.Table
 	readers [][]int32 // of each topic: the members that may get its partitions, in order
-	owner   []int32   // the answer: of each partition number the member it goes to
+	owner   []int32   // member assigned to each partition
 }
 
 func newDivision(t *strategy.Table) *division {
@@ -109,12 +110,12 @@ func (d *division) divide(ctx context.Context, even bool) error {
 	return nil
 }
 
-// part returns the stretch of the answer that is about one topic.
+// part returns the slice of d.owner that belongs to a topic.
 func (d *division) part(topic int) []int32 {
 	return d.owner[d.table.Base(topic):d.table.Base(topic+1)]
 }
 
-// cutChunks gives each reader the same number of partitions, rounded up, as long as there are any.
+// cutChunks gives each reader ⌈P/C⌉ partitions until none are left.
 func cutChunks(part, readers []int32) {
 	if len(readers) == 0 {
 		return
@@ -125,7 +126,7 @@ func cutChunks(part, readers []int32) {
 	}
 }
 
-// cutEven gives each reader the same number of partitions, rounded down, and the first ones what is left.
+// cutEven gives each reader ⌊P/C⌋ partitions, and the first P mod C one more.
 func cutEven(part, readers []int32) {
 	if len(readers) == 0 {
 		return

@@ -12,7 +12,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// table has the worked examples of both variants: partitions of one topic, its subscribers, and how many each of them gets.
+// table has the worked examples of both variants: partitions of one topic, its
+// subscribers, and how many each of them gets.
 var table = []struct {
 	partitions, members int
 	even, chunks        []int
@@ -55,7 +56,8 @@ func TestTable(t *testing.T) {
 	}
 }
 
-// TestFormula checks chunks against the formula that defines them, member by member.
+// TestFormula checks chunks against the formula that defines them, member by
+// member.
 func TestFormula(t *testing.T) {
 	for P := range 20 {
 		for C := 1; C < 10; C++ {
@@ -79,7 +81,8 @@ func TestFormula(t *testing.T) {
 	}
 }
 
-// TestManySmallTopics shows what ranges cost: the first members get the surplus of every topic.
+// TestManySmallTopics shows what ranges cost: the first members get the surplus
+// of every topic.
 func TestManySmallTopics(t *testing.T) {
 	g := &strategy.Group{}
 	var all []string
@@ -195,7 +198,8 @@ func TestRegistered(t *testing.T) {
 	}
 }
 
-// oneTopic is a group with one topic t that members c0, c1 and so on subscribe to.
+// oneTopic is a group with one topic t that members c0, c1 and so on subscribe
+// to.
 func oneTopic(partitions, members int) *strategy.Group {
 	g := &strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: int32(partitions)}}}
 	for m := range members {

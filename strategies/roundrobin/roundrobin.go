@@ -50,7 +50,9 @@ func (Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignm
 	return t.Assignment(owner), nil
 }
 
-// deal hands the partitions of one topic to its readers, beginning with the first at or after next, and returns who is next then.
+// deal assigns one topic's partitions round-robin, starting with the first
+// reader at or after next. It returns the value of next for the following
+// topic.
 func deal(part, readers []int32, next int32) int32 {
 	if len(readers) == 0 {
 		return next

@@ -15,7 +15,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestJava compares answers with those that Java's RoundRobinAssignor gave for the same groups.
+// TestJava compares assignments with those recorded from Java's
+// RoundRobinAssignor.
 func TestJava(t *testing.T) {
 	text, err := os.ReadFile("../../testdata/cases/java-assign.jsonl")
 	if err != nil {

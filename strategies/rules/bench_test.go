@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// benchGroup is 20 topics of 500 partitions and 500 members, with labels, racks and weights.
+// benchGroup is 20 topics of 500 partitions and 500 members, with labels, racks
+// and weights.
 func benchGroup(b *testing.B) *strategy.Table {
 	b.Helper()
 	const topics, partitions, members = 20, 500, 500
@@ -37,7 +38,8 @@ func benchGroup(b *testing.B) *strategy.Table {
 	return t
 }
 
-// What rules cost, without solving: for each pair of a member and a partition.
+// BenchmarkEvaluate measures rule evaluation per member and partition, without
+// the solver.
 func BenchmarkEvaluate(b *testing.B) {
 	t := benchGroup(b)
 	for _, c := range []struct {
@@ -63,7 +65,7 @@ func BenchmarkEvaluate(b *testing.B) {
 	}
 }
 
-// A whole assignment by rules, the group's first.
+// BenchmarkAssign measures a group's first assignment.
 func BenchmarkAssign(b *testing.B) {
 	g := benchGroup(b).Group
 	a := mustNew(b, rules.Config{

@@ -12,7 +12,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// each calls f once for each class of a topic's partitions that a rule cannot tell apart, with the variables set to the first of the class.
+// each calls f once per class of a topic's partitions; see classes. It first
+// sets the partition variables from the class's first partition.
 func (r *run) each(p *expression.Program, topic int, f func(class []int32) error) error {
 	t := &r.t.Group.Topics[topic]
 	base := int32(r.t.Base(topic))
@@ -29,7 +30,9 @@ func (r *run) each(p *expression.Program, topic int, f func(class []int32) error
 	return nil
 }
 
-// classes sorts the partitions of a topic into those that a rule cannot tell apart, in the order of their first ones.
+// classes groups the partitions of a topic that agree in every value that p
+// reads, so p needs one evaluation per class. Classes are ordered by their
+// first partition.
 func classes(p *expression.Program, t *strategy.Topic) [][]int32 {
 	all := make([]int32, t.Partitions)
 	for i := range all {
@@ -49,7 +52,7 @@ func classes(p *expression.Program, t *strategy.Topic) [][]int32 {
 	case !racks && !leaders && len(numbers) == 0:
 		return [][]int32{all}
 	}
-	number := map[string]int{} // by all that the rule looks at
+	number := map[string]int{} // values that the rule reads -> class
 	var key []byte
 	var list [][]int32
 	for _, i := range all {
@@ -76,7 +79,7 @@ func classes(p *expression.Program, t *strategy.Topic) [][]int32 {
 	return list
 }
 
-// measured returns the lists of numbers about a topic's partitions that a rule looks at.
+// measured returns the topic's per-partition weights and signals that p reads.
 func measured(p *expression.Program, t *strategy.Topic) (numbers [][]float64) {
 	add := func(list []float64) {
 		if len(list) > 0 {
@@ -94,7 +97,7 @@ func measured(p *expression.Program, t *strategy.Topic) (numbers [][]float64) {
 	if p.LooksAt("partition.rate") {
 		add(t.Signals[strategy.SignalRate])
 	}
-	if p.LooksAt("partition.active") { // 0 or not, however much
+	if p.LooksAt("partition.active") { // only zero or non-zero matters
 		list := slices.Clone(t.Signals[strategy.SignalActive])
 		for i, x := range list {
 			if x != 0 {
@@ -111,7 +114,8 @@ func measured(p *expression.Program, t *strategy.Topic) (numbers [][]float64) {
 	return numbers
 }
 
-// kinds numbers the members by what a rule can tell of them: members of one number give the same result.
+// kinds gives the same number to members that agree in every value that p
+// reads.
 func (r *run) kinds(p *expression.Program) (of []int32, count int) {
 	members := r.t.Group.Members
 	of = make([]int32, len(members))
@@ -139,7 +143,7 @@ func (r *run) kinds(p *expression.Program) (of []int32, count int) {
 	return of, len(number)
 }
 
-// describe writes what a rule looks at of a member.
+// describe writes the values that p reads from m, for use as a map key.
 func (r *run) describe(b *strings.Builder, p *expression.Program, m *strategy.Member) {
 	if p.LooksAt("member.rack") {
 		fmt.Fprintf(b, "%q", m.Rack)

@@ -94,7 +94,8 @@ const (
 	maxName       = 200
 )
 
-// places is where a file has each field, to be told in errors. Config in code has none.
+// places maps each field to its position in the rules file, for errors. It is
+// nil for a Config built in code.
 type places map[string]expression.Position
 
 // New compiles rules. The error lists every problem found.
@@ -140,14 +141,14 @@ func compile(c Config, at places) (*Assignor, error) {
 	return a, nil
 }
 
-// of is where a field stands, with its name.
+// of returns the position of a field, labelled with its name.
 func (p places) of(field string) expression.Position {
 	at := p[field]
 	at.What = field
 	return at
 }
 
-// check lists what is wrong with everything but expressions.
+// check validates all fields except the expressions.
 func (c *Config) check(at places) (errs []error) {
 	fail := func(field, format string, args ...any) {
 		errs = append(errs, &expression.Error{Position: at.of(field), Problem: fmt.Sprintf(format, args...)})
@@ -175,7 +176,8 @@ func (c *Config) check(at places) (errs []error) {
 	return errs
 }
 
-// checkLocality refuses what the exact solver, which locality needs, cannot do.
+// checkLocality validates the locality options. Locality needs the exact
+// solver, so it refuses the rules that this solver does not support.
 func (c *Config) checkLocality(fail func(field, format string, args ...any)) {
 	switch {
 	case c.LocalityMoves < 0 || c.LocalityMoves > math.MaxInt32:
@@ -209,7 +211,7 @@ func validName(name string) bool {
 	return name != "" && len(name) <= maxName
 }
 
-// options are the solver's.
+// options converts the config to solver options.
 func (c *Config) options(ctx context.Context) weighted.Options {
 	o := weighted.Options{Tolerance: thousandths(c.Tolerance), Noise: thousandths(c.Hysteresis), MaxMoves: int32(max(c.MaxMoves, -1))}
 	o.Even.Locality, o.Even.LocalityMoves = c.Locality, solverinput.LocalityMoves(ctx, int32(c.LocalityMoves))
@@ -219,7 +221,8 @@ func (c *Config) options(ctx context.Context) weighted.Options {
 	return o
 }
 
-// thousandths keeps what is not 0 from becoming 0, which stands for the default.
+// thousandths converts a fraction for the solver. It never rounds to 0, which
+// would select the default.
 func thousandths(share float64) int32 {
 	switch {
 	case share < 0:

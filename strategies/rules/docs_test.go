@@ -14,7 +14,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/golden"
 )
 
-// docs/rules.md has the variables, the functions and some errors as the code has them, and its examples are good ones.
+// The variables, functions and errors in docs/rules.md match the code, and its
+// examples are valid.
 func TestDocs(t *testing.T) {
 	file := filepath.Join("..", "..", "docs", "rules.md")
 	text, err := os.ReadFile(file)

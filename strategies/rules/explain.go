@@ -32,7 +32,7 @@ func (a *Assignor) Explain(ctx context.Context, g *strategy.Group, answer *strat
 	}
 	topic, ok := t.Topic(of.Topic)
 	if !ok || of.Partition < 0 || of.Partition >= t.Group.Topics[topic].Partitions {
-		return strategy.Derive(g, answer, of, strategy.Terms{Assignor: a.Name()}) // whose error it is
+		return strategy.Derive(g, answer, of, strategy.Terms{Assignor: a.Name()}) // Derive reports the error
 	}
 	x := &explainer{Assignor: a, ctx: ctx, t: t, number: t.Base(topic) + int(of.Partition), weightUnit: 1, capacityUnit: 1}
 	if err := x.evaluate(ctx); err != nil {
@@ -71,25 +71,25 @@ func (f *File) Explain(ctx context.Context, g *strategy.Group, answer *strategy.
 	return a.Explain(ctx, g, answer, of)
 }
 
-// An explainer is the work of one call.
+// An explainer is the state of one Explain call.
 type explainer struct {
 	*Assignor
 	ctx    context.Context //nolint:containedctx // of the one call that it is the work of
 	t      *strategy.Table
 	number int   // of the partition
-	holder int32 // who has it or is to get it
+	holder int32 // member that has the partition or will get it
 	p      *weighted.Problem
 	got    weighted.Result
 	e      *strategy.Explanation
 
-	weightUnit, capacityUnit float64 // what 1 of the solver stands for
+	weightUnit, capacityUnit float64 // convert the solver's integers back to rule values
 }
 
 func (x *explainer) member(id string) int32 {
 	return int32(slices.IndexFunc(x.t.Group.Members, func(m strategy.Member) bool { return m.ID == id }))
 }
 
-// evaluate states the problem, and finds what the solver's whole numbers stand for.
+// evaluate builds the solver input and recovers its scale factors.
 func (x *explainer) evaluate(ctx context.Context) (err error) {
 	if x.p, err = x.problem(ctx, x.t); err != nil {
 		return err
@@ -122,7 +122,7 @@ func (x *explainer) evaluate(ctx context.Context) (err error) {
 	return nil
 }
 
-// largest is where the largest number of a list stands, -1 if there is none above 0.
+// largest returns the index of the largest positive element, or -1.
 func largest[T int32 | int64](list []T) int {
 	at, most := -1, T(0)
 	for i, v := range list {
@@ -133,7 +133,8 @@ func largest[T int32 | int64](list []T) int {
 	return at
 }
 
-// unit is the power of two that scaling has multiplied with, inverted; 1 if it was not that.
+// unit returns the power of two that converts scaled back to raw, or 1 if there
+// is none.
 func unit(raw, scaled float64) float64 {
 	exponent := math.Round(math.Log2(raw / scaled))
 	if u := math.Ldexp(1, int(exponent)); raw > 0 && math.Abs(scaled*u-raw) <= 1e-5*raw {
@@ -142,7 +143,7 @@ func unit(raw, scaled float64) float64 {
 	return 1
 }
 
-// terms is what the rules have the solver count.
+// terms describes the evaluated rules for [strategy.Derive].
 func (x *explainer) terms() strategy.Terms {
 	terms := strategy.Terms{Assignor: x.Name(), Count: true, Barred: x.barred(), Together: x.companions()}
 	if largest(x.p.Weight) >= 0 {
@@ -164,13 +165,14 @@ func (x *explainer) terms() strategy.Terms {
 		}
 	}
 	terms.Ties = []strategy.Objective{strategy.ObjectivePreference}
-	if x.got.Targets == nil { // internal/balance has decided
+	if x.got.Targets == nil { // the exact solver was used
 		terms.Ties = []strategy.Objective{strategy.ObjectiveRacks, strategy.ObjectiveSpread}
 	}
 	return terms
 }
 
-// companions lists what moves together with the partition, nil if it moves alone.
+// companions lists the partitions that share this partition's together key. It
+// returns nil if there is no such rule or the key was split.
 func (x *explainer) companions() (unit []int32) {
 	if x.p.Together == nil || slices.Contains(x.got.Split, x.p.Together[x.number]) {
 		return nil
@@ -183,13 +185,14 @@ func (x *explainer) companions() (unit []int32) {
 	return unit
 }
 
-// allows says whether the rule lets a member have a partition, and it subscribes to the topic.
+// allows reports whether m subscribes to partition i's topic and is eligible.
 func (x *explainer) allows(m int, i int32) bool {
 	topic, _ := x.t.Locate(int(i))
 	return x.t.Subscribed(m, topic) && (x.p.Eligible == nil || x.p.Eligible[int(i)*x.p.Words()+m>>6]>>(m&63)&1 == 1)
 }
 
-// barred says of each member why it may not have the partition.
+// barred returns, per member, the constraint that denies it the partition, if
+// any.
 func (x *explainer) barred() []strategy.Objective {
 	list, unit := make([]strategy.Objective, x.p.Members), x.companions()
 	if unit == nil {
@@ -214,7 +217,7 @@ func (x *explainer) barred() []strategy.Objective {
 	return list
 }
 
-// notes has what each rule is.
+// notes adds the text of each rule to the explanation.
 func (x *explainer) notes() {
 	e := x.e
 	add := func(rule, source, value string) {
@@ -240,7 +243,7 @@ func brief(n float64) string {
 	return fmt.Sprintf("%.2g", n)
 }
 
-// eligibleSays names the rule where it speaks against a member.
+// eligibleSays quotes the eligible rule for each member that it excludes.
 func (x *explainer) eligibleSays() {
 	for m := range x.e.Members {
 		if c := &x.e.Members[m]; c.Barred == strategy.ObjectiveEligibility {

@@ -9,8 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// correct says what the solver knows better than what follows from the answer: by which step the partition came to where it is, or
-// why it stays.
+// correct refines the derived explanation with the solver's own record: the
+// step that moved the partition, or the reason why it stayed.
 func (x *explainer) correct() {
 	k, moved := slices.BinarySearchFunc(x.got.Moves, int32(x.number), func(m weighted.Move, i int32) int { return int(m.Partition - i) })
 	if x.config.Locality && solverinput.ExplainLocality(x.e, moved && x.got.Moves[k].Reason == weighted.Localized) {
@@ -46,7 +46,7 @@ func (x *explainer) correct() {
 	}
 }
 
-// how tells the steps of one reason apart.
+// how returns a sentence that describes the kind of balancing step.
 func how(r weighted.Reason) string {
 	switch r {
 	case weighted.Swapped:
@@ -59,7 +59,8 @@ func how(r weighted.Reason) string {
 	return ""
 }
 
-// say replaces what was concluded. What was at its owner's and may not stay there keeps that as what decided.
+// say replaces the derived reason. If the previous owner could not keep the
+// partition, that remains the reason, and say only appends its text.
 func (x *explainer) say(o strategy.Objective, format string, args ...any) {
 	if before := x.e.Find(x.e.Before); before != nil && before.Barred != "" && x.e.Before != x.name(x.holder) {
 		x.e.Why += " " + fmt.Sprintf(format, args...)
@@ -77,7 +78,7 @@ func (x *explainer) name(m int32) string {
 
 func (x *explainer) partition() string { return fmt.Sprintf("%s-%d", x.e.Topic, x.e.Partition) }
 
-// loads says what the step of a move has changed.
+// loads describes how the step of a move changed both members' loads.
 func (x *explainer) loads(m *weighted.Move) string {
 	number := func(load int64) string {
 		if x.p.Weight == nil {
@@ -93,8 +94,8 @@ func (x *explainer) loads(m *weighted.Move) string {
 		number(m.GiverLoad[0]), number(m.GiverLoad[1]), x.name(m.To), number(m.ToLoad[0]), number(m.ToLoad[1]))
 }
 
-// stays finds out why a partition stays though loads would be more even with another member: by solving without tolerance, and
-// without the bound of moves.
+// stays explains why a partition stays although moving it would improve
+// balance. It solves again without the move limit, and then without tolerance.
 func (x *explainer) stays() {
 	o := x.config.options(x.ctx)
 	elsewhere := func(change func(*weighted.Options)) (to int32, moves bool, others int64) {

@@ -7,7 +7,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestExplain has a group for each step of the solver and each option that can be the reason.
+// TestExplain has a group for each step of the solver and each option that can
+// be the reason.
 func TestExplain(t *testing.T) {
 	weights := func(list ...float64) []strategy.Topic {
 		return []strategy.Topic{{Name: "t", Partitions: int32(len(list)), Weights: list}}
@@ -80,7 +81,8 @@ func TestExplain(t *testing.T) {
 	}
 }
 
-// TestExplainUnits has weights and capacities that are no whole numbers, which the solver counts in other units.
+// TestExplainUnits uses fractional weights and capacities, which are scaled for
+// the solver.
 func TestExplainUnits(t *testing.T) {
 	a, err := New(Config{Name: "rules", Weight: "partition.number + 0.25", Capacity: "1.5"})
 	if err != nil {

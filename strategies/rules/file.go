@@ -24,16 +24,16 @@ import (
 type File struct {
 	path   string
 	logger *slog.Logger
-	piped  bool // it is no regular file, and can be read once
+	piped  bool // not a regular file, so it is read only once
 
 	mu     sync.Mutex
 	rules  *Assignor
 	used   *Assignor   // by the last Assign
-	seen   os.FileInfo // of what was read last, good or not
-	unread string      // why the file could not be read when that was tried last
+	seen   os.FileInfo // the version read last, even if it was invalid
+	unread string      // last read error, so that it is logged only once
 }
 
-// same reports that a file has not changed, nor been replaced.
+// same reports whether a file is neither modified nor replaced.
 func same(a, b os.FileInfo) bool {
 	return os.SameFile(a, b) && a.ModTime().Equal(b.ModTime()) && a.Size() == b.Size()
 }
@@ -52,7 +52,8 @@ func Open(path string, logger *slog.Logger) (*File, error) {
 	return f, nil
 }
 
-// stat looks at a regular file. What is none might never end, or not even begin.
+// stat is like os.Stat, but accepts only regular files. Reading others may
+// block.
 func stat(path string) (os.FileInfo, error) {
 	info, err := os.Stat(path)
 	if err == nil && !info.Mode().IsRegular() {
@@ -98,7 +99,7 @@ func (f *File) Unit(g *strategy.Group, t *strategy.Topic, partition int32) strin
 	return a.Unit(g, t, partition)
 }
 
-// latest is the rules as they are now.
+// latest reloads the file if it has changed, and returns the rules.
 func (f *File) latest() *Assignor {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -120,7 +121,7 @@ func (f *File) renew() {
 	if err == nil {
 		text, err = read(f.path)
 	}
-	if err != nil { // there is no telling when that changes
+	if err != nil { // leave f.seen unchanged, so that the next call retries
 		if err.Error() != f.unread {
 			f.refuse(err)
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// writer returns what writes a file of rules anew.
+// writer returns a function that replaces the rules file.
 func writer(t *testing.T, path string) func(text string) {
 	return func(text string) {
 		t.Helper()
@@ -21,7 +21,8 @@ func writer(t *testing.T, path string) func(text string) {
 	}
 }
 
-// What replaces a file counts from the next assignment on, if it is right. Else the old rules stay, and that is told once.
+// A valid new file applies from the next assignment. An invalid one is logged
+// once, and the old rules stay.
 func TestFileIsReplaced(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "r.yaml")
 	write := writer(t, path)
@@ -64,7 +65,7 @@ func TestFileIsReplaced(t *testing.T) {
 	}
 }
 
-// Units are those of the last answer, although the file has been replaced and looked at since.
+// Unit uses the rules of the last assignment, even after a reload.
 func TestUnitsOfTheAnswer(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "r.yaml")
 	write := writer(t, path)

@@ -39,7 +39,7 @@ func TestFileIsPipe(t *testing.T) {
 	}
 }
 
-// What takes a file's place and cannot be read leaves the rules as they are, until it can be.
+// The old rules stay in effect while the file is unreadable.
 func TestFileCannotBeRead(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "r.yaml")
 	must := func(err error) {

@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestLogTo names a logger for an assignor of a specification, which is told of these rules and of the next in the file.
+// The logger set by LogTo receives warnings both before and after a reload.
 func TestLogTo(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "lag.yaml")
 	write := writer(t, path)

@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/internal/expression"
 )
 
-// number reads a number from a label or a signal. One that is missing or is no number is reported, and another number stands in for it.
+// number reads a label or signal as a number. If it is missing or not numeric,
+// number logs a warning and returns the default.
 var number = expression.Function{
 	Name:  "number",
 	Usage: "number(labels or signals, name, otherwise)",

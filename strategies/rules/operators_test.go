@@ -124,7 +124,7 @@ var failing = map[string]string{
 	`number(member.labels, "x", {"m": "a"}.m) > 0`: "text",
 }
 
-// refused maps expressions to the fix that loading them names.
+// refused maps invalid expressions to the hint in their compile error.
 var refused = map[string]string{
 	`member.labels.cpu > 4`:                   "number(member.labels",
 	`member.labels.cpu == 4`:                  "number(member.labels",
@@ -189,12 +189,14 @@ func TestOperators(t *testing.T) {
 	}
 }
 
-// says looks only at the first line of an error, as the others quote the source.
+// says looks only at the first line of an error, as the others quote the
+// source.
 func says(err error, want string) bool {
 	return err != nil && strings.Contains(strings.SplitN(err.Error(), "\n", 2)[0], want)
 }
 
-// A weight that handles a missing signal itself is used, and the signal is measured.
+// A weight that handles a missing signal itself is used, and the signal is
+// measured.
 func TestWeightWithDefault(t *testing.T) {
 	for source, signal := range map[string]string{
 		`partition.signals.depth ?? 1`:                                 "depth",

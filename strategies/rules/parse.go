@@ -28,7 +28,8 @@ func Load(path string) (*Assignor, error) {
 	return Parse(path, text)
 }
 
-// read reads a file, and no more of it than [Parse] wants.
+// read reads at most MaxFile+1 bytes, enough for [Parse] to detect a larger
+// file.
 func read(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -88,7 +89,7 @@ func (p *parser) fail(line, column int, format string, args ...any) error {
 	return &expression.Error{Position: expression.Position{File: p.file, Line: max(line, 1), Column: max(column, 1)}, Problem: fmt.Sprintf(format, args...)}
 }
 
-// quotes is the hint for what most often goes wrong with expressions in YAML.
+// quotes is the hint for the most common YAML mistake in expressions.
 const quotes = "quote an expression, or put it in a | block, if it contains \": \" or \" #\" or begins with one of " +
 	"\" ' [ { ! & * > | % @ `"
 
@@ -122,7 +123,7 @@ func (p *parser) text(to *string) func(*yaml.Node) error {
 	}
 }
 
-// expression reads a source and notes where its first character stands.
+// expression reads an expression and records the position where it starts.
 func (p *parser) expression(field string, to *string) func(*yaml.Node) error {
 	return func(n *yaml.Node) error {
 		if n.Kind != yaml.ScalarNode {
@@ -134,7 +135,7 @@ func (p *parser) expression(field string, to *string) func(*yaml.Node) error {
 		at := p.at[field]
 		switch {
 		case n.Style&(yaml.LiteralStyle|yaml.FoldedStyle) != 0:
-			at.Line++ // the line behind the bar
+			at.Line++ // the text starts on the line after | or >
 			if at.Line <= len(p.lines) {
 				line := p.lines[at.Line-1]
 				at.Indent = len(line) - len(strings.TrimLeft(line, " "))
@@ -149,7 +150,7 @@ func (p *parser) expression(field string, to *string) func(*yaml.Node) error {
 	}
 }
 
-// whole reads a whole number from 0.
+// whole reads a non-negative integer.
 func (p *parser) whole(field string, to *int) func(*yaml.Node) error {
 	return func(n *yaml.Node) error {
 		x, err := strconv.ParseInt(n.Value, 10, 32)
@@ -157,7 +158,7 @@ func (p *parser) whole(field string, to *int) func(*yaml.Node) error {
 			return p.At(n, "%s: %.40q is not an integer from 0 to 2147483647", field, n.Value)
 		}
 		if *to = int(x); x == 0 {
-			*to = -1 // none, where 0 in a Config stands for the default
+			*to = -1 // in a Config, 0 would select the default
 		}
 		return nil
 	}

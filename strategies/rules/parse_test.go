@@ -42,7 +42,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// The errors are in testdata as they look, for reviews of what they say.
+// The error messages are kept in testdata, so that changes show up in review.
 func TestParseErrors(t *testing.T) {
 	var b strings.Builder
 	for _, text := range []string{
@@ -80,7 +80,7 @@ func TestLoad(t *testing.T) {
 	}
 }
 
-// Any file is taken or refused, and what is taken assigns or says why not.
+// For any input, Parse and Assign either succeed or return an error.
 func FuzzParse(f *testing.F) {
 	f.Add([]byte(whole))
 	for _, rule := range []string{"eligible: partition.racks[0] == member.host", "weight: 1 / partition.number", "capacity: group.members - 2", "prefer: len(member.topics) ^ 99", "together: partition.topic + string(partition.number)", "limit: 1", "options: {max_moves: 1}"} {

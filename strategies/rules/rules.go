@@ -104,14 +104,16 @@ func (a *Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assi
 	return answer, nil
 }
 
-// unassigned says why nobody has a partition. Where a reader has nothing, it is not eligible or its limit is 0, and so not all are full.
+// unassigned converts the solver's reasons for unassigned partitions. If a live
+// subscriber got no partitions, it is ineligible or has limit 0, so the reason
+// is never ReasonLimit.
 func unassigned(t *strategy.Table, r *weighted.Result) (list []strategy.Unassigned) {
 	last, full := -1, false
 	for _, u := range r.Unassigned {
 		topic, number := t.Locate(int(u.Partition))
 		readers := t.Subscribers(topic)
 		if len(readers) == 0 {
-			continue // nobody asked for it
+			continue // no member subscribes
 		}
 		if topic != last {
 			last, full = topic, !slices.ContainsFunc(readers, func(m int32) bool { return r.Counts[m] == 0 && !t.Group.Members[m].Draining })
@@ -142,7 +144,7 @@ func (a *Assignor) Unit(g *strategy.Group, t *strategy.Topic, partition int32) s
 	}
 	key, err := e.Key(a.together, &env)
 	if err != nil {
-		return "" // Assign has failed with this error before anything could be withheld
+		return "" // Assign has already reported this error
 	}
 	return key
 }

@@ -20,7 +20,7 @@ import (
 	"github.com/assignkit/assignkit/strategy/strategytest"
 )
 
-// quiet is for tests that do not look at what is reported.
+// quiet discards log output.
 var quiet = slog.New(slog.NewTextHandler(io.Discard, nil))
 
 func mustNew(t testing.TB, c rules.Config) *rules.Assignor {
@@ -99,7 +99,8 @@ func drawGroup(t *rapid.T) *strategy.Group {
 	return g
 }
 
-// Rules that say nothing, and rules that say what sticky takes for granted, give exactly its answers.
+// Empty rules, and rules that restate the defaults, assign exactly as sticky
+// does.
 func TestEqualsSticky(t *testing.T) {
 	for _, c := range []rules.Config{
 		{}, {Weight: `7`}, {Weight: `0.1`}, {Weight: `0`}, {Eligible: `true`}, {Capacity: `member.capacity`}, {Capacity: `max(member.capacity, 1)`}, {Prefer: `0`},
@@ -120,7 +121,8 @@ func TestEqualsSticky(t *testing.T) {
 	}
 }
 
-// group has members with a label each, and topics with as many partitions as weights.
+// group has members with a label each, and topics with as many partitions as
+// weights.
 func group(labels map[string]string, weights ...float64) *strategy.Group {
 	g := &strategy.Group{Name: "g", Topics: []strategy.Topic{{Name: "t", Partitions: int32(len(weights)), Weights: weights}}}
 	for _, id := range []string{"a", "b", "c", "d"} {
@@ -131,7 +133,7 @@ func group(labels map[string]string, weights ...float64) *strategy.Group {
 	return g
 }
 
-// Each rule decides what it is for.
+// Each kind of rule affects the assignment.
 func TestRules(t *testing.T) {
 	ab := map[string]string{"a": "1", "b": "3"}
 	for _, c := range []struct {
@@ -195,7 +197,8 @@ func render(g *strategy.Group, a *strategy.Assignment) string {
 	return strings.Join(parts, " ")
 }
 
-// How much moves is as the options say: two own everything, unevenly, and weights differ a little.
+// The options control how much moves. Two members own everything, unevenly, and
+// the weights differ slightly.
 func TestOptions(t *testing.T) {
 	for _, c := range []struct {
 		config rules.Config
@@ -223,7 +226,7 @@ func TestOptions(t *testing.T) {
 	}
 }
 
-// What a rule may not give ends the call, and the error says where.
+// An invalid rule result fails the assignment, and the error locates it.
 func TestBadResults(t *testing.T) {
 	for _, c := range []struct {
 		config rules.Config
@@ -261,7 +264,7 @@ func TestBadResults(t *testing.T) {
 	}
 }
 
-// What is odd is told once for each kind, and nothing else is.
+// Each kind of warning is logged once, and nothing else is logged.
 func TestReports(t *testing.T) {
 	var b strings.Builder
 	logger := slog.New(slog.NewTextHandler(&b, &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
@@ -293,7 +296,7 @@ level=WARN msg="no member may own all partitions of a together group; assigning 
 	}
 }
 
-// In a cooperative group, what belongs together is withheld together.
+// A cooperative group withholds partitions with the same together key at once.
 func TestUnits(t *testing.T) {
 	a := strategy.Cooperative(mustNew(t, rules.Config{Together: `partition.number`}))
 	list := func(topic string, partitions ...int32) strategy.TopicPartitions {
@@ -316,7 +319,7 @@ func TestUnits(t *testing.T) {
 	}
 }
 
-// drawMeasured adds to a topic what may be known about its partitions.
+// drawMeasured adds random per-partition data to a topic.
 func drawMeasured(t *rapid.T, topic *strategy.Topic) {
 	numbers := func() (list []float64) {
 		for range topic.Partitions {
@@ -344,7 +347,8 @@ func drawSignals[T any](t *rapid.T, value func() T) map[string]T {
 	return signals
 }
 
-// Rules that are evaluated once for many members or partitions give what they give when they are evaluated for each pair.
+// Evaluating a rule once per class gives the same result as evaluating it for
+// every member and partition.
 func TestEvaluatedSeldom(t *testing.T) {
 	each := ` && member.id != "" && partition.number >= 0`
 	for _, rule := range []string{

@@ -18,7 +18,7 @@ type run struct {
 	t *strategy.Table
 	e *expression.Evaluator
 
-	// What the expressions see, set anew for each evaluation.
+	// The expressions' variables, updated before each evaluation.
 	member      memberVariables
 	partition   partitionVariables
 	group       groupVariables
@@ -41,7 +41,7 @@ func newRun(a *Assignor, t *strategy.Table, e *expression.Evaluator) *run {
 	return r
 }
 
-// about adds to an error what the expression looked at.
+// about adds the current member, partition or both to an error.
 func (r *run) about(err error, member, partition bool) error {
 	var of []string
 	if member {
@@ -64,7 +64,7 @@ func check(rule *expression.Program, x, least, most float64) error {
 	return rule.Unfit(x, fmt.Sprintf("a number from %v to %v", least, most))
 }
 
-// capacities fills in what members can carry. A draining member can carry nothing, whatever the rule says.
+// capacities evaluates the capacity rule. Draining members always get 0.
 func (r *run) capacities(p *weighted.Problem) error {
 	if r.capacity == nil {
 		return nil
@@ -94,7 +94,7 @@ func (r *run) capacities(p *weighted.Problem) error {
 	return nil
 }
 
-// limits fills in how many partitions members may have.
+// limits evaluates the limit rule.
 func (r *run) limits(p *weighted.Problem) error {
 	if r.limit == nil {
 		return nil
@@ -115,7 +115,7 @@ func (r *run) limits(p *weighted.Problem) error {
 	return nil
 }
 
-// units numbers what stays together, in the order of the first partitions.
+// units evaluates the together rule, and numbers its keys by first appearance.
 func (r *run) units(p *weighted.Problem) error {
 	if r.together == nil {
 		return nil
@@ -145,7 +145,8 @@ func (r *run) units(p *weighted.Problem) error {
 	return nil
 }
 
-// eligibility fills in who may have what, unless everybody may have everything.
+// eligibility evaluates the eligible rule. It leaves p.Eligible nil if the rule
+// excludes nothing.
 func (r *run) eligibility(p *weighted.Problem) error {
 	if r.eligible == nil {
 		return nil
@@ -154,7 +155,7 @@ func (r *run) eligibility(p *weighted.Problem) error {
 	rows := make([]uint64, r.t.Len()*words)
 	kinds, count := r.kinds(r.eligible)
 	const yes, no = 1, 2
-	results := make([]uint8, count) // of a class of partitions, by kind of member; 0: not evaluated yet
+	results := make([]uint8, count) // cached per kind of member; 0 if not evaluated yet
 	row := make([]uint64, words)
 	everything := true
 	for topic := range r.t.Group.Topics {
@@ -195,7 +196,8 @@ func (r *run) eligibility(p *weighted.Problem) error {
 	return nil
 }
 
-// preferences fills in scores, a row for each class of partitions that has scores of its own, unless they are all the same.
+// preferences evaluates the prefer rule. Partitions with equal scores share a
+// row. It leaves p.Prefer nil if all scores are 0.
 func (r *run) preferences(p *weighted.Problem) error {
 	if r.prefer == nil {
 		return nil

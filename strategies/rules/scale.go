@@ -2,14 +2,16 @@ package rules
 
 import "math"
 
-// The solver counts in whole numbers: weights below 2^53 in sum, capacities below 2^20. Whole numbers that fit are taken as they
-// are. Others are multiplied by a power of two, which is exact, and rounded; what is more than nothing stays more than nothing.
+// The solver needs integers: a total weight below 2^53, and capacities below
+// 2^20. Integers that fit are used unchanged. Other values are scaled by a
+// power of two and rounded. Positive values stay positive.
 const (
 	weightBits   = 45
 	capacityBits = 20
 )
 
-// scaleWeights returns whole weights. Equal ones stay equal, which the solver sees.
+// scaleWeights converts weights to integers. Equal weights stay equal, so the
+// exact solver still applies.
 func scaleWeights(weights []float64) []int64 {
 	whole, sum := true, 0.0
 	for _, w := range weights {
@@ -28,7 +30,7 @@ func scaleWeights(weights []float64) []int64 {
 	return scaled
 }
 
-// scaleCapacities returns whole capacities, nil if all are 1.
+// scaleCapacities converts capacities to integers. It returns nil if all are 1.
 func scaleCapacities(capacities []float64) []int32 {
 	ones, whole, most := true, true, 0.0
 	for _, c := range capacities {

@@ -36,7 +36,7 @@ func TestScale(t *testing.T) {
 	}
 }
 
-// What the solver is given is within its bounds, keeps the order, and is 0 only where there was nothing.
+// Scaled values fit the solver's bounds and keep their order. Only 0 maps to 0.
 func TestScaleBounds(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		weights := rapid.SliceOfN(rapid.Float64Range(0, 1e100), 1, 50).Draw(t, "weights")

@@ -14,7 +14,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Rules say what is to be measured for them.
+// Signals lists the signals that the rules read.
 func TestSignals(t *testing.T) {
 	for _, c := range []struct {
 		config rules.Config
@@ -37,7 +37,7 @@ func TestSignals(t *testing.T) {
 	}
 }
 
-// A file that was replaced says what the new one looks at, before the next assignment.
+// Signals reflects a replaced file even before the next assignment.
 func TestSignalsOfFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "r.yaml")
 	if err := os.WriteFile(path, []byte("name: r\n"), 0o600); err != nil {
@@ -59,7 +59,8 @@ func TestSignalsOfFile(t *testing.T) {
 	}
 }
 
-// measured has topics of two partitions each, and members a, b and c that read them all.
+// measured has topics of two partitions each, and members a, b and c that read
+// them all.
 func measured(topics ...strategy.Topic) *strategy.Group {
 	g := &strategy.Group{Name: "g", Topics: topics}
 	var names []string
@@ -81,7 +82,8 @@ func signals(of ...any) map[string][]float64 {
 	return m
 }
 
-// Weights go by signals where they are known of all topics, by nothing where they are not, and that is told.
+// Weights use a signal only if all topics have it. Otherwise partitions count
+// equally, and a warning is logged.
 func TestWeightsBySignals(t *testing.T) {
 	lag := func(x, y float64) map[string][]float64 { return signals("lag", []float64{x, y}) }
 	for _, c := range []struct {
@@ -143,7 +145,7 @@ func TestWeightsBySignals(t *testing.T) {
 	}
 }
 
-// A topic that nobody reads, or without partitions, has nothing that could be measured.
+// Topics without subscribers or partitions need no signals.
 func TestUnreadTopicsNeedNoSignals(t *testing.T) {
 	g := measured(strategy.Topic{Name: "t", Signals: signals("lag", []float64{100, 1})})
 	g.Topics = append(g.Topics, strategy.Topic{Name: "unread", Partitions: 3}, strategy.Topic{Name: "void"})
@@ -156,7 +158,7 @@ func TestUnreadTopicsNeedNoSignals(t *testing.T) {
 	}
 }
 
-// What is measured of members, and leaders' racks, are there in all rules that see them.
+// Rules can read member signals and leader racks.
 func TestMeasuredOfMembers(t *testing.T) {
 	for _, c := range []struct {
 		config rules.Config
@@ -186,7 +188,8 @@ func TestMeasuredOfMembers(t *testing.T) {
 	}
 }
 
-// Members that differ are told apart, whatever digits their numbers have.
+// Different members must not share a cache key, even if their numbers
+// concatenate to the same digits.
 func TestMembersAreToldApart(t *testing.T) {
 	a := mustNew(t, rules.Config{Eligible: `member.capacity < 10 && member.uptime > 10`})
 	g := &strategy.Group{Name: "g", Topics: []strategy.Topic{{Name: "t", Partitions: 1}}, Members: []strategy.Member{

@@ -10,7 +10,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// memberVariables is what expressions see of a member. The doc tags are what docs/rules.md says.
+// memberVariables holds the fields of the member variable. The doc tags appear
+// in docs/rules.md.
 type memberVariables struct {
 	ID       string            `expr:"id" doc:"Member ID, which changes at every start."`
 	Instance string            `expr:"instance" doc:"Instance ID of a static member, otherwise empty."`
@@ -24,7 +25,7 @@ type memberVariables struct {
 	Signals map[string]float64 `expr:"signals" doc:"The application's signals for the member."`
 }
 
-// partitionVariables is what expressions see of a partition.
+// partitionVariables holds the fields of the partition variable.
 type partitionVariables struct {
 	Topic  string   `expr:"topic" doc:"Topic name."`
 	Number int      `expr:"number" doc:"Partition number, from 0."`
@@ -38,7 +39,7 @@ type partitionVariables struct {
 	Signals    map[string]float64 `expr:"signals" doc:"All signals for the partition, including lag and rate."`
 }
 
-// groupVariables is what expressions see of the group.
+// groupVariables holds the fields of the group variable.
 type groupVariables struct {
 	Name       string `expr:"name" doc:"Group name."`
 	Members    int    `expr:"members" doc:"Number of members."`
@@ -50,7 +51,7 @@ type groupVariables struct {
 	MembersWith map[string][]string `expr:"members_with" doc:"IDs of the non-draining members with each label, keyed by \"name=value\"."`
 }
 
-// base is what all environments have besides variables.
+// base holds the state that all environments share.
 type base struct {
 	expression.Env
 	reports *reports
@@ -59,7 +60,7 @@ type base struct {
 
 func (b *base) reporting() *reports { return b.reports }
 
-// The environments of rules, by what they may look at.
+// These environments define which variables each kind of rule may read.
 type (
 	onMember struct {
 		base
@@ -90,7 +91,7 @@ func (v *memberVariables) set(m *strategy.Member) {
 }
 
 func (v *partitionVariables) set(t *strategy.Topic, number int32, signals bool) {
-	known := v.Signals // to be used again, as no rule gives a mapping
+	known := v.Signals // safe to reuse, because no rule returns a map
 	*v = partitionVariables{
 		Topic: t.Name, Number: int(number), Racks: of(t.Racks, number, nil), Weight: of(t.Weights, number, 1), LeaderRack: of(t.LeaderRacks, number, ""),
 		Rate: of(t.Signals[strategy.SignalRate], number, 0), Active: of(t.Signals[strategy.SignalActive], number, 1) != 0,
@@ -108,7 +109,7 @@ func (v *partitionVariables) set(t *strategy.Topic, number int32, signals bool) 
 	}
 }
 
-// of is what a list says of a partition; lists are as long as there are partitions, or empty.
+// of returns a partition's entry in list, or otherwise if the list is empty.
 func of[T any](list []T, number int32, otherwise T) T {
 	if int(number) < len(list) {
 		return list[number]
@@ -140,7 +141,7 @@ func (v *groupVariables) set(g *strategy.Group, rules ...*expression.Program) {
 	}
 }
 
-// reports tells of what is odd and not fatal, each kind once.
+// reports logs each kind of warning once.
 type reports struct {
 	rules  string
 	mu     sync.Mutex
@@ -148,7 +149,8 @@ type reports struct {
 	told   map[string]bool
 }
 
-// maxKinds bounds how many kinds are remembered, as names of labels may be computed.
+// maxKinds bounds how many kinds are remembered, as names of labels may be
+// computed.
 const maxKinds = 100
 
 func (r *reports) logTo(logger *slog.Logger) {

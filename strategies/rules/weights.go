@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// weights fills in how heavy partitions are, unless what that depends on is not known: then each weighs 1.
+// weights evaluates the weight rule. If a required signal is missing, every
+// partition weighs 1.
 func (r *run) weights(p *weighted.Problem) error {
 	if r.weight == nil {
 		return nil
@@ -39,9 +40,10 @@ func (r *run) weights(p *weighted.Problem) error {
 	return nil
 }
 
-// unmeasured reports signals that the weights depend on and that a topic does not have. What other topics have would then be compared with
-// nothing, or with what stands in for it, so none of it is of use. Weights that the group says need no measuring: a topic without them has
-// partitions of weight 1, which is reported as well.
+// unmeasured reports whether any topic lacks a signal that the weight rule
+// needs, and logs a warning. Measured and unmeasured topics cannot be compared,
+// so the caller then ignores the rule. A topic without supplied weights only
+// causes a warning, and its partition.weight is 1.
 func (r *run) unmeasured() (missing bool) {
 	signals, weights := r.needed()
 	for topic := range r.t.Group.Topics {
@@ -65,8 +67,8 @@ func (r *run) unmeasured() (missing bool) {
 	return missing
 }
 
-// needed returns what the weights depend on: signals, by name, and whether weights that the group says. In a group that has those and no
-// lags, they are the lags.
+// needed returns the signals that the weight rule needs, and whether it needs
+// supplied weights. If no topic has lag, supplied weights stand in for it.
 func (r *run) needed() (signals []string, weights bool) {
 	weights = r.weight.LooksAt("partition.weight") && !r.weight.Optional("partition.weight")
 	if r.weight.LooksAt("partition.lag") && !r.weight.Optional("partition.lag") {

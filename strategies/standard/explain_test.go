@@ -11,8 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestExplanations holds explanations of random groups against what Measure says of the answer, and against what the assignors promise:
-// where sticky is asked, no partition could be moved by itself so that loads would be more even.
+// TestExplanations checks explanations of random groups against Measure and the
+// assignors' guarantees. With sticky, no single move may improve balance.
 func TestExplanations(t *testing.T) {
 	byRack, err := rules.New(rules.Config{Name: "by-rack", Eligible: `member.rack != "x" || partition.number > 1`, Weight: "partition.number + 0.5", Limit: "6"})
 	if err != nil {
@@ -81,7 +81,7 @@ func checkExplanation(t *rapid.T, a strategy.Assignor, g *strategy.Group, answer
 	}
 }
 
-// checkMeasure compares loads with what Measure makes of them.
+// checkMeasure compares the explained loads with those from Measure.
 func checkMeasure(t *rapid.T, g *strategy.Group, answer *strategy.Assignment, e *strategy.Explanation) {
 	m, err := strategy.Measure(g, answer)
 	if err != nil {

@@ -11,7 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy/strategytest"
 )
 
-// Every package beside this one is imported by it, and what it registers says something about itself.
+// This package imports every sibling package, and each registered strategy has
+// a description.
 func TestStandard(t *testing.T) {
 	source, err := os.ReadFile("standard.go")
 	if err != nil {
@@ -37,7 +38,8 @@ func TestStandard(t *testing.T) {
 	}
 }
 
-// TestConformance holds what a name stands for to the contract, under either protocol.
+// TestConformance checks each registered strategy against the assignor
+// contract, both eager and cooperative.
 func TestConformance(t *testing.T) {
 	specs := []string{"sticky?tolerance=1&cooperative"}
 	argument := map[string]string{"rules": ":../rules/testdata/lag.yaml"}

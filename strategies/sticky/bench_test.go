@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// From names to names, one call of Assign.
+// BenchmarkAssign measures a whole Assign call, including the conversion of
+// names.
 func BenchmarkAssign(b *testing.B) {
 	for _, s := range []bench.Shape{
 		{Topics: 1000, Partitions: 1000, Members: 5000, Subscriptions: bench.Equal},
@@ -42,7 +43,8 @@ func BenchmarkAssign(b *testing.B) {
 	}
 }
 
-// A cooperative round, from names to names: what moves is withheld.
+// BenchmarkCooperative measures a whole cooperative round, including
+// withholding.
 func BenchmarkCooperative(b *testing.B) {
 	s := bench.Shape{Topics: 1000, Partitions: 1000, Members: 5000, Subscriptions: bench.Equal}
 	g, err := s.Group(b.Context(), "join", sticky.Assignor{})
@@ -58,7 +60,7 @@ func BenchmarkCooperative(b *testing.B) {
 	}
 }
 
-// The groups that assignors are compared on, in all their phases, eager and cooperative.
+// BenchmarkGrid runs every phase of the comparison grid, eager and cooperative.
 func BenchmarkGrid(b *testing.B) {
 	for _, s := range bench.Grid() {
 		for _, phase := range bench.Phases[:len(bench.Phases)-1] {

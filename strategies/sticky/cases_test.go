@@ -18,7 +18,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// expectation is what a case demands of an answer; testdata/cases/README.md describes the fields.
+// An expectation is a case's required result. testdata/cases/README.md
+// describes the fields.
 type expectation struct {
 	Name   string
 	Expect struct {
@@ -143,7 +144,8 @@ func assign(t tester, a strategy.Assignor, g *strategy.Group) strategy.Assignmen
 	return answer
 }
 
-// settle runs cooperative rounds until one changes nothing, and returns the first answer, the number of rounds, and the last.
+// settle runs cooperative rounds until one changes nothing. It returns the
+// first assignment, the number of rounds and the last assignment.
 func settle(t tester, a strategy.Assignor, g *strategy.Group) (first strategy.Assignment, rounds int, last strategy.Assignment) {
 	t.Helper()
 	for rounds = 1; ; rounds++ {
@@ -172,7 +174,7 @@ func loads(g *strategy.Group, a *strategy.Assignment) []int {
 	return out
 }
 
-// What stands in a spec does what it says.
+// The parameters in a specification take effect.
 func TestParameters(t *testing.T) {
 	if a, err := strategy.Parse("sticky"); err != nil || a != (sticky.Assignor{}) || a.Name() != "sticky" {
 		t.Errorf("without parameters it is %+v, %v", a, err)

@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A third member joins two that own half of the topic each: it gets its share, and nothing moves between the two.
+// A third member joins two that own half of the topic each: it gets its share,
+// and nothing moves between the two.
 func Example() {
 	orders := []string{"orders"}
 	group := &strategy.Group{

@@ -28,7 +28,7 @@ func property(t *testing.T, n int, f func(*rapid.T)) {
 	rapid.Check(t, f)
 }
 
-// drawSmall makes a group that all assignments of can be tried.
+// drawSmall draws a group small enough for brute force.
 func drawSmall(t *rapid.T) *strategy.Group {
 	g := &strategy.Group{Name: "g", Generation: 8}
 	names := []string{"t", "u", "v"}[:rapid.IntRange(1, 3).Draw(t, "topics")]
@@ -72,7 +72,7 @@ func drawSmall(t *rapid.T) *strategy.Group {
 	return g
 }
 
-// drawRacks gives some topics racks, of which nobody is in c.
+// drawRacks gives some topics racks. No member is in rack c.
 func drawRacks(t *rapid.T, g *strategy.Group) {
 	for i := range g.Topics {
 		if rapid.IntRange(0, 3).Draw(t, "racks are not known") == 0 {
@@ -85,8 +85,14 @@ func drawRacks(t *rapid.T, g *strategy.Group) {
 	}
 }
 
-// cost is what an assignment is judged by, in this order: partitions on draining members that another could have, Σ load²/capacity
-// times 12, the same among draining members, Σ of the squares of hosts' loads, voluntary moves, partitions away from their racks.
+// A cost ranks assignments by these values, in order:
+//
+//   - avoidable partitions on draining members
+//   - Σ load²/capacity, times 12
+//   - the same among draining members
+//   - Σ of the hosts' squared loads
+//   - voluntary moves
+//   - partitions outside their racks
 type cost [6]int64
 
 // costOf leaves hosts out if they play no role.
@@ -186,7 +192,8 @@ func TestAgainstBruteForce(t *testing.T) {
 	})
 }
 
-// With a tolerance, loads stay that close to the best ones, and moves do not become more.
+// A tolerance keeps loads within that distance of the optimum, and never adds
+// moves.
 func TestTolerance(t *testing.T) {
 	property(t, 2_000, func(t *rapid.T) {
 		g := drawSmall(t)
@@ -212,7 +219,8 @@ func TestTolerance(t *testing.T) {
 	})
 }
 
-// Any budget gives a valid answer, the same each time, and one that is no less even than dealing to the least loaded.
+// Any budget gives a valid, reproducible assignment, at least as balanced as a
+// greedy one.
 func TestBudget(t *testing.T) {
 	property(t, 2_000, func(t *rapid.T) {
 		g := drawSmall(t)
@@ -229,7 +237,8 @@ func TestBudget(t *testing.T) {
 	})
 }
 
-// Hosts that have as many members each get sums that differ by one at most, where all read everything.
+// With equal subscriptions and equally sized hosts, host loads differ by at
+// most one.
 func TestHosts(t *testing.T) {
 	property(t, 500, func(t *rapid.T) {
 		hosts, each := rapid.IntRange(1, 4).Draw(t, "hosts"), rapid.IntRange(1, 4).Draw(t, "members each")

@@ -11,8 +11,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// What a cooperative round withholds for a member, the next one gives to that member, or withholds for it, in whatever state its owner's
-// release is: also where the assignor would have chosen differently among equals.
+// A partition withheld for a member goes to that member, or stays withheld, in
+// the next round. This holds even if the assignor would now break a tie
+// differently.
 func TestPromisesAreKept(t *testing.T) {
 	a := strategy.Cooperative(sticky.Assignor{})
 	rapid.Check(t, func(t *rapid.T) {

@@ -48,8 +48,8 @@ type Assignor struct {
 	// runs out, [strategy.Assignment.Stopped] names the unfinished objective.
 	Budget int64
 	// Host names the member label that identifies a member's host. If it is
-	// empty, hosts are not balanced. Members without the label are left out of
-	// host balancing.
+	// empty, hosts are not balanced. A member without the label counts as a
+	// host of its own.
 	Host string
 	// Locality ranks racks (objective 5) above moves (objective 4). Both are
 	// then exact in groups of any size unless the budget runs out, but the
@@ -113,7 +113,8 @@ func (a Assignor) check() error {
 // Name returns the protocol name, "sticky".
 func (Assignor) Name() string { return "sticky" }
 
-// Assign returns an assignment that is best by the objectives listed at [Assignor].
+// Assign returns an assignment that is best by the objectives listed at
+// [Assignor].
 func (a Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	if err := ctx.Err(); err != nil {
 		return strategy.Assignment{}, err

@@ -32,7 +32,7 @@ func benchmark(b *testing.B, name string, p *Problem, o Options) {
 	})
 }
 
-// excess is how far a member with more than one partition is above its target, relative to it.
+// excess returns the highest load/target among members with several partitions.
 func (p *Problem) excess(r Result) (worst float64) {
 	for m, l := range r.Loads {
 		if r.Counts[m] > 1 && !p.drained(m) && r.Targets[m] > 0 {
@@ -42,7 +42,8 @@ func (p *Problem) excess(r Result) (worst float64) {
 	return worst
 }
 
-// A group from nothing, unchanged, one join, one leave.
+// BenchmarkSolve covers four cases: no owners, no change, one join and one
+// leave.
 func BenchmarkSolve(b *testing.B) {
 	for _, size := range [][2]int{{10_000, 500}, {100_000, 1000}} {
 		for _, shape := range shapes {

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// The strict mode against every assignment there is: how far its largest ratio lies above the least possible one.
+// TestBrute compares the strict mode's highest ratio with the brute-force
+// optimum.
 func TestBrute(t *testing.T) {
 	t.Parallel()
 	cases := 1000

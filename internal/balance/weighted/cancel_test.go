@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// ending is a context that ends after so many looks at it.
+// ending is a context that is cancelled after a set number of Err calls.
 type ending struct {
 	context.Context
 	looks, after int
@@ -22,7 +22,8 @@ func (e *ending) Err() error {
 	return nil
 }
 
-// Whenever the context ends, Solve ends with its error and looks at it no more; where it does not end, the answer is the same as ever.
+// Solve returns the context's error as soon as it sees it. A context that is
+// never cancelled does not affect the result.
 func TestCancel(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(5, 6))

@@ -8,9 +8,10 @@ import (
 
 func lowestBit(mask int) int { return bits.TrailingZeros(uint(mask)) }
 
-// chain looks for the shortest chain of members that begins with a: each passes on an item for the one that it gets, and all
-// stay below the ceiling. A class is gone through once, so that a search costs no more than the sizes of classes. Where all items
-// weigh the same it finds a chain if there is one.
+// chain relieves a through the shortest chain of members in which each passes
+// an item to the next. All receivers must stay below ceiling. It visits each
+// class once, so its cost is linear in the sizes of the classes. If all items
+// weigh the same, it finds a chain whenever one exists.
 func (s *solver) chain(a int32, ceiling float64) bool {
 	if s.classes.len() == 1 || s.left < 0 || !s.roomBelow(ceiling) {
 		return false
@@ -48,7 +49,7 @@ func (s *solver) chain(a int32, ceiling float64) bool {
 					continue
 				}
 				via[b] = hop{i, b}
-				if r := s.with(b, x.weight); r < lowest {
+				if r := s.ratioWith(b, x.weight); r < lowest {
 					end, lowest = b, r
 				}
 				queue = append(queue, b)
@@ -65,7 +66,7 @@ func (s *solver) chain(a int32, ceiling float64) bool {
 func (s *solver) roomBelow(ceiling float64) bool {
 	least := s.leastWeight()
 	for b := range s.load {
-		if s.with(int32(b), least) < ceiling {
+		if s.ratioWith(int32(b), least) < ceiling {
 			return true
 		}
 	}
@@ -82,15 +83,16 @@ func (s *solver) leastWeight() int64 {
 	return s.item[k].weight
 }
 
-// follow makes the chain that ends at a member, if so much may move and everybody keeps to the limit.
+// follow applies the chain from a to end. It returns false if the chain would
+// break a partition limit or a bound on moves, or fails beatsNoise.
 func (s *solver) follow(a, end int32, via []hop) bool {
 	hops := s.trial[:0]
-	more := int32(0) // partitions that the member after gets less those that it passes on
+	more := int32(0) // partitions that b passes on
 	for b := end; b != a; {
 		i := via[b].item
 		giver := s.item[i].owner
 		if x := s.pick(giver, b, float64(s.item[i].weight), true); x != None && s.item[x].weight == s.item[i].weight {
-			i = x // as heavy, and cheaper
+			i = x // same weight, and no more costly to move
 		}
 		hops = append(hops, hop{i, b})
 		if s.count[b] > s.limit[b]-(s.item[i].size-more) {
@@ -101,7 +103,8 @@ func (s *solver) follow(a, end int32, via []hop) bool {
 		b = giver
 	}
 	s.trial = hops
-	if _, allowed := s.price(hops); !allowed || !s.certain(s.earned(a), end, s.item[hops[0].item].weight, hops[:1]) {
+	if _, allowed := s.price(hops); !allowed ||
+		!s.beatsNoise(s.gainCeiling(a), end, s.item[hops[0].item].weight, hops[:1]) {
 		return false
 	}
 	s.apply(Chained, a, hops)

@@ -6,13 +6,13 @@ import (
 	"slices"
 )
 
-// classes are sets of members that may have the same partitions, each a row of bits. Equal rows are one class; they are
-// numbered in the order in which they are asked for, and at the end by weight.
+// classes holds the distinct sets of eligible members, each as a row of bits.
+// Classes are numbered as they first appear, until order renumbers them.
 type classes struct {
 	words  int
-	rows   []uint64 // who may have it at all
-	usable []uint64 // the same without draining members, where that leaves somebody
-	table  []int32  // hash -> class+1, the next slot where that is taken
+	rows   []uint64 // eligible members
+	usable []uint64 // rows without draining members, unless all of them drain
+	table  []int32  // hash table of class+1, with linear probing
 	// Members of class k that are usable: members[start[k]:start[k+1]].
 	start   []int32
 	members []int32
@@ -28,7 +28,7 @@ func (c *classes) row(k int32) []uint64 {
 	return c.rows[int(k)*c.words : (int(k)+1)*c.words]
 }
 
-// number returns the class of a row.
+// number returns the class of a row, and adds the class if it is new.
 func (c *classes) number(row []uint64) int32 {
 	if 2*c.len() >= len(c.table) {
 		c.grow()
@@ -103,8 +103,8 @@ func (c *classes) of(p *Problem) []int32 {
 	return of
 }
 
-// order numbers the classes anew, the heaviest first, and returns the new number of each. What is gone through in this order
-// lies together in memory then.
+// order renumbers the classes, heaviest first, and returns each one's new
+// number. Sweeps in that order then read memory sequentially.
 func (c *classes) order(weight []float64) []int32 {
 	old := make([]int32, c.len())
 	for k := range old {
@@ -120,7 +120,7 @@ func (c *classes) order(weight []float64) []int32 {
 	return number
 }
 
-// close ends the numbering: it takes draining members out where others are left, and lists who is usable.
+// close computes the usable members of each class. No class may be added later.
 func (c *classes) close(capacity []int32) {
 	c.usable = slices.Clone(c.rows)
 	live := make([]uint64, c.words)
@@ -151,15 +151,15 @@ func (c *classes) close(capacity []int32) {
 	}
 }
 
-// list has the usable members of class k, ascending.
+// list returns the usable members of class k, ascending.
 func (c *classes) list(k int32) []int32 { return c.members[c.start[k]:c.start[k+1]] }
 
-// has tells whether m is usable in class k.
+// has reports whether m is usable in class k.
 func (c *classes) has(k, m int32) bool {
 	return c.usable[int(k)*c.words+int(m>>6)]>>(m&63)&1 != 0
 }
 
-// allows tells whether m may have what is of class k, draining or not.
+// allows reports whether m is eligible for class k, even if m is draining.
 func (c *classes) allows(k, m int32) bool {
 	return c.rows[int(k)*c.words+int(m>>6)]>>(m&63)&1 != 0
 }

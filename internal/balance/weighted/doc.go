@@ -1,50 +1,77 @@
-// Package weighted decides which member gets each partition where partitions weigh different amounts: by lag, by bytes a second, by
-// what they cost. It also knows members that may have single partitions only, partitions that have to stay together, a limit of
-// partitions a member, preferences, and bounds of what may move. It works on numbers, on one goroutine, and its answer
-// depends on nothing but the problem and the options: on no clock, no order of a map, and no processor's way to round.
+// Package weighted assigns partitions that have different weights, such as lag
+// or bytes per second. It also supports per-partition eligibility, partitions
+// that stay together, partition limits, preferences and bounds on moves.
 //
-// # Always
+// If all weights are equal and none of these constraints applies, Solve
+// delegates to the exact solver in package balance. The general problem is
+// NP-hard, so this package uses local search, with no bound on the distance
+// from the optimum. TestBrute measures that distance on small groups, and the
+// benchmarks compare large groups with a lower bound.
 //
-// Whatever the problem, a member gets only what it may have and no more than the limit; partitions that are together go to one
-// member, unless no member may have them all, which Result.Split reports; a draining member (capacity 0) has only what nobody else
-// may have, or can within the limit. A partition that nobody has is in Result.Unassigned with what it lacks. Where nothing
-// is together and nobody drains, as many partitions have an owner as the limit allows, without taking one from those that have theirs. MaxMoves and MaxWeight hold
-// for all moves that are not forced.
+// # Terms
+//
+//   - An item is a partition, or a set of partitions that must stay together.
+//   - An item's home is its previous owner, if that member may keep it.
+//   - A class is a set of members that are eligible for the same item.
+//   - A member's load is its items' total weight. Its ratio is load/capacity.
+//   - A member's target is the load that it would have if items were divisible.
+//     Its goal is the target plus the tolerance.
+//
+// # Guarantees
+//
+//   - A member gets only partitions that it is eligible for, up to its limit.
+//   - Partitions with the same Together key go to one member. If no member is
+//     eligible for all of them, [Result.Split] reports the key.
+//   - A draining member (capacity 0) gets only items that fit nowhere else.
+//   - [Result.Unassigned] explains every partition without an owner. Without
+//     Together keys and draining members, as many partitions are assigned as
+//     the limits allow. None is left unassigned to make room for another.
+//   - MaxMoves and MaxWeight bound all moves that are not forced.
+//   - The result depends only on the problem and the options.
+//
+// The last guarantee is why products are wrapped in float64(...). The
+// conversion prevents fused multiply-add, which only some processors use and
+// which rounds differently. Keep those conversions.
 //
 // # Objectives
 //
-// Balance comes first: ratios of load to capacity as low as can be, the highest first. Then the least weight that moves, then
-// preference, which decides where partitions without owner are placed, and between steps that are equal otherwise. It never moves a
-// partition by itself. Partitions without weight stay where they are: give everything a little weight if they are to be spread, too.
+// Solve first lowers the ratios, starting with the highest. It then minimizes
+// the weight that moves. Preference places unowned items and breaks ties, but
+// never causes a move. Weightless partitions stay where they are; give them a
+// small weight to have them spread.
 //
-// Where all partitions weigh the same and nothing else is asked for, internal/balance decides, and its answer is exact. Else
-// the problem is NP-hard (a member with half of the weight is a partition problem), and nothing is promised about how near
-// the best the answer is. TestBrute measures it on small groups; on large ones the benchmarks compare with a lower bound.
+// In strict mode, members shed load as long as that lowers the highest ratio.
 //
-// In the strict mode members give up load as long as the largest ratio falls. The tolerant mode is for weights that are measured and
-// change from one rebalance to the next: a member gives something up only if it is above its own target by more than Gain
-// and the noise of what it has, and then only if its load falls by as much; and one far below its target takes from others. Weights
-// that vary within the noise around what they were when the group was balanced move nothing, but with a small probability: the
-// band is 3.5 standard deviations wide. A group that was just solved usually finds nothing to do when it is solved again, and in
-// the second round of a cooperative rebalance; unlike internal/balance this does not promise it.
+// Tolerant mode is for measured weights, which vary between rebalances. A
+// member sheds load only if both its excess and the improvement exceed Gain
+// plus a noise band of 3.5 standard deviations. Noise alone therefore rarely
+// moves anything. Solving a result again, as the second round of a cooperative
+// rebalance does, usually changes nothing. Unlike package balance, this package
+// does not guarantee that.
 //
-// # Method
+// # Algorithm
 //
-// A target for each member is what it would have if partitions could be divided, the least sum of load²/capacity, by filling
-// members like communicating vessels, one class of equal eligibility after the other; again without partitions too heavy to be
-// divided fairly (targets.go). Owners keep what they may. What has no owner goes to the member with the least resulting
-// ratio, the heaviest first (place.go), by longest-processing-time first as Graham described it; within a limit, along an
-// augmenting path of a bipartite matching if need be (search.go). These placements are then improved freely, as they move nothing.
+//  1. Compute the targets by water-filling, one class at a time (targets.go).
+//  2. Leave items at home, within the limits. Give each other item, heaviest
+//     first, to the member with the lowest resulting ratio (place.go). This is
+//     Graham's longest-processing-time rule. If all eligible members are full,
+//     make room along an augmenting path (search.go).
+//  3. Rebalance the items just placed, which adds no moves (spreadFree).
+//  4. Relieve overloaded members (shed.go). Each step is a move, a swap, a
+//     chain of moves, or a new division of two members' items (improve.go,
+//     chain.go). In tolerant mode, members far below their targets then take
+//     items from others (pull.go).
+//  5. Undo the moves that proved unnecessary (revert.go). Steps 4 and 5 repeat
+//     a few times, or until nothing changes.
 //
-// Members above their triggers are relieved by moves and swaps with the least loaded members, by a chain of members
-// that pass something on, or by dividing anew all that two members have (improve.go, chain.go, shed.go). Members far
-// below their targets take from others (pull.go). What proves not to be needed is taken back (settle.go). Each move carries the
-// step that decided it.
+// A journal records every step, so that a series of steps can be undone if it
+// gains too little. Each [Move] names the step that decided it.
 //
 // # Budget
 //
-// Work is counted in steps, never in time. When the budget ends, what has been reached is returned and Result.Stopped says what was
-// being done. Placing partitions is not counted. A context that ends is an error, whatever has been reached: an answer that depended on time
-// could not be had again. Where internal/balance decides, only its budget
-// bounds the work.
+// Work is counted in steps, never in time, and placing items is not counted. If
+// the budget runs out, Solve returns the assignment so far and sets
+// [Result.Stopped]. A cancelled context is an error instead, because a result
+// that depended on timing could not be reproduced. Package balance ignores the
+// context and observes only its own budget.
 package weighted

@@ -7,7 +7,7 @@ import (
 	"github.com/assignkit/assignkit/internal/balance"
 )
 
-// problemFrom makes a problem, malformed ones included, of any bytes.
+// problemFrom decodes arbitrary bytes into a problem, which may be malformed.
 func problemFrom(data []byte) (*Problem, Options) {
 	next := func() int {
 		if len(data) == 0 {

@@ -7,32 +7,36 @@ import (
 )
 
 const (
-	receiverCount = 8    // members with the least load that are looked at in a step
-	leastGain     = 1e-4 // a step has to lower the ratio by this share of what it should be
-	divided       = 12   // so many items of two members are divided in every way
-	equalTries    = 64   // items of equal weight that are looked at
+	receiverCount = 8    // least loaded members that a step considers
+	leastGain     = 1e-4 // minimum drop in ratio per step, as a fraction of the target ratio
+	maxDivided    = 12   // most items that tryDivisions searches exhaustively
+	equalTries    = 64   // most items of equal weight that pick compares
 )
 
 // A proposal is the best step found so far.
 type proposal struct {
-	reason  Reason
-	score   float64
-	cost    int64
-	liking  int64
-	ceiling float64 // ratio that both sides have to stay below
-	earned  float64 // see earned
-	found   bool
+	reason      Reason
+	score       float64
+	cost        int64
+	preference  int64
+	ceiling     float64 // ratio that both sides have to stay below
+	gainCeiling float64 // see solver.gainCeiling
+	found       bool
 }
 
-// improve makes one step that lowers the larger ratio of an overloaded member and a receiver, or of a chain of members. Of all
-// steps it takes the one that leaves the least above the goals, then the one that moves the least, then the preferred one.
+// improve applies one step that relieves member a, and reports whether it found
+// one. It tries moves and swaps, then a chain, then divisions. Candidates rank
+// by scoreTransfer, then by weight moved, then by preference.
 func (s *solver) improve(a int32) bool {
-	best := proposal{score: math.Inf(1), earned: s.earned(a), ceiling: s.ratio[a] - float64(leastGain*min(s.ratio[a], s.target[a]/s.capacity[a]))}
+	best := proposal{
+		score: math.Inf(1), gainCeiling: s.gainCeiling(a),
+		ceiling: s.ratio[a] - float64(leastGain*min(s.ratio[a], s.target[a]/s.capacity[a])),
+	}
 	excess := float64(s.load[a]) - s.target[a]
 	receivers := s.lightest(a)
 	for _, b := range receivers {
 		s.tryMoves(&best, a, b, excess)
-		s.trySwaps(&best, a, b, s.even(a, b, excess))
+		s.trySwaps(&best, a, b, s.idealTransfer(a, b, excess))
 	}
 	if !best.found && s.chain(a, best.ceiling) {
 		return true
@@ -49,8 +53,9 @@ func (s *solver) improve(a int32) bool {
 	return best.found
 }
 
-// even is the weight that would make the ratios of a and b equal, but no more than a has too much.
-func (s *solver) even(a, b int32, excess float64) float64 {
+// idealTransfer returns the weight that would equalize the ratios of a and b.
+// If a is above its target, the result is capped at a's excess over its goal.
+func (s *solver) idealTransfer(a, b int32, excess float64) float64 {
 	x := (float64(float64(s.load[a])*s.capacity[b]) - float64(float64(s.load[b])*s.capacity[a])) / (s.capacity[a] + s.capacity[b])
 	if excess > 0 {
 		x = min(x, max(1, excess-float64(s.target[a]*s.o.tolerance)))
@@ -58,9 +63,9 @@ func (s *solver) even(a, b int32, excess float64) float64 {
 	return x
 }
 
-// tryMoves looks at the items of a that come nearest to what b should get.
+// tryMoves proposes the items of a that are closest to the ideal transfer to b.
 func (s *solver) tryMoves(best *proposal, a, b int32, excess float64) {
-	x := s.even(a, b, excess)
+	x := s.idealTransfer(a, b, excess)
 	room := min(x, s.goal(b)-float64(s.load[b]))
 	for _, i := range [3]int32{s.pick(a, b, room, false), s.pick(a, b, x, false), s.pick(a, b, x, true)} {
 		if i != None {
@@ -70,7 +75,8 @@ func (s *solver) tryMoves(best *proposal, a, b int32, excess float64) {
 	}
 }
 
-// trySwaps looks for each item of b at those of a that differ from it by the right weight, both just below and just above.
+// trySwaps pairs each item of b with the two items of a that bring the net
+// transfer closest to x, from below and from above.
 func (s *solver) trySwaps(best *proposal, a, b int32, x float64) {
 	s.given, s.got = s.listMovable(a, b, s.given), s.listMovable(b, a, s.got)
 	s.spend(len(s.held[a]) + len(s.held[b]) + 2*len(s.got))
@@ -101,11 +107,12 @@ func (s *solver) listMovable(a, b int32, list []int32) []int32 {
 	return list
 }
 
-// tryDivisions looks at every way to divide what a and b have, if that is not much: a set bit is an item that changes sides.
+// tryDivisions tries every way to divide the items of a and b, if there are at
+// most maxDivided. Each set bit of mask is an item that changes sides.
 func (s *solver) tryDivisions(best *proposal, a, b int32) {
 	s.given, s.got = s.listMovable(a, b, s.given), s.listMovable(b, a, s.got)
 	n := len(s.given) + len(s.got)
-	if n > divided || s.left < 0 {
+	if n > maxDivided || s.left < 0 {
 		return
 	}
 	s.spend(4 << n)
@@ -124,7 +131,7 @@ func (s *solver) tryDivisions(best *proposal, a, b int32) {
 			w = -w
 		}
 		s.sums[mask] = s.sums[mask&(mask-1)] + w
-		if s.sums[mask] <= 0 || s.worth(best, a, b, s.sums[mask]) > best.score {
+		if s.sums[mask] <= 0 || s.scoreTransfer(best, a, b, s.sums[mask]) > best.score {
 			continue
 		}
 		s.trial = s.trial[:0]
@@ -135,15 +142,16 @@ func (s *solver) tryDivisions(best *proposal, a, b int32) {
 	}
 }
 
-// worth is what stays above the goal of a and comes above that of b if so much weight goes from a to b: less is better.
-func (s *solver) worth(best *proposal, a, b int32, w int64) float64 {
-	ra, rb := s.with(a, -w), s.with(b, w)
+// scoreTransfer rates moving weight w from a to b by how far that leaves them
+// above their goals. Lower is better, and +Inf rejects the transfer.
+func (s *solver) scoreTransfer(best *proposal, a, b int32, w int64) float64 {
+	ra, rb := s.ratioWith(a, -w), s.ratioWith(b, w)
 	if w <= 0 || max(ra, rb) >= best.ceiling {
 		return math.Inf(1)
 	}
 	above := max(0, rb-s.goal(b)/s.capacity[b])
-	if above > 0 && rb >= best.earned {
-		return math.Inf(1) // a hot partition would go round
+	if above > 0 && rb >= best.gainCeiling {
+		return math.Inf(1) // it would only shift the overload to b
 	}
 	if goal := s.goal(a) / s.capacity[a]; goal < best.ceiling {
 		return max(ra, goal) + above
@@ -151,31 +159,34 @@ func (s *solver) worth(best *proposal, a, b int32, w int64) float64 {
 	return max(ra, rb)
 }
 
-// try keeps the hops if they are better than the best so far. w is the weight that goes from a to b.
+// try keeps the hops if they are better than the best so far. w is the weight
+// that goes from a to b.
 func (s *solver) try(best *proposal, why Reason, a, b int32, w int64, hops []hop) {
-	score := s.worth(best, a, b, w)
-	if score > best.score || math.IsInf(score, 1) || !s.fits(a, b, hops) || !s.certain(best.earned, b, w, hops) {
+	score := s.scoreTransfer(best, a, b, w)
+	if score > best.score || math.IsInf(score, 1) || !s.fits(a, b, hops) ||
+		!s.beatsNoise(best.gainCeiling, b, w, hops) {
 		return
 	}
 	cost, allowed := s.price(hops)
 	if !allowed {
 		return
 	}
-	liking := s.gainedLiking(hops)
-	if score < best.score || cost < best.cost || cost == best.cost && liking > best.liking {
-		best.reason, best.score, best.cost, best.liking, best.found = why, score, cost, liking, true
+	preference := s.preferenceGain(hops)
+	if score < best.score || cost < best.cost || cost == best.cost && preference > best.preference {
+		best.reason, best.score, best.cost, best.preference, best.found = why, score, cost, preference, true
 		s.best = append(s.best[:0], hops...)
 	}
 }
 
-// earned is the ratio that a receiver has to stay below for what a gives up, if it comes above its own goal.
-func (s *solver) earned(a int32) float64 {
+// gainCeiling returns the ratio that a receiver must stay below if items from a
+// push it above its own goal.
+func (s *solver) gainCeiling(a int32) float64 {
 	return float64(s.ratio[a] * (1 - max(s.o.tolerance, s.o.gain)))
 }
 
-// certain tells whether b, if it comes above its goal, stays below what a had even if its weights are off by the noise: else the two
-// might only change their roles.
-func (s *solver) certain(earned float64, b int32, w int64, hops []hop) bool {
+// beatsNoise reports whether b stays within its goal, or below gainCeiling even
+// with noise added. Otherwise giver and receiver might only trade places.
+func (s *solver) beatsNoise(gainCeiling float64, b int32, w int64, hops []hop) bool {
 	if s.o.noise == 0 || s.free || float64(s.load[b]+w) <= s.goal(b) {
 		return true
 	}
@@ -189,26 +200,26 @@ func (s *solver) certain(earned float64, b int32, w int64, hops []hop) bool {
 			s.after = slices.Delete(s.after, k, k+1)
 		}
 	}
-	return s.with(b, w)+s.band(s.after)/s.capacity[b] < earned
+	return s.ratioWith(b, w)+s.noiseBand(s.after)/s.capacity[b] < gainCeiling
 }
 
-// gainedLiking is by how much preference rises with the hops.
-func (s *solver) gainedLiking(hops []hop) (sum int64) {
+// preferenceGain returns how much the hops raise the total preference score.
+func (s *solver) preferenceGain(hops []hop) (sum int64) {
 	if s.p.Prefer == nil {
 		return 0
 	}
 	for _, h := range hops {
-		sum += s.liking(h.item, h.to) - s.liking(h.item, s.item[h.item].owner)
+		sum += s.preference(h.item, h.to) - s.preference(h.item, s.item[h.item].owner)
 	}
 	return sum
 }
 
-// fits tells whether a and b keep to the limit after an exchange.
+// fits reports whether a and b stay within their partition limits after hops.
 func (s *solver) fits(a, b int32, hops []hop) bool {
 	if !s.limited {
 		return true
 	}
-	n := int32(0) // more at b
+	n := int32(0) // net partitions that b gains
 	for _, h := range hops {
 		if h.to == b {
 			n += s.item[h.item].size
@@ -219,8 +230,9 @@ func (s *solver) fits(a, b int32, hops []hop) bool {
 	return s.count[b] <= s.limit[b]-n && s.count[a] <= s.limit[a]+n
 }
 
-// pick returns the heaviest item of a that b may have and that weighs x at most, or with up the lightest that weighs x at
-// least; of several equal ones the one that costs least. None if there is none. Weightless items are never picked.
+// pick returns the heaviest item of weight at most x that a can give to b, or
+// None. If up is true, it returns the lightest of weight at least x. Ties go to
+// the item that is cheapest to move. Weightless items are never picked.
 func (s *solver) pick(a, b int32, x float64, up bool) int32 {
 	held, step := s.held[a], 1
 	k := sort.Search(len(held), func(k int) bool {
@@ -250,7 +262,8 @@ func (s *solver) pick(a, b int32, x float64, up bool) int32 {
 	return best
 }
 
-// lightest lists the members with the least ratios that may take something from a and have a lower ratio than it.
+// lightest returns up to receiverCount members, lowest ratio first. Each has a
+// lower ratio than a and is eligible for one of a's items.
 func (s *solver) lightest(a int32) []int32 {
 	clear(s.takers)
 	last := int32(-1)

@@ -5,19 +5,20 @@ import (
 	"slices"
 )
 
-// An item is what goes to one member as a whole: a partition, or those that are together.
+// An item is assigned as a whole. It is one partition, or all partitions that
+// share a Together key.
 type item struct {
-	weight int64
-	stake  int64 // weight of the partitions that home has
-	class  int32
-	home   int32 // the owner if it may keep the item, or None
-	owner  int32 // where the item is now, or None
-	first  int32 // its partitions are parts[first : first+size]
-	size   int32
-	own    int32 // how many of them home has
+	weight     int64
+	homeWeight int64 // weight of the item's partitions that home owns
+	class      int32
+	home       int32 // previous owner if it may keep the item, or None
+	owner      int32 // where the item is now, or None
+	first      int32 // its partitions are parts[first : first+size]
+	size       int32
+	own        int32 // number of the item's partitions that home owns
 }
 
-// items makes items of partitions, numbered by rising weight.
+// items groups the partitions into items, sorted by ascending weight.
 func (s *solver) items(class []int32) {
 	total := int32(len(class))
 	s.parts = make([]int32, total)
@@ -41,13 +42,14 @@ func (s *solver) items(class []int32) {
 	s.item = list
 }
 
-// partitions of an item, ascending.
+// partitions returns the partitions of an item, ascending.
 func (s *solver) partitions(i *item) []int32 { return s.parts[i.first : i.first+i.size] }
 
-// gather puts partitions that are together into one item, unless no member may have them all.
+// gather makes one item per Together key. If no member is eligible for all of a
+// key's partitions, each becomes its own item.
 func (s *solver) gather(class []int32, list []item) []item {
 	total := int32(len(class))
-	number := map[int32]int32{} // key -> group; asked, never walked
+	number := map[int32]int32{} // key -> group; never iterated, for determinism
 	group, sizes := make([]int32, total), make([]int32, 0, total)
 	for i, key := range s.p.Together {
 		g, known := number[key]
@@ -78,7 +80,7 @@ func (s *solver) gather(class []int32, list []item) []item {
 			list = append(list, x)
 			continue
 		}
-		if s.meet(&x, class, row) {
+		if s.intersect(&x, class, row) {
 			list = append(list, x)
 			continue
 		}
@@ -90,8 +92,9 @@ func (s *solver) gather(class []int32, list []item) []item {
 	return list
 }
 
-// meet finds the class of a group: the members that may have all of it. False if there is none.
-func (s *solver) meet(x *item, class []int32, row []uint64) bool {
+// intersect sets x's class to the members eligible for all of its partitions.
+// It reports whether there are any.
+func (s *solver) intersect(x *item, class []int32, row []uint64) bool {
 	copy(row, s.classes.row(x.class))
 	last := x.class
 	for _, q := range s.partitions(x) {
@@ -106,9 +109,9 @@ func (s *solver) meet(x *item, class []int32, row []uint64) bool {
 	return slices.ContainsFunc(row, func(w uint64) bool { return w != 0 })
 }
 
-// settleHomes finds who had each item: of those who may keep it, who had most of its weight, then most of its partitions, then
-// the first of them.
-func (s *solver) settleHomes() {
+// findHomes sets each item's home to the usable member that owns most of its
+// weight. Ties go to the owner of more partitions, then of the earliest one.
+func (s *solver) findHomes() {
 	for i := range s.item {
 		x := &s.item[i]
 		x.home = None
@@ -125,8 +128,8 @@ func (s *solver) settleHomes() {
 					own++
 				}
 			}
-			if x.home == None || weight > x.stake || weight == x.stake && own > x.own {
-				x.home, x.stake, x.own = o, weight, own
+			if x.home == None || weight > x.homeWeight || weight == x.homeWeight && own > x.own {
+				x.home, x.homeWeight, x.own = o, weight, own
 			}
 		}
 		x.owner = None

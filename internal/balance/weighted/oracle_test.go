@@ -25,7 +25,8 @@ func (p *Problem) describe() string {
 
 func (p *Problem) total() int { return p.Base(len(p.Partitions)) }
 
-// may tells for each partition and member whether it may have it, from the problem alone.
+// may computes eligibility by partition and member, independently of the
+// solver.
 func (p *Problem) may() [][]bool {
 	may := make([][]bool, 0, p.total())
 	for t, n := range p.Partitions {
@@ -57,7 +58,7 @@ func (p *Problem) may() [][]bool {
 
 func (p *Problem) drained(m int) bool { return p.Capacity != nil && p.Capacity[m] == 0 }
 
-// live takes draining members out of rows that others are in as well.
+// live removes draining members from every row that has a live member.
 func (p *Problem) live(may [][]bool) [][]bool {
 	if !slices.Contains(p.Capacity, 0) {
 		return may
@@ -76,7 +77,7 @@ func (p *Problem) live(may [][]bool) [][]bool {
 	return live
 }
 
-// a unit is what has to stay together, worked out from the problem alone.
+// A unit is the oracle's own version of an item.
 type unit struct {
 	parts  []int
 	may    []bool // draining members, too
@@ -84,7 +85,7 @@ type unit struct {
 	weight int64
 }
 
-// units are the partitions and groups, and the keys of contradictory groups.
+// units returns the units, and the Together keys that must be split.
 func (p *Problem) units() (list []unit, split []int32) {
 	may := p.may()
 	list = make([]unit, 0, len(may))
@@ -146,16 +147,16 @@ func (p *Problem) worst(load []int64) (worst float64) {
 	return worst
 }
 
-// A tester is a test, or one of rapid's.
+// A tester is a *testing.T or a *rapid.T.
 type tester interface {
 	Helper()
 	Fatalf(format string, args ...any)
 }
 
-// check verifies that a result is an assignment and reports itself rightly.
+// check verifies that r is a valid assignment with correct totals.
 func check(t tester, p *Problem, o Options, r Result) {
 	t.Helper()
-	p = p.weighty()
+	p = p.withoutZeroWeights()
 	fail := func(format string, args ...any) {
 		t.Helper()
 		t.Fatalf("%s\n%sresult %+v", fmt.Sprintf(format, args...), p.describe(), r)
@@ -260,7 +261,8 @@ func checkMoves(p *Problem, o Options, r Result, fail func(string, ...any)) {
 	}
 }
 
-// best is the least worst ratio that any assignment of all units has, and the least weight that owners lose for it.
+// best returns the optimal highest ratio, and the least weight that must move
+// to reach it.
 func (p *Problem) best() (ratio float64, moved int64) {
 	units, _ := p.units()
 	slices.SortStableFunc(units, func(a, b unit) int { return int(b.weight - a.weight) })
@@ -305,7 +307,7 @@ func (p *Problem) best() (ratio float64, moved int64) {
 	return ratio, moved
 }
 
-// A recipe says what randomProblem makes.
+// A recipe configures randomProblem.
 type recipe struct {
 	topics, members, partitions int // at most
 	weights                     string

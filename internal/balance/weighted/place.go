@@ -2,7 +2,8 @@ package weighted
 
 import "math"
 
-// keep leaves items with the owners that may keep them. An owner with more partitions than the limit allows loses the lightest.
+// keep leaves items with the owners that may keep them. An owner with more
+// partitions than the limit allows loses the lightest.
 func (s *solver) keep() {
 	for i := len(s.item) - 1; i >= 0; i-- {
 		x := &s.item[i]
@@ -31,7 +32,7 @@ func (s *solver) keep() {
 	}
 }
 
-// place gives items without owner away, heaviest first.
+// place assigns the unowned items, heaviest first.
 func (s *solver) place() {
 	var full []int32
 	next := newQueue(s)
@@ -40,7 +41,7 @@ func (s *solver) place() {
 		if x.owner != None {
 			continue
 		}
-		if s.abandoned() {
+		if s.checkCancelled() {
 			return
 		}
 		if next == nil || next.like != nil && !alike(x, next.like) {
@@ -62,7 +63,7 @@ func (s *solver) place() {
 	}
 	room := newSearch(s)
 	for _, i := range full {
-		if s.abandoned() {
+		if s.checkCancelled() {
 			return
 		}
 		if !room.makeRoom(i) {
@@ -71,7 +72,7 @@ func (s *solver) place() {
 	}
 }
 
-// placeLate tries again with what found no room: others have moved since.
+// placeLate retries the unassigned items, since later moves may have made room.
 func (s *solver) placeLate() {
 	if !s.limited || s.cancelled {
 		return
@@ -89,32 +90,35 @@ func (s *solver) placeLate() {
 	}
 }
 
-// choose finds the member with the least ratio after it took item i, and of those the one with the fewest partitions. Members
-// that stay within their goal come by preference first.
+// choose returns the best member with room for item i, or None. Preference
+// decides first, among members that would stay within their goal. Next come the
+// lowest resulting ratio and the fewest partitions.
 func (s *solver) choose(i int32) int32 {
 	x := &s.item[i]
-	best, ratio, liking := int32(None), 0.0, int64(0)
+	best, ratio, preference := int32(None), 0.0, int64(0)
 	for _, m := range s.classes.list(x.class) {
 		if s.count[m] > s.limit[m]-x.size {
 			continue
 		}
-		r, l := s.with(m, x.weight), int64(math.MinInt64)
+		r, l := s.ratioWith(m, x.weight), int64(math.MinInt64)
 		if s.p.Prefer != nil && float64(s.load[m]+x.weight) <= s.goal(m) {
-			l = s.liking(i, m)
+			l = s.preference(i, m)
 		}
-		if best == None || l > liking || l == liking && (r < ratio || r == ratio && s.fewer(m, best)) {
-			best, ratio, liking = m, r, l
+		if best == None || l > preference || l == preference && (r < ratio || r == ratio && s.fewer(m, best)) {
+			best, ratio, preference = m, r, l
 		}
 	}
 	return best
 }
 
-// fewer tells whether m has fewer partitions than another member, relative to their capacities.
+// fewer reports whether m has fewer partitions than another member, relative to
+// their capacities.
 func (s *solver) fewer(m, than int32) bool {
 	return float64(float64(s.count[m])*s.capacity[than]) < float64(float64(s.count[than])*s.capacity[m])
 }
 
-// lastResort gives an item that finds no place to a draining member that may have it: the owner if it can.
+// lastResort gives an item that fits nowhere else to an eligible draining
+// member, preferably its previous owner.
 func (s *solver) lastResort(i int32) {
 	x := &s.item[i]
 	best := int32(None)

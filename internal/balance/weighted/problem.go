@@ -12,28 +12,34 @@ import (
 // None is the owner of a partition that nobody owns.
 const None = balance.None
 
-// MaxWeight is more than all partitions of a problem may weigh together: up to it a float64 counts exactly.
+// MaxWeight is the exclusive bound on a problem's total weight. Below it,
+// float64 represents every integer exactly.
 const MaxWeight = int64(1) << 53
 
-// A Problem says who may take which partitions, what they weigh and who has them now. Solve only reads it. The partitions of
-// all topics stand in one row, as in Owner.
+// A Problem extends [balance.Problem] with weights and constraints. Solve only
+// reads it. Per-partition slices are indexed like Owner.
 type Problem struct {
-	// Problem has topics, members, capacities, subscriptions and owners. Racks and hosts count only where internal/balance
-	// decides: where all partitions weigh the same and nothing below is asked for.
+	// Problem holds topics, members, capacities, subscriptions and owners. Its
+	// racks and hosts apply only when Solve delegates to package balance.
 	balance.Problem
-	// Weight of each partition, 0 or more, in sum below MaxWeight. Nil or all 0: each weighs 1.
+	// Weight holds each partition's non-negative weight. The sum must be below
+	// MaxWeight. If it is nil or all zero, every partition weighs 1.
 	Weight []int64
-	// Eligible has Words() words for each partition: bit m%64 of word m/64 says that member m may have it, if it subscribes to the
-	// topic too. Bits beyond the members are not looked at. Nil: subscriptions alone decide.
+	// Eligible holds a bit set of Words() words per partition. Subscriber m may
+	// get the partition if bit m%64 of word m/64 is set. Surplus bits are
+	// ignored. If it is nil, every subscriber is eligible.
 	Eligible []uint64
-	// Together has a key for each partition: those with equal keys go to one member. Negative: alone. Nil: all alone.
+	// Together holds an optional key per partition. Partitions with the same
+	// non-negative key go to the same member.
 	Together []int32
-	// Limit is how many partitions a member may have at most. 0: any number.
+	// Limit is the most partitions that a member may get. Zero means no limit.
 	Limit int32
-	// Limits is the same for each member, where 0 is none. Nil: Limit for each.
+	// Limits, if not nil, replaces Limit with one value per member. Here zero
+	// means that the member gets no partitions.
 	Limits []int32
-	// Prefer has a score for each class of partitions and each member, a row of Members scores for each class, within ±MaxScore:
-	// higher is better. PreferClass is the class of each partition; nil: the number of its topic. Prefer nil: no preference.
+	// Prefer optionally holds one row of Members scores per preference class.
+	// Scores lie within ±MaxScore, and higher is better. PreferClass gives each
+	// partition's row; if it is nil, the topic number does.
 	Prefer      []int32
 	PreferClass []int32
 }
@@ -44,26 +50,36 @@ const MaxScore = 1 << 20
 // Words is how many words a row of Eligible has.
 func (p *Problem) Words() int { return (p.Members + 63) / 64 }
 
-// Options say how eager Solve is to move partitions and how long it works. The zero value is the tolerant mode with its defaults.
+// Options say how eager Solve is to move partitions and how long it works. The
+// zero value is the tolerant mode with its defaults.
 type Options struct {
-	// Strict balances as well as it can, whatever moves: Tolerance, Gain and Noise count as none.
+	// Strict balances as well as possible, regardless of moves. It disables
+	// Tolerance, Gain and Noise.
 	Strict bool
-	// Tolerance: a member within this many thousandths of its target gives nothing up. 0: 20; negative: none.
+	// Tolerance is how far a member may exceed its target and still keep
+	// everything, in thousandths. Zero selects DefaultTolerance, and a negative
+	// value disables it.
 	Tolerance int32
-	// Gain: a member more than this many thousandths above its target gives something up, if its load falls by more than as many
-	// thousandths of the target. 0: 50; negative: none.
+	// Gain is the smallest improvement worth a move, in thousandths of the
+	// target. Both a member's excess and the drop in its load must exceed it.
+	// Zero selects DefaultGain, and a negative value disables it.
 	Gain int32
-	// Noise: weights are known no better than to this many thousandths, each by itself. Both the excess and the gain have to stand
-	// out of what that makes of them. 0: 200, or none if all partitions weigh the same; negative: none.
+	// Noise is the independent measurement error of each weight, in
+	// thousandths. An excess or gain within the combined error is ignored. Zero
+	// selects DefaultNoise, or no noise if all weights are equal. A negative
+	// value disables it.
 	Noise int32
-	// MaxMoves and MaxWeight bound the moves that are not forced, in partitions and in weight. 0: no bound; negative: none allowed.
+	// MaxMoves and MaxWeight bound the moves that are not forced, in partitions
+	// and in weight. 0: no bound; negative: none allowed.
 	MaxMoves  int32
 	MaxWeight int64
-	// Budget bounds the work in steps (about a nanosecond each), so that it ends at the same place on every machine.
-	// 0: DefaultBudget; negative: no bound.
+	// Budget bounds the work in steps (about a nanosecond each), so that it
+	// ends at the same place on every machine. 0: DefaultBudget; negative: no
+	// bound.
 	Budget int64
-	// Even is for partitions that all weigh the same, where internal/balance decides: its tolerance in partitions, its budget.
-	// With Even.Locality it decides under Eligible too, and all else is refused.
+	// Even holds the options used when Solve delegates to package balance.
+	// Even.Locality forces delegation. It works with Eligible, but unequal
+	// weights and all other constraints are then errors.
 	Even balance.Options
 }
 
@@ -79,22 +95,25 @@ const (
 type Result struct {
 	// Owner of each partition, or None.
 	Owner []int32
-	// Unassigned says for each partition without owner why, ascending.
+	// Unassigned lists the partitions left without an owner, ascending.
 	Unassigned []Unassigned
 	// Loads is the weight, Counts the number of partitions of each member.
 	Loads  []int64
 	Counts []int32
-	// Targets is the weight that each member would have if partitions could be divided. Nil where internal/balance decided.
+	// Targets is the load that each member would have if partitions were
+	// divisible. It is nil if Solve delegated to package balance.
 	Targets []float64
-	// Moves are the partitions whose owner changed, ascending. Those without owner now are in Unassigned instead.
+	// Moves are the partitions whose owner changed, ascending. Those without
+	// owner now are in Unassigned instead.
 	Moves []Move
 	// Voluntary and VoluntaryWeight sum up the moves that are not forced.
 	Voluntary       int64
 	VoluntaryWeight int64
-	// Split has the keys of Together that no member may have as a whole, in the order of their first partitions. Their
-	// partitions were assigned one by one.
+	// Split lists the Together keys for which no member was eligible as a
+	// whole, ordered by first partition. Their partitions were assigned
+	// separately.
 	Split []int32
-	// Stopped names what was going on when the budget ended; "" if it did not end.
+	// Stopped names the stage at which the budget ran out, or is empty.
 	Stopped string
 }
 
@@ -104,13 +123,13 @@ type Unassigned struct {
 	Lack      Lack
 }
 
-// Lack is why nobody has a partition.
+// Lack is the reason why a partition is unassigned.
 type Lack uint8
 
-// What a partition lacks.
+// The reasons for an unassigned partition.
 const (
-	Ineligible Lack = iota + 1 // no member may have it
-	Full                       // every member that may have it has as many as the limit allows
+	Ineligible Lack = iota + 1 // no member is eligible
+	Full                       // every eligible member is at its limit
 )
 
 func (l Lack) String() string {
@@ -123,19 +142,23 @@ func (l Lack) String() string {
 	return "unknown"
 }
 
-// Move is a partition that has another owner than before.
+// Move describes a partition whose owner changed.
 type Move struct {
 	Partition int32
-	From, To  int32 // From is as the problem says, if that is a member; else None
-	// Forced: the owner could not keep it, as there was none or it may not have it, drains, has more than the limit, or as what is
-	// together with it is elsewhere.
+	From, To  int32 // From is None if no current member owned the partition
+	// Forced means that the partition could not stay. Its owner was missing,
+	// ineligible, draining or over the limit, or its Together key went to
+	// another member.
 	Forced bool
 	Reason Reason
-	// Step numbers what was decided together, in order: both sides of a swap, the moves of a chain.
+	// Step is the sequence number of the decision. The moves of one swap or
+	// chain share it.
 	Step int32
-	// Member is on whose account it was decided: the one with too much, or with too little for Pulled; else the new owner.
+	// Member is the member that the step helped: the overloaded one, or the
+	// underloaded one for Pulled. Otherwise it is the new owner.
 	Member int32
-	// Giver had the partition before that step. It differs from From if the partition moved more than once; None for Placed.
+	// Giver had the partition before that step. It differs from From if the
+	// partition moved more than once; None for Placed.
 	Giver int32
 	// Loads of Giver and To before and after the step.
 	GiverLoad, ToLoad [2]int64
@@ -144,19 +167,19 @@ type Move struct {
 // Reason is the objective that decided a move.
 type Reason uint8
 
-// The reasons.
+// The reasons for a move.
 const (
 	Placed    Reason = iota + 1 // it had no owner that could keep it
-	Joined                      // what is together with it is there
-	Made                        // it made room for another one that only fits there within the limit
+	Joined                      // it joined the partitions with the same Together key
+	Made                        // it made room for a partition that fitted nowhere else
 	Shed                        // Member had more than its share
-	Swapped                     // the same, and Member got something lighter for it
-	Chained                     // the same, and the receiver passed something on in turn
-	Divided                     // the same, and all that the two have was divided anew
+	Swapped                     // like Shed, and Member got a lighter item in return
+	Chained                     // like Shed, and the receiver passed another item on
+	Divided                     // like Shed, and two members' items were redistributed
 	Pulled                      // Member had less than its share
-	Returned                    // it made room for one that returned to Member, which had it before
-	Evened                      // internal/balance: as many for each member as its capacity allows
-	Localized                   // internal/balance: fewer partitions are outside their racks
+	Returned                    // it was part of a swap that returned an item to Member
+	Evened                      // package balance evened out the partition counts
+	Localized                   // package balance reduced the rack misses
 )
 
 var reasons = [...]string{
@@ -171,7 +194,7 @@ func (r Reason) String() string {
 	return reasons[r]
 }
 
-// errProblem is wrapped by every error about a malformed problem that internal/balance does not find.
+// errProblem is wrapped by this package's own validation errors.
 var errProblem = errors.New("weighted: malformed problem")
 
 func malformed(format string, args ...any) error {
@@ -252,7 +275,6 @@ func (p *Problem) validatePreference(total int) error {
 	return nil
 }
 
-// weight of partition i.
 func (p *Problem) weight(i int32) int64 {
 	if p.Weight == nil {
 		return 1
@@ -260,8 +282,8 @@ func (p *Problem) weight(i int32) int64 {
 	return p.Weight[i]
 }
 
-// weighty is the problem without its weights if they are all 0.
-func (p *Problem) weighty() *Problem {
+// withoutZeroWeights returns p, or a copy with nil Weight if all weights are 0.
+func (p *Problem) withoutZeroWeights() *Problem {
 	if len(p.Weight) == 0 || p.Weight[0] != 0 || !p.uniform() {
 		return p
 	}
@@ -270,7 +292,7 @@ func (p *Problem) weighty() *Problem {
 	return &q
 }
 
-// limits is how many partitions each member may have, and whether that is a limit for anybody.
+// limits returns each member's partition limit, and whether any limit is set.
 func (p *Problem) limits() (list []int32, limited bool) {
 	if p.Limits != nil {
 		return p.Limits, true
@@ -282,7 +304,8 @@ func (p *Problem) limits() (list []int32, limited bool) {
 	return slices.Repeat([]int32{each}, p.Members), each < math.MaxInt32
 }
 
-// shares are the capacities, 0 also for who may have nothing. Nil: each is 1.
+// shares returns the capacities, with 0 for members whose limit is 0. Nil means
+// that all are 1.
 func (p *Problem) shares() []int32 {
 	if !slices.Contains(p.Limits, 0) {
 		return p.Capacity
@@ -299,7 +322,7 @@ func (p *Problem) shares() []int32 {
 	return list
 }
 
-// uniform tells whether all partitions weigh the same.
+// uniform reports whether all partitions weigh the same.
 func (p *Problem) uniform() bool {
 	for _, w := range p.Weight {
 		if w != p.Weight[0] {
@@ -309,7 +332,8 @@ func (p *Problem) uniform() bool {
 	return true
 }
 
-// owner of partition i as the problem says, None if that is no member.
+// owner returns the previous owner of partition i, or None if it is not a
+// member.
 func (p *Problem) owner(i int32) int32 {
 	if p.Owner == nil || uint32(p.Owner[i]) >= uint32(p.Members) {
 		return None

@@ -5,13 +5,15 @@ import (
 	"slices"
 )
 
-// pull fills members far below their targets, such as one that has just joined, the emptiest first. It is for the tolerant
-// mode: nobody has to be overloaded for it. What a member takes stays only if it is more than the gain asked for and its noise.
+// pull fills members that are far below their targets, emptiest first. The
+// tolerant mode needs it because a new member may be idle while nobody is
+// overloaded. A member's transfers are undone unless they exceed Gain plus
+// noise.
 func (s *solver) pull() {
 	below := max(s.o.tolerance, s.o.gain, s.o.noise)
 	var list []int32
 	for b := range int32(s.p.Members) {
-		if s.target[b] > 0 && float64(s.load[b])+s.band(s.held[b]) < float64(s.target[b]*(1-below)) {
+		if s.target[b] > 0 && float64(s.load[b])+s.noiseBand(s.held[b]) < float64(s.target[b]*(1-below)) {
 			list = append(list, b)
 		}
 	}
@@ -27,33 +29,34 @@ func (s *solver) pull() {
 			continue // no item fits
 		}
 		s.spend(16 * len(givers))
-		if s.out("newcomers") {
+		if s.mustStop("newcomers") {
 			return
 		}
 		mark, before := len(s.journal), s.load[b]
 		idle := float64(s.load[b]) < s.target[b]/2
 		slices.SortFunc(givers, func(x, y int32) int { return cmp.Or(cmp.Compare(s.ratio[y], s.ratio[x]), cmp.Compare(x, y)) })
-		s.fill(b, givers, s.slack)
+		s.fill(b, givers, s.pickSpare)
 		if idle {
-			s.fill(b, givers, s.lump)
+			s.fill(b, givers, s.pickHeavier)
 		}
 		s.given = s.given[:0]
 		for _, e := range s.journal[mark:] {
 			s.given = append(s.given, e.item)
 		}
-		if float64(s.load[b]-before) <= float64(s.o.gain*s.target[b])+s.band(s.given) {
+		if float64(s.load[b]-before) <= float64(s.o.gain*s.target[b])+s.noiseBand(s.given) {
 			s.undo(mark)
 		}
 	}
 }
 
-// fill has b take an item from each giver in turn until it has enough or nobody gives any more.
+// fill moves items to b, one from each giver in turn, until b is near its
+// target or no giver has a suitable item.
 func (s *solver) fill(b int32, givers []int32, choose func(a, b int32, room float64) int32) {
 	for more := true; more; {
 		more = false
 		for _, a := range givers {
 			room := s.target[b] - float64(s.load[b])
-			if room <= float64(s.target[b]*s.o.tolerance) || s.out("newcomers") {
+			if room <= float64(s.target[b]*s.o.tolerance) || s.mustStop("newcomers") {
 				return
 			}
 			if a == b || s.ratio[a] <= s.ratio[b] {
@@ -64,7 +67,7 @@ func (s *solver) fill(b int32, givers []int32, choose func(a, b int32, room floa
 				continue
 			}
 			w := s.item[i].weight
-			if float64(w) > room || s.with(b, w) >= s.ratio[a] || s.count[b] > s.limit[b]-s.item[i].size {
+			if float64(w) > room || s.ratioWith(b, w) >= s.ratio[a] || s.count[b] > s.limit[b]-s.item[i].size {
 				continue
 			}
 			s.trial = append(s.trial[:0], hop{i, b})
@@ -76,16 +79,17 @@ func (s *solver) fill(b int32, givers []int32, choose func(a, b int32, room floa
 	}
 }
 
-// slack chooses what a can spare: it stays close to its own target.
-func (s *solver) slack(a, b int32, room float64) int32 {
+// pickSpare picks an item that a can give up while staying near its target.
+func (s *solver) pickSpare(a, b int32, room float64) int32 {
 	spare := float64(s.load[a]) - s.target[a] + float64(s.target[a]*max(s.o.tolerance, s.o.gain/2))
 	return s.pick(a, b, min(room, spare), false)
 }
 
-// lump chooses something heavier, if a still has no less than b afterwards.
-func (s *solver) lump(a, b int32, _ float64) int32 {
+// pickHeavier picks an item that covers a's whole excess, provided that b's
+// ratio does not end up above a's.
+func (s *solver) pickHeavier(a, b int32, _ float64) int32 {
 	i := s.pick(a, b, max(1, float64(s.load[a])-s.target[a]), true)
-	if i != None && s.with(b, s.item[i].weight) > s.with(a, -s.item[i].weight) {
+	if i != None && s.ratioWith(b, s.item[i].weight) > s.ratioWith(a, -s.item[i].weight) {
 		return None
 	}
 	return i

@@ -1,14 +1,16 @@
 package weighted
 
-// A queue is a heap of members in the order in which choose would take them, for when all items are of one class, all members have
-// one capacity, and neither limit nor preference matters: then the order does not depend on the item.
+// A queue is a heap of members that replaces the linear scan in choose. It is
+// valid only while the members' order does not depend on the item. That rules
+// out limits and preferences.
 type queue struct {
 	s    *solver
 	heap []int32
 	like *item // if not nil, the order holds only for items of its class and weight
 }
 
-// newQueue returns nil where the order does depend on the item.
+// newQueue returns a queue that is valid for all items, or nil. It needs a
+// single class and equal capacities.
 func newQueue(s *solver) *queue {
 	if s.classes.len() != 1 || s.limited || s.p.Prefer != nil || len(s.classes.members) == 0 {
 		return nil
@@ -22,8 +24,8 @@ func newQueue(s *solver) *queue {
 	return q.ordered()
 }
 
-// runQueue returns a queue for item i and the like items that are placed after
-// it. It returns nil if they are too few to repay building one.
+// runQueue returns a queue for item i and the following items of the same class
+// and weight. It returns nil if they are too few to be worth it.
 func runQueue(s *solver, i int32) *queue {
 	const shortestRun = 8
 	x := &s.item[i]
@@ -48,10 +50,10 @@ func (q *queue) ordered() *queue {
 	return q
 }
 
-// first is the member that is next.
+// first returns the member that gets the next item.
 func (q *queue) first() int32 { return q.heap[0] }
 
-// sink restores the order after the member at a place got something.
+// sink restores the heap order after the load of heap[at] grew.
 func (q *queue) sink(at int) {
 	for {
 		least := at
@@ -71,7 +73,7 @@ func (q *queue) sink(at int) {
 func (q *queue) before(a, b int32) bool {
 	s := q.s
 	if q.like != nil {
-		if x, y := s.with(a, q.like.weight), s.with(b, q.like.weight); x != y {
+		if x, y := s.ratioWith(a, q.like.weight), s.ratioWith(b, q.like.weight); x != y {
 			return x < y
 		}
 		return s.fewer(a, b) || !s.fewer(b, a) && a < b

@@ -21,7 +21,7 @@ func TestQueuesPlaceAsChooseDoes(t *testing.T) {
 			place := func(queues bool) []item {
 				s := newSolver(t.Context(), p, Options{})
 				s.limited = !queues
-				s.settleHomes()
+				s.findHomes()
 				s.setTargets()
 				s.keep()
 				s.place()

@@ -62,7 +62,8 @@ func drawOptions(t *rapid.T) Options {
 	}
 }
 
-// Whatever the problem: the answer is an assignment, keeps to every bound, and reports itself rightly.
+// Every problem yields a valid assignment that respects all bounds and has
+// correct totals.
 func TestInvariants(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p, o := drawProblem(t), drawOptions(t)
@@ -81,7 +82,7 @@ func TestInvariants(t *testing.T) {
 	})
 }
 
-// What is asked in another order is answered in the same way, whoever is who: each member has as much as before.
+// Reordering the input does not change the loads.
 func TestTopicsInAnotherOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		weights := rapid.SliceOfNDistinct(rapid.Int64Range(1, 1<<40), 1, 30, rapid.ID).Draw(t, "weights")

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// A replay makes the steps of a journal again and asks of each whether its reason held at that moment. It works ratios, triggers
-// and noise out by itself.
+// A replay reruns a journal and checks that each step's reason was true at the
+// time. It computes ratios, triggers and noise independently of the solver.
 type replay struct {
 	t      *testing.T
 	s      *solver
@@ -45,7 +45,7 @@ func (r *replay) noise(items []int32) float64 {
 	return r.s.o.noise * math.Min(sum, 3.5*math.Sqrt(squares/3))
 }
 
-func (r *replay) carry(e *entry) {
+func (r *replay) moveItem(e *entry) {
 	if r.owner[e.item] != e.from {
 		r.t.Fatalf("item %d is at %d: %+v", e.item, r.owner[e.item], e)
 	}
@@ -66,7 +66,7 @@ func (r *replay) carry(e *entry) {
 
 const rounding = 1e-9
 
-// relief is what one member gave up until it was content.
+// A relief is a series of steps that unloaded one member.
 type relief struct {
 	member int32
 	before float64
@@ -151,7 +151,7 @@ func (r *replay) step(step []entry, reason Reason, a int32) {
 		if step[i].free && s.item[e.item].home == e.from {
 			r.t.Fatalf("not free: %+v", e)
 		}
-		r.carry(e)
+		r.moveItem(e)
 	}
 	for i := range step {
 		e := &step[i]
@@ -193,7 +193,8 @@ func (r *replay) shape(step []entry, reason Reason, a int32) {
 	}
 }
 
-// placed checks that nobody else would have had a lower ratio, where nothing else matters.
+// placed checks that the item went to the member with the lowest resulting
+// ratio, unless limits or preferences apply.
 func (r *replay) placed(e *entry) {
 	s := r.s
 	if e.from != None {
@@ -210,7 +211,7 @@ func (r *replay) placed(e *entry) {
 	}
 }
 
-// Every step of the solver holds what its reason says.
+// Every step of the solver matches its recorded reason.
 func TestReasons(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(5, 6))

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// withheld is the problem in the second round of a cooperative rebalance: nobody has what moves.
+// withheld returns the second round of a cooperative rebalance, in which the
+// moving partitions have no owner.
 func (p *Problem) withheld(r Result) *Problem {
 	owner := slices.Clone(r.Owner)
 	for _, m := range r.Moves {
@@ -17,7 +18,8 @@ func (p *Problem) withheld(r Result) *Problem {
 	return p.ownedBy(owner)
 }
 
-// After a join or a leave the second round of a cooperative rebalance takes nothing from anybody, and the next moves nothing.
+// After a join or a leave the second round of a cooperative rebalance takes
+// nothing from anybody, and the next moves nothing.
 func TestSecondRound(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(5, 6))
@@ -36,8 +38,9 @@ func TestSecondRound(t *testing.T) {
 	}
 }
 
-// In small groups with owners at random it is nearly always so: the search is no exact one, and what moved and may be placed
-// freely in the second round was not free in the first.
+// Small groups with random owners are almost always stable in the second round.
+// Exceptions arise because the search is heuristic, and withheld partitions are
+// now free to place.
 func TestSecondRoundOfSmallGroups(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(5, 6))
@@ -62,7 +65,7 @@ func TestSecondRoundOfSmallGroups(t *testing.T) {
 	}
 }
 
-// Where nothing weighs anything and internal/balance is not asked, partitions are counted.
+// If all weights are zero, the weighted solver balances partition counts.
 func TestNoWeight(t *testing.T) {
 	p := shaped(rand.New(rand.NewPCG(1, 2)), "equal", "uniform", 100, 10)
 	clear(p.Weight)

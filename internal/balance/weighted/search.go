@@ -1,21 +1,22 @@
 package weighted
 
-// A search looks for the shortest chain of members each of which passes on as many partitions as it gets, from an item that
-// only full members may have to one that is not. Where nothing is together it finds a chain if there is one. Members that one
-// failed search came by stay full for good, so that all searches together go through each class a few times at most.
+// A search makes room for an item whose eligible members are all at their
+// limit. It finds the shortest augmenting path to a member with room. Without
+// Together keys, it finds a path whenever one exists. Later searches skip the
+// members that a failed search has proved full.
 type search struct {
 	s     *solver
 	via   []hop // the item that a member would get; None: not reached
 	seen  []bool
 	queue []int32
-	full  []bool // members that no search gets past
+	full  []bool // members from which no path leads to free room
 }
 
 func newSearch(s *solver) *search {
 	return &search{s: s, via: make([]hop, s.p.Members), seen: make([]bool, s.classes.len()), full: make([]bool, s.p.Members)}
 }
 
-// makeRoom places item i, or tells that there is no room.
+// makeRoom places item i, or returns false if it finds no room.
 func (r *search) makeRoom(i int32) bool {
 	s := r.s
 	for m := range r.via {
@@ -57,7 +58,8 @@ func (r *search) makeRoom(i int32) bool {
 	return true
 }
 
-// reach adds the members that may have an item to the queue; it returns the first that has room.
+// reach adds the members that may have an item to the queue; it returns the
+// first that has room.
 func (r *search) reach(i int32) int32 {
 	s, x := r.s, &r.s.item[i]
 	if r.seen[x.class] {

@@ -11,8 +11,9 @@ import (
 // shapes are patterns of eligibility for larger groups.
 var shapes = []string{"equal", "half", "few each", "single"}
 
-// shaped makes a group with 100 partitions a topic and weights of a kind; nobody owns anything.
-// half: each topic has half of the members; few each: each member takes five topics; single: each partition has ten members.
+// shaped returns a group without owners, with 100 partitions per topic. In
+// shape "half", each topic has half of the members. In "few each", each member
+// reads five topics. In "single", each partition has ten eligible members.
 func shaped(r *rand.Rand, shape, weights string, partitions, members int) *Problem {
 	topics := partitions / 100
 	p := &Problem{Problem: balance.Problem{Members: members, Partitions: slices.Repeat([]int32{100}, topics)}}
@@ -64,14 +65,14 @@ func (p *Problem) subscribe(takes [][]int32) {
 // allow makes a member eligible for a partition.
 func (p *Problem) allow(i, m int) { p.Eligible[i*p.Words()+m/64] |= 1 << (m % 64) }
 
-// ownedBy is the problem after these owners were found.
+// ownedBy returns a copy of p with the given owners.
 func (p *Problem) ownedBy(owner []int32) *Problem {
 	q := *p
 	q.Owner = owner
 	return &q
 }
 
-// joined is the problem with one member more, of as many classes as others.
+// joined returns p with a new member, whose eligibility follows shape.
 func (p *Problem) joined(r *rand.Rand, shape string) *Problem {
 	q := *p
 	m := p.Members
@@ -107,7 +108,7 @@ func (p *Problem) joined(r *rand.Rand, shape string) *Problem {
 	return &q
 }
 
-// left is the problem after a member has gone: it may have nothing and drains.
+// left models the departure of m: it owns nothing and has capacity 0.
 func (p *Problem) left(m int32) *Problem {
 	q := *p
 	q.Owner = slices.Clone(p.Owner)
@@ -127,8 +128,9 @@ func (p *Problem) left(m int32) *Problem {
 	return &q
 }
 
-// bound is a load over capacity that the most loaded member cannot stay below, for groups where nothing is together: the average
-// over each set of members of what only they may have, as the targets order them, and the heaviest partition of each.
+// bound returns a lower bound on the highest ratio, ignoring Together keys. It
+// considers the heaviest partitions, and the weight that only a given set of
+// members may take. The order of the targets selects these sets.
 func (p *Problem) bound(targets []float64) (bound float64) {
 	live := p.live(p.may())
 	var order []int

@@ -7,12 +7,13 @@ import (
 )
 
 const (
-	spread    = 3.5 // noise that is believed in, in standard deviations
-	shedTimes = 4   // times that all members are gone through
+	noiseSigmas = 3.5 // width of the noise band, in standard deviations
+	maxPasses   = 4   // most passes over all members
 )
 
-// band is how far the sum of weights may be off where each is off by the noise, evenly distributed and by itself.
-func (s *solver) band(items []int32) float64 {
+// noiseBand returns the likely bound on the error of the items' total weight.
+// It assumes independent, uniformly distributed errors.
+func (s *solver) noiseBand(items []int32) float64 {
 	if s.o.noise == 0 {
 		return 0
 	}
@@ -22,22 +23,22 @@ func (s *solver) band(items []int32) float64 {
 		sum += w
 		squares += float64(w * w)
 	}
-	return float64(s.o.noise * min(sum, float64(spread/math.Sqrt(3)*math.Sqrt(squares))))
+	return float64(s.o.noise * min(sum, float64(noiseSigmas/math.Sqrt(3)*math.Sqrt(squares))))
 }
 
-// trigger is the load beyond which m gives something up.
+// trigger returns the load above which m starts to shed items.
 func (s *solver) trigger(m int32) float64 {
-	return float64(s.target[m]*(1+max(s.o.tolerance, s.o.gain))) + s.band(s.held[m])
+	return float64(s.target[m]*(1+max(s.o.tolerance, s.o.gain))) + s.noiseBand(s.held[m])
 }
 
-// spreadFree improves the places of items that are not at home, which costs no move.
+// spreadFree rebalances the items that must move anyway, which adds no moves.
 func (s *solver) spreadFree() {
 	s.free = true
 	defer func() { s.free = false }()
-	for range shedTimes {
+	for range maxPasses {
 		more := false
 		for _, a := range s.above(func(m int32) float64 { return s.goal(m) }) {
-			for float64(s.load[a]) > s.goal(a) && !s.out("placement") && s.improve(a) {
+			for float64(s.load[a]) > s.goal(a) && !s.mustStop("placement") && s.improve(a) {
 				more = true
 			}
 		}
@@ -47,7 +48,7 @@ func (s *solver) spreadFree() {
 	}
 }
 
-// above lists members with more than a load, the largest ratio first.
+// above lists the members whose load exceeds bound, highest ratio first.
 func (s *solver) above(bound func(int32) float64) (list []int32) {
 	for m := range int32(s.p.Members) {
 		if float64(s.load[m]) > bound(m) {
@@ -58,10 +59,11 @@ func (s *solver) above(bound func(int32) float64) (list []int32) {
 	return list
 }
 
-// descend lowers the sorted ratios from the top, a step of the most loaded member at a time.
+// descend is the strict mode. It repeatedly relieves the member with the
+// highest ratio that can still improve.
 func (s *solver) descend() {
 	done := make([]bool, s.p.Members)
-	for pass, more := 0, true; more && pass < shedTimes; pass++ {
+	for pass, more := 0, true; more && pass < maxPasses; pass++ {
 		clear(done)
 		for more = false; ; {
 			a := int32(None)
@@ -74,7 +76,7 @@ func (s *solver) descend() {
 			if a == None {
 				break
 			}
-			if s.out("balance") {
+			if s.mustStop("balance") {
 				return
 			}
 			if s.improve(a) {
@@ -86,17 +88,18 @@ func (s *solver) descend() {
 	}
 }
 
-// shed relieves members beyond their trigger, the most loaded first. What a member gives up stays away only if its load falls by
-// more than the gain asked for and the noise in what it gave. The gain is a share of its target: one with a hot partition, far
-// above it, would else keep all others as well.
+// shed relieves the members above their trigger, most loaded first. A member's
+// steps are undone unless its load falls by more than Gain plus noise. Gain is
+// relative to the target, not the load. Otherwise a member with one hot
+// partition could never shed its light ones.
 func (s *solver) shed() {
-	for range shedTimes {
+	for range maxPasses {
 		more := false
 		for _, a := range s.above(s.trigger) {
-			if s.out("balance") {
+			if s.mustStop("balance") {
 				return
 			}
-			if float64(s.load[a]) > s.trigger(a) && s.relieve(a) { // others may have relieved it
+			if float64(s.load[a]) > s.trigger(a) && s.relieve(a) { // earlier steps may have relieved it
 				more = true
 			}
 		}
@@ -108,13 +111,13 @@ func (s *solver) shed() {
 
 func (s *solver) relieve(a int32) bool {
 	mark, before := len(s.journal), float64(s.load[a])
-	for float64(s.load[a]) > s.goal(a) && !s.out("balance") && s.improve(a) {
+	for float64(s.load[a]) > s.goal(a) && !s.mustStop("balance") && s.improve(a) {
 	}
 	s.given = s.given[:0]
 	for _, e := range s.journal[mark:] {
 		s.given = append(s.given, e.item)
 	}
-	if before-float64(s.load[a]) <= float64(s.o.gain*min(before, s.target[a]))+s.band(s.given) {
+	if before-float64(s.load[a]) <= float64(s.o.gain*min(before, s.target[a]))+s.noiseBand(s.given) {
 		s.undo(mark)
 		return false
 	}

@@ -7,13 +7,14 @@ import (
 	"github.com/assignkit/assignkit/internal/balance"
 )
 
-// Solve returns an assignment; see the package comment for what it is good for. An error says that the problem is malformed, or is the
-// context's if that ended first. Solve keeps nothing of p and changes nothing in it, and may be called from several goroutines.
+// Solve returns an assignment with the guarantees in the package comment. It
+// fails if the problem is malformed or ctx is done. It neither retains nor
+// modifies p, and is safe for concurrent use.
 func Solve(ctx context.Context, p *Problem, o Options) (Result, error) {
 	if err := p.validate(); err != nil {
 		return Result{}, err
 	}
-	p = p.weighty()
+	p = p.withoutZeroWeights()
 	if o.Even.Locality && (!p.countable() || o.MaxMoves != 0 || o.MaxWeight != 0) {
 		return Result{}, malformed("locality with weights, units, limits, preferences or bounds of movement")
 	}
@@ -31,9 +32,9 @@ func Solve(ctx context.Context, p *Problem, o Options) (Result, error) {
 	return s.result(), nil
 }
 
-// run does everything but the report.
+// run runs all stages of the solver.
 func (s *solver) run() {
-	s.settleHomes()
+	s.findHomes()
 	s.setTargets()
 	s.keep()
 	s.place()
@@ -46,7 +47,7 @@ func (s *solver) run() {
 			s.shed()
 			s.pull()
 		}
-		s.settle()
+		s.revertNeedless()
 		if len(s.journal) == mark {
 			break
 		}
@@ -54,15 +55,16 @@ func (s *solver) run() {
 	s.placeLate()
 }
 
-// rounds is how often balance is seen to again after moves were taken back, so that the next rebalance finds nothing to do.
+// rounds bounds the repetitions of balancing and reverting. Repeating them
+// makes it likely that the next rebalance finds nothing to do.
 const rounds = 3
 
-// plain tells whether all partitions weigh the same and nothing is asked for that internal/balance does not know.
+// plain reports whether package balance can solve the problem as it is.
 func (p *Problem) plain() bool {
 	return p.Eligible == nil && p.countable()
 }
 
-// countable is plain, but allows eligibility.
+// countable is like plain, but ignores Eligible.
 func (p *Problem) countable() bool {
 	return p.Together == nil && p.Limit == 0 && p.Limits == nil && p.Prefer == nil && p.uniform()
 }
@@ -102,7 +104,8 @@ func (p *Problem) subscriptions() *balance.Problem {
 	return &q
 }
 
-// solveEven has internal/balance decide. It does not know bounds of movement: decided is false where its answer exceeds them.
+// solveEven delegates to package balance, which ignores MaxMoves and MaxWeight.
+// decided is false if the assignment exceeds either.
 func solveEven(p *Problem, o Options) (r Result, decided bool, err error) {
 	got, err := balance.Solve(p.subscriptions(), o.Even)
 	if err != nil {
@@ -156,7 +159,7 @@ func solveEven(p *Problem, o Options) (r Result, decided bool, err error) {
 	return r, r.Voluntary <= bounds.maxMoves && r.VoluntaryWeight <= bounds.maxWeight, nil
 }
 
-// result reports what the solver came to.
+// result builds the Result from the solver's state.
 func (s *solver) result() Result {
 	p := s.p
 	r := Result{

@@ -12,7 +12,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
-// Where all weigh the same the answer is internal/balance's, racks, hosts, tolerance and all.
+// With equal weights, the result matches package balance, including racks,
+// hosts and tolerance.
 func TestEvenWeights(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for n := range 2000 {
@@ -48,7 +49,8 @@ func TestEvenWeights(t *testing.T) {
 	}
 }
 
-// With equal weights and equal eligibility the weighted solver itself gets as even as internal/balance.
+// With equal weights and equal eligibility the weighted solver itself gets as
+// even as internal/balance.
 func TestEvenWeightsWithoutHelp(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	for range 1000 {
@@ -65,14 +67,14 @@ func TestEvenWeightsWithoutHelp(t *testing.T) {
 	}
 }
 
-// Targets have the least largest ratio that partitions could have if they were divided: the average over the set of classes
-// where it is largest.
+// The targets minimize the highest ratio for divisible partitions. That minimum
+// is the highest average over any set of classes.
 func TestTargets(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	for range 500 {
 		p := randomProblem(r, recipe{topics: 8, members: 6, partitions: 30, weights: "uniform", restricted: true, capacity: 3})
 		s := newSolver(t.Context(), p, Options{})
-		s.settleHomes()
+		s.findHomes()
 		s.setTargets()
 		weight := make([]float64, s.classes.len())
 		for i := range s.item {
@@ -113,7 +115,7 @@ func TestTargets(t *testing.T) {
 	}
 }
 
-// jittered is the problem with weights up to a fifth off.
+// jittered returns p with each weight changed by up to 20%.
 func (p *Problem) jittered(r *rand.Rand) *Problem {
 	q := *p
 	q.Weight = make([]int64, len(p.Weight))
@@ -148,7 +150,7 @@ func TestJitter(t *testing.T) {
 	}
 }
 
-// A member that joins gets about its target, for no more weight than that.
+// A new member gets roughly its target, and no more weight than that moves.
 func TestJoin(t *testing.T) {
 	for _, shape := range shapes {
 		for _, kind := range []string{"zipf", "uniform", "hot", "lognormal"} {
@@ -174,10 +176,10 @@ func TestQueue(t *testing.T) {
 	for n := range 300 {
 		p := randomProblem(r, recipe{topics: 3, members: 9, partitions: 20, weights: weightings[n%len(weightings)]})
 		q := *p
-		q.Limit = 1000 // not for the queue
+		q.Limit = 1000 // a limit disables the queue
 		with, without := newSolver(t.Context(), p, Options{}), newSolver(t.Context(), &q, Options{})
 		for _, s := range []*solver{with, without} {
-			s.settleHomes()
+			s.findHomes()
 			s.setTargets()
 			s.keep()
 			s.place()
@@ -188,7 +190,7 @@ func TestQueue(t *testing.T) {
 	}
 }
 
-// A partition that becomes hot stays, and its owner is rid of the others.
+// A partition that becomes hot stays, and its owner sheds its other partitions.
 func TestHotPartition(t *testing.T) {
 	p := shaped(rand.New(rand.NewPCG(1, 2)), "equal", "uniform", 200, 10)
 	p.Owner = mustSolve(t, p, Options{}).Owner
@@ -208,7 +210,7 @@ func TestHotPartition(t *testing.T) {
 	}
 }
 
-// A member that drains gives all away but what nobody else may have.
+// A draining member keeps only the partitions that no other member may take.
 func TestDraining(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	p := shaped(r, "equal", "lognormal", 300, 10)
@@ -228,7 +230,8 @@ func TestDraining(t *testing.T) {
 	}
 }
 
-// Few partitions a member, some of which may have only some: who can have one has one.
+// With tight limits and eligibility, Solve assigns as many partitions as a
+// maximum matching.
 func TestLimit(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 300 {
@@ -246,7 +249,7 @@ func TestLimit(t *testing.T) {
 	}
 }
 
-// matching is how many partitions can have an owner within its limit.
+// matching returns the most partitions that can be assigned within the limits.
 func (p *Problem) matching() (n int) {
 	var slots []int // a member for each partition that it may have
 	for m := range p.Members {
@@ -295,7 +298,8 @@ func TestPreference(t *testing.T) {
 	}
 }
 
-// The budget ends the work at the same place every time, and leaves an assignment.
+// A small budget stops the solver at the same point every time, with a valid
+// assignment.
 func TestBudget(t *testing.T) {
 	p := shaped(rand.New(rand.NewPCG(1, 2)), "half", "lognormal", 2000, 50)
 	p.Owner = make([]int32, 2000)
@@ -369,7 +373,8 @@ func TestMalformed(t *testing.T) {
 	}
 }
 
-// Hot partitions whose owner has left do not go round: who gets one is rid of most of the others.
+// When the owner of a hot partition leaves, the new owner keeps that partition
+// and sheds most of its others.
 func TestHotOrphans(t *testing.T) {
 	t.Parallel()
 	for _, shape := range []string{"equal", "half"} {
@@ -398,7 +403,8 @@ func TestHotOrphans(t *testing.T) {
 	}
 }
 
-// Where all weigh the same and eligibility differs, chains reach the least largest load, as internal/balance proves it.
+// With equal weights and unequal eligibility, chains reach the same maximum
+// load as the exact solver.
 func TestChains(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	above := 0
@@ -419,7 +425,8 @@ func TestChains(t *testing.T) {
 	}
 }
 
-// A group goes where most of it is, by weight and then by number.
+// Partitions with one key go to the owner of most of their weight, then of most
+// partitions.
 func TestTogether(t *testing.T) {
 	p := &Problem{Problem: balance.Problem{Members: 3, Partitions: []int32{6}, Owner: []int32{0, 1, 1, 2, 0, 0}}, Together: []int32{7, 7, 7, 8, 8, 8}}
 	p.Weight = []int64{0, 0, 0, 5, 2, 2}
@@ -434,7 +441,8 @@ func TestTogether(t *testing.T) {
 	}
 }
 
-// A group that finds no room leaves the way open for a single partition: member 0 passes partition 0 on for partition 5.
+// A failed search for a large item must not block a smaller one. Member 0
+// passes on partition 0 to make room for partition 5.
 func TestRoomBehindAGroup(t *testing.T) {
 	p := &Problem{
 		Problem: balance.Problem{Members: 2, Partitions: []int32{6}, Owner: []int32{0, 0, 1, None, None, None}},
@@ -446,7 +454,7 @@ func TestRoomBehindAGroup(t *testing.T) {
 	}
 }
 
-// Small groups, where a target is a few partitions and jitters with them, keep still as well.
+// Jitter rarely causes moves in small groups, although their targets vary too.
 func TestJitterOfSmallGroups(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(7, 8))

@@ -6,14 +6,17 @@ import (
 	"slices"
 )
 
-// settings are options in the form in which they are used.
+// settings are Options with defaults applied and thousandths turned into
+// fractions.
 type settings struct {
 	strict                 bool
 	tolerance, gain, noise float64
 	maxMoves, maxWeight    int64
 }
 
-// solver is the state of one Solve.
+// solver is the state of one Solve call. load, ratio, count and held always
+// agree with the items' owners. After keep, owners change only through apply
+// and undo, which also maintain the journal.
 type solver struct {
 	ctx     context.Context
 	p       *Problem
@@ -22,17 +25,17 @@ type solver struct {
 	item    []item // by rising weight
 	parts   []int32
 	split   []int32
-	topic   []int32 // of each partition, where preferences are by topic
+	topic   []int32 // per partition; set only if preferences are by topic
 
-	capacity []float64 // of draining members: the largest of all, for the balance among them
+	capacity []float64 // draining members get the largest capacity, to balance among themselves
 	drains   []bool
 	load     []int64
 	ratio    []float64 // load over capacity
 	count    []int32   // partitions
 	held     [][]int32 // items, ascending and so by rising weight
-	target   []float64 // load
-	limit    []int32   // partitions, as many as can be where there is none
-	limited  bool      // somebody has one
+	target   []float64 // ideal load
+	limit    []int32   // most partitions per member; math.MaxInt32 if unlimited
+	limited  bool      // some member has a limit
 
 	free        bool // only items that are not at home may move
 	moved       int64
@@ -40,8 +43,8 @@ type solver struct {
 	step        int32
 	cause       []cause
 	journal     []entry
-	left        int64 // steps of work
-	glance      int64 // the context is looked at when no more than this is left
+	left        int64 // remaining budget
+	nextCheck   int64 // ctx is checked when left falls to this value
 	stopped     string
 	cancelled   bool
 
@@ -55,10 +58,11 @@ type solver struct {
 	sums      []int64
 }
 
-// A hop is an item that goes to a member.
+// A hop is the transfer of one item to a member.
 type hop struct{ item, to int32 }
 
-// A cause is why an item is where it is; reason 0: it has not moved.
+// A cause records the step that last moved an item. Its reason is 0 if the item
+// is unmoved.
 type cause struct {
 	reason    Reason
 	step      int32
@@ -68,13 +72,13 @@ type cause struct {
 	toLoad    [2]int64
 }
 
-// An entry of the journal is a hop that was made, with what is needed to take it back.
+// An entry records a hop in the journal, so that undo can revert it.
 type entry struct {
 	hop
 	from   int32
 	before cause
 	cause  cause
-	free   bool // it was made while only items that are not at home may move
+	free   bool // the hop was made by spreadFree
 }
 
 func newSolver(ctx context.Context, p *Problem, o Options) *solver {
@@ -92,7 +96,7 @@ func newSolver(ctx context.Context, p *Problem, o Options) *solver {
 	case o.Budget < 0:
 		s.left = math.MaxInt64
 	}
-	s.glance = s.left
+	s.nextCheck = s.left
 	shares := p.shares()
 	largest := int32(1)
 	for _, c := range shares {
@@ -166,11 +170,12 @@ func (o Options) settings(p *Problem) settings {
 // spend counts work.
 func (s *solver) spend(steps int) { s.left -= int64(steps) }
 
-// out tells whether the budget or the context has ended, and notes what was going on.
-func (s *solver) out(stage string) bool {
-	if s.left <= s.glance {
-		s.glance = s.left - glances
-		s.abandoned()
+// mustStop reports whether the budget ran out or the context is done. It
+// records the first stage at which that happened.
+func (s *solver) mustStop(stage string) bool {
+	if s.left <= s.nextCheck {
+		s.nextCheck = s.left - checkInterval
+		s.checkCancelled()
 	}
 	if s.left < 0 && s.stopped == "" {
 		s.stopped = stage
@@ -178,43 +183,46 @@ func (s *solver) out(stage string) bool {
 	return s.left < 0
 }
 
-// glances is the work between two looks at the context: about a millisecond.
-const glances = 1_000_000
+// checkInterval is the work between context checks: about a millisecond.
+const checkInterval = 1_000_000
 
-// abandoned tells whether the context has ended. All work ends then as it does with the budget, and its result is not for use.
-func (s *solver) abandoned() bool {
+// checkCancelled reports whether the context is done. If so, it empties the
+// budget to stop all stages, and the result must be discarded.
+func (s *solver) checkCancelled() bool {
 	if !s.cancelled && s.ctx.Err() != nil {
 		s.cancelled, s.left = true, -1
 	}
 	return s.cancelled
 }
 
-// with is the ratio of m with so much more load.
-func (s *solver) with(m int32, more int64) float64 {
+// ratioWith returns the ratio that m would have with more added to its load.
+func (s *solver) ratioWith(m int32, more int64) float64 {
 	return float64(s.load[m]+more) / s.capacity[m]
 }
 
-// goal is the load of m that is good enough.
+// goal returns m's target plus the tolerance.
 func (s *solver) goal(m int32) float64 { return float64(s.target[m] * (1 + s.o.tolerance)) }
 
-// movable tells whether item i may leave its owner at this stage.
+// movable reports whether item i may leave its owner at this stage.
 func (s *solver) movable(i int32) bool {
 	return !s.free || s.item[i].home != s.item[i].owner
 }
 
-// cost is how the moves that are not forced change if item i goes to m.
+// cost returns the change in voluntary moves and their weight if item i goes to
+// m.
 func (s *solver) cost(i, m int32) (moves, weight int64) {
 	switch x := &s.item[i]; x.home {
 	case None:
 	case x.owner:
-		return int64(x.own), x.stake
+		return int64(x.own), x.homeWeight
 	case m:
-		return -int64(x.own), -x.stake
+		return -int64(x.own), -x.homeWeight
 	}
 	return 0, 0
 }
 
-// price sums up what hops cost, and tells whether so much may still move.
+// price returns the voluntarily moved weight that hops add, and whether
+// MaxMoves and MaxWeight allow them.
 func (s *solver) price(hops []hop) (weight int64, allowed bool) {
 	moves := int64(0)
 	for _, h := range hops {
@@ -224,8 +232,8 @@ func (s *solver) price(hops []hop) (weight int64, allowed bool) {
 	return weight, (moves <= 0 || s.moved+moves <= s.o.maxMoves) && (weight <= 0 || s.movedWeight+weight <= s.o.maxWeight)
 }
 
-// liking is the score of item i and member m.
-func (s *solver) liking(i, m int32) (sum int64) {
+// preference returns the total Prefer score of item i on member m.
+func (s *solver) preference(i, m int32) (sum int64) {
 	class := s.p.PreferClass
 	if class == nil {
 		class = s.topic
@@ -236,7 +244,8 @@ func (s *solver) liking(i, m int32) (sum int64) {
 	return sum
 }
 
-// apply makes hops in one step and notes why. Items must be at different places than they go to.
+// apply performs hops as one step and records them in the journal. No hop may
+// lead to the member that already holds the item.
 func (s *solver) apply(why Reason, member int32, hops []hop) {
 	mark := len(s.journal)
 	for _, h := range hops {
@@ -248,7 +257,7 @@ func (s *solver) apply(why Reason, member int32, hops []hop) {
 		s.journal = append(s.journal, entry{hop: h, from: c.giver, before: s.cause[h.item], cause: c, free: s.free})
 	}
 	for _, h := range hops {
-		s.carry(h)
+		s.moveItem(h)
 	}
 	for i := range s.journal[mark:] {
 		e := &s.journal[mark+i]
@@ -261,19 +270,19 @@ func (s *solver) apply(why Reason, member int32, hops []hop) {
 	s.step++
 }
 
-// undo takes back what the journal has from mark on.
+// undo reverts and removes the entries in journal[mark:].
 func (s *solver) undo(mark int) {
 	for k := len(s.journal) - 1; k >= mark; k-- {
 		e := &s.journal[k]
-		s.carry(hop{e.item, e.from})
+		s.moveItem(hop{e.item, e.from})
 		s.cause[e.item] = e.before
 		s.step = min(s.step, e.cause.step)
 	}
 	s.journal = s.journal[:mark]
 }
 
-// carry brings an item to a member, or to none.
-func (s *solver) carry(h hop) {
+// moveItem gives an item to a member, or to None, and updates all totals.
+func (s *solver) moveItem(h hop) {
 	x := &s.item[h.item]
 	n, w := s.cost(h.item, h.to)
 	s.moved, s.movedWeight = s.moved+n, s.movedWeight+w

@@ -6,34 +6,38 @@ import (
 )
 
 const (
-	fillRounds  = 24   // times that giants are looked for
-	fillSweeps  = 8    // times that every class is filled anew in a round
-	innerSweeps = 30   // times that those which changed are filled anew in between
-	fillCoarse  = 0.05 // change of a share, relative to the level, that ends a round while giants are looked for
-	fillPrecise = 1e-3 // the same when none is left
+	fillRounds  = 24   // most rounds of looking for giants
+	fillSweeps  = 8    // most sweeps over all classes per round
+	innerSweeps = 30   // most sweeps over the changed classes after each full sweep
+	fillCoarse  = 0.05 // precision while giants are still being found
+	fillPrecise = 1e-3 // final precision
 )
 
-// A filling spreads the weight of each class over its members as if partitions could be divided, so that the sum of load²/capacity
-// is least: the ratio is the same wherever a class has anything, and no lower where it might.
+// A filling computes targets by water-filling. It spreads each class's weight
+// over its members as if partitions were divisible, minimizing the sum of
+// load²/capacity. At the optimum, all members with a share of a class have the
+// same ratio, and its other members have no lower one.
 type filling struct {
 	s       *solver
 	weight  []float64 // of each class, without giants
 	level   []float64 // ratio of the members that a class fills
-	widest  []float64 // largest load without giants of the members of a class
-	share   []float64 // of a class at each of its members, as classes.members
-	base    []float64 // of each member: giants
-	load    []float64 // of each member: giants and shares
+	widest  []float64 // per class, the largest member load, not counting giants
+	share   []float64 // weight that a class puts on a member; indexed like classes.members
+	base    []float64 // per member, the weight of its giants
+	load    []float64 // per member, base plus shares
 	giant   []bool
-	order   []int32 // classes, the heaviest first: what is light fills what they leave
+	order   []int32 // classes, heaviest first, so that light ones fill the gaps
 	active  []int32 // classes whose shares changed
 	clock   int32   // fills so far
 	filled  []int32 // when each class was filled
 	moved   []int32 // when the load of each member last changed by more than precise
-	precise float64 // change of a share, relative to the level, that does not matter
+	precise float64 // smaller changes of a share, relative to the level, are ignored
 }
 
-// setTargets computes the load that each member should have. An item heavier than what any member that may have it should carry
-// cannot be divided either: such giants are put where they weigh least, and the rest is spread again over what they leave.
+// setTargets computes each member's ideal load. A giant is an item heavier than
+// the ideal load of every eligible member. Treating it as divisible would
+// inflate the other targets. Each giant is therefore pinned to one member, and
+// the remaining weight is spread again.
 func (s *solver) setTargets() {
 	k, n := s.classes.len(), s.p.Members
 	f := &filling{
@@ -53,8 +57,8 @@ func (s *solver) setTargets() {
 	}
 	f.precise = fillCoarse
 	for range fillRounds {
-		f.settle()
-		if s.out("targets") {
+		f.converge()
+		if s.mustStop("targets") {
 			break
 		}
 		if f.giants() {
@@ -64,20 +68,21 @@ func (s *solver) setTargets() {
 			break
 		}
 		f.precise = fillPrecise
-		clear(f.filled) // look at all of them again
+		clear(f.filled) // mark all classes stale
 	}
 	f.finish()
 }
 
-// settle fills classes in turn until shares hardly change. In between it sees only to those whose shares changed last.
-func (f *filling) settle() {
+// converge refills the classes until their shares are stable. Between full
+// sweeps it revisits only the classes that just changed.
+func (f *filling) converge() {
 	for range fillSweeps {
 		active, worst := f.sweep(f.order)
 		if len(active) == 0 || len(f.order) == 1 {
 			return
 		}
 		for n := 0; n < innerSweeps && len(active) > 0 && worst > f.precise; n++ {
-			if f.s.out("targets") {
+			if f.s.mustStop("targets") {
 				return
 			}
 			active, worst = f.sweep(active)
@@ -85,14 +90,15 @@ func (f *filling) settle() {
 	}
 }
 
-// sweep fills those of the classes that are stale. It returns those whose shares changed, and by how much at most.
+// sweep refills the stale classes. It returns those whose shares changed, and
+// the largest change.
 func (f *filling) sweep(classes []int32) (changed []int32, worst float64) {
-	list := f.active[:0] // may be what classes is: it is written behind what is read
+	list := f.active[:0] // may alias classes; writes never overtake reads
 	for _, k := range classes {
 		if f.weight[k] <= 0 || !f.stale(k) {
 			continue
 		}
-		if f.s.abandoned() {
+		if f.s.checkCancelled() {
 			break
 		}
 		if c := f.fill(k); c > f.precise {
@@ -104,7 +110,8 @@ func (f *filling) sweep(classes []int32) (changed []int32, worst float64) {
 	return list, worst
 }
 
-// stale tells whether the load of a member of a class has changed since the class was filled, or its weight.
+// stale reports whether class k's weight, or the load of one of its members,
+// has changed since k was filled.
 func (f *filling) stale(k int32) bool {
 	at := f.filled[k]
 	if at == 0 {
@@ -118,7 +125,8 @@ func (f *filling) stale(k int32) bool {
 	return false
 }
 
-// fill spreads a class over its members again and returns the largest change of a share, relative to the level.
+// fill spreads a class over its members again and returns the largest change of
+// a share, relative to the level.
 func (f *filling) fill(k int32) (change float64) {
 	s := f.s
 	from, to := s.classes.start[k], s.classes.start[k+1]
@@ -145,8 +153,9 @@ func (f *filling) fill(k int32) (change float64) {
 	return change
 }
 
-// waterLevel is the ratio to which a weight fills members that have some load already: Newton's method on a convex function,
-// which overshoots at most once. It starts from a guess.
+// waterLevel returns the ratio up to which weight fills the members, on top of
+// their loads. It uses Newton's method, starting at level. The function is
+// convex, so it overshoots at most once.
 func (f *filling) waterLevel(members []int32, weight, level float64) float64 {
 	c := f.s.capacity
 	for round := range 60 {
@@ -157,7 +166,7 @@ func (f *filling) waterLevel(members []int32, weight, level float64) float64 {
 				capacity += c[m]
 			}
 		}
-		if capacity == 0 { // below them all
+		if capacity == 0 { // level is below every member's ratio
 			level = math.Inf(1)
 			for _, m := range members {
 				level = min(level, (f.load[m]+weight)/c[m])
@@ -173,7 +182,7 @@ func (f *filling) waterLevel(members []int32, weight, level float64) float64 {
 	return level
 }
 
-// giants finds items heavier than what any of their members should carry, and tells whether there were any.
+// giants pins newly found giants to members, and reports whether it found any.
 func (f *filling) giants() (found bool) {
 	s := f.s
 	least := math.Inf(1)
@@ -218,7 +227,7 @@ func (f *filling) giants() (found bool) {
 	return found
 }
 
-// drop takes the shares of a class away that has only giants.
+// drop removes the shares of a class that consists only of giants.
 func (f *filling) drop(k int32) {
 	from, to := f.s.classes.start[k], f.s.classes.start[k+1]
 	for at, m := range f.s.classes.members[from:to] {
@@ -228,7 +237,8 @@ func (f *filling) drop(k int32) {
 	}
 }
 
-// finish sets the targets. A member that has a giant should have what it would without: the level of what else it may have.
+// finish sets the targets. A member filled by giants alone gets the highest
+// level of its classes as its target, so that it sheds its other items.
 func (f *filling) finish() {
 	s := f.s
 	for m := range s.target {

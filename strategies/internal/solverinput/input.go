@@ -1,7 +1,5 @@
-// Package solverinput states a group in the terms of the solvers. It is what assignors that use
-// internal/balance have in common.
-//
-// What belongs here: numbers for what the group says. What does not: an assignor's own rules, and solving.
+// Package solverinput converts a group to the numeric input of the solvers in
+// internal/balance. Each assignor adds its own rules and calls the solver.
 package solverinput
 
 import (
@@ -9,7 +7,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Of states the group of a table: sizes, capacities, owners, subscriptions and racks. It shares lists with the table, which must not be changed.
+// Of returns the solver input for a table. It shares slices with the table, so
+// callers must not modify them.
 func Of(t *strategy.Table) *balance.Problem {
 	p := &balance.Problem{Partitions: t.Sizes(), Members: len(t.Group.Members), Capacity: t.Shares()}
 	if claimed(t.Group.Members) {
@@ -27,7 +26,8 @@ func OfLeaders(t *strategy.Table) *balance.Problem {
 	return p
 }
 
-// claimed says whether anybody claims anything. If not, solvers need not look at owners.
+// claimed reports whether any member claims a partition. If none does, solvers
+// can ignore owners.
 func claimed(members []strategy.Member) bool {
 	for i := range members {
 		if len(members[i].Owned) > 0 {
@@ -37,8 +37,9 @@ func claimed(members []strategy.Member) bool {
 	return false
 }
 
-// racks numbers the racks of members and partitions. It returns nil unless members and topics both have some, as racks then make
-// no difference. Racks that have nothing in common do: a member without rack is at home everywhere.
+// racks numbers the racks of members and partitions. It returns nil if either
+// side has no racks. Disjoint sets of racks still matter, because a member
+// without a rack is local to every partition.
 func racks(g *strategy.Group, total int) (members, start, partitions []int32) {
 	if !rackAware(g.Topics) {
 		return nil, nil, nil
@@ -75,7 +76,8 @@ func racks(g *strategy.Group, total int) (members, start, partitions []int32) {
 	return members, start, partitions
 }
 
-// rackNames numbers racks. Mostly there are so few of them, asked for so often, that comparing them one by one is quicker than a map.
+// rackNames numbers racks. While there are few, it uses a linear search, which
+// is faster than a map.
 type rackNames struct {
 	list   []string
 	number map[string]int32 // nil while the list is short
@@ -102,7 +104,8 @@ func (r *rackNames) add(rack string) int32 {
 	return n
 }
 
-// find returns the number of a rack, and for all racks without one the number behind the last.
+// find returns the number of a rack. All unknown racks get the next unused
+// number.
 func (r *rackNames) find(rack string) int32 {
 	if r.number == nil {
 		for i, name := range r.list {

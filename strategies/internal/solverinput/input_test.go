@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Racks keep their numbers as they become many.
+// Racks keep their numbers when rackNames switches to a map.
 func TestRackNames(t *testing.T) {
 	var names rackNames
 	for n := range int32(3 * fewRacks) {

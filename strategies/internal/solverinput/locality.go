@@ -65,7 +65,7 @@ func ExplainLocality(e *strategy.Explanation, localized bool) bool {
 	return true
 }
 
-// RackInputs returns the inputs without which the options for racks do nothing.
+// RackInputs returns the inputs that the rack options need.
 func RackInputs(locality, leaders bool) []string {
 	switch {
 	case leaders:

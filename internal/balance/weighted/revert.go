@@ -1,18 +1,19 @@
 package weighted
 
-// settle takes back moves that turned out not to be needed, heaviest first: an item returns to its home, alone or for another
-// one there that is not at its own, if the larger ratio of both members does not rise or stays within the tolerance.
-func (s *solver) settle() {
+// revertNeedless undoes moves that proved unnecessary, heaviest first. If
+// mayReturn allows it, an item goes home, either alone or in a swap for an item
+// that has moved there.
+func (s *solver) revertNeedless() {
 	for i := int32(len(s.item)) - 1; i >= 0; i-- {
 		x := &s.item[i]
 		if x.home == None || x.home == x.owner || x.owner == None {
 			continue
 		}
-		if s.out("return") {
+		if s.mustStop("return") {
 			return
 		}
 		home, now := x.home, x.owner
-		if s.returns(home, now, x.weight) && s.count[home] <= s.limit[home]-x.size {
+		if s.mayReturn(home, now, x.weight) && s.count[home] <= s.limit[home]-x.size {
 			s.goHome(hop{i, home})
 			continue
 		}
@@ -20,7 +21,7 @@ func (s *solver) settle() {
 		best := int32(None)
 		for _, j := range s.held[home] {
 			y := &s.item[j]
-			if y.home == home || !s.classes.has(y.class, now) || !s.returns(home, now, x.weight-y.weight) {
+			if y.home == home || !s.classes.has(y.class, now) || !s.mayReturn(home, now, x.weight-y.weight) {
 				continue
 			}
 			if best == None || y.home == now && s.item[best].home != now {
@@ -37,21 +38,23 @@ func (s *solver) settle() {
 	}
 }
 
-// goHome takes an item back to where it was.
+// goHome returns an item to its previous owner.
 func (s *solver) goHome(h hop) {
 	s.trial = append(s.trial[:0], h)
 	s.apply(0, h.to, s.trial)
 	if x := &s.item[h.item]; x.own < x.size {
-		s.cause[h.item].reason = Joined // the others still are where home is
+		s.cause[h.item].reason = Joined // partitions that home did not own still move
 	}
 }
 
-// returns tells whether so much weight may go home.
-func (s *solver) returns(home, now int32, w int64) bool {
-	rh, rn := s.with(home, w), s.with(now, -w)
+// mayReturn reports whether weight w may move from member now to member home.
+// The larger of their ratios must not rise, unless both stay within their
+// goals.
+func (s *solver) mayReturn(home, now int32, w int64) bool {
+	rh, rn := s.ratioWith(home, w), s.ratioWith(now, -w)
 	t := s.o.tolerance
 	if t > 0 && s.load[now]-w < s.load[now] && float64(s.load[now]-w) < float64(s.target[now]*(1-t)) && rn < s.ratio[home] {
-		return false // it would rob one that needs it
+		return false // the giver would fall too far below its target
 	}
 	if max(rh, rn) <= max(s.ratio[home], s.ratio[now]) {
 		return true

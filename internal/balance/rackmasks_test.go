@@ -5,8 +5,9 @@ import (
 	"testing"
 )
 
-// Homes say what the lists of racks say, whether racks fit the bits of a word or not, and partitions that they call equal are so for every member.
-func TestHomes(t *testing.T) {
+// Rack masks must agree with the rack lists, even if racks share a bit.
+// Partitions that compare equal must be misses for the same members.
+func TestRackMasks(t *testing.T) {
 	r := rand.New(rand.NewPCG(77, 78))
 	const partitions, members = 30, 8
 	for n := range 60 {
@@ -22,12 +23,13 @@ func TestHomes(t *testing.T) {
 			}
 			p.RackStart = append(p.RackStart, int32(len(p.PartitionRacks)))
 		}
-		h := newHomes(p)
+		h := newRackMasks(p)
 		for i := range int32(partitions) {
 			for j := range int32(partitions) {
-				same := h.sameHome(i, j)
-				if same != (h.compareHomes(i, j) == 0) || h.compareHomes(i, j) != -h.compareHomes(j, i) {
-					t.Fatalf("case %d: partitions %d and %d are the same: %v, and compare as %d", n, i, j, same, h.compareHomes(i, j))
+				same := h.sameRacks(i, j)
+				if same != (h.compareRacks(i, j) == 0) || h.compareRacks(i, j) != -h.compareRacks(j, i) {
+					t.Fatalf("case %d: partitions %d and %d are the same: %v, and compare as %d",
+						n, i, j, same, h.compareRacks(i, j))
 				}
 				for m := range int32(members) {
 					if h.misses(i, m) != p.misses(i, m) || same && p.misses(i, m) != p.misses(j, m) {
@@ -39,10 +41,12 @@ func TestHomes(t *testing.T) {
 	}
 }
 
-// The order in which brokers list replicas makes no lots of its own.
-func TestHomesInAnyOrder(t *testing.T) {
-	h := newHomes(&Problem{RackStart: []int32{0, 2, 5}, PartitionRacks: []int32{0, 1, 1, 0, 1}, memory: new(memory)})
-	if !h.sameHome(0, 1) {
+// The order of a partition's replicas must not affect its lot.
+func TestRackMasksInAnyOrder(t *testing.T) {
+	h := newRackMasks(&Problem{
+		RackStart: []int32{0, 2, 5}, PartitionRacks: []int32{0, 1, 1, 0, 1}, memory: new(memory),
+	})
+	if !h.sameRacks(0, 1) {
 		t.Error("racks 0, 1 are not 1, 0, 1")
 	}
 }
