@@ -71,11 +71,11 @@ func TestTable(t *testing.T) {
 
 // format merges neighbouring rows with the same outcomes.
 func format(rows [][]string) string {
-	text := "\n| Feature |"
+	header := []string{"Feature"}
 	for _, h := range hosts {
-		text += " " + h.name + " |"
+		header = append(header, h.name)
 	}
-	lines := []string{text, "|---|" + strings.Repeat("---|", len(hosts))}
+	lines := []string{"\n| " + strings.Join(header, " | ") + " |", "|---|" + strings.Repeat("---|", len(hosts))}
 	var names []string
 	for i, row := range rows {
 		if names = append(names, features[i].name); i+1 == len(rows) || !slices.Equal(row, rows[i+1]) {

@@ -6,8 +6,9 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 func TestProgress(t *testing.T) {
@@ -21,7 +22,7 @@ func TestProgress(t *testing.T) {
 		{8, true, 1500 * time.Millisecond, "\r\x1b[Kreading log: 50%\r\x1b[K"},
 		{-1, false, 15 * time.Second, "reading log until it ends: 0 MiB so far\n"},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		tune.Bubble(t, func(t *testing.T) {
 			var out strings.Builder
 			s := &Source{Name: "log", Size: test.size, raw: strings.NewReader("text")}
 			stop := s.ShowProgress(&out, test.terminal)

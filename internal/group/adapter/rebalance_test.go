@@ -2,17 +2,17 @@ package adapter_test
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/adapter"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -22,7 +22,7 @@ func assign(t *testing.T, hosts ...*adapter.Host) *adapter.Result {
 	var members []protocol.JoinMember
 	for i, h := range hosts {
 		s := protocol.Subscription{Topics: []string{"t"}, UserData: h.UserData(nil)}
-		m, _ := adapter.JoinMember(fmt.Sprint(i), "", s)
+		m, _ := adapter.JoinMember(strconv.Itoa(i), "", s)
 		members = append(members, m)
 	}
 	r, err := hosts[0].Assign(t.Context(), hosts[0].Decode(members),
@@ -45,7 +45,7 @@ func TestFourthEagerMemberMovesFour(t *testing.T) {
 	}
 	a := assign(t, hosts...).Assignment
 	for i := range had {
-		got := a.Members[fmt.Sprint(i)][0].Partitions
+		got := a.Members[strconv.Itoa(i)][0].Partitions
 		gained := slices.ContainsFunc(got, func(p int32) bool { return !slices.Contains(had[i], p) })
 		if len(got) != 4 || gained != (i == 0) {
 			t.Errorf("the member that had %v got %v", had[i], got)
@@ -62,7 +62,7 @@ func TestMissingInputsAreNamedOnce(t *testing.T) {
 }
 
 func TestRetriesBackOffAndEnd(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
 		var calls atomic.Int32
 		broken := assignFunc(func(*strategy.Group) strategy.Assignment { calls.Add(1); panic("no") })
 		h, _ := adapter.New(strategy.Cooperative(strategy.Fallback(broken, sticky.Assignor{})), quiet)
