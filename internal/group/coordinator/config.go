@@ -12,8 +12,6 @@ type Config struct {
 	InitialDelay time.Duration
 	// MaxSize bounds the members of a group; no bound if 0.
 	MaxSize int
-
-	bug string // a deliberate fault, for the tests that have to find it
 }
 
 func (c *Config) setDefaults() {

@@ -126,9 +126,6 @@ func (m *Machine) replaceStatic(id uint64, r *wire.Join, g *group, x *member) {
 	m.answerJoin(x, wire.JoinReply{Code: wire.FencedInstanceID, MemberID: former})
 	m.answerSync(x, wire.SyncReply{Code: wire.FencedInstanceID})
 	x.id = m.newID(r.InstanceID)
-	if m.cfg.bug == "static id kept" {
-		x.id = former
-	}
 	leads := g.leader == former
 	if leads {
 		g.leader = x.id

@@ -14,7 +14,7 @@ func (m *Machine) mayCommit(g *group, id, instance string, generation int32) wir
 	switch {
 	case code != wire.None:
 		return code
-	case generation != g.generation && m.cfg.bug != "commits of any generation":
+	case generation != g.generation:
 		return wire.IllegalGeneration
 	case g.state == Completing:
 		return wire.RebalanceInProgress

@@ -36,9 +36,7 @@ func (m *member) loseSome(s set, in int32) {
 			s = s.minus(touched)
 		}
 	}
-	if m.cfg.bug != "lost goes on" {
-		m.stop(s)
-	}
+	m.stop(s)
 	m.lost = m.lost.plus(s)
 	m.retained = m.retained.minus(s)
 	m.settleCommits(s)
@@ -67,17 +65,12 @@ func (m *member) reconcile() {
 		return
 	}
 	m.unsettled = false
-	if m.running == nil || m.cfg.bug == "callbacks overlap" {
+	if m.running == nil {
 		live := m.announced.minus(m.lost)
-		if m.cfg.bug == "no lost" {
-			m.announced, m.lost = live, nil
-		}
 		if len(m.lost) > 0 {
 			m.run(Lost, m.lost, Never)
 		} else if gone := live.minus(m.keeps()); len(gone) > 0 {
-			if m.cfg.bug != "works while revoking" {
-				m.stop(gone)
-			}
+			m.stop(gone)
 			m.run(Revoke, gone, m.awaited()+m.cfg.Rebalance)
 		} else if added := m.assigned.minus(m.announced); len(added) > 0 {
 			m.announced, m.aheadMoved = m.announced.plus(added), true
@@ -88,9 +81,6 @@ func (m *member) reconcile() {
 	fresh := m.announced.and(m.keeps()).minus(m.started).minus(m.lost)
 	if m.running != nil {
 		fresh = fresh.minus(m.running.Partitions)
-	}
-	if m.cfg.bug == "what comes is delivered" {
-		fresh = fresh.plus(m.coming.minus(m.started))
 	}
 	if len(fresh) > 0 {
 		m.out.Start = append(m.out.Start, fresh...)
@@ -167,9 +157,7 @@ func (m *member) retainable(s set) set {
 
 // release stops going on with what is to be given up.
 func (m *member) release() {
-	if m.cfg.bug != "never lets go" {
-		m.retained, m.unsettled = nil, true
-	}
+	m.retained, m.unsettled = nil, true
 }
 
 // keeps is what the member works on.

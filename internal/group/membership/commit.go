@@ -27,8 +27,8 @@ func (c *commit) settle(i int, code wire.Code) {
 // commitAsked takes a commit on. Partitions that are not the member's are refused without asking anybody.
 func (m *member) commitAsked(in Commit) {
 	m.asked++
-	c := &commit{id: in.ID, number: m.asked, rewind: in.Rewind && m.cfg.bug != "rewind ignored", offsets: in.Offsets, codes: make([]wire.Code, len(in.Offsets)),
-		open: make([]bool, len(in.Offsets)), left: len(in.Offsets)}
+	c := &commit{id: in.ID, number: m.asked, rewind: in.Rewind, offsets: in.Offsets,
+		codes: make([]wire.Code, len(in.Offsets)), open: make([]bool, len(in.Offsets)), left: len(in.Offsets)}
 	for i, o := range in.Offsets {
 		if c.open[i] = m.owns(o.TopicPartition) || m.linger.reserved.has(o.TopicPartition); !c.open[i] {
 			c.settle(i, wire.UnknownMemberID)
@@ -150,7 +150,7 @@ func (m *member) due() map[strategy.TopicPartition]dueOffset {
 			high, stored := m.high[o.TopicPartition]
 			since := cmp.Or(d.since, c.number)
 			switch {
-			case c.rewind || m.cfg.bug == "commits go back":
+			case c.rewind:
 				due[o.TopicPartition] = dueOffset{o, true, since}
 			case asked && o.Offset < d.Offset.Offset: // settled with d
 			case asked:

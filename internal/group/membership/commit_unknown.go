@@ -21,7 +21,7 @@ const several = -1
 
 // doubt notes what a commit asked for that will not be answered.
 func (m *member) doubt(f *inFlightRequest) {
-	if f.void || m.cfg.bug == "no doubt" {
+	if f.void {
 		return
 	}
 	for _, o := range f.body.(wire.Commit).Offsets {

@@ -79,8 +79,6 @@ type Config struct {
 	// Retries wait from RetryMin (100 ms) doubling up to RetryMax (1 s), each a fifth longer or shorter as Seed decides.
 	RetryMin, RetryMax time.Duration
 	Seed               uint64
-
-	bug string // a deliberate fault, for the tests that have to find it
 }
 
 // An Offer is an assignor that the member can work with.

@@ -39,7 +39,7 @@ func (m *Machine) follow(given set, userData []byte) {
 		m.schedule(hint.FollowUp)
 	}
 	m.followPostponed(hint.Postponed)
-	if len(gives) == 0 || m.cfg.bug == "no follow-up" {
+	if len(gives) == 0 {
 		return
 	}
 	m.retained = retainable
@@ -157,7 +157,7 @@ func (m *Machine) part() {
 	}
 	lone := m.state == Stable && m.again == (Reason{}) && m.next.at == 0 && !m.preparation.outgoing
 	lost := m.generation == strategy.NoGeneration || m.state == Rediscovering || m.state == Discovering
-	late := m.now >= m.partBy && m.cfg.bug != "hands over for ever"
+	late := m.now >= m.partBy
 	if lone || lost || late || len(m.announced) == len(m.lost) {
 		m.out.HandOverLate, m.out.Unprepared = late, late && m.preparation.outgoing
 		m.becomeLeaving(*m.parting)

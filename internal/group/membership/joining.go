@@ -124,8 +124,6 @@ func (m *Machine) commitTrouble(f *inFlightRequest, code wire.Code) {
 	switch {
 	case code == wire.IllegalGeneration:
 		switch {
-		case m.cfg.bug == "commit race is fatal":
-			m.trouble(code, "commit refused")
 		case f.generation != m.generation:
 		case m.state == Leaving && !m.completing && m.roundOver(f):
 			// Also while it waits in a join: the round before was interrupted.

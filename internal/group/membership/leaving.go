@@ -16,13 +16,13 @@ import (
 
 // advanceLeaving gives up, says farewell, ends. Past the deadline nothing is waited for but callbacks, whose contexts have ended.
 func (m *Machine) advanceLeaving() {
-	late := m.now >= m.leave.deadline && m.cfg.bug != "leaves late"
+	late := m.now >= m.leave.deadline
 	if late && m.generation != strategy.NoGeneration {
 		m.lose()
 	}
 	m.hurry()
-	clean := len(m.announced) == len(m.lost) && len(m.commits) == 0 || m.cfg.bug == "farewell before revoke"
-	if clean && !m.unnamed() || late || m.cfg.bug == "leave cuts the round" {
+	clean := len(m.announced) == len(m.lost) && len(m.commits) == 0
+	if clean && !m.unnamed() || late {
 		m.quitRound()
 	}
 	farewell := m.leave.farewell && (m.memberID != "" || m.nameless)

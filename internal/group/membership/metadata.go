@@ -20,14 +20,8 @@ func (m *Machine) offers() ([]wire.Offer, error) {
 		m.claimed = m.announced.minus(m.lost).plus(m.assigned).plus(m.committing())
 		releasing = m.claimed.minus(m.assigned)
 	}
-	switch {
-	case m.cfg.bug == "claims forgotten":
-		m.claimed = nil
-	case m.cfg.bug == "slow revoke not claimed" && m.now >= m.joinAt:
-		m.claimed = m.assigned
-	}
 	owned, generation := m.claimed.lists(), m.generation
-	if generation == strategy.NoGeneration && m.cfg.bug != "lost generation comes back" {
+	if generation == strategy.NoGeneration {
 		generation = m.quit
 	}
 	topics := m.topics
@@ -96,9 +90,7 @@ func (m *Machine) userDataOf(o *Offer, releasing set) ([]byte, error) {
 		u.Previous = &protocol.Previous{Generation: m.generation, Partitions: protocol.Fit(m.previous.lists(), room-4)}
 	}
 	u.Releasing = protocol.Fit(releasing.lists(), room)
-	if m.cfg.bug != "promise forgotten" {
-		u.Expecting = protocol.Fit(m.coming.lists(), room/2)
-	}
+	u.Expecting = protocol.Fit(m.coming.lists(), room/2)
 	if len(u.Expecting) > 0 {
 		u.Releasing = protocol.Fit(u.Releasing, room/2)
 	}

@@ -136,8 +136,7 @@ func (m *member) expire() {
 // sessionOver reports whether the coordinator may have removed the member for
 // its silence.
 func (m *member) sessionOver() bool {
-	return m.generation != strategy.NoGeneration && !m.waits() && m.now >= m.contact+m.cfg.Session &&
-		m.cfg.bug != "session not watched"
+	return m.generation != strategy.NoGeneration && !m.waits() && m.now >= m.contact+m.cfg.Session
 }
 
 // wakeAt returns the next time at which there is something to do. The given

@@ -93,7 +93,7 @@ func (m *Machine) compareWithFormer(given set, a *protocol.Assignment, encoded [
 	if slices.ContainsFunc(given, func(p strategy.TopicPartition) bool { return !m.subscribes(p.Topic) }) {
 		m.want(Reason{Subscribed, "the former self subscribed to more"})
 	}
-	if m.cfg.bug != "restart unnoticed" && m.again == (Reason{}) && m.mayHaveChanged(a, encoded) {
+	if m.again == (Reason{}) && m.mayHaveChanged(a, encoded) {
 		m.want(Reason{SaysOther, "the group knows the member as it was before it was restarted"})
 	}
 }

@@ -71,7 +71,7 @@ func (m *member) noticeRecreated() {
 		if t.ID == ([16]byte{}) || !m.subscribes(t.Topic) {
 			continue
 		}
-		if before, ok := m.ids[t.Topic]; ok && before != t.ID && m.cfg.bug != "recreated unnoticed" {
+		if before, ok := m.ids[t.Topic]; ok && before != t.ID {
 			had := m.announced.filter(func(p strategy.TopicPartition) bool { return p.Topic == t.Topic })
 			m.replaced = m.replaced.plus(had)
 			m.loseSome(had, m.generation)

@@ -21,7 +21,7 @@ func (m *member) becomeRediscovering() {
 func (m *Machine) becomeRevoking(reason Reason, joinAt Time) {
 	m.state, m.reason, m.joinAt, m.completing = Revoking, reason, joinAt, false
 	m.release()
-	if !m.cfg.cooperative() && m.cfg.bug != "eager keeps" {
+	if !m.cfg.cooperative() {
 		m.assign(nil)
 		if m.running != nil && m.running.Kind == Assign {
 			m.cancel() // what it prepares has to go before it has begun

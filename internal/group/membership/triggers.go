@@ -103,9 +103,6 @@ func (m *Machine) learn(topics []TopicCount) {
 // joined, the leader also with its plan; so a change is noticed whoever sees it
 // first. A topic of the plan that only others read may not be known yet.
 func (m *Machine) watch() {
-	if m.cfg.bug == "growth unnoticed" {
-		return
-	}
 	if !slices.Equal(m.subscribed(), m.baseline) {
 		m.gather(Reason{TopicsChanged, "topics changed"})
 	}

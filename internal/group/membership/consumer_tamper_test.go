@@ -41,21 +41,13 @@ func tamper[T any](change func(*T)) faultsim.Faulty {
 	}}
 }
 
-func withBug(name string) faultsim.Faulty {
-	return faultsim.Faulty{Member: func(c *membership.Config) { membership.SetBug(c, name) }}
-}
-
-// Each check of the consumer protocol's histories finds a deliberate fault.
+// The simulation of the consumer protocol detects tampered messages.
 func TestConsumerHistoriesFindFaults(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		faulty faultsim.Faulty
 		report string // a regular expression
 	}{
-		{"session not watched", withBug("session not watched"), "both work on|cut off"},
-		{"lost goes on", withBug("lost goes on"), "still delivered"},
-		{"commits go back", withBug("commits go back"), "goes back"},
-		{"never lets go", withBug("never lets go"), "lost|not settled|leaving"},
 		{"releases early", tamper(func(r *wire.ConsumerHeartbeat) {
 			if r.State != nil {
 				r.State = new(*r.State)

@@ -1,4 +1,0 @@
-package coordinator
-
-// SetBug switches a deliberate fault on.
-func SetBug(c *Config, bug string) { c.bug = bug }
