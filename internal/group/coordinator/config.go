@@ -2,13 +2,16 @@ package coordinator
 
 import "time"
 
-// Config is a coordinator's settings. Its zero value is Kafka's defaults.
+// Config holds a coordinator's settings. The zero value is valid.
 type Config struct {
-	// Node names the broker in member ids, so that two never give the same. May be empty where there is only one.
+	// Node is part of each member id, which keeps ids unique across brokers. A
+	// single broker may leave it empty.
 	Node string
-	// SessionMin and SessionMax bound the session timeouts that members may ask for; 6 s and 30 min if 0.
+	// SessionMin and SessionMax bound the session timeouts that members may ask
+	// for; 6 s and 30 min if 0.
 	SessionMin, SessionMax time.Duration
-	// InitialDelay is how long the first round of an empty group waits for more members (group.initial.rebalance.delay.ms); 0 is none.
+	// InitialDelay is how long the first round of an empty group waits for more
+	// members (group.initial.rebalance.delay.ms); 0 is none.
 	InitialDelay time.Duration
 	// MaxSize bounds the members of a group; no bound if 0.
 	MaxSize int

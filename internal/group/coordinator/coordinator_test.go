@@ -9,9 +9,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// What the machine answers as real brokers do, package recorded asks for. These tests are about the rest.
+// These tests cover behaviour that the recordings of real brokers do not.
 
-// A bench is a machine with a log, and the answers that it gave.
+// A bench holds a machine, its log and its responses.
 type bench struct {
 	t       *testing.T
 	m       *Machine
@@ -59,7 +59,7 @@ func (b *bench) joined(n uint64) wire.JoinReply {
 	return r
 }
 
-// enter is a join of a new dynamic member, up to the join that waits.
+// enter obtains an id for a new dynamic member and joins with it.
 func (b *bench) enter() (id string, n uint64) {
 	r := b.joined(b.join("", "m"))
 	if r.Code != wire.MemberIDRequired {
@@ -100,7 +100,7 @@ func (b *bench) want(what string, got, want any) {
 	}
 }
 
-// stable is a group of two, a leads, in generation 2.
+// stable returns a group of two members in generation 2, led by a.
 func stable(t *testing.T) (b *bench, a, c string) {
 	b = newBench(t)
 	a, n := b.enter()
@@ -143,7 +143,7 @@ func TestVote(t *testing.T) {
 func TestSuccessor(t *testing.T) {
 	b, a, c := stable(t)
 	b.commit(c, 2, 7)
-	b.join(a, "again") // forgotten: no generation came of it
+	b.join(a, "again") // not in the log, as this rebalance never completes
 	next := &bench{t: t, m: New(Config{}), now: b.now + time.Hour, answers: map[uint64]wire.Reply{}}
 	next.want("before its election", next.heartbeat(a, 2), wire.NotCoordinator)
 	next.step(Elected{Epoch: 2})
@@ -174,7 +174,7 @@ func TestTopicDeleted(t *testing.T) {
 	next.want("the successor's", len(next.m.Committed("g")), 0)
 }
 
-// TestSuccessorOfDeleted has a group deleted that the next coordinator reads of.
+// A deleted group stays deleted after a failover.
 func TestSuccessorOfDeleted(t *testing.T) {
 	b, a, c := stable(t)
 	b.commit(a, 2, 5)

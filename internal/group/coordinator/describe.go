@@ -7,7 +7,8 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// State returns the state of a group, its generation and how many members it has. A group that nobody has asked for is [Empty].
+// State returns a group's state, generation and member count. An unknown group
+// is [Empty].
 func (m *Machine) State(name string) (s State, generation int32, members int) {
 	if g := m.groups[name]; g != nil {
 		return g.state, g.generation, len(g.members)
@@ -15,7 +16,8 @@ func (m *Machine) State(name string) (s State, generation int32, members int) {
 	return Empty, 0, 0
 }
 
-// MayCommit says whether a commit by this member in this generation would be stored now. It changes nothing.
+// MayCommit says whether a commit by this member in this generation would be
+// stored now. It changes nothing.
 func (m *Machine) MayCommit(name, id, instance string, generation int32) bool {
 	g := m.groups[name]
 	if m.phase != Ready || g == nil {
@@ -24,7 +26,7 @@ func (m *Machine) MayCommit(name, id, instance string, generation int32) bool {
 	return m.mayCommit(g, id, instance, generation) == wire.None
 }
 
-// Describe renders the machine, a line for itself and one for each group, for logs, scripts and failures.
+// Describe renders the machine's phase, then one line per group.
 func (m *Machine) Describe() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%v epoch=%d\n", m.phase, m.epoch)

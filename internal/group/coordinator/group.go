@@ -11,35 +11,35 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A group is one consumer group. Its members stand in the order in which they joined.
+// A group is one consumer group. Its members are in join order.
 type group struct {
 	name       string
 	state      State
-	generation int32  // of the last complete join; it only grows while a coordinator lives
+	generation int32  // incremented by each completed join phase
 	protocol   string // of that generation
 	leader     string // its leader's member id
 	members    []*member
-	pending    []pendingMember // ids that were handed out and have not joined yet: a round waits for them
+	pending    []pendingMember // issued ids that have not joined yet; a rebalance waits for them
 	deadline   Time            // of the join while preparing, of the sync while completing
-	initial    bool            // while preparing: the group was empty, and waits for its deadline whoever is there
-	grew       bool            // while initial: somebody has come since the deadline was set, which then is put off
-	latest     Time            // while initial: to which the deadline may be put off
+	initial    bool            // the group was empty, so the join phase lasts until the deadline
+	grew       bool            // a member joined during the initial delay, which extends it
+	latest     Time            // the limit for those extensions
 	offsets    map[strategy.TopicPartition]wire.Offset
 }
 
-// A member is one of a group.
+// A member is the coordinator's view of one consumer.
 type member struct {
 	id, instance, client string
 	session, rebalance   time.Duration
 	offers               []wire.Offer
 	assignment           []byte
-	expires              Time   // of the session; does not count while a request of the member waits
-	joining              uint64 // the join that waits for an answer, 0 for none
-	syncing              uint64 // the sync that waits for an answer, 0 for none
+	expires              Time   // end of the session; ignored while a join or sync is pending
+	joining              uint64 // request ID of the pending join, or 0
+	syncing              uint64 // request ID of the pending sync, or 0
 	synced               bool   // has asked for the assignment of this generation
 }
 
-// A pendingMember has been told an id and is to come back with it.
+// A pendingMember got MEMBER_ID_REQUIRED and has not rejoined with its id yet.
 type pendingMember struct {
 	id      string
 	expires Time
@@ -54,8 +54,8 @@ func (x *member) metadata(protocol string) []byte {
 	return nil
 }
 
-// offersAs says whether the member's offers are these, byte for byte.
-func (x *member) offersAs(offers []wire.Offer) bool {
+// sameOffers reports whether offers equal the member's, byte for byte.
+func (x *member) sameOffers(offers []wire.Offer) bool {
 	return slices.EqualFunc(x.offers, offers, func(a, b wire.Offer) bool { return a.Name == b.Name && bytes.Equal(a.Metadata, b.Metadata) })
 }
 
@@ -77,7 +77,7 @@ func (g *group) static(instance string) *member {
 	return nil
 }
 
-// find looks a request's sender up.
+// find returns the sender of a request, or the error code for the response.
 func (g *group) find(id, instance string) (*member, wire.Code) {
 	if instance != "" {
 		x := g.static(instance)
@@ -101,8 +101,8 @@ func (g *group) dropPending(id string) bool {
 	return len(g.pending) < n
 }
 
-// patience is how long a round waits: as long as its most patient member.
-func (g *group) patience() time.Duration {
+// rebalanceTimeout returns the longest rebalance timeout of any member.
+func (g *group) rebalanceTimeout() time.Duration {
 	most := time.Duration(0)
 	for _, x := range g.members {
 		most = max(most, x.rebalance)
@@ -110,7 +110,7 @@ func (g *group) patience() time.Duration {
 	return most
 }
 
-// candidates are the names that all members offer.
+// candidates returns the assignors that all members offer.
 func (g *group) candidates() (names []string) {
 	for i, x := range g.members {
 		if i == 0 {
@@ -126,8 +126,8 @@ func (g *group) candidates() (names []string) {
 	return names
 }
 
-// supports says whether a member with these offers can be in the group. Who is in it already counts as well: it may not change what it
-// offers altogether, not even where it is alone.
+// supports reports whether offers include an assignor that all members offer. A
+// rejoining member's old offers count too, even if it is the only member.
 func (g *group) supports(offers []wire.Offer) bool {
 	if len(g.members) == 0 {
 		return len(offers) > 0
@@ -136,8 +136,8 @@ func (g *group) supports(offers []wire.Offer) bool {
 	return slices.ContainsFunc(offers, func(o wire.Offer) bool { return slices.Contains(names, o.Name) })
 }
 
-// vote chooses the protocol: of the names that all offer, each member votes for the one it wants most; of equal votes the
-// first in the order of Java's hash map wins.
+// vote chooses the assignor. Each member votes for its preferred candidate. As
+// in Kafka, the iteration order of Java's HashMap breaks ties.
 func (g *group) vote() string {
 	names := g.candidates()
 	votes := map[string]int{}
@@ -157,7 +157,8 @@ func (g *group) vote() string {
 	})
 }
 
-// bucket is where Java's hash map keeps a text among up to twelve: the order in which Kafka counts votes. (Names are ASCII.)
+// bucket returns an ASCII string's bucket in a Java HashMap of up to 12
+// entries.
 func bucket(s string) uint32 {
 	hash := uint32(0)
 	for i := range len(s) {
@@ -166,7 +167,7 @@ func bucket(s string) uint32 {
 	return (hash ^ hash>>16) & 15
 }
 
-// list is what the leader is told of the members.
+// list returns the members for the leader's JoinGroup response.
 func (g *group) list() []protocol.JoinMember {
 	out := make([]protocol.JoinMember, len(g.members))
 	for i, x := range g.members {

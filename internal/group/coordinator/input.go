@@ -6,33 +6,37 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// Time is the time since some moment that the driver chooses. It never goes back.
+// Time is monotonic time since an origin that the event loop chooses.
 type Time = time.Duration
 
-// An Input is what happened: one of the types below.
+// An Input is an event for [Machine.Step]. This file defines all of them.
 type Input interface{ input() }
 
-// Received is a request of a client. ID is the driver's, unique for the machine, and comes back with the reply.
+// Received is a client's request. The event loop chooses a unique, nonzero ID,
+// which the reply repeats.
 type Received struct {
 	ID      uint64
 	Request wire.Request
 }
 
-// Elected makes the machine the coordinator, with an epoch higher than that of any coordinator before it. It answers with
-// [wire.CoordinatorLoading] until [Replayed] comes.
+// Elected makes the machine the coordinator. Epoch must exceed that of all
+// earlier coordinators. Requests get [wire.CoordinatorLoading] until
+// [Replayed].
 type Elected struct{ Epoch int }
 
 // Replayed brings the whole log, oldest first.
 type Replayed struct{ Records []Record }
 
-// Resigned says that another broker is the coordinator now. Who waits for an answer gets [wire.NotCoordinator].
+// Resigned reports that another broker is the coordinator. Pending requests get
+// [wire.NotCoordinator].
 type Resigned struct{}
 
-// Metadata says which topics there are, and how many partitions each has; until it comes, any may. Commits of others are refused, and what
-// is stored of them is forgotten.
+// Metadata sets each topic's partition count. Offsets of other partitions are
+// deleted, and their commits rejected. Before the first Metadata, every
+// partition is accepted.
 type Metadata struct{ Partitions map[string]int32 }
 
-// Delete ends a group, which an administrator asked for, or whose offsets have expired. One that has members stays.
+// Delete removes a group and its offsets, unless it has members.
 type Delete struct{ Group string }
 
 // Tick says that time has passed.

@@ -2,7 +2,8 @@ package coordinator
 
 import "github.com/assignkit/assignkit/internal/group/wire"
 
-// join answers a JoinGroup at once where it is refused or changes nothing, and else when the round is complete.
+// join handles JoinGroup. A rejected or redundant join gets its response at
+// once. Any other waits until the join phase completes.
 func (m *Machine) join(id uint64, r *wire.Join) {
 	refuse := func(code wire.Code) { m.reply(id, wire.JoinReply{Code: code, MemberID: r.MemberID}) }
 	if r.Session < m.cfg.SessionMin || r.Session > m.cfg.SessionMax {
@@ -23,7 +24,7 @@ func (m *Machine) join(id uint64, r *wire.Join) {
 		refuse(wire.InconsistentGroupProtocol)
 		return
 	case r.MemberID == "":
-		m.joinUnnamed(id, r, g)
+		m.joinWithoutID(id, r, g)
 		return
 	case r.InstanceID == "" && g.dropPending(r.MemberID):
 		m.add(id, r, g, r.MemberID)
@@ -37,8 +38,9 @@ func (m *Machine) join(id uint64, r *wire.Join) {
 	m.joinAgain(id, r, g, x)
 }
 
-// hasRoom says whether a join with this id, which may be none, is within the bound. While a round is prepared, places are those of who
-// waits, so that a new member may take one of a member that has not come yet. Ids that were only handed out have none.
+// hasRoom reports whether MaxSize allows a join. During the join phase, only
+// members that have rejoined count, so a new member can displace a slow one.
+// Pending member ids never count.
 func (m *Machine) hasRoom(g *group, id string) bool {
 	x := g.member(id)
 	if m.cfg.MaxSize == 0 || g.state == Empty {
@@ -56,7 +58,8 @@ func (m *Machine) hasRoom(g *group, id string) bool {
 	return x != nil && x.joining != 0 || waiting < m.cfg.MaxSize
 }
 
-// evict forgets who has come too late. As in Kafka, a round that has waited for just this one is not completed by that.
+// evict removes a member for which the group has no room. As in Kafka, this
+// does not complete a join phase that was waiting only for that member.
 func (m *Machine) evict(g *group, id string) {
 	g.dropPending(id)
 	if x := g.member(id); x != nil {
@@ -64,8 +67,9 @@ func (m *Machine) evict(g *group, id string) {
 	}
 }
 
-// joinUnnamed is a join without a member id: of a static member, or of one that has to be told an id first.
-func (m *Machine) joinUnnamed(id uint64, r *wire.Join, g *group) {
+// joinWithoutID adds or replaces a static member. A dynamic member gets an id
+// and must join again.
+func (m *Machine) joinWithoutID(id uint64, r *wire.Join, g *group) {
 	x := g.static(r.InstanceID)
 	switch {
 	case x != nil:
@@ -79,13 +83,14 @@ func (m *Machine) joinUnnamed(id uint64, r *wire.Join, g *group) {
 	}
 }
 
-// joinAgain is a join of a member: it starts a round only if it says something new, or comes from the leader.
+// joinAgain handles a known member's join. It starts a rebalance only if the
+// metadata has changed, or if the member leads a stable group.
 func (m *Machine) joinAgain(id uint64, r *wire.Join, g *group, x *member) {
-	same := x.offersAs(r.Offers)
+	same := x.sameOffers(r.Offers)
 	switch {
 	case g.state == Completing && same, g.state == Stable && same && x.id != g.leader:
 		m.touch(x)
-		m.reply(id, m.joined(g, x))
+		m.reply(id, m.joinReply(g, x))
 		return
 	}
 	m.update(x, id, r)
@@ -96,14 +101,15 @@ func (m *Machine) joinAgain(id uint64, r *wire.Join, g *group, x *member) {
 	m.prepare(g)
 }
 
-// update takes over what a member says now. Its earlier join, if one waits, is never answered.
+// update stores a member's new metadata. Its earlier pending join, if any,
+// never gets a response.
 func (m *Machine) update(x *member, id uint64, r *wire.Join) {
 	x.offers, x.client, x.session, x.rebalance = r.Offers, r.ClientID, r.Session, r.Rebalance
 	x.joining = id
 	m.touch(x)
 }
 
-// add makes a member of who is not yet one.
+// add adds a new member and starts or continues a rebalance.
 func (m *Machine) add(id uint64, r *wire.Join, g *group, name string) {
 	x := &member{id: name, instance: r.InstanceID}
 	m.update(x, id, r)
@@ -119,8 +125,8 @@ func (m *Machine) add(id uint64, r *wire.Join, g *group, name string) {
 	m.prepare(g)
 }
 
-// replaceStatic is a static member that has restarted: it takes the place of its former self, which is fenced. While the group is stable
-// it gets the assignment it had, and nobody else notices.
+// replaceStatic gives a restarted static member a new id and fences the old
+// one. A stable group rebalances only if its assignor changes.
 func (m *Machine) replaceStatic(id uint64, r *wire.Join, g *group, x *member) {
 	former := x.id
 	m.answerJoin(x, wire.JoinReply{Code: wire.FencedInstanceID, MemberID: former})
@@ -138,9 +144,9 @@ func (m *Machine) replaceStatic(id uint64, r *wire.Join, g *group, x *member) {
 			return
 		}
 		m.persist(g)
-		reply := m.joined(g, x)
+		reply := m.joinReply(g, x)
 		if leads {
-			reply.Leader, reply.Members = former, nil // as a follower: it is not to assign anew
+			reply.Leader, reply.Members = former, nil // so that it does not compute a new assignment
 		}
 		m.answerJoin(x, reply)
 	case Preparing:
@@ -150,8 +156,8 @@ func (m *Machine) replaceStatic(id uint64, r *wire.Join, g *group, x *member) {
 	}
 }
 
-// joined is the answer to a member of the present generation.
-func (m *Machine) joined(g *group, x *member) wire.JoinReply {
+// joinReply returns a member's JoinGroup response for the current generation.
+func (m *Machine) joinReply(g *group, x *member) wire.JoinReply {
 	r := wire.JoinReply{MemberID: x.id, Generation: g.generation, Protocol: g.protocol, Leader: g.leader}
 	if x.id == g.leader {
 		r.Members = g.list()

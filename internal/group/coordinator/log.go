@@ -7,18 +7,20 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// A Record is an entry of the log: a [GroupRecord] or an [OffsetRecord]. Later ones of the same group, or of the same group and
-// partition, replace earlier ones.
+// A Record is an entry of the log: a [GroupRecord] or an [OffsetRecord]. Later
+// ones of the same group, or of the same group and partition, replace earlier
+// ones.
 type Record interface{ record() }
 
-// GroupRecord is a group as it was when a generation got its assignment, or when the last member had gone.
+// GroupRecord is a group as it was when a generation got its assignment, or
+// when the last member had gone.
 type GroupRecord struct {
 	Group      string
 	Generation int32
 	Protocol   string
 	Leader     string
 	Members    []MemberRecord // in the order in which they joined
-	Deleted    bool           // there is no such group any more, nor what it had stored
+	Deleted    bool           // a tombstone for the group and its offsets
 }
 
 // MemberRecord is a member in a [GroupRecord].
@@ -33,13 +35,13 @@ type MemberRecord struct {
 type OffsetRecord struct {
 	Group string
 	wire.Offset
-	Deleted bool // it is not any more, as its partition is gone
+	Deleted bool // a tombstone; the partition was deleted
 }
 
 func (GroupRecord) record()  {}
 func (OffsetRecord) record() {}
 
-// persist appends the group as it is.
+// persist appends the group's current state to the log.
 func (m *Machine) persist(g *group) {
 	r := GroupRecord{Group: g.name, Generation: g.generation, Protocol: g.protocol, Leader: g.leader}
 	for _, x := range g.members {
@@ -49,7 +51,8 @@ func (m *Machine) persist(g *group) {
 	m.out.Append = append(m.out.Append, r)
 }
 
-// replay takes over what a predecessor has written. Members' sessions begin anew: how long they have been silent is not known.
+// replay rebuilds the groups from the log. All sessions restart, because the
+// log does not record heartbeats.
 func (m *Machine) replay(records []Record) {
 	for _, r := range records {
 		switch r := r.(type) {

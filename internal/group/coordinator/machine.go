@@ -15,9 +15,9 @@ type Machine struct {
 	cfg    Config
 	phase  Phase
 	epoch  int
-	ids    int // handed out in this epoch
+	ids    int // number of member ids issued in this epoch
 	groups map[string]*group
-	topics map[string]int32 // that there are, nil if that is not known
+	topics map[string]int32 // partition counts; nil before the first Metadata
 
 	now Time
 	out Output
@@ -29,10 +29,11 @@ func New(cfg Config) *Machine {
 	return &Machine{cfg: cfg, groups: map[string]*group{}}
 }
 
-// Phase returns what the machine does.
+// Phase returns the machine's phase.
 func (m *Machine) Phase() Phase { return m.phase }
 
-// Step tells the machine what happened at a time and returns what is to be done. Times that have run out are noticed first.
+// Step applies an input at time now, and returns the actions to take. It
+// handles expired timeouts first.
 func (m *Machine) Step(now Time, in Input) Output {
 	m.now, m.out = max(m.now, now), Output{}
 	m.expire()
@@ -77,7 +78,7 @@ func (m *Machine) becomeCatchingUp(epoch int) {
 
 func (m *Machine) becomeReady(records []Record) {
 	if m.phase != CatchingUp {
-		return // deposed while it was reading
+		return // resigned while reading the log
 	}
 	m.phase = Ready
 	m.replay(records)
@@ -123,7 +124,7 @@ func (m *Machine) receive(id uint64, request wire.Request) {
 	}
 }
 
-// group returns the group of that name, which may be a new one.
+// group returns the named group, and creates it if necessary.
 func (m *Machine) group(name string) *group {
 	g := m.groups[name]
 	if g == nil {
@@ -133,8 +134,8 @@ func (m *Machine) group(name string) *group {
 	return g
 }
 
-// known returns the group of that name, or one that nobody has heard of and that is not kept.
-func (m *Machine) known(name string) *group {
+// lookup returns the named group, or a temporary empty one.
+func (m *Machine) lookup(name string) *group {
 	if g := m.groups[name]; g != nil {
 		return g
 	}
@@ -162,7 +163,7 @@ func (m *Machine) sorted() []*group {
 	return list
 }
 
-// newID makes a member id. The epoch is in it, so that no two coordinators of a group give the same.
+// newID returns a member id. The epoch keeps it unique across failovers.
 func (m *Machine) newID(client string) string {
 	m.ids++
 	return fmt.Sprintf("%s-%s%d.%d", client, m.cfg.Node, m.epoch, m.ids)

@@ -5,10 +5,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// mayCommit says whether a commit under this name and generation is stored now.
+// mayCommit returns the error code for a commit by this member and generation.
 func (m *Machine) mayCommit(g *group, id, instance string, generation int32) wire.Code {
 	if generation < 0 && g.state == Empty {
-		return wire.None // not by a member: a tool, or a consumer with partitions chosen by hand
+		return wire.None // an admin tool, or a consumer with manual assignment
 	}
 	_, code := g.find(id, instance)
 	switch {
@@ -26,9 +26,9 @@ func (m *Machine) commit(r *wire.Commit, code wire.Code) wire.CommitReply {
 	switch {
 	case code != wire.None:
 	case m.groups[r.Group] == nil && r.Generation >= 0:
-		code = wire.IllegalGeneration // as Kafka answers for a group that is not there
+		code = wire.IllegalGeneration // Kafka's response for an unknown group
 	default:
-		g := m.known(r.Group)
+		g := m.lookup(r.Group)
 		code = m.mayCommit(g, r.MemberID, r.InstanceID, r.Generation)
 		if x, found := g.find(r.MemberID, r.InstanceID); code == wire.None && found == wire.None {
 			m.touch(x)
@@ -37,7 +37,7 @@ func (m *Machine) commit(r *wire.Commit, code wire.Code) wire.CommitReply {
 	reply := wire.CommitReply{Codes: make([]wire.Code, len(r.Offsets))}
 	for i, o := range r.Offsets {
 		switch {
-		case !m.exists(o.TopicPartition): // which the broker sees before it asks its coordinator
+		case !m.exists(o.TopicPartition): // Kafka checks this before the group
 			reply.Codes[i] = wire.UnknownTopicOrPartition
 		case code != wire.None:
 			reply.Codes[i] = code
@@ -53,7 +53,7 @@ func (m *Machine) exists(p strategy.TopicPartition) bool {
 	return m.topics == nil || p.Partition < m.topics[p.Topic]
 }
 
-// forgetOffsets drops what is stored of partitions that are gone.
+// forgetOffsets deletes the offsets of deleted partitions.
 func (m *Machine) forgetOffsets() {
 	if m.phase != Ready || m.topics == nil {
 		return
@@ -73,7 +73,7 @@ func (m *Machine) fetch(r *wire.Fetch, code wire.Code) wire.FetchReply {
 	if code != wire.None {
 		return reply
 	}
-	g := m.known(r.Group)
+	g := m.lookup(r.Group)
 	for _, p := range r.Partitions {
 		if o, ok := g.offsets[p]; ok {
 			reply.Offsets = append(reply.Offsets, o)

@@ -2,15 +2,15 @@ package coordinator
 
 import "github.com/assignkit/assignkit/internal/group/wire"
 
-// Never is a time to wake that does not come.
+// Never is a time that is never reached.
 const Never Time = 1<<63 - 1
 
-// An Output is what a step asks of the driver, in this order.
+// An Output lists the actions of one step. Apply them in field order.
 type Output struct {
-	// Append is to be in the log, durably, before any of Replies is sent.
+	// Append must be written durably to the log before any reply is sent.
 	Append []Record
-	// Replies answer requests of this step or earlier ones. Each request is answered once, or never where its sender has sent another
-	// that takes its place.
+	// Replies holds responses to this step's request or earlier ones. A request
+	// gets at most one; a superseded join or sync gets none.
 	Replies []Reply
 	// Wake is when to step next if nothing else happens, or [Never].
 	Wake Time

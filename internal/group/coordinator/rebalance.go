@@ -6,14 +6,14 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// prepare begins a round.
+// prepare starts a rebalance.
 func (m *Machine) prepare(g *group) {
 	if g.state == Completing {
 		for _, x := range g.members {
 			m.answerSync(x, wire.SyncReply{Code: wire.RebalanceInProgress})
 		}
 	}
-	g.initial, g.grew, g.latest = g.state == Empty, false, m.now+g.patience()
+	g.initial, g.grew, g.latest = g.state == Empty, false, m.now+g.rebalanceTimeout()
 	g.deadline = g.latest
 	if g.initial {
 		g.deadline = m.now + m.cfg.InitialDelay
@@ -26,8 +26,8 @@ func (m *Machine) prepare(g *group) {
 	m.tryCompleteJoin(g)
 }
 
-// endJoin completes the round, whoever has come, at its deadline, unless that is the delay of a first round in which somebody has come:
-// then there may be more to come.
+// endJoin completes the join phase at its deadline. If a member joined during
+// the initial delay, it extends the delay instead.
 func (m *Machine) endJoin(g *group) {
 	if g.initial && g.grew && m.now < g.latest {
 		g.grew = false
@@ -37,7 +37,7 @@ func (m *Machine) endJoin(g *group) {
 	m.completeJoin(g)
 }
 
-// tryCompleteJoin completes the round if everybody has come.
+// tryCompleteJoin completes the join phase if all members have joined.
 func (m *Machine) tryCompleteJoin(g *group) {
 	if g.state != Preparing || g.initial || len(g.pending) > 0 && len(g.members) > 0 {
 		return
@@ -50,8 +50,8 @@ func (m *Machine) tryCompleteJoin(g *group) {
 	m.completeJoin(g)
 }
 
-// completeJoin begins a generation with who has come. Dynamic members that have not are removed; static ones stay, but have to ask for
-// their assignments in time, like all.
+// completeJoin starts a new generation. It removes dynamic members that have
+// not joined. Static members stay, but must still sync before the deadline.
 func (m *Machine) completeJoin(g *group) {
 	for _, x := range slices.Clone(g.members) {
 		if x.joining == 0 && x.instance == "" {
@@ -66,7 +66,7 @@ func (m *Machine) completeJoin(g *group) {
 	if leader := g.member(g.leader); leader == nil || leader.joining == 0 {
 		i := slices.IndexFunc(g.members, func(x *member) bool { return x.joining != 0 })
 		if i < 0 {
-			g.deadline = m.now + g.patience() // only static members that have not come: wait on
+			g.deadline = m.now + g.rebalanceTimeout() // only absent static members remain; keep waiting
 			return
 		}
 		g.leader = g.members[i].id
@@ -74,10 +74,10 @@ func (m *Machine) completeJoin(g *group) {
 	g.generation++
 	g.protocol = g.vote()
 	g.state = Completing
-	g.deadline = m.now + g.patience()
+	g.deadline = m.now + g.rebalanceTimeout()
 	for _, x := range g.members {
 		x.synced, x.assignment = false, nil
-		m.answerJoin(x, m.joined(g, x))
+		m.answerJoin(x, m.joinReply(g, x))
 	}
 }
 
@@ -87,7 +87,8 @@ func (m *Machine) becomeEmpty(g *group) {
 	m.persist(g)
 }
 
-// remove takes a member out. Its join, if one waits, is answered, its sync never, as in Kafka. The caller calls shrunk afterwards.
+// remove removes a member. As in Kafka, its pending join gets a response, but
+// its pending sync does not. Call afterRemoval to rebalance.
 func (m *Machine) remove(g *group, x *member) {
 	m.answerJoin(x, wire.JoinReply{Code: wire.UnknownMemberID, MemberID: x.id})
 	g.members = slices.DeleteFunc(g.members, func(y *member) bool { return y == x })
@@ -99,8 +100,8 @@ func (m *Machine) remove(g *group, x *member) {
 	}
 }
 
-// shrunk goes on after members were removed.
-func (m *Machine) shrunk(g *group) {
+// afterRemoval starts or continues a rebalance after members were removed.
+func (m *Machine) afterRemoval(g *group) {
 	switch g.state {
 	case Stable, Completing:
 		m.prepare(g)
@@ -111,7 +112,7 @@ func (m *Machine) shrunk(g *group) {
 
 // sync answers with the assignment, once the leader has sent it.
 func (m *Machine) sync(id uint64, r *wire.Sync) {
-	g := m.known(r.Group)
+	g := m.lookup(r.Group)
 	x, code := g.find(r.MemberID, r.InstanceID)
 	switch {
 	case code != wire.None:
@@ -156,7 +157,7 @@ func (m *Machine) heartbeat(r *wire.Heartbeat, down wire.Code) wire.Code {
 	if down != wire.None {
 		return down
 	}
-	g := m.known(r.Group)
+	g := m.lookup(r.Group)
 	x, code := g.find(r.MemberID, r.InstanceID)
 	switch {
 	case code != wire.None:
@@ -175,9 +176,9 @@ func (m *Machine) leave(r *wire.Leave, down wire.Code) wire.Code {
 	if down != wire.None {
 		return down
 	}
-	g := m.known(r.Group)
+	g := m.lookup(r.Group)
 	if r.InstanceID == "" && g.dropPending(r.MemberID) {
-		m.shrunk(g) // also where it is stable: Kafka begins a round for it
+		m.afterRemoval(g) // Kafka rebalances even a stable group here
 		return wire.None
 	}
 	id := r.MemberID
@@ -189,6 +190,6 @@ func (m *Machine) leave(r *wire.Leave, down wire.Code) wire.Code {
 		return code
 	}
 	m.remove(g, x)
-	m.shrunk(g)
+	m.afterRemoval(g)
 	return wire.None
 }

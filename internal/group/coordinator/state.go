@@ -2,7 +2,7 @@ package coordinator
 
 import "fmt"
 
-// A Phase is what a machine does as a whole.
+// A Phase says whether the machine is the active coordinator.
 type Phase uint8
 
 // The phases of a machine.
@@ -14,15 +14,15 @@ const (
 
 func (p Phase) String() string { return [...]string{"down", "catching up", "ready"}[p] }
 
-// A State is that of one group.
+// A State is the state of one group.
 type State uint8
 
-// The states of a group. Kafka's Dead has no use here: a group that was deleted is forgotten, requests are answered as if it had never been,
-// and the next join makes another of that name, whose generations begin anew.
+// The states of a group. Kafka's Dead state is not needed, because a deleted
+// group is forgotten at once.
 const (
 	Empty      State = iota // no members; offsets may be left
 	Preparing               // waiting for members to join, until all have or the time is up
-	Completing              // all are told the generation; waiting for the leader's assignment
+	Completing              // joins have their responses; waiting for the leader's assignment
 	Stable                  // all have, or may fetch, their assignment
 )
 

@@ -8,10 +8,10 @@ import (
 // assignment.
 type assignedTopic struct {
 	TopicCount
-	seen bool // the machine was told of it, too: that it is not any more tells something then
+	seen bool // the topic has appeared in Metadata, so its absence means deletion
 }
 
-// compute has the assignor make a plan for the generation in round.
+// compute asks the assignor for the new generation's assignment.
 func (m *Machine) compute(r *wire.JoinReply) {
 	m.plan = nil
 	m.out.Compute = &Compute{Generation: r.Generation, Protocol: r.Protocol, Leader: r.MemberID, Members: r.Members}
@@ -20,16 +20,17 @@ func (m *Machine) compute(r *wire.JoinReply) {
 	}
 }
 
-// computed sends the plan to the group.
+// computed sends the leader's assignment in a SyncGroup.
 func (m *Machine) computed(in Computed) {
-	if !m.completing || m.waits() || in.Generation != m.round {
-		return // void: the round is over
+	if !m.completing || m.awaitsRound() || in.Generation != m.round {
+		return // the result belongs to an earlier round
 	}
 	if in.Err != nil {
-		// Nothing can be committed before the group has a plan, and it gets none while it waits for this member's.
+		// The group accepts no commits until it has an assignment, which this
+		// leader cannot supply. So the partitions are lost, not revoked.
 		m.lose()
 		if m.state != Leaving {
-			m.becomeLeaving(leaving{farewell: m.cfg.InstanceID == "", reason: "the assignor failed", err: in.Err})
+			m.becomeLeaving(leaving{leaveGroup: m.cfg.InstanceID == "", reason: "the assignor failed", err: in.Err})
 		}
 		return
 	}
@@ -37,18 +38,19 @@ func (m *Machine) computed(in Computed) {
 	for _, t := range sortedCounts(in.Topics) {
 		m.plan = append(m.plan, assignedTopic{TopicCount: t})
 	}
-	m.watch()
+	m.checkTopics()
 	if in.Withheld {
 		m.overdue = m.now + m.cfg.Rebalance
 	}
-	if f := m.flights[slotGroup]; f != nil { // a heartbeat: the answer to the sync tells as much
-		m.flights[slotGroup] = nil
+	if f := m.inFlight[slotGroup]; f != nil { // a heartbeat, which the sync makes redundant
+		m.inFlight[slotGroup] = nil
 	}
 	m.sendSync(wire.Sync{Assignments: in.Assignments})
 }
 
 func (m *Machine) sendSync(s wire.Sync) {
-	s.Group, s.MemberID, s.InstanceID, s.Generation, s.Protocol = m.cfg.Group, m.memberID, m.cfg.InstanceID, m.round, m.protocol
+	s.Group, s.MemberID, s.InstanceID = m.cfg.Group, m.memberID, m.cfg.InstanceID
+	s.Generation, s.Protocol = m.round, m.protocol
 	m.send(slotGroup, Group, m.round, m.cfg.Rebalance+slack, s)
 	if m.state != Leaving {
 		m.becomeSyncing()

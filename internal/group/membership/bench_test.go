@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A member with very many partitions. What happens all the time must not depend on how many they are, the rest must grow as they do.
+// Frequent steps must take constant time, and others time linear in the number
+// of partitions.
 func BenchmarkStep(b *testing.B) {
 	for _, size := range []struct {
 		name string
@@ -44,8 +45,8 @@ func BenchmarkStep(b *testing.B) {
 	}
 }
 
-// A large is a stable member that has all partitions of one topic.
-type large struct {
+// A largeMember is a stable member that owns all partitions of one topic.
+type largeMember struct {
 	tb         testing.TB
 	m          *Machine
 	now        Time
@@ -54,9 +55,9 @@ type large struct {
 	assignment []byte
 }
 
-func newLarge(tb testing.TB, n int32) *large {
+func newLarge(tb testing.TB, n int32) *largeMember {
 	tb.Helper()
-	l := &large{tb: tb}
+	l := &largeMember{tb: tb}
 	var numbers []int32
 	for p := range n {
 		numbers = append(numbers, p)
@@ -82,9 +83,9 @@ func newLarge(tb testing.TB, n int32) *large {
 	return l
 }
 
-func (l *large) step(in Input) { l.out = l.m.Step(l.now, in) }
+func (l *largeMember) step(in Input) { l.out = l.m.Step(l.now, in) }
 
-func (l *large) reply(body wire.Reply) {
+func (l *largeMember) reply(body wire.Reply) {
 	l.tb.Helper()
 	if len(l.out.Requests) != 1 {
 		l.tb.Fatalf("%d requests wait for %s", len(l.out.Requests), wire.Describe(body))
@@ -92,12 +93,12 @@ func (l *large) reply(body wire.Reply) {
 	l.step(Replied{ID: l.out.Requests[0].ID, Body: body})
 }
 
-func (l *large) join(generation int32) {
+func (l *largeMember) join(generation int32) {
 	l.reply(wire.JoinReply{MemberID: "me", Generation: generation, Protocol: "cooperative-sticky", Leader: "other"})
 	l.reply(wire.SyncReply{Assignment: l.assignment})
 }
 
-func benchmarkCommit(b *testing.B, l *large) {
+func benchmarkCommit(b *testing.B, l *largeMember) {
 	codes := make([]wire.Code, len(l.partitions))
 	offset := int64(0)
 	for b.Loop() {
@@ -115,8 +116,9 @@ func benchmarkCommit(b *testing.B, l *large) {
 	}
 }
 
-// benchmarkCommitEach is a commit for each partition, all while one is under way.
-func benchmarkCommitEach(b *testing.B, l *large) {
+// benchmarkCommitEach commits each partition separately while a commit is in
+// flight.
+func benchmarkCommitEach(b *testing.B, l *largeMember) {
 	offset := int64(0)
 	for b.Loop() {
 		offset++
@@ -132,7 +134,7 @@ func benchmarkCommitEach(b *testing.B, l *large) {
 	}
 }
 
-func benchmarkRejoin(b *testing.B, l *large) {
+func benchmarkRejoin(b *testing.B, l *largeMember) {
 	for generation := int32(2); b.Loop(); generation++ {
 		l.now += time.Millisecond
 		l.step(Rejoin{Reason: "benchmark"})

@@ -6,13 +6,14 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// assign sets what the group says is the member's. Callbacks follow when they can.
+// assign records the group's assignment. reconcile runs the callbacks later.
 func (m *member) assign(s set) {
-	m.assigned, m.unsettled, m.aheadMoved = s, true, true
+	m.assigned, m.unsettled, m.prefetchStale = s, true, true
 }
 
-// loseSome takes partitions away that were announced and are no longer the member's, and last were in a generation. What an unfinished Revoke
-// is about has its callback already.
+// loseSome marks announced partitions as lost. in is the last generation in
+// which the member owned them. Partitions in a running Revoke get no Lost
+// callback.
 func (m *member) loseSome(s set, in int32) {
 	if len(s) == 0 {
 		return
@@ -21,13 +22,13 @@ func (m *member) loseSome(s set, in int32) {
 	if in != strategy.NoGeneration {
 		m.lostIn = in
 	}
-	if f := m.flights[slotCommit]; f != nil {
+	if f := m.inFlight[slotCommit]; f != nil {
 		f.lost = f.lost.plus(s)
 	}
 	if m.running != nil {
 		touched := s.and(m.running.Partitions)
 		whole := len(touched) == len(m.running.Partitions) && m.running.Kind != Lost
-		others := m.running.Kind == Revoke && len(touched.minus(m.replaced)) > 0 // may have them by now, and do not have what is deleted
+		others := m.running.Kind == Revoke && len(touched.minus(m.replaced)) > 0 // other members may own them by now
 		if whole || others {
 			m.cancel()
 		}
@@ -43,12 +44,13 @@ func (m *member) loseSome(s set, in int32) {
 	m.settleCommits(m.refused)
 }
 
-// cancel ends the context of the running callback, whose result counts for nothing from then on.
+// cancel cancels the running callback. Its result will be ignored.
 func (m *member) cancel() {
 	m.out.Cancel, m.cancelled = m.running.ID, true
 }
 
-// stop ends delivery. What would begin with this very step does not: it would begin behind the callback that takes it away.
+// stop ends delivery of s. It also removes s from this step's Output.Start,
+// which the event loop applies after Output.Stop.
 func (m *member) stop(s set) {
 	if s = s.and(m.started); len(s) > 0 {
 		m.started = m.started.minus(s)
@@ -59,7 +61,9 @@ func (m *member) stop(s set) {
 	}
 }
 
-// reconcile puts out the next callback, if none runs, and starts what may be: it makes what was announced equal to what is assigned.
+// reconcile brings the application's partitions in line with the assignment. If
+// no callback is running, it starts the next: Lost first, then Revoke, then
+// Assign. It also starts delivery of partitions whose Assign has returned.
 func (m *member) reconcile() {
 	if !m.unsettled {
 		return
@@ -71,11 +75,11 @@ func (m *member) reconcile() {
 			m.run(Lost, m.lost, Never)
 		} else if gone := live.minus(m.keeps()); len(gone) > 0 {
 			m.stop(gone)
-			m.run(Revoke, gone, m.awaited()+m.cfg.Rebalance)
+			m.run(Revoke, gone, m.rebalanceStart()+m.cfg.Rebalance)
 		} else if added := m.assigned.minus(m.announced); len(added) > 0 {
-			m.announced, m.aheadMoved = m.announced.plus(added), true
+			m.announced, m.prefetchStale = m.announced.plus(added), true
 			m.endPreparing(added)
-			m.run(Assign, added, m.awaited()+m.cfg.Rebalance)
+			m.run(Assign, added, m.rebalanceStart()+m.cfg.Rebalance)
 		}
 	}
 	fresh := m.announced.and(m.keeps()).minus(m.started).minus(m.lost)
@@ -88,12 +92,13 @@ func (m *member) reconcile() {
 	}
 }
 
-// awaited is since when the group may be waiting for the member: not while its join or sync waits for others.
-func (m *member) awaited() Time {
-	if m.waits() {
+// rebalanceStart returns the earliest time at which the rebalance timeout may
+// have started. The timeout does not apply while a join or sync is in flight.
+func (m *member) rebalanceStart() Time {
+	if m.awaitsRound() {
 		return m.now
 	}
-	return m.calm
+	return m.rebalanceFrom
 }
 
 func (m *member) run(kind Kind, s set, deadline Time) {
@@ -110,7 +115,7 @@ func (m *member) run(kind Kind, s set, deadline Time) {
 	m.out.Callback = m.running
 }
 
-// callbackDone goes on behind a callback.
+// callbackDone applies the result of the running callback.
 func (m *member) callbackDone(in CallbackDone) {
 	c := m.running
 	if c == nil || c.ID != in.ID {
@@ -125,11 +130,11 @@ func (m *member) callbackDone(in CallbackDone) {
 			m.machine.becomeLeaving(*m.parting)
 		default:
 			m.machine.becomeLeaving(leaving{
-				farewell: m.cfg.InstanceID == "", reason: "partitions could not be taken over", err: in.Err,
+				leaveGroup: m.cfg.InstanceID == "", reason: "partitions could not be taken over", err: in.Err,
 			})
 		}
 	case Revoke, Lost:
-		m.announced, m.aheadMoved = m.announced.minus(c.Partitions), true
+		m.announced, m.prefetchStale = m.announced.minus(c.Partitions), true
 		m.replaced = m.replaced.minus(c.Partitions)
 		if c.Kind == Revoke {
 			m.revokeTook = m.now - m.runSince
@@ -144,9 +149,8 @@ func (m *member) callbackDone(in CallbackDone) {
 	}
 }
 
-// retainable are those partitions that the member can go on with: not those
-// that it is giving up already, or will when the callback that runs ends. It is
-// asked before the member has a new assignment.
+// retainable returns the partitions of s that the member may keep processing:
+// those with no Revoke or Lost running or due. Call it before assign.
 func (m *member) retainable(s set) set {
 	s = s.and(m.announced).minus(m.lost).and(m.keeps())
 	if m.running != nil && m.running.Kind == Revoke {
@@ -155,41 +159,39 @@ func (m *member) retainable(s set) set {
 	return s
 }
 
-// release stops going on with what is to be given up.
+// release lets the retained partitions be revoked.
 func (m *member) release() {
 	m.retained, m.unsettled = nil, true
 }
 
-// keeps is what the member works on.
+// keeps returns the partitions that must not be revoked yet.
 func (m *member) keeps() set { return m.assigned.plus(m.retained) }
 
-// readAhead says what to read ahead, if that has changed: what is to come, and
-// what has come while another callback ran.
-func (m *member) readAhead() {
-	if !m.aheadMoved || !m.cfg.handsOver() {
+// emitPrefetch sets Output.Coming if the partitions to prefetch have changed.
+// They are the incoming ones and those that still wait for Assign.
+func (m *member) emitPrefetch() {
+	if !m.prefetchStale || !m.cfg.handsOver() {
 		return
 	}
-	m.aheadMoved = false
+	m.prefetchStale = false
 	ahead := m.coming.plus(m.assigned.minus(m.announced))
-	if slices.Equal(ahead, m.ahead) {
+	if slices.Equal(ahead, m.prefetching) {
 		return
 	}
-	m.ahead = ahead
+	m.prefetching = ahead
 	list := []strategy.TopicPartition(ahead)
 	m.out.Coming = &list
 }
 
-// mayCome says whether a partition that a leader announces is one that the
-// member reads and that there is, so that nobody is asked in vain for what a
-// leader says wrongly.
+// mayCome reports whether p exists and belongs to a subscribed topic. It
+// filters out wrong hints from the leader.
 func (m *member) mayCome(p strategy.TopicPartition) bool {
 	n, _ := m.count(p.Topic)
 	return m.subscribes(p.Topic) && 0 <= p.Partition && p.Partition < n
 }
 
-// released says that the member has nothing that it is not assigned: the
-// application works on none of it, and no commit of it is open. What is lost
-// does not count: it was released without being asked.
+// released reports whether every partition that left the assignment is revoked
+// and has no open commit. It does not wait for Lost callbacks.
 func (m *member) released() bool {
 	if len(m.announced.minus(m.lost).minus(m.assigned)) > 0 {
 		return false

@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// follows goes on until the member ends, answers a commit, or sends something else than heartbeats that are beside the point.
+// follows runs until the member ends, completes a commit or sends a request.
+// Heartbeats count only if beats is set.
 func (r *rig) follows(beats bool) string {
 	r.t.Helper()
 	for range 50 {
@@ -37,9 +38,9 @@ func (r *rig) follows(beats bool) string {
 	return "heartbeats"
 }
 
-// Whichever request it answers, a code that passes or tells of another coordinator costs nothing and is followed up soon, and one that is
-// final ends the member. After an unknown code it looks for the coordinator again,
-// unless an offset or a LeaveGroup is refused.
+// For every request, transient errors and coordinator moves lead to a retry,
+// and fatal errors end the member. An unknown code causes rediscovery, except
+// for commits and LeaveGroup.
 func TestKindsOfCodes(t *testing.T) {
 	const find = "FindCoordinator"
 	join := func(r *rig) { r.reply(wire.FindCoordinatorReply{Node: 1}) }
@@ -48,7 +49,7 @@ func TestKindsOfCodes(t *testing.T) {
 		name                  string
 		arrive                func(r *rig)
 		reply                 func(c wire.Code) wire.Reply
-		passing, moved, final string // what follows
+		passing, moved, final string // the expected next action
 		ofRequest             string
 	}{
 		{"find", func(*rig) {}, func(c wire.Code) wire.Reply { return wire.FindCoordinatorReply{Code: c, Node: -1} }, find, find, "ends: ", find},

@@ -8,15 +8,16 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A commit is what the application asked for, with what has become of it. It is answered when nothing of it is open.
+// A commit tracks one [Commit] input. An offset is open until it has a result.
+// The application gets its [Answer] when no offset is open.
 type commit struct {
 	id      uint64
-	number  uint64 // in the order in which they were asked for
+	number  uint64 // sequence number
 	rewind  bool
 	offsets []wire.Offset
 	codes   []wire.Code
 	open    []bool
-	left    int // that are open
+	left    int // number of open offsets
 }
 
 func (c *commit) settle(i int, code wire.Code) {
@@ -24,8 +25,9 @@ func (c *commit) settle(i int, code wire.Code) {
 	c.left--
 }
 
-// commitAsked takes a commit on. Partitions that are not the member's are refused without asking anybody.
-func (m *member) commitAsked(in Commit) {
+// handleCommitInput queues a commit. It rejects partitions that the member does
+// not own.
+func (m *member) handleCommitInput(in Commit) {
 	m.asked++
 	c := &commit{id: in.ID, number: m.asked, rewind: in.Rewind, offsets: in.Offsets,
 		codes: make([]wire.Code, len(in.Offsets)), open: make([]bool, len(in.Offsets)), left: len(in.Offsets)}
@@ -41,15 +43,14 @@ func (m *member) commitAsked(in Commit) {
 	m.commits = append(m.commits, c)
 }
 
-// Owns says whether the member may commit a partition, under its Identity.
+// Owns reports whether the member may commit p.
 func (m *member) Owns(p strategy.TopicPartition) bool { return m.owns(p) }
 
-// owns says whether the member may commit a partition.
 func (m *member) owns(p strategy.TopicPartition) bool {
 	return m.announced.has(p) && !m.lost.has(p) && !m.refused.has(p)
 }
 
-// settleWhere ends open offsets.
+// settleWhere sets the result of the selected open offsets.
 func (m *member) settleWhere(code wire.Code, which func(o *wire.Offset) bool) {
 	for _, c := range m.commits {
 		for i := range c.offsets {
@@ -65,7 +66,7 @@ func (m *member) settleAll(code wire.Code) {
 	m.settleWhere(code, func(*wire.Offset) bool { return true })
 }
 
-// settleCommits refuses what is open of partitions that are lost.
+// settleCommits rejects the open offsets of lost partitions.
 func (m *member) settleCommits(s set) {
 	m.settleWhere(wire.UnknownMemberID, func(o *wire.Offset) bool { return s.has(o.TopicPartition) })
 }
@@ -88,15 +89,15 @@ func (m *member) pumpCommits() {
 	if len(m.linger.reserved) > 0 && m.linger.generation != m.generation {
 		m.endReservation()
 	}
-	if len(m.commits) == 0 && !m.confirms() || m.flights[slotCommit] != nil || m.now < m.commitAt || m.node < 0 {
+	if len(m.commits) == 0 && !m.repairDue() || m.inFlight[slotCommit] != nil || m.now < m.commitAt || m.node < 0 {
 		return
 	}
 	if _, _, may := m.Identity(); !may {
 		return
 	}
 	due := m.due()
-	if m.confirms() {
-		m.addConfirmations(due)
+	if m.repairDue() {
+		m.addRepairs(due)
 	}
 	if len(due) == 0 {
 		return
@@ -123,18 +124,19 @@ func (m *member) pumpCommits() {
 	m.send(slotCommit, Offsets, m.generation, m.cfg.Request+m.cfg.Dial,
 		wire.Commit{Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID,
 			Generation: m.generation, Offsets: list})
-	f := m.flights[slotCommit]
+	f := m.inFlight[slotCommit]
 	f.upTo, f.rewinds = m.asked, rewinds
 }
 
-// A dueOffset is what a partition's offset is to become.
+// A dueOffset is the next offset to commit for a partition.
 type dueOffset struct {
 	wire.Offset
-	rewind bool   // which may be lower than what is stored
+	rewind bool   // the offset may be lower than the stored one
 	since  uint64 // the number of the partition's first open commit
 }
 
-// due is, of each partition, the highest offset that is open, of those since the last rewind. What is stored or overtaken is settled.
+// due returns each partition's highest open offset since its last rewind. It
+// settles offsets that are not above the stored one as successful.
 func (m *member) due() map[strategy.TopicPartition]dueOffset {
 	most := 0
 	for _, c := range m.commits {
@@ -166,8 +168,9 @@ func (m *member) due() map[strategy.TopicPartition]dueOffset {
 	return due
 }
 
-// committed settles what was answered, with all that it was the highest of; what may succeed later stays open.
-// It returns the code that kept offsets open, if any.
+// committed applies an OffsetCommit response. A partition's result also settles
+// the queued offsets that the request superseded. Offsets with a retriable
+// error stay open, and that error is returned.
 func (m *member) committed(f *inFlightRequest, codes []wire.Code) wire.Code {
 	if f.void {
 		return wire.None
@@ -175,22 +178,22 @@ func (m *member) committed(f *inFlightRequest, codes []wire.Code) wire.Code {
 	m.commitTook = max(m.now-f.sent, m.commitTook*3/4)
 	sent := f.body.(wire.Commit).Offsets
 	final := make(map[strategy.TopicPartition]wire.Code, len(sent))
-	var trouble wire.Code
+	var retriable wire.Code
 	split := m.commitLimit.Observe(m.cfg.Group, sent, codes)
 	for i, o := range sent {
 		code := wire.NetworkException
 		if i < len(codes) {
 			code = codes[i]
 		}
-		if code.Kind() != wire.OfRequest { // it may be another next time
-			trouble = code
+		if code.Kind() != wire.OfRequest { // a retry may succeed
+			retriable = code
 			continue
 		}
 		if split && code.MayBeTooLarge() {
 			continue
 		}
 		final[o.TopicPartition] = code
-		m.concluded(f, o, code)
+		m.recordResult(f, o, code)
 	}
 	for _, c := range m.commits {
 		if c.number > f.upTo {
@@ -203,17 +206,17 @@ func (m *member) committed(f *inFlightRequest, codes []wire.Code) wire.Code {
 		}
 	}
 	m.answerCommits()
-	if trouble == wire.None {
+	if retriable == wire.None {
 		m.commitTries = 0
 	} else {
 		m.commitTries++
 		m.commitAt = m.now + m.cfg.backoff(m.commitTries, m.requests)
 	}
-	return trouble
+	return retriable
 }
 
-// concluded remembers what is stored.
-func (m *member) concluded(f *inFlightRequest, o wire.Offset, code wire.Code) {
+// recordResult updates high and doubtful with an offset's final result.
+func (m *member) recordResult(f *inFlightRequest, o wire.Offset, code wire.Code) {
 	p := o.TopicPartition
 	if f.lost.has(p) {
 		return
@@ -221,12 +224,13 @@ func (m *member) concluded(f *inFlightRequest, o wire.Offset, code wire.Code) {
 	if high, ok := m.high[p]; code == wire.None && (!ok || o.Offset > high.Offset || f.rewinds[p]) {
 		m.high[p] = o
 	}
-	if f.sent >= m.confirmAt {
+	if f.sent >= m.repairAt {
 		delete(m.doubtful, p)
 	}
 }
 
-// committing are partitions of which commits are not answered yet, though their Revoke may have ended.
+// committing returns the partitions with open commits. Their Revoke may have
+// returned already.
 func (m *member) committing() (s set) {
 	for _, c := range m.commits {
 		var open set

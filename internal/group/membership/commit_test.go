@@ -8,7 +8,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// A commit whose answer is still to come when its partition's Revoke has ended is answered when membership ends.
+// A commit that outlasts its Revoke gets a result when the membership ends.
 func TestCommitOutlivesRevoke(t *testing.T) {
 	r := newRig(t, Config{})
 	r.stable()
@@ -27,7 +27,7 @@ func TestCommitOutlivesRevoke(t *testing.T) {
 	}
 }
 
-// Offsets of one request that are answered differently, an answer that is too short, and what is sent behind it.
+// A commit response may have different codes per partition, or too few codes.
 func TestCommitsAnsweredApart(t *testing.T) {
 	r := newRig(t, Config{})
 	r.stable()
@@ -66,7 +66,7 @@ func TestCommitsAnsweredApart(t *testing.T) {
 	}
 }
 
-// Waits double while commits fail, and begin anew when one has succeeded.
+// The backoff doubles while commits fail, and resets after a success.
 func TestCommitRetries(t *testing.T) {
 	r := newRig(t, Config{Heartbeat: 20 * time.Second})
 	r.stable()
@@ -89,7 +89,8 @@ func TestCommitRetries(t *testing.T) {
 	}
 }
 
-// What is stored is said once more, a request's time after a commit whose answer was lost, where another offset may have been stored last.
+// If a commit without a response may overwrite a newer one, the member commits
+// again after the request timeout.
 func TestDoubt(t *testing.T) {
 	for name, c := range map[string]struct {
 		lost    []int64 // offsets of commits whose connection breaks
@@ -143,7 +144,7 @@ func TestDoubtOfMetadata(t *testing.T) {
 		r.step(Disconnected{Lane: Offsets})
 		stored := []wire.Offset{{TopicPartition: at(0), Offset: 5, Metadata: c.stored}}
 		r.step(Commit{ID: 2, Offsets: stored, Rewind: true})
-		for range 2 { // the commit, and its confirmation
+		for range 2 { // the commit and its repair
 			r.beat()
 			if commit, ok := r.out.Requests[0].Body.(wire.Commit); !ok || !slices.Equal(commit.Offsets, stored) {
 				t.Fatalf("%+v: sends %s", c, wire.Describe(r.out.Requests[0].Body))
@@ -153,7 +154,7 @@ func TestDoubtOfMetadata(t *testing.T) {
 	}
 }
 
-// Each partition of a commit is in doubt by itself.
+// Commits in doubt are tracked per partition.
 func TestDoubtOfSeveral(t *testing.T) {
 	r := newRig(t, Config{Heartbeat: 90 * time.Second, Session: 100 * time.Second})
 	r.stable()
@@ -163,7 +164,7 @@ func TestDoubtOfSeveral(t *testing.T) {
 	r.beat()
 	r.step(Disconnected{Lane: Offsets})
 	r.step(Commit{ID: 3, Offsets: []wire.Offset{{TopicPartition: at(1), Offset: 3}}, Rewind: true})
-	for range 2 { // what is stored, and later the same once more
+	for range 2 { // the commit and its repair
 		r.beat()
 		c, ok := r.out.Requests[0].Body.(wire.Commit)
 		if !ok || len(c.Offsets) != 2 || c.Offsets[0].Offset != 6 || c.Offsets[1].Offset != 3 {
@@ -173,7 +174,7 @@ func TestDoubtOfSeveral(t *testing.T) {
 	}
 }
 
-// A commit cannot be made again on a connection that broke while the member leaves, so the coordinator is looked for.
+// A leaving member rediscovers the coordinator if its commit connection breaks.
 func TestOffsetsBreakWhileLeaving(t *testing.T) {
 	r := newRig(t, Config{})
 	r.stable()
@@ -195,7 +196,8 @@ func TestOffsetsBreakWhileLeaving(t *testing.T) {
 	}
 }
 
-// What is not the member's is refused, whatever else a commit asks for; and offset 0 is stored but once.
+// Only the unowned partitions of a commit are rejected. Offset 0 is stored only
+// once.
 func TestCommitsOfOthersBeside(t *testing.T) {
 	r := newRig(t, Config{})
 	r.stable()
@@ -212,7 +214,8 @@ func TestCommitsOfOthersBeside(t *testing.T) {
 	}
 }
 
-// A join does not wait for commits of what the member keeps, nor claim what it gave up and has no commit under way of.
+// A join does not wait for commits of kept partitions. It does not claim
+// revoked partitions that have no open commit.
 func TestJoinBesideOpenCommit(t *testing.T) {
 	for open, waits := range map[int32]bool{0: false, 1: true} {
 		r := newRig(t, Config{})
@@ -236,12 +239,12 @@ func TestJoinBesideOpenCommit(t *testing.T) {
 	}
 }
 
-// What a former self asked for is refused, so it is in no doubt.
-func TestNoDoubtOfAFormerSelf(t *testing.T) {
+// The broker rejects commits of a lost membership, so they need no repair.
+func TestNoDoubtOfAPreviousInstance(t *testing.T) {
 	r := newRig(t, Config{})
 	r.stable()
 	r.commit(1, 0, 5)
-	r.step(Tick{}) // behind the commit
+	r.step(Tick{}) // after the commit
 	r.beat()
 	r.reply(wire.HeartbeatReply{Code: wire.UnknownMemberID})
 	if r.step(Disconnected{Lane: Offsets}); len(r.m.doubtful) > 0 {

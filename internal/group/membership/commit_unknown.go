@@ -5,22 +5,23 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A commit whose connection broke may still be carried out, and later than one that was sent behind it on a new connection: a broker handles
-// what it has read of a connection that is gone, and a kernel sends what is in its buffers after the socket is closed. A stored offset then
-// goes back, or, after a rewind, forward. Nothing in the protocol prevents that within a generation; commits of an older one are
-// refused.
+// A commit is in doubt if its connection broke before the response. The broker
+// may still apply it, even after a newer commit on a new connection, which it
+// then overwrites. The protocol prevents this only across generations.
 //
-// The member never sends less than what is in doubt, except to rewind, and says what is stored once more when nothing should be under way any
-// more: a request's time later, or at once in a new generation. That holds for a topic that was deleted and created anew, too: what was under
-// way for the one may be stored for the other. Giving a partition up does not wait for that: its next owner would at worst process a little
-// again.
+// To repair that, the member commits its latest offset again. It does so after
+// Config.Request, or at once in a new classic generation. This also covers a
+// commit for a deleted topic that is stored for the recreated one.
+//
+// Revocation does not wait for the repair. At worst, the next owner processes
+// some records again.
 
-// several stands for offsets that differ: whichever is stored, one of those in doubt is another.
-// It also stands for a commit with metadata, which may differ at the same offset.
+// several replaces an offset in member.doubtful to force a repair. It is used
+// if different offsets are in doubt, or if the commit had metadata.
 const several = -1
 
-// doubt notes what a commit asked for that will not be answered.
-func (m *member) doubt(f *inFlightRequest) {
+// markInDoubt records the offsets of a commit that will get no response.
+func (m *member) markInDoubt(f *inFlightRequest) {
 	if f.void {
 		return
 	}
@@ -31,18 +32,18 @@ func (m *member) doubt(f *inFlightRequest) {
 		}
 		m.doubtful[o.TopicPartition] = o.Offset
 	}
-	m.confirmAt = m.now + m.cfg.Request
+	m.repairAt = m.now + m.cfg.Request
 }
 
-// confirms says whether it is time to say again what is stored.
-func (m *member) confirms() bool { return len(m.doubtful) > 0 && m.now >= m.confirmAt }
+// repairDue reports whether it is time to repair the commits in doubt.
+func (m *member) repairDue() bool { return len(m.doubtful) > 0 && m.now >= m.repairAt }
 
-// addConfirmations adds what was committed since it was in doubt.
-func (m *member) addConfirmations(due map[strategy.TopicPartition]dueOffset) {
+// addRepairs adds the offsets that a commit in doubt may have overwritten.
+func (m *member) addRepairs(due map[strategy.TopicPartition]dueOffset) {
 	for p, abandoned := range m.doubtful {
 		high, stored := m.high[p]
 		if !stored || high.Offset == abandoned && high.Metadata == "" || !m.owns(p) {
-			delete(m.doubtful, p) // there is nothing to put right, or it is not the member's to do
+			delete(m.doubtful, p) // nothing to repair, or no longer owned
 			continue
 		}
 		if _, ok := due[p]; !ok {

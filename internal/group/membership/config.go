@@ -11,26 +11,30 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Config says who the member is and how patient. Durations that are 0 are the defaults.
+// Config holds a member's identity and timeouts. A zero duration selects the
+// default.
 type Config struct {
 	Group      string
-	ClientID   string // the beginning of the member id that the coordinator makes
+	ClientID   string // prefix of the member id that the coordinator generates
 	InstanceID string // of a static member; "" for a dynamic one
 	Rack       string
 
-	// Offers are the assignors that the member can work with, most wanted first; at least one.
+	// Offers lists the member's assignors in order of preference. The classic
+	// protocol needs at least one.
 	Offers []Offer
-	// Labels and Capacity are told to the leader's assignor; a capacity of 0 is 1. They are refused beside an offer of Java's sticky, which
-	// has no room for them.
+	// Labels and Capacity are sent to the leader's assignor. A capacity of 0
+	// means 1. Java's sticky format cannot carry them; see [ErrSticky].
 	Labels   map[string]string
 	Capacity int32
 
-	// Started is when the member began, by the clock on the wall. It is told to leaders only as [UserData] asks, since it makes what a
-	// static member says after a restart differ from what it said before, which costs a rebalance.
+	// Started is the member's start time on the wall clock. It is sent only to
+	// the assignors in [UserData.Uptime], because it makes each restart of a
+	// static member cause a rebalance.
 	Started time.Time
 
-	// HandOver has the member do as the leader announces: it works on what it is to give up until others have joined, prepares for what is to
-	// come, and moves its partitions away before it leaves. It needs assignors that are all cooperative, and says nothing else.
+	// HandOver makes the member process outgoing partitions until the last
+	// moment, prefetch incoming ones, and move its partitions away before it
+	// leaves. It applies only if all assignors are cooperative.
 	HandOver bool
 	// Prepares asks the leader to postpone moves to this member until they are
 	// prepared. It needs HandOver. See [Output.Prepare].
@@ -49,51 +53,59 @@ type Config struct {
 	ServerAssignor     string
 	HoldAfter, MaxHold time.Duration
 
-	Session   time.Duration // silence after which the coordinator gives the member up; 45 s
-	Rebalance time.Duration // for leaving one assignment and joining the next; 60 s
-	Heartbeat time.Duration // between heartbeats; 3 s
-	Request   time.Duration // for the answer to a request that does not wait for other members; 30 s
-	Dial      time.Duration // more, for such a request that may have to connect first
-	Leave     time.Duration // for the end of callbacks, last commits and the farewell once the member is to leave; 30 s
+	Session   time.Duration // session timeout; 45 s
+	Rebalance time.Duration // rebalance timeout; 60 s
+	Heartbeat time.Duration // heartbeat interval; 3 s
+	Request   time.Duration // timeout of requests other than join and sync; 30 s
+	Dial      time.Duration // added to Request where a connection may be needed first
+	Leave     time.Duration // limit for shutdown: callbacks, last commits and LeaveGroup; 30 s
 
-	// Steady has heartbeats follow an assignment by a whole interval, as those of other clients do. By default the first comes up to half of that
-	// earlier, so that members are not all heard at the same time.
+	// Steady sends the first heartbeat a full interval after an assignment, as
+	// other clients do. By default it is up to half an interval earlier, to
+	// spread out the members' heartbeats.
 	Steady bool
 
-	// Nudge is where the member hears nudges, for which the driver owes a [Nudged]; the zero address is nowhere.
+	// Nudge is the address at which other members can notify this one of a
+	// rebalance, or zero. The event loop reports each notification as [Nudged].
 	Nudge netip.AddrPort
 
-	// UserData is how long a join waits at most for what assignors send along. If it is set, the driver owes a [UserData] after [Start] and after
-	// each [Output.Assigned]; a join that has waited in vain says nothing of theirs. 0: no join waits.
+	// UserData limits how long a join waits for the assignors' user data before
+	// going without it. If it is not 0, the event loop must send [UserData]
+	// after [Start] and after each [Output.Assigned].
 	UserData time.Duration
 
-	// Gather is how long a change of topics, of the subscription or of what the member says of itself waits for more of them, so that they
-	// become one rebalance. It counts from the first of them. 0: none waits.
+	// Gather delays a rebalance, so that several changes of topics,
+	// subscription, labels or capacity share it. It counts from the first
+	// change.
 	Gather time.Duration
-	// Look is how long a join waits at most, where somebody else has begun the rebalance, until the driver has looked at the topics. If it is set, the
-	// driver owes a [Looked] after each [Output.Look]. What it finds is then part of that rebalance, and does not begin one more. 0: no join waits.
-	// Under the consumer protocol, the revocation of a whole topic waits so long
-	// for the metadata that [Output.Refresh] asks for.
+	// Look limits how long the member waits for a metadata refresh before it
+	// joins another member's rebalance. Topic changes then need no second
+	// rebalance. If it is not 0, the event loop must answer each [Output.Look]
+	// with [Looked].
+	//
+	// Under the consumer protocol, it limits how long the revocation of a whole
+	// topic waits for [Output.Refresh].
 	Look time.Duration
 
-	// Retries wait from RetryMin (100 ms) doubling up to RetryMax (1 s), each a fifth longer or shorter as Seed decides.
+	// The retry backoff doubles from RetryMin (100 ms) to RetryMax (1 s). Seed
+	// determines a jitter of up to 20% either way.
 	RetryMin, RetryMax time.Duration
 	Seed               uint64
 }
 
-// An Offer is an assignor that the member can work with.
+// An Offer is an assignor that the member supports.
 type Offer struct {
 	Name     string // on the wire
 	Protocol strategy.Protocol
 	Raw      bool   // see [protocol.IsRaw]
-	UserData []byte // what the assignor sends along with the subscription; see [Subscribe] for changing it
+	UserData []byte // initial user data; [Subscribe] changes it
 }
 
-// Errors of a configuration; [New] joins all that apply.
+// Configuration errors. [New] joins all that apply.
 var (
 	ErrNoGroup  = errors.New("membership: no group")
 	ErrNoOffers = errors.New("membership: no assignors")
-	// ErrSticky is also that of [Output.Refused].
+	// ErrSticky can also appear in [Output.Refused].
 	ErrSticky = errors.New("membership: the \"sticky\" protocol cannot carry labels, capacity or draining; " +
 		"use an assignor with another name")
 )
@@ -147,13 +159,13 @@ func (c *Config) setDefaults() error {
 	return errors.Join(errs...)
 }
 
-// sticky reports whether an offer has no room for this project's user data, as
-// Java's sticky has none.
+// sticky reports whether any offer has its own user data format, as Java's
+// sticky does. Such an offer cannot carry [protocol.UserData].
 func (c *Config) sticky() bool {
 	return slices.ContainsFunc(c.Offers, func(o Offer) bool { return o.Name == protocol.StickyName || o.Raw })
 }
 
-// protocol is cooperative if the member keeps what it owns while it joins: only if every assignor that it offers is made for that.
+// protocol is cooperative only if every offered assignor is.
 func (c *Config) protocol() strategy.Protocol {
 	if slices.ContainsFunc(c.Offers, func(o Offer) bool { return o.Protocol != strategy.ProtocolCooperative }) {
 		return strategy.ProtocolEager
@@ -163,7 +175,7 @@ func (c *Config) protocol() strategy.Protocol {
 
 func (c *Config) cooperative() bool { return c.protocol() == strategy.ProtocolCooperative }
 
-// handsOver says whether the member takes part in hand-overs.
+// handsOver reports whether the member takes part in hand-overs.
 func (c *Config) handsOver() bool { return c.HandOver && c.cooperative() && !c.sticky() }
 
 // backoff is how long to wait before retry number attempt, from 1.
@@ -180,7 +192,7 @@ func (c *Config) backoff(attempt int, salt uint64) time.Duration {
 	return d*4/5 + time.Duration(x%1024)*d*2/5/1024
 }
 
-// backoffPart is a part of d, from nothing to all of it, as the seed decides.
+// backoffPart returns a pseudo-random duration between 0 and d.
 func (c *Config) backoffPart(d time.Duration, salt uint64) time.Duration {
 	one := Config{RetryMin: time.Second, RetryMax: time.Second, Seed: c.Seed}
 	return time.Duration(float64(d) * (one.backoff(1, salt).Seconds() - 0.8) / 0.4)

@@ -28,27 +28,27 @@ type ConsumerMachine struct {
 
 	denied     []string          // subscribed topics that the user may not describe
 	matched    []string          // subscribed topics that only a pattern selects
-	acked      *wire.MemberState // as of the last successful heartbeat
-	asking     bool              // a heartbeat may have been applied without a response
-	askedAt    Time              // no such heartbeat has started the rebalance timeout before then
-	repeated   bool              // the last heartbeat was not the first such one
+	acked      *wire.MemberState // the state sent in the last successful heartbeat
+	unacked    bool              // a heartbeat may have been applied without a response
+	askedAt    Time              // earliest time at which such a heartbeat started the rebalance timeout
+	repeated   bool              // unacked was already set when the last heartbeat was sent
 	beatAt     Time              // when the last response came
 	urgent     bool              // the next heartbeat does not wait for its interval
-	interval   Time              // the broker's
+	interval   Time              // the broker's heartbeat interval
 	inGroup    bool              // the broker may know the member id
 	evict      int32             // if not 0, the member must leave with this epoch before it joins
 	fullUntil  Time              // an abandoned heartbeat may be applied until then
 	mutedUntil Time              // the broker throttles the member until then
-	refusedAt  Time              // since when joins are refused; 0 if they are not
+	refusedAt  Time              // when the broker began to refuse joins, or 0
 	refreshAt  Time              // no metadata refresh is requested before then
-	lookBy     Time              // the assignment waits for metadata until then; 0 if it does not
+	metadataBy Time              // the assignment waits for metadata until then; 0 if it does not
 
-	reported *Assigned // last put out
+	reported *Assigned // the last Output.Assigned
 	move     move
 	deferred deferral
 	regex    regexSubscription
 
-	unreadAt     Time  // since when granted partitions are not assigned; 0 if all are
+	unreadAt     Time  // when granted first had a partition of an unknown topic, or 0
 	unread       error // set once that has lasted too long
 	rackReported bool
 }
@@ -70,24 +70,24 @@ func NewConsumer(cfg Config) (*ConsumerMachine, error) {
 	return m, nil
 }
 
-// Step applies an input at a time, and returns what is to be done.
+// Step applies an input at time now, and returns the actions to take.
 func (m *ConsumerMachine) Step(now Time, in Input) Output {
 	if m.out.Assigned != nil {
 		m.reason = brokerChanged
 	}
 	m.now, m.out = max(m.now, now), Output{}
 	if m.state != Ended {
-		if m.describing() && m.now >= m.flights[slotGroup].deadline {
+		if m.describing() && m.now >= m.inFlight[slotGroup].deadline {
 			m.abandonDescribe(wire.RequestTimedOut)
 			if d, ok := in.(Disconnected); ok && d.Lane == Group { // the same timeout, seen by the connection
 				in = Tick{}
 			}
 		}
 		m.expire()
-		m.take(in)
+		m.handleInput(in)
 		m.expireMembership()
-		if m.lookBy > 0 && m.now >= m.lookBy {
-			m.lookBy = 0
+		if m.metadataBy > 0 && m.now >= m.metadataBy {
+			m.metadataBy = 0
 			m.resolve()
 		}
 		m.followDeferral()
@@ -95,16 +95,16 @@ func (m *ConsumerMachine) Step(now Time, in Input) Output {
 		m.followRegex()
 		m.settle()
 		m.reportAssignment()
-		m.readAhead()
-		m.putOutPreparing()
+		m.emitPrefetch()
+		m.emitPrepare()
 		m.out.Drained = m.draining && m.parting == nil && m.state == Stable && m.unsubscribed() &&
 			len(m.granted)+len(m.unreleased)+len(m.announced) == 0
 	}
 	var release Time
 	if len(m.unreleased) > 0 {
-		release = m.calm + m.cfg.Rebalance
+		release = m.rebalanceFrom + m.cfg.Rebalance
 	}
-	m.out.Wake = m.wakeAt(release, m.mutedUntil, m.lookBy, m.move.holdUntil, m.move.describeAt, m.deferred.wakeAt)
+	m.out.Wake = m.wakeAt(release, m.mutedUntil, m.metadataBy, m.move.holdUntil, m.move.describeAt, m.deferred.wakeAt)
 	return m.out
 }
 
@@ -118,7 +118,7 @@ func (m *ConsumerMachine) Status() Status {
 // Describe renders the member on one line, for logs and failures.
 func (m *ConsumerMachine) Describe() string { return m.describe(m.move.holdUntil) }
 
-func (m *ConsumerMachine) take(in Input) {
+func (m *ConsumerMachine) handleInput(in Input) {
 	switch in := in.(type) {
 	case Start:
 		if m.state == Down {
@@ -128,16 +128,16 @@ func (m *ConsumerMachine) take(in Input) {
 		m.deferTopics(in.Unmarked)
 		m.setRegex(&in)
 		if m.denied, m.matched = in.Denied, in.Matched; m.setTopics(in) {
-			m.because(Reason{Subscribed, "the subscription changed"})
+			m.setReason(Reason{Subscribed, "the subscription changed"})
 		}
 		if in.Known != nil {
 			m.setKnown(in.Known)
-			m.lookBy = 0
+			m.metadataBy = 0
 		}
 		m.resolve()
 	case Metadata:
 		m.setKnown(in.Topics)
-		m.lookBy = 0
+		m.metadataBy = 0
 		m.resolve()
 	case Capacity:
 		if in.To > 1 {
@@ -160,9 +160,9 @@ func (m *ConsumerMachine) take(in Input) {
 	case CallbackDone:
 		m.callbackDone(in)
 	case Commit:
-		m.commitAsked(in)
+		m.handleCommitInput(in)
 	case Leave:
-		m.leaveAsked(in)
+		m.handleLeaveInput(in)
 	case Reserve:
 		m.reserve(sorted(slices.Clone(in.Partitions)))
 	case EndLinger:
@@ -174,33 +174,33 @@ func (m *ConsumerMachine) take(in Input) {
 }
 
 func (m *ConsumerMachine) replied(in Replied) {
-	f := m.landed(in.ID)
+	f := m.takeInFlight(in.ID)
 	if f == nil {
 		return
 	}
 	switch body := in.Body.(type) {
 	case wire.FindCoordinatorReply:
-		m.located(body)
+		m.handleFindCoordinator(body)
 	case wire.ConsumerHeartbeatReply:
-		m.beaten(f, &body)
+		m.handleHeartbeat(f, &body)
 	case wire.ConsumerDescribeReply:
-		if m.deferred.asking {
+		if m.deferred.describing {
 			m.describedBeforeJoin(&body)
 		} else {
 			m.described(&body)
 		}
 	case wire.CommitReply:
-		m.commitAnswered(f, body.Codes)
+		m.handleCommit(f, body.Codes)
 	default:
 		panic(fmt.Sprintf("membership: reply %T", in.Body))
 	}
 }
 
-// settle does all that can be done now.
+// settle emits all callbacks and requests that are due.
 func (m *ConsumerMachine) settle() {
 	for again := true; again; again = m.unsettled {
 		m.hold()
-		m.part()
+		m.advanceParting()
 		m.reconcile()
 		m.pumpCommits() // first, as it may settle the commits that a release waits for
 		switch m.state {
@@ -213,7 +213,7 @@ func (m *ConsumerMachine) settle() {
 			if m.move.hasTurn { // or a throttled member might never describe
 				m.describeGroup()
 			}
-			m.beat()
+			m.maybeHeartbeat()
 			m.describeGroup()
 		case Leaving:
 			m.advanceLeaving()
@@ -222,7 +222,7 @@ func (m *ConsumerMachine) settle() {
 	}
 }
 
-func (m *ConsumerMachine) located(r wire.FindCoordinatorReply) {
+func (m *ConsumerMachine) handleFindCoordinator(r wire.FindCoordinatorReply) {
 	if !m.found(r) {
 		return
 	}
@@ -236,8 +236,9 @@ func (m *ConsumerMachine) located(r wire.FindCoordinatorReply) {
 	}
 }
 
-// because notes why the next assignment will come, unless the member is joining.
-func (m *ConsumerMachine) because(r Reason) {
+// setReason records the reason for the next assignment, unless the member is
+// joining.
+func (m *ConsumerMachine) setReason(r Reason) {
 	if m.generation != strategy.NoGeneration {
 		m.reason = r
 	}
@@ -247,13 +248,13 @@ func (m *ConsumerMachine) because(r Reason) {
 func (m *ConsumerMachine) setDraining(to bool, why Reason) {
 	if m.draining != to && m.parting == nil && m.state != Leaving {
 		m.draining = to
-		m.because(why)
+		m.setReason(why)
 	}
 }
 
 // resolve assigns the granted partitions whose topics are known.
 func (m *ConsumerMachine) resolve() {
-	if m.state == Leaving || m.lookBy > 0 {
+	if m.state == Leaving || m.metadataBy > 0 {
 		return
 	}
 	given := m.byName(m.granted)
@@ -300,8 +301,8 @@ func (m *ConsumerMachine) reportAssignment() {
 	}
 }
 
-// commitAnswered applies the response to a commit.
-func (m *ConsumerMachine) commitAnswered(f *inFlightRequest, codes []wire.Code) {
+// handleCommit applies the response to a commit.
+func (m *ConsumerMachine) handleCommit(f *inFlightRequest, codes []wire.Code) {
 	if slices.Contains(codes, wire.GroupIDNotFound) {
 		codes = slices.Repeat([]wire.Code{wire.UnknownMemberID}, len(codes))
 	}

@@ -14,10 +14,10 @@ const maxDeferral = regexPatience
 // A running member may have seen such a topic appear. That member gets its
 // partitions meanwhile, and stores what it knows in the group's offsets.
 type deferral struct {
-	topics []string // sorted
-	asking bool     // a description is to show whether members are running
-	until  Time     // 0 until the group is described
-	wakeAt Time
+	topics     []string // sorted
+	describing bool     // a describe request is checking for running members
+	until      Time     // 0 until the group is described
+	wakeAt     Time
 }
 
 func contains(sorted []string, topic string) bool {
@@ -38,15 +38,15 @@ func (m *ConsumerMachine) deferTopics(unmarked []string) {
 func (m *ConsumerMachine) describeBeforeJoin() bool {
 	d := &m.deferred
 	switch {
-	case len(d.topics) == 0 && !d.asking || d.until > 0:
+	case len(d.topics) == 0 && !d.describing || d.until > 0:
 		return false
 	case !m.laneFree():
-	case d.asking: // there was no response
-		d.asking, d.until, d.wakeAt = false, m.now+maxDeferral, m.now+refreshPause
+	case d.describing: // there was no response
+		d.describing, d.until, d.wakeAt = false, m.now+maxDeferral, m.now+refreshPause
 		m.out.Deferred = slices.Clone(d.topics)
 		return false
 	default:
-		d.asking = true
+		d.describing = true
 		m.sendToGroup(wire.ConsumerDescribe{Group: m.cfg.Group})
 	}
 	return true
@@ -59,7 +59,7 @@ func (m *ConsumerMachine) describeBeforeJoin() bool {
 func (m *ConsumerMachine) describedBeforeJoin(r *wire.ConsumerDescribeReply) {
 	defer m.throttle(r.Throttle)
 	d := &m.deferred
-	switch d.asking = false; {
+	switch d.describing = false; {
 	case r.Code.Kind() == wire.Moved:
 		m.loseCoordinator()
 		return
@@ -81,7 +81,8 @@ func (m *ConsumerMachine) describedBeforeJoin(r *wire.ConsumerDescribeReply) {
 	d.until, m.out.Deferred = m.now+maxDeferral, slices.Clone(d.topics)
 }
 
-// followDeferral has the group's offsets read again, until it is time to stop.
+// followDeferral requests refreshes of the group's offsets until the deferral
+// ends.
 func (m *ConsumerMachine) followDeferral() {
 	switch d := &m.deferred; {
 	case d.until == 0:

@@ -35,7 +35,7 @@ const (
 	// often if all such members together would exceed one per groupPulse.
 	fastPulse  = 50 * time.Millisecond
 	groupPulse = 2 * time.Millisecond
-	// earlyPulse is its longest pause before the partitions are due.
+	// earlyPulse is the longest heartbeat delay before the partitions are due.
 	earlyPulse = time.Second
 	// outdatedPulse is for targets that the broker has yet to compute. It does so
 	// only within a heartbeat, and at most once a second.
@@ -62,19 +62,19 @@ const (
 
 // A move is the member's part in pending hand-overs.
 type move struct {
-	wanted      bool // a description, as soon as possible
-	describeAt  Time // or then; 0 for none
+	wanted      bool // describe the group as soon as possible
+	describeAt  Time // when to describe it next, or 0
 	hasTurn     bool // the last request was a heartbeat
-	failed      bool // the last describe request
+	failed      bool // the last describe request failed
 	pausedUntil Time // no describe request is sent before then
-	outdatedAt  Time // since when the member waits for a target; 0 if it does not
+	outdatedAt  Time // when the member began to wait for a target, or 0
 
 	holdUntil Time  // when retained partitions are released
 	readyIn   int32 // the epoch in which their next owners know of them; 0 if they do not
 
-	incoming   set  // by id
-	due, until Time // when they should arrive
-	pulse      Time // between heartbeats in that time
+	incoming       set  // by id
+	due, until     Time // the period in which incoming partitions should arrive
+	heartbeatDelay Time // heartbeat interval in that period
 }
 
 // newMemberID returns a UUID in Kafka's usual form.
@@ -96,7 +96,7 @@ func (m *ConsumerMachine) mayDescribe() bool { return m.cfg.HandOver && m.now >=
 
 // describing reports whether a describe request is in flight.
 func (m *ConsumerMachine) describing() (is bool) {
-	if f := m.flights[slotGroup]; f != nil {
+	if f := m.inFlight[slotGroup]; f != nil {
 		_, is = f.body.(wire.ConsumerDescribe)
 	}
 	return is
@@ -113,7 +113,7 @@ func (m *ConsumerMachine) describeGroup() {
 	switch {
 	case !m.mayDescribe():
 		v.wanted, v.describeAt = false, 0
-	case v.failed && (m.urgent || m.asking): // a heartbeat must succeed first
+	case v.failed && (m.urgent || m.unacked): // a heartbeat must succeed first
 	case m.laneFree() && (v.wanted || v.describeAt > 0 && m.now >= v.describeAt):
 		v.wanted, v.describeAt = false, 0
 		m.sendToGroup(wire.ConsumerDescribe{Group: m.cfg.Group})
@@ -143,20 +143,21 @@ func (m *ConsumerMachine) described(r *wire.ConsumerDescribeReply) {
 	}
 }
 
-// budgets returns what it costs if all members fetch a description.
+// budgets returns the bytes that all members would fetch to describe the group
+// once, as a multiple of describeBudget.
 func budgets(r *wire.ConsumerDescribeReply) float64 {
 	return float64(len(r.Members)) * float64(r.Bytes) / describeBudget
 }
 
 // abandonDescribe gives up the describe request in flight, but not the coordinator.
 func (m *ConsumerMachine) abandonDescribe(code wire.Code) {
-	if m.closeLane(Group); !m.deferred.asking && m.state != Leaving {
+	if m.closeLane(Group); !m.deferred.describing && m.state != Leaving {
 		m.describeFailed(code)
 	}
 }
 
-// describeFailed lets a heartbeat show whether the coordinator is at fault. If
-// that succeeds and the next describe request fails too, it is not.
+// describeFailed sends a heartbeat to check the coordinator, then retries.
+// After a second failure, the member pauses its hand-overs.
 func (m *ConsumerMachine) describeFailed(code wire.Code) {
 	if m.urgent = true; m.move.failed {
 		m.usePlain(describeRetry, Plain{Code: code})
@@ -204,8 +205,8 @@ func (m *ConsumerMachine) follow(r *wire.ConsumerDescribeReply, self *wire.Descr
 	if len(v.incoming) == 0 || len(m.unreleased) > 0 {
 		v.due = m.now + m.cfg.HoldAfter
 	}
-	v.incoming, v.until = ownedByPeers.plus(ownerless), m.now+m.notice()
-	v.pulse = max(fastPulse, groupPulse*Time(receivers+1))
+	v.incoming, v.until = ownedByPeers.plus(ownerless), m.now+m.peerTimeout()
+	v.heartbeatDelay = max(fastPulse, groupPulse*Time(receivers+1))
 	m.expect()
 
 	outdated := r.Epoch > r.AssignmentEpoch
@@ -226,7 +227,7 @@ func (m *ConsumerMachine) follow(r *wire.ConsumerDescribeReply, self *wire.Descr
 			v.readyIn, v.holdUntil = r.AssignmentEpoch, m.holdFor(m.cfg.HoldAfter)
 		}
 	case v.readyIn > 0: // another move has changed the next owners
-		v.readyIn, v.holdUntil = 0, m.holdFor(m.notice())
+		v.readyIn, v.holdUntil = 0, m.holdFor(m.peerTimeout())
 	}
 	pause := max(describePause, Time(budgets(r)*float64(time.Second)))
 	if v.readyIn > 0 && len(v.incoming) == 0 {
@@ -242,20 +243,20 @@ func count(b bool) int {
 	return 0
 }
 
-// notice is how long the other side of a move may take to do its part.
-func (m *ConsumerMachine) notice() Time { return m.interval + noticeSlack + m.cfg.HoldAfter }
+// peerTimeout is how long to wait for the other member of a hand-over.
+func (m *ConsumerMachine) peerTimeout() Time { return m.interval + noticeSlack + m.cfg.HoldAfter }
 
 // retain keeps processing partitions that the broker has taken back, unless the
 // application no longer wants them.
 func (m *ConsumerMachine) retain(taken, given set) {
 	if len(taken) > 0 && m.mayDescribe() {
 		m.retained = m.retained.plus(taken)
-		m.move.wanted, m.move.readyIn, m.move.holdUntil = true, 0, m.holdFor(m.notice())
+		m.move.wanted, m.move.readyIn, m.move.holdUntil = true, 0, m.holdFor(m.peerTimeout())
 	}
 	m.retained = m.retained.minus(given).and(m.byName(m.unreleased)).filter(m.mayCome)
 }
 
-func (m *ConsumerMachine) holdFor(d Time) Time { return min(m.now+d, m.calm+m.cfg.MaxHold) }
+func (m *ConsumerMachine) holdFor(d Time) Time { return min(m.now+d, m.rebalanceFrom+m.cfg.MaxHold) }
 
 // hold releases the retained partitions when it is time.
 func (m *ConsumerMachine) hold() {
@@ -272,14 +273,14 @@ func (m *ConsumerMachine) hold() {
 func (m *ConsumerMachine) expect() {
 	m.move.incoming = m.move.incoming.minus(m.granted)
 	incoming := m.byName(m.move.incoming)
-	m.coming, m.aheadMoved = incoming.minus(m.announced).filter(m.mayCome), true
+	m.coming, m.prefetchStale = incoming.minus(m.announced).filter(m.mayCome), true
 	if p := &m.preparation; m.cfg.Prepares {
 		p.wanted = p.wanted.and(m.assigned.minus(m.announced)).plus(m.coming)
 	}
 }
 
-// pulse is the time from the last heartbeat to the next.
-func (m *ConsumerMachine) pulse() Time {
+// heartbeatDelay is the time from the last heartbeat to the next.
+func (m *ConsumerMachine) heartbeatDelay() Time {
 	v, d := &m.move, min(m.interval, m.cfg.Heartbeat)
 	if m.generation == strategy.NoGeneration {
 		return 0
@@ -288,8 +289,8 @@ func (m *ConsumerMachine) pulse() Time {
 		d = min(d, max(outdatedPulse, (m.beatAt-v.outdatedAt)/4))
 	}
 	if len(v.incoming) > 0 && len(m.unreleased) == 0 {
-		early, late := min((v.due-m.beatAt)/8, earlyPulse), v.pulse+(m.beatAt-v.until)/10
-		d = min(d, max(v.pulse, early, late))
+		early, late := min((v.due-m.beatAt)/8, earlyPulse), v.heartbeatDelay+(m.beatAt-v.until)/10
+		d = min(d, max(v.heartbeatDelay, early, late))
 	}
 	return d
 }

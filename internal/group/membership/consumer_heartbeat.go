@@ -18,22 +18,23 @@ const (
 	refreshPause = time.Second
 )
 
-// beat sends a heartbeat if one is due, or if the broker waits for news.
-func (m *ConsumerMachine) beat() {
-	if m.heartbeatAt = m.beatAt + m.pulse(); !m.laneFree() {
+// maybeHeartbeat sends a heartbeat if one is due, or if the member's state has
+// changed.
+func (m *ConsumerMachine) maybeHeartbeat() {
+	if m.heartbeatAt = m.beatAt + m.heartbeatDelay(); !m.laneFree() {
 		return
 	}
 	if m.evict != 0 {
 		m.sendLeave(m.evict)
 		return
 	}
-	topics, releases := m.subscription(), len(m.unreleased) > 0 && m.lookBy == 0 && m.released()
-	if !m.urgent && !m.asking && !releases && m.now < m.heartbeatAt &&
+	topics, releases := m.subscription(), len(m.unreleased) > 0 && m.metadataBy == 0 && m.released()
+	if !m.urgent && !m.unacked && !releases && m.now < m.heartbeatAt &&
 		m.acked != nil && slices.Equal(topics, m.acked.Topics) && m.regexStated() {
 		return
 	}
-	// The broker gives away at once what it has taken back and is not listed, so
-	// the list also has partitions whose Assign has not begun.
+	// The broker reassigns a revoked partition as soon as a heartbeat omits it.
+	// So the list includes partitions whose Assign has not begun.
 	owned := m.granted
 	if !releases {
 		owned = owned.plus(m.unreleased)
@@ -46,8 +47,8 @@ func (m *ConsumerMachine) beat() {
 			Topics: topics, Regex: m.activeRegex(), Owned: toWire(owned),
 		},
 	}
-	switch m.repeated = m.asking; {
-	case m.asking:
+	switch m.repeated = m.unacked; {
+	case m.unacked:
 		// The previous heartbeat may have been applied, or may still be. Only the
 		// response to a full one would show what it has changed.
 		m.inGroup, m.fullUntil = true, m.now+m.cfg.Session
@@ -55,14 +56,14 @@ func (m *ConsumerMachine) beat() {
 		request.State = nil
 		fallthrough
 	default:
-		m.asking, m.askedAt = true, m.now
+		m.unacked, m.askedAt = true, m.now
 	}
 	m.urgent = false
 	m.sendToGroup(request)
 }
 
 func (m *ConsumerMachine) laneFree() bool {
-	return m.node >= 0 && m.flights[slotGroup] == nil && m.now >= max(m.retryAt, m.mutedUntil)
+	return m.node >= 0 && m.inFlight[slotGroup] == nil && m.now >= max(m.retryAt, m.mutedUntil)
 }
 
 func (m *ConsumerMachine) sendToGroup(request wire.Request) {
@@ -94,8 +95,8 @@ func (m *ConsumerMachine) unsubscribed() bool {
 	return m.acked != nil && len(m.acked.Topics) == 0 && m.acked.Regex == ""
 }
 
-// beaten applies the response to a heartbeat.
-func (m *ConsumerMachine) beaten(f *inFlightRequest, r *wire.ConsumerHeartbeatReply) {
+// handleHeartbeat applies the response to a heartbeat.
+func (m *ConsumerMachine) handleHeartbeat(f *inFlightRequest, r *wire.ConsumerHeartbeatReply) {
 	request := f.body.(wire.ConsumerHeartbeat)
 	if request.Epoch >= wire.JoinEpoch {
 		m.discountRefused(f.sent, r.Code)
@@ -107,7 +108,7 @@ func (m *ConsumerMachine) beaten(f *inFlightRequest, r *wire.ConsumerHeartbeatRe
 		m.retry()
 	case request.Epoch < wire.JoinEpoch:
 		m.left()
-		m.leaveAnswered(r.Code)
+		m.recordLeaveCode(r.Code)
 	case r.Code != wire.None:
 		m.heartbeatRefused(r, request.Epoch == wire.JoinEpoch)
 	default:
@@ -127,9 +128,9 @@ func (m *ConsumerMachine) discountRefused(sent Time, code wire.Code) {
 	if code != wire.CoordinatorLoading && code != wire.TopicAuthorizationFailed {
 		return
 	}
-	m.asking, m.urgent, m.fullUntil = m.repeated, true, m.now+m.cfg.Session
-	if code == wire.CoordinatorLoading { // it starts each rebalance timeout anew when it has loaded the group
-		m.askedAt, m.calm = sent, sent
+	m.unacked, m.urgent, m.fullUntil = m.repeated, true, m.now+m.cfg.Session
+	if code == wire.CoordinatorLoading { // loading the group restarts its rebalance timeouts
+		m.askedAt, m.rebalanceFrom = sent, sent
 	}
 }
 
@@ -140,7 +141,7 @@ func (m *ConsumerMachine) throttle(d time.Duration) {
 
 // accepted applies the epoch and the assignment of a successful heartbeat.
 func (m *ConsumerMachine) accepted(r *wire.ConsumerHeartbeatReply) {
-	m.asking, m.inGroup, m.beatAt, m.attempt, m.refusedAt = false, true, m.now, 0, 0
+	m.unacked, m.inGroup, m.beatAt, m.attempt, m.refusedAt = false, true, m.now, 0, 0
 	if r.Interval > 0 {
 		m.interval = r.Interval
 	}
@@ -155,7 +156,7 @@ func (m *ConsumerMachine) accepted(r *wire.ConsumerHeartbeatReply) {
 	}
 	owned := byID(m.acked.Owned)
 	if len(m.unreleased.and(owned)) == 0 {
-		m.calm = m.askedAt // else the rebalance timeout is running already
+		m.rebalanceFrom = m.askedAt // else the rebalance timeout is running already
 	}
 	before := m.granted
 	if r.Assignment != nil {
@@ -175,7 +176,7 @@ func (m *ConsumerMachine) accepted(r *wire.ConsumerHeartbeatReply) {
 // topic away. The application must learn that a topic was deleted, and a commit,
 // which names its topic, would overwrite the offsets of a successor.
 func (m *ConsumerMachine) suspectDeletion(before set) {
-	if m.cfg.Look == 0 || m.lookBy > 0 || m.draining || m.state == Leaving {
+	if m.cfg.Look == 0 || m.metadataBy > 0 || m.draining || m.state == Leaving {
 		return
 	}
 	kept := map[string]bool{}
@@ -184,7 +185,7 @@ func (m *ConsumerMachine) suspectDeletion(before set) {
 	}
 	dropped := func(p strategy.TopicPartition) bool { return !kept[p.Topic] && m.subscribes(p.Topic) }
 	if slices.ContainsFunc(m.byName(before), dropped) {
-		m.out.Refresh, m.lookBy = true, m.now+m.cfg.Look
+		m.out.Refresh, m.metadataBy = true, m.now+m.cfg.Look
 	}
 }
 
@@ -245,7 +246,7 @@ func (r *Refusal) Unwrap() error { return r.Code }
 
 // retryJoin fails with err once joins have been refused for a while.
 func (m *ConsumerMachine) retryJoin(err error, patience Time) {
-	m.asking, m.inGroup = false, false
+	m.unacked, m.inGroup = false, false
 	switch {
 	case m.state == Leaving:
 	case m.refusedAt == 0:
@@ -262,7 +263,7 @@ func (m *ConsumerMachine) expireMembership() {
 	case m.sessionOver():
 		m.rejoin(wire.None, Reason{SessionExpired, "session expired"})
 		m.loseCoordinator()
-	case len(m.unreleased) > 0 && m.now >= m.calm+m.cfg.Rebalance:
+	case len(m.unreleased) > 0 && m.now >= m.rebalanceFrom+m.cfg.Rebalance:
 		m.rejoin(wire.None, Reason{SessionExpired, "partitions were not revoked within the rebalance timeout"})
 	}
 }
@@ -271,7 +272,7 @@ func (m *ConsumerMachine) expireMembership() {
 func (m *ConsumerMachine) rejoin(code wire.Code, why Reason) {
 	m.lossCode, m.reason = code, why
 	if code == wire.UnknownMemberID {
-		m.inGroup, m.asking = false, false
+		m.inGroup, m.unacked = false, false
 	} else if m.generation != strategy.NoGeneration {
 		// The broker might let the member back into the epoch in which it lost its
 		// partitions. Applications fence by that epoch, and so do commits.
@@ -288,10 +289,10 @@ func (m *ConsumerMachine) rejoin(code wire.Code, why Reason) {
 }
 
 func (m *ConsumerMachine) lose() {
-	if m.flights[slotGroup] != nil {
+	if m.inFlight[slotGroup] != nil {
 		m.closeLane(Group) // its response would be about the old membership
 	}
 	m.granted, m.unreleased, m.acked, m.reported = nil, nil, nil, nil
-	m.move, m.lookBy = move{pausedUntil: m.move.pausedUntil}, 0
+	m.move, m.metadataBy = move{pausedUntil: m.move.pausedUntil}, 0
 	m.loseAll()
 }

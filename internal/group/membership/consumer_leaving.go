@@ -11,15 +11,15 @@ import (
 // while this member is still there to hand over to them.
 func (m *ConsumerMachine) beginParting() {
 	m.draining = true
-	m.because(Reason{Parting, "leaving"})
+	m.setReason(Reason{Parting, "leaving"})
 }
 
-// part leaves when the hand-over has ended, or cannot take place.
-func (m *ConsumerMachine) part() {
+// advanceParting leaves when the hand-over has ended, or cannot take place.
+func (m *ConsumerMachine) advanceParting() {
 	if m.parting == nil {
 		return
 	}
-	done := m.unsubscribed() && m.lookBy == 0 && len(m.retained) == 0 || len(m.announced) == len(m.lost)
+	done := m.unsubscribed() && m.metadataBy == 0 && len(m.retained) == 0 || len(m.announced) == len(m.lost)
 	late := m.now >= m.partBy
 	if done || late || m.state != Stable || !m.mayDescribe() {
 		m.out.HandOverLate, m.out.Unprepared = late, late && m.move.readyIn > 0 && m.cfg.Prepares
@@ -29,7 +29,7 @@ func (m *ConsumerMachine) part() {
 
 func (m *ConsumerMachine) becomeLeaving(l leaving) {
 	m.beginLeaving(l)
-	m.move, m.lookBy = move{}, 0
+	m.move, m.metadataBy = move{}, 0
 }
 
 // advanceLeaving leaves the group once all is revoked and committed. After the
@@ -44,7 +44,7 @@ func (m *ConsumerMachine) advanceLeaving() {
 		m.mutedUntil = 0
 	}
 	_, refused := errors.AsType[wire.Code](m.leave.err)
-	tell := (m.leave.farewell || m.cfg.InstanceID != "") && (m.inGroup || m.asking) && !refused
+	tell := (m.leave.leaveGroup || m.cfg.InstanceID != "") && (m.inGroup || m.unacked) && !refused
 	if tell && late {
 		tell, m.leave.code = false, wire.RequestTimedOut
 	}
@@ -54,12 +54,12 @@ func (m *ConsumerMachine) advanceLeaving() {
 		m.locate()
 	case !clean || m.lingering():
 		if m.generation != strategy.NoGeneration {
-			m.beat()
+			m.maybeHeartbeat()
 		}
 	case tell:
 		if m.laneFree() {
-			m.leave.said = m.leave.farewell
-			m.sendLeave(m.leaveEpoch(m.leave.farewell))
+			m.leave.requested = m.leave.leaveGroup
+			m.sendLeave(m.leaveEpoch(m.leave.leaveGroup))
 		}
 	case len(m.announced) == 0:
 		m.becomeEnded()
@@ -82,6 +82,6 @@ func (m *ConsumerMachine) sendLeave(epoch int32) {
 
 // left notes that the member id is not in the group, whatever the response said.
 func (m *ConsumerMachine) left() {
-	m.inGroup, m.asking, m.evict = false, false, 0
+	m.inGroup, m.unacked, m.evict = false, false, 0
 	m.generation, m.unreleased = strategy.NoGeneration, nil
 }

@@ -17,7 +17,7 @@ const regexPatience = 30 * time.Second
 type regexSubscription struct {
 	text    string
 	dropped string          // a regex that has failed
-	implied map[string]Time // topics that are not named, and until when
+	implied map[string]Time // topics left to the regex, each with a deadline
 }
 
 // activeRegex returns the regex to state in heartbeats.

@@ -167,7 +167,7 @@ func (r *consumerRig) await(from string) {
 	r.run(brokerInterval)
 }
 
-// epochs returns those of the heartbeats.
+// epochs returns the epoch of each heartbeat.
 func (r *consumerRig) epochs() (list []int32) {
 	for _, h := range r.heartbeats {
 		list = append(list, h.Epoch)

@@ -15,7 +15,7 @@ func (m *Machine) converted() bool { return m.round != strategy.NoGeneration && 
 // the group is in a later generation. Its epoch may have lagged at a downgrade,
 // and the rebalance after that waits for it until the rebalance timeout.
 func (m *Machine) keepsThroughDowngrade() bool {
-	return m.converted() && m.now-m.calm < m.cfg.Rebalance
+	return m.converted() && m.now-m.rebalanceFrom < m.cfg.Rebalance
 }
 
 // maxEpochLag bounds the search for a downgraded group's generation.
@@ -36,7 +36,7 @@ func (m *Machine) followDowngrade() bool {
 	default:
 		m.enter(m.generation + 1)
 		m.heartbeatAt = m.now
-		m.want(reason)
+		m.requestRejoin(reason)
 	}
 	return true
 }

@@ -53,7 +53,8 @@ func TestSkippedEpochsLoseNothing(t *testing.T) {
 	}
 }
 
-// A member that has to commit before it joins tries a limited number of generations.
+// A member that has to commit before it joins tries a limited number of
+// generations.
 func TestEagerMemberSearchesGeneration(t *testing.T) {
 	r := newRig(t, Config{Offers: []Offer{{Name: "c"}}})
 	r.reply(wire.FindCoordinatorReply{Node: 1})

@@ -11,7 +11,7 @@ import (
 // Describe renders the member on one line, for logs, scripts and failures.
 func (m *Machine) Describe() string { return m.describe(m.next.at) }
 
-// describe takes the time until which retained partitions are processed.
+// describe renders the member. until is when it releases retained partitions.
 func (m *member) describe(until Time) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%v", m.state)
@@ -34,7 +34,8 @@ func (m *member) describe(until Time) string {
 	return b.String()
 }
 
-// DescribePartitions renders partitions as topic and ranges of numbers: t[0-3 7] u[1].
+// DescribePartitions renders partitions as topic and ranges of numbers: t[0-3
+// 7] u[1].
 func DescribePartitions(list []strategy.TopicPartition) string {
 	if len(list) == 0 {
 		return "nothing"
@@ -63,7 +64,7 @@ func DescribePartitions(list []strategy.TopicPartition) string {
 	return b.String()
 }
 
-// DescribeOutput renders an output, a line for each thing to do, in the order of the fields. Wake is left out.
+// DescribeOutput renders an output with one action per line. It omits Wake.
 func DescribeOutput(o *Output) []string {
 	var lines []string
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }

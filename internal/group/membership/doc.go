@@ -4,6 +4,8 @@
 // or randomness. The consumer runs them over the network. Simulations and tests
 // run them in virtual time.
 //
+// # Event loop
+//
 // The caller's event loop must:
 //
 //  1. Call [Machine.Step] with each input and the time, never concurrently.
@@ -17,6 +19,8 @@
 //     meanwhile. Report each with [CallbackDone], even if it panics.
 //  5. Step with [Tick] at [Output.Wake].
 //  6. Stop when [Output.Ended] is set.
+//
+// # Guarantees
 //
 // Both machines guarantee the following:
 //
@@ -35,4 +39,61 @@
 //   - A leaving member calls Revoke instead of Lost as long as it is still in
 //     the group. [Output.Ended] is set once its callbacks have returned. Apart
 //     from callbacks, shutdown takes at most [Config.Leave].
+//
+// # Structure
+//
+// Both machines embed member, which sequences callbacks and commits. The
+// protocol decides only which partitions are assigned, and in which generation.
+// A step expires overdue requests, applies the input, and calls settle. Input
+// handlers mostly record facts. settle derives the callbacks and requests that
+// are due, so a retry needs no code of its own.
+//
+// # Partitions
+//
+// The assignment can change while a callback runs, so member keeps several
+// sets. A partition enters them in this order:
+//
+//	coming     a hand-over is expected; records are prefetched
+//	assigned   the group has given it to this member
+//	announced  Assign has begun; commits are accepted
+//	started    Assign has returned; records are delivered
+//
+// A partition that leaves assigned may stay in retained during a hand-over. It
+// leaves started before Revoke or Lost begins, and announced when that callback
+// returns. So started and lost are disjoint subsets of announced. Only
+// reconcile starts callbacks; set unsettled after changing a set that it reads.
+//
+// # Classic protocol
+//
+// A round is one JoinGroup and SyncGroup exchange. Only the leader passes
+// through Assigning:
+//
+//	Discovering -> Revoking -> Joining -> [Assigning] -> Syncing -> Stable
+//	                  ^-----------------------------------------------'
+//
+// The join response sets round, and the assignment copies it to generation.
+// Commits wait in between, because the coordinator would reject them. A member
+// that loses its coordinator keeps its partitions while Rediscovering. See
+// handover.go for moves and leaving.go for shutdown.
+//
+// # Consumer protocol
+//
+// There are no rounds. Heartbeat responses grant partitions. The member lists a
+// partition as owned until it has revoked and committed it, and only then does
+// the broker reassign it. See consumer_handover.go for moves.
+//
+// # Timeouts
+//
+// A disconnected member must stop before the group reassigns its partitions. So
+// it counts the session from when it sent its last successful heartbeat, not
+// from the response. The session is suspended while a join or sync waits.
+//
+// # Testing a change
+//
+// Package faultsim checks the guarantees under random faults:
+//
+//	go test ./internal/testkit/faultsim -histories 14000
+//
+// Its TestMutants patches copies of these files with seeded bugs. If you change
+// a patched line, update testdata/mutants/bugs.txt there.
 package membership

@@ -9,7 +9,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// hinted is an assignment of partitions of t, with what a leader says along.
+// hinted encodes an assignment of partitions of t with the leader's hints.
 func hinted(t *testing.T, u *protocol.UserData, partitions ...int32) []byte {
 	t.Helper()
 	data, err := u.AppendBinary(nil)
@@ -23,8 +23,8 @@ func hinted(t *testing.T, u *protocol.UserData, partitions ...int32) []byte {
 	return data
 }
 
-// A callback ends at the very moment at which what it was about is to be given up. It is not delivered then: who starts it behind its Revoke
-// would go on with it for ever.
+// If Assign returns in the step that revokes its partitions, delivery must not
+// start. Nothing would stop it later.
 func TestNothingBeginsThatIsRevoked(t *testing.T) {
 	r := newRig(t, Config{HandOver: true})
 	r.stable()
@@ -42,8 +42,8 @@ func TestNothingBeginsThatIsRevoked(t *testing.T) {
 	}
 }
 
-// A member waits in a round for longer than its rebalance timeout, as somebody else has more time, and is told to leave. Nobody waits for it,
-// so it has time to revoke.
+// Another member's longer rebalance timeout keeps this member's join waiting.
+// If it shuts down then, its Revoke still has time.
 func TestRevokeWhileOthersAreWaitedFor(t *testing.T) {
 	r := newRig(t, Config{Rebalance: 10 * time.Second})
 	r.stable()
@@ -55,7 +55,8 @@ func TestRevokeWhileOthersAreWaitedFor(t *testing.T) {
 	}
 }
 
-// A static member that is to leave for good before the answer to its first join does not know its id. The group may have it all the same.
+// A static member leaves before its first join response. It has no member id,
+// but the group may already know its instance.
 func TestStaticLeavesBeforeItIsNamed(t *testing.T) {
 	r := newRig(t, Config{InstanceID: "i"})
 	r.reply(wire.FindCoordinatorReply{Node: 1})
@@ -68,8 +69,8 @@ func TestStaticLeavesBeforeItIsNamed(t *testing.T) {
 	}
 }
 
-// What a leader says wrongly is not read ahead, and not said again.
-func TestComingThatCannotBe(t *testing.T) {
+// Invalid partitions in the leader's hint are neither prefetched nor echoed.
+func TestInvalidComingHint(t *testing.T) {
 	r := newRig(t, Config{HandOver: true})
 	r.stable()
 	r.step(Metadata{Topics: []TopicCount{{Topic: "t", Partitions: 4}, {Topic: "u", Partitions: 4}}})
@@ -82,9 +83,9 @@ func TestComingThatCannotBe(t *testing.T) {
 	}
 }
 
-// A member waits in a round that took the place of one that was interrupted, and is told to leave. The group is in the generation of the one
-// before, whose assignment the member has not seen: its last commits go out under that, and do not wait for the round.
-func TestLeavingBehindAnInterruptedRound(t *testing.T) {
+// A member shuts down while it rejoins after an interrupted round. It commits
+// in the interrupted round's generation, without waiting for the join.
+func TestLeavingAfterAnInterruptedRound(t *testing.T) {
 	r := newRig(t, Config{})
 	r.stable()
 	r.step(Rejoin{Reason: "test"})

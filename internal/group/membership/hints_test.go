@@ -18,7 +18,7 @@ func numbers(from, n int32) []int32 {
 	return list
 }
 
-// Hints fill the room that there is to the last partition, and two of them share it.
+// Hints use all the free space in the user data, and two hints share it.
 func TestHintsFillTheRoom(t *testing.T) {
 	const many = 30_000
 	for length := range 4 {
@@ -46,7 +46,7 @@ func TestHintsFillTheRoom(t *testing.T) {
 		r.beat()
 		r.reply(wire.HeartbeatReply{Code: wire.RebalanceInProgress})
 		if len(r.out.Requests) == 0 {
-			r.beat() // behind its patience
+			r.beat() // after revokeWait
 		}
 		u, ok, err := protocol.DecodeUserData(r.said().UserData)
 		if !ok || err != nil {
@@ -71,8 +71,8 @@ func TestHintsFillTheRoom(t *testing.T) {
 	}
 }
 
-// What cannot be worked on any longer is not worked on until the round that was announced: what a Revoke has already, what was not announced yet.
-func TestNothingToGoOnWith(t *testing.T) {
+// A partition is not retained if its Revoke has begun or its Assign has not.
+func TestNothingToRetain(t *testing.T) {
 	followUp := &protocol.UserData{FollowUp: &protocol.FollowUp{After: time.Second, Grace: time.Second}}
 	r := newRig(t, Config{HandOver: true})
 	r.stable()
@@ -98,7 +98,7 @@ func TestNothingToGoOnWith(t *testing.T) {
 	}
 }
 
-// What was to be given up, and is lost before that, holds no round up. One partition is worth telling of.
+// A retained partition that is lost does not delay the round.
 func TestLosesWhatItWasToGiveUp(t *testing.T) {
 	r := newRig(t, Config{HandOver: true})
 	r.stable()
@@ -118,8 +118,9 @@ func TestLosesWhatItWasToGiveUp(t *testing.T) {
 	}
 }
 
-// A partition that is given back while its Revoke runs is read ahead once that has ended, if another callback comes first.
-func TestReadsAheadWhatComesBack(t *testing.T) {
+// A partition that is reassigned during its Revoke is prefetched afterwards, if
+// its Assign must wait for another callback.
+func TestPrefetchesReassignedPartition(t *testing.T) {
 	r := newRig(t, Config{HandOver: true})
 	r.stable()
 	r.step(Rejoin{Reason: "test"})

@@ -8,22 +8,24 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Time is the time since some moment that the driver chooses. It never goes back.
+// Time is monotonic time since an origin that the event loop chooses.
 type Time = time.Duration
 
-// An Input is what happened: one of the types below.
+// An Input is an event for Step. This file defines all of them.
 type Input interface{ input() }
 
 // Start begins membership. Subscribe and Metadata may come before it.
 type Start struct{}
 
-// Subscribe sets the topics to read, and what each offered assignor sends along, by its name; nil leaves that as it is. No topics are a
-// subscription too: the member is part of the group without partitions. If it changes anything, the driver owes a [UserData] as after an
+// Subscribe sets the topics to read. With no topics, the member stays in the
+// group without partitions. UserData, unless nil, replaces the user data by
+// assignor name. After a change, the event loop must send [UserData], as after
 // [Output.Assigned].
 type Subscribe struct {
 	Topics   []string
 	UserData map[string][]byte
-	// Gone are topics that were subscribed to, and are not as they do not exist any more: what the member has of them is [Callback.Gone].
+	// Gone lists topics that left the subscription because they were deleted.
+	// Their partitions appear in [Callback.Gone].
 	Gone []string
 	// Denied are those of Topics that the user may not describe.
 	Denied []string
@@ -33,43 +35,47 @@ type Subscribe struct {
 	Created []string
 	// Regex selects the same topics as the pattern, on a broker; "" for none.
 	Regex string
-	// Unmarked are those of Topics of which only running members can know whether
-	// they are newer than the group. A [ConsumerMachine] lets those members go first.
+	// Unmarked lists topics that may be newer than the group, which only
+	// running members can know. A new [ConsumerMachine] defers subscribing to
+	// them.
 	Unmarked []string
-	// Known is a [Metadata] that comes with it, so that both become one rebalance; nil for none.
+	// Known, unless nil, is applied like [Metadata] in the same rebalance.
 	Known []TopicCount
 }
 
-// Looked says that the driver has looked at the topics as [Output.Look] asks for, and has told what it saw, or could not.
+// Looked reports that the refresh for [Output.Look] has finished or failed.
+// Send the new metadata first.
 type Looked struct{}
 
-// Capacity sets [Config.Capacity]. 0 is a [Drain], which any other ends. It is refused, and changes nothing, where it cannot be said: with
-// [ErrSticky], or [protocol.ErrLimit].
+// Capacity sets [Config.Capacity]. 0 starts a [Drain], and any other value ends
+// it. A value that cannot be encoded is refused with [ErrSticky] or
+// [protocol.ErrLimit].
 type Capacity struct{ To int32 }
 
 // Labels sets [Config.Labels]. It is refused as [Capacity] is.
 type Labels struct{ To map[string]string }
 
-// UserData sets what each offered assignor sends along with the next join, by its name. It is no reason to join. See
-// [Config.UserData] for when it is owed.
+// UserData sets the user data for the next join, by assignor name. It does not
+// start a rebalance. [Config.UserData] says when to send it.
 type UserData struct {
 	ByName map[string][]byte
-	Uptime []string // names of the assignors that are to be told [Config.Started] as well
+	Uptime []string // assignors that also receive [Config.Started]
 }
 
-// Metadata is what the driver knows of topics: all those that the member subscribes to and, while it leads, those of its plan. A change
-// of a topic that matters starts a rebalance. A topic that was deleted and created anew is another one: what the member had of it is lost and,
-// as the group still says that it is the member's, assigned anew, without a rebalance.
+// Metadata lists the subscribed topics and, on the leader, all topics of the
+// group's assignment. A changed partition count starts a rebalance. If a topic
+// was recreated, its partitions get Lost and then Assign without a rebalance.
 type Metadata struct{ Topics []TopicCount }
 
 // A TopicCount is a topic that exists and how many partitions it has.
 type TopicCount struct {
 	Topic      string
 	Partitions int32
-	ID         [16]byte // Kafka's, which tells a topic from one of that name before; without it they are not told apart
+	ID         [16]byte // topic id; if it is zero, recreation goes undetected
 }
 
-// Replied answers the request with this ID. An answer to a request that the machine has given up is passed over.
+// Replied carries the response to a request. Responses to abandoned requests
+// are ignored.
 type Replied struct {
 	ID   uint64
 	Body wire.Reply
@@ -78,28 +84,30 @@ type Replied struct {
 // Disconnected says that a lane's connection broke, or could not be made.
 type Disconnected struct{ Lane Lane }
 
-// CallbackDone ends the callback with this ID.
+// CallbackDone reports that a callback has returned.
 type CallbackDone struct {
 	ID  uint64
-	Err error // that of an Assign makes the member leave, as it cannot process what it was given, unless it was cancelled
+	Err error // an error from an Assign that was not cancelled makes the member leave
 }
 
-// Computed answers [Compute]. Topics are those that members subscribe to, as the plan was made from them; one that the leader knew nothing of
-// has no partitions, and is planned for when it does. An error makes the member leave the group.
+// Computed is the result of [Compute]. Topics is the metadata that the assignor
+// used, with 0 partitions for an unknown topic. An error makes the member leave
+// the group.
 type Computed struct {
 	Generation  int32
 	Assignments []protocol.MemberAssignment
 	Topics      []TopicCount
-	Withheld    bool // the plan needs another round, as it withholds partitions that somebody still owns
+	Withheld    bool // some partitions still have an owner, so another round must follow
 	Err         error
 }
 
-// Commit asks for offsets to be stored. ID comes back with the answer. An offset that is not above what is stored, or asked for before, is
-// answered with success without being sent, as it is overtaken.
+// Commit asks to store offsets. Its [Answer] has the same ID. An offset that is
+// not above the stored one succeeds without a request. A higher queued offset
+// supersedes a lower one.
 type Commit struct {
 	ID      uint64
 	Offsets []wire.Offset
-	Rewind  bool // store the offsets as they are, also where that goes back; later commits are compared with these
+	Rewind  bool // store the offsets even if they are lower than the stored ones
 }
 
 // Rejoin asks for a rebalance.
@@ -108,13 +116,17 @@ type Rejoin struct {
 	Cause  Cause // "": [Asked]
 }
 
-// Drain asks for the member's partitions to be moved to others before it leaves. [Output.Drained] says when they have. It is refused with
-// [ErrSticky] if the member offers Java's sticky, whose user data cannot say it; such a member can only leave.
+// Drain moves the member's partitions to other members. [Output.Drained]
+// reports completion. It is refused with [ErrSticky] if an offer's user data
+// cannot carry the request.
 type Drain struct{}
 
-// Leave gives everything up and ends. A static member says no farewell, so that it finds its partitions again when it is back, unless
-// Farewell is set, or it has drained and would find nothing. With Stay nobody does: the group keeps the member until its session is over. Who says
-// farewell hands its partitions over first, if it can, unless Prompt is set.
+// Leave revokes all partitions and shuts the machine down.
+//
+// A dynamic or draining member sends LeaveGroup. A static member does so only
+// with Farewell; otherwise it keeps its assignment for a restart. Stay
+// suppresses LeaveGroup for any member. Before LeaveGroup, the member tries to
+// hand its partitions over, unless Prompt is set.
 type Leave struct {
 	Reason   string
 	Farewell bool
@@ -130,8 +142,8 @@ type Reserve struct{ Partitions []strategy.TopicPartition }
 // EndLinger lets a lingering member leave.
 type EndLinger struct{}
 
-// Nudged says that somebody knows of a rebalance: the member looks for it by a heartbeat. It may be untrue and come at any time; those that come
-// soon after another share one heartbeat, after a pause.
+// Nudged reports another member's hint that a rebalance has begun. The hint may
+// be false, so the member checks with a rate-limited heartbeat.
 type Nudged struct{}
 
 // Prepared says that a partition of [Output.Prepare] may move now.

@@ -8,26 +8,26 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Slack is what a connection waits for a join beyond the rebalance timeout, in which the coordinator answers it.
+// slack is added to the rebalance timeout to get the timeout of a join or sync.
 const slack = 5 * time.Second
 
-// advanceJoining sends the join, when no heartbeat is under way, no retry waits, and assignors have said what goes along with it, or have
-// had their time.
+// advanceJoining sends JoinGroup. It first waits for any heartbeat in flight,
+// the retry backoff, the user data and the metadata refresh.
 func (m *Machine) advanceJoining() {
-	if m.flights[slotGroup] != nil || m.now < max(m.retryAt, m.dataBy, m.lookBy) {
+	if m.inFlight[slotGroup] != nil || m.now < max(m.retryAt, m.dataBy, m.metadataBy) {
 		return
 	}
 	if m.dataBy > 0 {
-		m.userData, m.dataBy = nil, 0 // what they said before was about another assignment
+		m.userData, m.dataBy = nil, 0 // the old user data describes an earlier assignment
 	}
 	offers, err := m.offers()
 	if err != nil {
-		m.becomeLeaving(leaving{farewell: m.cfg.InstanceID == "", reason: "bad subscription", err: err})
+		m.becomeLeaving(leaving{leaveGroup: m.cfg.InstanceID == "", reason: "bad subscription", err: err})
 		return
 	}
-	m.again, m.gatherBy, m.lookBy, m.plan, m.overdue, m.next = Reason{}, 0, 0, nil, 0, announcedRound{}
-	m.drainTold, m.preparation.reported = m.draining, m.preparation.done
-	m.nameless = m.memberID == "" && m.cfg.InstanceID != ""
+	m.rejoinReason, m.gatherBy, m.metadataBy, m.plan, m.overdue, m.next = Reason{}, 0, 0, nil, 0, announcedRound{}
+	m.drainReported, m.preparation.reported = m.draining, m.preparation.done
+	m.joinedWithoutID = m.memberID == "" && m.cfg.InstanceID != ""
 	m.baseline = m.subscribed()
 	m.send(slotGroup, Group, m.generation, m.cfg.Rebalance+slack, wire.Join{
 		Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID, ClientID: m.cfg.ClientID,
@@ -35,12 +35,12 @@ func (m *Machine) advanceJoining() {
 	})
 }
 
-// joined is told the new generation, or why there is none.
-func (m *Machine) joined(r wire.JoinReply) {
+// handleJoin applies a JoinGroup response.
+func (m *Machine) handleJoin(r wire.JoinReply) {
 	if m.state != Joining && m.state != Leaving {
 		return
 	}
-	m.contact = m.now // the time in which the join waited does not count
+	m.contact = m.now // the session does not expire while a join waits
 	switch r.Code {
 	case wire.None:
 	case wire.MemberIDRequired:
@@ -51,17 +51,17 @@ func (m *Machine) joined(r wire.JoinReply) {
 		m.retry()
 		return
 	default:
-		m.trouble(r.Code, "join refused")
+		m.handleError(r.Code, "join refused")
 		return
 	}
-	m.memberID, m.nameless = r.MemberID, false
+	m.memberID, m.joinedWithoutID = r.MemberID, false
 	// The epochs of a converted group's member skip numbers.
 	skipped := m.seen != strategy.NoGeneration && r.Generation > m.seen+1
 	m.missed = m.missed || skipped && r.Leader != "" && !m.keepsThroughDowngrade()
 	drained := m.drainsByBroker()
 	m.round, m.protocol, m.leader = r.Generation, r.Protocol, r.Leader
 	if m.drainsByBroker() && !drained {
-		m.want(Reason{Draining, "draining"})
+		m.requestRejoin(Reason{Draining, "draining"})
 	}
 	m.seen, m.completing, m.joinedAt = r.Generation, true, m.now
 	m.heartbeatAt = m.now + m.cfg.Heartbeat
@@ -75,26 +75,28 @@ func (m *Machine) joined(r wire.JoinReply) {
 	m.sendSync(wire.Sync{})
 }
 
-// joinedAfterRestart asks for another round where a static member may have been put in the place of its former self without one, so that
-// nobody heard what it said.
+// joinedAfterRestart requests a rebalance if a restarted static member needs
+// one. The coordinator may have replaced the old instance without rebalancing,
+// so no leader has seen the new metadata.
 func (m *Machine) joinedAfterRestart(r *wire.JoinReply) {
 	switch {
 	case strings.HasPrefix(r.Leader, m.cfg.InstanceID+"-") && r.Leader != r.MemberID:
-		// The leader is the former self, named as Kafka names static members: what topics its plan was made for nobody knows any more,
-		// and nobody else may notice that they have changed.
-		m.want(Reason{LeaderRestarted, "the leader restarted"})
+		// The leader is this member's previous instance. Its topic metadata is
+		// gone, so a topic change could go unnoticed.
+		m.requestRejoin(Reason{LeaderRestarted, "the leader restarted"})
 	case r.Leader == "":
 		// If this member replaced the last one of the consumer protocol, the group
 		// is classic again, but keeps the broker's assignment. In a group that is
 		// still converted, another join disturbs nobody.
-		m.want(Reason{SaysOther, "the group may have become classic again"})
+		m.requestRejoin(Reason{SaysOther, "the group may have become classic again"})
 	case m.draining:
-		m.want(Reason{Draining, "draining"})
+		m.requestRejoin(Reason{Draining, "draining"})
 	}
 }
 
-// trouble deals with codes that mean the same to every request on the group's lane. It may change the state.
-func (m *Machine) trouble(code wire.Code, what string) {
+// handleError handles the error codes that all group requests share. It may
+// change the state.
+func (m *Machine) handleError(code wire.Code, what string) {
 	switch {
 	case code.Kind() == wire.Moved:
 		m.loseCoordinator()
@@ -117,26 +119,26 @@ func (m *Machine) trouble(code wire.Code, what string) {
 	}
 }
 
-// commitTrouble deals with a code that concerns the whole commit. A member that
-// takes part in a round is healthy whatever a commit says of generations: it
-// commits again when it has the new one.
-func (m *Machine) commitTrouble(f *inFlightRequest, code wire.Code) {
+// handleCommitError handles an error that applies to a whole commit. During a
+// round, ILLEGAL_GENERATION is expected: the commit is retried in the new
+// generation.
+func (m *Machine) handleCommitError(f *inFlightRequest, code wire.Code) {
 	switch {
 	case code == wire.IllegalGeneration:
 		switch {
 		case f.generation != m.generation:
 		case m.state == Leaving && !m.completing && m.roundOver(f):
-			// Also while it waits in a join: the round before was interrupted.
+			// The previous round was interrupted. A join may be in flight.
 		case m.inRound():
 		default:
-			m.trouble(code, "commit refused")
+			m.handleError(code, "commit refused")
 		}
 	case code == wire.UnknownMemberID:
 		if f.memberID == m.memberID {
-			m.trouble(code, "commit refused")
+			m.handleError(code, "commit refused")
 		}
 	case code.Kind() == wire.Moved:
-		if !m.waits() {
+		if !m.awaitsRound() {
 			m.loseCoordinator()
 		}
 	case code.Kind() == wire.Final:
@@ -144,13 +146,13 @@ func (m *Machine) commitTrouble(f *inFlightRequest, code wire.Code) {
 	}
 }
 
-// inRound says whether a join or an assignment is to come.
+// inRound reports whether the member is between JoinGroup and its assignment.
 func (m *Machine) inRound() bool {
 	switch m.state {
 	case Joining, Assigning, Syncing:
 		return true
 	case Leaving:
-		return m.completing || m.waits()
+		return m.completing || m.awaitsRound()
 	}
 	return false
 }

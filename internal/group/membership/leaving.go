@@ -5,16 +5,21 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Leaving during a round. What the member has is still its own, as it claimed it in its join, or has not joined yet; so it is revoked, and
-// what can be committed is. While the group prepares, commits of the old generation count, also while the member's own join waits. Once
-// the join is answered the group takes no commits at all until it has a plan: the old generation is over and the new one has not
-// begun. So the round goes on until nothing is left to commit. A follower asks for its assignment, and a leader makes its plan, as the
-// others wait for that, too; what the plan gives to the member is passed over. Then its commits go out under the new generation. A
-// member that has nothing to give up and nothing to commit cuts its connection at once, and the farewell takes it out of the round.
+// A member that shuts down during a round still owns its partitions, so it
+// revokes and commits them. The coordinator accepts commits of the old
+// generation until it responds to the joins. It then accepts none until the
+// leader has sent the assignment.
 //
-// If the round is interrupted, the group may be in either generation. Commits are tried with the old one, then with the new one.
+// So the member stays in the round while it has anything to revoke or commit. A
+// follower syncs, and a leader computes the assignment. The member ignores its
+// new partitions and commits in the new generation. Once nothing is left, it
+// closes the connection and sends LeaveGroup.
+//
+// After an interrupted round, the group may be in either generation. Commits
+// try the old one, then the new one.
 
-// advanceLeaving gives up, says farewell, ends. Past the deadline nothing is waited for but callbacks, whose contexts have ended.
+// advanceLeaving waits for revocation and commits, sends LeaveGroup and ends.
+// After the deadline it waits only for callbacks.
 func (m *Machine) advanceLeaving() {
 	late := m.now >= m.leave.deadline
 	if late && m.generation != strategy.NoGeneration {
@@ -22,21 +27,21 @@ func (m *Machine) advanceLeaving() {
 	}
 	m.hurry()
 	clean := len(m.announced) == len(m.lost) && len(m.commits) == 0
-	if clean && !m.unnamed() || late {
+	if clean && !m.awaitsMemberID() || late {
 		m.quitRound()
 	}
-	farewell := m.leave.farewell && (m.memberID != "" || m.nameless)
-	if farewell && late {
-		farewell, m.leave.code = false, wire.RequestTimedOut
+	leaveGroup := m.leave.leaveGroup && (m.memberID != "" || m.joinedWithoutID)
+	if leaveGroup && late {
+		leaveGroup, m.leave.code = false, wire.RequestTimedOut
 	}
 	switch {
-	case m.node < 0 && (farewell || len(m.commits) > 0) && !late:
+	case m.node < 0 && (leaveGroup || len(m.commits) > 0) && !late:
 		m.locate()
-	case !clean || m.unnamed() && !late:
-		m.beat()
+	case !clean || m.awaitsMemberID() && !late:
+		m.maybeHeartbeat()
 	case m.lingering():
-	case farewell:
-		m.sayFarewell()
+	case leaveGroup:
+		m.sendLeaveGroup()
 	case len(m.announced) == 0:
 		m.becomeEnded()
 	}
@@ -44,20 +49,22 @@ func (m *Machine) advanceLeaving() {
 
 // quitRound abandons a join or sync in flight.
 func (m *Machine) quitRound() {
-	if m.waits() {
+	if m.awaitsRound() {
 		m.closeLane(Group)
 	}
 	m.completing = false
 }
 
-// unnamed says that the member is about to be told its id, by an answer that does not wait for others: the group would wait for the member
-// a whole session, did nobody take that id out of it.
-func (m *Machine) unnamed() bool {
-	return m.memberID == "" && m.cfg.InstanceID == "" && m.leave.farewell && m.waits()
+// awaitsMemberID reports whether a leaving member's first join is in flight. It
+// needs the id from that response for LeaveGroup. Otherwise the group would
+// wait a session timeout for that id.
+func (m *Machine) awaitsMemberID() bool {
+	return m.memberID == "" && m.cfg.InstanceID == "" && m.leave.leaveGroup && m.awaitsRound()
 }
 
-// syncedLate deals with the answer to a sync, and says whether that is all.
-func (m *Machine) syncedLate(f *inFlightRequest, code wire.Code) bool {
+// handleLeavingSync handles SyncGroup errors during shutdown, and reports
+// whether it handled this code.
+func (m *Machine) handleLeavingSync(f *inFlightRequest, code wire.Code) bool {
 	if code == wire.RebalanceInProgress {
 		m.contact = max(m.contact, f.sent)
 		m.adopt(m.round)
@@ -66,7 +73,8 @@ func (m *Machine) syncedLate(f *inFlightRequest, code wire.Code) bool {
 	return code == wire.IllegalGeneration || code.Kind() == wire.Passing
 }
 
-// roundOver deals with a generation that is refused, and says whether there is another to try.
+// roundOver handles ILLEGAL_GENERATION during shutdown, and reports whether
+// there is another generation to try.
 func (m *Machine) roundOver(f *inFlightRequest) bool {
 	if m.completing { // the round is over; perhaps the group is back in the generation before
 		m.completing = false
@@ -75,8 +83,9 @@ func (m *Machine) roundOver(f *inFlightRequest) bool {
 	return f.generation < m.round && m.adopt(m.round)
 }
 
-// adopt goes on in the generation of a round without its assignment, if no round went by unnoticed: what the member claimed nobody else
-// was given in it.
+// adopt enters a generation without its assignment, and reports whether it
+// could. This is safe if the member missed no round, because the leader gives
+// claimed partitions to nobody else.
 func (m *Machine) adopt(round int32) bool {
 	if m.missed || m.generation == strategy.NoGeneration {
 		return false
@@ -85,26 +94,29 @@ func (m *Machine) adopt(round int32) bool {
 	return true
 }
 
-// sayFarewell leaves the group. It goes behind the last commit, on the same connection.
-func (m *Machine) sayFarewell() {
-	if m.flights[slotLeave] != nil || m.now < m.retryAt {
+// sendLeaveGroup uses the connection for commits, so that LeaveGroup cannot
+// overtake the last one.
+func (m *Machine) sendLeaveGroup() {
+	if m.inFlight[slotLeave] != nil || m.now < m.retryAt {
 		return
 	}
-	m.leave.said = true
-	m.send(slotLeave, Offsets, m.generation, m.cfg.Request, wire.Leave{Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID, Reason: m.leave.reason})
+	m.leave.requested = true
+	m.send(slotLeave, Offsets, m.generation, m.cfg.Request, wire.Leave{
+		Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID, Reason: m.leave.reason,
+	})
 }
 
-func (m *Machine) farewellAnswered(code wire.Code) {
+func (m *Machine) handleLeaveGroup(code wire.Code) {
 	switch code.Kind() {
 	case wire.Moved:
 		m.loseCoordinator()
 	case wire.Passing:
 		m.retry()
 	default:
-		m.leave.farewell = false // another request would get the same response
-		m.leaveAnswered(code)
+		m.leave.leaveGroup = false // another request would get the same response
+		m.recordLeaveCode(code)
 	}
-	if !m.leave.farewell {
+	if !m.leave.leaveGroup {
 		m.generation = strategy.NoGeneration
 	}
 }

@@ -10,7 +10,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// leavesInRound is a member that is told to leave while it waits for the assignment of a generation, and whose Revoke runs.
+// leavesInRound returns a member that began to shut down while syncing. Its
+// Revoke is running.
 func leavesInRound(t *testing.T, generation int32) *rig {
 	r := newRig(t, Config{})
 	r.stable()
@@ -25,7 +26,8 @@ func leavesInRound(t *testing.T, generation int32) *rig {
 	return r
 }
 
-// A round was interrupted, and the group has gone on: a heartbeat of the old generation is refused, and the next has the new one.
+// A round was interrupted, and the group has gone on: a heartbeat of the old
+// generation is refused, and the next has the new one.
 func TestLeavingHeartbeatRefused(t *testing.T) {
 	r := leavesInRound(t, 2)
 	r.step(Disconnected{Lane: Group})
@@ -43,7 +45,8 @@ func TestLeavingHeartbeatRefused(t *testing.T) {
 	}
 }
 
-// What a member claimed in a round may be another's if a round before went by unnoticed. Then it does not go on in that generation.
+// After a missed round, the partitions may have other owners. A leaving member
+// must not adopt the new generation.
 func TestLeavingAfterMissedRound(t *testing.T) {
 	for generation, may := range map[int32]bool{2: true, 3: false} {
 		r := leavesInRound(t, generation)
@@ -58,7 +61,8 @@ func TestLeavingAfterMissedRound(t *testing.T) {
 	}
 }
 
-// leads is a member that is told to plan generation 2 or later, and has not begun to.
+// leads returns a leader that has yet to compute the assignment for a
+// generation above 1.
 func leads(t *testing.T, generation int32) *rig {
 	r := newRig(t, Config{})
 	r.stable()
@@ -67,8 +71,9 @@ func leads(t *testing.T, generation int32) *rig {
 	return r
 }
 
-// A leader that leaves is told that its round is interrupted: it commits in the generation of that, unless it may have missed one. If the round
-// is not known any more, the group may be in the generation before.
+// A leaving leader commits in its interrupted round's generation, unless it
+// missed a round. If the coordinator has lost the round, it tries the previous
+// generation.
 func TestLeavingLeaderIsInterrupted(t *testing.T) {
 	for _, c := range []struct {
 		round int32
@@ -91,7 +96,7 @@ func TestLeavingLeaderIsInterrupted(t *testing.T) {
 	}
 }
 
-// A heartbeat of the generation before is answered when the member commits in the next. That says nothing any more.
+// A late heartbeat response from the previous generation is ignored.
 func TestLateHeartbeatWhileLeaving(t *testing.T) {
 	r := leavesInRound(t, 2)
 	r.step(Disconnected{Lane: Group})
@@ -108,7 +113,7 @@ func TestLateHeartbeatWhileLeaving(t *testing.T) {
 	}
 }
 
-// A commit was refused as the member's round is on its way. The member waits for that, whatever it waits for in it.
+// A commit that is rejected during a round waits for the round to end.
 func TestCommitRefusedWhileLeaving(t *testing.T) {
 	for _, leader := range []string{"", "me", "other"} {
 		r := newRig(t, Config{})
@@ -128,8 +133,9 @@ func TestCommitRefusedWhileLeaving(t *testing.T) {
 	}
 }
 
-// A leader that has nothing is out of its round when it leaves, and does not say any more what it planned.
-func TestPlanOfWhoHasLeft(t *testing.T) {
+// A leader without partitions quits its round at shutdown and sends no
+// assignment.
+func TestDepartedLeaderSendsNoAssignment(t *testing.T) {
 	r := newRig(t, Config{})
 	r.reply(wire.FindCoordinatorReply{Node: 1})
 	r.reply(wire.JoinReply{MemberID: "me", Generation: 1, Protocol: "c", Leader: "me", Members: []protocol.JoinMember{{ID: "me"}}})
@@ -141,8 +147,9 @@ func TestPlanOfWhoHasLeft(t *testing.T) {
 	}
 }
 
-// Who has said farewell while a Lost runs has no generation, and waits for that only.
-func TestLostOutlivesFarewell(t *testing.T) {
+// After LeaveGroup, a member has no generation and waits only for its Lost
+// callback.
+func TestLostOutlivesLeaveGroup(t *testing.T) {
 	r := newRig(t, Config{})
 	r.stable()
 	r.step(Rejoin{Reason: "test"})
@@ -158,8 +165,8 @@ func TestLostOutlivesFarewell(t *testing.T) {
 	}
 }
 
-// Who has no name in the group says no farewell.
-func TestNoFarewellWithoutAName(t *testing.T) {
+// A member without an id sends no LeaveGroup.
+func TestNoLeaveGroupWithoutAName(t *testing.T) {
 	r := newRig(t, Config{})
 	r.reply(wire.FindCoordinatorReply{Node: 1})
 	r.step(Leave{})
@@ -176,7 +183,7 @@ func TestNoFarewellWithoutAName(t *testing.T) {
 	}
 }
 
-// Whoever tells the others of the end is told whether there was a farewell: of a dynamic member that does not stay, of a static one that is to, or has drained.
+// End.Left reports whether the member sent LeaveGroup.
 func TestLeftOrStays(t *testing.T) {
 	for _, c := range []struct {
 		instance    string
@@ -212,7 +219,8 @@ func TestLeftOrStays(t *testing.T) {
 	}
 }
 
-// A static member that leaves without a farewell has nobody to send heartbeats to while it does not know the coordinator.
+// A static member that shuts down sends no heartbeats while its coordinator is
+// unknown.
 func TestStaticLeavesWithoutCoordinator(t *testing.T) {
 	r := newRig(t, Config{InstanceID: "i"})
 	r.stable()
@@ -226,7 +234,8 @@ func TestStaticLeavesWithoutCoordinator(t *testing.T) {
 	}
 }
 
-// Who cannot say what it reads leaves: with a farewell, unless it is static.
+// A member that cannot encode its subscription shuts down. It sends LeaveGroup
+// unless it is static.
 func TestBadSubscription(t *testing.T) {
 	for _, instance := range []string{"", "i"} {
 		r := newRig(t, Config{InstanceID: instance})
@@ -239,7 +248,7 @@ func TestBadSubscription(t *testing.T) {
 	}
 }
 
-// Who hands over before it leaves has a third of its time for that.
+// The hand-over at shutdown gets a third of Config.Leave.
 func TestHandsOverInTime(t *testing.T) {
 	r := newRig(t, Config{HandOver: true, Leave: 30 * time.Second})
 	r.stable()

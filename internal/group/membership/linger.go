@@ -27,8 +27,8 @@ func (m *member) lingering() bool {
 	return m.linger.on && m.generation != strategy.NoGeneration && m.now < m.leaveBy()
 }
 
-// mayReserve reports whether all is revoked and committed. Until then, it has
-// the driver ask again.
+// mayReserve reports whether a lingering member has revoked and committed
+// everything. Until then, it tells the event loop to ask again.
 func (m *member) mayReserve() bool {
 	if m.state != Leaving {
 		m.out.ReserveAgain = true

@@ -4,9 +4,9 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// locate asks for the coordinator, while none is known. It serves Discovering, Rediscovering and Leaving.
+// locate sends FindCoordinator, unless one is in flight or backing off.
 func (m *member) locate() {
-	if m.flights[slotFind] == nil && m.now >= m.retryAt {
+	if m.inFlight[slotFind] == nil && m.now >= m.retryAt {
 		m.send(slotFind, Any, m.generation, m.cfg.Request+m.cfg.Dial, wire.FindCoordinator{Group: m.cfg.Group})
 	}
 }
@@ -24,7 +24,7 @@ func (m *member) found(r wire.FindCoordinatorReply) bool {
 	return r.Code == wire.None
 }
 
-func (m *Machine) located(r wire.FindCoordinatorReply) {
+func (m *Machine) handleFindCoordinator(r wire.FindCoordinatorReply) {
 	if !m.found(r) {
 		return
 	}
@@ -37,6 +37,6 @@ func (m *Machine) located(r wire.FindCoordinatorReply) {
 			return
 		}
 		m.becomeStable()
-		m.heartbeatAt = m.now // to know at once whether the successor knows the member
+		m.heartbeatAt = m.now // check at once that the new coordinator knows the member
 	}
 }

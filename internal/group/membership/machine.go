@@ -14,37 +14,37 @@ import (
 type Machine struct {
 	member
 
-	// Who the member is in the group.
-	nameless bool   // a static member's join without an id is unanswered; the group may know its instance
-	quit     int32  // the last generation given up under this member id; NoGeneration if none was
-	round    int32  // of the last join response; above generation until the assignment arrives
-	seen     int32  // the highest round of this member id; the next is seen+1 unless one was missed
-	missed   bool   // one was: partitions that do not come back may have had another owner
-	protocol string // of round
-	leader   string // of round
+	// The member's position in the group.
+	joinedWithoutID bool   // a static member's join without an id is unanswered; the group may know its instance
+	lostGeneration  int32  // last generation lost under this member id, or NoGeneration
+	round           int32  // generation of the last join response
+	seen            int32  // highest round under this member id
+	missed          bool   // a round was skipped, so its partitions may have had other owners
+	protocol        string // the assignor chosen in round
+	leader          string // the leader in round
 
-	next     announcedRound // round that was announced
-	joinedAt Time           // when the last join was answered
-	syncTook Time           // from then until the assignment
-	claimed  set            // in the last join that was sent
-	previous set            // the last assignment, for assignors that claim after giving up
-	applied  appliedRound   // in which previous came
+	next     announcedRound
+	joinedAt Time         // when the last join was answered
+	syncTook Time         // time from joinedAt to the assignment
+	claimed  set          // in the last join that was sent
+	previous set          // the last assignment, which eager assignors need after revocation
+	applied  appliedRound // the round that assigned previous
 
-	// What it wants.
-	userData  map[string][]byte
-	uptime    []string        // names of the assignors that are told when the member began
-	dataBy    Time            // until when a join waits for user data; 0 if it does not
-	drainTold bool            // the last join said so
-	again     Reason          // why to rebalance as soon as possible
-	gatherBy  Time            // not before, as more may change until then
-	lookBy    Time            // until when a join waits for a look at the topics, 0 if it does not
-	joinAt    Time            // while revoking: when to join even if not all is released, or Never
-	baseline  []TopicCount    // of subscribed topics when the last join was sent
-	overdue   Time            // when the follow-up of the member's plan should have come, 0 for none to come
-	plan      []assignedTopic // that the member made as the leader of round
+	// The contents and timing of the next join.
+	userData      map[string][]byte
+	uptime        []string        // assignors that receive Config.Started
+	dataBy        Time            // deadline for user data
+	drainReported bool            // the last join reported draining
+	rejoinReason  Reason          // set if the member needs a rebalance
+	gatherBy      Time            // when to start that rebalance
+	metadataBy    Time            // deadline for the metadata refresh
+	joinAt        Time            // when to join even if Revoke is still running, or Never
+	baseline      []TopicCount    // the subscribed topics at the last join
+	overdue       Time            // when the leader starts a missing follow-up round itself
+	plan          []assignedTopic // the topics that this member assigned as leader
 
-	nudge   bool // one has come since the last heartbeat
-	nudgeAt Time // before which it brings no heartbeat
+	nudge   bool // a nudge arrived since the last heartbeat
+	nudgeAt Time // earliest time of the next heartbeat for a nudge
 	bounces int
 }
 
@@ -54,7 +54,7 @@ func New(cfg Config) (*Machine, error) {
 		return nil, err
 	}
 	const none = strategy.NoGeneration
-	m := &Machine{quit: none, round: none, seen: none, userData: map[string][]byte{}}
+	m := &Machine{lostGeneration: none, round: none, seen: none, userData: map[string][]byte{}}
 	m.init(cfg, m)
 	for _, o := range cfg.Offers {
 		m.userData[o.Name] = o.UserData
@@ -62,26 +62,26 @@ func New(cfg Config) (*Machine, error) {
 	return m, nil
 }
 
-// Step tells the machine what happened at a time and returns what is to be
-// done. Requests that have run out of time are noticed first.
+// Step applies an input at time now, and returns the actions to take. It
+// expires overdue requests first.
 func (m *Machine) Step(now Time, in Input) Output {
 	m.now, m.out = max(m.now, now), Output{}
 	if m.state != Ended {
 		m.expire()
-		m.take(in)
-		m.expireSession() // an answer may prolong the session, or end a wait that was no part of it
+		m.handleInput(in)
+		m.expireSession() // after the input, because a response may extend the session
 		m.settle()
-		m.readAhead()
-		m.putOutPreparing()
-		m.out.Drained = m.draining && m.parting == nil && m.state == Stable && m.again == (Reason{}) &&
+		m.emitPrefetch()
+		m.emitPrepare()
+		m.out.Drained = m.draining && m.parting == nil && m.state == Stable && m.rejoinReason == (Reason{}) &&
 			len(m.assigned) == 0 && len(m.announced) == 0
 	}
 	m.out.Wake = m.wake()
 	return m.out
 }
 
-// take dispatches an input.
-func (m *Machine) take(in Input) {
+// handleInput dispatches an input.
+func (m *Machine) handleInput(in Input) {
 	switch in := in.(type) {
 	case Start:
 		if m.state == Down {
@@ -93,9 +93,9 @@ func (m *Machine) take(in Input) {
 	case UserData:
 		m.userData, m.uptime, m.dataBy = in.ByName, in.Uptime, 0
 	case Metadata:
-		m.learn(in.Topics)
+		m.applyMetadata(in.Topics)
 	case Looked:
-		m.lookBy = 0
+		m.metadataBy = 0
 	case Capacity:
 		m.setCapacity(in.To)
 	case Labels:
@@ -109,13 +109,13 @@ func (m *Machine) take(in Input) {
 	case Computed:
 		m.computed(in)
 	case Commit:
-		m.commitAsked(in)
+		m.handleCommitInput(in)
 	case Rejoin:
-		m.want(Reason{cmp.Or(in.Cause, Asked), in.Reason})
+		m.requestRejoin(Reason{cmp.Or(in.Cause, Asked), in.Reason})
 	case Drain:
 		m.drain()
 	case Leave:
-		m.leaveAsked(in)
+		m.handleLeaveInput(in)
 	case Reserve:
 		m.reserve(sorted(slices.Clone(in.Partitions)))
 	case EndLinger:
@@ -130,13 +130,13 @@ func (m *Machine) take(in Input) {
 	}
 }
 
-// settle does all that can be done now: callbacks, what the state wants to
-// send, commits. A few turns suffice, as each transition leads on to a request,
-// a callback or a wait.
+// settle emits callbacks and requests until the state stops changing. A few
+// iterations suffice, as each transition leads to a request, a callback or a
+// wait.
 func (m *Machine) settle() {
 	for range 20 {
 		before := m.state
-		m.part()
+		m.advanceParting()
 		m.reconcile()
 		m.advance()
 		m.pumpCommits()
@@ -147,7 +147,7 @@ func (m *Machine) settle() {
 	panic("membership: does not settle in state " + m.state.String())
 }
 
-// advance does what the state wants.
+// advance runs the current state's next action.
 func (m *Machine) advance() {
 	switch m.state {
 	case Discovering, Rediscovering:
@@ -157,7 +157,7 @@ func (m *Machine) advance() {
 	case Joining:
 		m.advanceJoining()
 	case Assigning:
-		m.beat()
+		m.maybeHeartbeat()
 	case Stable:
 		m.advanceStable()
 	case Leaving:
@@ -165,25 +165,25 @@ func (m *Machine) advance() {
 	}
 }
 
-// replied hands an answer to who waits for it.
+// replied dispatches a response to its handler.
 func (m *Machine) replied(in Replied) {
-	f := m.landed(in.ID)
+	f := m.takeInFlight(in.ID)
 	if f == nil {
 		return
 	}
 	switch body := in.Body.(type) {
 	case wire.FindCoordinatorReply:
-		m.located(body)
+		m.handleFindCoordinator(body)
 	case wire.JoinReply:
-		m.joined(body)
+		m.handleJoin(body)
 	case wire.SyncReply:
-		m.synced(f, body)
+		m.handleSync(f, body)
 	case wire.HeartbeatReply:
-		m.beaten(f, body.Code)
+		m.handleHeartbeat(f, body.Code)
 	case wire.CommitReply:
-		m.commitTrouble(f, m.committed(f, body.Codes))
+		m.handleCommitError(f, m.committed(f, body.Codes))
 	case wire.LeaveReply:
-		m.farewellAnswered(body.Code)
+		m.handleLeaveGroup(body.Code)
 	default:
 		panic(fmt.Sprintf("membership: reply %T", in.Body))
 	}
@@ -192,10 +192,10 @@ func (m *Machine) replied(in Replied) {
 // Status returns the member's status.
 func (m *Machine) Status() Status { return m.status(m.Protocol()) }
 
-// Protocol is what the member follows.
+// Protocol returns the rebalance protocol: eager or cooperative.
 func (m *Machine) Protocol() strategy.Protocol { return m.cfg.protocol() }
 
-// Claims is what the member would claim if it joined now.
+// Claims returns the partitions that the member would claim if it joined now.
 func (m *Machine) Claims() []strategy.TopicPartitions {
 	return m.announced.minus(m.lost).plus(m.assigned).lists()
 }
@@ -213,7 +213,7 @@ func (m *Machine) bounce() {
 
 func (m *Machine) resetRetries() { m.attempt, m.bounces, m.retryAt = 0, 0, 0 }
 
-// expireSession gives up what the coordinator has had to give away.
+// expireSession loses all partitions once the session may have expired.
 func (m *Machine) expireSession() {
 	if m.sessionOver() {
 		m.lossCode = wire.None
@@ -223,10 +223,10 @@ func (m *Machine) expireSession() {
 	}
 }
 
-// wake is the next time at which something is to be done.
+// wake returns the time of the next timer.
 func (m *Machine) wake() Time {
 	var gather, next, join Time
-	if m.state == Stable && m.again != (Reason{}) {
+	if m.state == Stable && m.rejoinReason != (Reason{}) {
 		gather = m.gatherBy
 	}
 	if m.state == Stable {
@@ -235,5 +235,5 @@ func (m *Machine) wake() Time {
 	if m.state == Revoking {
 		join = m.joinAt
 	}
-	return m.wakeAt(m.dataBy, m.lookBy, m.overdue, gather, next, join)
+	return m.wakeAt(m.dataBy, m.metadataBy, m.overdue, gather, next, join)
 }

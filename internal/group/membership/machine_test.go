@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A rig is a machine whose other side the test plays.
+// A rig drives a Machine. The test acts as coordinator and application.
 type rig struct {
 	t   *testing.T
 	m   *Machine
@@ -46,7 +46,7 @@ func (r *rig) reply(body wire.Reply) {
 	r.step(Replied{ID: r.out.Requests[len(r.out.Requests)-1].ID, Body: body})
 }
 
-// stable goes on until the member follows in generation 1, with t-0 and t-1 announced and delivered.
+// stable makes the member a follower in generation 1 that delivers t-0 and t-1.
 func (r *rig) stable() {
 	r.reply(wire.FindCoordinatorReply{Node: 1})
 	r.reply(wire.JoinReply{MemberID: "me", Generation: 1, Protocol: "c", Leader: "other"})
@@ -109,7 +109,7 @@ func TestConfig(t *testing.T) {
 	}
 }
 
-// Java's sticky cannot say that a member drains, so that is not passed over.
+// Drain is refused with Java's sticky format, which cannot express it.
 func TestDrainBesideSticky(t *testing.T) {
 	r := newRig(t, Config{Offers: []Offer{{Name: "sticky"}}})
 	if r.step(Drain{}); !errors.Is(r.out.Refused, ErrSticky) {
@@ -120,7 +120,7 @@ func TestDrainBesideSticky(t *testing.T) {
 	}
 }
 
-// What a member says to the leader in its join.
+// said returns the subscription in the member's join.
 func (r *rig) said() protocol.Subscription {
 	r.t.Helper()
 	join, ok := r.out.Requests[len(r.out.Requests)-1].Body.(wire.Join)
@@ -134,9 +134,10 @@ func (r *rig) said() protocol.Subscription {
 	return s
 }
 
-// An eager member tells what it had, and a cooperative one what it is about to give up, as far as there is room.
+// An eager member reports its previous partitions, and a cooperative one those
+// it is releasing. Both lists are truncated to fit.
 func TestHints(t *testing.T) {
-	const many = 30_000 // whose numbers are more than user data may have
+	const many = 30_000 // too many partitions for the user data
 	numbers := make([]int32, many)
 	for i := range numbers {
 		numbers[i] = int32(i)
@@ -173,14 +174,15 @@ func TestHints(t *testing.T) {
 	}
 }
 
-// knows tells a new member how many partitions its topic has. Its first request is still to be answered.
+// knows gives a new member its topic's partition count. Its first request stays
+// in flight.
 func (r *rig) knows(partitions int32) {
 	first := r.out
 	r.step(Metadata{Topics: []TopicCount{{Topic: "t", Partitions: partitions}}})
 	r.out = first
 }
 
-// A Revoke says which partitions are gone with their topic, and only of topics that the member reads.
+// Revoke reports deleted partitions, but only of subscribed topics.
 func TestGone(t *testing.T) {
 	r := newRig(t, Config{})
 	r.knows(2)
@@ -200,7 +202,8 @@ func TestGone(t *testing.T) {
 	}
 }
 
-// A partition that is assigned before the member has seen it is not gone, also in a topic that was once deleted.
+// A partition that is assigned before the member has seen it is not gone, also
+// in a topic that was once deleted.
 func TestUnseenIsNotGone(t *testing.T) {
 	for _, looks := range [][]int32{{}, {1}, {2, 0, 1}, {2, 1}, {2, 0}} {
 		r := newRig(t, Config{})
@@ -215,7 +218,8 @@ func TestUnseenIsNotGone(t *testing.T) {
 	}
 }
 
-// A member that is rid of a deleted topic keeps what it is given of its successor, also before it has seen that.
+// After releasing a deleted topic, a member keeps its partitions of the
+// recreated topic, even before it has their metadata.
 func TestSuccessorIsNotLost(t *testing.T) {
 	r := newRig(t, Config{})
 	round := func(generation int32, partitions ...int32) {
@@ -239,7 +243,7 @@ func TestSuccessorIsNotLost(t *testing.T) {
 	}
 }
 
-// What was under way to a topic that was deleted says nothing of its successor's offsets.
+// A commit in flight for a deleted topic does not count for the recreated one.
 func TestRecreated(t *testing.T) {
 	r := newRig(t, Config{})
 	r.stable()
@@ -268,7 +272,7 @@ func TestRecreated(t *testing.T) {
 	}
 }
 
-// Sets are as maps would have them.
+// Set operations agree with a model that uses maps.
 func TestSets(t *testing.T) {
 	for i := range 1 << 12 {
 		var a, b set
@@ -294,7 +298,6 @@ func TestSets(t *testing.T) {
 	}
 }
 
-// What each code that answers a heartbeat leads to.
 func TestHeartbeatCodes(t *testing.T) {
 	for _, test := range []struct {
 		code  wire.Code
@@ -337,7 +340,7 @@ func TestHeartbeatCodes(t *testing.T) {
 	}
 }
 
-// What each code that answers a commit leads to, while the member is stable, and while it joins.
+// Each commit error is tested on a stable member and on a joining one.
 func TestCommitCodes(t *testing.T) {
 	for _, test := range []struct {
 		code           wire.Code
@@ -374,7 +377,8 @@ func TestCommitCodes(t *testing.T) {
 	}
 }
 
-// A round that went by without the member: what it does not get back was perhaps another's meanwhile, so it is lost rather than revoked.
+// After a missed round, partitions that do not return are lost instead of
+// revoked. They may have had another owner.
 func TestMissedRound(t *testing.T) {
 	for generation, want := range map[int32]Kind{2: Revoke, 3: Lost} {
 		r := newRig(t, Config{})
@@ -388,7 +392,7 @@ func TestMissedRound(t *testing.T) {
 	}
 }
 
-// Requests that are not answered are given up in time, each at its own.
+// Each request expires after its own timeout.
 func TestSilence(t *testing.T) {
 	r := newRig(t, Config{Session: 20 * time.Second, Rebalance: 10 * time.Second, Heartbeat: time.Second, Request: 2 * time.Second})
 	r.stable()
@@ -469,7 +473,7 @@ func TestDescribePartitions(t *testing.T) {
 	}
 }
 
-// An Assign that is told to end, as its partitions are gone, may end in an error without the member leaving.
+// An error from a cancelled Assign does not make the member leave.
 func TestCancelledAssign(t *testing.T) {
 	r := newRig(t, Config{})
 	r.reply(wire.FindCoordinatorReply{Node: 1})

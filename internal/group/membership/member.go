@@ -12,13 +12,13 @@ import (
 // The protocol tells it which partitions are assigned.
 type member struct {
 	cfg     Config
-	machine machine // which embeds this member
+	machine machine // the machine that embeds this member
 	state   State
 	now     Time
 	out     Output
 
 	memberID   string
-	generation int32  // or member epoch: the one to commit with; NoGeneration without one
+	generation int32  // generation or member epoch for commits, or NoGeneration
 	completing bool   // between a join response and the assignment, when the group takes no commits
 	node       int32  // of the coordinator, or -1
 	reason     Reason // why the member is joining
@@ -26,24 +26,24 @@ type member struct {
 
 	// Partitions go through callbacks one at a time, so these sets differ while
 	// callbacks are behind.
-	assigned    set // by the group
-	announced   set // had an Assign, and no Revoke or Lost that has ended
-	started     set // records are delivered; within announced
-	lost        set // announced, no longer owned, waiting for Lost to end
-	replaced    set // announced, and of a topic that was recreated
-	refused     set // in a running Revoke, and lost meanwhile
-	retained    set // no longer assigned, but processed until the hand-over
-	coming      set // being handed over to this member
-	ahead       set // the last Output.Coming
-	aheadMoved  bool
-	unsettled   bool // reconcile has work to do
-	running     *Callback
-	runSince    Time
-	cancelled   bool      // running was told to end
-	revokeTook  Time      // how long the last Revoke took
-	lostIn      int32     // the last generation in which the member owned what it lost last
-	lossCode    wire.Code // why it lost that; [wire.None] for silence
-	preparation preparation
+	assigned      set // by the group
+	announced     set // had an Assign, and no Revoke or Lost that has ended
+	started       set // records are delivered; within announced
+	lost          set // announced, no longer owned, waiting for Lost to end
+	replaced      set // announced, and of a topic that was recreated
+	refused       set // in a running Revoke, and lost meanwhile
+	retained      set // no longer assigned, but processed until the hand-over
+	coming        set // being handed over to this member
+	prefetching   set // the last Output.Coming
+	prefetchStale bool
+	unsettled     bool // reconcile has work to do
+	running       *Callback
+	runSince      Time
+	cancelled     bool      // running was told to end
+	revokeTook    Time      // how long the last Revoke took
+	lostIn        int32     // the last generation in which the member owned the lost partitions
+	lossCode      wire.Code // the error that caused the last loss; [wire.None] for a timeout
+	preparation   preparation
 
 	topics   []string
 	known    []TopicCount        // sorted
@@ -51,14 +51,14 @@ type member struct {
 	ended    map[string]bool     // deleted topics, no longer subscribed, of which the member has partitions
 	vanished set                 // owned or assigned partitions that were deleted
 
-	requests       uint64 // the last ID of each
+	requests       uint64 // the last request ID
 	callbacks      uint64
-	flights        [slots]*inFlightRequest
+	inFlight       [slots]*inFlightRequest
 	contact        Time // when the last answered request was sent; the session lasts at least from then
-	calm           Time // the rebalance timeout has not begun before then
+	rebalanceFrom  Time // the rebalance timeout has not begun before then
 	heartbeatAt    Time
 	heartbeatTries int  // consecutive heartbeats with a transient error
-	retryAt        Time // for what the state sends
+	retryAt        Time // end of the backoff for the current state's request
 	attempt        int
 
 	commits     []*commit
@@ -67,14 +67,14 @@ type member struct {
 	commitTries int
 	commitLimit wire.CommitLimit
 	commitTook  Time                                    // how long commits took lately
-	high        map[strategy.TopicPartition]wire.Offset // committed by this member since it has the partition
+	high        map[strategy.TopicPartition]wire.Offset // highest offset stored since Assign or the last rewind
 	doubtful    map[strategy.TopicPartition]int64       // sent on a connection that broke; see commit_unknown.go
-	confirmAt   Time
+	repairAt    Time
 
 	linger  linger
 	leave   leaving
-	parting *leaving // leave, once the partitions are handed over
-	partBy  Time     // or by then
+	parting *leaving // the shutdown that waits for a hand-over
+	partBy  Time     // deadline of that hand-over
 }
 
 // machine has the transitions that differ between the protocols.
@@ -99,10 +99,10 @@ func (m *member) loseAll() {
 	last := m.generation
 	m.generation, m.coming, m.completing = strategy.NoGeneration, nil, false
 	m.loseSome(m.announced, last)
-	m.callOffPreparing()
+	m.cancelPreparing()
 	m.assign(nil)
 	m.settleAll(wire.UnknownMemberID)
-	if f := m.flights[slotCommit]; f != nil {
+	if f := m.inFlight[slotCommit]; f != nil {
 		f.void = true
 	}
 }
@@ -126,19 +126,18 @@ func (m *member) status(p strategy.Protocol) Status {
 	return s
 }
 
-// State returns what the member does.
+// State returns the member's state.
 func (m *member) State() State { return m.state }
 
-// Identity returns the name and generation under which the member commits, and
-// whether it would at this moment: not between a join's answer and the
+// Identity returns the member id and generation for commits, and whether
+// commits are possible now. They are not between a join response and the
 // assignment.
 func (m *member) Identity() (memberID string, generation int32, commits bool) {
 	return m.memberID, m.generation, m.generation != strategy.NoGeneration && !m.completing
 }
 
-// Processing returns the partitions whose records the application may be
-// working on: those that are delivered and those in a Revoke that has not ended
-// and still counts.
+// Processing returns the partitions that the application may be processing: the
+// delivered ones, and those in a running Revoke that are not lost.
 func (m *member) Processing() []strategy.TopicPartition {
 	out := slices.Clone(m.started)
 	if m.running != nil && m.running.Kind == Revoke {
@@ -147,10 +146,9 @@ func (m *member) Processing() []strategy.TopicPartition {
 	return out
 }
 
-// LossCode returns what the member learned its last loss from, [wire.None] if
-// it had heard nothing for too long. It is [wire.UnknownTopicOrPartition] only
-// while a callback runs all of whose partitions were deleted and made anew:
-// their offsets are void then.
+// LossCode returns the error that caused the last loss, or [wire.None] for a
+// timeout. It returns [wire.UnknownTopicOrPartition] while a callback runs only
+// for partitions of recreated topics, whose offsets are invalid.
 func (m *member) LossCode() wire.Code {
 	if m.running != nil && len(m.replaced) > 0 && len(set(m.running.Partitions).minus(m.replaced)) == 0 {
 		return wire.UnknownTopicOrPartition

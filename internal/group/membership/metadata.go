@@ -9,10 +9,14 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// offers writes what the member says to each assignor. A cooperative member claims all that it has or has been given, also what it is
-// about to give up; an eager one has given everything up. The claim's generation is the one applied last, which also makes the metadata
-// differ from round to round, so that a follower's join starts one. So it is named after a loss as well, when nothing is claimed: a member that said
-// the same as when it came would be let back into the generation that it has given up, and what is still under way of that would count.
+// offers encodes the subscription for each assignor. A cooperative member
+// claims all its partitions, including those it is still revoking. An eager
+// member claims none.
+//
+// The subscription includes the last applied generation. That makes it differ
+// in each round, so a follower's join starts a rebalance. This matters after a
+// loss too: with unchanged metadata, the member would reenter the lost
+// generation, and its stale commits would be accepted.
 func (m *Machine) offers() ([]wire.Offer, error) {
 	m.claimed = nil
 	var releasing set
@@ -22,7 +26,7 @@ func (m *Machine) offers() ([]wire.Offer, error) {
 	}
 	owned, generation := m.claimed.lists(), m.generation
 	if generation == strategy.NoGeneration {
-		generation = m.quit
+		generation = m.lostGeneration
 	}
 	topics := m.topics
 	if m.drainsByBroker() {
@@ -53,20 +57,20 @@ func (m *Machine) offers() ([]wire.Offer, error) {
 	return out, nil
 }
 
-// awaitUserData has the next join wait for what assignors send along from now on.
+// awaitUserData makes the next join wait for fresh user data.
 func (m *Machine) awaitUserData() {
 	if m.cfg.UserData > 0 {
 		m.dataBy = m.now + m.cfg.UserData
 	}
 }
 
-// described is what the member says of itself.
+// described returns the member's labels, capacity and draining flag.
 func (m *Machine) described() *protocol.UserData {
 	return &protocol.UserData{Labels: m.cfg.Labels, Capacity: m.cfg.Capacity, Draining: m.draining}
 }
 
-// userDataOf writes what the member says to an assignor in this project's own format. What it is releasing, and what it had before it gave
-// everything up, are hints: of those there is as much as there is room for, since without the rest a join is no worse than others'.
+// userDataOf encodes a [protocol.UserData] for an assignor. Its partition lists
+// are only hints, so they are truncated to fit.
 func (m *Machine) userDataOf(o *Offer, releasing set) ([]byte, error) {
 	u := m.described()
 	u.Follows, u.Nudge, u.Assignor = m.cfg.handsOver(), m.cfg.Nudge, m.userData[o.Name]

@@ -6,53 +6,59 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Never is a time to wake that does not come.
+// Never is a time that is never reached.
 const Never Time = 1<<63 - 1
 
-// An Output is what a step asks of the driver, to be carried out in the order of the fields. Nothing in it is changed afterwards.
+// An Output lists the actions of one step. The event loop applies them in field
+// order. The machine never modifies an output that it has returned.
 type Output struct {
-	// Close breaks the connections of lanes. Answers that still come from them are not delivered, and no Disconnected is owed.
+	// Close lists connections to close. Drop their remaining responses, and do
+	// not report Disconnected.
 	Close []Lane
 
-	// Stop ends the delivery of records of these partitions: no handler begins with another one. Who is in a handler may finish it; a
-	// Revoke callback waits for that.
+	// Stop ends delivery of these partitions. A running handler may finish its
+	// record, and Revoke waits for it.
 	Stop []strategy.TopicPartition
 
-	// Cancel is the ID of a running callback whose context is to end, since what it works for is gone; 0 for none. It still owes
-	// CallbackDone.
+	// Cancel is the ID of a running callback to cancel, or 0. CallbackDone is
+	// still required.
 	Cancel uint64
 
-	// Answers are the results of commits, each commit answered once.
+	// Answers holds commit results. Each commit gets exactly one.
 	Answers []Answer
 
-	// Assigned is set when an assignment was received. It is for observers: partitions come and go by callbacks.
+	// Assigned reports a new assignment to observers. Only callbacks change the
+	// application's partitions.
 	Assigned *Assigned
 
-	// Callback is to be run on another goroutine, and owes CallbackDone. Lost callbacks run after Stop has taken effect. There is
-	// none while another runs.
+	// Callback must run on another goroutine, followed by CallbackDone. Run a
+	// Lost callback only after Stop has taken effect.
 	Callback *Callback
 
-	// Coming is set when something else than before is to come to the member soon: all of it, to be read ahead from what is committed, and not
-	// to be delivered before it is part of Start. What was read ahead before and is not in it is dropped, unless it is in the Assign of
-	// this output.
+	// Coming, if set, replaces the list of partitions to prefetch from their
+	// committed offsets. Deliver their records only after Start. Drop the
+	// records of unlisted partitions, unless this output's Assign includes
+	// them.
 	Coming *[]strategy.TopicPartition
 
-	// Prepare is set when the partitions to prepare have changed, and lists all of
-	// them. Each new one owes a [Prepared]. One that is no longer listed is called
-	// off, unless it is in the Assign of this output.
+	// Prepare, if set, replaces the list of partitions to prepare. Report each
+	// new one with [Prepared]. Cancel unlisted ones, unless this output's
+	// Assign includes them.
 	Prepare *[]strategy.TopicPartition
 
-	// Start begins the delivery of records of these partitions, whose Assign callback has ended.
+	// Start begins the delivery of records of these partitions, whose Assign
+	// callback has ended.
 	Start []strategy.TopicPartition
 
-	// Compute asks for a plan, on another goroutine, and owes Computed. One that is not answered yet is void.
+	// Compute asks to run the assignor on another goroutine and report
+	// Computed. It supersedes any unfinished Compute.
 	Compute *Compute
 
 	// Requests are to be sent, in order.
 	Requests []Request
 
-	// Look asks for a metadata refresh if the member has a pattern, and owes Looked.
-	// A classic member's next join waits for it.
+	// Look asks for a metadata refresh if the member has a pattern. Report
+	// Looked in either case: a classic member's next join waits for it.
 	Look bool
 
 	// Refresh asks for a metadata refresh, whose result comes as usual.
@@ -75,11 +81,12 @@ type Output struct {
 	// Plain is set when the member stops handing partitions over for a while.
 	Plain *Plain
 
-	// Refused says why the input was passed over: a [Drain], [Capacity] or [Labels] that the assignors cannot be told of. nil else.
+	// Refused says why the input, such as [Drain], [Capacity] or [Labels], was
+	// rejected.
 	Refused error
 
-	// Unexpected is an error code for which there is no rule. The member looks
-	// for its coordinator again.
+	// Unexpected is an error code without a handler. The member rediscovers its
+	// coordinator.
 	Unexpected wire.Code
 
 	// Unprepared is set when a leaving member stops waiting for the next owners
@@ -89,13 +96,14 @@ type Output struct {
 	// HandOverLate is set when a leaving member has no time left for its hand-over.
 	HandOverLate bool
 
-	// Drained is set in each step in which a draining member has nothing left and expects nothing.
+	// Drained is set in each step in which a draining member is stable and has
+	// no partitions.
 	Drained bool
 
 	// Wake is when to step next if nothing else happens, or Never.
 	Wake Time
 
-	// Ended is set once, when the machine is done with everything.
+	// Ended is set once, when shutdown is complete.
 	Ended *End
 }
 
@@ -112,7 +120,7 @@ type Lane uint8
 // The lanes. Group and Offsets lead to the coordinator that was found last.
 const (
 	Any     Lane = iota // any broker: FindCoordinator
-	Group               // JoinGroup, SyncGroup, Heartbeat; an answer may take as long as the rebalance timeout
+	Group               // JoinGroup, SyncGroup, Heartbeat; may block for the rebalance timeout
 	Offsets             // OffsetCommit, LeaveGroup
 )
 
@@ -122,18 +130,18 @@ func (l Lane) String() string { return [...]string{"any", "group", "offsets"}[l]
 type Request struct {
 	ID   uint64
 	Lane Lane
-	Node int32 // of the coordinator; -1 on lane Any, as none is known then
+	Node int32 // the coordinator, or -1 on lane Any
 	Body wire.Request
 }
 
-// A Kind is which callback.
+// A Kind is the type of a callback.
 type Kind uint8
 
 // The callbacks.
 const (
-	Assign Kind = iota + 1 // these partitions have come
-	Revoke                 // these have to go, and are still the member's: commits count
-	Lost                   // these are gone
+	Assign Kind = iota + 1 // the member has gained the partitions
+	Revoke                 // it must give them up, and can still commit
+	Lost                   // it no longer owns them, and cannot commit
 )
 
 func (k Kind) String() string { return [...]string{"none", "assign", "revoke", "lost"}[k] }
@@ -144,16 +152,16 @@ type Callback struct {
 	Kind       Kind
 	Partitions []strategy.TopicPartition // sorted, never empty
 	Deadline   Time                      // when the group stops waiting for the member; Never for Lost
-	Generation int32                     // the member's when it began; of a Lost, the last one in which the partitions were the member's
+	Generation int32                     // at the callback's start; for Lost, the last in which they were owned
 
-	// Gone are those of the partitions of a Revoke or Lost that do not exist any more, by the latest Metadata: a topic that was deleted,
-	// also where it has a successor.
-	// There is nothing to finish, and commits of them are refused with [wire.UnknownTopicOrPartition]. Topics that the member does
-	// not subscribe to are not judged, nor are partitions that are newer than the latest Metadata.
+	// Gone lists the partitions of a Revoke or Lost whose topic was deleted or
+	// recreated. Their commits fail with [wire.UnknownTopicOrPartition]. It
+	// omits topics that the application unsubscribed from, and partitions newer
+	// than the latest Metadata.
 	Gone []strategy.TopicPartition
 }
 
-// Compute is a plan to be made by the assignor of that name.
+// Compute is the input for the assignor named by Protocol.
 type Compute struct {
 	Generation int32
 	Protocol   string
@@ -161,7 +169,7 @@ type Compute struct {
 	Members    []protocol.JoinMember
 }
 
-// Assigned is what the group gave the member in a generation.
+// Assigned is the member's assignment in one generation.
 type Assigned struct {
 	Generation int32
 	Protocol   string
@@ -170,8 +178,9 @@ type Assigned struct {
 	UserData   []byte
 }
 
-// An Answer is the result of a [Commit], a code for each of its offsets. [wire.UnknownMemberID] is also that of a partition which the member
-// does not have, or has lost. [wire.RequestTimedOut] says that shutdown could not wait any longer.
+// An Answer is the result of a [Commit], with one code per offset. A partition
+// that the member does not own gets [wire.UnknownMemberID].
+// [wire.RequestTimedOut] means that shutdown ran out of time.
 type Answer struct {
 	ID    uint64
 	Codes []wire.Code
@@ -180,7 +189,7 @@ type Answer struct {
 // An End says how membership ended.
 type End struct {
 	Err  error // nil after [Leave]
-	Left bool  // a farewell was sent, so that others are to take over
+	Left bool  // the member sent a request to leave the group
 	// LeaveCode is why a request to leave failed, or [wire.None]. It is
 	// [wire.RequestTimedOut] if the coordinator did not accept one in time.
 	LeaveCode wire.Code

@@ -6,7 +6,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A set is partitions, sorted, none twice. Sets are not changed once made.
+// A set is an immutable, sorted list of distinct partitions.
 type set []strategy.TopicPartition
 
 func newSet(list []strategy.TopicPartitions) set {
@@ -23,7 +23,7 @@ func newSet(list []strategy.TopicPartitions) set {
 	return sorted(s)
 }
 
-// sorted makes a set of partitions in any order, which it takes over.
+// sorted turns list into a set in place.
 func sorted(list []strategy.TopicPartition) set {
 	slices.SortFunc(list, strategy.TopicPartition.Compare)
 	return slices.Compact(list)
@@ -48,7 +48,7 @@ func (s set) minus(t set) set {
 	if len(t) == 0 || len(s) == 0 {
 		return s
 	}
-	return s.compared(t, func(out set, c int, p strategy.TopicPartition) set {
+	return s.merge(t, func(out set, c int, p strategy.TopicPartition) set {
 		if c < 0 {
 			return append(out, p)
 		}
@@ -57,7 +57,7 @@ func (s set) minus(t set) set {
 }
 
 func (s set) and(t set) set {
-	return s.compared(t, func(out set, c int, p strategy.TopicPartition) set {
+	return s.merge(t, func(out set, c int, p strategy.TopicPartition) set {
 		if c == 0 {
 			return append(out, p)
 		}
@@ -72,11 +72,12 @@ func (s set) plus(t set) set {
 	if len(s) == 0 {
 		return t
 	}
-	return s.compared(t, func(out set, _ int, p strategy.TopicPartition) set { return append(out, p) })
+	return s.merge(t, func(out set, _ int, p strategy.TopicPartition) set { return append(out, p) })
 }
 
-// compared goes through two sets side by side: take is given what is in s only (below 0), in both (0), and in t only.
-func (s set) compared(t set, take func(out set, c int, p strategy.TopicPartition) set) set {
+// merge walks both sets in order and calls take for each partition. c is
+// negative if it is only in s, 0 if in both, and positive if only in t.
+func (s set) merge(t set, take func(out set, c int, p strategy.TopicPartition) set) set {
 	var out set
 	i, k := 0, 0
 	for i < len(s) || k < len(t) {
@@ -100,5 +101,5 @@ func (s set) compared(t set, take func(out set, c int, p strategy.TopicPartition
 	return out
 }
 
-// lists is the set as a member claims it.
+// lists groups the set by topic.
 func (s set) lists() []strategy.TopicPartitions { return strategy.ByTopic(s) }

@@ -12,11 +12,11 @@ import (
 // their new owners are prepared. A member reports that by joining again.
 type preparation struct {
 	since    Time // when the leader postponed moves; 0 if none waits
-	outgoing bool // one of them is away from this member
-	incoming set  // those to this member
+	outgoing bool // a postponed move takes a partition from this member
+	incoming set  // partitions of postponed moves to this member
 
-	wanted   set // to be prepared; they stay until they are assigned or called off
-	running  set // as last put out
+	wanted   set // to prepare; kept until assigned or cancelled
+	running  set // the last Output.Prepare
 	done     set // prepared, or impossible to prepare
 	reported set // done as of the last join
 }
@@ -36,7 +36,7 @@ func (m *Machine) followPostponed(hint *protocol.Postponed) {
 	p.since, p.outgoing, p.incoming = 0, false, nil
 	if hint != nil {
 		p.since, p.outgoing, p.incoming = max(m.now, 1), hint.Outgoing, newSet(hint.Incoming).minus(m.assigned)
-		m.heartbeatAt = min(m.heartbeatAt, m.now+m.pulse())
+		m.heartbeatAt = min(m.heartbeatAt, m.now+m.heartbeatDelay())
 	}
 	expected := p.incoming.plus(m.coming).plus(m.assigned.minus(m.announced))
 	possible := p.incoming.filter(func(tp strategy.TopicPartition) bool { return m.cfg.Prepares && m.mayCome(tp) })
@@ -52,7 +52,8 @@ func (m *Machine) prepared(in Prepared) {
 	}
 }
 
-// reportPrepared asks for a rebalance if the leader waits for what is done.
+// reportPrepared requests a rebalance if the leader does not yet know of a
+// finished preparation.
 func (m *Machine) reportPrepared() {
 	p := &m.preparation
 	if len(p.incoming.and(p.done).minus(p.reported)) == 0 {
@@ -71,12 +72,12 @@ func (m *member) endPreparing(added set) {
 	p.wanted, p.done = p.wanted.minus(added), p.done.minus(added)
 }
 
-// callOffPreparing forgets all postponed moves.
-func (m *member) callOffPreparing() { m.preparation = preparation{running: m.preparation.running} }
+// cancelPreparing forgets all postponed moves.
+func (m *member) cancelPreparing() { m.preparation = preparation{running: m.preparation.running} }
 
-// putOutPreparing says what to prepare, if that has changed. A partition waits
-// while its Revoke or Lost callback is still to end.
-func (m *member) putOutPreparing() {
+// emitPrepare sets Output.Prepare if the list has changed. A partition is left
+// out until its Revoke or Lost has returned.
+func (m *member) emitPrepare() {
 	p := &m.preparation
 	if list := p.wanted.minus(m.announced); !slices.Equal(list, p.running) {
 		p.running = list
@@ -84,7 +85,8 @@ func (m *member) putOutPreparing() {
 	}
 }
 
-// describePreparation returns what a join says, in at most room bytes of lists.
+// describePreparation returns the preparation state for a join. Its lists take
+// at most room bytes.
 func (m *Machine) describePreparation(room int) protocol.Preparation {
 	p := &m.preparation
 	return protocol.Preparation{

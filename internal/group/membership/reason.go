@@ -1,18 +1,18 @@
 package membership
 
-// A Reason is why a member joins anew. The zero Reason is none.
+// A Reason says why a member rejoins. The zero value means no reason.
 type Reason struct {
 	Cause Cause
-	Text  string // what the coordinator is told, and the log
+	Text  string // sent to the coordinator, and logged
 }
 
-// A Cause is a kind of reasons, in words that do for a label.
+// A Cause is a category of reasons, usable as a metric label.
 type Cause string
 
-// All causes. What an application asks for is [Asked], whatever it says why; [Rejoin] may name another.
+// The causes. A [Rejoin] has the cause [Asked] unless it names another.
 const (
 	FirstJoin       Cause = "first_join"
-	GroupRebalances Cause = "group" // somebody else came, went, or asked for it
+	GroupRebalances Cause = "group" // another member joined, left or requested a rebalance
 	FollowUp        Cause = "follow_up"
 	Announced       Cause = "announced"
 	FollowUpMissing Cause = "follow_up_missing"
@@ -32,7 +32,7 @@ const (
 	Preparing Cause = "preparation"
 )
 
-// Causes has all of them.
+// Causes lists all causes.
 var Causes = []Cause{
 	FirstJoin, GroupRebalances, FollowUp, Announced, FollowUpMissing, Interrupted, TopicsChanged, Subscribed, LeaderRestarted, Draining,
 	SaysOther, Parting, SessionExpired, UnknownMember, OtherGeneration, SignalsChanged, Preparing, Asked,

@@ -10,7 +10,7 @@ import (
 func TestReasons(t *testing.T) {
 	for _, test := range []struct {
 		name string
-		do   func(r *rig) // to a member that is stable
+		do   func(r *rig) // applied to a stable member
 		want Reason
 	}{
 		{"stable", func(*rig) {}, Reason{}},

@@ -8,8 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Who is told that partitions were deleted drops their offsets. So that is said of those of a topic that was made anew, and of no others, whatever
-// else is lost before or after.
+// Applications drop the offsets of deleted partitions. So only the recreated
+// topic is reported as deleted, even if other partitions are lost too.
 func TestOnlyWhatIsReplacedIsGone(t *testing.T) {
 	look := func(u byte) Metadata {
 		return Metadata{Topics: []TopicCount{{Topic: "t", Partitions: 1, ID: [16]byte{1}}, {Topic: "u", Partitions: 1, ID: [16]byte{u}}}}
@@ -41,7 +41,7 @@ func TestOnlyWhatIsReplacedIsGone(t *testing.T) {
 			r.reply(wire.FindCoordinatorReply{Node: 1})
 			r.reply(wire.JoinReply{MemberID: "me", Generation: 1, Protocol: "c", Leader: "other"})
 			r.reply(wire.SyncReply{Assignment: data})
-			assign := r.out.Callback.ID // keeps the loss waiting
+			assign := r.out.Callback.ID // delays the Lost callback
 			for _, event := range test.events {
 				event(r)
 			}

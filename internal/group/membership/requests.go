@@ -17,12 +17,12 @@ type inFlightRequest struct {
 	generation int32
 	sent       Time
 	deadline   Time
-	void       bool // what it was sent for is gone: the answer counts for nothing
+	void       bool // the membership was lost since, so ignore the response
 
-	// Of a commit.
-	upTo    uint64                           // the last that was asked for then
-	rewinds map[strategy.TopicPartition]bool // partitions in which it may go back
-	lost    set                              // since then: what it stored of them says nothing about what comes under their name
+	// For commits only.
+	upTo    uint64                           // number of the last commit that the request covers
+	rewinds map[strategy.TopicPartition]bool // partitions whose offset may decrease
+	lost    set                              // partitions lost since; their results must not update high
 }
 
 const (
@@ -33,45 +33,45 @@ const (
 	slots
 )
 
-// send puts a request out.
+// send emits a request. The slot must be free.
 func (m *member) send(slot int, lane Lane, generation int32, wait time.Duration, body wire.Request) {
-	if m.flights[slot] != nil {
+	if m.inFlight[slot] != nil {
 		panic("membership: two requests in one slot: " + wire.Describe(body))
 	}
 	m.requests++
-	m.flights[slot] = &inFlightRequest{id: m.requests, lane: lane, body: body, memberID: m.memberID,
+	m.inFlight[slot] = &inFlightRequest{id: m.requests, lane: lane, body: body, memberID: m.memberID,
 		generation: generation, sent: m.now, deadline: m.now + wait}
 	m.out.Requests = append(m.out.Requests, Request{ID: m.requests, Lane: lane, Node: m.node, Body: body})
 }
 
-// landed takes the flight with this ID out of its slot; nil if it was given up.
-func (m *member) landed(id uint64) *inFlightRequest {
-	for slot, f := range m.flights {
+// takeInFlight removes and returns a request, or nil if it was abandoned.
+func (m *member) takeInFlight(id uint64) *inFlightRequest {
+	for slot, f := range m.inFlight {
 		if f != nil && f.id == id {
-			m.flights[slot] = nil
+			m.inFlight[slot] = nil
 			return f
 		}
 	}
 	return nil
 }
 
-// closeLane breaks a connection and gives up what is under way on it.
+// closeLane closes a connection and abandons its requests.
 func (m *member) closeLane(lane Lane) {
 	m.drop(lane)
 	m.out.Close = append(m.out.Close, lane)
 }
 
 func (m *member) drop(lane Lane) (some bool) {
-	for slot, f := range m.flights {
+	for slot, f := range m.inFlight {
 		if f != nil && f.lane == lane {
-			m.flights[slot] = nil
+			m.inFlight[slot] = nil
 			some = true
 			if slot == slotCommit {
-				m.doubt(f)
+				m.markInDoubt(f)
 			}
 		}
 	}
-	// A request of this very step must not go out on a connection that is closed in it.
+	// Also withdraw the requests that this step has emitted on the lane.
 	kept := m.out.Requests[:0]
 	for _, r := range m.out.Requests {
 		if r.Lane != lane {
@@ -104,9 +104,10 @@ func (m *member) disconnected(lane Lane) {
 	}
 }
 
-// waits says whether a join or a sync is under way: the coordinator does not judge the member by its silence then.
-func (m *member) waits() bool {
-	f := m.flights[slotGroup]
+// awaitsRound reports whether a join or sync is in flight. The coordinator does
+// not expire the session meanwhile.
+func (m *member) awaitsRound() bool {
+	f := m.inFlight[slotGroup]
 	if f == nil {
 		return false
 	}
@@ -117,15 +118,15 @@ func (m *member) waits() bool {
 	return false
 }
 
-// retry sets when the state may send again.
+// retry starts the next backoff.
 func (m *member) retry() {
 	m.attempt++
 	m.retryAt = m.now + m.cfg.backoff(m.attempt, m.requests)
 }
 
-// expire notices that requests are not answered.
+// expire closes the connections of requests that have timed out.
 func (m *member) expire() {
-	for _, f := range m.flights {
+	for _, f := range m.inFlight {
 		if f != nil && m.now >= f.deadline {
 			m.out.Close = append(m.out.Close, f.lane)
 			m.disconnected(f.lane)
@@ -133,14 +134,12 @@ func (m *member) expire() {
 	}
 }
 
-// sessionOver reports whether the coordinator may have removed the member for
-// its silence.
+// sessionOver reports whether the session may have expired on the coordinator.
 func (m *member) sessionOver() bool {
-	return m.generation != strategy.NoGeneration && !m.waits() && m.now >= m.contact+m.cfg.Session
+	return m.generation != strategy.NoGeneration && !m.awaitsRound() && m.now >= m.contact+m.cfg.Session
 }
 
-// wakeAt returns the next time at which there is something to do. The given
-// times count too, if they are still to come.
+// wakeAt returns the earliest future time among the shared timers and times.
 func (m *member) wakeAt(times ...Time) Time {
 	at := Never
 	if m.state == Ended {
@@ -151,7 +150,7 @@ func (m *member) wakeAt(times ...Time) Time {
 			at = min(at, t)
 		}
 	}
-	for _, f := range m.flights {
+	for _, f := range m.inFlight {
 		if f != nil {
 			at = min(at, f.deadline)
 		}
@@ -161,10 +160,10 @@ func (m *member) wakeAt(times ...Time) Time {
 	}
 	consider(true, m.retryAt)
 	consider(true, m.partBy)
-	consider(m.generation != strategy.NoGeneration && !m.waits(), m.contact+m.cfg.Session)
-	consider(m.node >= 0 && m.flights[slotGroup] == nil, m.heartbeatAt)
+	consider(m.generation != strategy.NoGeneration && !m.awaitsRound(), m.contact+m.cfg.Session)
+	consider(m.node >= 0 && m.inFlight[slotGroup] == nil, m.heartbeatAt)
 	consider(len(m.commits) > 0 || len(m.doubtful) > 0, m.commitAt)
-	consider(len(m.doubtful) > 0, m.confirmAt)
+	consider(len(m.doubtful) > 0, m.repairAt)
 	consider(m.state == Leaving, m.leaveBy())
 	consider(m.state == Leaving, m.leave.deadline)
 	return at

@@ -12,7 +12,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// What each code that answers a first join leads to.
 func TestJoinCodes(t *testing.T) {
 	for _, c := range []struct {
 		code  wire.Code
@@ -56,7 +55,8 @@ func TestJoinCodes(t *testing.T) {
 	}
 }
 
-// What each code that answers a sync leads to. What the member has it keeps unless it is told that it is not of the group.
+// After a sync error, the member keeps its partitions unless it is no longer in
+// the group.
 func TestSyncCodes(t *testing.T) {
 	for _, c := range []struct {
 		code  wire.Code
@@ -87,11 +87,10 @@ func TestSyncCodes(t *testing.T) {
 	}
 }
 
-// What each code that answers a farewell leads to.
-func TestFarewellCodes(t *testing.T) {
+func TestLeaveGroupCodes(t *testing.T) {
 	for _, c := range []struct {
 		code wire.Code
-		next wire.Request // nil for the end
+		next wire.Request // nil if the member ends
 	}{
 		{wire.None, nil},
 		{wire.UnknownMemberID, nil},
@@ -125,7 +124,8 @@ func TestFindCoordinatorRefused(t *testing.T) {
 	}
 }
 
-// A member that has not begun ends at once, and one that cannot say what it reads says why.
+// A member that has not started ends at once. One with an invalid subscription
+// ends with an error.
 func TestEndsAtOnce(t *testing.T) {
 	m, err := New(Config{Group: "g", Offers: []Offer{{Name: "c"}}})
 	if err != nil {
@@ -143,7 +143,7 @@ func TestEndsAtOnce(t *testing.T) {
 	}
 }
 
-// A leader that is not to assign asks for the assignment that there is.
+// A leader whose join response lists no members syncs like a follower.
 func TestLeaderThatIsNotToAssign(t *testing.T) {
 	r := newRig(t, Config{})
 	r.reply(wire.FindCoordinatorReply{Node: 1})
@@ -160,7 +160,7 @@ func TestLeaderThatIsNotToAssign(t *testing.T) {
 	}
 }
 
-// What an assignor sends along is what the member was made with, and later what it was told.
+// User data comes from the configuration until an input replaces it.
 func TestUserData(t *testing.T) {
 	r := newRig(t, Config{Offers: []Offer{{Name: "c", Protocol: strategy.ProtocolCooperative, UserData: []byte("first")}}})
 	r.reply(wire.FindCoordinatorReply{Node: 1})
@@ -178,12 +178,12 @@ func TestUserData(t *testing.T) {
 			}
 			r.step(Rejoin{Reason: "test"})
 		} else {
-			r.step(Subscribe{Topics: []string{"t"}, UserData: map[string][]byte{"c": []byte("third")}}) // is one
+			r.step(Subscribe{Topics: []string{"t"}, UserData: map[string][]byte{"c": []byte("third")}}) // a change
 		}
 	}
 }
 
-// What may be worked on: what is delivered, and what is in a Revoke.
+// Processing includes delivered partitions and those in a running Revoke.
 func TestProcessing(t *testing.T) {
 	r := newRig(t, Config{})
 	r.stable()
@@ -198,7 +198,8 @@ func TestProcessing(t *testing.T) {
 	}
 }
 
-// A partition whose last commit is not answered is claimed, and said to be on its way out, though its Revoke has ended.
+// A revoked partition is claimed and marked as releasing until its last commit
+// completes.
 func TestClaimsWhatIsBeingCommitted(t *testing.T) {
 	for _, lost := range []bool{false, true} {
 		r := newRig(t, Config{})
@@ -229,7 +230,7 @@ func TestClaimsWhatIsBeingCommitted(t *testing.T) {
 	}
 }
 
-// A leader's announcement is followed within bounds.
+// The delays in a leader's announcement are capped.
 func TestSchedule(t *testing.T) {
 	for _, c := range []struct {
 		after, grace time.Duration
@@ -252,8 +253,8 @@ func TestSchedule(t *testing.T) {
 	}
 }
 
-// Who gives something up for a round whose time is not known lets go at once, and joins soon; a little later where a further round would have to
-// wait for heartbeats of members that do not follow.
+// If the follow-up round has no time, the owner revokes at once and joins soon.
+// It waits longer for Revoke if some member ignores announcements.
 func TestGivesUpForARoundToCome(t *testing.T) {
 	for grace, patience := range map[time.Duration]time.Duration{time.Second - 1: 10 * time.Millisecond, time.Second: time.Second} {
 		r := newRig(t, Config{HandOver: true})
@@ -281,7 +282,7 @@ func TestGivesUpForARoundToCome(t *testing.T) {
 	}
 }
 
-// Who hands over before it leaves does not wait for a coordinator that is gone.
+// A leaving member abandons its hand-over if it loses the coordinator.
 func TestHandsOverToNobody(t *testing.T) {
 	r := newRig(t, Config{HandOver: true})
 	r.stable()
@@ -294,7 +295,8 @@ func TestHandsOverToNobody(t *testing.T) {
 	}
 }
 
-// A heartbeat that is answered while a round is under way tells that the round is over, not that the member is.
+// A heartbeat that is rejected during a round ends the round, but not the
+// membership.
 func TestRoundIsOver(t *testing.T) {
 	r := newRig(t, Config{})
 	r.stable()
@@ -315,7 +317,7 @@ func TestRoundIsOver(t *testing.T) {
 	}
 }
 
-// Who works on what it is to give up learns that the round has begun before its time, and stays for the grace that it was given.
+// If the follow-up round begins early, the owner still uses its grace period.
 func TestRoundBeginsEarly(t *testing.T) {
 	r := newRig(t, Config{HandOver: true, Heartbeat: time.Second})
 	r.stable()
@@ -334,8 +336,9 @@ func TestRoundBeginsEarly(t *testing.T) {
 	}
 }
 
-// What a member says of itself, and what an eager one had, is told to assignors that have room for it.
-func TestSaysWhatItIs(t *testing.T) {
+// Member attributes and previous partitions go to each assignor whose format
+// can carry them.
+func TestReportsAttributes(t *testing.T) {
 	cfg := Config{Rack: "r", Labels: map[string]string{"k": "v"}, Capacity: 3}
 	for _, c := range []struct {
 		name     string
@@ -371,7 +374,7 @@ func TestSaysWhatItIs(t *testing.T) {
 	}
 }
 
-// What was lost was somebody else's meanwhile, so an eager member does not tell that it had it.
+// An eager member does not report lost partitions as its previous assignment.
 func TestDoesNotSayWhatItLost(t *testing.T) {
 	r := newRig(t, Config{Offers: []Offer{{Name: "c"}}})
 	r.reply(wire.FindCoordinatorReply{Node: 1})

@@ -10,7 +10,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Observers are told all of an assignment; one that cannot be read ends membership, and the farewell is said.
+// Observers get the whole assignment. A malformed one makes the member leave
+// the group.
 func TestAssigned(t *testing.T) {
 	r := newRig(t, Config{})
 	r.reply(wire.FindCoordinatorReply{Node: 1})
@@ -38,7 +39,8 @@ func TestAssigned(t *testing.T) {
 	}
 }
 
-// What was refused in one generation need not wait in the next, and what is in doubt is put right in it at once.
+// A new generation retries rejected commits and repairs commits in doubt at
+// once.
 func TestCommitsInANewGeneration(t *testing.T) {
 	for _, doubt := range []bool{false, true} {
 		r := newRig(t, Config{RetryMin: 20 * time.Second, RetryMax: 20 * time.Second})
@@ -57,8 +59,8 @@ func TestCommitsInANewGeneration(t *testing.T) {
 		} else {
 			r.reply(wire.CommitReply{Codes: []wire.Code{wire.CoordinatorLoading}})
 		}
-		for r.m.flights[slotGroup] != nil {
-			r.step(Replied{ID: r.m.flights[slotGroup].id, Body: wire.HeartbeatReply{}})
+		for r.m.inFlight[slotGroup] != nil {
+			r.step(Replied{ID: r.m.inFlight[slotGroup].id, Body: wire.HeartbeatReply{}})
 		}
 		r.step(Rejoin{Reason: "test"})
 		r.again(2, 0, 1)
@@ -71,8 +73,8 @@ func TestCommitsInANewGeneration(t *testing.T) {
 	}
 }
 
-// An assignment that was long under way may not hold any more: a heartbeat asks at once.
-func TestAsksBehindALongWait(t *testing.T) {
+// A slow sync response may be stale, so a heartbeat follows at once.
+func TestAsksAfterALongWait(t *testing.T) {
 	for waited, asks := range map[time.Duration]bool{3 * time.Second: false, 3*time.Second + 1: true} {
 		r := newRig(t, Config{})
 		r.reply(wire.FindCoordinatorReply{Node: 1})
@@ -84,8 +86,9 @@ func TestAsksBehindALongWait(t *testing.T) {
 	}
 }
 
-// A static member that is back and given what only its former self subscribed to asks for another round; nobody else does.
-func TestFormerSelfSubscribedToMore(t *testing.T) {
+// Only a restarted static member rejoins when it is assigned an unsubscribed
+// topic.
+func TestPreviousInstanceSubscribedToMore(t *testing.T) {
 	for _, instance := range []string{"", "i"} {
 		r := newRig(t, Config{InstanceID: instance})
 		r.reply(wire.FindCoordinatorReply{Node: 1})
@@ -107,7 +110,7 @@ func TestFormerSelfSubscribedToMore(t *testing.T) {
 	}
 }
 
-// A round that went by unnoticed is told of once.
+// A missed round affects only the next assignment.
 func TestMissedRoundIsOver(t *testing.T) {
 	r := newRig(t, Config{})
 	r.stable()
@@ -125,7 +128,7 @@ func TestMissedRoundIsOver(t *testing.T) {
 	}
 }
 
-// Topics are a set, whatever order and number they are named in, and what the driver hands over stays as it is.
+// Subscribe ignores order and duplicates, and does not modify its input.
 func TestSubscribe(t *testing.T) {
 	r := newRig(t, Config{})
 	r.stable()

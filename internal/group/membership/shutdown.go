@@ -6,31 +6,31 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// LeaveShare divides [Config.Leave]. The last part is kept for leaving the
-// group, so the driver must end callbacks before it.
+// LeaveShare reserves the last 1/LeaveShare of [Config.Leave] for leaving the
+// group. The event loop must end callbacks before then.
 const LeaveShare = 6
 
-// leaving is how the member is to end.
+// leaving is the state of a shutdown.
 type leaving struct {
-	reason   string
-	farewell bool // a LeaveGroup is still to be answered
-	said     bool // one was sent
-	deadline Time // for all of it
-	err      error
+	reason     string
+	leaveGroup bool // LeaveGroup is required and has no final response yet
+	requested  bool // LeaveGroup was sent
+	deadline   Time // for the whole shutdown
+	err        error
 
-	hurried bool      // the last share of the time has begun
+	hurried bool      // leaveBy has passed, and open commits were failed
 	code    wire.Code // why the group may still have the member
 }
 
-func (m *member) leaveAsked(in Leave) {
+func (m *member) handleLeaveInput(in Leave) {
 	m.linger.on = m.linger.on || in.Linger
 	switch m.state {
 	case Down:
 		m.becomeEnded()
 	case Leaving, Ended:
 	default:
-		l := leaving{reason: in.Reason, farewell: !in.Stay && (in.Farewell || m.draining || m.cfg.InstanceID == "")}
-		hands := l.farewell && m.cfg.handsOver()
+		l := leaving{reason: in.Reason, leaveGroup: !in.Stay && (in.Farewell || m.draining || m.cfg.InstanceID == "")}
+		hands := l.leaveGroup && m.cfg.handsOver()
 		switch {
 		case in.Prompt || m.parting == nil && !hands:
 			m.machine.becomeLeaving(l)
@@ -51,7 +51,7 @@ func (m *member) beginLeaving(l leaving) {
 	}
 	m.leave, m.parting, m.coming = l, nil, nil
 	m.release()
-	m.callOffPreparing()
+	m.cancelPreparing()
 	m.assign(nil)
 }
 
@@ -68,16 +68,16 @@ func (m *member) hurry() bool {
 	}
 	m.leave.hurried, m.retryAt = true, 0
 	m.settleAll(wire.RequestTimedOut)
-	for _, f := range m.flights {
-		if f != nil && f.lane != Any && !m.leave.said {
+	for _, f := range m.inFlight {
+		if f != nil && f.lane != Any && !m.leave.requested {
 			m.closeLane(f.lane)
 		}
 	}
 	return true
 }
 
-// leaveAnswered notes the last response to a request to leave.
-func (m *member) leaveAnswered(code wire.Code) {
+// recordLeaveCode notes the last response to a request to leave.
+func (m *member) recordLeaveCode(code wire.Code) {
 	switch code {
 	case wire.UnknownMemberID, wire.FencedInstanceID, wire.FencedMemberEpoch, wire.GroupIDNotFound:
 		code = wire.None // the member is not in the group
@@ -85,26 +85,26 @@ func (m *member) leaveAnswered(code wire.Code) {
 	m.leave.code = code
 }
 
-// fail ends membership on an error that trying again does not mend.
+// fail ends the membership after a fatal error.
 func (m *member) fail(err error) {
 	if code := wire.None; errors.As(err, &code) {
 		m.lossCode = code
 	}
 	m.machine.lose()
 	if m.state == Leaving {
-		m.leave.err, m.leave.farewell = err, false
+		m.leave.err, m.leave.leaveGroup = err, false
 		return
 	}
 	m.machine.becomeLeaving(leaving{err: err})
 }
 
-// becomeEnded is done.
+// becomeEnded abandons all requests and reports the end of the shutdown.
 func (m *member) becomeEnded() {
 	m.state = Ended
-	for lane := range m.flights {
-		if m.flights[lane] != nil {
-			m.closeLane(m.flights[lane].lane)
+	for lane := range m.inFlight {
+		if m.inFlight[lane] != nil {
+			m.closeLane(m.inFlight[lane].lane)
 		}
 	}
-	m.out.Ended = &End{Err: m.leave.err, Left: m.leave.said, LeaveCode: m.leave.code}
+	m.out.Ended = &End{Err: m.leave.err, Left: m.leave.requested, LeaveCode: m.leave.code}
 }

@@ -7,57 +7,63 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// advanceStable starts a round if there is a reason, and shows that the member lives.
+// advanceStable starts a rebalance if one is due, and otherwise sends
+// heartbeats.
 func (m *Machine) advanceStable() {
 	switch {
 	case m.overdue == 0 || m.now < m.overdue:
 	case m.preparation.since > 0:
 		// A static member may have restarted as a release that never reports.
-		m.want(Reason{Preparing, "checking on postponed moves"})
+		m.requestRejoin(Reason{Preparing, "checking on postponed moves"})
 	default:
-		// Who was to give something up and join again has gone without the group noticing, as static members do.
-		m.want(Reason{FollowUpMissing, "the follow-up did not come"})
+		// The member that should have revoked and rejoined may be a static one
+		// that stopped without leaving.
+		m.requestRejoin(Reason{FollowUpMissing, "the follow-up did not come"})
 	}
 	switch {
 	case m.next.at > 0 && m.now >= m.next.at:
 		m.followUp()
-	case m.again != (Reason{}) && m.now >= m.gatherBy && m.next.at == 0: // a round that is to come serves as well
-		m.becomeRevoking(m.again, Never)
+	case m.rejoinReason != (Reason{}) && m.now >= m.gatherBy && m.next.at == 0: // else use the announced round
+		m.becomeRevoking(m.rejoinReason, Never)
 	default:
 		if m.nudge {
 			m.heartbeatAt = min(m.heartbeatAt, m.nudgeAt)
 		}
-		m.beat()
+		m.maybeHeartbeat()
 	}
 }
 
-// beat sends a heartbeat when one is due.
-func (m *Machine) beat() {
-	if m.generation == strategy.NoGeneration && !m.completing || m.node < 0 || m.flights[slotGroup] != nil || m.now < m.heartbeatAt {
+// maybeHeartbeat sends a heartbeat when one is due.
+func (m *Machine) maybeHeartbeat() {
+	if m.generation == strategy.NoGeneration && !m.completing || m.node < 0 ||
+		m.inFlight[slotGroup] != nil || m.now < m.heartbeatAt {
 		return
 	}
 	generation := m.generation
 	if m.completing {
 		generation = m.round
 	}
-	m.heartbeatAt = m.now + m.pulse()
+	m.heartbeatAt = m.now + m.heartbeatDelay()
 	if m.nudge && m.state == Stable {
 		m.nudge, m.nudgeAt = false, m.now+nudgePause
 	}
-	m.send(slotGroup, Group, generation, min(m.cfg.Request, m.cfg.Session/2), wire.Heartbeat{Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID, Generation: generation})
+	m.send(slotGroup, Group, generation, min(m.cfg.Request, m.cfg.Session/2), wire.Heartbeat{
+		Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID, Generation: generation,
+	})
 }
 
-// nudgePause is the least time between two heartbeats that nudges ask for, so that nudges are no burden to anybody.
+// nudgePause is the minimum interval between heartbeats caused by nudges.
 const nudgePause = 200 * time.Millisecond
 
-// nudged owes the coordinator a heartbeat. A member that is joining has no need for one; one that syncs has, as the nudge may have overtaken
-// its assignment.
+// nudged schedules a heartbeat. A joining member needs none. A syncing member
+// does, because the nudge may have overtaken its assignment.
 func (m *Machine) nudged() {
 	m.nudge = m.state == Stable || m.state == Syncing
 }
 
-// beaten is told how the group is. An answer that is about another generation than the present one says nothing.
-func (m *Machine) beaten(f *inFlightRequest, code wire.Code) {
+// handleHeartbeat applies a Heartbeat response, unless it is for another
+// generation.
+func (m *Machine) handleHeartbeat(f *inFlightRequest, code wire.Code) {
 	present := m.generation
 	if m.completing {
 		present = m.round
@@ -70,7 +76,7 @@ func (m *Machine) beaten(f *inFlightRequest, code wire.Code) {
 	}
 	switch {
 	case code == wire.None:
-		m.contact, m.calm = max(m.contact, f.sent), f.sent
+		m.contact, m.rebalanceFrom = max(m.contact, f.sent), f.sent
 		return
 	case code == wire.RebalanceInProgress:
 		m.contact = max(m.contact, f.sent)
@@ -85,25 +91,25 @@ func (m *Machine) beaten(f *inFlightRequest, code wire.Code) {
 		if m.state == Leaving && m.roundOver(f) {
 			return
 		}
-		m.trouble(code, "heartbeat refused")
+		m.handleError(code, "heartbeat refused")
 		return
 	default:
-		m.trouble(code, "heartbeat refused")
+		m.handleError(code, "heartbeat refused")
 		return
 	}
 	switch m.state {
 	case Stable:
 		if len(m.retained) > 0 {
-			m.next.at = min(m.next.at, m.now+m.next.grace) // whoever has begun the round, this member joins late
+			m.next.at = min(m.next.at, m.now+m.next.grace) // an owner joins last, whoever began the round
 			return
 		}
-		m.becomeRevoking(Reason{GroupRebalances, "the group is rebalancing"}, m.now+m.patience())
-		m.awaitLook()
+		m.becomeRevoking(Reason{GroupRebalances, "the group is rebalancing"}, m.now+m.revokeWait())
+		m.awaitMetadata()
 	case Assigning:
 		m.becomeRevoking(Reason{GroupRebalances, "the group is rebalancing"}, m.now)
-		m.awaitLook()
+		m.awaitMetadata()
 	case Revoking:
-		m.joinAt = min(m.joinAt, m.now+m.patience())
+		m.joinAt = min(m.joinAt, m.now+m.revokeWait())
 	case Leaving:
 		m.completing = false
 		m.adopt(f.generation)

@@ -2,22 +2,22 @@ package membership
 
 import "fmt"
 
-// A State is what the member is doing about the group. What it does about partitions, callbacks and commits is beside it: they go on in
-// every state.
+// A State is the member's position in the group protocol. Callbacks and commits
+// proceed independently of it.
 type State uint8
 
 // The states of a member.
 const (
 	Down          State = iota // not started
-	Discovering                // asking who coordinates the group, without being part of it
-	Revoking                   // part of the group, about to join; first gives up what it has to, and waits for that
+	Discovering                // finding the coordinator, without a generation
+	Revoking                   // revoking partitions before a join
 	Joining                    // has sent, or is about to repeat, a JoinGroup
 	Assigning                  // leads the new generation, and waits for its assignor
 	Syncing                    // waits for the assignment
-	Stable                     // part of the group
-	Rediscovering              // part of the group, asking who coordinates it now
-	Leaving                    // giving everything up; then says farewell
-	Ended                      // will not do anything again
+	Stable                     // has an assignment and sends heartbeats
+	Rediscovering              // finding the coordinator again, and keeping its partitions
+	Leaving                    // revoking all partitions, then leaving the group
+	Ended                      // shut down; ignores all inputs
 )
 
 var stateNames = [...]string{"down", "discovering", "revoking", "joining", "assigning", "syncing", "stable", "rediscovering", "leaving", "ended"}

@@ -10,10 +10,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// synced is given the assignment, or told why there is none.
-func (m *Machine) synced(f *inFlightRequest, r wire.SyncReply) {
+// handleSync applies a SyncGroup response.
+func (m *Machine) handleSync(f *inFlightRequest, r wire.SyncReply) {
 	m.completing = false
-	if m.state == Leaving && m.syncedLate(f, r.Code) {
+	if m.state == Leaving && m.handleLeavingSync(f, r.Code) {
 		return
 	}
 	switch {
@@ -24,8 +24,9 @@ func (m *Machine) synced(f *inFlightRequest, r wire.SyncReply) {
 		m.becomeRevoking(Reason{Interrupted, "another rebalance began"}, m.now)
 		return
 	case r.Code == wire.IllegalGeneration:
-		// The group went on, or its coordinator has forgotten the round. If it knows the member, it knows the claims too: what the member
-		// has applied is still its own.
+		// The group has moved on, or the coordinator has lost the round. It
+		// still knows the member and its claims, so the member keeps its
+		// partitions.
 		m.retry()
 		m.becomeRevoking(Reason{Interrupted, "the round is over"}, m.now)
 		return
@@ -34,7 +35,7 @@ func (m *Machine) synced(f *inFlightRequest, r wire.SyncReply) {
 		m.becomeRevoking(Reason{Interrupted, "the round was interrupted"}, m.now)
 		return
 	default:
-		m.trouble(r.Code, "sync refused")
+		m.handleError(r.Code, "sync refused")
 		return
 	}
 	a, err := protocol.DecodeAssignment(r.Assignment)
@@ -42,7 +43,7 @@ func (m *Machine) synced(f *inFlightRequest, r wire.SyncReply) {
 		err = fmt.Errorf("group %s, generation %d: decoding the leader's assignment failed: %w", m.cfg.Group,
 			m.round, err)
 		m.enter(m.round)
-		m.becomeLeaving(leaving{farewell: m.cfg.InstanceID == "", reason: "bad assignment", err: err})
+		m.becomeLeaving(leaving{leaveGroup: m.cfg.InstanceID == "", reason: "bad assignment", err: err})
 		return
 	}
 	m.syncTook = m.now - m.joinedAt
@@ -51,29 +52,31 @@ func (m *Machine) synced(f *inFlightRequest, r wire.SyncReply) {
 		m.compareWithFormer(given, &a, r.Assignment)
 	}
 	m.apply(given, a.UserData)
-	// How long the answer was under way, and how long the sync had waited, is not known: when it took long, a heartbeat tells whether the
-	// assignment still holds.
-	m.contact, m.calm = m.now, f.sent
+	// A slow response may already be stale, so check it with a heartbeat.
+	m.contact, m.rebalanceFrom = m.now, f.sent
 	if m.now-f.sent > m.cfg.Heartbeat {
 		m.heartbeatAt = m.now
 	}
 }
 
-// enter makes a generation the one to claim and commit with.
+// enter sets the generation for claims and commits.
 func (m *Machine) enter(generation int32) {
 	if m.generation != generation {
-		m.confirmAt = m.now                  // commits of the one before are refused by now
-		m.commitAt, m.commitTries = m.now, 0 // and what was refused for that need not wait
+		m.repairAt = m.now                   // the broker now rejects the commits in doubt
+		m.commitAt, m.commitTries = m.now, 0 // retry rejected commits at once
 	}
 	m.generation = generation
 }
 
-// apply takes over an assignment. What the member claimed and is not given goes, and then the group needs another round to hand it on.
+// apply installs an assignment. Claimed partitions that it omits are revoked,
+// or lost if the member missed a round.
 func (m *Machine) apply(given set, userData []byte) {
 	last := m.generation
 	m.enter(m.round)
 	if m.state != Leaving {
-		m.out.Assigned = &Assigned{Generation: m.round, Protocol: m.protocol, Leader: m.leader, Partitions: given, UserData: userData}
+		m.out.Assigned = &Assigned{
+			Generation: m.round, Protocol: m.protocol, Leader: m.leader, Partitions: given, UserData: userData,
+		}
 		m.awaitUserData()
 	}
 	if m.missed {
@@ -82,19 +85,20 @@ func (m *Machine) apply(given set, userData []byte) {
 	}
 	m.missed = false
 	if m.state == Leaving {
-		return // all it wanted was a generation to commit with
+		return // a leaving member needs only the generation, to commit
 	}
 	m.previous, m.applied = given, appliedRound{m.round, m.plan}
 	m.follow(given, userData)
 }
 
-// compareWithFormer asks for another round if the group takes a static member for what it was before it was restarted.
+// compareWithFormer requests a rebalance if a restarted static member got an
+// assignment computed from its old metadata.
 func (m *Machine) compareWithFormer(given set, a *protocol.Assignment, encoded []byte) {
 	if slices.ContainsFunc(given, func(p strategy.TopicPartition) bool { return !m.subscribes(p.Topic) }) {
-		m.want(Reason{Subscribed, "the former self subscribed to more"})
+		m.requestRejoin(Reason{Subscribed, "the former self subscribed to more"})
 	}
-	if m.again == (Reason{}) && m.mayHaveChanged(a, encoded) {
-		m.want(Reason{SaysOther, "the group knows the member as it was before it was restarted"})
+	if m.rejoinReason == (Reason{}) && m.mayHaveChanged(a, encoded) {
+		m.requestRejoin(Reason{SaysOther, "the group knows the member as it was before it was restarted"})
 	}
 }
 
@@ -102,7 +106,7 @@ func (m *Machine) compareWithFormer(given set, a *protocol.Assignment, encoded [
 // from this one. See [protocol.Conversion] for those without a checksum.
 func (m *Machine) mayHaveChanged(a *protocol.Assignment, encoded []byte) bool {
 	if slices.ContainsFunc(m.cfg.Offers, func(o Offer) bool { return o.Raw && o.Name == m.protocol }) {
-		return false // no leader confirms anything
+		return false // raw user data carries no checksum
 	}
 	if len(a.UserData) > 0 {
 		u, _, err := protocol.DecodeUserData(a.UserData)
@@ -110,7 +114,7 @@ func (m *Machine) mayHaveChanged(a *protocol.Assignment, encoded []byte) bool {
 			u.Conversion != 0 && u.Conversion != cmp.Or(m.cfg.Conversion, protocol.ConversionUnstated))
 	}
 	if a.Version != protocol.Newest {
-		return false // the leader is another client, which confirms nothing
+		return false // the leader is another client, which sends no checksum
 	}
 	self := &strategy.Member{Labels: m.cfg.Labels, Capacity: m.cfg.Capacity, Draining: m.draining}
 	return a.UserData != nil || m.cfg.OwnAssignors || !protocol.Plain(self) || !m.cfg.Conversion.DropsChecksum(self) ||

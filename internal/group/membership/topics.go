@@ -25,8 +25,8 @@ func (m *member) setKnown(topics []TopicCount) {
 	m.noticeRecreated()
 }
 
-// forgetTopics drops what is known of topics that the member neither reads nor has anything of, and notes which it does not read as they are
-// gone.
+// forgetTopics records the deleted topics in gone. It drops the state of
+// unsubscribed topics in which the member has no partitions.
 func (m *member) forgetTopics(gone []string) {
 	has := map[string]bool{}
 	for _, p := range m.announced.plus(m.assigned) {
@@ -39,7 +39,8 @@ func (m *member) forgetTopics(gone []string) {
 	maps.DeleteFunc(m.ids, func(t string, _ [16]byte) bool { return !m.subscribes(t) && !has[t] })
 }
 
-// noticeShrunk notes which of the member's partitions topics have lost since the look before.
+// noticeShrunk records the member's partitions that have disappeared since the
+// previous metadata.
 func (m *member) noticeShrunk(before []TopicCount) {
 	for _, t := range before {
 		if n, _ := m.count(t.Topic); n < t.Partitions {
@@ -50,8 +51,9 @@ func (m *member) noticeShrunk(before []TopicCount) {
 	m.forgetVanished()
 }
 
-// forgetVanished drops what is known of deleted partitions and topics once the member is rid of them. If it is given some of that name again,
-// they are a successor's, which it may not have seen yet.
+// forgetVanished forgets deleted partitions and topics once the member no
+// longer holds them. If they are assigned again, they belong to a recreated
+// topic.
 func (m *member) forgetVanished() {
 	m.vanished = m.vanished.filter(func(p strategy.TopicPartition) bool {
 		n, _ := m.count(p.Topic)
@@ -64,8 +66,9 @@ func (m *member) forgetVanished() {
 	})
 }
 
-// noticeRecreated loses what the member had of topics whose like-named successors it has now. Offsets of the one say nothing about the
-// other, so no commit must follow. The successor's are assigned when that is done.
+// noticeRecreated loses the partitions of topics whose id has changed, so that
+// old offsets are not committed to the new topic. They are assigned again after
+// Lost.
 func (m *member) noticeRecreated() {
 	for _, t := range m.known {
 		if t.ID == ([16]byte{}) || !m.subscribes(t.Topic) {
@@ -80,8 +83,9 @@ func (m *member) noticeRecreated() {
 	}
 }
 
-// gone says whether a partition of a topic that is subscribed to, or was, has been seen to go. That the member does not know of it is not enough:
-// the leader assigns new partitions before the others have looked.
+// gone reports whether the member has seen p deleted. Absence from the metadata
+// is not enough: the leader may assign a new partition before this member
+// refreshes.
 func (m *member) gone(p strategy.TopicPartition) bool {
 	return m.ended[p.Topic] || m.subscribes(p.Topic) && m.vanished.has(p)
 }
@@ -91,7 +95,7 @@ func (m *member) subscribes(topic string) bool {
 	return ok
 }
 
-// subscribed is what is known of the topics that the member reads.
+// subscribed returns the metadata of the subscribed topics.
 func (m *member) subscribed() []TopicCount {
 	var out []TopicCount
 	for _, t := range m.topics {
@@ -103,7 +107,9 @@ func (m *member) subscribed() []TopicCount {
 }
 
 func (m *member) count(topic string) (int32, bool) {
-	i, ok := slices.BinarySearchFunc(m.known, topic, func(t TopicCount, name string) int { return cmp.Compare(t.Topic, name) })
+	i, ok := slices.BinarySearchFunc(m.known, topic, func(t TopicCount, name string) int {
+		return cmp.Compare(t.Topic, name)
+	})
 	if !ok {
 		return 0, false
 	}

@@ -8,27 +8,28 @@ import (
 	"github.com/assignkit/assignkit/internal/group/protocol"
 )
 
-// want has the member rebalance as soon as it can.
-func (m *Machine) want(r Reason) { m.again, m.gatherBy = r, 0 }
+// requestRejoin starts a rebalance as soon as possible.
+func (m *Machine) requestRejoin(r Reason) { m.rejoinReason, m.gatherBy = r, 0 }
 
-// gather has it rebalance when [Config.Gather] has passed since the first change that is to be part of that, which is the reason.
+// gather requests a rebalance [Config.Gather] after the first pending change.
+// That change supplies the reason.
 func (m *Machine) gather(r Reason) { m.gatherFor(r, m.cfg.Gather) }
 
 func (m *Machine) gatherFor(r Reason, wait Time) {
-	if m.again == (Reason{}) {
-		m.again, m.gatherBy = r, Never
+	if m.rejoinReason == (Reason{}) {
+		m.rejoinReason, m.gatherBy = r, Never
 	}
 	m.gatherBy = min(m.gatherBy, m.now+wait)
 }
 
-// awaitLook has the driver look at the topics before the next join.
-func (m *Machine) awaitLook() {
+// awaitMetadata makes the next join wait for a metadata refresh.
+func (m *Machine) awaitMetadata() {
 	if m.cfg.Look > 0 {
-		m.out.Look, m.lookBy = true, m.now+m.cfg.Look
+		m.out.Look, m.metadataBy = true, m.now+m.cfg.Look
 	}
 }
 
-// drain has partitions moved away, if the leader can be told.
+// drain asks the leader to move all partitions away.
 func (m *Machine) drain() {
 	switch {
 	case m.cfg.sticky():
@@ -39,7 +40,7 @@ func (m *Machine) drain() {
 	}
 }
 
-// setCapacity changes how much the member takes. One that is about to leave says what leaving has it say.
+// setCapacity changes the capacity, unless the member is shutting down.
 func (m *Machine) setCapacity(to int32) {
 	switch {
 	case m.parting != nil || m.state == Leaving:
@@ -51,7 +52,6 @@ func (m *Machine) setCapacity(to int32) {
 	}
 }
 
-// setLabels changes what the member says of itself.
 func (m *Machine) setLabels(to map[string]string) {
 	if m.describable(to, m.cfg.Capacity) && !maps.Equal(to, m.cfg.Labels) {
 		m.cfg.Labels = maps.Clone(to)
@@ -59,7 +59,8 @@ func (m *Machine) setLabels(to map[string]string) {
 	}
 }
 
-// describable says whether assignors can be told this, and else has the input refused.
+// describable reports whether every offer can encode these labels and capacity.
+// If not, it sets Output.Refused.
 func (m *Machine) describable(labels map[string]string, capacity int32) bool {
 	if m.cfg.sticky() && (len(labels) > 0 || capacity > 1) {
 		m.out.Refused = ErrSticky
@@ -76,7 +77,6 @@ func (m *Machine) describable(labels map[string]string, capacity int32) bool {
 	return true
 }
 
-// subscribe changes what the member reads.
 func (m *Machine) subscribe(in Subscribe) {
 	changed := m.setTopics(in)
 	if in.UserData != nil {
@@ -88,21 +88,21 @@ func (m *Machine) subscribe(in Subscribe) {
 		m.gather(Reason{Subscribed, "the subscription changed"})
 	}
 	if in.Known != nil {
-		m.learn(in.Known)
+		m.applyMetadata(in.Known)
 	}
 }
 
-// learn takes over what is known of topics, and notices changes.
-func (m *Machine) learn(topics []TopicCount) {
+// applyMetadata stores the metadata and checks it for changes.
+func (m *Machine) applyMetadata(topics []TopicCount) {
 	m.setKnown(topics)
-	m.watch()
+	m.checkTopics()
 }
 
-// watch asks for a round if topics are no longer as they were when the present
-// assignment was made. Every member compares with what it knew before it
-// joined, the leader also with its plan; so a change is noticed whoever sees it
-// first. A topic of the plan that only others read may not be known yet.
-func (m *Machine) watch() {
+// checkTopics requests a rebalance if topics have changed since the assignment.
+// Every member compares with its metadata at the last join. The leader also
+// compares with the assignor's input, skipping topics that Metadata has not
+// listed yet.
+func (m *Machine) checkTopics() {
 	if !slices.Equal(m.subscribed(), m.baseline) {
 		m.gather(Reason{TopicsChanged, "topics changed"})
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// joins returns what the joins of the last step say to the first assignor.
+// joins decodes the first offer of each join in the last step.
 func (r *rig) joins() (said []protocol.Subscription, described []protocol.UserData) {
 	r.t.Helper()
 	for _, q := range r.out.Requests {
@@ -32,7 +32,7 @@ func (r *rig) joins() (said []protocol.Subscription, described []protocol.UserDa
 	return said, described
 }
 
-// next goes to the next time at which the machine wants to be woken, and answers heartbeats.
+// next advances to the machine's wake time and responds to heartbeats.
 func (r *rig) next() {
 	r.t.Helper()
 	if r.out.Wake == Never {
@@ -47,7 +47,8 @@ func (r *rig) next() {
 	}
 }
 
-// What changes within the window is said with one join, at its end; the member goes on with what it has, and lives, meanwhile.
+// Changes within Config.Gather share one join. Processing and heartbeats
+// continue meanwhile.
 func TestChangesGather(t *testing.T) {
 	r := newRig(t, Config{Gather: time.Second, Heartbeat: 300 * time.Millisecond})
 	r.stable()
@@ -93,7 +94,7 @@ func TestChangesGather(t *testing.T) {
 	}
 }
 
-// What is asked for at once does not wait for the window, and takes what waits in it along.
+// Rejoin does not wait for Config.Gather, and includes the pending changes.
 func TestRejoinDoesNotGather(t *testing.T) {
 	r := newRig(t, Config{Gather: time.Second})
 	r.stable()
@@ -165,7 +166,7 @@ func TestCapacity(t *testing.T) {
 	}
 }
 
-// A member that has drained and is given capacity again leaves as one that has not drained.
+// Setting a capacity ends draining, including its effect on shutdown.
 func TestCapacityEndsDraining(t *testing.T) {
 	for back, farewell := range map[bool]bool{false: true, true: false} {
 		r := newRig(t, Config{InstanceID: "i"})
@@ -205,9 +206,9 @@ func TestDescriptionBesideSticky(t *testing.T) {
 	}
 }
 
-// Who hears that somebody else has begun a rebalance looks at the topics first, so that what is new is part of it, and waits for that no
-// longer than it may.
-func TestJoinWaitsForLook(t *testing.T) {
+// A member refreshes metadata before it joins another member's rebalance. It
+// waits at most Config.Look.
+func TestJoinWaitsForMetadata(t *testing.T) {
 	const wait = 250 * time.Millisecond
 	for name, looks := range map[string]bool{"looked": true, "too slow": false} {
 		r := newRig(t, Config{Look: wait})
@@ -234,14 +235,14 @@ func TestJoinWaitsForLook(t *testing.T) {
 		}
 		r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
 		r.reply(wire.SyncReply{Assignment: assignment(t, 0, 1)})
-		if r.step(Looked{}); r.m.State() != Stable || r.m.again != (Reason{}) {
-			t.Errorf("%s: wants %v: %s", name, r.m.again, r.m.Describe())
+		if r.step(Looked{}); r.m.State() != Stable || r.m.rejoinReason != (Reason{}) {
+			t.Errorf("%s: wants %v: %s", name, r.m.rejoinReason, r.m.Describe())
 		}
 	}
 }
 
-// What a member has of a topic that it does not subscribe to any more is revoked, unless the topic is no more: then nothing of it is
-// committed, until there is one of that name again.
+// Partitions of an unsubscribed topic are revoked. If the topic was deleted,
+// they cannot be committed until it exists again.
 func TestTopicsGone(t *testing.T) {
 	for name, gone := range map[string][]string{"given up": nil, "deleted": {"t"}} {
 		r := newRig(t, Config{})
@@ -261,7 +262,8 @@ func TestTopicsGone(t *testing.T) {
 	}
 }
 
-// A topic of a pattern that is deleted and made anew while its loss is under way is another one.
+// A pattern's topic that is recreated while its partitions are being released
+// counts as a new topic.
 func TestTopicGoneAndBack(t *testing.T) {
 	topic := func(id byte) Metadata {
 		return Metadata{Topics: []TopicCount{{Topic: "t", Partitions: 2, ID: [16]byte{id}}}}
@@ -278,7 +280,7 @@ func TestTopicGoneAndBack(t *testing.T) {
 	}
 }
 
-// Nobody who is to stay says farewell, and nothing is handed over for it.
+// Leave with Stay sends no LeaveGroup and hands nothing over.
 func TestLeaveAndStay(t *testing.T) {
 	for _, instance := range []string{"", "i"} {
 		for _, in := range []Leave{{Stay: true}, {Stay: true, Prompt: true}, {Stay: true, Farewell: true}} {

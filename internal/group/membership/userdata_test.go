@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// sentAlong returns what the join that was sent last sends along of the assignor's, "nothing" if it does not, and false if none was sent.
+// sentAlong returns the assignor's user data in the last join, or "nothing". It
+// returns false if no join was sent.
 func (r *rig) sentAlong() (string, bool) {
 	r.t.Helper()
 	for _, q := range r.out.Requests {
@@ -32,7 +33,8 @@ func (r *rig) sentAlong() (string, bool) {
 
 func userData(text string) UserData { return UserData{ByName: map[string][]byte{"c": []byte(text)}} }
 
-// What assignors send along is owed after Start and after each assignment: a join waits for it, and no longer than it may.
+// After Start and after each assignment, a join waits up to Config.UserData for
+// fresh user data.
 func TestJoinWaitsForUserData(t *testing.T) {
 	const wait = 2 * time.Second
 	expect := func(r *rig, want string, sent bool) {
@@ -50,7 +52,7 @@ func TestJoinWaitsForUserData(t *testing.T) {
 	r.step(userData("first"))
 	expect(r, "first", true)
 	r.reply(wire.JoinReply{Code: wire.MemberIDRequired, MemberID: "me"})
-	expect(r, "first", true) // and nothing is owed anew
+	expect(r, "first", true) // no fresh user data is needed
 	r.reply(wire.JoinReply{MemberID: "me", Generation: 1, Protocol: "c", Leader: "other"})
 	r.reply(wire.SyncReply{Assignment: assignment(t, 0, 1)})
 	r.step(CallbackDone{ID: r.out.Callback.ID})
@@ -63,7 +65,7 @@ func TestJoinWaitsForUserData(t *testing.T) {
 	}
 	r.now++
 	r.step(Tick{})
-	expect(r, "nothing", true) // not what it said before
+	expect(r, "nothing", true) // stale user data is dropped
 	r.reply(wire.JoinReply{Code: wire.CoordinatorLoading})
 	r.step(userData("late"))
 	r.now += time.Minute / 30
@@ -76,7 +78,7 @@ func TestJoinWaitsForUserData(t *testing.T) {
 	expect(r, "in time", true)
 }
 
-// When the member began is told to those who look at that, always the same.
+// Only assignors that ask for the start time get it, and it never changes.
 func TestStartedIsTold(t *testing.T) {
 	began := time.UnixMilli(1_700_000_000_123)
 	for _, told := range [][]string{nil, {"other"}, {"c"}} {

@@ -1,4 +1,4 @@
-// Assignment: what a member is given, the assignment in a SyncGroup response.
+// The wire format of an assignment:
 //
 //	v0..v3  int16 version | []{string topic, []int32 partitions} partitions | bytes userData
 
@@ -11,15 +11,16 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// An Assignment is what a member is given.
+// An Assignment is the payload of a SyncGroup response.
 type Assignment struct {
 	Version    int16
 	Partitions []strategy.TopicPartitions
 	UserData   []byte // nil is null, which is not the same as empty
 }
 
-// AppendBinary appends a to b. Topics and partitions keep their order, as Java's do; topics without partitions are left out. A version
-// that does not exist and names too long for the format are refused, with b returned as it was.
+// AppendBinary appends a to b. Like Java, it keeps the order of topics and
+// partitions. It omits topics without partitions. For an unknown version or an
+// overlong name, it returns b unchanged and an error.
 func (a *Assignment) AppendBinary(b []byte) ([]byte, error) {
 	if a.Version < 0 || a.Version > Newest {
 		return b, fmt.Errorf("assignment: version %d is not within 0..%d", a.Version, Newest)
@@ -34,10 +35,11 @@ func (a *Assignment) AppendBinary(b []byte) ([]byte, error) {
 	return appendBytes(b, a.UserData), nil
 }
 
-// DecodeAssignment reads an assignment. UserData is part of data, nothing else is.
+// DecodeAssignment decodes an assignment. Only UserData aliases data.
 //
-// Versions above [Newest] are read as that, and bytes behind the last field are passed over. No data at all is what a broker sends to a
-// member that the leader left out: an assignment of nothing. Anything else is a [*DecodeError].
+// It reads later versions as [Newest] and ignores trailing bytes. Empty data is
+// an empty assignment, which brokers send to members that the leader omitted.
+// Errors are of type [*DecodeError].
 func DecodeAssignment(data []byte) (Assignment, error) {
 	if len(data) == 0 {
 		return Assignment{}, nil

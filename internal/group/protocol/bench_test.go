@@ -9,10 +9,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// What a leader does between JoinGroup's response and SyncGroup's request, where members say in their subscriptions what they own.
+// BenchmarkLeader measures the leader's decoding and encoding, with claims in
+// the subscriptions.
 func BenchmarkLeader(b *testing.B) { shapes(b, CooperativeStickyName) }
 
-// The same where members say it in their user data, and are sent it there as well.
+// BenchmarkLeaderSticky does the same with claims in the user data.
 func BenchmarkLeaderSticky(b *testing.B) { shapes(b, StickyName) }
 
 func shapes(b *testing.B, name string) {
@@ -75,7 +76,8 @@ func leader(b *testing.B, g *strategy.Group, name string) {
 	})
 }
 
-// joined returns what the members of g would send, with this project's user data where the name allows.
+// joined returns what the members of g would send, with this project's user
+// data where the name allows.
 func joined(tb testing.TB, g *strategy.Group, name string) []JoinMember {
 	tb.Helper()
 	members := make([]JoinMember, len(g.Members))

@@ -10,16 +10,18 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Checksum is one of what a member says of itself that a restart may change: topics, rack, labels, capacity, draining. It is never 0. A group that
-// puts a static member in the place of its former self does not ask what it says now, so that the leader tells static members by
-// [UserData.Heard] what it has heard of them.
+// Checksum hashes a member's topics, rack, labels, capacity and draining flag.
+// It is never 0.
+//
+// A restarted static member gets its old assignment without a rebalance. It
+// compares its checksum with [UserData.Heard] to find out whether it needs one.
 func Checksum(topics []string, rack string, u *UserData) uint64 {
 	h := fnv.New64a()
 	var length [4]byte
 	write := func(texts ...string) {
 		for _, t := range texts {
 			binary.BigEndian.PutUint32(length[:], uint32(len(t)))
-			_, _ = h.Write(length[:]) // which never fails
+			_, _ = h.Write(length[:]) // never fails
 			_, _ = h.Write([]byte(t))
 		}
 	}
@@ -34,8 +36,8 @@ func Checksum(topics []string, rack string, u *UserData) uint64 {
 	return max(h.Sum64(), 1)
 }
 
-// Contradicts reports whether an assignment's user data shows that the leader
-// heard something else of a static member than self.
+// Contradicts reports whether an assignment's user data shows that it was
+// computed from outdated metadata of this static member.
 func Contradicts(userData []byte, topics []string, rack string, self *UserData) bool {
 	u, _, err := DecodeUserData(userData)
 	return err == nil && (u.Heard != 0 && u.Heard != Checksum(topics, rack, self) ||

@@ -6,7 +6,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Whatever a member changes of what it says, its checksum is another; what means the same has the same.
+// Any change of metadata changes the checksum. Equivalent metadata does not.
 func TestChecksum(t *testing.T) {
 	type said struct {
 		topics []string
@@ -40,7 +40,7 @@ func TestChecksum(t *testing.T) {
 	}
 }
 
-// Static members hear what the leader has heard of them, if they can read it and there is room.
+// Static members get their checksum if they can decode it and it fits.
 func TestHeard(t *testing.T) {
 	said := UserData{Labels: map[string]string{"zone": "a"}, Capacity: 3}
 	metadata := func(u *UserData) []byte {

@@ -5,28 +5,30 @@ import (
 	"fmt"
 )
 
-// What can be wrong with the bytes of a [DecodeError].
+// Causes of a [DecodeError].
 var (
-	// ErrTruncated means: the bytes end before the field does, or a length reaches past their end.
+	// ErrTruncated means that a field extends past the end of the data.
 	ErrTruncated = errors.New("unexpected end of data")
-	// ErrLength means: a length is negative where there is no such length.
+	// ErrLength means that a length is invalid for its field.
 	ErrLength = errors.New("the length is negative")
-	// ErrVersion means: the version is below 0, so the bytes are no such format at all.
+	// ErrVersion means that the version is negative.
 	ErrVersion = errors.New("the version is negative")
-	// ErrText means: a name is not UTF-8.
+	// ErrText means that a name is not UTF-8.
 	ErrText = errors.New("the text is not UTF-8")
-	// ErrOrder means: what has to ascend does not, or something is there twice.
+	// ErrOrder means that tags or label keys are unsorted or repeated.
 	ErrOrder = errors.New("out of order")
 )
 
 var (
-	// ErrLimit means: something is larger than its format allows. Writers return it, and readers of [UserData].
+	// ErrLimit means that a value exceeds its format's limits. Encoders and
+	// [DecodeUserData] return it.
 	ErrLimit = errors.New("limit exceeded")
-	// ErrNoMetadata is what the leader remarks about a member that joined without metadata. Such a member reads nothing.
+	// ErrNoMetadata marks a member that joined without metadata. Such a member
+	// subscribes to nothing.
 	ErrNoMetadata = errors.New("the member sent no metadata")
 )
 
-// A DecodeError says where bytes stop making sense.
+// A DecodeError gives the position and cause of malformed data.
 type DecodeError struct {
 	Format string // "subscription", "assignment", "sticky user data" or "user data"
 	Field  string // such as "topics[3]"

@@ -2,8 +2,8 @@ package protocol
 
 import "github.com/assignkit/assignkit/strategy"
 
-// Fit is the beginning of a list that takes at most so many bytes as an item of user data. What hints say of more partitions than there is
-// room for is left out: without it nothing is wrong, only slower.
+// Fit returns the longest prefix of list that fits in a user data item of room
+// bytes. Truncating a hint is safe: it only slows a hand-over down.
 func Fit(list []strategy.TopicPartitions, room int) []strategy.TopicPartitions {
 	room -= itemHead + 4
 	for i := range list {
@@ -21,12 +21,12 @@ func Fit(list []strategy.TopicPartitions, room int) []strategy.TopicPartitions {
 	return list
 }
 
-// HintRoom is how many bytes of user data hints may take in all beside what an assignor of one's own sends.
+// HintRoom returns the bytes left for hints beside the assignor's user data.
 func HintRoom(assignor []byte) int {
 	return MaxUserData - len(userDataHead) - 1 - 4 - 4 - len(assignor) - 2*itemHead - 8
 }
 
-// Fits says whether there is room for u beside what an assignor sends.
+// Fits reports whether u can be encoded together with the assignor's user data.
 func (u *UserData) Fits(assignor []byte) bool {
 	own := *u
 	own.Assignor = assignor

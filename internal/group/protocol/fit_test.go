@@ -9,7 +9,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// What fits is a beginning of the list, not too large, and nothing more would have fitted.
+// Fit returns the longest prefix that fits.
 func TestFit(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		sorted := flat(partitionLists(t, "list"))

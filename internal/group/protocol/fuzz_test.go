@@ -14,20 +14,22 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// bounded fails the test if decode allocates out of proportion to size bytes of input, and runs it.
+// bounded runs decode, and fails if it allocates too much for size bytes of
+// input.
 func bounded(t *testing.T, size int, decode func()) {
 	t.Helper()
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	decode()
 	runtime.ReadMemStats(&after)
-	// 40 bytes for an entry of 6, 100 for a name of 3 or 4 that is new; and what runs beside the test.
+	// A 6-byte entry allocates 40 bytes, and a short new name 100. The constant
+	// allows for other goroutines.
 	if got, most := after.TotalAlloc-before.TotalAlloc, uint64(64*size+64<<10); got > most {
 		t.Errorf("%d bytes are allocated for %d of input", got, size)
 	}
 }
 
-// The worst that can be said in few bytes.
+// These inputs maximise the allocation per byte.
 func TestBounded(t *testing.T) {
 	array := func(n int, entry func(i int) string) []byte {
 		b := binary.BigEndian.AppendUint32(nil, uint32(n))
@@ -61,7 +63,7 @@ func TestBounded(t *testing.T) {
 	}
 }
 
-// seed adds everything that Java wrote, and the odd things that others do.
+// seed adds Java's encodings and other clients' deviations to the corpus.
 func seed(f *testing.F, more ...string) {
 	f.Helper()
 	file, err := os.ReadFile("../../../testdata/cases/java-wire.jsonl")
@@ -76,7 +78,7 @@ func seed(f *testing.F, more ...string) {
 	}
 }
 
-// checkError demands that an error say where.
+// checkError checks that an error gives its position.
 func checkError(t *testing.T, data []byte, err error) {
 	t.Helper()
 	var e *DecodeError
@@ -183,7 +185,8 @@ func FuzzUserData(f *testing.F) {
 	})
 }
 
-// Members of any kind, each a byte of flags, two of length and so many of metadata, say together what each of them says alone.
+// Members must decode the same in a group as alone. The input has a flag byte,
+// a two-byte length and the metadata for each.
 func FuzzLeader(f *testing.F) {
 	one := func(flags byte, hex string) []byte {
 		raw := unhex(f, hex)
@@ -234,7 +237,8 @@ func split(data []byte) (members []JoinMember, name string) {
 	return members, name
 }
 
-// alone compares what a member says in the group with what it says alone, and adds the topics that it reads.
+// alone decodes a member separately, compares the result with m, and records
+// its topics.
 func alone(t *testing.T, name string, from *JoinMember, m *strategy.Member, remark error, topics map[string]bool) {
 	t.Helper()
 	s, err := DecodeSubscription(from.Metadata)
@@ -273,7 +277,8 @@ func alone(t *testing.T, name string, from *JoinMember, m *strategy.Member, rema
 	}
 }
 
-// lead demands that the group make sense to assignors, and that giving everybody what it claims be written as it is elsewhere.
+// lead checks that the group is valid, and that assigning each member its
+// claims encodes correctly.
 func lead(t *testing.T, j *Join) {
 	t.Helper()
 	topics := make([]strategy.Topic, 0, len(j.Topics))
@@ -296,7 +301,7 @@ func lead(t *testing.T, j *Join) {
 	}
 	for i := range out {
 		want := Assignment{Version: Newest, Partitions: j.Members[i].Owned}
-		switch heard := j.heard[i]; {
+		switch heard := j.checksums[i]; {
 		case j.name == StickyName:
 			want.UserData, _ = AppendSticky(nil, want.Partitions, 9)
 		case heard != 0:

@@ -1,4 +1,4 @@
-// The leader's side of a round, first half: from what the broker lists in its JoinGroup response to a group that can be assigned.
+// This file turns the leader's JoinGroup response into an assignor's input.
 
 package protocol
 
@@ -19,42 +19,44 @@ type JoinMember struct {
 	Metadata   []byte // a [Subscription]
 }
 
-// A Join is what the members of a group said when they joined.
+// A Join holds the decoded metadata of a group's members.
 type Join struct {
-	// Members are in the order of [strategy.Member.Compare]. Members that sent the same bytes for their topics have the same slice of
-	// them, sorted. Claims, subscriptions and names share their memory, and the members' metadata is still in use, for user data and
-	// by [Join.EncodeAssignments]: none of it may be changed.
+	// Members is sorted by [strategy.Member.Compare]. Members with identical
+	// topic lists share one sorted slice. Do not modify the members or the
+	// metadata that they were decoded from: [Join.EncodeAssignments] reuses
+	// both.
 	Members []strategy.Member
 	// Topics has every topic that a member subscribes to, sorted.
 	Topics []string
-	// Follows says of each member whether it does as a [FollowUp] says.
+	// Follows says whether each member obeys a [FollowUp].
 	Follows []bool
-	// Started says of each member when it began, by its own clock; zero if it does not say.
+	// Started has each member's start time by its own clock, or zero.
 	Started []time.Time
-	// Nudge says of each member where it hears nudges; zero if it does not.
+	// Nudge has each member's address for rebalance notifications, or zero.
 	Nudge []netip.AddrPort
-	// Preparations has what each member says about warming up.
+	// Preparations has each member's preparation state.
 	Preparations []Preparation
 	// Conversions has each member's choice; zero if it does not say.
 	Conversions []Conversion
 	// Released has, by id, the last assignment of each member that claims nothing.
 	Released map[string]*Previous
-	// Remarks says what was odd, in the order of the members.
+	// Remarks lists problems with the metadata, in member order.
 	Remarks []Remark
 
-	heard  []uint64 // of each member that is to be told, else 0
-	name   string   // of the assignor, on the wire
-	raw    bool     // see [IsRaw]
-	claims [][]byte // of each member, the bytes that its Owned was read from, where they are as this package would write them
+	checksums []uint64 // by member; 0 unless it is static and sent a UserData
+	name      string   // the assignor's wire name
+	raw       bool     // see [IsRaw]
+	claims    [][]byte // each member's encoded Owned, if an assignment can reuse the bytes
 }
 
-// A Remark is about one member's metadata.
+// A Remark is a problem with one member's metadata.
 type Remark struct {
 	Member string
-	// SetAside members are in the group without a subscription or claims, so they get nothing, as nobody knows what they asked for.
+	// SetAside means that the subscription was unreadable. The member stays in
+	// the group, but gets no partitions.
 	SetAside bool
-	// Err is [ErrNoMetadata], or a [*DecodeError]: about the subscription if the member is set aside, else about its user data, which
-	// then counts as if it had not been sent.
+	// Err is [ErrNoMetadata] or a [*DecodeError]. Without SetAside, a decode
+	// error concerns only the user data, which is ignored.
 	Err error
 }
 
@@ -65,12 +67,14 @@ func (r Remark) String() string {
 	return fmt.Sprintf("member %q: %v", r.Member, r.Err)
 }
 
-// DecodeJoin reads what members said, in any order, to the leader of a group that uses the assignor with this wire name. It never fails:
-// what makes no sense is remarked, and everybody else is in the group as if it had not been there.
+// DecodeJoin decodes the members' metadata for the assignor with this wire
+// name. It never fails: malformed metadata yields a [Remark] and affects only
+// that member.
 //
-// Claims are where [Subscription.Claims] says; those of an eager member that claims nothing there, and is not one of [StickyName], are what
-// it previously had, if its user data tells. Labels, capacity and draining are taken off a member's user data, if it is a [UserData],
-// and its assignor's part becomes the member's UserData; other user data becomes that as it is.
+// Claims come from [Subscription.Claims], or from [UserData.Previous] for an
+// eager member that claims nothing. A [UserData] is unpacked into the member's
+// fields, with the assignor's part as its UserData. Other user data is passed
+// on unchanged.
 func DecodeJoin(name string, members []JoinMember) *Join { return decodeJoin(name, members, false) }
 
 func decodeJoin(name string, members []JoinMember, raw bool) *Join {
@@ -79,7 +83,11 @@ func decodeJoin(name string, members []JoinMember, raw bool) *Join {
 	for i := range members {
 		size += len(members[i].Metadata)
 	}
-	j := &Join{Members: make([]strategy.Member, len(members)), Follows: make([]bool, len(members)), Started: make([]time.Time, len(members)), Nudge: make([]netip.AddrPort, len(members)), heard: make([]uint64, len(members)), name: name, claims: make([][]byte, len(members))}
+	j := &Join{
+		Members: make([]strategy.Member, len(members)), Follows: make([]bool, len(members)),
+		Started: make([]time.Time, len(members)), Nudge: make([]netip.AddrPort, len(members)),
+		checksums: make([]uint64, len(members)), name: name, claims: make([][]byte, len(members)),
+	}
 	j.Preparations, j.Conversions = make([]Preparation, len(members)), make([]Conversion, len(members))
 	j.raw = raw
 	p := newPool(size)
@@ -130,7 +138,7 @@ func (j *Join) member(i int, from *JoinMember, p *pool) {
 	}
 }
 
-// userData opens a member's user data, if it is this project's.
+// userData unpacks a member's user data if it is a [UserData].
 func (j *Join) userData(i int, p *pool) {
 	m := &j.Members[i]
 	u, ok, err := decodeUserData(m.UserData, p)
@@ -143,7 +151,7 @@ func (j *Join) userData(i int, p *pool) {
 		return
 	}
 	if m.InstanceID != "" {
-		j.heard[i] = Checksum(m.Topics, m.Rack, &u)
+		j.checksums[i] = Checksum(m.Topics, m.Rack, &u)
 	}
 	m.Labels, m.Capacity, m.Draining, m.UserData = u.Labels, u.Capacity, u.Draining, u.Assignor
 	m.Rack = cmp.Or(m.Rack, u.Rack)
@@ -165,7 +173,8 @@ func (j *Join) remark(m *strategy.Member, err error) {
 	j.Remarks = append(j.Remarks, Remark{Member: m.ID, Err: err})
 }
 
-// Group makes a group of the members and of those topics that a member subscribes to. It shares j's memory, and that of topics.
+// Group makes a group of the members and of those topics that a member
+// subscribes to. It shares j's memory, and that of topics.
 func (j *Join) Group(name string, generation int32, leader string, topics []strategy.Topic) *strategy.Group {
 	g := &strategy.Group{Name: name, Generation: generation, Leader: leader, Members: j.Members}
 	g.Topics = make([]strategy.Topic, 0, min(len(topics), len(j.Topics)))

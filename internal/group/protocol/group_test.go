@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Metadata that must not end a round, of one member beside a good one.
+// One member's unusual metadata must not fail the rebalance.
 func TestOddMetadata(t *testing.T) {
 	good := "0003 00000001 0003666f6f ffffffff 00000000 ffffffff ffff"
 	for _, test := range []struct {
@@ -69,7 +69,7 @@ func TestOddMetadata(t *testing.T) {
 	}
 }
 
-// Claims and members that are odd reach the assignor as they are, which makes the best of them.
+// Unusual claims and members reach the assignor unchanged.
 func TestOddClaims(t *testing.T) {
 	member := func(id string, topics []string, owned ...strategy.TopicPartitions) JoinMember {
 		return JoinMember{ID: id, Metadata: metadata(t, Subscription{Version: 3, Topics: topics, Owned: owned, Generation: 3})}
@@ -184,7 +184,7 @@ func TestDecodeJoinSticky(t *testing.T) {
 }
 
 func TestEncodeAssignments(t *testing.T) {
-	claim := []strategy.TopicPartitions{tp("t", 2, 0)} // odd on purpose: it must be written as it was claimed
+	claim := []strategy.TopicPartitions{tp("t", 2, 0)} // unsorted, to check that the order is kept
 	for _, name := range []string{StickyName, "range"} {
 		s := Subscription{Version: 3, Topics: []string{"t"}, Generation: 1}
 		if name == StickyName {
@@ -242,7 +242,7 @@ func TestEncodeAssignmentsTooLarge(t *testing.T) {
 	}
 }
 
-// What an eager member had counts as its claim, where nothing else does.
+// An eager member's previous assignment is its claim if it has no other.
 func TestPrevious(t *testing.T) {
 	user, err := (&UserData{Previous: &Previous{Generation: 6, Partitions: []strategy.TopicPartitions{tp("t", 1, 2)}}}).AppendBinary(nil)
 	if err != nil {

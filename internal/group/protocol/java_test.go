@@ -15,7 +15,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A javaCase is what Java wrote, and the values that it wrote it from.
+// A javaCase holds values and Java's encoding of them.
 type javaCase struct {
 	Kind       string
 	Version    int16
@@ -57,7 +57,7 @@ func TestJava(t *testing.T) {
 	}
 }
 
-// both returns what the bytes are read as, what they should be read as, and how that is written.
+// both returns the decoded value, the expected value and its encoding.
 func (c *javaCase) both(t *testing.T) (decoded, want any, encoded []byte) {
 	t.Helper()
 	raw := unhex(t, c.Hex)
@@ -114,7 +114,7 @@ type stickyData struct {
 	generation int32
 }
 
-// inOrder is an object of topics, in the order of its fields.
+// inOrder decodes a JSON object of topics, and keeps their order.
 type inOrder []strategy.TopicPartitions
 
 func (o *inOrder) UnmarshalJSON(text []byte) error {
@@ -136,8 +136,8 @@ func (o *inOrder) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// hashed lists topics in the order of a java.util.HashMap with room for 16, by which Java's sticky assignor groups its partitions, which
-// came by topic here.
+// hashed orders topics like a Java HashMap with 16 buckets, as Java's sticky
+// assignor does.
 func hashed(list inOrder) []strategy.TopicPartitions {
 	bucket := func(s string) uint32 {
 		h := uint32(0)

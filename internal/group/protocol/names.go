@@ -2,31 +2,32 @@ package protocol
 
 import "unicode/utf8"
 
-// names hands out one string for equal names, and numbers them in the order of their first appearance.
+// names interns topic names and numbers them in order of first appearance.
 //
-// Members name topics in the order of their names, each some of all topics. So the names are also chained, roughly in that order, and
-// where one name was found the next one mostly is a few links away.
+// Members usually send sorted subsets of the group's topics. So the names also
+// form a roughly sorted linked list, in which the next name is usually a few
+// links ahead.
 type names struct {
 	list   []string
 	number map[string]int32
 	read   []bool  // a member subscribes to it
-	first  int32   // of the chain, or end
-	next   []int32 // the one behind each in the chain, or end
+	first  int32   // head of the linked list
+	next   []int32 // each name's successor, or end
 }
 
 const (
 	end  = -1
-	hops = 8 // how far find follows the chain
+	hops = 8 // how many links find follows
 )
 
-// find returns the number of a name, a new one if it is not known, or -1 if raw is not UTF-8. The name probably is number after+step, or
-// stands a little behind number after in the chain; after is -1 at the start of a list. A map finds all others, at several times
-// the cost.
+// find returns a name's number, and adds the name if it is new. It returns -1
+// if raw is not UTF-8. after is the previous name's number, or -1. It tries
+// after+step, then the successors of after, and then the slower map.
 func (n *names) find(raw []byte, after, step int32) int32 {
 	if guess := int(after) + int(step); guess >= 0 && guess < len(n.list) && n.is(int32(guess), raw) {
 		return int32(guess)
 	}
-	at := n.behind(after)
+	at := n.successor(after)
 	for range hops {
 		if at == end {
 			break
@@ -45,8 +46,8 @@ func (n *names) find(raw []byte, after, step int32) int32 {
 	return n.add(string(raw), after)
 }
 
-// behind returns what follows a name in the chain, and its start for -1.
-func (n *names) behind(at int32) int32 {
+// successor returns the next name in the linked list, or its head for -1.
+func (n *names) successor(at int32) int32 {
 	switch {
 	case at >= 0:
 		return n.next[at]
@@ -56,9 +57,10 @@ func (n *names) behind(at int32) int32 {
 	return n.first
 }
 
-// add numbers a name and chains it where it belongs, if that is not far behind number after. Wherever it is put, it can be found.
+// add numbers a new name and links it in, at most hops links beyond after. A
+// position out of order only makes find slower.
 func (n *names) add(name string, after int32) int32 {
-	next := n.behind(after)
+	next := n.successor(after)
 	for range hops {
 		if next == end || n.list[next] > name {
 			break
@@ -91,7 +93,8 @@ func (n *names) strings(numbers []int32) []string {
 	return list
 }
 
-// is says whether name i is raw. Neighbours in a sorted list mostly differ in their last letter.
+// is says whether name i is raw. Neighbours in a sorted list mostly differ in
+// their last letter.
 func (n *names) is(i int32, raw []byte) bool {
 	name := n.list[i]
 	last := len(raw) - 1

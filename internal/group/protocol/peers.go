@@ -8,16 +8,18 @@ import (
 	"github.com/assignkit/assignkit/internal/group/nudge"
 )
 
-// MaxPeers is how many addresses a [Peers] has at most: of a group that is larger nobody is told.
+// MaxPeers limits the addresses in [Peers]. Larger groups get no peer list.
 const MaxPeers = 64
 
-// Peers are members' addresses at which they are told to look for a rebalance, and the key that they know a nudge by.
+// Peers holds the members' addresses for nudges, which notify them of a
+// rebalance, and the key that identifies the group's nudges.
 type Peers struct {
 	Key   nudge.Key
 	Addrs []netip.AddrPort
 }
 
-// addrSize is that of an address, which is how many bytes | the bytes | uint16 port; 0 if it is none.
+// addrSize returns the encoded size of an address: a length byte, the IP
+// address and the port. It returns 0 for the zero address.
 func addrSize(a netip.AddrPort) int {
 	switch {
 	case !a.IsValid():
@@ -60,7 +62,8 @@ func (p *Peers) append(b []byte) []byte {
 	return b
 }
 
-// addr reads an address. One that cannot be a member's is an error: nobody is made to send anything there.
+// addr reads an address. It rejects any that a member cannot have, so that no
+// nudge is sent there.
 func (r *reader) addr(field string) netip.AddrPort {
 	at := r.at
 	n := int(r.int8(field))

@@ -8,37 +8,40 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A pool is the memory behind what is decoded: of one subscription, or of a whole group, whose members mostly name the same topics.
+// A pool allocates decoded values, and shares them between a group's members.
 type pool struct {
 	names names
 	racks map[string]string
 	free  []strategy.TopicPartitions
 	spare []int32
-	room  int // bytes of input in all, which bounds what is worth allocating ahead; 0: nothing is
+	room  int // total input size, which limits preallocation
 
-	// The list of partitions that was read last, and its bytes, nil if it was not written as this package does.
+	// The last partition list decoded, and its bytes. raw is nil if encoding
+	// the list would give different bytes.
 	partitions []strategy.TopicPartitions
 	raw        []byte
 
-	// What shared has read.
+	// The cache of topic lists; see shared.
 	lists []topicList
 	byRaw map[uint64]int32 // hash of topicList.raw -> the latest such list
 	seed  maphash.Seed
 	last  int // the list that the previous member sent
 }
 
-// newPool returns a pool for a group whose members sent so many bytes in all. For a single subscription the zero value will do.
+// newPool returns a pool for a group with size bytes of metadata. The zero pool
+// suffices for a single subscription.
 func newPool(size int) *pool {
 	return &pool{room: size, byRaw: map[uint64]int32{}, seed: maphash.MakeSeed()}
 }
 
-// Chunks are large enough that their ends, which stay unused, do not matter, and small enough that the last one does not.
+// These chunk sizes balance the waste at the end of each chunk against the
+// unused part of the last one.
 const (
 	chunkEntries = 8 << 10
 	chunkNumbers = 64 << 10
 )
 
-// entries returns room for n entries, to be confirmed by taken.
+// entries returns space for n entries. Call consume to keep it.
 func (p *pool) entries(n int) []strategy.TopicPartitions {
 	if n > len(p.free) {
 		p.free = make([]strategy.TopicPartitions, max(n, min(chunkEntries, p.room/16)))
@@ -46,7 +49,7 @@ func (p *pool) entries(n int) []strategy.TopicPartitions {
 	return p.free[:n]
 }
 
-// numbers returns room for n numbers, to be confirmed by taken.
+// numbers returns space for n partition numbers. Call consume to keep it.
 func (p *pool) numbers(n int) []int32 {
 	if n > len(p.spare) {
 		p.spare = make([]int32, max(n, min(chunkNumbers, p.room/4)))
@@ -54,12 +57,13 @@ func (p *pool) numbers(n int) []int32 {
 	return p.spare[:n]
 }
 
-// taken says how much of the room was used. What was not is handed out again.
-func (p *pool) taken(entries, numbers int) {
+// consume marks space as used. The rest is handed out again.
+func (p *pool) consume(entries, numbers int) {
 	p.free, p.spare = p.free[entries:], p.spare[numbers:]
 }
 
-// written returns the bytes that the list was read from, nil unless it was read last and all its topics have partitions.
+// written returns the bytes that the list was read from, nil unless it was read
+// last and all its topics have partitions.
 func (p *pool) written(list []strategy.TopicPartitions) []byte {
 	if !same(list, p.partitions) {
 		return nil
@@ -67,7 +71,7 @@ func (p *pool) written(list []strategy.TopicPartitions) []byte {
 	return p.raw
 }
 
-// same says whether two lists are one.
+// same reports whether a and b are the same non-empty slice in memory.
 func same(a, b []strategy.TopicPartitions) bool {
 	return len(a) > 0 && len(a) == len(b) && &a[0] == &b[0]
 }
@@ -85,7 +89,7 @@ func (p *pool) rack(raw []byte) string {
 	return s
 }
 
-// A topicList is a subscription's topics as several members may send them.
+// A topicList is a decoded topic array that members can share.
 type topicList struct {
 	raw      []byte // the whole array
 	topics   []string
@@ -93,7 +97,8 @@ type topicList struct {
 	next     int32   // another list with the same hash, or -1
 }
 
-// topics reads an array of topics: as it is from a single subscription, and sorted and without doubles from those of a group.
+// topics reads an array of topics. A group's pool also sorts it and removes
+// duplicates.
 func (p *pool) topics(r *reader, field string) []string {
 	if p.byRaw != nil {
 		return p.shared(r, field)
@@ -101,12 +106,14 @@ func (p *pool) topics(r *reader, field string) []string {
 	return p.names.strings(r.names(field, p))
 }
 
-// shared reads an array of topics that others may have sent as well. Arrays of equal bytes give one slice, so that
-// neither this package nor an assignor looks at a list again that it has seen: members of a group mostly subscribe alike.
+// shared reads an array of topics, and returns the same slice for equal bytes.
+// Most members have the same subscription, so it is decoded only once, and
+// assignors can compare the slices by address.
 func (p *pool) shared(r *reader, field string) []string {
 	rest := r.data[r.at:]
 	if p.last < len(p.lists) {
-		// An array says where it ends, so data that begins with the bytes of one has that very array there.
+		// An array encodes its own length, so a matching prefix is the same
+		// array.
 		if l := &p.lists[p.last]; bytes.HasPrefix(rest, l.raw) {
 			r.at += len(l.raw)
 			return l.topics
@@ -117,7 +124,7 @@ func (p *pool) shared(r *reader, field string) []string {
 		skip.text("")
 	}
 	if skip.err != nil {
-		r.names(field, p) // for the fault that it finds
+		r.names(field, p) // only to record the error
 		return nil
 	}
 	raw := rest[:skip.at]

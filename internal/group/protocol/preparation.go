@@ -6,8 +6,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Preparation is what a member says about warming up before a move. It is
-// written only if Known is set.
+// Preparation is a member's progress in warming up for incoming partitions. It
+// is encoded only if Known is set.
 type Preparation struct {
 	Known   bool // the member follows [Postponed]
 	Enabled bool // it wants to prepare its incoming partitions

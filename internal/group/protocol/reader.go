@@ -9,8 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A reader takes fields off data, one after another. After the first fault all it returns is zero, so callers look at err once they are
-// through.
+// A reader decodes fields in sequence. After the first error it returns zero
+// values, so callers check err only at the end.
 type reader struct {
 	format string
 	data   []byte
@@ -18,7 +18,7 @@ type reader struct {
 	err    *DecodeError
 }
 
-// result returns the fault, if any, as a plain error.
+// result returns r.err, avoiding a typed nil.
 func (r *reader) result() error {
 	if r.err == nil {
 		return nil
@@ -26,7 +26,7 @@ func (r *reader) result() error {
 	return r.err
 }
 
-// fail notes the first fault and ends the reading.
+// fail records the first error and skips the remaining data.
 func (r *reader) fail(field string, at int, cause error) {
 	if r.err == nil {
 		r.err = &DecodeError{Format: r.format, Field: field, Offset: at, Err: cause}
@@ -34,7 +34,7 @@ func (r *reader) fail(field string, at int, cause error) {
 	}
 }
 
-// within names the list and the entry that the fault was found in.
+// within prefixes the error's field with a list name and index.
 func (r *reader) within(list string, i int) {
 	if r.err.Field == "" {
 		r.err.Field = fmt.Sprintf("%s[%d]", list, i)
@@ -90,8 +90,9 @@ func (r *reader) version(newest int16) int16 {
 	return min(v, newest)
 }
 
-// count reads the length of an array whose entries take at least so many bytes. A null array has no entries. The length is no more than
-// what the bytes that are left can hold, so it is safe to allocate.
+// count reads an array's length; a null array has length 0. least is the
+// minimum size of an entry. The entries must fit in the remaining data, so the
+// result is safe to allocate.
 func (r *reader) count(field string, least int) int {
 	at := r.at
 	n := int(r.int32(field))
@@ -114,13 +115,13 @@ func (r *reader) bytes(field string) []byte {
 	return r.counted(field, at, int(r.int32(field)))
 }
 
-// text reads a string as it stands in the data, nil if it is null.
+// text reads a string without copying it. It returns nil for null.
 func (r *reader) text(field string) []byte {
 	at := r.at
 	return r.counted(field, at, int(r.int16(field)))
 }
 
-// counted reads the n bytes behind a length that stands at at; -1 is null.
+// counted reads n bytes, or null if n is -1. Errors point to offset at.
 func (r *reader) counted(field string, at, n int) []byte {
 	switch {
 	case r.err != nil || n == -1:
@@ -136,12 +137,13 @@ func (r *reader) counted(field string, at, n int) []byte {
 	return r.data[r.at-n : r.at : r.at]
 }
 
-// name reads the name of a topic that probably is number after+step of those that p knows, and returns its number.
+// name reads a topic name and returns its number in p. See [names.find] for
+// after and step.
 func (r *reader) name(field string, p *pool, after, step int32) int32 {
 	at := r.at
 	raw := r.text(field)
 	if raw == nil {
-		r.fail(field, at, ErrLength) // null; no more than the first fault is noted
+		r.fail(field, at, ErrLength) // null, unless an error is recorded already
 		return after
 	}
 	n := p.names.find(raw, after, step)
@@ -167,8 +169,8 @@ func (r *reader) names(field string, p *pool) []int32 {
 	return numbers
 }
 
-// partitions reads an array of topics, each with an array of partitions. Topics without partitions say nothing and are left out, so
-// nothing is lost when the list is written again.
+// partitions reads an array of topics with their partitions. Like the encoder,
+// it drops topics without partitions.
 func (r *reader) partitions(field string, p *pool) []strategy.TopicPartitions {
 	start := r.at
 	n := r.count(field, 6)
@@ -198,7 +200,7 @@ func (r *reader) partitions(field string, p *pool) []strategy.TopicPartitions {
 		list[kept] = strategy.TopicPartitions{Topic: p.names.list[topic], Partitions: numbers[from:used:used]}
 		kept++
 	}
-	p.taken(kept, used)
+	p.consume(kept, used)
 	if kept == 0 {
 		return nil
 	}
@@ -210,8 +212,8 @@ func (r *reader) partitions(field string, p *pool) []strategy.TopicPartitions {
 	return list
 }
 
-// entry reads the topic of an entry, as [reader.name] does, and the number of its partitions. A large group has a million entries, so
-// one that is as it should be, which nearly all are, is read without ado, and any other field by field.
+// entry reads an entry's topic and partition count. A large group has a million
+// entries, so valid ones take a fast path. The slow path reports errors.
 func (r *reader) entry(p *pool, after, step int32) (topic int32, count int) {
 	data := r.data[r.at:]
 	if len(data) >= 6 {

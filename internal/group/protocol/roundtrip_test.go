@@ -18,7 +18,8 @@ var (
 	userBytes   = rapid.OneOf(rapid.Just([]byte(nil)), rapid.SliceOfN(rapid.Byte(), 0, 40))
 )
 
-// partitionLists draws lists as they are written: no topic without partitions, nil for none.
+// partitionLists generates canonical lists: every topic has partitions, and an
+// empty list is nil.
 func partitionLists(t *rapid.T, label string) []strategy.TopicPartitions {
 	list := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) strategy.TopicPartitions {
 		return strategy.TopicPartitions{Topic: topicNames.Draw(t, "topic"), Partitions: rapid.SliceOfN(rapid.Int32(), 1, 5).Draw(t, "partitions")}
@@ -58,7 +59,7 @@ func TestSubscriptionRoundTrip(t *testing.T) {
 	})
 }
 
-// written returns what is left of a subscription once it has been written.
+// written returns the expected result of encoding and decoding s.
 func written(s Subscription) Subscription {
 	s.Topics = slices.Sorted(slices.Values(s.Topics))
 	if s.Version < 3 {
@@ -169,7 +170,7 @@ func userData(t *rapid.T) UserData {
 	return u
 }
 
-// address is one that a member may have.
+// address generates a valid nudge address.
 func address(t *rapid.T) netip.AddrPort {
 	ip := rapid.SampledFrom([]string{"127.0.0.1", "10.1.2.3", "192.0.2.1", "::1", "2001:db8::7"}).Draw(t, "ip")
 	return netip.AddrPortFrom(netip.MustParseAddr(ip), rapid.Uint16Min(1).Draw(t, "port"))

@@ -4,9 +4,10 @@
 //	                    V1  + int32 generation
 //	cooperative-sticky  V0  int32 generation, -1 before the first assignment
 //
-// Neither says its version. An eager sticky member gives up all partitions before it joins and therefore repeats in its user data what
-// it had; before its first assignment it sends null. A cooperative one says it in the subscription itself, whose generation has a field
-// of its own since version 2.
+// Neither format has a version field. An eager member revokes everything before
+// it joins, so its user data lists its previous partitions. That is null before
+// the first assignment. A cooperative member lists its partitions in the
+// subscription.
 
 package protocol
 
@@ -24,11 +25,13 @@ const (
 	CooperativeStickyName = "cooperative-sticky"
 )
 
-// cooperativePrefix begins the wire names of cooperative assignors. Their members keep what they have and claim it in the subscription.
+// cooperativePrefix begins the wire names of cooperative assignors. Their
+// members keep what they have and claim it in the subscription.
 const cooperativePrefix = "cooperative-"
 
-// AppendSticky appends the user data of an eager sticky member that has owned partitions in a generation, in the order of the list;
-// topics without partitions are left out. Names too long for the format are refused, with b returned as it was.
+// AppendSticky appends an eager sticky member's user data. It keeps the order
+// of owned and omits topics without partitions. For an overlong name, it
+// returns b unchanged and an error.
 func AppendSticky(b []byte, owned []strategy.TopicPartitions, generation int32) ([]byte, error) {
 	size, topics, err := sizePartitions(owned)
 	if err != nil {
@@ -38,8 +41,9 @@ func AppendSticky(b []byte, owned []strategy.TopicPartitions, generation int32) 
 	return binary.BigEndian.AppendUint32(b, uint32(generation)), nil
 }
 
-// DecodeSticky reads the user data of an eager sticky member: V1, or V0, which gives [strategy.NoGeneration]. No data, null included,
-// says nothing. What is neither is a [*DecodeError] and is to be treated as if nothing were said.
+// DecodeSticky decodes an eager sticky member's user data. V0 and empty data
+// give [strategy.NoGeneration]. Malformed data gives a [*DecodeError], and
+// callers should treat it as empty.
 func DecodeSticky(data []byte) (owned []strategy.TopicPartitions, generation int32, err error) {
 	return decodeSticky(data, &pool{})
 }
@@ -64,8 +68,8 @@ func AppendCooperativeSticky(b []byte, generation int32) []byte {
 	return binary.BigEndian.AppendUint32(b, uint32(generation))
 }
 
-// DecodeCooperativeSticky reads the generation off the user data of a cooperative-sticky member, [strategy.NoGeneration] if there is
-// none. What follows it, in this project's own user data for example, is passed over.
+// DecodeCooperativeSticky returns the generation in a cooperative-sticky
+// member's user data, or [strategy.NoGeneration]. It ignores trailing bytes.
 func DecodeCooperativeSticky(data []byte) int32 {
 	if len(data) < 4 {
 		return strategy.NoGeneration
@@ -73,15 +77,16 @@ func DecodeCooperativeSticky(data []byte) int32 {
 	return int32(binary.BigEndian.Uint32(data))
 }
 
-// Claims returns what a member claims to own, and in which generation it was given that, by where a member of the assignor with this
-// wire name says so:
+// Claims returns a member's claimed partitions and their generation. Their
+// location depends on the assignor's wire name:
 //
-//   - sticky: in its user data. Only if that says nothing, in the subscription.
-//   - cooperative-sticky: in the subscription; the generation, if the subscription says none, in the user data.
+//   - sticky: in its user data. If that is empty, in the subscription.
+//   - cooperative-sticky: in the subscription. A missing generation is taken
+//     from the user data.
 //   - any other: in the subscription.
 //
-// The error is a [*DecodeError] about the user data of a sticky member. The claims are valid all the same: they are what the subscription
-// says.
+// Malformed sticky user data gives a [*DecodeError], together with the
+// subscription's claims.
 func (s *Subscription) Claims(name string) (owned []strategy.TopicPartitions, generation int32, err error) {
 	return s.claims(name, &pool{})
 }
@@ -89,8 +94,8 @@ func (s *Subscription) Claims(name string) (owned []strategy.TopicPartitions, ge
 func (s *Subscription) claims(name string, p *pool) ([]strategy.TopicPartitions, int32, error) {
 	switch {
 	case name == StickyName && len(s.UserData) > 0:
-		// The subscription's generation does not count here: from version 2 on members send it along with nothing owned, since they
-		// have just given everything up.
+		// Ignore the subscription's generation. An eager member has just
+		// revoked everything, so that generation comes with no partitions.
 		owned, generation, err := decodeSticky(s.UserData, p)
 		if err == nil {
 			return owned, generation, nil

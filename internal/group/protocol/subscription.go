@@ -1,4 +1,4 @@
-// Subscription: what a member says when it joins, the metadata of a JoinGroup request.
+// The wire format of a subscription:
 //
 //	v0  int16 version | []string topics | bytes userData
 //	v1  + []{string topic, []int32 partitions} ownedPartitions   (KIP-429)
@@ -15,26 +15,31 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Newest is the newest version of [Subscription] and [Assignment], the one to write.
+// Newest is the newest version of [Subscription] and [Assignment], the one to
+// write.
 const Newest int16 = 3
 
-// A Subscription is what a member says when it joins. Its zero value reads nothing.
+// A Subscription is a member's JoinGroup metadata. The zero value has no
+// topics.
 type Subscription struct {
 	Version  int16
 	Topics   []string
 	UserData []byte // nil is null, which is not the same as empty
 
-	// Owned is what the member claims to own, written from version 1 on, as it is claimed: partitions may be negative or there twice.
+	// Owned lists the claimed partitions, from version 1. It is not validated,
+	// so partitions may be negative or repeated.
 	Owned []strategy.TopicPartitions
-	// Generation is that of the last assignment, and so of Owned, written from version 2 on; [strategy.NoGeneration] if the member has none.
+	// Generation is the generation of Owned, from version 2, or
+	// [strategy.NoGeneration].
 	Generation int32
-	// Rack is where the member runs, written from version 3 on; "" if it does not say.
+	// Rack is the member's rack, from version 3, or "".
 	Rack string
 }
 
-// AppendBinary appends s to b as Java writes it: topics and claims in order, each topic of Owned once, topics without partitions left
-// out. What its version has no place for is left out as well. (Order is that of bytes; Java's differs for characters that Kafka
-// allows in no name.) A version that does not exist and names too long for the format are refused, with b returned as it was.
+// AppendBinary appends s to b as Java encodes it. It sorts topics and claims,
+// and merges claims by topic. It omits empty claims and fields that the version
+// lacks. For an unknown version or an overlong name, it returns b unchanged and
+// an error.
 func (s *Subscription) AppendBinary(b []byte) ([]byte, error) {
 	if s.Version < 0 || s.Version > Newest {
 		return b, fmt.Errorf("subscription: version %d is not within 0..%d", s.Version, Newest)
@@ -69,11 +74,12 @@ func (s *Subscription) AppendBinary(b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// DecodeSubscription reads a subscription. UserData is part of data, nothing else is.
+// DecodeSubscription decodes a subscription. Only UserData aliases data.
 //
-// Versions above [Newest] are read as that, and bytes behind the last field are passed over. Version 1 may end behind the user data, as
-// some clients write it. No data at all is a subscription to nothing. Null arrays are empty; what is absent is as if it were not said:
-// nothing owned, [strategy.NoGeneration], no rack. Anything else is a [*DecodeError].
+// It reads later versions as [Newest] and ignores trailing bytes. Version 1 may
+// end after the user data, as some clients write it. Empty data, null arrays
+// and absent fields decode as empty, with [strategy.NoGeneration] for the
+// generation. Errors are of type [*DecodeError].
 func DecodeSubscription(data []byte) (Subscription, error) {
 	return decodeSubscription(data, &pool{})
 }

@@ -1,4 +1,4 @@
-// The leader's side of a round, second half: from an assignor's answer to what SyncGroup sends.
+// This file turns an assignor's result into the leader's SyncGroup request.
 
 package protocol
 
@@ -16,18 +16,20 @@ type MemberAssignment struct {
 	Assignment []byte // an [Assignment] of version [Newest]
 }
 
-// EncodeAssignments writes what a gives to each of the members, all of them, in their order, also those that a has nothing for. What a
-// says of others is passed over: that is for [strategy.Validate] to name. All assignments are parts of one allocation; appending to one
-// does not write into the next.
+// EncodeAssignments encodes an assignment for each of j.Members, in order. It
+// ignores unknown members in a, which [strategy.Validate] reports. The results
+// share one allocation, but appending to one is safe.
 //
-// Each member's user data is a [UserData] of what hints has for it, by its id, and what the assignor sends it in a.UserData; it is null
-// where both have nothing. A static member that has sent a [UserData] is told what was heard of it as well, if there is room. For [StickyName] it is what Java's sticky assignor would send at the next join, the member's partitions and
-// this generation, as some clients send back what they are given; there is no room for anything else, so that hints and a.UserData
-// are left out.
+// A member's user data is a [UserData] with its entries in hints and
+// a.UserData, or null if it has neither. A static member that sent a [UserData]
+// also gets its [Checksum], if that fits. A member's [Conversion] can force
+// user data, or replace the checksum.
 //
-// A member's [Conversion] can force user data, or replace the checksum.
+// For [StickyName], the user data holds only the partitions and generation in
+// Java's format, because some clients echo it in their next join.
 //
-// An error names the member that something is too large for; it wraps [ErrLimit] or, for hints, what [UserData.AppendBinary] returns.
+// An error names the member. It wraps [ErrLimit] or an error from
+// [UserData.AppendBinary].
 func (j *Join) EncodeAssignments(generation int32, a *strategy.Assignment, hints map[string]UserData) ([]MemberAssignment, error) {
 	parts := make([]memberPart, len(j.Members))
 	size := 0
@@ -47,11 +49,11 @@ func (j *Join) EncodeAssignments(generation int32, a *strategy.Assignment, hints
 	return out, nil
 }
 
-// A memberPart is what one member is sent, measured.
+// A memberPart is one member's assignment with its encoded sizes.
 type memberPart struct {
 	partitions []strategy.TopicPartitions
-	topics     int    // that have partitions
-	written    []byte // the partitions as the member itself wrote them, if it is given what it claimed
+	topics     int    // number of topics with partitions
+	written    []byte // the member's encoded claim, if the assignment equals it
 	list       int    // size of the partitions
 	sticky     bool
 	user       *UserData // nil for null
@@ -83,7 +85,7 @@ func (part *memberPart) measure(j *Join, i int, a *strategy.Assignment, hints ma
 	u, hinted := hints[m.ID]
 	assignor := a.UserData[m.ID]
 	conversion := j.Conversions[i]
-	if u.Heard = j.heard[i]; u.Heard != 0 || conversion == ConversionRefused {
+	if u.Heard = j.checksums[i]; u.Heard != 0 || conversion == ConversionRefused {
 		u.Conversion = cmp.Or(conversion, ConversionUnstated)
 	}
 	switch {
@@ -107,7 +109,7 @@ func (part *memberPart) measure(j *Join, i int, a *strategy.Assignment, hints ma
 		part.userSizes, err = part.user.measure()
 	}
 	if err != nil {
-		part.user.Heard = 0 // without which nothing is wrong, but that a restart may not be noticed
+		part.user.Heard = 0 // at worst, a change across a restart goes unnoticed
 		part.userSizes, err = part.user.measure()
 	}
 	if err != nil {

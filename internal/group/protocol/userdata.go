@@ -1,8 +1,3 @@
-// User data: what members and leaders of this project add to subscriptions and assignments.
-//
-//	version 1  labels, capacity, draining, follow-up, coming, releasing, previous, expecting, follows, started, heard,
-//	           nudge, peers, first added, preparation, postponed, conversion, rack; the assignor's own part
-
 package protocol
 
 import (
@@ -27,8 +22,8 @@ const (
 	MaxLabelValue = 512 // bytes
 )
 
-// UserData is the user data of subscriptions and assignments for every wire name but [StickyName], whose user data is Java's. Its zero
-// value says nothing.
+// UserData is this project's envelope for the user data of subscriptions and
+// assignments. [StickyName] and raw assignors do not use it.
 //
 // The layout is fixed, as programs of other versions read it. Integers are big-endian.
 //
@@ -63,20 +58,21 @@ const (
 //	17   conversion  uint8, see [Conversion]
 //	18   rack       int16 length | rack
 //
-// Readers pass over items with other tags, bytes behind what they know of a value (but labels and peers take all of theirs), and bytes behind the
-// assignor's part, so all three may grow within version 1. What another version contains is not known.
+// Decoders ignore unknown tags, extra bytes after a value, and bytes after the
+// assignor's part. So version 1 can grow in all three places. Labels and peers
+// are exceptions: they fill their whole value.
 type UserData struct {
-	// Of a member, in subscriptions.
-	Labels    map[string]string          // what the member says about itself
+	// Members send these in subscriptions.
+	Labels    map[string]string          // for the assignor
 	Capacity  int32                      // its share relative to others; 0 is not written and means 1
 	Draining  bool                       // it is about to leave
-	Releasing []strategy.TopicPartitions // what it still owns and gives up as soon as it can
-	Previous  *Previous                  // what it had before it gave everything up to join, nil for nothing
-	Expecting []strategy.TopicPartitions // what it was told was coming, and reads ahead
-	Follows   bool                       // it does as a FollowUp says
-	Started   time.Time                  // when the member began, by its own clock; zero is not written. In whole milliseconds: fractions are cut
+	Releasing []strategy.TopicPartitions // still owned, but being revoked
+	Previous  *Previous                  // an eager member's last assignment, or nil
+	Expecting []strategy.TopicPartitions // announced in Coming, and being prefetched
+	Follows   bool                       // the member obeys FollowUp
+	Started   time.Time                  // start time by its own clock, in whole milliseconds; optional
 
-	Nudge netip.AddrPort // where it hears nudges; zero: nowhere
+	Nudge netip.AddrPort // address for rebalance notifications; optional
 
 	// Rack is for clients whose subscriptions are too old to have one.
 	Rack string
@@ -87,32 +83,32 @@ type UserData struct {
 	// are static or refuse.
 	Conversion Conversion
 
-	// Of the leader, in assignments.
+	// The leader sends these in assignments.
 	FollowUp *FollowUp                  // the round that follows, nil if none does
-	Coming   []strategy.TopicPartitions // what the member is to get in it
-	Heard    uint64                     // [Checksum] of what the leader has heard of the member; 0 is not written
-	Peers    *Peers                     // whom to nudge and by which key, nil if nobody
+	Coming   []strategy.TopicPartitions // partitions that the member will get in that round
+	Heard    uint64                     // [Checksum] of the metadata that the leader saw; optional
+	Peers    *Peers                     // the members to nudge, or nil
 	// FirstAdded has the lowest partition of each topic that was added after
 	// the group began to read it. It need not exist yet.
 	FirstAdded []strategy.TopicPartitions
 	Postponed  *Postponed // nil if no move waits
 
-	// Assignor is what the assignor sends, nil for nothing.
+	// Assignor is the assignor's own user data, or nil.
 	Assignor []byte
 }
 
-// Previous is what an eager member had: it gives everything up before it joins, and an assignor can only let it keep its partitions if it
-// says which they were. Java's sticky assignor has user data of its own for that, every other wire name has this.
+// Previous is an eager member's last assignment. The member revokes everything
+// before it joins, so a sticky assignor needs this to keep partitions in place.
 type Previous struct {
 	Generation int32 // in which the member was given the partitions
 	Partitions []strategy.TopicPartitions
 }
 
-// FollowUp announces another round in which what was withheld is handed out. Times are since the assignment was received, in whole
-// milliseconds: fractions are cut.
+// FollowUp announces the round that will assign the withheld partitions.
+// Durations are truncated to milliseconds.
 type FollowUp struct {
-	After time.Duration // when members that give nothing up are to join it
-	Grace time.Duration // how much longer those that do may go on
+	After time.Duration // from receiving the assignment until rejoining
+	Grace time.Duration // extra time for members with partitions to revoke
 }
 
 const (
@@ -142,8 +138,9 @@ const (
 	tagRack        = 18
 )
 
-// AppendBinary appends u to b, always in the same way for the same content. What is beyond the limits is refused with an error that
-// wraps [ErrLimit], and labels that are not UTF-8 with one that wraps [ErrText]; b is then returned as it was.
+// AppendBinary appends u's deterministic encoding to b. On failure it returns b
+// unchanged. The error wraps [ErrLimit], or [ErrText] for a label that is not
+// UTF-8.
 func (u *UserData) AppendBinary(b []byte) ([]byte, error) {
 	sizes, err := u.measure()
 	if err != nil {
@@ -152,7 +149,7 @@ func (u *UserData) AppendBinary(b []byte) ([]byte, error) {
 	return u.append(grow(b, sizes.all()), sizes), nil
 }
 
-// userDataSizes are those of the parts that take work to measure.
+// userDataSizes holds the results of measure for append.
 type userDataSizes struct {
 	keys                                               []string // of the labels, sorted
 	labels                                             int
@@ -163,12 +160,13 @@ type userDataSizes struct {
 
 func (s userDataSizes) all() int { return len(userDataHead) + 1 + 4 + s.framework + 4 + s.assignor }
 
-// listSize is that of a list of partitions: in bytes, and how many topics in it have any.
+// listSize is a partition list's encoded size and its number of non-empty
+// topics.
 type listSize struct{ bytes, topics int }
 
 const itemHead = 1 + 4
 
-// measure checks u.
+// measure validates u and computes its encoded sizes.
 func (u *UserData) measure() (s userDataSizes, err error) {
 	if err := u.checkLabels(); err != nil {
 		return s, err
@@ -262,7 +260,7 @@ func (u *UserData) measureLists(s *userDataSizes) (err error) {
 	return nil
 }
 
-// checkLabels returns an error for the first label, by key, that may not be there.
+// checkLabels returns an error for the first invalid label in key order.
 func (u *UserData) checkLabels() error {
 	if len(u.Labels) > MaxLabels {
 		return fmt.Errorf("%d labels; the maximum is %d: %w", len(u.Labels), MaxLabels, ErrLimit)
@@ -364,10 +362,10 @@ func (u *UserData) append(b []byte, s userDataSizes) []byte {
 	return appendBytes(b, u.Assignor)
 }
 
-// DecodeUserData reads user data. Assignor is part of data, nothing else is.
+// DecodeUserData decodes user data. Only Assignor aliases data.
 //
-// ok is false if data is not this project's, or of a version that is not known, so that it is the assignor's to understand, as it is. An
-// error is a [*DecodeError] about data that is this project's but makes no sense: nothing in it is to be believed.
+// ok is false for another format or an unknown version; pass such data to the
+// assignor unchanged. Malformed data gives a [*DecodeError] and a zero u.
 func DecodeUserData(data []byte) (u UserData, ok bool, err error) {
 	return decodeUserData(data, &pool{})
 }
@@ -417,7 +415,7 @@ func (u *UserData) items(r *reader, p *pool) {
 			return
 		}
 		last = tag
-		item := reader{format: r.format, data: r.data[:r.at], at: r.at - len(value)} // so that offsets are those of the whole
+		item := reader{format: r.format, data: r.data[:r.at], at: r.at - len(value)} // errors keep absolute offsets
 		u.item(tag, &item, p)
 		if item.err != nil {
 			r.err = item.err

@@ -72,7 +72,7 @@ func TestUserData(t *testing.T) {
 	}
 }
 
-// What programs to come may add does not matter to this one.
+// The decoder ignores additions by future releases.
 func TestUserDataGrows(t *testing.T) {
 	for _, test := range []struct {
 		name, hex string

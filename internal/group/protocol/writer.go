@@ -10,8 +10,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Everything is measured before it is written: sizes are what encoders allocate, and measuring is where a value that has no place in a
-// format is refused, so that the append functions cannot fail.
+// Encoders measure before they write. The size functions validate each value,
+// so the append functions cannot fail.
 
 func sizeText(what, s string) (int, error) {
 	if len(s) > math.MaxInt16 {
@@ -32,7 +32,8 @@ func sizeTopics(list []string) (int, error) {
 	return size, nil
 }
 
-// sizePartitions measures a list and counts its topics that have partitions, as the others are not written.
+// sizePartitions measures a list and counts its topics that have partitions, as
+// the others are not written.
 func sizePartitions(list []strategy.TopicPartitions) (size, topics int, err error) {
 	size = 4
 	for i := range list {
@@ -74,7 +75,8 @@ func appendTopics(b []byte, list []string) []byte {
 	return b
 }
 
-// appendPartitions writes a list in its own order; topics is what sizePartitions counted.
+// appendPartitions writes a list in its own order; topics is what
+// sizePartitions counted.
 func appendPartitions(b []byte, list []strategy.TopicPartitions, topics int) []byte {
 	b = binary.BigEndian.AppendUint32(b, uint32(topics))
 	for i := range list {
@@ -91,7 +93,7 @@ func appendPartitions(b []byte, list []strategy.TopicPartitions, topics int) []b
 	return b
 }
 
-// sortedTopics returns the list sorted, itself if it is already.
+// sortedTopics returns the list sorted. It copies only if necessary.
 func sortedTopics(list []string) []string {
 	if slices.IsSorted(list) {
 		return list
@@ -101,7 +103,8 @@ func sortedTopics(list []string) []string {
 	return list
 }
 
-// sortedPartitions returns the list sorted by topic and partition, each topic once, itself if it is like that already.
+// sortedPartitions returns the list sorted by topic and partition, with one
+// entry per topic. It copies only if necessary.
 func sortedPartitions(list []strategy.TopicPartitions) []strategy.TopicPartitions {
 	tidy := true
 	for i := range list {
@@ -137,7 +140,7 @@ func appendNullable(b []byte, s string) []byte {
 	return appendText(b, s)
 }
 
-// grow makes room for n bytes: exactly so many if there was nothing, as slices.Grow does not.
+// grow is like slices.Grow, but allocates exactly n bytes for a new buffer.
 func grow(b []byte, n int) []byte {
 	if cap(b) == 0 {
 		return make([]byte, 0, n)

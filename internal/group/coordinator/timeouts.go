@@ -2,14 +2,14 @@ package coordinator
 
 import "github.com/assignkit/assignkit/internal/group/wire"
 
-// touch begins a member's session anew.
+// touch restarts a member's session timeout.
 func (m *Machine) touch(x *member) { x.expires = m.now + x.session }
 
-// waits says whether a request of the member is unanswered, in which time its session does not end: it could not send a heartbeat on
-// that connection.
+// waits reports whether the member has a pending join or sync. That request
+// blocks its heartbeats, so its session does not expire meanwhile.
 func (x *member) waits() bool { return x.joining != 0 || x.syncing != 0 }
 
-// expire removes who has been silent for too long, and ends rounds whose time is up.
+// expire applies session and rebalance timeouts.
 func (m *Machine) expire() {
 	if m.phase != Ready {
 		return
@@ -45,13 +45,13 @@ func (m *Machine) expireMembers(g *group) {
 		m.remove(g, x)
 	}
 	if len(gone) > 0 {
-		m.shrunk(g)
+		m.afterRemoval(g)
 	} else if len(g.pending) < pending {
 		m.tryCompleteJoin(g)
 	}
 }
 
-// expireSyncs removes who joined and has not come for its assignment within the rebalance timeout.
+// expireSyncs removes members that did not sync within the rebalance timeout.
 func (m *Machine) expireSyncs(g *group) {
 	var gone []*member
 	for _, x := range g.members {
@@ -64,11 +64,11 @@ func (m *Machine) expireSyncs(g *group) {
 		m.remove(g, x)
 	}
 	if len(gone) > 0 {
-		m.shrunk(g)
+		m.afterRemoval(g)
 	}
 }
 
-// wake is the next time at which something runs out.
+// wake returns the time of the next timeout.
 func (m *Machine) wake() Time {
 	next := Never
 	if m.phase != Ready {

@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// What a member owes to its application and its group at odd moments.
+// These tests cover deadlines, and events that arrive at awkward times.
 
 func at(p int32) strategy.TopicPartition { return strategy.TopicPartition{Topic: "t", Partition: p} }
 
@@ -26,14 +26,15 @@ func (r *rig) again(generation int32, partitions ...int32) {
 	r.reply(wire.SyncReply{Assignment: assignment(r.t, partitions...)})
 }
 
-// The group waits for a callback from when it began to wait for the member, and that is not while the member waits for others.
+// A callback's deadline counts from the start of the rebalance timeout. Time
+// spent waiting for other members does not count.
 func TestDeadlines(t *testing.T) {
 	r := newRig(t, Config{Rebalance: 20 * time.Second})
 	r.reply(wire.FindCoordinatorReply{Node: 1})
 	r.reply(wire.JoinReply{MemberID: "me", Generation: 1, Protocol: "c", Leader: "other"})
 	r.now = 5 * time.Second
 	r.reply(wire.SyncReply{Assignment: assignment(t, 0, 1)})
-	if got := r.out.Callback.Deadline; got != 20*time.Second { // the sync that was answered was sent at 0
+	if got := r.out.Callback.Deadline; got != 20*time.Second { // the last sync was sent at 0
 		t.Errorf("Assign may take until %v", got)
 	}
 	r.step(CallbackDone{ID: r.out.Callback.ID})
@@ -48,7 +49,7 @@ func TestDeadlines(t *testing.T) {
 	}
 }
 
-// An eager member that is to join ends an Assign that has just begun, as what it prepares has to go.
+// An eager member cancels a running Assign when it must rejoin.
 func TestEagerCancelsAssign(t *testing.T) {
 	for _, kind := range []Kind{Assign, Revoke} {
 		r := newRig(t, Config{Offers: []Offer{{Name: "c", Protocol: strategy.ProtocolEager}}})
@@ -71,15 +72,15 @@ func TestEagerCancelsAssign(t *testing.T) {
 	}
 }
 
-// That one Assign was told to end does not excuse the error of the next.
-func TestAssignFailsBehindACancelledOne(t *testing.T) {
+// Cancelling one Assign does not suppress the error of the next.
+func TestAssignFailsAfterACancelledOne(t *testing.T) {
 	r := newRig(t, Config{})
 	r.reply(wire.FindCoordinatorReply{Node: 1})
 	r.again(1, 0)
 	assign := r.out.Callback.ID
 	r.beat()
 	r.reply(wire.HeartbeatReply{Code: wire.UnknownMemberID})
-	r.step(CallbackDone{ID: assign + 7}) // of no callback that there is
+	r.step(CallbackDone{ID: assign + 7}) // an unknown callback
 	if r.out.Callback != nil {
 		t.Fatalf("%q", DescribeOutput(&r.out))
 	}
@@ -99,7 +100,8 @@ func TestAssignFailsBehindACancelledOne(t *testing.T) {
 	}
 }
 
-// Partitions that are lost do not end a Revoke of others, and those that are in it take their commits with them.
+// Losing partitions does not cancel the Revoke of others. Losing partitions in
+// the Revoke rejects their commits.
 func TestLostBesideRevoke(t *testing.T) {
 	for _, topic := range []string{"t", "u"} {
 		r := newRig(t, Config{})
@@ -141,7 +143,8 @@ func TestLostBesideRevoke(t *testing.T) {
 	}
 }
 
-// A leader plans as who it is. What it has planned for is over with its membership, like all that was announced to it.
+// Losing the membership discards the leader's assignment and any announced
+// round.
 func TestForgets(t *testing.T) {
 	r := newRig(t, Config{HandOver: true})
 	r.stable()
@@ -158,7 +161,7 @@ func TestForgets(t *testing.T) {
 	}
 	r.commit(1, 0, 5)
 	commit := r.out.Requests[0].ID
-	r.step(Tick{}) // behind the commit
+	r.step(Tick{}) // after the commit
 	r.beat()
 	r.reply(wire.HeartbeatReply{Code: wire.UnknownMemberID})
 	if r.out.Coming == nil || len(*r.out.Coming) != 0 || r.m.LossCode() != wire.UnknownMemberID || len(r.out.Answers) != 1 || r.out.Answers[0].Codes[0] != wire.UnknownMemberID {
@@ -172,7 +175,7 @@ func TestForgets(t *testing.T) {
 	}
 	r.again(2, 0) // as before: the group has forgotten all
 	assign := r.out.Callback
-	r.step(Replied{ID: commit, Body: wire.CommitReply{Codes: []wire.Code{wire.IllegalGeneration}}}) // of the former self
+	r.step(Replied{ID: commit, Body: wire.CommitReply{Codes: []wire.Code{wire.IllegalGeneration}}}) // old membership
 	if r.m.State() != Stable || assign == nil || assign.Kind != Assign {
 		t.Fatalf("%q", DescribeOutput(&r.out))
 	}
@@ -189,8 +192,8 @@ func TestForgets(t *testing.T) {
 	}
 }
 
-// Once it is to leave, nothing is read ahead, a second request does not give it more time, and what is still to be committed when that is over is
-// answered before the end.
+// Shutdown stops prefetching, and a second Leave does not extend it. Open
+// commits get their results before the member ends.
 func TestLeavingInTime(t *testing.T) {
 	r := newRig(t, Config{HandOver: true, Leave: 30 * time.Second})
 	r.stable()
@@ -226,7 +229,7 @@ func TestLeavingInTime(t *testing.T) {
 	}
 }
 
-// A member that leaves and is fenced meanwhile says so.
+// A member that is fenced during shutdown reports the error.
 func TestFencedWhileLeaving(t *testing.T) {
 	r := newRig(t, Config{InstanceID: "i"})
 	r.stable()
@@ -242,7 +245,8 @@ func TestFencedWhileLeaving(t *testing.T) {
 	}
 }
 
-// A member that hands over before it leaves, and cannot take over what the round gives to it, leaves as it was told to.
+// If Assign fails during the hand-over at shutdown, the member leaves as
+// originally requested.
 func TestAssignFailsWhileHandingOver(t *testing.T) {
 	r := newRig(t, Config{HandOver: true})
 	r.stable()
@@ -258,21 +262,22 @@ func TestAssignFailsWhileHandingOver(t *testing.T) {
 	}
 }
 
-// How long others are kept waiting for a Revoke: as long as the last one took, or what commits take of late, but not for one that takes long.
-func TestPatience(t *testing.T) {
+// A join waits about as long as the last Revoke or recent commits took. It does
+// not wait for a slow Revoke.
+func TestRevokeWait(t *testing.T) {
 	const ms = time.Millisecond
-	all := announcedRound{since: 1} // announced to members who all follow
+	all := announcedRound{since: 1} // all members obey announcements
 	r := newRig(t, Config{HandOver: true})
 	r.stable()
 	r.m.next = all
-	if got := r.m.patience(); got != 10*ms {
+	if got := r.m.revokeWait(); got != 10*ms {
 		t.Errorf("at first: %v", got)
 	}
 	for i, c := range []struct{ took, want time.Duration }{{40 * ms, 50 * ms}, {8 * ms, 40 * ms}, {300 * ms, 110 * ms}} {
 		r.commit(1, 0, int64(i))
 		r.now += c.took
-		if r.reply(wire.CommitReply{Codes: []wire.Code{wire.None}}); r.m.patience() != c.want {
-			t.Errorf("a commit that took %v: %v, want %v", c.took, r.m.patience(), c.want)
+		if r.reply(wire.CommitReply{Codes: []wire.Code{wire.None}}); r.m.revokeWait() != c.want {
+			t.Errorf("a commit that took %v: %v, want %v", c.took, r.m.revokeWait(), c.want)
 		}
 	}
 	for _, c := range []struct{ took, want time.Duration }{{100 * ms, 110 * ms}, {101 * ms, 0}} {
@@ -283,26 +288,27 @@ func TestPatience(t *testing.T) {
 		r.now += c.took
 		r.step(CallbackDone{ID: r.out.Callback.ID})
 		r.m.next = all
-		if got := r.m.patience(); got != c.want {
+		if got := r.m.revokeWait(); got != c.want {
 			t.Errorf("a Revoke that took %v: %v, want %v", c.took, got, c.want)
 		}
 	}
-	if r = newRig(t, Config{}); r.m.patience() != 0 {
+	if r = newRig(t, Config{}); r.m.revokeWait() != 0 {
 		t.Error("without hand-over it waits")
 	}
 	r = newRig(t, Config{HandOver: true})
 	for took, want := range map[time.Duration]time.Duration{0: time.Second, time.Second: time.Second, time.Second + 1: 0} {
-		if r.m.revokeTook = took; r.m.patience() != want {
-			t.Errorf("with members that do not follow, after a Revoke that took %v: %v, want %v", took, r.m.patience(), want)
+		if r.m.revokeTook = took; r.m.revokeWait() != want {
+			t.Errorf("with members that do not follow, after a Revoke that took %v: %v, want %v",
+				took, r.m.revokeWait(), want)
 		}
 	}
-	if r = newRig(t, Config{HandOver: true, Rebalance: 4 * time.Second}); r.m.patience() != 500*ms {
-		t.Errorf("of a short rebalance: %v", r.m.patience())
+	if r = newRig(t, Config{HandOver: true, Rebalance: 4 * time.Second}); r.m.revokeWait() != 500*ms {
+		t.Errorf("of a short rebalance: %v", r.m.revokeWait())
 	}
 }
 
-// Who waits for a round of which nobody knows when it will be asks often at first.
-func TestPulse(t *testing.T) {
+// Heartbeats are frequent at first while a member expects an unscheduled round.
+func TestHeartbeatDelay(t *testing.T) {
 	r := newRig(t, Config{HandOver: true})
 	for _, c := range []struct {
 		next announcedRound
@@ -316,13 +322,14 @@ func TestPulse(t *testing.T) {
 		{announcedRound{since: time.Minute, at: time.Hour}, time.Minute, 3 * time.Second},
 	} {
 		r.m.next, r.m.now = c.next, c.now
-		if got := r.m.pulse(); got != c.want {
+		if got := r.m.heartbeatDelay(); got != c.want {
 			t.Errorf("%+v at %v: %v, want %v", c.next, c.now, got, c.want)
 		}
 	}
 }
 
-// The answer to a join comes in the very step in which the time to leave is over: the sync is not sent, as its connection is closed.
+// A join response arrives exactly at the shutdown deadline. No sync is sent,
+// because that step closes the connection.
 func TestJoinAnsweredTooLate(t *testing.T) {
 	r := newRig(t, Config{})
 	r.stable()
@@ -338,8 +345,8 @@ func TestJoinAnsweredTooLate(t *testing.T) {
 	}
 }
 
-// Who is cut off from the coordinator looks for it at once, and has what is left of its session; then it knows that nothing told it. The time in
-// which a join waited is not part of that.
+// A disconnected member rediscovers its coordinator, and keeps its partitions
+// until the session expires. Time spent in a join does not count.
 func TestSessionWithoutCoordinator(t *testing.T) {
 	for _, waited := range []time.Duration{0, 30 * time.Second} {
 		r := newRig(t, Config{})
@@ -366,8 +373,8 @@ func TestSessionWithoutCoordinator(t *testing.T) {
 	}
 }
 
-// The coordinator lets the session of a member run from its last answer, whatever that was: a member that takes long to revoke is told of the round
-// again and again, and one whose join or plan took long has heard of it since.
+// Responses during a rebalance extend the session, so a slow Revoke, join or
+// assignor does not expire it.
 func TestSessionGoesOn(t *testing.T) {
 	r := newRig(t, Config{Offers: []Offer{{Name: "c"}}})
 	r.stable()
@@ -401,7 +408,8 @@ func TestSessionGoesOn(t *testing.T) {
 	}
 }
 
-// A heartbeat is given up before the session is over, and waits begin anew with an assignment.
+// A heartbeat times out before the session does. An assignment resets the
+// backoff.
 func TestSilentHeartbeat(t *testing.T) {
 	r := newRig(t, Config{Session: 20 * time.Second})
 	r.reply(wire.FindCoordinatorReply{Node: 1})
@@ -425,7 +433,7 @@ func TestSilentHeartbeat(t *testing.T) {
 	}
 }
 
-// The machine asks to be woken for what is to be done, and not before.
+// Output.Wake is the time of the next action, and no earlier.
 func TestWake(t *testing.T) {
 	r := newRig(t, Config{})
 	r.stable()
@@ -442,7 +450,8 @@ func TestWake(t *testing.T) {
 	}
 }
 
-// A topic in the place of another is a change, though there are as many partitions; one that a plan knows and the member does not is none.
+// Swapping topics is a change even if the partition counts are equal. A topic
+// that only the assignor has seen is not a change.
 func TestTopicsChange(t *testing.T) {
 	r := newRig(t, Config{})
 	find := r.out
@@ -460,7 +469,8 @@ func TestTopicsChange(t *testing.T) {
 	}
 }
 
-// A callback is told to end if all of what it is about is lost; a Revoke also if a part is, since that may be somebody else's by now.
+// A callback is cancelled if all its partitions are lost. A Revoke is cancelled
+// if any is, because it may have a new owner.
 func TestPartlyLost(t *testing.T) {
 	for _, c := range []struct {
 		name    string
@@ -488,7 +498,7 @@ func TestPartlyLost(t *testing.T) {
 	}
 }
 
-// A nudge that overtakes the assignment, and one within the pause, each bring a heartbeat as soon as there can be one.
+// A nudge during a sync or within nudgePause still causes a heartbeat later.
 func TestNudgesAreKept(t *testing.T) {
 	r := newRig(t, Config{Heartbeat: time.Minute, Session: 10 * time.Minute})
 	r.reply(wire.FindCoordinatorReply{Node: 1})
@@ -506,7 +516,7 @@ func TestNudgesAreKept(t *testing.T) {
 	}
 }
 
-// A nudge brings the next heartbeat forward, but not to right after that of another.
+// A nudge brings the next heartbeat forward, at most once per nudgePause.
 func TestNudged(t *testing.T) {
 	r := newRig(t, Config{Heartbeat: time.Minute, Session: 10 * time.Minute})
 	r.stable()
@@ -528,7 +538,7 @@ func TestNudged(t *testing.T) {
 	r.step(Nudged{})
 	under := r.out.Requests[0].ID
 	r.now += nudgePause
-	r.step(Nudged{}) // while one is under way: another follows, as that may have been too early
+	r.step(Nudged{}) // the heartbeat in flight may be too early, so another follows
 	if len(r.out.Requests) > 0 {
 		t.Error("two heartbeats at once")
 	}
