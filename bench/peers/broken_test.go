@@ -14,7 +14,7 @@ import (
 
 var tiny = Case{bench.Shape{Topics: 2, Partitions: 6, Members: 3, Subscriptions: bench.Equal}, "join"}
 
-// brokenPeers are wrong in one way each, named for it.
+// brokenPeers returns peers with one fault each, named after it.
 func brokenPeers() []Peer {
 	peer := func(name string, cooperative bool, answer func(g *strategy.Group) (plan, error)) Peer {
 		return Peer{
@@ -62,7 +62,7 @@ func brokenPeers() []Peer {
 			}
 			return p, nil
 		}),
-		peer("grabs", true, func(g *strategy.Group) (plan, error) { // everything to one, without a round to give it up
+		peer("grabs", true, func(g *strategy.Group) (plan, error) { // skips the revocation round
 			p := plan{g.Members[0].ID: {}}
 			for _, t := range g.Topics {
 				for n := range t.Partitions {
@@ -75,7 +75,7 @@ func brokenPeers() []Peer {
 	}
 }
 
-// withhold has every other partition given up, the others in the next round, and so on.
+// withhold revokes alternate halves of the partitions, so it never settles.
 func withhold(g *strategy.Group) (plan, error) {
 	t, err := strategy.Tabulate(g)
 	if err != nil {
@@ -114,7 +114,7 @@ func TestBrokenPeersAreReported(t *testing.T) {
 		"forgets":   {Invalid, "invalid assignment (12 violations); complete: topic-00000-0: is not assigned"},
 		"doubles":   {Invalid, "once: topic-00000-0"},
 		"grabs":     {Invalid, "owned: topic-0000"},
-		"withholds": {Unending, "6 partitions are still withheld after 5 rounds"},
+		"withholds": {Unsettled, "6 partitions are still withheld after 5 rounds"},
 	}
 	for _, p := range brokenPeers() {
 		t.Run(p.Assignor, func(t *testing.T) {
@@ -130,15 +130,16 @@ func TestBrokenPeersAreReported(t *testing.T) {
 			if r.Status != want[p.Assignor].status || !strings.Contains(r.Detail, want[p.Assignor].says) || r.String() != p.String() {
 				t.Errorf("got %+v, want %v", r, want[p.Assignor])
 			}
-			our := Result{Library: ours, Assignor: "sticky", Status: Valid, Calls: 1, Took: time.Microsecond}
-			if row := (&markdownPrinter{limits: l}).row(&r, &our); !strings.Contains(row, "**"+string(r.Status)+"**: ") {
-				t.Errorf("the row does not say so: %s", row)
+			var page strings.Builder
+			err = (&markdownPrinter{w: &page}).checks(&report{Tables: []table{{tiny, []Result{r}}}})
+			if err != nil || !strings.Contains(page.String(), string(r.Status)+" | "+cell(r.Detail)) {
+				t.Errorf("the failure is not printed: %v, %s", err, &page)
 			}
 		})
 	}
 }
 
-// A run that is interrupted ends its child and reports nothing about the peer.
+// An interrupted run kills its child and returns an error instead of a result.
 func TestInterrupted(t *testing.T) {
 	p := brokenPeers()[0]
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)

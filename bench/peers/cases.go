@@ -11,8 +11,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Case is a group in a phase. What its members own before, in all phases but "fresh" and "arbitrary", is the fresh answer of our
-// sticky, whoever is asked: all peers are given the same group.
+// A Case is a group in one phase, such as a join. All peers get the same group.
+// Except in "fresh" and "arbitrary", its previous assignment comes from our
+// sticky assignor.
 type Case struct {
 	Shape bench.Shape `json:"shape"`
 	Phase string      `json:"phase"`
@@ -21,31 +22,24 @@ type Case struct {
 // String names the case, as in equal/topics=100/partitions=10000/members=100/step=join.
 func (c Case) String() string { return c.Shape.String() + "/step=" + c.Phase }
 
-// Group makes the group, the same in every process.
+// Group builds the group. The result is the same in every process.
 func (c Case) Group(ctx context.Context) (*strategy.Group, error) {
 	return c.Shape.Group(ctx, c.Phase, sticky.Assignor{})
 }
 
-// The cases that speed is promised on.
-var (
-	large      = Case{bench.Shape{Topics: 1000, Partitions: 1000, Members: 5000, Subscriptions: bench.Equal}, "join"}
-	halfJoin   = Case{bench.Shape{Topics: 100, Partitions: 100, Members: 100, Subscriptions: bench.Half}, "join"}
-	nestedMany = Case{bench.Shape{Topics: 1000, Partitions: 50, Members: 500, Subscriptions: bench.Nested}, "fresh"}
-)
-
-// cases are those of a full run, what is promised first.
-func cases() []Case {
-	list := []Case{large, halfJoin, nestedMany}
-	list = append(list, each(bench.Shape{Topics: 100, Partitions: 100, Members: 100, Subscriptions: bench.Equal}, "fresh", "join", "arbitrary")...)
-	list = append(list, each(bench.Shape{Topics: 1000, Partitions: 100, Members: 500, Subscriptions: bench.Equal}, "fresh", "join")...)
-	list = append(list, each(bench.Shape{Topics: 1, Partitions: 10000, Members: 1000, Subscriptions: bench.Equal}, "fresh")...)
-	list = append(list, each(halfJoin.Shape, "fresh", "arbitrary")...)
-	list = append(list, each(bench.Shape{Topics: 100, Partitions: 100, Members: 100, Subscriptions: bench.Nested}, "fresh", "arbitrary")...)
-	return append(list, each(bench.Shape{Topics: 500, Partitions: 20, Members: 200, Subscriptions: bench.Nested}, "fresh")...)
+// largeCases returns the default groups, whose size or subscriptions the grid
+// does not cover.
+func largeCases() []Case {
+	return []Case{
+		{bench.Shape{Topics: 1000, Partitions: 1000, Members: 5000, Subscriptions: bench.Equal}, "join"},
+		{bench.Shape{Topics: 100, Partitions: 100, Members: 100, Subscriptions: bench.Half}, "join"},
+		{bench.Shape{Topics: 1000, Partitions: 50, Members: 500, Subscriptions: bench.Nested}, "fresh"},
+	}
 }
 
-// gridCases are the groups of bench.Grid in each of the phases that its workloads go through. Of those that differ in size only, smaller ones
-// come first.
+// gridCases returns the groups of [bench.Grid] in every phase but the last.
+// Among groups that differ only in size, smaller ones come first; inferFailure
+// relies on that.
 func gridCases() []Case {
 	var list []Case
 	for _, s := range bench.Grid() {
@@ -54,7 +48,8 @@ func gridCases() []Case {
 	return list
 }
 
-// smaller says whether c is another group of the kind of other, and larger than it in nothing.
+// smaller reports whether c differs from other only in size, and has no more
+// topics, partitions or members.
 func (c Case) smaller(other Case) bool {
 	a, b := c.Shape, other.Shape
 	fits := a.Topics <= b.Topics && a.Topics*a.Partitions <= b.Topics*b.Partitions && a.Members <= b.Members
@@ -62,7 +57,7 @@ func (c Case) smaller(other Case) bool {
 	return fits && c != other && a == b && c.Phase == other.Phase
 }
 
-// quickCases are those of a quick run.
+// quickCases returns the small groups of -quick.
 func quickCases() []Case {
 	list := each(bench.Shape{Topics: 20, Partitions: 10, Members: 15, Subscriptions: bench.Equal}, "fresh", "join")
 	list = append(list, each(bench.Shape{Topics: 12, Partitions: 10, Members: 10, Subscriptions: bench.Half}, "join", "arbitrary")...)
@@ -77,7 +72,7 @@ func each(s bench.Shape, phases ...string) []Case {
 	return list
 }
 
-// A selection is a list of cases that a run may be about.
+// A selection returns the cases of one mode.
 type selection func() []Case
 
 // match returns the cases whose name matches.

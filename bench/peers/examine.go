@@ -12,24 +12,26 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// limits bound what a peer may take, and how often it is asked.
+// limits bounds a peer's time, memory and number of calls.
 type limits struct {
-	Time      time.Duration `json:"time_ns"` // of one call
+	Time      time.Duration `json:"time_ns"` // timeout of one call
 	Calls     int           `json:"calls"`
-	Least     time.Duration `json:"least_ns"` // of all calls together, for which more of them are made: short ones are easily disturbed
-	Most      time.Duration `json:"most_ns"`  // after which two calls are enough; 0: they never are
+	Least     time.Duration `json:"least_ns"` // minimum total time, as short calls are noisy
+	Most      time.Duration `json:"most_ns"`  // after this time two calls suffice; 0 disables it
 	Megabytes int           `json:"megabytes"`
-	Warm      time.Duration `json:"warm_ns"` // of calls that are not counted, for peers that are compiled while they run
+	Warm      time.Duration `json:"warm_ns"` // duration of untimed calls for the JIT compiler
 }
 
-// patience is how many times [limits.Least] may go by, with what prepares and checks the calls, until no more calls are made for its sake.
-const patience = 4
+// overheadFactor caps the wall time spent on reaching [limits.Least], as a
+// multiple of it. Wall time includes preparing and checking the calls.
+const overheadFactor = 4
 
-// mostRounds is how often a cooperative peer may be asked until it has handed out everything. Two rounds do it.
-const mostRounds = 5
+// maxRounds limits a cooperative peer's rounds. A correct peer needs two.
+const maxRounds = 5
 
-// examine asks a peer again and again, checks and measures every answer that differs, and never fails: what goes wrong is in the result.
-// It calls calling, if there is one, with true before each call and with false behind it.
+// examine calls a peer repeatedly, and validates and scores each distinct
+// assignment. Failures are reported in the result. If calling is not nil, it
+// gets true before each call and false after it.
 func examine(ctx context.Context, p *Peer, g *strategy.Group, l limits, calling func(bool)) Result {
 	e := examination{peer: p, limits: l, calling: calling, seen: map[uint64]bool{}}
 	e.result = Result{Library: p.Library, Assignor: p.Assignor, Status: Valid, Rounds: 1}
@@ -43,7 +45,7 @@ func examine(ctx context.Context, p *Peer, g *strategy.Group, l limits, calling 
 	if err != nil {
 		e.result.Status, e.result.Detail = statusOf(err), err.Error()
 		if e.result.Status == Late {
-			e.result.Detail = unanswered(l)
+			e.result.Detail = timeoutDetail(l)
 		}
 	}
 	if n := len(e.times); n > 0 {
@@ -61,12 +63,12 @@ type examination struct {
 
 	result Result
 	times  []time.Duration
-	spent  time.Duration // all of them
+	spent  time.Duration // sum of times
 	seen   map[uint64]bool
-	known  bool // Best, Worst and loads hold something
+	known  bool // the result's quality and loads are set
 }
 
-// Errors that are a status of their own.
+// statusOf maps each of these errors to its own Status.
 var (
 	errMissing = errors.New("missing")
 	errMemory  = errors.New("out of memory")
@@ -79,11 +81,11 @@ type (
 
 func (e panicError) Error() string { return fmt.Sprint(e.value) }
 func (e unsettledError) Error() string {
-	return fmt.Sprintf("%d partitions are still withheld after %d rounds", e.withheld, mostRounds)
+	return fmt.Sprintf("%d partitions are still withheld after %d rounds", e.withheld, maxRounds)
 }
 
-// unanswered is the detail of a peer that is [Late].
-func unanswered(l limits) string { return fmt.Sprintf("no answer in %v", l.Time) }
+// timeoutDetail returns the Detail of a [Late] result.
+func timeoutDetail(l limits) string { return fmt.Sprintf("no answer in %v", l.Time) }
 
 func statusOf(err error) Status {
 	var invalid *strategy.InvalidError
@@ -95,7 +97,7 @@ func statusOf(err error) Status {
 	case errors.As(err, &panicked):
 		return Panicked
 	case errors.As(err, &unsettled):
-		return Unending
+		return Unsettled
 	case errors.Is(err, context.DeadlineExceeded):
 		return Late
 	case errors.Is(err, errMemory):
@@ -106,7 +108,7 @@ func statusOf(err error) Status {
 	return Failed
 }
 
-// warm calls what is compiled while it runs, until the compiler had time.
+// warm makes untimed calls of a Java peer, so that the JVM compiles it.
 func (e *examination) warm(ctx context.Context, g *strategy.Group) error {
 	if !e.peer.Outside {
 		return nil
@@ -121,7 +123,8 @@ func (e *examination) warm(ctx context.Context, g *strategy.Group) error {
 	return nil
 }
 
-// repeat makes the calls that count. A faulty answer does not end them, an error does.
+// repeat makes the timed calls. It continues after an invalid assignment, but
+// stops at any other error.
 func (e *examination) repeat(ctx context.Context, t *strategy.Table) error {
 	var faulty error
 	started := time.Now()
@@ -138,7 +141,7 @@ func (e *examination) repeat(ctx context.Context, t *strategy.Table) error {
 			continue
 		}
 		e.seen[d] = true
-		if err := e.judge(ctx, t, &a); err != nil {
+		if err := e.evaluate(ctx, t, &a); err != nil {
 			var invalid *strategy.InvalidError
 			if !errors.As(err, &invalid) {
 				return err
@@ -151,7 +154,7 @@ func (e *examination) repeat(ctx context.Context, t *strategy.Table) error {
 	return faulty
 }
 
-// enough says whether there are enough calls, the first of which was made that long ago.
+// enough reports whether to stop calling. ago is the time since the first call.
 func (e *examination) enough(ago time.Duration) bool {
 	switch {
 	case len(e.times) == 0:
@@ -163,10 +166,10 @@ func (e *examination) enough(ago time.Duration) bool {
 	case len(e.times) < e.limits.Calls:
 		return false
 	}
-	return e.spent >= e.limits.Least || ago >= patience*e.limits.Least
+	return e.spent >= e.limits.Least || ago >= overheadFactor*e.limits.Least
 }
 
-// first is the error with the first violation only; the others are counted.
+// first shortens an error to its first violation and a count of the others.
 func first(e *strategy.InvalidError) *strategy.InvalidError {
 	return &strategy.InvalidError{Violations: e.Violations[:1], More: e.More + len(e.Violations) - 1}
 }
@@ -186,20 +189,21 @@ func (e *examination) call(ctx context.Context, g *strategy.Group) (p plan, took
 		e.calling(true)
 		defer e.calling(false)
 	}
-	runtime.GC() // what preparing left behind is not the peer's to clean up; and whoever is told of the call has listened by then
+	runtime.GC() // keeps Prepare's garbage out of the timed call
 	ctx, cancel := context.WithTimeout(ctx, e.limits.Time)
 	defer cancel()
 	return call(ctx)
 }
 
-// judge checks an answer and measures it, that of a cooperative peer when it has settled.
-func (e *examination) judge(ctx context.Context, t *strategy.Table, a *strategy.Assignment) error {
+// evaluate validates and scores an assignment. A cooperative peer first runs
+// more rounds, until it withholds nothing.
+func (e *examination) evaluate(ctx context.Context, t *strategy.Table, a *strategy.Assignment) error {
 	if err := t.Validate(a, e.peer.protocol()); err != nil {
-		return errors.Join(err, e.note(t, a))
+		return errors.Join(err, e.score(t, a))
 	}
 	last, rounds := a, 1
 	for before := t.Group; len(last.Unassigned) > 0; rounds++ {
-		if rounds == mostRounds {
+		if rounds == maxRounds {
 			return unsettledError{len(last.Unassigned)}
 		}
 		next, err := strategy.Tabulate(bench.Own(before, last))
@@ -217,11 +221,11 @@ func (e *examination) judge(ctx context.Context, t *strategy.Table, a *strategy.
 		before, last = next.Group, &answer
 	}
 	e.result.Rounds = max(e.result.Rounds, rounds)
-	return e.note(t, last)
+	return e.score(t, last)
 }
 
-// note takes in the measures of an answer.
-func (e *examination) note(t *strategy.Table, a *strategy.Assignment) error {
+// score adds an assignment's quality and loads to the result.
+func (e *examination) score(t *strategy.Table, a *strategy.Assignment) error {
 	m, err := t.Measure(a)
 	if err != nil {
 		return err

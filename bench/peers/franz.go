@@ -56,10 +56,11 @@ func balanceRacks(balancer kgo.GroupMemberBalancer, g *strategy.Group) error {
 	return nil
 }
 
-// prepareFranz goes as far as franz-go's leader does before it balances: members' metadata, as their clients write it, is decoded.
+// prepareFranz encodes and decodes the members' metadata, as franz-go's members
+// and leader do before balancing.
 func prepareFranz(b kgo.GroupBalancer, g *strategy.Group, racks bool) (Call, error) {
 	members := make([]kmsg.JoinGroupResponseMember, 0, len(g.Members))
-	for i := range g.Members { // in the order that balancers are promised
+	for i := range g.Members { // already sorted as balancers expect
 		m := &g.Members[i]
 		joined := kmsg.NewJoinGroupResponseMember()
 		joined.MemberID = m.ID

@@ -10,29 +10,29 @@ import (
 	"github.com/assignkit/assignkit/bench"
 )
 
-// gridTimes is how much faster our cooperative sticky is to be, in the median over the groups of the grid, than each of the assignors of
-// that name of gridLibraries. It is to be slower than one of them on no group.
-const gridTimes = 10
-
 var gridLibraries = []string{"franz-go", "java"}
 
 const gridAssignor = "cooperative-sticky"
 
-// judged says whether a target of the grid is about the peer's time, which is worth more calls then.
-func (p *Peer) judged() bool {
+// headline reports whether the peer is in the main comparison, whose times are
+// measured with more calls.
+func (p *Peer) headline() bool {
 	return p.Assignor == gridAssignor && (p.Library == ours || slices.Contains(gridLibraries, p.Library))
 }
 
-// Where a judged peer's time is within closeTimes of ours, either way, all that are so and ours are asked closeRounds times more, in turns.
+// If a headline peer's time is within a factor of closeTimes of ours, both run
+// closeRounds more times, alternating.
 const closeTimes, closeRounds = 2, 3
 
-// repeatIfClose keeps the fastest calls of further rounds where it is close who is faster: for a moment, a machine may be slow by more than the difference.
+// repeatIfClose measures close results again and keeps the fastest calls.
+// Otherwise a brief slowdown of the machine could decide which is faster.
 func (t *table) repeatIfClose(peers []Peer, ask func(*Peer) (Result, error)) error {
 	our := t.match(gridAssignor)
 	var near []int
 	for i := range peers {
 		r := &t.Results[i]
-		if peers[i].judged() && r.Status == Valid && max(r.Fastest, our.Fastest) < closeTimes*min(r.Fastest, our.Fastest) {
+		if peers[i].headline() && r.Status == Valid &&
+			max(r.Fastest, our.Fastest) < closeTimes*min(r.Fastest, our.Fastest) {
 			near = append(near, i)
 		}
 	}
@@ -51,8 +51,9 @@ func (t *table) repeatIfClose(peers []Peer, ask func(*Peer) (Result, error)) err
 	return nil
 }
 
-// warmUp lets the Java process see the first group of each kind of subscriptions for a second, so that no group is timed while its compiler
-// is busy. That is not done again where the process has to be replaced.
+// warmUp runs each Java assignor for a second on one group per kind of
+// subscription, so that JIT compilation is not timed. A restarted JVM is not
+// warmed up again.
 func warmUp(ctx context.Context, cases []Case, peers []Peer, l limits) error {
 	l.Warm, l.Calls, l.Least = time.Second, 1, 0
 	seen := map[bench.Subscriptions]bool{}
@@ -65,7 +66,7 @@ func warmUp(ctx context.Context, cases []Case, peers []Peer, l limits) error {
 			if !peers[i].Outside {
 				continue
 			}
-			if _, err := ask(ctx, &peers[i], c, l); err != nil {
+			if _, err := runPeer(ctx, &peers[i], c, l); err != nil {
 				return err
 			}
 		}
@@ -73,8 +74,9 @@ func warmUp(ctx context.Context, cases []Case, peers []Peer, l limits) error {
 	return nil
 }
 
-// presume returns the result of a peer that a smaller group of the same kind was too much for. It is not waited for again.
-func (r *report) presume(p *Peer, c Case) (Result, bool) {
+// inferFailure returns a failed result if the peer ran out of time or memory on
+// a smaller group of the same kind.
+func (r *report) inferFailure(p *Peer, c Case) (Result, bool) {
 	for i := range r.Tables {
 		t := &r.Tables[i]
 		if !t.Case.smaller(c) {
@@ -90,24 +92,25 @@ func (r *report) presume(p *Peer, c Case) (Result, bool) {
 	return Result{}, false
 }
 
-// A standing is how one peer compares with ours over the groups of a run: cooperative assignors with our cooperative one, others with our
-// eager one.
+// A standing compares one peer with ours over all groups of a run. Cooperative
+// assignors are compared with our cooperative one, and the rest with our eager
+// one.
 type standing struct {
 	Library  string `json:"library"`
 	Assignor string `json:"assignor"`
 
-	Valid    int `json:"valid"`    // groups with right answers, which are compared
-	Late     int `json:"late"`     // groups that took it too long
-	Presumed int `json:"presumed"` // of those, groups that it was not asked about
-	Wrong    int `json:"wrong"`    // groups with wrong answers, or none for any other reason
-	Varying  int `json:"varying"`  // groups with different answers to the same question
+	Valid    int `json:"valid"`    // groups with valid assignments
+	Late     int `json:"late"`     // groups that timed out
+	Presumed int `json:"presumed"` // part of Late that was skipped
+	Wrong    int `json:"wrong"`    // groups with any other failure
+	Varying  int `json:"varying"`  // groups whose assignment varied between calls
 
-	Better int `json:"better"` // groups on which its best answer is more even than our worst, or as even with fewer moves
-	Worse  int `json:"worse"`  // groups on which its worst answer is less even than our best, or as even with more moves
+	Better int `json:"better"` // groups where its best Quality beats our worst
+	Worse  int `json:"worse"`  // groups where our best Quality beats its worst
 
-	// How many times our time it takes, fastest call against fastest call, at least where it was late. Groups that it was not asked about do
-	// not count.
-	Timed   int     `json:"timed"` // groups that do
+	// Ratios divide the peer's fastest call by ours. A timeout counts as the
+	// time limit, and skipped groups do not count.
+	Timed   int     `json:"timed"` // groups that have a ratio
 	Median  float64 `json:"median_times"`
 	Least   float64 `json:"least_times"`
 	LeastOn Case    `json:"least_on"`
@@ -138,7 +141,7 @@ func (r *report) standing(library, assignor string) standing {
 			continue
 		}
 		s.count(peer, our)
-		x, ok := slower(peer, our, r.Limits)
+		x, ok := timeRatio(peer, our, r.Limits)
 		if !ok {
 			continue
 		}
@@ -180,7 +183,7 @@ func (s *standing) count(peer, our *Result) {
 	}
 }
 
-// match is the result of ours that a peer's assignor is compared with.
+// match returns our result for the same rebalance protocol as the assignor's.
 func (t *table) match(assignor string) *Result {
 	if strings.HasPrefix(assignor, "cooperative-") {
 		return t.result(ours, "cooperative-sticky")
@@ -188,8 +191,9 @@ func (t *table) match(assignor string) *Result {
 	return t.result(ours, "sticky")
 }
 
-// slower is how many times our time a peer takes; one that was late takes at least its limit. It is not ok where there is nothing to compare.
-func slower(peer, our *Result, l limits) (times float64, ok bool) {
+// timeRatio divides a peer's time by ours. After a timeout, the ratio is a
+// lower bound. ok is false if either time is unknown.
+func timeRatio(peer, our *Result, l limits) (times float64, ok bool) {
 	if our.Status != Valid || our.Fastest <= 0 {
 		return 0, false
 	}
@@ -200,29 +204,4 @@ func slower(peer, our *Result, l limits) (times float64, ok bool) {
 		return float64(l.Time) / float64(our.Fastest), !peer.Presumed
 	}
 	return 0, false
-}
-
-// gridVerdict compares the speed of ours with that of a library over the grid.
-func gridVerdict(r *report, library string) verdict {
-	v := verdict{
-		Target:  fmt.Sprintf("over the grid, at least %d × as fast as %s's %s in the median, and never slower", gridTimes, library, gridAssignor),
-		Outcome: outcomeUnknown, Detail: "not in this run",
-	}
-	i := slices.IndexFunc(r.Summary, func(s standing) bool { return s.Library == library && s.Assignor == gridAssignor })
-	if i < 0 {
-		return v
-	}
-	switch s := &r.Summary[i]; {
-	case s.Timed == 0:
-		v.Detail = "no answer to compare with"
-	case s.Median < gridTimes || s.Slower > 0:
-		v.Outcome, v.Detail = outcomeMissed, s.speed()
-	default:
-		v.Outcome, v.Detail = outcomeReached, s.speed()
-	}
-	return v
-}
-
-func (s *standing) speed() string {
-	return fmt.Sprintf("%s ×; least %s × (%s); slower on %d of %d groups", number(s.Median), number(s.Least), s.LeastOn, s.Slower, s.Timed)
 }

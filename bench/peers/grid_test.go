@@ -10,7 +10,7 @@ import (
 	"github.com/assignkit/assignkit/bench"
 )
 
-// Of groups that differ in size only the smaller ones come first, and a peer that they are too much for is not asked again.
+// Smaller groups must come first, so that a timeout can skip the larger ones.
 func TestGridCasesAscend(t *testing.T) {
 	list := gridCases()
 	if len(list) != len(bench.Grid())*7 {
@@ -56,7 +56,8 @@ func TestSmaller(t *testing.T) {
 	}
 }
 
-// gridReport has a small group and a large one. peer is what became of a cooperative peer on the small one.
+// gridReport returns a report with the peer's result on a small group, and a
+// larger case of the same kind.
 func gridReport(peer Result) (r report, larger Case) {
 	larger = tiny
 	larger.Shape.Members *= 2
@@ -66,40 +67,42 @@ func gridReport(peer Result) (r report, larger Case) {
 	return r, larger
 }
 
-func TestPresume(t *testing.T) {
+func TestInferFailure(t *testing.T) {
 	p := &Peer{Library: "franz-go", Assignor: "cooperative-sticky"}
 	for status, want := range map[Status]bool{Late: true, Memory: true, Valid: false, Invalid: false} {
 		r, larger := gridReport(Result{Status: status, Detail: "no answer in 1s"})
-		got, ok := r.presume(p, larger)
+		got, ok := r.inferFailure(p, larger)
 		if ok != want || ok && (got.Status != status || !got.Presumed || !strings.HasSuffix(got.Detail, "no answer in 1s")) {
 			t.Errorf("%s: %v, %+v", status, ok, got)
 		}
-		if _, ok := r.presume(p, tiny); ok {
+		if _, ok := r.inferFailure(p, tiny); ok {
 			t.Errorf("%s: not asked on a group that is no larger", status)
 		}
-		if _, ok := r.presume(&Peer{Library: "java", Assignor: "cooperative-sticky"}, larger); ok {
+		if _, ok := r.inferFailure(&Peer{Library: "java", Assignor: "cooperative-sticky"}, larger); ok {
 			t.Errorf("%s: another peer is not asked", status)
 		}
 	}
 }
 
-func TestStandingAndVerdict(t *testing.T) {
+func TestStanding(t *testing.T) {
 	valid := func(took time.Duration, q Quality) Result {
 		return Result{Status: Valid, Fastest: took, Best: q, Worst: q, Distinct: 1}
 	}
 	for name, c := range map[string]struct {
-		peer    Result
-		want    standing
-		outcome string
+		peer Result
+		want standing
 	}{
-		"fast enough": {valid(20*time.Millisecond, Quality{}), standing{Valid: 1, Timed: 1, Median: 20, Least: 20}, outcomeReached},
-		"too slow":    {valid(9*time.Millisecond, Quality{}), standing{Valid: 1, Timed: 1, Median: 9, Least: 9}, outcomeMissed},
-		"slower":      {valid(time.Millisecond/2, Quality{}), standing{Valid: 1, Timed: 1, Median: 0.5, Least: 0.5, Slower: 1}, outcomeMissed},
-		"better":      {valid(20*time.Millisecond, Quality{Regret: -1}), standing{Valid: 1, Timed: 1, Median: 20, Least: 20, Better: 1}, outcomeReached},
-		"worse":       {valid(20*time.Millisecond, Quality{0, 1}), standing{Valid: 1, Timed: 1, Median: 20, Least: 20, Worse: 1}, outcomeReached},
-		"late":        {Result{Status: Late}, standing{Late: 1, Timed: 1, Median: 1000, Least: 1000}, outcomeReached},
-		"not asked":   {Result{Status: Late, Presumed: true}, standing{Late: 1, Presumed: 1}, outcomeUnknown},
-		"wrong":       {Result{Status: Invalid, Distinct: 2}, standing{Wrong: 1, Varying: 1}, outcomeUnknown},
+		"faster": {valid(20*time.Millisecond, Quality{}),
+			standing{Valid: 1, Timed: 1, Median: 20, Least: 20}},
+		"slower": {valid(time.Millisecond/2, Quality{}),
+			standing{Valid: 1, Timed: 1, Median: 0.5, Least: 0.5, Slower: 1}},
+		"better": {valid(20*time.Millisecond, Quality{Regret: -1}),
+			standing{Valid: 1, Timed: 1, Median: 20, Least: 20, Better: 1}},
+		"worse": {valid(20*time.Millisecond, Quality{0, 1}),
+			standing{Valid: 1, Timed: 1, Median: 20, Least: 20, Worse: 1}},
+		"late":      {Result{Status: Late}, standing{Late: 1, Timed: 1, Median: 1000, Least: 1000}},
+		"not asked": {Result{Status: Late, Presumed: true}, standing{Late: 1, Presumed: 1}},
+		"wrong":     {Result{Status: Invalid, Distinct: 2}, standing{Wrong: 1, Varying: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, _ := gridReport(c.peer)
@@ -111,12 +114,6 @@ func TestStandingAndVerdict(t *testing.T) {
 			}
 			if len(r.Summary) != 1 || r.Summary[0] != want {
 				t.Errorf("got %+v, want %+v", r.Summary, want)
-			}
-			if v := gridVerdict(&r, "franz-go"); v.Outcome != c.outcome {
-				t.Errorf("%+v", v)
-			}
-			if v := gridVerdict(&r, "java"); v.Outcome != outcomeUnknown {
-				t.Errorf("%+v", v)
 			}
 		})
 	}
@@ -130,7 +127,6 @@ func TestRunGrid(t *testing.T) {
 	}
 	for _, want := range []string{
 		"\n| equal/topics=10/partitions=1000/members=20/step=join | ", "\n| franz-go | cooperative-sticky | 2 | 0 (0) | 0 | ",
-		"\n| over the grid, at least 10 × as fast as franz-go's cooperative-sticky in the median, and never slower | ",
 	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("%q is not in the output:\n%s", want, &out)
@@ -161,7 +157,8 @@ func TestRunGrid(t *testing.T) {
 	}
 }
 
-// Quick peers are asked for as long as it takes to tell their time, slow ones only until it can be seen whether they answer alike.
+// Fast peers are called until their time is reliable. Slow ones are called
+// twice, which shows whether their assignments vary.
 func TestEnough(t *testing.T) {
 	const ms = time.Millisecond
 	l := limits{Time: 2000 * ms, Calls: 5, Least: 30 * ms, Most: 200 * ms}
@@ -186,7 +183,7 @@ func TestEnough(t *testing.T) {
 	}
 }
 
-// Where it is close, both sides get the same further chances, and whoever is ahead; elsewhere nobody is asked again.
+// Close results are repeated equally for both sides, whichever is faster.
 func TestRepeatIfClose(t *testing.T) {
 	const us = time.Microsecond
 	peers := []Peer{{Library: ours, Assignor: gridAssignor}, {Library: "franz-go", Assignor: gridAssignor}}

@@ -15,19 +15,20 @@ import (
 	"time"
 )
 
-// childVariable in the environment makes this program, or its test, a child that examines one peer.
+// childVariable is set in the environment of a child that examines one peer.
 const childVariable = "ASSIGNKIT_PEERS_CHILD"
 
 func isChild() bool { return os.Getenv(childVariable) != "" }
 
-// request is the line that a child is given.
+// A request is the JSON line that a child reads from stdin.
 type request struct {
 	Peer   string `json:"peer"`
 	Case   Case   `json:"case"`
 	Limits limits `json:"limits"`
 }
 
-// message is a line that a child sends: a call begins, a call has ended, or all is done and this is the result.
+// A message is a JSON line from a child. It marks the start or end of a call,
+// or carries the final result.
 type message struct {
 	Calling *bool   `json:"calling,omitempty"`
 	Result  *Result `json:"result,omitempty"`
@@ -45,12 +46,12 @@ func child(in io.Reader, out io.Writer, peers []Peer) int {
 		_, _ = io.Copy(io.Discard, in)
 		os.Exit(exitFailed)
 	}()
-	var writing sync.Mutex // the watch on memory speaks at any time
+	var writing sync.Mutex // watchMemory sends concurrently
 	send := func(m message) {
 		writing.Lock()
 		defer writing.Unlock()
 		if json.NewEncoder(out).Encode(m) != nil {
-			os.Exit(exitFailed) // nobody listens
+			os.Exit(exitFailed) // the parent has exited
 		}
 	}
 	for i := range peers {
@@ -64,7 +65,7 @@ func child(in io.Reader, out io.Writer, peers []Peer) int {
 			return exitFailed
 		}
 		go watchMemory(ask.Limits.Megabytes, func() {
-			err := tooMuch(ask.Limits.Megabytes)
+			err := memoryError(ask.Limits.Megabytes)
 			send(message{Result: &Result{Library: p.Library, Assignor: p.Assignor, Status: Memory, Detail: err.Error()}})
 			os.Exit(exitOK)
 		})
@@ -76,11 +77,11 @@ func child(in io.Reader, out io.Writer, peers []Peer) int {
 	return exitUsage
 }
 
-func tooMuch(megabytes int) error {
+func memoryError(megabytes int) error {
 	return fmt.Errorf("%w: more than %d MB; -memory allows more", errMemory, megabytes)
 }
 
-// watchMemory calls exceeded, once, when the process holds more than it may.
+// watchMemory calls exceeded once if the process exceeds the memory limit.
 func watchMemory(megabytes int, exceeded func()) {
 	sample := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
 	for range time.Tick(50 * time.Millisecond) {
@@ -92,11 +93,13 @@ func watchMemory(megabytes int, exceeded func()) {
 	}
 }
 
-// errLate is why a child is ended whose peer does not answer, in contrast to one whose parent is to end.
+// errLate is the cancellation cause that distinguishes a peer's timeout from an
+// interrupted run.
 var errLate = errors.New("late")
 
-// isolate examines a peer in a child, and ends the child if a call takes longer than it may. Its errors are ours, such as that there
-// can be no child; what the peer does wrong is in the result.
+// isolate examines a peer in a child process, and kills the child if a call
+// times out. The peer's failures are in the result. An error means that the
+// child could not start, or that ctx ended.
 func isolate(ctx context.Context, p *Peer, c Case, l limits) (Result, error) {
 	result := Result{Library: p.Library, Assignor: p.Assignor}
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -111,8 +114,8 @@ func isolate(ctx context.Context, p *Peer, c Case, l limits) (Result, error) {
 	}
 	cmd := exec.CommandContext(ctx, program) // killed when ctx ends
 	cmd.Env = append(os.Environ(), childVariable+"=1", "GOTRACEBACK=single")
-	var complaint firstBytes
-	cmd.Stderr = &complaint
+	var stderr firstBytes
+	cmd.Stderr = &stderr
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		return result, err
@@ -132,11 +135,11 @@ func isolate(ctx context.Context, p *Peer, c Case, l limits) (Result, error) {
 	case got != nil:
 		return *got, nil
 	case errors.Is(context.Cause(ctx), errLate):
-		result.Status, result.Detail = Late, unanswered(l)
+		result.Status, result.Detail = Late, timeoutDetail(l)
 	case ctx.Err() != nil:
 		return result, ctx.Err()
 	default:
-		result.Status, result.Detail = Panicked, complaint.line(errors.Join(sendErr, waitErr))
+		result.Status, result.Detail = Panicked, stderr.line(errors.Join(sendErr, waitErr))
 	}
 	return result, nil
 }
@@ -162,7 +165,8 @@ func listen(out io.Reader, limit time.Duration, cancel context.CancelCauseFunc) 
 	}
 }
 
-// firstBytes keeps the beginning of what is written to it: where a Go program says why it ends.
+// firstBytes keeps the start of a process's stderr, where a crash names its
+// cause.
 type firstBytes struct{ kept bytes.Buffer }
 
 func (f *firstBytes) Write(b []byte) (int, error) {
@@ -171,7 +175,7 @@ func (f *firstBytes) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// line is the first line of them, err's if there is none.
+// line returns the first line written, or else err's message.
 func (f *firstBytes) line(err error) string {
 	if text, _, _ := strings.Cut(strings.TrimSpace(f.kept.String()), "\n"); text != "" {
 		return text

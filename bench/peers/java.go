@@ -16,10 +16,11 @@ import (
 //go:embed driver/AssignDriver.java
 var driverSource []byte
 
-// A javaLibrary is Kafka's own clients and the process that runs them. It is opened before its peers are asked; peers of one that could
-// not be opened are missing, with the reason. It is not safe for concurrent use.
+// A javaLibrary runs Kafka's assignors in a JVM. Call open before using its
+// peers; if that fails, they report [Missing]. It is not safe for concurrent
+// use.
 type javaLibrary struct {
-	megabytes int  // that the process may use
+	megabytes int  // heap limit
 	racks     bool // assignors of clients get the racks of members and replicas
 
 	problem   error  // why it could not be opened
@@ -28,8 +29,8 @@ type javaLibrary struct {
 	process   *javaProcess
 }
 
-// peers are Kafka's own assignors: those of its clients, and those that brokers use for groups of the protocol of KIP-848, which answer what
-// members are to have in the end.
+// peers returns Kafka's client assignors and its KIP-848 broker assignors. The
+// latter return the target assignment, and withhold nothing.
 func (j *javaLibrary) peers() []Peer {
 	var list []Peer
 	for _, name := range []string{"cooperative-sticky", "sticky", "range", "roundrobin", "server-uniform", "server-range"} {
@@ -45,13 +46,13 @@ func wantsJava(peers []Peer) bool {
 	return slices.ContainsFunc(peers, func(p Peer) bool { return p.Library == "java" })
 }
 
-// open fetches the jars unless they are there, and compiles the driver.
+// open downloads any missing jars and compiles the driver.
 func (j *javaLibrary) open(ctx context.Context) error {
 	j.classes, j.classPath, j.problem = kafkatest.Compile(ctx, "AssignDriver.java", driverSource)
 	return j.problem
 }
 
-// prepare sends the group, unless it was the last that was sent, to a process that runs or is started now.
+// prepare starts the JVM if necessary, and sends it the group.
 func (j *javaLibrary) prepare(ctx context.Context, name string, g *strategy.Group) (Call, error) {
 	switch {
 	case j.problem != nil:
@@ -79,17 +80,17 @@ func (j *javaLibrary) prepare(ctx context.Context, name string, g *strategy.Grou
 	}, nil
 }
 
-// stop ends a process that is of no use any more, and adds what it said.
+// stop kills the JVM after a failure, and adds its first line of stderr to err.
 func (j *javaLibrary) stop(err error) error {
-	said := j.process.close()
+	stderr := j.process.close()
 	j.process = nil
-	if said == "" || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
+	if stderr == "" || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
 		return err
 	}
-	return fmt.Errorf("%w: %s", err, said)
+	return fmt.Errorf("%w: %s", err, stderr)
 }
 
-// close ends the process and removes what was compiled; the jars stay in their cache.
+// close kills the JVM and removes the compiled driver. The jars stay cached.
 func (j *javaLibrary) close() {
 	if j.process != nil {
 		_ = j.process.close()

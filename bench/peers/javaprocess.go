@@ -14,33 +14,33 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A javaProcess runs driver/AssignDriver.java, which describes the requests and answers.
+// A javaProcess runs driver/AssignDriver.java, which documents the protocol.
 type javaProcess struct {
 	cmd    *exec.Cmd
 	stdin  io.Closer
 	out    *bufio.Writer // to the process
 	in     *bufio.Reader
-	said   firstBytes      // on stderr
-	loaded *strategy.Group // the group that the process has; groups are not changed
+	stderr firstBytes
+	loaded *strategy.Group // the last group sent; groups are immutable
 }
 
-// thrownError is what an assignor threw; its process goes on.
+// A thrownError is an assignor's exception. The JVM survives it.
 type thrownError string
 
 func (e thrownError) Error() string { return string(e) }
 
-// Is makes an OutOfMemoryError our own.
+// Is matches an OutOfMemoryError with errMemory.
 func (e thrownError) Is(target error) bool {
 	return target == errMemory && strings.Contains(string(e), "OutOfMemoryError")
 }
 
-// startJava starts the process. ctx bounds only the start: the process lives until it is closed.
+// startJava starts a JVM that runs until close. ctx applies only to the start.
 func startJava(ctx context.Context, classpath string, megabytes int) (*javaProcess, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
 	p := &javaProcess{cmd: exec.Command("java", fmt.Sprintf("-Xmx%dm", megabytes), "-cp", classpath, "AssignDriver")}
-	p.cmd.Stderr = &p.said
+	p.cmd.Stderr = &p.stderr
 	stdin, err := p.cmd.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -53,15 +53,15 @@ func startJava(ctx context.Context, classpath string, megabytes int) (*javaProce
 	return p, p.cmd.Start()
 }
 
-// close ends the process and returns the first line that it said on stderr.
+// close kills the process and returns the first line of its stderr.
 func (p *javaProcess) close() string {
 	_ = p.stdin.Close()
 	_ = p.cmd.Process.Kill()
 	_ = p.cmd.Wait()
-	return p.said.line(nil)
+	return p.stderr.line(nil)
 }
 
-// group sends g, if it is another than the last.
+// group sends g, unless the process already has it.
 func (p *javaProcess) group(g *strategy.Group, racks bool) error {
 	if p.loaded == g {
 		return nil
@@ -112,7 +112,7 @@ func (p *javaProcess) group(g *strategy.Group, racks bool) error {
 	return nil
 }
 
-// subscriptions numbers the different lists of topics, so that a group of equal members does not send its topics thousands of times.
+// subscriptions numbers the distinct topic lists, so that each is sent once.
 func subscriptions(g *strategy.Group) (numbers []int, lists [][]string) {
 	known := map[string]int{}
 	for i := range g.Members {
@@ -128,7 +128,7 @@ func subscriptions(g *strategy.Group) (numbers []int, lists [][]string) {
 	return numbers, lists
 }
 
-// assign has the process assign once. When ctx ends, so does the process.
+// assign runs the named assignor once. It kills the process if ctx ends.
 func (p *javaProcess) assign(ctx context.Context, name string) (plan, time.Duration, error) {
 	stop := context.AfterFunc(ctx, func() { _ = p.cmd.Process.Kill() })
 	defer stop()
@@ -139,7 +139,7 @@ func (p *javaProcess) assign(ctx context.Context, name string) (plan, time.Durat
 	var answer plan
 	var took time.Duration
 	if err == nil {
-		answer, took, err = p.answer()
+		answer, took, err = p.readResponse()
 	}
 	if ctx.Err() != nil {
 		return nil, took, ctx.Err()
@@ -147,8 +147,8 @@ func (p *javaProcess) assign(ctx context.Context, name string) (plan, time.Durat
 	return answer, took, err
 }
 
-// answer reads what the process sends.
-func (p *javaProcess) answer() (plan, time.Duration, error) {
+// readResponse reads an assignment and its duration, or an exception.
+func (p *javaProcess) readResponse() (plan, time.Duration, error) {
 	r := javaReader{r: p.in}
 	if r.bytes(1)[0] != 0 && r.err == nil {
 		thrown := thrownError(r.text())
@@ -179,8 +179,9 @@ func (p *javaProcess) answer() (plan, time.Duration, error) {
 	return answer, took, nil
 }
 
-// javaWriter writes what DataInput reads. Errors are the buffer's, which keeps them until it is flushed. Names have no characters that
-// Java encodes in its own way.
+// javaWriter encodes values for Java's DataInput. Write errors surface when the
+// buffer is flushed. Strings must be the same in UTF-8 and in Java's modified
+// UTF-8.
 type javaWriter struct{ w *bufio.Writer }
 
 func (w javaWriter) byte(b byte) { _ = w.w.WriteByte(b) }
@@ -210,7 +211,7 @@ func (w javaWriter) racks(g *strategy.Group) {
 	}
 }
 
-// javaReader reads what DataOutput writes, and zeros after an error.
+// javaReader decodes Java's DataOutput. After an error, it returns zeros.
 type javaReader struct {
 	r      *bufio.Reader
 	err    error

@@ -10,7 +10,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// kafkagoPeers are the balancers of github.com/segmentio/kafka-go. Their members say nothing of what they own.
+// kafkagoPeers returns the balancers of github.com/segmentio/kafka-go. They get
+// no previous assignment.
 func kafkagoPeers() []Peer {
 	var list []Peer
 	for _, b := range []kafka.GroupBalancer{kafka.RangeGroupBalancer{}, kafka.RoundRobinGroupBalancer{}, kafka.RackAffinityGroupBalancer{}} {

@@ -44,7 +44,7 @@ func compareLocality(ctx context.Context, o options, w io.Writer) error {
 		return fmt.Errorf("-peers %s: no such assignor with -locality; there are\n%s", o.peers, names(known))
 	}
 	var text strings.Builder
-	note := ""
+	score := ""
 	for _, p := range peers {
 		if p.Outside {
 			err := java.open(ctx)
@@ -52,7 +52,7 @@ func compareLocality(ctx context.Context, o options, w io.Writer) error {
 				return fmt.Errorf("java: %w", err)
 			}
 			if err != nil {
-				note = fmt.Sprintf("\n%s is left out: %v\n", p, err)
+				score = fmt.Sprintf("\n%s is left out: %v\n", p, err)
 				continue
 			}
 		}
@@ -70,7 +70,7 @@ func compareLocality(ctx context.Context, o options, w io.Writer) error {
 				replicas, s.Spec, l.end, l.mean, l.moves, l.rebalances, l.skew)
 		}
 	}
-	_, err := io.WriteString(w, text.String()+note)
+	_, err := io.WriteString(w, text.String()+score)
 	return err
 }
 

@@ -1,11 +1,13 @@
-// Command peers gives the same groups to the assignors of other libraries and of this project, checks every answer with
-// [strategy.Validate], measures it with [strategy.Measure], and prints who is how fast, how even and how sticky. From the top of the
-// repository:
+// Command peers compares the speed, balance and stickiness of assignkit's
+// assignors with those of other libraries. It checks every assignment with
+// [strategy.Validate] and scores it with [strategy.Measure]. Run it from the
+// repository's root:
 //
 //	go -C bench/peers run .
 //
-// Peers written in Go run in a child process each, since one that hangs or eats all memory can only be killed; Java's run in a
-// Java process. README.md says what the columns mean and how a peer is added.
+// Each Go peer runs in a child process, so that it can be killed if it hangs or
+// exhausts memory. Java's assignors share one JVM. README.md explains the
+// method and how to add a peer.
 package main
 
 import (
@@ -39,7 +41,7 @@ const (
 	exitUsage
 )
 
-// options is what the command line says.
+// options holds the parsed flags.
 type options struct {
 	shapes, peers *regexp.Regexp
 	quick, grid   bool
@@ -51,7 +53,7 @@ type options struct {
 	check         bool
 }
 
-// run is the whole program but for signals and the exit.
+// run executes the command and returns its exit code.
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	o, err := parse(args, stderr)
 	if errors.Is(err, flag.ErrHelp) {
@@ -72,7 +74,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintln(stderr, "peers:", err)
 		return exitFailed
 	case o.check && missed > 0:
-		fmt.Fprintln(stderr, "peers:", missed, "targets missed; the last section names them")
+		fmt.Fprintln(stderr, "peers: the quality check failed; see the last section")
 		return exitFailed
 	}
 	return exitOK
@@ -93,7 +95,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	f.IntVar(&o.limits.Calls, "calls", 10, "`number` of calls of each peer on each group, as long as they and what prepares them take no more than half the limit")
 	f.IntVar(&o.limits.Megabytes, "memory", 4096, "`megabytes` that a peer may use; one that takes more is ended")
 	f.BoolVar(&o.requireJava, "require-java", false, "fail if Java's assignors cannot be run, instead of leaving them out")
-	f.BoolVar(&o.check, "check", false, "exit with 1 if a target is missed")
+	f.BoolVar(&o.check, "check", false, "exit with 1 if an assignment of ours is invalid, or worse than a peer's")
 	if err := f.Parse(args); err != nil {
 		return o, err
 	}
@@ -115,7 +117,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	if err := o.checkLocality(f); err != nil {
 		return o, err
 	}
-	o.hasten(f)
+	o.adjustLimits(f)
 	var err error
 	if o.shapes, err = regexp.Compile(*shapes); err != nil {
 		return o, fmt.Errorf("-shapes: %w", err)
@@ -136,8 +138,8 @@ func (o *options) checkLocality(f *flag.FlagSet) (err error) {
 	return err
 }
 
-// hasten takes less time for each group, where that was not asked for.
-func (o *options) hasten(f *flag.FlagSet) {
+// adjustLimits shortens each measurement for -quick and -grid.
+func (o *options) adjustLimits(f *flag.FlagSet) {
 	given := map[string]bool{}
 	f.Visit(func(f *flag.Flag) { given[f.Name] = true })
 	o.limits.Warm = time.Second
@@ -157,7 +159,7 @@ func (o *options) hasten(f *flag.FlagSet) {
 	}
 }
 
-// selection is what -shapes selects of.
+// selection returns the cases that -shapes filters.
 func (o *options) selection() selection {
 	switch {
 	case o.quick:
@@ -165,10 +167,10 @@ func (o *options) selection() selection {
 	case o.grid:
 		return gridCases
 	}
-	return cases
+	return largeCases
 }
 
-// compare measures and prints, and returns how many targets were missed.
+// compare measures, prints, and returns the number of failed checks.
 func compare(ctx context.Context, o options, w io.Writer) (missed int, err error) {
 	cases := o.selection().match(o.shapes)
 	if len(cases) == 0 {
@@ -190,7 +192,7 @@ func compare(ctx context.Context, o options, w io.Writer) (missed int, err error
 			return 0, err
 		}
 	}
-	p := printer(&o, w)
+	p := newPrinter(&o, w)
 	p.start(o.limits)
 	r := report{Limits: o.limits, grid: o.grid}
 	for _, c := range cases {
@@ -201,10 +203,8 @@ func compare(ctx context.Context, o options, w io.Writer) (missed int, err error
 		p.table(&t)
 		r.Tables = append(r.Tables, t)
 	}
-	if o.grid {
-		r.Summary = r.summarize()
-	}
-	r.Verdicts = judge(&r)
+	r.Summary = r.summarize()
+	r.Verdicts = []verdict{checkQuality(&r)}
 	for _, v := range r.Verdicts {
 		if v.Outcome == outcomeMissed {
 			missed++
@@ -213,21 +213,22 @@ func compare(ctx context.Context, o options, w io.Writer) (missed int, err error
 	return missed, p.end(&r)
 }
 
-// measure asks every peer on one case, ours first, but those that a smaller group was too much for.
+// measure runs the peers on one case, ours first. It skips a peer that exceeded
+// a limit on a smaller group.
 func (r *report) measure(ctx context.Context, c Case, peers []Peer) (table, error) {
 	t := table{Case: c}
 	for i := range peers {
-		if result, ok := r.presume(&peers[i], c); ok {
+		if result, ok := r.inferFailure(&peers[i], c); ok {
 			t.Results = append(t.Results, result)
 			continue
 		}
-		l, judged := r.Limits, peers[i].judged()
-		if !judged {
+		l, headline := r.Limits, peers[i].headline()
+		if !headline {
 			l.Least /= 6
 		}
-		result, err := ask(ctx, &peers[i], c, l)
-		if err == nil && r.grid && judged && result.Status == Late { // the machine may have been busy, and larger groups depend on it
-			result, err = ask(ctx, &peers[i], c, l)
+		result, err := runPeer(ctx, &peers[i], c, l)
+		if err == nil && r.grid && headline && result.Status == Late { // retry, because a timeout skips larger groups
+			result, err = runPeer(ctx, &peers[i], c, l)
 		}
 		if err != nil {
 			return t, err
@@ -237,11 +238,12 @@ func (r *report) measure(ctx context.Context, c Case, peers []Peer) (table, erro
 	if !r.grid {
 		return t, nil
 	}
-	return t, t.repeatIfClose(peers, func(p *Peer) (Result, error) { return ask(ctx, p, c, r.Limits) })
+	return t, t.repeatIfClose(peers, func(p *Peer) (Result, error) { return runPeer(ctx, p, c, r.Limits) })
 }
 
-// ask has one peer examined: here if it runs in a process of its own anyway, else in a child.
-func ask(ctx context.Context, p *Peer, c Case, l limits) (Result, error) {
+// runPeer examines a peer in a child process, unless the peer already has its
+// own process.
+func runPeer(ctx context.Context, p *Peer, c Case, l limits) (Result, error) {
 	var result Result
 	if p.Outside {
 		g, err := c.Group(ctx)
@@ -255,5 +257,5 @@ func ask(ctx context.Context, p *Peer, c Case, l limits) (Result, error) {
 			return result, err
 		}
 	}
-	return result, ctx.Err() // an answer that was interrupted says nothing
+	return result, ctx.Err() // an interrupted result is meaningless
 }

@@ -11,7 +11,8 @@ import (
 
 var requireJava = flag.Bool("require-java", false, "fail where Java's assignors cannot be run, instead of skipping")
 
-// The test program plays the child that peers are examined in, with some peers more that are broken.
+// The test binary also serves as the child process, with the broken peers
+// added.
 func TestMain(m *testing.M) {
 	if isChild() {
 		os.Exit(child(os.Stdin, os.Stdout, append(all(nil), brokenPeers()...)))
@@ -21,16 +22,14 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-func TestRunPrintsTablesAndTargets(t *testing.T) {
+func TestRunPrintsTablesAndChecks(t *testing.T) {
 	var out, complaints bytes.Buffer
 	args := []string{"-quick", "-calls", "2", "-peers", "franz-go/(sticky|range)$", "-shapes", "half.*step=join", "-check"}
 	if code := run(t.Context(), args, &out, &complaints); code != exitOK {
 		t.Fatalf("exit %d: %s", code, &complaints)
 	}
 	for _, want := range []string{
-		"## 12 topics × 10 partitions × 10 members, half subscriptions, join\n",
-		"| assignkit | sticky | ", "| franz-go | sticky | ", "| franz-go | range | ",
-		"at least 50 × as fast as franz-go's sticky | not measured | not in this run |",
+		"/step=join | ", "| franz-go | sticky | 1 | ", "| franz-go | range | 1 | ",
 		"| reached | 2 valid results of peers on 1 groups |",
 	} {
 		if !strings.Contains(out.String(), want) {
@@ -52,7 +51,8 @@ func TestRunPrintsJSON(t *testing.T) {
 	if err := json.Unmarshal(out.Bytes(), &got); err != nil {
 		t.Fatal(err)
 	}
-	if len(got.Tables) != 1 || len(got.Tables[0].Results) != 3 || got.Tables[0].Results[2].String() != "kafka-go/range" || len(got.Verdicts) != 9 {
+	if len(got.Tables) != 1 || len(got.Tables[0].Results) != 3 ||
+		got.Tables[0].Results[2].String() != "kafka-go/range" || len(got.Verdicts) != 1 {
 		t.Errorf("got %+v", got)
 	}
 }

@@ -11,7 +11,7 @@ import (
 // ours is the library that the others are compared with.
 const ours = "assignkit"
 
-// ourPeers are our sticky, which times are set in relation to, and the same made cooperative.
+// ourPeers returns our eager and cooperative sticky assignors, the baselines.
 func ourPeers() []Peer {
 	var list []Peer
 	for _, a := range []strategy.Assignor{sticky.Assignor{}, strategy.Cooperative(sticky.Assignor{})} {
@@ -25,9 +25,10 @@ func ourPeers() []Peer {
 	return list
 }
 
-// assignOurs goes from names to names, as every peer does.
+// assignOurs times one call. As for every peer, that includes converting topic
+// and member names.
 func assignOurs(ctx context.Context, a strategy.Assignor, g *strategy.Group) (plan, time.Duration, error) {
-	fresh := *g // a group that has been tabulated remembers it, and a copy does not: understanding the group is part of our time
+	fresh := *g // a copy has no cached table, so tabulation is timed
 	started := time.Now()
 	answer, err := a.Assign(ctx, &fresh)
 	took := time.Since(started)

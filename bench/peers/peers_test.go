@@ -42,7 +42,7 @@ func openJava(t *testing.T) *javaLibrary {
 	return &sharedJava
 }
 
-// Every peer answers right on the groups of a quick run, and what is known about it holds.
+// Every peer returns valid assignments for the groups of -quick.
 func TestPeersInProcess(t *testing.T) {
 	examineAll(t, goPeers())
 }
@@ -85,12 +85,12 @@ func examineAll(t *testing.T, peers []Peer) {
 		}
 		r.Tables = append(r.Tables, tab)
 	}
-	if v := better(&r); v.Outcome != outcomeReached {
+	if v := checkQuality(&r); v.Outcome != outcomeReached {
 		t.Error(v)
 	}
 }
 
-// Range and roundrobin are the same everywhere, but for kafka-go.
+// Range and roundrobin give the same result in every library except kafka-go.
 func TestRangeAndRoundRobinAgree(t *testing.T) {
 	equal := map[string]strategy.Assignor{
 		"franz-go/range": rangeassign.Assignor{Even: true}, "franz-go/roundrobin": roundrobin.Assignor{},
@@ -159,7 +159,8 @@ func randomGroup(r *rand.Rand, static bool) *strategy.Group {
 	return g.Canonical()
 }
 
-// What a member owned arrives at the peer: with nothing to balance, the sticky ones leave everything where it is.
+// Peers get the previous assignment, so sticky ones move nothing in a balanced
+// group.
 func TestClaimsArrive(t *testing.T) {
 	claimsArrive(t, goPeers())
 }
@@ -183,7 +184,8 @@ func claimsArrive(t *testing.T, peers []Peer) {
 	}
 }
 
-// A topic must not go to a member that does not read it, whatever a stale claim of another says. Sarama's sticky does that, and it shows.
+// After a stale claim, Sarama's sticky assigns a topic to a member that does
+// not subscribe to it. Validation must catch that.
 func TestStaleClaims(t *testing.T) {
 	g := &strategy.Group{Name: "test", Generation: 3, Topics: []strategy.Topic{{Name: "t0", Partitions: 4}, {Name: "t1", Partitions: 2}}}
 	g.Members = []strategy.Member{
@@ -201,7 +203,8 @@ func TestStaleClaims(t *testing.T) {
 	}
 }
 
-// A Java process that is ended, as it took too long, is replaced; without Java, its assignors are missing with the reason.
+// A JVM is replaced after a timeout. Without Java, its assignors report
+// Missing.
 func TestJavaIsReplacedOrMissing(t *testing.T) {
 	g, err := tiny.Group(t.Context())
 	if err != nil {
@@ -225,7 +228,6 @@ func TestJavaIsReplacedOrMissing(t *testing.T) {
 	}
 }
 
-// Digests are equal for equal answers only.
 func TestDigest(t *testing.T) {
 	g, err := tiny.Group(t.Context())
 	if err != nil {

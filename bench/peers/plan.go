@@ -9,12 +9,14 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A plan is an answer as most libraries give it: partitions by member and topic.
+// A plan is an assignment in most libraries' form: partitions by member and
+// topic.
 type plan map[string]map[string][]int32
 
-// assignment writes the plan as an answer of ours, for [strategy.Validate] to judge. What the wire does not tell apart is no fault of
-// a peer and put right: order, topics without partitions, and members that are left out, which get nothing. Everything else stays as
-// it was answered. What a cooperative peer gives to nobody while somebody owns it is noted as withheld.
+// assignment converts the plan for [strategy.Validate]. It normalizes only
+// differences that Kafka ignores: order, empty topics and omitted members. If a
+// cooperative peer leaves an owned partition unassigned, that partition counts
+// as withheld.
 func (p plan) assignment(t *strategy.Table, protocol strategy.Protocol) strategy.Assignment {
 	a := strategy.Assignment{Members: make(map[string][]strategy.TopicPartitions, len(p))}
 	for i := range t.Group.Members {
@@ -43,7 +45,7 @@ func (p plan) assignment(t *strategy.Table, protocol strategy.Protocol) strategy
 
 var seed = maphash.MakeSeed()
 
-// digest is the same for equal answers, within one process.
+// digest hashes an assignment. Hashes are comparable only within one process.
 func digest(a *strategy.Assignment) uint64 {
 	var h maphash.Hash
 	h.SetSeed(seed)

@@ -6,54 +6,52 @@ import (
 	"time"
 )
 
-// Status says what became of a peer on a group.
+// Status is the outcome of running a peer on a group.
 type Status string
 
-// The statuses there are.
+// Values of Status.
 const (
-	Valid    Status = "valid"     // every answer was right
-	Invalid  Status = "invalid"   // an answer broke a rule
-	Failed   Status = "failed"    // it returned an error
-	Panicked Status = "panicked"  // it panicked, or took its process down
-	Late     Status = "late"      // it did not answer in its time and was ended
-	Memory   Status = "memory"    // it took more memory than it may and was ended
-	Missing  Status = "missing"   // it could not be run here at all
-	Unending Status = "unsettled" // cooperative: it went on withholding partitions
+	Valid     Status = "valid"     // every assignment was valid
+	Invalid   Status = "invalid"   // an assignment failed validation
+	Failed    Status = "failed"    // it returned an error
+	Panicked  Status = "panicked"  // it panicked, or took its process down
+	Late      Status = "late"      // it exceeded the time limit
+	Memory    Status = "memory"    // it exceeded the memory limit
+	Missing   Status = "missing"   // it could not be run here at all
+	Unsettled Status = "unsettled" // it never stopped withholding partitions
 )
 
-// A Result is what became of a peer on a group.
+// A Result holds the measurements of one peer on one group.
 type Result struct {
 	Library  string `json:"library"`
 	Assignor string `json:"assignor"`
 	Status   Status `json:"status"`
-	Detail   string `json:"detail,omitempty"` // the first violation, the error, the reason
+	Detail   string `json:"detail,omitempty"` // why the status is not Valid
 
-	// Of the calls that were timed.
+	// These fields cover the timed calls.
 	Calls    int           `json:"calls"`
-	Distinct int           `json:"distinct"` // answers that differ, of one and the same group
+	Distinct int           `json:"distinct"` // number of different assignments
 	Took     time.Duration `json:"took_ns"`  // median
 	Fastest  time.Duration `json:"fastest_ns"`
-	Presumed bool          `json:"presumed,omitempty"` // late or out of memory on a smaller group, so not asked
+	Presumed bool          `json:"presumed,omitempty"` // skipped, as a smaller group exceeded a limit
 
-	// Over all answers, those of cooperative peers after their last round.
+	// These fields cover all assignments. For a cooperative peer, only the last
+	// round counts.
 	Min     float64 `json:"min"` // loads
 	Max     float64 `json:"max"`
 	Best    Quality `json:"best"`
 	Worst   Quality `json:"worst"`
 	Minimum int     `json:"voluntary_minimum"`
-	Rounds  int     `json:"rounds"` // cooperative: until everything was handed out
+	Rounds  int     `json:"rounds"` // until no partition was withheld
 }
 
 // String names the peer.
 func (r Result) String() string { return r.Library + "/" + r.Assignor }
 
-// answered says whether there is an answer to speak about.
-func (r *Result) answered() bool { return r.Calls > 0 }
-
-// Quality is what this project minimizes, in this order.
+// Quality scores an assignment. Lower is better, and Regret takes precedence.
 type Quality struct {
-	Regret    float64 `json:"regret"`    // Σ load² above the least there is
-	Voluntary int     `json:"voluntary"` // partitions that a live owner, still subscribed, loses
+	Regret    float64 `json:"regret"`    // sum of squared loads, minus the optimum
+	Voluntary int     `json:"voluntary"` // partitions taken from live, subscribed owners
 }
 
 func (q Quality) String() string {
@@ -65,17 +63,17 @@ func (q Quality) compare(other Quality) int {
 	return cmp.Or(cmp.Compare(q.Regret, other.Regret), cmp.Compare(q.Voluntary, other.Voluntary))
 }
 
-// A table is all results on one case, ours first.
+// A table holds the results of one case, ours first.
 type table struct {
 	Case    Case     `json:"case"`
 	Results []Result `json:"results"`
 }
 
-// report is the whole outcome.
+// A report holds all results of a run.
 type report struct {
 	Limits   limits     `json:"limits"`
 	Tables   []table    `json:"tables"`
-	Summary  []standing `json:"grid,omitempty"` // of each peer, if the run was about the grid
+	Summary  []standing `json:"grid,omitempty"` // one per peer
 	Verdicts []verdict  `json:"targets"`
 
 	grid bool

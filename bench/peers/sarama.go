@@ -10,7 +10,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// saramaPeers are the strategies of github.com/IBM/sarama. They keep state, so each call has one of its own.
+// saramaPeers returns the strategies of github.com/IBM/sarama. They keep state,
+// so each call gets a new instance.
 func saramaPeers() []Peer {
 	var list []Peer
 	for _, create := range []func() sarama.BalanceStrategy{
@@ -50,8 +51,9 @@ func prepareSarama(create func() sarama.BalanceStrategy, g *strategy.Group) (Cal
 	}, nil
 }
 
-// saramaMember is what a member with this strategy says when it joins. An eager one repeats what it had as the user data that the
-// leader sent it along; a cooperative one claims it in the subscription, and sends the generation that it was told.
+// saramaMember builds a member's JoinGroup metadata. An eager member sends its
+// previous assignment as user data. A cooperative member lists its owned
+// partitions and generation in the subscription.
 func saramaMember(s sarama.BalanceStrategy, m *strategy.Member) (sarama.ConsumerGroupMemberMetadata, error) {
 	joined := sarama.ConsumerGroupMemberMetadata{Version: 2, Topics: slices.Clone(m.Topics), GenerationID: m.Generation}
 	if m.Generation == strategy.NoGeneration {

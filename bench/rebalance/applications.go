@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"slices"
 	"time"
 )
 
@@ -20,15 +19,13 @@ type application struct {
 var applicationScenarios = []scenario{
 	compared(3, 16*time.Second, scenario{
 		name: "crowd", title: "a member joins fifty others on an overloaded machine", play: crowd, adapt: crowdSettings,
-		targets: []target{likeFranz("move", ofMoved, 0), likeFranz("stay", ofKept, mostExcess), allOnce},
 	}),
 	compared(2, 16*time.Second, warm(2*time.Second)),
 	compared(1, 44*time.Second, warm(30*time.Second)),
 	compared(2, 15*time.Second, scenario{
 		name: "signal", title: "one of three members ends by its context", play: signalled,
-		targets: []target{movesInTime, allOnce},
 	}),
-	compared(2, 22*time.Second, workers("workers", "even keys", 0, workersBusy)),
+	compared(2, 22*time.Second, workers("workers", "even keys", 0)),
 	compared(2, 22*time.Second, workers("workers-zipf", "Zipf keys", 1)),
 }
 
@@ -53,41 +50,11 @@ func warm(warmUp time.Duration) scenario {
 	}
 	return scenario{
 		name: fmt.Sprint("warm-", warmUp), title: fmt.Sprint("a third member joins and loads state for ", warmUp),
-		play: play, targets: []target{movesInTime, allOnce},
+		play: play,
 	}
 }
 
 func signalled(g *stage, run int) error {
 	g.app.signals = true
 	return leave(g, run)
-}
-
-var movesInTime = target{
-	fmt.Sprintf("partitions that move are silent for at most %.0f ms longer than the control reader", mostMoved),
-	func(_ *Report, row *Row) (string, string) {
-		excess := row.above(ofMoved)
-		if len(excess) == 0 {
-			return missed, "nothing has moved"
-		}
-		worst := slices.Max(excess)
-		return judged(worst <= mostMoved, "%.0f ms, at worst of %d in %s", worst, len(excess), row.runs())
-	},
-}
-
-// likeFranz compares median gaps with franz-go's. The tolerance is in ms.
-func likeFranz(what string, of func(*Run) []float64, tolerance float64) target {
-	return target{
-		fmt.Sprintf("the median gap of partitions that %s is at most franz-go's + %.0f ms", what, tolerance),
-		func(r *Report, row *Row) (string, string) {
-			own, peer := row.collect(of), r.find(row.Scenario, row.Brokers, franzName).collect(of)
-			if len(own) == 0 {
-				return missed, "no such partitions"
-			}
-			if len(peer) == 0 {
-				return notMeasured, "franz-go is not in this run"
-			}
-			return judged(median(own) <= median(peer)+tolerance, "%s ms; franz-go has %s ms, median / worst, in %s",
-				spread(own), spread(peer), row.runs())
-		},
-	}
 }

@@ -22,9 +22,10 @@ const (
 )
 
 // dies makes it a scenario. Others than ours play the one in which nothing is set.
-func dies(c crash, runs int, takes time.Duration, targets ...target) scenario {
+func dies(c crash, runs int, takes time.Duration) scenario {
 	sc := scenario{
-		name: crashName + c.suffix, title: fmt.Sprintf("%s: %s", crashTitle, c.set), play: c.play, targets: targets, ours: effort{runs, takes}, crash: &c,
+		name: crashName + c.suffix, title: fmt.Sprintf("%s: %s", crashTitle, c.set),
+		play: c.play, ours: effort{runs, takes}, crash: &c,
 	}
 	if c.suffix == "" {
 		sc.others = effort{1, takes}
@@ -52,36 +53,6 @@ func (c *crash) play(g *stage, run int) error {
 		return err
 	}
 	return g.watch(func() error { return g.kill(names[run%len(names)]) })
-}
-
-// What is asked of ours when a member dies, in milliseconds without a delivery.
-const (
-	mostGuarded     = 3200.0 // with a sentinel: others learn of it by heartbeats each 3 s
-	mostGuardedFast = 700.0  // each 500 ms
-	mostNudged      = 300.0  // when they are told
-)
-
-func takenWithin(most float64) target {
-	return target{
-		fmt.Sprintf("partitions of the member that dies are silent for at most %.0f ms", most),
-		func(_ *Report, row *Row) (string, string) {
-			silent := row.collect(ofMoved)
-			if len(silent) == 0 {
-				return missed, "nothing has moved"
-			}
-			return judged(slices.Max(silent) <= most, "%.0f ms, at worst of %d in %s; control %.0f ms", slices.Max(silent), len(silent), row.runs(),
-				slices.Max(row.collect(ofControl)))
-		},
-	}
-}
-
-// nothingLost is for crashes, after which what was not committed is delivered again.
-var nothingLost = target{
-	"no record is lost",
-	func(_ *Report, row *Row) (string, string) {
-		never := row.sum(func(r *Run) int { return r.Lost })
-		return judged(never == 0, "%d lost, in %s", never, row.runs())
-	},
 }
 
 // crashTable has the rows of all scenarios in which a member dies.

@@ -187,6 +187,13 @@ func (j *journal) delivered() int {
 	return len(j.deliveries)
 }
 
+// deliveredSince returns the deliveries to members after the first n.
+func (j *journal) deliveredSince(n int) []delivery {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return slices.Clone(j.deliveries[n:])
+}
+
 // counters are the numbers in a journal at one time.
 type counters struct {
 	callbacks, sent, answered int

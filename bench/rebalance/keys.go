@@ -43,3 +43,16 @@ func (k keySpace) disordered(deliveries []delivery) (n int) {
 	}
 	return n
 }
+
+// parallelism returns how many workers these records can keep busy on average.
+// A key's records in one partition run one after another, so no schedule is
+// shorter than the longest such chain.
+func (k keySpace) parallelism(deliveries []delivery) float64 {
+	chains, longest := map[[2]int]int{}, 1
+	for _, d := range deliveries {
+		chain := [2]int{int(d.partition), k.at(d.partition, d.offset)}
+		chains[chain]++
+		longest = max(longest, chains[chain])
+	}
+	return float64(len(deliveries)) / float64(longest)
+}

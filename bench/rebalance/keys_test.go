@@ -32,3 +32,15 @@ func TestDisordered(t *testing.T) {
 		}
 	}
 }
+
+func TestParallelism(t *testing.T) {
+	var records []delivery
+	for offset := range int64(20_000) {
+		records = append(records, delivery{partition: 0, offset: offset}, delivery{partition: 1, offset: offset})
+	}
+	for want, keys := range map[float64]keySpace{2: {1}, 2 / 0.102: newKeySpace(1)} {
+		if got := keys.parallelism(records); math.Abs(got/want-1) > 0.05 {
+			t.Errorf("%d keys: got %.1f, want %.1f", len(keys), got, want)
+		}
+	}
+}

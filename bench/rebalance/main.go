@@ -93,7 +93,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	}
 	for _, v := range r.Verdicts {
 		if o.check && v.Outcome == missed {
-			fmt.Fprintln(stderr, "rebalance: missed:", v.Target)
+			fmt.Fprintln(stderr, "rebalance: missed:", v.Target+":", v.Measured)
 			return exitFailed
 		}
 	}
@@ -118,7 +118,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	f.BoolVar(&o.summary, "summary", false, "print only the headline ratios, as Markdown")
 	f.StringVar(&o.markdown, "markdown", "", "also write a page of Markdown to this `file`")
 	f.StringVar(&o.chart, "chart", "", "also draw how long partitions are silent in joins, as SVG, to this `file`")
-	f.BoolVar(&o.check, "check", false, "exit with 1 if a target is missed")
+	f.BoolVar(&o.check, "check", false, "exit with 1 if assignkit fails a check, such as by losing a record")
 	f.BoolVar(&o.requireJava, "require-java", false, "fail if Java's client cannot be run, instead of leaving it out")
 	if err := f.Parse(args); err != nil {
 		return o, err

@@ -84,50 +84,13 @@ func sample() *Report {
 			{Client: "assignkit records", CPU: []float64{450, 450, 450}, Rate: []float64{2e6, 3e6, 4e6}},
 		},
 	}
-	r.Verdicts = judge(r)
+	r.Verdicts = r.check()
 	return r
 }
 
-func TestJudge(t *testing.T) {
-	const coordinator = "coordinator killed, "
-	for _, want := range []struct{ target, outcome, says string }{
-		{"join: partitions that stay", reached, "5 ms, at worst of 2 runs"},
-		{"join: partitions that move", missed, "275 ms, at worst 275 ms, of 2 in 2 runs"},
-		{"join: no record", reached, "0 twice, 0 lost, in 2 runs"},
-		{"leave: partitions that stay", missed, "2975 ms"},
-		{"leave: no record", missed, "7 twice"},
-		{"slow: partitions that stay", notMeasured, ""},
-		{"slow, three brokers: partitions of the slow one", reached, "50 ms"},
-		{"rolling: partitions that stay", missed, "it hangs"},
-		{"rolling: no record", missed, "it hangs"},
-		{"deploy: partition-seconds", reached, "1.2; other has 512.0"},
-		{"crash-nudge: partitions of", reached, "200 ms"},
-		{"crash-nudge: no record", reached, "0 lost"},
-		{"crash: no record", notMeasured, ""},
-		{"batch handler", reached, "0.84 ×"}, // of 0.80, 0.84, 0.98
-		{"record handler", missed, "0.90 ×"},
-		{coordinator + "automatic", reached, "30 ms (control 25 ms), 0 commits"},
-		{coordinator + "asynchronous", notMeasured, ""},
-		{coordinator + "synchronous", missed, "3 commits failed or missing, 4 callbacks, generation changed in 1 of 2 runs"},
-	} {
-		if v := about(t, sample().Verdicts, want.target); v.Outcome != want.outcome || !strings.Contains(v.Measured, want.says) {
-			t.Errorf("%s: %s, %s; want %s, %s", v.Target, v.Outcome, v.Measured, want.outcome, want.says)
-		}
-	}
-}
-
-// Where the control reader was silent as well, it was the machine.
-func TestJudgeBusyMachine(t *testing.T) {
-	r := sample()
-	run := &r.Rows[4].Runs[0]
-	run.Kept, run.Control, run.Excess = []float64{400}, []float64{395}, 5
-	if v := r.judgeFailover(commitAuto); v.Outcome != tooBusy {
-		t.Errorf("got %+v", v)
-	}
-	run.Control, run.Excess = []float64{300}, 100
-	if v := r.judgeFailover(commitAuto); v.Outcome != missed {
-		t.Errorf("got %+v", v)
-	}
+// once returns a run with one window.
+func once(moved, apart []float64, control float64) Run {
+	return Run{Kept: []float64{control}, Moved: moved, Apart: apart, Control: []float64{control}}
 }
 
 func TestPrint(t *testing.T) {

@@ -39,7 +39,7 @@ func measure(ctx context.Context, o options, progress io.Writer) (*Report, error
 			return nil, err
 		}
 	}
-	r.Verdicts = judge(r)
+	r.Verdicts = r.check()
 	return r, nil
 }
 

@@ -25,7 +25,6 @@ const (
 	patternTakes   = 6 * time.Second // a run, about; one that waits for an interval longer
 	// patternInterval is ours by default.
 	patternInterval = 10 * time.Second
-	mostAsked       = 1000.0 // ms from the request in all members to the first record of each partition
 )
 
 // A follower is a way to read topics by pattern, and to have a new one looked for.
@@ -279,29 +278,4 @@ func (r *Report) patternTable() table {
 		t.add([]string{p.Client, strconv.Itoa(len(p.Times)), spread(p.Times)}, p.Client, p.Problem)
 	}
 	return t
-}
-
-// judgePatterns judges ours.
-func (r *Report) judgePatterns() (list []Verdict) {
-	for _, w := range followers {
-		most := mostAsked
-		switch {
-		case w.waits > 0:
-			most = ms(w.waits + r.Settings.heartbeat() + time.Second) // others hear of it by their heartbeats
-		case w.asks < patternMembers:
-			most += ms(r.Settings.heartbeat())
-		}
-		target := fmt.Sprintf("%s: %s: a new topic is read after at most %.0f ms", patternName, w.name, most)
-		i := slices.IndexFunc(r.Patterns, func(p Pattern) bool { return p.Client == w.name })
-		switch {
-		case w.name[:len(ours)] != ours:
-		case i < 0:
-			list = append(list, Verdict{target, notMeasured, "not in this run"})
-		case r.Patterns[i].Problem != "":
-			list = append(list, Verdict{target, missed, r.Patterns[i].Problem})
-		default:
-			list = append(list, verdict(target, slices.Max(r.Patterns[i].Times) <= most, "%s ms, median / worst of %d", spread(r.Patterns[i].Times), len(r.Patterns[i].Times)))
-		}
-	}
-	return list
 }

@@ -25,16 +25,16 @@ func TestFollowers(t *testing.T) {
 	}
 }
 
-func TestJudgePatterns(t *testing.T) {
+func TestPatternReport(t *testing.T) {
 	r := &Report{Patterns: []Pattern{
 		{Client: ours + ", asked in all members", Times: []float64{100, 900}}, {Client: ours + ", asked in one member", Times: []float64{9000}},
 		{Client: "franz-go, asked in all members", Times: []float64{5000}}, {Client: ours + ", by interval", Problem: "it hangs"},
 	}}
 	var got []string
-	for _, v := range r.judgePatterns() {
+	for _, v := range r.check() {
 		got = append(got, v.Outcome+" "+v.Measured)
 	}
-	want := "reached 500 / 900 ms, median / worst of 2; missed 9000 / 9000 ms, median / worst of 1; missed it hangs"
+	want := "reached no fault; reached no fault; missed it hangs"
 	if text := strings.Join(got, "; "); text != want {
 		t.Errorf("got %s, want %s", text, want)
 	}

@@ -219,11 +219,9 @@ func (r *Report) loadTable() table {
 }
 
 func (r *Report) verdictTable() table {
-	t := table{title: "Targets", head: []string{"target", "outcome", "measured"}}
+	t := table{title: "Checks", head: []string{"check", "outcome", "measured"}}
 	for _, v := range r.Verdicts {
-		if v.Outcome != notMeasured {
-			t.rows = append(t.rows, []string{v.Target, v.Outcome, v.Measured})
-		}
+		t.rows = append(t.rows, []string{v.Target, v.Outcome, v.Measured})
 	}
 	return t
 }
@@ -232,10 +230,10 @@ func (r *Report) verdictTable() table {
 func (r *Report) about() string {
 	if len(r.Rows)+len(r.Patterns)+len(r.Requests) == 0 {
 		return fmt.Sprintf(`Made by bench/rebalance on %d cores, %s %s/%s, with one real broker on the same machine.
-Readers take turns, each in a process of its own. Targets that name a shape are for "%s".
+Readers take turns, each in a process of its own.
 They use Go's default GOGC and have small heaps. Part of assignkit's lead comes from collecting garbage less often,
 which matters less in a program with a large heap.`,
-			runtime.NumCPU(), runtime.Version(), runtime.GOOS, runtime.GOARCH, recordReader)
+			runtime.NumCPU(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 	}
 	s := r.Settings
 	s.consumerProtocol = r.onlyProtocol()
@@ -299,4 +297,11 @@ func (t *table) writeMarkdown(w io.Writer) error {
 		fmt.Fprintf(w, "\n%s\n", clean.Replace(p))
 	}
 	return nil
+}
+
+func brokersText(n int) string {
+	if n == 1 {
+		return "one broker"
+	}
+	return "three brokers"
 }

@@ -35,7 +35,7 @@ var protocolScenarios = []scenario{
 }
 
 func protocolScenario(name, title string) scenario {
-	return scenario{name: name, title: title + " (KIP-848)", targets: []target{staysFlow, movesByProtocol, allOnce}}
+	return scenario{name: name, title: title + " (KIP-848)"}
 }
 
 func protocolSettings(s settings) settings {

@@ -60,14 +60,14 @@ func TestProtocolReport(t *testing.T) {
 		{Client: ours, Members: 7, Stable: Count{Heartbeats: 1.25}},
 		{Client: ours, Members: 8, Problem: "no broker"},
 	}}
-	r.Verdicts = judge(r)
+	r.Verdicts = r.check()
 	var page strings.Builder
 	if err := r.writeMarkdown(&page, ""); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
 		"heartbeats each 5s", "| assignkit | 3 | 2 + 0 | 20 / 30 | 3 / 4 | – | – |", "| **missed** | it hangs |",
-		"| reached | 1.00 heartbeats, 0.00 describes |", "| **missed** | 1.00 heartbeats, 0.01 describes |",
+		"group of 3 | reached |", "| **missed** | 1.00 heartbeats, 0.01 describes |",
 		"| **missed** | 1.25 heartbeats", "| **missed** | no broker |",
 	} {
 		if !strings.Contains(page.String(), want) {

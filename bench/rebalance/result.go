@@ -101,17 +101,6 @@ func ofMoved(r *Run) []float64   { return r.Moved }
 func ofApart(r *Run) []float64   { return r.Apart }
 func ofControl(r *Run) []float64 { return r.Control }
 
-// above collects a list of each run, with what the control reader waited for taken off. It is for scenarios of one window.
-func (r *Row) above(of func(*Run) []float64) []float64 {
-	return r.collect(func(run *Run) []float64 {
-		var list []float64
-		for _, silent := range of(run) {
-			list = append(list, silent-run.Control[0])
-		}
-		return list
-	})
-}
-
 // each returns a number of each run.
 func (r *Row) each(of func(*Run) float64) []float64 {
 	list := make([]float64, len(r.Runs))
@@ -172,3 +161,27 @@ func median(list []float64) float64 {
 	n := len(sorted)
 	return (sorted[(n-1)/2] + sorted[n/2]) / 2
 }
+
+// medianRatio is the median of the ratios of two readers' figures, each in the
+// same round.
+func medianRatio(loads []Load, of, against string, figure func(*Load) []float64) (float64, bool) {
+	var a, b []float64
+	for i := range loads {
+		if loads[i].Client == of {
+			a = figure(&loads[i])
+		}
+		if loads[i].Client == against {
+			b = figure(&loads[i])
+		}
+	}
+	if len(a) == 0 || len(a) != len(b) {
+		return 0, false
+	}
+	ratios := make([]float64, len(a))
+	for i := range a {
+		ratios[i] = a[i] / b[i]
+	}
+	return median(ratios), true
+}
+
+func ownerless(r *Run) float64 { return r.Ownerless }

@@ -12,7 +12,6 @@ import (
 type scenario struct {
 	name, title string
 	play        func(g *stage, run int) error
-	targets     []target // of ours
 
 	ours, others effort // others without runs: the scenario is for ours only
 	without      string // a client that it is not for
@@ -38,55 +37,49 @@ type effort struct {
 var scenarios = slices.Concat([]scenario{
 	{
 		name: "join", title: "a third member joins", play: join,
-		targets: []target{staysFlow, movesFlow, allOnce},
-		ours:    effort{10, 13 * time.Second}, others: effort{3, 17 * time.Second},
+		ours: effort{10, 13 * time.Second}, others: effort{3, 17 * time.Second},
 	},
 	{
 		name: "leave", title: "one of three members leaves", play: leave,
-		targets: []target{staysFlow, movesFlow, allOnce},
-		ours:    effort{10, 13 * time.Second}, others: effort{2, 16 * time.Second},
+		ours: effort{10, 13 * time.Second}, others: effort{2, 16 * time.Second},
 	},
 	{
 		name: "slow", title: "a third member joins, one of the others takes its time to revoke", play: slow,
-		targets: []target{staysFlow, movesFlow, slowInTime, allOnce},
-		ours:    effort{5, 18 * time.Second}, others: effort{2, 22 * time.Second},
+		ours: effort{5, 18 * time.Second}, others: effort{2, 22 * time.Second},
 		apart: "from the slow one",
 	},
 	{
 		name: "rolling", title: "five members leave and come back, one after the other", play: rolling,
-		targets: []target{staysFlow, allOnce},
-		ours:    effort{1, 50 * time.Second}, others: effort{1, 60 * time.Second},
+		ours: effort{1, 50 * time.Second}, others: effort{1, 60 * time.Second},
 	},
 	{
 		name: "beside", title: "a member joins one of its kind, which leads, and two of Java's", play: beside,
-		targets: []target{besideFlow, allOnce},
-		ours:    effort{6, 20 * time.Second},
-		beside:  true, apart: "from Java",
+		ours:   effort{6, 20 * time.Second},
+		beside: true, apart: "from Java",
 	},
 	{
 		name: "deploy", title: "all members are restarted, one after the other", play: deploy{}.play,
-		targets: []target{deploysFlow, allOnce},
-		ours:    effort{1, 80 * time.Second}, others: effort{1, 120 * time.Second}, without: "sarama/sticky",
+		ours: effort{1, 80 * time.Second}, others: effort{1, 120 * time.Second}, without: "sarama/sticky",
 		deploy: true,
 	},
 	{
 		name: "deploy-static", title: "all members are restarted, one after the other, with instance ids", play: deploy{static: true}.play,
-		targets: []target{deploysFlow, allOnce},
-		ours:    effort{1, 80 * time.Second}, others: effort{1, 70 * time.Second}, without: "sarama/sticky",
+		ours: effort{1, 80 * time.Second}, others: effort{1, 70 * time.Second}, without: "sarama/sticky",
 		deploy: true,
 	},
 	{
 		name: "deploy-surge", title: "all members are replaced, each when its successor reads", play: deploy{surge: true}.play,
-		targets: []target{deploysFlow, allOnce},
-		ours:    effort{1, 80 * time.Second}, others: effort{1, 120 * time.Second}, without: "sarama/sticky",
+		ours: effort{1, 80 * time.Second}, others: effort{1, 120 * time.Second}, without: "sarama/sticky",
 		deploy: true,
 	},
-	dies(crash{set: "nothing"}, 1, 66*time.Second, nothingLost),
-	dies(crash{set: "fast heartbeats", suffix: "-500ms", heartbeat: fast}, 1, 66*time.Second, nothingLost),
-	dies(crash{set: "sentinel", suffix: "-sentinel", guards: guards{Sentinel: true}}, 5, 16*time.Second, takenWithin(mostGuarded), nothingLost),
-	dies(crash{set: "sentinel, fast heartbeats", suffix: "-sentinel-500ms", guards: guards{Sentinel: true}, heartbeat: fast}, 5, 12*time.Second,
-		takenWithin(mostGuardedFast), nothingLost),
-	dies(crash{set: "sentinel and nudge", suffix: "-nudge", guards: guards{Sentinel: true, Nudge: true}}, 5, 14*time.Second, takenWithin(mostNudged), nothingLost),
+	dies(crash{set: "nothing"}, 1, 66*time.Second),
+	dies(crash{set: "fast heartbeats", suffix: "-500ms", heartbeat: fast}, 1, 66*time.Second),
+	dies(crash{set: "sentinel", suffix: "-sentinel", guards: guards{Sentinel: true}}, 5, 16*time.Second),
+	dies(crash{
+		set: "sentinel, fast heartbeats", suffix: "-sentinel-500ms", guards: guards{Sentinel: true}, heartbeat: fast,
+	}, 5, 12*time.Second),
+	dies(crash{set: "sentinel and nudge", suffix: "-nudge", guards: guards{Sentinel: true, Nudge: true}},
+		5, 14*time.Second),
 }, applicationScenarios)
 
 // fits reports whether a scenario is for a client.

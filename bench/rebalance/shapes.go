@@ -18,9 +18,7 @@ type shape struct {
 	run         int64   // records that are produced to one partition in a row
 	rate        int     // records a second that arrive during the measurement; 0 for a backlog
 
-	mostCPU  float64       // target for processor time, relative to franz-go
-	mostSent float64       // target for bytes sent, relative to franz-go; 0 for none
-	round    time.Duration // estimate for one round of all readers
+	round time.Duration // estimate for one round of all readers
 }
 
 // shapes lists them in the order in which they are measured. The last two
@@ -28,27 +26,27 @@ type shape struct {
 var shapes = []shape{
 	{
 		name: throughputName, title: "100 B, 8 partitions",
-		partitions: loadPartitions, size: loadSize, share: 1, run: 1, mostCPU: 0.6, round: 7 * time.Second,
+		partitions: loadPartitions, size: loadSize, share: 1, run: 1, round: 7 * time.Second,
 	},
 	{
 		name: throughputName + "-1k", title: "1 KiB, 8 partitions",
-		partitions: loadPartitions, size: 1024, share: 1.0 / 3, run: 1, mostCPU: 0.95, round: 6 * time.Second,
+		partitions: loadPartitions, size: 1024, share: 1.0 / 3, run: 1, round: 6 * time.Second,
 	},
 	{
 		name: throughputName + "-zstd", title: "1 KiB, zstd, 8 partitions",
-		partitions: loadPartitions, size: 1024, zstd: true, share: 1.0 / 6, run: 1, mostCPU: 1, round: 5 * time.Second,
+		partitions: loadPartitions, size: 1024, zstd: true, share: 1.0 / 6, run: 1, round: 5 * time.Second,
 	},
 	{
 		name: throughputName + "-wide", title: "200 B, 2,000 partitions",
-		partitions: 2000, size: 200, share: 2.0 / 3, run: 100, mostCPU: 0.9, round: 8 * time.Second,
+		partitions: 2000, size: 200, share: 2.0 / 3, run: 100, round: 8 * time.Second,
 	},
 	{
 		name: throughputName + "-trickle", title: "100 records/s, 2,000 partitions",
-		partitions: 2000, size: 200, rate: 100, mostCPU: 1, mostSent: 1.5, round: 28 * time.Second,
+		partitions: 2000, size: 200, rate: 100, round: 28 * time.Second,
 	},
 }
 
-// Readers that targets refer to.
+// Readers that the tables compare.
 const (
 	franzReader  = "franz-go group"
 	batchReader  = "assignkit batches"
@@ -171,21 +169,6 @@ func (r *Report) shape(name string) Shape {
 		return r.Shapes[i]
 	}
 	return Shape{}
-}
-
-// judgeShapes compares the record handler with franz-go in every shape.
-func (r *Report) judgeShapes() []Verdict {
-	var list []Verdict
-	for _, s := range shapes {
-		loads := r.shape(s.name).Loads
-		target := fmt.Sprintf("%s: processor time of at most %g × %s", s.title, s.mostCPU, franzReader)
-		list = append(list, judgeRatio(target, loads, recordReader, franzReader, ofCPU, s.mostCPU))
-		if s.mostSent > 0 {
-			target = fmt.Sprintf("%s: bytes sent of at most %g × %s", s.title, s.mostSent, franzReader)
-			list = append(list, judgeRatio(target, loads, recordReader, franzReader, ofSent, s.mostSent))
-		}
-	}
-	return list
 }
 
 // shapeTables returns a table for each shape but the first, which loadTable

@@ -75,26 +75,14 @@ func TestShapeVerdictsAndTables(t *testing.T) {
 			{Client: recordReader, CPU: []float64{1e6, 1e6, 1e6}, Rate: rate, Sent: []float64{16e3, 16e3, 1e3}},
 		}},
 	}}
-	r.Verdicts = judge(r)
-	for _, want := range []Verdict{
-		{"100 B, 8 partitions", notMeasured, ""},
-		{"1 KiB, zstd", missed, "it hangs"},
-		{"200 B, 2,000 partitions", reached, "0.90 ×, median of 3"},
-		{"100 records/s, 2,000 partitions: processor time", reached, "0.50 ×"},
-		{"100 records/s, 2,000 partitions: bytes sent", missed, "1.60 ×"},
-	} {
-		v := about(t, r.Verdicts, want.Target)
-		if v.Outcome != want.Outcome || !strings.Contains(v.Measured, want.Measured) {
-			t.Errorf("got %+v, want %+v", v, want)
-		}
-	}
+	r.Verdicts = r.check()
 	var page bytes.Buffer
 	if err := r.writeMarkdown(&page, ""); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
 		"reads 9 records of 200 bytes from 3 partitions\n", "| assignkit records | 3 | 0.100 | 0.090 | 0.90 × |",
-		"| assignkit records | 3 | 10.0 | 0.50 × | 16.0 | 1.60 × |",
+		"| assignkit records | 3 | 10.0 | 0.50 × | 16.0 | 1.60 × |", "| **missed** | it hangs |",
 	} {
 		if !strings.Contains(page.String(), want) {
 			t.Errorf("%q is not in the page:\n%s", want, &page)

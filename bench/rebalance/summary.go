@@ -10,7 +10,8 @@ import (
 // writeSummary writes the figures that docs/benchmarks.md shows, as ratios. It
 // fails if a client did, so that a summary never leaves out a peer silently.
 func (r *Report) writeSummary(w io.Writer) error {
-	for _, t := range []table{r.pauseSummary(), r.applicationSummary(), r.costSummary()} {
+	tables := []table{r.pauseSummary(""), r.pauseSummary("consumer-"), r.applicationSummary(), r.costSummary()}
+	for _, t := range tables {
 		if len(t.problems) > 0 {
 			return fmt.Errorf("no summary: %s", strings.Join(t.problems, "; "))
 		}
@@ -24,14 +25,14 @@ func (r *Report) writeSummary(w io.Writer) error {
 }
 
 // pauseSummary has a row for each client, with its median pauses as multiples of
-// ours.
-func (r *Report) pauseSummary() table {
+// ours. The prefix of the scenarios' names selects the group protocol.
+func (r *Report) pauseSummary(prefix string) table {
 	t := table{head: []string{"client"}}
 	var clients []string
 	cells := map[string][]string{}
 	for _, scenario := range []string{"join", "leave"} {
 		rows := slices.DeleteFunc(slices.Clone(r.Rows),
-			func(row Row) bool { return row.Scenario != scenario || row.Brokers != 1 })
+			func(row Row) bool { return row.Scenario != prefix+scenario || row.Brokers != 1 })
 		own := slices.IndexFunc(rows, func(row Row) bool { return row.Client == ours })
 		if own < 0 {
 			continue
@@ -82,10 +83,10 @@ func (r *Report) applicationSummary() table {
 		}
 		add("pause, moved", func(row *Row) string { return multiple(row.collect(ofMoved), own.collect(ofMoved)) })
 		if sc.pool {
-			add("share of the ideal rate", func(row *Row) string {
+			add("share of the bound", func(row *Row) string {
 				return fmt.Sprintf("%.2f (%.0f records/s)", median(row.each(ofShare)), median(row.each(ofRate)))
 			})
-			add("records repeated in a move", func(row *Row) string {
+			add("repeated records", func(row *Row) string {
 				return fmt.Sprintf("%.0f", median(row.each(func(r *Run) float64 { return float64(r.Repeated) })))
 			})
 		}

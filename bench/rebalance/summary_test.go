@@ -10,9 +10,10 @@ func TestSummary(t *testing.T) {
 		Rows: []Row{
 			{Scenario: "join", Brokers: 1, Client: ours, Runs: []Run{{Moved: []float64{40}, Kept: []float64{50}}}},
 			{Scenario: "join", Brokers: 1, Client: "peer", Runs: []Run{{Moved: []float64{100}, Kept: []float64{25}}}},
+			{Scenario: "consumer-join", Brokers: 1, Client: ours, Runs: []Run{{Moved: []float64{55}}}},
 			{Scenario: "join", Brokers: 3, Client: "left out", Runs: []Run{{Moved: []float64{1}}}},
-			{Scenario: "workers", Brokers: 1, Client: ours, Runs: []Run{{Pool: &Pool{Rate: 90, Ideal: 100}}}},
-			{Scenario: "workers", Brokers: 1, Client: franzName, Runs: []Run{{Pool: &Pool{Rate: 80, Ideal: 100}}}},
+			{Scenario: "workers", Brokers: 1, Client: ours, Runs: []Run{{Pool: &Pool{Rate: 90, Bound: 100}}}},
+			{Scenario: "workers", Brokers: 1, Client: franzName, Runs: []Run{{Pool: &Pool{Rate: 80, Bound: 100}}}},
 		},
 		Loads: []Load{{Client: recordReader, CPU: []float64{100}}, {Client: franzReader, CPU: []float64{400}}},
 	}
@@ -20,8 +21,8 @@ func TestSummary(t *testing.T) {
 	if err := r.writeSummary(&b); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"| peer | 2.5 × (100 ms) | 0.5 × (25 ms) |",
-		"| workers | share of the ideal rate | 0.90 (90 records/s) | 0.80 (80 records/s) |",
+	for _, want := range []string{"| peer | 2.5 × (100 ms) | 0.5 × (25 ms) |", "| assignkit | 1.0 × (55 ms) |",
+		"| workers | share of the bound | 0.90 (90 records/s) | 0.80 (80 records/s) |",
 		"| 100 B, 8 partitions | 0.25 × | – | – |"} {
 		if !strings.Contains(b.String(), want) || strings.Contains(b.String(), "left out") {
 			t.Errorf("want %q, and only one broker:\n%s", want, &b)

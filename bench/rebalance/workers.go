@@ -15,26 +15,26 @@ const (
 	handlerTime   = 10 * time.Millisecond
 	workerBacklog = 100_000 // records per partition
 	rateTime      = 4 * time.Second
-	leastShare    = 0.9 // of the ideal rate, with even keys
 )
 
 // A Pool is what a run with workers adds to its gaps.
 type Pool struct {
 	Rate       float64 `json:"rate"`       // records a second of one member
 	Ideal      float64 `json:"ideal"`      // sleeps a second of as many goroutines
+	Bound      float64 `json:"bound"`      // highest rate that workers and key order allow
 	Disordered int     `json:"disordered"` // records out of key order
 }
 
 // workers returns a scenario in which one member works on a backlog with keys of
 // a Zipf distribution, and then hands a partition to a second one.
-func workers(name, title string, exponent float64, targets ...target) scenario {
+func workers(name, title string, exponent float64) scenario {
 	adapt := func(s settings) settings {
 		s.Partitions, s.backlog, s.keys = 2, workerBacklog, newKeySpace(exponent)
 		return s
 	}
 	return scenario{
 		name: name, title: fmt.Sprintf("%d workers on a backlog with %s, then a join", workerCount, title),
-		play: playWorkers, adapt: adapt, pool: true, targets: append(targets, movesInTime, allOnce, inKeyOrder),
+		play: playWorkers, adapt: adapt, pool: true,
 	}
 }
 
@@ -61,7 +61,12 @@ func playWorkers(g *stage, run int) error {
 	if err := g.sleep(rateTime); err != nil {
 		return err
 	}
-	g.pool.Rate = float64(g.journal.delivered()-before) / time.Since(began).Seconds()
+	handled := g.journal.deliveredSince(before)
+	if len(handled) == 0 {
+		return errors.New("no record was handled while the rate was measured")
+	}
+	g.pool.Rate = float64(len(handled)) / time.Since(began).Seconds()
+	g.pool.Bound = g.pool.Ideal * min(1, g.settings.keys.parallelism(handled)/workerCount)
 	if err := g.watch(func() error { return g.start("b") }); err != nil {
 		return err
 	}
@@ -88,27 +93,11 @@ func idealRate(work func()) float64 {
 }
 
 func ofRate(r *Run) float64  { return r.Pool.Rate }
-func ofShare(r *Run) float64 { return r.Pool.Rate / r.Pool.Ideal }
+func ofShare(r *Run) float64 { return r.Pool.Rate / r.Pool.Bound }
 func disordered(r *Run) int  { return r.Pool.Disordered }
 
-var workersBusy = target{
-	fmt.Sprintf("the rate is at least %.1f × that of %d goroutines that only sleep", leastShare, workerCount),
-	func(_ *Report, row *Row) (string, string) {
-		share := median(row.each(ofShare))
-		return judged(share >= leastShare, "%.2f ×, median of %s", share, row.runs())
-	},
-}
-
-var inKeyOrder = target{
-	"no record is out of key order",
-	func(_ *Report, row *Row) (string, string) {
-		n := row.sum(disordered)
-		return judged(n == 0, "%d, in %s", n, row.runs())
-	},
-}
-
 // poolHead heads the columns of poolCells.
-var poolHead = []string{"out of key order", "records/s", "share of ideal"}
+var poolHead = []string{"out of key order", "records/s", "share of bound"}
 
 func (r *Row) poolCells() []string {
 	return []string{

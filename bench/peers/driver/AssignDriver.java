@@ -41,11 +41,13 @@ import org.apache.kafka.coordinator.group.modern.GroupSpecImpl;
 import org.apache.kafka.coordinator.group.modern.MemberSubscriptionAndAssignmentImpl;
 
 /**
- * Runs Kafka's own assignors, those of clients and those of brokers, for a program that speaks to it on stdin and listens on stdout, and ends with that program.
+ * Runs Kafka's client and broker assignors for a parent process, over stdin and
+ * stdout. It exits when the parent does.
  *
- * <p>Three requests, with the encoding of DataInput: 'g' replaces the group and 'r' adds racks to it; neither has an answer.
- * 'a' with the name of an assignor has it
- * assign once. The answer is 0, nanoseconds and the assignment, or 1 and what was thrown. Topics are numbers, in the group's order.
+ * <p>Requests use DataInput's encoding. 'g' replaces the group and 'r' adds
+ * racks to it; neither has a response. 'a' runs the named assignor once. Its
+ * response is 0, nanoseconds and the assignment, or 1 and the exception. Topics
+ * are sent as indexes into the group's list.
  */
 public final class AssignDriver {
     private String[] topics = {};
@@ -60,7 +62,7 @@ public final class AssignDriver {
     public static void main(String[] args) throws IOException {
         DataInputStream in = new DataInputStream(new BufferedInputStream(System.in, 1 << 16));
         DataOutputStream out = new DataOutputStream(new BufferedOutputStream(System.out, 1 << 16));
-        System.setOut(System.err); // nothing but answers goes out
+        System.setOut(System.err); // stdout carries only responses
         endWithParent();
         AssignDriver driver = new AssignDriver();
         try {
@@ -80,7 +82,7 @@ public final class AssignDriver {
         }
     }
 
-    /** An assignor that runs on and on does not notice the end of stdin. */
+    /** Watches the parent, because a stuck assignor never sees stdin close. */
     private static void endWithParent() {
         Optional<ProcessHandle> parent = ProcessHandle.current().parent();
         Thread watch = new Thread(() -> {
@@ -167,7 +169,7 @@ public final class AssignDriver {
         };
     }
 
-    /** What a member with this assignor says when it joins. Eager ones have given up everything by then. */
+    /** Builds a member's subscription. Eager members own nothing when they join. */
     private Subscription join(String name, Member m) {
         ConsumerPartitionAssignor assignor = create(name);
         Optional<String> instance = m.instance.isEmpty() ? Optional.empty() : Optional.of(m.instance);
@@ -182,14 +184,14 @@ public final class AssignDriver {
         return s;
     }
 
-    /** A group as an assignor takes it: run is what is timed, answer is what it gave. */
+    /** A prepared call. Only run is timed; answer gives its result. */
     private interface Prepared {
         void run();
 
         Map<String, List<TopicPartition>> answer();
     }
 
-    /** For an assignor of clients. */
+    /** Prepares a client assignor. */
     private Prepared client(String name) {
         Map<String, Subscription> joined = new LinkedHashMap<>();
         for (Member m : members) {
@@ -214,7 +216,7 @@ public final class AssignDriver {
         };
     }
 
-    /** For an assignor of brokers, which is given the whole group with what each member is to have at present. */
+    /** Prepares a broker assignor, which gets the current target assignment. */
     private Prepared server(String name) {
         ConsumerGroupPartitionAssignor assignor = switch (name) {
             case "server-uniform" -> new UniformAssignor();
@@ -291,7 +293,7 @@ public final class AssignDriver {
         long took;
         try {
             Prepared prepared = name.startsWith("server-") ? server(name) : client(name);
-            System.gc(); // what preparing left behind is not the assignor's to clean up
+            System.gc(); // keeps earlier garbage out of the timed call
             long started = System.nanoTime();
             prepared.run();
             took = System.nanoTime() - started;

@@ -2,20 +2,22 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"runtime"
 	"slices"
 	"strings"
 	"time"
 )
 
-// gridPrinter writes a line for each group, unless it is to be brief, and then how each peer stands.
-type gridPrinter struct {
-	markdownPrinter
-	brief bool
-	peers string // the expression that selects them, "" for all
+// markdownPrinter writes a row for each group, unless brief is set, and then
+// summaries by kind of group and by peer.
+type markdownPrinter struct {
+	w      io.Writer
+	limits limits
+	brief  bool
 }
 
-// gridColumns are the peers that have a column of their own, by what they are compared with.
+// gridColumns lists our assignors, each with the peers shown beside it.
 var gridColumns = []struct {
 	our   string
 	peers []string
@@ -24,20 +26,13 @@ var gridColumns = []struct {
 	{"sticky", []string{"franz-go", "java"}},
 }
 
-func (p *gridPrinter) start(l limits) {
+func (p *markdownPrinter) start(l limits) {
 	p.limits = l
-	command := "go -C bench/peers run . -grid"
-	if p.brief {
-		command += " -brief"
-	}
-	if p.peers != "" {
-		command += " -peers '" + p.peers + "'"
-	}
-	fmt.Fprintf(p.w, `# The grid through other libraries
+	fmt.Fprintf(p.w, `# Assignors of other libraries
 
-Made by `+"`%s`"+` on %d cores, %s %s/%s. Times are those of the fastest of %d calls or more (fewer of slow peers), %v each at most; peers' are in
-relation to ours of the same kind, one measured after the other. In groups with racks only ours is told of them, and places partitions by them.
-`, command, runtime.NumCPU(), runtime.Version(), runtime.GOOS, runtime.GOARCH, l.Calls, l.Time)
+Measured by bench/peers on %d cores, %s %s/%s. A time is that of the fastest call, and a call may take %v.
+Peers' times are multiples of ours. Only our assignor is given racks.
+`, runtime.NumCPU(), runtime.Version(), runtime.GOOS, runtime.GOARCH, l.Time)
 	if p.brief {
 		return
 	}
@@ -53,7 +48,7 @@ relation to ours of the same kind, one measured after the other. In groups with 
 	fmt.Fprintf(p.w, "\n|%s\n", strings.Repeat("---|", columns))
 }
 
-func (p *gridPrinter) table(t *table) {
+func (p *markdownPrinter) table(t *table) {
 	if p.brief {
 		return
 	}
@@ -72,12 +67,12 @@ func (p *gridPrinter) table(t *table) {
 	fmt.Fprintln(p.w)
 }
 
-// times says how much slower than ours a peer is.
-func (p *gridPrinter) times(peer, our *Result) string {
+// times formats a peer's time as a multiple of ours.
+func (p *markdownPrinter) times(peer, our *Result) string {
 	if peer == nil {
 		return "–"
 	}
-	x, ok := slower(peer, our, p.limits)
+	x, ok := timeRatio(peer, our, p.limits)
 	switch {
 	case !ok:
 		return string(peer.Status)
@@ -87,7 +82,7 @@ func (p *gridPrinter) times(peer, our *Result) string {
 	return number(x) + " ×"
 }
 
-// A kind is groups of all sizes that have the same subscriptions and the same happen to them.
+// A kind identifies groups of any size with the same subscriptions and phase.
 type kind struct{ subscriptions, phase string }
 
 func kindOf(c Case) kind {
@@ -98,8 +93,9 @@ func kindOf(c Case) kind {
 	return kind{text, c.Phase}
 }
 
-// kinds writes a row for each kind: the median of our times, and of the peers' in relation to them, with the least.
-func (p *gridPrinter) kinds(r *report) {
+// kinds writes a row for each kind, with our median time and each peer's median
+// and lowest ratio to ours.
+func (p *markdownPrinter) kinds(r *report) {
 	var order []kind
 	groups := map[kind]*report{}
 	for i := range r.Tables {
@@ -116,7 +112,8 @@ func (p *gridPrinter) kinds(r *report) {
 	}
 	fmt.Fprintf(p.w, "\n|---|---|---|---|%s\n", strings.Repeat("---|", len(gridLibraries)))
 	for _, k := range order {
-		fmt.Fprintf(p.w, "| %s | %s | %d | %s |", k.subscriptions, k.phase, len(groups[k].Tables), middle(groups[k].Tables))
+		fmt.Fprintf(p.w, "| %s | %s | %d | %s |", k.subscriptions, k.phase,
+			len(groups[k].Tables), medianTime(groups[k].Tables))
 		for _, library := range gridLibraries {
 			s, text := groups[k].standing(library, gridAssignor), "–"
 			if s.Timed > 0 {
@@ -128,8 +125,8 @@ func (p *gridPrinter) kinds(r *report) {
 	}
 }
 
-// middle is the median of our times.
-func middle(tables []table) string {
+// medianTime formats the median time of our cooperative assignor.
+func medianTime(tables []table) string {
 	var times []time.Duration
 	for i := range tables {
 		if our := tables[i].result(ours, gridAssignor); our != nil && our.Status == Valid {
@@ -143,12 +140,12 @@ func middle(tables []table) string {
 	return duration(times[len(times)/2])
 }
 
-func (p *gridPrinter) end(r *report) error {
+func (p *markdownPrinter) end(r *report) error {
 	p.kinds(r)
 	fmt.Fprint(p.w, `
 ## How each peer stands
 
-Better and worse are groups on which its answers are so than ours: more even, or as even with fewer moves.
+"Better" and "worse" count groups. A better assignment is more even than ours, or as even with fewer moves.
 
 | library | assignor | right | late (not asked) | wrong | answers differ | better | worse | time to ours, median | least | ours slower |
 |---|---|---|---|---|---|---|---|---|---|---|
@@ -162,5 +159,23 @@ Better and worse are groups on which its answers are so than ours: more even, or
 		fmt.Fprintf(p.w, "| %s | %s | %d | %d (%d) | %d | %d | %d | %d | %s | %s | %d |\n",
 			s.Library, s.Assignor, s.Valid, s.Late, s.Presumed, s.Wrong, s.Varying, s.Better, s.Worse, median, least, s.Slower)
 	}
-	return p.markdownPrinter.end(r)
+	return p.checks(r)
+}
+
+// checks lists the peers' failures, unless brief is set, and then the verdicts.
+func (p *markdownPrinter) checks(r *report) error {
+	var b strings.Builder
+	for i := range r.Tables {
+		t := &r.Tables[i]
+		for _, peer := range t.Results {
+			if peer.Status != Valid && !peer.Presumed && !p.brief {
+				fmt.Fprintf(&b, "| %s on %s | %s | %s |\n", peer, t.Case, peer.Status, cell(peer.Detail))
+			}
+		}
+	}
+	for _, v := range r.Verdicts {
+		fmt.Fprintf(&b, "| %s | %s | %s |\n", v.Target, v.Outcome, cell(v.Detail))
+	}
+	_, err := fmt.Fprintf(p.w, "\n## Checks\n\n| check | outcome | measured |\n|---|---|---|\n%s", &b)
+	return err
 }
