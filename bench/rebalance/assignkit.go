@@ -13,7 +13,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// assignkitClient is this project's consumer, as it comes: cooperative and sticky.
+// assignkitClient returns our consumer with its default, cooperative sticky
+// assignor.
 func assignkitClient() client {
 	return client{ours, []commits{commitAuto, commitAsync, commitSync}, startAssignkit}
 }

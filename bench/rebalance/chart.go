@@ -15,7 +15,7 @@ const charted = "join"
 
 const chartTitle = "How long partitions are silent when a third member joins"
 
-// Where things are in the chart.
+// The chart's layout.
 const (
 	chartWidth = 820
 	chartLeft  = 280 // of the axis
@@ -27,7 +27,8 @@ const (
 	chartLast  = 10_000.0 // ms; the axis is logarithmic
 )
 
-// chartStyle has colours for dark pages. Those for others are at the shapes, for programs that know no styles.
+// chartStyle has the colours for dark mode. Light colours are attributes of the
+// shapes, for viewers without CSS.
 const chartStyle = `<style>
 @media (prefers-color-scheme: dark) {
   .page { fill: #161b22 } .text { fill: #e6edf3 } .faint { fill: #9aa4af } .grid { stroke: #343c46 }
@@ -35,8 +36,8 @@ const chartStyle = `<style>
 }
 </style>`
 
-// writeChart draws, for each client, the median and the longest of the silences of partitions that stay and of those that move, and as
-// a line the median of the control reader's.
+// writeChart draws each client's median and longest gap, for kept and for moved
+// partitions. A line marks the control reader's median.
 func (r *Report) writeChart(w io.Writer) error {
 	rows := r.chartRows()
 	if len(rows) == 0 {
@@ -65,7 +66,7 @@ func (r *Report) writeChart(w io.Writer) error {
 	return err
 }
 
-// chartRows are those of one broker, or of three if there are no others.
+// chartRows returns the rows measured on one broker, or else those on three.
 func (r *Report) chartRows() []*Row {
 	for _, brokers := range []int{1, 3} {
 		var list []*Row
@@ -81,7 +82,7 @@ func (r *Report) chartRows() []*Row {
 	return nil
 }
 
-// chartX is where a time is on the axis, in ms.
+// chartX converts milliseconds to an x coordinate.
 func chartX(ms float64) float64 {
 	part := math.Log(max(chartFirst, min(chartLast, ms))/chartFirst) / math.Log(chartLast/chartFirst)
 	return chartLeft + part*(chartRight-chartLeft)
@@ -107,7 +108,7 @@ func drawAxis(b *strings.Builder, bottom int) {
 	chartText(b, "faint", (chartLeft+chartRight)/2, bottom+42, "middle", "", "logarithmic; a dot is the median, its line ends at the longest")
 }
 
-// drawControl draws the line that nobody can be much left of.
+// drawControl draws the control reader's median gap.
 func drawControl(b *strings.Builder, bottom int, rows []*Row) {
 	var all []float64
 	for _, row := range rows {
@@ -118,7 +119,8 @@ func drawControl(b *strings.Builder, bottom int, rows []*Row) {
 	chartText(b, "faint", int(math.Round(x)), chartTop-16, "middle", "", fmt.Sprintf("control reader, %.0f ms", median(all)))
 }
 
-// drawSilences draws a median as a dot, filled for what moves and hollow for what stays, and a line to the longest.
+// drawSilences draws the median gap as a dot, with a line to the longest. The
+// dot is filled for moved partitions.
 func drawSilences(b *strings.Builder, kind string, y int, list []float64) {
 	chartText(b, "faint", chartLeft-14, y+5, "end", "", kind)
 	if len(list) == 0 {

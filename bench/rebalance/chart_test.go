@@ -47,7 +47,7 @@ func TestChart(t *testing.T) {
 	}
 }
 
-// Times beyond the axis are at its ends, and none beside it.
+// Times outside the axis are clamped to its ends.
 func TestChartAxis(t *testing.T) {
 	for ms, want := range map[float64]float64{0: chartLeft, 10: chartLeft, 10_000: chartRight, 1e6: chartRight} {
 		if x := chartX(ms); x != want {

@@ -8,23 +8,26 @@ import (
 	"time"
 )
 
-// A client is a library in one configuration, as a member of consumer groups.
+// A client is a consumer library in one configuration.
 type client struct {
 	name string
-	// commits are the ways to commit that it can be measured with.
+	// commits lists the supported commit modes.
 	commits []commits
-	// start starts a member, which runs until it is stopped. ctx is for starting only. What goes wrong in between is told to the member
-	// with fail.
+	// start starts a member, which runs until it is stopped. ctx applies only
+	// to the start. Later errors go to m.fail.
 	start func(ctx context.Context, m *member) (running, error)
 }
 
-// A running member can be asked to end.
+// running holds the functions that stop a member.
 type running struct {
-	// stop has it leave the group in good order, or stay in it if it has an instance id, and returns when it has ended.
+	// stop shuts the member down and waits for it. A static member does not
+	// leave the group.
 	stop func() error
-	// drain has others take over its partitions and returns when they have. Nil for clients that cannot do that but by leaving.
+	// drain hands the partitions to other members, and waits for that. It is
+	// nil if the client cannot drain.
 	drain func(ctx context.Context) error
-	// kill ends its process as kill -9 does, and returns when it is gone. Nil for one without a process of its own.
+	// kill sends SIGKILL and waits for the exit. It is nil for a member in this
+	// process.
 	kill func() error
 }
 
@@ -32,16 +35,16 @@ type running struct {
 type commits string
 
 const (
-	commitAuto  commits = "automatic"    // at the client's intervals, what was processed
+	commitAuto  commits = "automatic"    // at the client's interval
 	commitAsync commits = "asynchronous" // after each record or each poll, without waiting
-	commitSync  commits = "synchronous"  // partition syncPartition waits for a commit after each record; others are as with commitAuto
+	commitSync  commits = "synchronous"  // after each record of syncPartition; automatic for the others
 )
 
 // syncPartition is the partition whose handler waits for commits.
 const syncPartition = 0
 
-// A member is one consumer of a group: what it is to do and, with its methods, whom its client tells what happens. They are safe for
-// concurrent use.
+// A member holds one consumer's settings. Its client reports events through its
+// methods, which are safe for concurrent use.
 type member struct {
 	name     string
 	instance string // its id if it is a static member
@@ -54,19 +57,20 @@ type member struct {
 
 	heartbeat time.Duration // 0: the client's default
 	revokes   time.Duration // how long its revoke callback takes
-	guards                  // of ours
+	guards                  // assignkit only
 	application
 
 	hears listener
 }
 
-// guards are what shortens how long partitions of a member that has died are away.
+// guards are the options that speed up recovery from a crash.
 type guards struct {
-	Sentinel bool `json:"sentinel,omitempty"` // it has one
-	Nudge    bool `json:"nudge,omitempty"`    // members tell each other to look
+	Sentinel bool `json:"sentinel,omitempty"` // a sentinel process reports the member's death
+	Nudge    bool `json:"nudge,omitempty"`    // members notify each other of rebalances
 }
 
-// A listener is told what happens to members: a journal, or another process that has one. It is safe for concurrent use.
+// A listener receives members' events. It is a journal, or forwards to one in
+// the parent process. It is safe for concurrent use.
 type listener interface {
 	deliver(d delivery)
 	own(member string, partitions []int32, mine bool)
@@ -78,7 +82,7 @@ type listener interface {
 	end(err error)
 }
 
-// deliver tells that a record has been processed.
+// deliver reports a processed record.
 func (m *member) deliver(partition int32, offset int64) {
 	m.deliverAt(partition, offset, time.Now())
 }
@@ -87,43 +91,43 @@ func (m *member) deliverAt(partition int32, offset int64, at time.Time) {
 	m.hears.deliver(delivery{at, m.name, partition, offset})
 }
 
-// assign is a client's callback for what it is given.
+// assign is the callback for assigned partitions.
 func (m *member) assign(partitions ...int32) { m.hears.own(m.name, partitions, true) }
 
-// revoke is its callback for what it gives up. It takes as long as it is to take.
+// revoke is the callback for revoked partitions. It sleeps for m.revokes.
 func (m *member) revoke(partitions ...int32) {
 	time.Sleep(m.revokes)
 	m.gone(partitions...)
 }
 
-// gone tells that a callback for partitions that are not the member's any more has returned.
+// gone reports that the member no longer owns the partitions.
 func (m *member) gone(partitions ...int32) { m.hears.own(m.name, partitions, false) }
 
-// committing tells that a commit is under way whose end will be told with committed.
+// committing reports the start of a commit. A call of committed must follow.
 func (m *member) committing() { m.hears.commitSent() }
 
 func (m *member) committed(err error) { m.hears.commitAnswered(err) }
 
-// commitFailed tells of a commit that the client made by itself.
+// commitFailed reports a failed automatic commit.
 func (m *member) commitFailed(err error) { m.hears.commitFailed(err) }
 
-// generation tells which one the member is in. It may be told late.
+// generation reports the member's generation, possibly with a delay.
 func (m *member) generation(n int32) { m.hears.reach(n) }
 
-// leads tells whether the member leads the group, if its client knows.
+// leads reports the member's role. Not every client calls it.
 func (m *member) leads(does bool) { m.hears.lead(m.name, does) }
 
-// fail tells that the client has ended without being asked to.
+// fail reports that the client stopped unexpectedly.
 func (m *member) fail(err error) { m.hears.end(fmt.Errorf("member %s: %w", m.name, err)) }
 
 const ours = "assignkit"
 
-// clients lists them, ours first and Java's last.
+// clients returns all clients, ours first and Java's last.
 func clients(java *javaLibrary) []client {
 	return slices.Concat([]client{assignkitClient()}, saramaClients(), []client{franzClient()}, java.clients())
 }
 
-// choose returns those whose name matches.
+// choose returns the clients whose names match.
 func choose(list []client, match *regexp.Regexp) []client {
 	return slices.DeleteFunc(list, func(c client) bool { return !match.MatchString(c.name) })
 }

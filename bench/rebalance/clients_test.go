@@ -10,14 +10,15 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// Every client but Java's, whose jars come with real brokers, plays a scenario on a cluster in this process. How fast is not asked.
+// Every Go client runs a scenario on an in-process cluster. Speed is not
+// checked.
 func TestClientsJoinAndLeave(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{})
 	s := settings{Partitions: 6, Every: 10 * time.Millisecond, Heartbeat: 100 * time.Millisecond, Slow: 200 * time.Millisecond, Patience: time.Minute}
 	for _, c := range clients(&javaLibrary{})[:4] {
 		t.Run(c.name, func(t *testing.T) {
 			for _, sc := range scenarios[:3] {
-				r, err := sc.rehearse(t.Context(), cluster.Addrs(), &c, nil, s, 0)
+				r, err := sc.runOnce(t.Context(), cluster.Addrs(), &c, nil, s, 0)
 				if err != nil {
 					t.Fatalf("%s: %v", sc.name, err)
 				}
@@ -42,7 +43,7 @@ func TestClientsBesideOthersAndInDeploys(t *testing.T) {
 			continue
 		}
 		t.Run(sc.name, func(t *testing.T) {
-			r, err := sc.rehearse(t.Context(), cluster.Addrs(), &list[0], &list[3], s, 0)
+			r, err := sc.runOnce(t.Context(), cluster.Addrs(), &list[0], &list[3], s, 0)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -60,13 +61,14 @@ func TestClientsBesideOthersAndInDeploys(t *testing.T) {
 	}
 }
 
-// A member that is killed has its partitions taken over long before its session ends, where it has a sentinel.
+// With a sentinel, a killed member's partitions move long before its session
+// ends.
 func TestKilled(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{})
 	s := settings{Partitions: 6, Every: 10 * time.Millisecond, Heartbeat: 100 * time.Millisecond, Patience: 40 * time.Second}
 	for _, name := range []string{"crash-sentinel", "crash-nudge"} {
 		sc := &scenarios[slices.IndexFunc(scenarios, func(sc scenario) bool { return sc.name == name })]
-		r, err := sc.rehearse(t.Context(), cluster.Addrs(), &clients(&javaLibrary{})[0], nil, s, 0)
+		r, err := sc.runOnce(t.Context(), cluster.Addrs(), &clients(&javaLibrary{})[0], nil, s, 0)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
@@ -76,7 +78,7 @@ func TestKilled(t *testing.T) {
 	}
 }
 
-// Each client that is a library of this program's runs in a process of its own as well, and leaves when it is to.
+// Every Go client also runs in a child process, and leaves on request.
 func TestOutside(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{})
 	s := settings{Partitions: 6, Every: 10 * time.Millisecond, Heartbeat: 100 * time.Millisecond, Patience: time.Minute}
@@ -86,7 +88,7 @@ func TestOutside(t *testing.T) {
 	}}
 	for _, c := range clients(&javaLibrary{})[:4] {
 		t.Run(c.name, func(t *testing.T) {
-			r, err := outside.rehearse(t.Context(), cluster.Addrs(), &c, nil, s, 0)
+			r, err := outside.runOnce(t.Context(), cluster.Addrs(), &c, nil, s, 0)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -97,14 +99,14 @@ func TestOutside(t *testing.T) {
 	}
 }
 
-// A scenario of two libraries does not begin with one.
+// A mixed scenario fails without its second client.
 func TestNobodyBeside(t *testing.T) {
-	if _, err := scenarios[4].rehearse(t.Context(), nil, new(client), nil, settings{}, 0); err == nil {
+	if _, err := scenarios[4].runOnce(t.Context(), nil, new(client), nil, settings{}, 0); err == nil {
 		t.Error("it began")
 	}
 }
 
-// Without Java its clients say so.
+// Java's clients report that Java is missing.
 func TestJavaIsMissing(t *testing.T) {
 	for _, c := range (&javaLibrary{}).clients() {
 		if _, err := c.start(t.Context(), &member{}); !errors.Is(err, errNoJava) {

@@ -28,8 +28,9 @@ func withCluster(ctx context.Context, brokers int, do func(*kafkatest.Cluster) e
 	}}))
 }
 
-// A shim is the test that brokers are started for, where there is none. What would fail the test is a panic with a failure. It has what
-// package kafkatest uses; anything else of [testing.TB] panics.
+// A shim stands in for [testing.TB], so that kafkatest works outside a test.
+// Fatal errors panic with a failure. Methods that kafkatest does not use panic
+// too.
 type shim struct {
 	testing.TB
 	ctx      context.Context

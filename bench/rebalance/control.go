@@ -9,8 +9,8 @@ import (
 	"github.com/IBM/sarama"
 )
 
-// A control reads all partitions of a topic outside any group, with bare fetch requests: what it waits for, brokers and machine have
-// cost, and no rebalance.
+// A control reads a topic with plain fetch requests, outside any group. Its
+// gaps show the delay that the brokers and the machine cause.
 type control struct {
 	end     context.CancelFunc
 	readers sync.WaitGroup
@@ -18,7 +18,8 @@ type control struct {
 	err     error
 }
 
-// startControl starts a reader for each broker that leads partitions. They stay where they are.
+// startControl starts a reader for each partition leader. Leaders must not
+// move.
 func startControl(client sarama.Client, topic string, partitions int32, j *journal) (*control, error) {
 	led := map[string][]int32{}
 	for p := range partitions {
@@ -45,24 +46,25 @@ func startControl(client sarama.Client, topic string, partitions int32, j *journ
 	return c, nil
 }
 
-// stop ends it. The error is why it ended before, if it did. It may be called again.
+// stop stops the readers and returns any earlier failure. It may be called
+// again.
 func (c *control) stop() error {
 	c.end()
 	c.readers.Wait()
 	return c.err
 }
 
-// fetchSize is for a partition, as Sarama's consumers have it.
+// fetchSize is Sarama's default fetch size per partition.
 const fetchSize = 1 << 20
 
-// readPartitions reads partitions that a broker leads from their beginnings, one request after the other, until ctx ends. Topics have
-// neither old message formats nor transactions.
+// readPartitions reads one broker's partitions from offset 0 until ctx ends. It
+// supports neither old message formats nor transactions.
 func readPartitions(ctx context.Context, addr, topic string, partitions []int32, each func(partition int32, r *sarama.Record, offset int64)) error {
 	broker := sarama.NewBroker(addr)
 	if err := broker.Open(saramaConfig()); err != nil {
 		return err
 	}
-	defer func() { _ = broker.Close() }() // there is nothing on its way
+	defer func() { _ = broker.Close() }() // no request is in flight
 	next := make(map[int32]int64, len(partitions))
 	for ctx.Err() == nil {
 		req := &sarama.FetchRequest{Version: 11, MinBytes: 1, MaxBytes: 64 << 20, MaxWaitTime: 500, Isolation: sarama.ReadUncommitted}
@@ -80,7 +82,7 @@ func readPartitions(ctx context.Context, addr, topic string, partitions []int32,
 			}
 			switch block.Err {
 			case sarama.ErrNoError:
-			case sarama.ErrNotLeaderForPartition, sarama.ErrUnknownTopicOrPartition: // a new topic, of which the broker is being told
+			case sarama.ErrNotLeaderForPartition, sarama.ErrUnknownTopicOrPartition: // the topic is still new
 				time.Sleep(time.Millisecond)
 			default:
 				return fmt.Errorf("reading %s-%d: %w", topic, p, block.Err)
@@ -93,7 +95,8 @@ func readPartitions(ctx context.Context, addr, topic string, partitions []int32,
 	return nil
 }
 
-// readBatch passes on the records of a batch from an offset on, and returns the one to go on at.
+// readBatch passes on a batch's records from offset next, and returns the next
+// offset to fetch.
 func readBatch(batch *sarama.RecordBatch, p int32, next int64, each func(int32, *sarama.Record, int64)) int64 {
 	if batch == nil {
 		return next

@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// A crash is how a group is set up of which a member dies.
+// A crash configures a group in which one member is killed.
 type crash struct {
-	set       string // what is set that is not as it comes, for the table
+	set       string // names the non-default options, for the table
 	suffix    string // of the scenario's name
 	guards    guards
-	heartbeat time.Duration // 0: as it comes
+	heartbeat time.Duration // 0: the default
 }
 
 const (
@@ -21,8 +21,8 @@ const (
 	fast       = 500 * time.Millisecond
 )
 
-// dies makes it a scenario. Others than ours play the one in which nothing is set.
-func dies(c crash, runs int, takes time.Duration) scenario {
+// crashScenario builds a scenario. Other clients run only the default setup.
+func crashScenario(c crash, runs int, takes time.Duration) scenario {
 	sc := scenario{
 		name: crashName + c.suffix, title: fmt.Sprintf("%s: %s", crashTitle, c.set),
 		play: c.play, ours: effort{runs, takes}, crash: &c,
@@ -33,8 +33,9 @@ func dies(c crash, runs int, takes time.Duration) scenario {
 	return sc
 }
 
-// adapt has its heartbeats, unless they are set for all scenarios. A group has to stay as it is for as long as with others all the same: three
-// brokers hand out no records for a second when a topic is new, as its replicas find each other.
+// adapt applies the crash's heartbeat interval, unless one is already set. The
+// settling time stays the same, because a new topic on three brokers delivers
+// nothing for about a second.
 func (c *crash) adapt(s settings) settings {
 	if c.heartbeat > 0 && s.Heartbeat == 0 {
 		s.Heartbeat, s.Quiet = c.heartbeat, s.quiet()
@@ -42,7 +43,8 @@ func (c *crash) adapt(s settings) settings {
 	return s
 }
 
-// play kills another member in each run, the one that leads in one of three.
+// play kills a different member in each run, so one run in three kills the
+// leader.
 func (c *crash) play(g *stage, run int) error {
 	g.outside, g.guards = true, c.guards
 	names := []string{"a", "b", "c"}

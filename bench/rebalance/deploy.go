@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// again is what the name of a member that comes in the place of another has at its end.
+// again is the suffix of a replacement member's name.
 const again = "-again"
 
 // drainPatience bounds how long a member may take to hand over its partitions before it restarts.
 const drainPatience = 30 * time.Second
 
-// rest is how long a restarting member is away: a second, unless heartbeats are faster than usual.
+// rest returns a restarting member's downtime, which is a second by default.
 func (s settings) rest() time.Duration { return s.heartbeat() / 3 }
 
 // rolling restarts a small group.
@@ -21,10 +21,10 @@ func rolling(g *stage, run int) error {
 	return g.restartAll([]string{"a", "b", "c", "d", "e"}, run, g.restart)
 }
 
-// A deploy restarts a large one.
+// A deploy restarts a large group.
 type deploy struct {
-	static bool // members have instance ids, and come back as who they were
-	surge  bool // a member goes when another one has come in its place. Not for static ones: no two have the same id
+	static bool // members keep their instance ids
+	surge  bool // the replacement starts first; excludes static
 }
 
 func (d deploy) play(g *stage, run int) error {
@@ -39,7 +39,8 @@ func (d deploy) play(g *stage, run int) error {
 	return g.restartAll(names, run, g.restart)
 }
 
-// restartAll starts members and has each of them restarted when the group has settled after the one before.
+// restartAll starts the members and restarts each in turn. The group settles
+// between restarts.
 func (g *stage) restartAll(names []string, run int, restart func(name string) error) error {
 	if err := g.start(names...); err != nil {
 		return err
@@ -55,7 +56,7 @@ func (g *stage) restartAll(names []string, run int, restart func(name string) er
 	return nil
 }
 
-// restart has a member go, and come back after some time.
+// restart stops a member and starts it again after a pause.
 func (g *stage) restart(name string) error {
 	if g.static {
 		if err := g.drain(name); err != nil {
@@ -71,7 +72,7 @@ func (g *stage) restart(name string) error {
 	return g.start(name + again)
 }
 
-// replace has a member go some time after another one has come.
+// replace starts a replacement, and later stops the old member.
 func (g *stage) replace(name string) error {
 	next := name + again
 	if err := g.start(next); err != nil {
@@ -86,8 +87,8 @@ func (g *stage) replace(name string) error {
 	return g.stop(name)
 }
 
-// drain has a member hand over its partitions, if its client can. One that stays in the group while it is away would leave them to
-// nobody otherwise.
+// drain hands over a member's partitions, if its client can. Otherwise nobody
+// reads a static member's partitions during its restart.
 func (g *stage) drain(name string) error {
 	a, err := g.member(name)
 	if err != nil || a.drain == nil {
@@ -101,7 +102,7 @@ func (g *stage) drain(name string) error {
 	return nil
 }
 
-// instance is the id that a member keeps through its restart, "" if it is to have none.
+// instance returns a member's instance id, or "" if members are not static.
 func (g *stage) instance(name string) string {
 	if !g.static {
 		return ""

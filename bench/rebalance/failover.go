@@ -10,7 +10,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
-// failoverName is the scenario of three brokers.
+// The failover scenario kills the group's coordinator.
 const (
 	failoverName    = "coordinator"
 	failoverBrokers = 3
@@ -24,13 +24,13 @@ type trio struct {
 	dead int
 }
 
-// kill kills one.
 func (t *trio) kill(id int) {
 	t.Kill(id)
 	t.down, t.dead = true, id
 }
 
-// revive has the dead one come back and catch up, so that the next coordinator's end loses no offsets.
+// revive restarts the killed broker and waits until it has caught up, so that
+// the next failover loses no offsets.
 func (t *trio) revive(ctx context.Context, s settings) error {
 	if !t.down {
 		return nil
@@ -45,7 +45,7 @@ func (t *trio) revive(ctx context.Context, s settings) error {
 	return g.until("every broker has all offsets", g.replicated)
 }
 
-// replicated reports whether that is so.
+// replicated reports whether the replicas of __consumer_offsets are in sync.
 func (g *stage) replicated() bool {
 	topics, err := g.admin.DescribeTopics([]string{"__consumer_offsets"})
 	if err != nil || len(topics) != 1 {
@@ -59,7 +59,7 @@ func (g *stage) replicated() bool {
 	return true
 }
 
-// failover runs it once: two members, whose coordinator is killed.
+// failover starts two members and kills their coordinator.
 func failover(ctx context.Context, t *trio, c *client, how commits, s settings, run int) (Run, error) {
 	if err := t.revive(ctx, s); err != nil {
 		return Run{}, err
@@ -82,11 +82,11 @@ func failover(ctx context.Context, t *trio, c *client, how commits, s settings, 
 	if now, err := g.coordinator(); err != nil || now != victim {
 		return Run{}, errors.Join(err, fmt.Errorf("the coordinator was broker %d and is %d", victim, now))
 	}
-	return g.bereave(t, int(victim))
+	return g.killCoordinator(t, int(victim))
 }
 
-// bereave kills the coordinator and returns what the members noticed.
-func (g *stage) bereave(t *trio, victim int) (Run, error) {
+// killCoordinator kills a broker and returns the effect on the members.
+func (g *stage) killCoordinator(t *trio, victim int) (Run, error) {
 	seen := &Failover{}
 	before := g.journal.counters()
 	err := g.watch(func() error {
@@ -127,7 +127,8 @@ func (g *stage) createApart() (coordinator int32, err error) {
 	return coordinator, g.create(replicas)
 }
 
-// coordinator asks who it is. The first that is asked creates the topic of offsets.
+// coordinator returns the coordinator's broker id. The first lookup creates
+// __consumer_offsets.
 func (g *stage) coordinator() (int32, error) {
 	if err := g.kafka.RefreshCoordinator(g.topic); err != nil {
 		return 0, err
@@ -139,7 +140,8 @@ func (g *stage) coordinator() (int32, error) {
 	return broker.ID(), nil
 }
 
-// commitsAgain waits until the successor has what was delivered a second after the coordinator's end.
+// commitsAgain sleeps for a second, and then waits until the new coordinator
+// has commits for all records delivered so far.
 func (g *stage) commitsAgain() error {
 	if err := g.sleep(time.Second); err != nil {
 		return err
@@ -151,7 +153,7 @@ func (g *stage) commitsAgain() error {
 	})
 }
 
-// lower has of each two numbers the lower.
+// lower returns the element-wise minimum.
 func lower(a, b []int64) []int64 {
 	list := slices.Clone(a)
 	for i := range list {
@@ -160,7 +162,7 @@ func lower(a, b []int64) []int64 {
 	return list
 }
 
-// texts are errors without those that read the same, the first few.
+// texts returns the first few distinct error messages.
 func texts(errs []error) []string {
 	const most = 10
 	var list []string

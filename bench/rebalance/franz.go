@@ -13,9 +13,9 @@ import (
 
 const franzName = "franz-go/cooperative-sticky"
 
-// franzAhead is how many polled batches of a partition may wait for its goroutine. It is enough for a partition that waits for
-// a commit not to hold up the others, which the library leaves to the program.
-const franzAhead = 1000
+// franzPrefetch is the number of batches queued per partition. It is large, so
+// that a partition that waits for a commit does not block the poll loop.
+const franzPrefetch = 1000
 
 // franzClient is franz-go with its cooperative balancer, used as its examples do: a loop that polls, a goroutine for each partition,
 // and automatic commits of records that are marked as processed.
@@ -56,7 +56,6 @@ func startFranz(_ context.Context, m *member) (running, error) {
 	}}, nil
 }
 
-// A franzMember is one client.
 type franzMember struct {
 	*member
 	client *kgo.Client
@@ -105,7 +104,9 @@ func (f *franzMember) assigned(_ context.Context, _ *kgo.Client, added map[strin
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, p := range added[f.topic] {
-		w := &franzWorker{batches: make(chan []*kgo.Record, franzAhead), quit: make(chan struct{}), done: make(chan struct{})}
+		w := &franzWorker{
+			batches: make(chan []*kgo.Record, franzPrefetch), quit: make(chan struct{}), done: make(chan struct{}),
+		}
 		f.workers[p] = w
 		if f.work != nil {
 			go f.dispatch(w)
@@ -124,7 +125,7 @@ func (f *franzMember) consume(w *franzWorker) {
 		case records := <-w.batches:
 			for _, r := range records {
 				select {
-				case <-w.quit: // whoever comes next reads the rest
+				case <-w.quit: // the next owner reads the rest
 					return
 				default:
 				}
@@ -132,7 +133,7 @@ func (f *franzMember) consume(w *franzWorker) {
 				f.client.MarkCommitRecords(r)
 				if f.commits == commitSync && r.Partition == syncPartition {
 					f.committing()
-					f.committed(f.client.CommitMarkedOffsets(context.Background())) // of all partitions: automatic commits are left out meanwhile
+					f.committed(f.client.CommitMarkedOffsets(context.Background())) // automatic commits pause meanwhile
 				}
 			}
 			if f.commits == commitAsync {
@@ -142,8 +143,9 @@ func (f *franzMember) consume(w *franzWorker) {
 	}
 }
 
-// commitAsync commits up to a record, unless a commit of the partition is on its way: the library would queue them all, and the next
-// rebalance with them. What is left out is marked, and so committed later.
+// commitAsync commits up to r, unless the partition has a commit in flight.
+// franz-go would queue the commits, which delays the next rebalance. Skipped
+// records are marked, so a later commit covers them.
 func (f *franzMember) commitAsync(w *franzWorker, r *kgo.Record) {
 	if !w.committing.CompareAndSwap(false, true) {
 		return
@@ -193,7 +195,7 @@ func (f *franzMember) lost(_ context.Context, _ *kgo.Client, removed map[string]
 	f.gone(removed[f.topic]...)
 }
 
-// end ends workers, after the record that they are at.
+// end stops the partitions' workers after their current record.
 func (f *franzMember) end(partitions []int32) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// A window is the time in which something happened to a group.
+// A window lasts from a change to the group until the group has settled.
 type window struct{ from, to time.Time }
 
 // A silence is the longest time in a window in which nothing of a partition was delivered.
 type silence struct {
 	longest time.Duration
 	moved   bool   // more than one member had it
-	from    string // the member that it moved away from, the first of them
+	from    string // its first owner, if it moved
 }
 
 // byPartition returns the deliveries of each partition, in order of time.
@@ -27,7 +27,8 @@ func byPartition(deliveries []delivery, partitions int32) [][]delivery {
 	return lists
 }
 
-// silences returns one for each partition. A time without a delivery may begin before the window: it counts from the last delivery then.
+// silences returns each partition's silence. A gap that begins before the
+// window counts in full.
 func silences(lists [][]delivery, w window) []silence {
 	result := make([]silence, len(lists))
 	for p, list := range lists {
@@ -36,7 +37,6 @@ func silences(lists [][]delivery, w window) []silence {
 	return result
 }
 
-// silenceOf is that of one partition.
 func silenceOf(list []delivery, w window) silence {
 	var s silence
 	last, owner := w.from, ""
@@ -56,7 +56,6 @@ func silenceOf(list []delivery, w window) silence {
 	return s
 }
 
-// longest is the longest of them.
 func longest(list []silence) time.Duration {
 	var most time.Duration
 	for _, s := range list {
@@ -65,8 +64,8 @@ func longest(list []silence) time.Duration {
 	return most
 }
 
-// beyond adds up, for one partition, by how much each time without a delivery is longer than usual. Only what is in the window counts, so
-// that windows can be added up.
+// beyond sums the time by which each of a partition's gaps exceeds usual. Gaps
+// are clipped to the window, so that sums of windows can be added.
 func beyond(list []delivery, w window, usual time.Duration) time.Duration {
 	var total time.Duration
 	last := w.from
@@ -82,12 +81,13 @@ func beyond(list []delivery, w window, usual time.Duration) time.Duration {
 	return total + max(0, w.to.Sub(last)-usual)
 }
 
-// repeated counts deliveries of records that had been delivered before, to whomever.
+// repeated counts deliveries of records that any member had already received.
 func repeated(deliveries []delivery) int {
 	return len(deliveries) - distinct(deliveries)
 }
 
-// lost counts records that were never delivered. Of each partition, produced are those from 0 on.
+// lost counts records that were never delivered. produced has each partition's
+// number of records.
 func lost(deliveries []delivery, produced []int64) int {
 	total := 0
 	for _, n := range produced {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// at is a delivery some milliseconds after the beginning of time.
+// at returns a delivery at a time in milliseconds.
 func at(ms int, member string, partition int32, offset int64) delivery {
 	return delivery{time.UnixMilli(int64(ms)), member, partition, offset}
 }
@@ -40,7 +40,8 @@ func TestSilences(t *testing.T) {
 	}
 }
 
-// Of a time without a delivery, what is in the window counts, and of that what is longer than usual.
+// A gap is clipped to the window, and only its excess over the usual gap
+// counts.
 func TestBeyond(t *testing.T) {
 	w := window{time.UnixMilli(100), time.UnixMilli(200)}
 	for _, test := range []struct {
@@ -60,7 +61,7 @@ func TestBeyond(t *testing.T) {
 			}
 		})
 	}
-	// Two windows, one behind the other, have as much as both together, but for what is usual.
+	// Splitting a window changes the sum only by the usual gap.
 	list := []delivery{at(120, "a", 0, 1), at(280, "a", 0, 2)}
 	next := window{w.to, time.UnixMilli(300)}
 	if got := beyond(list, w, 0) + beyond(list, next, 0); got != beyond(list, window{w.from, next.to}, 0) {

@@ -20,7 +20,8 @@ var memberSource []byte
 // errNoJava says that Java's client is left out.
 var errNoJava = errors.New("java's client cannot be run")
 
-// A javaLibrary is the program in driver, compiled against the jars that the brokers run from. The zero value is one that was not opened.
+// A javaLibrary is driver/Member.java, compiled against the brokers' jars by
+// open.
 type javaLibrary struct{ classes, classPath string }
 
 // open compiles the program.
@@ -41,8 +42,8 @@ func (j *javaLibrary) close() {
 // javaPrefix begins the names of its clients.
 const javaPrefix = "java/"
 
-// clients are Kafka's own consumer with its cooperative assignor, and with the protocol in which brokers assign: a loop that polls and
-// processes what it has got.
+// clients returns Java's consumer with the cooperative sticky assignor, and
+// with KIP-848. Both process records in the poll loop.
 func (j *javaLibrary) clients() []client {
 	start := func(protocol string) func(context.Context, *member) (running, error) {
 		return func(_ context.Context, m *member) (running, error) { return j.start(m, protocol) }

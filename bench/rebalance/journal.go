@@ -15,7 +15,8 @@ type delivery struct {
 	offset    int64
 }
 
-// A journal keeps what the members of one group and the control reader tell. It is safe for concurrent use.
+// A journal records the events of one group's members and of the control
+// reader. It is safe for concurrent use.
 type journal struct {
 	partitions int32
 
@@ -24,14 +25,14 @@ type journal struct {
 	control    []delivery
 	last       []delivery                // of members, by partition
 	owned      map[string]map[int32]bool // by member
-	changed    time.Time                 // when owned did last
+	changed    time.Time                 // last change of owned
 	callbacks  int
 	generation int32  // the highest that a member was in
-	led        string // which member says that it leads, "" if none does
-	sent       int    // commits that are to be answered
+	led        string // the leader, or "" if unknown
+	sent       int    // commits that expect a response
 	answered   int
 	failures   []error // of commits
-	broken     error   // the first member's end that nobody asked for
+	broken     error   // the first unexpected exit of a member
 }
 
 func newJournal(partitions int32) *journal {
@@ -49,7 +50,7 @@ func (j *journal) deliver(d delivery) {
 	j.last[d.partition] = d
 }
 
-// own notes that partitions came to a member, or went.
+// own records that a member gained or lost partitions.
 func (j *journal) own(member string, partitions []int32, mine bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -101,7 +102,7 @@ func (j *journal) commitAnswered(err error) {
 	}
 }
 
-// commitFailed notes one that was not announced.
+// commitFailed records the failure of a commit that commitSent did not count.
 func (j *journal) commitFailed(err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -117,8 +118,8 @@ func (j *journal) end(err error) {
 	}
 }
 
-// settled reports whether these members have shared the partitions among them evenly, each is being read by who has it, and nothing has
-// changed for some time.
+// settled reports whether the members share the partitions evenly, each owner
+// is reading, and ownership has not changed for the given time.
 func (j *journal) settled(members []string, since time.Duration) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -151,14 +152,14 @@ func (j *journal) reads(member string) bool {
 	return slices.ContainsFunc(j.last, func(d delivery) bool { return d.member == member })
 }
 
-// leader is the member that leads the group, "" if none of those that would tell does.
+// leader returns the group's leader, or "" if no member has reported leading.
 func (j *journal) leader() string {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.led
 }
 
-// owners says who has what, for errors.
+// owners returns each member's partitions, for error messages.
 func (j *journal) owners() map[string][]int32 {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -169,7 +170,7 @@ func (j *journal) owners() map[string][]int32 {
 	return list
 }
 
-// positions returns, for each partition, the offset behind the highest one that was delivered.
+// positions returns each partition's highest delivered offset plus one.
 func (j *journal) positions() []int64 {
 	j.mu.Lock()
 	defer j.mu.Unlock()

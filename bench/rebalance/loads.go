@@ -21,7 +21,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// A load is many records that one process reads, and nothing else.
+// A load describes the records that a child process reads in a CPU measurement.
 type load struct {
 	Reader     string   `json:"reader"`
 	Brokers    []string `json:"brokers"`
@@ -46,14 +46,14 @@ const (
 	loadPatience   = 2 * time.Minute
 )
 
-// A reader is a way to read all partitions of a topic from their beginnings. It calls add for each record, not concurrently for the same
-// partition, and runs until ctx or the process ends.
+// A reader reads all partitions of a topic until ctx or the process ends. It
+// calls tally.add for each record, never concurrently for one partition.
 type reader struct {
 	name string
 	read func(ctx context.Context, l load, t *tally) error
 }
 
-// readers lists them. Those that others are compared with come first.
+// readers lists all readers, baselines first.
 var readers = []reader{
 	{franzReader, readFranz},
 	{"sarama ConsumerGroup", readSaramaGroup},
@@ -64,7 +64,8 @@ var readers = []reader{
 	{loadReader, readAssignkitRecords},
 }
 
-// A tally counts records. Its partitions do not share cache lines, so that it costs all readers alike, and little.
+// A tally counts records. Partitions do not share cache lines, so counting is
+// equally cheap for all readers.
 type tally struct {
 	partitions []count
 	each       int64
@@ -165,7 +166,7 @@ func readFranz(ctx context.Context, l load, t *tally) error {
 	return ctx.Err()
 }
 
-// A tallyHandler is a ConsumerGroup's.
+// A tallyHandler counts the records of Sarama's ConsumerGroup.
 type tallyHandler struct{ t *tally }
 
 func (tallyHandler) Setup(sarama.ConsumerGroupSession) error   { return nil }
@@ -211,7 +212,8 @@ func readSaramaPlain(ctx context.Context, l load, t *tally) error {
 	return errors.Join(ctx.Err(), errors.New("the channels were closed"))
 }
 
-// readBroker is the least that a client on Sarama's connections can do: requests one after the other, records as they are decoded.
+// readBroker sends plain fetch requests. It shows the minimum cost of a client
+// built on Sarama's connections.
 func readBroker(ctx context.Context, l load, t *tally) error {
 	all := make([]int32, l.Partitions)
 	for p := range all {
@@ -220,7 +222,7 @@ func readBroker(ctx context.Context, l load, t *tally) error {
 	return readPartitions(ctx, l.Brokers[0], l.Topic, all, func(p int32, r *sarama.Record, _ int64) { t.add(p, r.Value) })
 }
 
-// childVariable in the environment makes this program a child that reads the load in it.
+// childVariable is the environment variable that passes a load to a child.
 const childVariable = "ASSIGNKIT_REBALANCE_LOAD"
 
 // child reads one load, and prints its usage. It does not close what it has

@@ -1,10 +1,10 @@
-// Command rebalance runs consumer groups of this project and of other libraries on real brokers and measures what their members
-// notice: how long partitions are silent when members come, leave, restart and die, and when the group's coordinator dies; what is delivered
-// twice or never; and what reading costs. From the top of the repository:
+// Command rebalance compares assignkit's consumer with other clients on real
+// brokers. It measures delivery gaps in rebalances and failures, repeated and
+// lost records, and CPU time. Run it from the repository's root:
 //
 //	go -C bench/rebalance run .
 //
-// README.md says how it is measured and how a client is added.
+// README.md explains the method and how to add a client.
 package main
 
 import (
@@ -58,10 +58,10 @@ const (
 	exitUsage
 )
 
-// options is what the command line says.
+// options holds the parsed flags.
 type options struct {
 	scenario, client *regexp.Regexp
-	times            int    // how often each scenario runs with each client; 0: as often as it says itself
+	times            int    // runs per scenario and client; 0: the scenario's default
 	brokers          string // 1, 3, both, or nothing: ours on both
 	quick            bool
 	records          int
@@ -73,7 +73,7 @@ type options struct {
 	requireJava      bool
 }
 
-// run is the whole program but for signals and the exit.
+// run executes the command and returns its exit code.
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	o, err := parse(args, stderr)
 	if errors.Is(err, flag.ErrHelp) {
@@ -159,7 +159,8 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	return o, nil
 }
 
-// write prints what was measured, and writes the files that were asked for. One that cannot be written does not keep the others away.
+// write prints the report and writes the requested files. It attempts every
+// output, even if one fails.
 func write(o *options, r *Report, stdout io.Writer) error {
 	var errs []error
 	switch {
@@ -181,7 +182,7 @@ func write(o *options, r *Report, stdout io.Writer) error {
 	return errors.Join(errs...)
 }
 
-// picture is the chart's file as the page refers to it, "" if there is none.
+// picture returns the chart's path relative to the page, or "" without a chart.
 func (o *options) picture() string {
 	if o.chart == "" {
 		return ""

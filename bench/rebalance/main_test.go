@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// The test program plays what the program starts of itself.
+// The test binary also serves as the child processes.
 func TestMain(m *testing.M) {
 	play()
 	os.Exit(m.Run())
@@ -53,7 +53,7 @@ func TestQuickMeasuresOursUnlessToldOtherwise(t *testing.T) {
 	}
 }
 
-// sample is a report in which some is reached and some is not.
+// sample returns a report with passed and failed checks.
 func sample() *Report {
 	good := Run{Kept: []float64{20, 30}, Moved: []float64{300}, Control: []float64{25}, Excess: 5, MovedExcess: 275}
 	bad := Run{Kept: []float64{3000}, Control: []float64{25}, Excess: 2975, Repeated: 7}
@@ -131,7 +131,7 @@ func TestPrint(t *testing.T) {
 	}
 }
 
-// The page refers to the chart from where it is itself.
+// The chart's path is relative to the page.
 func TestPicture(t *testing.T) {
 	for _, test := range []struct{ page, chart, want string }{
 		{"page.md", "", ""},
@@ -146,7 +146,7 @@ func TestPicture(t *testing.T) {
 	}
 }
 
-// Results are printed also if a file cannot be written, which is an error all the same.
+// A file that cannot be written is an error, but results are still printed.
 func TestWriteWithoutAFile(t *testing.T) {
 	var out bytes.Buffer
 	err := write(&options{markdown: t.TempDir() + "/missing/page.md"}, sample(), &out)

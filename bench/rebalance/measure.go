@@ -15,7 +15,8 @@ import (
 // throughputName is the first shape, and the prefix of the other shapes' names.
 const throughputName = "throughput"
 
-// measure runs everything that was asked for. Its errors are ours; what a client does wrong is in the report.
+// measure runs the selected scenarios. A client's failures are in the report;
+// an error means that the benchmark itself failed.
 func measure(ctx context.Context, o options, progress io.Writer) (*Report, error) {
 	lib := &javaLibrary{}
 	defer lib.close()
@@ -24,7 +25,7 @@ func measure(ctx context.Context, o options, progress io.Writer) (*Report, error
 		return nil, fmt.Errorf("-client %s: no such client; there are\n%s", o.client, names(clients(lib)))
 	}
 	r := &Report{Settings: o.settings, Deploys: o.deploys, Records: o.records}
-	m := &measuring{options: &o, report: r, java: lib, clients: list, progress: progress}
+	m := &runner{options: &o, report: r, java: lib, clients: list, progress: progress}
 	legs, err := m.plan()
 	if err != nil {
 		return nil, err
@@ -51,8 +52,8 @@ func names(list []client) string {
 	return strings.Join(all, "\n")
 }
 
-// measuring is a measurement under way.
-type measuring struct {
+// A runner holds the state of one invocation.
+type runner struct {
 	options  *options
 	report   *Report
 	java     *javaLibrary
@@ -60,8 +61,8 @@ type measuring struct {
 	progress io.Writer
 }
 
-// run runs legs on the brokers that they are for.
-func (m *measuring) run(ctx context.Context, cluster *kafkatest.Cluster, legs []leg) error {
+// run runs the legs on one cluster.
+func (m *runner) run(ctx context.Context, cluster *kafkatest.Cluster, legs []leg) error {
 	if slices.ContainsFunc(legs, func(l leg) bool { return l.java }) {
 		if err := m.openJava(ctx); err != nil {
 			return err
@@ -77,8 +78,8 @@ func (m *measuring) run(ctx context.Context, cluster *kafkatest.Cluster, legs []
 	return nil
 }
 
-// openJava compiles Java's client, now that there are brokers and so jars.
-func (m *measuring) openJava(ctx context.Context) error {
+// openJava compiles the Java member. Starting the brokers has fetched the jars.
+func (m *runner) openJava(ctx context.Context) error {
 	if m.java.classes != "" {
 		return nil
 	}
@@ -91,12 +92,13 @@ func (m *measuring) openJava(ctx context.Context) error {
 	return ctx.Err()
 }
 
-func (m *measuring) say(format string, args ...any) {
+func (m *runner) say(format string, args ...any) {
 	fmt.Fprintf(m.progress, "%s "+format+"\n", append([]any{time.Now().Format(time.TimeOnly)}, args...)...)
 }
 
-// scenario plays one with some clients. They take turns, so that what changes on the machine meets all of them.
-func (m *measuring) scenario(ctx context.Context, cluster *kafkatest.Cluster, sc *scenario, list []client) error {
+// scenario runs a scenario with each client. Clients take turns, so that
+// changes in machine load affect them alike.
+func (m *runner) scenario(ctx context.Context, cluster *kafkatest.Cluster, sc *scenario, list []client) error {
 	var other *client
 	if sc.beside {
 		if m.java.classes == "" {
@@ -126,7 +128,7 @@ func (m *measuring) scenario(ctx context.Context, cluster *kafkatest.Cluster, sc
 				continue
 			}
 			if err := m.once(ctx, &rows[i], run, func() (Run, error) {
-				return sc.rehearse(ctx, cluster.Addrs(), &list[i], other, settings, run)
+				return sc.runOnce(ctx, cluster.Addrs(), &list[i], other, settings, run)
 			}); err != nil {
 				return err
 			}
@@ -136,12 +138,12 @@ func (m *measuring) scenario(ctx context.Context, cluster *kafkatest.Cluster, sc
 	return nil
 }
 
-// failovers has coordinators killed.
-func (m *measuring) failovers(ctx context.Context, cluster *kafkatest.Cluster) error {
+// failovers runs the failover scenario for each client and commit mode.
+func (m *runner) failovers(ctx context.Context, cluster *kafkatest.Cluster) error {
 	three := &trio{Cluster: cluster}
 	for i := range m.clients {
 		c := &m.clients[i]
-		for _, how := range c.commits[:m.ways(c)] {
+		for _, how := range c.commits[:m.commitModes(c)] {
 			row := Row{Scenario: failoverName, Brokers: failoverBrokers, Client: c.name, Commits: how}
 			for run := range m.failoverRepeats(c) {
 				if err := m.once(ctx, &row, run, func() (Run, error) { return failover(ctx, three, c, how, m.options.settings, run) }); err != nil {
@@ -155,7 +157,7 @@ func (m *measuring) failovers(ctx context.Context, cluster *kafkatest.Cluster) e
 }
 
 // once adds a run to a row, unless one has failed before.
-func (m *measuring) once(ctx context.Context, row *Row, run int, do func() (Run, error)) error {
+func (m *runner) once(ctx context.Context, row *Row, run int, do func() (Run, error)) error {
 	if row.Problem != "" {
 		return nil
 	}

@@ -14,10 +14,10 @@ import (
 	"time"
 )
 
-// memberVariable in the environment makes this program the member that it says.
+// memberVariable is the environment variable that passes a task to a child.
 const memberVariable = "ASSIGNKIT_REBALANCE_MEMBER"
 
-// A task is what such a member is to do.
+// A task configures a member in a child process.
 type task struct {
 	Client    string        `json:"client"`
 	Name      string        `json:"name"`
@@ -31,7 +31,7 @@ type task struct {
 	guards
 }
 
-// outside starts a member in a process of its own, whether or not the client does that by itself.
+// outside starts a member in its own process.
 func (c *client) outside(ctx context.Context, m *member) (running, error) {
 	if strings.HasPrefix(c.name, javaPrefix) {
 		return c.start(ctx, m)
@@ -49,7 +49,8 @@ func (c *client) outside(ctx context.Context, m *member) (running, error) {
 	return startProcess(cmd, m)
 }
 
-// playMember is the member's process. It tells what happens on out, and leaves when in ends.
+// playMember runs a member in a child process. It writes events to out, and
+// leaves the group when in is closed.
 func playMember(text string, in io.Reader, out, complaints io.Writer) int {
 	var t task
 	if err := json.Unmarshal([]byte(text), &t); err != nil {
@@ -62,7 +63,7 @@ func playMember(text string, in io.Reader, out, complaints io.Writer) int {
 		fmt.Fprintln(complaints, "there is no client", t.Client)
 		return exitUsage
 	}
-	tells := &teller{out: bufio.NewWriter(out), broken: make(chan error, 1)}
+	tells := &eventWriter{out: bufio.NewWriter(out), broken: make(chan error, 1)}
 	r, err := list[i].start(context.Background(), &member{
 		name: t.Name, instance: t.Instance, brokers: t.Brokers, group: t.Group, topic: t.Topic, commits: t.Commits, heartbeat: t.Heartbeat,
 		revokes: t.Revokes, guards: t.guards, hears: tells,
@@ -88,26 +89,27 @@ func playMember(text string, in io.Reader, out, complaints io.Writer) int {
 	return exitOK
 }
 
-// A teller tells a journal in another process what it hears, line by line, but for who leads. See [processMember].
-type teller struct {
+// An eventWriter sends a member's events, except leadership, to the parent
+// process. [processMember] describes the format.
+type eventWriter struct {
 	mu     sync.Mutex
 	out    *bufio.Writer
-	broken chan error // has the first end that nobody asked for
+	broken chan error // receives the first unexpected exit
 }
 
-var _ listener = (*teller)(nil)
+var _ listener = (*eventWriter)(nil)
 
 // say writes a line at once: the process may be killed the next moment.
-func (t *teller) say(what string, rest ...any) {
+func (t *eventWriter) say(what string, rest ...any) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	_, _ = fmt.Fprintln(t.out, append([]any{what}, rest...)...)
-	_ = t.out.Flush() // whoever does not listen any more has ended
+	_ = t.out.Flush() // fails only if the parent has exited
 }
 
-func (t *teller) deliver(d delivery) { t.say("D", d.partition, d.offset, d.at.UnixMicro()) }
+func (t *eventWriter) deliver(d delivery) { t.say("D", d.partition, d.offset, d.at.UnixMicro()) }
 
-func (t *teller) own(_ string, partitions []int32, mine bool) {
+func (t *eventWriter) own(_ string, partitions []int32, mine bool) {
 	what := "R"
 	if mine {
 		what = "A"
@@ -119,13 +121,13 @@ func (t *teller) own(_ string, partitions []int32, mine bool) {
 	t.say(what, list...)
 }
 
-func (t *teller) reach(generation int32) { t.say("G", generation) }
+func (t *eventWriter) reach(generation int32) { t.say("G", generation) }
 
-func (t *teller) lead(string, bool) {}
+func (t *eventWriter) lead(string, bool) {}
 
-func (t *teller) commitSent() { t.say("S") }
+func (t *eventWriter) commitSent() { t.say("S") }
 
-func (t *teller) commitAnswered(err error) {
+func (t *eventWriter) commitAnswered(err error) {
 	if err == nil {
 		t.say("C")
 		return
@@ -133,9 +135,9 @@ func (t *teller) commitAnswered(err error) {
 	t.say("C", flat(err))
 }
 
-func (t *teller) commitFailed(err error) { t.say("F", flat(err)) }
+func (t *eventWriter) commitFailed(err error) { t.say("F", flat(err)) }
 
-func (t *teller) end(err error) {
+func (t *eventWriter) end(err error) {
 	select {
 	case t.broken <- err:
 	default:

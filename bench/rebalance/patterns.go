@@ -16,32 +16,33 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// patternName is the scenario of topics that come to match a pattern.
+// patternName is the scenario in which a new topic matches a subscribed
+// pattern.
 const patternName = "pattern"
 
 const (
 	patternMembers = 3
 	patternRuns    = 5
-	patternTakes   = 6 * time.Second // a run, about; one that waits for an interval longer
-	// patternInterval is ours by default.
+	patternTakes   = 6 * time.Second // estimate per run, without waiting for a refresh
+	// patternInterval is assignkit's default metadata refresh interval.
 	patternInterval = 10 * time.Second
 )
 
-// A follower is a way to read topics by pattern, and to have a new one looked for.
+// A follower is a client with a pattern subscription and a way to discover new
+// topics.
 type follower struct {
 	name  string
-	waits time.Duration // longest until the new topic is looked for, where nobody asks
-	asks  int           // in how many members it is asked for
+	waits time.Duration // interval of automatic refreshes, if it relies on them
+	asks  int           // number of members that refresh explicitly
 	start func(f *following, pattern string) (followed, error)
 }
 
-// A followed member can be asked to look for topics, and to leave.
+// followed holds the functions that refresh a member's metadata and stop it.
 type followed struct {
 	look func(ctx context.Context) error
 	stop func() error
 }
 
-// followers lists them.
 var followers = []follower{
 	{ours + ", asked in all members", 0, patternMembers, followAssignkit},
 	{ours + ", asked in one member", 0, 1, followAssignkit},
@@ -49,10 +50,10 @@ var followers = []follower{
 	{"franz-go, asked in all members", 0, patternMembers, followFranz},
 }
 
-// A Pattern is what one of them has shown.
+// A Pattern holds one follower's results.
 type Pattern struct {
 	Client  string    `json:"client"`
-	Times   []float64 `json:"times"` // ms, of each run: until the last partition of the new topic has delivered its first record
+	Times   []float64 `json:"times"` // ms per run, until every new partition has delivered
 	Problem string    `json:"problem,omitempty"`
 }
 
@@ -81,7 +82,8 @@ func (f *following) fail(err error) {
 	f.bad = errors.Join(f.bad, err)
 }
 
-// await waits until all partitions of a topic have delivered something, and returns when the last had.
+// await waits until every partition of a topic has delivered a record, and
+// returns the time at which the last one did.
 func (f *following) await(ctx context.Context, topic string, within time.Duration) (last time.Time, err error) {
 	for deadline := time.Now().Add(within); ; {
 		f.mu.Lock()
@@ -164,7 +166,7 @@ func followFranz(f *following, pattern string) (followed, error) {
 }
 
 // patterns measures all followers whose client is wanted.
-func (m *measuring) patterns(ctx context.Context, brokers []string, runs int) error {
+func (m *runner) patterns(ctx context.Context, brokers []string, runs int) error {
 	for i, w := range m.followers() {
 		p := Pattern{Client: w.name}
 		err := w.follow(ctx, brokers, fmt.Sprintf("pattern-%d-%d", time.Now().Unix(), i), m.options.settings, runs, func(ms float64) {
@@ -183,20 +185,21 @@ func (m *measuring) patterns(ctx context.Context, brokers []string, runs int) er
 	return nil
 }
 
-// followers are those that belong to the clients that are measured.
-func (m *measuring) followers() []follower {
+// followers returns the followers that -client selects.
+func (m *runner) followers() []follower {
 	return slices.DeleteFunc(slices.Clone(followers), func(w follower) bool {
 		return !m.options.client.MatchString(w.name)
 	})
 }
 
-// follow has a group read a topic, and then further ones, which come to be while it runs.
+// follow starts a group, creates a matching topic in each run, and reports how
+// long the group takes to read it.
 func (w *follower) follow(ctx context.Context, brokers []string, prefix string, s settings, runs int, tell func(ms float64)) (err error) {
 	client, err := sarama.NewClient(brokers, saramaConfig())
 	if err != nil {
 		return err
 	}
-	defer func() { _ = client.Close() }() // what was asked has been answered
+	defer func() { _ = client.Close() }() // no request is in flight
 	admin, err := sarama.NewClusterAdminFromClient(client)
 	if err != nil {
 		return err
@@ -222,7 +225,7 @@ func (w *follower) follow(ctx context.Context, brokers []string, prefix string, 
 		return err
 	}
 	for run := range runs {
-		// All have joined, and each run meets heartbeats and looks at another phase.
+		// Let all members join, and vary the phase of heartbeats and refreshes.
 		pause := 2*s.heartbeat() + time.Duration(run)*(s.heartbeat()+w.waits)/time.Duration(runs)
 		select {
 		case <-ctx.Done():
@@ -243,7 +246,7 @@ func (w *follower) follow(ctx context.Context, brokers []string, prefix string, 
 		if err != nil {
 			return err
 		}
-		tell(max(0, ms(last.Sub(began)))) // it may be found before anybody has asked
+		tell(max(0, ms(last.Sub(began)))) // the topic may be found before the refresh
 	}
 	return nil
 }

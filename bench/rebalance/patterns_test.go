@@ -13,7 +13,7 @@ func TestFollowers(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{})
 	for i, w := range followers {
 		if w.waits > 0 {
-			continue // which it does
+			continue // too slow for a test
 		}
 		t.Run(w.name, func(t *testing.T) {
 			runs := 0

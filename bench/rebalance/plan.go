@@ -15,19 +15,19 @@ import (
 type leg struct {
 	name    string
 	brokers int
-	takes   time.Duration // about, on a machine that does nothing else
+	takes   time.Duration // estimate for an idle machine
 	java    bool          // Java's client takes part
 	run     func(ctx context.Context, cluster *kafkatest.Cluster) error
 }
 
 func (l *leg) String() string { return l.name + " on " + brokersText(l.brokers) }
 
-// How long things take about, beside the scenarios themselves.
+// Estimated durations, and default numbers of runs.
 const (
 	startTakes     = 15 * time.Second // three brokers
 	fillTakes      = 10 * time.Second // the topic of a shape
 	failoverTakes  = 28 * time.Second // a run
-	failoverRuns   = 2                // of ours, and of others:
+	failoverRuns   = 2                // of assignkit
 	failoverOthers = 1
 	loadRounds     = 5
 )
@@ -38,7 +38,7 @@ var tooLong = []string{
 	"crowd", "warm-2s", "warm-30s", "signal", "workers", "workers-zipf", protocolGapsName, protocolRequestsName,
 }
 
-// repeats is how often to do what is done so many times unless told otherwise.
+// repeats returns the number of runs: usual, unless -n or -quick overrides it.
 func (o *options) repeats(usual int) int {
 	switch {
 	case o.times > 0:
@@ -49,7 +49,7 @@ func (o *options) repeats(usual int) int {
 	return usual
 }
 
-// wants reports whether a scenario is to be run: what -scenario says, and otherwise all, but for those that take -quick too long.
+// wants reports whether the flags select a scenario.
 func (o *options) wants(name string) bool {
 	if o.quick && o.scenario.String() == "" && slices.Contains(tooLong, name) {
 		return false
@@ -57,7 +57,8 @@ func (o *options) wants(name string) bool {
 	return o.scenario.MatchString(name)
 }
 
-// on reports whether a client is to be measured on this many brokers. Others than ours are measured on one unless told otherwise.
+// on reports whether a client runs on this many brokers. By default, other
+// clients run on one broker only.
 func (o *options) on(brokers int, client string) bool {
 	switch o.brokers {
 	case "both":
@@ -68,8 +69,8 @@ func (o *options) on(brokers int, client string) bool {
 	return o.brokers == strconv.Itoa(brokers)
 }
 
-// plan lists what there is to do, in its order.
-func (m *measuring) plan() ([]leg, error) {
+// plan returns the selected legs in order.
+func (m *runner) plan() ([]leg, error) {
 	var legs []leg
 	o := m.options
 	if list := o.wantedShapes(); len(list) > 0 && o.brokers != "3" {
@@ -105,8 +106,8 @@ func (m *measuring) plan() ([]leg, error) {
 	return legs, nil
 }
 
-// planScenario is nil if there is no client for it.
-func (m *measuring) planScenario(sc *scenario, brokers int) *leg {
+// planScenario returns a scenario's leg, or nil if no selected client fits it.
+func (m *runner) planScenario(sc *scenario, brokers int) *leg {
 	if sc.application && brokers > 1 && m.options.brokers == "" {
 		return nil
 	}
@@ -123,23 +124,24 @@ func (m *measuring) planScenario(sc *scenario, brokers int) *leg {
 	return l
 }
 
-func (m *measuring) planFailover() leg {
+func (m *runner) planFailover() leg {
 	l := leg{name: failoverName, brokers: failoverBrokers, takes: startTakes, java: usesJava(m.clients), run: m.failovers}
 	for _, c := range m.clients {
-		l.takes += time.Duration(m.ways(&c)*m.failoverRepeats(&c)) * failoverTakes
+		l.takes += time.Duration(m.commitModes(&c)*m.failoverRepeats(&c)) * failoverTakes
 	}
 	return l
 }
 
-// ways is with how many ways to commit a client is measured when coordinators are killed.
-func (m *measuring) ways(c *client) int {
+// commitModes returns how many of a client's commit modes the failover
+// measures.
+func (m *runner) commitModes(c *client) int {
 	if m.options.quick {
 		return 1
 	}
 	return len(c.commits)
 }
 
-func (m *measuring) failoverRepeats(c *client) int {
+func (m *runner) failoverRepeats(c *client) int {
 	if c.name == ours {
 		return m.options.repeats(failoverRuns)
 	}
@@ -150,7 +152,7 @@ func usesJava(list []client) bool {
 	return slices.ContainsFunc(list, func(c client) bool { return strings.HasPrefix(c.name, javaPrefix) })
 }
 
-// scenarioNames lists all, as an error does.
+// scenarioNames lists all scenarios, for messages.
 func scenarioNames() string {
 	names := []string{throughputName, failoverName, patternName}
 	for _, sc := range scenarios {
@@ -162,8 +164,8 @@ func scenarioNames() string {
 	return strings.Join(append(names, protocolGapsName, protocolRequestsName), ", ")
 }
 
-// announce says what is about to happen, and how long it may take.
-func (m *measuring) announce(legs []leg) {
+// announce prints the legs and their estimated durations.
+func (m *runner) announce(legs []leg) {
 	if m.options.quick {
 		m.say("-quick leaves out %s unless -scenario is given, three brokers unless -brokers is, other clients unless -client is, and most runs, "+
 			"members and partitions; its figures say little", strings.Join(tooLong, ", "))

@@ -14,7 +14,7 @@ func planned(t *testing.T, args string) []leg {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &measuring{options: &o, clients: choose(clients(&javaLibrary{}), o.client), progress: io.Discard}
+	m := &runner{options: &o, clients: choose(clients(&javaLibrary{}), o.client), progress: io.Discard}
 	legs, err := m.plan()
 	if err != nil {
 		t.Fatalf("%s: %v", args, err)

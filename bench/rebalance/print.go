@@ -10,7 +10,7 @@ import (
 	"text/tabwriter"
 )
 
-// A table is one to print, as text or as Markdown.
+// A table can be printed as text or as Markdown.
 type table struct {
 	title, note string
 	head        []string
@@ -20,7 +20,7 @@ type table struct {
 
 const none = "–"
 
-// tables turns a report into what a person reads.
+// tables returns the report's non-empty tables.
 func (r *Report) tables() []table {
 	var all []table
 	for _, brokers := range []int{1, 3} {
@@ -46,7 +46,7 @@ func (r *Report) tables() []table {
 	return slices.DeleteFunc(all, func(t table) bool { return len(t.rows) == 0 })
 }
 
-// title begins a heading.
+// title formats a table's heading.
 func title(text string, brokers int) string {
 	text = strings.ToUpper(text[:1]) + text[1:]
 	if brokers > 1 {
@@ -131,7 +131,7 @@ func (r *Report) deployTable(sc *scenario, brokers int) table {
 	return t
 }
 
-// add adds a row, and the problem that it has, if it has one.
+// add appends a row, and marks it as failed if problem is not empty.
 func (t *table) add(cells []string, name, problem string) {
 	if problem != "" {
 		cells[1] += ", failed"
@@ -140,7 +140,7 @@ func (t *table) add(cells []string, name, problem string) {
 	t.rows = append(t.rows, cells)
 }
 
-// spread is a median and a maximum.
+// spread formats a list's median and maximum.
 func spread(list []float64) string {
 	if len(list) == 0 {
 		return none
@@ -226,7 +226,7 @@ func (r *Report) verdictTable() table {
 	return t
 }
 
-// about says how the tables came to be.
+// about describes the machine and the method.
 func (r *Report) about() string {
 	if len(r.Rows)+len(r.Patterns)+len(r.Requests) == 0 {
 		return fmt.Sprintf(`Made by bench/rebalance on %d cores, %s %s/%s, with one real broker on the same machine.
@@ -262,7 +262,8 @@ func (r *Report) writeText(w io.Writer) error {
 	return nil
 }
 
-// writeMarkdown writes a page with headings from the first level on. A picture is the address of the chart, if there is one.
+// writeMarkdown writes the report as a page. picture is the chart's path, or
+// "".
 func (r *Report) writeMarkdown(w io.Writer, picture string) error {
 	fmt.Fprintf(w, "# Rebalances and reading, on real brokers\n\n%s\n", r.about())
 	if picture != "" {

@@ -16,9 +16,15 @@ import (
 // patience is how long a member has to leave.
 const patience = time.Minute
 
-// A processMember is a member with a process of its own. It tells what happens by lines: D partition offset microseconds for a delivery, A
-// with partitions that it was given, R or L with those it has given up or lost, S for a commit that is sent, C for its answer, with the error if
-// there is one, F with the error of a commit that was not announced, G generation. It leaves when its input ends.
+// A processMember is a member in a child process. It leaves when its stdin
+// closes, and writes a line for each event:
+//
+//	D partition offset µs   a record was delivered
+//	A, R or L partitions    partitions were assigned, revoked or lost
+//	S                       a commit was sent
+//	C [error]               that commit completed
+//	F error                 an automatic commit failed
+//	G generation            the member is in this generation
 type processMember struct {
 	*member
 	cmd  *exec.Cmd
@@ -30,7 +36,7 @@ type processMember struct {
 	ended bool
 }
 
-// startProcess starts one by a command that has nothing to do with its input and output yet.
+// startProcess starts cmd as a member. Its stdin and stdout must be unset.
 func startProcess(cmd *exec.Cmd, m *member) (running, error) {
 	in, err := cmd.StdinPipe()
 	if err != nil {
@@ -66,8 +72,8 @@ func (p *processMember) stopping() bool {
 	return p.ended
 }
 
-// ends says that the process is to end.
-func (p *processMember) ends() {
+// expectExit marks the process's exit as intended.
+func (p *processMember) expectExit() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.ended = true
@@ -75,8 +81,8 @@ func (p *processMember) ends() {
 
 // stop has the process leave, and kills it if it does not.
 func (p *processMember) stop() error {
-	p.ends()
-	_ = p.in.Close() // fails if the process has ended, which the rest says better
+	p.expectExit()
+	_ = p.in.Close() // an earlier exit is reported below
 	select {
 	case <-p.done:
 		return p.err
@@ -86,7 +92,7 @@ func (p *processMember) stop() error {
 }
 
 func (p *processMember) kill() error {
-	p.ends()
+	p.expectExit()
 	if err := p.cmd.Process.Kill(); err != nil {
 		return err
 	}
@@ -94,7 +100,7 @@ func (p *processMember) kill() error {
 	return nil
 }
 
-// listen passes on what the process tells, until it ends.
+// listen forwards the process's events until it exits.
 func (p *processMember) listen(out io.Reader) {
 	for lines := bufio.NewScanner(out); lines.Scan(); {
 		what, rest, _ := strings.Cut(lines.Text(), " ")
@@ -115,8 +121,8 @@ func (p *processMember) listen(out io.Reader) {
 	}
 }
 
-// numbers passes on a line that has only numbers after its letter. One that is not whole, as the last one of a process that was killed may be,
-// counts for nothing.
+// numbers forwards an event whose fields are numbers. It ignores an incomplete
+// line, which a killed process may leave.
 func (p *processMember) numbers(what, rest string) {
 	var list []int64
 	for _, field := range strings.Fields(rest) {

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A producer writes a record to each partition of a topic, again and again.
+// A producer periodically writes a record to each partition of a topic.
 type producer struct {
 	client *kgo.Client
 	end    context.CancelFunc
@@ -72,7 +72,8 @@ func (p *producer) acknowledged(r *kgo.Record, err error) {
 	p.produced[r.Partition] = max(p.produced[r.Partition], r.Offset+1)
 }
 
-// stop ends it and returns how many records each partition has got. It may be called again.
+// stop flushes the producer and returns each partition's number of records. It
+// may be called again.
 func (p *producer) stop(ctx context.Context) ([]int64, error) {
 	p.end()
 	<-p.done

@@ -44,7 +44,7 @@ func protocolSettings(s settings) settings {
 }
 
 // protocolClients returns the chosen clients that speak the protocol.
-func (m *measuring) protocolClients() (inProcess, java []client) {
+func (m *runner) protocolClients() (inProcess, java []client) {
 	for _, c := range m.clients {
 		switch c.name {
 		case ours, franzName:
@@ -57,7 +57,7 @@ func (m *measuring) protocolClients() (inProcess, java []client) {
 	return inProcess, java
 }
 
-func (m *measuring) planProtocol() (legs []leg) {
+func (m *runner) planProtocol() (legs []leg) {
 	o := m.options
 	inProcess, java := m.protocolClients()
 	if len(inProcess)+len(java) == 0 || o.brokers == "3" {
@@ -163,7 +163,7 @@ func (g *stage) cycle(cycles int) error {
 }
 
 // protocolGaps adds rows in which each move is a run.
-func (m *measuring) protocolGaps(ctx context.Context, brokers []string, list []client, cycles int) {
+func (m *runner) protocolGaps(ctx context.Context, brokers []string, list []client, cycles int) {
 	s := protocolSettings(m.options.settings)
 	s.Quiet = time.Second
 	trials := make([]trial, len(list))

@@ -64,7 +64,7 @@ func countExtra(list []request) Count {
 
 // protocolRequests counts the requests of small and large groups. Java has no
 // large one, because each of its members is a JVM.
-func (m *measuring) protocolRequests(ctx context.Context, brokers []string, inProcess, java []client, cycles int) {
+func (m *runner) protocolRequests(ctx context.Context, brokers []string, inProcess, java []client, cycles int) {
 	small := protocolSettings(m.options.settings)
 	small.Every = 250 * time.Millisecond // all groups run at once
 	large := small

@@ -5,19 +5,21 @@ import (
 	"time"
 )
 
-// A Run is what one run of a scenario has shown. Silences are in milliseconds, each the longest of one partition in one window.
+// A Run holds the results of one run of a scenario. Its lists hold each
+// partition's longest gap per window, in milliseconds.
 type Run struct {
-	Kept    []float64 `json:"kept"`              // of partitions that stayed where they were
-	Moved   []float64 `json:"moved,omitempty"`   // of those that did not
-	Apart   []float64 `json:"apart,omitempty"`   // of those that moved away from members that the scenario sets apart; not in Moved
-	Waiting []float64 `json:"waiting,omitempty"` // of the one whose handler waits for its commits
-	Control []float64 `json:"control"`           // of the reader outside the group: the longest of any partition in each window
-	// Excess and MovedExcess are by how much the longest in Kept, and in Moved, is above that of the reader in the same window, at worst.
+	Kept    []float64 `json:"kept"`              // partitions that kept their owner
+	Moved   []float64 `json:"moved,omitempty"`   // partitions that moved, except those in Apart
+	Apart   []float64 `json:"apart,omitempty"`   // partitions that left a member in roles.apart
+	Waiting []float64 `json:"waiting,omitempty"` // the partition with synchronous commits
+	Control []float64 `json:"control"`           // the control reader's longest gap per window
+	// Excess and MovedExcess are the most by which a gap in Kept or Moved
+	// exceeds the control reader's in the same window.
 	Excess      float64 `json:"excess"`
 	MovedExcess float64 `json:"moved_excess"`
 
-	// Ownerless is for how long partitions were without deliveries for longer than any was for the reader in the same window, in
-	// partition-seconds: only what is longer counts, of all partitions and windows.
+	// Ownerless sums the time by which all gaps exceed the control reader's
+	// longest, in partition-seconds.
 	Ownerless float64 `json:"ownerless"`
 	Rounds    int     `json:"rounds"` // generations that began in the windows
 
@@ -25,27 +27,29 @@ type Run struct {
 	Lost        int `json:"lost"`        // records that were never delivered
 	Uncommitted int `json:"uncommitted"` // records whose offsets were not committed when all members had left
 
-	Coordinator *Failover `json:"coordinator,omitempty"` // where it was killed
+	Coordinator *Failover `json:"coordinator,omitempty"` // failover only
 	Pool        *Pool     `json:"pool,omitempty"`
 }
 
-// A Failover is what members noticed of their coordinator's end, from then until they had settled.
+// A Failover holds the members' events from their coordinator's death until the
+// group has settled.
 type Failover struct {
 	Failed    int           `json:"failed_commits"`
-	Failures  []string      `json:"failures,omitempty"` // different ones, the first few
+	Failures  []string      `json:"failures,omitempty"` // the first few distinct errors
 	Callbacks int           `json:"callbacks"`
 	Before    int32         `json:"generation_before"`
 	After     int32         `json:"generation_after"`
 	Away      time.Duration `json:"away"` // until commits were accepted again
 }
 
-// roles are what is special about some of a scenario's members.
+// roles selects the partitions whose gaps are reported separately.
 type roles struct {
 	waits bool     // the handler of one partition waits for its commits
 	apart []string // members whose partitions are counted apart when they move
 }
 
-// add adds a window. What was delivered to members and to the control reader is by partition.
+// add records one window's gaps. members and control hold deliveries by
+// partition.
 func (r *Run) add(w window, members, control [][]delivery, special roles) {
 	noise := longest(silences(control, w))
 	var kept, moved float64
@@ -76,7 +80,7 @@ func (r *Run) add(w window, members, control [][]delivery, special roles) {
 
 func ms(d time.Duration) float64 { return float64(d.Microseconds()) / 1e3 }
 
-// A Row is a scenario with one client.
+// A Row holds one client's runs of a scenario.
 type Row struct {
 	Scenario string  `json:"scenario"`
 	Brokers  int     `json:"brokers"`
@@ -86,7 +90,7 @@ type Row struct {
 	Problem  string  `json:"problem,omitempty"` // why there are no more runs
 }
 
-// collect puts a list of each run together.
+// collect concatenates the selected list of every run.
 func (r *Row) collect(of func(*Run) []float64) []float64 {
 	var all []float64
 	for i := range r.Runs {
@@ -95,13 +99,13 @@ func (r *Row) collect(of func(*Run) []float64) []float64 {
 	return all
 }
 
-// Lists of a run to collect.
+// Selectors for collect.
 func ofKept(r *Run) []float64    { return r.Kept }
 func ofMoved(r *Run) []float64   { return r.Moved }
 func ofApart(r *Run) []float64   { return r.Apart }
 func ofControl(r *Run) []float64 { return r.Control }
 
-// each returns a number of each run.
+// each returns the selected value of every run.
 func (r *Row) each(of func(*Run) float64) []float64 {
 	list := make([]float64, len(r.Runs))
 	for i := range r.Runs {
@@ -110,7 +114,7 @@ func (r *Row) each(of func(*Run) float64) []float64 {
 	return list
 }
 
-// sum adds up a number of each run.
+// sum totals the selected value over all runs.
 func (r *Row) sum(of func(*Run) int) int {
 	total := 0
 	for i := range r.Runs {
@@ -119,10 +123,10 @@ func (r *Row) sum(of func(*Run) int) int {
 	return total
 }
 
-// A Load is one way to read many records.
+// A Load holds one reader's costs, with a value per round.
 type Load struct {
 	Client  string    `json:"client"`
-	CPU     []float64 `json:"cpu"`            // nanoseconds a record, a number for each repeat
+	CPU     []float64 `json:"cpu"`            // nanoseconds per record
 	Rate    []float64 `json:"rate"`           // records a second
 	Sent    []float64 `json:"sent,omitempty"` // bytes a second, in the steady state
 	Problem string    `json:"problem,omitempty"`
@@ -132,10 +136,10 @@ type Load struct {
 func ofCPU(l *Load) []float64  { return l.CPU }
 func ofSent(l *Load) []float64 { return l.Sent }
 
-// A Report is all that was measured.
+// A Report holds all results.
 type Report struct {
 	Settings settings   `json:"settings"`
-	Deploys  settings   `json:"deploys"` // those of deploys
+	Deploys  settings   `json:"deploys"`
 	Records  int        `json:"records"` // of a load
 	Rows     []Row      `json:"rows"`
 	Loads    []Load     `json:"loads"` // of the first shape

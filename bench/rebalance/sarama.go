@@ -7,8 +7,9 @@ import (
 	"github.com/IBM/sarama"
 )
 
-// saramaClients are Sarama's ConsumerGroup with its cooperative strategy and with an eager one. It has no commits whose results a
-// program could wait for: Commit returns nothing, and the background's failures come as errors of the group.
+// saramaClients returns Sarama's ConsumerGroup with a cooperative and an eager
+// strategy. Its Commit returns no result, so failed commits are counted from
+// the group's error channel.
 func saramaClients() []client {
 	start := func(strategy func() sarama.BalanceStrategy) func(context.Context, *member) (running, error) {
 		return func(_ context.Context, m *member) (running, error) { return startSarama(m, strategy()) }
@@ -52,7 +53,7 @@ func startSarama(m *member, strategy sarama.BalanceStrategy) (running, error) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for ctx.Err() == nil { // an eager session ends with each rebalance; others after errors, and are tried again as examples do
+		for ctx.Err() == nil { // Consume returns after an eager rebalance or an error
 			if errors.Is(group.Consume(ctx, []string{m.topic}, saramaHandler{m}), sarama.ErrClosedConsumerGroup) {
 				return
 			}
@@ -67,7 +68,8 @@ func startSarama(m *member, strategy sarama.BalanceStrategy) (running, error) {
 	}}, nil
 }
 
-// A saramaHandler has a claim for each partition. What Sarama has for callbacks is a claim's beginning and end.
+// A saramaHandler reports the start and end of each claim as assign and revoke
+// callbacks.
 type saramaHandler struct{ m *member }
 
 func (saramaHandler) Setup(sarama.ConsumerGroupSession) error   { return nil }

@@ -13,12 +13,12 @@ type scenario struct {
 	name, title string
 	play        func(g *stage, run int) error
 
-	ours, others effort // others without runs: the scenario is for ours only
-	without      string // a client that it is not for
+	ours, others effort // if others is zero, only assignkit runs
+	without      string // an excluded client
 	deploy       bool   // it has the settings of deploys
 	beside       bool   // members of another library take part
 	crash        *crash // a member dies
-	apart        string // heads the column of partitions that come from members set apart: "from ..."
+	apart        string // heading of the column for Run.Apart
 
 	// An application scenario compares ours with franz-go only. It runs on one
 	// broker unless -brokers is given.
@@ -27,13 +27,14 @@ type scenario struct {
 	adapt       func(settings) settings // may be nil
 }
 
-// An effort is how often a scenario runs with each client unless told otherwise, and about how long a run takes then.
+// An effort is a scenario's default number of runs, and one run's estimated
+// time.
 type effort struct {
 	runs  int
 	takes time.Duration
 }
 
-// scenarios lists those that need no certain number of brokers.
+// scenarios lists the scenarios that run on any number of brokers.
 var scenarios = slices.Concat([]scenario{
 	{
 		name: "join", title: "a third member joins", play: join,
@@ -72,13 +73,13 @@ var scenarios = slices.Concat([]scenario{
 		ours: effort{1, 80 * time.Second}, others: effort{1, 120 * time.Second}, without: "sarama/sticky",
 		deploy: true,
 	},
-	dies(crash{set: "nothing"}, 1, 66*time.Second),
-	dies(crash{set: "fast heartbeats", suffix: "-500ms", heartbeat: fast}, 1, 66*time.Second),
-	dies(crash{set: "sentinel", suffix: "-sentinel", guards: guards{Sentinel: true}}, 5, 16*time.Second),
-	dies(crash{
+	crashScenario(crash{set: "nothing"}, 1, 66*time.Second),
+	crashScenario(crash{set: "fast heartbeats", suffix: "-500ms", heartbeat: fast}, 1, 66*time.Second),
+	crashScenario(crash{set: "sentinel", suffix: "-sentinel", guards: guards{Sentinel: true}}, 5, 16*time.Second),
+	crashScenario(crash{
 		set: "sentinel, fast heartbeats", suffix: "-sentinel-500ms", guards: guards{Sentinel: true}, heartbeat: fast,
 	}, 5, 12*time.Second),
-	dies(crash{set: "sentinel and nudge", suffix: "-nudge", guards: guards{Sentinel: true, Nudge: true}},
+	crashScenario(crash{set: "sentinel and nudge", suffix: "-nudge", guards: guards{Sentinel: true, Nudge: true}},
 		5, 14*time.Second),
 }, applicationScenarios)
 
@@ -90,7 +91,6 @@ func (sc *scenario) fits(client string) bool {
 	return client != sc.without && (client == ours || sc.others.runs > 0)
 }
 
-// effortFor is that for a client.
 func (sc *scenario) effortFor(client string) effort {
 	if client == ours {
 		return sc.ours
@@ -132,8 +132,8 @@ func slow(g *stage, run int) error {
 	return g.watch(func() error { return g.start("c") })
 }
 
-// beside has the first member lead, as the first one of a group does. The other library commits what it has processed when it revokes, so
-// that its members repeat nothing either.
+// beside adds a member to a mixed group, which assignkit leads because it joins
+// first. The other library commits on revoke, so no record should repeat.
 func beside(g *stage, run int) error {
 	if err := g.start("a"); err != nil {
 		return err
@@ -167,8 +167,8 @@ func (g *stage) ready(run int) error {
 	return g.phase(run)
 }
 
-// rehearse runs a scenario once. The other client is for scenarios in which two take part.
-func (sc *scenario) rehearse(ctx context.Context, brokers []string, c, other *client, s settings, run int) (Run, error) {
+// runOnce runs a scenario once. Only mixed groups need the other client.
+func (sc *scenario) runOnce(ctx context.Context, brokers []string, c, other *client, s settings, run int) (Run, error) {
 	if sc.beside && other == nil {
 		return Run{}, errors.New("there is no client to play beside this one")
 	}

@@ -107,7 +107,7 @@ func (o *options) wantedShapes() []shape {
 }
 
 // throughput measures shapes one after the other.
-func (m *measuring) throughput(ctx context.Context, brokers []string, list []shape, rounds int) error {
+func (m *runner) throughput(ctx context.Context, brokers []string, list []shape, rounds int) error {
 	for i := range list {
 		s := &list[i]
 		l := s.load(m.options, brokers)
@@ -132,7 +132,7 @@ func (m *measuring) throughput(ctx context.Context, brokers []string, list []sha
 }
 
 // takeTurns runs each reader of a shape once per round.
-func (m *measuring) takeTurns(ctx context.Context, s *shape, l load, rounds int) ([]Load, error) {
+func (m *runner) takeTurns(ctx context.Context, s *shape, l load, rounds int) ([]Load, error) {
 	names := s.readers()
 	loads := make([]Load, len(names))
 	for round := range rounds {

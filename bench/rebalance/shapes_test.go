@@ -19,7 +19,7 @@ import (
 // Every shape runs on a cluster in this process. Speed is not checked.
 func TestShapes(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{})
-	m := &measuring{options: &options{quick: true, records: 2400}, report: &Report{}, progress: io.Discard}
+	m := &runner{options: &options{quick: true, records: 2400}, report: &Report{}, progress: io.Discard}
 	if err := m.throughput(t.Context(), cluster.Addrs(), shapes[1:], 1); err != nil {
 		t.Fatal(err)
 	}

@@ -16,10 +16,10 @@ import (
 type settings struct {
 	Partitions int32         `json:"partitions"`
 	Every      time.Duration `json:"every"`             // between two records of a partition
-	Heartbeat  time.Duration `json:"heartbeat"`         // 0: clients' default, which is 3 s for those that have one
+	Heartbeat  time.Duration `json:"heartbeat"`         // 0: the client's default
 	Slow       time.Duration `json:"slow,omitempty"`    // how long a slow revoke callback takes
 	Members    int           `json:"members,omitempty"` // of a deploy
-	Quiet      time.Duration `json:"quiet,omitempty"`   // how long a group has to stay as it is to count as settled. 0: longer than a heartbeat
+	Quiet      time.Duration `json:"quiet,omitempty"`   // see quiet
 	Patience   time.Duration `json:"patience"`          // for a group to settle
 
 	Overload int `json:"overload,omitempty"` // busy threads per core in crowd
@@ -30,7 +30,7 @@ type settings struct {
 	consumerProtocol bool // members use KIP-848, with the broker's timings
 }
 
-// heartbeat is how often members hear of a rebalance.
+// heartbeat returns the members' heartbeat interval.
 func (s settings) heartbeat() time.Duration {
 	if s.consumerProtocol {
 		return brokerInterval
@@ -41,8 +41,9 @@ func (s settings) heartbeat() time.Duration {
 	return 3 * time.Second
 }
 
-// quiet is how long a group has to stay as it is to count as settled: unless told otherwise long enough for members to be told of one
-// more round.
+// quiet returns how long a group must stay unchanged to count as settled. The
+// default exceeds a heartbeat interval, so members would notice another
+// rebalance.
 func (s settings) quiet() time.Duration {
 	if s.Quiet > 0 {
 		return s.Quiet
@@ -50,16 +51,16 @@ func (s settings) quiet() time.Duration {
 	return s.heartbeat() + 500*time.Millisecond
 }
 
-// A stage is a topic with its producer and its control reader, and a group of one client's members that read it. It is for one run
-// and one goroutine.
+// A stage holds one run's topic, producer, control reader and consumer group.
+// It is not safe for concurrent use.
 type stage struct {
 	ctx      context.Context
 	settings settings
 	client   *client
-	other    *client // that may play beside it
+	other    *client // the second client of a mixed group
 	commits  commits
 	static   bool // members have instance ids
-	outside  bool // members are processes of their own
+	outside  bool // each member runs in its own process
 	guards   guards
 	app      application // of members that start from now on
 	roles    roles
@@ -78,7 +79,7 @@ type stage struct {
 	proxy      *proxy // if set, members connect through it
 }
 
-// An actor is a member that runs.
+// An actor is a running member.
 type actor struct {
 	name string
 	running
@@ -104,7 +105,8 @@ func openStage(ctx context.Context, brokers []string, c *client, how commits, s 
 	return g, nil
 }
 
-// create creates the topic, and starts producer and control. Replicas are by partition; with nil each is on all brokers.
+// create creates the topic, and starts the producer and the control reader.
+// replicas lists each partition's brokers; nil means all brokers.
 func (g *stage) create(replicas map[int32][]int32) error {
 	detail := &sarama.TopicDetail{NumPartitions: g.settings.Partitions, ReplicationFactor: int16(len(g.brokers))}
 	if replicas != nil {
@@ -127,7 +129,6 @@ func (g *stage) create(replicas map[int32][]int32) error {
 	return err
 }
 
-// start starts members.
 func (g *stage) start(names ...string) error {
 	for _, name := range names {
 		if err := g.launch(g.client, &member{name: name, instance: g.instance(name), commits: g.commits}); err != nil {
@@ -137,7 +138,7 @@ func (g *stage) start(names ...string) error {
 	return nil
 }
 
-// launch starts a member of which is said what sets it apart from others.
+// launch completes m with the stage's settings and starts it.
 func (g *stage) launch(c *client, m *member) error {
 	m.brokers, m.group, m.topic, m.heartbeat, m.hears = g.brokers, g.topic, g.topic, g.settings.Heartbeat, g.journal
 	m.guards, m.application = g.guards, g.app
@@ -157,7 +158,6 @@ func (g *stage) launch(c *client, m *member) error {
 	return nil
 }
 
-// member finds one.
 func (g *stage) member(name string) (*actor, error) {
 	for _, a := range g.members {
 		if a.name == name {
@@ -167,7 +167,7 @@ func (g *stage) member(name string) (*actor, error) {
 	return nil, fmt.Errorf("there is no member %s", name)
 }
 
-// stop has a member leave.
+// stop shuts a member down cleanly.
 func (g *stage) stop(name string) error {
 	leaving, err := g.member(name)
 	if err != nil {
@@ -177,7 +177,7 @@ func (g *stage) stop(name string) error {
 	return leaving.leave()
 }
 
-// kill has a member's process end at once.
+// kill kills a member's process.
 func (g *stage) kill(name string) error {
 	victim, err := g.member(name)
 	if err != nil {
@@ -187,7 +187,8 @@ func (g *stage) kill(name string) error {
 	return victim.kill()
 }
 
-// leave waits until the member has left, within bounds. One that hangs is given up, and goes on hanging.
+// leave stops the member and waits for it. After a timeout, it abandons the
+// member.
 func (a *actor) leave() error {
 	left := make(chan error, 1)
 	go func() { left <- a.stop() }()
@@ -215,14 +216,15 @@ func (g *stage) settle() error {
 	return err
 }
 
-// phase lets time pass so that runs meet heartbeats at different phases.
+// phase sleeps so that each run starts at a different point of the heartbeat
+// interval.
 func (g *stage) phase(run int) error {
-	const golden = 0.618 // no two of its first multiples are near each other
+	const golden = 0.618 // its multiples spread evenly modulo 1
 	part := golden * float64(run+1)
 	return g.sleep(time.Duration((part - float64(int(part))) * float64(g.settings.heartbeat())))
 }
 
-// watch does something to the group, and notes the time from its beginning until the group has settled.
+// watch calls do, and records a window from then until the group has settled.
 func (g *stage) watch(do func() error) error {
 	if len(g.windows) == 0 {
 		g.generation = g.journal.counters().generation
@@ -248,7 +250,7 @@ func (g *stage) sleep(d time.Duration) error {
 	}
 }
 
-// until waits for something to become true, and fails where it does not, or where a member has ended.
+// until waits for a condition. It fails after a timeout, or if a member fails.
 func (g *stage) until(what string, is func() bool) error {
 	deadline := time.Now().Add(g.settings.Patience)
 	for !is() {
@@ -265,8 +267,8 @@ func (g *stage) until(what string, is func() bool) error {
 	return nil
 }
 
-// finish ends the producer, waits for what it has produced, ends the members, and returns what there is to say. Records that do not
-// come are lost, which is no error.
+// finish stops the producer, waits for its records, stops the members and
+// returns the results. Missing records count as lost, and cause no error.
 func (g *stage) finish() (Run, error) {
 	r := Run{Rounds: int(g.journal.counters().generation - g.generation)}
 	produced, err := g.producer.stop(g.ctx)
@@ -317,7 +319,8 @@ func (g *stage) stopAll() error {
 	return errors.Join(errs...)
 }
 
-// committed asks the coordinator, whoever that is now, for the group's offsets. A partition without one has 0.
+// committed fetches the group's offsets from its current coordinator. A
+// partition without a commit has offset 0.
 func (g *stage) committed() ([]int64, error) {
 	if err := g.kafka.RefreshCoordinator(g.topic); err != nil {
 		return nil, err
@@ -346,7 +349,7 @@ func (g *stage) committed() ([]int64, error) {
 
 // close ends what still runs and deletes the topic.
 func (g *stage) close() {
-	_ = g.stopAll() // where it matters it was asked for before
+	_ = g.stopAll() // finish has reported any error that matters
 	if g.proxy != nil {
 		g.proxy.close()
 	}
@@ -359,7 +362,7 @@ func (g *stage) close() {
 		_ = g.control.stop()
 	}
 	if g.producer != nil {
-		_ = g.admin.DeleteTopic(g.topic) // the brokers go soon as well
+		_ = g.admin.DeleteTopic(g.topic) // the brokers are temporary anyway
 	}
-	_ = g.admin.Close() // and their client with it
+	_ = g.admin.Close() // also closes g.kafka
 }
