@@ -1,7 +1,8 @@
-// Package suggest finds the name that was meant when an unknown one was written. It knows nothing about what the names stand for.
+// Package suggest finds the closest valid name for a misspelled one.
 package suggest
 
-// Nearest returns the name that differs from what was written by the fewest letters, "" if none comes close.
+// Nearest returns the name with the smallest edit distance from written, or ""
+// if none is close.
 func Nearest(written string, names []string) string {
 	best, least := "", len(written)/3+2
 	for _, name := range names {

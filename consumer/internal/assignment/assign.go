@@ -23,7 +23,7 @@ const (
 	// pendingPatience is how long an assignment waits for offsets that are pending
 	// in a transaction. That is enough for a transaction that is being committed.
 	pendingPatience = time.Second
-	// A deferred task waits from retryFirst to retryMost, doubling.
+	// A deferred task's backoff doubles from retryFirst up to retryMost.
 	retryFirst = 100 * time.Millisecond
 	retryMost  = 10 * time.Second
 )
@@ -59,11 +59,12 @@ var errNoOffsets = errors.New("consumer: the group's committed offsets cannot be
 // startTimeout is how long other changes may wait while Assign fetches offsets.
 func (m *Manager) startTimeout() time.Duration { return min(m.opts.RebalanceTimeout/4, 10*time.Second) }
 
-// findStarts fetches what decides where partitions start. It retries until ctx
-// ends, because Run does not end for an unavailable broker.
+// findStarts fetches the offsets that determine where partitions start. It
+// retries until ctx ends, because an unavailable broker must not end Run.
 func (m *Manager) findStarts(ctx context.Context, t task) (partition.Offsets, error) {
 	offsets, err := m.opts.Table.FetchOffsets(ctx, t.Partitions, t.patience)
-	// The first time, pending offsets count too: later, others may have committed.
+	// The first attempt includes partitions with pending offsets, because other
+	// members may have committed by the next attempt.
 	known := len(offsets.Committed) + len(offsets.Refused)
 	if t.polls > 0 {
 		known += len(offsets.Pending)
@@ -77,7 +78,8 @@ func (m *Manager) findStarts(ctx context.Context, t task) (partition.Offsets, er
 	return offsets, nil
 }
 
-// assign calls OnAssign, and defers a retry if that fails. It needs the turn.
+// assign calls OnAssign, and defers a retry if that fails. The caller must hold
+// the turn lock.
 func (m *Manager) assign(ctx context.Context, t task, offsets partition.Offsets) error {
 	if len(t.Partitions) == 0 {
 		return nil
@@ -109,8 +111,8 @@ func (m *Manager) assign(ctx context.Context, t task, offsets partition.Offsets)
 	return nil
 }
 
-// undoAssign calls OnRevoke after a failed OnAssign. The beginning of shutdown ends
-// a deferred task's context, but must leave OnRevoke its time.
+// undoAssign calls OnRevoke after a failed OnAssign. It uses a new context,
+// because shutdown cancels that of a deferred task immediately.
 func (m *Manager) undoAssign(assigning context.Context, t task) {
 	ctx, interrupt := context.WithCancelCause(context.WithoutCancel(assigning))
 	defer interrupt(nil)
@@ -164,18 +166,18 @@ func (m *Manager) takeDeleted(generation int32) map[strategy.TopicPartition]topi
 	defer m.mu.Unlock()
 	deleted := m.deleted
 	m.deleted = nil
-	// The deletion and the creation take an epoch each. In any further one,
-	// which this member may not have seen, another can have committed.
+	// Deleting and recreating the topic each bump the group epoch. If more
+	// epochs have passed, another member may have committed in between.
 	if m.opts.SkipsEpochs && generation > m.deletedIn+2 {
 		return nil
 	}
 	return deleted
 }
 
-// dropOutdated drops the committed offsets of partitions that were lost as
-// deleted: a commit for the old topic may have been stored for the new one. A
-// topic that is back with the same id was never deleted. It returns offset 0 for
-// each that it drops.
+// dropOutdated drops the committed offsets of partitions that were lost when
+// their topic was deleted. A commit for the old topic may have been stored for
+// the new one. A topic that reappears with the same id was never deleted. The
+// result has offset 0 for each dropped partition.
 func (m *Manager) dropOutdated(ctx context.Context, t task, offsets partition.Offsets) commit.Offsets {
 	if m.opts.CommitsByID() {
 		return nil
@@ -216,8 +218,8 @@ func (m *Manager) noteDeleted(generation int32, parts []strategy.TopicPartition,
 	}
 }
 
-// Received takes note of a new, sorted assignment, before its callbacks run. It
-// is for the event loop. Previous is the member's generation until now.
+// Received records a new, sorted assignment, before its callbacks run. Call it
+// on the event loop. Previous is the member's generation until now.
 func (m *Manager) Received(assigned []strategy.TopicPartition, previous, generation int32) {
 	if len(m.opts.Table.Owned()) > len(strategy.ByTopic(assigned)) {
 		m.opts.Topics.RefreshSoon() // a topic may be gone, which the revocation needs to know
@@ -227,8 +229,9 @@ func (m *Manager) Received(assigned []strategy.TopicPartition, previous, generat
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	// Offsets of a recreated topic are valid again once other members have it, as
-	// they may have had while this one was out of the group.
+	// A recreated topic's offsets are valid again once other members own its
+	// partitions. That may have happened while this member was out of the
+	// group.
 	rejoined := m.opts.SkipsEpochs && previous == strategy.NoGeneration
 	maps.DeleteFunc(m.deleted, func(p strategy.TopicPartition, _ topics.ID) bool {
 		_, own := slices.BinarySearchFunc(assigned, p, strategy.TopicPartition.Compare)

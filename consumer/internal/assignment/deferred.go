@@ -23,12 +23,12 @@ import (
 type task struct {
 	Change
 	deleted  map[strategy.TopicPartition]topics.ID // see dropOutdated
-	patience time.Duration                         // with pending offsets
+	patience time.Duration                         // how long to wait for pending offsets
 	polls    int                                   // consecutive times that the offsets were unknown
-	failures int                                   // of OnAssign
+	failures int                                   // failed OnAssign calls
 }
 
-// with returns the task for other partitions.
+// with returns a copy of the task for the given partitions.
 func (t task) with(parts []strategy.TopicPartition) task {
 	t.Partitions, t.patience = parts, 0
 	return t
@@ -37,17 +37,17 @@ func (t task) with(parts []strategy.TopicPartition) task {
 // deferrals are a manager's deferred tasks. They take turns with the changes that
 // the event loop asks for, so that callbacks still run one at a time.
 type deferrals struct {
-	// These belong to whoever has the turn.
+	// These fields are guarded by the turn lock; see turn.
 	waiting  map[strategy.TopicPartition]*deferral
 	prepared map[strategy.TopicPartition]*preparation // until OnAssign is called or the partition leaves
 
 	mu      sync.Mutex
 	last    chan struct{}             // closed when the last turn has ended; may be nil
-	running []strategy.TopicPartition // of the deferred task that has the turn
-	cancel  context.CancelCauseFunc   // of that task
+	running []strategy.TopicPartition // partitions of the running deferred task
+	cancel  context.CancelCauseFunc   // cancels that task
 }
 
-// A deferral is one deferred task's wait.
+// A deferral tracks a deferred task while it waits to run.
 type deferral struct {
 	left int // partitions that still wait
 	stop context.CancelFunc
@@ -56,7 +56,8 @@ type deferral struct {
 // waitKey is the key of a deferred partition's readiness problem.
 type waitKey strategy.TopicPartition
 
-// turn waits for earlier turns, and returns the function that ends this one.
+// turn acquires the turn lock, a FIFO lock that serialises assignment changes.
+// It returns the function that releases the lock.
 func (d *deferrals) turn() (end func()) {
 	mine := make(chan struct{})
 	d.mu.Lock()
@@ -93,7 +94,8 @@ func (m *Manager) Enter(c Change) (leave func()) {
 	return leave
 }
 
-// endWaits takes partitions out of their deferred tasks. It needs the turn.
+// endWaits removes partitions from their deferred tasks. The caller must hold
+// the turn lock.
 func (m *Manager) endWaits(parts []strategy.TopicPartition) {
 	for _, p := range parts {
 		if d := m.deferrals.waiting[p]; d != nil {
@@ -106,8 +108,8 @@ func (m *Manager) endWaits(parts []strategy.TopicPartition) {
 	}
 }
 
-// postpone runs a task after a delay, unless its partitions leave or shutdown
-// begins. It needs the turn.
+// postpone runs a task after a delay, unless its partitions are revoked or
+// shutdown begins. The caller must hold the turn lock.
 func (m *Manager) postpone(t task, delay time.Duration) {
 	if len(t.Partitions) == 0 {
 		return
@@ -195,7 +197,9 @@ func (m *Manager) reassign(ctx context.Context, t task, owned []strategy.TopicPa
 		delete(t.deleted, p) // the revocation has committed valid offsets
 	}
 	t = t.with(slices.SortedFunc(slices.Values(slices.Concat(owned, t.Partitions)), strategy.TopicPartition.Compare))
-	t.patience = m.startTimeout() // or that commit, if it is pending, would cause another revocation
+	// Wait for the revocation's commit, which would cause another revocation if
+	// it were still pending.
+	t.patience = m.startTimeout()
 	m.postpone(t, 0)
 }
 
@@ -208,8 +212,8 @@ func (m *Manager) withHeld(parts []strategy.TopicPartition, f func([]strategy.To
 	})
 }
 
-// postponeUnknown defers the partitions whose committed offsets are unknown, and
-// returns the task for the others. It needs the turn.
+// postponeUnknown defers the partitions whose committed offsets are unknown,
+// and returns the task for the others. The caller must hold the turn lock.
 func (m *Manager) postponeUnknown(t task, offsets partition.Offsets) task {
 	var known, unknown []strategy.TopicPartition
 	for _, p := range t.Partitions {

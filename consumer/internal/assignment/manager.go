@@ -42,19 +42,19 @@ type Options struct {
 
 	Post        func(func()) bool // runs a function on the event loop
 	MemberID    func() string
-	CommitsByID func() bool                 // no commit can be stored for a recreated topic
-	LossReason  func() callbacks.LossReason // of the latest loss
+	CommitsByID func() bool                 // whether commits identify topics by id
+	LossReason  func() callbacks.LossReason // why partitions were last lost
 	Seek        func(strategy.TopicPartition, callbacks.Start) error
 
-	Call    func(context.Context, func() error) error // is Post that waits
-	Owns    func(strategy.TopicPartition) bool        // for the event loop
+	Call    func(context.Context, func() error) error // like Post, but waits for the result
+	Owns    func(strategy.TopicPartition) bool        // call it only on the event loop
 	Fail    func(error)                               // ends Run
-	Trouble func(strategy.TopicPartition, error)      // a nil error ends it
+	Trouble func(strategy.TopicPartition, error)      // reports a transient error; nil clears it
 
 	Events
 }
 
-// Events are what a [Manager] reports. They must not block.
+// Events are the notifications that a [Manager] sends. They must not block.
 type Events struct {
 	CallbackBlocked  func(Blocked)
 	CallbackReturned func(Returned)
@@ -80,13 +80,13 @@ type Returned struct {
 	Err        error
 }
 
-// A Change is partitions that the member gains or gives up.
+// A Change lists partitions that the member gains or gives up.
 type Change struct {
-	Generation int32 // in which it was decided; the member may be in another by now
+	Generation int32 // generation of the change; the member may be in a later one by now
 	Partitions []strategy.TopicPartition
 	Deleted    []strategy.TopicPartition // those of Partitions whose topics are gone
 	Deadline   time.Time                 // zero for a loss
-	Prepared   *Claim                    // for an assignment
+	Prepared   *Claim                    // set only for an assignment
 }
 
 // A Manager applies changes. Call Assign, Revoke and Lose one at a time, outside
@@ -94,12 +94,12 @@ type Change struct {
 type Manager struct {
 	opts Options
 
-	preparations map[strategy.TopicPartition]*preparation // each partition's latest; for the event loop
+	preparations map[strategy.TopicPartition]*preparation // latest per partition; event loop only
 	preparing    sync.WaitGroup
 	deferrals    deferrals
 
 	mu        sync.Mutex
-	deleted   map[strategy.TopicPartition]topics.ID // lost with that topic, since the last Assign
+	deleted   map[strategy.TopicPartition]topics.ID // partitions deleted since the last Assign, with topic ids
 	deletedIn int32                                 // the generation of the last such loss
 }
 
@@ -109,9 +109,9 @@ func New(opts Options) *Manager {
 	return &Manager{opts: opts, preparations: map[strategy.TopicPartition]*preparation{}}
 }
 
-// watched returns callbacks that make the member not ready while they run for too
-// long, even after the manager has stopped waiting for them. A loss without
-// partitions calls nothing, and returns the result of the last OnRevoke.
+// watched wraps the callbacks so that a slow one fails the readiness check,
+// even after the manager has stopped waiting for it. If Lost is called without
+// partitions, it only returns the result of the last OnRevoke.
 func watched(opts *Options) callbacks.Callbacks {
 	inner := opts.Callbacks
 	var revoked error // callbacks run one at a time

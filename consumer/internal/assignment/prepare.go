@@ -17,18 +17,19 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A preparation is one partition's OnPrepare, and its OnDiscard if it does not
-// come. Both run on a goroutine of their own.
+// A preparation runs one partition's OnPrepare, and then OnDiscard if the
+// partition is not assigned. Each preparation has its own goroutine.
 type preparation struct {
 	cancel   context.CancelCauseFunc
 	assigned chan bool     // receives the outcome
 	returned chan struct{} // closed when OnPrepare has returned, or is skipped
 	ended    chan struct{}
-	wanted   bool // it belongs to the event loop
+	wanted   bool // accessed only on the event loop
 }
 
-// Prepare sets the sorted partitions to prepare, and calls off all others. When
-// one may move, it posts a call of ready. It is for the event loop.
+// Prepare sets the sorted partitions to prepare, and cancels all other
+// preparations. It posts a call of ready when a partition may move. Call it on
+// the event loop.
 func (m *Manager) Prepare(generation int32, parts []strategy.TopicPartition, ready func(strategy.TopicPartition)) {
 	for at, p := range m.preparations {
 		if _, stays := slices.BinarySearchFunc(parts, at, strategy.TopicPartition.Compare); p.wanted && !stays {
@@ -120,7 +121,7 @@ type Claim struct {
 }
 
 // Claim interrupts the preparations of partitions. The caller must pass the
-// result to Assign. It is for the event loop.
+// result to Assign. Call it on the event loop.
 func (m *Manager) Claim(parts []strategy.TopicPartition) *Claim {
 	c := &Claim{taken: map[strategy.TopicPartition]*preparation{}}
 	for _, at := range parts {
@@ -152,14 +153,15 @@ func (c *Claim) await(ctx context.Context) {
 	}
 }
 
-// keepPrepared holds a claim's preparations until settle. It needs the turn.
+// keepPrepared stores a claim's preparations until settle is called. The caller
+// must hold the turn lock.
 func (m *Manager) keepPrepared(c *Claim) {
 	maps.Copy(c.taken, m.deferrals.prepared)
 	m.deferrals.prepared = c.taken
 }
 
-// settle tells the preparations of partitions whether OnAssign is called. It
-// needs the turn.
+// settle tells the partitions' preparations whether OnAssign is called. The
+// caller must hold the turn lock.
 func (m *Manager) settle(parts []strategy.TopicPartition, assigned bool) {
 	for _, at := range parts {
 		if p := m.deferrals.prepared[at]; p != nil {

@@ -51,9 +51,9 @@ func (m *Manager) commit(ctx context.Context, parts []strategy.TopicPartition) [
 	return workers
 }
 
-// CommitContext returns the context in which to wait for a commit that OnRevoke
-// follows. It has half of the remaining time. Call done after the wait, which
-// logs if the time was up. CommitContext is safe for concurrent use.
+// CommitContext returns the context for the commit that precedes OnRevoke. The
+// commit gets half of the remaining time. Call done afterwards; it logs a
+// timeout. CommitContext is safe for concurrent use.
 func (m *Manager) CommitContext(parent context.Context) (ctx context.Context, done func()) {
 	began := time.Now()
 	ctx, cancel := shutdown.Part(parent, 0.5)
@@ -80,9 +80,9 @@ func release(workers []*partition.Worker) {
 }
 
 // confirmDeletions checks in the background whether revoked partitions still
-// exist: the member that noticed a deletion first has started this rebalance. It
-// checks only topics of which nothing stays, so that a plain move does not wait.
-// During shutdown it asks nobody.
+// exist, as another member may have started this rebalance because of a
+// deletion. It checks only fully revoked topics, so that an ordinary move does
+// not wait. During shutdown it sends no requests.
 func (m *Manager) confirmDeletions(
 	ctx context.Context, parts []strategy.TopicPartition,
 ) <-chan []strategy.TopicPartition {
@@ -139,7 +139,8 @@ func DrainTimeout(ctx context.Context, revokeTimeout time.Duration) time.Duratio
 	return revokeTimeout
 }
 
-// await reports whether all workers end before the timeout, ctx and hurry.
+// await reports whether all workers end before the timeout expires, ctx ends or
+// hurry is closed.
 func await(ctx context.Context, workers []*partition.Worker, timeout time.Duration, hurry <-chan struct{}) bool {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

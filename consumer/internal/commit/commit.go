@@ -1,5 +1,5 @@
 // Package commit commits offsets. A [Committer] does so for a group member,
-// through its event loop. [Standalone] does so for a reader, which is no member.
+// through its event loop. [Standalone] does so for a reader outside the group.
 package commit
 
 import (
@@ -45,10 +45,11 @@ type Result struct {
 	Err       error
 }
 
-// A Reporter reports how commits go. Its functions must not block.
+// A Reporter reports the results of commits. Its functions must not block.
 type Reporter struct {
 	Problems *readiness.Problems
-	// StalledAfter is how long a commit may wait before that is a problem.
+	// StalledAfter is how long a commit may wait before the readiness check
+	// fails.
 	StalledAfter time.Duration
 
 	Returned func(Result)
@@ -62,7 +63,7 @@ func (r *Reporter) timed(ctx context.Context, offsets Offsets) func(error) {
 	return r.start(Result{Context: ctx, Offsets: maps.Clone(offsets)}) // the caller may reuse its map
 }
 
-// timedAuto is timed for an automatic commit.
+// timedAuto is like timed, for an automatic commit.
 func (r *Reporter) timedAuto(list []wire.Offset) func(error) {
 	offsets := make(Offsets, len(list))
 	for _, o := range list {
@@ -81,7 +82,7 @@ func (r *Reporter) start(result Result) func(error) {
 	}
 }
 
-// pending records a commit until the returned function is called.
+// pending records an in-flight commit until the returned function is called.
 func (r *Reporter) pending() (responded func()) {
 	return r.Problems.During(r.StalledAfter, fmt.Errorf("%w for %v", ErrPending, r.StalledAfter))
 }
@@ -89,8 +90,8 @@ func (r *Reporter) pending() (responded func()) {
 // failureOf is the key of a partition's failed commit.
 type failureOf strategy.TopicPartition
 
-// responded records the coordinator's response. A refusal that is about
-// ownership, or about that one commit, is no problem.
+// responded records the coordinator's response. Errors about ownership, or
+// specific to this commit, do not affect readiness.
 func (r *Reporter) responded(p strategy.TopicPartition, code wire.Code, err error) {
 	if code == wire.None {
 		r.Forget(p)
@@ -99,5 +100,5 @@ func (r *Reporter) responded(p strategy.TopicPartition, code wire.Code, err erro
 	}
 }
 
-// Forget clears the failed commit of a partition, which no later commit will.
+// Forget clears the readiness problem left by a partition's failed commit.
 func (r *Reporter) Forget(p strategy.TopicPartition) { r.Problems.Clear(failureOf(p)) }

@@ -19,7 +19,7 @@ import (
 
 var errUnanswered = fmt.Errorf("the coordinator has not accepted the commit: %w", shutdown.ErrUnclean)
 
-// A Loop is the event loop, as a [Committer] needs it.
+// A Loop is the part of the event loop that a [Committer] uses.
 type Loop interface {
 	// Post runs f on the loop. It returns false if the loop has ended.
 	Post(f func()) bool
@@ -50,8 +50,8 @@ func (c *Committer) Commit(ctx context.Context, offsets Offsets) error {
 	return c.CommitInEpochs(ctx, offsets, c.table.Epochs(offsets))
 }
 
-// CommitInEpochs is Commit for offsets that were chosen earlier. It refuses those
-// of partitions that were repositioned since.
+// CommitInEpochs is like Commit, but for offsets that were chosen earlier. It
+// refuses those of partitions that were repositioned since.
 func (c *Committer) CommitInEpochs(ctx context.Context, offsets Offsets, epochs partition.Epochs) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -66,12 +66,14 @@ func (c *Committer) CommitInEpochs(ctx context.Context, offsets Offsets, epochs 
 	}
 }
 
-// CommitAsync is Commit without waiting. It calls done once, which must not block.
+// CommitAsync is like Commit, but without waiting. It calls done once, which
+// must not block.
 func (c *Committer) CommitAsync(offsets Offsets, done func(error)) {
 	c.request(offsets, c.table.Epochs(offsets), c.timed(context.Background(), offsets), done)
 }
 
-// Overwrite is CommitAsync for a commit of our own, which is not reported.
+// Overwrite is like CommitAsync, but for internal commits, which are not
+// reported.
 func (c *Committer) Overwrite(offsets Offsets, done func(error)) {
 	c.request(offsets, c.table.Epochs(offsets), func(error) {}, done)
 }
@@ -95,8 +97,8 @@ func (c *Committer) request(offsets Offsets, epochs partition.Epochs, report, do
 	})
 }
 
-// Auto commits what all workers have processed since their last commit. It is
-// for the event loop.
+// Auto commits what all workers have processed since their last commit. Call it
+// on the event loop.
 func (c *Committer) Auto() {
 	c.sendAuto(c.table.Workers(), false, func(again bool) {
 		if again {
@@ -105,8 +107,9 @@ func (c *Committer) Auto() {
 	})
 }
 
-// Flush commits what stopped workers have processed. It waits for that, and so
-// for their earlier commits, or until ctx ends. The commit continues after that.
+// Flush commits the offsets that stopped workers have processed. It waits until
+// this commit and their earlier ones complete, or until ctx ends. Cancelling
+// ctx does not cancel the commit.
 func (c *Committer) Flush(ctx context.Context, workers []*partition.Worker) {
 	result := make(chan bool, 1)
 	send := func() { c.sendAuto(workers, true, func(again bool) { result <- again }) }
@@ -161,8 +164,8 @@ func (c *Committer) sendAuto(workers []*partition.Worker, last bool, done func(a
 	})
 }
 
-// send sends the commits that replace what is stored in a request of their own,
-// and calls done when all have a response. It runs on the loop.
+// send sends commits, and calls done when all have a response. Those that must
+// overwrite the stored offset go in a separate request. It runs on the loop.
 func (c *Committer) send(list []partition.Commit, done func(Failures)) {
 	var forward, back []partition.Commit
 	for _, o := range list {
@@ -194,7 +197,7 @@ func (c *Committer) send(list []partition.Commit, done func(Failures)) {
 					continue
 				}
 				failed[o.TopicPartition] = err
-				if owned[i] || o.Worker != nil { // else it was not the member's to commit
+				if owned[i] || o.Worker != nil { // ignore partitions that the member did not own
 					c.last.failed(o, err)
 				}
 			}

@@ -45,7 +45,8 @@ func (l *lastCommits) note(o wire.Offset, err error, keep func(previous lastComm
 	l.results[o.TopicPartition] = next
 }
 
-// stored makes up for the failed commits that were not higher.
+// stored records a successful commit, which supersedes failed commits of the
+// same or a lower offset.
 func (l *lastCommits) stored(c partition.Commit) {
 	l.note(c.Offset, nil, func(previous lastCommit, _ bool) bool {
 		return !c.Rewind && c.Offset.Offset < previous.Offset.Offset
@@ -62,7 +63,8 @@ func (l *lastCommits) failed(c partition.Commit, err error) {
 	l.note(c.Offset, err, func(previous lastCommit, same bool) bool { return same && previous.err == nil })
 }
 
-// unsent does not hide the result of an attempt to commit the same.
+// unsent records a commit that was never sent, unless an identical commit
+// already has a result.
 func (l *lastCommits) unsent(o wire.Offset, cause error) {
 	l.note(o, cause, func(_ lastCommit, same bool) bool { return same })
 }
@@ -80,8 +82,9 @@ func (c *Committer) Unsent(p strategy.TopicPartition, o callbacks.Offset, cause 
 	c.last.unsent(wire.Offset{TopicPartition: p, Offset: o.Offset, Metadata: o.Metadata}, cause)
 }
 
-// Lost is Unsent for what workers have processed since their last commit. Call
-// it from a callback's goroutine, before the table removes the partitions.
+// Lost is like Unsent, for the offsets that workers have processed but not
+// committed. Call it from a callback's goroutine, before the table removes the
+// partitions.
 func (c *Committer) Lost(workers []*partition.Worker, cause error) {
 	due := make(chan []partition.Commit, 1)
 	if !c.last.shutdown.HasBegun() || !c.loop.Post(func() { due <- c.table.Due(workers, false) }) {

@@ -22,7 +22,7 @@ import (
 var ErrGroupHasMembers = errors.New("consumer: the group has members, and only they may commit its offsets; " +
 	"stop them, or give the reader a Group of its own")
 
-// Partitions are those that a reader reads.
+// Partitions gives access to a reader's partitions.
 type Partitions interface {
 	All() []*partition.Partition // sorted
 	Get(strategy.TopicPartition) *partition.Partition
@@ -62,7 +62,7 @@ func (s *Standalone) Commit(ctx context.Context, offsets Offsets) error {
 		switch o, err := s.Positions.Admit(p, asked); {
 		case s.Partitions.Get(p) == nil:
 			failed[p] = callbacks.ErrNotOwned
-		case err != nil && !errors.Is(err, callbacks.ErrNotOwned): // which only says that reading has not begun
+		case err != nil && !errors.Is(err, callbacks.ErrNotOwned): // ErrNotOwned: reading has not begun
 			failed[p] = err
 		default:
 			list = append(list, o)
@@ -85,8 +85,8 @@ func (s *Standalone) Run(ctx context.Context) {
 	}
 }
 
-// Flush commits the processed offsets. A refusal that will last ends Run. If ctx
-// ends before the response, the error names all partitions that were due.
+// Flush commits the processed offsets. A permanent error ends Run. If ctx ends
+// before the response, the error names all partitions that were due.
 func (s *Standalone) Flush(ctx context.Context) error {
 	return s.exclusively(ctx, func(ctx context.Context) error {
 		list, failed := s.due(), Failures{}
@@ -189,7 +189,7 @@ func (s *Standalone) KeepAlive(ctx context.Context) {
 	}
 }
 
-// recommit commits what the coordinator has, so that only the time changes.
+// recommit commits the stored offsets again, to renew their timestamps.
 func (s *Standalone) recommit(ctx context.Context) error {
 	parts := s.Partitions.All()
 	list := make([]strategy.TopicPartition, len(parts))

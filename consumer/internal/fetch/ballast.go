@@ -13,7 +13,7 @@ const maxBallast = 32 << 20
 type ballast struct {
 	block    []byte // counts towards Config.Buffer
 	turnover int64  // bytes handled since the last review
-	watched  bool   // a review is due
+	watched  bool   // reviewBallast is scheduled
 }
 
 func (f *Fetcher) ballastSize() int64 { return min(f.cfg.Buffer/8, maxBallast) }
@@ -30,7 +30,8 @@ func (f *Fetcher) handled(bytes int64) {
 	}
 }
 
-// reviewBallast frees the ballast unless its size was handled in the last second.
+// reviewBallast frees the ballast if fewer bytes than its size were handled in
+// the last second.
 func (f *Fetcher) reviewBallast() {
 	f.mu.Lock()
 	defer f.mu.Unlock()

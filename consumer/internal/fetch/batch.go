@@ -5,12 +5,12 @@ import "github.com/assignkit/assignkit/consumer/internal/fetch/records"
 // A Batch is records of one partition and one leader epoch. It is empty if its
 // offsets hold only transaction markers, aborted records or gaps, or if it only
 // reports a position: a resolved start, a reset, or the first fetch that finds
-// nothing to read. It is for one goroutine.
+// nothing to read. It is not safe for concurrent use.
 type Batch struct {
 	Next          int64 // the offset after the batch
 	LeaderEpoch   int32 // of the record before Next; -1 if unknown
 	HighWatermark int64
-	Bytes         int64 // of buffer space that the next call of Next frees
+	Bytes         int64 // buffer space that the next Partition.Next frees
 	// Rewind marks an empty batch at which the position goes back to Next,
 	// because the log has become shorter.
 	Rewind bool
@@ -27,7 +27,7 @@ type Record = records.Record
 // Len returns how many records are left in the batch.
 func (b *Batch) Len() int { return b.left }
 
-// Read sets r to the next record. One must be left.
+// Read sets r to the next record. The batch must not be empty.
 func (b *Batch) Read(r *Record) {
 	b.left--
 	if b.parts[0].Next(r); b.parts[0].Len() == 0 {

@@ -42,7 +42,8 @@ func readAll(b *testing.B, f *fetch.Fetcher, topic string, partitions int32, n i
 	return total
 }
 
-// readRaw does the same with nothing but Sarama's Broker.Fetch, on one connection.
+// readRaw is like readAll, but uses only Sarama's Broker.Fetch, on one
+// connection.
 func readRaw(b *testing.B, conf *sarama.Config, addr, topic string, partitions int32, n int) int64 {
 	c := sarama.NewBroker(addr)
 	if err := c.Open(conf); err != nil {

@@ -2,7 +2,7 @@ package fetch
 
 import "time"
 
-// A broker has the loops to one Kafka broker.
+// A broker holds the request loops for one Kafka broker.
 type broker struct {
 	fetcher                        *Fetcher
 	node                           int32
@@ -12,7 +12,7 @@ type broker struct {
 	down        bool      // reported as unreachable
 	brokeAt     time.Time // when a connection last failed
 	mutedUntil  time.Time // no fetch is sent before then
-	noRackUntil time.Time // a replica that it chose has failed, so it is not asked to choose
+	noRackUntil time.Time // fetches omit the rack until then, because a preferred replica failed
 }
 
 func (f *Fetcher) broker(node int32) *broker {
@@ -30,7 +30,8 @@ func (f *Fetcher) broker(node int32) *broker {
 
 func (b *broker) addr() string { return b.fetcher.cfg.Brokers.Addr(b.node) }
 
-// reached notes how a request ended, and reports a change.
+// reached records a request's result, and reports when the broker goes down or
+// recovers.
 func (b *broker) reached(err error) {
 	if down := err != nil; down != b.down {
 		b.down = down
@@ -41,7 +42,7 @@ func (b *broker) reached(err error) {
 // broke notes a failed connection. Fetching pauses if that keeps happening,
 // even if each new connection brings a response first.
 func (b *broker) broke() {
-	b.closeSpare() // they may be as dead
+	b.closeSpare() // the idle connections may be dead too
 	cfg, now := &b.fetcher.cfg, time.Now()
 	if until := now.Add(cfg.Backoff); now.Sub(b.brokeAt) < cfg.MaxBackoff && until.After(b.mutedUntil) {
 		b.mutedUntil = until

@@ -23,12 +23,12 @@ const (
 type chunk struct {
 	raw              []byte   // whole batches with valid checksums
 	size             int64    // charged to the buffer
-	next             Position // after what has been decoded
+	next             Position // position after the decoded records
 	highWatermark    int64
 	rewind, diverged bool // see Batch
 
 	end    Position     // after all batches
-	epochs []epochStart // of the batches
+	epochs []epochStart // leader epochs of the batches
 
 	aborted  []kmsg.FetchResponseTopicPartitionAbortedTransaction // not begun yet, by first offset
 	aborting map[int64]bool                                       // producers in an aborted transaction
@@ -38,11 +38,12 @@ type chunk struct {
 type recordSet struct {
 	raw     []byte
 	valid   int   // bytes of whole batches with valid checksums
-	count   int64 // of the records in them
-	corrupt error // of the batch after them
+	count   int64 // records in the valid batches
+	corrupt error // why the next batch is invalid, or nil
 }
 
-// checkRecords runs while the records are still in the processor's cache.
+// checkRecords verifies the batches' checksums. It runs while the records are
+// still in the CPU cache.
 func checkRecords(raw []byte) recordSet {
 	for set := (recordSet{raw: raw}); ; {
 		b, err := records.Split(raw[set.valid:])
@@ -117,7 +118,8 @@ func (c *chunk) add(out *Batch, b records.Batch) error {
 		c.aborted = c.aborted[1:]
 	}
 	producer, transactional := b.Producer()
-	// Plain records, or a marker that may end an abort.
+	// Decode records that are not aborted, and markers that may end an aborted
+	// transaction.
 	if aborted := transactional && c.aborting[producer]; b.Control() == aborted {
 		part, allocated, err := b.Decode()
 		if err != nil {

@@ -13,49 +13,52 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
-// Config says how to read. What is 0 is the default; nothing may be negative.
+// Config configures a [Fetcher]. Zero values select the defaults. Negative
+// values are invalid.
 type Config struct {
 	Sarama  *sarama.Config // how to connect
 	Brokers *conn.Directory
-	// Metadata is the consumer's cache, which the fetcher watches. Nil: one of its own.
+	// Metadata is the consumer's cache, which the fetcher watches. If it is
+	// nil, the fetcher creates its own.
 	Metadata *metadata.Cache
 	// TopicID returns the id of the topic to read, or zero if it is unknown.
 	// Open calls it. A partition never reads a topic with another id. May be nil.
 	TopicID func(topic string) [16]byte
 
-	Rack          string // where to read from a closer replica, if brokers choose one
-	ReadCommitted bool   // leaves records of aborted transactions out, and waits for the end of open ones
+	Rack          string // client.rack, for fetching from the closest replica
+	ReadCommitted bool   // isolation.level=read_committed
 
-	MinBytes       int32         // that a broker waits for. 1
-	MaxBytes       int32         // of an answer. 50 MiB
-	PartitionBytes int32         // of one partition in an answer; a batch of records that is larger comes alone. 1 MiB
-	MaxWait        time.Duration // that a broker waits for MinBytes. 500 ms
+	MinBytes       int32         // fetch.min.bytes; default 1
+	MaxBytes       int32         // fetch.max.bytes; default 50 MiB
+	PartitionBytes int32         // max.partition.fetch.bytes; default 1 MiB
+	MaxWait        time.Duration // fetch.max.wait.ms; default 500 ms
 
 	// PartitionBuffer bounds the bytes of one partition that are prefetched or
-	// handed out, give or take one record batch. 4 MiB.
+	// handed out, give or take one record batch. The default is 4 MiB.
 	PartitionBuffer int64
-	// Buffer bounds those of all partitions, give or take one record batch for
-	// each. 256 MiB.
+	// Buffer bounds the total for all partitions, give or take one record batch
+	// each. The default is 256 MiB.
 	Buffer int64
 
-	Refresh        time.Duration // between metadata refreshes. 10 s
-	ReplicaRefresh time.Duration // the same, for topics that are read from a follower. At most Refresh
-	Timeout        time.Duration // of silence beyond MaxWait, before a connection is first replaced. 5 s
+	Refresh        time.Duration // metadata refresh interval; default 10 s
+	ReplicaRefresh time.Duration // the interval for topics read from a follower; at most Refresh
+	Timeout        time.Duration // initial request timeout, on top of MaxWait; default 5 s
 
-	Backoff    time.Duration // after an error, doubled each time. 100 ms
-	MaxBackoff time.Duration // 1 s
+	Backoff    time.Duration // first retry delay, which then doubles; default 100 ms
+	MaxBackoff time.Duration // default 1 s
 
 	OutOfRange OutOfRange
-	// Report is told of what happens to partitions and brokers, one report at a time, in order, on a goroutine of the fetcher. While it
-	// does not return, further reports wait in memory. Nil if nobody wants to know.
+	// Report receives partition and broker events in order, on one of the
+	// fetcher's goroutines. Events queue in memory while it blocks. It may be
+	// nil.
 	Report func(Report)
 	Logger *slog.Logger // nil: slog.Default()
 }
 
-// OutOfRange says where to go on when an offset is not in the log.
+// OutOfRange says where to resume when an offset is not in the log.
 type OutOfRange uint8
 
-// The ways there are.
+// Values of [OutOfRange].
 const (
 	Earliest OutOfRange = iota
 	Latest
@@ -81,7 +84,7 @@ func (c *Config) validate() error {
 		orDefault("Backoff", &c.Backoff, 100*time.Millisecond),
 		orDefault("MaxBackoff", &c.MaxBackoff, time.Second),
 	)
-	c.MaxWait = max(c.MaxWait, time.Millisecond) // which is how brokers count
+	c.MaxWait = max(c.MaxWait, time.Millisecond) // brokers count in milliseconds
 	// The rest of a response needs room too.
 	c.MaxBytes = min(c.MaxBytes, sarama.MaxResponseSize/10*9)
 	// Half a buffer can be fetched while the other half is handled.

@@ -36,7 +36,7 @@ func fill(b *testing.B, conf *sarama.Config, addrs []string, topic string, parti
 			}
 			request := &sarama.ProduceRequest{Version: 7, RequiredAcks: sarama.WaitForAll, Timeout: 10_000}
 			request.AddBatch(topic, p, batch)
-			embeddedtest.Eventually(b, "records are produced", func() bool { // the topic is a new one
+			embeddedtest.Eventually(b, "records are produced", func() bool { // the topic may not be ready yet
 				resp, err := leader.Produce(request)
 				return err == nil && resp.GetBlock(topic, p).Err == sarama.ErrNoError
 			})
@@ -44,7 +44,8 @@ func fill(b *testing.B, conf *sarama.Config, addrs []string, topic string, parti
 	}
 }
 
-// BenchmarkEmbedded compares with a plain loop of fetches. The brokers are in the same process, so that times are those of both.
+// BenchmarkEmbedded compares the fetcher with a plain fetch loop. The brokers
+// run in the same process, so the times include their work.
 func BenchmarkEmbedded(b *testing.B) {
 	const partitions, n = 8, 20_000
 	c := cluster(b, 1, embedded.Topic{Name: "load", Partitions: partitions})

@@ -13,29 +13,34 @@ var (
 	// ErrOpen is returned for a partition that is open already.
 	ErrOpen = errors.New("fetch: the partition is open already")
 
-	// ErrMissing is the trouble of a partition that its topic does not have, or whose topic there is not, for now.
+	// ErrMissing is the transient error for a missing partition or topic.
 	ErrMissing = errors.New("the partition does not exist")
-	// ErrNoLeader is the trouble of a partition that nobody leads for now.
+	// ErrNoLeader is the transient error for a partition without a leader.
 	ErrNoLeader = errors.New("the partition has no leader")
-	// ErrNoRecords is the trouble of a partition whose leader says that there is more to read, and has nothing: for good if what is left was
-	// compacted away, or for now.
+	// ErrNoRecords means that the leader returns no records although the log
+	// has later offsets. The error persists if those records were compacted
+	// away.
 	ErrNoRecords = errors.New("fetch returned no records")
 
-	// ErrOutOfRange ends a partition whose offset is not in the log, with [Fail].
+	// ErrOutOfRange stops a partition under the [Fail] policy if its offset is
+	// not in the log.
 	ErrOutOfRange = errors.New("the offset is not in the log")
-	// ErrTruncated ends a partition whose log lost records that were read, with [Fail].
+	// ErrTruncated stops a partition under the [Fail] policy if the log has
+	// lost records that were already read.
 	ErrTruncated = errors.New("the log was truncated")
 	// ErrCorrupt ends a partition whose next records cannot be decoded.
 	ErrCorrupt = records.ErrCorrupt
 	// ErrTooLarge ends a partition whose next record batch exceeds a limit.
 	ErrTooLarge = records.ErrTooLarge
-	// ErrUnauthorized is the trouble of a partition that the user may not read, for now.
+	// ErrUnauthorized is the transient error for a partition that the user may
+	// not read.
 	ErrUnauthorized = errors.New("not authorized to read the topic")
 )
 
-// A PartitionError ends a partition: it cannot be read any further. It does not name the partition, as whoever is told of it has that.
+// A PartitionError means that a partition cannot be read any further. It omits
+// the partition's name, which the caller already knows.
 type PartitionError struct {
-	Offset int64 // of the record that would have been next; -1 if that is not known
+	Offset int64 // next offset to read; -1 if unknown
 	Err    error
 }
 

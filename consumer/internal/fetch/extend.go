@@ -21,7 +21,8 @@ func (p *Partition) Extend(ctx context.Context, b *Batch) bool {
 	}
 }
 
-// tryExtend is Extend without waiting. It also reports whether waiting may help.
+// tryExtend is like Extend, but without waiting. It also reports whether
+// waiting may help.
 func (p *Partition) tryExtend(b *Batch) (extended, possible bool) {
 	f := p.fetcher
 	f.mu.Lock()

@@ -24,7 +24,7 @@ type Fetcher struct {
 	brokers  map[int32]*broker
 	lost     map[*Partition]bool // waiting for metadata
 	find     wait.Signal         // signals that a partition is lost
-	loops    int                 // running, of all brokers
+	loops    int                 // running request loops, across all brokers
 	buffered int64               // bytes of all partitions
 	starved  []*Partition        // waiting for other partitions to free Buffer
 	ballast  ballast
@@ -90,9 +90,9 @@ func (f *Fetcher) Open(at strategy.TopicPartition, start callbacks.Start, epoch 
 	return p, nil
 }
 
-// Close ends all partitions, fetch sessions and connections, and waits until
-// nothing runs any more. What is under way is not waited for, but a Report that
-// does not return is.
+// Close closes all partitions, fetch sessions and connections, and waits for
+// the fetcher's goroutines. It cancels requests in flight, but waits for
+// Config.Report to return.
 func (f *Fetcher) Close() {
 	f.mu.Lock()
 	f.closed = true
@@ -100,7 +100,7 @@ func (f *Fetcher) Close() {
 	for _, p := range f.parts {
 		p.close()
 	}
-	down := map[*broker]bool{} // before the cancelled requests fail
+	down := map[*broker]bool{} // copied now, because cancelled requests will mark brokers as down
 	for _, b := range f.brokers {
 		down[b] = b.down
 	}

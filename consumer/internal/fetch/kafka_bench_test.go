@@ -23,7 +23,8 @@ func cpu(b *testing.B) time.Duration {
 	return time.Duration(r.Utime.Nano() + r.Stime.Nano())
 }
 
-// BenchmarkKafka reports what a record of 100 bytes costs this process, next to a plain loop of fetches.
+// BenchmarkKafka measures the client's cost per 100-byte record, compared with
+// a plain fetch loop.
 func BenchmarkKafka(b *testing.B) {
 	const partitions, n = 8, 250_000
 	c := kafkatest.Start(b, kafkatest.Config{})

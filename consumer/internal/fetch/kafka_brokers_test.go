@@ -20,14 +20,15 @@ import (
 func TestKafkaBrokers(t *testing.T) {
 	k := start(t, kafkatest.Config{Brokers: 3, Properties: map[string]string{"replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector"}})
 	t.Run("killed", func(t *testing.T) { k.in(t).killed() })
-	t.Run("rack", func(t *testing.T) { k.in(t).rack() }) // the last: two brokers are left
+	t.Run("rack", func(t *testing.T) { k.in(t).rack() }) // runs last, because it leaves only two brokers
 }
 
-// killed kills brokers one after the other, while records are produced, and partitions are opened at random offsets, read for some
-// time and closed. Every reader must see every record from its offset on, once and in order.
+// killed kills brokers one after the other, while records are produced, and
+// partitions are opened at random offsets, read for some time and closed. Every
+// reader must see every record from its offset on, once and in order.
 func (k *kafka) killed() {
 	const partitions = 4
-	const turn = 270 // records, in the middle of which a broker is killed
+	const turn = 270 // records produced per broker kill
 	t, n := k.t, turn*int64(kafkatest.Turns())
 	k.Create(t, "orders", partitions, "min.insync.replicas=2")
 	s := k.fetcher(fetch.Config{MaxWait: 100 * time.Millisecond, Backoff: 50 * time.Millisecond})
@@ -61,12 +62,12 @@ func (k *kafka) killed() {
 	})
 	random := rand.New(rand.NewPCG(1, 2))
 	for i := range int32(partitions) {
-		picks := make([]int64, n) // more than there are visits
+		picks := make([]int64, n) // more than the loop can use
 		for j := range picks {
 			picks[j] = random.Int64()
 		}
 		users.Go(func() {
-			end := int64(0) // up to which there are records for sure
+			end := int64(0) // records are known to exist below this offset
 			for end < n {
 				pick := picks[0]
 				picks = picks[1:]

@@ -31,7 +31,7 @@ func start(t *testing.T, config kafkatest.Config) *kafka {
 	return &kafka{cluster, cluster.Client(), t}
 }
 
-// in is the same for a subtest.
+// in returns a copy of k for a subtest.
 func (k *kafka) in(t *testing.T) *kafka { return &kafka{k.Cluster, k.Client, t} }
 
 // produce appends records to a partition.
@@ -72,7 +72,7 @@ func (k *kafka) transact(id string, end func(sarama.SyncProducer) error, topic s
 	if err := end(p); err != nil {
 		k.t.Fatal(err)
 	}
-	for after := before; after == before; { // the transaction's end is written after that was answered
+	for after := before; after == before; { // the marker is written after the EndTxn response
 		if after, err = k.GetOffset(topic, 0, sarama.OffsetNewest); err != nil {
 			k.t.Fatal(err)
 		}
@@ -128,7 +128,8 @@ func (k *kafka) codecs() {
 	}
 }
 
-// dense is a batch whose records take less than a byte each, compressed, which Sarama can decode only when enough bytes follow.
+// dense reads a batch that compresses to less than a byte per record. Sarama
+// can decode such a batch only if enough bytes follow it.
 func (k *kafka) dense() {
 	const n = 20_000
 	t := k.t
@@ -177,7 +178,8 @@ func (k *kafka) transactions() {
 	}
 }
 
-// large is a record larger than what is asked for, beside others that flow.
+// large reads a record that exceeds the fetch size, while other partitions are
+// busy.
 func (k *kafka) large() {
 	t := k.t
 	k.Create(t, "large", 3, "max.message.bytes="+strconv.Itoa(16<<20))
@@ -270,7 +272,7 @@ func (k *kafka) compaction() {
 	t := k.t
 	k.Create(t, "compacted", 1, "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0.001", "delete.retention.ms=0", "max.compaction.lag.ms=100")
 	conf := kafkatest.ClientConfig()
-	conf.Producer.Idempotent, conf.Net.MaxOpenRequests = true, 1 // whose last batches stay, if empty
+	conf.Producer.Idempotent, conf.Net.MaxOpenRequests = true, 1 // compaction keeps its last batch, even if empty
 	for i := range 40 {
 		k.produce(conf, "compacted", 0, values(strconv.Itoa(i), 3)...)
 	}
@@ -311,7 +313,7 @@ func (k *kafka) starts() {
 	}
 }
 
-// oldVersion speaks as to the oldest brokers that Kafka 4 still understands.
+// oldVersion uses the oldest protocol versions that Kafka 4 supports.
 func (k *kafka) oldVersion() {
 	t := k.t
 	k.Create(t, "old", 1)

@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
-// gather lets partitions that arrive together share a request.
+// gather is a short delay that lets partitions opened together share a request.
 const gather = 500 * time.Microsecond
 
 // A requestLoop sends one kind of request to a broker, one at a time. Its
@@ -22,7 +22,7 @@ type requestLoop struct {
 	send func(*requestLoop)
 
 	queue    []queueEntry
-	session  *session // of the poll loop, else nil
+	session  *session // nil except in the poll loop
 	running  bool
 	inFlight bool
 	link     *link // during a round; only the loop's goroutine changes it

@@ -17,8 +17,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// TestOpenedMeanwhile opens partitions one after the other while brokers have nothing to say about those before, and would take far longer
-// than the test may to say so.
+// A newly opened partition must not wait for the long poll of idle partitions.
 func TestOpenedMeanwhile(t *testing.T) {
 	const partitions = 12
 	c := cluster(t, 1, embedded.Topic{Name: "idle", Partitions: partitions}, embedded.Topic{Name: "orders", Partitions: partitions, Records: []int{3}})
@@ -61,7 +60,8 @@ func testIdlePartitionsShareASession(t *testing.T) {
 	}
 }
 
-// TestUnreadPartition leaves one alone. It must not keep others waiting, nor take more memory than is configured.
+// A partition that is never read must not block others or exceed the configured
+// buffer.
 func TestUnreadPartition(t *testing.T) {
 	for _, test := range []struct {
 		name string
@@ -91,7 +91,7 @@ func TestUnreadPartition(t *testing.T) {
 	}
 }
 
-// TestStarvedGoOn has all partitions wait for the others' bytes.
+// Reading continues when all partitions compete for a full buffer.
 func TestStarvedGoOn(t *testing.T) {
 	const partitions = 20
 	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: partitions, Records: []int{2000}})
@@ -104,7 +104,7 @@ func TestStarvedGoOn(t *testing.T) {
 	readers.Wait()
 }
 
-// TestRoomOfOthers has a partition wait for the room that another one takes.
+// A partition waits for buffer space that another partition holds.
 func TestRoomOfOthers(t *testing.T) {
 	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 2})
 	for range 20 {
@@ -122,7 +122,8 @@ func TestRoomOfOthers(t *testing.T) {
 	embeddedtest.Eventually(t, "it is read ahead", func() bool { return p.State().Bytes > held.Bytes })
 }
 
-// TestLargeRecord has one that is larger than what is asked for, beside partitions from which records flow.
+// A record that exceeds the fetch size is delivered while other partitions are
+// busy.
 func TestLargeRecord(t *testing.T) {
 	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 4})
 	for range 30 {
@@ -155,7 +156,7 @@ func TestCloseHung(t *testing.T) {
 		_, err := hung.Next(t.Context())
 		closed <- err
 	}()
-	time.Sleep(5 * time.Millisecond) // so that all is under way; sooner is right as well
+	time.Sleep(5 * time.Millisecond) // let the requests start; the test also passes if they have not
 	hung.Close()
 	if err := <-closed; !errors.Is(err, fetch.ErrClosed) {
 		t.Errorf("Next ends with %v", err)
@@ -167,7 +168,7 @@ func TestCloseHung(t *testing.T) {
 	}
 }
 
-// TestSilentBroker has a broker go without a word, and another one lead.
+// A broker stops responding, and another broker becomes the leader.
 func TestSilentBroker(t *testing.T) { embeddedtest.Virtual(t, testSilentBroker) }
 
 func testSilentBroker(t *testing.T) {
@@ -237,7 +238,7 @@ func TestClosedWhileAsked(t *testing.T) {
 	}
 }
 
-// TestClosedGivesRoomBack has a partition use up the room of all, and closes it.
+// Closing a partition that fills the whole buffer frees the space.
 func TestClosedGivesRoomBack(t *testing.T) {
 	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 2})
 	for range 20 {

@@ -45,10 +45,10 @@ type setup struct {
 
 	mu      sync.Mutex
 	reports []fetch.Report
-	news    chan struct{} // closed and made anew with each report
+	news    chan struct{} // closed and replaced on each report
 }
 
-// fetcher starts one for brokers, with defaults that let tests wait for less.
+// fetcher starts a fetcher with short default delays.
 func fetcher(t testing.TB, conf *sarama.Config, addrs []string, cfg fetch.Config) *setup {
 	t.Helper()
 	s := &setup{t: t, news: make(chan struct{})}
@@ -81,7 +81,7 @@ func (s *setup) note(r fetch.Report) {
 	s.news = make(chan struct{})
 }
 
-// reported waits for a report that is as wanted.
+// reported waits for a report that matches wanted.
 func reported[R fetch.Report](s *setup, wanted func(R) bool) R {
 	s.t.Helper()
 	deadline := time.After(embeddedtest.Patience)
@@ -103,7 +103,7 @@ func reported[R fetch.Report](s *setup, wanted func(R) bool) R {
 	}
 }
 
-// count returns how many reports are as wanted.
+// count returns the number of reports that match wanted.
 func count[R fetch.Report](s *setup, wanted func(R) bool) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -135,7 +135,8 @@ func (s *setup) open(topic string, partition int32, start callbacks.Start) *fetc
 	return p
 }
 
-// next returns the next batch, but for those that only report the start.
+// next returns the next batch, skipping those that only report the start
+// offset.
 func next(t testing.TB, p *fetch.Partition) *fetch.Batch {
 	t.Helper()
 	ctx, cancel := context.WithTimeoutCause(t.Context(), embeddedtest.Patience, errors.New("nothing comes"))
@@ -151,7 +152,7 @@ func next(t testing.TB, p *fetch.Partition) *fetch.Batch {
 	}
 }
 
-// offsets returns those of the next records, at least n.
+// offsets reads at least n records and returns their offsets.
 func offsets(t testing.TB, p *fetch.Partition, n int) []int64 {
 	t.Helper()
 	var got []int64
@@ -163,7 +164,7 @@ func offsets(t testing.TB, p *fetch.Partition, n int) []int64 {
 	return got
 }
 
-// wantOffsets fails unless they are all from first to below end.
+// wantOffsets fails the test unless got is exactly the range [first, end).
 func wantOffsets(t testing.TB, got []int64, first, end int64) {
 	t.Helper()
 	for i, o := range got {
@@ -176,7 +177,7 @@ func wantOffsets(t testing.TB, got []int64, first, end int64) {
 	}
 }
 
-// ends returns the error that ends a partition, when all before it has been read.
+// ends reads a partition until it fails, and returns the error.
 func ends(t testing.TB, p *fetch.Partition) error {
 	t.Helper()
 	ctx, cancel := context.WithTimeoutCause(t.Context(), embeddedtest.Patience, errors.New("it does not end"))
@@ -188,7 +189,8 @@ func ends(t testing.TB, p *fetch.Partition) error {
 	}
 }
 
-// twoLeaders starts a cluster of two brokers, of which broker 0 leads partition 0 of orders and broker 1 partition 1, with 5 records each.
+// twoLeaders starts a cluster of two brokers, of which broker 0 leads partition
+// 0 of orders and broker 1 partition 1, with 5 records each.
 func twoLeaders(t *testing.T) *embedded.Cluster {
 	t.Helper()
 	c := cluster(t, 2, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})

@@ -26,9 +26,9 @@ func (p *Partition) replacedBy(t *metadata.Topic) bool {
 
 func address(host string, port int32) string { return net.JoinHostPort(host, strconv.Itoa(int(port))) }
 
-// refreshMetadata runs until the fetcher is closed. It finds the leaders of lost
-// partitions at once. It checks all others at intervals, unless somebody else has
-// refreshed them: a leader or replica that is cut off from the cluster returns
+// refreshMetadata runs until the fetcher is closed. It looks up unknown leaders
+// immediately, and refreshes other partitions when their metadata gets old.
+// That is needed because a broker that is cut off from the cluster returns
 // empty responses, not errors.
 func (f *Fetcher) refreshMetadata() {
 	ticker := time.NewTicker(f.cfg.ReplicaRefresh / refreshChecks)
@@ -47,7 +47,7 @@ func (f *Fetcher) refreshMetadata() {
 		if len(names) == 0 {
 			continue
 		}
-		switch { // the broker that was asked may be the one that is behind
+		switch { // this broker's metadata may be stale, so try another
 		case failures > patience:
 			f.cfg.Metadata.Rotate(5 * time.Second)
 		case failures > 1:
@@ -61,8 +61,9 @@ func (f *Fetcher) refreshMetadata() {
 // refreshChecks is how often the age of metadata is checked in one interval.
 const refreshChecks = 4
 
-// wanted returns the topics of lost partitions, and if periodic is set those whose
-// metadata is old. It also returns the most failures in a row of a lost one.
+// wanted returns the topics of partitions that need a leader, and the highest
+// failure count among those partitions. If periodic is set, it adds the topics
+// whose metadata is old.
 func (f *Fetcher) wanted(periodic bool) (names []string, failures int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -80,7 +81,8 @@ func (f *Fetcher) wanted(periodic bool) (names []string, failures int) {
 			}
 		}
 		for name, limit := range limits {
-			// The slack lets a refresh of the same interval come first.
+			// The 10% slack lets the consumer's own periodic refresh come
+			// first.
 			if t := f.cfg.Metadata.Topic(name); t == nil || time.Since(t.Received) > limit+limit/10 {
 				topics[name] = true
 			}
@@ -109,7 +111,7 @@ func (f *Fetcher) updated(r *metadata.Response) {
 	}
 }
 
-// lookedUp routes the lost partitions of the topics that were asked for.
+// lookedUp routes the partitions that were waiting for these topics' metadata.
 func (f *Fetcher) lookedUp(names []string, r *metadata.Response, failure error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -163,7 +165,8 @@ func (f *Fetcher) follow(p *Partition, t *metadata.Topic) error {
 	case m.Leader < 0:
 		return leaderError(sarama.KError(m.ErrorCode))
 	case m.LeaderEpoch != unknown && m.LeaderEpoch < p.leaderEpoch && p.doubts < patience:
-		// If it lasts, the epoch is of a deleted topic or of another cluster.
+		// If this persists, our epoch came from a deleted topic or another
+		// cluster.
 		p.doubts++
 		return errStale
 	}

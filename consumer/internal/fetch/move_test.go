@@ -14,9 +14,10 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// TestMoves moves leaders at random, while partitions are opened at random offsets, read for some time and closed. Each reader must see every
-// record from its offset on, once and in order, also those that are produced meanwhile.
-// The search mostly waits, so it runs in parts that overlap.
+// TestMoves moves leaders at random, while partitions are opened at random
+// offsets, read for some time and closed. Each reader must see every record
+// from its offset on, once and in order, also those that are produced
+// meanwhile. The search mostly waits, so it runs in parts that overlap.
 func TestMoves(t *testing.T) {
 	for part := range searchParts {
 		t.Run(strconv.Itoa(part), func(t *testing.T) {
@@ -72,7 +73,7 @@ func testMoves(t *testing.T) {
 	})
 }
 
-// TestMoved looks at one move: it is reported, and others do not notice.
+// A leader change is reported, and does not affect other partitions.
 func TestMoved(t *testing.T) {
 	c := cluster(t, 3, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
 	for p := range int32(2) {
@@ -96,7 +97,7 @@ func TestMoved(t *testing.T) {
 	}
 }
 
-// TestBrokerGoes has one end and come back, which nobody replaces.
+// A broker stops and comes back, with no leader election in between.
 func TestBrokerGoes(t *testing.T) {
 	c := twoLeaders(t)
 	conf := c.Config("test")

@@ -10,7 +10,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// A leader that has nothing before the end that it tells is asked again, and that is told until it has.
+// If a leader returns no records below its high watermark, the fetcher retries
+// and reports an error until they arrive.
 func TestNoRecords(t *testing.T) {
 	s := scripted(t, 1, 1)
 	behind := records(5, 5, 0, -1, 5)

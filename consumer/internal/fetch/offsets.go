@@ -19,7 +19,7 @@ import (
 type query struct {
 	queueEntry
 	leaderEpoch, positionEpoch int32
-	timestamp                  int64      // of its start
+	timestamp                  int64      // the start, as a ListOffsets timestamp
 	found                      []Position // one for each request
 	err                        error
 }
@@ -60,7 +60,8 @@ func (l *requestLoop) findOffsets() {
 		timestamp int64 // 0: each partition's start
 		committed bool
 	}{
-		// The end comes first, or records written between the two would be skipped.
+		// Look up the log end before the timestamp, or records written between
+		// the two requests would be skipped.
 		{timed, sarama.OffsetNewest, f.cfg.ReadCommitted}, {starting, 0, f.cfg.ReadCommitted},
 		{outside, sarama.OffsetOldest, false}, {outside, sarama.OffsetNewest, false},
 		{outside, sarama.OffsetNewest, f.cfg.ReadCommitted},
@@ -106,7 +107,7 @@ func (p *Partition) begin(at, end Position) {
 	p.announce(&chunk{})
 }
 
-// timestamp returns a start as ListOffsets takes it.
+// timestamp converts a start to a ListOffsets timestamp.
 func timestamp(s callbacks.Start) int64 {
 	switch s.From {
 	case callbacks.FromLatest:
@@ -129,7 +130,7 @@ func (l *requestLoop) epochEnds(queries []*query) error {
 	r := kmsg.NewPtrOffsetForLeaderEpochRequest()
 	r.Version, r.ReplicaID = l.link.Version(kmsg.OffsetForLeaderEpoch), -1
 	if len(queries) == 0 || r.Version < 0 {
-		for _, q := range queries { // the broker cannot tell
+		for _, q := range queries { // the broker does not support the request
 			q.found = []Position{{unknown, unknown}}
 		}
 		return nil

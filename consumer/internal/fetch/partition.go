@@ -21,22 +21,22 @@ type Position struct {
 	Epoch  int32
 }
 
-// A Partition is being prefetched. Next and TryNext are for one goroutine; the
-// other methods are safe for concurrent use.
+// A Partition prefetches the records of one partition. Only one goroutine may
+// call Next and TryNext; the other methods are safe for concurrent use.
 type Partition struct {
 	fetcher *Fetcher
 	at      strategy.TopicPartition
 	wake    wait.Signal // signals a chunk or an error
 
-	// turn counts the partition's moves. A queued request, a response or a timer
-	// of an earlier turn is void.
+	// turn increases each time the partition is routed. Queued requests,
+	// responses and timers from an earlier turn are ignored.
 	turn    uint64
-	session *session // that includes the partition, or nil
+	session *session // the fetch session that includes the partition, or nil
 
 	start      callbacks.Start
 	first      Position     // where reading began
-	next       Position     // to fetch
-	epochs     []epochStart // of the records fetched, ascending
+	next       Position     // next position to fetch
+	epochs     []epochStart // leader epochs of the fetched records, ascending
 	checked    int32        // leader epoch in which next is known to be in the log
 	confirmed  bool         // a fetch has succeeded since the start or the last reset
 	outOfRange bool         // the leader refused next
@@ -48,22 +48,22 @@ type Partition struct {
 	leader, last int32
 	leaderEpoch  int32     // the highest seen
 	doubts       int       // metadata responses in a row that contradicted topicID or leaderEpoch
-	replica      int32     // to read from instead of the leader
+	replica      int32     // follower to read from instead of the leader
 	replicaUntil time.Time // when to ask the leader for a replica again
 
 	caughtUp bool  // the next fetch may wait for records
 	missed   int   // responses in a row that withheld records
-	alone    bool  // it may be what makes responses too large
-	needs    int32 // bytes, for a batch that came incomplete
-	failures int   // in a row
+	alone    bool  // fetch it alone, as it may be making responses too large
+	needs    int32 // fetch size needed for a batch that arrived incomplete
+	failures int   // consecutive failures
 	trouble  error // transient
 	err      error // final
 
 	queue   []*chunk
 	bytes   int64 // queued or held
-	held    int64 // of the batch handed out last
+	held    int64 // bytes of the last batch handed out
 	full    bool
-	starved bool // it is in the fetcher's list
+	starved bool // listed in Fetcher.starved
 
 	highWatermark, logStart int64
 	readable                int64 // the high watermark, or the last stable offset
@@ -110,8 +110,8 @@ func (p *Partition) Next(ctx context.Context) (*Batch, error) {
 	}
 }
 
-// TryNext is Next without waiting. It returns false if there is no batch, also
-// after an error.
+// TryNext is like Next, but without waiting. It returns false if there is no
+// batch, also after an error.
 func (p *Partition) TryNext() (*Batch, bool) {
 	b, _ := p.take()
 	return b, b != nil
@@ -125,8 +125,8 @@ func (p *Partition) Close() {
 	p.close()
 }
 
-// Abandon is Close for a partition that has stalled. It also breaks the
-// connections to its broker, so that the next fetch uses a new one.
+// Abandon is like Close, but for a partition that has stalled. It also breaks
+// the connections to its broker, so that the next fetch uses a new one.
 func (p *Partition) Abandon() {
 	p.fetcher.mu.Lock()
 	defer p.fetcher.mu.Unlock()
@@ -136,17 +136,17 @@ func (p *Partition) Abandon() {
 	p.close()
 }
 
-// A State is how a partition is doing.
+// A State is a snapshot of a partition's fetch progress.
 type State struct {
 	Next          int64     // offset to fetch; -1 while it is being found
 	HighWatermark int64     // -1 before the first response
 	End           int64     // HighWatermark, or with ReadCommitted the last stable offset
 	LogStart      int64     // -1 before the first response
-	Answered      time.Time // of the last response without an error
+	Answered      time.Time // time of the last successful response
 	Full          bool      // it waits for buffer space
 	Throttled     bool      // it waits for a quota
 	Bytes         int64     // prefetched, or handed out last
-	Err           error     // why it cannot be read for now, or ever
+	Err           error     // the current transient or permanent error
 }
 
 // State returns the partition's state.

@@ -31,8 +31,9 @@ func (p *Partition) advance(c *chunk) {
 	p.push(c)
 }
 
-// confirm notes that a fetch found the position at the end of the log. One
-// without an epoch gets the leader's, so that a later truncation shows.
+// confirm records that a fetch found the position at the end of the log. A
+// position without an epoch gets the leader's, so that a later truncation is
+// detected.
 func (p *Partition) confirm() {
 	p.checked = p.leaderEpoch
 	p.recovered()
@@ -66,7 +67,8 @@ func (p *Partition) check(end Position) {
 	if end.Offset < 0 || end.Epoch < 0 {
 		return // the log has no epochs, as with old message formats
 	}
-	// If the leader never had our later epochs, the logs part where those begin.
+	// If the leader never had our later epochs, the logs diverge where those
+	// begin.
 	if i := slices.IndexFunc(p.epochs, func(e epochStart) bool { return e.epoch > end.Epoch }); i >= 0 {
 		end.Offset = min(end.Offset, p.epochs[i].offset)
 	}
@@ -122,9 +124,9 @@ func (p *Partition) reset(to Position) {
 	p.announce(news)
 }
 
-// Covers reports whether reading this partition from a later position gives
-// what opening it there would: the position has been fetched, from the same
-// log, without a reset.
+// Covers reports whether this fetch can be reused to read from a later
+// position. The position must already have been fetched, from the same log,
+// without a reset.
 func (p *Partition) Covers(at Position) bool {
 	p.fetcher.mu.Lock()
 	defer p.fetcher.mu.Unlock()

@@ -22,7 +22,7 @@ func (b *broker) throttle(d time.Duration) {
 type quotaLimit struct {
 	limit     int64 // bytes; 0 for none
 	last      int64 // size of the last response with records
-	throttled bool  // the previous response was
+	throttled bool  // the previous response was throttled
 }
 
 // observe notes a response, and the limit that its request had.

@@ -11,12 +11,13 @@ import (
 // A Report is one of the types below.
 type Report interface{ report() }
 
-// An OutOfRangeReport says that the offset to read was not in the log: below Start if records have been deleted, above End if the log has
-// become shorter or there never was such an offset.
+// An OutOfRangeReport says that the offset to read was not in the log: below
+// Start if records have been deleted, above End if the log has become shorter
+// or there never was such an offset.
 type OutOfRangeReport struct {
 	Partition  strategy.TopicPartition
 	Wanted     int64
-	Start, End int64 // of the log
+	Start, End int64 // the log's start and end offsets
 	Next       int64 // where reading goes on; -1 if it does not
 }
 
@@ -35,21 +36,23 @@ type Throttled struct {
 	For    time.Duration
 }
 
-// A Trouble says that a partition cannot be read for now, or with a nil Err that it can again. The first error is reported, and what ends a
-// partition, which is a [*PartitionError].
+// A Trouble reports that a partition cannot be read, or with a nil Err that it
+// has recovered. Of consecutive transient errors, the first is reported. A
+// permanent error is a [*PartitionError], and is always reported.
 type Trouble struct {
 	Partition strategy.TopicPartition
 	Err       error
 }
 
-// A LeaderMoved says that a partition is led by another broker than before.
+// A LeaderMoved reports that a partition has a new leader.
 type LeaderMoved struct {
 	Partition strategy.TopicPartition
 	From, To  int32
-	Epoch     int32 // of the new leader; -1 if that is not known
+	Epoch     int32 // the new leader epoch; -1 if unknown
 }
 
-// A BrokerTrouble says that a broker cannot be reached, or with a nil Err that it can again. Only the first error is reported.
+// A BrokerTrouble reports that a broker is unreachable, or with a nil Err that
+// it has recovered. Only the first error is reported.
 type BrokerTrouble struct {
 	Broker int32
 	Addr   string
@@ -63,7 +66,7 @@ func (Trouble) report()          {}
 func (LeaderMoved) report()      {}
 func (BrokerTrouble) report()    {}
 
-// report has a report delivered. It is called with f.mu held.
+// report queues a report for delivery. The caller must hold f.mu.
 func (f *Fetcher) report(r Report) {
 	if f.closed {
 		return
@@ -72,7 +75,7 @@ func (f *Fetcher) report(r Report) {
 	f.reported.Notify()
 }
 
-// reporter delivers reports until the fetcher is closed, and what was reported by then.
+// reporter delivers reports until the fetcher is closed and the queue is empty.
 func (f *Fetcher) reporter() {
 	var limit wait.LogLimit // a broker may fail and recover with each request
 	for ended := false; !ended; {

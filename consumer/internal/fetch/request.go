@@ -11,10 +11,10 @@ import (
 
 const (
 	firstWithTopicIDs = 13 // version of Fetch
-	// bridgeRounds is how many of the bridge's polls take as long as MaxWait.
+	// A poll of the bridge loop waits for about MaxWait / bridgeRounds.
 	bridgeRounds = 25
-	// expected is how many bytes a partition with a backlog is taken to bring at
-	// least. It keeps requests from naming far more partitions than fit.
+	// expected is the assumed minimum response size of a lagging partition. It
+	// keeps requests from naming far more partitions than fit in a response.
 	expected = 16 << 10
 )
 
@@ -23,7 +23,7 @@ type round struct {
 	request *kmsg.FetchRequest
 	wait    time.Duration
 	asks    []*partitionRequest       // named in the request, in order
-	index   map[key]*partitionRequest // all that the response may name
+	index   map[key]*partitionRequest // every partition that the response may contain
 	sets    []recordSet               // of the response's partitions, in order
 }
 

@@ -18,8 +18,8 @@ const (
 	// maxMissed is how often a broker may withhold records before it is reported.
 	maxMissed = 3
 
-	replicaLease   = 5 * time.Minute  // after which the leader chooses a replica again
-	replicaPenalty = 10 * time.Second // of reading from the leader after a replica failed
+	replicaLease   = 5 * time.Minute  // time until the leader chooses a replica again
+	replicaPenalty = 10 * time.Second // how long to read from the leader after a replica fails
 )
 
 // failed handles a request that got no response.
@@ -52,8 +52,8 @@ func (l *requestLoop) failed(list []queueEntry, err error) {
 	}
 }
 
-// answered handles a response. It reports whether that brought anything, or
-// slows the loop down by itself.
+// answered handles a response. It returns false if the response was empty and
+// nothing else will delay the next request.
 func (l *requestLoop) answered(r *round, response *kmsg.FetchResponse) (news bool) {
 	f := l.broker.fetcher
 	named := l.match(r, response)
@@ -95,8 +95,8 @@ func (l *requestLoop) answered(r *round, response *kmsg.FetchResponse) (news boo
 	return excused || len(named) > 0 && l == l.broker.backlog
 }
 
-// match pairs the response's partitions with their asks. It ignores those that
-// were not asked for or come twice.
+// match pairs the response's partitions with the requested ones. It ignores
+// unrequested and duplicate partitions.
 func (l *requestLoop) match(r *round, response *kmsg.FetchResponse) (named []*partitionRequest) {
 	l.broker.fetcher.mu.Lock()
 	defer l.broker.fetcher.mu.Unlock()
@@ -171,7 +171,7 @@ func (l *requestLoop) keep(p *Partition) {
 	}
 }
 
-// note takes over what a response says about the log and the replica to use.
+// note stores the log offsets and the preferred replica from a response.
 func (l *requestLoop) note(a *partitionRequest, now time.Time) {
 	f, r := l.broker.fetcher, a.response
 	a.highWatermark, a.readable, a.logStart, a.answered = r.HighWatermark, r.HighWatermark, r.LogStartOffset, now
@@ -256,7 +256,7 @@ func (l *requestLoop) damaged(p *Partition, err error) {
 	l.refused(p, err)
 }
 
-// refused handles an error that another broker, or time, may cure.
+// refused handles an error that may clear on retry or at another broker.
 func (l *requestLoop) refused(p *Partition, err error) {
 	f := l.broker.fetcher
 	if p.replica == nobody {

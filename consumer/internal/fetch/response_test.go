@@ -88,7 +88,7 @@ func TestLeaderEpochOfBatches(t *testing.T) {
 	}
 }
 
-// TestCorrupt has a batch of one partition damaged. It is read up to there, and all others on and on.
+// A partition is read up to its corrupt batch. Other partitions are unaffected.
 func TestCorrupt(t *testing.T) {
 	const partitions = 9
 	s := scripted(t, 1, partitions)
@@ -128,7 +128,8 @@ func TestCorrupt(t *testing.T) {
 	})
 }
 
-// TestMoreThanBytes has a batch that says it has more records than bytes, which Sarama takes for incomplete.
+// A batch declares more records than it has bytes. Sarama treats such a batch
+// as incomplete.
 func TestMoreThanBytes(t *testing.T) {
 	s := scripted(t, 1, 1)
 	s.answer = func(_ int32, _ *kmsg.FetchRequest, p kmsg.FetchRequestTopicPartition, to *kmsg.FetchResponseTopicPartition) {
@@ -142,7 +143,7 @@ func TestMoreThanBytes(t *testing.T) {
 	}
 }
 
-// TestReplica has the leader name a closer replica, which refuses some time.
+// The leader names a preferred replica, which later rejects fetches.
 func TestReplica(t *testing.T) {
 	s := scripted(t, 2, 1)
 	embeddedtest.Move(t, s.cluster, "orders", 0, 0)
@@ -150,7 +151,7 @@ func TestReplica(t *testing.T) {
 	var replica, leader []int64
 	s.answer = func(node int32, r *kmsg.FetchRequest, p kmsg.FetchRequestTopicPartition, to *kmsg.FetchResponseTopicPartition) {
 		switch {
-		case node == 1 && p.FetchOffset >= 10: // it does not have these
+		case node == 1 && p.FetchOffset >= 10: // the replica lacks these offsets
 			to.ErrorCode = kerr.OffsetOutOfRange.Code
 		case node == 1:
 			replica = append(replica, p.FetchOffset)
@@ -175,7 +176,7 @@ func TestReplica(t *testing.T) {
 	}
 }
 
-// TestNoReplica does not want one.
+// Without a rack, the fetcher reads from the leader.
 func TestNoReplica(t *testing.T) {
 	s := scripted(t, 2, 1)
 	s.answer = func(_ int32, r *kmsg.FetchRequest, p kmsg.FetchRequestTopicPartition, to *kmsg.FetchResponseTopicPartition) {
@@ -187,7 +188,8 @@ func TestNoReplica(t *testing.T) {
 	readTo(t, embeddedFetcher(t, s.cluster, fetch.Config{}).open("orders", 0, from(0)), 1)
 }
 
-// TestThrottled has a broker say that it will not answer for an hour. It is left in peace, and closing does not wait.
+// A broker throttles the client for an hour. The fetcher sends it no more
+// requests, and Close does not wait.
 func TestThrottled(t *testing.T) {
 	s := scripted(t, 1, 2)
 	s.serve(records(0, 0, 0, -1, 0))
@@ -195,14 +197,14 @@ func TestThrottled(t *testing.T) {
 	f := embeddedFetcher(t, s.cluster, fetch.Config{MaxWait: time.Millisecond})
 	wantOffsets(t, offsets(t, f.open("orders", 0, from(0)), 1), 0, 1)
 	f.open("orders", 1, from(0))
-	time.Sleep(50 * time.Millisecond) // in which many requests could be made
+	time.Sleep(50 * time.Millisecond) // long enough for many requests
 	if n := s.requests(); n != 1 {
 		t.Errorf("%d requests", n)
 	}
 	f.Close()
 }
 
-// TestNothingThoughThereIs has a broker keep records back.
+// A broker returns no records although the log has some.
 func TestNothingThoughThereIs(t *testing.T) {
 	s := scripted(t, 1, 1)
 	s.answer = func(_ int32, _ *kmsg.FetchRequest, p kmsg.FetchRequestTopicPartition, to *kmsg.FetchResponseTopicPartition) {
@@ -216,7 +218,8 @@ func TestNothingThoughThereIs(t *testing.T) {
 	reported(f, func(r fetch.Trouble) bool { return r.Err == nil })
 }
 
-// TestIncomplete has a record that comes whole only if enough bytes are asked for, as with brokers before Kafka 0.10.1.
+// A record arrives whole only if the fetch size is large enough, as with
+// brokers before Kafka 0.10.1.
 func TestIncomplete(t *testing.T) {
 	s := scripted(t, 1, 2)
 	whole := records(0, 0, 0, -1, 0)
@@ -230,7 +233,8 @@ func TestIncomplete(t *testing.T) {
 	}
 }
 
-// TestNeverWhole has one that does not come whole, however many bytes are asked for. Others are read.
+// A record arrives incomplete at any fetch size. Other partitions are still
+// read.
 func TestNeverWhole(t *testing.T) {
 	s := scripted(t, 1, 2)
 	s.answer = func(_ int32, _ *kmsg.FetchRequest, p kmsg.FetchRequestTopicPartition, to *kmsg.FetchResponseTopicPartition) {
@@ -247,14 +251,15 @@ func TestNeverWhole(t *testing.T) {
 	})
 }
 
-// TestOnlyAlone has a broker that gives a partition's record only if it need not think of others.
+// A broker returns a partition's record only if that partition is fetched
+// alone.
 func TestOnlyAlone(t *testing.T) {
 	s := scripted(t, 1, 2)
 	s.answer = func(_ int32, r *kmsg.FetchRequest, p kmsg.FetchRequestTopicPartition, to *kmsg.FetchResponseTopicPartition) {
 		if p.Partition == 0 || len(r.Topics[0].Partitions) == 1 {
 			serve([]batch{records(0, 0, 0, -1, 0)}, p, to)
 		}
-		if p.Partition == 0 { // for ever
+		if p.Partition == 0 { // always empty
 			to.HighWatermark = 0
 		}
 	}

@@ -7,11 +7,12 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
-// patience is how many failures in a row make a doubtful response credible.
+// patience is how many times in a row a suspect response must occur before the
+// fetcher trusts it.
 const patience = 8
 
-// route starts the partition's next turn: it waits for metadata or buffer
-// space, or joins a loop.
+// route decides what a partition does next: wait for metadata, wait for buffer
+// space, or join a request loop.
 func (f *Fetcher) route(p *Partition) {
 	if p.err != nil {
 		return
@@ -39,8 +40,8 @@ func (f *Fetcher) route(p *Partition) {
 	}
 }
 
-// move ends the partition's turn. It leaves its session, unless it stays in
-// that loop.
+// move invalidates the partition's pending requests. It also removes the
+// partition from its fetch session, unless it stays in the same loop.
 func (p *Partition) move(to *requestLoop) {
 	p.turn++
 	p.full = false
@@ -103,8 +104,8 @@ func (f *Fetcher) relead(p *Partition, err error) {
 
 // troubled notes a transient error, and reports the first one.
 func (p *Partition) troubled(err error) {
-	// A missing topic is always news, because the caller then checks whether it
-	// was deleted.
+	// A missing topic is reported even after another error, because the caller
+	// then checks whether it was deleted.
 	if p.trouble == nil || errors.Is(err, ErrMissing) && !errors.Is(p.trouble, ErrMissing) {
 		p.fetcher.report(Trouble{Partition: p.at, Err: err})
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
-// A script is what a broker answers about the partitions of topic "orders", instead of what is there.
+// A script replaces the broker's fetch responses for the topic "orders".
 type script struct {
 	cluster  *embedded.Cluster
 	mu       sync.Mutex
@@ -52,7 +52,7 @@ func (s *script) control(r kmsg.Request) (kmsg.Response, error, bool) {
 		resp.Topics = append(resp.Topics, rt)
 	}
 	if quiet {
-		time.Sleep(time.Millisecond) // as a broker waits that has nothing
+		time.Sleep(time.Millisecond) // imitate a long poll
 	}
 	return resp, nil, true
 }
@@ -63,7 +63,8 @@ func (s *script) requests() int {
 	return s.asked
 }
 
-// serve answers with what is in batches, one at a time, whose end offsets are those of the next. Behind the last there is nothing.
+// serve responds to each fetch with the batch at the requested offset, or with
+// no records after the last batch.
 func (s *script) serve(batches ...batch) {
 	s.answer = func(_ int32, _ *kmsg.FetchRequest, p kmsg.FetchRequestTopicPartition, to *kmsg.FetchResponseTopicPartition) {
 		serve(batches, p, to)
@@ -85,7 +86,7 @@ func serve(batches []batch, p kmsg.FetchRequestTopicPartition, to *kmsg.FetchRes
 	}
 }
 
-// A batch is one as it is on the wire.
+// A batch is an encoded record batch.
 type batch struct {
 	bytes   []byte
 	last    int64
@@ -98,7 +99,8 @@ const (
 	control   = 0x20
 )
 
-// records makes a batch of the present format with records at those offsets, of which the first and the last may be gone.
+// records encodes a format 2 batch that spans first to last, with records only
+// at the given offsets.
 func records(first, last int64, attributes int16, producer int64, at ...int64) batch {
 	b := kmsg.RecordBatch{
 		FirstOffset: first, PartitionLeaderEpoch: 7, Magic: 2, Attributes: attributes, LastOffsetDelta: int32(last - first), FirstTimestamp: 1_000_000,
@@ -127,7 +129,7 @@ func sum(raw []byte) {
 	binary.BigEndian.PutUint32(raw[17:], crc32.Checksum(raw[21:], crc32.MakeTable(crc32.Castagnoli)))
 }
 
-// claiming has a batch say that it has so many records.
+// claiming returns a copy of the batch that declares the given record count.
 func (b batch) claiming(records uint32) batch {
 	b.bytes = bytes.Clone(b.bytes)
 	binary.BigEndian.PutUint32(b.bytes[57:], records)
@@ -135,14 +137,14 @@ func (b batch) claiming(records uint32) batch {
 	return b
 }
 
-// damaged has the last byte of a batch changed.
+// damaged returns a copy of the batch with its last byte changed.
 func (b batch) damaged() batch {
 	b.bytes = bytes.Clone(b.bytes)
 	b.bytes[len(b.bytes)-1] ^= 1
 	return b
 }
 
-// message makes one of the formats before, 0 or 1.
+// message encodes a legacy message of format 0 or 1.
 func message(magic int8, attributes int8, offset int64, value []byte) []byte {
 	raw := binary.BigEndian.AppendUint64(nil, uint64(offset))
 	body := []byte{byte(magic), byte(attributes)}
@@ -158,7 +160,8 @@ func message(magic int8, attributes int8, offset int64, value []byte) []byte {
 	return append(raw, body...)
 }
 
-// wrapped makes one message with others in it. Those of format 1 count from 0.
+// wrapped encodes a compressed wrapper message. In format 1, inner offsets
+// start at 0.
 func wrapped(magic int8, attributes int8, first, last int64) []byte {
 	var inner bytes.Buffer
 	z := gzip.NewWriter(&inner)
@@ -173,7 +176,8 @@ func wrapped(magic int8, attributes int8, first, last int64) []byte {
 	return message(magic, attributes|1, last, inner.Bytes())
 }
 
-// readTo returns all offsets up to below end, and the batches' last Next.
+// readTo reads up to the offset end. It returns the records and the last
+// batch's Next.
 func readTo(t *testing.T, p *fetch.Partition, end int64) (got []fetch.Record, behind int64) {
 	t.Helper()
 	for behind < end {

@@ -25,10 +25,10 @@ type partitionRequest struct {
 	queueEntry
 	key    key
 	offset int64
-	epoch  int32 // of the leader
+	epoch  int32 // leader epoch
 	limit  int32 // bytes
 
-	response *kmsg.FetchResponseTopicPartition // while one is being handled
+	response *kmsg.FetchResponseTopicPartition // set while the response is being handled
 	set      recordSet
 	chunk    *chunk
 }
@@ -55,7 +55,7 @@ func (s *session) remove(p *Partition) {
 	s.forgotten[k], p.session = true, nil
 }
 
-// tickets returns the partitions that have not moved since they were added.
+// entries returns the partitions that were not rerouted since they were added.
 func (s *session) entries() []queueEntry {
 	var list []queueEntry
 	for _, a := range s.asks {
@@ -84,7 +84,8 @@ func (s *session) prepare(changed []queueEntry, version int16) []queueEntry {
 	return all
 }
 
-// update adds the asks, and puts the session's part into the request.
+// update adds the requested partitions to the session, and fills in the
+// request's session fields.
 func (s *session) update(r *kmsg.FetchRequest, asks []*partitionRequest) {
 	for _, a := range asks {
 		if a.session == s {
@@ -108,8 +109,8 @@ func (s *session) update(r *kmsg.FetchRequest, asks []*partitionRequest) {
 	clear(s.forgotten)
 }
 
-// advance follows a response without an error. A broker whose cache is full, or
-// that throttles a full request, grants no session.
+// advance bumps the session epoch after a successful response. A broker grants
+// no session if its cache is full or it throttles a full request.
 func (s *session) advance(id int32) {
 	s.id, s.answered = id, time.Now()
 	if s.epoch = s.epoch%math.MaxInt32 + 1; id == 0 {

@@ -98,7 +98,7 @@ func TestNextEndsWithItsContext(t *testing.T) {
 		t.Errorf("it ends with %v", err)
 	}
 	embeddedtest.Produce(t, c, "orders", 0, 1)
-	wantOffsets(t, offsets(t, p, 1), 1, 2) // nothing was lost by that
+	wantOffsets(t, offsets(t, p, 1), 1, 2) // no record was lost
 }
 
 func TestOutOfRange(t *testing.T) {
@@ -143,7 +143,8 @@ func TestOutOfRange(t *testing.T) {
 	}
 }
 
-// TestOutOfRangeForAMoment has a broker say so although the offset is there, as a new leader may that is a little behind.
+// A broker briefly returns OFFSET_OUT_OF_RANGE for a valid offset, as a new
+// leader may while it catches up.
 func TestOutOfRangeForAMoment(t *testing.T) {
 	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: "orders", Err: kerr.OffsetOutOfRange, Count: 2})
@@ -165,13 +166,13 @@ func TestUnauthorized(t *testing.T) {
 				return r.Partition == at("orders", 0) && errors.Is(r.Err, fetch.ErrUnauthorized)
 			})
 			wantOffsets(t, offsets(t, s.open("open", 0, earliest), 1), 0, 1)
-			fault.Remove() // the rights are given
+			fault.Remove() // the ACL is granted
 			wantOffsets(t, offsets(t, p, 1), 0, 1)
 		})
 	}
 }
 
-// TestNoLeader has a partition that nobody leads for a while.
+// A partition has no leader for a while.
 func TestNoLeader(t *testing.T) {
 	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	s := embeddedFetcher(t, c, fetch.Config{})
@@ -208,5 +209,5 @@ func TestMissing(t *testing.T) {
 		t.Fatal(err)
 	}
 	embeddedtest.Eventually(t, "it is missed again", func() bool { return count(s, missing) == 2 })
-	embeddedtest.Produce(t, c, "other", 0, 1) // others go on
+	embeddedtest.Produce(t, c, "other", 0, 1) // other topics are still read
 }

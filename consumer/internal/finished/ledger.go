@@ -30,8 +30,8 @@ type Ledger struct {
 	inherited []Range // finished by an earlier owner, and not reached yet
 }
 
-// An entry is finished records, or one unfinished record at To-1. It includes
-// the gap before them, so that gaps take no space in a commit.
+// An entry is a run of finished records, or one unfinished record at To-1. It
+// includes the gap before them, so that gaps take no space in a commit.
 type entry struct {
 	Range
 	done bool

@@ -16,7 +16,8 @@ import (
 )
 
 // joinSlack is how long a join may take beyond the rebalance timeout before its
-// connection counts as dead. The machine allows less, so it decides first.
+// connection counts as dead. The state machine's own timeout is shorter, and
+// fires first.
 const joinSlack = 10 * time.Second
 
 // After these times without a response, a request is tried on a new connection.
@@ -43,8 +44,9 @@ type Config struct {
 
 	ConsumerProtocol bool // KIP-848, and not the classic protocol
 
-	// TopicID returns a topic's id, or zero if it is unknown. UnknownID says that
-	// the coordinator does not know one, so that it may be outdated.
+	// TopicID returns a topic's id, or zero if it is unknown. UnknownID is
+	// called when the coordinator rejects a topic id, which may then be
+	// outdated.
 	TopicID   func(topic string) [16]byte
 	UnknownID func()
 }
@@ -63,15 +65,15 @@ type Client struct {
 	running sync.WaitGroup
 
 	byID         atomic.Bool      // the last coordinator that was dialled takes topic ids
-	outsideLimit wire.CommitLimit // guarded by outside's turn
+	outsideLimit wire.CommitLimit // guarded by outside.turn
 
 	mu     sync.Mutex
-	errs   [3]error        // what broke each lane, nil when it works again
-	latest membership.Lane // the lane that broke last
+	errs   [3]error        // each connection's last error; nil once it recovers
+	latest membership.Lane // the connection that failed last
 }
 
-// A Delivery is an input for the machine. It is valid only while [Client.Current]
-// says so.
+// A Delivery is an input for the membership state machine. It is valid only
+// while [Client.Current] returns true.
 type Delivery struct {
 	Input membership.Input // Replied or Disconnected; a Tick if Held is set
 	// Held says that a connected coordinator is holding a JoinGroup or SyncGroup
@@ -107,7 +109,7 @@ func (l *Client) ConsumerProtocol() bool { return l.cfg.ConsumerProtocol }
 // from Kafka 4.2 on. It is known once offsets have been fetched.
 func (l *Client) CommitsByID() bool { return l.byID.Load() }
 
-// Send queues a request behind the earlier ones of its lane. It does not block.
+// Send queues a request on its connection. It does not block.
 func (l *Client) Send(r membership.Request) { l.conns[r.Lane].add(r) }
 
 // Warm opens the connection for commits early, so that the first commit need not
@@ -116,12 +118,12 @@ func (l *Client) Warm(node int32) {
 	l.conns[membership.Offsets].add(membership.Request{Lane: membership.Offsets, Node: node})
 }
 
-// Break breaks a lane's connection and drops its requests, without waiting. Earlier
-// deliveries of the lane are no longer current.
+// Break closes a connection and drops its requests, without waiting. It
+// invalidates that connection's earlier deliveries.
 func (l *Client) Break(lane membership.Lane) { l.conns[lane].cut() }
 
-// Current reports whether d's lane has not been broken since. Call it just before
-// giving d to the machine.
+// Current reports whether d is still valid: Break has not closed its connection
+// since. Call it just before passing d to the state machine.
 func (l *Client) Current(d Delivery) bool { return l.conns[d.lane].at() == d.epoch }
 
 // LastError returns why a connection broke last, or nil if it works again.
@@ -146,7 +148,7 @@ func (l *Client) Close() {
 	l.outside.close()
 }
 
-// noteResult records how a lane's latest request ended.
+// noteResult records the result of a connection's latest request.
 func (l *Client) noteResult(lane membership.Lane, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

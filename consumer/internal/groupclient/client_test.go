@@ -34,7 +34,8 @@ func offsets(id uint64, node int32, body wire.Request) membership.Request {
 	return membership.Request{ID: id, Lane: membership.Offsets, Node: node, Body: body}
 }
 
-// silence has requests of a kind reach the cluster and stay there. It returns what gets one value for each.
+// silence makes the cluster ignore requests with the given key. The returned
+// channel receives a value for each such request.
 func silence(c *embedded.Cluster, key kmsg.Key) <-chan struct{} {
 	came := make(chan struct{}, 100)
 	c.Fake().ControlKey(int16(key), func(kmsg.Request) (kmsg.Response, error, bool) {
@@ -45,7 +46,7 @@ func silence(c *embedded.Cluster, key kmsg.Key) <-chan struct{} {
 	return came
 }
 
-// Whatever members say of themselves, and leaders of others, comes through byte by byte, in the order in which it was given.
+// Member metadata and assignments arrive unchanged and in order.
 func TestBytesComeThrough(t *testing.T) {
 	c := start(t, 1)
 	l, arrived := open(t, connect(t, c.Addrs(), c.Config("test")))
@@ -90,7 +91,8 @@ func TestBytesComeThrough(t *testing.T) {
 	}
 }
 
-// Kafka's codes are replies, wherever in the answer they are.
+// Kafka error codes are delivered as replies, wherever the response carries
+// them.
 func TestCodes(t *testing.T) {
 	c := start(t, 1)
 	l, arrived := open(t, connect(t, c.Addrs(), c.Config("test")))
@@ -119,7 +121,7 @@ func TestCodes(t *testing.T) {
 	if r := ask[wire.CommitReply](t, l, arrived, offsets(9, node, commit)); len(r.Codes) != 1 || r.Codes[0] != wire.NetworkException {
 		t.Errorf("a commit whose answer is empty: %v", r.Codes)
 	}
-	long := strings.Repeat("é", 200) // 400 bytes, and the limit is within one of them
+	long := strings.Repeat("é", 200) // 400 bytes; the limit falls inside a character
 	var reason string
 	c.Fake().ControlKey(int16(kmsg.LeaveGroup), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		reason = *r.(*kmsg.LeaveGroupRequest).Members[0].Reason
@@ -136,7 +138,8 @@ func TestCodes(t *testing.T) {
 	}
 }
 
-// A join that nobody answers ends with its lane, at once, and without a word; the lane works again after that.
+// Break cancels an unanswered JoinGroup immediately and delivers nothing. The
+// next request reconnects.
 func TestBreakEndsAJoin(t *testing.T) {
 	c := start(t, 1)
 	l, arrived := open(t, connect(t, c.Addrs(), c.Config("test")))
@@ -153,7 +156,7 @@ func TestBreakEndsAJoin(t *testing.T) {
 	}
 }
 
-// A coordinator that asks for a pause of an hour holds up neither a lane that is broken, nor the end.
+// A throttle time of an hour delays neither Break nor Close.
 func TestThrottled(t *testing.T) {
 	embeddedtest.Throttled(t)
 	c := start(t, 1)
@@ -168,7 +171,7 @@ func TestThrottled(t *testing.T) {
 	beat := wire.Heartbeat{Group: "billing", MemberID: "nobody"}
 	ask[wire.HeartbeatReply](t, l, arrived, group(2, node, beat))
 	l.Send(group(3, node, beat))
-	time.Sleep(20 * time.Millisecond) // so that the request is held back; sooner is right as well
+	time.Sleep(20 * time.Millisecond) // let the throttle begin; the test also passes if it has not
 	l.Break(membership.Group)
 	ask[wire.HeartbeatReply](t, l, arrived, group(4, node, beat))
 	l.Send(group(5, node, beat))
@@ -176,7 +179,8 @@ func TestThrottled(t *testing.T) {
 	l.Close()
 }
 
-// Close ends what is under way, on every lane, and nothing is delivered after it.
+// Close cancels the requests on every connection, and nothing is delivered
+// afterwards.
 func TestCloseEndsAll(t *testing.T) {
 	c := start(t, 1)
 	client := connect(t, c.Addrs(), c.Config("test"))
@@ -200,8 +204,8 @@ func TestCloseEndsAll(t *testing.T) {
 	l.Close()
 }
 
-// A connection that breaks is a disconnection for all that waits in its lane, and the next request has a new one. What was delivered
-// before the lane was broken is not current after it.
+// A broken connection fails all its queued requests, and the next request
+// reconnects. Break invalidates earlier deliveries.
 func TestDisconnected(t *testing.T) {
 	c := start(t, 1)
 	l, arrived := open(t, connect(t, c.Addrs(), c.Config("test")))
@@ -250,7 +254,8 @@ func TestIdleConnectionClosed(t *testing.T) {
 	}
 }
 
-// A join may not be sent again, as the coordinator would make a second member of it.
+// A first JoinGroup must not be resent, as the coordinator would create a
+// second member.
 func TestJoinIsSentOnce(t *testing.T) {
 	c := start(t, 1)
 	l, arrived := open(t, connect(t, c.Addrs(), c.Config("test")))
@@ -269,7 +274,7 @@ func TestJoinIsSentOnce(t *testing.T) {
 	}
 }
 
-// A lane that was warmed has its connection when the first request comes.
+// Warm opens the connection before the first request.
 func TestWarm(t *testing.T) {
 	c := start(t, 1)
 	l, arrived := open(t, connect(t, c.Addrs(), c.Config("test")))
@@ -288,7 +293,7 @@ func TestWarm(t *testing.T) {
 	if len(connections) != 0 {
 		t.Error("the commit has made a connection")
 	}
-	l.Warm(node + 100) // nobody has that number
+	l.Warm(node + 100) // an unknown broker
 	if r := ask[wire.CommitReply](t, l, arrived, offsets(3, node, body)); r.Codes[0] != wire.None {
 		t.Errorf("commit: %v", r.Codes)
 	}
@@ -306,7 +311,7 @@ func testFindPassesOver(t *testing.T) {
 		Group:   "billing", Rebalance: time.Hour, Request: time.Hour},
 		func(d groupclient.Delivery) { arrived <- d })
 	defer l.Close()
-	for range 3 { // each is first once
+	for range 3 { // each broker is tried first once
 		locate(t, l, arrived)
 	}
 }
@@ -325,7 +330,8 @@ func TestCoordinatorUnknownToClient(t *testing.T) {
 	ask[wire.HeartbeatReply](t, l, arrived, group(2, node, wire.Heartbeat{Group: "billing", MemberID: "nobody"}))
 }
 
-// answering is a listener that reads what comes first, says something and hangs up.
+// answering starts a listener that reads once, writes says and closes the
+// connection.
 func answering(t *testing.T, says string) string {
 	t.Helper()
 	l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
@@ -347,7 +353,7 @@ func answering(t *testing.T, says string) string {
 	return l.Addr().String()
 }
 
-// Whoever cannot be connected to says why, where that is known.
+// Connection errors name their likely cause.
 func TestErrorsExplain(t *testing.T) {
 	client := connect(t, start(t, 1).Addrs(), nil)
 	secure := *client.Config()

@@ -18,7 +18,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Retries of an offset fetch wait from the first to the second, doubling.
+// The backoff of an offset fetch doubles from leastWait up to mostWait.
 const (
 	leastWait = 50 * time.Millisecond
 	mostWait  = time.Second
@@ -53,9 +53,9 @@ func (l *Client) Committed(
 	return l.committed(ctx, l.offsets, parts, math.MaxInt64)
 }
 
-// CommittedWithin is Committed, but waits only so long for open transactions. The
-// [*Refusal] then also has the partitions whose offsets are pending; see
-// [IsPending].
+// CommittedWithin is like Committed, but waits at most patience for open
+// transactions. The [*Refusal] then also lists the partitions whose offsets are
+// pending; see [IsPending].
 func (l *Client) CommittedWithin(
 	ctx context.Context, parts []strategy.TopicPartition, patience time.Duration,
 ) (map[strategy.TopicPartition]Offset, error) {
@@ -68,24 +68,24 @@ func IsPending(err error) bool {
 	return errors.Is(err, sarama.ErrUnstableOffsetCommit) || errors.Is(err, transport.ErrUnknownTopicID)
 }
 
-// CommittedSoFar is Committed without waiting for open transactions. It has its own
-// connection, so that a starting partition never waits for it.
+// CommittedSoFar is like Committed, but without waiting for open transactions.
+// It has its own connection, so that a starting partition never waits for it.
 func (l *Client) CommittedSoFar(
 	ctx context.Context, parts []strategy.TopicPartition,
 ) (map[strategy.TopicPartition]Offset, error) {
 	return l.committed(ctx, l.lags, parts, 0)
 }
 
-// Stored is CommittedWithin without patience. It also returns the commits that
-// have only metadata, whose offset is -1.
+// Stored is like CommittedWithin with a zero timeout. It also returns
+// metadata-only commits, whose offset is -1.
 func (l *Client) Stored(
 	ctx context.Context, parts []strategy.TopicPartition,
 ) (map[strategy.TopicPartition]Offset, error) {
 	return l.stored(ctx, l.offsets, parts, 0)
 }
 
-// Annotations is Stored on the connection of CommittedSoFar. With nil for parts, it
-// returns all of the group's. The client must have no TopicID function.
+// Annotations is like Stored, but shares the connection of CommittedSoFar. If
+// parts is nil, it returns all the group's commits. Config.TopicID must be nil.
 func (l *Client) Annotations(
 	ctx context.Context, parts []strategy.TopicPartition,
 ) (map[strategy.TopicPartition]Offset, error) {
@@ -116,7 +116,7 @@ func (l *Client) fetchUntilAnswered(
 	defer cancel(nil)
 	defer context.AfterFunc(l.ended, func() { cancel(errClosed) })()
 	var last error            // the last error before ctx ended
-	var pendingFrom time.Time // of the first response with a pending offset
+	var pendingFrom time.Time // when an offset was first seen pending
 	for n := 1; ; n++ {
 		found, err := f.fetch(ctx, parts)
 		delay := wait.Backoff(leastWait, mostWait, n)
@@ -174,7 +174,8 @@ func advise(err error, group string) error {
 	return err
 }
 
-// An offsetConn is a connection to the coordinator outside the machine's lanes.
+// An offsetConn is a coordinator connection that the state machine does not
+// use.
 type offsetConn struct {
 	client  *Client
 	stable  bool // waits for open transactions
@@ -236,7 +237,7 @@ const idleTimeout = time.Second
 // errSilent is why an idle connection is given up.
 var errSilent = errors.New("no response")
 
-// first is request, with a short timeout if the connection is an old one.
+// first calls request, with a short timeout if it reuses a connection.
 func (f *offsetConn) first(ctx context.Context, parts []strategy.TopicPartition) (*fetchedOffsets, error) {
 	if f.conn.Conn != nil {
 		var cancel context.CancelFunc
@@ -246,7 +247,8 @@ func (f *offsetConn) first(ctx context.Context, parts []strategy.TopicPartition)
 	return f.request(ctx, parts)
 }
 
-// request returns a response. If it fails, it closes the connection.
+// request sends an OffsetFetch request. If that fails, it closes the
+// connection.
 func (f *offsetConn) request(
 	ctx context.Context, parts []strategy.TopicPartition,
 ) (*fetchedOffsets, error) {

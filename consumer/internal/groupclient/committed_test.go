@@ -28,7 +28,8 @@ func parts(topic string, n int32) []strategy.TopicPartition {
 	return list
 }
 
-// stored returns lanes of a group that has committed offset 7 of orders-0 and 9 of orders-1.
+// stored returns the client of a group that has committed offset 7 for orders-0
+// and 9 for orders-1.
 func stored(t *testing.T, c *embedded.Cluster) *groupclient.Client {
 	t.Helper()
 	l, arrived := open(t, connect(t, c.Addrs(), c.Config("test")))
@@ -40,7 +41,7 @@ func stored(t *testing.T, c *embedded.Cluster) *groupclient.Client {
 	return l
 }
 
-// Whatever goes by is waited for.
+// Transient errors are retried.
 func TestCommittedRetries(t *testing.T) {
 	hangUp := func(key kmsg.Key) func(*kfake.Cluster) {
 		return func(c *kfake.Cluster) {
@@ -83,7 +84,7 @@ func TestCommittedRetries(t *testing.T) {
 	}
 }
 
-// Offsets that an open transaction may change are waited for: the coordinator is told to say that they are such.
+// Committed sets RequireStable, so that it waits for open transactions.
 func TestCommittedIsStable(t *testing.T) {
 	c := start(t, 1)
 	l := stored(t, c)
@@ -100,7 +101,7 @@ func TestCommittedIsStable(t *testing.T) {
 	}
 }
 
-// Who only wants to know how far the group is gets what is committed, waits for no transaction, and keeps nobody waiting who is to read.
+// CommittedSoFar does not wait for transactions, and does not block Committed.
 func TestCommittedSoFar(t *testing.T) {
 	c := start(t, 1)
 	l := stored(t, c)
@@ -163,7 +164,7 @@ func TestCommittedUnknownPartition(t *testing.T) {
 	}
 }
 
-// What is not allowed fails at once, and says what is missing.
+// An authorisation error is returned immediately, and names the missing ACL.
 func TestCommittedDenied(t *testing.T) {
 	c := start(t, 1)
 	l := stored(t, c)
@@ -182,7 +183,7 @@ func TestCommittedDenied(t *testing.T) {
 	}
 }
 
-// What is refused for a topic's sake keeps nothing else back.
+// An error for one topic does not withhold the offsets of others.
 func TestCommittedRefused(t *testing.T) {
 	c := start(t, 1)
 	l := stored(t, c)
@@ -207,7 +208,8 @@ func TestCommittedRefused(t *testing.T) {
 	}
 }
 
-// Who waits is told for what, and by what it was ended; also behind somebody else who waits.
+// A cancelled call reports what it was waiting for and why it ended, even if it
+// was queued behind another call.
 func TestCommittedEnds(t *testing.T) {
 	c := start(t, 1)
 	l := stored(t, c)
@@ -246,7 +248,7 @@ func TestCommittedEnds(t *testing.T) {
 	}
 }
 
-// Twenty thousand partitions are one request.
+// Twenty thousand partitions are fetched in one request.
 func TestCommittedMany(t *testing.T) {
 	t.Parallel()
 	c := start(t, 1)

@@ -51,7 +51,7 @@ func (a *connection) cut() {
 	a.drop()
 }
 
-// drop closes the socket. It needs a.mu held.
+// drop closes the socket. The caller must hold a.mu.
 func (a *connection) drop() {
 	if a.conn.Conn == nil {
 		return

@@ -13,7 +13,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
-// protocolType is that of consumer groups.
+// protocolType is the protocol type of consumer groups.
 const protocolType = "consumer"
 
 // A socket is an open connection to a coordinator.

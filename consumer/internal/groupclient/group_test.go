@@ -23,7 +23,8 @@ func at(topic string, partition int32, offset int64) wire.Offset {
 	return wire.Offset{TopicPartition: strategy.TopicPartition{Topic: topic, Partition: partition}, Offset: offset, LeaderEpoch: 7, Metadata: "by a test"}
 }
 
-// A group of machines joins, shares, commits and leaves, over the versions of brokers and of configurations that are to be spoken.
+// Members join, share partitions, commit and leave, across the supported broker
+// and client versions.
 func TestMembers(t *testing.T) {
 	for _, test := range []struct {
 		name    string
@@ -74,7 +75,7 @@ func sorted(list []strategy.TopicPartition) []strategy.TopicPartition {
 	return list
 }
 
-// A static member that is back has another member id and the same partitions.
+// A restarted static member gets a new member id and keeps its partitions.
 func TestStaticMember(t *testing.T) {
 	t.Parallel()
 	c := start(t, 1)
@@ -101,7 +102,7 @@ func static(t *testing.T, client sarama.Client, quietly bool) {
 	a.leave()
 }
 
-// What befalls requests that are on their way costs the members nothing.
+// Members keep their partitions when requests fail in flight.
 func TestFaults(t *testing.T) {
 	for _, test := range []struct {
 		name  string

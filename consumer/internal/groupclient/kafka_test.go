@@ -29,8 +29,9 @@ func kafkaConfig() *sarama.Config {
 	return conf
 }
 
-// Members of a real broker join, share, commit, fetch and leave, as configured for several versions; bytes come through; who is static
-// keeps its place.
+// Members join, commit, fetch offsets and leave on a real broker, with several
+// client versions. Metadata arrives unchanged, and a static member keeps its
+// partitions.
 func TestKafka(t *testing.T) {
 	c := kafkatest.Start(t, kafkatest.Config{Properties: map[string]string{"group.initial.rebalance.delay.ms": "0"}})
 	client := connect(t, c.Addrs(), kafkaConfig())
@@ -79,7 +80,8 @@ func TestKafka(t *testing.T) {
 	})
 }
 
-// subscription is one to orders. A broker must be able to read its topics: on anything else Kafka 4.3 never answers the group's joins.
+// subscription encodes a subscription to orders. It must be valid, because
+// Kafka 4.3 never answers a JoinGroup whose topics it cannot parse.
 func subscription(t *testing.T, user []byte) []byte {
 	t.Helper()
 	s := protocol.Subscription{Topics: []string{"orders"}, UserData: user}
@@ -90,7 +92,7 @@ func subscription(t *testing.T, user []byte) []byte {
 	return b
 }
 
-// awaitJoin joins until the group is as it has to be.
+// awaitJoin repeats a JoinGroup request until it succeeds.
 func awaitJoin(
 	t *testing.T, l *groupclient.Client, arrived <-chan groupclient.Delivery, node int32, body wire.Join,
 ) (joined wire.JoinReply) {
@@ -107,7 +109,8 @@ func awaitJoin(
 	return joined
 }
 
-// kafkaBreak has a second member's join wait for the first, which does not come, and breaks it.
+// kafkaBreak cancels a second member's JoinGroup while it waits for the first
+// member to rejoin.
 func kafkaBreak(t *testing.T, client sarama.Client) {
 	plain := func(id string) wire.Join {
 		body := joining(id)
@@ -139,7 +142,8 @@ func kafkaBreak(t *testing.T, client sarama.Client) {
 	}
 }
 
-// refused returns what is said of an address that cannot be used as configured.
+// refused returns the error text from connecting to addr with the wrong
+// settings.
 func refused(t *testing.T, conf *sarama.Config, addr string) string {
 	t.Helper()
 	arrived := make(chan groupclient.Delivery, 10)
@@ -152,7 +156,7 @@ func refused(t *testing.T, conf *sarama.Config, addr string) string {
 	return l.LastError().Error()
 }
 
-// Logins and TLS are those of the client's configuration.
+// Connections use the client's SASL and TLS settings.
 func TestKafkaSecure(t *testing.T) {
 	c := kafkatest.Start(t, kafkatest.Config{Users: map[string]string{"alice": "right-pw"}, Properties: map[string]string{"group.initial.rebalance.delay.ms": "0"}})
 	c.Client().Create(t, "orders", 6)

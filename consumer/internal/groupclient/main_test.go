@@ -34,7 +34,7 @@ func connect(t *testing.T, addrs []string, conf *sarama.Config) sarama.Client {
 	return client
 }
 
-// open makes lanes for the group billing whose deliveries are kept.
+// open returns a client for the group billing, and a channel of its deliveries.
 func open(t *testing.T, client sarama.Client) (*groupclient.Client, <-chan groupclient.Delivery) {
 	t.Helper()
 	arrived := make(chan groupclient.Delivery, 100)

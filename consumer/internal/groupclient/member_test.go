@@ -16,7 +16,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A member drives a machine over lanes, as little as it takes: callbacks are over at once.
+// A member is a minimal event loop around a state machine and a client. Its
+// callbacks return immediately.
 type member struct {
 	t        *testing.T
 	lanes    *groupclient.Client
@@ -24,8 +25,8 @@ type member struct {
 	over     chan struct{}
 	began    time.Time
 	assignor strategy.Assignor
-	machine  *membership.Machine         // the loop's
-	commits  map[uint64]chan []wire.Code // the loop's
+	machine  *membership.Machine         // event loop only
+	commits  map[uint64]chan []wire.Code // event loop only
 	commit   uint64
 
 	mu    sync.Mutex
@@ -85,7 +86,7 @@ func (m *member) post(f func()) {
 	}
 }
 
-// stop ends the loop without a farewell.
+// stop ends the loop without sending LeaveGroup.
 func (m *member) stop() {
 	select {
 	case <-m.over:
@@ -152,7 +153,7 @@ func (m *member) compute(c *membership.Compute) {
 	m.post(func() { m.step(done) })
 }
 
-// settled says that the member is at rest with so many partitions.
+// settled reports whether the member is stable with that many partitions.
 func (m *member) settled(partitions int) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -165,7 +166,7 @@ func (m *member) identity() (id string, owned []strategy.TopicPartition, lost in
 	return m.id, m.owned, m.lost
 }
 
-// leave has the member leave, and waits until it has.
+// leave leaves the group and waits for completion.
 func (m *member) leave() {
 	m.t.Helper()
 	m.post(func() { m.step(membership.Leave{Reason: "enough", Farewell: true}) })

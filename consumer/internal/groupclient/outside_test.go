@@ -14,7 +14,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// What goes by is waited for, and the answer is each offset's own.
+// Transient errors are retried, and each offset gets its own result.
 func TestCommitOutside(t *testing.T) {
 	for _, test := range []struct {
 		name  string
@@ -54,7 +54,7 @@ func fault(key kmsg.Key, err *kerr.Error) func(*kfake.Cluster) {
 	return func(c *kfake.Cluster) { c.Fault(kfake.Fault{Keys: []kmsg.Key{key}, Err: err, Count: 3}) }
 }
 
-// It ends with its context, and with the lanes.
+// CommitOutside returns when its context ends or the client is closed.
 func TestCommitOutsideEnds(t *testing.T) {
 	t.Parallel()
 	for _, end := range []string{"context", "lanes"} {

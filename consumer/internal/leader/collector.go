@@ -49,11 +49,11 @@ type collector struct {
 	sightings map[workload.Writer]sighting
 
 	begun, ended int                // counts of measurements
-	measuring    *signals.Scope     // of the running measurement; nil if there is none
-	cancel       context.CancelFunc // of the running measurement
+	measuring    *signals.Scope     // scope of the running measurement, or nil
+	cancel       context.CancelFunc // cancels the running measurement
 
 	stable      *Plan           // the plan of a stable group
-	lastRound   *signalSnapshot // of a plan that another round must follow
+	lastRound   *signalSnapshot // values to reuse in the rebalance's next round
 	trigger     signals.Trigger
 	cancelTrial context.CancelFunc
 }
@@ -88,8 +88,8 @@ func (c *collector) follow() {
 	c.stopLocked()
 }
 
-// joining starts a measurement, as the member may have to plan again. It cancels
-// a trial, which would keep that measurement waiting.
+// joining starts a measurement, as the member may have to assign again. It
+// cancels any trial run of the assignor, which would delay that measurement.
 func (c *collector) joining() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -240,7 +240,7 @@ func (c *collector) begin(cancel context.CancelFunc) (number int, scope signals.
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	scope = c.scope
-	if c.assignor == assignor { // else a plan has just set the scope for another
+	if c.assignor == assignor { // otherwise Plan has just set the scope for another assignor
 		c.setSignals(&scope, names)
 		if !slices.Equal(scope.OfPartitions, c.scope.OfPartitions) ||
 			!slices.Equal(scope.OfMembers, c.scope.OfMembers) {

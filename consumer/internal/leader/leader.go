@@ -26,7 +26,7 @@ import (
 // offsetCheckTimeout bounds the leader's wait for committed offsets.
 const offsetCheckTimeout = time.Second
 
-// HookTimeout is how long anybody waits for an assignor's hook.
+// HookTimeout bounds the wait for an assignor's hook.
 const HookTimeout = 2 * time.Second
 
 // Options configure a [Planner].
@@ -34,7 +34,7 @@ type Options struct {
 	Group          string
 	Assignors      []strategy.Assignor
 	AssignTimeout  time.Duration
-	AssignorLogger *slog.Logger     // for fallbacks that have none
+	AssignorLogger *slog.Logger     // for fallback assignors without a logger
 	HandOver       *handover.Timing // nil if it is off
 	Signals        SignalOptions
 
@@ -61,11 +61,11 @@ type Options struct {
 	failures *wait.LogLimit
 }
 
-// Events are what a [Planner] reports. They must not block.
+// Events are the notifications that a [Planner] sends. They must not block.
 type Events struct {
 	AssignorFailed func(strategy.Failure)
 	SignalMissing  func(MissingSignal)
-	SignalTrouble  func(signal string, err error) // a nil err ends the trouble
+	SignalTrouble  func(signal string, err error) // a nil err means that the signal has recovered
 }
 
 // A Planner runs the assignors of one member. It is safe for concurrent use.

@@ -12,15 +12,16 @@ import (
 )
 
 const (
-	// A slow member without partitions is believed to double its speed in this time.
-	// The time doubles each time that it loses them again, up to maxRetrial.
+	// A slow member without partitions is assumed to double its speed every
+	// firstRetrial. That period doubles each time the member loses its
+	// partitions again, up to maxRetrial.
 	firstRetrial, maxRetrial = 20 * time.Second, 10 * time.Minute
 	// clearlySlower is a ratio of slowdowns that noise does not explain.
 	clearlySlower = 1.5
 )
 
-// A sighting is what a member last said of itself. One without partitions has
-// nowhere to report, and would otherwise pass for a new member.
+// A sighting is a member's last reported load. A member without partitions
+// cannot write reports, and would otherwise look like a new member.
 type sighting struct {
 	workload.Member
 	at      time.Time // when it last had a report
@@ -45,8 +46,8 @@ func (c *collector) measureLoad(ctx context.Context, scope *signals.Scope, names
 	}
 }
 
-// recall adds the members without reports that were slow. It lets them regain
-// their speed bit by bit, until the assignor tries them again.
+// recall adds slow members that no longer have reports to the survey. It raises
+// their assumed speed gradually, until the assignor tries them again.
 func (c *collector) recall(s *workload.Survey, members []strategy.Member) {
 	now, sightings := time.Now(), make(map[workload.Writer]sighting, len(members))
 	for i := range members {
@@ -79,13 +80,14 @@ func (c *collector) storeLoad(g *strategy.Group, names []string) error {
 		for i := range g.Members {
 			byMember[g.Members[i].ID] = g.Members[i].Signals[name]
 		}
-		// The store takes the one kind that its scope has.
+		// The store ignores whichever of the two is outside its scope.
 		errs = append(errs, c.store.PutTopics(c.now(), name, byTopic), c.store.PutMembers(c.now(), name, byMember))
 	}
 	return errors.Join(errs...)
 }
 
-// strainOf measures how badly the members fare with what they own.
+// strainOf returns the worst member's utilisation and lag under the current
+// assignment.
 func strainOf(g *strategy.Group) (s signals.Strain) {
 	t, err := strategy.Tabulate(g)
 	if err != nil {

@@ -35,7 +35,7 @@ type signalSnapshot struct {
 	store *signals.Store
 	scope signals.Scope
 	at    signals.Time
-	clock time.Time // the same moment as at
+	clock time.Time // the wall-clock time of the snapshot
 }
 
 // addSignals adds signal values to a plan's group, after a measurement if one is

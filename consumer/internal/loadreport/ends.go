@@ -54,7 +54,8 @@ func (r *Reporter) read(ctx context.Context, workers []*partition.Worker, readin
 	}
 }
 
-// listEnds returns nothing after a failure. The next response makes up for it.
+// listEnds returns log end offsets, or nothing after a failure. The next
+// measurement then covers the gap.
 func (r *Reporter) listEnds(
 	ctx context.Context, a *transport.Asker, addr string, parts []strategy.TopicPartition,
 ) []transport.ListedOffset {

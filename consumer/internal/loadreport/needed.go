@@ -14,8 +14,9 @@ const (
 	surveyInterval = 5 * time.Second
 	// sharedSlowdown is the median slowdown that points to a common cause.
 	sharedSlowdown = 1.5
-	// After the first counts, the count per record rises by maxRise at most. Members
-	// need some seconds to tell a slowdown from costlier records.
+	// After firstCounts surveys, the members needed per record rise by at most
+	// a factor of maxRise per survey. Members need a few seconds to tell a
+	// slowdown from costlier records.
 	firstCounts, maxRise = 4, 1.1
 )
 
@@ -29,8 +30,9 @@ type census struct {
 	counts    int
 }
 
-// count lets only arrivals raise the count while most members are slowed down. Their
-// usual speed is a rough guess then.
+// count updates the number of members needed. While most members are slowed
+// down, their usual speed is only a guess, so only a higher arrival rate can
+// raise the number.
 func (c *census) count(s *workload.Survey) {
 	model, arrivals := s.Model(), 0.0
 	for _, r := range s.Reports {

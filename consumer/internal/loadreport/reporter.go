@@ -37,7 +37,8 @@ type Options struct {
 	Log        *slog.Logger
 	MemberID   func() string
 	InstanceID string
-	// Trouble reports that reports cannot be shared, or with nil that they can again.
+	// Trouble is called when sharing reports fails, and with nil when it
+	// recovers.
 	Trouble func(error)
 }
 
@@ -53,7 +54,7 @@ type Reporter struct {
 	opts   Options
 	status atomic.Pointer[Status]
 
-	// The rest belongs to Run.
+	// Only Run accesses the remaining fields.
 	owned    map[*partition.Worker]*history
 	leaders  map[int32]*transport.Asker
 	census   census
@@ -160,7 +161,7 @@ func (r *Reporter) write(ctx context.Context, workers []*partition.Worker, resul
 func differs(now, stored *workload.Report, partitions int, first bool) bool {
 	far := func(a, b, least float64) bool { return math.Abs(a-b) > tolerance*max(a, b, least) }
 	speed := now.Member().Speed
-	share := speed / float64(partitions) // of an average partition on a full member
+	share := speed / float64(partitions) // an average partition's work on a fully loaded member
 	return now.Writer != stored.Writer || now.At.Sub(stored.At) >= workload.Refresh ||
 		far(now.Work(), stored.Work(), share) || far(now.Backlog(), stored.Backlog(), 4*share) ||
 		(now.Work() == 0) != (stored.Work() == 0) ||

@@ -29,7 +29,7 @@ type Store struct {
 	seen map[strategy.TopicPartition]seenReport
 }
 
-// A seenReport is a report that ReadAll has read, and when it first did.
+// A seenReport is a report with the time at which ReadAll first saw it.
 type seenReport struct {
 	workload.Report
 	since time.Time
@@ -48,9 +48,9 @@ func NewStore(cfg groupclient.Config) *Store {
 // Close ends all requests.
 func (s *Store) Close() { s.client.Close() }
 
-// ReadAll is Read for all of the group's reports. Each counts for MaxAge from when
-// it was first read. So reports outlast the deletion of their group, and those of a
-// member that can no longer write expire.
+// ReadAll returns all the group's reports. Each stays valid for MaxAge after it
+// was first read. Reports therefore survive the deletion of their group, but
+// expire if their member stops writing.
 func (s *Store) ReadAll(ctx context.Context) (workload.Reports, error) {
 	reports, err := s.Read(ctx, nil)
 	if reports == nil {

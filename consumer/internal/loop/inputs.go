@@ -32,7 +32,7 @@ func (l *Loop) SendCommit(offsets []wire.Offset, rewind bool, done func([]wire.C
 	l.step(membership.Commit{ID: l.lastCommitID, Offsets: offsets, Rewind: rewind})
 }
 
-// Commit is SendCommit for other goroutines. It waits for the codes.
+// Commit is like SendCommit, but for other goroutines. It waits for the codes.
 func (l *Loop) Commit(ctx context.Context, offsets []wire.Offset) ([]wire.Code, error) {
 	var codes []wire.Code
 	done := make(chan error, 1)
@@ -103,7 +103,7 @@ func (l *Loop) SetLabels(labels map[string]string) error {
 	return l.Call(context.Background(), func() error { return l.try(membership.Labels{To: labels}).Refused })
 }
 
-// SetCapacity changes the member's capacity. Any but 0 ends a Drain.
+// SetCapacity changes the member's capacity. A nonzero capacity ends a Drain.
 func (l *Loop) SetCapacity(n int32) error {
 	return l.Call(context.Background(), func() error {
 		err := l.try(membership.Capacity{To: n}).Refused

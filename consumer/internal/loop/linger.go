@@ -7,8 +7,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// linger has added partitions marked while the member shuts down. It reports
-// whether it has begun that now, so that the machine must wait for it.
+// linger starts committing markers for added partitions during shutdown. It
+// returns true if this call started that work, which the state machine must
+// then wait for.
 func (l *Loop) linger() bool {
 	if l.stopMarking != nil || !l.parts.Topics.UsesBaselines() {
 		return false

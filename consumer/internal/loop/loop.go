@@ -45,7 +45,7 @@ type Options struct {
 	RebalanceTimeout time.Duration
 	// AlwaysLeave and NeverLeave override whether shutdown sends LeaveGroup.
 	AlwaysLeave, NeverLeave bool
-	// RetryAssign says that a failed OnAssign is no failure of Run.
+	// RetryAssign keeps a failed OnAssign from ending Run.
 	RetryAssign bool
 
 	Problems *readiness.Problems
@@ -55,7 +55,8 @@ type Options struct {
 	Events
 }
 
-// Events are what a [Loop] reports. They run on the loop, and must not block.
+// Events are the notifications that a [Loop] sends. They run on the loop, and
+// must not block.
 type Events struct {
 	RebalanceBegan   func(*Rebalance)
 	RebalanceEnded   func(*Rebalance)
@@ -75,7 +76,8 @@ type Identity struct {
 	PeerKey     [8]byte
 }
 
-// Parts are what a loop drives. They are made after it, as they report to it.
+// Parts are the components that a loop drives. They are created after the loop,
+// because they call it.
 type Parts struct {
 	Machine     Machine
 	Client      *groupclient.Client
@@ -104,7 +106,7 @@ type Loop struct {
 	memberID   string // the latest, also after the group has dropped it
 	wakeAt     membership.Time
 	end        *membership.End
-	running    context.Context // of Run
+	running    context.Context // Run's context
 	failure    error           // the first one
 	subscribed []string
 	viewed     bool // subscribed is set
@@ -124,7 +126,7 @@ type Loop struct {
 	unexpected     wait.LogLimit
 }
 
-// New returns a loop that is not running yet. What is posted waits for Run.
+// New returns a loop that is not running yet. Posted functions wait until Run.
 func New(opts Options) *Loop {
 	l := &Loop{
 		opts: opts, inbox: make(chan func(), 64), done: make(chan struct{}),
@@ -139,8 +141,8 @@ func New(opts Options) *Loop {
 // A Result says how a loop ended.
 type Result struct {
 	Failure error // the first one, before or during shutdown
-	Refusal error // what ended the machine, unless that is Failure
-	Leave   error // why the group may still have the member
+	Refusal error // the state machine's final error, unless it equals Failure
+	Leave   error // why leaving the group failed
 	Late    bool  // shutdown exceeded its deadline
 }
 
@@ -294,8 +296,8 @@ func (l *Loop) Fail(err error) {
 	})
 }
 
-// setFailure keeps the first failure, and reports whether err is that one. An
-// error that only says that Run's context has ended is no failure.
+// setFailure keeps the first failure, and reports whether err is that one. It
+// ignores errors caused by the end of Run's context.
 func (l *Loop) setFailure(err error) bool {
 	if l.failure != nil || errors.Is(err, l.running.Err()) || errors.Is(err, context.Cause(l.running)) {
 		return false

@@ -15,11 +15,11 @@ import (
 type Nudger struct {
 	listener *nudge.Listener
 	addr     netip.AddrPort // advertised
-	timers   []*time.Timer  // of nudges to come; they belong to the loop
+	timers   []*time.Timer  // scheduled nudges; event loop only
 
 	mu      sync.Mutex
 	keys    [2]nudge.Key     // the latest, and the one before, which peers may still use
-	unknown nudge.Key        // the last that was neither
+	unknown nudge.Key        // the last unrecognised key received
 	others  []netip.AddrPort // without this member
 }
 

@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Rebalance lasts from its first sign until its callbacks have returned.
+// A Rebalance lasts from when the member notices it until its callbacks have
+// returned.
 type Rebalance struct {
 	Began         time.Time
 	Previous      int32 // the generation that it ends
@@ -32,8 +33,8 @@ type Rebalance struct {
 // rebalances follows the member from one assignment to the next.
 type rebalances struct {
 	current *Rebalance
-	// later began while a callback of the current one ran. All but the last have
-	// their assignment.
+	// later holds the rebalances that began while a callback of the current one
+	// ran. All but the last have received their assignment.
 	later     []*Rebalance
 	plan      *leader.Plan
 	callbacks []*membership.Callback // since the last rebalance ended
@@ -63,7 +64,8 @@ func isJoining(s membership.State) bool {
 	return false
 }
 
-// trackRebalance follows a step, which may have brought an assignment.
+// trackRebalance updates the current rebalance after a step of the state
+// machine. Assigned may be nil.
 func (l *Loop) trackRebalance(assigned *membership.Assigned) {
 	r, joining := &l.rebalances, isJoining(l.Status().State)
 	if r.current == nil && joining {
@@ -77,7 +79,7 @@ func (l *Loop) trackRebalance(assigned *membership.Assigned) {
 	case r.current == nil || !r.current.received:
 	case l.callback == nil:
 		l.endRebalance()
-		r.later = nil // a round that is still being joined counts from here
+		r.later = nil // an unfinished join is tracked as a new rebalance
 		l.trackRebalance(nil)
 	case joining && r.latest().received:
 		r.later = append(r.later, l.newRebalance())

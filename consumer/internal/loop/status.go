@@ -65,7 +65,7 @@ func (l *Loop) SessionCause() error {
 // health is what readiness depends on.
 type health struct {
 	state       membership.State
-	joined      bool // at least once
+	joined      bool // the member has joined at least once
 	unavailable bool // the coordinator was lost, and has not responded since
 }
 
@@ -154,8 +154,8 @@ func (l *Loop) updateHealth(state membership.State) {
 	l.health.Store(&health{state: state, joined: was.joined || stable, unavailable: !l.outage.since.IsZero()})
 }
 
-// Problems returns what is wrong with the membership, followed by the recorded
-// problems that this does not explain.
+// Problems returns the membership's readiness problems, followed by other
+// recorded problems that they do not cause.
 func (l *Loop) Problems() (errs []error) {
 	h := l.health.Load()
 	switch {

@@ -17,8 +17,8 @@ import (
 // step gives the machine an input and carries out its output.
 func (l *Loop) step(in membership.Input) { l.try(in) }
 
-// try is step for an input that the machine answers or may refuse. The order of
-// its actions is part of the machine's contract; see [membership.Output].
+// try is like step, but returns the machine's output. The order of its actions
+// is part of the machine's contract; see [membership.Output].
 func (l *Loop) try(in membership.Input) membership.Output {
 	if l.end != nil {
 		return membership.Output{}
@@ -31,7 +31,7 @@ func (l *Loop) try(in membership.Input) membership.Output {
 	l.wakeAt, l.memberID = out.Wake, cmp.Or(status.MemberID, l.memberID)
 	l.status.Store(&status)
 	if status.State == membership.Leaving {
-		l.beginShutdown("it failed") // unless it was asked to leave
+		l.beginShutdown("it failed") // does nothing if shutdown has already begun
 	}
 	for _, lane := range out.Close {
 		p.Client.Break(lane)
@@ -158,8 +158,8 @@ func (l *Loop) runCallback(cb *membership.Callback) {
 	}()
 }
 
-// assign applies an assignment, outside the loop. It also reports whether its
-// error is a failure of Run, which an interruption is not.
+// assign applies an assignment, outside the loop. It also reports whether the
+// error should end Run. An interruption should not.
 func (l *Loop) assign(ctx context.Context, change assignment.Change) (failed bool, err error) {
 	ctx, cancel := l.opts.Shutdown.Assigning(ctx)
 	defer cancel()

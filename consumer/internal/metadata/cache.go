@@ -25,7 +25,7 @@ import (
 // maxAge is how long a topic stays in the cache if no response has it.
 const maxAge = time.Minute
 
-// A Topic is what a response says about one. It must not be changed.
+// A Topic is the metadata of one topic. It must not be changed.
 type Topic struct {
 	Name       string
 	ID         [16]byte // zero with brokers before Kafka 2.8
@@ -35,7 +35,7 @@ type Topic struct {
 	Received   time.Time
 }
 
-// A Partition is what a response says about one.
+// A Partition is the metadata of one partition.
 type Partition = kmsg.MetadataResponseTopicPartition
 
 // Partition returns nil if the topic lacks it.
@@ -94,8 +94,8 @@ func (c *Cache) Topic(name string) *Topic {
 
 var errRebootstrap = errors.New("it requires a rebootstrap")
 
-// Refresh stores and returns the first response of any broker. Without names, it
-// asks for all topics, and keeps those that keep selects. That may be nil.
+// Refresh stores and returns the first response from any broker. Without names,
+// it requests all topics and filters them with keep, which may be nil.
 func (c *Cache) Refresh(ctx context.Context, names []string, keep Filter) (*Response, error) {
 	asker := c.borrow()
 	defer c.giveBack(asker)
@@ -106,7 +106,7 @@ func (c *Cache) Refresh(ctx context.Context, names []string, keep Filter) (*Resp
 	r, err := conn.Hedge(ctx, asker, addrs, func(ctx context.Context, to *transport.Conn) (*Response, error) {
 		r, err := c.ask(ctx, to, names, keep)
 		if errors.Is(err, errRebootstrap) {
-			cancel(err) // another old broker would bring the old cluster back
+			cancel(err) // stop, or another old broker would restore the old addresses
 		}
 		return r, err
 	})

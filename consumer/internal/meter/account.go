@@ -6,12 +6,14 @@ import (
 )
 
 const (
-	// Memories, in seconds. Averages also keep so many records, however old.
+	// The windows of the moving averages, in seconds, and the minimum number of
+	// samples that they keep regardless of age.
 	arrivalMemory, costMemory, densityMemory = 6, 3, 30
 	fewestArrivals, fewestCalls              = 30, 10
-	// surprise is the number of standard deviations that ends an average's memory.
+	// A sample that is surprise standard deviations away resets an average.
 	surprise = 4
-	// bursty is the number of recent surprises at which they are the rule.
+	// bursty is the number of recent outliers at which traffic counts as
+	// bursty.
 	bursty = 3.5
 )
 
@@ -20,14 +22,14 @@ const (
 type Account struct {
 	meter *Meter
 
-	records, offsets atomic.Int64 // that were read
-	next             int64        // the offset after them; it belongs to the reader
+	records, offsets atomic.Int64 // counts read since the last update
+	next             int64        // next offset to read; accessed only by the reader
 	epoch            uint64
 
 	// The meter's lock guards the rest.
 	tick     usage
 	service  serviceTime
-	expected float64 // seconds per record, to divide polls
+	expected float64 // relative cost per record, for splitting a poll's time
 	batches  batchFit
 
 	last         usage // of the latest update
@@ -38,7 +40,7 @@ type Account struct {
 	surprises    float64 // recent sudden changes of arrivals
 	finished     ratio   // records per second
 	cost         ratio   // seconds per record
-	costs        int     // updates that cost has taken in
+	costs        int     // number of updates averaged into cost
 	unfinished   float64 // seconds since a record was last finished
 	needed       float64 // the share of cost that larger batches would not save
 	age, idleFor float64
@@ -48,7 +50,7 @@ type Account struct {
 	result       Result // the latest known one
 }
 
-// usage is what spans have taken since the last update.
+// usage is the handler time and record count since the last update.
 type usage struct{ seconds, inFlight, records float64 }
 
 // An inheritance is what the partition's previous owner has measured.
@@ -85,8 +87,9 @@ func (a *Account) Read(records int, last int64, epoch uint64) {
 	a.next, a.epoch = last+1, epoch
 }
 
-// update takes in the last dt seconds. End is that of the log, or negative.
-// Jumped says that the member's costs have suddenly changed.
+// update adds the last dt seconds to the averages. End is the log end offset,
+// or negative if unknown. Jumped says that the member's costs have suddenly
+// changed.
 func (a *Account) update(dt float64, end int64, jumped bool) {
 	a.last, a.tick, a.age = a.tick, usage{}, a.age+dt
 	a.density.add(fade(dt, densityMemory), float64(a.records.Swap(0)), float64(a.offsets.Swap(0)))

@@ -19,7 +19,8 @@ func (r *ratio) value() float64 {
 	return r.amount / r.units
 }
 
-// fade returns the weight that a memory of so many seconds keeps after dt.
+// fade returns the exponential decay over dt seconds, with time constant
+// memory.
 func fade(dt, memory float64) float64 { return math.Exp(-dt / memory) }
 
 // A batchFit is a linear regression of a call's time on its number of records. A
@@ -27,7 +28,7 @@ func fade(dt, memory float64) float64 { return math.Exp(-dt / memory) }
 // it has room. Only the cost per record shows how much more it can take.
 type batchFit struct{ calls, n, t, nn, nt float64 }
 
-// batchMemory is in calls.
+// batchMemory is the regression's window, in calls.
 const batchMemory = 200
 
 func (f *batchFit) add(records int, took time.Duration) {

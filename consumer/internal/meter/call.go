@@ -2,7 +2,7 @@ package meter
 
 import "sync"
 
-// A Call is the span of one call, where a partition's calls overlap.
+// A Call times one handler call, for partitions whose calls run concurrently.
 type Call struct{ span Span }
 
 var calls = sync.Pool{New: func() any { return new(Call) }}

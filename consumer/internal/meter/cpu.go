@@ -8,21 +8,21 @@ import (
 	"time"
 )
 
-// saturated is the share of its processors at which a process is limited by them.
+// saturated is the CPU utilisation at which a process counts as CPU-bound.
 const saturated = 0.8
 
 // A cpuLimit notices when the processors limit the handler. Goroutines take turns
 // on them in slices that are longer than most calls, so [limit] does not see that.
 type cpuLimit struct {
-	quota     float64       // of processors, as in a container; 0 if there is none
-	used      time.Duration // of the process
+	quota     float64       // the container's CPU limit; 0 if there is none
+	used      time.Duration // the process's CPU time
 	saturated bool          // at the last update
 	limits    bool
 }
 
-// update returns the number of processors if they are the limit, or else 0. They
-// are from two saturated updates on, until calls are seen to wait for something
-// else. Calls is the mean number in flight.
+// update returns the number of processors if the handler is CPU-bound, or else
+// 0. It counts as CPU-bound after two saturated updates, until calls are seen
+// to wait for something else. Calls is the mean number of calls in flight.
 func (c *cpuLimit) update(dt, used time.Duration, calls float64) int {
 	processors, busy := float64(runtime.GOMAXPROCS(0)), (used-c.used).Seconds()/dt.Seconds()
 	if c.quota > 0 {

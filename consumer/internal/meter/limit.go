@@ -7,8 +7,8 @@ import (
 
 const (
 	unlimited = math.MaxInt
-	// limitMemory is how many calls' evidence the limit keeps. It takes at most
-	// maxSamples from one update.
+	// limitMemory is the estimator's window, in calls. It samples at most
+	// maxSamples calls per update.
 	limitMemory, maxSamples = 2000, 200
 	// maxError keeps one odd call from outweighing many.
 	maxError = 3
@@ -17,11 +17,13 @@ const (
 	// Another candidate replaces the last if its error is less than betterFit
 	// times the last one's, with leastEvidence to spare.
 	betterFit, leastEvidence = 0.85, 1
-	// sharingHandicap offsets that dividing by the calls in flight smooths any times.
+	// sharingHandicap penalises the time-sharing model, because dividing by the
+	// calls in flight makes any timings look more regular.
 	sharingHandicap = 1.15
-	// rarely is a share of calls that races explain.
+	// rarely is the share of out-of-order calls that scheduling races can
+	// explain.
 	rarely = 0.03
-	// peakMemory is the seconds for which a number of concurrent calls counts.
+	// peakMemory is how long the peak concurrency is remembered, in seconds.
 	peakMemory = 600
 )
 
@@ -41,7 +43,7 @@ var candidates = func() (list []int) {
 // Lists are indexed by candidate. Their last entry stands for no limit, and for
 // all candidates that no call has reached.
 type limit struct {
-	ends  [512]time.Duration // of the latest calls, as a ring
+	ends  [512]time.Duration // ring buffer of the latest calls' end times
 	ended int
 
 	errors     []disciplines // sums of squares
@@ -116,8 +118,9 @@ func extend[T any](list []T, n int) []T {
 	return list
 }
 
-// service returns for how long a span that ends now was served, if it found all of
-// so many slots taken. Overtook is 1 if it cannot have waited for its turn.
+// service returns the service time of a span that ends now, assuming that it
+// queued for the given number of slots. Overtook is 1 if it ended too early to
+// have queued.
 func (l *limit) service(s *Span, now time.Duration, slots int) (took time.Duration, overtook float64) {
 	freeing := s.endedBefore + s.others - slots // the call whose end gave it a slot
 	if freeing >= l.ended {
@@ -162,9 +165,10 @@ func (l *limit) update(now time.Duration, running int) (found, peak int) {
 	return l.found, l.peak
 }
 
-// scores returns each candidate's lower error. In a long queue, too many slots add
-// up the service times of several calls, which looks more regular than one. So
-// slots that the order of ends does not need have a handicap.
+// scores returns each candidate's error under the better of the two models.
+// With a long queue, an overestimate of the slots sums several service times,
+// which looks more regular. So candidates are penalised for having more slots
+// than the completion order requires.
 func (l *limit) scores() (scores []float64, sharing []bool) {
 	scores, sharing = make([]float64, len(l.errors)), make([]bool, len(l.errors))
 	needed, handicap := 0, 1.0
@@ -180,7 +184,7 @@ func (l *limit) scores() (scores []float64, sharing []bool) {
 		}
 		scores[c] = handicap * errors[0]
 	}
-	for c, errors := range l.errors { // calls that share have no order, like those without a limit
+	for c, errors := range l.errors { // time-shared calls end in any order, as unlimited calls do
 		if score := sharingHandicap * handicap * errors[1]; score < scores[c] {
 			scores[c], sharing[c] = score, true
 		}

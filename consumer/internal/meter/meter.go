@@ -1,5 +1,5 @@
-// Package meter measures a member's load: what arrives on each partition, what
-// the handler takes for it, and how much the member can do. It does no I/O.
+// Package meter measures a member's load: each partition's arrival rate and
+// handler time, and the member's capacity. It does no I/O.
 //
 // The member's limit is often hidden in the handler, as a pool or the CPU. So the
 // meter estimates how many calls are served at once, its slots, and charges time
@@ -20,16 +20,17 @@ type Meter struct {
 
 	mu sync.Mutex
 
-	head    Span  // of a ring of the spans in flight, oldest first
+	head    Span  // head of the ring of spans in flight, oldest first
 	waiting *Span // the oldest that has no slot; &head if there is none
 	running int   // spans in flight
 	serving int   // those that have a slot
-	serves  int   // how many get one
-	sharing bool  // all are charged a share of the slots instead
+	serves  int   // the number of slots
+	sharing bool  // spans share the slots equally instead of queueing
 	limit   limit
 
-	// Two clocks, in seconds up to clocksAt. They run at the share that each span in
-	// flight would get: callTime of one slot, and shareTime of the member's slots.
+	// Two virtual clocks, in seconds, last updated at clocksAt. Each advances
+	// by one in-flight span's share: of a single slot for callTime, and of all
+	// slots for shareTime.
 	callTime, shareTime float64
 	clocksAt            time.Duration
 

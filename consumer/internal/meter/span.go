@@ -5,18 +5,18 @@ import "time"
 // tie is the time within which the order of two goroutines is chance.
 const tie = 50 * time.Microsecond
 
-// A Span is a time that the application spends on records. Its zero value is not
-// in flight.
+// A Span is an interval that the application spends on records. Its zero value
+// is not in flight.
 type Span struct {
 	previous, next *Span
 	account        *Account // nil for a poll
 	parts          []Part   // of a poll
 
 	began               time.Duration
-	served              time.Duration // since when it has a slot and is not charged
+	served              time.Duration // start of the slot time that is not yet charged
 	charged             time.Duration
-	callTime            float64 // the meter's when it began
-	shareTime           float64 // the meter's when it was last charged
+	callTime            float64 // Meter.callTime when the span began
+	shareTime           float64 // Meter.shareTime when the span was last charged
 	hasSlot             bool
 	tied                bool // it began with the span before it, so either may be served first
 	others, endedBefore int  // spans that were in flight, and that had ended, when it began
@@ -70,15 +70,15 @@ func (m *Meter) serve(now time.Duration) {
 	}
 }
 
-// End ends a span in which so many records were finished, and returns how long it
-// took.
+// End ends a span that finished the given number of records, and returns its
+// duration.
 func (m *Meter) End(s *Span, records int) time.Duration {
 	now := m.now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	a, took := s.account, now-s.began
 	if holder := m.waiting.previous; !s.hasSlot && holder.hasSlot && !m.sharing {
-		// It has ended, so it was served in that span's place.
+		// The span ended without a slot, so it must have used holder's.
 		from := max(holder.served, s.began)
 		holder.chargeSlot(from)
 		holder.served, s.served = now, from

@@ -12,18 +12,20 @@ const (
 	// slownessMemory is the seconds in which a member that keeps up comes to regard
 	// its speed as normal. Without it, errors would add up for ever.
 	slownessMemory = 1800
-	// recent is the seconds for which a partition's cost says something of the member.
+	// recent is how many seconds a partition's cost counts towards the member's
+	// speed.
 	recent = 5
-	// So many calls make a partition's cost known, and so many updates its normal one.
+	// A partition's cost is known after enoughCalls calls, and its normal cost
+	// after enoughUpdates updates.
 	enoughCalls, enoughUpdates = 5, 3
 	// slowerThanExpected is a ratio of costs that noise does not explain.
 	slowerThanExpected = 1.6
 	maxSlowness        = 1e6
 )
 
-// A speed tells a slow member from costly partitions. A change of cost that most
-// of its partitions share is the member's. Each partition has a normal cost,
-// which moves with it and so compares the members.
+// A speed distinguishes a slow member from costly partitions. A cost change in
+// most partitions is attributed to the member. Each partition carries its
+// normal cost to the next owner, which makes members comparable.
 type speed struct {
 	slowness float64 // measured cost ÷ normal cost
 	usual    float64 // the slowness that the member began with
@@ -64,12 +66,12 @@ func (s *speed) update(dt float64, accounts []*Account, keepsUp bool) {
 	}
 }
 
-// calibrate takes in the slowness that new partitions show. If the member has
-// known partitions, it believes only bad news, and half of it: the previous owner
-// may have been the odd one.
+// calibrate applies the slowness measured on newly assigned partitions. If the
+// member already has measured partitions, it accepts only an increase, and only
+// half of it. The previous owner may have been the outlier.
 func (s *speed) calibrate(shown float64, known bool, accounts []*Account) {
 	switch {
-	case !known && s.slowness == s.usual: // it is new
+	case !known && s.slowness == s.usual: // the member is new
 		s.slowness, s.usual = shown, shown
 	case !known:
 		s.slowness = shown
@@ -88,7 +90,8 @@ func (s *speed) rescale(slowness float64, accounts []*Account) {
 	s.slowness = slowness
 }
 
-// medianNear returns the median. Between two in the middle, it stays near last.
+// medianNear returns the median. For an even count, it returns the value
+// closest to last between the two middle elements.
 func medianNear(list []float64, last float64) float64 {
 	if len(list)%2 == 0 {
 		list = append(list, last)

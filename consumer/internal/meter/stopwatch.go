@@ -8,9 +8,9 @@ const (
 	maxStride    = 512
 )
 
-// A Stopwatch times consecutive calls on one partition. It joins fast calls into
-// one span, as reading the clock for each would cost more than they do. A nil
-// Stopwatch does nothing. It is for one goroutine at a time.
+// A Stopwatch times consecutive calls on one partition. It joins fast calls
+// into one span, as reading the clock for each would cost more than they do. A
+// nil Stopwatch does nothing. It is not safe for concurrent use.
 type Stopwatch struct {
 	account *Account
 	span    Span
@@ -52,7 +52,7 @@ func (w *Stopwatch) Stop(records int) {
 	w.stride = int(max(1, min(maxStride, 2*int64(w.stride), int64(records)*int64(shortestSpan)/int64(max(1, took)))))
 }
 
-// Drop is Stop for a call whose end is unknown.
+// Drop is like Stop, but for a call whose end is unknown.
 func (w *Stopwatch) Drop() {
 	if w != nil && w.span.account != nil {
 		w.account.meter.Drop(&w.span)

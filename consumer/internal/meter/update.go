@@ -8,19 +8,20 @@ import (
 )
 
 const (
-	// settled is the seconds of calls after which the first estimates are over.
+	// settled is the warm-up period, in seconds with handler calls.
 	settled = 8
 	// heldUp is the seconds of arrivals that a partition may lag while its handler
 	// is idle. With more, it waits for something else, such as a retry.
 	heldUp = 2
-	// hotAfter is the seconds for which a partition must be too hot to be named.
+	// hotAfter is how many seconds a partition must stay too hot before it is
+	// reported.
 	hotAfter = 10
 )
 
 // A Reading is the state of one owned partition.
 type Reading struct {
 	Account *Account
-	End     int64 // of the log; negative if it is unknown
+	End     int64 // log end offset; negative if unknown
 	Lag     int64
 	Paused  bool
 }
@@ -48,12 +49,13 @@ func (m *Meter) Update(readings []Reading) []Result {
 		r.Account.update(dt, r.End, jumped)
 		served, calls = served+r.Account.last.seconds/dt, calls+r.Account.last.inFlight/dt
 	}
-	// Another number of slots changes costs only if calls came near it.
+	// A new slot count changes costs only if the concurrency came close to it.
 	if oldServes != m.serves && (m.active == 0 || calls > 0.5*float64(min(oldServes, m.serves))) {
 		m.recount(accounts, served > workload.TargetUtilisation*float64(min(oldSlots, m.slots)))
 	}
 	if m.opts.MaxSlots == 1 && m.opts.MaxBatch > 0 && m.owned != len(accounts) {
-		// Polls blur the costs of partitions, so a new mix is no change of speed.
+		// A poll mixes the costs of partitions, so a new mix must not count as
+		// a change of speed.
 		for _, a := range accounts {
 			a.normal, a.inherited.compared = 0, true
 		}
@@ -78,9 +80,9 @@ func (m *Meter) Update(readings []Reading) []Result {
 	return results
 }
 
-// recount drops the costs that were charged to another number of slots. If a member
-// that was measured before is now busy, the new number is rather the effect of a
-// slowdown, and the normal costs still hold.
+// recount drops the costs that were measured with the old slot count. If a
+// warmed-up member is now busy, a slowdown probably changed the count, so the
+// normal costs are kept.
 func (m *Meter) recount(accounts []*Account, busy bool) {
 	slowed := m.active > settled && !m.cpu.limits &&
 		(busy || m.speed.slowness > slowerThanExpected*m.speed.usual)
@@ -111,7 +113,7 @@ func (m *Meter) updateSlots(now time.Duration) {
 	found, peak := m.limit.update(now, m.running)
 	processors := m.cpu.update(now-m.updated, processTime(), m.calls)
 	serves := min(cmp.Or(found, unlimited), cmp.Or(processors, unlimited), cmp.Or(m.opts.MaxSlots, unlimited))
-	// Until a limit shows, only the calls that were seen at once are certain.
+	// Until a limit is detected, rely only on the observed peak concurrency.
 	if m.slots = serves; found == 0 {
 		m.slots = min(serves, max(peak, m.opts.MaxSlots))
 	}

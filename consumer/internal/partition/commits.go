@@ -56,8 +56,8 @@ func (t *Table) checkLocked(p strategy.TopicPartition, o callbacks.Offset) (wire
 }
 
 // Admit turns the application's offsets into sorted commits, and returns why it
-// refuses the others. An offset from an earlier epoch would undo a seek. Admit is
-// for the event loop.
+// refuses the others. An offset from an earlier epoch would undo a seek. Call
+// Admit on the event loop.
 func (t *Table) Admit(
 	offsets map[strategy.TopicPartition]callbacks.Offset, epochs Epochs,
 ) (list []Commit, refused map[strategy.TopicPartition]error) {
@@ -76,7 +76,7 @@ func (t *Table) Admit(
 		c := Commit{Offset: o, Rewind: t.takeRewind(p)}
 		if e := t.entries[p]; e != nil && e.owned {
 			if e.commits.request(c); c.Rewind && e.worker != nil {
-				e.worker.AutoCommitted = NoOffset // it may be undone, and due again
+				e.worker.AutoCommitted = NoOffset // this commit may overwrite it, so resend it
 			}
 		}
 		list = append(list, c)
@@ -86,7 +86,7 @@ func (t *Table) Admit(
 }
 
 // Due returns the automatic commits of workers. It leaves out those that were
-// sent before, unless they are the workers' last. It is for the event loop.
+// sent before, unless they are the workers' last. Call it on the event loop.
 func (t *Table) Due(workers []*Worker, last bool) (list []Commit) {
 	t.mu.Lock() // so that an offset and its Rewind belong to the same seek
 	defer t.mu.Unlock()
@@ -114,7 +114,8 @@ func (t *Table) Due(workers []*Worker, last bool) (list []Commit) {
 	return list
 }
 
-// takeRewind uses up a partition's right to go back. It needs t.mu held.
+// takeRewind returns and clears the flag that lets a commit lower the offset.
+// The caller must hold t.mu.
 func (t *Table) takeRewind(p strategy.TopicPartition) (rewind bool) {
 	if e := t.entries[p]; e != nil {
 		rewind, e.rewind = e.rewind, false

@@ -61,7 +61,7 @@ func (p *Partition) Pause(paused bool) {
 	p.Dispatcher.Changed()
 }
 
-// Seek ends the delivery of what was fetched, and sets where to go on.
+// Seek discards the fetched records and sets the next position.
 func (p *Partition) Seek(to callbacks.Start, epoch uint64) {
 	p.setTarget(to, epoch, func() {
 		if f := p.Fetch.Load(); f != nil {

@@ -26,8 +26,8 @@ func (p *Partition) Fill(b *fetch.Batch, records int, maxWait time.Duration) {
 	}
 }
 
-// Fill is [Partition.Fill]. It also moves the offset at which a stalled fetch
-// is reopened.
+// Fill calls [Partition.Fill]. It also moves the offset at which a stalled
+// fetch is reopened.
 func (w *Worker) Fill(b *fetch.Batch, records int, maxWait time.Duration) {
 	w.Partition.Fill(b, records, maxWait)
 	w.position = b.Next

@@ -18,10 +18,10 @@ type ParallelDispatcher interface {
 	Drain()
 	// Check reports limits that hold the partition up. The watchdog calls it.
 	Check()
-	// Absorb reports whether the dispatcher takes care of a seek, so that the
-	// partition is not to be repositioned now. It may call later to have that done.
-	// Absorb runs on the goroutine that asked for the seek, with the table's lock
-	// held.
+	// Absorb reports whether the dispatcher handles a seek itself, in which
+	// case the caller must not reposition the partition. The dispatcher may do
+	// that afterwards, by calling the function later. Absorb runs on the
+	// seeking goroutine, with the table's lock held.
 	Absorb(to callbacks.Start, later func()) bool
 }
 
@@ -42,7 +42,7 @@ func (w *Worker) drain() {
 }
 
 // flush finishes the records from before a truncation, because those below it
-// will not be read again. It returns false if the worker is to end.
+// will not be read again. It returns false if the worker must stop.
 func (w *Worker) flush() bool {
 	if w.parallel == nil {
 		return true
@@ -73,9 +73,9 @@ func (w *Worker) inherit() {
 	w.parallel.Ledger().Reset(ranges)
 }
 
-// finishedSet returns what is finished. The offset and the ranges are of one
-// instant; otherwise the next owner could repeat a key's record but skip its
-// next. It needs w.mu held.
+// finishedSet returns the finished offsets. It reads the offset and the ranges
+// atomically; otherwise the next owner could repeat one record of a key but
+// skip the next. The caller must hold w.mu.
 func (w *Worker) finishedSet(next int64) finished.Set {
 	if w.parallel != nil && w.target == nil {
 		if first, ranges := w.parallel.Ledger().Snapshot(); first != NoOffset {
@@ -98,16 +98,17 @@ func (w *Worker) limitCommit(offset int64) (int64, error) {
 	return offset, nil
 }
 
-// commitHistory is what automatic commits with finished offsets must know of the
-// other commits of an ownership. Its offsets are one too high, so that 0 is none.
+// commitHistory records earlier commits of a partition, for automatic commits
+// that carry finished ranges. It stores each offset plus one, so that 0 means
+// none.
 type commitHistory struct {
 	requested, stored int64  // the highest offsets since the last rewind
-	metadata          string // the application's
+	metadata          string // the application's commit metadata
 	inheritedAt       int64  // the offset with which another owner committed it; 0 if it is ours
 }
 
-// metadataFor returns the application's metadata for an automatic commit. That of
-// another owner describes its own offset, so it ends when the offset moves.
+// metadataFor returns the application's metadata for an automatic commit.
+// Metadata from a previous owner is dropped once the offset changes.
 func (h *commitHistory) metadataFor(offset int64) string {
 	if h.inheritedAt != 0 && h.inheritedAt != offset+1 {
 		h.metadata, h.inheritedAt = "", 0
@@ -121,7 +122,7 @@ func (h *commitHistory) request(c Commit) {
 	}
 }
 
-// store notes a commit that succeeded. One that was overtaken changed nothing.
+// store records a successful commit, unless a higher offset is already stored.
 func (h *commitHistory) store(c Commit) {
 	if c.Rewind || c.Offset.Offset >= h.stored {
 		if h.stored = c.Offset.Offset + 1; c.Worker == nil {

@@ -23,7 +23,7 @@ import (
 // Dispatch and Idle; any goroutine may call the rest.
 type Dispatcher interface {
 	// Dispatch delivers records from the front of b. It returns false if the
-	// partition's goroutine is to end.
+	// partition's goroutine must stop.
 	Dispatch(b *fetch.Batch) (more bool)
 	// Idle says that no Dispatch will follow soon.
 	Idle()
@@ -51,14 +51,14 @@ type Partition struct {
 	Progress   Progress
 	Positions  *Positions
 	Dispatcher Dispatcher
-	// Account measures the partition's load. It is nil if the member does not.
+	// Account measures the partition's load. It is nil if load is not measured.
 	Account *meter.Account
 	// Limit ends a reader's range, and is nil otherwise. It belongs to the
 	// partition's goroutine.
 	Limit *Limit
 
-	// Handlers is the context of the application's code. Reading ends earlier:
-	// when the records in flight are to be the last ones.
+	// Handlers is the context of the application's code. Reading is cancelled
+	// earlier, when no new records may be delivered.
 	Handlers, Reading context.Context
 
 	// Fetch is nil until reading has begun.
@@ -83,13 +83,13 @@ func (p *Partition) Init(handlers, reading context.Context, at strategy.TopicPar
 	p.Committed.Store(NoOffset)
 }
 
-// Stop makes the records in flight the last ones.
+// Stop stops delivery. Records in flight may finish.
 func (p *Partition) Stop() {
 	p.StopDelivery()
 	p.stopReading()
 }
 
-// StopDelivery is Stop without ending the Reading context.
+// StopDelivery is like Stop, but without ending the Reading context.
 func (p *Partition) StopDelivery() { p.stopped.Store(true) }
 
 // Stopped reports whether no further record may be delivered.

@@ -121,8 +121,8 @@ func (s *Positions) Read(p strategy.TopicPartition, b *fetch.Batch) {
 	})
 }
 
-// deliver notes the offset after the last record that became a message, and up
-// to which offset no other follows.
+// deliver records next, the offset after the last delivered record. There are
+// no records between next and through.
 func (s *Positions) deliver(p strategy.TopicPartition, next, through int64) {
 	s.with(p, func(at *position) { at.delivered, at.through = next, through })
 }

@@ -24,7 +24,7 @@ type prefetcher struct {
 type prefetch struct {
 	*fetch.Partition
 	start       callbacks.Start
-	leaderEpoch int32 // of the record before start
+	leaderEpoch int32 // leader epoch of the record before start
 	topicID     topics.ID
 }
 

@@ -60,7 +60,7 @@ func (e *entry) newEpoch() {
 }
 
 // followControl waits out a pause and follows a seek. It returns false if the
-// worker is to end.
+// worker must stop.
 func (w *Worker) followControl() bool {
 	for w.Interrupted() && w.Reading.Err() == nil {
 		switch {
@@ -100,7 +100,7 @@ func (w *Worker) followSeek() error {
 }
 
 // followTruncation follows the fetcher back to an offset, after the log has
-// become shorter. It acts as a seek. It returns false if the worker is to end.
+// become shorter. It acts as a seek. It returns false if the worker must stop.
 func (w *Worker) followTruncation(b *fetch.Batch) bool {
 	if !w.flush() {
 		return false

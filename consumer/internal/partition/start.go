@@ -67,7 +67,7 @@ func (o *Options) chooseStart(p strategy.TopicPartition, set callbacks.Start, co
 	return Start{Start: o.Topics.StartOf(p)}
 }
 
-// Track begins to track positions of partitions, so that OnAssign can commit.
+// Track begins to track the partitions' positions, so that OnAssign can commit.
 func (t *Table) Track(parts []strategy.TopicPartition, offsets Offsets) {
 	for _, p := range parts {
 		t.opts.Positions.SetTopicID(p, t.opts.Topics.ID(p.Topic))
@@ -127,7 +127,8 @@ func (o *Options) skipsUnfinished(p strategy.TopicPartition, set callbacks.Start
 	if set.From != callbacks.FromOffset {
 		return false
 	}
-	ranges, _ := finished.Decode(committed.Metadata, o.Topics.ID(p.Topic), committed.Offset) // unreadable ones are none
+	// treat unreadable as empty
+	ranges, _ := finished.Decode(committed.Metadata, o.Topics.ID(p.Topic), committed.Offset)
 	if len(ranges) == 0 || ranges[len(ranges)-1].To != set.Offset {
 		return false
 	}
@@ -164,7 +165,7 @@ type resolvedStart struct {
 }
 
 // awaitStart waits for a refused committed offset, or for a seek that makes it
-// needless. It returns false if the worker is to end.
+// needless. It returns false if the worker must stop.
 func (w *Worker) awaitStart() bool {
 	why, opts := w.refusal.Load(), &w.table.opts
 	if why == nil {
@@ -210,7 +211,7 @@ type offsetRetries struct {
 	opts *Options
 
 	mu      sync.Mutex
-	workers []*Worker // that wait
+	workers []*Worker // workers that wait for their committed offset
 	running bool
 }
 

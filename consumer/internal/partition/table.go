@@ -37,10 +37,9 @@ type Options struct {
 
 	NewDispatcher func(*Worker) Dispatcher
 	// CallReset calls the application's OnReset on the worker's goroutine. It
-	// returns false if the worker is to end.
+	// returns false if the worker must stop.
 	CallReset func(*Worker, callbacks.ResetFunc, callbacks.Reset) bool
-	// Trouble reports that a partition cannot be read for now, or with nil that
-	// it can again.
+	// Trouble reports a partition's transient error, or with nil its recovery.
 	Trouble func(strategy.TopicPartition, error)
 	// Fail and ReadFailed end Run.
 	Fail       func(error)
@@ -66,7 +65,7 @@ type entry struct {
 	// These outlive the ownership.
 	epoch     uint64  // how often the partition was repositioned
 	rewind    bool    // its next commit may go back
-	abandoned *Worker // whose handler has not returned
+	abandoned *Worker // an earlier worker whose handler has not returned
 }
 
 // An ownership lasts from OnAssign until OnRevoke or OnLost.
@@ -76,7 +75,7 @@ type ownership struct {
 	worker  *Worker // nil until OnAssign has returned
 	commits commitHistory
 
-	// These are for the worker to come.
+	// These configure the worker before it starts.
 	settled bool // OnAssign has succeeded
 	start   Start
 	refusal error // why the committed offset is unknown
@@ -94,7 +93,8 @@ func NewTable(opts Options) *Table {
 	return t
 }
 
-// entry returns a partition's entry, which it adds if needed. It needs t.mu held.
+// entry returns a partition's entry, which it adds if needed. The caller must
+// hold t.mu.
 func (t *Table) entry(p strategy.TopicPartition) *entry {
 	if t.entries[p] == nil {
 		t.entries[p] = &entry{}
@@ -102,7 +102,7 @@ func (t *Table) entry(p strategy.TopicPartition) *entry {
 	return t.entries[p]
 }
 
-// prune drops an entry that says nothing. It needs t.mu held.
+// prune drops an entry that holds no state. The caller must hold t.mu.
 func (t *Table) prune(p strategy.TopicPartition) {
 	if e := t.entries[p]; !e.owned && e.worker == nil && e.epoch == 0 && !e.rewind && e.abandoned == nil {
 		delete(t.entries, p)
@@ -135,7 +135,7 @@ func (t *Table) Remove(parts []strategy.TopicPartition) (owned []strategy.TopicP
 	return owned
 }
 
-// Forget drops what commits need to know of removed partitions.
+// Forget drops the commit state of removed partitions.
 func (t *Table) Forget(parts []strategy.TopicPartition) {
 	t.opts.Positions.forget(parts)
 	t.mu.Lock()
@@ -227,8 +227,9 @@ func (t *Table) WorkersOf(parts []strategy.TopicPartition) (list []*Worker) {
 }
 
 // Abandon gives up on a worker whose handler does not return. Its commits are
-// refused, and the partition's next worker waits for it. It calls abandoned once that is
-// in force, and returned if the worker ends after all.
+// refused, and the partition's next worker waits for it. The callback abandoned
+// runs once this takes effect, and the callback returned runs if the worker
+// ends later.
 func (t *Table) Abandon(w *Worker, abandoned, returned func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

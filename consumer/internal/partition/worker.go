@@ -30,14 +30,14 @@ type Worker struct {
 	autoMetadata  string // of that commit
 
 	table    *Table
-	cancel   context.CancelCauseFunc // of Handlers
+	cancel   context.CancelCauseFunc // cancels Handlers
 	done     chan struct{}           // closed when the goroutine has ended
 	released atomic.Bool             // OnRevoke or OnLost has returned
 	onReset  callbacks.ResetFunc     // may be nil
 	parallel ParallelDispatcher      // nil if records finish in order
 
 	refusal  atomic.Pointer[error]           // why the committed offset is unknown; nil unless it is awaited
-	resolved chan resolvedStart              // receives it
+	resolved chan resolvedStart              // receives the start once the offset is known
 	first    atomic.Pointer[fetch.Partition] // the fetch that knows the first offset
 
 	start Start // written with control.mu held, by the worker's goroutine
@@ -235,8 +235,8 @@ func (w *Worker) resumePoint(closed *fetch.Partition) callbacks.Start {
 	return w.start.Start
 }
 
-// onlyConfirmsStart reports whether a batch just says where reading began, which
-// is no progress.
+// onlyConfirmsStart reports whether a batch just says where reading began,
+// which is not progress.
 func (w *Worker) onlyConfirmsStart(f *fetch.Partition, b *fetch.Batch) bool {
 	if b.Len() > 0 || b.Rewind || w.position != NoOffset {
 		return false
@@ -312,7 +312,7 @@ func (w *Worker) Stats() Stats {
 		s.Position = state.Next // nothing is buffered or in flight, so gaps count as processed
 	case s.Position != NoOffset:
 	case offered != NoOffset:
-		s.Position = offered // a Sarama handler has no progress but its marks
+		s.Position = offered // a Sarama handler reports progress only by marking
 	case w.start.From == callbacks.FromOffset && first.Offset < w.start.Offset:
 		s.Position = w.start.Offset // the prefetch began earlier
 	case known:

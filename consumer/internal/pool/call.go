@@ -12,7 +12,7 @@ type Call struct {
 	task      *task         // nil once the call has ended
 	element   *list.Element // in queue.inFlight
 	began     time.Time
-	goroutine string // of the worker, while it occupies one
+	goroutine string // id of the worker goroutine, while the call runs on one
 
 	returned, deferred, acknowledged bool
 	err                              error
@@ -57,8 +57,8 @@ func (c *Call) Acknowledge(err error) bool {
 	return true
 }
 
-// run calls the handler, or goes on after a failed acknowledgement. It is called
-// with the pool's lock held.
+// run calls the handler, or handles a failed acknowledgement. The caller must
+// hold the pool's lock.
 func (c *Call) run() {
 	q, job := c.queue, c.task.Job
 	if !c.returned {

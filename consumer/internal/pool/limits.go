@@ -1,9 +1,10 @@
 package pool
 
-// recordOverhead is about the memory of an unfinished record, beside its bytes.
+// recordOverhead is the approximate memory of an unfinished record, excluding
+// its payload.
 const recordOverhead = 512
 
-// A Limit is what holds a queue up.
+// A Limit identifies the resource that blocks a queue.
 type Limit uint8
 
 // Values of [Limit].

@@ -25,7 +25,7 @@ const (
 type outage struct {
 	failures  int // records of all queues that failed since the last success
 	suspended []*Queue
-	probes    int // that are left in this round
+	probes    int // probe calls left in this round
 	round     int
 	timer     *time.Timer // begins the next round; nil while this one has probes
 }

@@ -20,9 +20,9 @@ type Pool struct {
 	mu       sync.Mutex // also guards the queues and their calls
 	queues   int
 	unserved int       // queues without a running call
-	turns    list.List // of *Queue: all that have work, and some that had
+	turns    list.List // of *Queue: every queue with work, and possibly idle ones
 	running  int       // calls that occupy a worker
-	returned uint64    // calls that have freed one
+	returned uint64    // count of calls that have freed their worker
 
 	idle     sync.Cond // goroutines without work wait here
 	sleeping int
@@ -156,7 +156,7 @@ func (p *Pool) occupy(q *Queue, n int) {
 	q.running += n
 }
 
-// unlocked runs the application's code.
+// unlocked runs the application's code with the pool's lock released.
 func (p *Pool) unlocked(f func()) {
 	p.mu.Unlock()
 	defer p.mu.Lock()

@@ -57,7 +57,7 @@ type Verdict uint8
 const (
 	Finish   Verdict = iota // the record counts as processed
 	Retry                   // it gets another attempt
-	Postpone                // the same, but the attempt was no failure
+	Postpone                // like Retry, but the attempt does not count as a failure
 	Leave                   // it stays unfinished, as do later records of its key
 )
 
@@ -65,7 +65,7 @@ const (
 type task struct {
 	Record
 	element   *list.Element // in queue.tasks
-	next      *task         // with the same key
+	next      *task         // the next task with the same key
 	awaitsKey bool
 	call      *Call       // in flight
 	timer     *time.Timer // for its next call
@@ -105,8 +105,8 @@ type Queue struct {
 	highest  int64
 	draining bool
 
-	barrier int64  // of the record whose handler has asked to seek; no call begins from there on
-	later   func() // that seek, until the earlier records are finished
+	barrier int64  // offset of the record whose handler called Seek; no call starts at or after it
+	later   func() // runs that seek once the earlier records are finished
 
 	failures     int // records that failed since the last success
 	suspended    bool
@@ -229,7 +229,7 @@ func (q *Queue) reportInFlight() {
 	q.opts.InFlight(oldest, q.highest)
 }
 
-// makeReady leaves it to the caller to find a worker.
+// makeReady queues a task for a worker. The caller must wake one.
 func (q *Queue) makeReady(t *task) {
 	heap.Push(&q.ready, t)
 	q.enlist()

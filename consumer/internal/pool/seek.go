@@ -25,7 +25,7 @@ type Seek struct {
 	Later func()
 }
 
-// A SeekResult says what a queue has made of a [Seek].
+// A SeekResult says how a queue handled a [Seek].
 type SeekResult struct {
 	// Reposition says that the caller must reposition the partition now, after
 	// which it drains the queue. Otherwise the queue has taken care of the seek.
@@ -37,10 +37,10 @@ type SeekResult struct {
 // Seek carries out a seek among the queue's records where it can, which keeps
 // the finished ones finished.
 //
-// A handler's seek means what it would if records ran in order: it leaves earlier
+// A handler's seek behaves as if records ran in order: it leaves earlier
 // records alone, and overrides the seeks of later ones. A seek to a delivered,
-// unfinished record counts as that record's, as a handler may seek from another
-// goroutine.
+// unfinished record is attributed to that record's handler, which may seek from
+// another goroutine.
 func (q *Queue) Seek(s Seek) SeekResult {
 	self := goroutineID()
 	q.pool.mu.Lock()
@@ -53,7 +53,7 @@ func (q *Queue) Seek(s Seek) SeekResult {
 	}
 	target, first := q.find(s.Offset), q.firstUnfinished()
 	if target != nil && (!target.called || target.skipped || s.Offset == q.barrier && target.call == nil) {
-		target = nil // no handler of it can be the caller
+		target = nil // its handler cannot be the caller
 	}
 	switch previous := q.find(s.Offset - 1); {
 	case s.Pending && (target == nil || s.Offset <= s.PendingOffset):
@@ -78,7 +78,7 @@ func onlyBlocker(previous, target *task, first int64) bool {
 		!target.failed && target.call != nil && !target.call.deferred
 }
 
-// repeat has a record that was delivered before delivered again.
+// repeat redelivers a record that was already delivered.
 func (t *task) repeat() {
 	if t.call != nil {
 		t.call.repeatRecord()
@@ -87,7 +87,7 @@ func (t *task) repeat() {
 	}
 }
 
-// seek is a seek by the call's handler.
+// seek performs a seek that the call's handler requested.
 func (c *Call) seek(s Seek) SeekResult {
 	q, own := c.queue, c.task.Offset
 	switch {
@@ -97,7 +97,7 @@ func (c *Call) seek(s Seek) SeekResult {
 	case own < q.barrier && own < s.Offset && s.Offset <= q.end:
 		return SeekResult{Skipped: q.skip(own, s.Offset)}
 	}
-	c.repeatRecord() // by the next owner, if the partition moves before the seek
+	c.repeatRecord() // the next owner repeats it if the partition moves before the seek
 	if q.barrier, q.later = own, nil; q.firstUnfinished() >= own {
 		return SeekResult{Reposition: true}
 	}

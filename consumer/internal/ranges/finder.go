@@ -20,7 +20,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// After a failed lookup, the finder waits from retryFirst to retryMost, doubling.
+// The backoff after a failed lookup doubles from retryFirst up to retryMost.
 const (
 	retryFirst = 50 * time.Millisecond
 	retryMost  = 2 * time.Second
@@ -53,7 +53,8 @@ func newFinder(opts *Options) *finder {
 
 func (f *finder) timeout() time.Duration { return f.opts.Sarama.Net.ReadTimeout }
 
-// want looks up an incarnation's bounds or, if it has them, its late end.
+// want requests an incarnation's bounds, or its lateEnd if the bounds are
+// known.
 func (f *finder) want(inc *incarnation) {
 	inc.wanted.CompareAndSwap(nil, new(time.Now()))
 	f.mu.Lock()
@@ -223,7 +224,7 @@ func (inc *incarnation) needsCommitted() bool {
 	return inc.from.From == callbacks.FromCommitted && !inc.isResolved()
 }
 
-// A lookup asks one leader.
+// A lookup requests offsets from one leader.
 type lookup struct {
 	*finder
 	asker  *transport.Asker

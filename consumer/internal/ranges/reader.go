@@ -39,7 +39,7 @@ type incarnation struct {
 	wanted   atomic.Pointer[time.Time] // when the finder was first asked for bounds
 	resolved chan struct{}             // closed when bounds is set
 	bounds   bounds
-	lateEnd  atomic.Int64 // of a range whose end time was in the future
+	lateEnd  atomic.Int64 // end offset of a range whose end time was in the future
 	endAsked bool         // lateEnd was requested; for the reader's goroutine
 
 	waiting   context.Context // ends when the reader must check its state; guarded by reader.mu
@@ -54,7 +54,7 @@ type incarnation struct {
 type bounds struct {
 	begin       int64
 	end         int64 // NoOffset if there is none, or it is not known yet
-	logEnd      int64 // when reading began
+	logEnd      int64 // log end offset when reading began
 	leaderEpoch int32 // committed with begin, or NoOffset
 }
 
@@ -183,7 +183,7 @@ func (r *reader) read(inc *incarnation) {
 }
 
 // catchUp reports that the incarnation has caught up, unless it did before. It
-// returns false if the reader's goroutine is to end.
+// returns false if the reader's goroutine must stop.
 func (r *reader) catchUp(inc *incarnation) bool {
 	return inc.caughtUp.Swap(true) || r.set.opts.CaughtUp(&r.Partition)
 }

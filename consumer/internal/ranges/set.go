@@ -71,8 +71,8 @@ type Options struct {
 	Log       *slog.Logger
 
 	NewDispatcher func(*partition.Partition) partition.Dispatcher
-	// CaughtUp and Deleted call the application on the partition's goroutine. They
-	// return false if it is to end.
+	// CaughtUp and Deleted call the application on the partition's goroutine.
+	// They return false if it must stop.
 	CaughtUp, Deleted func(*partition.Partition) bool
 
 	// Fail ends Run. The two functions after it make its public error types.
@@ -83,10 +83,10 @@ type Options struct {
 	Events
 }
 
-// Events are what a [Set] reports. They must not block.
+// Events are the notifications that a [Set] sends. They must not block.
 type Events struct {
 	topics.Events
-	Trouble         func(strategy.TopicPartition, error) // a nil error ends it
+	Trouble         func(strategy.TopicPartition, error) // reports a transient error; nil clears it
 	StartOutOfRange func(fetch.OutOfRangeReport)
 	Ended           func(p strategy.TopicPartition, next int64)
 }
@@ -139,7 +139,8 @@ func (s *Set) FindOffsets(ctx context.Context) {
 	resuming.Wait()
 }
 
-// find looks up an incarnation's bounds or, if it has them, its late end.
+// find requests an incarnation's bounds, or its lateEnd if the bounds are
+// known.
 func (s *Set) find(inc *incarnation) {
 	if inc.needsCommitted() {
 		s.resumer.want(inc)
@@ -165,7 +166,7 @@ func (s *Set) Started() bool {
 	return s.started
 }
 
-// Stop makes the records in flight the last ones.
+// Stop stops delivery. Records in flight may finish.
 func (s *Set) Stop() {
 	for _, r := range s.list() {
 		r.Stop()
@@ -178,7 +179,7 @@ func (s *Set) Complete() <-chan struct{} { return s.complete }
 // Done returns a channel that is closed when all handlers have returned.
 func (s *Set) Done() <-chan struct{} { return wait.Done(&s.working) }
 
-// Incomplete reports whether a range with an end was not read to it.
+// Incomplete reports whether any bounded range was not read to its end.
 func (s *Set) Incomplete() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -251,15 +252,15 @@ func (s *Set) CheckCompaction() {
 	}
 }
 
-// Report acts on a report of the fetcher. It returns false for one that is no
-// news to the application.
+// Report handles a report from the fetcher. It returns false if the application
+// need not see the report.
 func (s *Set) Report(report fetch.Report) (news bool) {
 	switch r := report.(type) {
 	case fetch.Trouble:
 		if errors.Is(r.Err, fetch.ErrUnauthorized) && s.reader(r.Partition) != nil {
 			s.opts.failRange(r.Partition, topics.ErrUnauthorized) // a member would wait, as it has other topics
 		}
-		return !errors.Is(r.Err, fetch.ErrNoRecords) // that ends a range, or passes
+		return !errors.Is(r.Err, fetch.ErrNoRecords) // that error either ends the range or clears
 	case fetch.OutOfRangeReport:
 		if reader := s.reader(r.Partition); reader != nil && r.Wanted > r.End {
 			reader.noteTruncation(r.Wanted, r.End, fmt.Errorf(

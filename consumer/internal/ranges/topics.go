@@ -77,8 +77,8 @@ func (s *Set) Refreshed(settled bool) {
 
 func (s *Set) failTopic(topic string, err error) { s.opts.Fail(s.opts.RangeError(topic, -1, err)) }
 
-// restart reads a deleted or recreated topic from its beginning. A range with an
-// end can no longer reach it, which ends Run.
+// restart reads a deleted or recreated topic from its beginning. A bounded
+// range can no longer be completed, which ends Run.
 func (s *Set) restart(topic string) {
 	for _, r := range s.list() {
 		if r.At.Topic != topic {
@@ -124,7 +124,8 @@ func (s *Set) wantedBeyond(topic string, partitions int32) (list []int32) {
 	return list
 }
 
-// dropBeyond stops reading partitions that a recreated topic lacks, but for keep.
+// dropBeyond stops reading partitions that a recreated topic lacks, except
+// those in keep.
 func (s *Set) dropBeyond(topic string, partitions int32, keep []int32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

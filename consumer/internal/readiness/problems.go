@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// Problems are what keeps work from progressing right now, each under a key of
-// its reporter's choice. The zero value is empty. It is safe for concurrent use.
+// Problems holds the current reasons for not being ready, under keys that
+// callers choose. The zero value is empty. It is safe for concurrent use.
 type Problems struct {
 	mu  sync.Mutex
 	all map[any]problem
@@ -52,7 +52,8 @@ func (p *Problems) During(grace time.Duration, err error) (over func()) {
 	return func() { p.Clear(key) }
 }
 
-// Call runs the application's code, which is a problem if it takes long.
+// Call runs the application's code, and records a problem while it runs longer
+// than grace.
 func (p *Problems) Call(what string, grace time.Duration, f func() error) error {
 	defer p.During(grace, fmt.Errorf("consumer: %s has not returned for %v", what, grace))()
 	return f()

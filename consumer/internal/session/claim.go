@@ -97,13 +97,14 @@ func (c *claim) consume(a *attempt) {
 	s.end(sarama.ErrSessionConsumeClaimExited)
 }
 
-// supervise calls ConsumeClaim until the claim ends, or the failure policy says so.
+// supervise calls ConsumeClaim repeatedly, until the claim ends or the failure
+// policy gives up.
 func (c *claim) supervise(a *attempt) {
 	r, f, m := c.session.parent, c.feed, &c.session.parent.member
 	for tries := 1; ; {
 		marked, offers := r.markOf(f), f.offers.Load()
 		recovered := time.AfterFunc(m.FailingTime, func() {
-			if f.offers.Load() == offers { // without records there is nothing to fail at
+			if f.offers.Load() == offers { // a claim without new records counts as recovered
 				m.Problems.Clear(c)
 			}
 		})
@@ -134,7 +135,7 @@ func (c *claim) supervise(a *attempt) {
 // An attempt is one call of ConsumeClaim, and its sarama.ConsumerGroupClaim.
 type attempt struct {
 	claim      *claim
-	ctx        context.Context // its end closes messages
+	ctx        context.Context // messages is closed when ctx ends
 	cancel     context.CancelFunc
 	initial    int64
 	messages   chan *sarama.ConsumerMessage

@@ -14,7 +14,8 @@ type Record struct {
 	Message *sarama.ConsumerMessage
 }
 
-// A Dispatcher hands one worker's records to whichever attempt its feed has.
+// A Dispatcher passes one worker's records to the partition's current
+// ConsumeClaim call.
 type Dispatcher struct {
 	worker *partition.Worker
 	run    *Run
@@ -103,7 +104,8 @@ func (d *Dispatcher) offer(record Record) bool {
 }
 
 // Idle implements [partition.Dispatcher]. A stopped worker's last call ends the
-// claim. It waits for a supervised one, which so has a handler's time to drain.
+// claim. Idle waits for a supervised claim, which therefore gets the same drain
+// timeout as a handler.
 func (d *Dispatcher) Idle() {
 	if !d.findFeed() {
 		return

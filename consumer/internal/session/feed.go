@@ -12,18 +12,18 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A feed is a partition, for as long as the member owns it.
+// A feed holds a partition's state for as long as the member owns it.
 type feed struct {
 	at strategy.TopicPartition
 
 	// These are guarded by Run.mu.
 	mark      mark
 	start     callbacks.Start // applies while nothing is marked; writers also hold handing
-	committed int64           // when start was chosen, or none
+	committed int64           // the committed offset when start was chosen, or none
 	session   *session        // the latest that claimed it, or nil
 	claim     *claim          // the latest, or nil
 	leaving   bool            // it gets no further claim
-	used      bool            // a Consume session has had it
+	used      bool            // a Consume session has claimed it
 
 	attempt   atomic.Pointer[attempt] // the latest, or nil
 	attempted wait.Signal
@@ -37,7 +37,7 @@ type feed struct {
 	// handing is held while a record is offered. Its holder lets go when the attempt ends.
 	handing  sync.Mutex
 	position callbacks.Start // of the next record
-	first    int64           // the offset that start has led to, or none
+	first    int64           // the offset that start resolved to, or none
 }
 
 func newFeed(p strategy.TopicPartition, from partition.Start, metadata string) *feed {
@@ -52,7 +52,7 @@ func newFeed(p strategy.TopicPartition, from partition.Start, metadata string) *
 	return f
 }
 
-// initialOffset is a start in Sarama's terms.
+// initialOffset converts a start to a Sarama initial offset.
 func initialOffset(s callbacks.Start) int64 {
 	switch s.From {
 	case callbacks.FromOffset:
@@ -64,8 +64,9 @@ func initialOffset(s callbacks.Start) int64 {
 	return sarama.OffsetOldest
 }
 
-// moveToMarkLocked makes the mark the next record, and returns the attempt's
-// InitialOffset. Fetched records are kept if all that were taken are marked.
+// moveToMarkLocked seeks to the marked offset, and returns the attempt's
+// InitialOffset. Prefetched records are kept if every delivered record was
+// marked.
 func (f *feed) moveToMarkLocked(m *Member) int64 {
 	f.handing.Lock()
 	defer f.handing.Unlock()
@@ -86,8 +87,8 @@ func (f *feed) moveToMarkLocked(m *Member) int64 {
 	return initial
 }
 
-// lastTaken is for an attempt that has ended. ConsumeClaim may return before the
-// worker has noted its last record.
+// lastTaken returns the last offset that an ended attempt received. It locks,
+// because ConsumeClaim may return before the worker has recorded that offset.
 func (f *feed) lastTaken() int64 {
 	f.handing.Lock()
 	defer f.handing.Unlock()

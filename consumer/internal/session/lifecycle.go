@@ -14,11 +14,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A failed Setup is retried after retryFirst to retryMost, doubling.
+// The backoff after a failed Setup doubles from retryFirst up to retryMost.
 const retryFirst, retryMost = 100 * time.Millisecond, 10 * time.Second
 
 // Consume runs one session, and returns the errors that Sarama's Consume would.
-// It has not begun if ctx ends before Setup. Calls must not overlap.
+// Began is false if ctx ends before Setup. Calls must not overlap.
 func (r *Run) Consume(ctx context.Context, h sarama.ConsumerGroupHandler) (began bool, err error) {
 	for {
 		s := r.begin(ctx, h)
@@ -154,7 +154,7 @@ func (s *session) run(before func()) error {
 		s.tellAssign(nil)
 		<-s.over.Done()
 	}
-	s.identity() // for the last time
+	s.identity() // refresh the identity one last time
 	s.end(nil)
 	r.mu.Lock() // no claim starts after this
 	running := wait.Done(&s.claiming)
@@ -164,7 +164,7 @@ func (s *session) run(before func()) error {
 	return err
 }
 
-// call makes the member not ready while f takes too long.
+// call runs f, and fails the readiness check while f is overdue.
 func (s *session) call(name string, f func() error) error {
 	m := &s.parent.member
 	defer m.Problems.During(m.SlowCall, fmt.Errorf("consumer: %s has not returned", name))()

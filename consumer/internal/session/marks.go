@@ -14,7 +14,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A mark is where a partition is to go on.
+// A mark is a partition's marked offset, at which consumption resumes.
 type mark struct {
 	offset    int64 // negative if there is none
 	metadata  string
@@ -35,18 +35,19 @@ func (r *Run) mark(s *session, p strategy.TopicPartition, offset int64, metadata
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	f := r.claimedLocked(s, p)
-	// A mark beyond what was offered is of a record from before a truncation.
+	// A mark beyond the offered records refers to a record from before a
+	// truncation.
 	if f == nil || offset <= f.mark.offset || f.mark.truncated && offset > f.offered.Load()+1 {
 		return
 	}
 	m := &f.mark
 	m.offset, m.metadata, m.moved, m.dirty = offset, metadata, true, true
-	r.member.Problems.Clear(f.claim) // a ConsumeClaim that has failed is past that
+	r.member.Problems.Clear(f.claim) // a new mark shows that a failed ConsumeClaim has recovered
 	f.timer.marked(offset)
 }
 
-// reset takes a mark back. As after a seek, the next commit may go back, and
-// one that is on its way is refused.
+// reset moves a mark backwards. As after a seek, the next commit may lower the
+// offset, and a queued commit is refused.
 func (r *Run) reset(s *session, p strategy.TopicPartition, offset int64, metadata string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -136,7 +137,8 @@ func (r *Run) noteUnsentLocked(f *feed, cause error) {
 	}
 }
 
-// commit commits the marks of some feeds, or with nil of all. It reports what fails.
+// commit commits the marks of the given feeds, or of all if feeds is nil. It
+// reports failures.
 func (r *Run) commit(ctx context.Context, feeds []*feed) {
 	m := &r.member
 	r.mu.Lock()

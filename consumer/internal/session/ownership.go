@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	// setupPatience is how long OnAssign waits for Setup, whose error is then its own.
+	// setupPatience is how long OnAssign waits for Setup, in order to return
+	// its error.
 	setupPatience = time.Second
 	// sessionShare is the part of a revocation that a Consume session may take to
 	// end. Sarama allows the whole rebalance timeout.
@@ -237,14 +238,14 @@ func (r *Run) lost(ctx context.Context, l *callbacks.Loss) error {
 	}
 	grace := shutdown.Grace
 	if l.Reason == callbacks.LossUndrained {
-		grace = 0 // it has had its time
+		grace = 0 // the claim has already used its drain timeout
 	}
 	waiting, cancel := context.WithTimeout(ctx, grace)
 	defer cancel()
 	r.awaitClaims(waiting, leaving, nil)
 	cause := assignment.LossError(l.Reason)
 	if l.Reason == callbacks.LossDeleted {
-		cause = nil // there is nothing to commit for
+		cause = nil // the offsets are no longer needed
 	}
 	r.forget(leaving, cause)
 	return r.awaitSession(ctx, s, true)
@@ -313,7 +314,7 @@ func (r *Run) awaitSession(ctx context.Context, s *session, last bool) error {
 		s.windDownLocked()
 	}
 	if !last || r.supervised() && r.keepsFeedsLocked() {
-		s.listClaimsLocked() // otherwise Cleanup sees what there was
+		s.listClaimsLocked() // an ending session keeps its old claims for Cleanup
 	}
 	s.awaited = s.over.Err() != nil
 	awaited, inSetup := s.awaited, !s.open

@@ -58,7 +58,7 @@ type Provided struct {
 	Run                         *Run
 }
 
-// A Loop is the member's event loop, as a [Run] needs it.
+// A Loop is the part of the member's event loop that a [Run] uses.
 type Loop interface {
 	Identity() (memberID string, generation int32)
 	LossReason() callbacks.LossReason
@@ -111,7 +111,7 @@ type Failure struct {
 // A Run holds the sessions of one member.
 type Run struct {
 	opts    Options
-	member  Member // read it only after Bind, which anything that sets ready follows
+	member  Member // set by Bind, which runs before ready becomes true
 	changed wait.Signal
 	warning sync.Once
 

@@ -15,12 +15,13 @@ import (
 type session struct {
 	parent  *Run
 	handler sarama.ConsumerGroupHandler
-	setup   chan error // of the OnAssign that caused it, or nil
+	setup   chan error // reports Setup's result to the waiting OnAssign, or nil
 
 	ctx    context.Context
 	cancel context.CancelCauseFunc
-	// over ends when Cleanup is due. For a supervised handler that is later than the
-	// end of ctx may be: within the revocation, which reports Cleanup's error.
+	// over is cancelled when Cleanup is due. For a supervised handler this may
+	// be after ctx ends: Cleanup runs during the revocation, which reports its
+	// error.
 	over    context.Context
 	setOver context.CancelFunc
 	done    chan struct{} // closed after Cleanup
@@ -68,7 +69,8 @@ func (s *session) end(cause error) {
 	s.setOver()
 }
 
-// identity follows the member's in a cooperative group, until the session ends.
+// identity returns the session's member id and generation. In a cooperative
+// group they track the member's until the session ends.
 func (s *session) identity() *identity {
 	m := &s.parent.member
 	if id, generation := m.Loop.Identity(); !m.Eager && s.ctx.Err() == nil && generation != strategy.NoGeneration {
@@ -125,8 +127,9 @@ func (s *session) MarkMessage(m *sarama.ConsumerMessage, metadata string) {
 	s.MarkOffset(m.Topic, m.Partition, m.Offset+1, metadata)
 }
 
-// A claimSession is what a supervised ConsumeClaim gets. It ends with the claim, and
-// no longer marks its partition once that has left.
+// A claimSession is the session passed to a supervised ConsumeClaim. It ends
+// with the claim, and ignores marks for its partition once that is no longer
+// owned.
 type claimSession struct {
 	*session
 	claim *claim

@@ -7,9 +7,10 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/meter"
 )
 
-// A claimTimer times a ConsumeClaim, which has no calls. A record takes until the
-// handler takes the next. If there is no next, it takes until it is marked,
-// provided that the handler marks every record. It does nothing without a stopwatch.
+// A claimTimer estimates the time per record in ConsumeClaim, which has no
+// per-record calls. A record's time ends when the handler receives the next
+// record. If none follows, it ends at the mark, provided that the handler marks
+// every record. The timer does nothing without a stopwatch.
 type claimTimer struct {
 	on          atomic.Bool // it has a stopwatch
 	mu          sync.Mutex

@@ -94,7 +94,7 @@ func (s *State) Deadline(t time.Time) time.Time {
 	return t
 }
 
-// leaveBy is when the time for leaving the group begins.
+// leaveBy returns when shutdown must start to leave the group.
 func (s *State) leaveBy() time.Time { return s.deadline.Add(-s.leaving) }
 
 // Step returns the context for a step that may begin before shutdown does. The
@@ -181,7 +181,8 @@ func (s *State) Release() {
 	s.cancelCallbacks(nil)
 }
 
-// AwaitWorkers is [AwaitCancelled] for the Workers, but it keeps the deadline.
+// AwaitWorkers calls [AwaitWithin] for the Workers. It waits for [Grace], or
+// until the shutdown deadline if that is sooner.
 func (s *State) AwaitWorkers() error {
 	const least = 20 * time.Millisecond // for goroutines that are about to end
 	return AwaitWithin(wait.Done(&s.Workers), max(time.Until(s.Deadline(time.Now().Add(Grace))), least))
@@ -190,7 +191,7 @@ func (s *State) AwaitWorkers() error {
 // AwaitCancelled gives handlers whose context has ended [Grace] to return.
 func AwaitCancelled(done <-chan struct{}) error { return AwaitWithin(done, Grace) }
 
-// AwaitWithin is [AwaitCancelled] with another time limit.
+// AwaitWithin is like [AwaitCancelled], but with another time limit.
 func AwaitWithin(done <-chan struct{}, limit time.Duration) error {
 	select {
 	case <-done:

@@ -40,7 +40,7 @@ type baseline struct {
 	firstAdded int32
 	checked    bool // the group's offsets were taken into account
 	stored     bool // the group has a marker, or an offset for each partition
-	saved      bool // the group's offsets tell a new member of the added partitions
+	saved      bool // a new member can infer the added partitions from the group's offsets
 }
 
 // A commitFunc commits offsets, and returns a code for each.
@@ -92,8 +92,8 @@ func (w *Watcher) warnUnmarked(names []string, err error) {
 		"topics", names, "error", err)
 }
 
-// offsetsShowAge reports whether a new member takes any offset of a topic to
-// mean that its other partitions were added.
+// offsetsShowAge reports whether one committed offset in a topic makes a new
+// member treat the topic's uncommitted partitions as added.
 func (w *Watcher) offsetsShowAge() bool {
 	return w.opts.Start.From == callbacks.FromLatest || w.opts.StoreBaselines
 }
@@ -199,8 +199,8 @@ func (w *Watcher) unmarkedLocked() []string {
 
 // CheckOffsets asks whether the group has read topics before, once per topic.
 func (w *Watcher) CheckOffsets(ctx context.Context, names []string) error {
-	// Other starts do not depend on when they are resolved, so a leader's word is
-	// enough for them.
+	// Other starts resolve to the same offset at any time, so the leader's
+	// baselines are enough for them.
 	if !w.UsesBaselines() || !w.offsetsShowAge() {
 		return nil
 	}
@@ -243,7 +243,7 @@ func (w *Watcher) checkEarly(ctx context.Context) {
 	w.mu.Lock()
 	unmarked := w.unmarkedLocked()
 	w.mu.Unlock()
-	_, _ = w.readMarkers(ctx, unmarked) // the same
+	_, _ = w.readMarkers(ctx, unmarked) // FindAdded retries this too
 }
 
 // ShareBaselines adds the leader's baselines to each member's hints, for the

@@ -50,9 +50,9 @@ func (w *Watcher) subscribedLocked() []string {
 type View struct {
 	Denied     []string // subscribed topics that the user may not describe
 	Subscribed []string
-	Deleted    []string // topics of the pattern, since the previous view
+	Deleted    []string // matched topics deleted since the previous view
 	Matched    []string // subscribed topics that only the pattern selects
-	Unmarked   []string // subscribed topics of which only other members can know that they are new
+	Unmarked   []string // subscribed topics that may be new to the group but have no marker
 	Created    []string // those of Matched that appeared while the member had the pattern
 	Regex      string   // the pattern for a broker; "" if it would select other topics there
 	Known      []Topic

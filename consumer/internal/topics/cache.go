@@ -105,8 +105,8 @@ func (c *Cache) ByLeader(
 // RefreshSoon asks the watcher for a refresh, and does not wait for it.
 func (c *Cache) RefreshSoon() { c.soon.Notify() }
 
-// RefreshElsewhere is RefreshSoon at another broker, as the usual one may be
-// behind.
+// RefreshElsewhere is like RefreshSoon, but at another broker, as the usual one
+// may be behind.
 func (c *Cache) RefreshElsewhere() {
 	c.client.rotate()
 	c.RefreshSoon()

@@ -118,10 +118,11 @@ func (c *client) fetchOnce(ctx context.Context, names []string, keep metadata.Fi
 	return s, nil
 }
 
-// verify asks other brokers about expected topics that s lacks, or has with
-// another id or, without ids, fewer partitions. Believing that costs the consumer
-// its positions, and one broker's metadata may be stale. So a topic stays as
-// known while any broker has it.
+// verify asks other brokers about expected topics that look deleted or
+// recreated in s. Without topic ids, fewer partitions indicate a recreation.
+// One broker's metadata may be stale, and trusting it would discard the
+// consumer's positions. So a topic stays unchanged while any broker still has
+// it.
 func (c *client) verify(ctx context.Context, s *snapshot) {
 	expected := c.expected()
 	has := func(s *snapshot, name string) bool {

@@ -11,8 +11,9 @@ import (
 const (
 	// freshFor is how long metadata serves a rebalance without a new request.
 	freshFor = time.Second
-	// A confirmation takes at most confirmTimeout and confirmAttempts requests.
-	// Brokers that are behind, or deny access, never settle a doubt.
+	// A confirmation takes at most confirmTimeout and confirmAttempts requests,
+	// because a broker with stale metadata or a missing ACL may never give a
+	// clear result.
 	confirmTimeout  = time.Second
 	confirmAttempts = 4
 )
@@ -21,8 +22,8 @@ const (
 // the deleted partitions once the member has the result. Another member may have
 // seen a deletion or recreation first, and started this rebalance because of it.
 //
-// Revoked says that the group is taking the partitions away. Then the leader has
-// seen the same, so one broker's word is enough.
+// Revoked says that the group is revoking the partitions. The leader has then
+// seen the same change, so one broker's response is enough.
 func (w *Watcher) Confirm(
 	ctx context.Context, parts []strategy.TopicPartition, revoked bool,
 ) (deleted []strategy.TopicPartition) {

@@ -12,9 +12,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A member that shuts down may be the only one to know of added partitions. It
-// marks them, but a commit cannot be made conditional. So it first makes sure
-// that nobody else can commit a partition, and then checks that it is vacant.
+// A member that shuts down may be the only one that knows about added
+// partitions, so it commits markers for them. Kafka has no conditional commit.
+// The member therefore first ensures that nobody else can commit a partition,
+// and then checks that it has no offset.
 
 // departureTimeout is how long shutdown waits for each request about markers.
 const departureTimeout = 2 * time.Second
@@ -26,8 +27,8 @@ type Reserve func(context.Context, []strategy.TopicPartition) (reserved []strate
 // UsesBaselines reports whether added partitions start elsewhere than others.
 func (w *Watcher) UsesBaselines() bool { return w.opts.Start.From != callbacks.FromEarliest }
 
-// MarkBeforeLeaving refreshes the metadata once more, and marks the added
-// partitions of which the group's offsets say nothing.
+// MarkBeforeLeaving refreshes the metadata once more, and commits markers for
+// added partitions that the group's offsets do not reveal.
 func (w *Watcher) MarkBeforeLeaving(ctx context.Context, reserve Reserve) {
 	refreshing, cancel := context.WithTimeout(ctx, departureTimeout)
 	defer cancel()

@@ -8,7 +8,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestDescribe has a topic with a partition that nobody leads, and another that is told out of order.
+// One partition has no leader, and another is listed out of order.
 func TestDescribe(t *testing.T) {
 	m := &metadata.Topic{Name: "orders", Partitions: []metadata.Partition{
 		{Partition: 2, Leader: 3, Replicas: []int32{3, 1}},

@@ -31,7 +31,7 @@ type Listener interface {
 // A Change says how a topic differs from what was known of it.
 type Change uint8
 
-// The kinds of change. Growth alone is none.
+// Values of [Change]. A topic that only grows is Unchanged.
 const (
 	Unchanged Change = iota
 	Found            // it was missing

@@ -56,7 +56,7 @@ func TestPatternMatches(t *testing.T) {
 	}
 }
 
-// What is wrong with a pattern is told with where it is, all of it.
+// Every error in a pattern is reported, with its location.
 func TestPatternCompile(t *testing.T) {
 	for _, test := range []struct {
 		pattern expressions

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// After [Watcher.Refresh] come followUps more refreshes. The first waits
-	// minInterval, and each further one twice as long.
+	// [Watcher.Refresh] schedules followUps more refreshes. The delay between
+	// them starts at minInterval and doubles.
 	followUps   = 4
 	minInterval = 100 * time.Millisecond
 )
@@ -32,10 +32,10 @@ type Options struct {
 
 	// Owned returns the member's partitions, which are expected to exist.
 	Owned func() []strategy.TopicPartitions
-	// Changed has the member read [Watcher.View]. With wait set, it returns
-	// only when the member has.
+	// Changed asks the member to read [Watcher.View]. With wait set, it returns
+	// only after the member has done so.
 	Changed func(wait bool)
-	// RefreshedForJoin ends what [Watcher.RefreshForJoin] began.
+	// RefreshedForJoin is called when a [Watcher.RefreshForJoin] completes.
 	RefreshedForJoin func()
 
 	// StoreBaselines says that no leader tells the member which partitions were
@@ -47,8 +47,8 @@ type Options struct {
 	Events
 }
 
-// Events are what a [Watcher] reports. It calls them with its lock held, so they
-// must not block.
+// Events are the notifications that a [Watcher] sends. It calls them with its
+// lock held, so they must not block.
 type Events struct {
 	Missing     func(topic string)
 	Found       func(topic string, partitions int32)
@@ -93,7 +93,7 @@ func NewWatcher(c *Cache, opts Options) *Watcher {
 	return w
 }
 
-// Start fetches the first metadata. Missing topics are no error. Without a
+// Start fetches the first metadata. Missing topics are not an error. Without a
 // pattern, it is an error if the user may see none of the topics.
 func (w *Watcher) Start(ctx context.Context) error {
 	close(w.started)

@@ -84,7 +84,7 @@ func there(list ...Topic) map[string]Topic {
 	return m
 }
 
-// TestPatternTopicsComeAndGo has topics of a pattern come and go, be refused, and be known to some brokers only.
+// Matching topics are created, deleted, denied, and known to only some brokers.
 func TestPatternTopicsComeAndGo(t *testing.T) {
 	f := newFixture(t, []string{"named"}, expressions{Match: []string{"a.*"}})
 	f.sees(there(is("a1", 2, 1), is("named", 1, 9)))
@@ -98,7 +98,7 @@ func TestPatternTopicsComeAndGo(t *testing.T) {
 		}
 	}
 
-	// Once is not enough to be gone.
+	// A topic that is missing from one response does not count as deleted.
 	f.sees(there(is("a1", 3, 1), is("named", 1, 9)))
 	f.expect(true, []string{"a1", "a2", "named"}, nil)
 	f.sees(there(is("a1", 3, 1), is("a2", 1, 2), is("named", 1, 9)))
@@ -114,8 +114,8 @@ func TestPatternTopicsComeAndGo(t *testing.T) {
 	f.sees(there(is("a1", 3, 4), is("a2", 1, 2), is("named", 1, 9)))
 	f.expect(false, []string{"a1", "a2", "named"}, nil, "TopicRecreated{a1 3}")
 
-	// What the user may not see any more is given up, if it is the pattern's, and is not gone; what is named
-	// is told once.
+	// A matched topic that loses its ACL is unsubscribed, but not treated as
+	// deleted. A named topic is reported once.
 	for range 2 {
 		f.sees(there(is("a1", 3, 4)), "a2", "named")
 	}
@@ -124,7 +124,6 @@ func TestPatternTopicsComeAndGo(t *testing.T) {
 		"TopicsMatched{[a1] [] [a2]}")
 }
 
-// TestLastMatchIsDeleted has the last topic of a pattern go.
 func TestLastMatchIsDeleted(t *testing.T) {
 	f := newFixture(t, nil, expressions{Match: []string{"a.*"}})
 	f.sees(there(is("a1", 2, 1)))
@@ -136,7 +135,8 @@ func TestLastMatchIsDeleted(t *testing.T) {
 	f.expect(false, nil, nil)
 }
 
-// TestSubscribe changes what is read. What was known stays, so that only what is new is new.
+// Changing the subscription keeps the known topics, so they do not count as
+// newly created.
 func TestSubscribe(t *testing.T) {
 	f := newFixture(t, []string{"named", "missing"}, expressions{Match: []string{"a.*"}})
 	f.sees(there(is("a1", 2, 1), is("a2", 2, 2), is("named", 2, 9)))
@@ -156,7 +156,7 @@ func TestSubscribe(t *testing.T) {
 	f.expect(true, []string{"a2"}, nil)
 }
 
-// TestEvicts keeps nothing of topics that have gone for good.
+// Deleted topics are eventually evicted from the cache.
 func TestEvicts(t *testing.T) {
 	f := newFixture(t, nil, expressions{Match: []string{"a.*"}})
 	for i := range 100 {
@@ -178,8 +178,7 @@ func TestEvicts(t *testing.T) {
 	}
 }
 
-// TestDecodeAllTopics has a list of all topics in which some make no sense, which is no reason to know
-// nothing of the others.
+// Invalid topics in a full listing do not hide the valid ones.
 func TestDecodeAllTopics(t *testing.T) {
 	resp := &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{
 		listedTopic("ax", 1, 0), listedTopic("a1", 1, 0), listedTopic("a2", 0, sarama.ErrUnknown),
@@ -230,8 +229,8 @@ func listedTopic(name string, partitions int32, code sarama.KError) kmsg.Metadat
 	return t
 }
 
-// A broker that has not heard of new partitions yet does not delete them. Without ids, fewer partitions are
-// the only sign of a new topic.
+// A broker that has not heard of new partitions yet does not delete them.
+// Without ids, fewer partitions are the only sign of a new topic.
 func TestFewerPartitionsSeen(t *testing.T) {
 	for _, test := range []struct {
 		first, then ID
@@ -246,8 +245,8 @@ func TestFewerPartitionsSeen(t *testing.T) {
 	}
 }
 
-// A partition that a broker does not tell of is deleted only if that cannot be because the broker is behind,
-// or refuses.
+// A partition that is missing from the metadata counts as deleted only if
+// neither a stale broker nor a missing ACL explains it.
 func TestUnknownIsNotDeleted(t *testing.T) {
 	f := newFixture(t, []string{"behind", "missing", "refused", "without-id"}, expressions{})
 	f.sees(there(is("behind", 2, 1), is("without-id", 2, 0)), "refused")

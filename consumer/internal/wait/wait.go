@@ -1,4 +1,5 @@
-// Package wait has the ways of waiting that the consumer's packages share.
+// Package wait has the backoff and synchronisation helpers that the consumer's
+// packages share.
 package wait
 
 import (

@@ -31,22 +31,24 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// What [Timing] is by default.
+// Defaults for [Timing].
 const (
 	After = 400 * time.Millisecond
 	Grace = 60 * time.Millisecond
 )
 
-// Timing is that of the second round. Zero values are the defaults.
+// Timing schedules the second rebalance. Zero values select the defaults.
 type Timing struct {
-	After time.Duration // from the assignment until those join that give nothing up, to connect and read ahead; [After]
-	Grace time.Duration // how much longer the others go on, so that they join last; [Grace]
-	// Heartbeat is how often members that do not follow ask whether there is a round: in a group that has some, the grace is at least that
-	// long, as the round would wait for them with partitions already given up. 3.2 s
+	After time.Duration // time to prefetch before members that lose nothing rejoin; default [After]
+	Grace time.Duration // extra delay for members that lose partitions, so that they rejoin last; default [Grace]
+	// Heartbeat is the assumed heartbeat interval of members that ignore hints.
+	// If the group has any, the grace is at least this long, or revoked
+	// partitions would sit idle until they rejoin. The default is 3.2 s.
 	Heartbeat time.Duration
 }
 
-// longest is more than members wait in any case, and less than what can be written.
+// longest caps the delays. It exceeds any member's wait, and still fits the
+// encoding.
 const longest = 24 * time.Hour
 
 func (t *Timing) fill() {
@@ -61,18 +63,20 @@ func (t *Timing) fill() {
 	}
 }
 
-// Announce returns what to say to each member that follows, nil if nothing is withheld. The assignment is the one of g that j's members asked
-// for.
+// Announce returns the hints for each member that supports them, or nil if no
+// partition is withheld. The arguments must describe the same rebalance.
 //
-// The second round has no time if that would not help: if a member that does not follow is to give something up, which it does at once, or
-// if all that is withheld is being released already, by members that join as soon as they can. Others then look for it by heartbeats.
+// The second rebalance is left unscheduled in two cases. A member that ignores
+// hints may lose a partition, which it revokes immediately. Or all withheld
+// partitions may already be in revocation, after which their owners rejoin.
+// Other members then learn of the rebalance from heartbeats.
 func Announce(j *protocol.Join, g *strategy.Group, a *strategy.Assignment, timing Timing) map[string]protocol.UserData {
 	if !a.Withholds() {
 		return nil
 	}
 	t, err := strategy.Tabulate(g)
 	if err != nil {
-		return nil // the assignment would not be there either
+		return nil // an invalid group would not have been assigned
 	}
 	timing.fill()
 	s := withheldPartitions{join: j, table: t, timing: timing, coming: map[string][]strategy.TopicPartition{}}
@@ -92,16 +96,17 @@ type withheldPartitions struct {
 	table  *strategy.Table
 	timing Timing
 
-	foreign   bool                                 // some member does not follow
-	follows   map[string]bool                      // who does, by member
-	releasing map[strategy.TopicPartition]bool     // on the way out already
-	coming    map[string][]strategy.TopicPartition // to come to whom
+	foreign   bool                                 // some member ignores hints
+	follows   map[string]bool                      // members that support hints
+	releasing map[strategy.TopicPartition]bool     // partitions already being revoked
+	coming    map[string][]strategy.TopicPartition // incoming partitions, by member
 
-	fresh  bool // something is withheld whose owner learns of it only now
-	atOnce bool // such an owner does not follow: what it gives up is away from now on
+	fresh  bool // an owner first learns of a revocation from this assignment
+	atOnce bool // such an owner ignores hints, and so revokes immediately
 }
 
-// members looks at who is there.
+// members records which members support hints, and which partitions they are
+// releasing.
 func (s *withheldPartitions) members() {
 	s.follows, s.releasing = map[string]bool{}, map[strategy.TopicPartition]bool{}
 	for i := range s.join.Members {
@@ -116,7 +121,7 @@ func (s *withheldPartitions) members() {
 	}
 }
 
-// look is about one partition that is withheld.
+// look records one withheld partition.
 func (s *withheldPartitions) look(u *strategy.Unassigned) {
 	p := strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}
 	if u.For != "" && s.follows[u.For] {
@@ -130,13 +135,13 @@ func (s *withheldPartitions) look(u *strategy.Unassigned) {
 	case owner >= 0:
 		s.fresh = true
 		s.atOnce = s.atOnce || !s.follows[s.table.Group.Members[owner].ID]
-	case owner == strategy.Disputed: // by whom is not worth finding out
+	case owner == strategy.Disputed: // assume the worst instead of finding the claimants
 		s.fresh = true
 		s.atOnce = s.atOnce || s.foreign
 	}
 }
 
-// hints writes down what was found.
+// hints builds each member's hints.
 func (s *withheldPartitions) hints(a *strategy.Assignment) map[string]protocol.UserData {
 	f := &protocol.FollowUp{Grace: s.timing.Grace}
 	if s.foreign {
@@ -147,7 +152,8 @@ func (s *withheldPartitions) hints(a *strategy.Assignment) map[string]protocol.U
 	}
 	hints := map[string]protocol.UserData{}
 	for id, follows := range s.follows {
-		if room := protocol.HintRoom(a.UserData[id]); follows && room >= 0 { // without a hint it does as one that does not follow
+		// If no hint fits, the member behaves like one that ignores hints.
+		if room := protocol.HintRoom(a.UserData[id]); follows && room >= 0 {
 			slices.SortFunc(s.coming[id], strategy.TopicPartition.Compare)
 			hints[id] = protocol.UserData{FollowUp: f, Coming: protocol.Fit(strategy.ByTopic(s.coming[id]), room)}
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// member is what somebody says when it joins.
+// member holds one member's JoinGroup metadata.
 type member struct {
 	id                         string
 	owned, releasing, expected []int32
@@ -48,7 +48,7 @@ func join(t *testing.T, members []member) *protocol.Join {
 
 func TestAnnounce(t *testing.T) {
 	const scheduled, late = 400 * time.Millisecond, 3200 * time.Millisecond
-	type hints = map[string][]int32 // what is coming to whom, of those who are told
+	type hints = map[string][]int32 // incoming partitions of each member that gets hints
 	for _, c := range []struct {
 		name         string
 		members      []member
@@ -87,7 +87,7 @@ func TestAnnounce(t *testing.T) {
 				}
 			}
 			if c.name == "nobody knows whose it is" {
-				for id := range got { // who gets it is the assignor's to say
+				for id := range got { // the assignor may choose any recipient
 					got[id] = nil
 				}
 			}
@@ -98,7 +98,8 @@ func TestAnnounce(t *testing.T) {
 	}
 }
 
-// What is coming may be more than user data have room for: then it is less, and the assignment is sent all the same.
+// If the incoming partitions do not fit in the user data, the list is truncated
+// and the assignment is still sent.
 func TestAnnounceMoreThanThereIsRoomFor(t *testing.T) {
 	const partitions = 40_000
 	var all []int32

@@ -11,8 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// What is announced can be written along with whatever the assignor sends, and whatever the times are: without that the leader would have no plan, and
-// leave the group, and the next one after it.
+// Hints must be encodable with any assignor user data and any timing. Otherwise
+// each leader in turn would fail to assign and leave the group.
 func TestAnnouncementCanBeWritten(t *testing.T) {
 	for _, after := range []time.Duration{0, 1000 * time.Hour} {
 		for less := range 60 {

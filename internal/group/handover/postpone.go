@@ -75,9 +75,9 @@ func (p *postponer) postpone(a *strategy.Assignment) map[strategy.TopicPartition
 	return postponed
 }
 
-// detours returns partitions that go to another member first, with that member.
-// They are on their way to it, and it is prepared, but the assignor has now
-// chosen a member that is not. Partitions of units take no detour.
+// detours maps partitions to a temporary owner. That member has already
+// prepared them, but the assignor has now chosen one that has not. Partitions
+// in units take no detour.
 func (p *postponer) detours(a *strategy.Assignment) map[strategy.TopicPartition]string {
 	t, prepared := p.table, map[strategy.TopicPartition]string{}
 	for i, prep := range p.join.Preparations {
@@ -123,8 +123,8 @@ func (p *postponer) unit(topic int, at strategy.TopicPartition) string {
 	return p.units.Unit(p.table.Group, &p.table.Group.Topics[topic], at.Partition)
 }
 
-// reportable returns as many of each member's incoming partitions as it can
-// report back, beside its other lists.
+// reportable limits each member's incoming partitions to as many as fit in its
+// next JoinGroup metadata.
 func reportable(a *strategy.Assignment, incoming map[string][]strategy.TopicPartition) (all []strategy.TopicPartition) {
 	for to, parts := range incoming {
 		all = append(all, flatten(protocol.Fit(plus(nil, parts), protocol.HintRoom(a.UserData[to])/4))...)

@@ -54,7 +54,7 @@ func Arrange(
 	}
 	t, err := strategy.Tabulate(g)
 	if err != nil {
-		return a, nil // the assignment would not be there either
+		return a, nil // an invalid group would not have been assigned
 	}
 	p := newPostponer(j, t, units)
 	postponed, detours := p.postpone(a), p.detours(a)
@@ -96,7 +96,7 @@ func Arrange(
 		u := hints[id]
 		u.Postponed = &protocol.Postponed{Outgoing: len(kept[id]) > 0, Incoming: plus(nil, prepare[id])}
 		if !u.Fits(a.UserData[id]) {
-			u.Coming = nil // which only saves time
+			u.Coming = nil // prefetching is only an optimisation
 		}
 		if u.Fits(a.UserData[id]) {
 			hints[id] = u

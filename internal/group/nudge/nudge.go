@@ -12,17 +12,18 @@ import (
 	"net/netip"
 )
 
-// A Key is what members of a group know and others do not.
+// A Key is a secret that the members of a group share.
 type Key [8]byte
 
-// head is what datagrams begin with.
+// head is the magic prefix of every datagram.
 const head = "akitndg1"
 
-// size is that of a datagram.
+// size is the length of a datagram.
 const size = len(head) + len(Key{})
 
-// Send nudges those at the addresses, as far as that takes no waiting. What goes wrong is of no interest: a nudge that does not arrive costs
-// its receiver one heartbeat's wait. Addresses that cannot be one member's are passed over.
+// Send sends a nudge to each valid address, without blocking. It ignores
+// errors, because a lost nudge only delays the receiver until its next
+// heartbeat.
 func Send(to []netip.AddrPort, key Key) {
 	datagram := append([]byte(head), key[:]...)
 	for _, addr := range to {
@@ -36,20 +37,21 @@ func Send(to []netip.AddrPort, key Key) {
 	}
 }
 
-// Valid says whether an address can be that of one member.
+// Valid reports whether addr is a unicast address that a member could listen
+// on.
 func Valid(addr netip.AddrPort) bool {
 	a := addr.Addr()
 	return addr.Port() != 0 && a.Zone() == "" && (a.IsLoopback() || a.IsGlobalUnicast() && a.Unmap() != netip.AddrFrom4([4]byte{255, 255, 255, 255}))
 }
 
-// A Listener hears nudges.
+// A Listener receives nudges.
 type Listener struct {
 	conn *net.UDPConn
 	done chan struct{}
 }
 
-// Listen listens at an address, host:port. It calls heard for every nudge, on one goroutine, with the key that it came with; not any more
-// when Close has returned.
+// Listen listens on a host:port address. It calls heard with the key of each
+// nudge, on one goroutine, and never after Close has returned.
 func Listen(addr string, heard func(Key)) (*Listener, error) {
 	at, err := net.ResolveUDPAddr("udp", addr)
 	if err != nil {
@@ -79,19 +81,19 @@ func (l *Listener) run(heard func(Key)) {
 	}
 }
 
-// Addr is where it listens.
+// Addr returns the listener's address.
 func (l *Listener) Addr() netip.AddrPort {
 	a := l.conn.LocalAddr().(*net.UDPAddr).AddrPort()
 	return netip.AddrPortFrom(a.Addr().Unmap(), a.Port())
 }
 
-// Close ends it.
+// Close stops the listener and waits for its goroutine.
 func (l *Listener) Close() {
 	_ = l.conn.Close()
 	<-l.done
 }
 
-// Same compares keys in a time that says nothing about them. The zero key is nobody's.
+// Same compares keys in constant time. The zero key matches nothing.
 func Same(a, b Key) bool {
 	return a != Key{} && subtle.ConstantTimeCompare(a[:], b[:]) == 1
 }

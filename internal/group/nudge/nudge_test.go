@@ -9,7 +9,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/nudge"
 )
 
-// What is a nudge arrives, with its key, and nothing else does.
+// A nudge is delivered with its key. Other datagrams are ignored.
 func TestNudge(t *testing.T) {
 	heard := make(chan nudge.Key, 100)
 	l, err := nudge.Listen("127.0.0.1:0", func(k nudge.Key) { heard <- k })
@@ -28,7 +28,7 @@ func TestNudge(t *testing.T) {
 		}
 	}
 	deadline := time.After(30 * time.Second)
-	for { // datagrams may be lost, if hardly ever here
+	for { // resend, as even loopback may drop a datagram
 		nudge.Send([]netip.AddrPort{{}, netip.MustParseAddrPort("224.0.0.1:1"), l.Addr()}, key)
 		select {
 		case k := <-heard:

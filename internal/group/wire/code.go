@@ -37,19 +37,21 @@ const (
 	InvalidRegularExpression  Code = 128
 )
 
-// A Kind is what a code is about, and with it what a member does about it.
+// A Kind classifies error codes by how a member reacts to them.
 type Kind uint8
 
-// The kinds there are. What members do about a code [OfMember] depends on the code, on the request and on the state they are in.
+// Values of [Kind]. The reaction to [OfMember] also depends on the code, the
+// request and the member's state.
 const (
-	OfRequest Kind = iota // what was asked for, such as one offset; also a code that is not known
-	OfMember              // the member's part in the group
-	Passing               // the coordinator, which may answer otherwise soon
-	Moved                 // the coordinator, which is to be found anew
-	Final                 // the group or the member, in a way that trying again does not mend
+	OfRequest Kind = iota // affects only the requested item, such as one offset; also unknown codes
+	OfMember              // affects the group membership
+	Passing               // transient; retry at the same coordinator
+	Moved                 // the coordinator must be looked up again
+	Final                 // permanent; a retry will not help
 )
 
-// codes is the only list of them: all that is done about a code of one of the last three kinds follows from its row.
+// codes holds each code's name and kind. For Passing, Moved and Final, the kind
+// alone decides how the code is handled.
 var codes = map[Code]struct {
 	name string
 	kind Kind
@@ -84,7 +86,7 @@ var codes = map[Code]struct {
 	InvalidRegularExpression:  {"INVALID_REGULAR_EXPRESSION", OfRequest},
 }
 
-// Kind returns what a code is about.
+// Kind returns the code's kind.
 func (c Code) Kind() Kind { return codes[c].kind }
 
 // String returns Kafka's name of the code.
@@ -95,5 +97,5 @@ func (c Code) String() string {
 	return fmt.Sprintf("error code %d", int16(c))
 }
 
-// Error makes a code an error, for codes that are not [None].
+// Error implements error. Do not use [None] as an error.
 func (c Code) Error() string { return c.String() }

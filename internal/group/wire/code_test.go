@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Every code that is declared has a row, so that it has a name and what is done about it was decided.
+// Every declared code has a name and a kind in the codes table.
 func TestCodesHaveRows(t *testing.T) {
 	source, err := os.ReadFile("code.go")
 	if err != nil {
@@ -17,7 +17,8 @@ func TestCodesHaveRows(t *testing.T) {
 	}
 }
 
-// What a member tries again is what Kafka's list of errors calls retriable, but for a partition that is not known, which a commit settles.
+// Members retry the codes that Kafka calls retriable, except
+// UNKNOWN_TOPIC_OR_PARTITION, which is final for a commit.
 func TestRetriableKinds(t *testing.T) {
 	retriable := map[Code]bool{7: true, 13: true, 14: true, 15: true, 16: true}
 	for c := range codes {

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Describe renders a request or a reply on one line, for logs, scripts and failures. Metadata and assignments are left out: who decodes
-// them describes them.
+// Describe renders a request or a reply on one line, for logs, scripts and test
+// failures. It omits the encoded metadata and assignments.
 func Describe(message any) string {
 	switch r := message.(type) {
 	case FindCoordinator:

@@ -6,7 +6,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// What no script shows of messages.
+// TestDescribe covers the messages that no script test prints.
 func TestDescribe(t *testing.T) {
 	p := strategy.TopicPartition{Topic: "t", Partition: 3}
 	for want, message := range map[string]any{

@@ -21,33 +21,36 @@ type Reply interface{ reply() }
 // FindCoordinator asks any broker which node coordinates the group.
 type FindCoordinator struct{ Group string }
 
-// Join asks to be part of the next generation. It is answered when that is complete.
+// Join is the JoinGroup request. The coordinator responds when the join phase
+// ends.
 type Join struct {
 	Group      string
-	MemberID   string // "" at first
-	InstanceID string // of a static member
+	MemberID   string // empty in the first request
+	InstanceID string // set for a static member
 	ClientID   string
 	Session    time.Duration
 	Rebalance  time.Duration
-	Offers     []Offer // most wanted first
+	Offers     []Offer // in order of preference
 	Reason     string
 }
 
-// An Offer is an assignor that a member can work with, and what it says to that assignor.
+// An Offer is an assignor that a member supports, with the member's metadata
+// for it.
 type Offer struct {
 	Name     string
 	Metadata []byte // a [protocol.Subscription]
 }
 
-// Sync asks for the assignment of a generation. The leader's brings all of them. It is answered when the leader's has come.
+// Sync is the SyncGroup request. The leader's request carries all assignments,
+// and the coordinator responds once it has arrived.
 type Sync struct {
 	Group, MemberID, InstanceID string
 	Generation                  int32
-	Protocol                    string // the name of the assignor that the group has chosen, as the answer to the join told
+	Protocol                    string // the chosen assignor, from the JoinGroup response
 	Assignments                 []protocol.MemberAssignment
 }
 
-// Heartbeat says that a member lives.
+// Heartbeat keeps a member's session alive.
 type Heartbeat struct {
 	Group, MemberID, InstanceID string
 	Generation                  int32
@@ -70,7 +73,7 @@ type Commit struct {
 type Offset struct {
 	strategy.TopicPartition
 	Offset      int64
-	LeaderEpoch int32 // under which the record before it was written; -1 if that is not known
+	LeaderEpoch int32 // leader epoch of the previous record; -1 if unknown
 	Metadata    string
 	TopicID     [16]byte // of the topic that was read; zero if unknown
 }
@@ -95,7 +98,8 @@ type FindCoordinatorReply struct {
 	Node int32
 }
 
-// JoinReply answers [Join]. Members is filled for the leader only, and empty for a leader that is not to assign.
+// JoinReply answers [Join]. Members is filled for the leader only, and empty
+// for a leader that is not to assign.
 type JoinReply struct {
 	Code       Code
 	MemberID   string
@@ -120,7 +124,8 @@ type LeaveReply struct{ Code Code }
 // CommitReply answers [Commit]: a code for each of its offsets, in their order.
 type CommitReply struct{ Codes []Code }
 
-// FetchReply answers [Fetch]: the offsets that are stored of those asked for, in the order asked.
+// FetchReply answers [Fetch] with the committed offsets that exist, in request
+// order.
 type FetchReply struct {
 	Code    Code
 	Offsets []Offset

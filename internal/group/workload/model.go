@@ -8,7 +8,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TargetUtilisation is the utilisation for which members are counted.
+// TargetUtilisation is the utilisation that [Model.MembersNeeded] aims for.
 const TargetUtilisation = 0.8
 
 // HotAdvice says what helps a partition that no member can keep up with.
@@ -24,8 +24,8 @@ func (m Member) Utilisation(work float64) float64 { return min(work, m.Partition
 // times returns the member with a multiple of its speed.
 func (m Member) times(n float64) Member { return Member{m.Speed * n, m.PartitionSpeed * n, m.Slowdown} }
 
-// Recovering returns a slow member whose speed has doubled so many times, up to
-// its usual one. It keeps its Slowdown, as the recovery is only a guess.
+// Recovering returns m with its speed doubled the given number of times, up to
+// its usual speed. Slowdown is unchanged, as the recovery is only a guess.
 func (m Member) Recovering(doublings float64) Member {
 	return m.times(min(math.Exp2(doublings), max(1, m.Slowdown)))
 }

@@ -19,13 +19,15 @@ import (
 // application or a transaction may commit at any time.
 const GroupSuffix = ".assignkit-load"
 
-// NoOffset is the offset of every report. Tools take it for no commit.
+// NoOffset is the offset committed with every report. Tools treat it as no
+// commit.
 const NoOffset = -1
 
 const (
 	prefix  = "assignkit-load:"
 	version = "1"
-	// maxValue keeps the products of a report's numbers valid signals.
+	// maxValue caps a report's numbers, so that their products are valid
+	// signals.
 	maxValue = 1e12
 )
 
@@ -59,10 +61,10 @@ type Report struct {
 // Work returns the handler seconds that arrive per second.
 func (r *Report) Work() float64 { return min(r.Arrivals*r.Cost, maxValue) }
 
-// Backlog returns the handler seconds that wait.
+// Backlog returns the handler seconds needed for the waiting records.
 func (r *Report) Backlog() float64 { return min(r.Waiting*r.Cost, maxValue) }
 
-// Member returns what the report says of its writer.
+// Member returns the load signals of the report's writer.
 func (r *Report) Member() Member {
 	return Member{
 		Speed: min(r.Slots/r.Slowness, maxValue), PartitionSpeed: min(r.PartitionSlots/r.Slowness, maxValue),

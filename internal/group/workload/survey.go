@@ -11,7 +11,7 @@ import (
 const (
 	// Refresh is how often an owner rewrites a report that has not changed.
 	Refresh = 20 * time.Second
-	// MaxAge is how long a report counts.
+	// MaxAge is how long a report stays valid.
 	MaxAge = 3 * Refresh
 )
 
@@ -33,18 +33,18 @@ var (
 // IsSignal reports whether name is that of a load signal.
 func IsSignal(name string) bool { return PartitionSignals[name] != nil || MemberSignals[name] != nil }
 
-// Reports are the latest ones of a group's partitions.
+// Reports holds the latest report for each of a group's partitions.
 type Reports = map[strategy.TopicPartition]Report
 
-// A Survey holds the reports that count.
+// A Survey holds the reports that have not expired.
 type Survey struct {
 	Reports Reports
-	// Members has what each writer said last of itself.
+	// Members holds each writer's latest load signals.
 	Members map[Writer]Member
 }
 
-// NewSurvey leaves out old reports. Those of the given members are compared with
-// their writer's newest report, so that a member's clock may be wrong.
+// NewSurvey drops expired reports. For the given members, age is measured from
+// the writer's newest report, which tolerates clock skew.
 func NewSurvey(reports Reports, members []strategy.Member, now time.Time) *Survey {
 	newest, present := map[Writer]Report{}, map[Writer]bool{}
 	for i := range members {

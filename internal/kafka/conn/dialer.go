@@ -8,12 +8,13 @@ import (
 	"github.com/IBM/sarama"
 )
 
-// A Dialer makes connections, as golang.org/x/net/proxy has it. One that has a DialContext as well ends sooner.
+// A Dialer matches golang.org/x/net/proxy.Dialer. If it also has DialContext,
+// its dials can be cancelled.
 type Dialer interface {
 	Dial(network, addr string) (net.Conn, error)
 }
 
-// DialerOf returns what conf dials with.
+// DialerOf returns the dialer that conf selects.
 func DialerOf(conf *sarama.Config) Dialer {
 	if conf.Net.Proxy.Enable {
 		return conf.Net.Proxy.Dialer

@@ -34,9 +34,9 @@ func (e openedError) Unwrap() error { return e.error }
 // [ExplainOpen]. Opening includes ApiVersions, so the TLS settings fit the port.
 func AfterOpen(err error) error { return openedError{err} }
 
-// ExplainOpen is [Explain] for a first connection. A broker closes one that uses
-// the wrong security protocol: at once if TLS does not fit, and after ApiVersions
-// if SASL is missing.
+// ExplainOpen is like [Explain], but for a first connection. A broker closes
+// one that uses the wrong security protocol: at once if TLS does not fit, and
+// after ApiVersions if SASL is missing.
 func ExplainOpen(err error, conf *sarama.Config) error {
 	_, opened := errors.AsType[openedError](err)
 	switch {

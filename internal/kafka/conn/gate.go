@@ -6,10 +6,11 @@ import (
 	"sync"
 )
 
-// A Gate is what all connections of a client go through, also those that Sarama opens by itself, so that they can be broken at once.
-// It is safe for concurrent use.
+// A Gate is a dialer that tracks a client's connections, including those that
+// Sarama opens, so that all can be closed at once. It is safe for concurrent
+// use.
 type Gate struct {
-	ctx    context.Context // ends when the gate is shut; new connections need it
+	ctx    context.Context // cancelled by Shut, which stops new dials
 	cancel context.CancelCauseFunc
 	dialer Dialer
 
@@ -17,19 +18,21 @@ type Gate struct {
 	conns map[*gatedConn]struct{}
 }
 
-// NewGate returns an open gate before d. A client goes through it when it is its configuration's proxy.
+// NewGate returns an open gate that dials with d. Set it as the client's proxy
+// dialer.
 func NewGate(d Dialer) *Gate {
 	g := &Gate{dialer: d, conns: map[*gatedConn]struct{}{}}
 	g.ctx, g.cancel = context.WithCancelCause(context.Background())
 	return g
 }
 
-// Dial makes golang.org/x/net/proxy.Dialer of it.
+// Dial implements golang.org/x/net/proxy.Dialer.
 func (g *Gate) Dial(network, addr string) (net.Conn, error) {
 	return g.DialContext(context.Background(), network, addr)
 }
 
-// DialContext makes golang.org/x/net/proxy.ContextDialer of it. It ends when ctx does, or the gate is shut.
+// DialContext implements golang.org/x/net/proxy.ContextDialer. It fails when
+// ctx ends or the gate is shut.
 func (g *Gate) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -52,7 +55,8 @@ func (g *Gate) DialContext(ctx context.Context, network, addr string) (net.Conn,
 	return c, nil
 }
 
-// Shut breaks all connections and lets none through any more; dialling fails with cause. The first cause stays.
+// Shut closes all connections, and makes later dials fail with cause. Only the
+// first call's cause is kept.
 func (g *Gate) Shut(cause error) {
 	g.cancel(cause)
 	g.Break()

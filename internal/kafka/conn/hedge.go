@@ -23,7 +23,7 @@ type Closer interface {
 }
 
 // A Hedger sends requests that any broker can answer. It keeps the connection
-// that answered last. It is for one goroutine at a time.
+// that answered last. It is not safe for concurrent use.
 type Hedger[C Closer] struct {
 	Open func(ctx context.Context, addr string) (C, error)
 
@@ -31,13 +31,13 @@ type Hedger[C Closer] struct {
 	opened time.Time
 }
 
-// Hedge returns the first result of send that is no error. It starts with the
-// kept connection, and adds the next of addrs whenever an attempt fails or
-// takes long. So send may run concurrently, and must return when its context
-// ends. A refused login stops further attempts, which could lock the user out.
+// Hedge returns the first successful result of send. It starts with the kept
+// connection, and also tries the next address whenever an attempt fails or is
+// slow. So send may run concurrently, and must return when its context ends. An
+// authentication failure stops further attempts, which could lock the user out.
 //
-// The error leaves out that of the kept connection, which may only have been
-// old.
+// The returned error omits the kept connection's failure, as that connection
+// may just have been stale.
 func Hedge[C Closer, T any](
 	ctx context.Context, h *Hedger[C], addrs []string, send func(context.Context, C) (T, error),
 ) (T, error) {

@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// An address is a connection to itself.
+// An address is a fake connection that only knows its address.
 type address string
 
 func (address) Close() {}

@@ -10,7 +10,8 @@ import (
 
 func TestMain(m *testing.M) { embeddedtest.Main(m) }
 
-// TestWithin has a request that does not notice that its connection is gone.
+// Within returns even if the request does not notice that its connection is
+// closed.
 func TestWithin(t *testing.T) { embeddedtest.Virtual(t, testWithin) }
 
 func testWithin(t *testing.T) {

@@ -13,33 +13,36 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
-// requestTimeout bounds each request to the cluster. It answers in microseconds, unless the machine is very busy.
+// requestTimeout bounds each request to the cluster. It answers in
+// microseconds, unless the machine is very busy.
 const requestTimeout = 10 * time.Second
 
 // Options say what cluster to start. The zero value is one broker without topics.
 type Options struct {
 	Brokers int // 1 if 0
-	// Fake are further options of the fake itself, such as TLS and users.
+	// Fake holds extra options for kfake.
 	Fake []kfake.Opt
 	// Dialer connects clients to the brokers, if Fake has a kfake.ListenFn that
 	// does not listen on TCP. [Cluster.Config] sets it as the proxy.
 	Dialer conn.Dialer
 }
 
-// A Cluster is one that runs until Close. Its methods are safe for concurrent use.
+// A Cluster is an in-process fake Kafka cluster that runs until Close. Its
+// methods are safe for concurrent use.
 type Cluster struct {
 	fake   *kfake.Cluster
-	client sarama.Client // for what the cluster does itself
+	client sarama.Client // for the cluster's own requests
 	leaves *leaves
 	dialer conn.Dialer
 
-	end     context.CancelFunc // of the members
+	end     context.CancelFunc // stops the sample members
 	members sync.WaitGroup
 	close   sync.Once
 }
 
-// Start starts an empty cluster. The caller closes it. The cluster needs plain connections itself, so none of the options for the fake
-// may ask for TLS or logins: with those, use [kfake.NewCluster].
+// Start starts an empty cluster, which the caller must close. The cluster's own
+// client uses plaintext, so the options must not enable TLS or SASL. For those,
+// use [kfake.NewCluster].
 func Start(ctx context.Context, o Options) (*Cluster, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -61,10 +64,11 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 // Addrs returns the addresses of the brokers.
 func (c *Cluster) Addrs() []string { return c.fake.ListenAddrs() }
 
-// Fake returns the cluster behind this one, for tests that make it misbehave.
+// Fake returns the underlying kfake cluster, for tests that inject faults.
 func (c *Cluster) Fake() *kfake.Cluster { return c.fake }
 
-// Config returns a configuration for clients of the cluster, which are theirs to change.
+// Config returns a new client configuration for the cluster. The caller may
+// change it.
 func (c *Cluster) Config(clientID string) *sarama.Config {
 	conf := sarama.NewConfig()
 	conf.ClientID = clientID
@@ -77,18 +81,19 @@ func (c *Cluster) Config(clientID string) *sarama.Config {
 	return conf
 }
 
-// Close ends the members of sample groups and the cluster. It returns when they have ended; further calls do nothing.
+// Close ends the members of sample groups and the cluster. It returns when they
+// have ended; further calls do nothing.
 func (c *Cluster) Close() {
 	c.close.Do(func() {
 		c.end()
 		c.leaves.ended.Store(true)
 		c.fake.Close() // before the members, whose fetches would wait for records
 		c.members.Wait()
-		_ = c.client.Close() // it is only asked, and what was asked has been answered
+		_ = c.client.Close() // no request is outstanding
 	})
 }
 
-// A Topic is one to create.
+// A Topic describes a topic to create.
 type Topic struct {
 	Name       string
 	Partitions int32
@@ -130,10 +135,12 @@ func (c *Cluster) Create(ctx context.Context, topics ...Topic) error {
 	return nil
 }
 
-// perBatch is how many records are written at once: more would be too large for brokers.
+// perBatch limits the records in a batch, to stay within the broker's size
+// limit.
 const perBatch = 5000
 
-// Produce appends so many records to a partition. Their keys and values say where they are, and their times are the same in each run.
+// Produce appends the given number of records to a partition. Their keys and
+// values encode their position, and their timestamps are the same in each run.
 func (c *Cluster) Produce(ctx context.Context, topic string, partition int32, records int) error {
 	for records > 0 {
 		n := min(records, perBatch)
@@ -148,22 +155,24 @@ func (c *Cluster) Produce(ctx context.Context, topic string, partition int32, re
 	return ctx.Err()
 }
 
-// Send produces messages, each once, by a producer with that configuration. Its errors are those of [sarama.SyncProducer.SendMessages].
+// Send produces messages, each once, by a producer with that configuration. Its
+// errors are those of [sarama.SyncProducer.SendMessages].
 func (c *Cluster) Send(conf *sarama.Config, messages []*sarama.ProducerMessage) error {
 	client, err := sarama.NewClient(c.Addrs(), conf)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = client.Close() }()
-	// Where two partitions open a connection at once, Sarama may take it for broken, close it, and send again what has arrived already.
+	// If two partitions open a connection concurrently, Sarama may close it as
+	// broken and resend delivered records. So open the connections first.
 	for _, b := range client.Brokers() {
-		_ = b.Open(conf) // the producer says what is wrong
+		_ = b.Open(conf) // the producer reports any error
 	}
 	producer, err := sarama.NewSyncProducerFromClient(client)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = producer.Close() }() // every record was answered
+	defer func() { _ = producer.Close() }() // every record was acknowledged
 	return producer.SendMessages(messages)
 }
 
@@ -204,5 +213,5 @@ func (c *Cluster) send(topic string, partition int32, records []*sarama.Record) 
 	return nil
 }
 
-// epoch is when all sample records are from.
+// epoch is the base timestamp of the sample records.
 var epoch = time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)

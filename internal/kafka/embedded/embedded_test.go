@@ -32,7 +32,8 @@ func sample(t *testing.T) (*embedded.Cluster, sarama.Client) {
 	return c, client
 }
 
-// What the sample shows is the same each time: every partition has an owner, and lags are as they are said to be.
+// The sample is deterministic: every partition has an owner and the configured
+// lag.
 func TestSample(t *testing.T) {
 	_, client := sample(t)
 	admin, err := sarama.NewClusterAdminFromClient(client)

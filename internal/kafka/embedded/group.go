@@ -10,20 +10,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 )
 
-// heartbeat is how soon members notice a rebalance. Groups come to rest in a few of them.
+// heartbeat is the members' heartbeat interval. Groups become stable within a
+// few intervals.
 const heartbeat = 50 * time.Millisecond
 
-// A Group is a consumer group to start. Its members join it as static members NAME-1, NAME-2 and so on.
+// A Group is a consumer group to start. Its members join it as static members
+// NAME-1, NAME-2 and so on.
 type Group struct {
 	Name     string
 	Strategy func() sarama.BalanceStrategy // called for each member
 	Members  int
 	Topics   []string
-	Lag      []int64 // that the group keeps on partition n of each topic, a shorter list repeats; none if empty
+	Lag      []int64 // lag on partition n of each topic; a shorter list repeats, and empty means none
 }
 
-// join starts a group's members and waits until all partitions have their owners and all offsets are committed. The members stay until
-// their context ends. They process nothing: they commit where the group is said to be.
+// join starts a group's members and waits until all partitions are assigned and
+// committed. The members run until their context ends. They process nothing,
+// and only commit the offsets that give the configured lag.
 func (c *Cluster) join(ctx, members context.Context, g Group) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -58,7 +61,7 @@ func (c *Cluster) join(ctx, members context.Context, g Group) error {
 	return nil
 }
 
-// A member is one of a group, from open to the end of run.
+// A member is one consumer of a sample group.
 type member struct {
 	cluster  *Cluster
 	group    Group
@@ -73,7 +76,7 @@ func (m *member) open() error {
 	conf.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{m.group.Strategy()}
 	conf.Consumer.Group.Heartbeat.Interval = heartbeat
 	conf.Consumer.Group.Rebalance.Retry.Backoff = heartbeat
-	conf.Consumer.MaxWaitTime = heartbeat // a fetch that waits for records keeps what the group has to say waiting
+	conf.Consumer.MaxWaitTime = heartbeat // a long poll would delay group requests on the same connection
 	conf.Consumer.Offsets.AutoCommit.Enable = false
 	conf.Consumer.Offsets.Initial = sarama.OffsetOldest
 	var err error
@@ -81,7 +84,7 @@ func (m *member) open() error {
 	return err
 }
 
-// run is in the group until ctx ends.
+// run keeps the member in the group until ctx ends.
 func (m *member) run(ctx context.Context) error {
 	defer func() { _ = m.consumer.Close() }() // the cluster ends as well
 	for ctx.Err() == nil {
@@ -98,7 +101,8 @@ func (m *member) Setup(sarama.ConsumerGroupSession) error { return nil }
 // Cleanup is called when it loses them.
 func (m *member) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
-// ConsumeClaim commits where the group is in a partition, and keeps it.
+// ConsumeClaim commits the offset that gives the configured lag, and holds the
+// claim.
 func (m *member) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
 	end := claim.HighWaterMarkOffset()
 	if lags := m.group.Lag; len(lags) > 0 {
@@ -117,7 +121,7 @@ func (m *member) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.
 				return nil
 			}
 		case <-retry.C:
-			session.Commit() // says not whether it failed, as in a rebalance; where it did not, there is nothing left to commit
+			session.Commit() // Commit can fail silently, as in a rebalance. Repeating it after a success does nothing.
 			wait *= 2
 			retry.Reset(wait)
 		}

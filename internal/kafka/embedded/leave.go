@@ -9,20 +9,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// leaves holds back members that leave while they wait for their assignment. The fake takes such a member for one whose join waits, so that it
-// then misses a join in the round that follows, and the group stands still until the rebalance timeout. Real coordinators answer who waits for
-// an assignment when a round begins, and count who waits in a round anew each time.
+// leaves delays a LeaveGroup request while the member's SyncGroup is pending.
+// This works around kfake, which mistakes the pending SyncGroup for a
+// JoinGroup. It then miscounts the next round's joins, and the group stalls
+// until the rebalance timeout. Real coordinators do not have this problem.
 type leaves struct {
 	fake  *kfake.Cluster
 	ended atomic.Bool // set before the fake is closed, which then answers nothing
 
 	mu    sync.Mutex
-	syncs map[memberOf]int32 // the generations whose assignments were asked for last
+	syncs map[memberOf]int32 // generation of each member's last SyncGroup
 }
 
 type memberOf struct{ group, member string }
 
-// Leaving waits no longer than holdMost for others' assignments, and looks again after holdPause.
+// A LeaveGroup request is delayed for at most holdMost, and rechecked every
+// holdPause.
 const (
 	holdMost  = time.Second
 	holdPause = 2 * time.Millisecond
@@ -35,7 +37,7 @@ func holdLeaves(fake *kfake.Cluster) *leaves {
 	return l
 }
 
-// syncing notes who asks for an assignment.
+// syncing records a SyncGroup request.
 func (l *leaves) syncing(r kmsg.Request) (kmsg.Response, error, bool) { //nolint:revive // as the fake wants it
 	if r, ok := r.(*kmsg.SyncGroupRequest); ok {
 		l.mu.Lock()
@@ -45,7 +47,8 @@ func (l *leaves) syncing(r kmsg.Request) (kmsg.Response, error, bool) { //nolint
 	return nil, nil, false
 }
 
-// leaving has a request of members to leave wait until none of them is waiting for its assignment.
+// leaving delays a LeaveGroup request until none of its members has a pending
+// SyncGroup.
 func (l *leaves) leaving(r kmsg.Request) (kmsg.Response, error, bool) { //nolint:revive // as the fake wants it
 	req, ok := r.(*kmsg.LeaveGroupRequest)
 	if !ok {
@@ -69,7 +72,8 @@ func (l *leaves) leaving(r kmsg.Request) (kmsg.Response, error, bool) { //nolint
 	return nil, nil, false
 }
 
-// wait says whether one of the members has asked for an assignment of the present generation that is not there yet.
+// wait reports whether any of the members has a pending SyncGroup in the
+// current generation.
 func (l *leaves) wait(group string, members []string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -8,22 +8,24 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// sampleTopics are a shop's, and that of groups.
+// sampleTopics are the topics of an imaginary shop, plus __consumer_offsets.
 var sampleTopics = []Topic{
 	{Name: "orders", Partitions: 12, Records: []int{40, 25, 30, 10}},
 	{Name: "payments", Partitions: 6, Records: []int{20, 15}},
 	{Name: "clicks", Partitions: 8, Records: []int{50}},
-	{Name: "__consumer_offsets", Partitions: 50}, // as brokers make it; says where groups are, but only samplePast is stored in it
+	{Name: "__consumer_offsets", Partitions: 50}, // holds only sampleStoredGroup
 }
 
-// sampleGroups read them, each with a strategy of its own, and lag behind in different ways.
+// sampleGroups consume the sample topics, each with a different strategy and
+// lag.
 var sampleGroups = []Group{
 	{Name: "billing", Strategy: sarama.NewBalanceStrategySticky, Members: 3, Topics: []string{"orders", "payments"}, Lag: []int64{3, 0, 7}},
 	{Name: "shipping", Strategy: sarama.NewBalanceStrategyCooperativeSticky, Members: 2, Topics: []string{"orders"}, Lag: []int64{0, 1}},
 	{Name: "audit", Strategy: sarama.NewBalanceStrategyRange, Members: 3, Topics: []string{"clicks", "orders"}, Lag: []int64{12, 0, 0, 0}},
 }
 
-// samplePast is a bad night: one member goes and comes again and again, and then the job ends.
+// sampleStoredGroup is a nightly job in which one member repeatedly leaves and
+// rejoins.
 var sampleStoredGroup = StoredGroup{Group: "nightly", Topic: sampleTopics[0], Generations: []Generation{
 	{41, 120 * time.Minute, []string{"job-1-7c", "job-2-e0", "job-3-51"}},
 	{42, 131 * time.Minute, []string{"job-1-7c", "job-2-e0", "job-3-51", "job-4-9a"}},
@@ -35,9 +37,11 @@ var sampleStoredGroup = StoredGroup{Group: "nightly", Topic: sampleTopics[0], Ge
 	{48, 180 * time.Minute, nil},
 }}
 
-// StartSample starts a cluster with topics, records, and consumer groups whose members are alive: billing (sticky), shipping
-// (cooperative-sticky) and audit (range); and with the stored past of a fourth, nightly. It returns when the groups are at rest. Names, counts, offsets and lags are the same in each
-// run; the ids of members begin with the same names but are random behind them. The caller closes it.
+// StartSample starts a cluster with topics, records and three live groups:
+// billing (sticky), shipping (cooperative-sticky) and audit (range). A fourth
+// group, nightly, has only stored history. It returns when the groups are
+// stable. Names, counts, offsets and lags are the same in each run, but member
+// ids have random suffixes. The caller must close the cluster.
 func StartSample(ctx context.Context) (*Cluster, error) {
 	c, err := Start(ctx, Options{})
 	if err != nil {

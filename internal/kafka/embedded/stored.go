@@ -25,10 +25,11 @@ type StoredGroup struct {
 type Generation struct {
 	Number  int32
 	At      time.Duration // after the time of the sample records
-	Members []string      // ids, as brokers make them: the client id, a dash, and something that differs with each start
+	Members []string      // member ids: the client id, a dash, and a suffix that changes with each start
 }
 
-// Store writes what a coordinator would have stored of a group, as the fake stores nothing. The cluster has to have [grouplog.Topic].
+// Store writes the group records that a real coordinator would write, as kfake
+// writes none. [grouplog.Topic] must exist.
 func (c *Cluster) Store(ctx context.Context, p StoredGroup) error {
 	key := kmsg.GroupMetadataKey{Version: 2, Group: p.Group}
 	for _, g := range p.Generations {

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Wait waits until a condition is true, of members that read in this process for instance. It returns the context's error if that ends first, or
-// the minute that there is for it.
+// Wait polls until condition is true. It returns a context error if ctx ends or
+// a minute passes first.
 func Wait(ctx context.Context, condition func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

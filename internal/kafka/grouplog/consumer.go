@@ -8,21 +8,22 @@ import (
 	"unicode/utf8"
 )
 
-// A TopicID is what records of the consumer protocol have in place of a topic's name.
+// A TopicID identifies a topic in records of the consumer protocol.
 type TopicID [16]byte
 
-// String writes it as Kafka does.
+// String formats the id as Kafka does.
 func (id TopicID) String() string { return base64.RawURLEncoding.EncodeToString(id[:]) }
 
-// A ConsumerValue is the value of a record of the consumer protocol. Which fields are set depends on the record's kind.
+// A ConsumerValue is the value of a record of the consumer protocol. Which
+// fields are set depends on the record's kind.
 type ConsumerValue struct {
-	Epoch    int32             // of ConsumerGroup, ConsumerTarget; of ConsumerCurrentAssignment the member's
-	Time     time.Time         // of ConsumerTarget, when it was computed; zero where that is not known
-	Topics   []NamedTopic      // of ConsumerPartitions
-	Member   *ConsumerMetadata // of ConsumerMember
-	Assigned []TopicNumbers    // of ConsumerTargetMember what it is to have, of ConsumerCurrentAssignment what it has
-	Pending  []TopicNumbers    // of ConsumerCurrentAssignment, what the member has yet to give up
-	State    int8              // of ConsumerCurrentAssignment: 0 is stable, 1 gives up partitions, 2 waits for others to do so
+	Epoch    int32             // ConsumerGroup, ConsumerTarget; the member epoch in ConsumerCurrentAssignment
+	Time     time.Time         // ConsumerTarget: when it was computed; zero if unknown
+	Topics   []NamedTopic      // set for ConsumerPartitions
+	Member   *ConsumerMetadata // set for ConsumerMember
+	Assigned []TopicNumbers    // ConsumerTargetMember: the target; ConsumerCurrentAssignment: the owned partitions
+	Pending  []TopicNumbers    // ConsumerCurrentAssignment: partitions pending revocation
+	State    int8              // ConsumerCurrentAssignment: 0 stable, 1 revoking, 2 waiting for others to revoke
 }
 
 // A NamedTopic is a topic that members subscribe to.
@@ -38,18 +39,19 @@ type TopicNumbers struct {
 	Partitions []int32
 }
 
-// ConsumerMetadata is what a member of a consumer group said about itself.
+// ConsumerMetadata is a member's identity, subscription and settings.
 type ConsumerMetadata struct {
 	InstanceID, Rack, ClientID, Host string
 	Topics                           []string
 	Pattern                          string // "" without one
 	RebalanceTimeout                 time.Duration
-	Assignor                         string // that it wants the coordinator to use, "" for any
+	Assignor                         string // the requested server-side assignor; "" for any
 	Classic                          bool   // it speaks the classic protocol
 	SessionTimeout                   time.Duration
 }
 
-// consumer reads a record of one of the kinds 3 to 8: all have the group in their keys, those about a member also its id.
+// consumer decodes a record of kind 3 to 8. Each key has the group name,
+// followed by the member id if the record is about a member.
 func (r Record) consumer(key, value []byte) (Record, error) {
 	texts := 1
 	if r.Kind == ConsumerMember || r.Kind == ConsumerTargetMember || r.Kind == ConsumerCurrentAssignment {
@@ -84,7 +86,8 @@ func (r Record) consumer(key, value []byte) (Record, error) {
 	return r, nil
 }
 
-// keyTexts reads so many texts of the old format. If there are fewer, those that could be read come back.
+// keyTexts reads n strings with 16-bit lengths. If the key is too short, it
+// returns those read so far.
 func keyTexts(b []byte, n int) (list []string, ok bool) {
 	for range n {
 		if len(b) < 2 {
@@ -124,14 +127,15 @@ func (v *ConsumerValue) read(f *flexible, kind Kind) {
 		f.tags(nil)
 	case ConsumerCurrentAssignment:
 		v.Epoch = f.int32()
-		f.int32() // the epoch before
+		f.int32() // the previous member epoch
 		v.State = f.int8()
 		v.Assigned, v.Pending = topicNumbers(f), topicNumbers(f)
 		f.tags(nil)
 	}
 }
 
-// namedTopic reads a topic; racks of its partitions, which Kafka 4.0 and older have, are passed over.
+// namedTopic reads a topic. It skips the partition racks that Kafka 4.0 and
+// older write.
 func namedTopic(f *flexible) NamedTopic {
 	t := NamedTopic{ID: f.id(), Name: f.text(), Partitions: f.int32()}
 	for range f.count(6) {
@@ -147,7 +151,7 @@ func metadata(f *flexible) *ConsumerMetadata {
 	m := &ConsumerMetadata{InstanceID: f.text(), Rack: f.text(), ClientID: f.text(), Host: f.text(), Topics: f.texts(), Pattern: f.text()}
 	m.RebalanceTimeout, m.Assignor = milliseconds(f.int32()), f.text()
 	f.tags(func(tag int, body *flexible) {
-		if tag == 0 && body.int8() == 1 { // of a structure that may be null, -1
+		if tag == 0 && body.int8() == 1 { // a nullable struct: 1 if present, -1 if null
 			m.Classic, m.SessionTimeout = true, milliseconds(body.int32())
 		}
 	})

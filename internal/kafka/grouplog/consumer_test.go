@@ -21,11 +21,12 @@ var (
 	two = grouplog.TopicID{0xb0, 0xb3, 0x4e, 0x70, 0xf2, 0x45, 0x48, 0xb2, 0xa7, 0x23, 0x50, 0x63, 0xc2, 0x6a, 0x41, 0xac}
 )
 
-// A consumerRecord is one of the group "next", and of its member "m1" where it is about one.
+// A consumerRecord is a test record for the group "next" and, where it applies,
+// the member "m1".
 type consumerRecord struct {
 	kind  grouplog.Kind
 	about string // the member, "" for none
-	value string // hexadecimal, byte by byte as the schemas have it; spaces mean nothing
+	value string // hexadecimal, following Kafka's schemas; spaces are ignored
 	want  grouplog.ConsumerValue
 }
 
@@ -36,7 +37,8 @@ const (
 
 var consumerRecords = []consumerRecord{
 	{grouplog.ConsumerGroup, "", "0000 00000007 00", grouplog.ConsumerValue{Epoch: 7}},
-	// The hash of the metadata, and when the group was created: later versions of Kafka add them as tagged fields.
+	// The hash of the metadata, and when the group was created: later versions
+	// of Kafka add them as tagged fields.
 	{grouplog.ConsumerGroup, "", "0000 00000008 02 00 08 0102030405060708 01 08 0000018bcfe5687b", grouplog.ConsumerValue{Epoch: 8}},
 	{
 		grouplog.ConsumerPartitions, "", "0000 03" + oneHex + "03 7431 00000004 01 00" + twoHex + "02 75 00000002 02 00000001 03 02 61 02 62 00 00 00",
@@ -49,7 +51,8 @@ var consumerRecords = []consumerRecord{
 		}},
 	},
 	{
-		// A classic member, with a protocol of three bytes of metadata, in a group of the consumer protocol.
+		// A classic member, with a protocol of three bytes of metadata, in a
+		// group of the consumer protocol.
 		grouplog.ConsumerMember, "m1", "0000 00 00 03 6331 0a 2f31302e302e302e31 01 05 6f72642e ffffffff 00 01 00 12 01 0000afc8 02 06 72616e6765 04 616263 00 00",
 		grouplog.ConsumerValue{Member: &grouplog.ConsumerMetadata{
 			ClientID: "c1", Host: "/10.0.0.1", Topics: []string{}, Pattern: "ord.", RebalanceTimeout: -time.Millisecond, Classic: true, SessionTimeout: 45 * time.Second,
@@ -110,7 +113,7 @@ func TestConsumerProtocol(t *testing.T) {
 	}
 }
 
-// A record that was cut off anywhere is malformed, and what claims to be long is not believed.
+// A truncated record is malformed, as is one that declares an excessive length.
 func TestConsumerProtocolTruncated(t *testing.T) {
 	for _, c := range consumerRecords {
 		key, value := c.bytes()
@@ -132,7 +135,7 @@ func TestConsumerProtocolTruncated(t *testing.T) {
 	}
 }
 
-// What a broker stored is read as Java reads it.
+// Records from a real broker decode to the same values as in Java.
 func TestStoredByKafka(t *testing.T) {
 	kinds := map[grouplog.Kind]int{}
 	for line := range lines(t, "../../../testdata/cases/consumer-group-records.jsonl") {

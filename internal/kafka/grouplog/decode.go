@@ -13,28 +13,29 @@ import (
 
 // Why a record cannot be decoded.
 var (
-	// ErrUnknown means: its key or value has a version that is not known here, as a newer Kafka writes.
+	// ErrUnknown means that a key or value has an unknown version, such as one
+	// from a newer Kafka.
 	ErrUnknown = errors.New("unsupported version")
-	// ErrMalformed means: its bytes do not have the format that their version says.
+	// ErrMalformed means that the bytes do not match their version's format.
 	ErrMalformed = errors.New("malformed")
 )
 
-// newestValue is the newest version of values that is known, of commits and of groups.
+// newestValue is the newest supported version of commit and group values.
 const newestValue = 4
 
-// A Record is one of [Topic].
+// A Record is a decoded record of [Topic].
 type Record struct {
 	Kind  Kind
 	Group string
-	// Deleted says that what the key names is no more: it has no value.
+	// Deleted marks a tombstone.
 	Deleted bool
 
-	At     strategy.TopicPartition // of a commit
-	Commit *CommitValue            // nil unless it is one, and not deleted
-	State  *GroupValue             // nil unless it is about a classic group, and not deleted
+	At     strategy.TopicPartition // the partition of an offset commit
+	Commit *CommitValue            // set for an offset commit, unless Deleted
+	State  *GroupValue             // set for a classic group, unless Deleted
 
-	Member   string         // of the consumer protocol, where it is about one
-	Consumer *ConsumerValue // nil unless it is of the consumer protocol, and not deleted
+	Member   string         // the member id, in consumer protocol records about a member
+	Consumer *ConsumerValue // set for a consumer protocol record, unless Deleted
 }
 
 // A CommitValue is an offset as it was committed.
@@ -50,20 +51,22 @@ type CommitValue struct {
 type GroupValue struct {
 	ProtocolType     string
 	Generation       int32
-	Protocol, Leader string    // "" of a group without members
+	Protocol, Leader string    // empty if the group has no members
 	Since            time.Time // when it came into this state; zero if that is not known
 	Members          []GroupMember
 }
 
-// A GroupMember is one of a classic group's.
+// A GroupMember is a member of a classic group.
 type GroupMember struct {
 	ID, InstanceID, ClientID, Host   string
 	SessionTimeout, RebalanceTimeout time.Duration // RebalanceTimeout is negative where it is not known
-	Subscription, Assignment         []byte        // as package protocol decodes them; they share memory with the record's value
+	Subscription, Assignment         []byte        // encoded (see package protocol); they alias the record's value
 }
 
-// Decode reads a record; a value that is nil deletes. An error is [ErrUnknown] or [ErrMalformed], and says what of the record is meant; Kind and
-// Group are set then as far as the key tells them. Of kinds that are known but not decoded, Kind, Group and Deleted are all there is.
+// Decode decodes a record. A nil value is a tombstone. An error wraps
+// [ErrUnknown] or [ErrMalformed], and Kind and Group are still set if the key
+// has them. For known kinds whose values are not decoded, only Kind, Group and
+// Deleted are set.
 func Decode(key, value []byte) (Record, error) {
 	if len(key) < 2 {
 		return Record{Kind: -1}, fmt.Errorf("key of %d bytes: %w", len(key), ErrMalformed)
@@ -99,7 +102,7 @@ func (r Record) commit(key, value []byte) (Record, error) {
 	if err := r.version(value); err != nil {
 		return r, err
 	}
-	v := kmsg.OffsetCommitValue{LeaderEpoch: -1} // which older versions do not have
+	v := kmsg.OffsetCommitValue{LeaderEpoch: -1} // older versions have no leader epoch
 	if err := v.ReadFrom(value); err != nil {
 		return r, fmt.Errorf("value of %s: %w: %w", r.Kind, ErrMalformed, err)
 	}
@@ -141,7 +144,8 @@ func (r Record) group(key, value []byte) (Record, error) {
 	return r, nil
 }
 
-// version refuses values that are newer than what is known, which may look like older ones.
+// version rejects unknown value versions, which could otherwise be misread as
+// older ones.
 func (r Record) version(value []byte) error {
 	if len(value) < 2 {
 		return fmt.Errorf("value of %s of %d bytes: %w", r.Kind, len(value), ErrMalformed)

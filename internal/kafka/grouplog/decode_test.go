@@ -106,7 +106,7 @@ func TestGroups(t *testing.T) {
 	}
 }
 
-// Of other protocols it is known what they are about and whose they are.
+// For records of other protocols, only the kind and the group are decoded.
 func TestOtherKinds(t *testing.T) {
 	for kind := grouplog.ConsumerCurrentAssignment + 1; kind < 24; kind++ {
 		key := append([]byte{0, byte(kind), 0, 7}, "billing and what follows"...)
@@ -126,14 +126,14 @@ func TestOtherKinds(t *testing.T) {
 			}
 		}
 	}
-	for _, bad := range []string{"\x00\x03\xff\xff", "\x00\x03\x00\x01\xff"} { // a null, and what is no UTF-8
+	for _, bad := range []string{"\x00\x03\xff\xff", "\x00\x03\x00\x01\xff"} { // a null name, and invalid UTF-8
 		if got, err := grouplog.Decode([]byte(bad), nil); !errors.Is(err, grouplog.ErrMalformed) {
 			t.Errorf("%q: %+v, %v", bad, got, err)
 		}
 	}
 }
 
-// What a newer Kafka writes is told from what is broken.
+// Records from a newer Kafka are distinguished from malformed ones.
 func TestUnknown(t *testing.T) {
 	newer := func(value []byte) []byte {
 		value = slices.Clone(value)

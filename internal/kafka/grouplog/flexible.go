@@ -5,9 +5,9 @@ import (
 	"unicode/utf8"
 )
 
-// A flexible reads Kafka's flexible format: lengths are one more than they are, so that 0 is null, and what later versions add stands in tagged
-// fields. Once something does not fit, everything that is read is zero, and broken says so. Nothing is allocated for more elements than
-// there are bytes for.
+// A flexible reads Kafka's flexible format (KIP-482), with compact lengths and
+// tagged fields. After an error, broken is set and all reads return zero. It
+// never allocates more elements than the remaining bytes could hold.
 type flexible struct {
 	rest   []byte
 	broken bool
@@ -66,7 +66,8 @@ func (f *flexible) text() string {
 	return string(b)
 }
 
-// count reads how many elements follow, of so many bytes each at least.
+// count reads the length of an array whose elements take at least size bytes
+// each.
 func (f *flexible) count(size int) int {
 	n := f.uvarint() - 1
 	if n > len(f.rest)/size {
@@ -86,7 +87,8 @@ func (f *flexible) texts() []string {
 	return list
 }
 
-// tags reads tagged fields, and calls each for those with a body of its own; each may be nil.
+// tags reads tagged fields, and passes every tag and its body to the callback,
+// which may be nil.
 func (f *flexible) tags(each func(tag int, body *flexible)) {
 	for range f.uvarint() {
 		tag, size := f.uvarint(), f.uvarint()

@@ -2,7 +2,7 @@ package grouplog
 
 import "fmt"
 
-// A Kind is what a record is about: the version of its key.
+// A Kind is a record's type, which Kafka stores as the version of its key.
 type Kind int16
 
 // The kinds whose values are decoded here.
@@ -12,7 +12,8 @@ const (
 	Group        Kind = 2 // a classic group: a generation with its members
 )
 
-// The kinds of the consumer protocol (KIP-848), which are decoded as well. Of all others only whose they are is.
+// The kinds of the consumer protocol (KIP-848), whose values are also decoded.
+// For all other kinds, only the group name is decoded.
 const (
 	ConsumerGroup             Kind = 3
 	ConsumerPartitions        Kind = 4
@@ -22,7 +23,8 @@ const (
 	ConsumerCurrentAssignment Kind = 8
 )
 
-// kinds has the names that Kafka gives them. All have the group's name first in their keys.
+// kinds holds Kafka's name for each kind. All their keys begin with the group
+// name.
 var kinds = map[Kind]string{
 	LegacyCommit:              "LegacyOffsetCommit",
 	Commit:                    "OffsetCommit",

@@ -5,13 +5,14 @@ import (
 	"unicode/utf16"
 )
 
-// Topic is where brokers keep groups.
+// Topic is the internal topic that stores offsets and group metadata.
 const Topic = "__consumer_offsets"
 
-// DefaultPartitions is how many partitions brokers make [Topic] with, unless offsets.topic.num.partitions says otherwise.
+// DefaultPartitions is the default of offsets.topic.num.partitions.
 const DefaultPartitions = 50
 
-// Hash is Java's String.hashCode of a group's name: over its UTF-16 units, so that a letter beyond the first plane counts as two.
+// Hash returns Java's String.hashCode of a group name, which is computed over
+// UTF-16 code units.
 func Hash(group string) int32 {
 	h := int32(0)
 	for _, r := range group {
@@ -24,15 +25,15 @@ func Hash(group string) int32 {
 	return h
 }
 
-// Partition returns which of so many partitions of [Topic] a group is in: the broker that leads it coordinates the group. It is -1 if there is
-// no partition.
+// Partition returns the partition of [Topic] that stores a group. Its leader is
+// the group's coordinator. The result is -1 if partitions is not positive.
 func Partition(group string, partitions int32) int32 {
 	if partitions < 1 {
 		return -1
 	}
 	h := Hash(group)
 	switch {
-	case h == math.MinInt32: // which has no positive counterpart; Kafka's Utils.abs makes 0 of it
+	case h == math.MinInt32: // cannot be negated; Kafka's Utils.abs returns 0
 		return 0
 	case h < 0:
 		h = -h

@@ -10,7 +10,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/grouplog"
 )
 
-// What brokers and Java have said.
+// The expected values come from real brokers and from Java.
 func TestKnownPlaces(t *testing.T) {
 	for _, test := range []struct {
 		group     string
@@ -28,7 +28,7 @@ func TestKnownPlaces(t *testing.T) {
 		{"coordx-c", -540562119, 19, 3},
 		{"", 0, 0, 0},
 		{"a", 97, 47, 1},
-		{"polygenelubricants", math.MinInt32, 0, 0}, // Math.abs of which is itself; Kafka's is 0
+		{"polygenelubricants", math.MinInt32, 0, 0}, // Math.abs overflows; Kafka's abs returns 0
 		{"Gruppe-ä", 738167026, 26, 2},
 		{"😀", 31*0xd83d + 0xde00, 49, 3}, // two units in UTF-16
 	} {

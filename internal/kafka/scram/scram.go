@@ -7,7 +7,7 @@ import (
 	"github.com/xdg-go/scram"
 )
 
-// For returns what makes a login for each connection, or nil if the mechanism is not one of SCRAM's.
+// For returns a factory of SCRAM clients, or nil if the mechanism is not SCRAM.
 func For(mechanism sarama.SASLMechanism) func() sarama.SCRAMClient {
 	switch mechanism {
 	case sarama.SASLTypeSCRAMSHA256:
@@ -18,7 +18,7 @@ func For(mechanism sarama.SASLMechanism) func() sarama.SCRAMClient {
 	return nil
 }
 
-// client is one login.
+// client performs one SCRAM exchange.
 type client struct {
 	hash         scram.HashGeneratorFcn
 	conversation *scram.ClientConversation
@@ -35,8 +35,9 @@ func (c *client) Begin(user, password, authzID string) error {
 	return nil
 }
 
-// Step answers what the broker sent. The last of its answers proves that it knows the password, too.
+// Step responds to the broker's challenge. The last step verifies the broker's
+// signature.
 func (c *client) Step(challenge string) (string, error) { return c.conversation.Step(challenge) }
 
-// Done reports that nothing more is to be sent.
+// Done reports whether the exchange is complete.
 func (c *client) Done() bool { return c.conversation.Done() }

@@ -17,16 +17,17 @@ import (
 )
 
 const (
-	// patience is how long one broker may take to answer before something else is tried.
+	// patience is the timeout for one broker's response.
 	patience = 3 * time.Second
-	// Attempts wait from the first to the second, doubling.
+	// The backoff between attempts doubles from leastWait up to mostWait.
 	leastWait, mostWait = 50 * time.Millisecond, time.Second
 )
 
-// reason is what the coordinator is told, and logs.
+// reason is sent with LeaveGroup, and appears in the coordinator's log.
 const reason = "the member's process has died; its sentinel leaves the group for it"
 
-// leave takes the member out of its group. It tries until that has succeeded, is no use, or ctx ends.
+// leave removes the member from its group. It retries until it succeeds, the
+// error is permanent, or ctx ends.
 func (k *sentinel) leave(ctx context.Context) error {
 	coordinator := k.member.Coordinator
 	var last error
@@ -44,7 +45,8 @@ func (k *sentinel) leave(ctx context.Context) error {
 	}
 }
 
-// attempt asks once. It reports whether asking again is no use.
+// attempt sends one LeaveGroup request. Done is true after success or a
+// permanent error.
 func (k *sentinel) attempt(ctx context.Context, coordinator string) (done bool, err error) {
 	if coordinator == "" {
 		if coordinator, err = k.find(ctx); err != nil {
@@ -66,7 +68,7 @@ func (k *sentinel) attempt(ctx context.Context, coordinator string) (done bool, 
 	if err != nil {
 		return false, fmt.Errorf("leaving group %s: %w", k.hello.Group, err)
 	}
-	switch code { // whoever has taken the member out, or has its instance id now, or has deleted the group
+	switch code { // in all these cases the member is no longer in the group
 	case sarama.ErrNoError, sarama.ErrUnknownMemberId, sarama.ErrFencedInstancedId, sarama.ErrGroupIDNotFound:
 		return true, nil
 	}

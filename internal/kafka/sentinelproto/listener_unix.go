@@ -35,7 +35,7 @@ func NewListener() (*Listener, error) {
 	return &Listener{conn: conn.(*net.UnixConn), far: far}, nil
 }
 
-// Far is what a program gets to inherit.
+// Far returns the end of the socket that a child process inherits.
 func (d *Listener) Far() *os.File { return d.far }
 
 // Next waits for a stream and skips messages that carry none. It fails once the
@@ -79,13 +79,13 @@ func (d *Listener) next() (net.Conn, error) {
 	return net.FileConn(f)
 }
 
-// CloseAt has Next fail at a time. What came before is still let through.
+// CloseAt sets a deadline after which Next fails.
 func (d *Listener) CloseAt(at time.Time) { _ = d.conn.SetReadDeadline(at) }
 
-// Close closes the door. Streams that came through it stay.
+// Close closes the listener. Streams that it has returned stay open.
 func (d *Listener) Close() error { return errors.Join(d.conn.Close(), d.far.Close()) }
 
-// Give hands one end of a stream to whoever has the door at the other end of a socket.
+// Give passes one end of a stream to the [Listener] at the other end of socket.
 func Give(socket int, stream *os.File) error {
 	return unix.Sendmsg(socket, []byte{1}, unix.UnixRights(int(stream.Fd())), nil, unix.MSG_DONTWAIT)
 }

@@ -15,45 +15,46 @@ import (
 	"github.com/assignkit/assignkit/internal/group/nudge"
 )
 
-// Version is that of the messages. Both ends are the same program as a rule, but need not be.
+// Version is the protocol version. The two processes usually run the same
+// binary, but need not.
 const Version = 1
 
 // A Message goes from a member to its sentinel: one of its fields is set.
 type Message struct {
-	Hello   *Hello  `json:",omitempty"` // the first
-	Member  *Member `json:",omitempty"` // whenever it has changed
-	Token   *Token  `json:",omitempty"` // of OAUTHBEARER, whenever there is another
-	Goodbye bool    `json:",omitempty"` // the last: nothing is to be done
+	Hello   *Hello  `json:",omitempty"` // the first message
+	Member  *Member `json:",omitempty"` // sent after each change
+	Token   *Token  `json:",omitempty"` // sent for each new OAUTHBEARER token
+	Goodbye bool    `json:",omitempty"` // the last message; the sentinel then does nothing
 }
 
-// Hello is what stays.
+// Hello holds the settings that never change.
 type Hello struct {
 	Version  int
 	Settings Settings
 	Group    string
-	Instance string        // of a static member
-	Patience time.Duration // how long to try: the session timeout, after which the group has given the member up itself
+	Instance string        // the instance id of a static member
+	Patience time.Duration // how long to retry: the session timeout, after which the member expires anyway
 }
 
-// A Member is who is to be taken out of the group.
+// A Member identifies the member to remove from the group.
 type Member struct {
-	ID          string           // "": nobody is
-	Coordinator string           // its address, as known last; may be ""
-	Brokers     []string         // addresses at which somebody may know the coordinator
-	Peers       []netip.AddrPort // to be nudged then
+	ID          string           // "" if there is no member to remove
+	Coordinator string           // last known address; may be ""
+	Brokers     []string         // addresses for FindCoordinator
+	Peers       []netip.AddrPort // members to nudge after leaving
 	Key         nudge.Key
 }
 
-// Token is what a login by OAUTHBEARER takes.
+// Token is an OAUTHBEARER token.
 type Token struct {
 	Text       string
 	Extensions map[string]string `json:",omitempty"`
 }
 
-// String has no secrets.
+// String hides the token.
 func (t Token) String() string { return "token" }
 
-// GoString is for %#v.
+// GoString hides the token from %#v.
 func (t Token) GoString() string { return t.String() }
 
 // A Response is the sentinel's only message to the member. It is sent in reply
@@ -63,7 +64,7 @@ type Response struct {
 	Problem string `json:",omitempty"`
 }
 
-// Encode writes a message or an answer as a line.
+// Encode encodes a [Message] or a [Response] as one line of JSON.
 func Encode(v any) ([]byte, error) {
 	line, err := json.Marshal(v)
 	return append(line, '\n'), err
@@ -72,7 +73,8 @@ func Encode(v any) ([]byte, error) {
 // maxLine is larger than any message.
 const maxLine = 16 << 20
 
-// lines reads them. One that has no end was being written by who has died, and is left out.
+// lines scans complete lines. It drops an unterminated last line, whose writer
+// died while sending it.
 func lines(r io.Reader) *bufio.Scanner {
 	s := bufio.NewScanner(r)
 	s.Buffer(nil, maxLine)
@@ -105,13 +107,12 @@ func ReadResponse(r io.Reader) error {
 	return nil
 }
 
-// tokens provides the latest.
+// tokens provides the latest token that the member sent.
 type tokens struct{ latest *Token }
 
-// errNoToken is why a login fails.
 var errNoToken = errors.New("the member has not sent an OAuth token")
 
-// Token makes it a [sarama.AccessTokenProvider].
+// Token implements [sarama.AccessTokenProvider].
 func (t *tokens) Token() (*sarama.AccessToken, error) {
 	if t.latest == nil {
 		return nil, errNoToken

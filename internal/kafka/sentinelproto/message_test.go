@@ -36,7 +36,7 @@ func hello(t *testing.T, patience time.Duration) *sentinelproto.Message {
 		Patience: patience}}
 }
 
-// keep is a sentinel that was told so much before the stream ended.
+// keep runs a sentinel, sends it the messages and closes the stream.
 func keep(t *testing.T, messages ...*sentinelproto.Message) sentinelproto.Outcome {
 	t.Helper()
 	near, far := net.Pipe()
@@ -56,7 +56,7 @@ func keep(t *testing.T, messages ...*sentinelproto.Message) sentinelproto.Outcom
 	return <-out
 }
 
-// leavers notes who leaves a group.
+// leavers returns a channel of the members named in LeaveGroup requests.
 func leavers(c *kfake.Cluster) <-chan string {
 	came := make(chan string, 100)
 	c.ControlKey(int16(kmsg.LeaveGroup), func(r kmsg.Request) (kmsg.Response, error, bool) {
@@ -67,7 +67,7 @@ func leavers(c *kfake.Cluster) <-chan string {
 	return came
 }
 
-// Whatever keeps the coordinator away for a while is waited for.
+// The sentinel retries while the coordinator is unavailable.
 func TestKeep(t *testing.T) {
 	t.Parallel()
 	fault := func(key kmsg.Key, err *kerr.Error) func(*kfake.Cluster) {
@@ -116,7 +116,8 @@ func TestKeep(t *testing.T) {
 	}
 }
 
-// The coordinator that was told is asked first; if it is gone, its successor is.
+// The sentinel tries the last known coordinator first, and looks up the new one
+// if that fails.
 func TestKeepKnowsTheCoordinator(t *testing.T) {
 	for _, coordinator := range []string{"", embeddedtest.Nobody(t)} {
 		c := embeddedtest.Start(t, embedded.Options{})
@@ -133,7 +134,8 @@ func TestKeepKnowsTheCoordinator(t *testing.T) {
 	}
 }
 
-// Nobody is taken out who has said goodbye, was never named, or is not a member any more; and the latest name counts.
+// The sentinel uses the latest member id. It sends no LeaveGroup after a
+// Goodbye, or without a member id.
 func TestKeepWhom(t *testing.T) {
 	c := embeddedtest.Start(t, embedded.Options{})
 	came := leavers(c.Fake())
@@ -169,7 +171,8 @@ func TestKeepWhom(t *testing.T) {
 	}
 }
 
-// A member that dies while it writes is taken out by what it has said before.
+// If a member dies in the middle of a message, the sentinel uses the previous
+// one.
 func TestKeepOfHalfALine(t *testing.T) {
 	c := embeddedtest.Start(t, embedded.Options{})
 	came := leavers(c.Fake())
@@ -193,7 +196,8 @@ func TestKeepOfHalfALine(t *testing.T) {
 	}
 }
 
-// A group that cannot be reached is given up when it has given the member up itself; peers are nudged even so.
+// If the coordinator is unreachable, the sentinel gives up after the session
+// timeout. It still nudges the peers.
 func TestKeepGivesUp(t *testing.T) {
 	t.Parallel()
 	heard := make(chan nudge.Key, 10)
@@ -213,7 +217,8 @@ func TestKeepGivesUp(t *testing.T) {
 	embeddedtest.Eventually(t, "a nudge", func() bool { return len(heard) > 0 })
 }
 
-// What is no message ends the watch, and takes nobody out: whoever writes such things is not the member.
+// Malformed input stops the sentinel without a LeaveGroup, because it cannot
+// have come from the member.
 func TestKeepUnderstandsNothing(t *testing.T) {
 	c := embeddedtest.Start(t, embedded.Options{})
 	came := leavers(c.Fake())
@@ -256,7 +261,6 @@ func TestReadResponse(t *testing.T) {
 	}
 }
 
-// Secrets are told to nobody but the sentinel.
 func TestSecretsAreNotPrinted(t *testing.T) {
 	conf := sarama.NewConfig()
 	conf.Net.SASL.Enable, conf.Net.SASL.User, conf.Net.SASL.Password = true, "me", "swordfish"

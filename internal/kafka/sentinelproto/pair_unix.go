@@ -9,10 +9,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Pair returns two connected sockets of a kind such as [unix.SOCK_STREAM]. Neither is inherited by what this process starts, unless that is
-// asked for.
+// Pair returns two connected sockets of a kind such as [unix.SOCK_STREAM]. Both
+// are close-on-exec.
 func Pair(kind int) (a, b *os.File, err error) {
-	syscall.ForkLock.RLock() // between the making and the marking nothing is started
+	syscall.ForkLock.RLock() // prevents a fork before close-on-exec is set
 	defer syscall.ForkLock.RUnlock()
 	fds, err := unix.Socketpair(unix.AF_UNIX, kind, 0)
 	if err != nil {
@@ -20,7 +20,8 @@ func Pair(kind int) (a, b *os.File, err error) {
 	}
 	unix.CloseOnExec(fds[0])
 	unix.CloseOnExec(fds[1])
-	// An end that is waited on, and not just handed on, is not to hold a thread up.
+	// Make our end non-blocking, so that waiting on it does not occupy a
+	// thread.
 	if err := unix.SetNonblock(fds[0], true); err != nil {
 		_, _ = unix.Close(fds[0]), unix.Close(fds[1])
 		return nil, nil, err

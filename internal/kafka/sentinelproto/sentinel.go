@@ -13,17 +13,19 @@ import (
 	"github.com/assignkit/assignkit/internal/group/nudge"
 )
 
-// An Outcome is how a sentinel's watch ended.
+// An Outcome is the result of [Keep].
 type Outcome struct {
 	Group, Member string
-	Died          bool  // the member did not say goodbye
+	Died          bool  // the stream ended without a Goodbye
 	Left          bool  // it was taken out of the group, or was not in it any more
-	Err           error // why it was not, or why the member was not understood
+	Err           error // why leaving failed, or why a message was invalid
 }
 
-// Keep is a sentinel: it reads what a member says of itself until the stream ends, and leaves the group for it if it has not said goodbye. It
-// returns when that is done, or the member's session is over anyway, or ctx has ended meanwhile. ctx does not end the reading; a deadline of
-// the stream's does, for members that are to live on without a sentinel.
+// Keep runs a sentinel. It reads the member's messages until the stream ends,
+// and leaves the group on its behalf unless it sent a Goodbye. Leaving is
+// retried until the session times out or ctx ends. Cancelling ctx does not
+// interrupt reading. To stop without removing the member, set a deadline on the
+// stream.
 func Keep(ctx context.Context, stream io.ReadWriter) Outcome {
 	k := sentinel{}
 	goodbye, err := k.read(stream)
@@ -48,8 +50,9 @@ type sentinel struct {
 	conf   *sarama.Config
 }
 
-// read takes messages until the stream ends. That it ends with an error means no more than that it ends: the member's end is closed. But a
-// deadline is this end's own, and says nothing about the member: it is as if it had said goodbye.
+// read handles messages until the stream ends. A read error counts as the
+// member closing the stream. An expired deadline is local, so it counts as a
+// Goodbye.
 func (k *sentinel) read(stream io.ReadWriter) (goodbye bool, err error) {
 	in := lines(stream)
 	for in.Scan() {
@@ -75,7 +78,7 @@ func (k *sentinel) read(stream io.ReadWriter) (goodbye bool, err error) {
 	return errors.Is(in.Err(), os.ErrDeadlineExceeded), nil
 }
 
-// greet takes what stays over.
+// greet validates and stores the Hello.
 func (k *sentinel) greet(h *Hello) (err error) {
 	if h.Version != Version {
 		return fmt.Errorf("unsupported sentinel protocol version %d; expected %d", h.Version, Version)
@@ -85,7 +88,8 @@ func (k *sentinel) greet(h *Hello) (err error) {
 	return err
 }
 
-// answer tells the member. If it is gone already, that is found out by reading on.
+// answer sends the Response. It ignores write errors, because the next read
+// detects a dead member.
 func answer(w io.Writer, problem error) {
 	a := Response{Ready: problem == nil}
 	if problem != nil {

@@ -10,18 +10,19 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/scram"
 )
 
-// Settings are how brokers are connected to: what of a [sarama.Config] another process can be told. There are secrets in them.
+// Settings are the connection settings of a [sarama.Config] that can be sent to
+// another process. They contain secrets.
 type Settings struct {
 	Version           string
 	ClientID          string
 	Dial, Read, Write time.Duration
 	KeepAlive         time.Duration
-	LocalAddr         string `json:",omitempty"` // of TCP
+	LocalAddr         string `json:",omitempty"` // the local TCP address
 	TLS               *TLS   `json:",omitempty"`
 	SASL              *SASL  `json:",omitempty"`
 }
 
-// SASL is a login.
+// SASL holds the authentication settings.
 type SASL struct {
 	Mechanism    sarama.SASLMechanism
 	Version      int16
@@ -32,13 +33,14 @@ type SASL struct {
 	ScramAuthzID string
 }
 
-// String has no secrets.
+// String hides the settings, which contain secrets.
 func (s Settings) String() string { return "settings" }
 
-// GoString is for %#v.
+// GoString hides the settings from %#v.
 func (s Settings) GoString() string { return s.String() }
 
-// Problems are names of a configuration's fields that another process cannot be told, each with what to do instead.
+// Problems lists the configuration fields that cannot be sent to another
+// process, each with a remedy.
 type Problems []string
 
 func (p *Problems) add(is bool, field, instead string) {
@@ -47,8 +49,9 @@ func (p *Problems) add(is bool, field, instead string) {
 	}
 }
 
-// SettingsOf returns what can be told of a configuration, and what cannot but would have to be. Roots are the authorities of its
-// RootCAs, in PEM, as a pool does not say what is in it.
+// SettingsOf extracts the settings from conf, and lists required ones that
+// cannot be sent. Roots holds the certificates of RootCAs in PEM, because a
+// pool cannot export them.
 func SettingsOf(conf *sarama.Config, roots []byte) (Settings, Problems) {
 	var problems Problems
 	s := Settings{
@@ -79,7 +82,8 @@ func tellable(m sarama.SASLMechanism) bool {
 	return m == "" || m == sarama.SASLTypePlaintext || m == sarama.SASLTypeOAuth || scram.For(m) != nil
 }
 
-// Config is what to connect with. Tokens are for OAUTHBEARER.
+// Config converts the settings to a Sarama configuration. Tokens is used for
+// OAUTHBEARER.
 func (s *Settings) Config(tokens sarama.AccessTokenProvider) (*sarama.Config, error) {
 	c := sarama.NewConfig()
 	var err error

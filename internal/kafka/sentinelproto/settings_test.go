@@ -21,7 +21,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/sentinelproto"
 )
 
-// certificate returns one that signs itself.
+// certificate returns a self-signed certificate.
 func certificate(t *testing.T) (own tls.Certificate, text []byte) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -36,7 +36,7 @@ func certificate(t *testing.T) (own tls.Certificate, text []byte) {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 }
 
-// What is told comes out again as it was, on the other side of a stream.
+// Settings survive encoding and decoding.
 func TestSettings(t *testing.T) {
 	own, roots := certificate(t)
 	pool := x509.NewCertPool()
@@ -79,7 +79,7 @@ func TestSettings(t *testing.T) {
 	}
 }
 
-// What cannot be told is named, all of it.
+// Every setting that cannot be sent is reported by name.
 func TestProblems(t *testing.T) {
 	own, roots := certificate(t)
 	_, others := certificate(t)
@@ -89,7 +89,7 @@ func TestProblems(t *testing.T) {
 		name   string
 		change func(*sarama.Config)
 		roots  []byte
-		want   string // "": nothing
+		want   string // "" for no problem
 	}{
 		{"nothing", func(*sarama.Config) {}, nil, ""},
 		{"TLS", func(c *sarama.Config) { c.Net.TLS.Enable = true }, nil, ""},

@@ -7,7 +7,7 @@ import (
 	"fmt"
 )
 
-// TLS is what of a [tls.Config] another process can be told.
+// TLS is the part of a [tls.Config] that can be sent to another process.
 type TLS struct {
 	ServerName         string
 	InsecureSkipVerify bool
@@ -20,13 +20,13 @@ type TLS struct {
 	Certificates       []Certificate
 }
 
-// Certificate is one of the member's own, with its key.
+// Certificate is a client certificate with its private key.
 type Certificate struct {
 	Chain [][]byte // DER
 	Key   []byte   // PKCS 8
 }
 
-// tlsOf is about a configuration, which may be nil.
+// tlsOf extracts the TLS settings from c, which may be nil.
 func tlsOf(c *tls.Config, roots []byte, problems *Problems) *TLS {
 	t := &TLS{}
 	if c == nil {

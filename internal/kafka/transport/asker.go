@@ -12,8 +12,8 @@ import (
 // An Asker keeps a connection for [conn.Hedge].
 type Asker = conn.Hedger[*Conn]
 
-// NewAsker returns one that is not connected. A broker may be silent for timeout
-// before its first response.
+// NewAsker returns an Asker that connects on demand. Timeout bounds the wait
+// for a broker's first response.
 func NewAsker(conf *sarama.Config, timeout func() time.Duration) *Asker {
 	return &Asker{Open: func(ctx context.Context, addr string) (*Conn, error) {
 		return Dial(ctx, conf, addr, timeout())

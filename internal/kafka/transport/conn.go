@@ -37,7 +37,7 @@ type Conn struct {
 	socket    net.Conn // raw, or TLS over it
 	formatter *kmsg.RequestFormatter
 	meters    meters
-	versions  map[int16]versionRange // that the broker supports, by request key
+	versions  map[int16]versionRange // the broker's supported versions, by request key
 
 	correlation int32
 	request     []byte // reused for each request

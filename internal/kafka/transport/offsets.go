@@ -16,7 +16,7 @@ type OffsetQuery struct {
 	strategy.TopicPartition
 	// Timestamp is in milliseconds, or [sarama.OffsetOldest] or OffsetNewest.
 	Timestamp   int64
-	LeaderEpoch int32 // that the broker must have; -1 for any
+	LeaderEpoch int32 // the expected leader epoch; -1 for any
 }
 
 // A ListedOffset is the result of an [OffsetQuery].
@@ -70,7 +70,7 @@ func listed(p *kmsg.ListOffsetsResponseTopicPartition, byTime bool) ListedOffset
 	case byTime && sarama.KError(p.ErrorCode) == sarama.ErrUnsupportedForMessageFormat: // its records have no times
 	case p.ErrorCode != 0:
 		none.Err = sarama.KError(p.ErrorCode)
-	case !byTime && p.Offset < 0: // every log has ends
+	case !byTime && p.Offset < 0: // every log has a start and an end offset
 		none.Err = sarama.ErrOffsetNotAvailable
 	default:
 		return ListedOffset{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch}
@@ -78,7 +78,7 @@ func listed(p *kmsg.ListOffsetsResponseTopicPartition, byTime bool) ListedOffset
 	return none
 }
 
-// ListOffsetsAt is ListOffsets on an asker's connection to a leader.
+// ListOffsetsAt is like ListOffsets, but on an asker's connection to a leader.
 func ListOffsetsAt(
 	ctx context.Context, a *Asker, addr string, queries []OffsetQuery, committed bool, timeout time.Duration,
 ) ([]ListedOffset, error) {

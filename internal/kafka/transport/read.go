@@ -47,7 +47,7 @@ func (c *Conn) read(request kmsg.Request, timeout time.Duration) *body {
 	}
 	b := &body{size: int(size - 4), left: int(size - 4), from: &c.buffered, flexible: request.IsFlexible()}
 	b.from.Reset(io.LimitReader(socket, int64(b.size)))
-	if request.Key() != kmsg.ApiVersions.Int16() { // whose header never has tags
+	if request.Key() != kmsg.ApiVersions.Int16() { // the ApiVersions header never has tags
 		b.tags()
 		b.fields = nil
 	}

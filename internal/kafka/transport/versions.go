@@ -83,7 +83,7 @@ func (c *Conn) negotiate(timeout time.Duration) error {
 	request.ClientSoftwareName, request.ClientSoftwareVersion = "assignkit", "1"
 	body, err := c.roundTrip(request, timeout)
 	if len(body.fields) >= 2 && sarama.KError(binary.BigEndian.Uint16(body.fields)) == sarama.ErrUnsupportedVersion {
-		request.Version = 0 // which every broker knows
+		request.Version = 0 // every broker supports version 0
 		body, err = c.roundTrip(request, timeout)
 	}
 	if err != nil {

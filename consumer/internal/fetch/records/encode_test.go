@@ -19,7 +19,7 @@ const (
 	control       = 0x20
 )
 
-// batch makes one of n records that differ in what they have.
+// batch encodes a batch of n random records.
 func batch(r *rand.Rand, attributes int16, n int) []byte {
 	b := kmsg.RecordBatch{
 		FirstOffset: r.Int64N(1e6), PartitionLeaderEpoch: 7, Magic: 2, Attributes: attributes, LastOffsetDelta: int32(2 * n), NumRecords: int32(n),
@@ -39,7 +39,7 @@ func batch(r *rand.Rand, attributes int16, n int) []byte {
 	return encode(b, records...)
 }
 
-// batchOf makes one of these records.
+// batchOf encodes a batch of the given records.
 func batchOf(codec int16, records ...kmsg.Record) []byte {
 	return encode(kmsg.RecordBatch{Magic: 2, Attributes: codec, LastOffsetDelta: int32(len(records) - 1), NumRecords: int32(len(records))}, records...)
 }
@@ -64,7 +64,8 @@ func seal(raw []byte) {
 	binary.BigEndian.PutUint32(raw[17:], crc32.Checksum(raw[21:], crc32.MakeTable(crc32.Castagnoli)))
 }
 
-// some is nothing, empty, short, or longer than what one byte counts.
+// some returns a random field: nil, empty, short, or too long for a one-byte
+// length.
 func some(r *rand.Rand) []byte {
 	switch r.IntN(4) {
 	case 0:
@@ -118,7 +119,8 @@ func message(codec int16, offset int64, value []byte) []byte {
 	return raw
 }
 
-// mend gives batches the lengths and checksums that they should have, so that more is looked at than those.
+// mend fixes the batches' lengths and checksums, so that mutated input gets
+// past those checks.
 func mend(set []byte) []byte {
 	set = bytes.Clone(set)
 	for rest := set; len(rest) >= 26; {

@@ -7,13 +7,14 @@ import (
 // smallRecord is the average size up to which preloading a batch pays.
 const smallRecord = 512
 
-// Records are those of a batch that were not read yet. They are for one goroutine.
+// Records iterates over a batch's unread records. It is not safe for concurrent
+// use.
 type Records struct {
-	raw      []byte // checked
+	raw      []byte // already validated
 	left     int
-	offset   int64 // of which records tell the difference
-	time     int64 // the same, or what all records have
-	appended bool  // time is what all records have
+	offset   int64 // base for the records' offset deltas
+	time     int64 // base for the timestamp deltas, or the log append time
+	appended bool  // time is the log append time
 }
 
 // A Record may be kept, and must not be changed. It keeps alive the memory of
@@ -25,7 +26,7 @@ type Record struct {
 	Timestamp  int64 // in milliseconds since 1970; -1 if there is none
 }
 
-// right says whether the records are as many as the batch says, and end where they should, so that Next can read them.
+// right validates the record count and lengths, so that Next needs no checks.
 func (r *Records) right() bool {
 	rest := r.raw
 	if len(rest) < r.left*smallRecord {
@@ -46,7 +47,7 @@ func (r *Records) right() bool {
 }
 
 func rightRecord(raw []byte) bool {
-	_, at := varint(raw, 1) // behind attributes, which are not used
+	_, at := varint(raw, 1) // skip the unused attributes byte
 	_, at = varint(raw, at)
 	at = skip(raw, at)
 	at = skip(raw, at)
@@ -62,7 +63,8 @@ func rightRecord(raw []byte) bool {
 	return at == len(raw)
 }
 
-// skip returns the index behind bytes with their length before them, or one below 0.
+// skip returns the index after a length-prefixed field, or a negative number if
+// the field is malformed.
 func skip(raw []byte, at int) int {
 	n, at := varint(raw, at)
 	switch {
@@ -91,7 +93,7 @@ func varint(raw []byte, at int) (int64, int) {
 // Len returns how many records there are.
 func (r *Records) Len() int { return r.left }
 
-// Next makes record the next record, of which there has to be one.
+// Next decodes the next record into record. Len must be positive.
 func (r *Records) Next(record *Record) {
 	length, at := varint(r.raw, 0)
 	end := at + int(length)
@@ -135,7 +137,7 @@ func headersOf(raw []byte, n int) []*sarama.RecordHeader {
 	return headers
 }
 
-// field returns bytes with their length before them, and the index behind them.
+// field returns a length-prefixed field and the index after it.
 func field(raw []byte, at int) ([]byte, int) {
 	n, at := varint(raw, at)
 	if n < 0 {

@@ -46,7 +46,7 @@ func decode(set []byte) (lines []string, err error) {
 	}
 }
 
-// franz decodes the same with franz-go.
+// franz is like decode, but uses franz-go.
 func franz(t *testing.T, set []byte) (lines []string) {
 	t.Helper()
 	p, _ := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{KeepControlRecords: true},
@@ -169,7 +169,7 @@ func TestSkip(t *testing.T) {
 	}
 }
 
-// FuzzDecode wants any input decoded, or refused with one of the two errors.
+// Any input must either decode, or fail with ErrCorrupt or ErrTooLarge.
 func FuzzDecode(f *testing.F) {
 	r := rand.New(rand.NewPCG(13, 14))
 	for codec := range int16(5) {

@@ -7,20 +7,23 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Missing says of which topics and members a signal is not known, or is too old.
+// A Missing lists the topics and members for which a signal is unknown or
+// stale.
 type Missing struct {
 	Signal string
-	Topics []string // an assignor does not see the signal there
-	Partly []string // topics some of whose partitions count as the others do on average
+	Topics []string // topics without the signal
+	Partly []string // topics in which missing values were replaced by the mean
 	// Members are those without the signal.
 	Members []string
 }
 
-// Apply shows a group what is known of it, and returns what is not, sorted: without signals at first. Topics' and members' maps are new ones.
+// Apply sets the known signal values on a group that has none yet, in new maps.
+// It returns the missing signals, sorted.
 //
-// An assignor sees a signal of a topic for all of its partitions or not at all. A broker that does not answer leads some of every topic, so
-// that the whole group would have to do without; as long as at least half of a topic's partitions are known, the others therefore count
-// as these do on average.
+// An assignor sees a signal for all of a topic's partitions or for none. One
+// unresponsive broker could therefore hide the signal for every topic. To avoid
+// that, missing values are replaced by the topic's mean if at least half are
+// known.
 func (s *Store) Apply(now Time, g *strategy.Group) []Missing {
 	missing := map[string]*Missing{}
 	miss := func(signal string) *Missing {
@@ -73,7 +76,8 @@ func (s *Store) Apply(now Time, g *strategy.Group) []Missing {
 	return out
 }
 
-// topic returns a signal of a topic, nil if too little of it is known, and whether a part had to be made up.
+// topic returns a signal's values for a topic, or nil if too few are known.
+// Partly reports whether some were replaced by the mean.
 func (s *Store) topic(now Time, signal string, t *strategy.Topic) (list []float64, partly bool) {
 	readings := s.partitions[signal][t.Name]
 	if len(readings) != int(t.Partitions) {
@@ -98,8 +102,8 @@ func (s *Store) topic(now Time, signal string, t *strategy.Topic) (list []float6
 	return list, known < len(readings)
 }
 
-// Worse reports that something is missing now that was not before. An assignor that does without it then decides in another way than it did, and
-// that says nothing about the group.
+// Worse reports whether a value is missing now that was present before. The
+// assignor may then decide differently although the group has not changed.
 func Worse(now, before []Missing) bool {
 	type item struct{ signal, topic, member string }
 	had := map[item]bool{}

@@ -7,17 +7,17 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Lag is how many records a group has before it that reads on at next, in a log that ends at end. Offsets beyond the end, as after a log
-// was truncated, have none.
+// Lag returns the number of offsets from next to the log's end. It is 0 if next
+// is beyond the end, as after a truncation.
 func Lag(end, next int64) float64 { return float64(max(0, end-next)) }
 
-// Rates makes rates of the offsets at which logs end.
+// Rates derives produce rates from log end offsets.
 type Rates struct {
 	span   time.Duration
 	topics map[string][]ends
 }
 
-// ends are where a log ended at two times, the older one at least the span before the other.
+// ends holds two samples of a log end offset, taken at least Rates.span apart.
 type ends struct{ old, recent end }
 
 type end struct {
@@ -26,10 +26,11 @@ type end struct {
 	known  bool
 }
 
-// NewRates returns one that has seen nothing. A rate is over span at least: one over a moment is noise.
+// NewRates returns an empty Rates. Each rate covers at least span, because
+// shorter periods are too noisy.
 func NewRates(span time.Duration) *Rates { return &Rates{span: span, topics: map[string][]ends{}} }
 
-// Narrow forgets topics that are not among these, and partitions that they do not have.
+// Narrow forgets all partitions except those of the given topics.
 func (r *Rates) Narrow(topics []strategy.Topic) {
 	scope := Scope{Topics: topics}
 	counts := scope.counts()
@@ -47,9 +48,10 @@ func (r *Rates) Narrow(topics []strategy.Topic) {
 	}
 }
 
-// Add takes where a log ends now, and returns how many records a second came since the latest time that is long enough ago. There is none at
-// first, and none for a log that has become shorter, as that of a topic that was made anew. Partitions that [Rates.Narrow] was not told of
-// are passed over.
+// Add records a log end offset, and returns the records per second since the
+// latest sample that is old enough. It returns false if there is no such
+// sample, or if the log has shrunk, as when a topic is recreated. It ignores
+// partitions that were not passed to [Rates.Narrow].
 func (r *Rates) Add(now Time, p strategy.TopicPartition, offset int64) (rate float64, ok bool) {
 	list := r.topics[p.Topic]
 	if p.Partition < 0 || int(p.Partition) >= len(list) {

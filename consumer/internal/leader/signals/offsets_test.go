@@ -29,12 +29,12 @@ func TestRates(t *testing.T) {
 		ok     bool
 	}{
 		{0, 100, 0, false},                   // there is nothing to compare with
-		{time.Second, 1000, 0, false},        // that is no time
+		{time.Second, 1000, 0, false},        // too soon
 		{10 * time.Second, 200, 10, true},    // since 0
 		{11 * time.Second, 1100, 90.9, true}, // a moment later, still since 0
 		{30 * time.Second, 300, 5, true},     // since 10
-		{40 * time.Second, 300, 0, true},     // nothing came
-		{50 * time.Second, 20, 0, false},     // the topic was made anew
+		{40 * time.Second, 300, 0, true},     // no new records
+		{50 * time.Second, 20, 0, false},     // the topic was recreated
 		{60 * time.Second, 50, 3, true},
 		{60 * time.Second, 50, 3, true}, // no time has passed
 	} {

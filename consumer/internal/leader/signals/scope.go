@@ -6,15 +6,15 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Scope is what is to be measured.
+// A Scope lists the signals, topics and members to measure.
 type Scope struct {
 	OfPartitions []string // names of signals, sorted
-	OfMembers    []string // the same; none is in both
+	OfMembers    []string // names of member signals, sorted; disjoint from OfPartitions
 	Topics       []strategy.Topic
 	Members      []strategy.Member
 }
 
-// Has reports that whoever measures s measures all of other, too.
+// Has reports whether s includes everything in other.
 func (s *Scope) Has(other *Scope) bool {
 	for _, name := range other.OfPartitions {
 		if !slices.Contains(s.OfPartitions, name) {

@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Store has what was measured last, of what its [Scope] names.
+// A Store holds the latest measurements within its [Scope].
 type Store struct {
 	maxAge     time.Duration
 	scope      Scope
@@ -21,20 +21,21 @@ type Store struct {
 	members    map[string]map[string]reading   // by signal and member
 }
 
-// A reading is a number and when it was measured; the zero one is none.
+// A reading is a value and the time of its measurement. The zero value means
+// unknown.
 type reading struct {
 	value float64
 	at    Time
 	known bool
 }
 
-// New returns an empty store of an empty scope. What is older than maxAge is not used.
+// New returns a store with an empty scope. It ignores values older than maxAge.
 func New(maxAge time.Duration) *Store {
 	return &Store{maxAge: maxAge, partitions: map[string]map[string][]reading{}, members: map[string]map[string]reading{}}
 }
 
-// Narrow sets the scope, and forgets what is not in it. Partitions that were added to a topic are not known yet; what is known of others
-// stays.
+// Narrow sets the scope and drops the values outside it. If a topic has grown,
+// its existing partitions keep their values.
 func (s *Store) Narrow(scope Scope) {
 	s.scope = scope
 	counts, ids := scope.counts(), scope.ids()
@@ -61,7 +62,7 @@ func (s *Store) Narrow(scope Scope) {
 	}
 }
 
-// Clone returns a store of its own with what s knows.
+// Clone returns an independent copy of s.
 func (s *Store) Clone() *Store {
 	c := New(s.maxAge)
 	c.scope, c.counts, c.ids = s.scope, s.counts, s.ids
@@ -77,7 +78,8 @@ func (s *Store) Clone() *Store {
 	return c
 }
 
-// Follow sets the scope, too, and takes over from another store what was not in the scope before. What was in it, and is not known, stays so.
+// Follow is like Narrow, but copies from other the values that are new to the
+// scope. Values that were in the old scope but unknown stay unknown.
 func (s *Store) Follow(scope Scope, other *Store) {
 	was, counts, ids := s.scope, s.counts, s.ids
 	s.Narrow(scope)
@@ -108,7 +110,7 @@ func (s *Store) Follow(scope Scope, other *Store) {
 	}
 }
 
-// Errors of answers that make no sense.
+// Errors for invalid measurements.
 var (
 	errNumber = errors.New("is not a valid signal value")
 	errLength = errors.New("expected one value per partition")
@@ -121,7 +123,8 @@ func check(x float64) error {
 	return nil
 }
 
-// PutPartition takes a number that was measured. What is not in the scope, or is no number, is passed over.
+// PutPartition stores one partition's value. It ignores values that are invalid
+// or outside the scope.
 func (s *Store) PutPartition(now Time, signal string, p strategy.TopicPartition, value float64) {
 	if !slices.Contains(s.scope.OfPartitions, signal) || check(value) != nil {
 		return
@@ -144,8 +147,9 @@ func (s *Store) list(signal, topic string) []reading {
 	return topics[topic]
 }
 
-// PutTopics takes an answer about whole topics, each of which is taken if it makes sense. Topics that are not in the scope are passed over. The
-// error says what makes no sense, and which topics the answer lacks.
+// PutTopics stores the values of whole topics, ignoring those outside the
+// scope. The error names invalid and missing topics; the others are still
+// stored.
 func (s *Store) PutTopics(now Time, signal string, answer map[string][]float64) error {
 	if !slices.Contains(s.scope.OfPartitions, signal) {
 		return nil
@@ -174,8 +178,8 @@ func (s *Store) PutTopics(now Time, signal string, answer map[string][]float64) 
 	return errors.Join(few(errs)...)
 }
 
-// PutMembers takes an answer about members. Those that are not in the scope are passed over. The error says which numbers make no sense, and
-// which members the answer lacks.
+// PutMembers stores the values of members, ignoring those outside the scope.
+// The error names invalid values and missing members.
 func (s *Store) PutMembers(now Time, signal string, answer map[string]float64) error {
 	if !slices.Contains(s.scope.OfMembers, signal) {
 		return nil
@@ -200,7 +204,8 @@ func (s *Store) PutMembers(now Time, signal string, answer map[string]float64) e
 	return errors.Join(few(errs)...)
 }
 
-// few keeps an error short that may be about thousands of topics or members.
+// few truncates a list of errors, which may cover thousands of topics or
+// members.
 func few(errs []error) []error {
 	const most = 3
 	if n := len(errs); n > most {
@@ -212,7 +217,7 @@ func few(errs []error) []error {
 // fresh reports that a reading is known and not too old.
 func (s *Store) fresh(now Time, r reading) bool { return r.known && now-r.at <= s.maxAge }
 
-// Covers reports that all of the scope is known, and not too old.
+// Covers reports whether every value in the scope is known and fresh.
 func (s *Store) Covers(now Time) bool {
 	for _, name := range s.scope.OfPartitions {
 		for i := range s.scope.Topics {

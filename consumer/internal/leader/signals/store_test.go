@@ -28,7 +28,7 @@ func scope() Scope {
 	}
 }
 
-// shown is what an assignor sees.
+// shown returns the values that an assignor would see.
 func shown(s *Store, now Time) (lags map[string][]float64, cpu map[string]float64, missing []Missing) {
 	g := strategy.Group{Topics: []strategy.Topic{orders, audit}, Members: []strategy.Member{{ID: "a"}, {ID: "b"}}}
 	missing = s.Apply(now, &g)
@@ -68,7 +68,7 @@ func TestStore(t *testing.T) {
 	if lags, cpu, missing := shown(s, time.Minute+1); s.Covers(time.Minute+1) || len(lags)+len(cpu) > 0 || len(missing) != 2 {
 		t.Errorf("what is too old is shown: %v, %v, missing %+v", lags, cpu, missing)
 	}
-	// What nobody looks at, and what there is not, is passed over.
+	// Unused signals and nonexistent partitions are ignored.
 	s.PutPartition(0, "rate", at("orders", 0), 1)
 	s.PutPartition(0, "lag", at("orders", 3), 1)
 	s.PutPartition(0, "lag", at("orders", -1), 1)
@@ -79,7 +79,8 @@ func TestStore(t *testing.T) {
 	}
 }
 
-// A broker that does not answer costs its partitions, which count as the others do; when most are not known, the topic goes without.
+// Partitions without a value get the topic's mean. If most lack a value, the
+// topic has no signal.
 func TestPartsOfTopics(t *testing.T) {
 	s := New(time.Minute)
 	s.Narrow(scope())
@@ -126,7 +127,8 @@ func TestNarrow(t *testing.T) {
 	}
 }
 
-// Answers of the application that make no sense are not taken, and those beside them are.
+// Invalid values from the application are rejected, and the valid ones are
+// kept.
 func TestBadAnswers(t *testing.T) {
 	for _, c := range []struct {
 		why    string
@@ -203,7 +205,7 @@ func TestScope(t *testing.T) {
 		{"another member", func(s *Scope) { s.Members = append(s.Members, strategy.Member{ID: "c"}) }, false},
 		{"another member, and nothing of members", func(s *Scope) { s.OfMembers, s.Members = nil, append(s.Members, strategy.Member{ID: "c"}) }, true},
 		{"a topic that grew", func(s *Scope) { s.Topics = []strategy.Topic{{Name: "orders", Partitions: 4}} }, false},
-		{"another topic", func(s *Scope) { s.Topics = append(s.Topics, strategy.Topic{Name: "x"}) }, true}, // it has nothing
+		{"another topic", func(s *Scope) { s.Topics = append(s.Topics, strategy.Topic{Name: "x"}) }, true},
 		{"another signal", func(s *Scope) { s.OfPartitions = []string{"lag", "rate"} }, false},
 		{"another signal of members", func(s *Scope) { s.OfMembers = []string{"memory"} }, false},
 	} {
@@ -215,8 +217,8 @@ func TestScope(t *testing.T) {
 	}
 }
 
-// TestFollow has a group change from one round to the next: what was known at first stays as it was, missing or not, and of what is new counts
-// what is known by then.
+// The group changes between two rounds. Existing partitions and members keep
+// their first values, even missing ones. New ones get the latest values.
 func TestFollow(t *testing.T) {
 	live := New(time.Minute)
 	live.Narrow(Scope{OfPartitions: []string{"lag"}, OfMembers: []string{"cpu"}, Topics: []strategy.Topic{orders}, Members: []strategy.Member{{ID: "a"}, {ID: "c"}}})

@@ -16,36 +16,39 @@ const (
 	maxUrgent = 4
 	// settleTime is how long measurements take to show the effect of a move.
 	settleTime = 2 * time.Second
-	// worsening is the growth of the worst lag that undoes the doublings.
+	// worsening is the factor by which the worst lag must grow to reset the
+	// hold-down.
 	worsening = 1.5
 )
 
-// A Trigger decides when measurements are worth a rebalance. An assignor may want
-// moves at every trial, so the hold-down doubles after each rebalance until the
-// trials show nothing to move. While a member is overloaded, that takes a pause of
-// twice the hold-down, and a minute at least.
+// A Trigger decides when measurements justify a rebalance. An assignor may want
+// moves at every trial, so the hold-down doubles after each rebalance. It
+// resets when a trial finds nothing to move. While a member is overloaded, the
+// reset also waits for twice the hold-down, and at least a minute.
 type Trigger struct {
 	HoldDown time.Duration // the least time between two rebalances; if negative, there are none
 
 	asked   bool
-	last    Time    // of the last rebalance
-	lastLag float64 // at that time
+	last    Time    // time of the last rebalance
+	lastLag float64 // worst lag at the last rebalance
 	showing int     // trials in a row with moves
-	vain    int     // rebalances since the trials showed nothing
+	vain    int     // rebalances since the hold-down was reset
 }
 
 // A Trial is the result of running the assignor on a stable group.
 type Trial struct {
 	Moves bool
-	Meant bool // a signal has changed on purpose, so it is no noise
+	Meant bool // a signal was changed deliberately, so the change is not noise
 	Strain
 }
 
-// A Strain says how badly the worst member fares. Unmeasured values are 0.
+// A Strain holds the worst member's utilisation and lag. Unmeasured values are
+// 0.
 type Strain struct{ Utilisation, Lag float64 }
 
-// Tried reports whether to ask for a rebalance. That takes two trials in a row
-// with moves, unless the change is meant or a member is severely overloaded.
+// Tried reports whether to request a rebalance. That takes two consecutive
+// trials with moves, unless the change is deliberate or a member is severely
+// overloaded.
 func (t *Trigger) Tried(now Time, trial Trial) bool {
 	if !trial.Moves {
 		if t.showing = 0; trial.Utilisation <= keepsUp || (now-t.last)/2 >= max(t.wait(), time.Minute/2) {

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// TestTrigger tries every second. In a script, m is a try by which something would move, M one by which something is meant to, a point one
-// by which nothing would, and | an assignment; upper-case A in the answer is where a rebalance is asked for.
+// TestTrigger runs one trial per second. In a script, "m" is a trial with
+// moves, "M" one with deliberate moves, "." one without moves, and "|" an
+// assignment. In the result, "A" marks a rebalance request.
 func TestTrigger(t *testing.T) {
 	for _, c := range []struct {
 		why      string
@@ -50,7 +51,7 @@ func TestTrigger(t *testing.T) {
 	}
 }
 
-// TestTriggerDoublesNoTimeBeyondAll holds down for longer than can be doubled.
+// Doubling a very long hold-down must not overflow.
 func TestTriggerDoublesNoTimeBeyondAll(t *testing.T) {
 	trigger := Trigger{HoldDown: math.MaxInt64 / 3}
 	now, asked := Time(0), 0
