@@ -22,11 +22,11 @@ func decode(line []byte, limit int) (*strategy.Group, error) {
 }
 
 func (d *decoder) decode(line []byte) (_ *strategy.Group, err error) {
-	if d.reader, err = newReader(line); err != nil {
+	if d.Reader, err = newReader(line); err != nil {
 		return nil, err
 	}
 	if d.Peek() != '{' {
-		return nil, problem("expected an object with topics and members, not %s", d.Kind())
+		return nil, d.Expected("an object with topics and members")
 	}
 	d.topics = map[string]int{}
 	if err := d.group(); err != nil {
@@ -36,7 +36,7 @@ func (d *decoder) decode(line []byte) (_ *strategy.Group, err error) {
 }
 
 type decoder struct {
-	*reader
+	*jsonscan.Reader
 	limit  int
 	result strategy.Group
 	topics map[string]int // where each topic stands in result
@@ -50,25 +50,14 @@ type decoder struct {
 	subscribed   []string
 }
 
-// once makes sure that no key of an object stands twice, which JSON allows and readers take differently.
-type once map[string]bool
-
-func (o once) add(key string) error {
-	if o[key] {
-		return problem("appears twice")
-	}
-	o[key] = true
-	return nil
-}
-
 // factKeys are fields about topics, in the order in which they are read.
 var factKeys = []string{"racks", "weights", "leader_racks", "signals"}
 
 // group reads the line. What it has about topics may stand before the topics, so it is read last.
 func (d *decoder) group() error {
-	fields := once{}
+	var fields jsonscan.KeySet
 	facts := map[string]int{} // where they stand
-	err := d.object(func(key string) error {
+	err := d.Entries(func(key string, _ int) error {
 		var read func() error
 		switch key {
 		case "topics":
@@ -82,17 +71,17 @@ func (d *decoder) group() error {
 			}
 			read = func() error { facts[key] = d.Start(); d.Skip(); return nil }
 		}
-		if err := fields.add(key); err != nil {
-			return within(key, err)
+		if !fields.Add(key) {
+			return jsonscan.Within(key, problem("appears twice"))
 		}
-		return within(key, read())
+		return jsonscan.Within(key, read())
 	})
 	if err != nil {
 		return err
 	}
 	for _, key := range []string{"topics", "members"} {
-		if !fields[key] {
-			return within(key, problem("is missing"))
+		if !fields.Has(key) {
+			return jsonscan.Within(key, problem("is missing"))
 		}
 	}
 	for _, key := range factKeys {
@@ -113,7 +102,7 @@ func (d *decoder) group() error {
 			err = d.signals()
 		}
 		if err != nil {
-			return within(key, err)
+			return jsonscan.Within(key, err)
 		}
 	}
 	return nil
@@ -122,22 +111,22 @@ func (d *decoder) group() error {
 // counts reads the topics.
 func (d *decoder) counts() error {
 	total := 0
-	return d.object(func(name string) error {
+	return d.Entries(func(name string, _ int) error {
 		if name == "" {
 			return problem("a topic has no name")
 		}
 		if _, ok := d.topics[name]; ok {
-			return within(jsonscan.Key(name), problem("appears twice"))
+			return jsonscan.Within(jsonscan.Key(name), problem("appears twice"))
 		}
 		n, err := d.int()
 		switch {
 		case err != nil:
-			return within(jsonscan.Key(name), err)
+			return jsonscan.Within(jsonscan.Key(name), err)
 		case n < 0:
-			return within(jsonscan.Key(name), problem("invalid partition count %d", n))
+			return jsonscan.Within(jsonscan.Key(name), problem("invalid partition count %d", n))
 		}
 		if total += int(n); total > d.limit {
-			return within(jsonscan.Key(name), problem("more than %d partitions in total", d.limit))
+			return jsonscan.Within(jsonscan.Key(name), problem("more than %d partitions in total", d.limit))
 		}
 		d.topics[name] = len(d.result.Topics)
 		d.result.Topics = append(d.result.Topics, strategy.Topic{Name: name, Partitions: n})
@@ -147,26 +136,17 @@ func (d *decoder) counts() error {
 
 // facts reads what an object has about topics.
 func (d *decoder) facts(read func(t *strategy.Topic) error) error {
-	topics := once{}
-	return d.object(func(name string) error {
+	return d.Object(jsonscan.Key, func(name string) error {
 		i, ok := d.topics[name]
 		if !ok {
-			return within(jsonscan.Key(name), problem("is not among the topics"))
+			return problem("is not among the topics")
 		}
-		if err := topics.add(name); err != nil {
-			return within(jsonscan.Key(name), err)
-		}
-		return within(jsonscan.Key(name), read(&d.result.Topics[i]))
+		return read(&d.result.Topics[i])
 	})
 }
 
 func (d *decoder) racks(t *strategy.Topic) error {
-	var lists [][]string
-	err := d.list(func(int) error {
-		list, err := d.strings()
-		lists = append(lists, list)
-		return err
-	})
+	lists, err := jsonscan.List(d.Reader, d.strings)
 	if err != nil {
 		return err
 	}
@@ -184,17 +164,12 @@ func (d *decoder) weights(t *strategy.Topic) error {
 }
 
 // floats reads a list of numbers from least to the largest that a group may have.
-func (d *decoder) floats(least float64) (list []float64, err error) {
-	err = d.list(func(int) error {
-		x, err := d.within(least)
-		list = append(list, x)
-		return err
-	})
-	return list, err
+func (d *decoder) floats(least float64) ([]float64, error) {
+	return jsonscan.List(d.Reader, func() (float64, error) { return d.boundedFloat(least) })
 }
 
-// within reads a number from least to the largest that a group may have.
-func (d *decoder) within(least float64) (float64, error) {
+// boundedFloat reads a number from least to the largest that a group may have.
+func (d *decoder) boundedFloat(least float64) (float64, error) {
 	x, err := d.float()
 	if err == nil && (x < least || x > strategy.MaxWeight) {
 		err = problem("%v is not within %v..%v", x, least, strategy.MaxWeight)
@@ -203,12 +178,7 @@ func (d *decoder) within(least float64) (float64, error) {
 }
 
 func (d *decoder) leaderRacks(t *strategy.Topic) error {
-	var list []string
-	err := d.list(func(int) error {
-		rack, err := d.optional()
-		list = append(list, rack)
-		return err
-	})
+	list, err := jsonscan.List(d.Reader, d.optional)
 	if err != nil {
 		return err
 	}
@@ -218,12 +188,8 @@ func (d *decoder) leaderRacks(t *strategy.Topic) error {
 
 // signals reads what was measured, by name and topic. One of a topic without numbers is not known.
 func (d *decoder) signals() error {
-	names := once{}
-	return d.object(func(name string) error {
-		if err := names.add(name); err != nil {
-			return within(jsonscan.Key(name), err)
-		}
-		return within(jsonscan.Key(name), d.facts(func(t *strategy.Topic) error {
+	return d.Object(jsonscan.Key, func(name string) error {
+		return d.facts(func(t *strategy.Topic) error {
 			list, err := d.floats(-strategy.MaxWeight)
 			if err != nil {
 				return err
@@ -239,7 +205,7 @@ func (d *decoder) signals() error {
 				t.Signals[name] = list
 			}
 			return err
-		}))
+		})
 	})
 }
 

@@ -8,35 +8,35 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-func (d *decoder) members() error {
+func (d *decoder) members() (err error) {
 	ids := map[string]int{}
-	return d.list(func(i int) error {
-		if d.Peek() != '{' {
-			return problem("expected an object with an id, not %s", d.Kind())
-		}
+	d.result.Members, err = jsonscan.List(d.Reader, func() (strategy.Member, error) {
 		m := strategy.Member{Generation: strategy.NoGeneration}
+		if d.Peek() != '{' {
+			return m, d.Expected("an object with an id")
+		}
 		if err := d.member(&m); err != nil {
-			return err
+			return m, err
 		}
 		if m.ID == "" {
-			return within("id", problem("is missing"))
+			return m, jsonscan.Within("id", problem("is missing"))
 		}
 		if first, ok := ids[m.ID]; ok {
-			return within("id", problem("%q is already used by members%s", m.ID, jsonscan.Index(first)))
+			return m, jsonscan.Within("id", problem("%q is already used by members%s", m.ID, jsonscan.Index(first)))
 		}
-		ids[m.ID] = i
-		d.result.Members = append(d.result.Members, m)
-		return nil
+		ids[m.ID] = len(ids)
+		return m, nil
 	})
+	return err
 }
 
 func (d *decoder) member(m *strategy.Member) error {
-	fields := once{}
-	return d.object(func(key string) error {
+	var fields jsonscan.KeySet
+	return d.Entries(func(key string, _ int) error {
 		var read func() error
 		switch key {
 		case "id":
-			read = func() (err error) { m.ID, err = d.string(); return err }
+			read = func() (err error) { m.ID, err = d.ReadString(); return err }
 		case "instance":
 			read = func() (err error) { m.InstanceID, err = d.optional(); return err }
 		case "rack":
@@ -64,10 +64,10 @@ func (d *decoder) member(m *strategy.Member) error {
 			d.skipField(key, memberKeys)
 			return nil
 		}
-		if err := fields.add(key); err != nil {
-			return within(key, err)
+		if !fields.Add(key) {
+			return jsonscan.Within(key, problem("appears twice"))
 		}
-		return within(key, read())
+		return jsonscan.Within(key, read())
 	})
 }
 
@@ -109,16 +109,13 @@ func (d *decoder) uptime() (time.Duration, error) {
 
 func (d *decoder) memberSignals() (map[string]float64, error) {
 	var signals map[string]float64
-	err := d.object(func(name string) error {
-		if _, ok := signals[name]; ok {
-			return within(jsonscan.Key(name), problem("appears twice"))
-		}
-		x, err := d.within(-strategy.MaxWeight)
+	err := d.Object(jsonscan.Key, func(name string) error {
+		x, err := d.boundedFloat(-strategy.MaxWeight)
 		if signals == nil {
 			signals = map[string]float64{}
 		}
 		signals[name] = x
-		return within(jsonscan.Key(name), err)
+		return err
 	})
 	return signals, err
 }
@@ -138,47 +135,27 @@ func (d *decoder) subscribe() ([]string, error) {
 	return list, err
 }
 
-func (d *decoder) strings() ([]string, error) {
-	var list []string
-	err := d.list(func(int) error {
-		s, err := d.string()
-		list = append(list, s)
-		return err
-	})
-	return list, err
-}
+func (d *decoder) strings() ([]string, error) { return jsonscan.List(d.Reader, d.ReadString) }
 
 func (d *decoder) owned() ([]strategy.TopicPartitions, error) {
 	var list []strategy.TopicPartitions
-	topics := once{}
-	err := d.object(func(topic string) error {
-		if err := topics.add(topic); err != nil {
-			return within(jsonscan.Key(topic), err)
-		}
-		var partitions []int32
-		err := d.list(func(int) error {
-			p, err := d.int()
-			partitions = append(partitions, p)
-			return err
-		})
+	err := d.Object(jsonscan.Key, func(topic string) error {
+		partitions, err := jsonscan.List(d.Reader, d.int)
 		list = append(list, strategy.TopicPartitions{Topic: topic, Partitions: partitions})
-		return within(jsonscan.Key(topic), err)
+		return err
 	})
 	return list, err
 }
 
 func (d *decoder) labels() (map[string]string, error) {
 	var labels map[string]string
-	err := d.object(func(key string) error {
-		if _, ok := labels[key]; ok {
-			return within(jsonscan.Key(key), problem("appears twice"))
-		}
-		value, err := d.string()
+	err := d.Object(jsonscan.Key, func(key string) error {
+		value, err := d.ReadString()
 		if labels == nil {
 			labels = map[string]string{}
 		}
 		labels[key] = value
-		return within(jsonscan.Key(key), err)
+		return err
 	})
 	return labels, err
 }

@@ -1,4 +1,4 @@
-// Package jsonscan scans text that is already known to be valid JSON.
+// Package jsonscan reads values from text that is known to be valid JSON.
 //
 // It replaces decoding into structs, which is several times slower, accepts
 // duplicate keys, ignores the case of keys and does not locate invalid values.
@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// Number is the Kind of a number.
-const Number = "a number"
+// number is the Kind of a number.
+const number = "a number"
 
 // A Scanner is a position in JSON text. It checks no syntax, and panics on text
 // that json.Valid rejects.
@@ -51,7 +51,7 @@ func (s *Scanner) Kind() string {
 	case 'n':
 		return "null"
 	}
-	return Number
+	return number
 }
 
 // Null consumes the next value if it is null, and reports whether it was.
@@ -115,11 +115,3 @@ func Key(key string) string { return "[" + strconv.Quote(key) + "]" }
 
 // Index returns the path step to a list's entry, such as [2].
 func Index(i int) string { return "[" + strconv.Itoa(i) + "]" }
-
-// Prepend puts a step in front of a path such as owned["orders"][0].
-func Prepend(step, path string) string {
-	if path != "" && path[0] != '[' {
-		step += "."
-	}
-	return step + path
-}

@@ -5,27 +5,28 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/format/groupjson"
+	"github.com/assignkit/assignkit/internal/format/jsonscan"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // rebalance reads the line.
 func (d *decoder) rebalance() (*Rebalance, error) {
 	r := &Rebalance{}
-	var seen fields
-	err := d.object(func(key string) error {
+	var seen jsonscan.KeySet
+	err := d.Object(pathStep, func(key string) error {
 		read, ok := d.field(r, key)
 		if !ok {
 			return d.skip()
 		}
-		seen.add(key)
+		seen.Add(key)
 		return read()
 	})
 	if err != nil {
 		return nil, err
 	}
 	for _, key := range []string{"time", "group", "generation", "member"} {
-		if !seen.has(key) {
-			return nil, within(key, problem(0, "is missing"))
+		if !seen.Has(key) {
+			return nil, jsonscan.Within(key, jsonscan.Errorf(0, "is missing"))
 		}
 	}
 	if r.Asked != nil {
@@ -41,37 +42,37 @@ func (d *decoder) rebalance() (*Rebalance, error) {
 func (d *decoder) field(r *Rebalance, key string) (read func() error, known bool) {
 	switch key {
 	case "v":
-		return func() error { n, err := d.whole(); r.Version = int(n); return err }, true
+		return func() error { n, err := d.int(); r.Version = int(n); return err }, true
 	case "kind":
-		return set(&r.Kind, d.text), true
+		return set(&r.Kind, d.ReadString), true
 	case "source":
-		return set(&r.Source, d.text), true
+		return set(&r.Source, d.ReadString), true
 	case "time":
 		return set(&r.Time, d.time), true
 	case "group":
-		return set(&r.Group, d.text), true
+		return set(&r.Group, d.ReadString), true
 	case "generation":
-		return set(&r.Generation, d.whole), true
+		return set(&r.Generation, d.int), true
 	case "assignor":
-		return set(&r.Assignor, d.text), true
+		return set(&r.Assignor, d.ReadString), true
 	case "protocol":
-		return set(&r.Protocol, d.text), true
+		return set(&r.Protocol, d.ReadString), true
 	case "mode":
-		return set(&r.Mode, d.text), true
+		return set(&r.Mode, d.ReadString), true
 	case "reason":
-		return set(&r.Reason, d.text), true
+		return set(&r.Reason, d.ReadString), true
 	case "member":
-		return set(&r.Member, d.text), true
+		return set(&r.Member, d.ReadString), true
 	case "instance":
-		return set(&r.Instance, d.text), true
+		return set(&r.Instance, d.ReadString), true
 	case "leader":
-		return set(&r.Leader, d.truth), true
+		return set(&r.Leader, d.bool), true
 	case "leader_id":
-		return set(&r.LeaderID, d.text), true
+		return set(&r.LeaderID, d.ReadString), true
 	case "joined_ms":
-		return set(&r.JoinedMS, d.number), true
+		return set(&r.JoinedMS, d.float), true
 	case "took_ms":
-		return set(&r.TookMS, d.number), true
+		return set(&r.TookMS, d.float), true
 	case "assigned":
 		return set(&r.Assigned, d.partitions), true
 	case "added":
@@ -83,13 +84,13 @@ func (d *decoder) field(r *Rebalance, key string) (read func() error, known bool
 	case "lost":
 		return set(&r.Lost, d.partitions), true
 	case "callbacks":
-		return func() error { return list(d, &r.Callbacks, d.callback) }, true
+		return func() (err error) { r.Callbacks, err = jsonscan.List(&d.Reader, d.callback); return err }, true
 	case "strategy":
-		return set(&r.Spec, d.text), true
+		return set(&r.Spec, d.ReadString), true
 	case "assign_ms":
-		return set(&r.AssignMS, d.number), true
+		return set(&r.AssignMS, d.float), true
 	case "failures":
-		return func() error { return list(d, &r.Failures, d.failure) }, true
+		return func() (err error) { r.Failures, err = jsonscan.List(&d.Reader, d.failure); return err }, true
 	case "asked":
 		return set(&r.Asked, d.asked), true
 	case "answer":
@@ -107,16 +108,16 @@ func set[T any](to *T, read func() (T, error)) func() error {
 }
 
 func (d *decoder) callback() (c Callback, err error) {
-	err = d.object(func(key string) error {
+	err = d.Object(pathStep, func(key string) error {
 		switch key {
 		case "callback":
-			return set(&c.Callback, d.text)()
+			return set(&c.Callback, d.ReadString)()
 		case "partitions":
 			return set(&c.Partitions, d.partitions)()
 		case "ms":
-			return set(&c.MS, d.number)()
+			return set(&c.MS, d.float)()
 		case "error":
-			return set(&c.Error, d.text)()
+			return set(&c.Error, d.ReadString)()
 		}
 		return d.skip()
 	})
@@ -124,14 +125,14 @@ func (d *decoder) callback() (c Callback, err error) {
 }
 
 func (d *decoder) failure() (f Failure, err error) {
-	err = d.object(func(key string) error {
+	err = d.Object(pathStep, func(key string) error {
 		switch key {
 		case "assignor":
-			return set(&f.Assignor, d.text)()
+			return set(&f.Assignor, d.ReadString)()
 		case "cause":
-			return set(&f.Cause, d.text)()
+			return set(&f.Cause, d.ReadString)()
 		case "error":
-			return set(&f.Error, d.text)()
+			return set(&f.Error, d.ReadString)()
 		}
 		return d.skip()
 	})
@@ -147,7 +148,7 @@ func (d *decoder) asked() (*strategy.Group, error) {
 	d.Skip()
 	g, err := groupjson.Decode(d.Text[at:d.Pos])
 	if err != nil {
-		return nil, problem(at, "%v", err)
+		return nil, jsonscan.Errorf(at, "%v", err)
 	}
 	return g, nil
 }
@@ -158,16 +159,16 @@ func (d *decoder) answer() (*strategy.Assignment, error) {
 		return nil, nil
 	}
 	a := &strategy.Assignment{Members: map[string][]strategy.TopicPartitions{}}
-	err := d.object(func(key string) error {
+	err := d.Object(pathStep, func(key string) error {
 		switch key {
 		case "assignment":
-			return d.object(func(member string) error {
+			return d.Object(pathStep, func(member string) error {
 				list, err := d.partitions()
 				a.Members[member] = list
 				return err
 			})
 		case "unassigned":
-			return d.object(func(reason string) error {
+			return d.Object(pathStep, func(reason string) error {
 				list, err := d.partitions()
 				for _, tp := range list {
 					for _, p := range tp.Partitions {
@@ -177,7 +178,7 @@ func (d *decoder) answer() (*strategy.Assignment, error) {
 				return err
 			})
 		case "stopped":
-			return set(&a.Stopped, d.text)()
+			return set(&a.Stopped, d.ReadString)()
 		}
 		return d.skip()
 	})
@@ -187,9 +188,8 @@ func (d *decoder) answer() (*strategy.Assignment, error) {
 // partitions reads numbers by topic.
 func (d *decoder) partitions() (Partitions, error) {
 	var out Partitions
-	err := d.object(func(topic string) error {
-		var numbers []int32
-		err := list(d, &numbers, d.partition)
+	err := d.Object(pathStep, func(topic string) error {
+		numbers, err := jsonscan.List(&d.Reader, d.partition)
 		if len(numbers) > 0 {
 			slices.Sort(numbers)
 			out = append(out, strategy.TopicPartitions{Topic: topic, Partitions: numbers})
@@ -202,9 +202,9 @@ func (d *decoder) partitions() (Partitions, error) {
 
 func (d *decoder) partition() (int32, error) {
 	at := d.Start()
-	p, err := d.whole()
+	p, err := d.int()
 	if err == nil && p < 0 {
-		err = problem(at, "invalid partition %d", p)
+		err = jsonscan.Errorf(at, "invalid partition %d", p)
 	}
 	return p, err
 }

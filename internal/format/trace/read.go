@@ -9,6 +9,8 @@ import (
 	"io"
 	"iter"
 	"regexp"
+
+	"github.com/assignkit/assignkit/internal/format/jsonscan"
 )
 
 // maxLine is the longest line that is read.
@@ -48,14 +50,14 @@ func Read(file string, in io.Reader) iter.Seq2[*Rebalance, error] {
 		lines.Buffer(nil, maxLine)
 		lines.Split(wholeLines)
 		number := 0
-		var names names
+		names := map[string]string{}
 		for lines.Scan() {
 			number++
 			text := lines.Bytes()
 			if number == 1 {
 				text = bytes.TrimPrefix(text, []byte("\xef\xbb\xbf")) // a byte order mark
 			}
-			r, err := read(text, &names)
+			r, err := read(text, names)
 			if err != nil && lines.Err() != nil && errors.Is(err, ErrCut) {
 				number-- // the line is not whole because the reader failed
 				break
@@ -91,7 +93,7 @@ func wholeLines(data []byte, atEOF bool) (advance int, token []byte, err error) 
 }
 
 // read reads one line. It returns nil for one to be passed over.
-func read(text []byte, names *names) (*Rebalance, *Error) {
+func read(text []byte, names map[string]string) (*Rebalance, *Error) {
 	text, ended := bytes.CutSuffix(text, []byte("\n"))
 	if len(bytes.TrimSpace(text)) == 0 || bytes.HasPrefix(text, []byte("```")) { // or a Markdown fence
 		return nil, nil
@@ -108,7 +110,7 @@ func read(text []byte, names *names) (*Rebalance, *Error) {
 	d := newDecoder(text, names)
 	r, err := d.rebalance()
 	if err != nil {
-		return nil, d.located(err)
+		return nil, withColumn(err)
 	}
 	return r, nil
 }
@@ -129,30 +131,30 @@ func invalid(text []byte, ended bool) *Error {
 }
 
 // head looks for the version and the kind, before anything else is made of a line: those of other versions may have any other field.
-func head(text []byte, names *names) (version int32, is string, failed *Error) {
+func head(text []byte, names map[string]string) (version int32, is string, failed *Error) {
 	d := newDecoder(text, names)
-	var found fields
-	err := d.object(func(key string) (err error) {
+	var found jsonscan.KeySet
+	err := d.Object(pathStep, func(key string) (err error) {
 		switch key {
 		case "v":
-			version, err = d.whole()
+			version, err = d.int()
 		case "kind":
-			is, err = d.text()
+			is, err = d.ReadString()
 		default:
 			return d.skip()
 		}
-		if found.add(key); err == nil && len(found.few) == 2 {
+		if found.Add(key); err == nil && found.Has("v") && found.Has("kind") {
 			return errFound
 		}
 		return err
 	})
 	switch {
 	case err != nil && !errors.Is(err, errFound):
-		failed = d.located(err)
+		failed = withColumn(err)
 		failed.Err = fmt.Errorf("invalid trace line: %w", failed.Err)
-	case !found.has("v") && is == kind: // written by hand or by another program
+	case !found.Has("v") && is == kind: // written by hand or by another program
 		version = Version
-	case !found.has("v"):
+	case !found.Has("v"):
 		failed = &Error{Err: errors.New(`invalid trace line: it has neither "v" nor "kind":"rebalance"`)}
 	}
 	return version, is, failed

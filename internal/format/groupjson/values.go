@@ -1,0 +1,75 @@
+package groupjson
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"math"
+	"strconv"
+
+	"github.com/assignkit/assignkit/internal/format/jsonscan"
+)
+
+// An Error describes an invalid value and gives its path.
+type Error = jsonscan.Error
+
+func problem(format string, args ...any) error { return jsonscan.Errorf(0, format, args...) }
+
+// newReader checks the syntax of text, which also limits its nesting depth.
+func newReader(text []byte) (*jsonscan.Reader, error) {
+	if !json.Valid(text) {
+		var raw json.RawMessage
+		err := json.Unmarshal(text, &raw)
+		var syntax *json.SyntaxError
+		if errors.As(err, &syntax) {
+			return nil, problem("not JSON: %s (byte %d)", syntax.Error(), syntax.Offset)
+		}
+		return nil, problem("not JSON")
+	}
+	return &jsonscan.Reader{Scanner: jsonscan.Scanner{Text: text}, Names: map[string]string{}, StrictUTF8: true}, nil
+}
+
+// optional is string with null for "".
+func (d *decoder) optional() (string, error) {
+	if d.Null() {
+		return "", nil
+	}
+	return d.ReadString()
+}
+
+// int reads a whole number that fits into 32 bits.
+func (d *decoder) int() (int32, error) {
+	token, err := d.Numeral("a whole number")
+	if err != nil {
+		return 0, err
+	}
+	if bytes.ContainsAny(token, ".eE") {
+		return 0, problem("expected a whole number without fraction or exponent, not %s", clipped(token))
+	}
+	n, err := strconv.ParseInt(string(token), 10, 32)
+	if err != nil {
+		return 0, problem("%s is not within %d..%d", clipped(token), math.MinInt32, math.MaxInt32)
+	}
+	return int32(n), nil
+}
+
+// float reads a number.
+func (d *decoder) float() (float64, error) {
+	token, err := d.Numeral("a number")
+	if err != nil {
+		return 0, err
+	}
+	f, err := strconv.ParseFloat(string(token), 64)
+	if err != nil {
+		return 0, problem("%s is out of range for a number", clipped(token))
+	}
+	return f, nil
+}
+
+// clipped keeps errors short whatever the line has.
+func clipped(token []byte) string {
+	if len(token) > 40 {
+		return string(token[:40]) + "..."
+	}
+	return string(token)
+}

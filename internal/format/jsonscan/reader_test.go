@@ -1,0 +1,37 @@
+package jsonscan
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func newReader(text string) *Reader {
+	return &Reader{Scanner: Scanner{Text: []byte(text)}, Names: map[string]string{}}
+}
+
+func TestObjectRejectsDuplicateAtAnyPosition(t *testing.T) {
+	const keys = 2 * len(KeySet{}.first)
+	var entries strings.Builder
+	for i := range keys {
+		fmt.Fprintf(&entries, `"%d":0,`, i)
+	}
+	for i := range keys {
+		r := newReader(fmt.Sprintf(`{%s"%d":0}`, &entries, i))
+		err := r.Object(Key, func(string) error { r.Skip(); return nil })
+		if want := fmt.Sprintf(`["%d"]: appears twice`, i); err == nil || err.Error() != want {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}
+
+func TestInvalidUTF8(t *testing.T) {
+	r := newReader("\"a\xff\"")
+	if s, err := r.ReadString(); s != "a\ufffd" || err != nil {
+		t.Errorf("got %q, %v, want a replacement character", s, err)
+	}
+	r.Pos, r.StrictUTF8 = 0, true
+	if s, err := r.ReadString(); err == nil {
+		t.Errorf("a strict reader accepted %q", s)
+	}
+}
