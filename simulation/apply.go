@@ -13,7 +13,7 @@ import (
 type change struct {
 	text    string
 	leave   []string          // ids
-	replace []strategy.Member // new facts about members that stay, by id; Topics nil means all topics
+	replace []strategy.Member // new metadata for existing members; nil Topics means all topics
 	join    []strategy.Member
 	topics  func(t *state) error // changes the topics
 	quiet   bool                 // the broker does not rebalance
@@ -31,12 +31,12 @@ func (t *state) changes(number int, e Event) ([]change, error) {
 	return list, nil
 }
 
-// apply makes a change and returns the members that are gone with it.
+// apply applies a change and returns the members that left.
 func (t *state) apply(number int, e Event, c *change) (gone []strategy.Member, err error) {
 	if gone, err = t.update(c); err != nil {
 		return nil, inEvent(number, e.String(), err)
 	}
-	if err := t.keep(); err != nil {
+	if err := t.countStep(); err != nil {
 		return nil, inEvent(number, e.String(), err)
 	}
 	return gone, nil
@@ -88,7 +88,7 @@ func (t *state) update(c *change) (gone []strategy.Member, err error) {
 	return gone, nil
 }
 
-// replace enters new facts about members.
+// replace overwrites the members that have an entry with the same id in list.
 func (t *state) replace(members []strategy.Member, list []strategy.Member) error {
 	if len(list) == 0 {
 		return nil
@@ -111,7 +111,7 @@ func (t *state) replace(members []strategy.Member, list []strategy.Member) error
 	return nil
 }
 
-// admit enters a member that joins among the known ones.
+// admit checks a joining member and adds it to t.known.
 func (t *state) admit(m strategy.Member) (strategy.Member, error) {
 	if m.ID == "" {
 		return m, fail("", "a member has no id")
@@ -135,7 +135,8 @@ func (t *state) admit(m strategy.Member) (strategy.Member, error) {
 	return t.complete(m)
 }
 
-// complete gives a known member the subscription it means, sorted, so that assignors need not do it.
+// complete checks a member's metadata and sorts its subscription. It replaces a
+// nil subscription with all topics.
 func (t *state) complete(m strategy.Member) (strategy.Member, error) {
 	if m.Capacity < 0 || m.Capacity > strategy.MaxCapacity {
 		return m, fail(m.ID, "member %q: capacity %d is not within 0..%d", m.ID, m.Capacity, strategy.MaxCapacity)
@@ -167,7 +168,7 @@ func (t *state) complete(m strategy.Member) (strategy.Member, error) {
 	return m, nil
 }
 
-// follow has members that read all topics read those there are now.
+// follow updates the members that subscribe to all topics after a topic change.
 func (t *state) follow() {
 	members := slices.Clone(t.members)
 	for i := range members {
@@ -178,7 +179,7 @@ func (t *state) follow() {
 	t.members = members
 }
 
-// raw returns the member as an event would write it, with Topics nil if it reads all.
+// raw returns a copy of m, with nil Topics if it subscribes to all topics.
 func (t *state) raw(m *strategy.Member) strategy.Member {
 	c := *m
 	if t.known[m.ID].follows {
@@ -275,7 +276,8 @@ func (t *state) grow(to map[string]int32) error {
 	return t.setTopics(topics)
 }
 
-// replacement is what comes back for a dynamic member: a stranger that owns nothing. taken are further ids that are not free.
+// replacement returns a restarted dynamic member, which has a new id and no
+// partitions. It avoids the ids in taken, and adds the new one.
 func (t *state) replacement(m *strategy.Member, taken map[string]bool) strategy.Member {
 	base, n := incarnation(m.ID)
 	for {

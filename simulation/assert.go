@@ -16,8 +16,8 @@ const (
 	MaxAssertions = 1000
 	MaxChecks     = 1_000_000 // steps times assertions
 
-	maxTold   = 1000 // failures of one result whose values are told
-	maxSource = 200  // characters of an expression that a failure repeats
+	maxDetailed = 1000 // failures per result that list their values
+	maxSource   = 200  // characters of an expression shown in a failure
 )
 
 // An Assertion is a condition that must hold after each step, such as "skew <=
@@ -40,7 +40,7 @@ func compileAssertion(source string, at expression.Position) (*Assertion, error)
 	})
 	var known *expression.Error
 	if errors.As(err, &known) {
-		inWords(known)
+		addHint(known)
 	}
 	if err != nil {
 		return nil, err
@@ -48,11 +48,11 @@ func compileAssertion(source string, at expression.Position) (*Assertion, error)
 	return &Assertion{program: p, text: oneLine(source)}, nil
 }
 
-// typeNames are how the compiler calls lists and what has fields.
+// typeNames matches this package's Go type names in compile errors.
 var typeNames = regexp.MustCompile(`(\[\])?simulation\.(\w+)Variable\b`)
 
-// inWords adds to an error what only this package knows about its variables.
-func inWords(e *expression.Error) {
+// addHint replaces Go type names in a compile error, and suggests a fix.
+func addHint(e *expression.Error) {
 	list, fields := false, ""
 	e.Problem = strings.TrimSpace(typeNames.ReplaceAllStringFunc(e.Problem, func(name string) string {
 		if strings.HasPrefix(name, "[]") {
@@ -130,7 +130,7 @@ func Assert(ctx context.Context, r *Result, assertions []*Assertion) ([]Failure,
 	return assert(ctx, r, assertions, budget(r, len(assertions)))
 }
 
-// assert is Assert with a budget of steps of the evaluator.
+// assert is like Assert, with a given limit on evaluation steps.
 func assert(ctx context.Context, r *Result, assertions []*Assertion, budget int64) ([]Failure, error) {
 	run := expression.NewEvaluator(ctx, budget)
 	defer run.Close()
@@ -145,7 +145,7 @@ func assert(ctx context.Context, r *Result, assertions []*Assertion, budget int6
 		run.Attach(&v.Env)
 		for k, a := range assertions {
 			f := Failure{Step: i, Event: r.Steps[i].Event, Assertion: k, Source: a.String()}
-			fails, err := f.check(run, a.program, v, len(failures) < maxTold)
+			fails, err := f.check(run, a.program, v, len(failures) < maxDetailed)
 			switch {
 			case ctx.Err() != nil:
 				return nil, ctx.Err()
@@ -162,8 +162,10 @@ func assert(ctx context.Context, r *Result, assertions []*Assertion, budget int6
 	return failures, nil
 }
 
-// check evaluates an assertion, and notes why it fails if it does.
-func (f *Failure) check(run *expression.Evaluator, p *expression.Program, v *variables, tell bool) (fails bool, err error) {
+// check evaluates an assertion and records the reason for a failure in f.
+func (f *Failure) check(
+	run *expression.Evaluator, p *expression.Program, v *variables, detailed bool,
+) (fails bool, err error) {
 	v.asked = v.asked[:0]
 	holds, err := run.Bool(p, v)
 	var known *expression.Error
@@ -173,13 +175,14 @@ func (f *Failure) check(run *expression.Evaluator, p *expression.Program, v *var
 		return true, nil
 	case err != nil:
 		return false, err
-	case !holds && tell:
+	case !holds && detailed:
 		f.Problem = v.words(p)
 	}
 	return !holds, nil
 }
 
-// budget lets every assertion look at all members and partitions of all steps several times.
+// budget allows each assertion several passes over every step's members and
+// partitions.
 func budget(r *Result, assertions int) int64 {
 	size := int64(0)
 	for i := range r.Steps {
@@ -188,7 +191,7 @@ func budget(r *Result, assertions int) int64 {
 	return expression.DefaultBudget + 8*size*int64(assertions)
 }
 
-// topicsOf are all that are there at some step.
+// topicsOf returns the topics that exist in at least one step.
 func topicsOf(r *Result) map[string]bool {
 	names := map[string]bool{}
 	for i := range r.Steps {

@@ -8,8 +8,9 @@ import (
 	"github.com/assignkit/assignkit/internal/expression"
 )
 
-// ownerFunction tells who has a partition after the step, "" if nobody has, or if it is not there at that step. A topic that is never
-// there is an error: the name is wrong, and a comparison with != would hold for ever.
+// ownerFunction returns a partition's owner after the step, or "" if the
+// partition is unassigned or does not exist. A topic that exists in no step is
+// an error, because a typo would otherwise make a != comparison always pass.
 var ownerFunction = expression.Function{
 	Name: "owner", Usage: `owner("topic", number)`,
 	Call: func(env any, a ...any) (any, error) {
@@ -23,7 +24,7 @@ var ownerFunction = expression.Function{
 	Types: []any{(func(string, int) string)(nil)},
 }
 
-// owner returns a member's id, and what to say of it.
+// owner returns the owner's id, and a description for failure messages.
 func (v *variables) owner(topic string, number int) (id, words string, err error) {
 	n, ok := v.table.Topic(topic)
 	if !ok {

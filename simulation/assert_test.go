@@ -13,7 +13,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// asserted is a group over three steps, in which a drains, c joins and a topic goes.
+// asserted has three steps, in which a drains, c joins and a topic is deleted.
 const asserted = `
 group: billing
 topics: {orders: 4, payments: {partitions: 2, weights: [10, 1]}, unread: 3}
@@ -26,7 +26,7 @@ events:
   - delete: payments
 `
 
-// runAsserted assigns by a fixed table: orders:0 stays with nobody.
+// runAsserted uses fixed assignments that leave orders:0 unassigned.
 func runAsserted(t *testing.T) *Result {
 	t.Helper()
 	s, err := Read("x", strings.NewReader(asserted))
@@ -75,7 +75,7 @@ func parseAll(t *testing.T, sources ...string) (list []*Assertion) {
 	return list
 }
 
-// What assertions may look at is what the steps say.
+// The variables of assertions match the steps.
 func TestAssertionsHold(t *testing.T) {
 	r := runAsserted(t)
 	always := []string{
@@ -138,7 +138,7 @@ func TestAssertionsFail(t *testing.T) {
 	}
 }
 
-// Every measure is there, and none has the value of another.
+// Every metric is available, and maps to the right field.
 func TestAssertionMeasures(t *testing.T) {
 	m := strategy.Metrics{}
 	all := reflect.ValueOf(&m).Elem()
@@ -173,7 +173,7 @@ func TestAssertionMeasures(t *testing.T) {
 	}
 }
 
-// A topic that is there at one step only is known at all of them.
+// A topic that exists in one step may be named in all steps.
 func TestAssertTopicsOfOtherSteps(t *testing.T) {
 	with := func(name string) Step {
 		return Step{Group: &strategy.Group{Topics: []strategy.Topic{{Name: name, Partitions: 1}}}}
@@ -193,7 +193,7 @@ func TestAssertOfNothing(t *testing.T) {
 	}
 }
 
-// Of a long expression a failure tells the beginning.
+// A failure truncates a long expression.
 func TestAssertLongExpression(t *testing.T) {
 	failures, err := Assert(t.Context(), runAsserted(t), parseAll(t, `strategy == "`+strings.Repeat("ä", 1000)+`"`))
 	if err != nil || len(failures) != 3 || len(failures[0].Source) != 2014 {
@@ -223,7 +223,8 @@ func TestAssertLimits(t *testing.T) {
 		t.Error(err)
 	}
 	failures, err := Assert(t.Context(), r, one)
-	if err != nil || len(failures) != 2000 || failures[maxTold-1].Problem == "" || failures[maxTold].Problem != "" {
+	if err != nil || len(failures) != 2000 || failures[maxDetailed-1].Problem == "" ||
+		failures[maxDetailed].Problem != "" {
 		t.Errorf("%d failures, %v", len(failures), err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -233,7 +234,7 @@ func TestAssertLimits(t *testing.T) {
 	}
 }
 
-// Loops within loops end.
+// The budget stops nested loops.
 func TestAssertTakesTooLong(t *testing.T) {
 	r, loops := runAsserted(t), parseAll(t, "all(partitions, any(partitions, .number < 0) || all(partitions, .number >= 0))")
 	_, err := assert(t.Context(), r, loops, 20)
@@ -243,7 +244,7 @@ func TestAssertTakesTooLong(t *testing.T) {
 	}
 }
 
-// The docs list all that assertions may speak of. The measures are in a table of their own, see package cli.
+// The docs list every variable. Package cli checks the table of metrics.
 func TestVariablesInDocs(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join("..", "docs", "simulate.md"))
 	if err != nil {

@@ -7,8 +7,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// variables is what assertions may speak of: the measures of [strategy.Metrics] by their names in JSON, and what stands behind them.
-// members and partitions, which JSON has as numbers, are lists here, of that many.
+// variables is the environment of an assertion. It has the fields of
+// [strategy.Metrics] under their JSON names, except that members and partitions
+// are lists instead of counts.
 type variables struct {
 	expression.Env
 
@@ -40,8 +41,8 @@ type variables struct {
 
 	table  *strategy.Table
 	owners []int32                // by partition number of the table
-	topics func() map[string]bool // all that are there at some step
-	asked  []string               // what owner has said, in words
+	topics func() map[string]bool // topics that exist in at least one step
+	asked  []string               // results of owner calls, for failure messages
 }
 
 type movedVariable struct {
@@ -78,7 +79,8 @@ type partitionVariable struct {
 	Active bool    `expr:"active"`
 }
 
-// newVariables has those after a step. What no assertion looks at is left out.
+// newVariables returns the variables after a step. It builds the lists only if
+// an assertion uses them.
 func newVariables(r *Result, number int, assertions []*Assertion) (*variables, error) {
 	s := &r.Steps[number]
 	m := &s.Metrics
@@ -135,7 +137,7 @@ func (v *variables) addMembers() {
 	}
 	for i := range v.Members {
 		m := &v.Members[i]
-		if m.Capacity == 0 { // draining: counted in no load
+		if m.Capacity == 0 { // a draining member has no load
 			m.Load = 0
 			continue
 		}
@@ -144,7 +146,7 @@ func (v *variables) addMembers() {
 	slices.SortFunc(v.Members, func(a, b memberVariable) int { return compareIDs(a.ID, b.ID) })
 }
 
-// addPartitions lists the partitions of topics that somebody reads, by topic and number.
+// addPartitions lists the subscribed partitions, sorted by topic and number.
 func (v *variables) addPartitions() {
 	g := v.table.Group
 	for n := range g.Topics {

@@ -10,10 +10,10 @@ import (
 	"github.com/assignkit/assignkit/internal/expression"
 )
 
-// maxShown is how many members or answers a failure tells.
+// maxShown limits the members and owner calls listed in a failure.
 const maxShown = 5
 
-// words tells what a program has looked at.
+// words lists the values of the variables that p uses.
 func (v *variables) words(p *expression.Program) string {
 	var parts []string
 	add := func(name string, value any) {
@@ -58,7 +58,7 @@ func shown(value any) string {
 	return fmt.Sprint(value)
 }
 
-// membersInWords names those with the largest loads.
+// membersInWords describes the most loaded members.
 func (v *variables) membersInWords() string {
 	if len(v.Members) == 0 {
 		return "members is empty"

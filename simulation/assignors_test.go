@@ -16,7 +16,8 @@ func (spread) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment,
 	return deal(g, false)
 }
 
-// keep leaves partitions where they are as long as nobody has too many, and gives the others to who has least.
+// keep leaves partitions with owners that are not overloaded, and gives the
+// rest to the least loaded members.
 type keep struct{}
 
 func (keep) Name() string { return "keep" }
@@ -78,14 +79,14 @@ func deal(g *strategy.Group, sticky bool) (strategy.Assignment, error) {
 	return a, nil
 }
 
-// unsharing is keep with an answer that shares nothing with the group.
+// unsharing is like keep, but its result shares no memory with the group.
 type unsharing struct{ keep }
 
 func (unsharing) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	return deal(g.Clone(), true)
 }
 
-// broken does something that no assignor may.
+// broken violates the Assignor contract.
 type broken struct {
 	assign func(g *strategy.Group) (strategy.Assignment, error)
 	coop   bool
@@ -104,7 +105,7 @@ func (b broken) Protocol() strategy.Protocol {
 	return strategy.ProtocolEager
 }
 
-// testStrategies are what scenarios in testdata name.
+// testStrategies are the strategies that the scenarios in testdata use.
 var testStrategies = map[string]strategy.Assignor{
 	"spread":           spread{},
 	"keep":             keep{},

@@ -37,7 +37,7 @@ func (e Change) String() string {
 	return e.describe(topics)
 }
 
-// describe is String with what there is to say about topics.
+// describe is like String, with the given text for the topic changes.
 func (e Change) describe(topics string) string {
 	var parts []string
 	add := func(what string, names []string) {
@@ -54,7 +54,7 @@ func (e Change) describe(topics string) string {
 		}
 	}
 	add("leave", e.Leave)
-	add("drain", drain) // as every member of this project does before it leaves
+	add("drain", drain) // assignkit's members drain before they leave
 	add("set", set)
 	add("join", ids(e.Join))
 	if topics != "" {
@@ -75,7 +75,7 @@ func (e Change) changes(s *state) ([]change, error) {
 	seen := make(map[string]bool, len(e.Leave)+len(e.Set))
 	present := func(id string) error {
 		if _, ok := s.known[id]; !ok {
-			return s.nobody(id)
+			return s.unknownMember(id)
 		}
 		if seen[id] {
 			return fail(id, "member %q is named twice", id)
@@ -99,14 +99,14 @@ func (e Change) changes(s *state) ([]change, error) {
 	topics := ""
 	if e.Topics != nil {
 		topics = compareTopics(s, e.Topics)
-		c.topics = func(t *state) error { return t.become(e.Topics) }
+		c.topics = func(t *state) error { return t.replaceTopics(e.Topics) }
 	}
 	c.text = e.describe(topics)
 	return []change{c}, nil
 }
 
-// become replaces all topics.
-func (t *state) become(list []strategy.Topic) error {
+// replaceTopics replaces all topics.
+func (t *state) replaceTopics(list []strategy.Topic) error {
 	before, names, partitions := t.topics, t.topicNames, t.partitions
 	t.topics, t.topicNames, t.partitions = nil, nil, 0
 	if err := t.create(list); err != nil {
@@ -116,7 +116,8 @@ func (t *state) become(list []strategy.Topic) error {
 	return nil
 }
 
-// compareTopics says what becomes of the topics. One that is not there before or after may only have had no subscribers.
+// compareTopics describes how list differs from the current topics. A missing
+// topic is not called deleted, since it may only have lost its subscribers.
 func compareTopics(s *state, list []strategy.Topic) string {
 	after := make(map[string]bool, len(list))
 	var created, grown, shrunk, facts, gone []string

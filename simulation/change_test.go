@@ -9,11 +9,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// changed is a group to which everything happens at once.
+// changed combines every kind of change in one event.
 func changed() *Scenario {
 	static := strategy.Member{ID: "s", InstanceID: "s", Topics: []string{"t"}, Generation: strategy.NoGeneration}
 	set := static
-	set.InstanceID, set.Rack, set.Topics = "", "r", []string{"u", "t"} // an instance id stays what it is
+	set.InstanceID, set.Rack, set.Topics = "", "r", []string{"u", "t"} // Set ignores the instance id
 	return &Scenario{
 		Group: strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: 4}, {Name: "v", Partitions: 1}}, Members: append(NewMembers(nil, 2), static)},
 		Events: []Event{Change{
@@ -64,7 +64,7 @@ func TestChangeThatCannotBe(t *testing.T) {
 	}
 }
 
-// TestPlayBack has answers count as they were given, also where a strategy could not have given them.
+// PlayBack accepts recorded assignments that Run would reject.
 func TestPlayBack(t *testing.T) {
 	owns := func(first, second, third []int32) strategy.Assignment {
 		of := func(list []int32) []strategy.TopicPartitions {
@@ -81,7 +81,7 @@ func TestPlayBack(t *testing.T) {
 	withheld.Unassigned = []strategy.Unassigned{{Topic: "t", Partition: 1, Reason: strategy.ReasonWithheld}}
 	answers := [][]strategy.Assignment{
 		{owns([]int32{0, 1}, []int32{2, 3}, []int32{4, 5})},
-		{withheld, owns(nil, []int32{0, 1, 2, 3}, []int32{4})}, // 0 goes from one to another at once, 5 is forgotten
+		{withheld, owns(nil, []int32{0, 1, 2, 3}, []int32{4})}, // 0 moves without being withheld; 5 is missing
 	}
 	r, err := PlayBack(context.Background(), s, "recorded", answers)
 	if err != nil {

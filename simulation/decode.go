@@ -37,7 +37,7 @@ func (d *decoder) fields(n *node, what string, known map[string]func(v *node) er
 	return nil
 }
 
-// name decodes a word. What looks like a number is one if it stands for nothing else.
+// name decodes a non-empty string. It accepts an unquoted number as text.
 func (d *decoder) name(n *node, what string) (string, error) {
 	switch {
 	case n.kind != scalar:
@@ -52,7 +52,7 @@ func (d *decoder) name(n *node, what string) (string, error) {
 	return n.text, nil
 }
 
-// items are those of a list, or a single value that stands for a list of it.
+// items returns a list's items. It treats any other value as a list of one.
 func items(n *node) []*node {
 	if n.kind == list {
 		return n.items
@@ -60,7 +60,7 @@ func items(n *node) []*node {
 	return []*node{n}
 }
 
-// names decodes a word or a list of words.
+// names decodes a name or a list of names.
 func (d *decoder) names(n *node, what string) ([]string, error) {
 	list := items(n)
 	out := make([]string, len(list))
@@ -74,7 +74,7 @@ func (d *decoder) names(n *node, what string) ([]string, error) {
 	return out, nil
 }
 
-// isCount says whether a value is a bare number.
+// isCount reports whether a value is a bare number.
 func isCount(n *node) bool {
 	if n.kind != scalar || n.quoted {
 		return false
@@ -124,7 +124,8 @@ func (d *decoder) topicList(n *node) ([]strategy.Topic, error) {
 	return out, nil
 }
 
-// later takes a field that can be decoded only when the others are.
+// later saves a field's node, to be decoded after the fields that it depends
+// on.
 func later(kept **node) func(v *node) error {
 	return func(v *node) error { *kept = v; return nil }
 }

@@ -17,7 +17,7 @@ func (d *decoder) assertions(n *node) ([]*Assertion, error) {
 	for i, item := range list {
 		switch item.kind {
 		case scalar:
-		case mapping: // as YAML takes "a ? b : c" to be
+		case mapping: // YAML parses "a ? b : c" as a mapping
 			return nil, d.at(item, "an assertion must be an expression, not %s; quote it if it contains a colon", item)
 		default:
 			return nil, d.at(item, "an assertion must be an expression, not %s", item)
@@ -48,8 +48,8 @@ func (d *decoder) assertions(n *node) ([]*Assertion, error) {
 	return out, nil
 }
 
-// textAt says where the text of a scalar begins and how far its lines are indented. It is not exact where the file has it in other
-// characters: with escapes, or folded.
+// textAt returns the position and indentation of a scalar's text. exact is
+// false if escapes or folding make the text differ from the file.
 func (d *decoder) textAt(n *node) (at expression.Position, indent int, exact bool) {
 	lines := strings.SplitN(d.text, "\n", n.line+2)
 	if n.line > len(lines) {
@@ -64,7 +64,7 @@ func (d *decoder) textAt(n *node) (at expression.Position, indent int, exact boo
 		return at, 0, true
 	}
 	first, _, _ := strings.Cut(n.text, "\n")
-	if n.line < len(lines) { // a block, behind | or >
+	if n.line < len(lines) { // a block scalar, after | or >
 		below := strings.TrimLeft(lines[n.line], " ")
 		indent = len(lines[n.line]) - len(below)
 		if strings.HasPrefix(below, first) {

@@ -30,7 +30,7 @@ func (d *decoder) events(n *node) ([]Event, error) {
 	return out, nil
 }
 
-// eventKinds is what decodes each kind of event.
+// eventKinds maps each event name to its decoder.
 var eventKinds = map[string]func(d *decoder, n *node) (Event, error){
 	"join":    (*decoder).join,
 	"leave":   func(d *decoder, n *node) (Event, error) { p, err := d.patterns(n, "leave"); return Leave{p}, err },
@@ -74,7 +74,7 @@ func (d *decoder) event(n *node) (Event, error) {
 	return decode(d, p.value)
 }
 
-// patterns decodes the members that an event is about.
+// patterns decodes the ids or patterns that select an event's members.
 func (d *decoder) patterns(n *node, what string) ([]string, error) {
 	list := items(n)
 	if len(list) == 0 {

@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// members decodes members: how many, or who. In an event, a single one need not be in a list.
+// members decodes a list of members. The initial group may be a count instead,
+// and an event may give a single member.
 func (d *decoder) members(n *node, start bool) ([]strategy.Member, error) {
 	if start && isCount(n) {
 		x, err := d.number(n, "a number of members", 0, MaxMembers)
@@ -88,7 +89,8 @@ func (d *decoder) capacity(n *node) (int32, error) {
 	return int32(x), err
 }
 
-// subscription decodes the topics that a member reads, which must be there at some time.
+// subscription decodes a member's topics. references later checks that they
+// exist.
 func (d *decoder) subscription(n *node) ([]string, error) {
 	if n.kind == null {
 		return nil, d.at(n, "topics has no value; omit it to subscribe to all topics, or write topics: [] for none")
@@ -115,7 +117,8 @@ func (d *decoder) labels(n *node) (map[string]string, error) {
 	return labels, nil
 }
 
-// owned decodes claims. Numbers that the topic does not have are let pass, as claims may be stale.
+// owned decodes claims. It accepts nonexistent partitions, as claims may be
+// stale.
 func (d *decoder) owned(n *node) ([]strategy.TopicPartitions, error) {
 	if n.kind != mapping {
 		return nil, d.at(n, "owned must be a mapping of topics to lists of partitions, not %s", n)
@@ -143,7 +146,7 @@ func (d *decoder) owned(n *node) ([]strategy.TopicPartitions, error) {
 	return out, nil
 }
 
-// uptime decodes a duration, 10m, or a number of seconds.
+// uptime decodes a duration such as 10m, or a number of seconds.
 func (d *decoder) uptime(n *node) (time.Duration, error) {
 	if seconds, ok := float(n); ok && seconds >= 0 && seconds < math.MaxInt64/float64(time.Second) {
 		return time.Duration(math.Round(seconds * float64(time.Second))), nil

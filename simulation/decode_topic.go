@@ -51,7 +51,8 @@ func (d *decoder) topic(name string, n *node) (strategy.Topic, error) {
 	return t, err
 }
 
-// facts decodes a list of what is known about partitions, and repeats it where it is shorter than there are.
+// facts decodes a list of per-partition values, and repeats a short list to
+// cover all partitions.
 func facts[T any](d *decoder, n *node, what string, t *strategy.Topic, decode func(*decoder, *node) (T, error)) ([]T, error) {
 	switch {
 	case n.kind != list:
@@ -92,7 +93,7 @@ func (d *decoder) weight(n *node) (float64, error) {
 	return 0, d.at(n, "a weight must be a number within 0..%v, not %s", strategy.MaxWeight, n)
 }
 
-// float is the number that a value is, if it is one.
+// float parses an unquoted number.
 func float(n *node) (float64, bool) {
 	if n.kind != scalar || n.quoted {
 		return 0, false
@@ -101,7 +102,7 @@ func float(n *node) (float64, bool) {
 	return x, err == nil
 }
 
-// leaderRack decodes a rack, or nothing where it is not known.
+// leaderRack decodes a rack; null means unknown.
 func (d *decoder) leaderRack(n *node) (string, error) {
 	if n.kind == null {
 		return "", nil
@@ -121,7 +122,7 @@ func (d *decoder) topicSignals(n *node, t *strategy.Topic) (map[string][]float64
 	return signals, err
 }
 
-// byName decodes a mapping of names of signals.
+// byName calls f for each entry of a mapping keyed by signal name.
 func (d *decoder) byName(n *node, f func(name string, v *node) error) error {
 	if n.kind != mapping {
 		return d.at(n, "signals must be a mapping of names to values, not %s", n)
@@ -145,7 +146,7 @@ func (d *decoder) signal(n *node) (float64, error) {
 	return 0, d.at(n, "a signal must be a number within ±%v, not %s", strategy.MaxWeight, n)
 }
 
-// measure decodes what is known of topics from now on.
+// measure decodes a Measure event.
 func (d *decoder) measure(n *node) (Event, error) {
 	if n.kind != mapping || len(n.pairs) == 0 {
 		return nil, d.at(n, "measure must be a mapping of topics to their weights and signals, not %s", n)
@@ -172,7 +173,7 @@ func (d *decoder) measure(n *node) (Event, error) {
 	return e, nil
 }
 
-// numbers decodes a list for all partitions, or a mapping of some.
+// numbers decodes a list of values, or a mapping from partition to value.
 func (d *decoder) numbers(n *node, what string, decode func(*decoder, *node) (float64, error)) (Numbers, error) {
 	switch n.kind {
 	case list:

@@ -29,7 +29,7 @@ type EventError struct {
 	Text    string // the event
 	Problem string
 
-	subject string // the pattern, member or topic at fault, so that the reader finds its position
+	subject string // the offending pattern, member or topic; Read looks up its position
 }
 
 func (e *EventError) Error() string {

@@ -8,7 +8,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// checkTopic says what no topic can be.
+// checkTopic returns an error if the topic is invalid.
 func checkTopic(n *strategy.Topic) error {
 	switch {
 	case n.Name == "":
@@ -43,10 +43,10 @@ func checkTopic(n *strategy.Topic) error {
 	return nil
 }
 
-// isSignal says whether a number may be that of a signal.
+// isSignal reports whether x is in the valid range for a signal.
 func isSignal(x float64) bool { return x >= -strategy.MaxWeight && x <= strategy.MaxWeight }
 
-// listsOf is how many lists there are with something about each partition of a topic.
+// listsOf counts a topic's per-partition lists: racks, weights and signals.
 func listsOf(t *strategy.Topic) int {
 	lists := len(t.Signals)
 	for _, n := range []int{len(t.Racks), len(t.Weights), len(t.LeaderRacks)} {
@@ -65,14 +65,15 @@ func extend(t *strategy.Topic, n int32) {
 	t.LeaderRacks = repeat(t.LeaderRacks, int(n), func(a, b string) bool { return a == b })
 	t.Signals = maps.Clone(t.Signals)
 	for name, list := range t.Signals {
-		if t.Signals[name] = repeat(list, int(n), equal); len(list) == 0 { // there was no partition to know it of
+		if t.Signals[name] = repeat(list, int(n), equal); len(list) == 0 { // no values to repeat
 			delete(t.Signals, name)
 		}
 	}
 	t.Partitions = n
 }
 
-// repeat continues a list with its shortest period, so that a short list in a scenario means the same before and after growth.
+// repeat extends a list to n entries by repeating its shortest period. A
+// pattern from a scenario file therefore continues when the topic grows.
 func repeat[T any](list []T, n int, equal func(a, b T) bool) []T {
 	if len(list) == 0 {
 		return nil

@@ -56,7 +56,7 @@ func (e Measure) changes(*state) ([]change, error) {
 	return []change{{text: e.String(), topics: func(t *state) error { return t.measure(e.Topics) }}}, nil
 }
 
-// measure enters what is known of topics.
+// measure updates the weights and signals of topics.
 func (t *state) measure(of map[string]Measured) error {
 	if err := t.spend(len(t.topics)); err != nil {
 		return err
@@ -81,7 +81,7 @@ func (t *state) enter(topic *strategy.Topic, m Measured) (err error) {
 	if !m.Weights.isZero() {
 		before := topic.Weights
 		if len(before) == 0 && m.Weights.All == nil {
-			before = slices.Repeat([]float64{1}, int(topic.Partitions)) // what each counts as
+			before = slices.Repeat([]float64{1}, int(topic.Partitions)) // the default weight
 		}
 		if topic.Weights, err = t.numbers(topic, "weights", m.Weights, before); err != nil {
 			return err
@@ -109,7 +109,7 @@ func (t *state) enter(topic *strategy.Topic, m Measured) (err error) {
 	return nil
 }
 
-// numbers returns what all partitions of a topic have, nil for nothing.
+// numbers applies n to a copy of before. It returns nil for unknown values.
 func (t *state) numbers(topic *strategy.Topic, what string, n Numbers, before []float64) ([]float64, error) {
 	size := int(topic.Partitions)
 	if err := t.spend(size); err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// What is measured changes while a scenario runs, and each step has it as it was then.
+// Later measurements do not alter the values recorded in earlier steps.
 func TestMeasure(t *testing.T) {
 	s, err := Read("x", strings.NewReader(`
 topics:
@@ -79,7 +79,7 @@ events:
 	}
 }
 
-// Events in code say in a line what they are.
+// Events built in code have one-line descriptions.
 func TestMeasureString(t *testing.T) {
 	uptime := time.Minute
 	for want, e := range map[string]Event{

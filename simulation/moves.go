@@ -69,8 +69,9 @@ func (m Move) MarshalJSON() ([]byte, error) {
 	}{m.Topic, m.Partition, m.From, to, m.Kind})
 }
 
-// moves compares who owned what in t, and what the members that are gone owned, with an answer. placed counts the partitions that
-// nobody owned and somebody gets. The moves are in the order of topics and partitions, in buffer if there is room.
+// moves compares an assignment with the previous owners, including the departed
+// members in gone. The moves reuse buffer, and are sorted by topic and
+// partition. placed counts the assigned partitions that had no owner.
 func moves(t *strategy.Table, gone []strategy.Member, a *strategy.Assignment, buffer []Move) (moved []Move, placed int) {
 	left := owners(t, gone)
 	moved = buffer[:0]
@@ -104,7 +105,8 @@ func moves(t *strategy.Table, gone []strategy.Member, a *strategy.Assignment, bu
 	return moved, placed
 }
 
-// owners says of each partition number which of the members owned it, counted from 1; 0 is none of them.
+// owners maps each partition number to 1 + the index of the member that claims
+// it, or to 0 if none does.
 func owners(t *strategy.Table, members []strategy.Member) []int32 {
 	if len(members) == 0 {
 		return nil

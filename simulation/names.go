@@ -31,7 +31,8 @@ func NewMembers(existing []strategy.Member, n int) []strategy.Member {
 	return members
 }
 
-// series finds the longest series of numbered ids: what stands before the number, the next number, and how many digits it has.
+// series returns the prefix, next number and padded width of the longest series
+// of numbered ids.
 func series(members []strategy.Member) (prefix string, next, width int) {
 	type run struct{ count, last, width int }
 	runs := map[string]run{}
@@ -57,7 +58,7 @@ func series(members []strategy.Member) (prefix string, next, width int) {
 	return best, runs[best].last + 1, runs[best].width
 }
 
-// numbered splits billing-07 into billing-, 7 and the 2 digits that its zeros ask for.
+// numbered splits "billing-07" into "billing-", 7 and the padded width 2.
 func numbered(id string) (prefix string, number, width int, ok bool) {
 	i := len(id)
 	for i > 0 && id[i-1] >= '0' && id[i-1] <= '9' {
@@ -90,7 +91,7 @@ func incarnation(id string) (base string, n int) {
 	return id[:i], n
 }
 
-// compareNatural orders billing-2 before billing-10: what is a number in both is compared as such.
+// compareNatural compares digits numerically: billing-2 precedes billing-10.
 func compareNatural(a, b string) int {
 	for a != "" && b != "" {
 		x, restA := digits(a)
@@ -119,7 +120,7 @@ func digits(s string) (number, rest string) {
 	return s[:i], s[i:]
 }
 
-// enumerate lists names for people: the first few, and how many there are beside them.
+// enumerate joins the first few names and counts the rest.
 func enumerate(names []string) string {
 	const shown = 3
 	if len(names) <= shown+1 {
@@ -128,5 +129,5 @@ func enumerate(names []string) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
 }
 
-// compareIDs is compareNatural with an order for ids that are equal in it, such as a-1 and a-01.
+// compareIDs is like compareNatural, but breaks ties such as a-1 and a-01.
 func compareIDs(a, b string) int { return cmp.Or(compareNatural(a, b), cmp.Compare(a, b)) }

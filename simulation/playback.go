@@ -23,20 +23,20 @@ func PlayBack(ctx context.Context, s *Scenario, name string, rounds [][]strategy
 	return (&runner{played: true, recorded: rounds}).run(ctx, s, name)
 }
 
-// playBack has the recorded answers of a step take effect.
+// playBack applies the recorded assignments of a step.
 func (r *runner) playBack(step *Step) error {
 	at := len(r.result.Steps)
 	if at >= len(r.recorded) || len(r.recorded[at]) == 0 {
 		return errors.New("no assignment is recorded")
 	}
 	for i := range r.recorded[at] {
-		a := r.recorded[at][i] // a copy: lists are shared in it
+		a := r.recorded[at][i] // copied, because round may replace a.Members
 		r.state.generation++
 		table, err := strategy.Tabulate(r.state.group())
 		if err != nil {
 			return err
 		}
-		if err := sense(table, &a); err != nil {
+		if err := checkRecorded(table, &a); err != nil {
 			return fmt.Errorf("round %d: %w", i+1, err)
 		}
 		r.round(step, table, &a)
@@ -44,8 +44,9 @@ func (r *runner) playBack(step *Step) error {
 	return nil
 }
 
-// sense returns what an answer cannot be by any rules.
-func sense(t *strategy.Table, a *strategy.Assignment) error {
+// checkRecorded validates an assignment, but ignores the violations that occur
+// in real groups.
+func checkRecorded(t *strategy.Table, a *strategy.Assignment) error {
 	var invalid *strategy.InvalidError
 	err := t.Validate(a, strategy.ProtocolCooperative)
 	if !errors.As(err, &invalid) {

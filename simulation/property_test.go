@@ -85,7 +85,7 @@ func TestProperties(t *testing.T) {
 				}
 				t.Fatalf("%s: %v", spec, err)
 			}
-			steps, _, err := s.rehearse()
+			steps, _, err := s.dryRun()
 			if err != nil || steps != len(r.Steps) {
 				t.Fatalf("%d steps, foretold %d (%v)", len(r.Steps), steps, err)
 			}
@@ -102,10 +102,10 @@ func TestProperties(t *testing.T) {
 	})
 }
 
-// holding says who has what.
+// holding maps partitions to their owners.
 type holding = map[strategy.TopicPartition]string
 
-// holders lists who has what in an assignment.
+// holders returns the owners in an assignment.
 func holders(a *strategy.Assignment) holding {
 	out := holding{}
 	for id, list := range a.Members {
@@ -165,7 +165,7 @@ func follows(before, step *Step) error {
 		owned = holders(&before.Assignment)
 		for _, m := range step.Group.Members {
 			if _, was := before.Assignment.Members[m.ID]; !was && len(m.Owned) > 0 {
-				before = nil // who joins with claims may have any partition
+				before = nil // a joining member may claim any partition
 				break
 			}
 		}

@@ -30,7 +30,7 @@ func Read(file string, r io.Reader) (*Scenario, error) {
 	if err := d.references(); err != nil {
 		return nil, err
 	}
-	if _, _, err := s.rehearse(); err != nil {
+	if _, _, err := s.dryRun(); err != nil {
 		return nil, d.locate(err)
 	}
 	return s, nil
@@ -40,12 +40,13 @@ func Read(file string, r io.Reader) (*Scenario, error) {
 type decoder struct {
 	*source
 	facts  int             // partitions with racks, weights or signals
-	topics map[string]bool // all that are there at some time
+	topics map[string]bool // topics that exist in at least one step
 	named  []*node         // topics that members name
-	places []place         // of the start and of each event
+	places []place         // one for the start, then one per event
 }
 
-// place is where an event stands, and what it speaks of: members, patterns and topics, each where it is named last.
+// A place holds an event's position in the file. subjects holds the last
+// mention of each member, pattern and topic in the event.
 type place struct {
 	node     *node
 	subjects map[string]*node
@@ -60,7 +61,7 @@ func (d *decoder) subject(name string, n *node) {
 	d.places[len(d.places)-1].subjects[name] = n
 }
 
-// locate turns the error of an event into one of a place in the file.
+// locate converts an EventError to a SyntaxError with a file position.
 func (d *decoder) locate(err error) error {
 	var e *EventError
 	if !errors.As(err, &e) || e.Event >= len(d.places) {
@@ -74,7 +75,7 @@ func (d *decoder) locate(err error) error {
 	return d.at(at, "%s", e.Problem)
 }
 
-// references looks up the topics that members name.
+// references checks that each topic named by a member exists in some step.
 func (d *decoder) references() error {
 	for _, n := range d.named {
 		if !d.topics[n.text] {
@@ -123,7 +124,7 @@ func (d *decoder) scenario(root *node) (*Scenario, error) {
 	if len(s.Group.Topics) == 0 {
 		return nil, d.at(topics, "there are no topics")
 	}
-	if events != nil { // behind the members, wherever they stand in the file
+	if events != nil { // decoded last, whatever the order in the file
 		s.Events, err = d.events(events)
 	}
 	return s, err

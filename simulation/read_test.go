@@ -9,7 +9,7 @@ import (
 	"testing/iotest"
 )
 
-// TestBadInput holds every way in which a file can be wrong against the message it gets.
+// TestBadInput checks the error message for each kind of invalid file.
 func TestBadInput(t *testing.T) {
 	const two = "topics: {a: 3}\nmembers: [m-1, m-2]\n"
 	for _, c := range []struct{ text, want string }{
@@ -27,7 +27,7 @@ func TestBadInput(t *testing.T) {
 		{"topics: {a: 1}\nxyzzyplugh: 3", `x:2:1: a scenario has no field "xyzzyplugh"; choose from assert, ` +
 			`events, group, members, strategy, topics`},
 		{"topics: {a: 1}\ntopics: {b: 1}", "x:2:1: duplicate key \"topics\", first defined in line 1"},
-		// not YAML, or more of it than is needed
+		// invalid or unsupported YAML
 		{"a: [1, 2", "x:2:1: while parsing a flow sequence that begins in line 1, column 4: did not find expected ',' or ']'"},
 		{"a: {b: 1", "x:2:1: while parsing a flow mapping that begins in line 1, column 4: did not find expected ',' or '}'"},
 		{"a: b: c", "x:1:5: mapping values are not allowed in this context"},
@@ -246,7 +246,7 @@ func TestBadInput(t *testing.T) {
 	}
 }
 
-// What is wrong with a strategy is told with its place in the file.
+// A strategy's error includes its position in the file.
 func TestStrategyError(t *testing.T) {
 	cause := errors.New("unknown")
 	for text, want := range map[string][]string{
@@ -280,13 +280,13 @@ func TestByteOrderMark(t *testing.T) {
 	}
 }
 
-// TestTooLarge reads from what never ends.
+// TestTooLarge reads from an endless input.
 func TestTooLarge(t *testing.T) {
 	_, err := Read("x", endless{})
 	if err == nil || err.Error() != "x: is larger than 16 MiB" {
 		t.Errorf("got %v", err)
 	}
-	_, err = Read("x", strings.NewReader(strings.Repeat(",", maxSigns+1)))
+	_, err = Read("x", strings.NewReader(strings.Repeat(",", maxDelimiters+1)))
 	if err == nil || err.Error() != "x: has more than 2000000 lines, commas, colons, quotes and brackets" {
 		t.Errorf("got %v", err)
 	}

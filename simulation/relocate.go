@@ -48,7 +48,7 @@ func (e Relocate) apply(t *state) error {
 	return t.setTopics(topics)
 }
 
-// relocate replaces the topic's lists of racks, which earlier steps share.
+// relocate changes copies of the rack lists, since earlier steps share them.
 func relocate(t *strategy.Topic, to map[int32][]string) error {
 	if len(to) == 0 {
 		return fail(t.Name, "topic %q: no partitions to relocate", t.Name)

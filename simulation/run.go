@@ -60,7 +60,7 @@ func Run(ctx context.Context, s *Scenario, spec string, a strategy.Assignor) (*R
 
 // run applies the events of s.
 func (r *runner) run(ctx context.Context, s *Scenario, spec string) (*Result, error) {
-	steps, _, err := s.rehearse()
+	steps, _, err := s.dryRun()
 	if err != nil {
 		return nil, err
 	}
@@ -93,14 +93,14 @@ func (r *runner) run(ctx context.Context, s *Scenario, spec string) (*Result, er
 type runner struct {
 	state    *state
 	assignor strategy.Assignor
-	played   bool                    // answers are played back, and no assignor is asked
-	recorded [][]strategy.Assignment // then: of each step, those of its rounds
+	played   bool                    // use recorded instead of assignor
+	recorded [][]strategy.Assignment // indexed by step and round
 	result   *Result
-	table    *strategy.Table // of the group in the first round of the step at hand
+	table    *strategy.Table // the group in the current step's first round
 	moved    []Move          // a buffer
 }
 
-// step has the state, in which a change has happened, assigned, and adds the step to the result.
+// step rebalances after a change has been applied, and records the step.
 func (r *runner) step(ctx context.Context, c *change, gone []strategy.Member) error {
 	step := Step{Event: c.text}
 	fail := func(err error) error {
@@ -134,7 +134,7 @@ func (r *runner) step(ctx context.Context, c *change, gone []strategy.Member) er
 	if step.Metrics, err = table.Measure(&step.Assignment); err != nil {
 		return fail(err)
 	}
-	// Who has left is not in the group that was measured.
+	// Measure cannot see departed members, so recount the forced moves.
 	step.Metrics.Forced, step.Metrics.Placed = 0, placed
 	for i := range step.Moved {
 		if step.Moved[i].Kind == MoveForced {
@@ -154,7 +154,7 @@ func (r *runner) rebalance(ctx context.Context, step *Step) error {
 		if err != nil {
 			return err
 		}
-		a, err := ask(ctx, r.assignor, table)
+		a, err := assign(ctx, r.assignor, table)
 		if err != nil {
 			return err
 		}
@@ -165,7 +165,7 @@ func (r *runner) rebalance(ctx context.Context, step *Step) error {
 	return unsettled(&step.Assignment)
 }
 
-// round has an answer take effect, and returns how many partitions it withholds.
+// round applies an assignment and returns the number of withheld partitions.
 func (r *runner) round(step *Step, table *strategy.Table, a *strategy.Assignment) (withheld int) {
 	g := table.Group
 	share(g, a)
@@ -182,8 +182,9 @@ func (r *runner) round(step *Step, table *strategy.Table, a *strategy.Assignment
 	return withheld
 }
 
-// ask returns a's answer if it is valid, and its panic as an error. An assignor that does not heed ctx is left behind.
-func ask(ctx context.Context, a strategy.Assignor, t *strategy.Table) (strategy.Assignment, error) {
+// assign runs the assignor and validates its result. A panic becomes an error.
+// If ctx is done first, assign abandons the assignor's goroutine.
+func assign(ctx context.Context, a strategy.Assignor, t *strategy.Table) (strategy.Assignment, error) {
 	type result struct {
 		answer strategy.Assignment
 		err    error
@@ -206,9 +207,10 @@ func ask(ctx context.Context, a strategy.Assignor, t *strategy.Table) (strategy.
 	}
 }
 
-// share puts the lists of members that keep what they have in place of equal ones, so that a result of many steps stays small.
+// share replaces each unchanged list with the member's Owned slice, so that
+// consecutive steps share memory.
 func share(g *strategy.Group, a *strategy.Assignment) {
-	var members map[string][]strategy.TopicPartitions // a copy: the assignor's own map may be one that it uses again
+	var members map[string][]strategy.TopicPartitions // copied on write, since the assignor may reuse its map
 	for i := range g.Members {
 		m := &g.Members[i]
 		list := a.Members[m.ID]

@@ -24,7 +24,7 @@ func small() *Scenario {
 	}
 }
 
-// TestFaults: whatever an assignor does wrong is a RunError that says at which step.
+// Every assignor failure becomes a RunError that names the step.
 func TestFaults(t *testing.T) {
 	fourth := func(g *strategy.Group) bool { return len(g.Members) == 4 }
 	for _, c := range []struct {
@@ -126,7 +126,7 @@ func TestContext(t *testing.T) {
 	}
 }
 
-// TestHang has an assignor that never returns: who waits for the result must not hang with it.
+// Run returns even if the assignor never does.
 func TestHang(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	released := make(chan struct{})

@@ -17,10 +17,10 @@ const (
 	// keeps each step's assignment and moves.
 	MaxSize = 40_000_000
 
-	maxEffort  = 1 << 24   // members and partitions' facts that all events together look at, see state.spend
-	maxFacts   = 1 << 22   // partitions whose racks, weights or signals a file lists
-	maxNesting = 32        // of a file's lists and mappings
-	maxSigns   = 2_000_000 // line ends, commas, colons, quotes and brackets of a file
+	maxEffort     = 1 << 24   // items that all events may process; see state.spend
+	maxFacts      = 1 << 22   // partitions whose racks, weights or signals a file lists
+	maxNesting    = 32        // depth of a file's lists and mappings
+	maxDelimiters = 2_000_000 // line ends, commas, colons, quotes and brackets of a file
 )
 
 // A Scenario is a group's initial state and the events that happen to it. Load
@@ -69,7 +69,7 @@ func (s *Scenario) StrategyError(i int, err error) error {
 // duplicate member, an event that names an unknown member or topic, or more
 // than [MaxSteps] steps. [Run] and [Read] do this check themselves.
 func (s *Scenario) Check() error {
-	_, _, err := s.rehearse()
+	_, _, err := s.dryRun()
 	return err
 }
 
@@ -77,12 +77,13 @@ func (s *Scenario) Check() error {
 // from [Scenario.Check]. The time and memory that [Run] needs are proportional
 // to it.
 func (s *Scenario) Size() (int64, error) {
-	_, size, err := s.rehearse()
+	_, size, err := s.dryRun()
 	return size, err
 }
 
-// rehearse applies all events without assigning anything, and returns the number of steps and their partitions together.
-func (s *Scenario) rehearse() (steps int, size int64, err error) {
+// dryRun applies all events without assigning. It returns the number of steps
+// and the partition count summed over them.
+func (s *Scenario) dryRun() (steps int, size int64, err error) {
 	state, err := newState(s)
 	if err != nil {
 		return 0, 0, err

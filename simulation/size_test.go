@@ -11,7 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// large is topics of 1,000 partitions each under 1,000 members, of which some leave and some join.
+// large has 1,000 members, some leaving or joining, and 1,000 partitions per
+// topic.
 func large(topics, events int) *Scenario {
 	s := &Scenario{Group: strategy.Group{Members: NewMembers(nil, 1000)}}
 	for i := range topics {
@@ -27,7 +28,8 @@ func large(topics, events int) *Scenario {
 	return s
 }
 
-// TestSize keeps a result small. It shows the simulation's own share of the time, which is for BenchmarkRun to judge.
+// TestSize limits a result's memory. It only logs the simulation's overhead,
+// which BenchmarkRun measures.
 func TestSize(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -46,7 +48,7 @@ func TestSize(t *testing.T) {
 	runtime.GC()
 	runtime.ReadMemStats(&after)
 	kept := float64(after.HeapAlloc-before.HeapAlloc) / (1 << 20)
-	var others time.Duration // what checking and measuring take, once more
+	var others time.Duration // time for validating and measuring
 	for i := range r.Steps {
 		start := time.Now()
 		if err := strategy.Validate(r.Steps[i].Group, &r.Steps[i].Assignment, strategy.ProtocolEager); err != nil {

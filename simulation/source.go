@@ -15,7 +15,7 @@ type node struct {
 	kind         kind
 	line, column int
 	text         string  // of a scalar
-	quoted       bool    // a scalar in quotes or in a block, so text whatever it looks like
+	quoted       bool    // a quoted or block scalar, which is always a string
 	items        []*node // of a list
 	pairs        []pair  // of a mapping
 }
@@ -49,7 +49,7 @@ func (n *node) String() string {
 	return clip(n.text)
 }
 
-// clip shortens what an error quotes.
+// clip truncates a value for an error message.
 func clip(s string) string {
 	const most = 60
 	if len(s) <= most {
@@ -68,12 +68,12 @@ type source struct {
 	text string
 }
 
-// fail is an error at a place in the file.
+// fail returns a SyntaxError at a position.
 func (s *source) fail(line, column int, format string, args ...any) error {
 	return &SyntaxError{File: s.file, Line: line, Column: column, Problem: oneLine(fmt.Sprintf(format, args...)), Excerpt: s.line(line)}
 }
 
-// whole is an error about the file as a whole.
+// whole returns a SyntaxError without a position.
 func (s *source) whole(format string, args ...any) error {
 	return &SyntaxError{File: s.file, Problem: oneLine(fmt.Sprintf(format, args...))}
 }
@@ -102,7 +102,8 @@ func (s *source) line(number int) string {
 	return line
 }
 
-// oneLine makes a text fit to be shown in a line: what it quotes comes from a file that may contain anything.
+// oneLine collapses whitespace and replaces control characters, so that text
+// from a file is safe to print.
 func oneLine(s string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) || r == '\u2028' || r == '\u2029' {
@@ -112,7 +113,7 @@ func oneLine(s string) string {
 	}, strings.Join(strings.Fields(s), " "))
 }
 
-// load reads a text and refuses what is none.
+// load reads and normalizes a text file. It rejects binary or oversized input.
 func load(file string, r io.Reader) (*source, error) {
 	s := &source{file: file}
 	data, err := io.ReadAll(io.LimitReader(r, MaxFile+1))

@@ -32,13 +32,13 @@ type state struct {
 	size   int64 // partitions of all steps so far
 }
 
-// member is what the state knows of a member beside what [strategy.Member] says.
+// member holds the simulation's own data about a [strategy.Member].
 type member struct {
-	follows  bool // reads all topics, also later ones
+	follows  bool // subscribes to all topics, including future ones
 	instance string
 }
 
-// problem is an error without the event that it is about.
+// A problem is an error that inEvent has not yet attributed to an event.
 type problem struct{ subject, text string }
 
 func (p *problem) Error() string { return p.text }
@@ -47,7 +47,7 @@ func fail(subject, format string, args ...any) error {
 	return &problem{subject, fmt.Sprintf(format, args...)}
 }
 
-// newState is the start of s.
+// newState returns the initial state of s.
 func newState(s *Scenario) (*state, error) {
 	t := &state{name: s.Group.Name, known: map[string]member{}, instances: map[string]string{}}
 	t.describe = s.Describe
@@ -61,7 +61,7 @@ func newState(s *Scenario) (*state, error) {
 	if _, err := t.update(&change{join: s.Group.Members}); err != nil {
 		return nil, wrap(err)
 	}
-	if err := t.keep(); err != nil {
+	if err := t.countStep(); err != nil {
 		return nil, wrap(err)
 	}
 	t.leader = s.Group.Leader
@@ -75,10 +75,11 @@ func newState(s *Scenario) (*state, error) {
 	return t, nil
 }
 
-// maxGeneration leaves room for those that follow.
+// maxGeneration limits the initial generation, so that later ones cannot
+// overflow.
 const maxGeneration = 1 << 30
 
-// inEvent says which event an error is about.
+// inEvent converts err to an EventError.
 func inEvent(number int, text string, err error) error {
 	e := &EventError{Event: number, Text: text, Problem: err.Error()}
 	var p *problem
@@ -88,7 +89,7 @@ func inEvent(number int, text string, err error) error {
 	return e
 }
 
-// group is the state as an assignor sees it in the generation at hand.
+// group returns the assignor's input for the current generation.
 func (t *state) group() *strategy.Group {
 	g := &strategy.Group{Name: t.name, Generation: t.generation, Leader: t.leader, Topics: t.topics, Members: t.members}
 	if _, ok := t.known[g.Leader]; !ok && len(t.members) > 0 {
@@ -103,7 +104,7 @@ func (t *state) group() *strategy.Group {
 	return g
 }
 
-// settle has every member own what a gives it, as of the generation at hand.
+// settle makes the members own their assignments, in the current generation.
 func (t *state) settle(a *strategy.Assignment) {
 	members := slices.Clone(t.members)
 	for i := range members {
@@ -113,8 +114,8 @@ func (t *state) settle(a *strategy.Assignment) {
 	t.members = members
 }
 
-// spend bounds what all events together look at: a few lines of a scenario may ask for thousands of steps with a hundred thousand
-// members each.
+// spend charges n items against maxEffort. The limit is needed because a short
+// scenario can request thousands of steps with 100,000 members each.
 func (t *state) spend(n int) error {
 	if t.effort += int64(n) + 1; t.effort > maxEffort {
 		return tooManyMembers()
@@ -122,7 +123,7 @@ func (t *state) spend(n int) error {
 	return nil
 }
 
-// afford is spend without spending, for what is known to come.
+// afford checks that n more items fit into maxEffort, without charging them.
 func (t *state) afford(n int64) error {
 	if t.effort+n > maxEffort {
 		return tooManyMembers()
@@ -135,8 +136,8 @@ func tooManyMembers() error {
 		"deploy batches", maxEffort)
 }
 
-// keep counts a step.
-func (t *state) keep() error {
+// countStep charges one step's partitions against MaxSize.
+func (t *state) countStep() error {
 	if t.size += t.partitions; t.size > MaxSize {
 		return fail("",
 			"scenario too large: steps times partitions exceed %d at this point; use fewer steps or partitions",
@@ -145,7 +146,7 @@ func (t *state) keep() error {
 	return nil
 }
 
-// match returns the members that a list of patterns means, each once, in natural order of their ids.
+// match returns the distinct members that match a pattern, in natural id order.
 func (t *state) match(patterns []string) ([]*strategy.Member, error) {
 	if len(patterns) == 0 {
 		return nil, fail("", "names no members")
@@ -172,7 +173,7 @@ func (t *state) match(patterns []string) ([]*strategy.Member, error) {
 			}
 		}
 		if len(found) == before {
-			return nil, t.nobody(p)
+			return nil, t.unknownMember(p)
 		}
 	}
 	if err := t.spend(4 * len(found)); err != nil { // each is compared, copied and named
@@ -182,7 +183,7 @@ func (t *state) match(patterns []string) ([]*strategy.Member, error) {
 	return slices.CompactFunc(found, func(a, b *strategy.Member) bool { return a.ID == b.ID }), nil
 }
 
-// matches is path.Match in which * also stands for slashes.
+// matches is like path.Match, but wildcards also match slashes.
 func matches(pattern, id string) (bool, error) {
 	slashless := func(s string) string { return strings.ReplaceAll(s, "/", "\x00") }
 	return path.Match(slashless(pattern), slashless(id))
@@ -198,18 +199,19 @@ func (t *state) find(id, instance string) *strategy.Member {
 	return &t.members[i]
 }
 
-func (t *state) nobody(pattern string) error {
+func (t *state) unknownMember(pattern string) error {
 	if len(t.members) == 0 {
 		return fail(pattern, "no member %q: the group is empty", pattern)
 	}
-	// Brokers make a member's id of its client id or instance id, a dash and a UUID.
+	// A broker builds a member id from the client or instance id, a dash and a
+	// UUID.
 	if slices.ContainsFunc(t.members, func(m strategy.Member) bool { return strings.HasPrefix(m.ID, pattern+"-") }) {
 		return fail(pattern, "no member %q; did you mean %q?", pattern, pattern+"-*")
 	}
 	return fail(pattern, "no member %q%s", pattern, nearest(pattern, ids(t.members)))
 }
 
-// topic returns the place of a topic in t.topics.
+// topic returns the index of a topic in t.topics.
 func (t *state) topic(name string) (int, error) {
 	i, ok := slices.BinarySearch(t.topicNames, name)
 	if !ok {
@@ -218,7 +220,8 @@ func (t *state) topic(name string) (int, error) {
 	return i, nil
 }
 
-// nearest suggests the name that was meant. Of thousands of names only the first ones are looked at, as comparing takes time.
+// nearest returns a "did you mean" hint, or "". To bound the time, it considers
+// only the first 2000 names.
 func nearest(written string, names []string) string {
 	best := suggest.Nearest(written, names[:min(len(names), 2000)])
 	if best == "" {

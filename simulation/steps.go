@@ -9,7 +9,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Every kind of event, in the steps that it is made of.
 var (
 	_ Event = Join{}
 	_ Event = Leave{}
@@ -64,7 +63,7 @@ func (e Deploy) changes(s *state) ([]change, error) {
 		unavailable = 1
 	}
 	surge, unavailable = min(surge, len(found)), min(unavailable, len(found))
-	if err := s.afford(2 * int64(len(found)) * int64(len(s.members))); err != nil { // said at once, not after thousands of steps
+	if err := s.afford(2 * int64(len(found)) * int64(len(s.members))); err != nil { // fail early
 		return nil, err
 	}
 	d := deployment{state: s, taken: map[string]bool{}, steps: make([]change, 0, 2*len(found))}
@@ -84,7 +83,7 @@ type deployment struct {
 
 // batch replaces a few members.
 func (d *deployment) batch(members []*strategy.Member, surge int) {
-	var later []*strategy.Member // whose replacements join at the end
+	var later []*strategy.Member // members whose replacements join last
 	for i, m := range members {
 		if i < surge && m.InstanceID == "" {
 			d.join(m)
@@ -194,7 +193,7 @@ func (e Set) changes(s *state) ([]change, error) {
 	return []change{c}, nil
 }
 
-// overlaid is a mapping with others added to it, or in their place.
+// overlaid merges two maps without modifying them. Entries of others win.
 func overlaid[T any](before, others map[string]T) map[string]T {
 	if len(others) == 0 {
 		return before

@@ -8,18 +8,19 @@ import (
 	"github.com/assignkit/assignkit/internal/format/strictyaml"
 )
 
-// parse turns the text into nodes; nil is an empty document. What scenarios do not need is refused: anchors, aliases, merge keys, tags,
-// keys that are more than a word, a second document.
+// parse converts the text to nodes, or to nil for an empty document. It rejects
+// anchors, aliases, merge keys, tags, non-scalar keys and a second document.
 func (s *source) parse() (*node, error) {
-	// Before the library takes a few hundred bytes for each.
+	// Count delimiters first: the YAML library needs hundreds of bytes for
+	// each.
 	signs := 0
 	for i := range len(s.text) {
 		if strings.IndexByte("\n,:\"'[]{}", s.text[i]) >= 0 {
 			signs++
 		}
 	}
-	if signs > maxSigns {
-		return nil, s.whole("has more than %d lines, commas, colons, quotes and brackets", maxSigns)
+	if signs > maxDelimiters {
+		return nil, s.whole("has more than %d lines, commas, colons, quotes and brackets", maxDelimiters)
 	}
 	root, err := s.reader().Load([]byte(s.text))
 	if root == nil {
@@ -32,7 +33,7 @@ func (s *source) reader() strictyaml.Reader {
 	return strictyaml.Reader{Fail: s.fail, Depth: maxNesting}
 }
 
-// node turns a value of the library into one of ours. Its depth is bounded by the loader.
+// node converts a YAML library node. The loader has already limited its depth.
 func (s *source) node(y *yaml.Node) (*node, error) {
 	n := &node{line: y.Line, column: y.Column}
 	if err := s.reader().Plain(y); err != nil {

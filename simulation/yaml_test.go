@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestParseIsBounded holds texts against the parser that others have choked on: deep, wide and never ending ones. Where time or depth
-// grew with more than the size, this would take minutes, or end the process.
+// TestParseIsBounded parses deep, wide and unterminated documents. Superlinear
+// parsing or unbounded recursion would take minutes or crash.
 func TestParseIsBounded(t *testing.T) {
 	const n = 100_000
 	for name, text := range map[string]string{

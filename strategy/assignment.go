@@ -105,7 +105,7 @@ func (a *Assignment) Withholds() bool {
 	return slices.ContainsFunc(a.Unassigned, func(u Unassigned) bool { return u.Reason == ReasonWithheld })
 }
 
-// sortUnassigned puts the list in the order of topics and partitions.
+// sortUnassigned sorts by topic, partition and reason.
 func sortUnassigned(list []Unassigned) {
 	slices.SortFunc(list, func(a, b Unassigned) int {
 		if c := cmp.Compare(a.Topic, b.Topic); c != 0 {

@@ -49,10 +49,10 @@ type Wrapper interface {
 	Unwrap() Assignor
 }
 
-// maxChain bounds a chain of wrappers, so that one that bites its tail is not followed for ever.
+// maxChain limits a chain of wrappers, so that a cycle cannot cause a hang.
 const maxChain = 100
 
-// chain lists a and what it wraps, outermost first.
+// chain returns a and the assignors that it wraps, outermost first.
 func chain(a Assignor) []Assignor {
 	var list []Assignor
 	for a != nil && len(list) < maxChain {

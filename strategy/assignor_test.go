@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// able has every optional interface, and notes what is called.
+// able implements every optional interface and records the calls.
 type able struct {
 	answers
 	calls *[]string
@@ -30,7 +30,7 @@ func (a able) Explain(_ context.Context, _ *Group, _ *Assignment, of TopicPartit
 }
 func (a able) Close() error { *a.calls = append(*a.calls, "closed"); return a.err }
 
-// plainWrapper wraps and offers nothing else.
+// plainWrapper is a Wrapper without optional interfaces.
 type plainWrapper struct{ inner Assignor }
 
 func (w plainWrapper) Name() string     { return w.inner.Name() }
@@ -78,7 +78,8 @@ func TestOptionalInterfacesBehindWrappers(t *testing.T) {
 	}
 }
 
-// Every optional interface is listed at Assignor, looked up by As, which walks through wrappers, and among those of able.
+// Every optional interface must be documented on Assignor, looked up with As,
+// and implemented by able.
 func TestOptionalInterfacesListed(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	if err != nil {

@@ -71,7 +71,7 @@ func (g *Group) Check() error {
 	return nil
 }
 
-// same says whether two entries of one topic agree.
+// same reports whether two entries of one topic agree.
 func (t *Topic) same(other *Topic) bool {
 	return t.Partitions == other.Partitions && slices.Equal(t.Weights, other.Weights) && slices.EqualFunc(t.Racks, other.Racks, slices.Equal) &&
 		slices.Equal(t.LeaderRacks, other.LeaderRacks) && maps.EqualFunc(t.Signals, other.Signals, slices.Equal)
@@ -120,7 +120,7 @@ func (t *Topic) check() error {
 
 // firstName returns the lowest key of a map whose value matches.
 func firstName[V any](m map[string]V, match func(V) bool) (first string, found bool) {
-	if len(m) == 0 { // as most are; it saves setting up an iterator
+	if len(m) == 0 { // the common case; avoids setting up an iterator
 		return "", false
 	}
 	for name, v := range m {
@@ -144,7 +144,7 @@ func notSignal(x float64) bool { return math.IsNaN(x) || math.Abs(x) > MaxWeight
 // and the claims of the later generation.
 func (g *Group) Canonical() *Group {
 	g = g.sorted()
-	var last []string // members often share one list: look at it once
+	var last []string // members often share one slice, so check it only once
 	for i := range g.Members {
 		list := g.Members[i].Topics
 		if len(list) == 0 || len(last) == len(list) && &last[0] == &list[0] {
@@ -160,11 +160,12 @@ func (g *Group) Canonical() *Group {
 	return g
 }
 
-// sorted is Canonical without a look at the subscriptions.
+// sorted is like Canonical, but does not sort the subscriptions.
 func (g *Group) sorted() *Group {
 	topics := g.sortedTopics()
-	// Ids that differ only in their instance sort apart, so equal ids have to be looked for among all.
-	members := isStrictly(g.Members) && !g.duplicateIDs()
+	// Entries with the same member id but different instance ids are not
+	// adjacent, so the order alone does not rule out duplicates.
+	members := strictlySorted(g.Members) && !g.duplicateIDs()
 	if topics && members {
 		return g
 	}
@@ -187,7 +188,8 @@ func (g *Group) sortedTopics() bool {
 	return true
 }
 
-// strictly makes an order that [slices.IsSortedFunc] finds unsorted where two are equal.
+// strictly adjusts a comparison so that [slices.IsSortedFunc] rejects
+// duplicates.
 func strictly(c int) int {
 	if c == 0 {
 		return -1
@@ -195,7 +197,7 @@ func strictly(c int) int {
 	return c
 }
 
-func isStrictly(members []Member) bool {
+func strictlySorted(members []Member) bool {
 	for i := 1; i < len(members); i++ {
 		if members[i-1].Compare(&members[i]) >= 0 {
 			return false
@@ -210,7 +212,7 @@ func (g *Group) duplicateIDs() bool {
 		some = some || g.Members[i].InstanceID != ""
 	}
 	if !some {
-		return false // then equal ids stand side by side
+		return false // duplicates would be adjacent, and strictlySorted finds those
 	}
 	seen := make(map[string]struct{}, len(g.Members))
 	for i := range g.Members {
@@ -227,7 +229,8 @@ func sortTopics(topics []Topic) []Topic {
 
 func sortMembers(members []Member) []Member {
 	out := slices.Clone(members)
-	// Entries of one member merge in an order that does not depend on the one they came in.
+	// Sort duplicates by content, so that the merged member does not depend on
+	// the input order.
 	slices.SortStableFunc(out, func(a, b Member) int {
 		if c := cmp.Compare(a.ID, b.ID); c != 0 {
 			return c
@@ -255,7 +258,7 @@ func sortSubscriptions(members []Member) []Member {
 	for i := range out {
 		switch m := &out[i]; {
 		case isSubscription(m.Topics):
-		case i > 0 && slices.Equal(m.Topics, members[i-1].Topics): // as members of one program do
+		case i > 0 && slices.Equal(m.Topics, members[i-1].Topics): // the common case
 			m.Topics = out[i-1].Topics
 		default:
 			m.Topics = slices.Clone(m.Topics)
@@ -266,7 +269,7 @@ func sortSubscriptions(members []Member) []Member {
 	return out
 }
 
-// merge adds what another entry of the same member says.
+// merge merges a duplicate entry for the same member into m.
 func (m *Member) merge(other *Member) {
 	m.Topics = slices.Concat(m.Topics, other.Topics)
 	switch {

@@ -18,7 +18,7 @@ func TestCanonicalIsOneForAllOrders(t *testing.T) {
 		before := g.Clone()
 		c := g.Canonical()
 		shuffled := g.Clone()
-		if len(shuffled.Members) > 0 { // one of them twice, with another rack and other signals
+		if len(shuffled.Members) > 0 { // duplicate a member, with another rack and other signals
 			shuffled.Members[0].Rack, shuffled.Members[0].Signals = "here", map[string]float64{"cpu": 2, "heap": 3}
 			twice := shuffled.Members[0]
 			twice.Rack, twice.Uptime, twice.Signals = "elsewhere", time.Minute, map[string]float64{"cpu": 1}
@@ -64,7 +64,7 @@ func TestCanonicalMembers(t *testing.T) {
 	}
 }
 
-// Entries of one member become one, whatever order they come in.
+// Duplicate members merge to the same result in any input order.
 func TestCanonicalMerges(t *testing.T) {
 	owned := func(partitions ...int32) []TopicPartitions { return []TopicPartitions{list("t", partitions...)} }
 	for _, c := range []struct {

@@ -41,8 +41,8 @@ func (c cooperative) Assign(ctx context.Context, g *Group) (Assignment, error) {
 	if err != nil {
 		return Assignment{}, err
 	}
-	will := t.promised()
-	a, err := c.inner.Assign(notePromises(ctx, will != t.Group), will)
+	promised := t.promised()
+	a, err := c.inner.Assign(notePromises(ctx, promised != t.Group), promised)
 	if err != nil {
 		return Assignment{}, err
 	}
@@ -51,20 +51,20 @@ func (c cooperative) Assign(ctx context.Context, g *Group) (Assignment, error) {
 	return a, nil
 }
 
-// withhold takes out of a what somebody else than its new member still owns. Everything else stays as it was answered, faults
-// included, which are for Validate to name.
+// withhold moves partitions that another member still owns to a.Unassigned. It
+// leaves the assignor's mistakes in place, so that Validate can report them.
 func withhold(t *Table, a *Assignment, provider UnitProvider) {
 	if !t.claimed {
 		return
 	}
 	w := withholder{table: t, provider: provider}
 	if provider != nil {
-		w.noteUnits(a)
+		w.findWithheldUnits(a)
 		if len(w.units) == 0 {
 			w.provider = nil
 		}
 	}
-	var members map[string][]TopicPartitions // a copy, if anything changes: the assignor may have kept its own
+	var members map[string][]TopicPartitions // copied on write, since the assignor may retain its map
 	for m := range t.Group.Members {
 		id := t.Group.Members[m].ID
 		list := a.Members[id]
@@ -90,7 +90,8 @@ func withhold(t *Table, a *Assignment, provider UnitProvider) {
 	}
 }
 
-// keepsAll says whether a list is a member's own claim, all of which is its own: nothing in it is held elsewhere.
+// keepsAll reports whether list is the member's Owned slice itself, and all its
+// claims are valid. Such a list has nothing to withhold.
 func (t *Table) keepsAll(member int, list []TopicPartitions) bool {
 	owned := t.Group.Members[member].Owned
 	return t.tidy[member] && len(list) == len(owned) && (len(list) == 0 || &list[0] == &owned[0])

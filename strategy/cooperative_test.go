@@ -10,13 +10,13 @@ import (
 	"pgregory.net/rapid"
 )
 
-// answers is an assignor that always gives one answer.
+// answers is an assignor that returns a fixed assignment.
 type answers struct{ Assignment }
 
 func (answers) Name() string                                         { return "fixed" }
 func (a answers) Assign(context.Context, *Group) (Assignment, error) { return a.Assignment, nil }
 
-// byNumber is an assignor whose partitions of one number move together.
+// byNumber is an assignor that keeps equally numbered partitions together.
 type byNumber struct{ answers }
 
 func (byNumber) Unit(_ *Group, _ *Topic, p int32) string { return strconv.Itoa(int(p)) }
@@ -67,7 +67,8 @@ func TestCooperativeWithholds(t *testing.T) {
 	}
 }
 
-// A new owner of a unit gets all of it or nothing: a part cannot be joined with anything.
+// A new owner gets a whole unit or none of it, since a join needs all its
+// inputs.
 func TestCooperativeWithholdsUnits(t *testing.T) {
 	g := &Group{
 		Topics: []Topic{{Name: "t", Partitions: 3}, {Name: "u", Partitions: 2}},
@@ -99,7 +100,8 @@ func TestCooperativeWithholdsUnits(t *testing.T) {
 	}
 }
 
-// Whatever the plan, nothing is handed out while it is owned, and the next round hands the rest out.
+// No partition is reassigned while it is owned, and the next round assigns the
+// withheld ones.
 func TestCooperativeSettles(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := drawGroup(t).Canonical()
@@ -141,14 +143,14 @@ func withoutClaims(members []Member) []Member {
 	return out
 }
 
-// What is withheld is listed in order, and what is wrong with an answer stays in it.
+// Withheld partitions are sorted, and the assignor's mistakes are preserved.
 func TestCooperativeLeavesTheRest(t *testing.T) {
 	reads := []string{"t", "u"}
 	g := &Group{
 		Topics:  []Topic{{Name: "t", Partitions: 4}, {Name: "u", Partitions: 2}},
 		Members: []Member{claim("a", 4, reads, 0, 1, 2), claim("b", 4, reads), claim("c", 4, reads)},
 	}
-	g.Members[0].Owned = append(g.Members[0].Owned, list("u", 0)) // which t-4 must not be taken for
+	g.Members[0].Owned = append(g.Members[0].Owned, list("u", 0)) // t-4 must not be mistaken for u-0
 	plan := Assignment{
 		Members: map[string][]TopicPartitions{
 			"a": nil, "b": {list("s", 0), list("t", -1, 2, 4, 0, 9), list("u"), list("v", 1)}, "c": {list("t", 1), list("u", 1, 2)},
@@ -168,7 +170,8 @@ func TestCooperativeLeavesTheRest(t *testing.T) {
 	}
 }
 
-// A member may be given its own list back. That says nothing if what it claims has become somebody else's.
+// An assignor may return a member's Owned slice. Stale claims in it must still
+// be withheld.
 func TestCooperativeWithholdsStaleClaims(t *testing.T) {
 	reads := []string{"t"}
 	g := &Group{Topics: []Topic{{Name: "t", Partitions: 2}}, Members: []Member{claim("a", 4, reads, 0, 1), claim("b", 1, reads, 0)}}
@@ -177,7 +180,7 @@ func TestCooperativeWithholdsStaleClaims(t *testing.T) {
 	if err != nil || got.Count("b") != 0 || len(got.Unassigned) != 1 {
 		t.Errorf("%+v, %v", got, err)
 	}
-	g.Members[1].Generation = 5 // now b keeps it, and a, too, what it has
+	g.Members[1].Generation = 5 // now both members keep their partitions
 	plan = map[string][]TopicPartitions{"a": {list("t", 1)}, "b": g.Members[1].Owned}
 	if got, err = Cooperative(answers{Assignment{Members: plan}}).Assign(t.Context(), g); err != nil || got.Count("a") != 1 || got.Count("b") != 1 || got.Unassigned != nil {
 		t.Errorf("%+v, %v", got, err)

@@ -2,26 +2,27 @@ package strategy
 
 import "slices"
 
-// decide finds which objective the partition's place agrees with, and says so.
+// decide sets e.Decided to an objective that is consistent with the partition's
+// placement, and writes the explanation's sentences.
 func (d *derivation) decide(e *Explanation) {
-	d.others = NoOwner
+	d.alternative = NoOwner
 	switch {
 	case d.holder < 0:
-		e.Decided = d.lack(e)
-	case d.alone(e):
-		e.Decided = d.bar(e)
+		e.Decided = d.decideUnassigned(e)
+	case d.onlyCandidate(e):
+		e.Decided = d.decideOnlyCandidate(e)
 	case d.table.Owner(d.number) == d.holder:
-		e.Decided = d.kept(e)
+		e.Decided = d.decideKept(e)
 	case d.table.Keeper(d.number) >= 0:
-		e.Decided = d.moved(e)
+		e.Decided = d.decideMoved(e)
 	default:
-		e.Decided = d.placed(e)
+		e.Decided = d.decidePlaced(e)
 	}
-	e.say(d)
+	e.setSentences(d)
 }
 
-// lack is why nobody has the partition.
-func (d *derivation) lack(e *Explanation) Objective {
+// decideUnassigned returns the objective that left the partition unassigned.
+func (d *derivation) decideUnassigned(e *Explanation) Objective {
 	switch {
 	case len(d.table.Subscribers(d.topic)) == 0:
 		return ObjectiveSubscription
@@ -37,13 +38,14 @@ func (d *derivation) lack(e *Explanation) Objective {
 	return ObjectiveUnknown
 }
 
-// alone says whether nobody but the holder may have the partition.
-func (d *derivation) alone(e *Explanation) bool {
+// onlyCandidate reports whether no member but the holder is eligible.
+func (d *derivation) onlyCandidate(e *Explanation) bool {
 	return !slices.ContainsFunc(e.Members, func(c Candidate) bool { return c.Effect != "" })
 }
 
-// bar is what leaves the holder alone: the most particular reason why another member may not have the partition.
-func (d *derivation) bar(e *Explanation) Objective {
+// decideOnlyCandidate returns the most specific objective that makes another
+// member ineligible.
+func (d *derivation) decideOnlyCandidate(e *Explanation) Objective {
 	for _, o := range []Objective{ObjectiveEligibility, ObjectiveTogether, ObjectiveLimit, ObjectiveDraining} {
 		if slices.ContainsFunc(e.Members, func(c Candidate) bool { return c.Barred == o && c.Member != e.Members[d.holder].Member }) {
 			return o
@@ -52,7 +54,8 @@ func (d *derivation) bar(e *Explanation) Objective {
 	return ObjectiveSubscription
 }
 
-// best notes the alternative with the least ratio among those with an effect, and says whether there is one.
+// best sets d.alternative to the member with the lowest RatioThen among those
+// with the given effect. It reports whether there is such a member.
 func (d *derivation) best(e *Explanation, effect Effect) bool {
 	found := NoOwner
 	for m := range e.Members {
@@ -61,12 +64,12 @@ func (d *derivation) best(e *Explanation, effect Effect) bool {
 		}
 	}
 	if found >= 0 {
-		d.others = found
+		d.alternative = found
 	}
 	return found >= 0
 }
 
-func (d *derivation) kept(e *Explanation) Objective {
+func (d *derivation) decideKept(e *Explanation) Objective {
 	switch {
 	case d.best(e, EffectBetter):
 		return ObjectiveUnknown
@@ -77,9 +80,9 @@ func (d *derivation) kept(e *Explanation) Objective {
 	return ObjectiveBalance
 }
 
-func (d *derivation) moved(e *Explanation) Objective {
-	d.others = d.table.Keeper(d.number)
-	c := &e.Members[d.others]
+func (d *derivation) decideMoved(e *Explanation) Objective {
+	d.alternative = d.table.Keeper(d.number)
+	c := &e.Members[d.alternative]
 	switch {
 	case c.Barred != "":
 		return c.Barred
@@ -89,19 +92,20 @@ func (d *derivation) moved(e *Explanation) Objective {
 	return ObjectiveUnknown
 }
 
-func (d *derivation) placed(e *Explanation) Objective {
+func (d *derivation) decidePlaced(e *Explanation) Objective {
 	switch {
 	case d.best(e, EffectBetter):
 		return ObjectiveUnknown
 	case d.best(e, EffectSame):
-		return d.tie(e)
+		return d.decideTie(e)
 	}
 	d.best(e, EffectWorse)
 	return ObjectiveBalance
 }
 
-// tie finds what told the holder from those that are as good for balance.
-func (d *derivation) tie(e *Explanation) Objective {
+// decideTie returns the tie-breaker that favours the holder over the members
+// that are equally good for balance.
+func (d *derivation) decideTie(e *Explanation) Objective {
 	holder := &e.Members[d.holder]
 	var rivals []*Candidate
 	for m := range e.Members {
@@ -114,7 +118,7 @@ func (d *derivation) tie(e *Explanation) Objective {
 		for _, c := range rivals {
 			switch x := score(o, holder, -1) - score(o, c, 0); {
 			case x < 0:
-				return ObjectiveUnknown // the assignor did not look at this one alone
+				return ObjectiveUnknown // a rival scores higher, so something else decided
 			case x == 0:
 				equal = append(equal, c)
 			}
@@ -126,7 +130,8 @@ func (d *derivation) tie(e *Explanation) Objective {
 	return ObjectiveOrder
 }
 
-// score is how good a member is by an objective, higher is better. own is what to add to its partitions of the topic.
+// score rates a member by one objective; higher is better. own is added to the
+// member's partition count in the topic.
 func score(o Objective, c *Candidate, own int) float64 {
 	switch {
 	case o == ObjectivePreference && c.Prefer != nil:

@@ -60,9 +60,9 @@ func Derive(g *Group, answer *Assignment, of TopicPartition, terms Terms) (Expla
 	d.topic, _ = t.Locate(i)
 	d.holder = int(d.owner[i])
 	e := Explanation{Topic: of.Topic, Partition: of.Partition, Assignor: terms.Assignor, Derived: terms.Derived}
-	d.fates(&e)
+	d.setFate(&e)
 	d.together(&e)
-	d.rows(&e)
+	d.setCandidates(&e)
 	d.decide(&e)
 	if answer.Stopped != "" {
 		e.Notes = append(e.Notes, "the work budget ran out while optimizing "+answer.Stopped)
@@ -72,18 +72,18 @@ func Derive(g *Group, answer *Assignment, of TopicPartition, terms Terms) (Expla
 
 type derivation struct {
 	Terms
-	table  *Table
-	answer *Assignment
-	number int     // of the partition
-	topic  int     // its topic
-	owner  []int32 // of each partition, with what is withheld at its new owner
-	holder int     // whose the partition is by that, or NoOwner
-	unit   []int32 // numbers of what moves together, ascending
-	others int     // alternative that words name: an index of Members, or NoOwner
+	table       *Table
+	answer      *Assignment
+	number      int     // number of the partition being explained
+	topic       int     // index of its topic
+	owner       []int32 // result of Table.intended
+	holder      int     // owner[number]: a member index or NoOwner
+	unit        []int32 // partition numbers that move together, ascending
+	alternative int     // member that the text compares the holder with, or NoOwner
 }
 
-// fates fills in whose the partition was and is.
-func (d *derivation) fates(e *Explanation) {
+// setFate fills in the partition's fate and its previous and new owners.
+func (d *derivation) setFate(e *Explanation) {
 	t := d.table
 	e.Before, e.Owner, e.For, e.With, e.Reason = "", "", "", nil, ""
 	before, now := t.Owner(d.number), t.Owners(d.answer)[d.number]
@@ -119,7 +119,7 @@ func (d *derivation) fates(e *Explanation) {
 	}
 }
 
-// weight is what a partition counts.
+// weight returns the load of partition number i.
 func (d *derivation) weight(i int32) float64 {
 	switch {
 	case d.Weights != nil:
@@ -134,7 +134,7 @@ func (d *derivation) weight(i int32) float64 {
 	return 1
 }
 
-// together fills in what moves along with the partition.
+// together sets d.unit, e.Together and e.Weight.
 func (d *derivation) together(e *Explanation) {
 	d.unit = d.Together
 	if _, in := slices.BinarySearch(d.unit, int32(d.number)); !in {
@@ -148,8 +148,8 @@ func (d *derivation) together(e *Explanation) {
 	}
 }
 
-// rows fills in the members.
-func (d *derivation) rows(e *Explanation) {
+// setCandidates fills in e.Members.
+func (d *derivation) setCandidates(e *Explanation) {
 	members := d.table.Group.Members
 	e.Members = make([]Candidate, len(members))
 	for m := range members {
@@ -165,7 +165,7 @@ func (d *derivation) rows(e *Explanation) {
 		c.Away = d.away(c.Rack)
 	}
 	d.loads(e)
-	d.bars(e)
+	d.setBarred(e)
 	for m := range e.Members {
 		c := &e.Members[m]
 		c.LoadThen = c.Load
@@ -190,7 +190,7 @@ func ratio(load, capacity float64) float64 {
 	return load / capacity
 }
 
-// away says whether the partition's racks are known and a member's is another one.
+// away reports whether rack is known to hold no replica of the partition.
 func (d *derivation) away(rack string) bool {
 	racks := d.table.Group.Topics[d.topic].Racks
 	if len(racks) == 0 || rack == "" {
@@ -200,7 +200,7 @@ func (d *derivation) away(rack string) bool {
 	return len(of) > 0 && !slices.Contains(of, rack)
 }
 
-// loads sums up what members have.
+// loads computes each member's load and partition counts.
 func (d *derivation) loads(e *Explanation) {
 	e.Loads = "partitions"
 	from, to := d.table.Base(d.topic), d.table.Base(d.topic+1)
@@ -224,7 +224,8 @@ func (d *derivation) loads(e *Explanation) {
 	}
 }
 
-// share is the weight of the unit's partitions that member m has, or those that it does not.
+// share sums the weights of the unit's partitions that member m owns. If has is
+// false, it sums the unit's other partitions.
 func (d *derivation) share(m int, has bool) (sum float64) {
 	for _, i := range d.unit {
 		if (int(d.owner[i]) == m) == has {
@@ -234,8 +235,8 @@ func (d *derivation) share(m int, has bool) (sum float64) {
 	return sum
 }
 
-// bars fills in who may not have the partition, and why.
-func (d *derivation) bars(e *Explanation) {
+// setBarred records why each ineligible member cannot own the partition.
+func (d *derivation) setBarred(e *Explanation) {
 	ready := false
 	for m := range e.Members {
 		c := &e.Members[m]
@@ -253,7 +254,7 @@ func (d *derivation) bars(e *Explanation) {
 	}
 }
 
-// effect compares how even loads are if the partition moves from its holder to c.
+// effect returns the change in balance if the partition moves from holder to c.
 func effect(holder, c *Candidate) Effect {
 	from, to := holder.Capacity, c.Capacity
 	switch {

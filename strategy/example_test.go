@@ -42,14 +42,14 @@ func billing() *strategy.Group {
 	}
 }
 
-// An assignor computes on a Table, in numbers, and has it write the answer.
+// An assignor works with a Table's indexes, and lets it build the assignment.
 func ExampleTabulate() {
 	answer, err := first{}.Assign(context.Background(), billing())
 	fmt.Println(answer.Members, err)
 	// Output: map[billing-1:[{orders [0 1 2]}] billing-2:[]] <nil>
 }
 
-// Any assignor can be made safe for cooperative rebalancing: what is still owned elsewhere waits for one round.
+// Cooperative withholds a partition for one round if another member owns it.
 func ExampleCooperative() {
 	a := strategy.Cooperative(first{})
 	answer, err := a.Assign(context.Background(), billing())
@@ -66,7 +66,7 @@ func ExampleCooperative() {
 	// orders 2 withheld
 }
 
-// What an assignor answers can be checked, its own answers and anybody else's; every fault is named.
+// Validate lists every violation in an assignment.
 func ExampleValidate() {
 	answer := strategy.Assignment{Members: map[string][]strategy.TopicPartitions{
 		"billing-1": {{Topic: "orders", Partitions: []int32{0, 3}}},
@@ -86,14 +86,14 @@ func ExampleValidate() {
 	// partition: orders, member "billing-1": has no partition 3, only 3
 }
 
-// broken stands for an assignor that does not work today.
+// broken is an assignor that always fails.
 type broken struct{ first }
 
 func (broken) Assign(context.Context, *strategy.Group) (strategy.Assignment, error) {
 	return strategy.Assignment{}, errors.New("the load service does not answer")
 }
 
-// A group goes on although an assignor fails, and somebody is told.
+// Fallback reports an assignor's failure and uses the next assignor.
 func ExampleFallback() {
 	a := strategy.Fallback(broken{}, first{})
 	a.Logger = slog.New(slog.DiscardHandler)
@@ -105,7 +105,7 @@ func ExampleFallback() {
 	// 2 <nil>
 }
 
-// What is registered can be named in a specification, with parameters, wherever a user names an assignor.
+// Users can select and configure a registered assignor with a specification.
 func ExampleRegister() {
 	strategy.Register("first", strategy.Definition{
 		Summary: "everything to the first member",
@@ -124,7 +124,7 @@ func ExampleRegister() {
 	// unknown strategy "fist"; did you mean "first"?
 }
 
-// Skew, distance from the best there is, and movement, of any answer.
+// Measure reports an assignment's skew, distance from the optimum, and moves.
 func ExampleMeasure() {
 	g := billing()
 	answer, err := first{}.Assign(context.Background(), g)

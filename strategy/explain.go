@@ -52,7 +52,9 @@ func (t *Table) partition(of TopicPartition) (int, error) {
 	return t.Base(topic) + int(of.Partition), nil
 }
 
-// Explain has the assignor that is wrapped explain its own answer, in which nothing is withheld, and adds what is.
+// Explain reconstructs the wrapped assignor's result, in which nothing is
+// withheld, and asks that assignor to explain it. It then adds promises and
+// withholding to the explanation.
 func (c cooperative) Explain(ctx context.Context, g *Group, answer *Assignment, of TopicPartition) (Explanation, error) {
 	t, err := Tabulate(g)
 	if err != nil {
@@ -62,27 +64,28 @@ func (c cooperative) Explain(ctx context.Context, g *Group, answer *Assignment, 
 	if err != nil {
 		return Explanation{}, err
 	}
-	will, whole := t.promised(), t.Assignment(t.intended(answer))
+	promised, whole := t.promised(), t.Assignment(t.intended(answer))
 	whole.Stopped = answer.Stopped
 	for _, u := range answer.Unassigned {
 		if u.Reason != ReasonWithheld {
 			whole.Unassigned = append(whole.Unassigned, u)
 		}
 	}
-	e, err := Explain(notePromises(ctx, will != t.Group), c.inner, will, &whole, of)
+	e, err := Explain(notePromises(ctx, promised != t.Group), c.inner, promised, &whole, of)
 	if err != nil {
 		return Explanation{}, err
 	}
 	d := derivation{table: t, answer: answer, number: i}
-	d.fates(&e)
-	if w, err := Tabulate(will); err == nil && w.Keeper(i) >= 0 {
-		e.promise(will.Members[w.Keeper(i)].ID)
+	d.setFate(&e)
+	if w, err := Tabulate(promised); err == nil && w.Keeper(i) >= 0 {
+		e.promise(promised.Members[w.Keeper(i)].ID)
 	}
-	e.sayWithheld()
+	e.describeWithheld()
 	return e, nil
 }
 
-// intended is who each partition is to go to in the end: what is withheld counts as its new owner's.
+// intended is like Owners, but counts a withheld partition as owned by the
+// member that gets it in the next round.
 func (t *Table) intended(a *Assignment) []int32 {
 	owner := t.Owners(a)
 	members := map[string]int32{}
@@ -116,7 +119,7 @@ func (f *FallbackAssignor) Explain(ctx context.Context, g *Group, answer *Assign
 	assignors := f.assignors(protocol)
 	var notes []string
 	for i, a := range assignors {
-		_, cause, err := f.ask(ctx, a, g, protocol, len(assignors)-i)
+		_, cause, err := f.runAssignor(ctx, a, g, protocol, len(assignors)-i)
 		if err != nil {
 			notes = append(notes, fmt.Sprintf("%s returned no usable assignment (%s): %v", a.Name(), cause, err))
 			continue
@@ -130,5 +133,5 @@ func (f *FallbackAssignor) Explain(ctx context.Context, g *Group, answer *Assign
 	return e, err
 }
 
-// lastResortName stands for what answers where no assignor does.
+// lastResortName names lastResort in failures and explanations.
 const lastResortName = "last resort"

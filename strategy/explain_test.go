@@ -17,7 +17,7 @@ func reads(id string, topics string, owned ...int32) Member {
 	return m
 }
 
-// gives makes an answer out of partitions of topic t, and puts what is not among them where unassigned says.
+// gives builds an assignment of topic t with the given unassigned partitions.
 func gives(lists map[string][]int32, unassigned ...Unassigned) *Assignment {
 	a := &Assignment{Members: map[string][]TopicPartitions{}, Unassigned: unassigned}
 	for id, list := range lists {
@@ -26,7 +26,7 @@ func gives(lists map[string][]int32, unassigned ...Unassigned) *Assignment {
 	return a
 }
 
-// TestDerive has a case for each fate and each objective that follows from a group and an answer.
+// TestDerive covers each fate and each objective that Derive can infer.
 func TestDerive(t *testing.T) {
 	six := []Topic{{Name: "t", Partitions: 6}}
 	drains := func(m Member) Member { m.Draining = true; return m }
@@ -116,7 +116,7 @@ func TestDerive(t *testing.T) {
 	}
 }
 
-// TestDeriveLoads has weights, capacities and a unit of two partitions, one of which is elsewhere.
+// TestDeriveLoads covers weights, capacities and a unit split over two members.
 func TestDeriveLoads(t *testing.T) {
 	g := &Group{Topics: []Topic{{Name: "t", Partitions: 3, Weights: []float64{4, 2, 1}}}, Members: []Member{reads("a", "t", 0, 1), reads("b", "t", 2)}}
 	g.Members[1].Capacity = 2
@@ -160,7 +160,7 @@ func (panicking) Explain(context.Context, *Group, *Assignment, TopicPartition) (
 	panic("no reason")
 }
 
-// TestExplainCooperative has one partition withheld, and one that was promised before.
+// TestExplainCooperative covers a withheld and a promised partition.
 func TestExplainCooperative(t *testing.T) {
 	g := &Group{Topics: []Topic{{Name: "t", Partitions: 2}}, Members: []Member{reads("a", "t", 0, 1), reads("b", "t")}}
 	c := Cooperative(answering(func(*Group) (Assignment, error) { return *gives(map[string][]int32{"a": {0}, "b": {1}}), nil }))
@@ -186,7 +186,7 @@ func TestExplainCooperative(t *testing.T) {
 	}
 }
 
-// TestExplainFallback tells whose answer it is.
+// The explanation names the assignor that produced the assignment.
 func TestExplainFallback(t *testing.T) {
 	g := &Group{Topics: []Topic{{Name: "t", Partitions: 1}}, Members: []Member{reads("a", "t")}}
 	fails := answering(func(*Group) (Assignment, error) { return Assignment{}, errors.New("no idea") })
@@ -204,7 +204,7 @@ func TestExplainFallback(t *testing.T) {
 	}
 }
 
-// answering is an assignor of one function.
+// answering adapts a function to Assignor.
 type answering func(*Group) (Assignment, error)
 
 func (answering) Name() string { return "answering" }

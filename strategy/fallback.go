@@ -114,14 +114,15 @@ func (f *FallbackAssignor) Try(ctx context.Context, g *Group) (Assignment, error
 	return f.try(ctx, g, "none")
 }
 
-// try asks each assignor. The last one's Failure has afterLast as its Next.
+// try runs the assignors until one succeeds. afterLast becomes Failure.Next of
+// the last assignor.
 func (f *FallbackAssignor) try(ctx context.Context, g *Group, afterLast string) (Assignment, error) {
 	protocol := f.Protocol()
 	assignors := f.assignors(protocol)
 	var errs []error
 	for i, a := range assignors {
 		started := time.Now()
-		answer, cause, err := f.ask(ctx, a, g, protocol, len(assignors)-i)
+		answer, cause, err := f.runAssignor(ctx, a, g, protocol, len(assignors)-i)
 		if err == nil {
 			return answer, nil
 		}
@@ -142,7 +143,7 @@ func (f *FallbackAssignor) try(ctx context.Context, g *Group, afterLast string) 
 	return Assignment{}, errors.Join(errs...)
 }
 
-// assignors lists all, with the protocol of the first.
+// assignors returns First, followed by the fallbacks adapted to protocol p.
 func (f *FallbackAssignor) assignors(p Protocol) []Assignor {
 	all := make([]Assignor, 0, 1+len(f.Then))
 	all = append(all, f.First)
@@ -157,8 +158,11 @@ func (f *FallbackAssignor) assignors(p Protocol) []Assignor {
 	return all
 }
 
-// ask has one assignor answer, on a goroutine that can be left behind.
-func (f *FallbackAssignor) ask(ctx context.Context, a Assignor, g *Group, p Protocol, left int) (Assignment, Cause, error) {
+// runAssignor runs one assignor and validates its result. It uses a separate
+// goroutine, which it abandons after a timeout.
+func (f *FallbackAssignor) runAssignor(
+	ctx context.Context, a Assignor, g *Group, p Protocol, left int,
+) (Assignment, Cause, error) {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout(ctx, left))
 	defer cancel()
 	type result struct {
@@ -193,7 +197,8 @@ func (f *FallbackAssignor) ask(ctx context.Context, a Assignor, g *Group, p Prot
 	}
 }
 
-// timeout is the time for one of left assignors.
+// timeout returns the next assignor's time limit. left counts the assignors
+// that have not run yet.
 func (f *FallbackAssignor) timeout(ctx context.Context, left int) time.Duration {
 	if f.Timeout > 0 {
 		return f.Timeout

@@ -36,7 +36,7 @@ func TestFallbackCauses(t *testing.T) {
 		name  string
 		first func(ctx context.Context, g *Group) (Assignment, error)
 		cause Cause
-		err   error // that it is found to be, or of that type
+		err   error // the expected error, or one of the expected type
 	}{
 		{"panics", func(context.Context, *Group) (Assignment, error) { panic("no") }, CausePanic, &PanicError{}},
 		{"fails", func(context.Context, *Group) (Assignment, error) { return Assignment{}, errBroken }, CauseError, errBroken},
@@ -96,7 +96,8 @@ func TestFallbackCauses(t *testing.T) {
 	}
 }
 
-// lastAsAssignor is the last resort as an assignor of its own: it needs no time, so that a tiny time limit only hits the first.
+// lastAsAssignor adapts lastResort to Assignor. It is fast, so a short timeout
+// affects only the assignor before it.
 type lastAsAssignor struct{}
 
 func (lastAsAssignor) Name() string { return "last" }
@@ -115,7 +116,8 @@ func TestFallbackUsesTheFirstRightAnswer(t *testing.T) {
 	}
 }
 
-// With every assignor broken and the context over, there still is a valid answer, under both protocols.
+// The assignment is valid under both protocols, even if every assignor fails
+// and the context is done.
 func TestFallbackAlwaysAnswers(t *testing.T) {
 	quiet := slog.New(slog.DiscardHandler)
 	ended, cancel := context.WithCancel(context.Background())
@@ -148,7 +150,8 @@ func TestFallbackAlwaysAnswers(t *testing.T) {
 	})
 }
 
-// Each assignor gets its share of the time that is left, and a context that ends when it has been asked.
+// Each assignor gets a share of the remaining time. Its context is cancelled
+// after the call.
 func TestFallbackSharesTheTime(t *testing.T) {
 	const minute = time.Minute
 	var contexts []context.Context
@@ -181,7 +184,8 @@ func TestFallbackSharesTheTime(t *testing.T) {
 	}
 }
 
-// The last resort fills up the least loaded, by capacity, and lets nobody have anything who is about to leave.
+// The last resort prefers the lowest load per capacity, and avoids draining
+// members.
 func TestLastResort(t *testing.T) {
 	reads := []string{"t"}
 	g := &Group{

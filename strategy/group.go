@@ -21,7 +21,9 @@ type Group struct {
 	Topics     []Topic
 	Members    []Member
 
-	table *Table // of this very group, if its Group is this one; a copy of the group has it and it means nothing there
+	// table caches the result of Tabulate. It is valid only if table.Group
+	// points to this group, so a copy of the group never uses it.
+	table *Table
 }
 
 // A Topic describes a topic and its partitions. It may have no subscribers in

@@ -34,7 +34,7 @@ func collectNames[T any](a Assignor, list func(T) []string) []string {
 		names = slices.Clone(list(u))
 	}
 	if f, ok := As[*FallbackAssignor](a); ok {
-		names = append(names, collectNames(f.First, list)...) // which may have fallbacks itself
+		names = append(names, collectNames(f.First, list)...) // First may have its own fallbacks
 		for _, next := range f.Then {
 			names = append(names, collectNames(next, list)...)
 		}

@@ -6,8 +6,9 @@ import (
 	"slices"
 )
 
-// lastResort keeps every partition with its owner and gives each other one to the member that it makes least full among those that
-// may have it, so that it needs no configuration, cannot fail and is valid under either protocol.
+// lastResort leaves partitions with their owners, and gives each remaining one
+// to the least loaded subscriber. For a valid group it always returns a valid
+// assignment, under either protocol.
 func lastResort(g *Group, p Protocol) (Assignment, error) {
 	t, err := Tabulate(g)
 	if err != nil {
@@ -22,7 +23,7 @@ func lastResort(g *Group, p Protocol) (Assignment, error) {
 	}
 	var unassigned []Unassigned
 	for n := range t.Group.Topics {
-		readers := fullness{members: t.Group.Members, load: load, order: slices.Clone(t.Subscribers(n))}
+		readers := loadHeap{members: t.Group.Members, load: load, order: slices.Clone(t.Subscribers(n))}
 		if len(readers.order) == 0 {
 			continue
 		}
@@ -31,7 +32,7 @@ func lastResort(g *Group, p Protocol) (Assignment, error) {
 			if owner[i] >= 0 {
 				continue
 			}
-			if p == ProtocolCooperative && t.Owner(i) != NoOwner { // somebody has to give it up first
+			if p == ProtocolCooperative && t.Owner(i) != NoOwner { // its owner must revoke it first
 				name := t.Name(i)
 				unassigned = append(unassigned, Unassigned{Topic: name.Topic, Partition: name.Partition, Reason: ReasonWithheld})
 				continue
@@ -46,19 +47,20 @@ func lastResort(g *Group, p Protocol) (Assignment, error) {
 	return a, nil
 }
 
-// fullness is a heap of members, the one on top that one more partition makes least full; draining ones come last.
-type fullness struct {
+// loadHeap orders members by their load per capacity after one more partition.
+// Draining members come last.
+type loadHeap struct {
 	members []Member
 	load    []int64
 	order   []int32
 }
 
-func (f *fullness) Len() int      { return len(f.order) }
-func (f *fullness) Swap(i, j int) { f.order[i], f.order[j] = f.order[j], f.order[i] }
-func (f *fullness) Push(any)      {} // nothing is ever pushed
-func (f *fullness) Pop() any      { return nil }
+func (f *loadHeap) Len() int      { return len(f.order) }
+func (f *loadHeap) Swap(i, j int) { f.order[i], f.order[j] = f.order[j], f.order[i] }
+func (f *loadHeap) Push(any)      {} // nothing is ever pushed
+func (f *loadHeap) Pop() any      { return nil }
 
-func (f *fullness) Less(i, j int) bool {
+func (f *loadHeap) Less(i, j int) bool {
 	a, b := f.order[i], f.order[j]
 	m, n := &f.members[a], &f.members[b]
 	if m.Draining != n.Draining {

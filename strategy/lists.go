@@ -2,16 +2,17 @@ package strategy
 
 import "slices"
 
-// A listWriter writes the lists of several members from scratch, one behind the other, in two allocations.
+// A listWriter builds members' partition lists from scratch. All lists share
+// two arrays, in which they are laid out in member order.
 type listWriter struct {
 	entries []TopicPartitions
-	numbers []int32 // of partitions
-	taken   int32   // entries that next has given out
+	numbers []int32 // backing array of the entries' Partitions
+	taken   int32   // number of entries that next has returned
 }
 
-// newListWriter writes the lists of the drafts that are to be written anew.
+// newListWriter writes the lists of the drafts that have rebuild set.
 func (t *Table) newListWriter(owner []int32, drafts []draft) (w listWriter) {
-	if !slices.ContainsFunc(drafts, func(d draft) bool { return d.anew }) {
+	if !slices.ContainsFunc(drafts, func(d draft) bool { return d.rebuild }) {
 		return w
 	}
 	topics := t.Group.Topics
@@ -24,7 +25,7 @@ func (t *Table) newListWriter(owner []int32, drafts []draft) (w listWriter) {
 	entries, numbers := int32(0), int32(0)
 	for m := range drafts {
 		d := &drafts[m]
-		if d.topic = NoOwner; d.anew {
+		if d.topic = NoOwner; d.rebuild {
 			d.entry, entries = entries, entries+d.entry
 			d.number, numbers = numbers, numbers+d.number
 		}
@@ -36,7 +37,7 @@ func (t *Table) newListWriter(owner []int32, drafts []draft) (w listWriter) {
 	return w
 }
 
-// countEntries counts what the owners of one topic's partitions need.
+// countEntries adds the space that one topic needs to its owners' drafts.
 func countEntries(drafts []draft, topic int32, owner []int32) {
 	for _, o := range owner {
 		if o < 0 {
@@ -51,7 +52,7 @@ func countEntries(drafts []draft, topic int32, owner []int32) {
 	}
 }
 
-// write enters one topic's partitions.
+// write adds one topic's partitions to their owners' lists.
 func (w *listWriter) write(drafts []draft, topic int32, name *string, owner []int32) {
 	for p := w.more(drafts, topic, owner, 0); p < len(owner); p = w.more(drafts, topic, owner, p+1) {
 		d := &drafts[owner[p]]
@@ -63,7 +64,8 @@ func (w *listWriter) write(drafts []draft, topic int32, name *string, owner []in
 	}
 }
 
-// more enters partitions from p on, until one needs a new entry, and returns that one.
+// more appends partitions to existing entries, starting at p. It returns the
+// first partition that needs a new entry, or len(owner).
 func (w *listWriter) more(drafts []draft, topic int32, owner []int32, p int) int {
 	for numbers := w.numbers; p < len(owner); p++ {
 		if owner[p] < 0 {
@@ -72,21 +74,22 @@ func (w *listWriter) more(drafts []draft, topic int32, owner []int32, p int) int
 		if d := &drafts[owner[p]]; d.topic == topic {
 			numbers[d.number] = int32(p)
 			d.number++
-		} else if d.anew {
+		} else if d.rebuild {
 			break
 		}
 	}
 	return p
 }
 
-// finish sets the partitions of a member's last entry, without room behind them, so that who appends to them does not write into the next.
+// finish sets the partitions of a member's last entry. It caps the slice, so
+// that a caller's append cannot overwrite the next entry.
 func (w *listWriter) finish(d *draft) {
 	if d.topic >= 0 {
 		w.entries[d.entry-1].Partitions = w.numbers[d.from:d.number:d.number]
 	}
 }
 
-// next returns the list of the next member that has one here.
+// next returns d's list. Call it once per rebuilt draft, in member order.
 func (w *listWriter) next(d *draft) []TopicPartitions {
 	w.finish(d)
 	list := w.entries[w.taken:d.entry:d.entry]

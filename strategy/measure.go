@@ -50,21 +50,21 @@ type measurement struct {
 	table *Table
 	owner []int32
 
-	units    []int64   // partitions of each member
-	load     []float64 // the same, or weights
+	units    []int64   // partition count per member
+	load     []float64 // total weight per member; the default weight is 1
 	weighted bool
-	total    float64 // weight of all partitions that are assigned
+	total    float64 // weight assigned to members that are not draining
 	largest  []float64
 }
 
-// count walks all partitions once.
+// count computes the loads and per-topic metrics in one pass over the topics.
 func (m *measurement) count() {
 	g := m.table.Group
 	m.units, m.load = make([]int64, len(g.Members)), make([]float64, len(g.Members))
 	for i := range g.Topics {
 		m.weighted = m.weighted || len(g.Topics[i].Weights) > 0
 	}
-	inTopic := make([]int, len(g.Members)) // partitions of the topic at hand
+	inTopic := make([]int, len(g.Members)) // each member's count in the current topic
 	for n := range g.Topics {
 		all := len(m.table.Subscribers(n))
 		live := 0
@@ -109,7 +109,7 @@ func (m *measurement) count() {
 	}
 }
 
-// spread takes in one topic's counts and clears them.
+// spread updates TopicSkew from one topic's counts, and clears inTopic.
 func (m *measurement) spread(topic int, inTopic []int, most, holders, live int) {
 	least := 0
 	if holders >= live {
@@ -135,7 +135,7 @@ func (m *measurement) misses(topic, partition int, member *Member) {
 	}
 }
 
-// loads sums up over the members that are not draining.
+// loads computes the load statistics of the members that are not draining.
 func (m *measurement) loads() {
 	g := m.table.Group
 	m.Members = len(g.Members)
@@ -159,7 +159,7 @@ func (m *measurement) loads() {
 	for i := range g.Members {
 		if !g.Members[i].Draining {
 			d := m.load[i]/float64(g.Members[i].Share()) - m.Mean
-			squares += float64(d * d) // the conversion keeps processors from fusing the two, which rounds differently
+			squares += float64(d * d) // the conversion prevents a fused multiply-add, which rounds differently
 		}
 	}
 	m.Skew = m.Max - m.Min
@@ -177,7 +177,7 @@ func (m *measurement) movement(best balance.Optimal) {
 			if now != was {
 				m.Voluntary++
 			}
-		case was < Disputed && now >= 0 && now != gone(was):
+		case was < Disputed && now >= 0 && now != unsubscribed(was):
 			m.Forced++
 		case now >= 0:
 			m.Placed++
@@ -192,7 +192,8 @@ func (m *measurement) movement(best balance.Optimal) {
 	m.Excess = max(0, m.Voluntary-m.VoluntaryMinimum)
 }
 
-// regret compares with the optimum. Counts of partitions are compared exactly; weights with a bound.
+// regret computes the distance from the optimum. It is exact for partition
+// counts, and uses a lower bound for weights.
 func (m *measurement) regret(best balance.Optimal) {
 	g := m.table.Group
 	if m.weighted {
@@ -203,7 +204,7 @@ func (m *measurement) regret(best balance.Optimal) {
 				sum += m.load[i] * m.load[i] / float64(g.Members[i].Share())
 			}
 		}
-		// The bound holds for real numbers; what lies below is rounding.
+		// Ignore differences that are only rounding errors.
 		if m.Regret = max(0, sum-bound); m.Regret <= 1e-12*bound {
 			m.Regret = 0
 		}
@@ -223,7 +224,8 @@ func (m *measurement) regret(best balance.Optimal) {
 	}
 }
 
-// squares sets sum to Σ load²/capacity, exactly. Members of one capacity are summed up first, in whole numbers.
+// squares adds Σ load²/capacity to sum, exactly. To save rational arithmetic,
+// it first sums the members of equal capacity as integers.
 func (m *measurement) squares(sum *big.Rat, units []int64) {
 	type class struct{ capacity, squares int64 }
 	var classes []class
@@ -245,8 +247,9 @@ func (m *measurement) squares(sum *big.Rat, units []int64) {
 	}
 }
 
-// misplacement charges what draining members should not have, as if it came on top of the fullest other member: an answer
-// does not become better by leaving partitions on a member that is about to go.
+// misplacement returns a penalty for partitions left on draining members. It is
+// the highest cost of adding them all to one other member. Without it, leaving
+// them there would improve the score.
 func (m *measurement) misplacement() float64 {
 	if m.Misplaced == 0 {
 		return 0
@@ -261,8 +264,9 @@ func (m *measurement) misplacement() float64 {
 	return most
 }
 
-// bound is below Σ load²/capacity of every way to place the weights: that of weights that could be cut at will and placed anywhere.
-// With equal capacities, a partition heavier than an even share is counted as a member's whole load.
+// bound returns a lower bound on Σ load²/capacity. It assumes that weights can
+// be split and given to any member. If capacities are equal, the bound is
+// tighter: a partition heavier than an even share takes up a whole member.
 func (m *measurement) bound() float64 {
 	capacity, n, equal := 0.0, 0, true
 	for i := range m.table.Group.Members {

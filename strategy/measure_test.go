@@ -59,7 +59,8 @@ func TestMeasureMovement(t *testing.T) {
 	}
 }
 
-// A metric that is 0 for all of these groups is one that nobody computes.
+// Every metric must be non-zero for some group, which shows that it is
+// computed.
 func TestEveryMetricIsMeasured(t *testing.T) {
 	topics := []Topic{{Name: "t", Partitions: 6, Racks: [][]string{{"a"}, {"b"}, {"b"}, {"b"}, {"b"}, {"b"}}}, {Name: "u", Partitions: 1}}
 	weighted := slices.Clone(topics)
@@ -112,7 +113,7 @@ func TestMeasureCapacities(t *testing.T) {
 	}
 }
 
-// What is within the limits can be measured: no number is infinite, which JSON could not say.
+// Metrics stay finite at the group's limits, because JSON has no infinity.
 func TestMeasureLargestWeights(t *testing.T) {
 	weights := make([]float64, 1000)
 	for i := range weights {
@@ -134,7 +135,8 @@ func TestMeasureLargestWeights(t *testing.T) {
 	}
 }
 
-// Topics with weights and without, a member that is about to go, and a topic that one reads and nobody gets.
+// The group has weighted and unweighted topics, a draining member, and a
+// subscribed topic that is unassigned.
 func TestMeasureWeights(t *testing.T) {
 	g := &Group{
 		Topics: []Topic{{Name: "t", Partitions: 4, Weights: []float64{1, 6, 2, 1}}, {Name: "u", Partitions: 2}, {Name: "v", Partitions: 1}},
@@ -147,7 +149,7 @@ func TestMeasureWeights(t *testing.T) {
 		Unassigned: []Unassigned{{Topic: "v", Reason: ReasonIneligible}},
 	}
 	const cv = 1.5 / 5.5
-	want := Metrics{ // t-1 fills one member: 6² + 5² is the least there is, and 7² + 4² what is reached
+	want := Metrics{ // t-1 fills one member: the minimum is 6² + 5², the result 7² + 4²
 		Members: 3, Partitions: 7, Unassigned: 1, Max: 7, Min: 4, Mean: 5.5, Skew: 3, CV: cv, Jain: 1 / (1 + cv*cv),
 		Regret: 4, RegretRatio: 4.0 / 61, Bound: true, TopicSkew: 1, Placed: 6, Misplaced: 1,
 	}
@@ -161,7 +163,7 @@ func TestMeasureWeights(t *testing.T) {
 	if m != want {
 		t.Errorf("got  %+v\nwant %+v", m, want)
 	}
-	g.Members[0].Capacity = 2 // weights that could be cut at will would give 121/3
+	g.Members[0].Capacity = 2 // divisible weights would give 121/3
 	m, err = Measure(g, &a)
 	if want := 49.0/2 + 16 - 121.0/3; err != nil || math.Abs(m.Regret-want) > 1e-9 || math.Abs(m.RegretRatio-want*3/121) > 1e-9 {
 		t.Errorf("with capacities: %+v, want %v, %v", m, want, err)
@@ -177,7 +179,7 @@ func TestMeasureEmpty(t *testing.T) {
 	}
 }
 
-// Two members swap what they have, and a partition that two claim goes to one of them.
+// Two members swap their partitions, and one of them gets a disputed partition.
 func TestMeasureSwap(t *testing.T) {
 	reads := []string{"t"}
 	g := &Group{Topics: []Topic{{Name: "t", Partitions: 4}}, Members: []Member{claim("a", 1, reads, 0, 2), claim("b", 1, reads, 1, 2)}}
@@ -190,7 +192,7 @@ func TestMeasureSwap(t *testing.T) {
 	}
 }
 
-// How far members differ in one topic, where none, some and all of them have something of it.
+// TopicSkew is checked for topics that no, some and all members have a part of.
 func TestMeasureTopicSkew(t *testing.T) {
 	both := []string{"t"}
 	for _, c := range []struct {
@@ -217,7 +219,7 @@ func TestMeasureTopicSkew(t *testing.T) {
 	}
 }
 
-// The bound for weights must never be above what some assignment reaches.
+// The lower bound for weights never exceeds the cost of an actual assignment.
 func TestMeasureWeightsAgainstBruteForce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.Int32Range(1, 6).Draw(t, "partitions")
@@ -265,7 +267,8 @@ func TestMeasureWeightsAgainstBruteForce(t *testing.T) {
 	})
 }
 
-// Regret is 0 for the best of all assignments and positive for all others; VoluntaryMinimum is what the best needs.
+// Regret is 0 only for optimal assignments. VoluntaryMinimum is the fewest
+// moves among those.
 func TestMeasureAgainstBruteForce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := &Group{Topics: []Topic{{Name: "t", Partitions: rapid.Int32Range(0, 3).Draw(t, "t")}, {Name: "u", Partitions: rapid.Int32Range(0, 3).Draw(t, "u")}}}
@@ -280,7 +283,7 @@ func TestMeasureAgainstBruteForce(t *testing.T) {
 			t.Fatal(err)
 		}
 		owner := make([]int32, table.Len())
-		squares := func() float64 { // times 6, so that it is whole
+		squares := func() float64 { // times 6, to get an integer
 			loads := make([]int32, len(g.Members))
 			for _, o := range owner {
 				if o >= 0 {

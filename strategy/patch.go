@@ -1,23 +1,26 @@
 package strategy
 
-// A patcher changes the claims of members that gain or lose a little into what they are to have: topics that nothing happens to are taken
-// over. It is what makes an answer to a rebalance that moves little cheap.
+// A patcher builds a member's new list by applying a few changes to its Owned
+// list. Unchanged topics share their partition slices with Owned, which makes a
+// small rebalance cheap.
 type patcher struct {
 	topics  []Topic
-	changes []change          // of one member after the other, each in the order of topics and partitions
-	entries []TopicPartitions // room for the lists that are still to come
-	lists   numberLists
+	changes []change          // sorted by member, topic and partition
+	entries []TopicPartitions // unused space for the remaining lists
+	lists   int32Arena
 }
 
-// A change is a partition that a member loses if it claims it, and gains if not.
+// A change toggles a partition: it is removed from the member's list if
+// present, and added otherwise.
 type change struct{ topic, partition int32 }
 
-// newPatcher sorts the changed partitions by the members that are patched; those that change hands between two stand with both.
+// newPatcher groups the changed partitions by member. A partition that moves is
+// a change for both its old and its new owner.
 func (t *Table) newPatcher(owner []int32, drafts []draft, changed []int32) patcher {
 	w := patcher{topics: t.Group.Topics}
 	changes, entries := int32(0), 0
 	for m := range drafts {
-		if d := &drafts[m]; !d.anew && d.gains+d.losses > 0 {
+		if d := &drafts[m]; !d.rebuild && d.gains+d.losses > 0 {
 			d.change, changes = changes, changes+d.gains+d.losses
 			entries += min(len(t.Group.Members[m].Owned)+int(d.gains), len(w.topics))
 		}
@@ -29,7 +32,7 @@ func (t *Table) newPatcher(owner []int32, drafts []draft, changed []int32) patch
 			topic++
 		}
 		for _, m := range [2]int32{t.owner[i], owner[i]} {
-			if m >= 0 && !drafts[m].anew {
+			if m >= 0 && !drafts[m].rebuild {
 				w.changes[drafts[m].change] = change{topic, i - t.base[topic]}
 				drafts[m].change++
 			}
@@ -66,9 +69,10 @@ func (w *patcher) next(d *draft, owned []TopicPartitions) []TopicPartitions {
 	return out[:n:n]
 }
 
-// merge writes the partitions that a member had of one topic, with its changes in that topic, where there is room for both.
-func merge(room, had []int32, changes []change) []int32 {
-	list, n, k := room[:cap(room)], 0, 0
+// merge applies one topic's changes to the sorted list had. It writes to dst,
+// whose capacity must be at least len(had)+len(changes).
+func merge(dst, had []int32, changes []change) []int32 {
+	list, n, k := dst[:cap(dst)], 0, 0
 	for _, c := range changes {
 		for ; k < len(had) && had[k] < c.partition; k, n = k+1, n+1 {
 			list[n] = had[k]
@@ -86,7 +90,8 @@ func merge(room, had []int32, changes []change) []int32 {
 	return list[:n:n]
 }
 
-// searchTopic finds a topic in a sorted list, or where it would stand. It mostly is near the beginning.
+// searchTopic returns a topic's index or insertion point in a sorted list. It
+// uses exponential search, because the topic is usually near the start.
 func searchTopic(list []TopicPartitions, name string) (at int, found bool) {
 	if len(list) > 0 && list[0].Topic == name {
 		return 0, true
@@ -106,11 +111,11 @@ func searchTopic(list []TopicPartitions, name string) (at int, found bool) {
 	return from, from < len(list) && list[from].Topic == name
 }
 
-// numberLists makes lists of numbers, several in one piece of memory where they are short: there are many.
-type numberLists struct{ free []int32 }
+// An int32Arena cuts many short slices from one allocation.
+type int32Arena struct{ free []int32 }
 
-// empty returns an empty list that has room for n numbers.
-func (l *numberLists) empty(n int) []int32 {
+// empty returns an empty slice with capacity n.
+func (l *int32Arena) empty(n int) []int32 {
 	const piece = 512
 	if len(l.free) < n {
 		l.free = make([]int32, max(n, piece))

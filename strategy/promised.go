@@ -19,8 +19,8 @@ func notePromises(ctx context.Context, some bool) context.Context {
 	return context.WithValue(ctx, promisesKey{}, true)
 }
 
-// promised returns the group as it will be when promises are kept: a partition that just one member expects is that member's, if it may
-// have it and nobody has, or its owner is releasing it. Without promises that is the table's own group.
+// promised returns a copy of the group in which members already own the
+// partitions that they were promised. Without promises, it returns t.Group.
 func (t *Table) promised() *Group {
 	expects := t.expectations()
 	if len(expects) == 0 {
@@ -30,24 +30,28 @@ func (t *Table) promised() *Group {
 	for i, m := range expects {
 		owner[i] = m
 	}
-	will := t.Assignment(owner).Members
+	promised := t.Assignment(owner).Members
 	g := *t.Group
 	g.Members = slices.Clone(g.Members)
 	for m := range g.Members {
 		member := &g.Members[m]
-		member.Owned, member.Releasing, member.Expecting = will[member.ID], nil, nil // no two own one, so generations do not matter
+		// These claims never conflict, so generations do not matter.
+		member.Owned, member.Releasing, member.Expecting = promised[member.ID], nil, nil
 	}
 	return &g
 }
 
-// expectations returns, for each partition number that is promised, the member that will have it.
+// expectations maps promised partition numbers to members. A promise counts
+// only if a single non-draining member expects the partition, and that member
+// subscribes to the topic. The partition must be unowned, or its owner must be
+// releasing it.
 func (t *Table) expectations() map[int32]int32 {
 	var expects map[int32]int32
 	for m := range t.Group.Members {
 		if t.Group.Members[m].Draining || len(t.Group.Members[m].Expecting) == 0 {
 			continue
 		}
-		t.eachOf(t.Group.Members[m].Expecting, func(i int32) {
+		t.eachPartition(t.Group.Members[m].Expecting, func(i int32) {
 			if expects == nil {
 				expects = map[int32]int32{}
 			}
@@ -61,9 +65,9 @@ func (t *Table) expectations() map[int32]int32 {
 	if len(expects) == 0 {
 		return nil
 	}
-	releasing := map[int32]bool{} // by who owns them
+	releasing := map[int32]bool{} // partitions that their owner is releasing
 	for m := range t.Group.Members {
-		t.eachOf(t.Group.Members[m].Releasing, func(i int32) {
+		t.eachPartition(t.Group.Members[m].Releasing, func(i int32) {
 			if t.Owner(int(i)) == m {
 				releasing[i] = true
 			}

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// sees is an assignor that shows what group it is asked about, and gives everybody what they own.
+// sees is an assignor that records its input and moves no partitions.
 type sees struct{ group *Group }
 
 func (*sees) Name() string { return "sees" }

@@ -39,7 +39,7 @@ type SpecError struct {
 
 func (e *SpecError) Error() string {
 	if errors.Is(e.Err, ErrUnknownStrategy) {
-		return e.Problem // names it
+		return e.Problem // already names the strategy
 	}
 	return fmt.Sprintf("strategy %q: %s", e.Spec, e.Problem)
 }
@@ -49,7 +49,7 @@ func (e *SpecError) Unwrap() error { return e.Err }
 var cooperativeParameter = Parameter{Name: "cooperative", Kind: KindBool, Default: "false",
 	Summary: "assign a partition in a second round if another member still owns it"}
 
-// maxSpec is the longest specification that is read, in bytes.
+// maxSpec is the maximum length of a specification, in bytes.
 const maxSpec = 4096
 
 // Parse creates the assignor that a specification describes; see [Spec]. The
@@ -108,7 +108,7 @@ func parseSpec(text string) (Spec, Definition, error) {
 	return s, d, nil
 }
 
-// set enters one key=value.
+// set parses, checks and stores one key=value pair.
 func (s *Spec) set(pair string, d Definition) error {
 	key, raw, hasValue := strings.Cut(pair, "=")
 	value, err := url.PathUnescape(raw)
@@ -186,7 +186,8 @@ func (s Spec) Int(parameter string, otherwise int) int {
 // Bool returns the value of a [KindBool] parameter, or false if it is not set.
 func (s Spec) Bool(parameter string) bool { return s.values[parameter] == "true" }
 
-// strategyHint also knows the wire names of cooperative assignors, which are what Kafka's tools show.
+// strategyHint is like hint, but also recognizes protocol names such as
+// "cooperative-sticky", which Kafka's tools show.
 func strategyHint(name string) string {
 	if eager := strings.TrimPrefix(name, "cooperative-"); slices.Contains(Names(), eager) {
 		return fmt.Sprintf("; did you mean %q?", eager+"?cooperative")
@@ -194,7 +195,7 @@ func strategyHint(name string) string {
 	return hint(name, Names())
 }
 
-// hint lists the names there are, or the one that was probably meant.
+// hint suggests the closest name, or lists all names if none is close.
 func hint(name string, names []string) string {
 	if best := suggest.Nearest(name, names); best != "" {
 		return fmt.Sprintf("; did you mean %q?", best)

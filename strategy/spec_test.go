@@ -54,7 +54,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// An empty pair between two is passed over, and an assignor sees its specification as it was written.
+// Empty parameters are skipped, and the assignor sees the original text.
 func TestParseEmptyPairs(t *testing.T) {
 	const text = "test-spec:x?&number=08&&flag"
 	a, err := Parse(text)

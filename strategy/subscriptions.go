@@ -5,14 +5,17 @@ import (
 	"slices"
 )
 
-// subscriptions says who subscribes to what, in numbers.
+// subscriptions indexes the group's subscriptions by member and by topic.
+//
+// If all members subscribe to all topics, everybody and ready hold the results
+// of Subscribers and Readers, and the other slices are nil. Otherwise the
+// subscribers of topic t are subscribers[start[t]:start[t+1]].
 type subscriptions struct {
-	// topics lists each member's topics, ascending, nil if all members subscribe to all topics. Then everybody is all members and
-	// ready those that are not draining; otherwise topic t has subscribers[start[t]:start[t+1]].
+	// topics holds each member's topic indexes, in ascending order.
 	topics             [][]int32
 	everybody, ready   []int32
 	start, subscribers []int32
-	draining           bool // some member is
+	draining           bool // at least one member is draining
 }
 
 // Subscribed reports whether a member subscribes to a topic.
@@ -64,22 +67,23 @@ func (t *Table) notDraining(list []int32) []int32 {
 	return live
 }
 
-// subscribe numbers each member's topics. It returns false, and has done nothing, if a subscription is not sorted. Members mostly
-// share their subscriptions, often the very list, so that each list is looked up once.
+// subscribe builds t.reads. If a subscription is unsorted or has duplicates, it
+// changes nothing and returns false. Members usually have equal subscriptions,
+// so it reuses the results of earlier members.
 func (t *Table) subscribe() (sorted bool) {
 	members := t.Group.Members
 	numbers := make([][]int32, len(members))
 	search := nameSearch{names: &t.names}
-	distinct := make([]int, 0, 8) // members whose lists are told apart from the others' at once
+	distinct := make([]int, 0, 8) // first members with distinct lists, for reuse
 	uniform, draining := true, false
 	for i := range members {
 		draining = draining || members[i].Draining
 		list := members[i].Topics
-		if i > 0 && sameList(list, members[i-1].Topics) {
+		if i > 0 && equalNames(list, members[i-1].Topics) {
 			numbers[i] = numbers[i-1]
 			continue
 		}
-		if k := slices.IndexFunc(distinct, func(k int) bool { return oneList(list, members[k].Topics) }); k >= 0 {
+		if k := slices.IndexFunc(distinct, func(k int) bool { return sameSlice(list, members[k].Topics) }); k >= 0 {
 			numbers[i] = numbers[distinct[k]]
 			continue
 		}
@@ -106,18 +110,18 @@ func (t *Table) subscribe() (sorted bool) {
 	return true
 }
 
-// sameList says whether two lists are equal, at once if they are one list.
-func sameList(a, b []string) bool { return oneList(a, b) || slices.Equal(a, b) }
+// equalNames is slices.Equal with a fast path for identical slices.
+func equalNames(a, b []string) bool { return sameSlice(a, b) || slices.Equal(a, b) }
 
-// oneList says whether two lists are the same memory.
-func oneList(a, b []string) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
+// sameSlice reports whether a and b have the same start and length.
+func sameSlice(a, b []string) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
 
-// isSubscription says whether a list is in order and without duplicates.
+// isSubscription reports whether a list is in order and without duplicates.
 func isSubscription(list []string) bool {
 	return slices.IsSortedFunc(list, func(a, b string) int { return strictly(cmp.Compare(a, b)) })
 }
 
-// known returns the numbers of those names of a sorted list that are topics.
+// known returns the topic indexes for a sorted list, skipping unknown names.
 func (n *topicNames) known(list []string) []int32 {
 	numbers := make([]int32, 0, min(len(list), len(n.names)))
 	at := int32(NoOwner)
@@ -153,41 +157,42 @@ func (t *Table) invert() {
 	t.reads.start, t.reads.subscribers = start, subscribers
 }
 
-// A reader tells which topics a member subscribes to, quickly if they are in a row or it is asked for them in ascending order.
-type reader struct {
-	first, row int32   // its first topic, and how many there are if they are in a row; otherwise 0
-	topics     []int32 // if they are not
-	at         int     // in topics, behind the last one asked for
+// A topicCursor tests whether one member subscribes to a topic. It is fastest
+// if the member's topic indexes are consecutive, or if queries are ascending.
+type topicCursor struct {
+	first, row int32   // first topic; number of topics if consecutive, else 0
+	topics     []int32 // set only if the topics are not consecutive
+	at         int     // index in topics after the last query
 }
 
-func (t *Table) reader(member int32) reader {
+func (t *Table) topicCursor(member int32) topicCursor {
 	if t.reads.topics == nil {
-		return reader{row: int32(len(t.Group.Topics))}
+		return topicCursor{row: int32(len(t.Group.Topics))}
 	}
 	topics := t.reads.topics[member]
 	if len(topics) == 0 {
-		return reader{}
+		return topicCursor{}
 	}
 	if n := int32(len(topics)); topics[n-1]-topics[0] == n-1 {
-		return reader{first: topics[0], row: n}
+		return topicCursor{first: topics[0], row: n}
 	}
-	return reader{first: topics[0], topics: topics}
+	return topicCursor{first: topics[0], topics: topics}
 }
 
-// next guesses which topic will be asked for, if the last one was topic and the one before step less.
-func (r *reader) next(topic, step int32) int32 {
+// next predicts the next query from the last topic and the last stride.
+func (r *topicCursor) next(topic, step int32) int32 {
 	if r.at < len(r.topics) {
 		return r.topics[r.at]
 	}
 	return topic + step
 }
 
-// reads says whether the member subscribes to a topic.
-func (r *reader) reads(topic int32) bool {
+// reads reports whether the member subscribes to a topic.
+func (r *topicCursor) reads(topic int32) bool {
 	return uint32(topic-r.first) < uint32(r.row) || r.lists(topic)
 }
 
-func (r *reader) lists(topic int32) bool {
+func (r *topicCursor) lists(topic int32) bool {
 	topics, at := r.topics, r.at
 	if at > 0 && topics[at-1] >= topic {
 		at = 0
@@ -196,8 +201,8 @@ func (r *reader) lists(topic int32) bool {
 		at++
 	}
 	if at < len(topics) && topics[at] < topic {
-		ahead, _ := slices.BinarySearch(topics[at:], topic)
-		at += ahead
+		skip, _ := slices.BinarySearch(topics[at:], topic)
+		at += skip
 	}
 	found := at < len(topics) && topics[at] == topic
 	if r.at = at; found {

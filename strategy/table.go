@@ -25,19 +25,20 @@ type Table struct {
 	// because tabulating it again costs nothing.
 	Group *Group
 
-	own   Group   // what Group points to
-	base  []int32 // of each topic, and the number of partitions at the end
-	owner []int32 // of each partition: a member, NoOwner, Disputed, or gone(member)
+	own   Group   // storage for Group
+	base  []int32 // first partition number of each topic, then the total
+	owner []int32 // per partition: a member, NoOwner, Disputed or unsubscribed(member)
 
 	names topicNames
 	reads subscriptions
 
-	tidy    []bool // the member's claims are all its own and listed as in an Assignment
-	claimed bool   // some member claims something
+	tidy    []bool // per member; see Tidy
+	claimed bool   // at least one member has an ownership claim
 }
 
-// gone marks an owner that no longer subscribes to the topic, and is its own inverse.
-func gone(member int32) int32 { return -3 - member }
+// unsubscribed encodes an owner that no longer subscribes to the topic as a
+// value below Disputed. Applying it again decodes the value.
+func unsubscribed(member int32) int32 { return -3 - member }
 
 // Tabulate indexes g and determines the owner of each partition. If g is
 // invalid, it returns the [*GroupError] from [Group.Check].
@@ -102,7 +103,7 @@ func (t *Table) Shares() []int32 {
 func (t *Table) Locate(i int) (topic int, partition int32) {
 	topic, found := slices.BinarySearch(t.base, int32(i))
 	if found {
-		for t.base[topic+1] == int32(i) { // topics without partitions
+		for t.base[topic+1] == int32(i) { // skip topics without partitions
 			topic++
 		}
 	} else {
@@ -131,7 +132,7 @@ func (t *Table) Owner(i int) int {
 	if o := t.owner[i]; o > Disputed {
 		return int(o)
 	} else if o < Disputed {
-		return int(gone(o))
+		return int(unsubscribed(o))
 	}
 	return Disputed
 }
@@ -153,7 +154,7 @@ func (t *Table) Tidy(member int) bool { return t.tidy[member] }
 // Unowned returns a new owner slice for [Table.Assignment], with every entry
 // set to [NoOwner].
 func (t *Table) Unowned() []int32 {
-	const piece = 1024 // that is copied
+	const piece = 1024 // maximum entries per copy
 	owner := make([]int32, t.Len())
 	n := min(len(owner), 16)
 	for i := range n {
@@ -165,7 +166,7 @@ func (t *Table) Unowned() []int32 {
 	return owner
 }
 
-// resolve compares the claims.
+// resolve computes t.owner and t.tidy from the members' claims.
 func (t *Table) resolve() {
 	g := t.Group
 	t.owner = t.Unowned()
@@ -181,14 +182,14 @@ func (t *Table) resolve() {
 	}
 }
 
-// claim enters one member's claims.
+// claim records one member's claims.
 func (t *Table) claim(member int32, disputes *disputes) {
-	owned, reader := t.Group.Members[member].Owned, t.reader(member)
+	owned, cursor := t.Group.Members[member].Owned, t.topicCursor(member)
 	tidy := true
-	topic, step := reader.first-1, int32(1)
+	topic, step := cursor.first-1, int32(1)
 	for k := range owned {
 		claim := &owned[k]
-		n := reader.next(topic, step)
+		n := cursor.next(topic, step)
 		if !t.names.is(n, claim.Topic) {
 			if n = t.names.find(claim.Topic); n < 0 {
 				tidy = false
@@ -197,8 +198,8 @@ func (t *Table) claim(member int32, disputes *disputes) {
 		}
 		step, topic = n-topic, n
 		mine := member
-		if !reader.reads(n) {
-			mine = gone(member)
+		if !cursor.reads(n) {
+			mine = unsubscribed(member)
 		}
 		rest := claimFree(t.owner[t.base[n]:t.base[n+1]], claim.Partitions, mine)
 		if len(rest) > 0 || step <= 0 || mine < 0 || len(claim.Partitions) == 0 {
@@ -209,7 +210,8 @@ func (t *Table) claim(member int32, disputes *disputes) {
 	t.tidy[member] = tidy
 }
 
-// contest enters claims on a topic that may be anything.
+// contest is the slow path for claims on one topic. They may be unsorted, out
+// of range, or in conflict with another member's.
 func (t *Table) contest(topic int32, claims []int32, mine int32, disputes *disputes) {
 	base, count := t.base[topic], t.base[topic+1]-t.base[topic]
 	for _, p := range claims {
@@ -224,7 +226,8 @@ func (t *Table) contest(topic int32, claims []int32, mine int32, disputes *dispu
 	}
 }
 
-// claimFree enters claims on a topic for as long as they are what nearly all are: ascending, and on partitions that nobody has. It returns the rest.
+// claimFree is the fast path for claims on one topic. It records claims while
+// they are ascending, in range and on unowned partitions, and returns the rest.
 func claimFree(owner, claims []int32, member int32) []int32 {
 	last := int32(-1)
 	for k, p := range claims {
@@ -236,34 +239,36 @@ func claimFree(owner, claims []int32, member int32) []int32 {
 	return nil
 }
 
-// A dispute is between claims of one generation: of members that subscribe to the topic, or only of ones that did.
+// A dispute holds the rank of tied claims, which a later claim must exceed to
+// win the partition.
 type dispute struct {
 	generation int32
-	readers    bool
+	subscribed bool
 }
 
-// disputes are those that are open, by partition numbers.
+// disputes maps the number of each Disputed partition to its dispute.
 type disputes map[int32]dispute
 
-// compare decides between who holds partition number i so far and another claim on it.
+// compare returns the winner of two claims on partition number i, or Disputed
+// if they tie. Arguments and result are encoded as in t.owner.
 func (t *Table) compare(holder, claimant, i int32, disputes *disputes) int32 {
-	standing := func(o int32) dispute {
+	rank := func(o int32) dispute {
 		switch {
 		case o == Disputed:
 			return (*disputes)[i]
 		case o < Disputed:
-			return dispute{t.Group.Members[gone(o)].Generation, false}
+			return dispute{t.Group.Members[unsubscribed(o)].Generation, false}
 		}
 		return dispute{t.Group.Members[o].Generation, true}
 	}
-	was, now := standing(holder), standing(claimant)
-	if now.generation < was.generation || now.generation == was.generation && was.readers && !now.readers {
+	was, now := rank(holder), rank(claimant)
+	if now.generation < was.generation || now.generation == was.generation && was.subscribed && !now.subscribed {
 		return holder
 	}
 	if holder >= 0 {
-		t.tidy[holder] = false // the claimant's claims are not either, as claim sees
+		t.tidy[holder] = false // claim does the same for the claimant
 	}
-	if now.generation > was.generation || now.readers && !was.readers {
+	if now.generation > was.generation || now.subscribed && !was.subscribed {
 		return claimant
 	}
 	if *disputes == nil {

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Groups are small, so many of them can be tried; the command line may still say how many.
+// Groups are small, so the tests try many. A flag can override the number.
 func init() {
 	if err := flag.Set("rapid.checks", "500"); err != nil {
 		panic(err)
@@ -96,7 +96,7 @@ func drawGroup(t *rapid.T) *Group {
 	return g
 }
 
-// naiveOwner compares claims by looking at all of them.
+// naiveOwner finds a partition's owner by brute force.
 func naiveOwner(g *Group, topic string, p int32) int {
 	best, generation, subscribed := NoOwner, int32(-2), false
 	for m := range g.Members {
@@ -144,7 +144,7 @@ func TestTabulateAgainstNaive(t *testing.T) {
 	})
 }
 
-// What Assignment writes reads back, for every member, in order, whether lists were reused or not.
+// Owners inverts Assignment, and every list is sorted, whether reused or not.
 func TestAssignmentReadsBack(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		table, err := Tabulate(drawGroup(t))
@@ -173,7 +173,7 @@ func TestAssignmentReadsBack(t *testing.T) {
 	})
 }
 
-// What an answer gives away that is not there is passed over, wherever it stands.
+// Owners ignores partitions that do not exist.
 func TestOwnersPassesOver(t *testing.T) {
 	g := &Group{
 		Topics:  []Topic{{Name: "t", Partitions: 2}, {Name: "u", Partitions: 2}, {Name: "w", Partitions: 1}},
@@ -220,7 +220,7 @@ func TestAssignmentSharesWhatStays(t *testing.T) {
 	}
 }
 
-// A table's group has its table with it, and a copy has not.
+// Table.Group caches its table, but a copy of the group does not use the cache.
 func TestTabulateAgain(t *testing.T) {
 	table, err := Tabulate(twoMembers())
 	if err != nil {
@@ -251,7 +251,7 @@ func TestTabulateAgain(t *testing.T) {
 	}
 }
 
-// Who may read a topic's partitions: those that are not about to leave, if there are any.
+// Readers omits draining subscribers, unless all subscribers are draining.
 func TestReaders(t *testing.T) {
 	both := []string{"t", "u"}
 	for _, c := range []struct {
@@ -276,7 +276,7 @@ func TestReaders(t *testing.T) {
 	}
 }
 
-// A claim is given back as it is if it is listed as in an answer, and else written anew.
+// Assignment reuses a sorted Owned list and rebuilds any other.
 func TestAssignmentOfOddClaims(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -338,7 +338,7 @@ func TestTopicNames(t *testing.T) {
 	}
 }
 
-// A member whose claims all hold, in order, is told from others.
+// A member is tidy only if all its claims are valid and sorted.
 func TestTidy(t *testing.T) {
 	list := func(topic string, partitions ...int32) TopicPartitions {
 		return TopicPartitions{Topic: topic, Partitions: partitions}

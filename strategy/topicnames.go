@@ -2,18 +2,18 @@ package strategy
 
 import "slices"
 
-// topicNames finds the number of a topic by its name. Claims and subscriptions name a topic for every few partitions, so in a large
-// group this is most of the work of understanding it, and a map costs three times as much.
+// topicNames is a hash table from topic name to index. These lookups dominate
+// Tabulate in a large group, and a Go map takes three times as long.
 type topicNames struct {
-	names []string // sorted
-	marks []uint64 // of the names
-	none  uint64   // the mark of none of them
-	slots []int32  // open addressing by mark, number+1, 0 is free; at most half full
-	shift uint
+	names      []string // sorted
+	hashes     []uint64 // parallel to names
+	unusedHash uint64   // differs from every name's hash
+	slots      []int32  // open addressing: index+1, or 0 if free; at most half full
+	shift      uint
 }
 
 func newTopicNames(topics []Topic) topicNames {
-	n := topicNames{names: make([]string, len(topics)), marks: make([]uint64, len(topics)), shift: 63}
+	n := topicNames{names: make([]string, len(topics)), hashes: make([]uint64, len(topics)), shift: 63}
 	size := 2
 	for size < 2*len(topics) {
 		size *= 2
@@ -21,23 +21,24 @@ func newTopicNames(topics []Topic) topicNames {
 	}
 	n.slots = make([]int32, size)
 	for i := range topics {
-		m := mark(topics[i].Name)
-		n.names[i], n.marks[i] = topics[i].Name, m
+		m := hashName(topics[i].Name)
+		n.names[i], n.hashes[i] = topics[i].Name, m
 		at := n.slot(m)
 		for n.slots[at] != 0 {
 			at = (at + 1) & (size - 1)
 		}
 		n.slots[at] = int32(i) + 1
 	}
-	for slices.Contains(n.marks, n.none) {
-		n.none++
+	for slices.Contains(n.hashes, n.unusedHash) {
+		n.unusedHash++
 	}
 	return n
 }
 
-// mark tells most names apart by their length and both ends: topics of one group differ in their last letters, or their first. Names
-// made to collide cost a comparison with each of them, no more than a search through the list.
-func mark(name string) uint64 {
+// hashName hashes a name's length and its first and last eight bytes, where
+// topic names usually differ. At worst, collisions make a lookup a linear
+// search.
+func hashName(name string) uint64 {
 	const odd = 0x9E3779B97F4A7C15
 	h := uint64(len(name))
 	if len(name) < 8 {
@@ -46,30 +47,30 @@ func mark(name string) uint64 {
 		}
 		return h * odd
 	}
-	h += eight(name[len(name)-8:]) * odd
-	return (h ^ h>>29 ^ eight(name)) * odd
+	h += loadUint64(name[len(name)-8:]) * odd
+	return (h ^ h>>29 ^ loadUint64(name)) * odd
 }
 
-// eight reads the first eight bytes as a number.
-func eight(s string) uint64 {
+// loadUint64 reads the first eight bytes in little-endian order.
+func loadUint64(s string) uint64 {
 	_ = s[7]
 	return uint64(s[0]) | uint64(s[1])<<8 | uint64(s[2])<<16 | uint64(s[3])<<24 | uint64(s[4])<<32 | uint64(s[5])<<40 | uint64(s[6])<<48 | uint64(s[7])<<56
 }
 
-func (n *topicNames) slot(mark uint64) int { return int(mark * 0x9E3779B97F4A7C15 >> n.shift) }
+func (n *topicNames) slot(hash uint64) int { return int(hash * 0x9E3779B97F4A7C15 >> n.shift) }
 
 // find returns the number of the topic with this name, or -1.
 func (n *topicNames) find(name string) int32 {
-	m := mark(name)
+	m := hashName(name)
 	for at := n.slot(m); n.slots[at] != 0; at = (at + 1) & (len(n.slots) - 1) {
-		if i := n.slots[at] - 1; n.marks[i] == m && n.names[i] == name {
+		if i := n.slots[at] - 1; n.hashes[i] == m && n.names[i] == name {
 			return i
 		}
 	}
 	return -1
 }
 
-// guess is find for a name that probably is that of the topic guessed.
+// guess is like find, but tries the given index first.
 func (n *topicNames) guess(guess int32, name string) int32 {
 	if n.is(guess, name) {
 		return guess
@@ -77,20 +78,22 @@ func (n *topicNames) guess(guess int32, name string) int32 {
 	return n.find(name)
 }
 
-// is says whether there is a topic with this number and this name. Loops over all claims call it and then find: guess is too long to be inlined.
+// is reports whether the topic at an index has this name. Hot loops call it and
+// find directly, because guess is too large to be inlined.
 func (n *topicNames) is(number int32, name string) bool {
 	return uint(number) < uint(len(n.names)) && n.names[number] == name
 }
 
-// A nameSearch looks up one list of names after the other.
+// A nameSearch converts lists of topic names to indexes, reusing its buffers.
 type nameSearch struct {
-	names *topicNames
-	marks []uint64 // memory to use
-	lists numberLists
-	every []int32 // 0, 1, 2 and so on
+	names  *topicNames
+	hashes []uint64 // scratch buffer
+	lists  int32Arena
+	every  []int32 // 0, 1, 2 and so on
 }
 
-// run returns the numbers of names that are those of topics in a row, as all are, or all with one prefix; false if they are not.
+// run returns the indexes of names if they are consecutive topics. That is true
+// of a subscription to all topics, or to all with one prefix.
 func (s *nameSearch) run(names []string) (numbers []int32, ok bool) {
 	if len(names) == 0 {
 		return nil, false
@@ -116,8 +119,11 @@ func upTo(n int) []int32 {
 	return list
 }
 
-// all returns the numbers of names that are sorted and all known, false if it cannot tell. Where most topics are named this takes a
-// third of the time of looking up each: one pass without a branch that depends on the names, then one that makes sure.
+// all returns the indexes of sorted, known names. If ok is false, the caller
+// must look up each name.
+//
+// One branch-free pass matches the hashes, and a second verifies the names. For
+// a list of most topics, that is three times as fast as separate lookups.
 func (s *nameSearch) all(names []string) (numbers []int32, ok bool) {
 	if numbers, ok = s.run(names); ok {
 		return numbers, true
@@ -126,18 +132,18 @@ func (s *nameSearch) all(names []string) (numbers []int32, ok bool) {
 	if len(names) > len(n.names) || len(names)*8 < len(n.names) {
 		return nil, false
 	}
-	marks := slices.Grow(s.marks[:0], len(names)+1)[:len(names)+1]
-	s.marks = marks
+	hashes := slices.Grow(s.hashes[:0], len(names)+1)[:len(names)+1]
+	s.hashes = hashes
 	for k, name := range names {
-		marks[k] = mark(name)
+		hashes[k] = hashName(name)
 	}
-	marks[len(names)] = n.none
+	hashes[len(names)] = n.unusedHash
 	numbers = s.lists.empty(len(names) + 1)[:len(names)+1]
 	k := 0
-	for i, m := range n.marks {
+	for i, m := range n.hashes {
 		numbers[k] = int32(i)
 		step := 0
-		if marks[k] == m {
+		if hashes[k] == m {
 			step = 1
 		}
 		k += step

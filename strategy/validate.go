@@ -126,18 +126,18 @@ type validator struct {
 	table    *Table
 	answer   *Assignment
 	protocol Protocol
-	owner    []int32 // of each partition number: the member it was given to, NoOwner, or mentioned in Unassigned
-	holds    []int32 // partitions of each member
-	topics   map[int32]standing
-	ids      map[string]int // of members, once they are needed
+	owner    []int32 // per partition: a member, NoOwner or listedUnassigned
+	holds    []int32 // partition count per member
+	topics   map[int32]subscriberCounts
+	ids      map[string]int // member indexes, built on first use
 	found    []Violation
 	more     int
 
 	withholds bool // something is withheld in this round
 }
 
-// mentioned marks a partition that stands in Unassigned.
-const mentioned = -2
+// listedUnassigned marks a partition that is listed in Unassigned.
+const listedUnassigned = -2
 
 func (v *validator) report(r Rule, member, topic string, partition int32, format string, args ...any) {
 	if len(v.found) == maxViolations {
@@ -147,7 +147,7 @@ func (v *validator) report(r Rule, member, topic string, partition int32, format
 	v.found = append(v.found, Violation{Rule: r, Member: member, Topic: topic, Partition: partition, Detail: fmt.Sprintf(format, args...)})
 }
 
-// members checks what each member is given.
+// members checks Assignment.Members.
 func (v *validator) members() {
 	g := v.table.Group
 	v.owner = v.table.Unowned()
@@ -242,7 +242,7 @@ func (v *validator) partitions(m, topic int32, partitions []int32) {
 	}
 }
 
-// unassigned checks what nobody is given.
+// unassigned checks Assignment.Unassigned.
 func (v *validator) unassigned() {
 	t := v.table
 	for k := range v.answer.Unassigned {
@@ -261,47 +261,49 @@ func (v *validator) unassigned() {
 		case o >= 0:
 			v.report(RuleReason, t.Group.Members[o].ID, u.Topic, u.Partition, "is assigned, and in Unassigned as well")
 			continue
-		case o == mentioned:
+		case o == listedUnassigned:
 			v.report(RuleOnce, "", u.Topic, u.Partition, "is in Unassigned twice")
 			continue
 		}
-		v.owner[i] = mentioned
-		if problem := v.untrue(u, n, i); problem != "" {
+		v.owner[i] = listedUnassigned
+		if problem := v.checkReason(u, n, i); problem != "" {
 			v.report(RuleReason, "", u.Topic, u.Partition, "%s: %s", u.Reason, problem)
 		}
 	}
 }
 
-// untrue says why the reason for leaving out partition number i cannot be, "" if it can.
-func (v *validator) untrue(u *Unassigned, topic, i int32) string {
+// checkReason says why u.Reason cannot apply to partition number i. It returns
+// "" if the reason is plausible.
+func (v *validator) checkReason(u *Unassigned, topic, i int32) string {
 	switch u.Reason {
 	case ReasonIneligible:
 		return ""
 	case ReasonLimit:
-		// A member may be empty because what it is to have is withheld in this round.
-		if !v.withholds && v.standing(topic).empty > 0 {
+		// A member may be empty only because its partitions are withheld.
+		if !v.withholds && v.subscriberCounts(topic).empty > 0 {
 			return "a subscribed member has no partitions at all"
 		}
 		return ""
 	case ReasonDraining:
-		if s := v.standing(topic); s.subscribers == 0 || s.live > 0 {
+		if s := v.subscriberCounts(topic); s.subscribers == 0 || s.live > 0 {
 			return "the topic has a subscriber that is not draining, or no subscriber"
 		}
 		return ""
 	case ReasonWithheld:
-		return v.notWithheld(u, topic, i)
+		return v.checkWithheld(u, topic, i)
 	}
 	return fmt.Sprintf("unknown reason; choose from %v", Reasons())
 }
 
-// standing counts a topic's subscribers, those that are not draining, and of these those that hold nothing.
-type standing struct{ subscribers, live, empty int }
+// subscriberCounts describes one topic. live counts the subscribers that are
+// not draining, and empty counts the live ones without partitions.
+type subscriberCounts struct{ subscribers, live, empty int }
 
-func (v *validator) standing(topic int32) standing {
+func (v *validator) subscriberCounts(topic int32) subscriberCounts {
 	if s, ok := v.topics[topic]; ok {
 		return s
 	}
-	var s standing
+	var s subscriberCounts
 	for _, m := range v.table.Subscribers(int(topic)) {
 		s.subscribers++
 		if !v.table.Group.Members[m].Draining {
@@ -312,13 +314,13 @@ func (v *validator) standing(topic int32) standing {
 		}
 	}
 	if v.topics == nil {
-		v.topics = map[int32]standing{}
+		v.topics = map[int32]subscriberCounts{}
 	}
 	v.topics[topic] = s
 	return s
 }
 
-func (v *validator) notWithheld(u *Unassigned, topic, i int32) string {
+func (v *validator) checkWithheld(u *Unassigned, topic, i int32) string {
 	t := v.table
 	if v.protocol == ProtocolEager {
 		return "an eager group has no further round"
@@ -344,12 +346,12 @@ func (v *validator) notWithheld(u *Unassigned, topic, i int32) string {
 	return ""
 }
 
-// complete looks for partitions that were forgotten.
+// complete reports subscribed partitions that the assignment omits.
 func (v *validator) complete() {
 	t := v.table
 	for n := range t.Group.Topics {
 		for p, o := range v.owner[t.base[n]:t.base[n+1]] {
-			if o == NoOwner && v.standing(int32(n)).subscribers > 0 {
+			if o == NoOwner && v.subscriberCounts(int32(n)).subscribers > 0 {
 				v.report(RuleComplete, "", t.Group.Topics[n].Name, int32(p),
 					"is not assigned, and not listed in Unassigned")
 			}

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// twoMembers reads t (3 partitions) and u (1): a both, b only t; b owns t-1.
+// twoMembers returns a group with topics t (3 partitions) and u (1). Member a
+// subscribes to both. Member b subscribes to t and owns t-1.
 func twoMembers() *Group {
 	return &Group{
 		Topics: []Topic{{Name: "t", Partitions: 3}, {Name: "u", Partitions: 1}},
@@ -153,7 +154,7 @@ func TestValidateAllDraining(t *testing.T) {
 	}
 }
 
-// An answer that is wrong in a million places is described in bounded memory.
+// A million violations are reported in bounded memory.
 func TestValidateManyViolations(t *testing.T) {
 	g := &Group{Topics: []Topic{{Name: "t", Partitions: 1_000_000}}, Members: []Member{{ID: "a", Topics: []string{"t"}}}}
 	err := Validate(g, &Assignment{Members: map[string][]TopicPartitions{"a": nil}}, ProtocolEager)

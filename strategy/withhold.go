@@ -5,48 +5,48 @@ import (
 	"slices"
 )
 
-// A withholder decides what has to wait, and notes it.
+// A withholder collects the partitions that must wait for the next round.
 type withholder struct {
 	table    *Table
-	provider UnitProvider     // nil if no unit waits
-	units    map[unitOf]int32 // units that wait, each with a partition that is still owned elsewhere
-	held     []heldBack
-	lists    numberLists
+	provider UnitProvider      // nil if no unit is withheld
+	units    map[unitKey]int32 // for each withheld unit, a partition that another member owns
+	held     []withheldPartition
+	lists    int32Arena
 }
 
-// heldBack is a partition that waits.
-type heldBack struct {
+type withheldPartition struct {
 	number, member int32
-	with           int32 // the partition of its unit for whose sake it waits, or NoOwner
+	with           int32 // partition of the same unit that blocks this one, or NoOwner
 }
 
-// unitOf is a unit of partitions that are to go to one member.
-type unitOf struct {
+// A unitKey identifies the partitions of one unit that go to one member.
+type unitKey struct {
 	member int32
 	name   string
 }
 
-// elsewhere says whether somebody else owns partition number i, or two claim it.
-func (w *withholder) elsewhere(member, i int32) bool {
+// ownedByOther reports whether partition number i is disputed or belongs to
+// another member.
+func (w *withholder) ownedByOther(member, i int32) bool {
 	o := w.table.owner[i]
-	return o != NoOwner && o != member && o != gone(member)
+	return o != NoOwner && o != member && o != unsubscribed(member)
 }
 
-func (w *withholder) unit(member, i int32) unitOf {
+func (w *withholder) unit(member, i int32) unitKey {
 	topic, p := w.table.Locate(int(i))
-	return unitOf{member, w.provider.Unit(w.table.Group, &w.table.Group.Topics[topic], p)}
+	return unitKey{member, w.provider.Unit(w.table.Group, &w.table.Group.Topics[topic], p)}
 }
 
-// noteUnits finds the units that wait.
-func (w *withholder) noteUnits(a *Assignment) {
-	w.units = map[unitOf]int32{}
+// findWithheldUnits fills in w.units.
+func (w *withholder) findWithheldUnits(a *Assignment) {
+	w.units = map[unitKey]int32{}
 	for m := range w.table.Group.Members {
 		list := a.Members[w.table.Group.Members[m].ID]
 		if w.table.keepsAll(m, list) {
 			continue
 		}
-		w.table.eachOf(list, func(i int32) {
-			if !w.elsewhere(int32(m), i) {
+		w.table.eachPartition(list, func(i int32) {
+			if !w.ownedByOther(int32(m), i) {
 				return
 			}
 			if u := w.unit(int32(m), i); u.name != "" {
@@ -58,10 +58,11 @@ func (w *withholder) noteUnits(a *Assignment) {
 	}
 }
 
-// waitsForUnit says whether partition number i, which nobody else owns, must not go to member yet, and for the sake of which other partition.
+// waitsForUnit reports whether partition number i is blocked by another
+// partition of its unit, and returns that partition.
 func (w *withholder) waitsForUnit(member, i int32) (wait bool, with int32) {
 	if w.table.Owner(int(i)) == int(member) {
-		return false, NoOwner // what a member keeps need not wait for the rest of its unit
+		return false, NoOwner // never withhold a partition from its current owner
 	}
 	cause, ok := w.units[w.unit(member, i)]
 	if !ok {
@@ -70,14 +71,15 @@ func (w *withholder) waitsForUnit(member, i int32) (wait bool, with int32) {
 	return true, cause
 }
 
-// filter returns list without what has to wait, and whether anything has to. Topics of which nothing has to are taken over as they are.
+// filter returns list without its withheld partitions, or false if there are
+// none. Unaffected topics share their partition slices with list.
 func (w *withholder) filter(member int32, list []TopicPartitions) (left []TopicPartitions, some bool) {
 	t := w.table
 	mine := t.Group.Members[member].Owned
 	if !t.tidy[member] {
 		mine = nil
 	}
-	taken, at, step := 0, int32(NoOwner), int32(1) // entries of list before taken are in left, or left out
+	taken, at, step := 0, int32(NoOwner), int32(1) // list[:taken] is already filtered into left
 	for k := range list {
 		tp := &list[k]
 		if n := keptAt(mine, tp); n >= 0 {
@@ -115,7 +117,8 @@ func (w *withholder) filter(member int32, list []TopicPartitions) (left []TopicP
 	return append(left, list[taken:]...), true
 }
 
-// keptAt finds tp itself among the next few of a member's own claims, or returns -1. Nothing in such a one is held elsewhere.
+// keptAt returns the index of the claim that shares tp's partition slice, or
+// -1. It checks only the first three claims. A match has nothing to withhold.
 func keptAt(mine []TopicPartitions, tp *TopicPartitions) int {
 	if len(tp.Partitions) == 0 {
 		return -1
@@ -128,7 +131,8 @@ func keptAt(mine []TopicPartitions, tp *TopicPartitions) int {
 	return -1
 }
 
-// allFree says whether all listed partitions of a topic are the member's or nobody's. Which of both cannot be foreseen, so there is no branch on it.
+// allFree reports whether every listed partition is unowned or owned by member.
+// A product tests both cases without an unpredictable branch.
 func allFree(owner, list []int32, member int32) bool {
 	for _, p := range list {
 		if uint(p) >= uint(len(owner)) || int64(owner[p]-member)*int64(owner[p]-NoOwner) != 0 {
@@ -138,7 +142,8 @@ func allFree(owner, list []int32, member int32) bool {
 	return true
 }
 
-// partitions is filter for one topic.
+// partitions moves one topic's withheld partitions to w.held, and returns the
+// others.
 func (w *withholder) partitions(member, topic int32, list []int32) []int32 {
 	base, count := w.table.base[topic], w.table.base[topic+1]-w.table.base[topic]
 	left := w.lists.empty(len(list))
@@ -148,12 +153,12 @@ func (w *withholder) partitions(member, topic int32, list []int32) []int32 {
 	for _, p := range list {
 		wait, with := false, int32(NoOwner)
 		if uint32(p) < uint32(count) {
-			if wait = w.elsewhere(member, base+p); !wait && w.provider != nil {
+			if wait = w.ownedByOther(member, base+p); !wait && w.provider != nil {
 				wait, with = w.waitsForUnit(member, base+p)
 			}
 		}
 		if wait {
-			w.held = append(w.held, heldBack{base + p, member, with})
+			w.held = append(w.held, withheldPartition{base + p, member, with})
 		} else {
 			left = append(left, p)
 		}
@@ -161,7 +166,7 @@ func (w *withholder) partitions(member, topic int32, list []int32) []int32 {
 	return left
 }
 
-// list writes what was held back, in the order of topics and partitions.
+// list returns the withheld partitions, sorted by topic and partition.
 func (w *withholder) list() []Unassigned {
 	w.sort()
 	t := w.table
@@ -182,7 +187,8 @@ func (w *withholder) list() []Unassigned {
 	return out
 }
 
-// sort sorts by numbers. What is much of all partitions takes its place among them.
+// sort sorts w.held by partition number. It uses a pigeonhole sort if many
+// partitions are withheld.
 func (w *withholder) sort() {
 	if len(w.held) >= w.table.Len()/32 {
 		places := make([]int32, w.table.Len())
@@ -191,8 +197,8 @@ func (w *withholder) sort() {
 			twice = twice || places[h.number] != 0
 			places[h.number] = int32(k) + 1
 		}
-		if !twice { // as only a faulty answer has it
-			sorted := make([]heldBack, 0, len(w.held))
+		if !twice { // only an invalid assignment has duplicates
+			sorted := make([]withheldPartition, 0, len(w.held))
 			for _, k := range places {
 				if k > 0 {
 					sorted = append(sorted, w.held[k-1])
@@ -202,7 +208,7 @@ func (w *withholder) sort() {
 			return
 		}
 	}
-	slices.SortFunc(w.held, func(a, b heldBack) int {
+	slices.SortFunc(w.held, func(a, b withheldPartition) int {
 		return cmp.Or(cmp.Compare(a.number, b.number), cmp.Compare(a.member, b.member))
 	})
 }

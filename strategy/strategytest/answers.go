@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// checkName asks for the name before and after an answer, and of two assignors.
+// checkName checks that the name and protocol are the same after Assign and for
+// a second instance.
 func checkName(c *checker) {
 	name, protocol := c.name(c.shared), c.protocol(c.shared)
 	if name == "" {
@@ -37,13 +38,13 @@ func checkName(c *checker) {
 func checkAnswers(c *checker) {
 	for _, g := range c.groups {
 		if _, err := c.first(g); err != nil {
-			c.faultAt(g, "%s", verdict(err))
+			c.faultAt(g, "%s", describe(err))
 		}
 	}
 }
 
-// verdict says what is wrong with an answer that is an error.
-func verdict(err error) string {
+// describe formats an error, panic or hang of Assign for a fault.
+func describe(err error) string {
 	var panicked *panicError
 	if errors.As(err, &panicked) || errors.Is(err, errHang) {
 		return "Assign " + err.Error()
@@ -67,7 +68,8 @@ func checkValid(c *checker) {
 	}
 }
 
-// checkReasons looks for reasons that only some assignors have. Whether the others are true is for Validate to say.
+// checkReasons rejects reasons that Options does not allow. Validate checks the
+// other reasons.
 func checkReasons(c *checker) {
 	for _, g := range c.groups {
 		a, ok := c.answer(g)

@@ -11,7 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// good deals every topic over its subscribers. It is what the broken assignors break.
+// good spreads every topic over its subscribers. The broken assignors build on
+// it.
 func good(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	if err := ctx.Err(); err != nil {
 		return strategy.Assignment{}, err
@@ -29,9 +30,10 @@ func good(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 			}
 		}
 	}
-	// A copy, as an answer may share memory with the group, and the broken ones change theirs.
+	// Copy the result: it may share memory with the group, and the broken
+	// assignors modify it.
 	a := t.Assignment(owner)
-	return copied(&a), nil
+	return deepCopy(&a), nil
 }
 
 // assignorFunc is an assignor made of one function.
@@ -57,8 +59,9 @@ type closing struct {
 
 func (c closing) Close() error { c.closed.Add(1); return nil }
 
-// turning gives all partitions to the first member and to the last in turns: what ranging over a map does, without the chance that two
-// answers are the same.
+// turning alternates between giving all partitions to the first and to the last
+// member. It imitates map iteration order, but consecutive results always
+// differ.
 type turning struct{ calls atomic.Int32 }
 
 func (*turning) Name() string { return "turning" }
@@ -92,7 +95,7 @@ func memberOrder(_ context.Context, g *strategy.Group) (strategy.Assignment, err
 	return a, nil
 }
 
-// everybody takes all members for subscribers.
+// everybody ignores subscriptions.
 func everybody(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	all := g.Clone()
 	for i := range all.Members {
@@ -104,7 +107,7 @@ func everybody(ctx context.Context, g *strategy.Group) (strategy.Assignment, err
 	return good(ctx, all)
 }
 
-// unassigning leaves everything that anybody gets to nobody.
+// unassigning moves every assigned partition to Unassigned.
 func unassigning(reason strategy.Reason) func() strategy.Assignor {
 	return spoiled(func(g *strategy.Group, a *strategy.Assignment) {
 		for id, list := range a.Members {
@@ -167,7 +170,7 @@ func capped(ctx context.Context, g *strategy.Group) (strategy.Assignment, error)
 	return a, ctx.Err()
 }
 
-// rotating begins with another member at each call.
+// rotating starts with a different member on each call.
 type rotating struct{ calls atomic.Int32 }
 
 func (r *rotating) Name() string { return "rotating" }
@@ -181,7 +184,7 @@ func (r *rotating) Assign(ctx context.Context, g *strategy.Group) (strategy.Assi
 	return good(ctx, c)
 }
 
-// recycling writes all answers into one map.
+// recycling reuses one map for all assignments.
 type recycling struct {
 	lock    sync.Mutex
 	members map[string][]strategy.TopicPartitions
@@ -196,7 +199,7 @@ func (r *recycling) Assign(ctx context.Context, g *strategy.Group) (strategy.Ass
 	}
 	r.lock.Lock()
 	defer r.lock.Unlock()
-	for _, list := range r.members { // the memory of the last answer
+	for _, list := range r.members { // reuse the previous assignment's memory
 		for _, tp := range list {
 			clear(tp.Partitions)
 		}
@@ -205,7 +208,8 @@ func (r *recycling) Assign(ctx context.Context, g *strategy.Group) (strategy.Ass
 	return a, nil
 }
 
-// scratch works on memory of its own that calls share. Atomics keep the race detector from finding it first.
+// scratch shares working memory between calls. It uses atomics, so that the
+// rule finds the bug and the race detector does not.
 type scratch struct {
 	group atomic.Pointer[strategy.Group]
 }
@@ -220,7 +224,7 @@ func (s *scratch) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 	return good(ctx, s.group.Load())
 }
 
-// waits does not come back once its context has ended.
+// waits hangs once its context is done.
 func waits(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	if ctx.Err() != nil {
 		select {}
@@ -237,7 +241,7 @@ func restless(ctx context.Context, g *strategy.Group) (strategy.Assignment, erro
 	return good(ctx, c)
 }
 
-// stubborn never lets go of what it withholds.
+// stubborn never assigns the partitions that it withholds.
 func stubborn(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	t, err := strategy.Tabulate(g)
 	if err != nil {

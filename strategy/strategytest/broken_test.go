@@ -16,12 +16,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// always makes the same assignor over and over.
+// always returns a constructor that always returns the same assignor.
 func always(a strategy.Assignor) func() strategy.Assignor {
 	return func() strategy.Assignor { return a }
 }
 
-// spoiled answers as good does and then has spoil change the answer.
+// spoiled applies spoil to the assignment from good.
 func spoiled(spoil func(g *strategy.Group, a *strategy.Assignment)) func() strategy.Assignor {
 	return always(assignorFunc(func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 		a, err := good(ctx, g)
@@ -32,7 +32,7 @@ func spoiled(spoil func(g *strategy.Group, a *strategy.Assignment)) func() strat
 	}))
 }
 
-// some returns the first member that is given something.
+// some returns the first member that has a partition.
 func some(g *strategy.Group, a *strategy.Assignment) (id string, list []strategy.TopicPartitions) {
 	for i := range g.Members {
 		if list := a.Members[g.Members[i].ID]; len(list) > 0 {
@@ -53,7 +53,7 @@ func TestGood(t *testing.T) {
 func TestBroken(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
-		name, rule, says string // what has to catch it, and a part of what it says
+		name, rule, says string // the rule that must fail, and part of its message
 		options          Options
 		make             func() strategy.Assignor
 	}{
@@ -180,7 +180,8 @@ func TestBroken(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			// Only the one rule: some of these assignors would have the race detector fail the test under another.
+			// Apply only this rule. Under the others, some of these assignors
+			// would trigger the race detector.
 			c := newChecker(test.options, test.make)
 			faults := c.apply(rules[slices.IndexFunc(rules, func(r rule) bool { return r.name == test.rule })])
 			for _, f := range faults {
@@ -208,7 +209,7 @@ func faults(err error) []*Fault {
 	return out
 }
 
-// TestCheck has what is broken in several ways reported by all rules that see it.
+// Check reports every rule that an assignor breaks.
 func TestCheck(t *testing.T) {
 	err := Check(spoiled(func(g *strategy.Group, a *strategy.Assignment) {
 		a.Members["stranger"] = nil
@@ -225,7 +226,7 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// TestEach tells of every rule once, kept or not, and says why it is one.
+// Each reports every rule once, with its description, whether it passes or not.
 func TestEach(t *testing.T) {
 	var kept, broken []string
 	err := Options{}.Each(spoiled(func(_ *strategy.Group, a *strategy.Assignment) { a.Members["stranger"] = nil }), func(rule, demand string, faults []*Fault) {
@@ -243,7 +244,7 @@ func TestEach(t *testing.T) {
 	}
 }
 
-// TestFaultNamesGroup reads the group back from a fault: it is what one gives to the command that shows assignments.
+// A fault includes its group in the format that "assignctl assign" reads.
 func TestFaultNamesGroup(t *testing.T) {
 	err := Check(spoiled(func(g *strategy.Group, a *strategy.Assignment) { a.Members["stranger"] = nil }))
 	for _, f := range faults(err)[:maxFaults] {
@@ -267,7 +268,8 @@ func TestOptions(t *testing.T) {
 	}
 }
 
-// An assignor with a limit of its own is right, also where it is made cooperative and members wait for what they are to have.
+// An assignor with a partition limit passes, even when Cooperative withholds
+// some members' partitions.
 func TestLimits(t *testing.T) {
 	t.Parallel()
 	for name, assignor := range map[string]func() strategy.Assignor{
@@ -291,7 +293,7 @@ func TestCloses(t *testing.T) {
 	}
 }
 
-// TestGroups holds the groups to what the rules take for granted.
+// TestGroups checks the rules' assumptions about the test groups.
 func TestGroups(t *testing.T) {
 	names := map[string]bool{}
 	large, readable := 0, 0
@@ -315,7 +317,7 @@ func TestGroups(t *testing.T) {
 	}
 }
 
-// lying explains that everything is as it was.
+// lying claims in its explanations that no partition moved.
 type lying struct{ assignorFunc }
 
 func (lying) Explain(_ context.Context, g *strategy.Group, _ *strategy.Assignment, of strategy.TopicPartition) (strategy.Explanation, error) {

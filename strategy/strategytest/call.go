@@ -14,35 +14,37 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A checker applies rules to one assignor. It makes all calls, so that none can crash or stop the check.
+// A checker applies rules to one assignor. Every call to the assignor goes
+// through it, so that a panic or hang becomes a fault.
 type checker struct {
 	Options
 	newAssignor func() strategy.Assignor
 	groups      []testGroup
-	made        []strategy.Assignor // to be closed
-	shared      strategy.Assignor   // for rules that need none of their own
-	firsts      map[string]result   // by the name of the group
-	faults      []*Fault            // of the rule that is being applied, the first ones
-	fix         string              // of the rule that is being applied
-	more        int                 // faults besides
+	made        []strategy.Assignor // closed at the end
+	shared      strategy.Assignor   // for rules that need no fresh instance
+	baselines   map[string]result   // first result for each group name
+	faults      []*Fault            // the current rule's first maxFaults faults
+	fix         string              // the current rule's default fix
+	more        int                 // number of faults beyond maxFaults
 
 	lock sync.Mutex
-	hung map[string]bool // groups and methods that a call has not returned from
+	hung map[string]bool // names of the calls that timed out
 }
 
-// A result is what one call returns.
+// A result holds the return values of Assign.
 type result struct {
 	answer strategy.Assignment
 	err    error
 }
 
-// A testGroup is a group that an assignor has to answer for.
+// A testGroup is a named input for the assignor.
 type testGroup struct {
 	name string
 	*strategy.Group
 }
 
-// large says whether to answer takes long enough for it to be interrupted, or for calls to overlap.
+// large reports whether the group is big enough to test cancellation and
+// overlapping calls.
 func (g testGroup) large() bool {
 	n := 0
 	for i := range g.Topics {
@@ -55,7 +57,10 @@ func newChecker(o Options, newAssignor func() strategy.Assignor) *checker {
 	if o.Patience <= 0 {
 		o.Patience = 5 * time.Second
 	}
-	return &checker{Options: o, newAssignor: newAssignor, groups: groups(), firsts: map[string]result{}, hung: map[string]bool{}}
+	return &checker{
+		Options: o, newAssignor: newAssignor, groups: groups(),
+		baselines: map[string]result{}, hung: map[string]bool{},
+	}
 }
 
 // apply returns the faults that a rule finds.
@@ -79,10 +84,11 @@ func (c *checker) apply(r rule) []*Fault {
 	return faults
 }
 
-// maxFaults is the most that one rule reports: what is wrong is mostly wrong for most groups.
+// maxFaults limits the faults per rule, since one bug usually affects most
+// groups.
 const maxFaults = 3
 
-// fault notes what is wrong.
+// fault records a violation of the current rule.
 func (c *checker) fault(format string, args ...any) {
 	if len(c.faults) == maxFaults {
 		c.more++
@@ -91,7 +97,7 @@ func (c *checker) fault(format string, args ...any) {
 	c.faults = append(c.faults, &Fault{Detail: fmt.Sprintf(format, args...) + "\nfix: " + c.fixFor(args)})
 }
 
-// faultAt notes what is wrong with the answer to one group.
+// faultAt is like fault, and includes the group that caused the violation.
 func (c *checker) faultAt(g testGroup, format string, args ...any) {
 	n := len(c.faults)
 	if c.fault(format, args...); len(c.faults) > n {
@@ -100,7 +106,7 @@ func (c *checker) faultAt(g testGroup, format string, args ...any) {
 	}
 }
 
-// make makes an assignor, nil if that fails.
+// make creates an assignor, or returns nil if that fails.
 func (c *checker) make() strategy.Assignor {
 	var a strategy.Assignor
 	if err := guard(func() { a = c.newAssignor() }); err != nil || a == nil {
@@ -114,25 +120,25 @@ func (c *checker) make() strategy.Assignor {
 func (c *checker) close() error {
 	var errs []error
 	for _, a := range c.made {
-		err := c.bounded("Close", func() {
+		err := c.callWithTimeout("Close", func() {
 			if err := strategy.Close(a); err != nil {
 				errs = append(errs, err)
 			}
 		})
 		if err != nil {
-			return err // it may still be adding to errs
+			return err // the hung call may still append to errs
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// errHang is found in what a call returns that has not come back.
+// errHang is wrapped by the error for a call that timed out.
 var errHang = errors.New("does not return")
 
-// maxHangs is how many calls may hang before no others are made.
+// maxHangs is the number of hung calls after which the checker makes no more.
 const maxHangs = 2
 
-// A panicError is a panic of the assignor's.
+// A panicError is a panic recovered from the assignor.
 type panicError struct {
 	value any
 	stack string
@@ -144,15 +150,15 @@ func (e *panicError) Error() string { return fmt.Sprintf("panics: %v\n%s", e.val
 func guard(f func()) (err error) {
 	defer func() {
 		if v := recover(); v != nil {
-			err = &panicError{value: v, stack: where(string(debug.Stack()))}
+			err = &panicError{value: v, stack: trimStack(string(debug.Stack()))}
 		}
 	}()
 	f()
 	return nil
 }
 
-// where shortens a stack to the calls between the panic and this package.
-func where(stack string) string {
+// trimStack shortens a stack to the calls between the panic and this package.
+func trimStack(stack string) string {
 	lines := strings.Split(strings.TrimSpace(stack), "\n")
 	if i := slices.IndexFunc(lines, func(l string) bool { return strings.HasPrefix(l, "panic(") }); i >= 0 && i+2 < len(lines) {
 		lines = lines[i+2:]
@@ -163,9 +169,10 @@ func where(stack string) string {
 	return strings.Join(lines[:min(len(lines), 12)], "\n")
 }
 
-// bounded calls f, and gives up on it when patience ends; what names the call. f goes on running then, so that the caller must not
-// touch what it writes unless err is nil or a panic.
-func (c *checker) bounded(what string, f func()) error {
+// callWithTimeout runs f and waits for at most Patience; what names the call.
+// After a timeout f keeps running, so the caller must not access the variables
+// that f writes.
+func (c *checker) callWithTimeout(what string, f func()) error {
 	c.lock.Lock()
 	hung := c.hung[what] || len(c.hung) >= maxHangs
 	c.lock.Unlock()
@@ -187,36 +194,39 @@ func (c *checker) bounded(what string, f func()) error {
 	}
 }
 
-// assign has a answer for a copy of g, so that whoever changes it spoils no other call.
+// assign calls Assign on a copy of g, so that an assignor that modifies its
+// input cannot affect other calls.
 func (c *checker) assign(ctx context.Context, a strategy.Assignor, g testGroup) (strategy.Assignment, error) {
-	return c.assignItself(ctx, a, testGroup{g.name, g.Clone()})
+	return c.assignDirect(ctx, a, testGroup{g.name, g.Clone()})
 }
 
-// assignItself has a answer for g. The error is the assignor's own, a [*panicError], or an [errHang].
-func (c *checker) assignItself(ctx context.Context, a strategy.Assignor, g testGroup) (strategy.Assignment, error) {
-	// f may still be writing when this returns, hence a result that is nobody else's.
+// assignDirect calls Assign on g itself. It returns the assignor's error, a
+// [*panicError], or an error that wraps errHang.
+func (c *checker) assignDirect(ctx context.Context, a strategy.Assignor, g testGroup) (strategy.Assignment, error) {
+	// A hung call may write r later, so read r only if the call finished.
 	r := new(result)
-	err := c.bounded("Assign for group "+g.name, func() { r.answer, r.err = a.Assign(ctx, g.Group) })
+	err := c.callWithTimeout("Assign for group "+g.name, func() { r.answer, r.err = a.Assign(ctx, g.Group) })
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
 	return r.answer, r.err
 }
 
-// first is what the shared assignor says of g the first time, which all other answers are compared with.
+// first returns the shared assignor's first result for g. Later results are
+// compared with it.
 func (c *checker) first(g testGroup) (strategy.Assignment, error) {
-	if f, ok := c.firsts[g.name]; ok {
+	if f, ok := c.baselines[g.name]; ok {
 		return f.answer, f.err
 	}
 	a, err := c.assign(context.Background(), c.shared, g)
 	if err == nil {
-		a = copied(&a) // whoever changes it later is found by a rule
+		a = deepCopy(&a) // the assignor may modify its result later
 	}
-	c.firsts[g.name] = result{a, err}
+	c.baselines[g.name] = result{a, err}
 	return a, err
 }
 
-// answer is first for rules that leave it to another to say why there is none.
+// answer is like first, but drops the error, which checkAnswers reports.
 func (c *checker) answer(g testGroup) (strategy.Assignment, bool) {
 	a, err := c.first(g)
 	return a, err == nil
@@ -225,7 +235,7 @@ func (c *checker) answer(g testGroup) (strategy.Assignment, bool) {
 // name returns a's name, "" if it fails.
 func (c *checker) name(a strategy.Assignor) string {
 	name := new(string)
-	if err := c.bounded("Name", func() { *name = a.Name() }); err != nil {
+	if err := c.callWithTimeout("Name", func() { *name = a.Name() }); err != nil {
 		return ""
 	}
 	return *name
@@ -234,7 +244,7 @@ func (c *checker) name(a strategy.Assignor) string {
 // protocol returns a's rebalance protocol, eager if it fails.
 func (c *checker) protocol(a strategy.Assignor) strategy.Protocol {
 	p := new(strategy.Protocol)
-	if err := c.bounded("Protocol", func() { *p = strategy.ProtocolOf(a) }); err != nil {
+	if err := c.callWithTimeout("Protocol", func() { *p = strategy.ProtocolOf(a) }); err != nil {
 		return strategy.ProtocolEager
 	}
 	return *p

@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// checkState has two assignors answer for all groups in opposite orders, and looks at the first answers again in the end.
+// checkState runs two instances over all groups in opposite orders and compares
+// the results. It also checks that later calls did not modify earlier results.
 func checkState(c *checker) {
 	type given struct {
 		group        testGroup
@@ -27,10 +28,10 @@ func checkState(c *checker) {
 		}
 		a, err := c.assign(context.Background(), one, g)
 		if err != nil {
-			c.faultAt(g, "after other groups, %s", verdict(err))
+			c.faultAt(g, "after other groups, %s", describe(err))
 			continue
 		}
-		all = append(all, given{g, a, copied(&a)})
+		all = append(all, given{g, a, deepCopy(&a)})
 	}
 	other := c.make()
 	if other == nil {
@@ -41,24 +42,24 @@ func checkState(c *checker) {
 	cancel()
 	for k, g := range slices.Backward(all) {
 		if k%8 == 0 {
-			// An attempt that is given up must leave nothing behind either.
+			// A cancelled call must not leave state behind either.
 			_, _ = c.assign(ended, other, g.group)
 		}
 		a, err := c.assign(context.Background(), other, g.group)
 		if err != nil {
-			c.faultAt(g.group, "after other groups, %s", verdict(err))
-		} else if difference := different(&g.copy, &a); difference != "" {
+			c.faultAt(g.group, "after other groups, %s", describe(err))
+		} else if difference := diff(&g.copy, &a); difference != "" {
 			c.faultAt(g.group, "after other groups, the assignment differs:\n%s", difference)
 		}
 	}
 	for _, g := range all {
-		if difference := different(&g.copy, &g.answer); difference != "" {
+		if difference := diff(&g.copy, &g.answer); difference != "" {
 			c.faultAt(g.group, "later calls modified an assignment that was already returned:\n%s", difference)
 		}
 	}
 }
 
-// checkConcurrent has several goroutines go through the same groups, each beginning with another.
+// checkConcurrent assigns the same groups from several goroutines at once.
 func checkConcurrent(c *checker) {
 	type known struct {
 		testGroup
@@ -79,19 +80,20 @@ func checkConcurrent(c *checker) {
 	const goroutines = 8
 	var wait sync.WaitGroup
 	start := make(chan struct{})
-	problems := make([]string, len(all)) // of each group, the last one found
+	problems := make([]string, len(all)) // the last problem found for each group
 	var lock sync.Mutex
 	for n := range goroutines {
 		wait.Go(func() {
 			<-start
 			for k := range all {
-				// Every other goroutine begins where its neighbour does, so that there are calls for the same group at once.
+				// Goroutines start in pairs, so that calls for the same group
+				// overlap too.
 				at := (k + n/2*len(all)/goroutines) % len(all)
 				problem := ""
-				a, err := c.assignItself(context.Background(), c.shared, all[at].testGroup)
+				a, err := c.assignDirect(context.Background(), c.shared, all[at].testGroup)
 				if err != nil {
-					problem = verdict(err)
-				} else if difference := different(&all[at].answer, &a); difference != "" {
+					problem = describe(err)
+				} else if difference := diff(&all[at].answer, &a); difference != "" {
 					problem = fmt.Sprintf("the assignment differs:\n%s", difference)
 				}
 				if problem != "" {

@@ -11,9 +11,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// different says where two answers to one group differ, "" if nowhere. The order of Unassigned makes no difference, nor does an empty list
-// for a missing one.
-func different(a, b *strategy.Assignment) string {
+// diff describes two assignments if they differ, and returns "" otherwise. It
+// ignores the order of Unassigned, and treats nil and empty lists as equal.
+func diff(a, b *strategy.Assignment) string {
 	if !maps.EqualFunc(a.Members, b.Members, equalLists) || !equalReasons(a, b) {
 		return fmt.Sprintf("%s\nand then\n%s", groupjson.AppendAnswer(nil, a), groupjson.AppendAnswer(nil, b))
 	}
@@ -57,8 +57,8 @@ func sortReasons(list []reason) []reason {
 	return list
 }
 
-// copied returns a copy of an answer that shares nothing with it.
-func copied(a *strategy.Assignment) strategy.Assignment {
+// deepCopy copies the parts of an assignment that diff compares.
+func deepCopy(a *strategy.Assignment) strategy.Assignment {
 	c := strategy.Assignment{Members: map[string][]strategy.TopicPartitions{}}
 	for id, list := range a.Members {
 		own := make([]strategy.TopicPartitions, len(list))

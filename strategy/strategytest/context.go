@@ -8,13 +8,14 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// checkContext ends the context before a call and, for large groups, in the middle of it.
+// checkContext cancels the context before a call and, for large groups, during
+// one.
 func checkContext(c *checker) {
 	for i, g := range c.groups {
 		if i%8 != 0 && !g.large() {
 			continue
 		}
-		c.ending(g, "cancelled before the call", func() (context.Context, context.CancelFunc) {
+		c.checkCancel(g, "cancelled before the call", func() (context.Context, context.CancelFunc) {
 			ctx, cancel := context.WithCancel(context.Background())
 			cancel()
 			return ctx, cancel
@@ -22,10 +23,10 @@ func checkContext(c *checker) {
 		if !g.large() {
 			continue
 		}
-		c.ending(g, "past its deadline before the call", func() (context.Context, context.CancelFunc) {
+		c.checkCancel(g, "past its deadline before the call", func() (context.Context, context.CancelFunc) {
 			return context.WithDeadline(context.Background(), time.Unix(0, 0))
 		})
-		c.ending(g, "cancelled a moment after the call", func() (context.Context, context.CancelFunc) {
+		c.checkCancel(g, "cancelled a moment after the call", func() (context.Context, context.CancelFunc) {
 			ctx, cancel := context.WithCancel(context.Background())
 			time.AfterFunc(500*time.Microsecond, cancel)
 			return ctx, cancel
@@ -33,8 +34,9 @@ func checkContext(c *checker) {
 	}
 }
 
-// ending has g answered under a context that ends.
-func (c *checker) ending(g testGroup, when string, begin func() (context.Context, context.CancelFunc)) {
+// checkCancel calls Assign with the context from begin. It expects a valid
+// assignment or the context's error.
+func (c *checker) checkCancel(g testGroup, when string, begin func() (context.Context, context.CancelFunc)) {
 	ctx, cancel := begin()
 	defer cancel()
 	a, err := c.assign(ctx, c.shared, g)
@@ -45,6 +47,6 @@ func (c *checker) ending(g testGroup, when string, begin func() (context.Context
 		return
 	}
 	if ctx.Err() == nil || !errors.Is(err, ctx.Err()) {
-		c.faultAt(g, "the context is %s, and %s", when, verdict(err))
+		c.faultAt(g, "the context is %s, and %s", when, describe(err))
 	}
 }

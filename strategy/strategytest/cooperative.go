@@ -8,11 +8,13 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// maxRounds is how many answers in a row may change something. Two are enough for everything to move: its owner gives it up, and
-// somebody else gets it. The third is for assignors that think again in between.
+// maxRounds limits the consecutive rounds that may change the assignment. A
+// move takes two: one to revoke and one to assign. The third allows for an
+// assignor that changes its target in between.
 const maxRounds = 3
 
-// checkCooperative plays rounds: members own what they were given, claim that in the next round, and lose the rest.
+// checkCooperative repeats rebalances until the assignment is stable. In each
+// round, members claim the partitions assigned in the previous one.
 func checkCooperative(c *checker) {
 	if c.protocol(c.shared) != strategy.ProtocolCooperative {
 		return
@@ -40,18 +42,18 @@ func (c *checker) settle(g testGroup, a strategy.Assignment) {
 			c.faultAt(start, "it has not settled in %d rounds", maxRounds)
 			return
 		}
-		g = testGroup{fmt.Sprintf("%s, round %d", start.name, round+1), applied(g.Group, &a)}
+		g = testGroup{fmt.Sprintf("%s, round %d", start.name, round+1), nextRound(g.Group, &a)}
 		var err error
 		if a, err = c.assign(context.Background(), c.shared, g); err != nil {
-			c.faultAt(g, "%s", verdict(err))
+			c.faultAt(g, "%s", describe(err))
 			return
 		}
 	}
 }
 
-// applied is the group of the next round: every member has done as it was told, and claims what it was given.
-func applied(g *strategy.Group, a *strategy.Assignment) *strategy.Group {
-	next := g.Canonical().Clone() // in which every member stands once
+// nextRound returns the group after every member has applied the assignment.
+func nextRound(g *strategy.Group, a *strategy.Assignment) *strategy.Group {
+	next := g.Canonical().Clone() // merges duplicate members
 	next.Generation++
 	for i := range next.Members {
 		m := &next.Members[i]
@@ -60,7 +62,7 @@ func applied(g *strategy.Group, a *strategy.Assignment) *strategy.Group {
 	return next.Clone()
 }
 
-// owns says whether a gives every member just what it owns.
+// owns reports whether a assigns every member exactly its Owned list.
 func owns(g *strategy.Group, a *strategy.Assignment) bool {
 	for i := range g.Members {
 		if m := &g.Members[i]; !equalLists(m.Owned, a.Members[m.ID]) {

@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy/strategytest"
 )
 
-// firstComes gives everything to the first member in the list, so its answer depends on the order of the list.
+// firstComes assigns everything to the first member listed, so its result
+// depends on the input order.
 type firstComes struct{}
 
 func (firstComes) Name() string { return "first-comes" }
@@ -29,7 +30,8 @@ func (firstComes) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 	return t.Assignment(owner), ctx.Err()
 }
 
-// first finds the first subscriber in g.Members; t.Group.Members would be in an order that all agree on.
+// first finds the first subscriber in g.Members. A correct assignor would use
+// t.Group.Members, which is sorted.
 func first(g *strategy.Group, t *strategy.Table, topic int) int32 {
 	for _, m := range g.Members {
 		for k := range t.Group.Members {
@@ -41,7 +43,7 @@ func first(g *strategy.Group, t *strategy.Table, topic int) int32 {
 	return strategy.NoOwner
 }
 
-// In a test one calls Run, which makes a subtest of each rule. Check is for use outside of tests.
+// Use Check outside tests. In a test, use Run, which has a subtest per rule.
 func ExampleCheck() {
 	err := strategytest.Check(func() strategy.Assignor { return firstComes{} })
 	broken := map[string]bool{}
@@ -55,7 +57,7 @@ func ExampleCheck() {
 	// Output: broken rules: map[deterministic:true]
 }
 
-// An assignor that leaves partitions to nobody says so.
+// An assignor that leaves partitions unassigned needs an option to pass.
 func ExampleOptions() {
 	err := strategytest.Options{Ineligible: true}.Check(func() strategy.Assignor { return strategy.Cooperative(nobody{}) })
 	fmt.Println(err)

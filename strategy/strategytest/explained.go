@@ -9,24 +9,25 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// explained is how many partitions of a group are asked about, about: of large groups only some, as each may cost a few calls of Assign.
-const explained, explainedOfLarge = 40, 3
+// The maximum number of partitions explained per group. Large groups get fewer,
+// because each explanation may cost several calls of Assign.
+const samples, samplesIfLarge = 40, 3
 
-// checkExplained has answers explained, by the assignor if it can, else by what is concluded from them.
+// checkExplained compares the results of strategy.Explain with the assignment.
 func checkExplained(c *checker) {
 	for _, g := range c.groups {
 		a, ok := c.answer(g)
 		if !ok || strategy.Validate(g.Group, &a, c.protocol(c.shared)) != nil {
-			continue // other rules say so
+			continue // other rules report this
 		}
 		table, err := strategy.Tabulate(g.Group)
 		if err != nil {
 			continue
 		}
-		v := newAccount(table, &a)
-		most := explained
+		v := newExpectation(table, &a)
+		most := samples
 		if g.large() {
-			most, g.Group = explainedOfLarge, table.Group // or each call would spend its time on putting it in order
+			most, g.Group = samplesIfLarge, table.Group // avoids sorting the group in each call
 		}
 		for i := 0; i < table.Len(); i += 1 + table.Len()/most {
 			if problem := v.explain(c, g, i); problem != "" {
@@ -38,17 +39,18 @@ func checkExplained(c *checker) {
 	}
 }
 
-// An account is what is known of an answer without asking the assignor, to hold explanations against.
-type account struct {
+// An expectation holds the facts about an assignment that its explanations must
+// match.
+type expectation struct {
 	table  *strategy.Table
 	answer *strategy.Assignment
-	given  []int32 // the owners by the answer
-	owner  []int32 // with what is withheld at the member that it is for
+	given  []int32 // each partition's owner in the assignment
+	owner  []int32 // like given, plus the future owners of withheld partitions
 	count  []int
 }
 
-func newAccount(t *strategy.Table, a *strategy.Assignment) *account {
-	v := &account{table: t, answer: a, given: t.Owners(a), count: make([]int, len(t.Group.Members))}
+func newExpectation(t *strategy.Table, a *strategy.Assignment) *expectation {
+	v := &expectation{table: t, answer: a, given: t.Owners(a), count: make([]int, len(t.Group.Members))}
 	v.owner = slices.Clone(v.given)
 	for _, u := range a.Unassigned {
 		m := slices.IndexFunc(t.Group.Members, func(m strategy.Member) bool { return m.ID == u.For })
@@ -64,12 +66,13 @@ func newAccount(t *strategy.Table, a *strategy.Assignment) *account {
 	return v
 }
 
-// explain returns what is wrong with the explanation of partition number i, "" if nothing is.
-func (v *account) explain(c *checker, g testGroup, i int) string {
+// explain checks the explanation of partition number i, and returns the first
+// problem or "".
+func (v *expectation) explain(c *checker, g testGroup, i int) string {
 	of := v.table.Name(i)
 	e := new(strategy.Explanation)
 	var failed error
-	err := c.bounded("Explain for group "+g.name, func() {
+	err := c.callWithTimeout("Explain for group "+g.name, func() {
 		*e, failed = strategy.Explain(context.Background(), c.shared, g.Group, v.answer, of)
 	})
 	switch {
@@ -98,8 +101,8 @@ func (v *account) explain(c *checker, g testGroup, i int) string {
 	return ""
 }
 
-// owners holds what is said of owners and the partition's fate against the answer.
-func (v *account) owners(e *strategy.Explanation, i int) string {
+// owners checks the explanation's Before, Owner and Fate.
+func (v *expectation) owners(e *strategy.Explanation, i int) string {
 	name := func(m int) string {
 		if m < 0 {
 			return ""
@@ -129,8 +132,8 @@ func (v *account) owners(e *strategy.Explanation, i int) string {
 	return ""
 }
 
-// row holds what is said of one member against the answer.
-func (v *account) row(e *strategy.Explanation, i, topic, m int) string {
+// row checks the Candidate for member m.
+func (v *expectation) row(e *strategy.Explanation, i, topic, m int) string {
 	c := &e.Members[m]
 	holds := int(v.owner[i]) == m
 	then := c.Load + e.Weight

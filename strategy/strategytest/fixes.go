@@ -8,7 +8,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Fixes that are options. Each names the flag of "assignctl plugin test" too.
+// These fixes name an option, and the matching flag of "assignctl plugin test".
 const (
 	fixPatience   = "if it is only slow, raise Options.Patience (plugin test: --timeout)"
 	fixIneligible = "if that is intended, set Options.Ineligible (plugin test: --ineligible)"

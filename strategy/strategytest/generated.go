@@ -9,7 +9,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// generated makes groups up, always the same ones.
+// generated returns random groups from fixed seeds.
 func generated() []testGroup {
 	var all []testGroup
 	for seed := range uint64(60) {
@@ -29,11 +29,11 @@ func generated() []testGroup {
 	return all
 }
 
-// A shape says what a made-up group is like.
+// A shape holds the parameters of a generated group.
 type shape struct {
-	topics, partitions, members int  // partitions of a topic at most
+	topics, partitions, members int  // partitions is the maximum per topic
 	mixed                       bool // not all members subscribe to all topics
-	odd                         bool // some claims are wrong, and all the rest that may be there is
+	odd                         bool // add invalid claims and optional fields
 }
 
 func (s shape) make(r *rand.Rand) *strategy.Group {
@@ -42,7 +42,7 @@ func (s shape) make(r *rand.Rand) *strategy.Group {
 		t := strategy.Topic{Name: fmt.Sprintf("topic-%d", n), Partitions: int32(s.partitions)}
 		if s.topics > 1 {
 			t.Partitions = int32(r.IntN(s.partitions + 1))
-			if s.partitions > 20 { // so that large ones are
+			if s.partitions > 20 { // keep large groups large
 				t.Partitions = int32(s.partitions - r.IntN(5))
 			}
 		}
@@ -87,7 +87,8 @@ func (s shape) member(r *rand.Rand, topics []strategy.Topic, number int) strateg
 	return m
 }
 
-// claim gives most partitions an owner, as after a round in which one member was not there yet.
+// claim gives most partitions an owner. One member gets none, as if it had just
+// joined.
 func (s shape) claim(r *rand.Rand, g *strategy.Group) {
 	newcomer := &g.Members[r.IntN(s.members)]
 	for n := range g.Topics {
@@ -113,7 +114,7 @@ func own(m *strategy.Member, topic string, partition int32) {
 	m.Owned = append(m.Owned, strategy.TopicPartitions{Topic: topic, Partitions: []int32{partition}})
 }
 
-// disturb makes some claims stale, double or unknown, and gives some topics racks and weights.
+// disturb adds stale, conflicting and unknown claims, racks and weights.
 func (s shape) disturb(r *rand.Rand, g *strategy.Group) {
 	for i := range g.Members {
 		m := &g.Members[i]
@@ -148,7 +149,7 @@ func (s shape) disturb(r *rand.Rand, g *strategy.Group) {
 	}
 }
 
-// measure gives some topics and members what is measured while a group runs.
+// measure adds signals, leader racks and uptimes to some topics and members.
 func measure(r *rand.Rand, g *strategy.Group) {
 	for n := range g.Topics {
 		t := &g.Topics[n]

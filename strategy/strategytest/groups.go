@@ -8,18 +8,18 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// groups returns what every assignor has to answer for, each under a name of its own: first those that are written down, small ones
-// first, then those that are made up.
+// groups returns all test groups, with unique names. The small, fixed groups
+// come before the generated ones.
 func groups() []testGroup {
 	var all []testGroup
-	for _, w := range written {
+	for _, w := range jsonGroups {
 		g, err := groupjson.Decode([]byte(w.line))
 		if err != nil {
 			panic(fmt.Sprintf("strategytest: group %q: %v", w.name, err))
 		}
 		all = append(all, testGroup{w.name, g})
 	}
-	all = append(all, unwritable()...)
+	all = append(all, literalGroups()...)
 	all = append(all, generated()...)
 	for _, g := range all {
 		g.Name, g.Generation = "group", 9
@@ -30,8 +30,8 @@ func groups() []testGroup {
 	return all
 }
 
-// written has groups that show one thing each.
-var written = []struct{ name, line string }{
+// jsonGroups covers one edge case per group.
+var jsonGroups = []struct{ name, line string }{
 	{"nothing at all", `{"topics":{},"members":[]}`},
 	{"topics without members", `{"topics":{"t":3},"members":[]}`},
 	{"a member without topics in a group without any", `{"topics":{},"members":[{"id":"a"}]}`},
@@ -85,8 +85,8 @@ var written = []struct{ name, line string }{
 	{"numbers that sort as text", `{"topics":{"t1":2,"t10":2,"t2":2},"members":[{"id":"m1","topics":["t1","t10","t2"]},{"id":"m10","topics":["t1","t10","t2"]},{"id":"m2","topics":["t1","t10","t2"]}]}`},
 }
 
-// unwritable has groups that the notation has no place for.
-func unwritable() []testGroup {
+// literalGroups returns the groups that are impractical to write as JSON.
+func literalGroups() []testGroup {
 	long := strings.Repeat("ö長𝒳", 2000)
 	return []testGroup{
 		{"a member listed twice", &strategy.Group{

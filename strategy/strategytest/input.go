@@ -9,12 +9,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// checkInput compares each group with a copy of before the call.
+// checkInput checks that Assign does not modify the group.
 func checkInput(c *checker) {
 	for _, g := range c.groups {
-		trap, touched := trapped(g.Group)
+		trap, touched := withCanaries(g.Group)
 		before := trap.Clone()
-		_, err := c.assignItself(context.Background(), c.shared, testGroup{g.name, trap})
+		_, err := c.assignDirect(context.Background(), c.shared, testGroup{g.name, trap})
 		if err != nil {
 			continue
 		}
@@ -28,29 +28,30 @@ func checkInput(c *checker) {
 	}
 }
 
-// trapped returns a copy of g whose lists have room for one more, and a function that says whether anything was written there.
-func trapped(g *strategy.Group) (*strategy.Group, func() bool) {
-	var traps []func() bool
+// withCanaries copies g and puts a canary in the spare capacity of its members'
+// slices. The returned function reports whether an append overwrote one.
+func withCanaries(g *strategy.Group) (*strategy.Group, func() bool) {
+	var canaries []func() bool
 	t := g.Clone()
 	for i := range t.Members {
 		m := &t.Members[i]
-		m.Topics = roomy(m.Topics, "\x00", &traps)
-		m.UserData = roomy(m.UserData, 0xee, &traps)
+		m.Topics = addCanary(m.Topics, "\x00", &canaries)
+		m.UserData = addCanary(m.UserData, 0xee, &canaries)
 		for k := range m.Owned {
-			m.Owned[k].Partitions = roomy(m.Owned[k].Partitions, -77, &traps)
+			m.Owned[k].Partitions = addCanary(m.Owned[k].Partitions, -77, &canaries)
 		}
 	}
-	return t, func() bool { return slices.ContainsFunc(traps, func(sprung func() bool) bool { return sprung() }) }
+	return t, func() bool { return slices.ContainsFunc(canaries, func(changed func() bool) bool { return changed() }) }
 }
 
-// roomy copies a list, with a mark behind its end.
-func roomy[T comparable](list []T, mark T, traps *[]func() bool) []T {
+// addCanary copies list, and stores mark just past the copy's length.
+func addCanary[T comparable](list []T, mark T, canaries *[]func() bool) []T {
 	if list == nil {
 		return nil
 	}
 	full := make([]T, len(list)+1)
 	copy(full, list)
 	full[len(list)] = mark
-	*traps = append(*traps, func() bool { return full[len(list)] != mark })
+	*canaries = append(*canaries, func() bool { return full[len(list)] != mark })
 	return full[:len(list)]
 }

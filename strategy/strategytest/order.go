@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// checkDeterministic asks again, and for each group in other orders.
+// checkDeterministic expects the same assignment for a repeated, a reversed and
+// a shuffled group.
 func checkDeterministic(c *checker) {
 	random := rand.New(rand.NewPCG(1, 1))
 	for _, g := range c.groups {
@@ -27,10 +28,10 @@ func checkDeterministic(c *checker) {
 		for _, v := range variants {
 			a, err := c.assign(context.Background(), c.shared, v.testGroup)
 			if err != nil {
-				c.faultAt(v.testGroup, "%s, %s", v.what, verdict(err))
+				c.faultAt(v.testGroup, "%s, %s", v.what, describe(err))
 				break
 			}
-			if difference := different(&was, &a); difference != "" {
+			if difference := diff(&was, &a); difference != "" {
 				c.faultAt(g, "%s, the assignment differs:\n%s", v.what, difference)
 				break
 			}
@@ -45,7 +46,7 @@ func reversed(g *strategy.Group) *strategy.Group {
 	return r
 }
 
-// shuffled puts everything into another order whose order says nothing.
+// shuffled copies g and shuffles every list whose order has no meaning.
 func shuffled(g *strategy.Group, random *rand.Rand) *strategy.Group {
 	s := g.Clone()
 	shuffle(s.Topics, random)

@@ -1,7 +1,8 @@
 package strategytest
 
-// A rule is one that every assignor must keep. What check finds it notes with fault and faultAt; where an assignor fails to answer at
-// all, only the rule "answers" says so.
+// A rule is a requirement for every assignor. Its check records violations with
+// fault and faultAt. If Assign always fails for a group, the rule "answers"
+// reports that.
 type rule struct {
 	name        string
 	explanation string

@@ -8,13 +8,13 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// maxUserData is the most user data that hosts send.
+// maxUserData is the size limit for a member's user data, in bytes.
 const maxUserData = 64 << 10
 
-// checkUserData has members send what the assignor wants them to send, be told of the answer, and join again; then it puts all sorts
-// of bytes in the place of what some of them send.
+// checkUserData runs two rebalances with the assignor's own user data. It then
+// corrupts some members' data, and still expects valid assignments.
 func checkUserData(c *checker) {
-	a := c.make() // what it is told must not reach the assignor of other rules
+	a := c.make() // OnAssignment must not affect the shared assignor
 	if a == nil {
 		c.fault("creating another assignor failed")
 		return
@@ -26,30 +26,30 @@ func checkUserData(c *checker) {
 		if _, ok := c.answer(g); !ok {
 			continue
 		}
-		joined, ok := c.joined(a, g)
+		joined, ok := c.join(a, g)
 		if !ok {
 			return
 		}
 		answer, ok := c.withData(a, joined, "with its own user data")
-		if !ok || !c.notified(a, joined, &answer) {
+		if !ok || !c.notify(a, joined, &answer) {
 			return
 		}
-		if joined, ok = c.joined(a, joined); !ok {
+		if joined, ok = c.join(a, joined); !ok {
 			return
 		}
 		if _, ok := c.withData(a, joined, "with its own user data after an assignment"); !ok {
 			return
 		}
-		for k := range foreign {
-			if _, ok := c.withData(a, disturbed(joined, k), "with user data that is not its own"); !ok {
+		for k := range corruptions {
+			if _, ok := c.withData(a, corrupt(joined, k), "with user data that is not its own"); !ok {
 				return
 			}
 		}
 	}
 }
 
-// foreign makes of what a member sends what it did not send.
-var foreign = []func(own []byte) []byte{
+// corruptions lists ways to damage or replace a member's user data.
+var corruptions = []func(own []byte) []byte{
 	func([]byte) []byte { return nil },
 	func([]byte) []byte { return []byte{} },
 	func([]byte) []byte { return []byte{0xff} },
@@ -68,25 +68,25 @@ var foreign = []func(own []byte) []byte{
 	},
 }
 
-// disturbed replaces the user data of every second member.
-func disturbed(g testGroup, k int) testGroup {
+// corrupt replaces the user data of every second member.
+func corrupt(g testGroup, k int) testGroup {
 	d := g.Clone()
 	for i := range d.Members {
 		if (i+k)%2 == 0 {
-			d.Members[i].UserData = foreign[k](d.Members[i].UserData)
+			d.Members[i].UserData = corruptions[k](d.Members[i].UserData)
 		}
 	}
 	return testGroup{g.name, d}
 }
 
-// joined asks for every member's user data.
-func (c *checker) joined(a strategy.Assignor, g testGroup) (testGroup, bool) {
+// join returns a copy of g with the assignor's user data for every member.
+func (c *checker) join(a strategy.Assignor, g testGroup) (testGroup, bool) {
 	j := g.Clone()
 	for i := range j.Members {
 		topics := slices.Sorted(slices.Values(j.Members[i].Topics))
 		given := slices.Clone(topics)
 		data := new([]byte)
-		err := c.bounded("UserData", func() {
+		err := c.callWithTimeout("UserData", func() {
 			// An error is allowed: the member then sends none.
 			*data, _ = strategy.UserDataFor(a, given)
 		})
@@ -106,11 +106,11 @@ func (c *checker) joined(a strategy.Assignor, g testGroup) (testGroup, bool) {
 	return testGroup{g.name, j}, true
 }
 
-// withData wants a valid answer.
+// withData calls Assign, and records a fault unless the result is valid.
 func (c *checker) withData(a strategy.Assignor, g testGroup, what string) (strategy.Assignment, bool) {
 	answer, err := c.assign(context.Background(), a, g)
 	if err != nil {
-		c.faultAt(g, "%s, %s\nuser data: %q", what, verdict(err), sent(g.Group))
+		c.faultAt(g, "%s, %s\nuser data: %q", what, describe(err), sent(g.Group))
 		return answer, false
 	}
 	if err := strategy.Validate(g.Group, &answer, c.protocol(a)); err != nil {
@@ -128,12 +128,12 @@ func sent(g *strategy.Group) [][]byte {
 	return data
 }
 
-// notified tells the assignor of the answer, as each member would.
-func (c *checker) notified(a strategy.Assignor, g testGroup, answer *strategy.Assignment) bool {
+// notify calls OnAssignment once for each member.
+func (c *checker) notify(a strategy.Assignor, g testGroup, answer *strategy.Assignment) bool {
 	for i := range g.Members {
 		id := g.Members[i].ID
 		received := strategy.Received{Group: g.Name, Generation: g.Generation, Member: id, Partitions: answer.Members[id], UserData: answer.UserData[id]}
-		if err := c.bounded("OnAssignment", func() { strategy.Notify(a, received) }); err != nil {
+		if err := c.callWithTimeout("OnAssignment", func() { strategy.Notify(a, received) }); err != nil {
 			c.faultAt(g, "OnAssignment %v", err)
 			return false
 		}

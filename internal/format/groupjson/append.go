@@ -10,7 +10,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// AppendAnswer appends the line for an answer, without a newline: members by id, reasons, topics by name, partitions by number.
+// AppendAnswer appends an assignor's result, without a newline. Members,
+// reasons, topics and partitions are sorted.
 func AppendAnswer(dst []byte, a *strategy.Assignment) []byte {
 	dst = append(dst, `{"assignment":`...)
 	dst = AppendAssignment(dst, a)
@@ -20,7 +21,7 @@ func AppendAnswer(dst []byte, a *strategy.Assignment) []byte {
 	return append(dst, '}')
 }
 
-// AppendStopped appends the field that says at what the assignor's budget ended, and the comma before it, if it did.
+// AppendStopped appends a comma and the field "stopped", if a.Stopped is set.
 func AppendStopped(dst []byte, a *strategy.Assignment) []byte {
 	if a.Stopped == "" {
 		return dst
@@ -28,14 +29,14 @@ func AppendStopped(dst []byte, a *strategy.Assignment) []byte {
 	return AppendString(append(dst, `,"stopped":`...), a.Stopped)
 }
 
-// AppendError appends the line for an answer that could not be given, without a newline.
+// AppendError appends the result of a failed assignor, without a newline.
 func AppendError(dst []byte, err error) []byte {
 	dst = append(dst, `{"error":`...)
 	dst = AppendString(dst, err.Error())
 	return append(dst, '}')
 }
 
-// AppendAssignment appends the object of members, each with the object of its partitions.
+// AppendAssignment appends an object that maps member ids to their partitions.
 func AppendAssignment(dst []byte, a *strategy.Assignment) []byte {
 	ids := slices.Sorted(maps.Keys(a.Members))
 	size := 0
@@ -53,8 +54,8 @@ func AppendAssignment(dst []byte, a *strategy.Assignment) []byte {
 	return append(dst, '}')
 }
 
-// AppendPartitions appends the object of topics, each with its partition numbers. The list need not be sorted, and may name a
-// topic several times.
+// AppendPartitions appends an object that maps topics to partition numbers. The
+// list may be unsorted and may repeat a topic.
 func AppendPartitions(dst []byte, list []strategy.TopicPartitions) []byte {
 	list = sorted(list)
 	dst = append(dst, '{')
@@ -65,8 +66,8 @@ func AppendPartitions(dst []byte, list []strategy.TopicPartitions) []byte {
 	return append(dst, '}')
 }
 
-// AppendUnassigned appends the object of reasons, each with the object of the partitions that nobody gets for it. The list need not be
-// sorted.
+// AppendUnassigned appends an object that maps reasons to unassigned
+// partitions. The list may be unsorted.
 func AppendUnassigned(dst []byte, list []strategy.Unassigned) []byte {
 	byReason := map[strategy.Reason][]strategy.Unassigned{}
 	for _, u := range list {
@@ -92,11 +93,11 @@ func AppendUnassigned(dst []byte, list []strategy.Unassigned) []byte {
 	return append(dst, '}')
 }
 
-// AppendString appends s as a JSON string. What is not UTF-8 becomes U+FFFD.
+// AppendString appends s as a JSON string. Invalid UTF-8 becomes U+FFFD.
 func AppendString(dst []byte, s string) []byte {
 	const hex = "0123456789abcdef"
 	dst = append(dst, '"')
-	from := 0 // what stands before is appended
+	from := 0 // s[:from] is already appended
 	for i := 0; i < len(s); {
 		c := s[i]
 		if c < utf8.RuneSelf {
@@ -128,7 +129,7 @@ func AppendString(dst []byte, s string) []byte {
 			dst = append(dst, s[from:i]...)
 			dst = append(dst, `\ufffd`...)
 			from = i + n
-		case escaped(r):
+		case needsEscape(r):
 			dst = append(dst, s[from:i]...)
 			dst = append(dst, `\u`...)
 			dst = append(dst, hex[r>>12&15], hex[r>>8&15], hex[r>>4&15], hex[r&15])
@@ -140,9 +141,10 @@ func AppendString(dst []byte, s string) []byte {
 	return append(dst, '"')
 }
 
-// escaped says whether a character is written as an escape, although JSON does not ask for it: line ends to some readers of lines, what
-// terminals act on, what turns the order of a line around, and what YAML does not allow.
-func escaped(r rune) bool {
+// needsEscape reports whether r is valid in JSON but unsafe to write literally.
+// That covers Unicode line separators, terminal and bidirectional controls, and
+// characters that YAML forbids.
+func needsEscape(r rune) bool {
 	switch {
 	case r >= 0x80 && r <= 0x9f, r == 0x2028, r == 0x2029:
 		return true
@@ -152,7 +154,8 @@ func escaped(r rune) bool {
 	return r == 0xfeff || r == 0xfffe || r == 0xffff
 }
 
-// appendKey appends the comma before all entries of an object but the first, and the key.
+// appendKey appends the key of an object's entry i, after a comma unless i is
+// 0.
 func appendKey(dst []byte, i int, key string) []byte {
 	if i > 0 {
 		dst = append(dst, ',')
@@ -172,7 +175,7 @@ func appendNumbers(dst []byte, list []int32) []byte {
 	return append(dst, ']')
 }
 
-// appendNumber is strconv.AppendInt, in half the time for what partition numbers mostly are.
+// appendNumber is like strconv.AppendInt, but twice as fast for small numbers.
 func appendNumber(dst []byte, n int32) []byte {
 	switch {
 	case uint32(n) < 10:
@@ -187,7 +190,8 @@ func appendNumber(dst []byte, n int32) []byte {
 	return strconv.AppendInt(dst, int64(n), 10)
 }
 
-// sorted returns the list with each topic once, by name, its partitions by number: the list itself if it is that already.
+// sorted sorts by topic and partition, and merges repeated topics. It returns
+// list itself if nothing needs to change, and a copy otherwise.
 func sorted(list []strategy.TopicPartitions) []strategy.TopicPartitions {
 	for i := range list {
 		if i > 0 && list[i-1].Topic >= list[i].Topic || !slices.IsSorted(list[i].Partitions) {

@@ -117,7 +117,7 @@ func BenchmarkDecode(b *testing.B) {
 	}
 }
 
-// What terminals and YAML take amiss is written as escapes.
+// Characters that are unsafe in terminals or YAML are escaped.
 func TestAppendStringEscapes(t *testing.T) {
 	const odd = "a\u009b\u202e\u2028\ufeff\ufffe\x1b"
 	const want = `"a\u009b\u202e\u2028\ufeff\ufffe\u001b"`

@@ -7,15 +7,15 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Decode reads a group from one line. Its error is an [*Error]. What it returns passes [strategy.Group.Check]; claims may still be
-// odd, as a member may claim anything.
-//
-// Fields are as they stand in the line: topics, members, subscriptions and claims in its order.
+// Decode reads a group from one line. Any error is an [*Error]. The group
+// passes [strategy.Group.Check], but its ownership claims may be stale or
+// conflicting. Topics, members, subscriptions and claims keep their input
+// order.
 func Decode(line []byte) (*strategy.Group, error) {
 	return decode(line, strategy.MaxPartitions)
 }
 
-// decode is Decode with a limit of partitions in all.
+// decode is like Decode, with a custom limit on the total number of partitions.
 func decode(line []byte, limit int) (*strategy.Group, error) {
 	d := decoder{limit: limit}
 	return d.decode(line)
@@ -39,24 +39,26 @@ type decoder struct {
 	*jsonscan.Reader
 	limit  int
 	result strategy.Group
-	topics map[string]int // where each topic stands in result
+	topics map[string]int // indexes into result.Topics
 
-	measured int // numbers of signals
+	signalValues int // total so far, checked against limit
 
-	warnings map[string]string // by their subject; nil unless they are wanted
+	warnings map[string]string // keyed by subject; nil disables warnings
 
-	// The topics of the last member, as text and as list: members mostly subscribe to the same, and share the list then.
+	// The previous member's subscription, as JSON and decoded. Consecutive
+	// members with the same subscription share one slice.
 	subscription []byte
 	subscribed   []string
 }
 
-// factKeys are fields about topics, in the order in which they are read.
-var factKeys = []string{"racks", "weights", "leader_racks", "signals"}
+// topicFields lists the fields with per-topic data, in decoding order.
+var topicFields = []string{"racks", "weights", "leader_racks", "signals"}
 
-// group reads the line. What it has about topics may stand before the topics, so it is read last.
+// group reads the top-level object. It decodes topicFields last, because they
+// depend on "topics", which may come later in the line.
 func (d *decoder) group() error {
 	var fields jsonscan.KeySet
-	facts := map[string]int{} // where they stand
+	offsets := map[string]int{} // positions of the topicFields
 	err := d.Entries(func(key string, _ int) error {
 		var read func() error
 		switch key {
@@ -65,11 +67,11 @@ func (d *decoder) group() error {
 		case "members":
 			read = d.members
 		default:
-			if !slices.Contains(factKeys, key) {
+			if !slices.Contains(topicFields, key) {
 				d.skipField(key, groupKeys)
 				return nil
 			}
-			read = func() error { facts[key] = d.Start(); d.Skip(); return nil }
+			read = func() error { offsets[key] = d.Start(); d.Skip(); return nil }
 		}
 		if !fields.Add(key) {
 			return jsonscan.Within(key, problem("appears twice"))
@@ -84,8 +86,8 @@ func (d *decoder) group() error {
 			return jsonscan.Within(key, problem("is missing"))
 		}
 	}
-	for _, key := range factKeys {
-		at, some := facts[key]
+	for _, key := range topicFields {
+		at, some := offsets[key]
 		if !some {
 			continue
 		}
@@ -93,11 +95,11 @@ func (d *decoder) group() error {
 		var err error
 		switch key {
 		case "racks":
-			err = d.facts(d.racks)
+			err = d.byTopic(d.racks)
 		case "weights":
-			err = d.facts(d.weights)
+			err = d.byTopic(d.weights)
 		case "leader_racks":
-			err = d.facts(d.leaderRacks)
+			err = d.byTopic(d.leaderRacks)
 		case "signals":
 			err = d.signals()
 		}
@@ -108,7 +110,7 @@ func (d *decoder) group() error {
 	return nil
 }
 
-// counts reads the topics.
+// counts reads the topics and their partition counts.
 func (d *decoder) counts() error {
 	total := 0
 	return d.Entries(func(name string, _ int) error {
@@ -134,8 +136,8 @@ func (d *decoder) counts() error {
 	})
 }
 
-// facts reads what an object has about topics.
-func (d *decoder) facts(read func(t *strategy.Topic) error) error {
+// byTopic reads an object keyed by topic name, calling read for each value.
+func (d *decoder) byTopic(read func(t *strategy.Topic) error) error {
 	return d.Object(jsonscan.Key, func(name string) error {
 		i, ok := d.topics[name]
 		if !ok {
@@ -163,12 +165,12 @@ func (d *decoder) weights(t *strategy.Topic) error {
 	return err
 }
 
-// floats reads a list of numbers from least to the largest that a group may have.
+// floats reads a list of numbers within least..MaxWeight.
 func (d *decoder) floats(least float64) ([]float64, error) {
 	return jsonscan.List(d.Reader, func() (float64, error) { return d.boundedFloat(least) })
 }
 
-// boundedFloat reads a number from least to the largest that a group may have.
+// boundedFloat reads a number within least..MaxWeight.
 func (d *decoder) boundedFloat(least float64) (float64, error) {
 	x, err := d.float()
 	if err == nil && (x < least || x > strategy.MaxWeight) {
@@ -186,15 +188,16 @@ func (d *decoder) leaderRacks(t *strategy.Topic) error {
 	return err
 }
 
-// signals reads what was measured, by name and topic. One of a topic without numbers is not known.
+// signals reads partition signals by name and topic. An empty list means that
+// the signal is unknown for the topic.
 func (d *decoder) signals() error {
 	return d.Object(jsonscan.Key, func(name string) error {
-		return d.facts(func(t *strategy.Topic) error {
+		return d.byTopic(func(t *strategy.Topic) error {
 			list, err := d.floats(-strategy.MaxWeight)
 			if err != nil {
 				return err
 			}
-			if d.measured += int(t.Partitions); d.measured > d.limit {
+			if d.signalValues += int(t.Partitions); d.signalValues > d.limit {
 				return problem("more than %d signal values in total", d.limit)
 			}
 			list, err = repeat(list, t.Partitions)
@@ -209,7 +212,7 @@ func (d *decoder) signals() error {
 	})
 }
 
-// repeat makes a list as long as there are partitions.
+// repeat repeats a non-empty list until it has one entry per partition.
 func repeat[T any](list []T, partitions int32) ([]T, error) {
 	n := int(partitions)
 	switch {

@@ -71,7 +71,7 @@ func (d *decoder) member(m *strategy.Member) error {
 	})
 }
 
-// capacity reads a capacity, of which 0 stands for a draining member.
+// capacity reads a capacity; 0 marks a draining member.
 func (d *decoder) capacity(m *strategy.Member) error {
 	if d.Null() {
 		return nil
@@ -100,7 +100,7 @@ func (d *decoder) uptime() (time.Duration, error) {
 	if most := math.MaxInt64 / float64(time.Second); !(x >= 0 && x < most) {
 		return 0, problem("%v is not within 0..%.0f", x, most)
 	}
-	// Exact, unless it is written with an exponent.
+	// ParseDuration avoids rounding errors, but does not accept exponents.
 	if exact, err := time.ParseDuration(string(d.Text[from:d.Pos]) + "s"); err == nil {
 		return exact, nil
 	}

@@ -191,7 +191,7 @@ func TestDecodeDepth(t *testing.T) {
 	}
 }
 
-// TestDecodeCases reads every group among the project's cases, and reads back what is written of it.
+// TestDecodeCases round-trips every group in the project's test cases.
 func TestDecodeCases(t *testing.T) {
 	for _, name := range []string{"java-assign", "optimum", "reported"} {
 		for i, line := range lines(t, name) {
@@ -199,7 +199,7 @@ func TestDecodeCases(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%s line %d: %v", name, i+1, err)
 			}
-			again(t, g)
+			roundTrip(t, g)
 		}
 	}
 }
@@ -225,12 +225,12 @@ func FuzzDecode(f *testing.F) {
 		if err := g.Check(); err != nil {
 			t.Fatalf("decoded what cannot be assigned: %v", err)
 		}
-		again(t, g)
+		roundTrip(t, g)
 	})
 }
 
-// again writes g and reads it back.
-func again(t *testing.T, g *strategy.Group) {
+// roundTrip writes g and reads it back.
+func roundTrip(t *testing.T, g *strategy.Group) {
 	t.Helper()
 	line := AppendGroup(nil, g)
 	if bytes.ContainsAny(line, "\r\n") {

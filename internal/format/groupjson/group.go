@@ -12,9 +12,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// AppendGroup appends the line for a group, without a newline, in the group's own order. [Decode] reads it back, unless the group
-// lists a topic or a member twice. The notation has no place for the group's name, generation and leader, for user data, and for the
-// capacity of a draining member.
+// AppendGroup appends a group in its own order, without a newline. [Decode] can
+// read the result, unless the group lists a topic or member twice. The format
+// omits the group's name, generation and leader, user data, and the capacity of
+// draining members.
 func AppendGroup(dst []byte, g *strategy.Group) []byte {
 	dst = append(dst, `{"topics":{`...)
 	racks, weights, leaders := false, false, false
@@ -41,26 +42,33 @@ func AppendGroup(dst []byte, g *strategy.Group) []byte {
 	}
 	dst = append(dst, ']')
 	if racks {
-		dst = appendFacts(append(dst, `,"racks":`...), g, func(t *strategy.Topic) [][]string { return t.Racks }, appendStrings)
+		dst = appendByTopic(append(dst, `,"racks":`...), g,
+			func(t *strategy.Topic) [][]string { return t.Racks }, appendStrings)
 	}
 	if weights {
-		dst = appendFacts(append(dst, `,"weights":`...), g, func(t *strategy.Topic) []float64 { return t.Weights }, appendFloat)
+		dst = appendByTopic(append(dst, `,"weights":`...), g,
+			func(t *strategy.Topic) []float64 { return t.Weights }, appendFloat)
 	}
 	if leaders {
-		dst = appendFacts(append(dst, `,"leader_racks":`...), g, func(t *strategy.Topic) []string { return t.LeaderRacks }, AppendString)
+		dst = appendByTopic(append(dst, `,"leader_racks":`...), g,
+			func(t *strategy.Topic) []string { return t.LeaderRacks }, AppendString)
 	}
 	if len(signals) > 0 {
 		dst = append(dst, `,"signals":{`...)
 		for i, name := range slices.Sorted(maps.Keys(signals)) {
-			dst = appendFacts(appendKey(dst, i, name), g, func(t *strategy.Topic) []float64 { return t.Signals[name] }, appendFloat)
+			dst = appendByTopic(appendKey(dst, i, name), g,
+				func(t *strategy.Topic) []float64 { return t.Signals[name] }, appendFloat)
 		}
 		dst = append(dst, '}')
 	}
 	return append(dst, '}')
 }
 
-// appendFacts appends an object of what is known of topics, a list for each topic of which something is.
-func appendFacts[T any](dst []byte, g *strategy.Group, of func(*strategy.Topic) []T, write func([]byte, T) []byte) []byte {
+// appendByTopic appends an object that maps each topic t to the list of(t). It
+// omits empty lists.
+func appendByTopic[T any](
+	dst []byte, g *strategy.Group, of func(*strategy.Topic) []T, write func([]byte, T) []byte,
+) []byte {
 	dst = append(dst, '{')
 	n := 0
 	for i := range g.Topics {
@@ -86,7 +94,7 @@ func appendMember(dst []byte, m *strategy.Member) []byte {
 	if len(m.Owned) > 0 {
 		dst = append(dst, `,"owned":`...)
 		dst = append(dst, '{')
-		for i, tp := range m.Owned { // in the order in which it was claimed
+		for i, tp := range m.Owned { // keep the member's order
 			dst = appendNumbers(appendKey(dst, i, tp.Topic), tp.Partitions)
 		}
 		dst = append(dst, '}')
@@ -133,7 +141,7 @@ func appendList[T any](dst []byte, list []T, write func([]byte, T) []byte) []byt
 
 func appendStrings(dst []byte, list []string) []byte { return appendList(dst, list, AppendString) }
 
-// appendSeconds appends a duration, which is not negative, as a number of seconds, exactly.
+// appendSeconds appends a non-negative duration in seconds, without rounding.
 func appendSeconds(dst []byte, d time.Duration) []byte {
 	dst = strconv.AppendInt(dst, int64(d/time.Second), 10)
 	if rest := d % time.Second; rest > 0 {
@@ -143,7 +151,7 @@ func appendSeconds(dst []byte, d time.Duration) []byte {
 }
 
 func appendFloat(dst []byte, f float64) []byte {
-	if math.IsNaN(f) || math.IsInf(f, 0) { // not in a group that passes its check
+	if math.IsNaN(f) || math.IsInf(f, 0) { // Group.Check rejects these
 		return append(dst, "null"...)
 	}
 	return strconv.AppendFloat(dst, f, 'g', -1, 64)

@@ -11,7 +11,7 @@ import (
 )
 
 var (
-	groupKeys  = append([]string{"topics", "members", "events", "assert"}, factKeys...) // with those of scenarios
+	groupKeys  = append([]string{"topics", "members", "events", "assert"}, topicFields...) // includes scenario fields
 	memberKeys = []string{
 		"id", "instance", "rack", "topics", "owned", "labels", "generation", "capacity", "uptime", "signals",
 	}
@@ -30,7 +30,7 @@ func Inspect(line []byte) (g *strategy.Group, warnings []string, err error) {
 	var previous []string
 	for i := range g.Members {
 		m := &g.Members[i]
-		if !slices.Equal(m.Topics, previous) { // most members subscribe alike
+		if !slices.Equal(m.Topics, previous) { // most members have the same subscription
 			for _, topic := range m.Topics {
 				d.checkTopic(m.ID, "subscribes to", topic)
 			}

@@ -29,7 +29,7 @@ func newReader(text []byte) (*jsonscan.Reader, error) {
 	return &jsonscan.Reader{Scanner: jsonscan.Scanner{Text: text}, Names: map[string]string{}, StrictUTF8: true}, nil
 }
 
-// optional is string with null for "".
+// optional reads a string, or "" for null.
 func (d *decoder) optional() (string, error) {
 	if d.Null() {
 		return "", nil
@@ -37,23 +37,21 @@ func (d *decoder) optional() (string, error) {
 	return d.ReadString()
 }
 
-// int reads a whole number that fits into 32 bits.
 func (d *decoder) int() (int32, error) {
 	token, err := d.Numeral("a whole number")
 	if err != nil {
 		return 0, err
 	}
 	if bytes.ContainsAny(token, ".eE") {
-		return 0, problem("expected a whole number without fraction or exponent, not %s", clipped(token))
+		return 0, problem("expected a whole number without fraction or exponent, not %s", truncate(token))
 	}
 	n, err := strconv.ParseInt(string(token), 10, 32)
 	if err != nil {
-		return 0, problem("%s is not within %d..%d", clipped(token), math.MinInt32, math.MaxInt32)
+		return 0, problem("%s is not within %d..%d", truncate(token), math.MinInt32, math.MaxInt32)
 	}
 	return int32(n), nil
 }
 
-// float reads a number.
 func (d *decoder) float() (float64, error) {
 	token, err := d.Numeral("a number")
 	if err != nil {
@@ -61,13 +59,13 @@ func (d *decoder) float() (float64, error) {
 	}
 	f, err := strconv.ParseFloat(string(token), 64)
 	if err != nil {
-		return 0, problem("%s is out of range for a number", clipped(token))
+		return 0, problem("%s is out of range for a number", truncate(token))
 	}
 	return f, nil
 }
 
-// clipped keeps errors short whatever the line has.
-func clipped(token []byte) string {
+// truncate shortens a token for an error message.
+func truncate(token []byte) string {
 	if len(token) > 40 {
 		return string(token[:40]) + "..."
 	}

@@ -32,9 +32,9 @@ var (
 	key   = regexp.MustCompile(`(?m)^[a-z_]+:(\s|$)`)
 )
 
-// Unfence returns the code of a text with one fenced Markdown block, in its
-// original lines. If there are YAML keys outside the block, only the fences go,
-// so that no setting is lost. It returns any other text unchanged.
+// Unfence extracts the code from a text with one fenced Markdown block, keeping
+// its line numbers. If there are YAML keys outside the block, it removes only
+// the fences, so that no setting is lost. It returns any other text unchanged.
 func Unfence(text []byte) []byte {
 	at := fence.FindAllIndex(text, 3)
 	if len(at) != 2 {
@@ -71,8 +71,8 @@ func UTF16(start []byte) binary.ByteOrder {
 // invisible characters inside quotes belong to a name, so they stay.
 type Cleaner struct {
 	previous rune
-	quote    rune // that opened the current string; 0 outside one
-	escaped  bool // by a backslash inside a string
+	quote    rune // opening quote of the current string; 0 outside strings
+	escaped  bool // the previous character began a backslash escape
 }
 
 // Append appends the cleaned src to dst; the text never grows. It also returns
@@ -99,7 +99,7 @@ func (c *Cleaner) Append(dst, src []byte, atEOF bool) (out []byte, used int) {
 		case c.quote == 0 && unicode.IsSpace(r):
 			dst, r = append(dst, ' '), ' '
 		case c.quote == 0 && unicode.Is(unicode.Cf, r) && c.previous < utf8.RuneSelf:
-			r = c.previous // after other characters it may join letters or emoji
+			r = c.previous // dropped only after ASCII; elsewhere it may join letters or emoji
 		default:
 			dst, c.escaped = append(dst, src[used:used+size]...), false
 		}

@@ -13,22 +13,28 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Anonymise writes the lines that a trace has about one group with every name replaced, each by the same one wherever it stands. Names of a kind keep
-// their order, so assignors that do not look into names answer as before. Free text (reasons, errors, specifications), unknown fields and a last
-// line that is cut off are dropped; times, counts and measurements stay. Errors are those of [Read], which names the trace as file, and of out.
+// Anonymise writes one group's trace lines with every name replaced by a
+// consistent pseudonym. Pseudonyms sort like the original names, so assignors
+// that depend only on the order give the same result.
+//
+// It keeps times, counts and measurements. It drops free text (reasons, errors,
+// specifications), unknown fields and a truncated last line. Errors come from
+// out or from [Read], to which file is passed.
 func Anonymise(out io.Writer, file string, text []byte, group string) error {
 	p := pseudonyms{}
-	if err := p.rewrite(file, text, group, func(*Rebalance) error { return nil }); err != nil { // to learn all names
+	// The first pass only collects the names.
+	if err := p.rewrite(file, text, group, func(*Rebalance) error { return nil }); err != nil {
 		return err
 	}
 	p.number()
 	return p.rewrite(file, text, group, NewWriter(out).Write)
 }
 
-// pseudonyms has, by the kind of a name, what stands for each. Until they are numbered each stands for itself.
+// pseudonyms maps a kind, such as "topic", and a name to its replacement. Each
+// name maps to itself until number is called.
 type pseudonyms map[string]map[string]string
 
-// public are names that say nothing about who uses them, and that mean something to readers.
+// public lists the built-in names, which reveal nothing private and are kept.
 var public = map[string][]string{
 	"assignor": {"load", "range", "roundrobin", "sticky", "uniform"},
 	"signal": {
@@ -37,7 +43,8 @@ var public = map[string][]string{
 		strategy.SignalLoadSpeed, strategy.SignalLoadPartitionSpeed, strategy.SignalLoadSlowdown,
 	},
 
-	// Other programs write traces too, and readers take any text in these fields.
+	// Other programs may write any text in these fields, so only known values
+	// are kept.
 	"source":   {SourceRecords, SourceLog},
 	"protocol": {ProtocolConsumer},
 	"mode":     {"eager", "cooperative"},
@@ -58,7 +65,7 @@ func (p pseudonyms) rewrite(file string, text []byte, group string, each func(*R
 	return nil
 }
 
-// number pads with zeros, so that the order of texts is that of numbers.
+// number assigns the pseudonyms. Zero padding preserves their sort order.
 func (p pseudonyms) number() {
 	for kind, names := range p {
 		width := len(strconv.Itoa(len(names)))
@@ -81,7 +88,8 @@ func (p pseudonyms) of(kind, name string) string {
 	return p[kind][name]
 }
 
-// line builds a line field by field, as those below do: what is added to the format stays out until somebody has decided about it here.
+// line returns an anonymised copy of r. It copies fields one by one, so that a
+// field added to the format cannot leak by default.
 func (p pseudonyms) line(r *Rebalance) *Rebalance {
 	c := &Rebalance{
 		Source: p.of("source", r.Source), Time: r.Time.UTC(), Group: p.of("group", r.Group), Generation: r.Generation, Assignor: p.assignor(r.Assignor),
@@ -108,7 +116,7 @@ func (p pseudonyms) line(r *Rebalance) *Rebalance {
 	return c
 }
 
-// assignor keeps the prefix that tells the protocol.
+// assignor keeps the prefix "cooperative-", which identifies the protocol.
 func (p pseudonyms) assignor(name string) string {
 	if rest, ok := strings.CutPrefix(name, "cooperative-"); ok {
 		return "cooperative-" + p.of("assignor", rest)

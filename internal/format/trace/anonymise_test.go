@@ -49,7 +49,8 @@ func TestAnonymise(t *testing.T) {
 	}
 }
 
-// Assignors go by the order of names: it stays, in whichever order they are met, and beyond nine.
+// Pseudonyms keep the sort order that assignors depend on, for any input order
+// and for more than nine names.
 func TestAnonymiseKeepsOrder(t *testing.T) {
 	var in, out bytes.Buffer
 	for _, name := range "lkjihgfedcbal" {
@@ -65,7 +66,7 @@ func TestAnonymiseKeepsOrder(t *testing.T) {
 	}
 }
 
-// Whichever text of a line is replaced, key or value: the line is refused, or the text does not come through.
+// A secret in any key or value is either removed or makes the line invalid.
 func TestAnonymiseAnyText(t *testing.T) {
 	parts := strings.Split(secret, `"`)
 	for i := 1; i < len(parts); i += 2 {

@@ -9,7 +9,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// rebalance reads the line.
 func (d *decoder) rebalance() (*Rebalance, error) {
 	r := &Rebalance{}
 	var seen jsonscan.KeySet
@@ -38,7 +37,7 @@ func (d *decoder) rebalance() (*Rebalance, error) {
 	return r, nil
 }
 
-// field returns what reads a field of a line.
+// field returns the function that decodes a top-level field into r.
 func (d *decoder) field(r *Rebalance, key string) (read func() error, known bool) {
 	switch key {
 	case "v":
@@ -99,7 +98,7 @@ func (d *decoder) field(r *Rebalance, key string) (read func() error, known bool
 	return nil, false
 }
 
-// set has a value read to where it belongs.
+// set returns a function that calls read and stores the result in *to.
 func set[T any](to *T, read func() (T, error)) func() error {
 	return func() (err error) {
 		*to, err = read()
@@ -139,7 +138,8 @@ func (d *decoder) failure() (f Failure, err error) {
 	return f, err
 }
 
-// asked reads a group. What is wrong in it is told by its path.
+// asked reads the assignor's input. Errors point to the start of the group and
+// give a path within it.
 func (d *decoder) asked() (*strategy.Group, error) {
 	at := d.Start()
 	if d.Null() {
@@ -153,7 +153,7 @@ func (d *decoder) asked() (*strategy.Group, error) {
 	return g, nil
 }
 
-// answer reads who got what.
+// answer reads the assignor's result.
 func (d *decoder) answer() (*strategy.Assignment, error) {
 	if d.Null() {
 		return nil, nil
@@ -185,7 +185,7 @@ func (d *decoder) answer() (*strategy.Assignment, error) {
 	return a, err
 }
 
-// partitions reads numbers by topic.
+// partitions reads an object from topic to partition numbers, and sorts it.
 func (d *decoder) partitions() (Partitions, error) {
 	var out Partitions
 	err := d.Object(pathStep, func(topic string) error {

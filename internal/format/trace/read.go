@@ -13,14 +13,14 @@ import (
 	"github.com/assignkit/assignkit/internal/format/jsonscan"
 )
 
-// maxLine is the longest line that is read.
+// maxLine is the maximum length of a line, in bytes.
 const maxLine = 64 << 20
 
-// An Error says where in a trace something is not as it should be.
+// An Error gives the position of a problem in a trace.
 type Error struct {
 	File   string
 	Line   int
-	Column int // a byte, from 1; 0 is the line as a whole
+	Column int // in bytes, from 1; 0 means the whole line
 	Err    error
 }
 
@@ -34,21 +34,23 @@ func (e *Error) Error() string {
 // Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Err }
 
-// The causes of an [Error] that a caller may want to tell from others.
+// Causes of an [Error] that callers can test for with errors.Is.
 var (
-	// ErrVersion is of a line of a version that is not known. Nothing else is made of it.
+	// ErrVersion means that a line has an unknown version and was not decoded.
 	ErrVersion = errors.New("unsupported trace version")
-	// ErrCut is of a last line that is not whole: its writer ended while it wrote, or is writing it now. All lines before it have been read.
+	// ErrCut means that the last line is truncated, because its writer died or
+	// is still writing. All earlier lines have been read.
 	ErrCut = errors.New("the last line is incomplete")
 )
 
-// Read returns the lines of a trace, one at a time; file is how errors name it. It ends with the first error, which is an [*Error].
-// Empty lines and lines of another kind are passed over. How much is read in all is for the caller to bound.
+// Read iterates over the lines of a trace; file names it in errors. It skips
+// empty lines and lines of other kinds, and stops at the first error, which is
+// an [*Error]. The caller must limit the total size of the input.
 func Read(file string, in io.Reader) iter.Seq2[*Rebalance, error] {
 	return func(yield func(*Rebalance, error) bool) {
 		lines := bufio.NewScanner(in)
 		lines.Buffer(nil, maxLine)
-		lines.Split(wholeLines)
+		lines.Split(scanLines)
 		number := 0
 		names := map[string]string{}
 		for lines.Scan() {
@@ -59,7 +61,7 @@ func Read(file string, in io.Reader) iter.Seq2[*Rebalance, error] {
 			}
 			r, err := read(text, names)
 			if err != nil && lines.Err() != nil && errors.Is(err, ErrCut) {
-				number-- // the line is not whole because the reader failed
+				number-- // report the I/O error that truncated the line
 				break
 			}
 			if err != nil {
@@ -81,8 +83,9 @@ func Read(file string, in io.Reader) iter.Seq2[*Rebalance, error] {
 	}
 }
 
-// wholeLines is bufio.ScanLines with the line's end, whose absence tells a line that is cut.
-func wholeLines(data []byte, atEOF bool) (advance int, token []byte, err error) {
+// scanLines is like bufio.ScanLines, but keeps the newline, so that a truncated
+// line can be detected.
+func scanLines(data []byte, atEOF bool) (advance int, token []byte, err error) {
 	if i := bytes.IndexByte(data, '\n'); i >= 0 {
 		return i + 1, data[:i+1], nil
 	}
@@ -92,7 +95,7 @@ func wholeLines(data []byte, atEOF bool) (advance int, token []byte, err error) 
 	return 0, nil, nil
 }
 
-// read reads one line. It returns nil for one to be passed over.
+// read decodes one line. It returns nil for a line that should be skipped.
 func read(text []byte, names map[string]string) (*Rebalance, *Error) {
 	text, ended := bytes.CutSuffix(text, []byte("\n"))
 	if len(bytes.TrimSpace(text)) == 0 || bytes.HasPrefix(text, []byte("```")) { // or a Markdown fence
@@ -101,7 +104,7 @@ func read(text []byte, names map[string]string) (*Rebalance, *Error) {
 	if !json.Valid(text) {
 		return nil, invalid(text, ended)
 	}
-	if version, is, err := head(text, names); err != nil || version != Version || is != kind {
+	if version, is, err := readHeader(text, names); err != nil || version != Version || is != kind {
 		if err == nil && version != Version {
 			err = &Error{Err: wrongVersion(version)}
 		}
@@ -115,7 +118,7 @@ func read(text []byte, names map[string]string) (*Rebalance, *Error) {
 	return r, nil
 }
 
-// invalid says where a line stops being JSON.
+// invalid returns the error for a line with invalid JSON syntax.
 func invalid(text []byte, ended bool) *Error {
 	var value json.RawMessage
 	err := json.Unmarshal(text, &value)
@@ -130,8 +133,9 @@ func invalid(text []byte, ended bool) *Error {
 	return &Error{Column: column, Err: fmt.Errorf("invalid trace line: %w", syntax)}
 }
 
-// head looks for the version and the kind, before anything else is made of a line: those of other versions may have any other field.
-func head(text []byte, names map[string]string) (version int32, is string, failed *Error) {
+// readHeader reads only a line's version and kind. They must be checked first,
+// because another version may define the other fields differently.
+func readHeader(text []byte, names map[string]string) (version int32, is string, failed *Error) {
 	d := newDecoder(text, names)
 	var found jsonscan.KeySet
 	err := d.Object(pathStep, func(key string) (err error) {
@@ -160,7 +164,7 @@ func head(text []byte, names map[string]string) (version int32, is string, faile
 	return version, is, failed
 }
 
-// wrongVersion says what to do about a line of another version. There is no older one.
+// wrongVersion returns an ErrVersion with advice for the user.
 func wrongVersion(version int32) error {
 	if version < Version {
 		return fmt.Errorf("%w %d; versions start at 1", ErrVersion, version)
@@ -169,10 +173,10 @@ func wrongVersion(version int32) error {
 		ErrVersion, version, Version)
 }
 
-// errFound ends a look at a line early.
+// errFound stops readHeader once it has both fields.
 var errFound = errors.New("found")
 
-// Is says whether text begins with a line of a trace. It reads nothing away.
+// Is reports whether the input starts with a trace line. It consumes nothing.
 func Is(in *bufio.Reader) bool {
 	start, _ := in.Peek(512)
 	return bytes.HasPrefix(bytes.TrimLeft(start, "\ufeff \t\r\n"), []byte("{")) && kindField.Match(start)

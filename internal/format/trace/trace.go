@@ -18,64 +18,65 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Version is that of the lines that are written. Readers take it, and lines that name none, and pass over fields that they do not know. It
-// goes up when a reader that does not know of a change would take a line for something else than it is.
+// Version is the format version that Writer writes. Read also accepts lines
+// without a version, and ignores unknown fields. Increase Version if an older
+// reader would misinterpret a change.
 const Version = 1
 
-// Sources of lines that no member has written: what a broker has stored or logged of a rebalance. Times within it are not known then, nor
-// are callbacks.
+// Sources of lines that are built from a broker's data. Such lines have no
+// durations or callbacks.
 const (
-	SourceRecords = "records" // of the topic __consumer_offsets
-	SourceLog     = "log"     // of a broker
+	SourceRecords = "records" // the topic __consumer_offsets
+	SourceLog     = "log"     // a broker's log
 )
 
 // ProtocolConsumer marks the lines of a group whose broker assigns (KIP-848). Such
 // a group has no leader, and a member may write several lines for one epoch.
 const ProtocolConsumer = "consumer"
 
-// kind is of lines about rebalances.
+// kind is the value of Rebalance.Kind.
 const kind = "rebalance"
 
-// A Rebalance is a line: what one member saw of one rebalance.
+// A Rebalance is one trace line: one member's view of one rebalance.
 type Rebalance struct {
 	Version int    `json:"v"` // set by Writer
 	Kind    string `json:"kind"`
-	Source  string `json:"source,omitempty"` // "" is the member's consumer
+	Source  string `json:"source,omitempty"` // "" if a member wrote the line
 
-	Time       time.Time `json:"time"` // of its beginning
+	Time       time.Time `json:"time"` // start of the rebalance
 	Group      string    `json:"group"`
 	Generation int32     `json:"generation"`
-	Assignor   string    `json:"assignor"`           // the name on the wire
+	Assignor   string    `json:"assignor"`           // protocol name sent to the coordinator
 	Mode       string    `json:"mode,omitempty"`     // eager or cooperative, "" if it is not known
 	Protocol   string    `json:"protocol,omitempty"` // [ProtocolConsumer], or "" for classic or unknown
-	Reason     string    `json:"reason"`             // as far as the member knew
-	Member     string    `json:"member"`             // who wrote the line, "" if no member did
+	Reason     string    `json:"reason"`             // the cause, as far as the member knew
+	Member     string    `json:"member"`             // the line's writer, or "" for other sources
 	Instance   string    `json:"instance,omitempty"`
-	Leader     bool      `json:"leader"`              // the member's assignor decided
-	LeaderID   string    `json:"leader_id,omitempty"` // whose did, "" if it is not known
+	Leader     bool      `json:"leader"`              // this member ran the assignor
+	LeaderID   string    `json:"leader_id,omitempty"` // "" if unknown
 
 	JoinedMS float64 `json:"joined_ms,omitempty"` // until the assignment was received; 0 if it is not known
-	TookMS   float64 `json:"took_ms,omitempty"`   // until the callbacks had returned, likewise
+	TookMS   float64 `json:"took_ms,omitempty"`   // until the callbacks returned; 0 if unknown
 
 	Assigned  Partitions `json:"assigned"`
 	Added     Partitions `json:"added"`
 	Removed   Partitions `json:"removed"` // revoked and lost
 	Kept      Partitions `json:"kept"`    // set by Writer: assigned and not added
-	Lost      Partitions `json:"lost"`    // set by Writer: those of the callbacks of that name
+	Lost      Partitions `json:"lost"`    // set by Writer from the "lost" callbacks
 	Callbacks []Callback `json:"callbacks,omitempty"`
 
-	// Of the leader and of other sources only.
-	Spec     string    `json:"strategy,omitempty"` // what decided, as it was specified, or its name; "" if the name on the wire says it
+	// The remaining fields are set only by the leader and by broker sources.
+	Spec     string    `json:"strategy,omitempty"` // the assignor's specification or name; "" if same as Assignor
 	AssignMS float64   `json:"assign_ms,omitempty"`
 	Failures []Failure `json:"failures,omitempty"`
 
-	// Asked is the group as the leader's assignor was asked, without user data; nil in a line of another member. Answer is what
-	// it said; nil if it failed.
+	// Asked is the assignor's input, without user data, or nil in a follower's
+	// line. Answer is the assignor's result, or nil if it failed.
 	Asked  *strategy.Group      `json:"-"`
 	Answer *strategy.Assignment `json:"-"`
 }
 
-// A Callback is one call of the application.
+// A Callback records one call of an application's rebalance callback.
 type Callback struct {
 	Callback   string     `json:"callback"` // assign, revoke, lost
 	Partitions Partitions `json:"partitions"`
@@ -83,25 +84,27 @@ type Callback struct {
 	Error      string     `json:"error,omitempty"`
 }
 
-// A Failure is an assignor whose answer was not used, see [strategy.Failure].
+// A Failure records an assignor whose result was not used; see
+// [strategy.Failure].
 type Failure struct {
 	Assignor string `json:"assignor"`
 	Cause    string `json:"cause"`
 	Error    string `json:"error,omitempty"`
 }
 
-// Milliseconds is a time as lines have it.
+// Milliseconds converts a duration to the unit used in traces.
 func Milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
-// SetPlan records what the leader's assignor was asked and what it answered, which must not change until the line is written.
+// SetPlan records the assignor's input and result. Neither may be modified
+// until the line is written.
 func (r *Rebalance) SetPlan(g *strategy.Group, a *strategy.Assignment, took time.Duration) {
 	r.Asked, r.Answer, r.AssignMS = g, a, Milliseconds(took)
 }
 
-// ErrNotLeader is of a line that does not have the group, as another member's assignor was asked.
+// ErrNotLeader means that a line has no group, because a follower wrote it.
 var ErrNotLeader = errors.New("only the leader's trace line contains the group")
 
-// Strategy returns the group as it was when the leader's assignor was asked, or [ErrNotLeader].
+// Strategy returns the assignor's input, or [ErrNotLeader].
 func (r *Rebalance) Strategy() (*strategy.Group, error) {
 	if r.Asked == nil {
 		return nil, ErrNotLeader
@@ -109,7 +112,7 @@ func (r *Rebalance) Strategy() (*strategy.Group, error) {
 	return r.Asked, nil
 }
 
-// kept returns what is assigned and has not been added.
+// kept returns the partitions in Assigned that are not in Added.
 func (r *Rebalance) kept() Partitions {
 	type partition = strategy.TopicPartition
 	added := map[partition]bool{}
@@ -120,7 +123,9 @@ func (r *Rebalance) kept() Partitions {
 	}
 	var kept Partitions
 	for _, tp := range r.Assigned {
-		numbers := slices.DeleteFunc(slices.Clone(tp.Partitions), func(p int32) bool { return added[partition{Topic: tp.Topic, Partition: p}] })
+		numbers := slices.DeleteFunc(slices.Clone(tp.Partitions), func(p int32) bool {
+			return added[partition{Topic: tp.Topic, Partition: p}]
+		})
 		if len(numbers) > 0 {
 			kept = append(kept, strategy.TopicPartitions{Topic: tp.Topic, Partitions: numbers})
 		}
@@ -128,7 +133,7 @@ func (r *Rebalance) kept() Partitions {
 	return kept
 }
 
-// lost returns what callbacks were told is lost.
+// lost returns the partitions passed to "lost" callbacks.
 func (r *Rebalance) lost() Partitions {
 	var lost Partitions
 	for i := range r.Callbacks {

@@ -22,7 +22,8 @@ import (
 
 const recorded = "testdata/rebalances.jsonl"
 
-// history is what two members write of three generations: a alone, b joins, and the follow-up round in which it gets its partitions.
+// history returns a trace of three generations: a is alone, b joins, and b gets
+// its partitions in the follow-up round.
 func history(t *testing.T) []*trace.Rebalance {
 	assignor := strategy.Cooperative(sticky.Assignor{})
 	began := time.Date(2026, 1, 2, 3, 4, 5, 600, time.UTC)
@@ -57,7 +58,7 @@ func history(t *testing.T) []*trace.Rebalance {
 			case i == 1 && k == 0:
 				r.Removed = trace.Partitions{{Topic: "orders", Partitions: []int32{1, 2, 3}}}
 				r.Callbacks = []trace.Callback{{Callback: "revoke", Partitions: r.Removed, MS: 1}}
-			case i == 2 && k == 0: // it has lost all it had, and gets it again
+			case i == 2 && k == 0: // the member loses and regains all its partitions
 				r.Added, r.Removed = r.Assigned, owned[m.ID]
 				r.Callbacks = []trace.Callback{
 					{Callback: "lost", Partitions: r.Removed, MS: 1.25, Error: "no time"},
@@ -100,7 +101,7 @@ func read(text []byte) (lines []*trace.Rebalance, err error) {
 	return lines, nil
 }
 
-// TestGolden has the format stay what it is: other programs read it.
+// TestGolden pins the format, because other programs read it.
 func TestGolden(t *testing.T) {
 	golden.Check(t, recorded, write(t, history(t)))
 }
@@ -202,7 +203,7 @@ func TestReadPassesOver(t *testing.T) {
 	}
 }
 
-// TestReadWithoutVersion takes a line that names no version for one of the first.
+// A line without a version is read as version 1.
 func TestReadWithoutVersion(t *testing.T) {
 	lines, err := read([]byte(`{"kind":"rebalance","source":"log","time":"2026-01-02T03:04:05Z","group":"g","generation":4,"member":""}` + "\n"))
 	if err != nil || len(lines) != 1 || lines[0].Group != "g" || lines[0].Source != trace.SourceLog {
@@ -213,7 +214,7 @@ func TestReadWithoutVersion(t *testing.T) {
 	}
 }
 
-// TestCut has the last line end anywhere, as that of a writer that was killed.
+// TestCut truncates the last line at every byte, as if the writer were killed.
 func TestCut(t *testing.T) {
 	text := write(t, history(t)[:2])
 	second := bytes.IndexByte(text, '\n') + 1
@@ -315,7 +316,7 @@ func TestWriterFails(t *testing.T) {
 	}
 }
 
-// FuzzRead has what is read mean the same once it is written.
+// FuzzRead checks that accepted lines survive a round trip.
 func FuzzRead(f *testing.F) {
 	text, err := os.ReadFile(recorded)
 	if err != nil {

@@ -41,7 +41,8 @@ func pathStep(key string) string {
 	return key
 }
 
-// skip ignores a value. It returns an error to fit beside the other readers.
+// skip ignores a value. It returns nil, so that callbacks can return its
+// result.
 func (d *decoder) skip() error {
 	d.Skip()
 	return nil

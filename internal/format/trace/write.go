@@ -16,11 +16,13 @@ type Writer struct {
 	out io.Writer
 }
 
-// NewWriter returns a Writer that gives each line to out in one call. Several processes may append to one file that each has opened with
-// O_APPEND: their lines mix, and stay whole.
+// NewWriter returns a Writer that writes each line to out in a single call.
+// Several processes can therefore share a file opened with O_APPEND.
 func NewWriter(out io.Writer) *Writer { return &Writer{out: out} }
 
-// Write writes a line. It sets what is Writer's to set, and keeps nothing of r. The error is that of out, or of a time beyond the year 9999.
+// Write sets r's Version, Kind, Kept and Lost, and writes r as one line. It
+// does not retain r. It fails if out fails or if r cannot be encoded, as with a
+// time after the year 9999.
 func (w *Writer) Write(r *Rebalance) error {
 	r.Version, r.Kind, r.Kept, r.Lost = Version, kind, r.kept(), r.lost()
 	text, err := encode(r)
@@ -35,7 +37,7 @@ func (w *Writer) Write(r *Rebalance) error {
 	return nil
 }
 
-// line is a Rebalance with its group and answer, as they are written.
+// line adds the encoded group and assignment to a Rebalance.
 type line struct {
 	*Rebalance
 
@@ -54,7 +56,7 @@ func encode(r *Rebalance) ([]byte, error) {
 	return json.Marshal(l)
 }
 
-// Partitions are numbers by topic.
+// Partitions lists partition numbers by topic.
 type Partitions []strategy.TopicPartitions
 
 // MarshalJSON writes an object of topics, sorted.

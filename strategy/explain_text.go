@@ -6,56 +6,57 @@ import (
 	"strings"
 )
 
-// name is how sentences call the partition: "orders-7".
+// name returns the partition's display name, such as "orders-7".
 func (e *Explanation) name() string { return nameOf(TopicPartition{e.Topic, e.Partition}) }
 
 func nameOf(p TopicPartition) string { return p.Topic + "-" + strconv.Itoa(int(p.Partition)) }
 
-// say puts into words what was decided, and what each member is to the partition.
-func (e *Explanation) say(d *derivation) {
+// setSentences sets e.Why and each candidate's Says.
+func (e *Explanation) setSentences(d *derivation) {
 	e.Why = e.sentence(d)
 	for m := range e.Members {
-		e.Members[m].Says = e.about(&e.Members[m])
+		e.Members[m].Says = e.candidateSentence(&e.Members[m])
 	}
 }
 
-// sentence is why the partition is where it is.
+// sentence returns the text of e.Why.
 func (e *Explanation) sentence(d *derivation) string {
 	if d.holder < 0 {
-		return e.lacking()
+		return e.unassignedSentence()
 	}
 	name, holder, before := e.name(), e.Members[d.holder].Member, d.table.Owner(d.number)
 	switch {
 	case before == d.holder:
-		return fmt.Sprintf("%s keeps %s%s.", holder, name, e.because(d))
+		return fmt.Sprintf("%s keeps %s%s.", holder, name, e.reasonClause(d))
 	case d.table.Keeper(d.number) >= 0:
 		from := &e.Members[before]
 		if from.Barred != "" {
-			return fmt.Sprintf("%s moves from %s, which %s, to %s.", name, from.Member, e.barrier(from.Barred), holder)
+			return fmt.Sprintf("%s moves from %s, which %s, to %s.",
+				name, from.Member, e.barredClause(from.Barred), holder)
 		}
-		return fmt.Sprintf("%s moves from %s to %s%s.", name, from.Member, holder, e.relief(d))
+		return fmt.Sprintf("%s moves from %s to %s%s.", name, from.Member, holder, e.moveClause(d))
 	case before >= 0:
 		return fmt.Sprintf("%s no longer subscribes to %s, so %s gets %s%s.",
-			e.Members[before].Member, e.Topic, holder, name, e.because(d))
+			e.Members[before].Member, e.Topic, holder, name, e.reasonClause(d))
 	case before == Disputed:
-		return fmt.Sprintf("%s gets %s, which two members claimed%s.", holder, name, e.because(d))
+		return fmt.Sprintf("%s gets %s, which two members claimed%s.", holder, name, e.reasonClause(d))
 	}
-	return fmt.Sprintf("%s gets %s, which had no owner%s.", holder, name, e.because(d))
+	return fmt.Sprintf("%s gets %s, which had no owner%s.", holder, name, e.reasonClause(d))
 }
 
-// because compares the holder with its alternatives.
-func (e *Explanation) because(d *derivation) string {
+// reasonClause compares the holder with the best alternative member.
+func (e *Explanation) reasonClause(d *derivation) string {
 	holder := &e.Members[d.holder]
-	if d.others < 0 {
-		return ": no other member can take it" + e.tally(holder.Member)
+	if d.alternative < 0 {
+		return ": no other member can take it" + e.barredSummary(holder.Member)
 	}
-	other := &e.Members[d.others]
+	other := &e.Members[d.alternative]
 	switch e.Decided {
 	case ObjectiveBalance:
 		return fmt.Sprintf(": giving it to any other eligible member would make loads less even. "+
 			"In the best alternative, %s would have %s and %s would have %s",
-			other.Member, e.amount(other.LoadThen, other.Capacity),
-			holder.Member, e.amount(holder.LoadThen, holder.Capacity))
+			other.Member, e.formatLoad(other.LoadThen, other.Capacity),
+			holder.Member, e.formatLoad(holder.LoadThen, holder.Capacity))
 	case ObjectiveMovement:
 		return fmt.Sprintf(": moving it to %s would not make loads more even", other.Member)
 	case ObjectivePreference:
@@ -76,23 +77,23 @@ func (e *Explanation) because(d *derivation) string {
 	return fmt.Sprintf(", though %s would be equally good", other.Member)
 }
 
-// relief compares the owner before with the holder.
-func (e *Explanation) relief(d *derivation) string {
-	from, to := &e.Members[d.others], &e.Members[d.holder]
+// moveClause describes how the move from the previous owner affects balance.
+func (e *Explanation) moveClause(d *derivation) string {
+	from, to := &e.Members[d.alternative], &e.Members[d.holder]
 	switch from.Effect {
 	case EffectWorse:
 		return fmt.Sprintf(" to even out loads. Without the move, %s would have %s instead of %s, "+
 			"and %s would have %s instead of %s",
-			from.Member, e.amount(from.LoadThen, from.Capacity), figure(from.Load),
-			to.Member, e.amount(to.LoadThen, to.Capacity), figure(to.Load))
+			from.Member, e.formatLoad(from.LoadThen, from.Capacity), formatNumber(from.Load),
+			to.Member, e.formatLoad(to.LoadThen, to.Capacity), formatNumber(to.Load))
 	case EffectBetter:
 		return ", though loads would be more even if it had stayed"
 	}
 	return ", though loads would be equally even if it had stayed"
 }
 
-// lacking is why nobody has the partition.
-func (e *Explanation) lacking() string {
+// unassignedSentence says why no member gets the partition.
+func (e *Explanation) unassignedSentence() string {
 	name := e.name()
 	switch e.Decided {
 	case ObjectiveSubscription:
@@ -112,14 +113,14 @@ func (e *Explanation) lacking() string {
 	return fmt.Sprintf("%s is unassigned, and %s gives no reason.", name, e.Assignor)
 }
 
-// about is what a member is to the partition.
-func (e *Explanation) about(c *Candidate) string {
+// candidateSentence says why a member does or does not get the partition.
+func (e *Explanation) candidateSentence(c *Candidate) string {
 	holder := e.Holder()
 	switch {
 	case holder != nil && holder.Member == c.Member:
 		return e.Why
 	case c.Barred != "":
-		return fmt.Sprintf("%s cannot take %s: it %s.", c.Member, e.name(), e.barrier(c.Barred))
+		return fmt.Sprintf("%s cannot take %s: it %s.", c.Member, e.name(), e.barredClause(c.Barred))
 	case holder == nil:
 		return fmt.Sprintf("%s subscribes to %s but does not get %s.", c.Member, e.Topic, e.name())
 	}
@@ -131,12 +132,12 @@ func (e *Explanation) about(c *Candidate) string {
 		result = "more even"
 	}
 	return fmt.Sprintf("If %s took %s, it would have %s instead of %s, and %s would have %s instead of %s. "+
-		"Loads would be %s.", c.Member, e.name(), e.amount(c.LoadThen, c.Capacity), figure(c.Load),
-		holder.Member, e.amount(holder.LoadThen, holder.Capacity), figure(holder.Load), result)
+		"Loads would be %s.", c.Member, e.name(), e.formatLoad(c.LoadThen, c.Capacity), formatNumber(c.Load),
+		holder.Member, e.formatLoad(holder.LoadThen, holder.Capacity), formatNumber(holder.Load), result)
 }
 
-// barrier is why a member may not have the partition, to stand behind "it" or "which".
-func (e *Explanation) barrier(o Objective) string {
+// barredClause says why a member is ineligible. It follows "it" or "which".
+func (e *Explanation) barredClause(o Objective) string {
 	switch o {
 	case ObjectiveSubscription:
 		return "does not subscribe to " + e.Topic
@@ -152,8 +153,8 @@ func (e *Explanation) barrier(o Objective) string {
 	return "is excluded (" + string(o) + ")"
 }
 
-// tally counts why members other than the holder may not have the partition.
-func (e *Explanation) tally(holder string) string {
+// barredSummary counts the ineligible members by reason, except the holder.
+func (e *Explanation) barredSummary(holder string) string {
 	count := map[Objective]int{}
 	for m := range e.Members {
 		if c := &e.Members[m]; c.Member != holder && c.Barred != "" {
@@ -186,9 +187,10 @@ func (e *Explanation) tally(holder string) string {
 	return " (" + strings.Join(parts, ", ") + ")"
 }
 
-// amount is a load in words.
-func (e *Explanation) amount(load, capacity float64) string {
-	text := figure(load)
+// formatLoad formats a load with its unit. It adds the capacity if any member
+// has a non-default one.
+func (e *Explanation) formatLoad(load, capacity float64) string {
+	text := formatNumber(load)
 	switch {
 	case e.Loads != "partitions":
 		text = "weight " + text
@@ -199,18 +201,19 @@ func (e *Explanation) amount(load, capacity float64) string {
 	}
 	for m := range e.Members {
 		if c := e.Members[m].Capacity; c > 0 && c != 1 && capacity > 0 {
-			return text + " at capacity " + figure(capacity)
+			return text + " at capacity " + formatNumber(capacity)
 		}
 	}
 	return text
 }
 
-// figure prints a number as briefly as two decimals allow.
-func figure(x float64) string {
+// formatNumber rounds to two decimals and drops trailing zeros.
+func formatNumber(x float64) string {
 	return strings.TrimSuffix(strings.TrimRight(strconv.FormatFloat(x, 'f', 2, 64), "0"), ".")
 }
 
-// promise notes that a promise decided: kept is who the partition counts as owned by, as it was promised to it.
+// promise rewrites the explanation if an earlier round's promise decided the
+// placement. kept is the member that the wrapped assignor saw as the owner.
 func (e *Explanation) promise(kept string) {
 	if holder := e.Holder(); holder != nil && holder.Member == kept && kept != e.Before {
 		e.Decided = ObjectivePromise
@@ -219,8 +222,9 @@ func (e *Explanation) promise(kept string) {
 	}
 }
 
-// sayWithheld adds for what the partition waits.
-func (e *Explanation) sayWithheld() {
+// describeWithheld appends the reason why the partition waits for another
+// round.
+func (e *Explanation) describeWithheld() {
 	holder := e.Holder()
 	if e.Fate != FateWithheld || holder == nil {
 		return

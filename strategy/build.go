@@ -19,7 +19,7 @@ func (t *Table) Assignment(owner []int32) Assignment {
 	a := Assignment{Members: make(map[string][]TopicPartitions, len(members))}
 	for m := range members {
 		list, d := members[m].Owned, &drafts[m]
-		if d.anew {
+		if d.rebuild {
 			if written := lists.next(d); len(written) > 0 || len(list) > 0 {
 				list = written
 			}
@@ -31,18 +31,22 @@ func (t *Table) Assignment(owner []int32) Assignment {
 	return a
 }
 
-// A draft is what an answer does to one member, and how far its list is written.
+// A draft tracks one member's partition list while Table.Assignment builds it.
+// An unchanged list is reused, a slightly changed one goes to the patcher, and
+// any other is rebuilt by the listWriter.
 type draft struct {
 	gains, losses int32
-	anew          bool // its list is written from scratch; otherwise its claim is patched
+	rebuild       bool // write the list from scratch instead of patching Owned
 
-	change        int32 // if it is patched: the next one to enter among all members' changes
-	entry, number int32 // otherwise: the next ones to write,
-	topic         int32 // that of its last entry, or NoOwner,
-	from          int32 // and where the numbers of that one begin
+	change        int32 // next free index in patcher.changes
+	entry, number int32 // next free indexes in listWriter.entries and numbers
+	topic         int32 // topic of the last entry written, or NoOwner
+	from          int32 // start of that entry in listWriter.numbers
 }
 
-// draft finds what owner changes for each member. Where little changes it lists those partition numbers, and tidy claims are to be patched.
+// draft compares owner with the current owners and decides how to build each
+// list. If at most a quarter of the partitions change owner, it also returns
+// their numbers. Only then are lists patched, and only tidy ones (see Tidy).
 func (t *Table) draft(owner []int32) (drafts []draft, changed []int32) {
 	drafts = make([]draft, len(t.tidy))
 	most := len(owner) / 4
@@ -52,7 +56,7 @@ func (t *Table) draft(owner []int32) (drafts []draft, changed []int32) {
 	few := len(changed) <= most
 	for m := range drafts {
 		d := &drafts[m]
-		d.anew = !t.claimed || !t.tidy[m] || !few && d.gains+d.losses > 0
+		d.rebuild = !t.claimed || !t.tidy[m] || !few && d.gains+d.losses > 0
 	}
 	if !few {
 		return drafts, nil
@@ -60,15 +64,16 @@ func (t *Table) draft(owner []int32) (drafts []draft, changed []int32) {
 	return drafts, changed
 }
 
-// countChanges counts gains and losses, and returns the numbers of the first partitions whose owner changes, no more than most.
+// countChanges counts each member's gains and losses. It returns the numbers of
+// the partitions that change owner, truncated to the limit most.
 func countChanges(drafts []draft, was, now []int32, most int) (changed []int32) {
-	const block = 32 // compared at once: arrays are compared as memory, slices number by number
+	const block = 32 // arrays compare as raw memory, which is faster than slices
 	for from := 0; from < len(now); from += block {
 		to := min(from+block, len(now))
 		if to-from == block && *(*[block]int32)(now[from:]) == *(*[block]int32)(was[from:]) {
 			continue
 		}
-		for x := differing(was[from:to], now[from:to]); x != 0; x &= x - 1 {
+		for x := diffMask(was[from:to], now[from:to]); x != 0; x &= x - 1 {
 			i := from + bits.TrailingZeros32(x)
 			if m := was[i]; m >= 0 {
 				drafts[m].losses++
@@ -79,7 +84,7 @@ func countChanges(drafts []draft, was, now []int32, most int) (changed []int32) 
 			if len(changed) == most {
 				continue
 			}
-			if len(changed) == cap(changed) { // as many more as there will be at this rate
+			if len(changed) == cap(changed) { // extrapolate from the changes so far
 				changed = slices.Grow(changed, min(most-len(changed), block+len(changed)*(len(now)/to)))
 			}
 			changed = append(changed, int32(i))
@@ -88,8 +93,9 @@ func countChanges(drafts []draft, was, now []int32, most int) (changed []int32) 
 	return changed
 }
 
-// differing has a bit for each of up to 32 places in which two lists differ. Which those are cannot be foreseen, so there is no branch on it.
-func differing(a, b []int32) (places uint32) {
+// diffMask sets bit i if a[i] != b[i], for up to 32 entries. It avoids a
+// branch, which the CPU could not predict.
+func diffMask(a, b []int32) (places uint32) {
 	b = b[:len(a)]
 	for i := len(a) - 1; i >= 0; i-- {
 		places = places<<1 | uint32(-int64(uint32(a[i]^b[i]))>>63)&1
@@ -97,8 +103,9 @@ func differing(a, b []int32) (places uint32) {
 	return places
 }
 
-// eachOf calls f for every partition of the group in a list. What else the list may contain is passed over.
-func (t *Table) eachOf(list []TopicPartitions, f func(i int32)) {
+// eachPartition calls f with the number of each partition in list. It skips
+// partitions that the group does not have.
+func (t *Table) eachPartition(list []TopicPartitions, f func(i int32)) {
 	at, step := int32(NoOwner), int32(1)
 	for k := range list {
 		n := t.names.guess(at+step, list[k].Topic)
@@ -122,7 +129,7 @@ func (t *Table) eachOf(list []TopicPartitions, f func(i int32)) {
 func (t *Table) Owners(a *Assignment) []int32 {
 	owner := t.Unowned()
 	for m := range t.Group.Members {
-		t.eachOf(a.Members[t.Group.Members[m].ID], func(i int32) { owner[i] = int32(m) })
+		t.eachPartition(a.Members[t.Group.Members[m].ID], func(i int32) { owner[i] = int32(m) })
 	}
 	return owner
 }
