@@ -137,6 +137,9 @@ func TestStaticRestartWithoutChecksum(t *testing.T) {
 		"capacity":       {Config{Conversion: protocol.ConversionAllowed, Capacity: 2}, listed + null, true},
 		"own assignors":  {Config{Conversion: protocol.ConversionAllowed, OwnAssignors: true}, listed + null, true},
 		"refuses now":    {Config{Conversion: protocol.ConversionRefused}, listed + null, true},
+
+		// Sarama runs the policy, but may know no instance ids.
+		"Sarama leads": {Config{OwnAssignors: true, Capacity: 2}, "\x00\x00\x00\x00\x00\x00" + null, true},
 	} {
 		test.cfg.InstanceID = "i"
 		r := newRig(t, test.cfg)

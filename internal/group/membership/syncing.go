@@ -108,8 +108,11 @@ func (m *Machine) mayHaveChanged(a *protocol.Assignment, encoded []byte) bool {
 	if slices.ContainsFunc(m.cfg.Offers, func(o Offer) bool { return o.Raw && o.Name == m.protocol }) {
 		return false // raw user data carries no checksum
 	}
+	u, _, err := protocol.DecodeUserData(a.UserData)
+	if (err != nil || u.Heard == 0) && m.cfg.OwnAssignors && (len(m.cfg.Labels) > 0 || m.cfg.Capacity > 1) {
+		return true // a Sarama leader runs the policy, but may send no checksum
+	}
 	if len(a.UserData) > 0 {
-		u, _, err := protocol.DecodeUserData(a.UserData)
 		return err == nil && (u.Heard != 0 && u.Heard != protocol.Checksum(m.topics, m.cfg.Rack, m.described()) ||
 			u.Conversion != 0 && u.Conversion != cmp.Or(m.cfg.Conversion, protocol.ConversionUnstated))
 	}
