@@ -122,6 +122,7 @@ linters:
           list-mode: lax
           files:
             - "${config-path}/internal/balance/**"
+            - "${config-path}/internal/eventqueue/**"
             - "${config-path}/internal/expression/**"
             - "${config-path}/internal/lazy/**"
             - "${config-path}/internal/suggest/**"

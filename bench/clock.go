@@ -1,11 +1,11 @@
 package bench
 
 import (
-	"cmp"
-	"container/heap"
+	"math"
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/eventqueue"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -17,8 +17,7 @@ const window = 3 * time.Second
 // A clock is virtual time in which members come and go. Whatever happens within a window becomes one event of a scenario.
 type clock struct {
 	now   time.Duration
-	queue alarms
-	count int // of alarms so far: those of one time ring in the order in which they were set
+	queue eventqueue.Queue
 
 	since   time.Duration // when the first of pending happened
 	pending simulation.Change
@@ -29,44 +28,17 @@ type clock struct {
 	at     []time.Duration
 }
 
-// alarm is something that is to happen.
-type alarm struct {
-	at     time.Duration
-	number int
-	ring   func()
-}
+func (c *clock) after(d time.Duration, do func()) { c.queue.Push(c.now+max(0, d), do) }
 
-type alarms []alarm
-
-func (a alarms) Len() int      { return len(a) }
-func (a alarms) Swap(i, j int) { a[i], a[j] = a[j], a[i] }
-func (a *alarms) Push(x any)   { *a = append(*a, x.(alarm)) }
-func (a alarms) Less(i, j int) bool {
-	return cmp.Or(cmp.Compare(a[i].at, a[j].at), cmp.Compare(a[i].number, a[j].number)) < 0
-}
-
-func (a *alarms) Pop() any {
-	last := len(*a) - 1
-	x := (*a)[last]
-	*a = (*a)[:last]
-	return x
-}
-
-// after has something happen when so much time has passed.
-func (c *clock) after(d time.Duration, ring func()) {
-	c.count++
-	heap.Push(&c.queue, alarm{c.now + max(0, d), c.count, ring})
-}
-
-// run lets time pass until nothing is left to happen.
+// run advances the time until the queue is empty.
 func (c *clock) run() {
-	for len(c.queue) > 0 {
-		next := heap.Pop(&c.queue).(alarm)
-		if c.open && next.at > c.since+window {
+	for c.queue.Due(math.MaxInt64) {
+		at, do := c.queue.Pop()
+		if c.open && at > c.since+window {
 			c.flush()
 		}
-		c.now = next.at
-		next.ring()
+		c.now = at
+		do()
 	}
 	c.flush()
 }

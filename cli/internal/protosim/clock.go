@@ -1,55 +1,29 @@
 package protosim
 
 import (
-	"container/heap"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/eventqueue"
 )
 
-// A clock is virtual time and what will happen in it. What is due at one moment happens in the order in which it was asked for.
+// A clock holds the virtual time and the scheduled events.
 type clock struct {
 	now    time.Duration
-	seq    int
-	events queue
+	events eventqueue.Queue
 }
 
-type event struct {
-	at  time.Duration
-	seq int
-	do  func()
-}
+// at schedules do for time t, or for now if t has passed.
+func (c *clock) at(t time.Duration, do func()) { c.events.Push(max(t, c.now), do) }
 
-// at has something happen at a time, or as soon as possible if that has gone by.
-func (c *clock) at(t time.Duration, do func()) {
-	c.seq++
-	heap.Push(&c.events, event{at: max(t, c.now), seq: c.seq, do: do})
-}
-
-// after has something happen in a while.
 func (c *clock) after(d time.Duration, do func()) { c.at(c.now+d, do) }
 
-// next lets the next thing happen, if there is one that is due by a time.
+// next runs the first event. It returns false if none is due by until.
 func (c *clock) next(until time.Duration) bool {
-	if len(c.events) == 0 || c.events[0].at > until {
+	if !c.events.Due(until) {
 		return false
 	}
-	e := heap.Pop(&c.events).(event)
-	c.now = e.at
-	e.do()
+	at, do := c.events.Pop()
+	c.now = at
+	do()
 	return true
-}
-
-type queue []event
-
-func (q queue) Len() int { return len(q) }
-func (q queue) Less(i, k int) bool {
-	return q[i].at < q[k].at || q[i].at == q[k].at && q[i].seq < q[k].seq
-}
-func (q queue) Swap(i, k int) { q[i], q[k] = q[k], q[i] }
-func (q *queue) Push(x any)   { *q = append(*q, x.(event)) }
-func (q *queue) Pop() any {
-	last := len(*q) - 1
-	e := (*q)[last]
-	(*q)[last] = event{}
-	*q = (*q)[:last]
-	return e
 }

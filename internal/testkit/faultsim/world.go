@@ -1,12 +1,12 @@
 package faultsim
 
 import (
-	"container/heap"
 	"fmt"
 	"math/rand/v2"
 	"strings"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/eventqueue"
 	"github.com/assignkit/assignkit/internal/group/coordinator"
 )
 
@@ -32,8 +32,7 @@ type World struct {
 	opts    Options
 	now     time.Duration
 	rng     *rand.Rand
-	events  eventHeap
-	seq     int
+	events  eventqueue.Queue
 	steps   int
 	topics  map[string]topic
 	made    int // topics
@@ -89,43 +88,18 @@ func NewWorld(opts Options) *World {
 	return w
 }
 
-// An event is something that will happen.
-type event struct {
-	at  time.Duration
-	seq int
-	do  func()
-}
-
-type eventHeap []event
-
-func (h eventHeap) Len() int { return len(h) }
-func (h eventHeap) Less(i, k int) bool {
-	return h[i].at < h[k].at || h[i].at == h[k].at && h[i].seq < h[k].seq
-}
-func (h eventHeap) Swap(i, k int) { h[i], h[k] = h[k], h[i] }
-func (h *eventHeap) Push(x any)   { *h = append(*h, x.(event)) }
-func (h *eventHeap) Pop() any {
-	last := len(*h) - 1
-	e := (*h)[last]
-	*h = (*h)[:last]
-	return e
-}
-
-// at has something happen at a time, or as soon as possible if that has gone by.
-func (w *World) at(t time.Duration, do func()) {
-	w.seq++
-	heap.Push(&w.events, event{at: max(t, w.now), seq: w.seq, do: do})
-}
+// at schedules do for time t, or for now if t has passed.
+func (w *World) at(t time.Duration, do func()) { w.events.Push(max(t, w.now), do) }
 
 // maxSteps bounds a history: more is a loop.
 const maxSteps = 200_000
 
 // Run lets time pass until a moment, or until something is found that must not be.
 func (w *World) Run(until time.Duration) {
-	for len(w.events) > 0 && w.events[0].at <= until && len(w.faults) == 0 {
-		e := heap.Pop(&w.events).(event)
-		w.now = e.at
-		e.do()
+	for w.events.Due(until) && len(w.faults) == 0 {
+		at, do := w.events.Pop()
+		w.now = at
+		do()
 		if w.steps++; w.steps > maxSteps {
 			w.fault("a loop: %d events in %v", w.steps, w.now)
 			return
