@@ -125,7 +125,7 @@ func (c *Cluster) SetMaxMetadata(bytes int) {
 func (c *Cluster) Readdress(broker int32) {
 	defer c.lock()()
 	for conn := range c.connections {
-		if string(conn.addr) == c.state.addrs[broker] {
+		if conn.RemoteAddr().String() == c.state.addrs[broker] {
 			conn.silent = true
 		}
 	}

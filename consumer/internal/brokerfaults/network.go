@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/testkit/memconn"
 )
 
 // Bootstrap is an address that always works. Like a load balancer, it leads to
@@ -65,10 +67,8 @@ func (cl *Client) Dial(network, addr string) (net.Conn, error) {
 	if silent && c.options.RefuseSilent {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: os.ErrDeadlineExceeded}
 	}
-	conn := &connection{
-		client: cl, broker: b, addr: address(addr), silent: silent,
-		requests: newPipe(), responses: newPipe(), closed: make(chan struct{}),
-	}
+	conn := &connection{client: cl, broker: b, silent: silent, closed: make(chan struct{})}
+	conn.Conn, conn.server = memconn.Pair(memconn.Addr(cl.name), memconn.Addr(addr))
 	c.connections[conn] = true
 	c.servers.Go(func() { c.serve(conn) })
 	return conn, nil
@@ -134,12 +134,12 @@ func (cl *Client) closeConnections() {
 
 // A connection is the client's end of a connection to a broker.
 type connection struct {
-	client              *Client
-	broker              *broker // nil if no broker has the address
-	addr                address
-	requests, responses *pipe
-	once                sync.Once
-	closed              chan struct{}
+	net.Conn
+	client *Client
+	broker *broker  // nil if no broker has the address
+	server net.Conn // the broker's end
+	once   sync.Once
+	closed chan struct{}
 
 	// Guarded by the cluster's mutex.
 	silent  bool
@@ -149,12 +149,16 @@ type connection struct {
 
 func (c *connection) carried(key kmsg.Key) bool { return slices.Contains(c.keys, key) }
 
+// close closes the broker's end.
 func (c *connection) close() {
-	c.once.Do(func() {
-		close(c.closed)
-		c.requests.close()
-		c.responses.close()
-	})
+	_ = c.server.Close() // first, so that an interrupted handler cannot respond
+	c.once.Do(func() { close(c.closed) })
+}
+
+// Close closes the client's end. The broker still reads the requests sent so far.
+func (c *connection) Close() error {
+	defer c.once.Do(func() { close(c.closed) })
+	return c.Conn.Close()
 }
 
 // sleep waits for a duration, or until the connection is closed.
@@ -169,25 +173,3 @@ func (c *connection) sleep(d time.Duration) {
 	case <-c.closed:
 	}
 }
-
-func (c *connection) Read(b []byte) (int, error)       { return c.responses.Read(b) }
-func (c *connection) Write(b []byte) (int, error)      { return c.requests.Write(b) }
-func (c *connection) LocalAddr() net.Addr              { return address(c.client.name) }
-func (c *connection) RemoteAddr() net.Addr             { return c.addr }
-func (c *connection) SetDeadline(t time.Time) error    { return c.SetReadDeadline(t) }
-func (c *connection) SetWriteDeadline(time.Time) error { return nil }
-
-func (c *connection) SetReadDeadline(t time.Time) error {
-	c.responses.setDeadline(t)
-	return nil
-}
-
-func (c *connection) Close() error {
-	c.close()
-	return nil
-}
-
-type address string
-
-func (address) Network() string  { return "tcp" }
-func (a address) String() string { return string(a) }

@@ -59,11 +59,11 @@ func (c *Cluster) serve(conn *connection) {
 	}()
 	for {
 		var size [4]byte
-		if _, err := io.ReadFull(conn.requests, size[:]); err != nil {
+		if _, err := io.ReadFull(conn.server, size[:]); err != nil {
 			return
 		}
 		frame := make([]byte, binary.BigEndian.Uint32(size[:]))
-		if _, err := io.ReadFull(conn.requests, frame); err != nil {
+		if _, err := io.ReadFull(conn.server, frame); err != nil {
 			return
 		}
 		r := kbin.Reader{Src: frame}
@@ -184,7 +184,7 @@ func (c *Cluster) send(conn *connection, correlation int32, response kmsg.Respon
 	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
 	defer c.lock()()
 	if !conn.silent {
-		_, _ = conn.responses.Write(frame) // the next read notices a closed connection
+		_, _ = conn.server.Write(frame) // the next read notices a closed connection
 	}
 }
 

@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/testkit/memconn"
 )
 
 // A proxy is the consumer's dialer. It records every request, and lets a test
@@ -92,7 +94,7 @@ func (p *proxy) Dial(network, addr string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	theirs, ours := net.Pipe()
+	theirs, ours := memconn.Pair(memconn.Addr("consumer"), memconn.Addr(addr))
 	l := &link{client: ours, broker: broker, done: make(chan struct{})}
 	l.close = sync.OnceFunc(func() {
 		close(l.done)
@@ -100,33 +102,13 @@ func (p *proxy) Dial(network, addr string) (net.Conn, error) {
 		broker.Close()
 	})
 	if p.tls != nil {
-		l.client = tls.Server(buffered(ours), p.tls)
+		l.client = tls.Server(ours, p.tls)
 	}
 	p.mu.Lock()
 	l.number, p.links = len(p.links), append(p.links, l)
 	p.mu.Unlock()
 	go p.serve(l)
-	return socket{theirs}, nil
-}
-
-// A socket accepts deadlines after its peer has closed, which a pipe does not.
-type socket struct{ net.Conn }
-
-func (s socket) SetDeadline(t time.Time) error      { s.Conn.SetDeadline(t); return nil }
-func (s socket) SetReadDeadline(t time.Time) error  { s.Conn.SetReadDeadline(t); return nil }
-func (s socket) SetWriteDeadline(t time.Time) error { s.Conn.SetWriteDeadline(t); return nil }
-
-// buffered lets both ends of a pipe write at once, as they do when a TLS
-// handshake fails. It ends when c is closed.
-func buffered(c net.Conn) net.Conn {
-	near, far := net.Pipe()
-	pump := func(to, from net.Conn) {
-		io.Copy(to, from)
-		to.Close()
-	}
-	go pump(far, c)
-	go pump(c, far)
-	return near
+	return theirs, nil
 }
 
 // brake lets virtual time pass when the consumer spins. Otherwise the clock
@@ -169,7 +151,7 @@ func (p *proxy) dialled(since time.Time) []dial {
 
 func (p *proxy) serve(l *link) {
 	defer l.close()
-	frames := make(chan []byte, 16) // stands in for a socket's buffer
+	frames := make(chan []byte, 16) // reading ahead notices a close while an edit waits
 	go func() {
 		defer close(frames)
 		defer l.close()

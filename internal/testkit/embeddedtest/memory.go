@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/testkit/memconn"
 )
 
 // The in-memory network uses the ports above TCP's highest. An address thus
@@ -116,7 +118,7 @@ func (l *listener) connect() net.Conn {
 	if l.closed {
 		return nil
 	}
-	client, server := socketPair(newMemoryAddr(), l.addr)
+	client, server := memconn.Pair(newMemoryAddr(), l.addr)
 	l.backlog = append(l.backlog, server)
 	l.changed.Broadcast()
 	return client

@@ -1,4 +1,5 @@
-package embeddedtest
+// Package memconn provides in-memory connections for tests in virtual time.
+package memconn
 
 import (
 	"bytes"
@@ -25,7 +26,15 @@ type socket struct {
 	closed        bool
 }
 
-func socketPair(a, b net.Addr) (*socket, *socket) {
+// Addr is a TCP address that need not exist.
+type Addr string
+
+// Network returns "tcp".
+func (Addr) Network() string  { return "tcp" }
+func (a Addr) String() string { return string(a) }
+
+// Pair returns the two ends of a connection, with local addresses a and b.
+func Pair(a, b net.Addr) (net.Conn, net.Conn) {
 	mu := new(sync.Mutex)
 	x, y := &socket{addr: a, mu: mu}, &socket{addr: b, mu: mu}
 	x.peer, y.peer = y, x
