@@ -223,7 +223,7 @@ func (c *Cluster) CreateTopic(name string, partitions int) {
 	defer c.change()()
 	c.topics++
 	t := &topic{}
-	binary.BigEndian.PutUint64(t.id[:], uint64(c.topics))
+	binary.BigEndian.PutUint64(t.id[8:], uint64(c.topics))
 	c.state.topics[name] = t
 	c.grow(t, partitions)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/coordinator"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/testkit/faultsim"
 )
 
 // coordinatorID is the broker that coordinates all groups.
@@ -25,7 +26,7 @@ type groups struct {
 	lastID  uint64
 	waiting map[uint64]chan wire.Reply
 
-	consumer consumerGroup
+	consumer *faultsim.ConsumerGroup
 }
 
 func (c *Cluster) startCoordinator() {
@@ -34,7 +35,7 @@ func (c *Cluster) startCoordinator() {
 		machine:  coordinator.New(coordinator.Config{InitialDelay: InitialRebalanceDelay}),
 		began:    time.Now(),
 		waiting:  map[uint64]chan wire.Reply{},
-		consumer: consumerGroup{members: map[string]*consumerMember{}},
+		consumer: c.newConsumerGroup(),
 		timer: time.AfterFunc(time.Hour, func() {
 			defer c.lock()()
 			c.step(coordinator.Tick{})

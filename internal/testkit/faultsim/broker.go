@@ -18,7 +18,7 @@ type broker struct {
 	alive   bool
 	deposed bool // another coordinates, and this one does not know
 	machine *coordinator.Machine
-	stale   *consumerGroup // what a deposed one remembers
+	stale   *ConsumerGroup // what a deposed one remembers
 	wakeAt  time.Duration
 }
 

@@ -15,7 +15,7 @@ import (
 // The checks in this file are for the consumer protocol only.
 
 // unreconciled names a member that does not have its target yet, or returns "".
-func (g *consumerGroup) unreconciled() string {
+func (g *ConsumerGroup) unreconciled() string {
 	for _, id := range slices.Sorted(maps.Keys(g.members)) {
 		if m := g.members[id]; m.state != reconciled || m.epoch != g.epoch {
 			return fmt.Sprintf("%s is not reconciled with epoch %d: %+v", id, g.epoch, m)
@@ -25,7 +25,7 @@ func (g *consumerGroup) unreconciled() string {
 }
 
 // disagrees names a process that does not process exactly its target.
-func (g *consumerGroup) disagrees(alive []*Process) string {
+func (g *ConsumerGroup) disagrees(alive []*Process) string {
 	for _, p := range alive {
 		id, _, _ := p.Machine.Identity()
 		got := map[partitionID]bool{}

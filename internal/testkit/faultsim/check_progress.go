@@ -20,7 +20,7 @@ func (w *World) Unsettled() string {
 	}
 	state, generation, members := m.State(groupName)
 	if g := w.group; g != nil {
-		g.expire()
+		g.Expire()
 		state, generation, members = g.classicState(), g.epoch, len(g.members)
 	}
 	alive := w.living()

@@ -14,25 +14,25 @@ func (b *broker) serveConsumer(body wire.Request) wire.Reply {
 	w, g := b.w, b.w.group
 	switch {
 	case b.machine.Phase() == coordinator.Down || b.deposed && b.stale == nil:
-		return g.serve(body, wire.NotCoordinator)
+		return g.serve(w, body, wire.NotCoordinator)
 	case b.machine.Phase() == coordinator.CatchingUp:
-		return g.serve(body, wire.CoordinatorLoading)
+		return g.serve(w, body, wire.CoordinatorLoading)
 	case b.deposed: // it responds from memory until it has to write
 		if _, writes := body.(wire.Commit); !writes {
 			before := b.stale.clone()
-			b.stale.expire()
-			if reply := b.stale.serve(body, wire.None); reflect.DeepEqual(before.groupState, b.stale.groupState) {
+			b.stale.Expire()
+			if reply := b.stale.serve(w, body, wire.None); reflect.DeepEqual(before.groupState, b.stale.groupState) {
 				return reply
 			}
 		}
 		b.resign()
-		return g.serve(body, wire.NotCoordinator)
+		return g.serve(w, body, wire.NotCoordinator)
 	}
 	if _, beat := body.(wire.ConsumerHeartbeat); beat && w.source.late {
 		w.misled = true
 	}
-	g.expire()
-	reply := g.serve(body, wire.None)
+	g.Expire()
+	reply := g.serve(w, body, wire.None)
 	if w.killNext && w.killIn == g.classicState() {
 		w.killNext = false
 		w.at(w.now, w.KillCoordinator)
@@ -41,7 +41,7 @@ func (b *broker) serveConsumer(body wire.Request) wire.Reply {
 }
 
 // classicState names the group's state in the terms of "kill coordinator in".
-func (g *consumerGroup) classicState() coordinator.State {
+func (g *ConsumerGroup) classicState() coordinator.State {
 	switch {
 	case len(g.members) == 0:
 		return coordinator.Empty
@@ -54,13 +54,13 @@ func (g *consumerGroup) classicState() coordinator.State {
 }
 
 // serve responds to a request, with the given error if there is one.
-func (g *consumerGroup) serve(body wire.Request, code wire.Code) wire.Reply {
-	spec := &g.w.source.p.spec
+func (g *ConsumerGroup) serve(w *World, body wire.Request, code wire.Code) wire.Reply {
+	spec := &w.source.p.spec
 	switch r := body.(type) {
 	case wire.ConsumerHeartbeat:
 		reply := wire.ConsumerHeartbeatReply{Code: code}
 		if code == wire.None {
-			reply = g.heartbeat(&r)
+			reply = g.Heartbeat(&r)
 		}
 		reply.Throttle = spec.Throttle
 		return reply
@@ -69,17 +69,16 @@ func (g *consumerGroup) serve(body wire.Request, code wire.Code) wire.Reply {
 		if spec.Denied {
 			reply.Code = wire.GroupAuthorizationFailed
 		} else if code == wire.None {
-			reply = g.describe()
+			reply = g.Describe()
 		}
 		reply.Throttle = spec.Throttle
 		return reply
 	default:
-		return g.commit(body.(wire.Commit), code)
+		return g.commit(w, body.(wire.Commit), code)
 	}
 }
 
-func (g *consumerGroup) commit(r wire.Commit, code wire.Code) wire.CommitReply {
-	w := g.w
+func (g *ConsumerGroup) commit(w *World, r wire.Commit, code wire.Code) wire.CommitReply {
 	exists := func(o wire.Offset) bool { return o.Partition < w.topics[o.Topic].partitions }
 	for _, o := range r.Offsets {
 		if code == wire.None && exists(o) {
@@ -115,14 +114,4 @@ func (w *World) deleteConsumerGroup() {
 		g.epoch, g.assignmentEpoch, g.metadata = 0, 0, nil
 		w.append(coordinator.GroupRecord{Group: groupName, Deleted: true})
 	}
-}
-
-// topicName returns "" for a partition of a deleted topic.
-func (w *World) topicName(p partitionID) string {
-	for name, t := range w.topics {
-		if t.partitions > 0 && idOf(t.id, p.partition) == p {
-			return name
-		}
-	}
-	return ""
 }

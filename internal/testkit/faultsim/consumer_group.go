@@ -18,14 +18,29 @@ const (
 	assignmentInterval = 400 * time.Millisecond
 )
 
-// A consumerGroup is the coordinator's side of the consumer protocol (KIP-848),
-// as in Kafka 4.0 or 4.3. Kafka logs every change, so one value serves all
-// coordinators in turn.
-type consumerGroup struct {
+// A Topic is an existing topic. Only the last eight bytes of its ID may be set.
+type Topic = membership.TopicCount
+
+// ConsumerConfig has the settings and the environment of a [ConsumerGroup].
+type ConsumerConfig struct {
+	Kafka40  bool   // false: Kafka 4.3
+	Assignor string // "sticky", "range", "roundrobin" or "rotating"
+
+	SessionTimeout, HeartbeatInterval, AssignmentInterval time.Duration
+
+	Now    func() time.Duration
+	Topics func() []Topic                   // sorted by name
+	Logf   func(format string, args ...any) // may be nil
+}
+
+// A ConsumerGroup is the coordinator's side of the consumer protocol (KIP-848).
+// Kafka logs every change, so one value serves all coordinators in turn. It has
+// no timers: call Expire before each request.
+type ConsumerGroup struct {
 	groupState
-	w          *World
-	old        bool // Kafka 4.0
-	assignor   string
+	cfg        ConsumerConfig
+	resolved   map[string][]string // the topics of each regex
+	resolvedAt time.Duration
 	assignAt   time.Duration // no target is computed before then
 	sessions   map[string]time.Duration
 	rebalances map[string]time.Duration // deadlines of members that must revoke
@@ -42,6 +57,7 @@ type groupState struct {
 
 type groupMember struct {
 	instance        string
+	rack, regex     string
 	epoch, previous int32
 	state           memberState
 	topics          []string
@@ -106,51 +122,51 @@ func where[V any](m map[partitionID]V, match func(V) bool) (ids []partitionID) {
 	return ids
 }
 
-func newConsumerGroup(w *World, version, assignor string) *consumerGroup {
-	return &consumerGroup{
-		w: w, old: version == "4.0", assignor: assignor,
-		sessions: map[string]time.Duration{}, rebalances: map[string]time.Duration{},
+// NewConsumerGroup returns a group without members.
+func NewConsumerGroup(cfg ConsumerConfig) *ConsumerGroup {
+	return &ConsumerGroup{
+		cfg: cfg, sessions: map[string]time.Duration{}, rebalances: map[string]time.Duration{},
 		groupState: groupState{
 			members: map[string]groupMember{}, holders: map[partitionID]holder{}, targets: map[partitionID]string{},
 		},
 	}
 }
 
-func (g *consumerGroup) clone() *consumerGroup {
+func (g *ConsumerGroup) clone() *ConsumerGroup {
 	c := *g
 	c.members, c.holders, c.targets = maps.Clone(g.members), maps.Clone(g.holders), maps.Clone(g.targets)
 	c.sessions, c.rebalances = maps.Clone(g.sessions), maps.Clone(g.rebalances)
 	return &c
 }
 
-func (g *consumerGroup) held(id string, revoking bool) []partitionID {
+func (g *ConsumerGroup) held(id string, revoking bool) []partitionID {
 	return where(g.holders, func(h holder) bool { return h.member == id && h.revoking == revoking })
 }
 
-func (g *consumerGroup) target(id string) []partitionID {
+func (g *ConsumerGroup) target(id string) []partitionID {
 	return where(g.targets, func(member string) bool { return member == id })
 }
 
 // load starts all timers again, as a new coordinator does.
-func (g *consumerGroup) load() {
+func (g *ConsumerGroup) load() {
 	for id, m := range g.members {
-		g.sessions[id] = g.w.now + sessionTimeout
+		g.sessions[id] = g.cfg.Now() + g.cfg.SessionTimeout
 		if _, runs := g.rebalances[id]; runs {
-			g.rebalances[id] = g.w.now + m.rebalance
+			g.rebalances[id] = g.cfg.Now() + m.rebalance
 		}
 	}
 }
 
-// expire removes members whose session or rebalance timeout has passed.
-func (g *consumerGroup) expire() {
+// Expire removes members whose session or rebalance timeout has passed.
+func (g *ConsumerGroup) Expire() {
 	for id := range g.members {
-		if at, runs := g.rebalances[id]; runs && g.w.now >= at || g.w.now >= g.sessions[id] {
+		if at, runs := g.rebalances[id]; runs && g.cfg.Now() >= at || g.cfg.Now() >= g.sessions[id] {
 			g.remove(id)
 		}
 	}
 }
 
-func (g *consumerGroup) remove(id string) {
+func (g *ConsumerGroup) remove(id string) {
 	delete(g.members, id)
 	delete(g.rebalances, id)
 	maps.DeleteFunc(g.holders, func(_ partitionID, h holder) bool { return h.member == id })
@@ -158,13 +174,29 @@ func (g *consumerGroup) remove(id string) {
 	g.epoch++
 }
 
-func (g *consumerGroup) release(ids []partitionID) {
+func (g *ConsumerGroup) release(ids []partitionID) {
 	for _, p := range ids {
 		delete(g.holders, p)
 	}
 }
 
-func (g *consumerGroup) heartbeat(r *wire.ConsumerHeartbeat) wire.ConsumerHeartbeatReply {
+// Regex returns the regex of a member, or of the static member that it replaces.
+func (g *ConsumerGroup) Regex(id, instance string) string {
+	return g.members[cmp.Or(g.staticMember(instance), id)].regex
+}
+
+// staticMember returns the id of the member with an instance id, or "".
+func (g *ConsumerGroup) staticMember(instance string) string {
+	for id, m := range g.members {
+		if instance != "" && m.instance == instance {
+			return id
+		}
+	}
+	return ""
+}
+
+// Heartbeat handles ConsumerGroupHeartbeat.
+func (g *ConsumerGroup) Heartbeat(r *wire.ConsumerHeartbeat) wire.ConsumerHeartbeatReply {
 	id := r.MemberID
 	if r.Epoch == wire.JoinEpoch && (r.State == nil || len(r.State.Owned) > 0) {
 		return wire.ConsumerHeartbeatReply{Code: wire.InvalidRequest}
@@ -184,36 +216,33 @@ func (g *consumerGroup) heartbeat(r *wire.ConsumerHeartbeat) wire.ConsumerHeartb
 		delete(g.rebalances, id)
 		return wire.ConsumerHeartbeatReply{Epoch: r.Epoch}
 	}
-	resubscribed := r.State != nil && !slices.Equal(m.topics, r.State.Topics)
+	resubscribed := r.State != nil && (!slices.Equal(m.topics, r.State.Topics) || m.regex != r.State.Regex)
 	if r.State != nil {
 		m.instance, m.topics, m.rebalance = r.InstanceID, r.State.Topics, r.State.Rebalance
+		m.rack, m.regex = cmp.Or(r.State.Rack, m.rack), r.State.Regex
 	}
-	g.members[id], g.sessions[id] = m, g.w.now+sessionTimeout
+	g.members[id], g.sessions[id] = m, g.cfg.Now()+g.cfg.SessionTimeout
 	g.updateTargets(resubscribed)
 	before := g.held(id, false)
-	g.reconcile(id, r.State, resubscribed && !g.old)
-	reply := wire.ConsumerHeartbeatReply{Epoch: g.members[id].epoch, Interval: heartbeatInterval}
+	g.reconcile(id, r.State, resubscribed && !g.cfg.Kafka40)
+	reply := wire.ConsumerHeartbeatReply{Epoch: g.members[id].epoch, Interval: g.cfg.HeartbeatInterval}
 	if after := g.held(id, false); r.State != nil || !slices.Equal(before, after) {
 		reply.Assignment = new(byTopic(after))
 	}
+	g.resolveRegexes()
 	return reply
 }
 
 // admit checks a heartbeat's ids and epoch, and replaces a static member.
-func (g *consumerGroup) admit(r *wire.ConsumerHeartbeat) wire.Code {
-	joins, static := r.Epoch == wire.JoinEpoch, ""
-	for id, m := range g.members {
-		if m.instance != "" && m.instance == r.InstanceID {
-			static = id
-		}
-	}
+func (g *ConsumerGroup) admit(r *wire.ConsumerHeartbeat) wire.Code {
+	joins, static := r.Epoch == wire.JoinEpoch, g.staticMember(r.InstanceID)
 	m, known := g.members[r.MemberID]
 	switch {
 	case joins && static != "" && g.members[static].epoch != wire.StaticLeaveEpoch:
 		return wire.UnreleasedInstanceID
 	case joins && static != "":
 		g.replace(static, r.MemberID)
-	case joins && (!known || !g.old):
+	case joins && (!known || !g.cfg.Kafka40):
 	case g.epoch == 0:
 		return wire.GroupIDNotFound
 	case static != "" && static != r.MemberID:
@@ -233,7 +262,7 @@ func (g *consumerGroup) admit(r *wire.ConsumerHeartbeat) wire.Code {
 	return wire.None
 }
 
-func (g *consumerGroup) replace(former, id string) {
+func (g *ConsumerGroup) replace(former, id string) {
 	m := g.members[former]
 	m.epoch, m.previous = 0, 0
 	delete(g.members, former)
@@ -248,21 +277,21 @@ func (g *consumerGroup) replace(former, id string) {
 
 // reconcile moves a member one step towards its target. With prune, it loses
 // unsubscribed topics even if the targets are out of date.
-func (g *consumerGroup) reconcile(id string, said *wire.MemberState, prune bool) {
+func (g *ConsumerGroup) reconcile(id string, said *wire.MemberState, prune bool) {
 	m := g.members[id]
 	claims := func(ids []partitionID) bool {
 		return len(ids) > 0 && (said == nil || slices.ContainsFunc(flatten(said.Owned), func(p partitionID) bool {
 			return slices.Contains(ids, p)
 		}))
 	}
-	unsubscribed := func(p partitionID) bool { return !slices.Contains(m.topics, g.w.topicName(p)) }
+	unsubscribed := func(p partitionID) bool { return !g.subscribes(m, g.topicName(p)) }
 	pending, assigned := g.held(id, true), g.held(id, false)
 	stays := m.state == reconciled && m.epoch == g.assignmentEpoch || m.state == unrevoked && claims(pending)
 	target := g.target(id)
 	if stays {
 		target = slices.Clone(assigned)
 	}
-	if prune || !stays && !g.old {
+	if prune || !stays && !g.cfg.Kafka40 {
 		target = slices.DeleteFunc(target, unsubscribed)
 	}
 	revoked := slices.DeleteFunc(assigned, func(p partitionID) bool { return slices.Contains(target, p) })
@@ -270,18 +299,18 @@ func (g *consumerGroup) reconcile(id string, said *wire.MemberState, prune bool)
 		return
 	}
 	m.previous = m.epoch
-	if !stays && !g.old {
+	if !stays && !g.cfg.Kafka40 {
 		g.release(pending)
 	}
 	switch {
 	case claims(revoked) || stays && m.state == unrevoked:
-		if g.old && m.state == unrevoked {
+		if g.cfg.Kafka40 && m.state == unrevoked {
 			m.epoch++
 		}
 		for _, p := range revoked {
 			g.holders[p] = holder{id, g.holders[p].since, true}
 		}
-		m.state, g.rebalances[id] = unrevoked, g.w.now+m.rebalance
+		m.state, g.rebalances[id] = unrevoked, g.cfg.Now()+m.rebalance
 	case stays:
 		g.release(revoked)
 	default:
@@ -296,22 +325,23 @@ func (g *consumerGroup) reconcile(id string, said *wire.MemberState, prune bool)
 			}
 		}
 	}
-	if g.old {
+	if g.cfg.Kafka40 {
 		g.release(pending)
 	}
 	g.members[id] = m
 }
 
-func (g *consumerGroup) describe() wire.ConsumerDescribeReply {
+// Describe handles ConsumerGroupDescribe.
+func (g *ConsumerGroup) Describe() wire.ConsumerDescribeReply {
 	if g.epoch == 0 {
 		return wire.ConsumerDescribeReply{Code: wire.GroupIDNotFound}
 	}
-	deleted := func(p partitionID) bool { return g.w.topicName(p) == "" }
+	deleted := func(p partitionID) bool { return g.topicName(p) == "" }
 	r := wire.ConsumerDescribeReply{Epoch: g.epoch, AssignmentEpoch: g.assignmentEpoch}
 	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		owned := where(g.holders, func(h holder) bool { return h.member == id && (!h.revoking || !g.old) })
+		owned := where(g.holders, func(h holder) bool { return h.member == id && (!h.revoking || !g.cfg.Kafka40) })
 		r.Members = append(r.Members, wire.DescribedMember{
-			ID: id, Epoch: g.members[id].epoch, Topics: g.members[id].topics,
+			ID: id, Epoch: g.members[id].epoch, Topics: g.members[id].topics, Rack: g.members[id].rack,
 			Owned:  byTopic(slices.DeleteFunc(owned, deleted)),
 			Target: byTopic(slices.DeleteFunc(g.target(id), deleted)),
 		})
@@ -319,16 +349,21 @@ func (g *consumerGroup) describe() wire.ConsumerDescribeReply {
 	return r
 }
 
+// CheckEpoch checks a commit by the member's epoch alone, as Kafka 4.0 does.
+func (g *ConsumerGroup) CheckEpoch(id string, epoch int32) wire.Code {
+	return g.mayCommit(id, epoch, partitionID{})
+}
+
 // mayCommit accepts any partition at the member's epoch. Kafka 4.3 also accepts
 // an older epoch for a partition that the member has held since (KIP-1251).
-func (g *consumerGroup) mayCommit(id string, epoch int32, p partitionID) wire.Code {
+func (g *ConsumerGroup) mayCommit(id string, epoch int32, p partitionID) wire.Code {
 	m, known := g.members[id]
 	switch h := g.holders[p]; {
 	case g.epoch == 0:
 		return wire.GroupIDNotFound
 	case !known:
 		return wire.UnknownMemberID
-	case epoch == m.epoch, !g.old && epoch < m.epoch && h.member == id && epoch >= h.since:
+	case epoch == m.epoch, !g.cfg.Kafka40 && epoch < m.epoch && h.member == id && epoch >= h.since:
 		return wire.None
 	}
 	return wire.StaleMemberEpoch

@@ -2,38 +2,41 @@ package faultsim
 
 import (
 	"maps"
+	"regexp"
 	"slices"
-
-	"github.com/assignkit/assignkit/internal/group/membership"
+	"time"
 )
 
-// serverAssignors are the broker's assignors. "rotating" moves nearly all
+// serverAssignors are those that seeds draw. "rotating" moves nearly all
 // partitions in each epoch, so that moves form chains and cycles.
 var serverAssignors = []string{"sticky", "range", "rotating"}
 
 // updateTargets raises the group's epoch if subscriptions or topics have
 // changed, and computes the targets. Kafka 4.3 does that once per interval.
-func (g *consumerGroup) updateTargets(resubscribed bool) {
-	metadata := slices.DeleteFunc(g.w.counts(), func(t membership.TopicCount) bool {
+func (g *ConsumerGroup) updateTargets(resubscribed bool) {
+	metadata := slices.DeleteFunc(slices.Clone(g.cfg.Topics()), func(t Topic) bool {
 		return len(g.subscribers(t.Topic)) == 0
 	})
 	if resubscribed || g.epoch == 0 || !slices.Equal(metadata, g.metadata) {
 		g.epoch, g.metadata = g.epoch+1, metadata
 	}
-	if g.assignmentEpoch == g.epoch || !g.old && g.w.now < g.assignAt && g.assignmentEpoch > 0 {
+	if g.assignmentEpoch == g.epoch || !g.cfg.Kafka40 && g.cfg.Now() < g.assignAt && g.assignmentEpoch > 0 {
 		return
 	}
 	previous := g.targets
-	g.targets, g.assignmentEpoch, g.assignAt = map[partitionID]string{}, g.epoch, g.w.now+assignmentInterval
+	g.targets, g.assignmentEpoch = map[partitionID]string{}, g.epoch
+	g.assignAt = g.cfg.Now() + g.cfg.AssignmentInterval
 	for _, t := range metadata {
 		ids := g.subscribers(t.Topic)
 		members, load := int32(len(ids)), map[string]int32{}
 		var open []partitionID
 		for n := range t.Partitions {
 			switch p := idOf(t.ID, n); {
-			case g.assignor == "range":
+			case g.cfg.Assignor == "range":
 				g.targets[p] = ids[n*members/t.Partitions]
-			case g.assignor == "rotating":
+			case g.cfg.Assignor == "roundrobin":
+				g.targets[p] = ids[(n+int32(len(t.Topic)))%members]
+			case g.cfg.Assignor == "rotating":
 				g.targets[p] = ids[(n+g.epoch)%members]
 			case slices.Contains(ids, previous[p]) && load[previous[p]]*members < t.Partitions:
 				g.targets[p] = previous[p]
@@ -47,11 +50,52 @@ func (g *consumerGroup) updateTargets(resubscribed bool) {
 			load[g.targets[p]]++
 		}
 	}
-	g.w.note("coordinator: targets of epoch %d: %v", g.epoch, g.targets)
+	if g.cfg.Logf != nil {
+		g.cfg.Logf("coordinator: targets of epoch %d: %v", g.epoch, g.targets)
+	}
 }
 
-func (g *consumerGroup) subscribers(topic string) []string {
+func (g *ConsumerGroup) subscribers(topic string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(g.members)), func(id string) bool {
-		return !slices.Contains(g.members[id].topics, topic)
+		return !g.subscribes(g.members[id], topic)
 	})
+}
+
+func (g *ConsumerGroup) subscribes(m groupMember, topic string) bool {
+	return slices.Contains(m.topics, topic) || slices.Contains(g.resolved[m.regex], topic)
+}
+
+// resolveRegexes matches the members' regexes against all topics. Like Kafka, it
+// does so after the response, and at most once in ten seconds.
+func (g *ConsumerGroup) resolveRegexes() {
+	if len(g.resolved) > 0 && g.cfg.Now()-g.resolvedAt <= 10*time.Second {
+		return
+	}
+	resolved := map[string][]string{}
+	for _, m := range g.members {
+		if m.regex == "" {
+			continue
+		}
+		r := regexp.MustCompile("^(?:" + m.regex + ")$")
+		resolved[m.regex] = nil
+		for _, t := range g.cfg.Topics() {
+			if r.MatchString(t.Topic) {
+				resolved[m.regex] = append(resolved[m.regex], t.Topic)
+			}
+		}
+	}
+	if !maps.EqualFunc(resolved, g.resolved, slices.Equal) {
+		g.resolved, g.resolvedAt = resolved, g.cfg.Now()
+		g.updateTargets(true)
+	}
+}
+
+// topicName returns "" for a partition of a deleted topic.
+func (g *ConsumerGroup) topicName(p partitionID) string {
+	for _, t := range g.cfg.Topics() {
+		if idOf(t.ID, p.partition) == p {
+			return t.Topic
+		}
+	}
+	return ""
 }

@@ -65,6 +65,7 @@ func (w *World) topicText(verb, name, count string) error {
 }
 
 func (w *World) tellBrokers() {
+	w.sorted = w.counts()
 	for _, b := range w.brokers {
 		b.step(coordinator.Metadata{Partitions: w.partitionCounts()})
 	}

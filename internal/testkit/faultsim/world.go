@@ -35,7 +35,8 @@ type World struct {
 	events  eventqueue.Queue
 	steps   int
 	topics  map[string]topic
-	made    int // topics
+	sorted  []Topic // caches counts()
+	made    int     // topics
 	brokers []*broker
 	log     []coordinator.Record // of the group, durable
 	sources []source             // of each record
@@ -61,7 +62,7 @@ type World struct {
 	callbacks     callbackChecker
 	faults        []error
 
-	group *consumerGroup // nil under the classic protocol
+	group *ConsumerGroup // nil under the classic protocol
 	// misled is set once a deposed coordinator or an abandoned heartbeat may have
 	// hidden from a member that its partitions have moved.
 	misled bool
@@ -77,7 +78,11 @@ func NewWorld(opts Options) *World {
 	}
 	w := &World{opts: opts, rng: rand.New(rand.NewPCG(opts.Seed, 1)), topics: map[string]topic{}, pending: map[uint64]origin{}, leader: -1, lying: opts.Lies}
 	if version, assignor, ok := strings.Cut(opts.Consumer, ","); ok {
-		w.group = newConsumerGroup(w, version, assignor)
+		w.group = NewConsumerGroup(ConsumerConfig{
+			Kafka40: version == "4.0", Assignor: assignor, AssignmentInterval: assignmentInterval,
+			SessionTimeout: sessionTimeout, HeartbeatInterval: heartbeatInterval,
+			Now: w.Now, Topics: func() []Topic { return w.sorted }, Logf: w.note,
+		})
 	}
 	w.offsets = newOffsetChecker()
 	w.checks = []checker{&ownerChecker{}, &w.callbacks, w.offsets, &zombieChecker{}, &shutdownChecker{}}
