@@ -13,6 +13,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategies/sticky"
@@ -269,21 +270,13 @@ const (
 	defaultRebalanceTimeout = time.Minute
 )
 
-// validate fills defaults in, and reports all that is wrong.
+// validate sets defaults and reports every invalid field.
 func (c *Config) validate() error {
 	var errs []error
 	if c.Group == "" {
 		errs = append(errs, errors.New("consumer: no group name; set Config.Group"))
 	}
-	if len(c.Brokers) == 0 {
-		errs = append(errs, errors.New("consumer: no brokers; set Config.Brokers to their addresses, host:port"))
-	}
-	for _, b := range c.Brokers {
-		if _, _, err := net.SplitHostPort(b); err != nil {
-			errs = append(errs, fmt.Errorf("consumer: Brokers: invalid address %q; use host:port, as in localhost:9092",
-				b))
-		}
-	}
+	errs = append(errs, checkBrokers("Config", c.Brokers)...)
 	subscription, err := c.Pattern.subscription(c.Topics)
 	errs = append(errs, err)
 	errs = append(errs, c.checkConversion())
@@ -304,45 +297,9 @@ func (c *Config) validate() error {
 		heartbeat = max(cmp.Or(c.SessionTimeout, defaultSessionTimeout)/3, time.Millisecond)
 	}
 	errs = append(errs, c.Signals.validate(c.RebalanceTimeout, c.usesLoad))
-	for _, d := range []struct {
-		name        string
-		value       *time.Duration
-		zero, least time.Duration
-	}{
-		{"AssignTimeout", &c.AssignTimeout, max(time.Millisecond, min(10*time.Second, c.RebalanceTimeout/3)), time.Millisecond},
-		{"SessionTimeout", &c.SessionTimeout, defaultSessionTimeout, time.Millisecond},
-		{"RebalanceTimeout", &c.RebalanceTimeout, defaultRebalanceTimeout, time.Millisecond},
-		{"HeartbeatInterval", &c.HeartbeatInterval, heartbeat, time.Millisecond},
-		{"CommitInterval", &c.CommitInterval, time.Second, time.Millisecond},
-		{"RevokeTimeout", &c.RevokeTimeout, c.RebalanceTimeout / 2, time.Millisecond},
-		{"PrepareTimeout", &c.PrepareTimeout, 2 * time.Minute, time.Millisecond},
-		{"HandOver.After", &c.HandOver.After, handover.After, time.Millisecond},
-		{"HandOver.Grace", &c.HandOver.Grace, handover.Grace, time.Millisecond},
-		{"StuckAfter", &c.StuckAfter, 5 * time.Minute, time.Millisecond},
-		{"StalledAfter", &c.StalledAfter, 30 * time.Second, time.Millisecond},
-		{"CloseTimeout", &c.CloseTimeout, 30 * time.Second, time.Millisecond},
-		{"TopicInterval", &c.TopicInterval, 10 * time.Second, 10 * time.Millisecond},
-		{"Failure.Backoff", &c.Failure.Backoff, 100 * time.Millisecond, time.Microsecond},
-		{"Failure.MaxBackoff", &c.Failure.MaxBackoff, 10 * time.Second, time.Microsecond},
-	} {
-		if *d.value == 0 {
-			*d.value = d.zero
-		}
-		if *d.value < d.least {
-			errs = append(errs, fmt.Errorf("consumer: %s is %v; the minimum is %v", d.name, *d.value, d.least))
-		}
-	}
-	if c.HeartbeatInterval > 0 && c.SessionTimeout > 0 && c.HeartbeatInterval >= c.SessionTimeout {
-		errs = append(errs, fmt.Errorf("consumer: HeartbeatInterval %v must be shorter than SessionTimeout %v, "+
-			"ideally a third of it or less", c.HeartbeatInterval, c.SessionTimeout))
-	}
-	if wait := c.saramaConfig().Consumer.MaxWaitTime; c.StalledAfter > 0 && c.StalledAfter <= wait {
-		errs = append(errs, fmt.Errorf("consumer: StalledAfter is %v; it must be longer than Consumer.MaxWaitTime, %v",
-			c.StalledAfter, wait))
-	}
-	if c.PartitionBuffer < 0 || c.Buffer < 0 {
-		errs = append(errs, errors.New("consumer: PartitionBuffer and Buffer must not be negative"))
-	}
+	c.HeartbeatInterval = cmp.Or(c.HeartbeatInterval, heartbeat)
+	errs = append(errs, c.checkDurations(true)...)
+	errs = append(errs, c.checkBuffers())
 	if c.Callbacks == nil {
 		c.Callbacks = callbacks.Funcs{}
 	}
@@ -385,13 +342,7 @@ func (c *Config) checkAssignors() error {
 }
 
 func (c *Config) checkChoices() error {
-	var errs []error
-	if c.Commits > CommitManual {
-		errs = append(errs, fmt.Errorf("consumer: invalid Commits value %d", c.Commits))
-	}
-	if c.OutOfRange > OutOfRangeFail {
-		errs = append(errs, fmt.Errorf("consumer: invalid OutOfRange value %d", c.OutOfRange))
-	}
+	errs := c.checkModes()
 	if c.LeaveOnClose > LeaveNever {
 		errs = append(errs, fmt.Errorf("consumer: invalid LeaveOnClose value %d", c.LeaveOnClose))
 	}
@@ -406,4 +357,77 @@ func (c *Config) checkChoices() error {
 		errs = append(errs, fmt.Errorf("consumer: Start: %w", err))
 	}
 	return errors.Join(append(errs, c.Failure.check(), c.Batch.check())...)
+}
+
+func checkBrokers(config string, brokers []string) (errs []error) {
+	if len(brokers) == 0 {
+		errs = append(errs, fmt.Errorf("consumer: no brokers; set %s.Brokers to their addresses, host:port", config))
+	}
+	for _, b := range brokers {
+		if _, _, err := net.SplitHostPort(b); err != nil {
+			errs = append(errs, fmt.Errorf("consumer: Brokers: invalid address %q; use host:port, as in localhost:9092",
+				b))
+		}
+	}
+	return errs
+}
+
+func (c *Config) checkModes() (errs []error) {
+	if c.Commits > CommitManual {
+		errs = append(errs, fmt.Errorf("consumer: invalid Commits value %d", c.Commits))
+	}
+	if c.OutOfRange > OutOfRangeFail {
+		errs = append(errs, fmt.Errorf("consumer: invalid OutOfRange value %d", c.OutOfRange))
+	}
+	return errs
+}
+
+func (c *Config) checkBuffers() error {
+	if c.PartitionBuffer < 0 || c.Buffer < 0 {
+		return errors.New("consumer: PartitionBuffer and Buffer must not be negative")
+	}
+	return nil
+}
+
+// checkDurations defaults and checks the durations of a member or a Reader.
+func (c *Config) checkDurations(member bool) (errs []error) {
+	assign := max(time.Millisecond, min(10*time.Second, c.RebalanceTimeout/3))
+	for _, d := range []struct {
+		name        string
+		value       *time.Duration
+		zero, least time.Duration
+		applies     bool
+	}{
+		{"AssignTimeout", &c.AssignTimeout, assign, time.Millisecond, member},
+		{"SessionTimeout", &c.SessionTimeout, defaultSessionTimeout, time.Millisecond, member},
+		{"RebalanceTimeout", &c.RebalanceTimeout, defaultRebalanceTimeout, time.Millisecond, member},
+		{"HeartbeatInterval", &c.HeartbeatInterval, 0, time.Millisecond, member}, // validate sets the default
+		{"CommitInterval", &c.CommitInterval, time.Second, time.Millisecond, true},
+		{"RevokeTimeout", &c.RevokeTimeout, c.RebalanceTimeout / 2, time.Millisecond, member},
+		{"PrepareTimeout", &c.PrepareTimeout, 2 * time.Minute, time.Millisecond, member},
+		{"HandOver.After", &c.HandOver.After, handover.After, time.Millisecond, member},
+		{"HandOver.Grace", &c.HandOver.Grace, handover.Grace, time.Millisecond, member},
+		{"StuckAfter", &c.StuckAfter, 5 * time.Minute, time.Millisecond, true},
+		{"StalledAfter", &c.StalledAfter, partition.DefaultStalledAfter, time.Millisecond, true},
+		{"CloseTimeout", &c.CloseTimeout, 30 * time.Second, time.Millisecond, true},
+		{"TopicInterval", &c.TopicInterval, 10 * time.Second, 10 * time.Millisecond, true},
+		{"Failure.Backoff", &c.Failure.Backoff, 100 * time.Millisecond, time.Microsecond, true},
+		{"Failure.MaxBackoff", &c.Failure.MaxBackoff, 10 * time.Second, time.Microsecond, true},
+	} {
+		if !d.applies {
+			continue
+		}
+		if *d.value = cmp.Or(*d.value, d.zero); *d.value < d.least {
+			errs = append(errs, fmt.Errorf("consumer: %s is %v; the minimum is %v", d.name, *d.value, d.least))
+		}
+	}
+	if c.HeartbeatInterval > 0 && c.SessionTimeout > 0 && c.HeartbeatInterval >= c.SessionTimeout {
+		errs = append(errs, fmt.Errorf("consumer: HeartbeatInterval %v must be shorter than SessionTimeout %v, "+
+			"ideally a third of it or less", c.HeartbeatInterval, c.SessionTimeout))
+	}
+	if wait := c.saramaConfig().Consumer.MaxWaitTime; c.StalledAfter > 0 && c.StalledAfter <= wait {
+		errs = append(errs, fmt.Errorf("consumer: StalledAfter is %v; it must be longer than Consumer.MaxWaitTime, %v",
+			c.StalledAfter, wait))
+	}
+	return errs
 }

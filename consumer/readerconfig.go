@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"slices"
 	"time"
 
@@ -84,18 +83,10 @@ type ReaderConfig struct {
 	Sarama *sarama.Config
 }
 
-// validate fills defaults in, and reports all that is wrong. What a reader has in common with a member is returned as a member's configuration.
+// validate sets defaults and reports every invalid field. It returns the settings
+// that a reader shares with a group member.
 func (c *ReaderConfig) validate() (*Config, error) {
-	var errs []error
-	if len(c.Brokers) == 0 {
-		errs = append(errs, errors.New("consumer: no brokers; set ReaderConfig.Brokers to their addresses, host:port"))
-	}
-	for _, b := range c.Brokers {
-		if _, _, err := net.SplitHostPort(b); err != nil {
-			errs = append(errs, fmt.Errorf("consumer: Brokers: invalid address %q; use host:port, as in localhost:9092",
-				b))
-		}
-	}
+	errs := checkBrokers("ReaderConfig", c.Brokers)
 	if len(c.Ranges) == 0 {
 		errs = append(errs, fmt.Errorf("consumer: %w: there is none; set ReaderConfig.Ranges", ErrRange))
 	}
@@ -103,44 +94,15 @@ func (c *ReaderConfig) validate() (*Config, error) {
 		errs = append(errs, c.Ranges[i].check())
 	}
 	errs = append(errs, overlap(c.Ranges))
-	if c.Commits > CommitManual {
-		errs = append(errs, fmt.Errorf("consumer: invalid Commits value %d", c.Commits))
-	}
-	if c.OutOfRange > OutOfRangeFail {
-		errs = append(errs, fmt.Errorf("consumer: invalid OutOfRange value %d", c.OutOfRange))
-	}
-	if c.PartitionBuffer < 0 || c.Buffer < 0 {
-		errs = append(errs, errors.New("consumer: PartitionBuffer and Buffer must not be negative"))
-	}
 	base := &Config{
 		Brokers: c.Brokers, Group: c.Group, Commits: c.Commits, CommitInterval: c.CommitInterval, OutOfRange: c.OutOfRange, Failure: c.Failure,
 		StuckAfter: c.StuckAfter, StalledAfter: c.StalledAfter, CloseTimeout: c.CloseTimeout, TopicInterval: c.TopicInterval,
 		PartitionBuffer: c.PartitionBuffer, Buffer: c.Buffer, Observer: c.Observer, Logger: cmp.Or(c.Logger, slog.Default()), Sarama: withoutGroup(c.Sarama),
 		Batch: c.Batch,
 	}
-	errs = append(errs, base.fromSarama(), base.Failure.check(), base.Batch.check())
-	for _, d := range []struct {
-		name        string
-		value       *time.Duration
-		zero, least time.Duration
-	}{
-		{"CommitInterval", &base.CommitInterval, time.Second, time.Millisecond},
-		{"StuckAfter", &base.StuckAfter, 5 * time.Minute, time.Millisecond},
-		{"StalledAfter", &base.StalledAfter, 30 * time.Second, time.Millisecond},
-		{"CloseTimeout", &base.CloseTimeout, 30 * time.Second, time.Millisecond},
-		{"TopicInterval", &base.TopicInterval, 10 * time.Second, 10 * time.Millisecond},
-		{"Failure.Backoff", &base.Failure.Backoff, 100 * time.Millisecond, time.Microsecond},
-		{"Failure.MaxBackoff", &base.Failure.MaxBackoff, 10 * time.Second, time.Microsecond},
-	} {
-		*d.value = cmp.Or(*d.value, d.zero)
-		if *d.value < d.least {
-			errs = append(errs, fmt.Errorf("consumer: %s is %v; the minimum is %v", d.name, *d.value, d.least))
-		}
-	}
-	if wait := base.saramaConfig().Consumer.MaxWaitTime; base.StalledAfter <= wait {
-		errs = append(errs, fmt.Errorf("consumer: StalledAfter is %v; it must be longer than Consumer.MaxWaitTime, %v",
-			base.StalledAfter, wait))
-	}
+	errs = append(errs, base.checkModes()...)
+	errs = append(errs, base.checkBuffers(), base.fromSarama(), base.Failure.check(), base.Batch.check())
+	errs = append(errs, base.checkDurations(false)...)
 	c.Ranges = slices.Clone(c.Ranges)
 	for i := range c.Ranges {
 		c.Ranges[i].Partitions = slices.Clone(c.Ranges[i].Partitions)
@@ -148,7 +110,7 @@ func (c *ReaderConfig) validate() (*Config, error) {
 	return base, errors.Join(errs...)
 }
 
-// withoutGroup is a configuration without what is about membership, which a reader has none of.
+// withoutGroup copies s and resets its membership settings.
 func withoutGroup(s *sarama.Config) *sarama.Config {
 	if s == nil {
 		return nil

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -23,7 +24,7 @@ func (g *gathered) report(err error) {
 
 // WriteError tells the consumer's Ready why results cannot be committed.
 func (g guard) WriteError() error {
-	limit := min(g.cfg.Timeout, cmp.Or(g.cfg.Consumer.StalledAfter, 30*time.Second))
+	limit := min(g.cfg.Timeout, cmp.Or(g.cfg.Consumer.StalledAfter, partition.DefaultStalledAfter))
 	q := g.gathered
 	q.mu.Lock()
 	defer q.mu.Unlock()

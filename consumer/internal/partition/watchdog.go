@@ -11,6 +11,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// DefaultStalledAfter is the default of consumer.Config.StalledAfter.
+const DefaultStalledAfter = 30 * time.Second
+
 // A Watchdog reports handlers that do not return, and restarts fetches that have
 // stalled without an error. Set its fields before Run. Its methods are safe for
 // concurrent use.
