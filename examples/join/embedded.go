@@ -6,17 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/showcase"
 )
 
 const partitions = 4
@@ -75,18 +74,8 @@ func (s *stage) join(ctx context.Context) (j *joiner, end func() error, err erro
 	if err != nil {
 		return nil, nil, err
 	}
-	cfg.HeartbeatInterval, cfg.HandOver.After = 50*time.Millisecond, 50*time.Millisecond // for a quick demo
-	cfg.Logger = slog.New(slog.DiscardHandler)
-	c, err := consumer.New(cfg)
-	if err != nil {
-		return nil, nil, err
-	}
-	result := make(chan error, 1)
-	go func() { result <- j.run(ctx, c) }()
-	return j, func() error {
-		c.Stop()
-		return <-result
-	}, nil
+	_, end, err = showcase.Start(cfg, func(c *consumer.Consumer) error { return j.run(ctx, c) })
+	return j, end, err
 }
 
 // act produces records and waits until they were taken: orders, the payments of some of them, some payments before their orders, and payments of
@@ -98,7 +87,7 @@ func (s *stage) act(ctx context.Context, n int) error {
 	for i := range 40 {
 		key := fmt.Sprintf("order-%03d", n*40+i)
 		s.orders[key] = fmt.Sprintf("%d %s", i%3+1, []string{"apples", "pears", "plums", "figs"}[i%4])
-		order := message(orders, key, s.orders[key])
+		order := showcase.Message(orders, key, s.orders[key])
 		switch i % 5 {
 		case 0: // is never paid
 			first = append(first, order)
@@ -115,24 +104,13 @@ func (s *stage) act(ctx context.Context, n int) error {
 	}
 	for i, key := range paid {
 		s.payments[key] = []string{"card", "cash"}[i%2]
-		first = append(first, message(payments, key, s.payments[key]))
+		first = append(first, showcase.Message(payments, key, s.payments[key]))
 	}
-	if err := s.produce(append(first, then...)); err != nil {
+	all := slices.Concat(first, then)
+	if err := showcase.Produce(s.cluster, len(all), func(i int) *sarama.ProducerMessage { return all[i] }); err != nil {
 		return err
 	}
 	return embedded.Wait(ctx, func() bool { return s.taken.Load() == int64(len(s.orders)+len(s.payments)) })
-}
-
-func message(topic, key, value string) *sarama.ProducerMessage {
-	return &sarama.ProducerMessage{Topic: topic, Key: sarama.StringEncoder(key), Value: sarama.StringEncoder(value)}
-}
-
-// produce puts records where their keys belong, which is the same number in both topics.
-func (s *stage) produce(list []*sarama.ProducerMessage) error {
-	conf := s.cluster.Config("shop")
-	conf.Producer.Return.Successes = true
-	conf.Producer.Partitioner = sarama.NewHashPartitioner
-	return s.cluster.Send(conf, list)
 }
 
 // compare prints what was joined, and fails if that is not what a join of everything at once gives.

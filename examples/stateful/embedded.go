@@ -6,18 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/showcase"
 )
 
 // show lets two members count on a cluster in this process. A program of your own does not need this file.
@@ -72,39 +71,19 @@ func (s *stage) join(ctx context.Context, name string) (c *counter, end func() e
 	})
 	c.tallies.Concurrency = 1 // in order
 	cfg := c.config(s.cluster.Addrs(), "orders")
-	cfg.HeartbeatInterval, cfg.HandOver.After = 50*time.Millisecond, 50*time.Millisecond // for a quick demo
-	cfg.Logger = slog.New(slog.DiscardHandler)
-	member, err := consumer.New(cfg)
-	if err != nil {
-		return nil, nil, err
-	}
-	result := make(chan error, 1)
-	go func() { result <- member.Run(ctx, c.handle) }()
-	return c, func() error {
-		member.Stop()
-		return <-result
-	}, nil
+	_, end, err = showcase.Start(cfg, func(member *consumer.Consumer) error { return member.Run(ctx, c.handle) })
+	return c, end, err
 }
 
-// produce makes n records of three customers.
+// produce makes n records of four customers.
 func (s *stage) produce(n int) error {
-	conf := s.cluster.Config("shop")
-	conf.Producer.Return.Successes = true
-	producer, err := sarama.NewSyncProducer(s.cluster.Addrs(), conf)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = producer.Close() }() // every record was answered
-	for i := range n {
+	return showcase.Produce(s.cluster, n, func(i int) *sarama.ProducerMessage {
 		customer := []string{"alice", "bob", "carol"}[i%3]
 		if i%5 == 0 {
 			customer = "dave"
 		}
-		if _, _, err := producer.SendMessage(&sarama.ProducerMessage{Topic: "orders", Key: sarama.StringEncoder(customer)}); err != nil {
-			return err
-		}
-	}
-	return nil
+		return showcase.Message("orders", customer, "")
+	})
 }
 
 // total prints what all files say together.

@@ -5,15 +5,14 @@ import (
 	"errors"
 	"io"
 	"log"
-	"log/slog"
 	"sync/atomic"
-	"time"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/showcase"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -87,39 +86,29 @@ func (d *demo) join(ctx context.Context, logger *log.Logger, adjust func(*counte
 		return nil, err
 	}
 	adjust(app)
-	cfg := app.config()
-	cfg.HeartbeatInterval, cfg.HandOver.After = 50*time.Millisecond, 50*time.Millisecond // for a quick demo
-	cfg.Logger = slog.New(slog.DiscardHandler)
-	c, err := consumer.New(cfg)
+	c, stop, err := showcase.Start(app.config(), func(c *consumer.Consumer) error {
+		return c.Run(ctx, func(ctx context.Context, m *consumer.Message) error {
+			defer d.counted.Add(1)
+			return app.handle(ctx, m)
+		})
+	})
 	if err != nil {
 		app.close()
 		return nil, err
 	}
-	result := make(chan error, 1)
-	go func() {
-		result <- c.Run(ctx, func(ctx context.Context, m *consumer.Message) error {
-			defer d.counted.Add(1)
-			return app.handle(ctx, m)
-		})
-	}()
 	d.stops = append(d.stops, func() error {
 		defer app.close()
-		c.Stop()
-		return <-result
+		return stop()
 	})
 	return c, nil
 }
 
 // order produces n orders of three customers, and waits until they are counted.
 func (d *demo) order(ctx context.Context, n int) error {
-	var messages []*sarama.ProducerMessage
-	for i := range n {
-		customer := sarama.StringEncoder([]string{"alice", "bob", "carol"}[i%3])
-		messages = append(messages, &sarama.ProducerMessage{Topic: orders, Key: customer})
-	}
-	conf := d.cluster.Config("shop")
-	conf.Producer.Return.Successes = true
-	if err := d.cluster.Send(conf, messages); err != nil {
+	err := showcase.Produce(d.cluster, n, func(i int) *sarama.ProducerMessage {
+		return showcase.Message(orders, []string{"alice", "bob", "carol"}[i%3], "")
+	})
+	if err != nil {
 		return err
 	}
 	total := d.ordered.Add(int64(n))

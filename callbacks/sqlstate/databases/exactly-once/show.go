@@ -6,10 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"path/filepath"
-	"strconv"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -17,6 +15,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks/sqlstate"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/showcase"
 )
 
 // show has two members sum up payments on a cluster in this process. A program of your own does not need this file.
@@ -100,35 +99,20 @@ func (s *stage) play(ctx context.Context) error {
 // run has a member work until something has happened, and then leave.
 func (s *stage) run(ctx context.Context, l *ledger, h consumer.BatchHandler, until func() error) error {
 	cfg := l.config(s.cluster.Addrs(), "payments")
-	cfg.HeartbeatInterval, cfg.CloseTimeout, cfg.Logger = 100*time.Millisecond, time.Second, slog.New(slog.DiscardHandler)
+	cfg.CloseTimeout = time.Second
 	cfg.SessionTimeout = 6 * time.Second // for which the second member waits
-	member, err := consumer.New(cfg)
+	_, stop, err := showcase.Start(cfg, func(c *consumer.Consumer) error { return c.RunBatches(ctx, h) })
 	if err != nil {
 		return err
 	}
-	result := make(chan error, 1)
-	go func() { result <- member.RunBatches(ctx, h) }()
-	err = until()
-	member.Stop()
-	return errors.Join(err, <-result)
+	return errors.Join(until(), stop())
 }
 
 // pay makes n payments by three customers, of 1 each.
 func (s *stage) pay(n int) error {
-	conf := s.cluster.Config("shop")
-	conf.Producer.Return.Successes = true
-	producer, err := sarama.NewSyncProducer(s.cluster.Addrs(), conf)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = producer.Close() }() // every record was answered
-	for i := range n {
-		customer := []string{"alice", "bob", "carol"}[i%3]
-		if _, _, err := producer.SendMessage(&sarama.ProducerMessage{Topic: "payments", Key: sarama.StringEncoder(customer), Value: sarama.StringEncoder(strconv.Itoa(1))}); err != nil {
-			return err
-		}
-	}
-	return nil
+	return showcase.Produce(s.cluster, n, func(i int) *sarama.ProducerMessage {
+		return showcase.Message("payments", []string{"alice", "bob", "carol"}[i%3], "1")
+	})
 }
 
 // total returns what was paid by all, 0 if that cannot be had.
