@@ -23,11 +23,29 @@ import (
 // Config configures a [Consumer]. Group, Brokers, and Topics or Pattern are
 // required. Every other field has a default, which its zero value selects. [New]
 // copies the struct; do not change its slices, maps or interfaces afterwards.
+//
+// These are the timeouts. The fields' comments have the details.
+//
+//	Field             Default  Limits                      When it expires
+//	SessionTimeout    45 s     time without a heartbeat    the member is removed
+//	RebalanceTimeout  60 s     revoking and rejoining      the member is removed
+//	RevokeTimeout     30 s*    a handler, on revocation    its context ends
+//	AssignTimeout     10 s*    the leader's assignor       a fallback assigns
+//	PrepareTimeout    2 min    OnPrepare                   the partition moves
+//	StuckAfter        5 min    one handler call            Ready fails
+//	StalledAfter      30 s     a fetch without a response  the fetch restarts
+//	CloseTimeout      30 s     the whole shutdown          Run returns an error
+//
+// A default with an asterisk depends on RebalanceTimeout.
 type Config struct {
+	// --- Group and topics ---
+
 	Brokers []string // bootstrap addresses, host:port
 	Group   string   // Kafka's group.id
 	Topics  []string // topics to subscribe to; the consumer waits for missing ones
 	Pattern Pattern  // selects further topics; see also [Consumer.Subscribe]
+
+	// --- Protocol and assignment ---
 
 	// GroupProtocol is Kafka's group.protocol. With [GroupProtocolConsumer], New
 	// refuses Assignors, AssignTimeout, Labels, Capacity, Signals, Nudge and
@@ -54,6 +72,8 @@ type Config struct {
 	// third of RebalanceTimeout if that is less.
 	AssignTimeout time.Duration
 
+	// --- Callbacks ---
+
 	// Callbacks are called when partitions are assigned, revoked or lost. May
 	// be nil.
 	Callbacks callbacks.Callbacks
@@ -66,6 +86,8 @@ type Config struct {
 	// PrepareTimeout is how long a move waits for [callbacks.OnPrepare]. After
 	// that, the callback's context ends and the partition moves. 0: 2 min.
 	PrepareTimeout time.Duration
+
+	// --- Membership ---
 
 	// InstanceID is Kafka's group.instance.id. Setting it makes the member
 	// static: the member keeps its partitions across a restart. Each process
@@ -96,6 +118,8 @@ type Config struct {
 	// then the default. 0: 3 s, or 1 s if an assignor uses load signals.
 	HeartbeatInterval time.Duration
 
+	// --- Load and hand-over ---
+
 	// Signals configures how the leader measures values that assignors use,
 	// such as lag.
 	Signals Signals
@@ -109,6 +133,8 @@ type Config struct {
 	// HandOver configures how partitions move in a cooperative group. It is on by
 	// default.
 	HandOver HandOver
+
+	// --- Offsets ---
 
 	// Commits says whether the consumer or the application commits.
 	// 0: CommitAuto
@@ -124,6 +150,8 @@ type Config struct {
 	// log. The consumer always reports such an offset.
 	OutOfRange OutOfRange
 
+	// --- Handling records ---
+
 	// Batch says when RunBatches delivers a batch.
 	Batch BatchLimits
 
@@ -138,6 +166,8 @@ type Config struct {
 	// Failure says what happens when a handler returns an error. It does not
 	// apply to Poll.
 	Failure FailurePolicy
+
+	// --- Slow handlers, stalled fetches and shutdown ---
 
 	// RevokeTimeout is how long a revoked partition's handler may take to
 	// finish its record. After that, the handler's context is cancelled. If the
@@ -160,6 +190,8 @@ type Config struct {
 	// callbacks, the last commits and leaving the group. 0: 30 s.
 	CloseTimeout time.Duration
 
+	// --- Faster rebalances ---
+
 	// Sentinel is a helper process that sends LeaveGroup if the member's
 	// process dies, so that other members take over at once. Package
 	// consumer/sentinel implements it. Nil: other members take over after
@@ -168,6 +200,8 @@ type Config struct {
 	// Nudge lets members notify each other of a rebalance, instead of waiting for
 	// the next heartbeat.
 	Nudge Nudge
+
+	// --- Metadata and prefetching ---
 
 	// TopicInterval is the time between metadata refreshes, which find new
 	// topics and partitions. If the coordinator rejects a request for committed
@@ -182,12 +216,16 @@ type Config struct {
 	// With Workers, half of it is for their unfinished records. 0: 256 MiB.
 	Buffer int64
 
+	// --- Monitoring ---
+
 	Observer Observer     // receives events; may be nil
 	Logger   *slog.Logger // nil: slog.Default()
 	// Trace receives one JSON line per rebalance, in a single Write call. The
 	// lines are the input for assignctl simulate --trace. See docs/history.md
 	// and [Specified]. May be nil.
 	Trace io.Writer
+
+	// --- Connections ---
 
 	// Sarama has the settings for connections (TLS, SASL, proxy, client id,
 	// rack, version, timeouts) and for fetching. The consumer copies it.

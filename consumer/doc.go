@@ -1,7 +1,16 @@
 // Package consumer runs a member of a Kafka consumer group. It reads the
 // partitions that the group assigns to it, passes their records to a handler,
 // commits offsets, and tells the application when partitions are assigned, revoked
-// or lost.
+// or lost. Most programs need six names:
+//
+//   - [Config] names the brokers, the group and the topics.
+//   - [New] checks it and returns a consumer.
+//   - [Consumer.Run] joins the group and calls your handler for each record.
+//   - [Message] is that record.
+//   - [Consumer.CloseOn] shuts the consumer down on a signal.
+//   - [callbacks.Funcs] loads and saves state when partitions move.
+//
+// Together, without error handling:
 //
 //	c, err := consumer.New(consumer.Config{
 //		Brokers:   []string{"localhost:9092"},
@@ -12,12 +21,35 @@
 //	ctx = c.CloseOn(signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM))
 //	err = c.Run(ctx, func(ctx context.Context, m *consumer.Message) error { ... })
 //
-// Use [Consumer.Poll] to write your own loop instead of a handler, and [Reader] to
-// read partitions without a group.
+// The consumer speaks Kafka's classic group protocol by default. Set
+// [Config.GroupProtocol] for the consumer protocol (KIP-848).
 //
-// The consumer speaks Kafka's classic group protocol. It uses separate connections
-// for membership, commits and fetches, so rebalances and records never wait for
-// each other.
+// # Index by task
+//
+//   - Handle batches: [Consumer.RunBatches], [BatchLimits].
+//   - Handle one partition's records in parallel: [Config.Workers], [Parallel],
+//     [Message.Defer].
+//   - Write your own loop: [Consumer.Poll], [Consumer.Processed].
+//   - Retry, skip or dead-letter a record: [FailurePolicy], [Permanent],
+//     [NotBefore], [DeadLetterTo].
+//   - Commit offsets yourself: [CommitManual], [Consumer.Commit]. Package
+//     consumer/transact commits them in transactions.
+//   - Choose what to read: [Pattern], [Consumer.Subscribe], [Config.Start],
+//     [Consumer.Seek], [Consumer.Pause].
+//   - Control the assignment: [Config.Assignors], [Config.Labels],
+//     [Config.Capacity], [Signals].
+//   - Move partitions without a pause: [HandOver], [callbacks.OnPrepare],
+//     [Consumer.Drain].
+//   - Rebalance sooner: [Sentinel] leaves the group for a crashed member, and
+//     [Nudge] notifies members between heartbeats.
+//   - Monitor: [Consumer.Ready], [Consumer.Stats], [Observer], and packages
+//     consumer/health, consumer/metrics and consumer/tracing.
+//   - Set TLS and SASL: [Config.Sarama].
+//   - Read settings from environment variables: [FromEnvironment].
+//   - Read without a group: [Reader].
+//   - Keep code written for Sarama: package consumer/saramagroup,
+//     [SaramaHandler], [BalanceStrategy].
+//   - Test an application: package consumer/consumertest.
 //
 // # Goroutines
 //

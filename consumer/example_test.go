@@ -2,13 +2,18 @@ package consumer_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // A member joins its group, handles three records, commits them and leaves.
@@ -48,6 +53,152 @@ func Example() {
 	// 1 pear
 	// 2 plum
 	// revoked orders [0]
+}
+
+// A batch is delivered when it is full, or when MaxWait has passed.
+func ExampleConsumer_RunBatches() {
+	cluster := exampleCluster("apple", "pear", "plum")
+	defer cluster.Close()
+
+	c, err := consumer.New(consumer.Config{
+		Brokers: cluster.ListenAddrs(), Group: "billing", Topics: []string{"orders"},
+		Batch: consumer.BatchLimits{MaxRecords: 3, MaxWait: time.Minute},
+	})
+	if err != nil {
+		panic(err)
+	}
+	err = c.RunBatches(context.Background(), func(_ context.Context, b *consumer.Batch) error {
+		fmt.Println("inserting", len(b.Messages), "rows from", b.Topic)
+		c.Stop()
+		return nil
+	})
+	if err != nil {
+		panic(err)
+	}
+	// Output: inserting 3 rows from orders
+}
+
+// Workers handle one partition's records in parallel. Records with the same key
+// keep their order; these have no key.
+func ExampleConfig_workers() {
+	cluster := exampleCluster("apple", "pear", "plum")
+	defer cluster.Close()
+
+	c, err := consumer.New(consumer.Config{
+		Brokers: cluster.ListenAddrs(), Group: "billing", Topics: []string{"orders"},
+		Workers: 8,
+	})
+	if err != nil {
+		panic(err)
+	}
+	var handled atomic.Int32
+	err = c.Run(context.Background(), func(_ context.Context, m *consumer.Message) error {
+		fmt.Println(string(m.Value))
+		if handled.Add(1) == 3 {
+			c.Stop()
+		}
+		return nil
+	})
+	if err != nil {
+		panic(err)
+	}
+	// Unordered output:
+	// apple
+	// pear
+	// plum
+}
+
+// OnPrepare fills a cache while a partition's old owner keeps processing. The first
+// member of a group takes over from nobody, so OnAssign must work without it.
+func ExampleConfig_onPrepare() {
+	cluster := exampleCluster("apple", "pear", "plum")
+	defer cluster.Close()
+
+	var caches sync.Map // by partition number
+	load := func(partition int32, caller string) {
+		if _, warm := caches.Load(partition); !warm {
+			caches.Store(partition, "prices loaded by "+caller) // the slow part
+		}
+	}
+	drop := func(removed []strategy.TopicPartitions) error {
+		for _, t := range removed {
+			for _, partition := range t.Partitions {
+				caches.Delete(partition)
+			}
+		}
+		return nil
+	}
+	c, err := consumer.New(consumer.Config{
+		Brokers: cluster.ListenAddrs(), Group: "billing", Topics: []string{"orders"},
+		Callbacks: callbacks.Funcs{
+			OnPrepare: func(_ context.Context, p *callbacks.Preparation) error {
+				load(p.Partition.Partition, "OnPrepare")
+				return nil
+			},
+			OnDiscard: func(_ context.Context, p *callbacks.Preparation) error {
+				caches.Delete(p.Partition.Partition) // the move was cancelled
+				return nil
+			},
+			OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
+				for _, t := range a.Added {
+					for _, partition := range t.Partitions {
+						load(partition, "OnAssign")
+					}
+				}
+				return nil
+			},
+			OnRevoke: func(_ context.Context, r *callbacks.Revocation) error { return drop(r.Removed) },
+			OnLost:   func(_ context.Context, l *callbacks.Loss) error { return drop(l.Removed) },
+		},
+	})
+	if err != nil {
+		panic(err)
+	}
+	err = c.Run(context.Background(), func(_ context.Context, m *consumer.Message) error {
+		if prices, _ := caches.Load(m.Partition); m.Offset == 2 {
+			fmt.Println(prices)
+			c.Stop()
+		}
+		return nil
+	})
+	if err != nil {
+		panic(err)
+	}
+	// Output: prices loaded by OnAssign
+}
+
+// An observer selects events by their type. It must not block.
+func ExampleObserver() {
+	cluster := exampleCluster("apple", "pear", "plum")
+	defer cluster.Close()
+
+	c, err := consumer.New(consumer.Config{
+		Brokers: cluster.ListenAddrs(), Group: "billing", Topics: []string{"orders"},
+		Failure: consumer.FailurePolicy{Retries: 1, Then: consumer.ThenSkip},
+		Observer: consumer.ObserverFunc(func(e consumer.Event) {
+			if failed, ok := e.(consumer.HandlerFailed); ok {
+				fmt.Println("attempt", failed.Attempt, "failed; next:", failed.Next)
+			}
+		}),
+	})
+	if err != nil {
+		panic(err)
+	}
+	err = c.Run(context.Background(), func(_ context.Context, m *consumer.Message) error {
+		switch string(m.Value) {
+		case "pear":
+			return errors.New("out of stock")
+		case "plum":
+			c.Stop()
+		}
+		return nil
+	})
+	if err != nil {
+		panic(err)
+	}
+	// Output:
+	// attempt 1 failed; next: retry
+	// attempt 2 failed; next: skip
 }
 
 func ExampleConsumer_Poll() {
