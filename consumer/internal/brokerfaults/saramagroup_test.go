@@ -322,7 +322,8 @@ func TestSaramaGroupInAnOutage(t *testing.T) {
 			time.Sleep(10 * time.Second)
 			p.network.Cut()
 			time.Sleep(time.Second)
-			began, limit, want := time.Now(), 8*time.Second, context.Canceled
+			// LeaveGroup gets EOF and is resent, but its dial hangs.
+			began, limit, want := time.Now(), 10*time.Second, context.Canceled
 			switch how { //nolint:exhaustive // these are no deliveries
 			case "cancel":
 				cancel()

@@ -316,7 +316,7 @@ func TestLeaveGroup(t *testing.T) {
 				t.Errorf("Close took %v", took)
 			}
 			time.Sleep(time.Second)
-			s.checkRates(began, false)
+			s.checkRates(began, false, false)
 			if remove() == 0 {
 				t.Error("the fault hit no request")
 			}

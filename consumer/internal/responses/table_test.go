@@ -68,6 +68,7 @@ type row struct {
 	repeats     bool   // records may be handled again
 	resets      bool   // the consumer may report that the log has changed
 	rejoins     bool   // the member is assigned its partitions anew every second
+	alternates  bool   // every other request succeeds, so the backoff does not grow
 	wholeTopic  bool   // all partitions of the victim's topic are victims
 	onlyAtStart bool
 	onlyRunning bool
@@ -167,6 +168,11 @@ func connectionRows(key kmsg.Key) []row {
 	}, {
 		faults: []fault{
 			garbled("wrong correlation id", func(b []byte) []byte { b[4] ^= 0x40; return b }),
+		},
+		java: "throws", franz: "closes the connection",
+	}, {
+		alternates: true,
+		faults: []fault{
 			garbled("response sent twice", func(b []byte) []byte { return slices.Concat(b, b) }),
 		},
 		java: "throws", franz: "closes the connection",
@@ -280,7 +286,7 @@ func (tb table) play(t *testing.T, r row, f fault, atStart bool) {
 	if lasts == faultLasts {
 		s.checkProgress(r, early)
 	}
-	s.checkRates(began, r.rejoins)
+	s.checkRates(began, r.rejoins, r.alternates)
 	if r.check != nil {
 		r.check(s)
 	}
@@ -344,7 +350,7 @@ func (s *stage) named(p strategy.TopicPartition) bool {
 }
 
 // checkRates checks that nothing has spun.
-func (s *stage) checkRates(since time.Time, rejoins bool) {
+func (s *stage) checkRates(since time.Time, rejoins, alternates bool) {
 	counts := map[string]int{"dial": len(s.dialled(since))}
 	for _, r := range s.sent(since) {
 		counts[kmsg.NameForKey(r.Key())]++
@@ -354,6 +360,9 @@ func (s *stage) checkRates(since time.Time, rejoins bool) {
 		most := float64(mostPerSecond)
 		if rejoins && what == kmsg.Fetch.Name() {
 			most += 2 * 50 // each broker is polled for new partitions until they are in its session
+		}
+		if alternates && what == kmsg.Fetch.Name() {
+			most *= 2 // two requests per backoff
 		}
 		if float64(n) > most*seconds {
 			s.t.Errorf("%s spins: %d times in %.0f s", what, n, seconds)
