@@ -24,7 +24,7 @@ func TestRoundsSeeTheSame(t *testing.T) { embeddedtest.Virtual(t, testRoundsSeeT
 
 func testRoundsSeeTheSame(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 6})
-	s := newSeer("mood", strategy.SignalUptime)
+	s := newSpy("mood", strategy.SignalUptime)
 	var calls atomic.Int64
 	mood := consumer.Signal{Name: "mood", Partitions: func(context.Context, []strategy.Topic) (map[string][]float64, error) {
 		n := calls.Add(1)
@@ -74,7 +74,7 @@ func testNoTryBeforeAPlan(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 	var slow atomic.Bool
 	measuring := make(chan struct{})
-	s := &watched{seer: newSeer("mood")}
+	s := &watched{spy: newSpy("mood")}
 	mood := consumer.Signal{Name: "mood", Members: func(ctx context.Context, members []strategy.Member) (map[string]float64, error) {
 		if len(members) == 1 && s.tries.Load() > 2 && slow.CompareAndSwap(false, true) {
 			close(measuring)
@@ -102,7 +102,7 @@ func testNoTryBeforeAPlan(t *testing.T) {
 
 // A watched one counts how often it is asked about a group of one.
 type watched struct {
-	*seer
+	*spy
 	tries atomic.Int64
 }
 
@@ -110,7 +110,7 @@ func (w *watched) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 	if len(g.Members) == 1 {
 		w.tries.Add(1)
 	}
-	return w.seer.Assign(ctx, g)
+	return w.spy.Assign(ctx, g)
 }
 
 // TestTriesOfAChainThatHangs has the first of several assignors hang always, so that another one decides. It is tried once, too.
@@ -118,7 +118,7 @@ func TestTriesOfAChainThatHangs(t *testing.T) { embeddedtest.Virtual(t, testTrie
 
 func testTriesOfAChainThatHangs(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
-	s := &stuck{seer: newSeer("mood"), forever: make(chan struct{})}
+	s := &stuck{spy: newSpy("mood"), forever: make(chan struct{})}
 	defer close(s.forever)
 	var calls atomic.Int64
 	chain := strategy.Fallback(s, strategy.Cooperative(sticky.Assignor{}))
@@ -138,7 +138,7 @@ func testTriesOfAChainThatHangs(t *testing.T) {
 }
 
 type stuck struct {
-	*seer
+	*spy
 	forever chan struct{}
 	asked   atomic.Int64
 }

@@ -49,13 +49,16 @@ func TestBadSignals(t *testing.T) {
 			t.Cleanup(func() { close(forever) })
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{3}})
 			var running, most atomic.Int32
-			cfg := signalConfig(cluster, newSeer("mood", strategy.SignalLag), consumer.Signal{Name: "mood", Partitions: func(ctx context.Context, _ []strategy.Topic) (map[string][]float64, error) {
-				if running.Add(1) > 1 {
-					most.Store(2)
-				}
-				defer running.Add(-1)
-				return c.measure(ctx)
-			}})
+			cfg := signalConfig(cluster, newSpy("mood", strategy.SignalLag), consumer.Signal{
+				Name: "mood",
+				Partitions: func(ctx context.Context, _ []strategy.Topic) (map[string][]float64, error) {
+					if running.Add(1) > 1 {
+						most.Store(2)
+					}
+					defer running.Add(-1)
+					return c.measure(ctx)
+				},
+			})
 			cfg.Signals.Timeout = 5 * time.Second
 			if strings.HasPrefix(why, "hangs") {
 				cfg.Signals.Timeout = 50 * time.Millisecond
@@ -101,7 +104,9 @@ func TestSignalComesBack(t *testing.T) { embeddedtest.Virtual(t, testSignalComes
 func testSignalComesBack(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 	var calls atomic.Int64
-	cfg := signalConfig(cluster, newSeer("mood"), consumer.Signal{Name: "mood", Partitions: func(context.Context, []strategy.Topic) (map[string][]float64, error) {
+	cfg := signalConfig(cluster, newSpy("mood"), consumer.Signal{Name: "mood", Partitions: func(
+		context.Context, []strategy.Topic,
+	) (map[string][]float64, error) {
 		if calls.Add(1) < 4 {
 			return nil, errors.New("no luck")
 		}
@@ -127,7 +132,7 @@ func TestUnmeasuredSignal(t *testing.T) { embeddedtest.Virtual(t, testUnmeasured
 
 func testUnmeasuredSignal(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
-	a := start(t, "a", calm(signalConfig(cluster, newSeer("mood"))), nil)
+	a := start(t, "a", calm(signalConfig(cluster, newSpy("mood"))), nil)
 	if x := a.missing("mood"); x.Err == nil || !strings.Contains(x.Err.Error(), "Config.Signals.Measure") {
 		t.Errorf("it is said to be missing as %v", x.Err)
 	}
@@ -153,7 +158,7 @@ func testSilentBroker(t *testing.T) {
 		return nil, nil, false
 	})
 	defer close(release)
-	s := newSeer(strategy.SignalLag)
+	s := newSpy(strategy.SignalLag)
 	cfg := calm(signalConfig(cluster, s))
 	cfg.Signals.Timeout = time.Second
 	a := start(t, "a", cfg, nil)
@@ -175,7 +180,7 @@ func TestLeaderMovesBetweenMeasurements(t *testing.T) {
 func testLeaderMovesBetweenMeasurements(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{Brokers: 2}, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{2}})
 	embeddedtest.Move(t, cluster, "orders", 0, 0)
-	s := newSeer(strategy.SignalLag)
+	s := newSpy(strategy.SignalLag)
 	cfg := signalConfig(cluster, s)
 	cfg.Signals.HoldDown, cfg.TopicInterval = time.Hour, time.Hour
 	a := start(t, "a", cfg, nil)
@@ -204,7 +209,7 @@ func testCommittedOffsetsAreRefused(t *testing.T) {
 	cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Err: kerr.GroupAuthorizationFailed, When: func(r kmsg.Request) bool {
 		return !r.(*kmsg.OffsetFetchRequest).RequireStable // who is to read asks in another way
 	}})
-	s := newSeer(strategy.SignalLag)
+	s := newSpy(strategy.SignalLag)
 	a := start(t, "a", calm(signalConfig(cluster, s)), nil)
 	a.waitRecords(6)
 	if x := a.missing(strategy.SignalLag); !slices.Equal(x.Topics, []string{"orders"}) || x.Err == nil || !strings.Contains(x.Err.Error(), "an ACL is missing: Read on Group g") {
@@ -218,7 +223,7 @@ func TestLessIsKnown(t *testing.T) { embeddedtest.Virtual(t, testLessIsKnown) }
 func testLessIsKnown(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 	var failing, calls atomic.Int64
-	s := newSeer("mood", "count")
+	s := newSpy("mood", "count")
 	cfg := signalConfig(cluster, s, consumer.Signal{Name: "mood", Partitions: func(context.Context, []strategy.Topic) (map[string][]float64, error) {
 		if failing.Load() > 0 {
 			return nil, errors.New("no luck")
@@ -259,7 +264,7 @@ func testCommittedOffsetsAreSilent(t *testing.T) {
 		return nil, nil, false
 	})
 	defer close(release)
-	s := newSeer(strategy.SignalLag)
+	s := newSpy(strategy.SignalLag)
 	cfg := calm(signalConfig(cluster, s))
 	cfg.Signals.Timeout = 100 * time.Millisecond
 	a := start(t, "a", cfg, nil)
@@ -274,7 +279,7 @@ func TestTriesThatHang(t *testing.T) { embeddedtest.Virtual(t, testTriesThatHang
 
 func testTriesThatHang(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
-	h := &hanging{seer: newSeer("mood"), forever: make(chan struct{})}
+	h := &hanging{spy: newSpy("mood"), forever: make(chan struct{})}
 	defer close(h.forever)
 	var calls atomic.Int64
 	cfg := signalConfig(cluster, h, consumer.Signal{Name: "mood", Partitions: func(context.Context, []strategy.Topic) (map[string][]float64, error) {
@@ -292,7 +297,7 @@ func testTriesThatHang(t *testing.T) {
 }
 
 type hanging struct {
-	*seer
+	*spy
 	forever chan struct{}
 	tries   atomic.Int64
 }
@@ -302,5 +307,5 @@ func (h *hanging) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 		h.tries.Add(1)
 		<-h.forever
 	}
-	return h.seer.Assign(ctx, g)
+	return h.spy.Assign(ctx, g)
 }

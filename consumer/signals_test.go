@@ -32,7 +32,7 @@ func TestLag(t *testing.T) {
 	} {
 		embeddedtest.RunVirtual(t, c.start.From.String(), func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{9, 7, 0}})
-			s := newSeer(strategy.SignalLag)
+			s := newSpy(strategy.SignalLag)
 			cfg := calm(signalConfig(cluster, s))
 			cfg.Signals.MaxAge = time.Millisecond // so that each plan measures
 			cfg.Start = c.start
@@ -55,7 +55,7 @@ func TestRate(t *testing.T) { embeddedtest.Virtual(t, testRate) }
 
 func testRate(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{1}})
-	s := newSeer(strategy.SignalRate)
+	s := newSpy(strategy.SignalRate)
 	a := start(t, "a", signalConfig(cluster, s), nil)
 	a.waitOwned(2)
 	if x := a.missing(strategy.SignalRate); x.Err != nil || !slices.Equal(x.Topics, []string{"orders"}) {
@@ -93,7 +93,7 @@ func testSignalsHaveTheGroupRebalance(t *testing.T) {
 	}}
 	var members [2]*member
 	for i := range members {
-		cfg := signalConfig(cluster, newSeer(strategy.SignalLag, "count"), count)
+		cfg := signalConfig(cluster, newSpy(strategy.SignalLag, "count"), count)
 		cfg.Signals.HoldDown = time.Hour
 		cfg.Signals.MaxAge = 10 * time.Second
 		members[i] = start(t, string(rune('a'+i)), cfg, nil)
@@ -137,7 +137,7 @@ func testActive(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 	var first atomic.Int64 // who is active
 	var since atomic.Int64 // how often that was measured since it is another
-	s := newSeer(strategy.SignalActive)
+	s := newSpy(strategy.SignalActive)
 	active := consumer.Signal{Name: strategy.SignalActive, Partitions: func(ctx context.Context, topics []strategy.Topic) (map[string][]float64, error) {
 		if topics[0].Name != "orders" || topics[0].Partitions != 2 {
 			t.Errorf("it is asked about %+v", topics)
@@ -184,7 +184,7 @@ func testNothingIsMeasuredInVain(t *testing.T) {
 			return map[string][]float64{"orders": {1, 1}}, nil
 		}}
 	}
-	s := newSeer("mood")
+	s := newSpy("mood")
 	a := start(t, "a", signalConfig(cluster, s, counts(0)), nil)
 	a.waitOwned(2)
 	b := start(t, "b", signalConfig(cluster, s, counts(1)), nil)
@@ -213,10 +213,10 @@ func TestUptime(t *testing.T) { embeddedtest.Virtual(t, testUptime) }
 
 func testUptime(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
-	s := newSeer(strategy.SignalUptime)
+	s := newSpy(strategy.SignalUptime)
 	a := start(t, "a", calm(signalConfig(cluster, s)), nil)
 	a.waitOwned(2)
-	b := start(t, "b", calm(signalConfig(cluster, newSeer(strategy.SignalLag))), nil)
+	b := start(t, "b", calm(signalConfig(cluster, newSpy(strategy.SignalLag))), nil)
 	a.waitOwned(1)
 	b.waitOwned(1)
 	x := a.missing(strategy.SignalUptime)
@@ -239,7 +239,7 @@ func TestPlanTakesWhatIsKnown(t *testing.T) { embeddedtest.Virtual(t, testPlanTa
 
 func testPlanTakesWhatIsKnown(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
-	s := newSeer("mood")
+	s := newSpy("mood")
 	var calls atomic.Int64
 	cfg := calm(signalConfig(cluster, s, consumer.Signal{Name: "mood", Partitions: func(ctx context.Context, _ []strategy.Topic) (map[string][]float64, error) {
 		if calls.Add(1) > 1 {
@@ -271,7 +271,7 @@ func TestAssignorLooksElsewhere(t *testing.T) { embeddedtest.Virtual(t, testAssi
 
 func testAssignorLooksElsewhere(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
-	s := newSeer(strategy.SignalLag)
+	s := newSpy(strategy.SignalLag)
 	var calls atomic.Int64
 	cfg := signalConfig(cluster, s, consumer.Signal{Name: "mood", Partitions: func(context.Context, []strategy.Topic) (map[string][]float64, error) {
 		calls.Add(1)

@@ -236,29 +236,29 @@ func TestLoadOfARestartedStaticMember(t *testing.T) {
 func TestReportsThatAreNotRenewedExpire(t *testing.T) {
 	simulate(t, sim.Options{}, func(w *world) {
 		w.CreateTopic(orders, 1)
-		seer := &signalSeer{name: strategy.SignalLoadWork}
-		config := consumer.Config{Assignors: []strategy.Assignor{seer}, Commits: consumer.CommitManual}
+		spy := &signalSpy{name: strategy.SignalLoadWork}
+		config := consumer.Config{Assignors: []strategy.Assignor{spy}, Commits: consumer.CommitManual}
 		(&service{config: config, handle: oneAtATime(nil)}).start(w)
 		w.feed(20*time.Second, 4)
-		w.expectNear("the work", seer.latest()[0], 0.4)
+		w.expectNear("the work", spy.latest()[0], 0.4)
 		w.RefuseCommits(kerr.GroupAuthorizationFailed.Code)
 		w.feed(workload.MaxAge+5*time.Second, 4)
-		w.expectNear("the work", seer.latest()[0], 0)
+		w.expectNear("the work", spy.latest()[0], 0)
 	})
 }
 
-// A signalSeer notes the values of one signal in its latest call.
-type signalSeer struct {
+// A signalSpy notes the values of one signal in its latest call.
+type signalSpy struct {
 	load.Assignor
 	name   string
 	values atomic.Pointer[[]float64]
 }
 
-func (s *signalSeer) Signals() []string { return []string{s.name} }
+func (s *signalSpy) Signals() []string { return []string{s.name} }
 
-func (s *signalSeer) latest() []float64 { return *s.values.Load() }
+func (s *signalSpy) latest() []float64 { return *s.values.Load() }
 
-func (s *signalSeer) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+func (s *signalSpy) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	s.values.Store(new(g.Topics[0].Signals[s.name]))
 	return s.Assignor.Assign(ctx, g)
 }
@@ -267,10 +267,10 @@ func TestANewLeaderHasRates(t *testing.T) {
 	simulate(t, sim.Options{}, func(w *world) {
 		w.CreateTopic(orders, 3)
 		w.feed(time.Minute, 4, 1, 0)
-		seer := &signalSeer{name: strategy.SignalRate}
-		(&service{config: consumer.Config{Assignors: []strategy.Assignor{seer}}}).start(w)
+		spy := &signalSpy{name: strategy.SignalRate}
+		(&service{config: consumer.Config{Assignors: []strategy.Assignor{spy}}}).start(w)
 		w.feed(5*time.Second, 4, 1, 0)
-		rates := seer.latest()
+		rates := spy.latest()
 		if len(rates) != 3 {
 			t.Fatalf("rates %v", rates)
 		}

@@ -14,9 +14,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A seer is an assignor that looks at signals, and shares partitions out by the one that it weighs: each, by falling weight, to the member
-// with the least so far. Without that signal it is sticky.
-type seer struct {
+// A spy is an assignor that records its input. It gives each partition, heaviest
+// first by one signal, to the least loaded member. Without the signal it is sticky.
+type spy struct {
 	weighs string
 
 	mu      sync.Mutex
@@ -24,27 +24,27 @@ type seer struct {
 	seen    []*strategy.Group
 }
 
-func newSeer(weighs string, others ...string) *seer {
-	return &seer{looksAt: append(others, weighs), weighs: weighs}
+func newSpy(weighs string, others ...string) *spy {
+	return &spy{looksAt: append(others, weighs), weighs: weighs}
 }
 
-func (*seer) Name() string                { return "cooperative-seer" }
-func (*seer) Protocol() strategy.Protocol { return strategy.ProtocolCooperative }
+func (*spy) Name() string                { return "cooperative-spy" }
+func (*spy) Protocol() strategy.Protocol { return strategy.ProtocolCooperative }
 
-func (s *seer) Signals() []string {
+func (s *spy) Signals() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.looksAt
 }
 
 // look has it look at one more signal from now on.
-func (s *seer) look(name string) {
+func (s *spy) look(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.looksAt = append(slices.Clone(s.looksAt), name)
 }
 
-func (s *seer) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+func (s *spy) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	s.mu.Lock()
 	s.seen = append(s.seen, g.Clone())
 	s.mu.Unlock()
@@ -52,7 +52,7 @@ func (s *seer) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignme
 }
 
 // last is the group that was seen last.
-func (s *seer) last() *strategy.Group {
+func (s *spy) last() *strategy.Group {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.seen) == 0 {
@@ -62,7 +62,7 @@ func (s *seer) last() *strategy.Group {
 }
 
 // signal is that of the last group's only topic.
-func (s *seer) signal(name string) []float64 {
+func (s *spy) signal(name string) []float64 {
 	if g := s.last(); len(g.Topics) == 1 {
 		return g.Topics[0].Signals[name]
 	}
