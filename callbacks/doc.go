@@ -68,4 +68,16 @@
 //     than offset commits, using [Event.Generation] or your own epoch.
 //   - Do not modify the slices and maps passed to a callback. You may keep
 //     them.
+//
+// # Concurrent warm-ups
+//
+// [PartitionState.Concurrency] limits how many calls of Prepare run at once.
+// The wait for a turn counts neither against PrepareTimeout nor against a
+// [Timeout], so each call has its full time. The deadline of a context that
+// your own wrapper sets does not move.
+//
+// If every Prepare returns when its context ends, the last partition moves
+// after at most PrepareTimeout for each Concurrency partitions. If they all
+// hang, it moves after about twice PrepareTimeout, because waiting counts again
+// once all calls are a second overdue.
 package callbacks

@@ -26,4 +26,23 @@
 // A plugin is not sandboxed: it has all the permissions of the user that runs
 // it. See docs/plugins.md for details, and package plugin/proto for the wire
 // protocol.
+//
+// # Process management
+//
+//   - The host copies the executable to a private ak-* directory under the
+//     temporary directory and runs the copy. If the host is killed, the next
+//     host removes that directory.
+//   - After a crash or hang, the host restarts the plugin without waiting for
+//     the next call. Repeated failures cause a backoff that doubles from 100 ms
+//     to 30 s, during which calls fail immediately.
+//   - Each failure is logged as a warning with the plugin's last output.
+//   - The host kills a failed plugin together with its children, and limits how
+//     much of a plugin's output it logs.
+//   - If the host dies, the plugin's standard input closes. On Linux, the
+//     kernel also kills the plugin, even a stopped one.
+//   - A /bin/sh watchdog then kills the plugin's process group and, on Linux,
+//     children that left the group. Children survive if there is no shell, or
+//     if they leave the session and clear their environment.
+//   - Unless GOGC is set, Serve lets up to 32 MiB more garbage accumulate
+//     between collections.
 package plugin

@@ -71,6 +71,37 @@
 // transactions as writers. With modernc.org/sqlite, use
 // ?_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal_mode(WAL).
 //
+// If the tables are up to date, the role needs only SELECT, INSERT and UPDATE
+// on the offsets table, and SELECT on the version table.
+//
+// # Special cases
+//
+//   - A partition without a stored offset starts as [Config.Start] says. If
+//     that needs Kafka's committed offset and Kafka refuses to return it,
+//     OnAssign fails.
+//   - Run ends with [callbacks.ErrMisconfigured] if the consumer has Workers,
+//     lacks the Member in its Callbacks, or writes a topic outside
+//     [Config.Topics].
+//   - If saving state at a revocation fails, the next owner processes the
+//     records again.
+//   - If the log is truncated at a known offset, the stored offset moves back
+//     to it. Results and state are kept.
+//   - Noticing a recreated topic needs Kafka 2.8 and a stored topic id. The id
+//     is in the column "member". To keep offsets when you switch to a copy of a
+//     topic, stop the group and set that column to the empty string.
+//   - After sqlstate seeks, its error wraps callbacks.ErrRepositioned. Run and
+//     RunBatches log it and continue, regardless of the failure policy. A Poll
+//     loop should call GiveBack and poll again.
+//   - Only Do and Tx store offsets. So a dead-lettered or skipped record comes
+//     again after a move, unless a later one was stored. To prevent that, call
+//     Do in DeadLetter too.
+//   - Tx seeks and returns a *StoredError if any record is already stored, so
+//     call it before inserts with a unique constraint. If you roll back records
+//     and skip them, they look like lost commits and are delivered once more.
+//   - If you pass a Span with state, sqlstate does not seek after lost commits,
+//     because your state may be in memory. Reload the state and seek, or
+//     restart.
+//
 // [consumer.CommitAuto]:
 // https://pkg.go.dev/github.com/assignkit/assignkit/consumer#CommitMode
 package sqlstate

@@ -20,7 +20,7 @@ var page = sync.OnceValue(func() *template.Template { return template.Must(templ
 //
 // It responds with HTML if the request accepts text/html, as a browser's does,
 // and otherwise with JSON. The code is 200 even if the member is not ready.
-// docs/kubernetes.md lists the JSON fields.
+// The package comment lists the JSON fields.
 func Status(s Source, h *History) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Add("Vary", "Accept")

@@ -34,4 +34,8 @@
 // from the beginning. If the topic is deleted, the table is emptied. If it is
 // recreated, the table reads it from the beginning and is not ready until it
 // has caught up.
+//
+// A table stays ready when partitions are added. Avoid that for a compacted
+// topic, because it spreads keys over several partitions. If reading fails or
+// Run has returned, the table keeps its values but is not ready.
 package table

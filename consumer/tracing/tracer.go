@@ -1,20 +1,3 @@
-// Package tracing records OpenTelemetry spans for a consumer's handlers,
-// rebalance callbacks and commits:
-//
-//	t := tracing.New(tracing.Config{Group: cfg.Group})
-//	cfg.Callbacks = t.Callbacks(cfg.Callbacks)
-//	cfg.Observer = t.Observer(cfg.Observer) // commits
-//	c, err := consumer.New(cfg)
-//	...
-//	err = c.Run(ctx, t.Handler(handle))
-//
-// A record's span continues the trace in the record's headers. Span names and
-// attributes follow version 1.44.0 of OpenTelemetry's semantic conventions for
-// messaging. They are listed in docs/monitoring.md.
-//
-// The package is a separate module, so only programs that import it depend on
-// OpenTelemetry. The conventions are not stable yet, but the compatibility
-// promises in docs/releases.md cover this package.
 package tracing
 
 import (

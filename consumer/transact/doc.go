@@ -54,4 +54,45 @@
 // The guarantee covers only records passed to [Output.Produce], not a handler's
 // other side effects. After a crash, handlers run again for all uncommitted
 // records.
+//
+// # Fencing
+//
+// Results are not duplicated in these cases either:
+//
+//   - The group rebalances during a transaction. The old generation is
+//     rejected. The member retries with the partitions that it still owns.
+//   - A member times out its own session. It forces a new generation when it
+//     rejoins.
+//   - A partition is lost during a transaction. The member disconnects the
+//     producer and drops that partition's results. Its next producer aborts the
+//     transaction.
+//   - A commit's outcome is unknown, or the producer is fenced. A new producer
+//     with the same ID ends the transaction. A tag in the offset metadata shows
+//     whether it committed.
+//   - The input log is truncated. Results of the old records are committed
+//     before the offsets move back.
+//
+// To use Sarama's producer directly, set CommitManual and call
+// Consumer.TransactionOffsets before each transaction. Be aware that a
+// partition may have moved away and back in the meantime, and that a failed
+// commit may have succeeded.
+//
+// # Write failures
+//
+//   - If an output topic, its leader or enough replicas are unavailable, the
+//     session retries. No partition commits meanwhile.
+//   - If a transaction exceeds [Config.Timeout], as under a quota, the session
+//     uses smaller ones until they are fast again. If a single batch exceeds
+//     it, the session warns and doubles the timeout, up to the brokers' limit.
+//   - If a record batch exceeds max.message.bytes, the session sends smaller
+//     batches to that topic.
+//   - If a record is too large or invalid, or ACLs deny its topic, Run ends
+//     with a [*ProduceError].
+//
+// Before Run returns, it spends up to 5 s aborting any open transaction.
+//
+// Ready fails once transactions have been failing for a second. It also fails
+// if results stay uncommitted for Timeout or Consumer.StalledAfter, whichever
+// is shorter. Lag and Stats count a record as processed only after its results
+// are committed.
 package transact
