@@ -37,7 +37,7 @@ func silence(t *testing.T, p Protocol, before int, change Change) time.Duration 
 	return all[100]
 }
 
-// TestMeasured compares medians with those in bench/results.md, from a real
+// TestMeasured compares medians with those of bench/report, from a real
 // broker: how long moved partitions pause when a third member joins, and when one
 // of three leaves. There a record comes every 10 ms, and the reader outside the
 // group waits 35 to 100 ms for it.
