@@ -66,7 +66,7 @@ type Assignment struct {
 
 	viewOf *Assignment // if set, its fields replace those below
 	mu     sync.Mutex
-	added  map[strategy.TopicPartition]bool // Added, once it has been asked for
+	added  map[strategy.TopicPartition]bool // Added as a set, built on first use
 	starts map[strategy.TopicPartition]Start
 	resets []ResetFunc
 	ended  bool
@@ -177,8 +177,7 @@ func (a *Assignment) End() map[strategy.TopicPartition]Start {
 	return maps.Clone(a.starts)
 }
 
-// child returns an Assignment with a copy of the content, whose starts are its
-// own until adopted.
+// child returns a copy whose start positions stay separate until adopted.
 func (a *Assignment) child() *Assignment {
 	return &Assignment{
 		Event: a.clone(), Added: cloneList(a.Added), Committed: maps.Clone(a.Committed),
@@ -195,7 +194,7 @@ func (a *Assignment) view() *Assignment {
 
 func (a *Assignment) target() *Assignment { return cmp.Or(a.viewOf, a) }
 
-// adopt takes over what was set in a child, unless a has ended.
+// adopt copies a child's starts and reset function, unless a has ended.
 func (a *Assignment) adopt(starts map[strategy.TopicPartition]Start, reset ResetFunc) {
 	if a.OnReset(reset) != nil {
 		return

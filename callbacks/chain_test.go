@@ -73,7 +73,7 @@ func TestChainSharesTheArgument(t *testing.T) {
 	}
 }
 
-// TestPanics has callbacks panic within a helper.
+// TestPanics checks that wrappers recover from panics in callbacks.
 func TestPanics(t *testing.T) {
 	guarded := func(cb callbacks.Callbacks) callbacks.Callbacks {
 		return callbacks.Log(cb, slog.New(slog.DiscardHandler))

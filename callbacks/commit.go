@@ -83,7 +83,7 @@ func (e *CommitError) Error() string {
 		why := e.Failed[p].Error()
 		switch {
 		case i == 0:
-		case why == last: // said once behind all that it is about
+		case why == last: // print a shared cause once, after its partitions
 			b.WriteString(", ")
 		default:
 			b.WriteString(": " + last + "; ")

@@ -29,7 +29,7 @@ func ExamplePartitionState() {
 			}
 			return r.Commit(ctx, map[strategy.TopicPartition]callbacks.Offset{p: {Offset: next}})
 		},
-		Concurrency: 1, // as a map is no database
+		Concurrency: 1, // the map is not safe for concurrent use
 	}
 	handle := func(p strategy.TopicPartition) {
 		if n, ok := state.Get(p); ok {
@@ -60,7 +60,7 @@ func ExamplePartitionState() {
 	// map[{orders 1}:41]
 }
 
-// Every event is logged, and what fails is told apart from what does not.
+// Every event is logged, and an error names the callback that failed.
 func ExampleChain() {
 	logger := plain(os.Stdout, slog.LevelInfo) // without times
 	cb := callbacks.Chain(
@@ -141,7 +141,7 @@ func order(p int32) strategy.TopicPartition {
 	return strategy.TopicPartition{Topic: "orders", Partition: p}
 }
 
-// plain is a logger without what differs from run to run.
+// plain returns a logger with deterministic output.
 func plain(w io.Writer, level slog.Level) *slog.Logger {
 	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: level, ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
 		switch a.Key {

@@ -186,6 +186,6 @@ func TestKinds(t *testing.T) {
 		stateless, polling, pattern, changed, signals, stateful, exactlyOnce, counted, joined, truncated,
 		batched, graceful,
 	} {
-		_ = f // is for the compiler
+		_ = f // marks the function as used
 	}
 }

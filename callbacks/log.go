@@ -84,7 +84,7 @@ func (l logging) preparer() OnPrepare {
 	}
 }
 
-// A line is what is said of one call, before and after.
+// A line holds the log messages for the start and end of a call.
 type line struct {
 	before, after string
 	level         slog.Level
@@ -122,7 +122,7 @@ func partitionAttrs(key string, list []strategy.TopicPartitions) []slog.Attr {
 	return []slog.Attr{slog.Any(key, compact(list)), slog.Int("count", strategy.Count(list))}
 }
 
-// compact is partitions that become text only when a handler wants them.
+// compact is a partition list that is formatted only if it is logged.
 type compact []strategy.TopicPartitions
 
 // LogValue returns the text.

@@ -98,7 +98,7 @@ func TestLogPartitions(t *testing.T) {
 	}
 	for _, test := range []struct {
 		list []strategy.TopicPartitions
-		want string // a part
+		want string // a substring
 	}{
 		{orders(3), "added=orders[3] "},
 		{orders(0, 1), "added=orders[0,1] "},

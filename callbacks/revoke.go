@@ -68,15 +68,15 @@ func (r *Revocation) isEnded() bool {
 	return r.ended
 }
 
-// child returns a Revocation with a copy of the content. It ends apart from r,
-// but commits through it.
+// child returns a copy that commits through r, but can be ended separately.
 func (r *Revocation) child() *Revocation {
 	return &Revocation{
 		Event: r.clone(), Removed: cloneList(r.Removed), Positions: maps.Clone(r.Positions), CommitFunc: r.send,
 	}
 }
 
-// late returns r as what it is to one who hears of it too late.
+// late converts r to a loss, for a callback that receives it after the
+// deadline.
 func (r *Revocation) late(cause error) *Loss {
 	return &Loss{Event: r.Event, Removed: r.Removed, Reason: LossLate, Err: cause}
 }

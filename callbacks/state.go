@@ -175,7 +175,7 @@ func (s *PartitionState[S]) concurrency() int {
 	return s.Concurrency
 }
 
-// about makes err, if there is one, an error about p.
+// about wraps a non-nil err in a [*PartitionError].
 func about(op string, p strategy.TopicPartition, err error) error {
 	if err == nil {
 		return nil

@@ -73,7 +73,8 @@ func (s *store) drop(_ strategy.TopicPartition, c *counter) {
 	s.dropped++
 }
 
-// history drives a PartitionState through what a host may do, with two maps as the model: what is held, and what is saved.
+// history applies random host events to a PartitionState, and models the held
+// and saved values with two maps.
 type history struct {
 	state *callbacks.PartitionState[*counter]
 	store *store
@@ -93,7 +94,8 @@ func newHistory(concurrency int) *history {
 
 const universe = 6 // partitions orders-0 to orders-5
 
-// some draws a subset, not empty, of those partitions that are owned or not; and faults for some.
+// some picks a non-empty subset of the owned or unowned partitions, and random
+// faults.
 func (h *history) some(t *rapid.T, owned bool) []int32 {
 	var list []int32
 	h.store.faults = map[strategy.TopicPartition]string{}
@@ -109,7 +111,7 @@ func (h *history) some(t *rapid.T, owned bool) []int32 {
 	return list
 }
 
-// context draws one that has ended, or one that has not.
+// context returns a context that is cancelled at random.
 func (h *history) context(t *rapid.T) (ctx context.Context, ended bool) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended = rapid.IntRange(0, 4).Draw(t, "ended") == 0
@@ -181,7 +183,7 @@ func (h *history) lose(t *rapid.T) {
 	wantErrors(t, h.state.Lost(ctx, loss(list...)), "drop", nil)
 }
 
-// handle is a handler at work, concurrently on all partitions.
+// handle simulates concurrent handlers on all partitions.
 func (h *history) handle(*rapid.T) {
 	var running sync.WaitGroup
 	for p := range int32(universe) {

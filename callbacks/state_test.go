@@ -62,7 +62,8 @@ func TestPartitionStateConcurrency(t *testing.T) {
 	}
 }
 
-// What the deadline cuts off is told by partition, and the rest of a slow load does not begin.
+// After the deadline no further load starts, and each failed partition is
+// reported.
 func TestPartitionStateDeadline(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := &callbacks.PartitionState[int]{Concurrency: 1}
@@ -108,7 +109,8 @@ func TestPartitionStateDropPanics(t *testing.T) {
 	}
 }
 
-// A state whose saving is stuck is given up, and what it holds is not saved once it may be another's.
+// A stuck Save is abandoned. Remaining values are not saved, as another member
+// may own their partitions by then.
 func TestPartitionStateUnderTimeout(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		var j journal

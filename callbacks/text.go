@@ -7,7 +7,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// textLimit bounds a list of partitions in a log line, in bytes. Partitions dealt out in turn make no runs.
+// textLimit caps a logged partition list, in bytes. Round-robin lists have no
+// ranges to abbreviate.
 const textLimit = 1000
 
 // text prints partitions as "orders[0-3,7] payments[1]", and after textLimit bytes "... 123 more".

@@ -120,7 +120,8 @@ func (t *timeout) Lost(ctx context.Context, l *Loss) error {
 	return err
 }
 
-// run calls f, when it is its turn, and returns its error; or that it did not return in time. f is told whether its turn came late.
+// run calls f after earlier calls return, and waits for it up to the limit.
+// late tells f that the limit expired before its turn.
 func (t *timeout) run(ctx context.Context, f func(ctx context.Context, late bool) error) (inTime bool, err error) {
 	cancel := context.CancelFunc(func() {})
 	if t.limit > 0 {
@@ -143,7 +144,7 @@ func (t *timeout) run(ctx context.Context, f func(ctx context.Context, late bool
 	case <-ctx.Done():
 	}
 	select {
-	case err := <-result: // both have come
+	case err := <-result: // prefer the result if both are ready
 		return true, err
 	default:
 	}

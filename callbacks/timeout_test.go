@@ -84,7 +84,7 @@ func TestTimeoutPassesCommitsAndStarts(t *testing.T) {
 	})
 }
 
-// A host that has ended the assignment meanwhile is not told of starts.
+// Start positions are discarded if the host has already ended the assignment.
 func TestTimeoutUnderEndedAssignment(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		a := assignment(1)
@@ -192,7 +192,8 @@ func TestTimeoutGoexit(t *testing.T) {
 	})
 }
 
-// sleeper takes its time over assignments, whatever the context says, and notes whether calls overlap and what had ended.
+// sleeper ignores its context and sleeps in OnAssign. It records overlapping
+// calls and expired contexts.
 func sleeper(t *testing.T, j *journal, assign time.Duration) callbacks.Callbacks {
 	var running atomic.Int32
 	say := func(ctx context.Context, what string) func() {

@@ -14,7 +14,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// printed is what a command that runs has printed.
+// printed collects a running command's output.
 type printed struct {
 	mu   sync.Mutex
 	text bytes.Buffer
@@ -54,7 +54,7 @@ func member(t *testing.T, cluster *embedded.Cluster, more string) (out *printed,
 	return out, interrupt
 }
 
-// told is a line of JSON that explains.
+// told is one JSON explain event.
 type told struct {
 	Event       string
 	Generation  int32
@@ -79,7 +79,8 @@ func allTold(t *testing.T, text string) (list []told) {
 	return list
 }
 
-// TestConsumeExplain has the leader of a group tell why partitions move, some of them and how many more, and the other member who knows.
+// The leader explains some moves and counts the rest. A follower names the
+// leader.
 func TestConsumeExplain(t *testing.T) {
 	t.Parallel()
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 40})

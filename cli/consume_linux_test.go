@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// A trace that cannot be written is no success.
+// The command fails if it cannot write the trace.
 func TestConsumeTraceFull(t *testing.T) {
 	t.Parallel()
 	var out, errs bytes.Buffer

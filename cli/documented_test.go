@@ -19,8 +19,9 @@ import (
 //   - In a console block, each command ("$ ", continued by "> ") has to print what is shown below it, standard error included; "..." stands for
 //     text that is left out. It has to succeed, unless "echo $?" follows. With -update, output that differs is written into the page.
 //
-// Skipped are lines that need the reader's own brokers, and blocks that build one of the examples, which have their own tests. A clone in the
-// working directory is this one.
+// It skips lines that need the reader's own brokers, and blocks that build an
+// example, as examples have their own tests. Paths to a clone refer to this
+// repository.
 func documented(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) == 0 {
 		ts.Fatalf("usage: documented PAGE...")
@@ -35,7 +36,7 @@ func documented(ts *testscript.TestScript, neg bool, args []string) {
 		if err := ts.Exec("sh", "-ec", endJobs+w.script.String()); err != nil {
 			ts.Fatalf("%s: %v, at the last line named above", name, err)
 		}
-		for i, o := range slices.Backward(w.outputs) { // backwards, so that an update moves none of those to come
+		for i, o := range slices.Backward(w.outputs) { // backwards, so that updates keep earlier offsets valid
 			switch got := ts.ReadFile(fmt.Sprintf("%s/.output%d", ts.Getenv("WORK"), i)); {
 			case shows(text[o.from:o.to], got):
 			case *update:
@@ -67,7 +68,7 @@ type walkthrough struct {
 	outputs  []shownOutput
 }
 
-// A shownOutput is where in a page the output of a command is.
+// A shownOutput is the position of a command's output in a page.
 type shownOutput struct{ from, to int }
 
 func walkThrough(text string, tutorial bool) *walkthrough {

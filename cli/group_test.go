@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// An assertion that fails has an exit code of its own, behind the answer.
+// A failed assertion prints the normal output and has its own exit code.
 func TestMainAssertion(t *testing.T) {
 	c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "t", Partitions: 2, Records: []int{3}})
 	if _, err := embeddedtest.Admin(t, c).AlterConsumerGroupOffsets("left", map[string]map[int32]sarama.OffsetAndMetadata{"t": {0: {Offset: 1}}}, nil); err != nil {

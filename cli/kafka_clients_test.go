@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// java has console consumers in a group until the test ends. They commit nothing.
+// java runs console consumers until the test ends. They commit nothing.
 func (s *suite) java(t *testing.T, group, pattern string, members int, properties ...string) {
 	t.Helper()
 	for i := range members {
@@ -26,7 +26,8 @@ func (s *suite) java(t *testing.T, group, pattern string, members int, propertie
 	}
 }
 
-// franz has one of franz-go's consumers in a group until the test ends, or it is closed. It commits nothing by itself.
+// franz runs a franz-go consumer, without auto-commit, until it is closed or
+// the test ends.
 func (s *suite) franz(t *testing.T, group, id string, options ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	cl, err := kgo.NewClient(append([]kgo.Opt{
@@ -40,7 +41,7 @@ func (s *suite) franz(t *testing.T, group, id string, options ...kgo.Opt) *kgo.C
 	return cl
 }
 
-// commitOwned commits what such a member has, as members do.
+// commitOwned commits offsets for a franz-go member's partitions.
 func commitOwned(t *testing.T, cl *kgo.Client, m *describedMember) {
 	t.Helper()
 	offsets := map[string]map[int32]kgo.EpochOffset{}
@@ -67,7 +68,8 @@ func commitOwned(t *testing.T, cl *kgo.Client, m *describedMember) {
 	})
 }
 
-// sarama has one of Sarama's consumers in a group until the test ends. It commits what it is given, once.
+// sarama runs a Sarama consumer until the test ends. It commits its partitions
+// once.
 func (s *suite) sarama(t *testing.T, group, id, instance string, topics ...string) {
 	t.Helper()
 	conf := sarama.NewConfig()
@@ -99,14 +101,14 @@ func (commitsOnce) ConsumeClaim(session sarama.ConsumerGroupSession, _ sarama.Co
 	return nil
 }
 
-// A beater is a member of the consumer protocol that does only what the test has it do, as no client would.
+// A beater is a KIP-848 member whose heartbeats the test sends by hand.
 type beater struct {
 	cl            *kgo.Client
 	group, member string
-	topics        []string // that it subscribes to
-	pattern       string   // likewise
+	topics        []string // subscription
+	pattern       string   // subscription regex
 	epoch         int32
-	given         []kmsg.ConsumerGroupHeartbeatRequestTopic // what it was told to have
+	given         []kmsg.ConsumerGroupHeartbeatRequestTopic // latest assignment
 }
 
 // beater makes a member, which has yet to join.
@@ -120,7 +122,7 @@ func (s *suite) beater(t *testing.T, group, member string) *beater {
 	return &beater{cl: cl, group: group, member: member}
 }
 
-// beat joins, or tells the broker that the member has what it was given last, and takes in the answer.
+// beat sends a heartbeat that joins or acknowledges the latest assignment.
 func (b *beater) beat(t *testing.T) {
 	t.Helper()
 	req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
@@ -129,7 +131,7 @@ func (b *beater) beat(t *testing.T) {
 	if b.pattern != "" {
 		req.SubscribedTopicRegex = &b.pattern
 	}
-	req.Topics = append([]kmsg.ConsumerGroupHeartbeatRequestTopic{}, b.given...) // nil would be: as before
+	req.Topics = append([]kmsg.ConsumerGroupHeartbeatRequestTopic{}, b.given...) // nil would mean unchanged
 	resp, err := req.RequestWith(t.Context(), b.cl)
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
@@ -138,7 +140,7 @@ func (b *beater) beat(t *testing.T) {
 		t.Fatalf("heartbeat of %s: %v", b.member, err)
 	}
 	b.epoch = resp.MemberEpoch
-	if resp.Assignment == nil { // as before
+	if resp.Assignment == nil { // unchanged
 		return
 	}
 	b.given = b.given[:0]
@@ -149,7 +151,7 @@ func (b *beater) beat(t *testing.T) {
 	}
 }
 
-// has counts the partitions that the member was told to have.
+// has counts the assigned partitions.
 func (b *beater) has() int {
 	n := 0
 	for _, topic := range b.given {
@@ -158,7 +160,8 @@ func (b *beater) has() int {
 	return n
 }
 
-// until beats until the member was told to have so many partitions. It does not tell the broker that it does.
+// until sends heartbeats until the assignment has that many partitions. It does
+// not acknowledge that assignment.
 func (b *beater) until(t *testing.T, partitions int) {
 	t.Helper()
 	eventually(t, func() bool {
@@ -167,7 +170,7 @@ func (b *beater) until(t *testing.T, partitions int) {
 	}, func() string { return fmt.Sprintf("%+v", b) })
 }
 
-// block returns the table that Kafka's tool prints of one group, out of those of several.
+// block extracts one group's table from the output of Kafka's tool.
 func block(t *testing.T, text, group string) string {
 	t.Helper()
 	for part := range strings.SplitSeq(text, "\n\n") {

@@ -12,14 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// testConsumerProtocol looks at groups that the broker assigns (KIP-848) which clients make rarely, or only for a moment.
+// testConsumerProtocol covers rare and transient states of KIP-848 groups.
 func (s *suite) testConsumerProtocol(t *testing.T) {
 	t.Run("reconciliation", s.testReconciliation)
 	t.Run("pattern and migration", s.testPatternAndMigration)
 	t.Run("missing topic", s.testMissingTopic)
 }
 
-// A group in which a member takes its time to give up what another one is to have is waited for.
+// Commands wait for a group whose member is slow to revoke.
 func (s *suite) testReconciliation(t *testing.T) {
 	s.outside.Create(t, "slow-consumer", 4)
 	first, second := s.beater(t, "slow-consumer", "first"), s.beater(t, "slow-consumer", "second")
@@ -27,7 +27,7 @@ func (s *suite) testReconciliation(t *testing.T) {
 	first.until(t, 4)
 	s.settled(t, "slow-consumer", 1)
 	second.beat(t)
-	first.until(t, 2) // it has heard what to give up, and keeps it
+	first.until(t, 2) // it does not acknowledge the revocation
 	type summary struct{ Group, State string }
 	list := decoded[struct{ Groups []summary }](t, s.ok(t, "group", "list", "-o", "json"))
 	if !slices.Contains(list.Groups, summary{"slow-consumer", "Reconciling"}) {
@@ -39,12 +39,12 @@ func (s *suite) testReconciliation(t *testing.T) {
 			second.beat(t)
 			return second.has() == 2
 		}, func() string { return fmt.Sprintf("%+v\n%+v", first, second) })
-		second.beat(t) // that it has them
+		second.beat(t) // acknowledges the assignment
 	})
 }
 
-// A member may subscribe with a pattern that only the broker understands, and members of the classic protocol may be in the same group
-// while clients are moved from one to the other.
+// testPatternAndMigration covers a broker-side regex subscription, and a group
+// with members of both protocols.
 func (s *suite) testPatternAndMigration(t *testing.T) {
 	pattern := s.beater(t, "pattern", "pattern")
 	pattern.pattern = "^(orders|payments)$"
@@ -59,7 +59,7 @@ func (s *suite) testPatternAndMigration(t *testing.T) {
 		migrating.beat(t)
 		return migrating.has() < 7
 	}, func() string { return fmt.Sprintf("%+v", migrating) })
-	migrating.beat(t) // that it has given up the others
+	migrating.beat(t) // acknowledges the revocation
 
 	d := s.settled(t, "pattern", 1)
 	if m := d.Members[0]; d.Type != "consumer" || m.Epoch == nil || m.Partitions != 11 || !slices.Equal(m.Topics, both) || !strings.Contains(s.ok(t, "group", "describe", "pattern", "-o", "wide"), " /^(orders|payments)$/ ") {
@@ -81,7 +81,7 @@ func (s *suite) testPatternAndMigration(t *testing.T) {
 	s.checkTool(t, "pattern", "migrating")
 }
 
-// A topic that does not exist is remarked, and the rest is as ever.
+// A missing topic adds a remark, and does not change the other output.
 func (s *suite) testMissingTopic(t *testing.T) {
 	m := s.beater(t, "astray", "m")
 	m.topics = []string{"nosuch", "orders"}

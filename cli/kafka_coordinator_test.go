@@ -92,7 +92,8 @@ func TestKafkaCoordinator(t *testing.T) {
 	t.Run("more partitions", func(t *testing.T) { s.testMorePartitions(t, flags) })
 }
 
-// testAgrees finds the coordinator of each group where the cluster says that it is.
+// testAgrees compares each computed coordinator with the one that the cluster
+// reports.
 func (s *suite) testAgrees(t *testing.T, flags []string) {
 	d := decoded[located](t, s.ok(t, slices.Concat([]string{"coordinator", "-o", "json"}, flags)...))
 	if d.Partitions != 50 || len(d.Groups) != 20 || len(d.Remarks) != 0 {
@@ -111,7 +112,8 @@ func (s *suite) testAgrees(t *testing.T, flags []string) {
 	}
 }
 
-// testStored finds what each group has committed in the partition that was computed, and another reader finds it nowhere else.
+// testStored checks that each group's offsets are only in the computed
+// partition.
 func (s *suite) testStored(t *testing.T, names, flags []string) {
 	d := decoded[located](t, s.ok(t, slices.Concat([]string{"coordinator", "--records", "-o", "json"}, flags)...))
 	for _, log := range d.Logs {
@@ -189,7 +191,7 @@ func (s *suite) places(t *testing.T) map[string][]int32 {
 	return out
 }
 
-// testStoredMembers compares what is stored of groups with members with what their coordinators say.
+// testStoredMembers compares stored members with the coordinator's description.
 func (s *suite) testStoredMembers(t *testing.T) {
 	s.java(t, "next", "orders", 1, "group.protocol=consumer")
 	s.settled(t, "next", 1)
@@ -227,7 +229,7 @@ func (s *suite) testStoredMembers(t *testing.T) {
 	}
 }
 
-// testKilled has the next coordinator found, of a group whose own was killed.
+// testKilled kills a coordinator and finds its successor.
 func (s *suite) testKilled(t *testing.T) {
 	find := func() *locatedGroup {
 		d := decoded[located](t, s.ok(t, "coordinator", "-g", "coord-g7", "-o", "json"))
@@ -249,8 +251,9 @@ func (s *suite) testKilled(t *testing.T) {
 	s.Restart(int(before.Cluster.Coordinator.ID))
 }
 
-// testMorePartitions adds partitions to the topic, which is not to be done: brokers go on with the number that they began with until they are
-// restarted, and then look elsewhere.
+// testMorePartitions adds partitions to the offsets topic, which is unsafe.
+// Brokers use the old count until they restart, and then look in the wrong
+// partitions.
 func (s *suite) testMorePartitions(t *testing.T, flags []string) {
 	command := slices.Concat([]string{"coordinator", "--partitions", "50", "-o", "json"}, flags)
 	before := decoded[located](t, s.ok(t, command...))
@@ -298,7 +301,7 @@ func (s *suite) testMorePartitions(t *testing.T, flags []string) {
 	}
 }
 
-// TestKafkaCoordinatorACLs has a user told which ACL is missing, one after the other.
+// TestKafkaCoordinatorACLs checks that errors name each missing ACL in turn.
 func TestKafkaCoordinatorACLs(t *testing.T) {
 	s := startSuite(t, kafkatest.Config{
 		Users: map[string]string{"bob": "secret"},

@@ -17,7 +17,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
-// A client's group, as the clients' documentation says that it should look.
+// A clientGroup is the expected description of one client library's group.
 type clientGroup struct {
 	name     string
 	kind     string
@@ -26,7 +26,7 @@ type clientGroup struct {
 	static   bool     // the members' instance ids are their client ids
 	rack     string   // of all members
 	topics   []string // that all members read
-	even     string   // the strategies that move nothing of what the group's own assignor did
+	even     string   // strategies that would keep the current assignment
 }
 
 var both = []string{"orders", "payments"}
@@ -41,8 +41,8 @@ var clientGroups = []clientGroup{
 	{name: "sarama-static", kind: "classic", strategy: "sticky", clients: []string{"static-0", "static-1"}, static: true, topics: both, even: "sticky"},
 }
 
-// TestKafka runs the commands against a broker, with groups of several clients. Java takes its time to start, so its members do while the
-// groups of other clients are looked at.
+// TestKafka runs the commands against groups of several clients. The Java
+// members start slowly, so the other groups are checked meanwhile.
 func TestKafka(t *testing.T) {
 	s := startSuite(t, kafkatest.Config{})
 	s.populate(t)
@@ -96,7 +96,7 @@ func TestKafka(t *testing.T) {
 	})
 }
 
-// The list has every group as its clients made it.
+// The list shows every group correctly.
 func (s *suite) testList(t *testing.T) {
 	type summary struct {
 		Group        string
@@ -181,7 +181,7 @@ func equal(got *int64, want int64, known bool) bool {
 	return (got != nil) == known && (!known || *got == want)
 }
 
-// show shows what may be null, in one line.
+// show formats nullable values on one line.
 func show(member *string, numbers ...*int64) string {
 	words := []string{"-"}
 	if member != nil {
@@ -206,7 +206,7 @@ func lines(text string) [][]string {
 	return out
 }
 
-// checkTables looks for what the document has in the tables.
+// checkTables checks that the tables agree with the JSON.
 func (s *suite) checkTables(t *testing.T, d *described) {
 	wide := s.ok(t, "group", "describe", d.Group, "-o", "wide")
 	rows := lines(wide)
@@ -234,7 +234,7 @@ func (s *suite) checkTables(t *testing.T, d *described) {
 	if !strings.Contains(narrow, fmt.Sprintf(", lag %d", d.Lag)) || strings.Contains(narrow, "NOBODY") || listed != len(d.owners()) {
 		t.Errorf("%d partitions are listed\n%s", listed, narrow)
 	}
-	_, tables, _ := strings.Cut(narrow, "\n\n") // the line of the group itself is as wide as what it is called
+	_, tables, _ := strings.Cut(narrow, "\n\n") // the heading may exceed the width
 	for line := range strings.Lines(tables) {
 		if utf8.RuneCountInString(strings.TrimSuffix(line, "\n")) > defaultWidth {
 			t.Errorf("too wide: %s", line)
@@ -250,8 +250,8 @@ func topicsOf(d *described) []string {
 	return names
 }
 
-// checkSimulate previews one more member. What the members have at the start is what the description has, whatever the strategy, and a
-// strategy that has nothing to put right, even if there is one, moves nothing.
+// checkSimulate previews one more member. Every strategy must start from the
+// described assignment, and those in even must initially move nothing.
 func (s *suite) checkSimulate(t *testing.T, d *described, even string) {
 	out := s.ok(t, "simulate", "--group", d.Group, "--strategy", "range-even,sticky", "--join", "1", "-o", "json")
 	results := decoded[simulated](t, out).Results
@@ -280,7 +280,8 @@ func (s *suite) checkSimulate(t *testing.T, d *described, even string) {
 	}
 }
 
-// checkTool looks at groups with Kafka's own tool, which has to say the same, and what it says has to be a group to simulate.
+// checkTool checks that Kafka's tool agrees with us, and that simulate accepts
+// its output.
 func (s *suite) checkTool(t *testing.T, names ...string) {
 	t.Helper()
 	var which []string
@@ -325,7 +326,8 @@ func (s *suite) checkTool(t *testing.T, names ...string) {
 	}
 }
 
-// checkText compares a description with the tool's, whose table of offsets has no instance ids and no members that have nothing.
+// checkText compares a description with the tool's. The tool's offsets table
+// omits instance ids and idle members.
 func checkText(t *testing.T, d *described, text string, members, lags bool) {
 	t.Helper()
 	groups, err := kafkacli.Read("tool", strings.NewReader(text))

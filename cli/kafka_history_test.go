@@ -28,7 +28,8 @@ type chronicle struct {
 	}
 }
 
-// history returns that of a group by its records and the broker's log, and checks that all was understood and can be replayed.
+// history reads a group's history from its records and the broker log, and
+// checks that it parses fully and can be replayed.
 func (s *suite) history(t *testing.T, group string) (*chronicle, string) {
 	t.Helper()
 	saved := filepath.Join(t.TempDir(), "trace.jsonl")
@@ -43,7 +44,7 @@ func (s *suite) history(t *testing.T, group string) (*chronicle, string) {
 	return h, text
 }
 
-// checkHistory has the history of a group at rest end in what the coordinator describes.
+// checkHistory checks that a stable group's history ends in its current state.
 func (s *suite) checkHistory(t *testing.T, d *described) {
 	h, text := s.history(t, d.Group)
 	last := h.Generations[len(h.Generations)-1]
@@ -59,7 +60,8 @@ func (s *suite) checkHistory(t *testing.T, d *described) {
 	}
 }
 
-// testHistory has members come and go: ours, whose capacities and drains are no avoidable moves, and one of the consumer protocol that never commits.
+// testHistory adds and removes members. Moves due to capacity or draining must
+// not count as avoidable. It also covers a KIP-848 member that never commits.
 func (s *suite) testHistory(t *testing.T) {
 	var members []*consumer.Consumer
 	for capacity := range int32(2) {

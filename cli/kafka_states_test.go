@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// testStates looks at groups that are not as one would have them.
+// testStates covers missing, empty and unhealthy groups.
 func (s *suite) testStates(t *testing.T) {
 	t.Run("missing", s.testMissing)
 	t.Run("rebalance", s.testRebalance)
@@ -30,19 +30,19 @@ func (s *suite) fails(t *testing.T, message string, args ...string) {
 	}
 }
 
-// A name that is no group's is an error, whether or not a topic has it.
+// An unknown group is an error, even if a topic has that name.
 func (s *suite) testMissing(t *testing.T) {
 	s.fails(t, `group "frantz" does not exist; did you mean "franz"?`, "group", "describe", "frantz")
 	s.fails(t, `group "orders" does not exist`, "group", "describe", "orders", "--assert-owned")
 	s.fails(t, `group "orders" does not exist`, "simulate", "--group", "orders", "--join", "1")
 }
 
-// A group of which a member takes its time to join again is waited for, as long as it may.
+// Commands wait, up to their limit, for a member that is slow to rejoin.
 func (s *suite) testRebalance(t *testing.T) {
 	s.outside.Create(t, "slow", 4)
 	let := make(chan struct{})
 	release := sync.OnceFunc(func() { close(let) })
-	defer release() // before the cleanups, as the member could not leave else
+	defer release() // before the cleanups, or the member could not leave
 	first := s.franz(t, "slow", "first", kgo.ConsumeTopics("slow"), kgo.Balancers(kgo.RangeBalancer()),
 		kgo.OnPartitionsRevoked(func(context.Context, *kgo.Client, map[string][]int32) { <-let }))
 	s.settled(t, "slow", 1)
@@ -53,7 +53,8 @@ func (s *suite) testRebalance(t *testing.T) {
 	}
 }
 
-// waits checks that a group in a state that does not last is waited for, and no longer than is said, and lets it settle with two members.
+// waits checks that commands wait out a transient state within their limit. It
+// then lets the group settle with two members.
 func (s *suite) waits(t *testing.T, group, state string, settle func()) {
 	t.Helper()
 	s.until(t, func(a answer) bool { return a.code == exitError && strings.Contains(a.errs, "("+state+")") }, "group", "describe", group, "--wait", "0")
@@ -101,7 +102,7 @@ func (s *suite) waits(t *testing.T, group, state string, settle func()) {
 	}
 }
 
-// A group whose members have left is one of which nobody consumes anything, from which a preview can start all the same.
+// An empty group has no owners, but can still be previewed.
 func (s *suite) testEmpty(t *testing.T) {
 	cl := s.franz(t, "left", "left", kgo.ConsumeTopics(both...))
 	d := s.settled(t, "left", 1)
@@ -130,7 +131,7 @@ func (s *suite) testEmpty(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 
-	// One that somebody only committed for.
+	// This group has committed offsets, but never had members.
 	s.commit(t, "committed", "payments")
 	d = s.describe(t, "committed")
 	if d.State != "Empty" || d.ProtocolType != "" || d.Strategy != "" || len(d.Topics) != 1 || len(d.Topics[0].Partitions) != 4 {
@@ -138,7 +139,8 @@ func (s *suite) testEmpty(t *testing.T) {
 	}
 }
 
-// Partitions that are added belong to nobody until a member hears of them. Groups that have everything pass.
+// Added partitions are unowned until a member refreshes its metadata. Groups
+// that own all their partitions pass.
 func (s *suite) testAssertOwned(t *testing.T) {
 	s.outside.Create(t, "grown", 2)
 	s.franz(t, "grown", "grown", kgo.ConsumeTopics("grown"), kgo.MetadataMaxAge(time.Hour))

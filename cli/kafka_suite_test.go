@@ -19,10 +19,10 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
-// patience bounds whatever a test waits for, on a machine that does other things as well.
+// patience is a generous timeout for busy machines.
 const patience = 90 * time.Second
 
-// A described group is what -o json prints of one, as a program that relies on docs/groups.md reads it.
+// described is the JSON of group describe, as documented in docs/groups.md.
 type described struct {
 	Group        string
 	Type         string
@@ -117,7 +117,7 @@ func (r *simulatedResult) before() map[string]string {
 	return out
 }
 
-// An answer is what a command did.
+// An answer is a command's exit code and output.
 type answer struct {
 	code      int
 	out, errs string
@@ -130,20 +130,20 @@ func runMain(ctx context.Context, stdin string, args ...string) answer {
 	return answer{code, out.String(), errs.String()}
 }
 
-// A suite is the cluster and what goes before every command.
+// A suite is a cluster and the flags to connect to it.
 type suite struct {
 	*kafkatest.Cluster
 	outside *kafkatest.Client
-	flags   []string // to connect with
+	flags   []string
 }
 
-// startSuite starts a cluster for a test, at the end of which nothing may be left of it.
+// startSuite starts a cluster, and checks for leaks when the test ends.
 func startSuite(t *testing.T, config kafkatest.Config) *suite {
 	t.Helper()
 	for _, name := range []string{"ASSIGNKIT_BROKERS", "ASSIGNKIT_PROFILE", "ASSIGNKIT_SASL_PASSWORD"} {
 		t.Setenv(name, "")
 	}
-	t.Setenv("XDG_CONFIG_HOME", t.TempDir()) // no profile of whoever runs the test
+	t.Setenv("XDG_CONFIG_HOME", t.TempDir()) // ignore the user's profiles
 	// The first cleanup runs last. Sarama's metrics share one goroutine for all clients of a process, for ever.
 	leaks := []goleak.Option{goleak.IgnoreCurrent(), goleak.IgnoreTopFunction("github.com/rcrowley/go-metrics.(*meterArbiter).tick")}
 	t.Cleanup(func() { goleak.VerifyNone(t, leaks...) })
@@ -168,13 +168,13 @@ func (s *suite) ok(t *testing.T, args ...string) string {
 	return a.out
 }
 
-// describe is group describe -o json of a group that can be.
+// describe runs group describe -o json, which must succeed.
 func (s *suite) describe(t *testing.T, name string) *described {
 	t.Helper()
 	return decoded[described](t, s.ok(t, "group", "describe", name, "-o", "json"))
 }
 
-// decoded reads a document and insists on its being JSON.
+// decoded parses JSON or fails the test.
 func decoded[T any](t *testing.T, text string) *T {
 	t.Helper()
 	out := new(T)
@@ -184,7 +184,7 @@ func decoded[T any](t *testing.T, text string) *T {
 	return out
 }
 
-// until runs a command again and again until what it does is good.
+// until repeats a command until good accepts its result.
 func (s *suite) until(t *testing.T, good func(answer) bool, args ...string) answer {
 	t.Helper()
 	var a answer
@@ -195,7 +195,7 @@ func (s *suite) until(t *testing.T, good func(answer) bool, args ...string) answ
 	return a
 }
 
-// eventually tries something again and again until it comes true. What else there is to say is asked for when it never does.
+// eventually polls good. On timeout, say supplies the failure message.
 func eventually(t *testing.T, good func() bool, say func() string) {
 	t.Helper()
 	for deadline := time.Now().Add(patience); !good(); time.Sleep(50 * time.Millisecond) {
@@ -205,7 +205,8 @@ func eventually(t *testing.T, good func() bool, say func() string) {
 	}
 }
 
-// settled waits until a group has so many members and none of the partitions of what they subscribe to is without one.
+// settled waits until a group has that many members and every subscribed
+// partition has an owner.
 func (s *suite) settled(t *testing.T, name string, members int) *described {
 	t.Helper()
 	a := s.until(t, func(a answer) bool {
@@ -222,7 +223,8 @@ func (s *suite) settled(t *testing.T, name string, members int) *described {
 // the numbers of members.
 var topicSizes = map[string]int32{"orders": 7, "payments": 4}
 
-// recordsIn is how many a partition has: another number for each, and the last one none.
+// recordsIn returns a different record count for each partition, and 0 for the
+// last.
 func recordsIn(topic string, partition int32) int64 {
 	if partition == topicSizes[topic]-1 {
 		return 0
@@ -230,7 +232,8 @@ func recordsIn(topic string, partition int32) int64 {
 	return 3 + 2*int64(partition) + int64(len(topic))
 }
 
-// toCommit is what members commit of a partition: all of the first one, nothing of the second one, else a few.
+// toCommit returns the offset to commit: the end for partition 0, none for
+// partition 1, and a small one otherwise.
 func toCommit(topic string, partition int32) (offset int64, ok bool) {
 	switch partition {
 	case 0:
@@ -252,7 +255,7 @@ func (s *suite) populate(t *testing.T) {
 	}
 }
 
-// commit commits for a group that has no members yet, so that those that come need not.
+// commit commits offsets for a group before its members join.
 func (s *suite) commit(t *testing.T, group string, names ...string) {
 	t.Helper()
 	offsets := map[string]map[int32]sarama.OffsetAndMetadata{}
@@ -271,7 +274,7 @@ func (s *suite) commit(t *testing.T, group string, names ...string) {
 			return false
 		}
 		for _, partitions := range resp.Errors {
-			for _, err := range partitions { // such as that the coordinator has only just begun
+			for _, err := range partitions { // for example, the coordinator is still loading
 				if err != sarama.ErrNoError {
 					failed = err
 				}

@@ -36,8 +36,9 @@ const (
 	exitClosedPipe  = 141
 )
 
-// grace is how long a command has to end by itself after an interrupt. Reads from a terminal or a pipe cannot be interrupted, and an
-// assignor need not look at its context, so it is not waited for longer. A command that is in the middle of something says so itself.
+// grace limits the wait for a command after an interrupt, because blocked reads
+// and some assignors ignore the context. A command that needs longer sets
+// Linger.
 const grace = 200 * time.Millisecond
 
 // Main runs assignctl and returns its exit code. args holds the arguments after
@@ -73,12 +74,12 @@ func execute(ctx context.Context, args []string, io *iostreams.Streams) (err err
 	}()
 	err = root.Run(ctx, args, io)
 	if flushed := io.Out.Flush(); flushed != nil {
-		return flushed // whatever else went wrong, the answer did not arrive
+		return flushed // lost output takes precedence over other errors
 	}
 	return err
 }
 
-// report tells what went wrong and turns it into an exit code. Nothing else in the program decides on one.
+// report prints err and returns the exit code. All exit codes are chosen here.
 func report(err error, streams Streams) int {
 	var usage *cmdutil.UsageError
 	var assertion *cmdutil.AssertionError

@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// broken is an output that does not take anything.
+// broken is a writer that always fails.
 type broken struct{ err error }
 
 func (b broken) Write([]byte) (int, error) { return 0, b.err }
@@ -38,7 +38,7 @@ func TestMainReportsOutputErrors(t *testing.T) {
 	}
 }
 
-// never is an input that never comes.
+// never is a reader that blocks.
 type never struct{ stop chan struct{} }
 
 func (n never) Read([]byte) (int, error) { <-n.stop; return 0, io.EOF }
@@ -76,7 +76,7 @@ func (s stuck) Assign(context.Context, *strategy.Group) (strategy.Assignment, er
 	return strategy.Assignment{}, nil
 }
 
-// TestMainSurvivesPanics has an assignor panic: an error, and nothing on the output.
+// A panicking assignor gives an error and no output.
 func TestMainSurvivesPanics(t *testing.T) {
 	strategy.Register("panics", strategy.Definition{New: func(strategy.Spec) (strategy.Assignor, error) { panic("out of ideas") }})
 	var out, errs bytes.Buffer
@@ -87,7 +87,7 @@ func TestMainSurvivesPanics(t *testing.T) {
 	}
 }
 
-// TestProgramName runs the program under a name of its own: that of whoever built it on Main.
+// A program built on Main uses its own name in messages.
 func TestProgramName(t *testing.T) {
 	for path, want := range map[string]string{"/usr/bin/mine": "mine", "mine.exe": "mine", "": "assignctl"} {
 		for args, says := range map[string]string{
@@ -148,7 +148,8 @@ func TestTerminalFacts(t *testing.T) {
 	}
 }
 
-// Nothing from outside reaches a terminal as it is: it could colour the screen, or move the cursor.
+// Errors must escape untrusted text, which could otherwise control the
+// terminal.
 func TestErrorsAreClean(t *testing.T) {
 	for _, args := range [][]string{
 		{"simulate", "x\x1b[31m"}, {"assign", "--strategy", "sticky", "x\x1b[31m"}, {"--x\x1b[31m"}, {"simulate", "--strategy", "x\x1b[31m\u009b", "--topics", "t=1", "--members", "1"},

@@ -50,7 +50,7 @@ func putPlugin(folder, name, appended string) error {
 	return os.Rename(path+".new", path)
 }
 
-// foreign is the build of an executable that is for another kind of machine, where executables are ELF files.
+// foreign selects an ELF executable for another architecture.
 const foreign = "foreign"
 
 // executable puts a plugin into a folder.
@@ -61,7 +61,7 @@ func executable(ts *testscript.TestScript, neg bool, args []string) {
 	folder, name, build := ts.MkAbs(args[0]), args[1], strings.Join(args[2:], "")
 	ts.Check(putPlugin(folder, name, build))
 	if build == foreign {
-		const machine = 18 // where an ELF file says what it is for
+		const machine = 18 // offset of e_machine in the ELF header
 		f, err := os.OpenFile(filepath.Join(folder, "assignor-"+name), os.O_WRONLY, 0)
 		ts.Check(err)
 		_, err = f.WriteAt([]byte{byte(elf.EM_RISCV), 0}, machine)
@@ -94,13 +94,13 @@ func pluginRemains(temp, work string) []string {
 	return left
 }
 
-// shortTemp has programs of a script put temporary files where the path of a socket is not too long.
+// shortTemp gives a script a TMPDIR that is short enough for socket paths.
 func shortTemp(env *testscript.Env) error {
 	dir, err := os.MkdirTemp("", "s")
 	if err != nil {
 		return err
 	}
-	env.Defer(func() { _ = os.RemoveAll(dir) }) // nothingleft has seen to what matters
+	env.Defer(func() { _ = os.RemoveAll(dir) }) // nothingleft checks for leaks
 	env.Setenv("TMPDIR", dir)
 	return nil
 }
@@ -151,7 +151,8 @@ func until(t *testing.T, what string, condition func() bool) {
 	}
 }
 
-// lockedPlugin makes a folder with a plugin that is locked, and returns it. Private folders go into another, which is returned as well.
+// lockedPlugin returns a folder with a locked plugin, and the parent of its
+// private folders.
 func lockedPlugin(t *testing.T, name string) (folder, temp string) {
 	t.Helper()
 	folder, temp = t.TempDir(), t.TempDir()
@@ -171,8 +172,8 @@ func lockPlugin(t *testing.T, folder, name string) {
 	}
 }
 
-// TestPluginsInterrupted interrupts commands while their plugins run: ones that compute for ever, and one that waits for the next group, with a plugin
-// that takes its time to end. Nothing is left of them when Main returns.
+// TestPluginsInterrupted interrupts commands whose plugins loop forever or exit
+// slowly. No plugin may remain when Main returns.
 func TestPluginsInterrupted(t *testing.T) {
 	folder, temp := lockedPlugin(t, "slow")
 	if err := putPlugin(folder, "stuck", ""); err != nil {
@@ -183,7 +184,7 @@ func TestPluginsInterrupted(t *testing.T) {
 	defer close(stop)
 	for _, test := range []struct {
 		args []string
-		says string // before the interrupt
+		says string // output to wait for before the interrupt
 	}{
 		{[]string{"simulate", "--topics", "hang=3", "--members", "2", "-s", spec}, ""},
 		{[]string{"assign", "-s", spec}, "assignment"},

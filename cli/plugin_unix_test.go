@@ -12,7 +12,8 @@ import (
 	"testing"
 )
 
-// TestConsumeReloadsPlugins upgrades the plugin of a member that runs, and then has a lock file that cannot be read.
+// TestConsumeReloadsPlugins upgrades a running member's plugin, and then
+// corrupts the lock file.
 func TestConsumeReloadsPlugins(t *testing.T) {
 	folder, temp := lockedPlugin(t, "even")
 	lock := filepath.Join(folder, "assignors.lock")
@@ -49,7 +50,7 @@ func TestConsumeReloadsPlugins(t *testing.T) {
 	}
 }
 
-// copies lists what plugins run from.
+// copies lists the private copies of plugin executables.
 func copies(t *testing.T, temp string) []string {
 	t.Helper()
 	list, err := filepath.Glob(filepath.Join(temp, "ak-*", "run-*", "assignor-even"))

@@ -109,7 +109,7 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// continued is a line that goes on below.
+// continued matches a shell line continuation.
 var continued = regexp.MustCompile(`\\\n\s+`)
 
 func examples(ts *testscript.TestScript, neg bool, args []string) {

@@ -54,7 +54,8 @@ func programName(args []string) string {
 
 func (s *Streams) name() string { return cmp.Or(s.Name, "assignctl") }
 
-// internal returns the streams as commands use them, with what follows from the facts.
+// internal converts s to the streams that commands use, resolving width and
+// colour.
 func (s *Streams) internal() *iostreams.Streams {
 	getenv := s.Getenv
 	if getenv == nil {
@@ -71,7 +72,7 @@ func (s *Streams) internal() *iostreams.Streams {
 	return internal
 }
 
-// size is what a screen has room for at the moment, width columns at most: of these the environment may want fewer than there are.
+// size returns the terminal's current size, with the columns capped at width.
 func size(out io.Writer, width int) (columns, rows int) {
 	if f, ok := out.(term.File); ok {
 		columns, rows, _ = term.GetSize(f.Fd())
@@ -82,7 +83,8 @@ func size(out io.Writer, width int) (columns, rows int) {
 	return columns, rows
 }
 
-// defaultWidth applies where nothing is known: files and pipes then look the same everywhere.
+// defaultWidth applies without a terminal, so piped output is the same
+// everywhere.
 const defaultWidth = 80
 
 func columns(terminal int, getenv func(string) string) int {

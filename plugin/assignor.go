@@ -18,17 +18,17 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A description is what a plugin says of itself.
+// A description holds a plugin's response to Describe.
 type description struct {
-	name         string // on Kafka's wire
+	name         string // Kafka protocol name
 	version      string
 	protocol     strategy.Protocol
 	onAssignment bool
 	userData     bool
-	signals      []string // that it looks at, sorted, none twice
+	signals      []string // sorted, without duplicates
 }
 
-// nameSize is the most that is kept of a name or version that a plugin has sent, which is more than any may have.
+// nameSize truncates a plugin's name and version. Valid ones are shorter.
 const nameSize = 300
 
 func described(r *pluginproto.DescribeResponse) description {
@@ -44,7 +44,7 @@ func described(r *pluginproto.DescribeResponse) description {
 	return d
 }
 
-// check refuses what no lock could hold.
+// check rejects a description that a lock file could not store.
 func (d description) check() error {
 	if !wireName().MatchString(d.name) {
 		return fmt.Errorf("invalid assignor name %q: use 1 to 249 letters, digits, \".\", \"_\" and \"-\"", d.name)
@@ -105,7 +105,6 @@ type Assignor struct {
 	closed     atomic.Bool
 }
 
-// timeouts bound calls.
 type timeouts struct{ call, notice time.Duration }
 
 func newAssignor(s *supervisor, said description, cfg Config, release func() error) *Assignor {
@@ -235,7 +234,7 @@ func (a *Assignor) OnAssignment(r strategy.Received) {
 	if !a.supervisor.says().onAssignment || a.closed.Load() {
 		return
 	}
-	r.UserData = slices.Clone(r.UserData) // nothing of r is kept
+	r.UserData = slices.Clone(r.UserData) // the caller may reuse r
 	request := wire.OnAssignmentRequest(r)
 	dropped, queued := a.notices.add(a.supervisor.background, func() {
 		ctx, cancel := context.WithTimeout(a.supervisor.closed, a.timeouts.notice)
@@ -254,7 +253,8 @@ func (a *Assignor) OnAssignment(r strategy.Received) {
 	}
 }
 
-// lead is how long before a caller's deadline a call ends at most, and leadShare which part of its time that is at most.
+// A call times out shortly before the caller's deadline. The margin is at most
+// lead, and at most 1/leadShare of the remaining time.
 const (
 	lead      = 100 * time.Millisecond
 	leadShare = 10

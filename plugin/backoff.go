@@ -2,16 +2,17 @@ package plugin
 
 import "time"
 
-// The time for which a plugin that keeps failing is left alone grows from the second failure on.
+// Bounds of the restart delay, which starts with the second failure.
 const (
 	backoffFirst = 100 * time.Millisecond
 	backoffMost  = 30 * time.Second
 )
 
-// backoff decides when a plugin that failed may be started again. It is a pure rule: who uses it says what time it is.
+// backoff decides when a failed plugin may restart. The caller supplies the
+// time.
 //
-// The first failure since the last answer costs nothing, so that a plugin that has been killed is back with the next call. From then on the pause
-// doubles up to backoffMost.
+// The first failure after a response causes no delay, so a killed plugin is
+// back for the next call. Later delays double up to backoffMost.
 type backoff struct {
 	failures int
 	until    time.Time
@@ -23,10 +24,10 @@ func (b *backoff) failed(now time.Time) {
 	b.until = now.Add(pause(b.failures))
 }
 
-// answered notes that it works.
+// answered resets the backoff after a response.
 func (b *backoff) answered() { *b = backoff{} }
 
-// left is how long the plugin is still to be left alone.
+// left returns the remaining restart delay.
 func (b *backoff) left(now time.Time) time.Duration { return max(0, b.until.Sub(now)) }
 
 func pause(failures int) time.Duration {

@@ -12,8 +12,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// BenchmarkAssign asks sticky in this process and as a plugin, in turns, and reports medians and what the plugin costs more; ns/op is both
-// together.
+// BenchmarkAssign runs sticky alternately in process and as a plugin. It
+// reports the medians and the plugin's overhead; ns/op covers both calls.
 func BenchmarkAssign(b *testing.B) {
 	a, err := Unlocked(context.Background(), Config{Private: b.TempDir(), CallTimeout: time.Minute}, executable(b, folder(b), "sticky"))
 	if err != nil {

@@ -19,7 +19,7 @@ type Catalog struct {
 	cfg     Config
 	private *private
 
-	reloading chan struct{} // has room for the one who reloads
+	reloading chan struct{} // semaphore that allows one reload at a time
 
 	mu     sync.Mutex
 	lock   *Lock
@@ -35,9 +35,9 @@ type hosted struct {
 
 	// Under the catalog's lock.
 	users int
-	entry *Locked // what runs, or ran last
-	path  string  // where that is
-	gone  error   // why it must not any more
+	entry *Locked // the current or most recent version
+	path  string  // path of its executable
+	gone  error   // why the plugin may no longer run
 }
 
 // Open reads the lock file and returns a catalog. It does not read or start any
@@ -104,7 +104,7 @@ func notLocked(lock string) error {
 		"--lock %s PATH\"", ErrNotLocked, lock, lock)
 }
 
-// agree says where what a plugin says differs from what was expected.
+// agree returns an error if a plugin's description is not the expected one.
 func agree(said, expected description) error {
 	if said.equal(expected) {
 		return nil
@@ -126,7 +126,7 @@ func (d description) String() string {
 	return text
 }
 
-// leave ends the plugin with its last user.
+// leave releases the plugin, and stops it if the caller was its last user.
 func (h *hosted) leave() error {
 	c := h.catalog
 	c.mu.Lock()
@@ -217,7 +217,7 @@ func (h *hosted) relock(ctx context.Context) error {
 	return h.reload(ctx)
 }
 
-// inUse returns the plugins that are, by name. The caller holds the lock.
+// inUse returns the loaded plugins, sorted by name. The caller holds c.mu.
 func (c *Catalog) inUse() []*hosted {
 	out := make([]*hosted, 0, len(c.hosted))
 	for _, name := range slices.Sorted(maps.Keys(c.hosted)) {
@@ -226,7 +226,7 @@ func (c *Catalog) inUse() []*hosted {
 	return out
 }
 
-// reload brings one plugin to what the lock says now.
+// reload updates one plugin to its current lock file entry.
 func (h *hosted) reload(ctx context.Context) error {
 	c := h.catalog
 	c.mu.Lock()

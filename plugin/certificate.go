@@ -12,9 +12,10 @@ import (
 	"time"
 )
 
-// newCertificate makes the host's side of go-plugin's automatic mutual TLS: a certificate that lives as long as one process of a plugin,
-// and its public half for the plugin. go-plugin's own is of a curve (P-521) that gRPC's servers in C++ and Python do not take, and that of
-// an authority, which those in Rust do not take for a client's.
+// newCertificate creates the host's mutual TLS certificate for one plugin
+// process, and returns its public half too. go-plugin's own certificate is not
+// portable: C++ and Python servers reject its P-521 curve, and Rust servers
+// reject a CA certificate from a client.
 func newCertificate(now time.Time) (*tls.Config, string, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -28,7 +29,7 @@ func newCertificate(now time.Time) (*tls.Config, string, error) {
 		SerialNumber:          serial,
 		Subject:               pkix.Name{CommonName: "assignkit host"},
 		DNSNames:              []string{"localhost"},
-		NotBefore:             now.Add(-time.Hour), // clocks step
+		NotBefore:             now.Add(-time.Hour), // tolerate clock adjustments
 		NotAfter:              now.AddDate(30, 0, 0),
 		KeyUsage:              x509.KeyUsageDigitalSignature,
 		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth},

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// TestCertificate has the host's certificate be one that plugins in all languages take: trusted as itself, and no authority.
+// The host's certificate must be self-signed and not a CA, so that plugins in
+// all languages accept it.
 func TestCertificate(t *testing.T) {
 	now := time.Now()
 	config, text, err := newCertificate(now)

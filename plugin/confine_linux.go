@@ -12,7 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// confine has the process lead a group of its own, and die with the host even if it is stopped.
+// confine gives the process its own process group. The kernel kills the process
+// when the host dies, even if it is suspended.
 func confine(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
@@ -29,7 +30,8 @@ func limitMemory(pid int, bytes int64) error {
 	return nil
 }
 
-// waitFor waits for the end of a process. It calls ended while the system still holds its number, so that no other process can have it.
+// waitFor waits for a process to exit. It calls ended before reaping the
+// process, while its PID cannot be reused.
 func waitFor(cmd *exec.Cmd, ended func()) error {
 	for {
 		err := unix.Waitid(unix.P_PID, cmd.Process.Pid, nil, unix.WEXITED|unix.WNOWAIT, nil)
@@ -47,10 +49,11 @@ func killGroup(pid int) {
 	_ = unix.Kill(pid, unix.SIGKILL)
 }
 
-// killRounds is how often processes are looked for that were being started while others were killed.
+// killRounds limits the scans for processes that were forked during a kill.
 const killRounds = 100
 
-// killMarked kills what a process has started that left its group, by the mark in its environment.
+// killMarked kills descendants that left the plugin's process group. It finds
+// them by a marker in their environment.
 func killMarked(id string) {
 	mark := []byte(instanceVariable + "=" + id)
 	for range killRounds {
@@ -61,7 +64,7 @@ func killMarked(id string) {
 	}
 }
 
-// killMarkedOnce says whether there were any that are not on their way out.
+// killMarkedOnce scans once, and reports whether it found a live process.
 func killMarkedOnce(mark []byte) (found bool) {
 	entries, err := os.ReadDir("/proc")
 	if err != nil {
@@ -82,7 +85,7 @@ func killMarkedOnce(mark []byte) (found bool) {
 	return found
 }
 
-// hasEntry looks for an entry in a list that ends each with a zero.
+// hasEntry searches a list of NUL-terminated entries.
 func hasEntry(list, entry []byte) bool {
 	for e := range bytes.SplitSeq(list, []byte{0}) {
 		if bytes.Equal(e, entry) {

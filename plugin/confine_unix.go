@@ -7,7 +7,8 @@ import (
 	"syscall"
 )
 
-// confine has the process lead a group of its own. It ends with the host by its standard input.
+// confine gives the process its own process group. The process detects the
+// host's exit when its standard input closes.
 func confine(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} }
 
 // limitMemory does nothing, as there is no way to limit another process.

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestErrors has an error say which plugin failed at what, why and what it wrote.
+// An error names the plugin, the operation, the cause and the last output.
 func TestErrors(t *testing.T) {
 	linuxOnly(t)
 	if ranInSubprocess(t) {

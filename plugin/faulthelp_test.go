@@ -21,10 +21,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A stage is what a test of processes stands on: a log, a folder for sockets, and what must be gone at the end.
+// A stage is the fixture for process tests: a log, a socket folder and a
+// baseline for leak checks.
 type stage struct {
 	log    *logBook
-	dir    string // whose path is in the environment of every process of a plugin
+	dir    string // appears in the environment of every plugin process
 	before goleak.Option
 }
 
@@ -38,7 +39,7 @@ func newStage(t testing.TB) *stage {
 	return &stage{log: &logBook{}, dir: dir, before: goleak.IgnoreCurrent()}
 }
 
-// plugin makes an assignor of a plugin that is not started, and described as sticky is.
+// plugin returns an unstarted plugin that has sticky's description.
 func (s *stage) plugin(t testing.TB, cfg Config, name string) *Assignor {
 	t.Helper()
 	cfg.Logger = slog.New(slog.NewTextHandler(s.log, nil))
@@ -104,7 +105,7 @@ func marked(text string) (pids []string) {
 	return pids
 }
 
-// children lists those of this process, ended or not.
+// children lists the child processes, including zombies.
 func children() (pids []string) {
 	all, _ := filepath.Glob("/proc/[0-9]*")
 	self := strconv.Itoa(os.Getpid())
@@ -118,7 +119,7 @@ func children() (pids []string) {
 	return pids
 }
 
-// pid returns that of the running process of a plugin.
+// pid returns the PID of a running plugin.
 func pid(t testing.TB, a *Assignor) int {
 	t.Helper()
 	a.supervisor.mu.Lock()
@@ -130,7 +131,7 @@ func pid(t testing.TB, a *Assignor) int {
 	return n
 }
 
-// second is the assignor behind a plugin in tests, whose answer differs from that of sticky.
+// second is the fallback in tests. Its assignment differs from sticky's.
 type second struct{ roundrobin.Assignor }
 
 func (second) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment, error) {
@@ -142,7 +143,7 @@ func (second) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment,
 	return t.Assignment(owners), nil
 }
 
-// smallGroup has one answer of sticky, and another of second.
+// smallGroup returns a group that sticky and second assign differently.
 func smallGroup() *strategy.Group {
 	return &strategy.Group{
 		Name: "g", Generation: 1, Leader: "a",

@@ -70,7 +70,7 @@ func init() {
 	})
 }
 
-// shake prints a handshake, and stays.
+// shake prints a handshake and keeps running.
 func shake(version int, network, address, certificate string) {
 	fmt.Printf("1|%d|%s|%s|grpc|%s\n", version, network, address, certificate)
 	time.Sleep(time.Hour)
@@ -88,7 +88,7 @@ func deep(n int) int {
 	return deep(n-1) + 1
 }
 
-// flood writes more than is logged, to both.
+// flood exceeds the log's rate limit on both output streams.
 func flood() {
 	for i := range 5000 {
 		fmt.Println("to standard output", i)
@@ -136,7 +136,7 @@ func logs() {
 	slog.Warn("high", "n", int64(9007199254740993), "f", 1.5, "b", true, "none", nil, "list", []int{1, 2})
 }
 
-// hooked is sticky that does something before it assigns.
+// hooked runs a function before it assigns like sticky.
 type hooked struct {
 	sticky.Assignor
 	before func(context.Context)
@@ -176,7 +176,7 @@ func (b busy) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignmen
 	return b.Assignor.Assign(context.WithoutCancel(ctx), g)
 }
 
-// remembering sends what it was told of, after a while.
+// remembering returns its notifications as user data, after a delay.
 type remembering struct {
 	sticky.Assignor
 	told []string

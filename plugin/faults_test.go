@@ -19,26 +19,27 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// excess is what a call may take behind its deadline in a test, on a machine that is busy. It takes some milliseconds.
+// excess is how far a call may overrun its deadline on a busy machine.
 const excess = 5 * time.Second
 
 // patience is the deadline of calls that fail at once, or not at all.
 const patience = 30 * time.Second
 
-// A fault is a row of the table: a plugin, what is done to it, and what must come of it.
+// A fault is a test case: a plugin, a disturbance and the expected result.
 type fault struct {
 	plugin string
-	// between is done to the plugin after it has answered once. Nil: it is not asked before.
+	// between disturbs the plugin after a first call. If nil, that call is
+	// omitted.
 	between func(t *testing.T, a *Assignor)
 
 	deadline time.Duration // 0: patience
 	start    time.Duration // how long a start may take; 0: patience
 	memory   int64
 
-	answers bool   // the plugin's answer is used, if it had to be asked again
+	answers bool   // the plugin's assignment is used, possibly after a retry
 	want    error  // found with errors.Is in the failure; nil for the assignor's own errors
 	cause   string // in the log line
-	tail    string // too; "": the cause, which most write
+	tail    string // also in the log line; defaults to "the cause"
 	quiet   bool   // nothing is logged
 }
 
@@ -166,7 +167,8 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-// checkFault asks a plugin with another assignor behind it, and checks what comes of it and what is left.
+// checkFault calls a plugin that has a fallback, and checks the result and
+// cleanup.
 func checkFault(t *testing.T, f fault) {
 	s := newStage(t)
 	deadline, start := f.deadline, f.start
@@ -224,7 +226,7 @@ func checkFault(t *testing.T, f fault) {
 	s.gone(t)
 }
 
-// warm has a plugin started, so that the time of a call is not that of a start.
+// warm starts a plugin, so that its startup does not count toward a call.
 func warm(t *testing.T, a *Assignor) {
 	p, err := a.supervisor.acquire(context.Background())
 	if err != nil {
@@ -233,7 +235,7 @@ func warm(t *testing.T, a *Assignor) {
 	a.supervisor.release(p)
 }
 
-// checkAlarms wants one line, with cause and tail.
+// checkAlarms expects one log line with the cause and the plugin's last output.
 func checkAlarms(t *testing.T, f fault, log *logBook) {
 	t.Helper()
 	alarms := slices.DeleteFunc(log.alarms(), func(l string) bool { return strings.Contains(l, strategy.ErrUnanswered.Error()) })

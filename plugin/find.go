@@ -17,8 +17,8 @@ const FilePrefix = "assignor-"
 // maxExecutable is the size of the largest executable that is read, in bytes.
 const maxExecutable = 1 << 30
 
-// findExecutable finds a plugin's executable in folders. It must be in one of them only, and nobody but its owner and group may be able to put
-// another in its place.
+// findExecutable finds a plugin's executable. It must be in exactly one folder,
+// and only its owner and group may be able to replace it.
 func findExecutable(folders []string, name string) (string, error) {
 	var found []string
 	var looked []os.FileInfo
@@ -48,7 +48,8 @@ func findExecutable(folders []string, name string) (string, error) {
 		ErrUnsafe, strings.Join(found, ", "))
 }
 
-// checkExecutable refuses a file that is none to run, or that others may change or swap.
+// checkExecutable rejects a file that is not executable or that others can
+// replace.
 func checkExecutable(path string) error {
 	folder, err := realPath(filepath.Dir(path))
 	if err != nil {
@@ -95,7 +96,8 @@ func checkPlace(path, target string, info fs.FileInfo) error {
 	return nil
 }
 
-// checkFolder refuses a folder that everybody may write to, or one within such a folder, where it could be swapped unless that is sticky.
+// checkFolder rejects a world-writable folder, or one with a world-writable
+// ancestor that lacks the sticky bit.
 func checkFolder(folder string) error {
 	for at := folder; ; at = filepath.Dir(at) {
 		info, err := os.Stat(at)

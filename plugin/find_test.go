@@ -12,7 +12,8 @@ import (
 	"testing"
 )
 
-// TestBadInput has all that a plugin is refused for before it is started. Each is as bad for Find, and the error says what to do.
+// TestBadInput covers every reason to reject a plugin before starting it. Find
+// must report each one too, and the error must suggest a fix.
 func TestBadInput(t *testing.T) {
 	type place struct {
 		dir  string // with assignor-sticky, locked
@@ -203,7 +204,7 @@ func TestLockFileForEverybody(t *testing.T) {
 	if _, err := Open(cfg); !errors.Is(err, ErrUnsafe) || !strings.Contains(err.Error(), "chmod o-w "+cfg.Lock) {
 		t.Error(err)
 	}
-	// As a file of a ConfigMap is: a link to a link, all in one folder.
+	// Like a ConfigMap file, the lock file is a link within its folder.
 	if err := errors.Join(os.Chmod(cfg.Lock, 0o644), os.Rename(cfg.Lock, cfg.Lock+"-1"), os.Symlink(DefaultLock+"-1", cfg.Lock)); err != nil {
 		t.Fatal(err)
 	}

@@ -8,14 +8,14 @@ import (
 	"runtime/metrics"
 )
 
-// Go collects garbage whenever the heap has doubled, and a small one every 4 MiB: in a plugin, which has little else in its memory than the group that it is
-// asked for, every few calls, which takes a third of its time. So it waits for some more.
+// Go collects a small heap every 4 MiB. A plugin has a small heap, so it would
+// collect every few calls and spend a third of its time on that.
 const (
-	garbage      = 32 << 20 // how much there may be beside as much as is in use, in bytes
-	smallestHeap = 4 << 20  // of Go's, to which its percentage is applied at least
+	garbage      = 32 << 20 // bytes of garbage allowed before a collection
+	smallestHeap = 4 << 20  // Go's minimum heap size, which GOGC scales
 )
 
-// collectLate has the collector wait for more garbage, unless the environment says how long it is to wait.
+// collectLate makes collections less frequent, unless GOGC is set.
 func collectLate() {
 	if os.Getenv("GOGC") != "" {
 		return
@@ -35,14 +35,15 @@ func collectLate() {
 	runtime.AddCleanup(new([64]byte), next, 0)
 }
 
-// latePercent is how much the heap may grow, in percent of what of it is in use: at least by what Go lets it by itself, so that large groups take no more
-// memory than without.
+// latePercent returns the GOGC value for a live heap size. Large heaps get Go's
+// default, so large groups need no extra memory.
 func latePercent(live uint64) int {
 	return max(100, int(100*garbage/max(live, smallestHeap)))
 }
 
-// softLimit tells a plugin in Go which memory it may have, so that it collects garbage before the system refuses it more: the rest is for what its runtime
-// does not count. A limit in the environment that the plugin gets of its host's comes behind, and holds.
+// softLimit sets GOMEMLIMIT below the hard limit, leaving room for memory that
+// the Go runtime does not count. A GOMEMLIMIT passed from the host overrides
+// it.
 func softLimit(memory int64) []string {
 	if memory <= 0 {
 		return nil

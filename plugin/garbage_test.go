@@ -15,14 +15,14 @@ import (
 
 func init() { faulty["collected"] = func() { Serve(collected{}) } }
 
-// collected says, as the objective at which it stopped, when its process collects garbage: before and while it has much in its memory.
+// collected reports its GC settings in Stopped, with a small and a large heap.
 type collected struct{ sticky.Assignor }
 
 func (c collected) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	a, err := c.Assignor.Assign(ctx, g)
 	before := collectedAt()
 	much := make([]byte, 2*garbage)
-	for range 100 { // what is set after a collection is a goroutine's
+	for range 100 { // the setting is updated asynchronously
 		if runtime.GC(); collectedAt() != before {
 			break
 		}
@@ -39,7 +39,7 @@ func collectedAt() int {
 	return percent
 }
 
-// A plugin that has little in its memory is not collected all the time, and one that has much is as any program is.
+// A plugin collects a small heap rarely, and a large heap at Go's default rate.
 func TestGarbageWaits(t *testing.T) {
 	if ranInSubprocess(t) {
 		return

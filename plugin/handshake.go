@@ -14,7 +14,7 @@ import (
 // implements.
 const ProtocolVersion = 1
 
-// handshake tells a plugin that a host has started it, and nobody from a shell. It is no secret.
+// handshake lets a plugin detect that a host started it. It is not a secret.
 var handshake = goplugin.HandshakeConfig{
 	ProtocolVersion:  ProtocolVersion,
 	MagicCookieKey:   "ASSIGNKIT_PLUGIN",
@@ -24,11 +24,12 @@ var handshake = goplugin.HandshakeConfig{
 // pluginName is what go-plugin calls the one thing that a plugin offers.
 const pluginName = "assignor"
 
-// grpcPlugin is go-plugin's view of an assignor: of one that is served, or of none for a host.
+// grpcPlugin adapts an assignor to go-plugin. On the host side it has no
+// assignor.
 type grpcPlugin struct {
 	goplugin.NetRPCUnsupportedPlugin
 	served strategy.Assignor
-	began  func() // called before the first answer of what is served
+	began  func() // called before the plugin's first response
 }
 
 var _ goplugin.GRPCPlugin = (*grpcPlugin)(nil)

@@ -11,12 +11,13 @@ type handshakeLine struct {
 	version  int
 	network  string
 	address  string
-	protocol string // "grpc", or what this package does not speak
+	protocol string // only "grpc" is supported
 }
 
 var handshakePattern = lazy.Regexp(`1\|(\d{1,9})\|(unix|tcp)\|([^|]*)(?:\|([a-z]+)(?:\|.*)?)?$`)
 
-// parseHandshake finds a handshake at the end of a line, and what stands before it: something that was printed without an end of line.
+// parseHandshake splits a line into the handshake at its end and any earlier
+// output that lacked a newline.
 func parseHandshake(line string) (before string, shake handshakeLine, ok bool) {
 	m := handshakePattern().FindStringSubmatchIndex(line)
 	if m == nil {

@@ -18,13 +18,14 @@ import (
 	"go.uber.org/goleak"
 )
 
-// What playDoomedHost is told by its environment.
+// Environment variables for playDoomedHost.
 const (
 	hostPlugin  = "ASSIGNKIT_TEST_PLUGIN"
 	hostPrivate = "ASSIGNKIT_TEST_PRIVATE"
 )
 
-// playDoomedHost is a host that starts a plugin, says which process that is, has it asked, and waits.
+// playDoomedHost starts a plugin, prints its PID, calls it and waits to be
+// killed.
 func playDoomedHost() {
 	a, err := Unlocked(context.Background(), Config{Private: os.Getenv(hostPrivate), CallTimeout: time.Hour, Logger: slog.New(slog.DiscardHandler), Memory: -1}, os.Getenv(hostPlugin))
 	if err != nil {
@@ -112,7 +113,7 @@ func waitStopped(t *testing.T, pid string) {
 	})
 }
 
-// state returns that of a process as /proc has it, "" if it has ended.
+// state returns a process's state from /proc, or "" if it has exited.
 func state(pid string) string {
 	data, err := os.ReadFile("/proc/" + pid + "/stat")
 	if err != nil {

@@ -13,30 +13,31 @@ import (
 	pluginproto "github.com/assignkit/assignkit/plugin/proto"
 )
 
-// An image is what a plugin's processes are started from: an executable as it was at the first start, and what it has to be. An upgrade is another
-// image. It is safe for concurrent use.
+// An image is one version of a plugin's executable, copied at its first start.
+// An upgrade creates a new image. It is safe for concurrent use.
 type image struct {
 	cfg         Config
 	private     *private
 	path        string   // of the executable
-	entry       *Locked  // what the executable has to be, nil if it may be anything
-	environment []string // what it gets of the host's, by name
+	entry       *Locked  // the executable must match it; nil if unlocked
+	environment []string // names of host variables to pass on
 
 	mu     sync.Mutex
-	copied string // the private copy, which every start after the first runs as well; "" before
+	copied string // path of the private copy; "" before the first start
 	sum    []byte // its sha256, when it was made
 
-	saying sync.Mutex   // apart from mu, which is held while a file is read
-	says   *description // what it says of itself, nil before it is known
+	saying sync.Mutex   // separate from mu, which is held during file I/O
+	says   *description // nil until known
 }
 
-// lockedImage is that of an executable that has to be the one of an entry.
+// lockedImage returns an image whose executable must match entry.
 func lockedImage(cfg Config, private *private, path string, entry *Locked) *image {
 	says := entry.description()
 	return &image{cfg: cfg, private: private, path: path, entry: entry, environment: entry.Environment, says: &says}
 }
 
-// launch says what to start: a private copy of the executable, if it is the one that was locked. It stops copying when ctx ends.
+// launch prepares a start from a verified private copy of the executable. It
+// stops copying when ctx ends.
 func (i *image) launch(ctx context.Context) (*launch, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -61,7 +62,8 @@ func (i *image) launch(ctx context.Context) (*launch, error) {
 	return l, nil
 }
 
-// check holds what a process says of itself against the lock, or against what the first one said.
+// check compares a process's description with the lock file or, if unlocked,
+// with that of the first process.
 func (i *image) check(r *pluginproto.DescribeResponse) error {
 	said := described(r)
 	i.saying.Lock()
@@ -72,7 +74,7 @@ func (i *image) check(r *pluginproto.DescribeResponse) error {
 	return agree(said, *i.says)
 }
 
-// description returns what it says of itself, as far as it is known.
+// description returns the plugin's description, if known.
 func (i *image) description() description {
 	i.saying.Lock()
 	defer i.saying.Unlock()
@@ -89,7 +91,7 @@ func (i *image) drop() {
 	i.dropCopy()
 }
 
-// dropCopy is drop for who holds the lock.
+// dropCopy removes the copy. The caller holds i.mu.
 func (i *image) dropCopy() {
 	if i.copied != "" {
 		_ = os.RemoveAll(filepath.Dir(i.copied))
@@ -97,8 +99,8 @@ func (i *image) dropCopy() {
 	}
 }
 
-// intact says whether there is a copy that is as it was made: what clears old files away may have taken it, and a plugin can write to its own. The caller
-// holds the lock.
+// intact reports whether the copy exists and is unchanged. A temp file cleaner
+// may remove it, and the plugin can modify it. The caller holds i.mu.
 func (i *image) intact() bool {
 	if i.copied == "" {
 		return false

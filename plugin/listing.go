@@ -51,14 +51,14 @@ func Find(cfg Config) ([]Found, error) {
 		}
 		f.Path, f.Err = verify(cfg, lock, name)
 		if f.Locked == nil && f.Path != "" && isFolder(f.Path) {
-			continue // its sources, perhaps
+			continue // it may hold the plugin's source code
 		}
 		out = append(out, f)
 	}
 	return out, nil
 }
 
-// namesIn returns what follows "assignor-" in the names of the files that begin so.
+// namesIn returns the NAME of each file called assignor-NAME.
 func namesIn(folders []string) ([]string, error) {
 	var names []string
 	for _, folder := range folders {
@@ -80,7 +80,8 @@ func isFolder(path string) bool {
 	return err == nil && info.IsDir()
 }
 
-// verify finds the executable of a plugin and says why it would not run, in the order in which that would be noticed.
+// verify finds a plugin's executable, and returns the first error that loading
+// and starting it would report.
 func verify(cfg Config, lock *Lock, name string) (path string, err error) {
 	path, notFound := findExecutable(cfg.Folders, name)
 	entry, err := lock.entry(name, cfg.Lock)

@@ -12,8 +12,8 @@ import (
 	"testing"
 )
 
-// quiet is a configuration for a folder and its lock file, with a place for private folders that the test can look at, and a path short enough for
-// sockets.
+// quiet returns a configuration for the plugins in dir. Its private folder has
+// a path short enough for sockets.
 func quiet(t testing.TB, dir string) Config {
 	t.Helper()
 	private, err := os.MkdirTemp("", "ak")
@@ -24,7 +24,8 @@ func quiet(t testing.TB, dir string) Config {
 	return Config{Lock: filepath.Join(dir, DefaultLock), Folders: []string{dir}, Private: private, Logger: slog.New(slog.NewTextHandler(t.Output(), nil))}
 }
 
-// sumOfSelf is that of the test binary, which is all plugins.
+// sumOfSelf returns the checksum of the test binary, which acts as every
+// plugin.
 var sumOfSelf = sync.OnceValues(func() (string, error) {
 	self, err := os.Executable()
 	if err != nil {

@@ -19,7 +19,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// lockedPlugins has some plugins and their lock, whose sums are wrong: nothing is to look at them.
+// lockedPlugins locks plugins with wrong checksums, which loading must not
+// check.
 func lockedPlugins(t testing.TB, plugins int) (cfg Config, names []string) {
 	t.Helper()
 	dir, private := folder(t), t.TempDir()
@@ -54,7 +55,6 @@ func loadAll(t testing.TB, cfg Config, names []string) *Catalog {
 	return c
 }
 
-// TestLoadStartsNothing holds a host's start to reading the lock.
 func TestLoadStartsNothing(t *testing.T) {
 	cfg, names := lockedPlugins(t, 5)
 	before := runtime.NumGoroutine()
@@ -75,13 +75,14 @@ func TestLoadStartsNothing(t *testing.T) {
 	}
 }
 
-// TestSpoiled has a plugin's file spoiled after it was loaded: the fallback answers, one line says why, and nothing is left.
+// TestSpoiled corrupts an executable after Load. The fallback must assign, one
+// log line must give the cause, and nothing may leak.
 func TestSpoiled(t *testing.T) {
 	linuxOnly(t)
 	foreign := "\x7fELF\x02\x01\x01" + strings.Repeat("\x00", 9) + "\x02\x00\xf3\x00" + strings.Repeat("\x00", 60)
 	for name, c := range map[string]struct {
-		locked string // what the file is when it is locked
-		text   string // and when it is asked, "" for none
+		locked string // file content when locked
+		text   string // file content when called; "" removes the file
 		mode   os.FileMode
 		want   error
 		cause  string
@@ -136,7 +137,7 @@ func TestSpoiled(t *testing.T) {
 	}
 }
 
-// TestNotExecuted has files that are none to run on this platform.
+// TestNotExecuted covers files that cannot run on this platform.
 func TestNotExecuted(t *testing.T) {
 	linuxOnly(t)
 	for name, c := range map[string]struct {

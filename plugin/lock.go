@@ -123,7 +123,8 @@ func (l *Lock) Find(name string) (Locked, bool) {
 	return Locked{}, false
 }
 
-// entry returns what is locked under a name, if a plugin of that name may run here. path is the lock file's.
+// entry returns the named plugin's entry, if it may run here. path is the lock
+// file's path.
 func (l *Lock) entry(name, path string) (*Locked, error) {
 	if err := checkName(name); err != nil {
 		return nil, err
@@ -158,7 +159,7 @@ func (p *Locked) compare(path string, is []byte) error {
 		"again with \"assignctl plugin lock\"", ErrChanged, path, is, expected)
 }
 
-// sum returns the sha256 for a platform, or that for any, as bytes.
+// sum returns the SHA-256 for a platform, falling back to [AnyPlatform].
 func (p *Locked) sum(platform string) ([]byte, error) {
 	sum, ok := p.SHA256[platform]
 	if !ok {
@@ -196,12 +197,12 @@ func (l *Lock) Add(p Locked) {
 	l.Plugins[at] = p
 }
 
-// says is what a plugin says of itself.
+// says formats the entry's description for comparison.
 func (p *Locked) says() string {
 	return fmt.Sprintf("%q %d %q %q %t %t %q", p.Version, p.Protocol, p.Assignor, p.Rebalance, p.UserData, p.OnAssignment, p.Signals)
 }
 
-// description is what the plugin is expected to say.
+// description returns the description that the plugin must report.
 func (p *Locked) description() description {
 	d := description{name: p.Assignor, version: p.Version, onAssignment: p.OnAssignment, userData: p.UserData, signals: p.Signals}
 	if p.Rebalance == strategy.ProtocolCooperative.String() {

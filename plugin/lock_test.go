@@ -14,10 +14,10 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/golden"
 )
 
-// sumOf is a sha256 as it might be.
+// sumOf returns a fake SHA-256.
 func sumOf(digit string) string { return strings.Repeat(digit, 64) }
 
-// anEntry is one that may be locked, for this platform.
+// anEntry returns a valid entry for this platform.
 func anEntry(name string) Locked {
 	return Locked{Name: name, Version: "1.4.0", Protocol: ProtocolVersion, Assignor: "team-" + name, Rebalance: "eager", SHA256: map[string]string{Platform(): sumOf("a")}}
 }
@@ -41,7 +41,7 @@ plugins:
 	return strings.Replace(text, line, by, 1)
 }
 
-// A bomb doubles what it stands for in every line.
+// bomb returns YAML whose aliases double in size on every line.
 func bomb() string {
 	var text strings.Builder
 	text.WriteString("version: 1\na0: &a0 [x, x, x, x, x, x, x, x, x]\n")
@@ -139,7 +139,7 @@ func TestLockOfAnotherShape(t *testing.T) {
 	}
 }
 
-// The same plugins, added in several orders, make the same file, which is as it was.
+// The lock file does not depend on the order in which plugins were added.
 func TestLockIsWrittenTheSame(t *testing.T) {
 	onLinux, onMac := anEntry("pinned"), anEntry("pinned")
 	onLinux.SHA256 = map[string]string{"linux/amd64": sumOf("1")}
@@ -148,7 +148,7 @@ func TestLockIsWrittenTheSame(t *testing.T) {
 	script.SHA256 = map[string]string{AnyPlatform: sumOf("3")}
 	script.Rebalance, script.OnAssignment, script.UserData, script.Environment, script.Signals = "cooperative", true, true, []string{"TZ", "LANG"}, []string{"heat", "lag"}
 	number.SHA256 = map[string]string{"linux/arm64": sumOf("4")}
-	number.Version = "1.10" // is no number
+	number.Version = "1.10" // must stay a string
 	all := []Locked{onLinux, onMac, script, number}
 	for i := range all {
 		for _, backwards := range []bool{false, true} {
@@ -221,7 +221,7 @@ func TestBadLockIsNotWritten(t *testing.T) {
 	}
 }
 
-// FuzzLock: no text makes the reader panic, and what it understands is written and read again the same.
+// FuzzLock checks that parsing never panics, and that valid files round-trip.
 func FuzzLock(f *testing.F) {
 	f.Add([]byte(lockText("", "")))
 	f.Add([]byte(lockText("[TZ]", "[]")))

@@ -19,7 +19,7 @@ import (
 const (
 	maxLock     = 1 << 20 // the size of the largest lock file that is read, in bytes
 	maxLockDeep = 8       // how deep it may be nested
-	maxFields   = 64      // how many fields something in it may have, as the library takes time with the square of it
+	maxFields   = 64      // fields per mapping; the YAML library takes quadratic time
 	maxPlugins  = 1000    // how long a list in it may be
 )
 
@@ -73,7 +73,8 @@ func lockError(line, _ int, format string, args ...any) error {
 	return fmt.Errorf("line %d: %s", line, fmt.Sprintf(format, args...))
 }
 
-// parseLock reads what a lock file says. Only what is written by Write, or by hand as plainly, is understood.
+// parseLock parses a lock file. It accepts only simple YAML, like Write's
+// output.
 func parseLock(data []byte) (*Lock, error) {
 	if len(data) > maxLock {
 		return nil, fmt.Errorf("it is larger than %d bytes", maxLock)
@@ -104,7 +105,7 @@ func parseLock(data []byte) (*Lock, error) {
 	return l, l.check()
 }
 
-// checkDocument refuses what is not one document of YAML, with fields, and plain.
+// checkDocument requires a single YAML mapping that passes plain.
 func checkDocument(data []byte) error {
 	root, err := lockReader.Load(data)
 	switch {
@@ -118,7 +119,7 @@ func checkDocument(data []byte) error {
 	return plain(root)
 }
 
-// plain refuses what would make a lock file say something else than a reviewer sees, and what would take long to read.
+// plain rejects YAML that could mislead a reviewer or is slow to parse.
 func plain(n *yaml.Node) error {
 	switch err := lockReader.Plain(n); {
 	case err != nil:
@@ -138,7 +139,6 @@ func plain(n *yaml.Node) error {
 	return nil
 }
 
-// check checks every entry.
 func (l *Lock) check() error {
 	seen := map[string]bool{}
 	for i := range l.Plugins {

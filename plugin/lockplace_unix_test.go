@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// A lock file where anybody could put another is neither read nor written.
+// A lock file that any user could replace is neither read nor written.
 func TestLockPlace(t *testing.T) {
 	dir := folder(t)
 	path := filepath.Join(dir, DefaultLock)

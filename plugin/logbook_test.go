@@ -30,7 +30,7 @@ func (b *logBook) all(text string) (out []string) {
 	return out
 }
 
-// alarms returns the lines that somebody is to look at, but for a panic's stack, which the plugin logs itself.
+// alarms returns warnings and errors, except panic stacks logged by the plugin.
 func (b *logBook) alarms() (out []string) {
 	for _, l := range append(b.all(" level=WARN "), b.all(" level=ERROR ")...) {
 		if !strings.Contains(l, `msg="the assignor panicked"`) {

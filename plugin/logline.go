@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// What the keys of a record are in a line, as in those of go-hclog.
+// The JSON keys of a log line, which match go-hclog's.
 const (
 	timeKey    = "@timestamp"
 	messageKey = "@message"
@@ -23,7 +23,7 @@ func newLogHandler(w io.Writer) slog.Handler {
 		if len(groups) > 0 {
 			return a
 		}
-		switch a.Key { // an attribute of that name comes behind it, and so is known from it
+		switch a.Key { // built-in keys precede any attributes with the same name
 		case slog.TimeKey:
 			a.Key = timeKey
 		case slog.MessageKey:
@@ -86,7 +86,7 @@ func parseLogLine(line string) logLine {
 	return l
 }
 
-// levelOf knows slog's names and those of others; what it does not know is Info.
+// levelOf parses level names of slog and other loggers. The default is Info.
 func levelOf(name string) (level slog.Level) {
 	if level.UnmarshalText([]byte(name)) == nil {
 		return level
@@ -181,7 +181,8 @@ func decodeList(d *json.Decoder) (slog.Value, error) {
 	return slog.AnyValue(list), err
 }
 
-// plainValue is a value as JSON has it, since slog's groups are none within lists.
+// plainValue converts v to a JSON value, because slog has no groups inside
+// lists.
 func plainValue(v slog.Value) any {
 	if v.Kind() != slog.KindGroup {
 		return v.Any()

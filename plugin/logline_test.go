@@ -13,7 +13,8 @@ import (
 	hclog "github.com/hashicorp/go-hclog"
 )
 
-// TestLogLines writes records as a plugin does and logs them as a host does: what comes out is what slog's own handler makes of them.
+// A record forwarded from a plugin must look like one logged directly with
+// slog.
 func TestLogLines(t *testing.T) {
 	for name, log := range map[string]func(*slog.Logger){
 		"levels": func(l *slog.Logger) {

@@ -15,7 +15,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
-// TestMain plays plugins: run under the name of one, the test binary is it.
+// TestMain acts as a plugin if the binary runs under a plugin's name.
 func TestMain(m *testing.M) {
 	if name, ok := strings.CutPrefix(filepath.Base(os.Args[0]), FilePrefix); ok {
 		play(name)
@@ -82,7 +82,7 @@ func executable(t testing.TB, folder, name string) string {
 	return path
 }
 
-// folder makes one that nobody else can write to.
+// folder creates a folder that other users cannot write to.
 func folder(t testing.TB) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "plugins")

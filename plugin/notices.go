@@ -8,14 +8,16 @@ import (
 // noticesMost is how many notices wait at most.
 const noticesMost = 64
 
-// notices are calls that nobody waits for, made one after another. It is safe for concurrent use.
+// notices runs OnAssignment calls in order, in the background. It is safe for
+// concurrent use.
 type notices struct {
 	mu    sync.Mutex
 	queue []func()
-	idle  chan struct{} // closed when there are none any more; nil if there are none
+	idle  chan struct{} // closed when the queue drains; nil while idle
 }
 
-// add queues a call, which background makes on a goroutine unless it returns false. It says whether the oldest had to go for it, and whether it was queued.
+// add queues a call, and drops the oldest if the queue is full. It uses
+// background to start the worker, and queues nothing if that fails.
 func (n *notices) add(background func(func()) bool, call func()) (dropped, queued bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -50,7 +52,7 @@ func (n *notices) work() {
 	}
 }
 
-// wait waits until no notice is on its way.
+// wait blocks until all queued calls have finished.
 func (n *notices) wait(ctx context.Context) error {
 	n.mu.Lock()
 	idle := n.idle

@@ -25,7 +25,7 @@ func TestNoticesInOrder(t *testing.T) {
 	partitions := []int32{1, 2}
 	for i := range 30 {
 		a.OnAssignment(strategy.Received{Group: "1ms", Generation: int32(i), Partitions: []strategy.TopicPartitions{{Topic: "t", Partitions: partitions}}})
-		partitions[0] = -1 // nothing is kept
+		partitions[0] = -1 // OnAssignment must have copied it
 		want = append(want, strconv.Itoa(i))
 	}
 	data, err := a.UserData([]string{"t"})
@@ -40,7 +40,8 @@ func TestNoticesInOrder(t *testing.T) {
 	s.gone(t)
 }
 
-// TestNoticesHang has a plugin that takes no notices: nobody waits for it, and user data are given up after their time.
+// If a plugin hangs in OnAssignment, the caller is not blocked and UserData
+// times out.
 func TestNoticesHang(t *testing.T) {
 	linuxOnly(t)
 	s := newStage(t)

@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	tailSize    = 2 << 10 // of what a plugin wrote last, for errors
-	lineSize    = 8 << 10 // the longest line that is logged; what is behind that is cut off
-	causeSize   = 512     // of the line in which a crash says why
-	linesASpell = 200     // how many lines are logged of those that come within a second
+	tailSize    = 2 << 10 // bytes of recent output kept for errors
+	lineSize    = 8 << 10 // longer log lines are truncated
+	causeSize   = 512     // bytes kept of a crash message
+	linesASpell = 200     // maximum lines logged per second
 )
 
 // output takes the lines that a plugin's process writes: it logs them, and keeps the last ones for errors. It is safe for concurrent use.
@@ -28,12 +28,12 @@ type output struct {
 
 	mu    sync.Mutex
 	tail  []byte
-	cause string // the line in which a crash says why, which a long stack would push out of the tail
+	cause string // crash message, which a long stack would push out of the tail
 }
 
 func newOutput(log *slog.Logger, s *spell) *output { return &output{log: log, spell: s} }
 
-// line takes one.
+// line handles one line of output.
 func (o *output) line(now time.Time, text string) {
 	text = strings.ToValidUTF8(strings.TrimRight(text, "\r\n"), "\uFFFD")
 	if strings.TrimSpace(text) == "" {
@@ -64,7 +64,8 @@ func (o *output) keep(text string) (crashing bool) {
 	return o.cause != ""
 }
 
-// crashLine begins the line in which Go's runtime, or C's below it, says why it gives up. The stacks of all goroutines follow it.
+// crashLine matches the start of a Go or cgo crash message, which precedes the
+// goroutine stacks.
 var crashLine = lazy.Regexp(`^(panic|fatal error|runtime|runtime/cgo|SIG[A-Z]+): `)
 
 func isCause(line string) bool { return crashLine().MatchString(line) }
@@ -92,8 +93,9 @@ func (o *output) reportDropped(lines int) {
 	o.log.Warn("plugin output exceeds the rate limit; dropped lines", "lines", lines)
 }
 
-// read takes lines until r ends. Each goes to see first, which may be nil; those it returns true for go no further. Of a line that is too long, what see
-// gets is the end, and what is logged the beginning.
+// read handles lines until r ends. The optional see gets each line first, and
+// returns true to consume it. If a line is too long, see gets its end and the
+// log gets its start.
 func (o *output) read(r io.Reader, see func(line string) bool) {
 	lines := bufio.NewReaderSize(r, lineSize)
 	for {
@@ -115,7 +117,7 @@ func (o *output) read(r io.Reader, see func(line string) bool) {
 	}
 }
 
-// Write takes what go-plugin passes on of the standard output and standard error that a plugin has after its start.
+// Write receives the output that go-plugin forwards after the handshake.
 func (o *output) Write(p []byte) (int, error) {
 	for line := range strings.Lines(string(p)) {
 		o.line(time.Now(), line[:min(len(line), lineSize)])
@@ -125,7 +127,8 @@ func (o *output) Write(p []byte) (int, error) {
 
 var _ io.Writer = (*output)(nil)
 
-// A spell counts what a plugin's processes write, so that not more than linesASpell lines are logged in a second. It is safe for concurrent use.
+// A spell limits a plugin's log to linesASpell lines per second. It is safe for
+// concurrent use.
 type spell struct {
 	mu      sync.Mutex
 	began   time.Time
@@ -133,8 +136,9 @@ type spell struct {
 	dropped int
 }
 
-// line counts one, and says whether it is to be logged, and how many were dropped before it since that was last said. Lines of a stack are dropped without
-// a word: that there is one says who was asked.
+// line counts a line. It returns whether to log it, and the number of drops to
+// report. Stack lines are dropped silently, as the failed call reports the
+// crash.
 func (s *spell) line(now time.Time, stack bool) (logged bool, dropped int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -151,7 +155,7 @@ func (s *spell) line(now time.Time, stack bool) (logged bool, dropped int) {
 	return true, dropped
 }
 
-// end says how many were dropped since that was last said.
+// end returns the number of dropped lines not yet reported.
 func (s *spell) end() (dropped int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -159,8 +163,8 @@ func (s *spell) end() (dropped int) {
 	return dropped
 }
 
-// printable makes a text that a plugin has sent one that can be shown: valid UTF-8 of at most some bytes, without control characters but for ends of lines and
-// tabs.
+// printable truncates a plugin's text and makes it valid UTF-8, with no control
+// characters except newlines and tabs.
 func printable(text string, most int) string {
 	cut := ""
 	if len(text) > most {

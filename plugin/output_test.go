@@ -46,7 +46,7 @@ func TestOutputDrops(t *testing.T) {
 	}
 }
 
-// TestOutputShares has two processes of one plugin write: the bound is that of the plugin, and each has a tail of its own.
+// Two processes of one plugin share the rate limit, but keep separate tails.
 func TestOutputShares(t *testing.T) {
 	a, book := newTestOutput()
 	b := newOutput(a.log, a.spell)

@@ -21,7 +21,7 @@ func init() {
 	}
 }
 
-// What is locked is the file that was started, whatever the plugin makes of its copy.
+// A plugin that modifies its private copy must not get that copy locked.
 func TestDescribePluginThatChangesItsCopy(t *testing.T) {
 	dir := folder(t)
 	p, err := Describe(t.Context(), quiet(t, dir), executable(t, dir, "rewrites"))

@@ -57,7 +57,7 @@ var elfSystems = map[elf.OSABI]string{
 	elf.ELFOSABI_OPENBSD: "openbsd", elf.ELFOSABI_SOLARIS: "solaris",
 }
 
-// elfArch has the architectures by whether words have 64 bits, and whether their last byte stands first.
+// elfArch maps a machine and {64-bit, little-endian} to a GOARCH.
 var elfArch = map[elf.Machine]map[[2]bool]string{
 	elf.EM_386:       {{false, true}: "386"},
 	elf.EM_X86_64:    {{true, true}: "amd64"},
@@ -89,7 +89,7 @@ var peArch = map[uint16]string{
 	pe.IMAGE_FILE_MACHINE_I386: "386", pe.IMAGE_FILE_MACHINE_AMD64: "amd64", pe.IMAGE_FILE_MACHINE_ARM64: "arm64", pe.IMAGE_FILE_MACHINE_ARMNT: "arm",
 }
 
-// pePlatform follows the old header of a Windows executable to the one that names its machine.
+// pePlatform reads the machine type from a Windows executable's PE header.
 func pePlatform(f io.ReaderAt, head []byte) (os, arch string) {
 	if len(head) < 64 {
 		return "", ""
@@ -101,7 +101,7 @@ func pePlatform(f io.ReaderAt, head []byte) (os, arch string) {
 	return "windows", peArch[binary.LittleEndian.Uint16(coff[4:])]
 }
 
-// fileKind says what an executable is, for people.
+// fileKind describes an executable for error messages.
 func fileKind(path string) string {
 	f, err := os.Open(path)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 // faulty are plugins with one fault each, by name, which other files add.
 var faulty = map[string]func(){}
 
-// play is what a plugin of a name does.
+// play runs the named test plugin.
 func play(name string) {
 	switch name {
 	case "sticky":

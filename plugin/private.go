@@ -13,20 +13,22 @@ import (
 	"sync"
 )
 
-// privatePrefix begins the names of the folders that hosts keep copies in. It is short, as the path of a socket may only have some 100 bytes, half of
-// which go to the folder for temporary files on macOS.
+// privatePrefix starts the names of private folders. It is short because a
+// socket path has about 100 bytes, and macOS's temp folder takes half of them.
 const privatePrefix = "ak-"
 
 // markName is an empty file that tells private folders from others whose names begin alike.
 const markName = ".assignkit"
 
-// maxFolder is how long the path of a private folder may be: that of a socket has at most 103 bytes, of which 38 follow.
+// maxFolder is the longest folder path that keeps a socket path within 103
+// bytes.
 const maxFolder = 103 - len("/plugin-dir1234567890/plugin1234567890")
 
-// private is a folder that only this user can read, for checked copies of executables, which nobody can swap between the check and the start, and for
-// sockets. It is made when it is first needed, and is safe for concurrent use.
+// private is a folder for sockets and verified copies of executables. Other
+// users have no access, so they cannot swap a file between its check and its
+// start. It is created on first use, and is safe for concurrent use.
 type private struct {
-	base string // where it is, "" for os.TempDir()
+	base string // parent folder; "" for os.TempDir()
 
 	mu      sync.Mutex
 	path    string // "" before it is needed
@@ -69,8 +71,9 @@ func (p *private) socketDir() (string, error) {
 		filepath.Dir(p.path), len(p.path)-maxFolder, shortBases))
 }
 
-// copy copies an executable, which has to be the one of an entry unless that is nil, into a folder of its own, and returns the path and its sha256. The
-// file keeps its name, which the plugin may print. It stops when ctx ends.
+// copy copies an executable into a new subfolder, and verifies it against entry
+// unless that is nil. The copy keeps its name, which the plugin may print.
+// Copying stops when ctx ends.
 func (p *private) copy(ctx context.Context, path string, entry *Locked) (copied string, sum []byte, err error) {
 	if err := checkExecutable(path); err != nil {
 		return "", nil, err
@@ -145,7 +148,7 @@ func (p *private) make() (string, error) {
 		if _, err := os.Lstat(p.path); err == nil {
 			return p.path, nil
 		}
-		_ = p.held.Close() // something has cleared it away
+		_ = p.held.Close() // the folder was deleted externally
 		p.path = ""
 	}
 	base, err := filepath.Abs(cmp.Or(p.base, os.TempDir()))
@@ -165,7 +168,6 @@ func (p *private) make() (string, error) {
 	return path, nil
 }
 
-// remove removes the folder.
 func (p *private) remove() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -182,7 +184,8 @@ func (p *private) remove() error {
 	return err
 }
 
-// removeMarked removes a private folder, its mark last: where that cannot be done, or this process is killed meanwhile, the next host goes on.
+// removeMarked removes a private folder. The marker goes last, so that the next
+// host can finish an interrupted removal.
 func removeMarked(path string) error {
 	root, err := os.OpenRoot(path)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -58,7 +58,8 @@ func TestNoPrivateFolder(t *testing.T) {
 	}
 }
 
-// A folder that is full is to blame for a copy that fails, a file that cannot be read is not.
+// A failed copy blames the private folder for write errors, but not read
+// errors.
 func TestNotCopied(t *testing.T) {
 	full := &os.PathError{Op: "write", Path: "/tmp/ak-1/run-1/assignor-x", Err: syscall.ENOSPC}
 	if err := notCopied(full.Path, errors.Join(full, full)); !errors.Is(err, ErrPrivate) || !errors.Is(err, syscall.ENOSPC) {
@@ -156,7 +157,7 @@ func TestSwappedBeforeARestart(t *testing.T) {
 	if got := strings.Join(lines(log), ", "); got != "started 1, asked 1, started 1, asked 1" {
 		t.Error(got)
 	}
-	// A copy that was cleared away is made anew, of the file that was locked.
+	// A deleted copy is recreated from the locked file.
 	if err := os.RemoveAll(c.private.dir()); err != nil {
 		t.Fatal(err)
 	}
@@ -260,7 +261,8 @@ func TestTwoCatalogs(t *testing.T) {
 	}
 }
 
-// A plugin gets what the lock lists of the host's environment, as it is there, and what the handshake takes.
+// A plugin gets only the variables in its lock entry and those for the
+// handshake.
 func TestEnvironment(t *testing.T) {
 	dir := folder(t)
 	cfg := quiet(t, dir)
@@ -281,7 +283,8 @@ func TestEnvironment(t *testing.T) {
 	for line := range strings.SplitSeq(string(text), "\x00") {
 		name, value, _ := strings.Cut(line, "=")
 		switch {
-		case strings.HasPrefix(name, "PLAY_"), name == "PWD", name == "_", name == "OLDPWD", name == "SHLVL": // the script's, the shell's
+		// set by the script or shell
+		case strings.HasPrefix(name, "PLAY_"), name == "PWD", name == "_", name == "OLDPWD", name == "SHLVL":
 		case strings.HasPrefix(name, "PLUGIN_"), strings.HasPrefix(name, "ASSIGNKIT_PLUGIN"): // the handshake's
 		default:
 			got = append(got, name+"="+value)

@@ -13,8 +13,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// hold locks a private folder, which is new, for as long as the process lives, and then marks it. Where a folder cannot be locked it is not marked, and
-// left if the process is killed. (A lock on the folder itself is also what systemd-tmpfiles heeds.)
+// hold locks a new private folder for the life of the process, and then marks
+// it. A folder that cannot be locked stays unmarked, so it is never swept.
+// systemd-tmpfiles also respects the lock.
 func hold(path string) (io.Closer, error) {
 	f, locked, err := lockFolder(path)
 	if err != nil || !locked {

@@ -27,27 +27,27 @@ import (
 // instanceVariable marks a plugin's process and its children.
 const instanceVariable = "ASSIGNKIT_PLUGIN_INSTANCE"
 
-// endTime is what a plugin may take to end when it is told to.
+// endTime is the grace period for a plugin to exit.
 const endTime = 500 * time.Millisecond
 
-// A launch is all that starting a plugin takes.
+// A launch holds the parameters for starting a plugin.
 type launch struct {
 	path    string   // of the executable, which nobody else can write to
 	dir     string   // a private folder, in which the plugin gets one for its socket
-	env     []string // its environment, but for what the handshake needs
+	env     []string // environment, excluding handshake variables
 	memory  int64    // in bytes, 0 for no limit
 	timeout time.Duration
 
-	// The supervisor's.
-	out      *output         // of this process
-	clearing *sync.WaitGroup // of goroutines that clear away
+	// Set by the supervisor.
+	out      *output
+	clearing *sync.WaitGroup // tracks cleanup goroutines
 }
 
 // process is one running process of a plugin.
 type process struct {
 	client  pluginproto.AssignorServiceClient
 	out     *output
-	timeout time.Duration // of its start
+	timeout time.Duration // start timeout
 	said    *pluginproto.DescribeResponse
 	runner  *runner
 	host    *goplugin.Client
@@ -56,12 +56,12 @@ type process struct {
 	mu          sync.Mutex
 	connections []*grpc.ClientConn // those that go-plugin has opened
 
-	// The supervisor's, under its lock.
+	// Guarded by the supervisor's mutex.
 	image      *image
 	adopted    time.Time
 	calls      int   // in flight
-	retired    bool  // ends when there are none any more
-	unreported error // how it ended, until somebody is told
+	retired    bool  // stop the process once calls reaches zero
+	unreported error // exit cause that has not been reported yet
 }
 
 // start starts a plugin and has it describe itself. It returns within the launch's timeout, and leaves nothing behind if it fails.
@@ -122,11 +122,12 @@ func (l *launch) start(ctx context.Context) (*process, error) {
 	return p, nil
 }
 
-// brokerMethod is that of go-plugin's broker.
+// brokerMethod is the gRPC method of go-plugin's connection broker.
 const brokerMethod = "/plugin.GRPCBroker/StartStream"
 
-// stream begins go-plugin's own streams, but for that of its broker: nothing here uses it, and a plugin could have it start a goroutine for each of any number of
-// messages. It takes note of the connection, which go-plugin does not close where its start fails half way.
+// stream intercepts go-plugin's streams. It blocks the unused broker stream,
+// through which a plugin could start unlimited goroutines. It also records the
+// connection, which go-plugin leaks after a failed start.
 func (p *process) stream(ctx context.Context, desc *grpc.StreamDesc, c *grpc.ClientConn, method string, next grpc.Streamer, options ...grpc.CallOption) (grpc.ClientStream, error) {
 	p.mu.Lock()
 	if !slices.Contains(p.connections, c) {
@@ -139,7 +140,8 @@ func (p *process) stream(ctx context.Context, desc *grpc.StreamDesc, c *grpc.Cli
 	return next(ctx, desc, c, method, options...)
 }
 
-// connect waits for the handshake, connects, and asks what the plugin is. go-plugin gives it no deadline: it ends when the process does.
+// connect waits for the handshake, connects and calls Describe. go-plugin sets
+// no deadline, so only the process's exit interrupts it.
 func (p *process) connect(ctx context.Context) error {
 	protocol, err := p.host.Client()
 	if err != nil {
@@ -153,11 +155,12 @@ func (p *process) connect(ctx context.Context) error {
 	if p.said, err = p.client.Describe(ctx, &pluginproto.DescribeRequest{}); err != nil {
 		return fmt.Errorf("describe: %w", cleanStatus(err))
 	}
-	// There is one connection, and no other is wanted: without its socket nobody else gets in, and nothing is left if the host is killed.
+	// Removing the socket prevents further connections, and leaves nothing
+	// behind if the host is killed.
 	return os.RemoveAll(p.runner.socketDir())
 }
 
-// whyNot says why a plugin did not get ready, where go-plugin's errors say only how that was noticed.
+// whyNot finds the cause of a failed start. go-plugin reports only the symptom.
 func (p *process) whyNot(ctx context.Context, l *launch, err error) error {
 	shake := p.runner.shaken()
 	switch {
@@ -196,13 +199,13 @@ func notExecuted(path string, err error) error {
 	return err
 }
 
-// clear waits for the end and clears away what is left.
+// clear waits for the process to exit and releases its resources.
 func (p *process) clear() {
 	p.reap.Do(func() {
 		if p.runner.ID() != "" {
 			<-p.runner.exited
 		}
-		p.host.Kill() // has nothing to wait for any more
+		p.host.Kill() // does not block, as the process has exited
 		p.mu.Lock()
 		for _, c := range p.connections {
 			_ = c.Close()

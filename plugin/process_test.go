@@ -19,7 +19,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// TestStreams has no stream of go-plugin's broker, and closes connections that go-plugin has forgotten.
+// The broker stream is blocked, and connections that go-plugin leaks are
+// closed.
 func TestStreams(t *testing.T) {
 	conn, err := grpc.NewClient("unix:///none", grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
@@ -45,7 +46,7 @@ func TestStreams(t *testing.T) {
 	}
 }
 
-// TestJudge has the answers of gRPC that depend on a moment: which side sees first that the time is over.
+// TestJudge covers gRPC errors that depend on which side times out first.
 func TestJudge(t *testing.T) {
 	ended := &process{runner: newRunner("x", "id", 0, nil)}
 	close(ended.runner.exited)
@@ -79,7 +80,8 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// TestHandshakeEnvironment has a lock list variables that the handshake needs, which the host has itself as it is a plugin: they are not passed on.
+// A host that is itself a plugin must not pass on its handshake variables, even
+// if the lock file lists them.
 func TestHandshakeEnvironment(t *testing.T) {
 	linuxOnly(t)
 	t.Setenv("SECRET_OF_THE_HOST", "x")
@@ -102,7 +104,8 @@ func TestHandshakeEnvironment(t *testing.T) {
 	s.gone(t)
 }
 
-// TestUpgradeHangs has a new process hang in its self-test: the old one goes on, and nobody waits longer than a start may take, or the supervisor lives.
+// If an upgrade hangs in its self-test, the old process keeps running. The
+// upgrade ends on timeout or when the supervisor closes.
 func TestUpgradeHangs(t *testing.T) {
 	linuxOnly(t)
 	if ranInSubprocess(t) {

@@ -13,7 +13,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// lasting is a group that busy takes some time for.
+// lasting returns a group that makes the busy plugin work for d.
 func lasting(d time.Duration) *strategy.Group {
 	g := smallGroup()
 	g.Name = d.String()
@@ -47,7 +47,7 @@ func TestManyGroups(t *testing.T) {
 	s.gone(t)
 }
 
-// TestHangAmongOthers has a call hang while others are answered by the same process: those are asked again where it is killed.
+// If a hanging call gets the process killed, its other calls are retried.
 func TestHangAmongOthers(t *testing.T) {
 	linuxOnly(t)
 	if ranInSubprocess(t) {
@@ -76,7 +76,8 @@ func TestHangAmongOthers(t *testing.T) {
 	s.gone(t)
 }
 
-// TestCancelled has a caller cancel while another waits: the plugin is not to blame, and the other gets its answer of the process that it asked.
+// Cancelling a call is no plugin failure, and the process finishes its other
+// calls.
 func TestCancelled(t *testing.T) {
 	linuxOnly(t)
 	if ranInSubprocess(t) {
@@ -114,7 +115,7 @@ func TestCancelled(t *testing.T) {
 	s.gone(t)
 }
 
-// TestOneStart has two callers wait for one start: the one with little time leaves, and the other is answered.
+// Two callers wait for one start. One times out, and the other still succeeds.
 func TestOneStart(t *testing.T) {
 	linuxOnly(t)
 	if ranInSubprocess(t) {
@@ -212,7 +213,7 @@ func TestClose(t *testing.T) {
 	}
 }
 
-// backOff has a plugin fail until it is left alone.
+// backOff makes a plugin fail until its restart is delayed.
 func backOff(t *testing.T, a *Assignor) {
 	for range 100 {
 		_, err := a.Assign(context.Background(), smallGroup())

@@ -22,7 +22,7 @@ import (
 	pluginproto "github.com/assignkit/assignkit/plugin/proto"
 )
 
-// Plugins that say by hand what gRPC would not.
+// These plugins send malformed gRPC.
 func init() {
 	faulty["rawsocket"] = func() { playSocket(func(c net.Conn) { _, _ = io.WriteString(c, "the answer is 42\r\n\r\n") }, false) }
 	faulty["rawtls"] = func() { playSocket(func(c net.Conn) { _, _ = c.Write(bytes.Repeat([]byte{0xff}, 1<<16)) }, true) }
@@ -43,7 +43,7 @@ func init() {
 			}
 		}
 	})
-	faulty["rawslow"] = rawAnswer(func(w io.Writer) { // one that would be short enough, and never comes to its end
+	faulty["rawslow"] = rawAnswer(func(w io.Writer) { // a response of legal size that never completes
 		head(w, 0, 60<<20)
 		for chunk := make([]byte, 1<<10); ; time.Sleep(time.Millisecond) {
 			if _, err := w.Write(chunk); err != nil {
@@ -68,7 +68,7 @@ func init() {
 	}
 }
 
-// playSocket answers every connection with something else than gRPC, once it is encrypted or before.
+// playSocket sends non-gRPC data on each connection, with or without TLS.
 func playSocket(say func(net.Conn), encrypted bool) {
 	l, config := rawListen()
 	for {
@@ -111,7 +111,8 @@ func rawAnswer(write func(io.Writer)) func() {
 	}
 }
 
-// playHTTP describes itself as sticky does, and has assign answer.
+// playHTTP serves sticky's description, and lets assign write the Assign
+// response.
 func playHTTP(assign func(http.ResponseWriter)) {
 	l, config := rawListen()
 	server := &http.Server{TLSConfig: config, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

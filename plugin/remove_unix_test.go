@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A host that cannot remove its folder, or is killed while it does, leaves one that the next host knows for what it is.
+// A partly removed folder keeps its marker, so that the next host can sweep it.
 func TestFolderThatCannotBeRemovedKeepsItsMark(t *testing.T) {
 	base := quiet(t, folder(t)).Private
 	var was unix.Rlimit
@@ -56,7 +56,7 @@ func TestFolderThatCannotBeRemovedKeepsItsMark(t *testing.T) {
 	}
 }
 
-// exhaust opens files until only a few more may be, and returns what closes them.
+// exhaust opens files until only free descriptors remain.
 func exhaust(free int) (release func()) {
 	var open []*os.File
 	for {

@@ -19,16 +19,18 @@ import (
 	hcrunner "github.com/hashicorp/go-plugin/runner"
 )
 
-// drainTime is how long what a plugin wrote is waited for after its end, in case something else holds its output open.
+// drainTime limits the wait for output after an exit, as a child may hold the
+// pipe.
 const drainTime = 50 * time.Millisecond
 
-// exitTime is how long a process that closed its connection or its output is given to end by itself, so that it can be told how it did.
-// It is a variable so that tests on a busy machine can wait longer.
+// exitTime limits the wait for an exit status after a process closes its
+// connection or output. Tests on a busy machine raise it.
 var exitTime = 250 * time.Millisecond
 
-// runner runs one process of a plugin for go-plugin, which leaves to it what its own runner does not do: nothing of the host's environment
-// or standard input, a limit on memory, prints before the handshake, an end that takes children along, and no wait for a pipe that a
-// child holds open.
+// runner runs one plugin process for go-plugin. Unlike the default runner, it
+// hides the host's environment and standard input, limits memory, and tolerates
+// output before the handshake. It also kills the plugin's children, and does
+// not wait for pipes that they hold open.
 type runner struct {
 	cmd    *exec.Cmd
 	id     string // marks the process and its children, in their environment
@@ -38,13 +40,13 @@ type runner struct {
 	lines   *io.PipeReader // what go-plugin reads: the handshake, and nothing else
 	linesIn *io.PipeWriter
 	exited  chan struct{} // closed when the process has ended and all that it wrote has been read
-	waited  error         // what its end was, once exited is closed
+	waited  error         // result of Wait, valid once exited is closed
 
 	mu     sync.Mutex
 	pid    int            // 0 before the start
 	stdin  *os.File       // kept open for as long as the plugin is wanted
 	killed bool           // by its host
-	gone   bool           // has ended, and its number may be another's
+	gone   bool           // exited, so its PID may be reused
 	shake  *handshakeLine // once it was seen
 }
 
@@ -59,8 +61,9 @@ func newRunner(path, id string, memory int64, out *output) *runner {
 	return r
 }
 
-// Start starts the process, on a thread that lives as long as the process does: Linux ends it when its thread does. That thread is given back
-// afterwards rather than ended, as it may have started other processes of the host that would end with it.
+// Start starts the process from a locked thread, because Linux kills the
+// process when that thread exits. The thread is unlocked afterwards rather than
+// ended, as other children of the host may depend on it too.
 func (r *runner) Start(context.Context) error {
 	started := make(chan error, 1)
 	go func() {
@@ -129,7 +132,7 @@ func (r *runner) began(pid int, stdin *os.File) {
 	}
 }
 
-// ended kills what the process has left in its group. From then on the system may give its number to another.
+// ended kills the rest of the process group, before the PID can be reused.
 func (r *runner) ended() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -137,8 +140,8 @@ func (r *runner) ended() {
 	r.gone = true
 }
 
-// startFresh starts a command whose file has just been written: on Unix, a fork of this process that began in between may still hold it open for
-// writing, for a moment, so that it is busy.
+// startFresh starts a newly written executable, and retries if it is busy. A
+// concurrent fork may briefly hold the file open for writing.
 func startFresh(cmd *exec.Cmd) error {
 	for wait := time.Millisecond; ; wait *= 2 {
 		err := cmd.Start()
@@ -177,7 +180,7 @@ func (r *runner) shaken() *handshakeLine {
 	return r.shake
 }
 
-// end tells the plugin that it is not wanted any more, and kills it if it stays.
+// end asks the plugin to exit, and kills it after the grace period.
 func (r *runner) end(grace time.Duration) {
 	r.mu.Lock()
 	if r.stdin != nil {
@@ -193,7 +196,7 @@ func (r *runner) end(grace time.Duration) {
 	}
 }
 
-// kill ends the process at once, with its group. What it has started outside of that is killed when it has ended.
+// kill kills the process group. Other descendants are killed after the exit.
 func (r *runner) kill() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -218,7 +221,8 @@ func (r *runner) finish() {
 	}
 }
 
-// ending says how the process ended, if it did, or is about to: what it does before, such as printing stacks, shows later than that it broke the connection.
+// ending waits briefly for the exit status. A crashing process may still be
+// printing stacks after its connection breaks.
 func (r *runner) ending(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, exitTime)
 	defer cancel()
@@ -248,7 +252,7 @@ func (r *runner) how() string {
 	return "it exited: " + r.waited.Error()
 }
 
-// The rest is what go-plugin asks for.
+// The remaining methods implement go-plugin's Runner.
 
 func (r *runner) Wait(context.Context) error { <-r.exited; return r.waited }
 func (r *runner) Kill(context.Context) error { r.kill(); return nil }
@@ -259,7 +263,7 @@ func (r *runner) Stderr() io.ReadCloser           { return io.NopCloser(strings.
 func (r *runner) Name() string                    { return r.cmd.Path }
 func (r *runner) Diagnose(context.Context) string { return "" }
 
-// ID is the number of the process, "" before it has one.
+// ID returns the PID, or "" before the start.
 func (r *runner) ID() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -306,10 +310,10 @@ func newPipes() (p pipes, err error) {
 	return p, nil
 }
 
-// closeChilds closes the ends that are the process's.
+// closeChilds closes the child's ends of the pipes.
 func (p *pipes) closeChilds() { closeAll(p.stdin, p.stdoutIn, p.stderrIn) }
 
-// closeOurs closes the others.
+// closeOurs closes the host's ends.
 func (p *pipes) closeOurs() { closeAll(p.stdinIn, p.stdout, p.stderr) }
 
 func closeAll(files ...*os.File) {

@@ -16,10 +16,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A script is a plugin that does as told. It is a small file of its own, which says that and then runs the test binary.
+// A script is a configurable test plugin: a small file that sets its options
+// and runs the test binary.
 type script struct {
-	version string // "1" if it is not said
-	name    string // on the wire, "sticky" if it is not said
+	version string // default "1"
+	name    string // protocol name; default "sticky"
 	fault   string // see playScripted
 	gate    string // a file: Assign waits until it is there
 	log     string // a file that gets a line "started VERSION" and "asked VERSION"
@@ -43,7 +44,7 @@ func (s script) put(t testing.TB, dir, name string) Locked {
 	text := fmt.Sprintf("#!/bin/sh\nPLAY_VERSION=%q PLAY_NAME=%q PLAY_FAULT=%q PLAY_GATE=%q PLAY_LOG=%q PLAY_OUT=%q exec %q\n",
 		s.version, s.name, s.fault, s.gate, s.log, s.out, bin)
 	path := filepath.Join(dir, FilePrefix+name)
-	// As an installer does it, so that nobody sees half of it.
+	// Replace the file atomically, as an installer would.
 	write(t, path+".new", text, 0o755)
 	if err := os.Rename(path+".new", path); err != nil {
 		t.Fatal(err)
@@ -112,7 +113,8 @@ func (s scripted) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 	return s.Assignor.Assign(ctx, g)
 }
 
-// playHost opens a catalog of the folder and private folder in its environment, asks its plugin, says so, and waits for the end of its input.
+// playHost opens the catalog named in its environment, calls the plugin, prints
+// a line and waits for EOF.
 func playHost() {
 	cfg := Config{Lock: filepath.Join(os.Getenv("PLAY_FOLDER"), DefaultLock), Private: os.Getenv("PLAY_PRIVATE")}
 	c, err := Open(cfg)
@@ -127,7 +129,8 @@ func playHost() {
 	_, _ = bufio.NewReader(os.Stdin).ReadByte()
 }
 
-// hostProcess starts a host of its own process, and returns when its plugin has answered. end lets it end in order.
+// hostProcess starts a host process and waits for its plugin's first response.
+// Calling end shuts it down cleanly.
 func hostProcess(t testing.TB, cfg Config) (cmd *exec.Cmd, end func()) {
 	t.Helper()
 	cmd = exec.Command(executable(t, folder(t), "host"))
@@ -201,7 +204,7 @@ func lines(path string) []string {
 	return strings.Split(strings.TrimSpace(string(text)), "\n")
 }
 
-// count is how many lines of a log are this.
+// count returns how often a line occurs in a log.
 func count(log, line string) int {
 	n := 0
 	for _, l := range lines(log) {

@@ -12,8 +12,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// selfTest has a plugin assign a few small groups, and checks its answers as any are checked: before it takes another's place, and before it is
-// locked. Each call may take the given time. Whether it holds to the whole contract is for strategytest.
+// selfTest validates a plugin's assignments for a few small groups, before it
+// is locked or upgraded to. The timeout applies per call. Package strategytest
+// checks the full contract.
 func selfTest(ctx context.Context, p *process, timeout time.Duration) error {
 	for i, g := range testGroups() {
 		a, err := tryGroup(ctx, p, g, timeout)
@@ -47,7 +48,7 @@ func tryGroup(ctx context.Context, p *process, g *strategy.Group, timeout time.D
 	return answer, err
 }
 
-// testGroups are one that begins, one that a member joins, and one without members' claims in order.
+// testGroups returns a new group, a growing one, and one with irregular claims.
 func testGroups() []*strategy.Group {
 	topics := []strategy.Topic{{Name: "orders", Partitions: 6}, {Name: "payments", Partitions: 3}}
 	both := []string{"orders", "payments"}

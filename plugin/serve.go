@@ -55,7 +55,8 @@ func Serve(a strategy.Assignor) {
 	goplugin.Serve(&goplugin.ServeConfig{
 		HandshakeConfig: handshake,
 		VersionedPlugins: pluginSets(&grpcPlugin{served: a, began: func() {
-			// go-plugin has put pipes in their place, which lose what is written last before a crash.
+			// Restore the streams: go-plugin's pipes lose the last output
+			// before a crash.
 			os.Stdout, os.Stderr = stdout, stderr
 		}}),
 		GRPCServer: func(o []grpc.ServerOption) *grpc.Server { return grpc.NewServer(serverOptions(o)...) },
@@ -63,7 +64,8 @@ func Serve(a strategy.Assignor) {
 	})
 }
 
-// endWithHost ends the process when standard input does, which a host holds open for as long as it wants the plugin: it closes it, or dies.
+// endWithHost exits when standard input closes, which means that the host has
+// stopped the plugin or died.
 func endWithHost(in io.Reader, a strategy.Assignor) {
 	_, _ = io.Copy(io.Discard, in)
 	closed := make(chan struct{})

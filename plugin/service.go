@@ -24,7 +24,8 @@ import (
 // version from the build information, or "0.0.0" if there is none.
 type Versioner interface{ Version() string }
 
-// Messages of sizes in between are compressed. The largest are not, as bytes that do not compress would then be more than a message may have.
+// Messages within this size range are compressed. Larger ones are not, because
+// incompressible data could grow past the limit.
 const (
 	compressAbove = 4 << 20
 	compressMost  = wire.MaxMessage - 1<<20
@@ -32,7 +33,7 @@ const (
 
 func compresses(size int) bool { return size > compressAbove && size <= compressMost }
 
-// window is what either side sends, in bytes, before the other has to say that it has read some.
+// window is the HTTP/2 flow control window, in bytes.
 const window = 8 << 20
 
 // service answers a host's calls by asking an assignor. Calls run concurrently.
@@ -46,7 +47,6 @@ func newService(a strategy.Assignor, began func()) *service {
 	return &service{assignor: a, began: sync.OnceFunc(began)}
 }
 
-// serverOptions are those of a plugin's server.
 func serverOptions(more []grpc.ServerOption) []grpc.ServerOption {
 	return append(more, grpc.MaxRecvMsgSize(wire.MaxMessage), grpc.MaxSendMsgSize(wire.MaxMessage),
 		grpc.InitialWindowSize(window), grpc.InitialConnWindowSize(window))
@@ -125,7 +125,7 @@ func (s *service) UserData(_ context.Context, r *pluginproto.UserDataRequest) (_
 // stackSize is the most that is logged of a panic's stack, so that its line is not too long for the host.
 const stackSize = 4 << 10
 
-// statusOf makes an assignor's error one that the host can tell apart.
+// statusOf converts an assignor's error to a gRPC status.
 func statusOf(err error) error {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):

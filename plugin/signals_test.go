@@ -16,7 +16,7 @@ import (
 
 func init() { faulty["measuring"] = func() { Serve(measuring{}) } }
 
-// measuring looks at signals, and says what it has seen as the objective at which it stopped.
+// measuring reports the signals that it receives in Stopped.
 type measuring struct{ sticky.Assignor }
 
 func (measuring) Signals() []string {
@@ -29,7 +29,8 @@ func (m measuring) Assign(ctx context.Context, g *strategy.Group) (strategy.Assi
 	return a, err
 }
 
-// What a plugin looks at is known of its lock before it has been started, is measured for it, and comes in.
+// A plugin's signals are known from the lock file before it starts, and their
+// values reach it.
 func TestSignals(t *testing.T) {
 	dir := folder(t)
 	cfg := quiet(t, dir)
@@ -64,7 +65,7 @@ func TestSignals(t *testing.T) {
 	}
 }
 
-// A plugin that looks at something else than is locked is another one.
+// A plugin whose signals differ from the lock file is rejected.
 func TestOtherSignals(t *testing.T) {
 	dir := folder(t)
 	cfg := quiet(t, dir)

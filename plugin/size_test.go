@@ -17,7 +17,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// echo answers as sticky does, and sends members what they sent, as often as their share says.
+// echo assigns like sticky, and returns each member's user data, repeated.
 type echo struct{ sticky.Assignor }
 
 func (e echo) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
@@ -30,7 +30,8 @@ func (e echo) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignmen
 	return a, err
 }
 
-// sending is a group of one member, that sends some bytes that do not compress, and wants to hear them a number of times.
+// sending returns a one-member group with incompressible user data, for echo to
+// repeat the given number of times.
 func sending(size int, times int32) *strategy.Group {
 	data := make([]byte, size)
 	r := rand.NewChaCha8([32]byte{1})
@@ -41,7 +42,8 @@ func sending(size int, times int32) *strategy.Group {
 	}
 }
 
-// Messages up to the limit go over, compressed or not, and larger ones are refused with their size, on either side; the fallback answers then.
+// Messages up to the limit are delivered, compressed or not. Either side
+// rejects a larger one and reports its size, and the fallback then assigns.
 func TestSizes(t *testing.T) {
 	if ranInSubprocess(t) {
 		return
@@ -57,7 +59,7 @@ func TestSizes(t *testing.T) {
 		name  string
 		size  int
 		times int32
-		says  string // "" if it goes over
+		says  string // expected error; "" for success
 	}{
 		{"a small group", 10, 1, ""},
 		{"just below what is compressed", compressAbove - 100, 1, ""},

@@ -49,7 +49,7 @@ func Definition(cfg Config) strategy.Definition {
 // sharing makes the assignors of one [Definition].
 type sharing struct{ cfg Config }
 
-// parsed makes what a specification stands for.
+// parsed creates the assignor for a specification.
 func (s *sharing) parsed(spec strategy.Spec) (strategy.Assignor, error) {
 	a, err := s.load(spec)
 	if err != nil {
@@ -107,7 +107,7 @@ type sharedCatalog struct {
 	users   int
 }
 
-// catalogs are those that specifications have open.
+// catalogs holds the catalogs opened through specifications.
 var catalogs openCatalogs
 
 type openCatalogs struct {
@@ -115,7 +115,7 @@ type openCatalogs struct {
 	list []*sharedCatalog // in the order in which they were opened
 }
 
-// open returns the catalog of a lock file and folders. Who calls it leaves it.
+// open returns the shared catalog for cfg. The caller must call leave.
 func (o *openCatalogs) open(by *sharing, cfg Config) (*sharedCatalog, error) {
 	lock, err := filepath.Abs(cfg.withDefaults().Lock)
 	if err != nil {
@@ -145,7 +145,7 @@ func (o *openCatalogs) open(by *sharing, cfg Config) (*sharedCatalog, error) {
 	return c, nil
 }
 
-// leave closes a catalog with its last user.
+// leave releases a catalog, and closes it if the caller was its last user.
 func (o *openCatalogs) leave(c *sharedCatalog) error {
 	o.mu.Lock()
 	c.users--

@@ -15,7 +15,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// registerPlugin has specifications name plugins, for the tests of this package.
+// registerPlugin registers the "plugin" specification once.
 var registerPlugin = sync.OnceFunc(func() {
 	strategy.Register("plugin", Definition(Config{Logger: slog.New(slog.DiscardHandler)}))
 })
@@ -123,7 +123,7 @@ func TestSpecFallsBack(t *testing.T) {
 	}
 }
 
-// What cannot be used is told at once, and nothing is left open.
+// An unusable specification fails immediately and leaves nothing open.
 func TestSpecErrors(t *testing.T) {
 	lock := url.PathEscape(lockedFolder(t))
 	for spec, want := range map[string]error{

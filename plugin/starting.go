@@ -80,7 +80,7 @@ func (s *supervisor) attempt(a *attempt) {
 	switch {
 	case s.closed.Err() != nil:
 		a.err = s.fail("start", ErrClosed)
-	case s.image != a.image: // upgraded in the meantime: who waits looks again
+	case s.image != a.image: // upgraded meanwhile, so waiting callers retry
 	case err != nil:
 		a.err = err
 		s.failed(err)
@@ -95,10 +95,10 @@ func (s *supervisor) attempt(a *attempt) {
 	close(a.done)
 }
 
-// start starts a process that is what it should be, within ctx, which ends no later than closed.
+// start starts and verifies a process. ctx must end no later than s.closed.
 func (s *supervisor) start(ctx context.Context, op string, i *image, out *output) (*process, error) {
 	l, err := i.launch(ctx)
-	if err != nil && !isAny(err, refusals...) && !isAny(err, ErrStart, ErrClosed) { // of the system, as it made the copy
+	if err != nil && !isAny(err, refusals...) && !isAny(err, ErrStart, ErrClosed) { // an OS error while copying
 		err = fmt.Errorf("%w: %w", ErrStart, err)
 	}
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestCauses counts failures as they are made: what kept a start from succeeding counts for more than that it did not.
+// A failed start is counted under its most specific cause.
 func TestCauses(t *testing.T) {
 	for _, c := range []struct {
 		err  error

@@ -12,12 +12,12 @@ import (
 	pluginproto "github.com/assignkit/assignkit/plugin/proto"
 )
 
-// clearTime bounds what close waits for the remains of a process that the system does not let go of.
+// clearTime limits how long close waits for a process that cannot be reaped.
 const clearTime = 2 * time.Second
 
-// A supervisor keeps a plugin's process: it starts it when it is first asked, and anew after it has crashed, and nobody waits for it
-// longer than they want to. It is safe for concurrent use. Its goroutines are those of starts, which end within the start timeout, one
-// that waits for the end of the process, and those that clear away what is left of one.
+// A supervisor starts a plugin's process on first use and restarts it after a
+// crash. No caller waits beyond its context. Its goroutines start processes,
+// wait for their exit and clean up. It is safe for concurrent use.
 type supervisor struct {
 	name  string
 	log   *slog.Logger
@@ -35,11 +35,11 @@ type supervisor struct {
 
 	mu       sync.Mutex
 	image    *image // what is started; nil after dismiss
-	gone     error  // why there is none
+	gone     error  // why image is nil
 	backoff  backoff
 	cause    error             // of the last failure
 	current  *process          // nil if there is none
-	running  map[*process]bool // also those that an upgrade has put aside
+	running  map[*process]bool // includes processes retired by an upgrade
 	starting *attempt          // nil if none is being started
 	stats    Stats
 
@@ -53,7 +53,8 @@ func newSupervisor(name string, log *slog.Logger, i *image) *supervisor {
 	return s
 }
 
-// call has f ask the plugin, within ctx. If the process turns out to be gone f is called once more, with another.
+// call runs f against the plugin. If the process has died, it retries once with
+// a new process.
 func (s *supervisor) call(ctx context.Context, op string, f func(context.Context, pluginproto.AssignorServiceClient) error) error {
 	var crash *Error // of the first process
 	if err := ctx.Err(); err != nil {
@@ -78,7 +79,7 @@ func (s *supervisor) call(ctx context.Context, op string, f func(context.Context
 	}
 }
 
-// ask has f ask one process, and releases it.
+// ask runs f against p, and releases p.
 func (s *supervisor) ask(ctx context.Context, p *process, op string, f func(context.Context, pluginproto.AssignorServiceClient) error) error {
 	err := f(ctx, p.client)
 	if err == nil {
@@ -87,7 +88,7 @@ func (s *supervisor) ask(ctx context.Context, p *process, op string, f func(cont
 	}
 	verdict, cause := judge(ctx, p, err)
 	switch verdict {
-	case verdictAnswered: // if only with an error
+	case verdictAnswered: // the response is an error
 		s.answered(p)
 		return s.fail(op, cause)
 	case verdictAbandoned:
@@ -103,8 +104,8 @@ func (s *supervisor) ask(ctx context.Context, p *process, op string, f func(cont
 	return e
 }
 
-// dropUnused removes the copy of an image that no process is started from any more, and that none runs. The caller holds the lock, and is one whom close
-// waits for.
+// dropUnused removes an image's copy if no current or future process needs it.
+// The caller holds s.mu and is counted in s.clearing.
 func (s *supervisor) dropUnused(i *image) {
 	if i == nil || i == s.image || s.starting != nil && s.starting.image == i {
 		return
@@ -117,7 +118,7 @@ func (s *supervisor) dropUnused(i *image) {
 	s.clearing.Go(i.drop)
 }
 
-// adopt makes p the process that is asked. The caller holds the lock.
+// adopt makes p the current process. The caller holds s.mu.
 func (s *supervisor) adopt(p *process) {
 	s.current, s.running[p] = p, true
 	s.keepRunning, p.adopted = true, time.Now()
@@ -135,7 +136,7 @@ func (s *supervisor) adopt(p *process) {
 	})
 }
 
-// retire ends a process that is not asked any more, once it has answered what it was asked. The caller holds the lock.
+// retire stops p once its calls have finished. The caller holds s.mu.
 func (s *supervisor) retire(p *process) {
 	p.retired = true
 	if p.calls == 0 {
@@ -166,7 +167,7 @@ func (s *supervisor) reportEnd(p *process) {
 	s.log.Warn("plugin exited; restarting it", "cause", cause, "wrote", p.out.last())
 }
 
-// answered releases p, which works.
+// answered releases p after a response.
 func (s *supervisor) answered(p *process) {
 	s.release(p)
 	s.mu.Lock()
@@ -175,8 +176,8 @@ func (s *supervisor) answered(p *process) {
 	s.stats.Answers++
 }
 
-// lost notes that p is of no use any more, unless that is known. cause is what a call has found out; without one the process has ended,
-// which is to be reported unless a call finds out.
+// lost marks p as unusable. cause is the error of the call that noticed it. A
+// nil cause means that p exited, which is logged unless a call reports it.
 func (s *supervisor) lost(p *process, cause error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -211,7 +212,7 @@ func (s *supervisor) failed(err error) {
 	s.restartLater()
 }
 
-// says returns what the plugin says of itself, as far as it is known.
+// says returns the plugin's description, if known.
 func (s *supervisor) says() description {
 	s.mu.Lock()
 	i := s.image
@@ -222,7 +223,7 @@ func (s *supervisor) says() description {
 	return i.description()
 }
 
-// putAside has another process started for the next call, and ends p when it has answered its other callers. The process is not to blame.
+// putAside replaces p without counting a failure. p finishes its other calls.
 func (s *supervisor) putAside(p *process) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -245,7 +246,8 @@ func (s *supervisor) background(f func()) bool {
 	return true
 }
 
-// enterClearing has close wait for the caller, until it calls clearing.Done. It reports false if the supervisor is closed.
+// enterClearing makes close wait until the caller calls clearing.Done. It
+// reports false if the supervisor is closed.
 func (s *supervisor) enterClearing() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

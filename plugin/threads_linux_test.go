@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestThreadsStay: what the host has started from one of its threads, and asked Linux to end with that thread, survives plugins that end.
+// Stopping a plugin must not end a thread, which would kill any other children
+// that were started from it with Pdeathsig.
 func TestThreadsStay(t *testing.T) {
 	s := newStage(t)
 	a := s.plugin(t, Config{}, "sticky")
@@ -36,7 +37,7 @@ func TestThreadsStay(t *testing.T) {
 	}
 }
 
-// threads are the ids of this process's.
+// threads returns this process's thread ids.
 func threads(t *testing.T) map[string]bool {
 	t.Helper()
 	entries, err := os.ReadDir("/proc/self/task")

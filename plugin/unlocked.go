@@ -18,7 +18,7 @@ func Unlocked(ctx context.Context, cfg Config, path string, environment ...strin
 	return a, err
 }
 
-// startUnlocked also returns the image, of which the copy runs that was made now.
+// startUnlocked is like [Unlocked], but also returns the running image.
 func startUnlocked(ctx context.Context, cfg Config, path string, environment []string) (*Assignor, *image, error) {
 	cfg = cfg.withDefaults()
 	name := strings.TrimPrefix(filepath.Base(path), FilePrefix)

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// replace starts another image and, if it passes the self-test within ctx, has it take the place of the one that runs, whose process ends
-// when it has answered what it was asked.
+// replace starts next, and switches to it if it passes the self-test. The old
+// process finishes its calls and exits.
 func (s *supervisor) replace(ctx context.Context, next *image, timeout time.Duration) error {
 	if !s.enterClearing() {
 		return s.fail("upgrade", ErrClosed)
@@ -42,7 +42,7 @@ func (s *supervisor) replace(ctx context.Context, next *image, timeout time.Dura
 	return nil
 }
 
-// dismiss ends the process that runs, once it has answered what it was asked. From then on there is none, because of err.
+// dismiss stops the process once its calls finish. Later calls fail with err.
 func (s *supervisor) dismiss(err error) {
 	if !s.enterClearing() {
 		return
@@ -59,7 +59,7 @@ func (s *supervisor) dismiss(err error) {
 	s.dropUnused(i)
 }
 
-// test has the plugin pass the self-test, each call of which may take timeout.
+// test runs the self-test, with a timeout for each call.
 func (s *supervisor) test(ctx context.Context, timeout time.Duration) error {
 	p, err := s.acquire(ctx)
 	if err != nil {

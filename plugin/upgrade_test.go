@@ -51,7 +51,7 @@ func TestUpgrade(t *testing.T) {
 	if err := ask(a); err != nil || count(log, "asked 2") != before+1 {
 		t.Errorf("%v: %v", err, lines(log))
 	}
-	kill(t, a) // and what is started again is the new one
+	kill(t, a) // the restart must use the new version
 	if err := ask(a); err != nil || count(log, "asked 2") != before+2 || count(log, "started 1") != 1 {
 		t.Errorf("%v: %v", err, lines(log))
 	}
@@ -159,7 +159,7 @@ func TestUpgradesThatFail(t *testing.T) {
 			if err := ask(a); err != nil || a.Stats().Version != "1" || a.Stats().Starts != 1 {
 				t.Errorf("the old one: %v, %+v", err, a.Stats())
 			}
-			kill(t, a) // and is what is started again
+			kill(t, a) // the restart must use the old version
 			if err := ask(a); err != nil || a.Stats().Version != "1" {
 				t.Errorf("the old one, again: %v, %+v", err, a.Stats())
 			}
@@ -232,7 +232,7 @@ func TestReloadOfABrokenLock(t *testing.T) {
 	}
 }
 
-// Everything at once. Calls do not fail before the catalog is closed.
+// Concurrent calls and reloads must not fail a call before the catalog closes.
 func TestCatalogConcurrently(t *testing.T) {
 	cfg, c, first := upgrading(t, script{})
 	if err := ask(first); err != nil {
@@ -282,7 +282,7 @@ func TestCatalogConcurrently(t *testing.T) {
 	}
 }
 
-// BenchmarkOpen is what plugins cost a host that uses none: 5 of 20 MB, and no catalog at all is 0.
+// BenchmarkOpen measures the startup cost of five unused 20 MB plugins.
 func BenchmarkOpen(b *testing.B) {
 	dir := folder(b)
 	cfg := quiet(b, dir)

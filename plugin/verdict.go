@@ -17,7 +17,7 @@ type verdict int
 const (
 	verdictAnswered  verdict = iota // it works
 	verdictAbandoned                // nobody waits for its answer any more; it may still be busy with it
-	verdictUseless                  // it crashed, hangs or talks nonsense
+	verdictUseless                  // it crashed, hung or sent an invalid response
 )
 
 func judge(ctx context.Context, p *process, err error) (verdict, error) {
@@ -27,12 +27,14 @@ func judge(ctx context.Context, p *process, err error) (verdict, error) {
 		return verdictAbandoned, ctx.Err()
 	case ctx.Err() != nil:
 		return verdictUseless, fmt.Errorf("%w: %w", ErrUnresponsive, ctx.Err())
-	case code == codes.Unavailable, code == codes.Canceled && isOurs(text.Error()): // or this side has closed the connection, as the process is gone
+	// Canceled means that the host closed a dead process's connection.
+	case code == codes.Unavailable, code == codes.Canceled && isOurs(text.Error()):
 		if how := p.runner.ending(ctx); how != "" {
 			return verdictUseless, fmt.Errorf("%w: %s", ErrCrashed, how)
 		}
 		return verdictUseless, fmt.Errorf("%w: the connection broke: %w", ErrCrashed, text)
-	case code == codes.DeadlineExceeded, code == codes.Canceled: // its server gave up, a moment before this side; what it asked may go on
+	// The plugin timed out first, and its assignor may still be running.
+	case code == codes.DeadlineExceeded, code == codes.Canceled:
 		return verdictUseless, fmt.Errorf("%w: %w", ErrUnresponsive, text)
 	case code == codes.ResourceExhausted:
 		return verdictUseless, fmt.Errorf("%w: %w", ErrTooLarge, text)
@@ -44,15 +46,16 @@ func judge(ctx context.Context, p *process, err error) (verdict, error) {
 	return verdictAnswered, text
 }
 
-// isOurs says whether an error is one of this side's gRPC, about what it was sent or what it did, and not one that was sent.
+// isOurs reports whether the host's gRPC client, not the plugin, created an
+// error.
 func isOurs(text string) bool {
 	return strings.HasPrefix(text, "grpc: ") || strings.HasPrefix(text, "cardinality violation") || text == io.ErrUnexpectedEOF.Error()
 }
 
-// messageSize is the most that is kept of an error's text that a plugin has sent.
+// messageSize truncates a plugin's error messages.
 const messageSize = 1 << 10
 
-// cleanStatus is a call's error without gRPC's words around it.
+// cleanStatus strips the gRPC prefix from an error.
 func cleanStatus(err error) error {
 	if st, ok := status.FromError(err); ok {
 		return errors.New(printable(st.Message(), messageSize))

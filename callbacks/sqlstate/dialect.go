@@ -17,28 +17,29 @@ const (
 	SQLite     Dialect = "sqlite"     // 3.35 or later
 )
 
-// A syntax is in what a dialect differs.
+// A syntax holds the differences between SQL dialects.
 type syntax struct {
-	mark    string // before the number of a parameter
-	bytes   string // type of bytes
-	storage string // behind a table's columns
-	lock    string // has one transaction at a time create tables; "" if the database does that by itself
+	mark    string // prefix of a numbered parameter
+	bytes   string // binary column type
+	storage string // suffix of CREATE TABLE
+	lock    string // serializes table creation; "" if not needed
 	lockRow string // after a SELECT: waits for transactions that write its rows
-	exists  string // says whether a table exists: %s is its schema with a dot, or nothing; the parameter its name
-	quoted  bool   // that name is with its schema, and in quotes
-	inside  bool   // the database is in this process: statements take microseconds if they are prepared, and less than what could cancel them
+	exists  string // query for a table by name; %s is "schema." or empty
+	quoted  bool   // exists takes a quoted, schema-qualified name
+	inside  bool   // in-process database: prepared statements cost less than cancellation
 	passing func(error) bool
 }
 
 var syntaxes = map[Dialect]syntax{
 	PostgreSQL: {
 		mark: "$", bytes: "BYTEA",
-		storage: " WITH (fillfactor = 50)", // so that a row's next version finds room beside it, and no index is touched
+		storage: " WITH (fillfactor = 50)", // leaves room for updates that touch no index
 		lock:    "SELECT pg_advisory_xact_lock(7103394514920512)",
 		lockRow: " FOR UPDATE",
 		exists:  "SELECT to_regclass($1) IS NOT NULL%.0s", quoted: true,
 		passing: func(err error) bool {
-			// What pgx and lib/pq return. Class 40 is a transaction that was rolled back because of others.
+			// pgx and lib/pq expose SQLState. Class 40 means a rollback due to
+			// a conflict.
 			var coded interface{ SQLState() string }
 			return errors.As(err, &coded) && strings.HasPrefix(coded.SQLState(), "40")
 		},
@@ -57,7 +58,7 @@ var syntaxes = map[Dialect]syntax{
 	},
 }
 
-// maxName is what PostgreSQL keeps of a name, without what is put behind that of the table.
+// maxName is PostgreSQL's identifier limit, less the version table's suffix.
 const maxName = 63 - len(versionSuffix)
 
 func checkName(field, name string) error {
@@ -81,7 +82,7 @@ func qualified(schema, table string) string {
 	return quote(schema) + "." + quote(table)
 }
 
-// statements are the texts of what a store asks its database.
+// statements holds a store's SQL.
 type statements struct {
 	syntax
 	schema, table          string // as configured
@@ -123,12 +124,13 @@ const (
 		" generation = excluded.generation, claimed_at = excluded.claimed_at, member = " + nextMember + ", "
 )
 
-// with writes parameters, #1 and so on, as the dialect has them.
+// with converts the placeholders #1, #2, ... to the dialect's form.
 func (s *statements) with(text string) string { return strings.ReplaceAll(text, "#", s.mark) }
 
-// storedAll is the statement that writes n offsets of different partitions, and returns those of which it did, for databases that are far enough away
-// for that to be worth it. Its parameters are the group, then topic, partition,
-// epoch, and next, first and expected offset of each. Rows are locked in that order.
+// storedAll returns a statement that writes n partitions' offsets in one round
+// trip and returns the updated partitions. Its parameters are the group, then
+// each partition's topic, number, epoch, and next, first and expected offsets.
+// Rows are locked in that order.
 func (s *statements) storedAll(n int) string {
 	var b strings.Builder
 	b.WriteString("WITH given (n, t, p, e, next, first, expected) AS (VALUES ")

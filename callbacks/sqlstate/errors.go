@@ -112,5 +112,5 @@ func (e *SchemaError) Error() string {
 		"the program", e.Table, e.Have, e.Want)
 }
 
-// name is a partition as messages write it.
+// name formats a partition for messages.
 func name(p strategy.TopicPartition) string { return fmt.Sprintf("%s-%d", p.Topic, p.Partition) }

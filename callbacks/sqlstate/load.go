@@ -89,7 +89,7 @@ func (m *Member) reset(ctx context.Context, r callbacks.Reset) error {
 	return m.Rewind(ctx, p, next)
 }
 
-// start returns where a partition starts whose stored offset is next, -1 if there is none.
+// start returns the start position for a stored offset, which is -1 if missing.
 func (s *Store) start(next int64) callbacks.Start {
 	switch {
 	case next >= 0:
@@ -100,7 +100,7 @@ func (s *Store) start(next int64) callbacks.Start {
 	return s.cfg.Start
 }
 
-// fresh returns what is added of the topics that the store keeps, in the order of partitions.
+// fresh returns the added partitions of the store's topics, sorted.
 func (m *Member) fresh(a *callbacks.Assignment) (added []strategy.TopicPartition, err error) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -112,7 +112,7 @@ func (m *Member) fresh(a *callbacks.Assignment) (added []strategy.TopicPartition
 		if !m.store.keeps(p.Topic) {
 			continue
 		}
-		if m.claims[p] != nil { // by another consumer that has the same Member, most likely
+		if m.claims[p] != nil { // probably two consumers share this Member
 			return nil, fmt.Errorf("sqlstate: each consumer needs a Member of its own: %w", &callbacks.PartitionError{Op: "claim", Partition: p, Err: callbacks.ErrHeld})
 		}
 		added = append(added, p)
@@ -120,7 +120,6 @@ func (m *Member) fresh(a *callbacks.Assignment) (added []strategy.TopicPartition
 	return added, nil
 }
 
-// claim claims some partitions.
 func (s *Store) claim(ctx context.Context, tx *sql.Tx, a *callbacks.Assignment, list []strategy.TopicPartition, claims map[strategy.TopicPartition]*claim) error {
 	args := []any{a.Group, a.Generation}
 	for _, p := range list {
@@ -134,7 +133,7 @@ func (s *Store) claim(ctx context.Context, tx *sql.Tx, a *callbacks.Assignment, 
 	if err != nil {
 		return err
 	}
-	defer func() { _ = rows.Close() }() // Err says what is wrong
+	defer func() { _ = rows.Close() }() // rows.Err reports errors
 	for rows.Next() {
 		var p strategy.TopicPartition
 		var next sql.NullInt64

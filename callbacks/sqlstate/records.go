@@ -30,8 +30,8 @@ func (s Span) At() strategy.TopicPartition { return s.Partition }
 // Offsets returns First and Next.
 func (s Span) Offsets() (first, next int64) { return s.First, s.Next }
 
-// spans returns records in the order in which their rows are locked, which is that of claims, so that no two transactions of the store wait for
-// each other.
+// spans sorts records into the order in which claims lock rows, to avoid
+// deadlocks.
 func spans(done []Records) ([]Span, error) {
 	list := make([]Span, len(done))
 	for i, r := range done {

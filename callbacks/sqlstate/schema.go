@@ -8,7 +8,7 @@ import (
 	"strconv"
 )
 
-// version is that of the schema that this package works with.
+// version is the supported schema version.
 const version = 1
 
 // Schema returns the statements that [Store.Create] runs in an empty database,
@@ -62,7 +62,8 @@ func (s *Store) Create(ctx context.Context) error {
 		if err != nil || have >= version {
 			return err
 		}
-		// There is one version so far: what has a lower number was not finished.
+		// There is only one version, so a lower number means an unfinished
+		// creation.
 		_, err = tx.ExecContext(ctx, "UPDATE "+s.sql.version+" SET version = "+strconv.Itoa(version))
 		return err
 	})
@@ -108,7 +109,7 @@ func (s *Store) exists(ctx context.Context, table string) (there bool, err error
 	return there, err
 }
 
-// have returns the version that is there, 0 if none is noted.
+// have returns the stored schema version, or 0 if there is none.
 func (s *Store) have(ctx context.Context, db interface {
 	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
 }) (int, error) {

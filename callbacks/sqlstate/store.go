@@ -43,8 +43,8 @@ type Store struct {
 	db      *sql.DB
 	cfg     Config
 	sql     *statements
-	checked atomic.Bool // the schema is as it has to be
-	kept    sync.Map    // statements that stay prepared, by their texts: they end with db
+	checked atomic.Bool // the schema check has passed
+	kept    sync.Map    // prepared statements by SQL text; closed with db
 }
 
 // New validates cfg and returns a Store. It does not connect to the database.
@@ -89,7 +89,7 @@ func (s *Store) keeps(topic string) bool {
 // one.
 func (s *Store) Member() *Member { return &Member{store: s} }
 
-// How long a transaction of the store's own is tried that meets others: without a deadline, and between two attempts.
+// The default timeout and the retry pause for conflicting transactions.
 const (
 	patience = 30 * time.Second
 	pauseMax = 200 * time.Millisecond
@@ -107,7 +107,7 @@ func (s *Store) transact(ctx context.Context, f func(tx *sql.Tx) error) error {
 		if err == nil || !s.sql.passing(err) {
 			return err
 		}
-		timer := time.NewTimer(pause - rand.N(pause/5)) // or the transactions would meet again
+		timer := time.NewTimer(pause - rand.N(pause/5)) // jitter avoids a repeated conflict
 		select {
 		case <-timer.C:
 		case <-ctx.Done():
@@ -131,7 +131,9 @@ func (s *Store) once(ctx context.Context, f func(tx *sql.Tx) error) error {
 	return tx.Commit()
 }
 
-// keep returns a statement that stays prepared, nil where the driver sees to that, or a pooler between here and the database might not like it.
+// keep returns a cached prepared statement. It returns nil for a remote
+// database, where the driver caches statements and a connection pooler may not
+// support them.
 func (s *Store) keep(ctx context.Context, text string) (*sql.Stmt, error) {
 	if !s.sql.inside {
 		return nil, nil

@@ -49,7 +49,8 @@ func (m *Member) Tx(ctx context.Context, tx *sql.Tx, done ...Records) error {
 // storeAtOnce is how many partitions' offsets one statement stores.
 const storeAtOnce = 200
 
-// repeats reports that one statement cannot store all, as a partition is there more than once, or is not worth it.
+// repeats reports whether list has a duplicate partition or is too short to
+// batch.
 func repeats(list []write) bool {
 	for i := 1; i < len(list); i++ {
 		if list[i].Partition == list[i-1].Partition {
@@ -106,7 +107,7 @@ func running(tx *sql.Tx, text string) runner {
 	return func(ctx context.Context, args ...any) (sql.Result, error) { return tx.ExecContext(ctx, text, args...) }
 }
 
-// write runs one of the statements that store an offset, and finds out why it had nothing to do, if so.
+// write stores one offset. If no row was updated, it returns the reason.
 func (m *Member) write(ctx context.Context, tx *sql.Tx, run runner, w *write) error {
 	args := []any{w.group, w.Partition.Topic, w.Partition.Partition, w.claim.Epoch, w.Next, w.First, w.expected}
 	if w.withState {
@@ -149,12 +150,12 @@ func (m *Member) txAll(ctx context.Context, tx *sql.Tx, all []write) error {
 	return nil
 }
 
-// partitions reads which ones a statement returns.
+// partitions scans the partitions that a statement returns.
 func partitions(rows *sql.Rows, err error) (map[strategy.TopicPartition]bool, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = rows.Close() }() // Err says what is wrong
+	defer func() { _ = rows.Close() }() // rows.Err reports errors
 	found := map[strategy.TopicPartition]bool{}
 	for rows.Next() {
 		var p strategy.TopicPartition

@@ -10,7 +10,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 )
 
-// TestDoesNotReturn has calls that end badly, or do not.
+// TestDoesNotReturn covers calls that hang or end abnormally.
 func TestDoesNotReturn(t *testing.T) {
 	never := func() error { hang(); return nil }
 	checkVirtual(t, []broken{
@@ -87,7 +87,7 @@ func TestDoesNotReturn(t *testing.T) {
 	})
 }
 
-// TestFails has callbacks fail, and what they are handed changed.
+// TestFails covers callbacks that fail or modify their arguments.
 func TestFails(t *testing.T) {
 	t.Parallel()
 	full := errors.New("disk full")

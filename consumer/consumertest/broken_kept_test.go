@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 )
 
-// TestKeepsTooMuch has something kept for partitions that are gone, or were never there.
+// TestKeepsTooMuch covers state kept for partitions that the member does not
+// own.
 func TestKeepsTooMuch(t *testing.T) {
 	t.Parallel()
 	checkVirtual(t, []broken{
@@ -50,7 +51,7 @@ func TestKeepsTooMuch(t *testing.T) {
 	})
 }
 
-// TestKeepsTooLittle has something forgotten that is still needed.
+// TestKeepsTooLittle covers state dropped while it is still needed.
 func TestKeepsTooLittle(t *testing.T) {
 	t.Parallel()
 	check(t, []broken{
@@ -72,7 +73,7 @@ func TestKeepsTooLittle(t *testing.T) {
 					c.locked(func() { clear(c.kept) })
 					return err
 				}
-				s.Handle = nil // which would make it anew
+				s.Handle = nil // Handle would recreate the state
 			})},
 		{name: "forgets all when some is lost", rule: "stays", says: "after OnLost", make: spoiled(func(c *counter, f *callbacks.Funcs, s *subject) {
 			f.OnLost = func(context.Context, *loss) error {

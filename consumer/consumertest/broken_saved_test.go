@@ -8,7 +8,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 )
 
-// startsAtCommitted has the counter begin where the group has committed, instead of at offsets of its own.
+// startsAtCommitted makes the counter ignore its saved offsets.
 func startsAtCommitted(c *counter, f *callbacks.Funcs) {
 	f.OnAssign = func(_ context.Context, a *assignment) error {
 		c.locked(func() {
@@ -20,12 +20,12 @@ func startsAtCommitted(c *counter, f *callbacks.Funcs) {
 	}
 }
 
-// forget drops what is kept, without saving it.
+// forget drops the state without saving it.
 func forget(c *counter, r *revocation) error {
 	return c.drop(context.Background(), &loss{Removed: r.Removed})
 }
 
-// saveAndCommit has the counter commit by itself when partitions are revoked, and save if it is to.
+// saveAndCommit returns an OnRevoke that commits, and optionally saves.
 func saveAndCommit(c *counter, save bool) func(ctx context.Context, r *revocation) error {
 	return func(ctx context.Context, r *revocation) error {
 		at := map[partition]callbacks.Offset{}
@@ -42,7 +42,7 @@ func saveAndCommit(c *counter, save bool) func(ctx context.Context, r *revocatio
 	}
 }
 
-// TestSavesWrongly has what is saved not fit what is committed.
+// TestSavesWrongly covers saved state that disagrees with the committed offset.
 func TestSavesWrongly(t *testing.T) {
 	t.Parallel()
 	check(t, []broken{
@@ -93,7 +93,7 @@ func TestSavesWrongly(t *testing.T) {
 				}
 			})},
 	})
-	// What is right under a host that commits nothing by itself.
+	// This is correct with manual commits.
 	err := manual.Check(spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
 		startsAtCommitted(c, f)
 		f.OnRevoke = saveAndCommit(c, true)

@@ -21,13 +21,13 @@ type (
 	options    = consumertest.CallbackOptions
 )
 
-// brief is for callbacks that are to be found hanging.
+// brief has a short timeout, for callbacks that hang.
 var brief = options{Patience: 400 * time.Millisecond}
 
-// manual is for those that commit by themselves.
+// manual is for subjects that commit manually.
 var manual = options{Commits: consumer.CommitManual}
 
-// A broken subject, the rule that has to find it, and a part of what that says.
+// A broken is a faulty subject, with the expected rule and part of its message.
 type broken struct {
 	name, rule, says string
 	options          options

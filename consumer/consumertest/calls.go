@@ -13,10 +13,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// errHung is of a call that has not returned.
+// errHung means that a call did not return.
 var errHung = errors.New("hung")
 
-// A panicError is a panic of the application's, or the end of its goroutine.
+// A panicError reports a panic or runtime.Goexit in the application.
 type panicError struct{ text string }
 
 func (e *panicError) Error() string { return e.text }
@@ -37,7 +37,7 @@ func run(f func() error) <-chan error {
 	return result
 }
 
-// origin says where a panic that is being recovered from was.
+// origin returns the source location of the panic being recovered.
 func origin() string {
 	callers := make([]uintptr, 64)
 	frames := runtime.CallersFrames(callers[:runtime.Callers(1, callers)])
@@ -90,13 +90,13 @@ func (h *history) callback(s *step, f func(context.Context) error) error {
 	return err
 }
 
-// await waits for a callback, and for as long again after its context has ended.
+// await waits for a callback, with a grace period after its context ends.
 func (h *history) await(result <-chan error, began time.Time, s *step) error {
 	limit := 2 * h.patience
 	if s.ends != lives {
 		limit = h.patience
 		if s.kind == prepare {
-			limit /= 5 // by default the second for which the consumer's OnAssign waits
+			limit /= 5 // 1 s by default, which is how long the consumer waits
 		}
 	}
 	timer := time.NewTimer(limit)
@@ -105,7 +105,7 @@ func (h *history) await(result <-chan error, began time.Time, s *step) error {
 	case err := <-result:
 		if s.ends == lives && time.Since(began) >= h.patience {
 			h.fault(ruleReturns, "%s returned only after its %v deadline", s.kind, h.patience)
-			h.hang() // it need not be tried once more
+			h.hang() // do not repeat the slow call
 			return errHung
 		}
 		return err
@@ -120,7 +120,7 @@ func (h *history) await(result <-chan error, began time.Time, s *step) error {
 	}
 }
 
-// handle has a record of each of some partitions handled, all at once as a host does, and says what went wrong.
+// handle handles one record of each partition, concurrently.
 func (h *history) handle(parts []strategy.TopicPartition) error {
 	errs := make([]error, len(parts))
 	var working sync.WaitGroup
@@ -131,10 +131,12 @@ func (h *history) handle(parts []strategy.TopicPartition) error {
 	return cmp.Or(errs...)
 }
 
-// errReported is of a call that a fault tells of already.
+// errReported means that the failure is already recorded as a fault.
 var errReported = errors.New("reported")
 
-// bounded calls what is no callback, and reports what goes wrong there: what names the call. Only if the error is nil may what f writes be read.
+// bounded calls a subject's hook with a timeout, and reports failures under the
+// name what. After an error, f may still be running, so do not read its
+// results.
 func (h *history) bounded(what string, f func() error) error {
 	timer := time.NewTimer(h.patience)
 	defer timer.Stop()
@@ -157,7 +159,7 @@ func (h *history) bounded(what string, f func() error) error {
 	}
 }
 
-// handleOne has the next record of a partition handled.
+// handleOne handles a partition's next record.
 func (h *history) handleOne(p strategy.TopicPartition) error {
 	offset, done := h.host.work(p)
 	if h.subject.Handle != nil {

@@ -65,7 +65,7 @@ type Cluster struct {
 
 	mu       sync.Mutex
 	group    string
-	prepared bool // the application's configuration
+	prepared bool // Prepare was called
 	mixed    bool // members were configured with both group protocols
 	diary    *diary
 	members  []*Member
@@ -104,7 +104,7 @@ func NewCluster(t testing.TB, cfg Config) *Cluster {
 func (c *Cluster) close() {
 	close(c.over)
 	if c.client != nil {
-		_ = c.client.Close() // it is only asked, and what was asked has been answered
+		_ = c.client.Close() // no request is pending
 	}
 	c.inside.Close()
 }
@@ -139,7 +139,7 @@ func (c *Cluster) Prepare(cfg consumer.Config) consumer.Config {
 	return c.tuned(cfg, c.diary)
 }
 
-// tuned returns cfg for this cluster, with what the member writes down.
+// tuned adapts cfg to this cluster, and sends the member's trace to d.
 func (c *Cluster) tuned(cfg consumer.Config, d *diary) consumer.Config {
 	cfg.Brokers = c.Addrs()
 	cfg.HeartbeatInterval = cmp.Or(cfg.HeartbeatInterval, 50*time.Millisecond)
@@ -187,7 +187,7 @@ func (c *Cluster) Produce(t testing.TB, records ...Record) {
 	conf.Producer.Return.Successes = true
 	conf.Producer.RequiredAcks = sarama.WaitForAll
 	conf.Producer.Partitioner = sarama.NewManualPartitioner
-	conf.Metadata.Retry.Max = 0 // what does not exist, is not waited for
+	conf.Metadata.Retry.Max = 0 // fail immediately for an unknown topic
 	messages := make([]*sarama.ProducerMessage, len(records))
 	for i, r := range records {
 		messages[i] = &sarama.ProducerMessage{Topic: r.Topic, Partition: r.Partition, Value: sarama.StringEncoder(r.Value), Headers: r.Headers, Timestamp: r.Time}

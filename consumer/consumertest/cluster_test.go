@@ -149,7 +149,7 @@ func TestJoinAndLeave(t *testing.T) {
 	}
 }
 
-// TestJoinFirst has the application come to a group that is there.
+// TestJoinFirst starts the application after another member has joined.
 func TestJoinFirst(t *testing.T) {
 	t.Parallel()
 	c := consumertest.NewCluster(t, consumertest.Config{
@@ -182,7 +182,7 @@ func TestProduce(t *testing.T) {
 	}
 }
 
-// TestRebalance has a round under each protocol, of members that are known to lead, or not.
+// TestRebalance rebalances under each protocol, with a known or unknown leader.
 func TestRebalance(t *testing.T) {
 	t.Parallel()
 	for name, a := range map[string]strategy.Assignor{"eager": roundrobin.Assignor{}, "cooperative": strategy.Cooperative(sticky.Assignor{})} {
@@ -241,7 +241,8 @@ func TestExpire(t *testing.T) {
 	})
 }
 
-// TestKillCoordinator has no callback called, and the commits made meanwhile arrive.
+// A coordinator outage runs no callback, and pending commits complete
+// afterwards.
 func TestKillCoordinator(t *testing.T) {
 	t.Parallel()
 	for _, brokers := range []int{1, 3} {
@@ -306,7 +307,7 @@ func TestSlow(t *testing.T) {
 	c.Wait(t, "it is handled", func() bool { return len(app.handled()) == 1 })
 	answered := make(chan error, 1)
 	app.CommitAsync(offset(partition{Topic: "orders"}, 1), func(err error) { answered <- err })
-	c.Rebalance(t) // is a while
+	c.Rebalance(t) // lets some time pass
 	if at := c.Committed(t, "billing")[partition{Topic: "orders"}]; at.Offset != 0 || len(answered) > 0 {
 		t.Errorf("%d is committed", at.Offset)
 	}
@@ -342,7 +343,7 @@ func TestGrow(t *testing.T) {
 	other.Produce(t, consumertest.Record{Topic: "orders", Partition: 1})
 }
 
-// TestPrepare has what is set stay.
+// Prepare preserves settings that the application has made.
 func TestPrepare(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 1)
@@ -363,7 +364,7 @@ func TestPrepare(t *testing.T) {
 	}
 }
 
-// TestLeftToNobody has a group settle whose assignor leaves partitions out on purpose.
+// A group settles even if its assignor leaves partitions unassigned on purpose.
 func TestLeftToNobody(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 1)

@@ -47,7 +47,7 @@ func (c *Cluster) KillCoordinator(t testing.TB) {
 	c.settle(t, what, someone)
 }
 
-// notAmong says which of a group's members is not among some.
+// notAmong describes a group member that is missing from members.
 func notAmong(g *kfake.GroupInfo, members map[string]bool, what string) (missing string) {
 	for _, m := range g.Members {
 		if !members[m.MemberID] {
@@ -57,13 +57,13 @@ func notAmong(g *kfake.GroupInfo, members map[string]bool, what string) (missing
 	return ""
 }
 
-// groupRequests are those that a group's coordinator answers to members.
+// groupRequests lists the requests that members send to the coordinator.
 var groupRequests = []kmsg.Key{
 	kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.LeaveGroup, kmsg.OffsetCommit, kmsg.OffsetFetch,
 	kmsg.ConsumerGroupHeartbeat,
 }
 
-// An outage is a coordinator that is away.
+// An outage makes a coordinator unavailable.
 type outage struct {
 	cut     *roll
 	unknown *kfake.FaultHandle
@@ -100,7 +100,6 @@ func (c *Cluster) cut(group string) *outage {
 
 func (o *outage) noticed() map[string]bool { return o.cut.all() }
 
-// end ends the outage.
 func (o *outage) end() {
 	o.once.Do(func() {
 		close(o.over)
@@ -108,8 +107,9 @@ func (o *outage) end() {
 	})
 }
 
-// whose returns the group that a request is about, and the member if it is one by which the member shows that it is there: commits have
-// connections of their own, and whoever has lost only that may not have missed the coordinator.
+// whose returns a request's group and, for membership requests, its member.
+// Commits use separate connections, so a failed commit does not show that the
+// member has noticed the outage.
 func whose(r kmsg.Request) (group, member string) {
 	switch r := r.(type) {
 	case *kmsg.JoinGroupRequest:

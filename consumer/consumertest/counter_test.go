@@ -27,7 +27,7 @@ type counter struct {
 	mu    sync.Mutex
 	kept  map[partition]tally
 	table map[partition]tally // saved
-	cache map[partition]tally // of those that spoil it
+	cache map[partition]tally // used only by faulty variants
 	host  *consumertest.Host
 }
 
@@ -87,7 +87,7 @@ func (c *counter) state(p partition) (string, bool) {
 	return strconv.Itoa(t.n), ok
 }
 
-// spoiled is a counter that something is wrong with.
+// spoiled returns a counter with a deliberate bug.
 func spoiled(spoil func(c *counter, f *callbacks.Funcs, s *consumertest.Subject)) func(*consumertest.Host) consumertest.Subject {
 	return func(h *consumertest.Host) consumertest.Subject {
 		c := newCounter(h)

@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A diary is what members have told of the generations that they were part of. It is safe for concurrent use.
+// A diary collects members' rebalance traces. It is safe for concurrent use.
 type diary struct {
 	mu      sync.Mutex
 	entries []*trace.Rebalance
@@ -20,7 +20,7 @@ type diary struct {
 // A page is what a member writes its trace to.
 type page struct {
 	diary *diary
-	also  io.Writer // of the application's own; may be nil
+	also  io.Writer // the application's trace writer; may be nil
 }
 
 // Write takes a line of a trace.
@@ -40,14 +40,14 @@ func (p *page) Write(line []byte) (n int, err error) {
 	return n, err
 }
 
-// of returns what was told of a generation of a group, in the order in which it was.
+// of returns the entries for one generation of a group, in arrival order.
 func (d *diary) of(group string, generation int32) []*trace.Rebalance {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(d.entries), func(r *trace.Rebalance) bool { return r.Group != group || r.Generation != generation })
 }
 
-// last returns what was told last, nil if nothing was.
+// last returns the latest entry, or nil.
 func (d *diary) last() *trace.Rebalance {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -57,7 +57,7 @@ func (d *diary) last() *trace.Rebalance {
 	return d.entries[len(d.entries)-1]
 }
 
-// lost returns the partitions that OnLost was called with, as told after the first n entries.
+// lost returns the partitions reported as lost after the first n entries.
 func (d *diary) lost(group string, n int) map[strategy.TopicPartition]bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

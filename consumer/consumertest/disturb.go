@@ -27,7 +27,8 @@ func (c *Cluster) Rebalance(t testing.TB) {
 		return
 	}
 	leader := c.leader(before)
-	// A heartbeat's answer sends the leader back to joining, which begins a round; where it is not known who leads, everybody's does.
+	// A heartbeat error makes the leader rejoin, which starts a rebalance. If
+	// the leader is unknown, all members get the error.
 	asked := c.inside.Fake().Fault(kfake.Fault{
 		Keys: []kmsg.Key{kmsg.Heartbeat}, Group: before.Group, Err: kerr.RebalanceInProgress, Count: -1,
 		When: func(r kmsg.Request) bool {
@@ -47,7 +48,7 @@ func (c *Cluster) Rebalance(t testing.TB) {
 	})
 }
 
-// leader returns the member that leads a group, "" if nobody has told.
+// leader returns the group leader, or "" if no trace names it.
 func (c *Cluster) leader(g *kfake.GroupInfo) string {
 	told := c.diary.of(g.Group, g.Epoch)
 	for _, m := range c.joined() {
@@ -134,7 +135,8 @@ func (c *Cluster) remove(t testing.TB, group string, members []kfake.GroupMember
 	}
 }
 
-// notLost says which partitions OnLost was not called with since a mark in the diary, where that is known.
+// notLost describes the partitions for which no loss has been traced since
+// mark.
 func (c *Cluster) notLost(group string, members []kfake.GroupMember, mark int) (missing string) {
 	c.mu.Lock()
 	prepared := c.prepared

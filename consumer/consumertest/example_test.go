@@ -45,7 +45,7 @@ func ExampleCheckCallbacks() {
 	// 		OnLost orders-0 (expired)
 }
 
-// What a test of an application looks like. examples/tested is a whole application with its tests.
+// This is a typical application test. See examples/tested for a complete one.
 func ExampleCluster() {
 	_ = func(t *testing.T) {
 		c := consumertest.NewCluster(t, consumertest.Config{Topics: map[string]int32{"orders": 4}})
@@ -58,7 +58,7 @@ func ExampleCluster() {
 
 		other := c.Join(t) // half of the partitions are revoked
 		c.Produce(t, consumertest.Record{Topic: "orders", Partition: 3, Key: "alice", Value: "12.50"})
-		c.KillCoordinator(t) // nothing is lost by that
+		c.KillCoordinator(t) // no partition is lost
 		other.Leave(t)       // they come back
 		c.Expire(t)          // all are lost, and come back
 

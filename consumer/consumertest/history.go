@@ -14,19 +14,19 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A checker has many histories, each with a subject of its own.
+// A checker runs many sequences, each on a new subject.
 type checker struct {
 	CallbackOptions
 	newSubject func(h *Host) Subject
 	hangs      int
 	prepares   bool                // a subject had an OnPrepare
 	found      map[string][]*Fault // by rule, the first ones
-	more       map[string]int      // faults besides
+	more       map[string]int      // number of further faults, by rule
 }
 
 const (
-	maxFaults = 3 // that are told for a rule: what is wrong is mostly wrong in most sequences
-	maxHangs  = 2 // calls that did not return, before no others are made
+	maxFaults = 3 // reported per rule, as one bug fails most sequences
+	maxHangs  = 2 // hung calls after which checking stops
 )
 
 func newChecker(o CallbackOptions, newSubject func(h *Host) Subject) *checker {
@@ -39,7 +39,7 @@ func newChecker(o CallbackOptions, newSubject func(h *Host) Subject) *checker {
 	return &checker{CallbackOptions: o, newSubject: newSubject, found: map[string][]*Fault{}, more: map[string]int{}}
 }
 
-// all returns what is wrong, by rule.
+// all runs every sequence and returns the faults by rule.
 func (c *checker) all() map[string][]*Fault {
 	c.playAll(sequences(c.Topics, c.Seed))
 	if c.prepares && c.hangs < maxHangs {
@@ -71,10 +71,11 @@ func (c *checker) playAll(all iter.Seq[[]step]) {
 	}
 }
 
-// outsiders is how many partitions of each topic are looked at: more than are ever assigned.
+// outsiders is how many partitions per topic are inspected, including some that
+// are never assigned.
 const outsiders = 4
 
-// add keeps a fault, if it is one of the first that say this.
+// add records a fault, unless enough like it are already recorded.
 func (c *checker) add(f *Fault) {
 	says, _, _ := strings.Cut(f.Detail, "\n")
 	for _, g := range c.found[f.Rule] {
@@ -90,7 +91,7 @@ func (c *checker) add(f *Fault) {
 	c.found[f.Rule] = append(c.found[f.Rule], f)
 }
 
-// A history is one life of a subject: steps, and what is wrong with how it takes them.
+// A history is one subject's run through one sequence, with the faults found.
 type history struct {
 	checker  *checker
 	host     *Host
@@ -106,13 +107,13 @@ type history struct {
 	preparer callbacks.OnPrepare                                // the subject's; may be nil
 	prepared map[strategy.TopicPartition]*callbacks.Preparation // not yet assigned or discarded
 
-	kept map[strategy.TopicPartition]bool // partitions for which something was kept as soon as they were assigned
-	past map[strategy.TopicPartition]past // what was known of them when their latest record was handled
+	kept map[strategy.TopicPartition]bool // partitions that had state right after OnAssign
+	past map[strategy.TopicPartition]past // state after the latest handled record
 
 	mu     sync.Mutex
 	faults []*Fault
 	hung   bool // a call has not returned, so that no other may be made
-	over   bool // what else is found comes from calls that were given up
+	over   bool // finished; later faults come from abandoned calls
 }
 
 // play takes a subject through steps, until the first that shows a fault.
@@ -223,8 +224,8 @@ func (h *history) step(s *step) bool {
 	return h.clean()
 }
 
-// again does what a host does after a failed OnAssign that it is told to try again: it takes the partitions back first. If it fails once more,
-// the host ends.
+// again retries a failed OnAssign as RetryAssign does, revoking the partitions
+// first. A second failure ends the sequence.
 func (h *history) again(s *step) bool {
 	if !h.clean() || !h.step(&step{kind: revoke, parts: s.parts}) {
 		return false
@@ -271,7 +272,7 @@ func (h *history) call(s *step) error {
 	default:
 		h.host.drop(s.parts)
 		if event.Current = strategy.ByTopic(h.host.current()); s.reason == callbacks.LossExpired {
-			event.Member = "" // as the coordinator has taken it back
+			event.Member = "" // the coordinator has invalidated the id
 		}
 		l := &callbacks.Loss{Event: event, Removed: strategy.ByTopic(s.parts), Reason: s.reason}
 		h.hand(s, l.Event, l.Removed, nil)
@@ -279,7 +280,7 @@ func (h *history) call(s *step) error {
 	}
 }
 
-// An argument is what a callback was handed, and what that was.
+// An argument holds a callback's argument and a copy, to detect modification.
 type argument struct {
 	step        *step
 	given, copy handed
@@ -290,7 +291,7 @@ type handed struct {
 	Offsets             any
 }
 
-// hand notes what a callback is handed.
+// hand records a callback's argument.
 func (h *history) hand(s *step, e callbacks.Event, parts []strategy.TopicPartitions, offsets any) {
 	given := handed{Current: e.Current, Partitions: parts, Offsets: offsets}
 	h.arguments = append(h.arguments, argument{step: s, given: given, copy: given.clone()})

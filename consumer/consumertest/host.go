@@ -13,7 +13,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// errRefused is what a commit fails with in a step in which the coordinator is away.
+// errRefused fails commits during a simulated coordinator outage.
 var errRefused = errors.New("the coordinator is not available")
 
 // A Host stands in for the [consumer.Consumer] during [TestCallbacks]. It
@@ -25,18 +25,18 @@ type Host struct {
 	mu        sync.Mutex
 	shares    map[strategy.TopicPartition]*share
 	committed map[strategy.TopicPartition]int64
-	losing    []strategy.TopicPartition // what the OnLost that runs is about
+	losing    []strategy.TopicPartition // partitions of the running OnLost
 	refusing  bool
-	denied    map[strategy.TopicPartition]bool // what may have been saved and not committed, so that records come again
-	notes     []note                           // of what it was asked and should not have been
+	denied    map[strategy.TopicPartition]bool // possibly saved but uncommitted, so records may repeat
+	notes     []note                           // invalid commits
 }
 
-// A share is a partition that the member has.
+// A share is the progress of an owned partition.
 type share struct {
-	floor    int64 // committing less takes the group back
+	floor    int64 // a lower commit would rewind the group
 	start    int64 // where the member began
 	next     int64 // offset of the next record to handle
-	ceiling  int64 // committing more loses records: next, or behind the record in work
+	ceiling  int64 // a higher commit would lose records; includes the record in flight
 	delivers bool  // OnAssign has succeeded
 }
 
@@ -104,7 +104,7 @@ func (h *Host) note(rule, format string, args ...any) {
 	h.notes = append(h.notes, note{rule, fmt.Sprintf(format, args...)})
 }
 
-// taken returns the notes made since it was called before.
+// taken returns and clears the notes.
 func (h *Host) taken() []note {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -113,7 +113,7 @@ func (h *Host) taken() []note {
 	return notes
 }
 
-// current returns what the member has, sorted.
+// current returns the owned partitions, sorted.
 func (h *Host) current() []strategy.TopicPartition {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -132,7 +132,8 @@ func (h *Host) delivering() (list []strategy.TopicPartition) {
 	return list
 }
 
-// begin makes partitions the member's, before OnAssign, and returns what the group has committed of them.
+// begin takes ownership of partitions before OnAssign, and returns their
+// committed offsets.
 func (h *Host) begin(parts []strategy.TopicPartition) map[strategy.TopicPartition]callbacks.Offset {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -176,7 +177,7 @@ func (h *Host) drop(parts []strategy.TopicPartition) {
 	}
 }
 
-// during has commits judged as they are in a step, until it is called with nil.
+// during applies a step's commit rules, until it is called with nil.
 func (h *Host) during(s *step) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -202,7 +203,7 @@ func (h *Host) positions(parts []strategy.TopicPartition) map[strategy.TopicPart
 	return at
 }
 
-// tick commits what was handled, where the host does that, unless the coordinator is away.
+// tick simulates an automatic commit, unless the coordinator is unavailable.
 func (h *Host) tick(parts []strategy.TopicPartition) {
 	if h.commits != consumer.CommitAuto {
 		return
@@ -231,7 +232,7 @@ func (h *Host) work(p strategy.TopicPartition) (offset int64, done func()) {
 	}
 }
 
-// deny notes that partitions were not committed for no fault of the application's.
+// deny records a failed commit that is not the application's fault.
 func (h *Host) deny(parts []strategy.TopicPartition) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -240,7 +241,7 @@ func (h *Host) deny(parts []strategy.TopicPartition) {
 	}
 }
 
-// wasDenied says whether that was noted of a partition, and forgets it.
+// wasDenied returns and clears the mark set by deny.
 func (h *Host) wasDenied(p strategy.TopicPartition) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -29,7 +29,7 @@ func (g handed) clone() handed {
 	return g
 }
 
-// judge looks at how a callback has ended, and at what was committed meanwhile.
+// judge checks a callback's result and its commits.
 func (h *history) judge(s *step, err error) {
 	var panicked *panicError
 	refused := errors.Is(err, callbacks.ErrNotOwned) || errors.Is(err, callbacks.ErrEnded)
@@ -50,7 +50,7 @@ func (h *history) judge(s *step, err error) {
 	}
 }
 
-// keeping returns the partitions for which the application keeps something, among those that there are; not ok if it could not be asked.
+// keeping returns the partitions that have state. ok is false if State failed.
 func (h *history) keeping() (kept map[strategy.TopicPartition]bool, ok bool) {
 	kept = map[strategy.TopicPartition]bool{}
 	if h.subject.State == nil {
@@ -67,7 +67,7 @@ func (h *history) keeping() (kept map[strategy.TopicPartition]bool, ok bool) {
 	return kept, err == nil
 }
 
-// state returns what is kept for a partition.
+// state returns the application's state for a partition.
 func (h *history) state(p strategy.TopicPartition) (text string, ok bool) {
 	said := new(string)
 	err := h.bounded("State", func() error { *said, _ = h.subject.State(p); return nil })
@@ -77,8 +77,8 @@ func (h *history) state(p strategy.TopicPartition) (text string, ok bool) {
 	return *said, true
 }
 
-// judgeKept looks at the partitions for which something is kept after a step. A callback whose context has ended may have been given up by
-// a wrapper and still be running: that one is waited for.
+// judgeKept checks which partitions have state after a step. If the context has
+// ended, it waits for any callback that a wrapper may have abandoned.
 func (h *history) judgeKept(s *step, before map[strategy.TopicPartition]bool, succeeded bool) {
 	if h.subject.State == nil {
 		return
@@ -102,7 +102,8 @@ func (h *history) judgeKept(s *step, before map[strategy.TopicPartition]bool, su
 	}
 }
 
-// wrongly returns a rule that is broken by what is kept, how, and for which partition.
+// wrongly returns the rule that the state violates, a message format and the
+// partition.
 func (h *history) wrongly(s *step, before, after map[strategy.TopicPartition]bool, succeeded bool) (rule, format string, p strategy.TopicPartition) {
 	has := h.host.current()
 	for _, p := range h.all {
@@ -128,11 +129,12 @@ func (h *history) wrongly(s *step, before, after map[strategy.TopicPartition]boo
 
 // past is what the application kept for a partition when its latest record had been handled.
 type past struct {
-	next int64 // offset behind that record
+	next int64 // offset after that record
 	text string
 }
 
-// resume has partitions that came back catch up to where they were, and compares what is kept for them with what was.
+// resume replays reassigned partitions up to their earlier offsets, and checks
+// that their state is the same as it was then.
 func (h *history) resume(parts []strategy.TopicPartition) {
 	if h.subject.State == nil || h.subject.Handle == nil {
 		return
@@ -140,7 +142,8 @@ func (h *history) resume(parts []strategy.TopicPartition) {
 	for _, p := range parts {
 		at, known := h.past[p]
 		from, denied := h.next(p), h.host.wasDenied(p)
-		if !known || denied || from > at.next || from == at.next && !h.kept[p] { // what is made with the first record is not there yet
+		// Lazily created state does not exist before the first record.
+		if !known || denied || from > at.next || from == at.next && !h.kept[p] {
 			h.remember(p)
 			continue
 		}
@@ -162,10 +165,11 @@ func (h *history) resume(parts []strategy.TopicPartition) {
 	}
 }
 
-// work is what happens between callbacks: a record of each partition comes, but not always, and is handled. What is kept then is remembered.
+// work runs between callbacks. It usually handles one record per partition, and
+// then remembers the state.
 func (h *history) work() {
 	parts := h.host.delivering()
-	h.host.tick(parts) // so that the group knows of all but the last record
+	h.host.tick(parts) // commits all but the last record
 	if len(h.done)%3 != 0 {
 		if h.handle(parts) != nil {
 			return
@@ -194,7 +198,7 @@ func (h *history) next(p strategy.TopicPartition) int64 {
 	return h.host.shares[p].next
 }
 
-// ends returns the offsets behind the records that there are.
+// ends returns the log end offsets.
 func (h *history) ends() map[strategy.TopicPartition]int64 {
 	ends := map[strategy.TopicPartition]int64{}
 	for p, at := range h.past {

@@ -124,7 +124,7 @@ func (m *Member) Leave(t testing.TB) {
 	})
 }
 
-// end ends the member, and returns what its Run has returned; the second time, nothing.
+// end stops the member and returns Run's error. Later calls return nil.
 func (m *Member) end() (err error) {
 	m.ending.Do(func() {
 		m.consumer.Stop()

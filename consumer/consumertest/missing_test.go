@@ -17,7 +17,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A recorder is a test that notes how it fails.
+// A recorder is a testing.TB that records failures.
 type recorder struct {
 	testing.TB
 	failed []string
@@ -39,7 +39,7 @@ func (r *recorder) Fatal(args ...any) {
 	runtime.Goexit()
 }
 
-// failing returns what f has to say of a test that it fails.
+// failing runs f and returns its failure message.
 func failing(t *testing.T, f func(testing.TB)) string {
 	t.Helper()
 	r := &recorder{TB: t}
@@ -52,7 +52,7 @@ func failing(t *testing.T, f func(testing.TB)) string {
 	return strings.Join(r.failed, "\n")
 }
 
-// TestSaysWhatIsMissing has every call fail that can, and say why.
+// Every method that fails must explain why.
 func TestSaysWhatIsMissing(t *testing.T) {
 	brief := consumertest.Config{Topics: map[string]int32{"orders": 4}, Group: "billing", Patience: 100 * time.Millisecond}
 	for name, test := range map[string]struct {
@@ -98,7 +98,8 @@ func TestSaysWhatIsMissing(t *testing.T) {
 	}
 }
 
-// TestMemberThatCannotJoin has no assignor in common with the application.
+// TestMemberThatCannotJoin adds a member that shares no assignor with the
+// group.
 func TestMemberThatCannotJoin(t *testing.T) {
 	t.Parallel()
 	c := consumertest.NewCluster(t, consumertest.Config{Topics: map[string]int32{"orders": 4}, Assignors: []strategy.Assignor{rangeassign.Assignor{}}})

@@ -16,7 +16,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/consumertest"
 )
 
-// A shelf is where tallies are kept while nobody has their partition. It fails every so many calls, if it is told to.
+// A shelf stores the tallies of unowned partitions. It can fail every nth call.
 type shelf struct {
 	mu     sync.Mutex
 	saved  map[partition]tally
@@ -34,7 +34,8 @@ func (s *shelf) use(f func()) error {
 	return nil
 }
 
-// states are callbacks.PartitionState as an application uses it, starting at the offsets that it keeps itself.
+// states returns a subject that uses a PartitionState and stores its own
+// offsets.
 func states(faulty int, wrap func(callbacks.Callbacks) callbacks.Callbacks) func(*host) subject {
 	return func(*host) subject {
 		s := &shelf{saved: map[partition]tally{}, faulty: faulty}
@@ -104,7 +105,7 @@ func committing(*host) subject {
 	}
 }
 
-// TestRight has nothing found in what is right.
+// Correct subjects must produce no faults.
 func TestRight(t *testing.T) {
 	t.Parallel()
 	itself := func(cb callbacks.Callbacks) callbacks.Callbacks { return cb }
@@ -136,7 +137,7 @@ func TestRight(t *testing.T) {
 	}
 }
 
-// TestMakesEach has every sequence begin with a subject of its own, which is closed.
+// Each sequence gets a new subject, and closes it.
 func TestMakesEach(t *testing.T) {
 	made, closed := 0, 0
 	err := consumertest.CheckCallbacks(func(*host) subject {
@@ -148,7 +149,7 @@ func TestMakesEach(t *testing.T) {
 	}
 }
 
-// TestLegal holds the host that is played to what hosts guarantee.
+// The simulated host must keep the guarantees of a real one.
 func TestLegal(t *testing.T) {
 	kinds := map[string]int{}
 	err := consumertest.CheckCallbacks(func(*host) subject {
@@ -211,7 +212,7 @@ func set(list []topicPartitions) map[partition]bool {
 	return m
 }
 
-// TestFaultsAreFew has what is wrong everywhere told a few times, with the shortest sequence first.
+// A bug that fails every sequence is reported only a few times, shortest first.
 func TestFaultsAreFew(t *testing.T) {
 	err := consumertest.CheckCallbacks(spoiled(func(_ *counter, f *callbacks.Funcs, _ *subject) { f.OnLost = nil }))
 	list := faults(err)

@@ -1,6 +1,7 @@
 package consumertest
 
-// A rule is one that callbacks must keep. Where it is looked at: calls.go for how calls end, host.go for commits, judge.go for what is kept.
+// A rule is a requirement on callbacks. calls.go checks how calls end, host.go
+// checks commits, and judge.go checks state.
 type rule struct {
 	name        string
 	explanation string

@@ -10,14 +10,16 @@ import (
 )
 
 const (
-	depth       = 4  // steps of the longest sequences that are all tried, in which everything goes well
-	oddDepth    = 3  // of those in which one callback's context ends, or its commits are refused
-	longHistory = 24 // steps of a sequence that is drawn
-	drawn       = 64 // how many are
+	depth       = 4  // all fault-free sequences up to this length are tried
+	oddDepth    = 3  // likewise with one cancelled context or rejected commit
+	longHistory = 24 // length of a random sequence
+	drawn       = 64 // number of random sequences
 )
 
-// sequences yields what a host may have callbacks go through: all short sequences of two partitions in which all goes well, then those in
-// which something does not, each the shortest first, and longer ones of more partitions that are drawn. Each ends with the partitions coming back once more and the host's end.
+// sequences yields the callback sequences to test. First come all short ones
+// over two partitions, without and then with faults, shortest first. Longer
+// random ones follow. Each ends by reassigning all partitions and shutting
+// down.
 func sequences(topics []string, seed uint64) iter.Seq[[]step] {
 	return func(yield func([]step) bool) {
 		two := universe(topics[:1], 2)
@@ -66,7 +68,7 @@ func owned(steps []step) (list []strategy.TopicPartition) {
 	return list
 }
 
-// upTo yields all sequences of up to n steps that go well, the shortest first.
+// upTo yields all fault-free sequences of up to n steps, shortest first.
 func upTo(n int, all []strategy.TopicPartition) iter.Seq[[]step] {
 	return func(yield func([]step) bool) {
 		for k := 1; k <= n; k++ {
@@ -79,7 +81,8 @@ func upTo(n int, all []strategy.TopicPartition) iter.Seq[[]step] {
 	}
 }
 
-// exactly yields all sequences of n steps that go well. As one partition is like the other, those that begin with the second alone are left out.
+// exactly yields all fault-free sequences of n steps. By symmetry, it omits
+// those that start with only the second partition.
 func exactly(n int, all []strategy.TopicPartition) iter.Seq[[]step] {
 	return func(yield func([]step) bool) {
 		var extend func(steps []step) bool
@@ -124,7 +127,7 @@ func choice(i int, has, all []strategy.TopicPartition) step {
 	return step{kind: lose, parts: parts, reason: reason(parts, has)}
 }
 
-// reason is one for which partitions are lost: those that fall back with the membership, or for some of them.
+// reason picks a loss reason that fits losing all partitions, or only some.
 func reason(parts, has []strategy.TopicPartition) callbacks.LossReason {
 	if len(parts) < len(has) {
 		return callbacks.LossUndrained
@@ -145,7 +148,7 @@ func subset(list []strategy.TopicPartition, i int) (set []strategy.TopicPartitio
 	return set
 }
 
-// oddities yields the sequence with something wrong with one of its steps.
+// oddities yields variants of a sequence with a fault in one step.
 func oddities(steps []step) iter.Seq[[]step] {
 	return func(yield func([]step) bool) {
 		for i, s := range steps {
@@ -168,8 +171,9 @@ func odd(s step) []step {
 	return []step{before, meanwhile}
 }
 
-// after returns a step and what has to follow it. An assignment's context ends when the partitions are lost again; here they come back then,
-// so that the sequence can go on.
+// after returns a step and any steps that must follow it. A cancelled
+// assignment implies a loss; the partitions are then reassigned so the sequence
+// can continue.
 func after(s step, has []strategy.TopicPartition) []step {
 	if s.kind != assign || s.ends == lives {
 		return []step{s}
@@ -177,7 +181,7 @@ func after(s step, has []strategy.TopicPartition) []step {
 	return []step{s, {kind: lose, parts: s.parts, reason: reason(s.parts, append(slices.Clone(s.parts), has...))}, {kind: assign, parts: s.parts}}
 }
 
-// draw returns a longer sequence.
+// draw returns a random sequence.
 func draw(rng *rand.Rand, all []strategy.TopicPartition) (steps []step) {
 	for len(steps) < longHistory {
 		has := owned(steps)
@@ -190,7 +194,8 @@ func draw(rng *rand.Rand, all []strategy.TopicPartition) (steps []step) {
 	return steps
 }
 
-// finished appends the end: everything comes back, and is revoked as a host does that is closed.
+// finished appends steps that assign all partitions and revoke them at
+// shutdown.
 func finished(steps []step, all []strategy.TopicPartition) []step {
 	if missing := without(all, owned(steps)); len(missing) > 0 {
 		steps = append(steps, step{kind: assign, parts: missing})

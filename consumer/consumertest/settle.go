@@ -39,12 +39,12 @@ func (c *Cluster) Settle(t testing.TB, members int) {
 	})
 }
 
-// await waits until nothing is missing.
+// await polls until look returns "".
 func (c *Cluster) await(t testing.TB, what string, look func() (missing string)) {
 	t.Helper()
 	deadline := time.Now().Add(c.cfg.Patience)
 	if d, ok := t.(interface{ Deadline() (time.Time, bool) }); ok {
-		if end, ok := d.Deadline(); ok && end.Add(-time.Second).Before(deadline) { // with a moment left to say it
+		if end, ok := d.Deadline(); ok && end.Add(-time.Second).Before(deadline) { // leave time to report the failure
 			deadline = end.Add(-time.Second)
 		}
 	}
@@ -61,7 +61,7 @@ func (c *Cluster) await(t testing.TB, what string, look func() (missing string))
 	}
 }
 
-// settle waits until the group is settled and nothing more is missing, and returns it.
+// settle waits until the group is settled and more returns "".
 func (c *Cluster) settle(t testing.TB, what string, more func(*kfake.GroupInfo) (missing string)) *kfake.GroupInfo {
 	t.Helper()
 	group := c.theGroup(t)
@@ -132,7 +132,8 @@ func lastOf(lines []*trace.Rebalance, member string) *trace.Rebalance {
 	return nil
 }
 
-// unassigned returns the partitions of the members' topics that are with nobody, but for those that the leader has left to nobody for good.
+// unassigned returns subscribed partitions that have no owner, except those
+// that the leader left unassigned on purpose.
 func (c *Cluster) unassigned(g *kfake.GroupInfo, told []*trace.Rebalance) (left []strategy.TopicPartition) {
 	taken := map[strategy.TopicPartition]bool{}
 	topics := map[string]bool{}
@@ -175,7 +176,7 @@ func assigned(m *kfake.GroupMember) (list []strategy.TopicPartition) {
 	return list
 }
 
-// describe writes how the group is, for failures.
+// describe formats the group's state for failure messages.
 func (c *Cluster) describe(g *kfake.GroupInfo) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "\ngroup %s is %s in generation %d", g.Group, g.State, g.Epoch)
@@ -185,7 +186,7 @@ func (c *Cluster) describe(g *kfake.GroupInfo) string {
 	return b.String()
 }
 
-// someone is a condition for settle: that there are members.
+// someone is a settle condition that requires at least one member.
 func someone(g *kfake.GroupInfo) (missing string) {
 	if len(g.Members) == 0 {
 		return "the group has no members"

@@ -14,7 +14,7 @@ type step struct {
 	kind   kind
 	parts  []strategy.TopicPartition // sorted, not empty
 	ends   ending
-	refuse bool // the coordinator is away: commits of the callback fail
+	refuse bool // the callback's commits fail
 	reason callbacks.LossReason
 
 	cause      error                     // of a cancelled context; may be nil
@@ -39,7 +39,7 @@ func (k kind) String() string {
 type ending uint8
 
 const (
-	lives       ending = iota // not while there is time
+	lives       ending = iota // only at the normal timeout
 	endedBefore               // before the call
 	endsInCall                // while it runs, if it takes that long
 	timesOut                  // likewise, but by its deadline
@@ -76,7 +76,7 @@ func (s *step) String() string {
 	return b.String()
 }
 
-// name is a partition as messages write it.
+// name formats a partition for messages.
 func name(p strategy.TopicPartition) string { return fmt.Sprintf("%s-%d", p.Topic, p.Partition) }
 
 func names(parts []strategy.TopicPartition) string {

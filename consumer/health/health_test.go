@@ -80,7 +80,7 @@ type fixed struct {
 func (f fixed) Stats() consumer.Stats { return f.stats }
 func (f fixed) Ready() error          { return f.err }
 
-// statusWith returns a status that has text wherever others can put some.
+// statusWith returns a status with text in every externally controlled field.
 func statusWith(text string) http.Handler {
 	owned := []strategy.TopicPartitions{{Topic: text, Partitions: []int32{0, 1}}}
 	history := health.NewHistory(nil)

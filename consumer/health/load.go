@@ -7,7 +7,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/workload"
 )
 
-// A load is the part of a status that only a member that measures has.
+// A load is the status section of a member that measures its load.
 type load struct {
 	Utilisation   share           `json:"utilisation"`
 	Slowdown      float64         `json:"slowdown"`

@@ -18,7 +18,7 @@ import (
 // prefix begins the names of all metrics.
 const prefix = "assignkit_consumer_"
 
-// errNoGroup is what registering a collector without a group fails with.
+// errNoGroup fails the registration of a collector that has no group.
 var errNoGroup = errors.New("metrics: no group name; set Config.Group to the consumer's group ID")
 
 // Config sets the group and client labels of all metrics.
@@ -124,11 +124,11 @@ func (m *Collector) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
-// show collects what is known of the consumer at a time. It is in one of the states.
+// show collects the gauges for s. states lists the possible state labels.
 func (m *Collector) show(out chan<- prometheus.Metric, s *consumer.Stats, states []string, now time.Time) {
 	m.mu.Lock()
 	m.progress = follow(m.progress, s, now)
-	moved := m.progress // which is not changed any more
+	moved := m.progress // replaced, never modified
 	m.mu.Unlock()
 	m.gauges.collect(out, s, states, moved)
 	m.load.collect(out, s.Load)

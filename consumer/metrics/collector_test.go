@@ -67,7 +67,7 @@ func TestWatch(t *testing.T) {
 	}
 }
 
-// TestWithoutWatch has a collector that knows of no consumer count all the same.
+// A collector counts events even without Watch.
 func TestWithoutWatch(t *testing.T) {
 	m := metrics.New(metrics.Config{Group: "g"})
 	reg := prometheus.NewPedanticRegistry()

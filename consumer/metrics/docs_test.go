@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/metrics"
 )
 
-// TestDocs has docs/monitoring.md say of each metric that it is there, and of no other; and name every value of reason.
+// docs/monitoring.md must list exactly the exported metrics, and every reason.
 func TestDocs(t *testing.T) {
 	text, err := os.ReadFile("../../docs/monitoring.md")
 	if err != nil {
@@ -34,7 +34,7 @@ func TestDocs(t *testing.T) {
 	}
 }
 
-// described returns the names of all metrics, without what all of them begin with.
+// described returns all metric names without their prefix.
 func described() (names []string) {
 	descs := make(chan *prometheus.Desc, 100)
 	metrics.New(metrics.Config{Group: "g"}).Describe(descs)

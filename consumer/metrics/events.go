@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Values of labels. Whatever is none of them is counted as other.
+// Known label values. Any other value is counted as "other".
 var (
 	callbackValues = []string{"assign", "revoke", lost, "prepare", "discard", other}
 	blockingValues = []string{"assign", "revoke", lost, other} // the group does not wait for the rest
@@ -27,10 +27,11 @@ const (
 	lost  = "lost"
 )
 
-// seconds are the bounds of histograms: from a callback that has nothing to do to a group that has come to a standstill.
+// seconds holds the histogram buckets, from an empty callback to a stalled
+// group.
 var seconds = []float64{0.001, 0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30, 60, 300}
 
-// events is what is counted. Prometheus' own counters do that: they only grow, and are safe for concurrent use.
+// events holds the metrics that events update. It is safe for concurrent use.
 type events struct {
 	rebalances       *prometheus.CounterVec
 	rebalanceSeconds prometheus.Histogram
@@ -146,7 +147,8 @@ func (e *events) collect(out chan<- prometheus.Metric) {
 	}
 }
 
-// count takes an event. Events that it does not know, or that are not whole, count for nothing.
+// count updates the metrics for an event. It ignores unknown or incomplete
+// events.
 func (e *events) count(event consumer.Event) {
 	switch v := event.(type) {
 	case consumer.RebalanceEnded:
@@ -200,7 +202,7 @@ func (e *events) count(event consumer.Event) {
 	}
 }
 
-// countReading is count of what is about brokers and logs.
+// countReading counts the events about brokers and logs.
 func (e *events) countReading(event consumer.Event) {
 	switch v := event.(type) {
 	case consumer.ReadTrouble:
@@ -226,8 +228,8 @@ func (e *events) countReading(event consumer.Event) {
 	}
 }
 
-// returned counts a callback, and the partitions that it was about: these are what the application has seen come and go, also when the member
-// leaves, which no rebalance tells.
+// returned counts a callback and its partitions. Counting here includes the
+// revocation at shutdown, which no rebalance event reports.
 func (e *events) returned(c *consumer.CallbackReturned) {
 	callback := oneOf(c.Callback, callbackValues)
 	e.callbackSeconds.WithLabelValues(callback).Observe(positive(c.Took))
@@ -240,7 +242,7 @@ func (e *events) returned(c *consumer.CallbackReturned) {
 	}
 }
 
-// positive is a duration in seconds. A clock that went back makes none of less than 0, which would make a sum shrink.
+// positive returns d in seconds, clamped at 0 so that sums never decrease.
 func positive(d time.Duration) float64 { return max(0, d).Seconds() }
 
 func causes() (values []string) {

@@ -23,7 +23,7 @@ func list(topic string, partitions ...int32) []strategy.TopicPartitions {
 	return []strategy.TopicPartitions{{Topic: topic, Partitions: partitions}}
 }
 
-// failed is a commit's error for so many partitions.
+// failed returns a commit error for n partitions.
 func failed(n int) *callbacks.CommitError {
 	e := &callbacks.CommitError{Failed: map[strategy.TopicPartition]error{}}
 	for p := range n {
@@ -32,7 +32,7 @@ func failed(n int) *callbacks.CommitError {
 	return e
 }
 
-// TestEvents has events of each kind, and what they add up to.
+// TestEvents checks the metrics for each kind of event.
 func TestEvents(t *testing.T) {
 	for _, test := range []struct {
 		name   string
@@ -122,7 +122,7 @@ func TestEvents(t *testing.T) {
 	}
 }
 
-// TestText has the text of a metric as Prometheus reads it.
+// TestText checks the exposition format.
 func TestText(t *testing.T) {
 	m := metrics.New(metrics.Config{Group: "billing", Client: "a"})
 	m.Observe(consumer.RebalanceEnded{Cause: "unknown_member", Took: 20 * time.Millisecond})
@@ -149,7 +149,7 @@ assignkit_consumer_rebalance_duration_seconds_count{client="a",group="billing"} 
 	}
 }
 
-// drawEvent draws any event, those among them that no consumer reports.
+// drawEvent generates a random event, which may be invalid.
 func drawEvent(t *rapid.T) consumer.Event {
 	var err error
 	if rapid.Bool().Draw(t, "failed") {
@@ -172,7 +172,7 @@ func drawEvent(t *rapid.T) consumer.Event {
 	}).Draw(t, "event")
 }
 
-// TestHistories observes anything in any order: nothing panics, nothing that is counted goes back, and no text makes a series.
+// Random events must not panic, decrease a counter or create new label values.
 func TestHistories(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := metrics.New(metrics.Config{Group: rapid.String().Draw(t, "group") + "g", Client: rapid.String().Draw(t, "client")})
@@ -220,8 +220,9 @@ func counts(t *rapid.T, from prometheus.Gatherer) map[string]float64 {
 	return values
 }
 
-// Elsewhere: a gauge was raised and lowered with partitions that came and went. One went that had not come, and the process ended in a
-// panic. Here partitions that come and go are counted apart, and what the member has is read from it.
+// Another client panicked when it decremented a gauge for a partition that was
+// never assigned. We count assignments and revocations separately, and read the
+// current ownership from the consumer.
 func TestWild31PartitionsThatGoWithoutHavingCome(t *testing.T) {
 	m := &metrics.At{Collector: metrics.New(metrics.Config{Group: "g"}), Stats: consumer.Stats{Topics: []string{"orders"}}}
 	reg := prometheus.NewPedanticRegistry()

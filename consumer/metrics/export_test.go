@@ -11,14 +11,14 @@ import (
 // Reasons are the values of the label reason.
 var Reasons = causeValues
 
-// At is a collector that shows what it is given, at the time that it is given.
+// At is a collector with fixed statistics and a fixed time.
 type At struct {
 	*Collector
 	Stats consumer.Stats
 	Now   time.Time
 }
 
-// Collect is the collector's, but for where the numbers come from.
+// Collect exports the fixed statistics.
 func (a *At) Collect(out chan<- prometheus.Metric) {
 	a.events.collect(out)
 	a.show(out, &a.Stats, memberStates, a.Now)

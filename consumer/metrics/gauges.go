@@ -14,7 +14,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// gauges are what is read from the consumer whenever metrics are read. Nothing is kept from one time to the next, so nothing can drift.
+// gauges are read from the consumer on every scrape, so they cannot drift.
 type gauges struct {
 	assigned, state                                                 *prometheus.Desc
 	lag, position, uncommitted, lastProgress, lastFetched, buffered *prometheus.Desc
@@ -86,7 +86,7 @@ func (g *gauges) collect(out chan<- prometheus.Metric, s *consumer.Stats, states
 	}
 }
 
-// The states that there are.
+// The values of the state label.
 var (
 	memberStates = allStates()
 	readerStates = []string{membership.Down.String(), consumer.StateReading, membership.Ended.String()}
@@ -99,7 +99,8 @@ func allStates() (list []string) {
 	return list
 }
 
-// perTopic counts partitions. A topic of which the member has none is there with 0, so that one that nobody has can be noticed.
+// perTopic counts owned partitions. It includes zeros, so that alerts can
+// detect a topic that no member consumes.
 func perTopic(s *consumer.Stats) map[string]int {
 	assigned := map[string]int{}
 	for _, topic := range s.Topics {

@@ -16,12 +16,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// at is a partition of orders that is at a position, with so much to come.
+// at returns the statistics of one partition of orders.
 func at(partition int32, position, end int64) consumer.PartitionStats {
 	return consumer.PartitionStats{Partition: strategy.TopicPartition{Topic: "orders", Partition: partition}, Position: position, Committed: -1, End: end}
 }
 
-// shown returns a collector that shows what a test says, and its registry.
+// shown returns a collector that exports s, and its registry.
 func shown(s consumer.Stats) (*metrics.At, *prometheus.Registry) {
 	m := &metrics.At{Collector: metrics.New(metrics.Config{Group: "g"}), Stats: s, Now: time.Unix(1000, 0)}
 	reg := prometheus.NewPedanticRegistry()
@@ -51,7 +51,8 @@ func TestLag(t *testing.T) {
 	}
 }
 
-// TestGaugesText has the text of all gauges, with a partition of which everything is known and one that has just begun.
+// TestGaugesText checks all gauges for a running and a newly assigned
+// partition.
 func TestGaugesText(t *testing.T) {
 	full := at(1, 7, 10)
 	full.Committed, full.Answered, full.Buffered, full.Err = 5, time.Unix(999, 500e6), 4096, errors.New("it is in trouble")
@@ -139,7 +140,7 @@ func TestProgress(t *testing.T) {
 	}
 }
 
-// TestLint has Prometheus' own rules for names.
+// TestLint checks Prometheus's naming rules.
 func TestLint(t *testing.T) {
 	m, reg := shown(consumer.Stats{Topics: []string{"orders"}, Owned: list("orders", 0), Partitions: []consumer.PartitionStats{at(0, 1, 2)}})
 	m.Stats.Partitions[0].Answered, m.Stats.Partitions[0].Committed = time.Unix(1, 0), 0

@@ -22,10 +22,10 @@ type kafka struct {
 	*kafkatest.Client
 }
 
-// producing is how records are written there.
+// producing returns the producer configuration.
 func producing() *sarama.Config {
 	conf := kafkatest.ClientConfig()
-	conf.Producer.Idempotent, conf.Net.MaxOpenRequests = true, 1 // whose last batches stay after compaction, if empty
+	conf.Producer.Idempotent, conf.Net.MaxOpenRequests = true, 1 // compaction keeps such a producer's last batch
 	return conf
 }
 
@@ -44,7 +44,7 @@ func (k *kafka) produce(t *testing.T, topic string, records int) {
 	}
 }
 
-// reads has a member read a topic to its end, where there is to be no lag, and returns how many records there were.
+// reads consumes a topic until its lag is 0, and returns the record count.
 func (k *kafka) reads(t *testing.T, group string, cfg consumer.Config) (m *member, records int64) {
 	t.Helper()
 	topic := cfg.Topics[0]

@@ -26,7 +26,7 @@ type member struct {
 	reg     *prometheus.Registry
 }
 
-// config is one for tests: what is slow for good reason elsewhere is quick.
+// config returns a configuration with short intervals.
 func config(brokers []string, group string, topics ...string) consumer.Config {
 	return consumer.Config{
 		Brokers: brokers, Group: group, Topics: topics, Sarama: embeddedtest.ConfigFor(brokers),
@@ -80,7 +80,8 @@ func series(t *testing.T, from prometheus.Gatherer, name string) map[string]floa
 			continue
 		}
 		for _, s := range f.GetMetric() {
-			value := s.GetGauge().GetValue() + s.GetCounter().GetValue() + float64(s.GetHistogram().GetSampleCount()) // one of which it is
+			// Only one of these is set.
+			value := s.GetGauge().GetValue() + s.GetCounter().GetValue() + float64(s.GetHistogram().GetSampleCount())
 			values[labels(s.GetLabel())] = value
 		}
 	}
@@ -93,7 +94,7 @@ type named interface {
 	GetValue() string
 }
 
-// labels is a series' labels, but for those that all series have.
+// labels formats a series' labels, except the common ones.
 func labels[L named](list []L) string {
 	var by []string
 	for _, l := range list {
@@ -104,7 +105,7 @@ func labels[L named](list []L) string {
 	return strings.Join(by, " ")
 }
 
-// partitions returns which series of partitions there are, of all metrics.
+// partitions returns the partitions that appear in any metric.
 func (m *member) partitions() []string {
 	m.t.Helper()
 	families, err := m.reg.Gather()
@@ -127,7 +128,7 @@ func (m *member) partitions() []string {
 	return slices.Compact(list)
 }
 
-// owned returns the partitions that the consumer has, as partitions does.
+// owned returns the owned partitions, in the format of partitions.
 func (m *member) owned() (list []string) {
 	for _, tp := range m.Owned() {
 		for _, p := range tp.Partitions {

@@ -55,7 +55,7 @@ func TestLagFalls(t *testing.T) {
 	embeddedtest.Eventually(t, "they are processed", func() bool { return a.series("lag_records")[partition] == 0 })
 }
 
-// TestLagResumes has a member begin behind what is committed: it is not behind by the whole log.
+// Lag counts from the committed offset, not from the start of the log.
 func TestLagResumes(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	const partition = "partition=0 topic=orders"
@@ -72,7 +72,8 @@ func TestLagResumes(t *testing.T) {
 	})
 }
 
-// TestLagUnknown has brokers that do not answer: there is no lag then, rather than one of 0, and the progress stands.
+// While brokers do not respond, lag is absent rather than 0, and progress
+// stalls.
 func TestLagUnknown(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	release := make(chan struct{})
@@ -96,7 +97,7 @@ func TestLagUnknown(t *testing.T) {
 	})
 }
 
-// Elsewhere: a partition moved from one member to the next and on, and all of them went on exporting the last lag that they had seen.
+// In another client, former owners of a partition kept exporting its last lag.
 func TestWild24SeriesOfReleasedPartitionsDisappear(t *testing.T) {
 	embeddedtest.Virtual(t, testWild24SeriesOfReleasedPartitionsDisappear)
 }
@@ -135,8 +136,7 @@ func testWild24SeriesOfReleasedPartitionsDisappear(t *testing.T) {
 	}
 }
 
-// TestLagPassesOverGaps reads only committed records, of a log that ends in an aborted transaction: no record of it is handed out, and
-// none is waited for.
+// With read_committed, an aborted transaction at the end of the log is not lag.
 func TestLagPassesOverGaps(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1})
 	transact(t, cluster.Addrs(), cluster.Config("writer"), "orders", sarama.SyncProducer.CommitTxn, 3) // 0 to 2, and the marker
@@ -151,7 +151,8 @@ func TestLagPassesOverGaps(t *testing.T) {
 	})
 }
 
-// TestPositionBehindAHandOver has a partition move that its new owner has read ahead, while the old one went on.
+// TestPositionBehindAHandOver moves a partition that its new owner prefetched
+// while the old owner kept processing.
 func TestPositionBehindAHandOver(t *testing.T) { embeddedtest.Virtual(t, testPositionBehindAHandOver) }
 
 func testPositionBehindAHandOver(t *testing.T) {
@@ -181,12 +182,12 @@ func testPositionBehindAHandOver(t *testing.T) {
 	close(next)
 }
 
-// TestLagOfDeletedRecords has records deleted that were not read yet: nobody waits for them.
+// Records deleted before they were read do not count as lag.
 func TestLagOfDeletedRecords(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	next := make(chan struct{})
 	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.PartitionBuffer = 1 // so that nothing is read while the first record is in work
+	cfg.PartitionBuffer = 1 // no prefetching while the first record is in flight
 	a := start(t, "a", cfg, gated(next))
 	const partition = "partition=0 topic=orders"
 	embeddedtest.Eventually(t, "the first record is in work", func() bool { return a.series("buffered_bytes")[partition] > 0 })
@@ -202,8 +203,8 @@ func TestLagOfDeletedRecords(t *testing.T) {
 	embeddedtest.Eventually(t, "it is counted", func() bool { return a.series("offset_out_of_range_total")[""] == 1 })
 }
 
-// TestPositionInARevocation has a partition that is given up and waits for another one's handler: what was read ahead of it does not count as
-// processed.
+// While a revocation waits for another partition's handler, discarded
+// prefetched records must not count as processed.
 func TestPositionInARevocation(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{10}})
 	next, slow := make(chan struct{}), make(chan struct{})
@@ -226,7 +227,7 @@ func TestPositionInARevocation(t *testing.T) {
 	embeddedtest.Eventually(t, "the fourth is in work", func() bool { return inWork.Load() == 3 })
 	a.Stop()
 	embeddedtest.Eventually(t, "it leaves", func() bool { return a.series("member_state")["state=leaving"] == 1 })
-	next <- struct{}{} // the record that it is in is its last one
+	next <- struct{}{} // finish the partition's last record
 	const partition = "partition=0 topic=orders"
 	embeddedtest.Eventually(t, "what was read ahead is dropped", func() bool { return a.series("buffered_bytes")[partition] == 0 })
 	if at, lag := a.series("position")[partition], a.series("lag_records")[partition]; at != 4 || lag != 6 {
@@ -236,7 +237,7 @@ func TestPositionInARevocation(t *testing.T) {
 	embeddedtest.Eventually(t, "it is gone", func() bool { return len(a.partitions()) == 0 })
 }
 
-// gated is a handler that waits for a sign for each record.
+// gated returns a handler that receives from next for each record.
 func gated(next <-chan struct{}) consumer.Handler {
 	return func(ctx context.Context, _ *consumer.Message) error {
 		select {
@@ -248,7 +249,7 @@ func gated(next <-chan struct{}) consumer.Handler {
 	}
 }
 
-// TestLagLeavesOpenTransactionsOut reads only committed records, of a log whose last ones are in a transaction that is not over.
+// With read_committed, an open transaction does not count as lag.
 func TestLagLeavesOpenTransactionsOut(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1})
 	transact(t, cluster.Addrs(), cluster.Config("writer"), "orders", sarama.SyncProducer.CommitTxn, 3) // 0 to 2, and the marker
@@ -276,7 +277,7 @@ func TestLagLeavesOpenTransactionsOut(t *testing.T) {
 	}, 5)
 }
 
-// TestUncommitted has an application that commits itself.
+// TestUncommitted uses manual commits.
 func TestUncommitted(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	cfg := config(cluster.Addrs(), "g", "orders")

@@ -7,15 +7,16 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A progress is how far a partition had come, and since when.
+// A progress is a partition's position and the time when it last advanced.
 type progress struct {
 	position int64
 	at       time.Time
 }
 
-// follow notes which partitions have moved on since metrics were read before. One with nothing left to process counts as such: otherwise
-// the first record after a quiet night would look as if it had waited since the evening. A clock read for every record would be exact,
-// and cost more than many a handler.
+// follow records which partitions have advanced since the last scrape. A
+// caught-up partition counts as advancing, or its first record after an idle
+// period would look stalled. Reading the clock per record would be exact but
+// too slow.
 func follow(before map[strategy.TopicPartition]progress, s *consumer.Stats, now time.Time) map[strategy.TopicPartition]progress {
 	after := make(map[strategy.TopicPartition]progress, len(s.Partitions))
 	for i := range s.Partitions {

@@ -17,7 +17,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// TestReader has a reader without a group show how it does, until its partitions are read to their ends.
+// TestReader checks the metrics of a reader without a group.
 func TestReader(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}}, embedded.Topic{Name: "prices", Partitions: 1})
 	m := metrics.New(metrics.Config{Group: "replay"})
@@ -89,7 +89,7 @@ func TestReader(t *testing.T) {
 	}
 }
 
-// TestReaderOfAnotherGroup has a reader that commits be watched under its group's name only.
+// A reader that commits needs a collector with the same group name.
 func TestReaderOfAnotherGroup(t *testing.T) {
 	r, err := consumer.NewReader(consumer.ReaderConfig{
 		Brokers: []string{"127.0.0.1:1"}, Group: "g",

@@ -21,11 +21,11 @@ import (
 // streamFD is where a sentinel has its end of the stream.
 const streamFD = 3
 
-// child is all that a process does which is a sentinel. It returns the exit code.
+// child is the sentinel's main function. It returns the exit code.
 func child() int {
 	signal.Ignore(syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2)
 	closeInherited()
-	conn, err := net.FileConn(os.NewFile(streamFD, "stream")) // which has a number of its own; the file's goes with the process
+	conn, err := net.FileConn(os.NewFile(streamFD, "stream")) // duplicates the descriptor
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "%s: internal flag; the sentinel process must be started by the program itself\n",
 			marker)
@@ -38,15 +38,15 @@ func child() int {
 		_ = unix.Dup2(int(null.Fd()), unix.Stderr)
 		_ = null.Close()
 	}
-	debug.FreeOSMemory() // what the program's packages needed to begin
+	debug.FreeOSMemory() // release memory used by package initializers
 	if out := sentinelproto.Keep(context.Background(), conn); out.Err != nil {
 		return 1 // there is nobody to tell
 	}
 	return 0
 }
 
-// closeInherited closes files that the member's process has inherited or opened for its children, and that nothing closed when this program was
-// executed. Those of the runtime are marked.
+// closeInherited closes descriptors leaked by the parent. It keeps the
+// runtime's own, which are marked close-on-exec.
 func closeInherited() {
 	dir := "/dev/fd"
 	if _, err := os.Stat("/proc/self/fd"); err == nil {

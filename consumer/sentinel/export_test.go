@@ -4,7 +4,7 @@ package sentinel
 
 import "testing"
 
-// SetProgram has another program executed, until the function is called that it returns.
+// SetProgram overrides the sentinel's executable until restore is called.
 func SetProgram(t *testing.T, path string) (restore func()) {
 	own := self.Load()
 	self.Store(&path)

@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	tellTime  = 100 * time.Millisecond // that a member waits at most until it has told its sentinel something
-	readyTime = 15 * time.Second       // that a sentinel has to get ready
-	endTime   = 2 * time.Second        // that it has to end after a goodbye
-	tokenTime = time.Minute            // between two looks for another token
+	tellTime  = 100 * time.Millisecond // longest that a write to the sentinel blocks the member
+	readyTime = 15 * time.Second       // startup timeout
+	endTime   = 2 * time.Second        // exit timeout after Goodbye
+	tokenTime = time.Minute            // token refresh interval
 
-	// A sentinel that does not stay is started again after a pause, which grows from the first to the second.
+	// Bounds of the restart backoff.
 	leastPause, mostPause = 100 * time.Millisecond, 30 * time.Second
-	// steady is how long one has to stay for the pause to begin anew.
+	// steady is the uptime after which the backoff resets.
 	steady = time.Minute
 )
 
@@ -30,14 +30,14 @@ type guard struct {
 	hello  sentinelproto.Hello
 	report func(error)
 	begin  func() (*session, error)
-	tokens sarama.AccessTokenProvider // nil: there are none
+	tokens sarama.AccessTokenProvider // nil without OAuth
 	quit   chan struct{}
-	done   chan struct{} // closed when nothing runs any more but who asks for tokens
+	done   chan struct{} // closed when all goroutines except watchTokens have exited
 
 	mu      sync.Mutex
 	member  *sentinelproto.Member
 	token   *sentinelproto.Token
-	session *session // nil: there is none
+	session *session // nil while no sentinel runs
 	ended   bool
 	trouble bool
 	stuck   bool
@@ -58,7 +58,7 @@ func newGuard(m *consumer.Guarded, settings sentinelproto.Settings, begin func()
 	return g
 }
 
-// Tell makes it a [consumer.Guard].
+// Tell implements [consumer.Guard].
 func (g *guard) Tell(w consumer.Will) {
 	m := &sentinelproto.Member{ID: w.MemberID, Coordinator: w.Coordinator, Brokers: w.Brokers, Peers: w.Peers,
 		Key: w.PeerKey}
@@ -70,7 +70,7 @@ func (g *guard) Tell(w consumer.Will) {
 	}
 	g.mu.Unlock()
 	if s == nil {
-		return // the next sentinel is told
+		return // the next sentinel gets the update
 	}
 	heard := s.send(&sentinelproto.Message{Member: m}, timeout)
 	g.mu.Lock()
@@ -93,7 +93,7 @@ func (g *guard) unstick(s *session) {
 	}
 }
 
-// Goodbye makes it a [consumer.Guard].
+// Goodbye implements [consumer.Guard].
 func (g *guard) Goodbye() {
 	g.mu.Lock()
 	g.ended = true
@@ -102,7 +102,7 @@ func (g *guard) Goodbye() {
 	<-g.done
 }
 
-// open begins a session, in which the sentinel is told what there is to tell.
+// open starts a session and sends it the current state.
 func (g *guard) open() (*session, error) {
 	s, err := g.begin()
 	if err != nil {
@@ -121,7 +121,7 @@ func (g *guard) open() (*session, error) {
 	return s, nil
 }
 
-// keep sees to it that there is a sentinel, until Goodbye.
+// keep restarts the sentinel as needed, until Goodbye.
 func (g *guard) keep(s *session, err error) {
 	defer close(g.done)
 	for failures := 1; ; failures++ {
@@ -148,7 +148,8 @@ func (g *guard) keep(s *session, err error) {
 	}
 }
 
-// watch waits for a session's end, and returns why it ended, nil after a goodbye. Nothing of it is left then.
+// watch waits for a session to end and cleans it up. It returns nil after
+// Goodbye.
 func (g *guard) watch(s *session) error {
 	late := time.NewTimer(readyTime)
 	defer late.Stop()
@@ -179,7 +180,8 @@ func (g *guard) watch(s *session) error {
 	}
 }
 
-// tellTrouble reports, with g.mu held, that the member is not guarded, or with nil that it is again.
+// tellTrouble reports a sentinel failure, or a recovery if err is nil. The
+// caller holds g.mu.
 func (g *guard) tellTrouble(err error) {
 	if g.ended || err == nil && !g.trouble {
 		return
@@ -193,7 +195,7 @@ func (g *guard) watchTokens() {
 	tick := time.NewTicker(tokenTime)
 	defer tick.Stop()
 	for {
-		if t, err := g.tokens.Token(); err == nil && t != nil { // if not, the member has the same trouble, and tells of it
+		if t, err := g.tokens.Token(); err == nil && t != nil { // the member reports token errors itself
 			g.mu.Lock()
 			g.token = &sentinelproto.Token{Text: t.Token, Extensions: t.Extensions}
 			if g.session != nil && !g.ended {

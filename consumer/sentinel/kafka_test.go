@@ -17,7 +17,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A realGroup is one on real brokers. One of its members is in this process, has no sentinel and takes over.
+// A realGroup is a group on real brokers. One member runs in this process,
+// without a sentinel, and takes over the partitions of the others.
 type realGroup struct {
 	t        *testing.T
 	cluster  *kafkatest.Cluster
@@ -27,8 +28,8 @@ type realGroup struct {
 	here     *consumer.Consumer
 }
 
-// TestKafka has processes with sentinels die in groups on real brokers, one after the other: at its end each waits for its sentinels' ends. Sessions
-// are longer than anything is waited for, so whoever takes over before has the sentinel to thank.
+// TestKafka kills guarded processes on real brokers, one case at a time.
+// Sessions outlast every wait, so only the sentinel can cause a takeover.
 func TestKafka(t *testing.T) {
 	needProc(t)
 	cluster := kafkatest.Start(t, kafkatest.Config{Brokers: 3})
@@ -141,7 +142,8 @@ func (g *realGroup) static() {
 	spawn(g.t, "member", plan).says("assigned [{orders")
 }
 
-// stopped: a process that stands still for many heartbeats, and goes on before its session ends, stays the member that it was, and keeps its sentinel.
+// stopped: a process suspended for less than its session timeout keeps its
+// member id and its sentinel.
 func (g *realGroup) stopped() {
 	p := spawn(g.t, "member", g.plan())
 	g.owns(2)
@@ -177,7 +179,7 @@ func (g *realGroup) two() {
 	g.owns(4)
 }
 
-// late: a process that dies before its sentinel has begun to work is taken out all the same.
+// late: a member is removed even if it dies before its sentinel is ready.
 func (g *realGroup) late() {
 	plan := g.plan()
 	plan.Late = true
@@ -187,7 +189,8 @@ func (g *realGroup) late() {
 	g.owns(4)
 }
 
-// bereft: the coordinator that the sentinel was told of dies with the process. The sentinel finds its successor.
+// bereft: the coordinator dies with the process, so the sentinel must find the
+// new one.
 func (g *realGroup) bereft() {
 	p := spawn(g.t, "member", g.plan())
 	g.owns(2)

@@ -9,7 +9,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
-// roleVariable has the test binary play a program, in processes of its own that can be killed.
+// roleVariable selects the program that a child test binary acts as.
 const roleVariable = "SENTINEL_TEST_ROLE"
 
 func TestMain(m *testing.M) {

@@ -12,8 +12,8 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/sentinelproto"
 )
 
-// outer returns the descriptor of the socket by which the process that has started this one takes streams. It is left as it is, for
-// programs that this one starts.
+// outer returns the descriptor of the socket to assignctl run. It stays open,
+// so that child processes can use it too.
 func outer() (int, error) {
 	text := os.Getenv(Variable)
 	fd, err := strconv.Atoi(text)
@@ -35,8 +35,8 @@ func checkOuter() error {
 	return err
 }
 
-// askOuter sends one end of a new stream to the process that has started this one. The stream is this process's own, so that it ends with this
-// process, whatever else has the socket.
+// askOuter sends one end of a new stream to assignctl run. Unlike the inherited
+// socket, the stream is not shared, so it closes when this process dies.
 func askOuter() (*session, error) {
 	fd, err := outer()
 	if err != nil {
@@ -46,7 +46,7 @@ func askOuter() (*session, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrStart, err)
 	}
-	defer func() { _ = far.Close() }() // it is on its way
+	defer func() { _ = far.Close() }() // the receiver gets a copy
 	if err := sentinelproto.Give(fd, far); err != nil {
 		_ = conn.Close()
 		return nil, fmt.Errorf("%w: sending the socket to assignctl run failed: %w", ErrStart, err)

@@ -30,27 +30,28 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// planVariable has what a process is to do.
+// planVariable passes a plan to a child process.
 const planVariable = "SENTINEL_TEST_PLAN"
 
-// A plan is what a process of the test binary is to do.
+// A plan configures a child process.
 type plan struct {
 	Brokers  []string
 	Group    string
 	Instance string
 	Protocol consumer.GroupProtocol
 	Members  int  // how many consumers; 0 is 1
-	Execs    bool // become another program once they own something
-	Forks    bool // start a program that goes on when this one has died
+	Execs    bool // exec another program once assigned
+	Forks    bool // start a child that outlives this process
 	Nudge    bool
-	Late     bool          // have no sentinel until they own something, and die before it can have begun to work
-	Session  time.Duration // of a member that dies at once; 0: as long as anything is waited for
-	Stays    bool          // do not look at the standard input
-	Command  []string      // of assignctl run; and the role that it plays if it is this binary
+	Late     bool          // start the sentinel once assigned, and die immediately
+	Session  time.Duration // session timeout for die; 0 means the test's timeout
+	Stays    bool          // ignore EOF on standard input
+	Command  []string      // command for assignctl run; Role applies if it is this binary
 	Role     string
 }
 
-// long is a session that no test outlasts: whoever takes over before has the sentinel to thank.
+// long is a session timeout that outlasts any test, so only the sentinel can
+// cause a takeover.
 const long = 5 * time.Minute
 
 // play is the process's main.
@@ -146,7 +147,7 @@ func (p *plan) run() error {
 	return nil
 }
 
-// A lateSentinel guards a member only when it is told to, which is the end of the process.
+// A lateSentinel delays guarding until strike is called.
 type lateSentinel struct {
 	sentinel.Sentinel
 
@@ -170,7 +171,8 @@ func (s *lateSentinel) Tell(w consumer.Will) {
 
 func (s *lateSentinel) Goodbye() {}
 
-// strike has the member guarded, and its process killed before the sentinel can have said anything.
+// strike starts the sentinel and kills this process before the sentinel is
+// ready.
 func (s *lateSentinel) strike() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -179,7 +181,7 @@ func (s *lateSentinel) strike() {
 	_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
 }
 
-// die has a member guarded, and its process killed before the sentinel can have said anything.
+// die guards a member and kills this process before the sentinel is ready.
 func (p *plan) die() {
 	reports := make(chan error, 8)
 	g := new(sentinel.Sentinel).Guard(consumer.Guarded{
@@ -193,7 +195,7 @@ func (p *plan) die() {
 	_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
 }
 
-// A process is one that plays a role, until the test ends.
+// A process is a child test binary that runs until the test ends.
 type process struct {
 	t     *testing.T
 	cmd   *exec.Cmd
@@ -205,7 +207,8 @@ type process struct {
 	stderr bytes.Buffer // to be read when it has ended
 }
 
-// spawn starts one. Command lines before the binary's own are run instead, with it as their last argument.
+// spawn starts a process. If before is set, it is a wrapper command that gets
+// the binary as its last argument.
 func spawn(t *testing.T, role string, p plan, before ...string) *process {
 	t.Helper()
 	binary := linkBinary(t)
@@ -275,7 +278,7 @@ func (s *process) said() []string {
 	return append([]string(nil), s.lines...)
 }
 
-// says waits for a line that begins so, and returns it.
+// says waits for a line with the prefix, and returns it.
 func (s *process) says(prefix string) (line string) {
 	s.t.Helper()
 	embeddedtest.Eventually(s.t, "the process says "+prefix, func() bool {
@@ -290,7 +293,7 @@ func (s *process) says(prefix string) (line string) {
 	return line
 }
 
-// kill kills the process, and waits until it is gone and nobody has its output any more.
+// kill kills the process, and waits for it to exit and for its output to close.
 func (s *process) kill() {
 	s.t.Helper()
 	s.signal(syscall.SIGKILL)
@@ -306,7 +309,7 @@ func (s *process) gone() {
 	}
 }
 
-// sentinels waits until a process has so many, and returns them.
+// sentinels waits until parent has n sentinels, and returns their PIDs.
 func sentinels(t *testing.T, parent, n int) (pids []int) {
 	t.Helper()
 	embeddedtest.Eventually(t, fmt.Sprintf("%d sentinels of %d", n, parent), func() bool {
@@ -345,7 +348,7 @@ func statOf(pid int) (parent int, state string) {
 	return parent, fields[0]
 }
 
-// awaitEnd waits until a process is no more. Where nobody collects orphans, a zombie counts as such.
+// awaitEnd waits until a process has exited. An unreaped zombie counts.
 func awaitEnd(t *testing.T, pid int) {
 	t.Helper()
 	embeddedtest.Eventually(t, fmt.Sprintf("the end of sentinel %d", pid), func() bool {

@@ -31,7 +31,8 @@ func (s *process) pid() int {
 	return pid
 }
 
-// Under assignctl run a member has no process for its sentinel, and is taken out all the same; its end is the command's.
+// Under assignctl run, a dead member is removed without a separate sentinel
+// process, and the command exits with it.
 func TestRunTakesOver(t *testing.T) {
 	t.Parallel()
 	needProc(t)
@@ -55,7 +56,8 @@ func TestRunTakesOver(t *testing.T) {
 	}
 }
 
-// Whoever is between has the socket, too, and is not taken for the member.
+// A wrapper shell also inherits the socket, but must not be mistaken for the
+// member.
 func TestRunWithAShellBetween(t *testing.T) {
 	t.Parallel()
 	needProc(t)
@@ -74,7 +76,7 @@ func TestRunWithAShellBetween(t *testing.T) {
 	p.gone()
 }
 
-// A member that is left behind alive is not taken out.
+// A member that outlives the command stays in its group.
 func TestRunLeavesLiveMembers(t *testing.T) {
 	t.Parallel()
 	needProc(t)
@@ -103,7 +105,7 @@ func TestRunLeavesLiveMembers(t *testing.T) {
 	}
 }
 
-// A goodbye, and the command's exit code.
+// TestRunGoodbye checks a clean shutdown and the command's exit code.
 func TestRunGoodbye(t *testing.T) {
 	t.Parallel()
 	needProc(t)
@@ -117,7 +119,7 @@ func TestRunGoodbye(t *testing.T) {
 	}
 }
 
-// A member whose assignctl run is killed goes on, and says so.
+// A member survives the death of assignctl run, and reports it.
 func TestRunIsKilled(t *testing.T) {
 	t.Parallel()
 	needProc(t)
@@ -136,7 +138,7 @@ func TestRunIsKilled(t *testing.T) {
 	killAll(member)
 }
 
-// Signals and exit codes.
+// assignctl run forwards signals and exit codes.
 func TestRunPassesOn(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
@@ -171,7 +173,8 @@ func TestRunPassesOn(t *testing.T) {
 	}
 }
 
-// As the first process of a container: its members are taken out, also those that die with it; orphans are collected.
+// As PID 1, assignctl run reaps orphans, and also removes the members that die
+// with the container.
 func TestRunAsInit(t *testing.T) {
 	t.Parallel()
 	needProc(t)

@@ -71,7 +71,7 @@ func (s *Sentinel) Check(conf *sarama.Config) error {
 // Guard starts a sentinel process for m. Under assignctl run, it registers m
 // with the parent process instead.
 func (s *Sentinel) Guard(m consumer.Guarded) consumer.Guard {
-	settings, _ := sentinelproto.SettingsOf(m.Sarama, s.Roots) // what cannot be told was refused
+	settings, _ := sentinelproto.SettingsOf(m.Sarama, s.Roots) // Check has rejected unsupported settings
 	begin := startChild
 	if os.Getenv(Variable) != "" {
 		begin = askOuter

@@ -35,7 +35,7 @@ func saramaConfig() *sarama.Config {
 	return c
 }
 
-// A group is one on an embedded cluster, which notes who leaves it.
+// A group runs on an embedded cluster and records joins and leaves.
 type group struct {
 	*embedded.Cluster
 	t *testing.T
@@ -75,7 +75,7 @@ func startGroup(t *testing.T) *group {
 
 func (g *group) plan() plan { return plan{Brokers: g.Addrs(), Group: "g"} }
 
-// taken returns whom sentinels have taken out of the group.
+// taken returns the members that sentinels have removed.
 func (g *group) taken() []string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -127,7 +127,7 @@ func TestTakeOver(t *testing.T) {
 	}
 }
 
-// A static member, too, is taken out where a sentinel is asked for.
+// A sentinel removes a static member too.
 func TestTakeOverStatic(t *testing.T) {
 	t.Parallel()
 	needProc(t)
@@ -141,7 +141,7 @@ func TestTakeOverStatic(t *testing.T) {
 	g.owns(here, 4)
 }
 
-// A member that closes says goodbye, also a static one, which stays in the group; nothing is left of its sentinel.
+// A clean shutdown stops the sentinel, and a static member stays in the group.
 func TestGoodbye(t *testing.T) {
 	t.Parallel()
 	needProc(t)
@@ -164,7 +164,7 @@ func TestGoodbye(t *testing.T) {
 	}
 }
 
-// A process that is stopped for longer than heartbeats are apart is alive.
+// A suspended process is not removed for missing heartbeats.
 func TestStoppedIsNotDead(t *testing.T) {
 	t.Parallel()
 	needProc(t)
@@ -182,7 +182,7 @@ func TestStoppedIsNotDead(t *testing.T) {
 	}
 }
 
-// A process that dies before its sentinel has begun to work is taken out all the same.
+// A member is removed even if it dies before its sentinel is ready.
 func TestDiesBeforeReady(t *testing.T) {
 	t.Parallel()
 	g := startGroup(t)
@@ -190,7 +190,8 @@ func TestDiesBeforeReady(t *testing.T) {
 	embeddedtest.Eventually(t, "the leaving", func() bool { return slices.Contains(g.taken(), "m-1") })
 }
 
-// One that dies when it was told its id, and before its join with it is answered, is taken out as well: the group would wait for it.
+// A member that dies during JoinGroup, after receiving its id, is removed too.
+// Otherwise the group would wait for it.
 func TestDiesWhileJoining(t *testing.T) {
 	t.Parallel()
 	needProc(t)
@@ -214,7 +215,7 @@ func TestDiesWhileJoining(t *testing.T) {
 	embeddedtest.Eventually(t, "the leaving", func() bool { return slices.Contains(g.taken(), member) })
 }
 
-// A program that becomes another one is not the member any more.
+// A member is removed when its process execs another program.
 func TestExec(t *testing.T) {
 	t.Parallel()
 	needProc(t)
@@ -227,7 +228,7 @@ func TestExec(t *testing.T) {
 	g.owns(here, 4)
 }
 
-// What the member has started and left behind does not pass for the member.
+// A surviving child process must not keep a dead member in the group.
 func TestChildLivesOn(t *testing.T) {
 	t.Parallel()
 	needProc(t)
@@ -267,7 +268,8 @@ func TestTwoConsumers(t *testing.T) {
 	embeddedtest.Eventually(t, "both are taken out", func() bool { return len(g.taken()) == 2 })
 }
 
-// What a sentinel has: one socket, next to nothing of an environment, a session of its own. It takes no polite signal.
+// A sentinel has one socket, a minimal environment and its own Unix session. It
+// ignores termination signals.
 func TestWhatASentinelHas(t *testing.T) {
 	t.Parallel()
 	needProc(t)
@@ -332,7 +334,8 @@ func files(proc string) (list []string) {
 	return list
 }
 
-// A sentinel that is killed is reported, and there is another one, which knows the member. None of them is a zombie.
+// A killed sentinel is reported, reaped and replaced by one that knows the
+// member.
 func TestSentinelKilled(t *testing.T) {
 	t.Parallel()
 	needProc(t)
@@ -359,7 +362,7 @@ func TestSentinelKilled(t *testing.T) {
 	g.owns(here, 4)
 }
 
-// A sentinel that is stopped holds nobody up. When it goes on it knows what was said meanwhile.
+// A suspended sentinel does not block the member.
 func TestSentinelStopped(t *testing.T) {
 	t.Parallel()
 	needProc(t)
@@ -369,7 +372,7 @@ func TestSentinelStopped(t *testing.T) {
 	pid := sentinels(t, p.cmd.Process.Pid, 1)[0]
 	_ = syscall.Kill(pid, syscall.SIGSTOP)
 	_ = p.stdin.Close()
-	p.says("closed") // its sentinel was ended for it
+	p.says("closed") // Close has killed the sentinel
 	p.gone()
 	awaitEnd(t, pid)
 	if left := g.taken(); len(left) > 0 {
@@ -377,7 +380,7 @@ func TestSentinelStopped(t *testing.T) {
 	}
 }
 
-// A coordinator that is away is tried again; one that does not know the member has done it already.
+// An unavailable coordinator is retried. An unknown member counts as removed.
 func TestCoordinatorAway(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
@@ -421,7 +424,8 @@ func TestCoordinatorAway(t *testing.T) {
 	}
 }
 
-// Where nobody answers, a sentinel gives up when the member's session is over anyway: it ends, which is waited for.
+// If no broker responds, a sentinel exits once the member's session has
+// expired.
 func TestGivesUp(t *testing.T) {
 	t.Parallel()
 	needProc(t)
@@ -429,7 +433,7 @@ func TestGivesUp(t *testing.T) {
 	spawn(t, "dies", plan{Brokers: nobody, Group: "g", Session: 500 * time.Millisecond}).gone()
 }
 
-// What is missing is found out before a consumer is made.
+// Setup errors are reported before the consumer is created.
 func TestCheck(t *testing.T) {
 	if out := output(t, "unhooked"); !strings.Contains(out, sentinel.ErrNotHooked.Error()) {
 		t.Errorf("without Main: %s", out)
@@ -468,7 +472,7 @@ func output(t *testing.T, role string, before ...string) string {
 	return strings.Join(p.said(), "\n")
 }
 
-// The argument alone makes no sentinel.
+// A sentinel started by hand, without a socket, refuses to run.
 func TestByHand(t *testing.T) {
 	t.Parallel()
 	binary := os.Args[0]
@@ -498,7 +502,7 @@ func TestStartFailureShowsStderr(t *testing.T) {
 	}
 }
 
-// A sentinel that cannot be started is reported, and started when it can be.
+// A failed start is reported and retried.
 func TestNotStartable(t *testing.T) {
 	works := sentinel.SetProgram(t, "/dev/null")
 	reports := make(chan error, 100)
@@ -521,7 +525,7 @@ func TestNotStartable(t *testing.T) {
 	}
 }
 
-// A sentinel that does not listen, though there is much to tell, is reported, and holds up who tells it only once.
+// A sentinel that stops reading is reported, and delays Tell only once.
 func TestStuck(t *testing.T) {
 	needProc(t)
 	reports := make(chan error, 100)

@@ -8,25 +8,26 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/sentinelproto"
 )
 
-// A session is a stream to one sentinel. What is to be said is written by a goroutine of its own, in order; of what is about the same only the
-// latest is. A sentinel takes the end of the stream for the member's death: so the stream is never closed before the sentinel has ended, or
-// has been told goodbye.
+// A session is the stream to one sentinel. A goroutine writes queued messages
+// in order, keeping only the latest of each kind. The sentinel treats EOF as
+// the member's death, so the stream must stay open until it exits or gets
+// Goodbye.
 type session struct {
 	conn  net.Conn
-	kill  func() error  // has a sentinel that is a child of this process end, and returns how; nil for another one's
-	ready chan error    // has the sentinel's answer
+	kill  func() error  // kills the sentinel and returns its exit error; nil under assignctl run
+	ready chan error    // receives the startup result
 	ended chan struct{} // closed when the sentinel has ended
 
 	mu      sync.Mutex
 	waiting []*sentinelproto.Message
-	written chan struct{} // closed when nothing waits any more, or the stream is broken
+	written chan struct{} // closed when the queue is flushed or the stream breaks
 	broken  bool
 	over    bool // nothing is to be written any more
 	wake    chan struct{}
 }
 
-// newSession returns a session whose sentinel has the other end of conn. The caller closes ended; if it is nil the stream's end is the
-// sentinel's.
+// newSession returns a session over conn. The caller closes ended when the
+// sentinel exits. If ended is nil, EOF on conn signals the exit.
 func newSession(conn net.Conn, ended chan struct{}, kill func() error) *session {
 	s := &session{conn: conn, kill: kill, ready: make(chan error, 1), ended: ended, wake: make(chan struct{}, 1), written: make(chan struct{})}
 	close(s.written)
@@ -38,14 +39,15 @@ func newSession(conn net.Conn, ended chan struct{}, kill func() error) *session 
 	go func() {
 		s.ready <- sentinelproto.ReadResponse(conn)
 		if byStream {
-			_, _ = conn.Read(make([]byte, 1)) // nothing more is said
+			_, _ = conn.Read(make([]byte, 1)) // blocks until EOF
 			close(s.ended)
 		}
 	}()
 	return s
 }
 
-// send has a message written, and reports whether it was within a time; 0 is not to wait, which is reported as if it was.
+// send queues a message, and reports whether it was written within wait. If
+// wait is 0, it returns true immediately.
 func (s *session) send(m *sentinelproto.Message, wait time.Duration) bool {
 	s.mu.Lock()
 	if s.broken || s.over {
@@ -94,7 +96,7 @@ func (s *session) flushed() bool {
 	return !s.broken
 }
 
-// write writes what waits.
+// write sends the queued messages.
 func (s *session) write() {
 	for range s.wake {
 		for {
@@ -133,7 +135,7 @@ func (s *session) closeWritten() {
 	}
 }
 
-// goodbye tells the sentinel that nothing is to be done, and waits for its end, but not for long.
+// goodbye dismisses the sentinel, and waits briefly for it to exit.
 func (s *session) goodbye() {
 	heard := s.send(&sentinelproto.Message{Goodbye: true}, endTime)
 	switch {
@@ -143,12 +145,13 @@ func (s *session) goodbye() {
 		case <-time.After(endTime):
 		}
 	case s.kill == nil:
-		return // it may be stopped, and is to find the goodbye when it goes on: the stream stays as it is
+		return // keep the stream open, so a suspended sentinel still gets Goodbye
 	}
 	_ = s.abandon()
 }
 
-// abandon ends the sentinel, if that is up to this process, and what belongs to the session. It returns how the sentinel ended.
+// abandon kills the sentinel if it is our child, and releases the session. It
+// returns the sentinel's exit error.
 func (s *session) abandon() (err error) {
 	if s.kill != nil {
 		err = s.kill()

@@ -20,10 +20,11 @@ import (
 
 const supported = true
 
-// passed are variables that resolving names and trusting authorities depend on. Nothing else of the environment is passed on.
+// passed lists the only variables that a sentinel inherits, for DNS and TLS.
 var passed = []string{"SSL_CERT_FILE", "SSL_CERT_DIR", "GODEBUG", "RES_OPTIONS", "LOCALDOMAIN"}
 
-// environment is a sentinel's: one thread that computes, and memory given back soon.
+// environment returns a sentinel's environment, tuned for low CPU and memory
+// use.
 func environment() []string {
 	env := []string{"GOMAXPROCS=1", "GOMEMLIMIT=32MiB", "GOGC=50"}
 	for _, name := range passed {
@@ -34,14 +35,15 @@ func environment() []string {
 	return env
 }
 
-// executable is the program's, as it was when Main was called.
+// executable identifies the program's file at the time of Main.
 var executable struct {
 	path string
 	info os.FileInfo
 	err  error
 }
 
-// self is what Linux knows a process's executable by, also when the file has been replaced since.
+// self is the /proc path of the executable, valid even after the file is
+// replaced.
 var self atomic.Pointer[string]
 
 func init() { self.Store(new("/proc/self/exe")) }
@@ -53,7 +55,8 @@ func remember() {
 	}
 }
 
-// program is what to execute. One that has been replaced may not be this program any more, and would not know what it is to be.
+// program returns the executable for a sentinel. It must not be a replaced
+// file, which might not call Main.
 func program() (string, error) {
 	if path := *self.Load(); runtime.GOOS == "linux" {
 		if _, err := os.Stat(path); err == nil {
@@ -71,8 +74,8 @@ func program() (string, error) {
 	return e.path, err
 }
 
-// startChild starts a sentinel. It has its end of the stream and nothing else of this process, and a session of its own, so that what a terminal
-// or a supervisor sends to this one does not reach it.
+// startChild starts a sentinel process. It gets its own Unix session, so that
+// signals from a terminal or supervisor do not reach it.
 func startChild() (*session, error) {
 	path, err := program()
 	if err != nil {
@@ -100,7 +103,7 @@ func startChild() (*session, error) {
 		close(ended)
 	}()
 	return newSession(conn, ended, func() error {
-		_ = cmd.Process.Kill() // one that has ended is not there to be killed
+		_ = cmd.Process.Kill() // it may have exited already
 		<-ended
 		if how == nil || errors.Is(how, exec.ErrWaitDelay) {
 			how = errors.New("exit status 0")
@@ -124,7 +127,7 @@ func (t *tail) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// pair returns the two ends of a stream. Neither is inherited by what this process starts, unless it says so.
+// pair returns both ends of a stream socket, marked close-on-exec.
 func pair() (net.Conn, *os.File, error) {
 	near, far, err := sentinelproto.Pair(unix.SOCK_STREAM)
 	if err != nil {

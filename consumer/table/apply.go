@@ -8,7 +8,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A step is what one record does.
+// A step is a decoded update or deletion.
 type step[K comparable, V any] struct {
 	key    K
 	value  V
@@ -16,7 +16,8 @@ type step[K comparable, V any] struct {
 	offset int64
 }
 
-// handle applies records to the table. They are decoded before, so that reads wait for no decoder.
+// handle decodes records before it locks the table, so decoders never block
+// reads.
 func (t *Table[K, V]) handle(_ context.Context, b *consumer.Batch) error {
 	steps := make([]step[K, V], 0, len(b.Messages))
 	for i := range b.Messages {
@@ -34,7 +35,7 @@ func (t *Table[K, V]) handle(_ context.Context, b *consumer.Batch) error {
 	return err
 }
 
-// decode makes a step of a record, and returns whether it is one.
+// decode converts a record to a step. wanted is false if it should be ignored.
 func (t *Table[K, V]) decode(m *consumer.Message) (s step[K, V], wanted bool, err error) {
 	s.offset, s.delete = m.Offset, m.Value == nil
 	part := "key"
@@ -70,7 +71,8 @@ func call[T any](decode func([]byte) (T, error), b []byte) (v T, err error) {
 	return decode(b)
 }
 
-// apply has the table take steps of one partition, up to one for which there is no room.
+// apply applies one partition's steps, stopping at one that would exceed
+// MaxKeys.
 func (t *Table[K, V]) apply(partition int32, steps []step[K, V], next int64) (changes []Change[K, V], err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -121,7 +121,7 @@ func (c *Config[K, V]) validate() error {
 	return errors.Join(errs...)
 }
 
-// reader says how the topic is read.
+// reader returns the configuration of the table's reader.
 func (c *Config[K, V]) reader(t *Table[K, V]) consumer.ReaderConfig {
 	return consumer.ReaderConfig{
 		Brokers: c.Brokers, Ranges: []consumer.Range{{Topic: c.Topic, Partitions: c.Partitions}}, WaitMissing: true,

@@ -18,7 +18,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
-// TestKafkaTable reads a compacted topic while it is written to and compacted: whatever was removed of it, each table has what was written last.
+// A table must have the latest values despite concurrent writes and compaction.
 func TestKafkaTable(t *testing.T) {
 	const keys = 20
 	k := kafkatest.Start(t, kafkatest.Config{Properties: map[string]string{"log.cleaner.backoff.ms": "200"}})

@@ -17,16 +17,16 @@ type Table[K comparable, V any] struct {
 	cfg    Config[K, V]
 	reader *consumer.Reader
 	ended  chan struct{} // closed when Run has returned
-	endErr error         // of Run, when ended is closed
+	endErr error         // Run's result, valid once ended is closed
 
 	mu     sync.RWMutex
 	values map[K]entry[V]
 	next   map[int32]int64
-	isDone bool          // the topic is read to the end that it had
-	done   chan struct{} // closed when it is
+	isDone bool          // the initial load is complete
+	done   chan struct{} // closed when isDone is set
 }
 
-// An entry is a key's value, and which partition it is of.
+// An entry is a value and its source partition.
 type entry[V any] struct {
 	value     V
 	partition int32
@@ -153,7 +153,7 @@ func (t *Table[K, V]) Snapshot() Snapshot[K, V] {
 // Progress returns the read progress of each partition.
 func (t *Table[K, V]) Progress() []consumer.Progress { return t.reader.Progress() }
 
-// caughtUp is told when a partition has been read to the end that it had.
+// caughtUp is called when a partition finishes its initial load.
 func (t *Table[K, V]) caughtUp(strategy.TopicPartition) {
 	if !t.reader.CaughtUp() {
 		return
@@ -166,8 +166,8 @@ func (t *Table[K, V]) caughtUp(strategy.TopicPartition) {
 	}
 }
 
-// deleted is told when what was read of a partition is not there any more. All others may have been read again before, and the topic have fewer
-// partitions now.
+// deleted removes the keys of a deleted partition. The topic may have been
+// recreated with fewer partitions, which may all have caught up already.
 func (t *Table[K, V]) deleted(at strategy.TopicPartition) {
 	var changes []Change[K, V]
 	t.mu.Lock()

@@ -145,7 +145,7 @@ func TestTable(t *testing.T) {
 	}
 }
 
-// Changes are told in the order of their records, when the table has them.
+// Changes are reported in offset order, after they are applied.
 func TestChanges(t *testing.T) {
 	s := open(t, 1)
 	cfg := s.config()
@@ -177,7 +177,7 @@ func TestChanges(t *testing.T) {
 	}
 }
 
-// What cannot be decoded ends Run, or is passed over, as is wanted.
+// An undecodable record stops Run or is skipped, as configured.
 func TestDecodeErrors(t *testing.T) {
 	s := open(t, 1)
 	s.write("apple=1", "apple=much", "pear=2")
@@ -213,7 +213,7 @@ func TestDecodeErrors(t *testing.T) {
 	}
 }
 
-// Memory is bounded by keeping less, or not at all.
+// TestBounds covers the ways to limit a table's size.
 func TestBounds(t *testing.T) {
 	s := open(t, 1)
 	s.write("apple=1", "pear=2", "apple=3", "pear", "plum=4", "fig=5")
@@ -241,7 +241,8 @@ func TestBounds(t *testing.T) {
 	wants(t, prices, map[string]int{"fig": 5})
 }
 
-// A table waits for its topic, has the partitions that are added, and begins again when the topic is made anew.
+// A table waits for its topic, reads added partitions, and reloads a recreated
+// topic.
 func TestTopicComesAndGoes(t *testing.T) {
 	t.Parallel()
 	s := open(t, 2)
@@ -299,7 +300,8 @@ func TestTopicComesAndGoes(t *testing.T) {
 	}
 }
 
-// A topic is made anew with fewer partitions, and of one that is not there any more a change is being told meanwhile: the table is ready after that.
+// A topic is recreated with fewer partitions during OnChange for a removed one.
+// The table must become ready afterwards.
 func TestShrinks(t *testing.T) {
 	t.Parallel()
 	s := open(t, 2)
@@ -346,7 +348,7 @@ func TestShrinks(t *testing.T) {
 	wait(t, prices)
 }
 
-// A snapshot has of each partition what is before one offset, and nothing behind it, while it is written to and read from.
+// A snapshot holds exactly the records before Next, despite concurrent updates.
 func TestSnapshotsAreConsistent(t *testing.T) {
 	t.Parallel()
 	const n = 300
@@ -396,7 +398,7 @@ func TestJSON(t *testing.T) {
 	}
 }
 
-// BenchmarkGet reads from tables, and says how much memory they take for each key, beside the key's own bytes; values have none.
+// BenchmarkGet measures reads, and the memory overhead per key.
 func BenchmarkGet(b *testing.B) {
 	for _, keys := range []int{100_000, 1_000_000} {
 		c := embeddedtest.Start(b, embedded.Options{}, embedded.Topic{Name: "prices", Partitions: 1, Records: []int{keys}})
@@ -429,7 +431,7 @@ func BenchmarkGet(b *testing.B) {
 	}
 }
 
-// heap returns how much of it is in use.
+// heap returns the heap bytes in use.
 func heap() int {
 	var m runtime.MemStats
 	runtime.GC()

@@ -28,7 +28,7 @@ func (t *Tracer) Observer(next consumer.Observer) consumer.Observer {
 	})
 }
 
-// commit records the span after the fact, with the times that the consumer took.
+// commit records a finished commit's span, using the event's timestamps.
 func (t *Tracer) commit(e *consumer.CommitReturned) {
 	name := "commit"
 	attrs := []attribute.KeyValue{

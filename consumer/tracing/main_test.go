@@ -109,7 +109,7 @@ func remote(n byte) trace.SpanContext {
 	return trace.NewSpanContext(trace.SpanContextConfig{TraceID: trace.TraceID{n}, SpanID: trace.SpanID{n}, TraceFlags: trace.FlagsSampled, Remote: true})
 }
 
-// ambient has a span that is around all of Run.
+// ambient returns a context with a span that encloses Run.
 func ambient() context.Context { return trace.ContextWithSpanContext(context.Background(), remote(99)) }
 
 func header(key, value string) sarama.RecordHeader {

@@ -114,7 +114,7 @@ func TestBatches(t *testing.T) {
 		linked := map[int64]trace.SpanID{}
 		for i, s := range r.await(len(sizes), "process orders") {
 			check(t, s, trace.SpanKindConsumer, noParent, fmt.Sprint("messaging.batch.message_count=", sizes[i]), "messaging.destination.partition.id=1")
-			for _, link := range s.Links[1:] { // behind the ambient span
+			for _, link := range s.Links[1:] { // the first link is the ambient span
 				linked[link.Attributes[0].Value.AsInt64()] = link.SpanContext.SpanID()
 			}
 		}

@@ -15,18 +15,18 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Pauses before a transaction is tried again, from the first to the longest.
+// Bounds of the backoff between transaction attempts.
 const (
 	leastWait = 20 * time.Millisecond
 	mostWait  = time.Second
 )
 
-// A result is what became of a transaction.
+// A result is a transaction's outcome.
 type result uint8
 
 const (
 	committed result = iota
-	refusedBy        // the group's coordinator: it was aborted, and the producer is well
+	refusedBy        // rejected by the group coordinator and aborted; the producer is usable
 	broken           // not committed, and the producer is of no further use
 	doubtful         // committed or not, and the producer is of no further use
 )
@@ -50,7 +50,8 @@ func (s *Session) commit(ctx context.Context) {
 		}
 		s.gathered.settled()
 		if s.producer == nil && s.gathered.failure() == nil {
-			// Now, as that aborts what the last one has left open, and readers wait behind. What fails is tried again with the next transaction.
+			// Reconnect now, to abort the open transaction that blocks readers.
+			// If this fails, the next transaction retries it.
 			_ = s.connect(ctx)
 		}
 	}
@@ -163,7 +164,8 @@ func (s *Session) pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// offsets is what parts commit: of each partition the one behind its last part, with a mark that tells whose it is.
+// offsets returns each partition's offset to commit. The mark in the metadata
+// identifies the transaction.
 func offsets(parts []*part, mark string) map[strategy.TopicPartition]callbacks.Offset {
 	next := map[strategy.TopicPartition]callbacks.Offset{}
 	for _, p := range parts {
@@ -172,8 +174,9 @@ func offsets(parts []*part, mark string) map[strategy.TopicPartition]callbacks.O
 	return next
 }
 
-// try makes one transaction of parts. Who commits is found out first: if the group has gone on since, that is refused in the end. The parts are
-// looked at once more then, as a partition may have gone and come back before that.
+// try runs one transaction. It reads the member's generation first, so that the
+// coordinator can reject a stale commit. It then rechecks the parts, because a
+// partition may have been revoked and reassigned before that read.
 func (s *Session) try(ctx context.Context, parts []*part, mark string) (result, error) {
 	list, group, err := s.consumer.TransactionOffsets(ctx, offsets(parts, mark))
 	if err != nil {
@@ -215,7 +218,7 @@ func (s *Session) try(ctx context.Context, parts []*part, mark string) (result, 
 	return refusedBy, err
 }
 
-// dropLost gives up the partitions that an error says are not the member's.
+// dropLost drops the partitions that err reports as not owned.
 func (s *Session) dropLost(err error) {
 	failed, ok := errors.AsType[*callbacks.CommitError](err)
 	if !ok {
@@ -230,10 +233,12 @@ func (s *Session) dropLost(err error) {
 	s.gathered.drop(gone)
 }
 
-// wasCommitted finds out about a transaction. The next producer with the same id has it ended first, either way; then the group's offsets
-// tell, by the mark that they have: the offset itself may have been committed before, if the application has gone back since. All of it was committed or
-// nothing, so that any partition that is still here will do. Where somebody else has committed since, without this member's knowledge, the answer is
-// no, and the next try is refused.
+// wasCommitted resolves a transaction with an unknown outcome. A new producer
+// with the same id forces it to end. The mark in the committed offsets then
+// shows the outcome; the offset alone does not, as the application may have
+// rewound. Transactions are atomic, so checking any owned partition is enough.
+// If another member has committed since, the result is false and the retry is
+// fenced.
 func (s *Session) wasCommitted(ctx context.Context, parts []*part, mark string) (bool, error) {
 	for attempt := 0; ; attempt++ {
 		if ctx.Err() != nil {

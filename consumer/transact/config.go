@@ -60,7 +60,7 @@ type Config struct {
 	Timeout time.Duration
 }
 
-// validate fills defaults in, and reports all that is wrong but what the consumer finds.
+// validate applies defaults and reports all errors that consumer.New does not.
 func (c *Config) validate() error {
 	var errs []error
 	if c.Prefix == "" {
@@ -108,7 +108,7 @@ func (c *Config) validate() error {
 	return errors.Join(errs...)
 }
 
-// revokeTimeout is what the consumer makes of RevokeTimeout and RebalanceTimeout.
+// revokeTimeout returns the consumer's effective RevokeTimeout.
 func (c *Config) revokeTimeout() time.Duration {
 	switch {
 	case c.Consumer.RevokeTimeout > 0:
@@ -119,7 +119,8 @@ func (c *Config) revokeTimeout() time.Duration {
 	return 30 * time.Second
 }
 
-// checkSarama refuses what a transaction cannot be had with, and has the consumer read what was committed.
+// checkSarama rejects settings that conflict with transactions, and sets
+// read_committed.
 func (c *Config) checkSarama() error {
 	conf, zero := sarama.NewConfig(), sarama.NewConfig()
 	if c.Consumer.Sarama != nil {
@@ -160,13 +161,13 @@ func (c *Config) checkSarama() error {
 	return errors.Join(errs...)
 }
 
-// clientID is how brokers know a session that says nothing else.
+// clientID is the default client id.
 const clientID = "assignkit"
 
-// mostRetries bounds Sarama's, all of which a producer that was cut off goes through before it gives up.
+// mostRetries caps Sarama's retries, because a disconnected producer uses them
+// all before it fails.
 const mostRetries = 100
 
-// producerConfig is what a producer is made with.
 func (c *Config) producerConfig(id string) *sarama.Config {
 	conf := *c.Consumer.Sarama
 	conf.Metadata.Full, conf.Metadata.AllowAutoTopicCreation = false, false

@@ -23,13 +23,13 @@ import (
 )
 
 const (
-	bulk   = 60_000 // records that are there at once, for how many there are in a second
-	single = 200    // records that come one by one, for how long one takes
+	bulk   = 60_000 // records for the throughput measurement
+	single = 200    // records for the latency measurement
 )
 
-// BenchmarkCost measures how many results there are in a second, and how long after its record a reader sees one, with transactions of several kinds
-// and with none; and what a producer for each partition would take. Each call measures once, whatever b.N is, so -benchtime 1x
-// is enough. docs/transactions.md has the results.
+// BenchmarkCost measures throughput and latency with and without transactions,
+// and the cost of one producer per partition. It ignores b.N, so use -benchtime
+// 1x. docs/transactions.md has the results.
 func BenchmarkCost(b *testing.B) {
 	c := kafkatest.Start(b, kafkatest.Config{Properties: brokerProperties})
 	client := c.Client()
@@ -41,7 +41,7 @@ func BenchmarkCost(b *testing.B) {
 		interval time.Duration
 	}{{"none", 0}, {"100ms", 100 * time.Millisecond}, {"at-once", -1}} {
 		b.Run("transactions="+kind.name, func(b *testing.B) {
-			to := fmt.Sprintf("out-%d-%d", i, read) // a new one, should it be run again
+			to := fmt.Sprintf("out-%d-%d", i, read) // unique across repeated runs
 			client.Create(b, to, outPartitions)
 			results := follow(b, c.Addrs(), to)
 			began := time.Now()
@@ -60,7 +60,7 @@ func BenchmarkCost(b *testing.B) {
 			read += single
 			stop()
 			slices.Sort(took)
-			b.ReportMetric(0, "ns/op") // says nothing here
+			b.ReportMetric(0, "ns/op") // not meaningful here
 			b.ReportMetric(rate, "records/s")
 			b.ReportMetric(float64(took[len(took)/2])/1e6, "ms-median")
 			b.ReportMetric(float64(took[len(took)*99/100])/1e6, "ms-99th")
@@ -69,7 +69,7 @@ func BenchmarkCost(b *testing.B) {
 	b.Run("producer", func(b *testing.B) { producers(b, c.Addrs()) })
 }
 
-// runKind has a member make a result of each record, as a transaction's part or without one.
+// runKind runs a member that copies records, with or without transactions.
 func runKind(b *testing.B, addrs []string, to string, interval time.Duration) (stop func()) {
 	result := func(m *consumer.Message) *sarama.ProducerMessage {
 		return &sarama.ProducerMessage{Topic: to, Key: sarama.ByteEncoder(m.Key), Value: sarama.ByteEncoder(m.Value)}
@@ -156,7 +156,7 @@ func follow(b *testing.B, addrs []string, topic string) <-chan time.Time {
 	results := make(chan time.Time, 2*bulk)
 	for n := range int32(outPartitions) {
 		p, err := c.ConsumePartition(topic, n, sarama.OffsetOldest)
-		for tries := 0; errors.Is(err, sarama.ErrNotLeaderForPartition) && tries < 100; tries++ { // of a topic that was just made
+		for tries := 0; errors.Is(err, sarama.ErrNotLeaderForPartition) && tries < 100; tries++ { // the topic is new
 			time.Sleep(20 * time.Millisecond)
 			p, err = c.ConsumePartition(topic, n, sarama.OffsetOldest)
 		}

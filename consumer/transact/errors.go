@@ -25,11 +25,11 @@ var (
 	// ErrEnded is returned by [Output.Produce] after the handler has returned.
 	ErrEnded = errors.New("transact: Produce called after the handler returned")
 
-	// errGone is the cause where a partition went while its handler worked.
+	// errGone means that a partition was lost while its handler ran.
 	errGone = errors.New("transact: the member no longer owns the partition")
 	// errUnknownOutcome ends Run, as writing again could duplicate results.
 	errUnknownOutcome = errors.New("transact: checking whether a transaction was committed failed")
-	// errOver ends what is under way when Run does.
+	// errOver cancels pending work when Run ends.
 	errOver = errors.New("transact: the session has ended")
 )
 
@@ -55,7 +55,7 @@ func (e *ProduceError) Error() string {
 // Unwrap returns the cause.
 func (e *ProduceError) Unwrap() error { return e.Err }
 
-// lasting are errors that writing again does not mend.
+// lasting lists the errors that a retry cannot fix.
 var lasting = []error{
 	sarama.ErrMessageSizeTooLarge, sarama.ErrMessageSetSizeTooLarge, sarama.ErrInvalidMessageSize, sarama.ErrInvalidTopic, sarama.ErrInvalidPartition, sarama.ErrInvalidTimestamp,
 	sarama.ErrInvalidRecord, sarama.ErrUnsupportedForMessageFormat, sarama.ErrUnsupportedVersion, sarama.ErrPolicyViolation, sarama.ErrOffsetMetadataTooLarge, sarama.ErrTopicAuthorizationFailed,
@@ -63,14 +63,13 @@ var lasting = []error{
 	ErrTransactionTimeout, ErrUnauthorized, ErrOldBrokers, errUnknownOutcome,
 }
 
-// isLasting reports that trying again is no use.
 func isLasting(err error) bool {
 	_, encoding := errors.AsType[sarama.PacketEncodingError](err)
 	_, configured := errors.AsType[sarama.ConfigurationError](err)
 	return isAny(err, lasting) || encoding || configured
 }
 
-// advise makes an error of the coordinator's one that says what to do.
+// advise converts a coordinator error to one that names the fix.
 func advise(err error) error {
 	switch {
 	case errors.Is(err, sarama.ErrInvalidTransactionTimeout):
@@ -81,7 +80,8 @@ func advise(err error) error {
 	return err
 }
 
-// refused are answers of the group's coordinator to a transaction's offsets. They come before the transaction is ended, so it was not committed.
+// refused lists the errors with which the group coordinator rejects a
+// transaction's offsets. They precede EndTxn, so nothing was committed.
 var refused = []error{sarama.ErrIllegalGeneration, sarama.ErrUnknownMemberId, sarama.ErrFencedInstancedId}
 
 // Other kinds of errors from brokers.

@@ -1,7 +1,8 @@
 package transact
 
-// Nameless has the session not say who commits, as if it were no member: nothing keeps a member out then that is none any more.
+// Nameless omits the member's identity from commits, which disables fencing.
 func (s *Session) Nameless() { s.nameless = true }
 
-// Midway has f called in each transaction, when results are written and not committed yet.
+// Midway sets a function that runs between each transaction's writes and its
+// commit.
 func (s *Session) Midway(f func()) { s.midway = f }

@@ -26,7 +26,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// answer has a cluster answer the next requests of a kind by itself, without doing what they ask for.
+// answer fakes the responses to the next requests with a key.
 func answer(c *embedded.Cluster, key kmsg.Key, times int, with func(kmsg.Request) kmsg.Response) *atomic.Int64 {
 	answered := new(atomic.Int64)
 	c.Fake().ControlKey(int16(key), func(r kmsg.Request) (kmsg.Response, error, bool) {
@@ -84,15 +84,16 @@ func initProducer(code *kerr.Error) func(kmsg.Request) kmsg.Response {
 	}
 }
 
-// A failure is a request that fails so many times.
+// A failure makes a request fail a number of times.
 type failure struct {
 	key   kmsg.Key
 	times int
 	with  func(kmsg.Request) kmsg.Response
 }
 
-// TestTriedAgain has what a transaction needs fail, in each place but one. Each result is seen once all the same.
-// It needs real time: Sarama holds a mutex through a transaction's back-offs.
+// TestTriedAgain fails each transaction request except Produce. Each result
+// must still appear once. It needs real time, as Sarama holds a mutex during
+// backoffs.
 func TestTriedAgain(t *testing.T) {
 	t.Parallel()
 	for name, f := range map[string]failure{
@@ -111,7 +112,8 @@ func TestTriedAgain(t *testing.T) {
 	}
 }
 
-// TestWriteFails has the records of a transaction not be written, where Sarama races with itself: see producer.write.
+// TestWriteFails fails Produce, which can race within Sarama; see
+// producer.write.
 func TestWriteFails(t *testing.T) {
 	embeddedtest.RunVirtual(t, "epoch", failure{kmsg.Produce, 1, produce(kerr.InvalidProducerEpoch)}.triedAgain)
 	embeddedtest.RunVirtual(t, "not written", failure{kmsg.Produce, 2, produce(kerr.UnknownServerError)}.triedAgain)
@@ -141,7 +143,7 @@ func (f failure) triedAgain(t *testing.T) {
 	}
 }
 
-// TestCommittedUnnoticed has a transaction committed whose commit is answered with an error: it is not made again.
+// A commit that succeeds but returns an error must not be repeated.
 func TestCommittedUnnoticed(t *testing.T) { embeddedtest.Virtual(t, testCommittedUnnoticed) }
 
 func testCommittedUnnoticed(t *testing.T) {
@@ -167,7 +169,7 @@ func testCommittedUnnoticed(t *testing.T) {
 	once(t, c.Addrs(), c.Config("reader"), map[int32]int{0: records})
 }
 
-// end does what a request asks for.
+// end executes an EndTxn request.
 func end(c *embedded.Cluster, r *kmsg.EndTxnRequest) error {
 	client, err := sarama.NewClient(c.Addrs(), c.Config("end"))
 	if err != nil {
@@ -185,8 +187,9 @@ func end(c *embedded.Cluster, r *kmsg.EndTxnRequest) error {
 	return resp.Err
 }
 
-// TestZombie has the group put a member out that does not hear of it, while its results wait. Others do its work; when it comes to commit, it
-// is refused. Where it is not asked who it is, it commits, and results are there twice: so it is that which keeps it out.
+// TestZombie silently removes a member that has buffered results. Its commit
+// must be rejected. As a control, a commit without the member's identity must
+// produce duplicates.
 func TestZombie(t *testing.T) {
 	for _, nameless := range []bool{false, true} {
 		embeddedtest.RunVirtual(t, fmt.Sprintf("nameless=%v", nameless), func(t *testing.T) { zombie(t, nameless) })
@@ -197,7 +200,7 @@ func zombie(t *testing.T, nameless bool) {
 	const records = 100
 	c := startCluster(t, 1, records)
 	var deaf atomic.Bool
-	var id sync.Map // of a
+	var id sync.Map // a's member id
 	c.Fake().ControlKey(int16(kmsg.Heartbeat), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
 		name := r.(*kmsg.HeartbeatRequest).MemberID
@@ -205,7 +208,7 @@ func zombie(t *testing.T, nameless bool) {
 			return nil, nil, false
 		}
 		id.Store("a", name)
-		return r.ResponseKind(), nil, deaf.Load() // all is well
+		return r.ResponseKind(), nil, deaf.Load() // fake a successful heartbeat
 	})
 	c.Fake().ControlKey(int16(kmsg.ConsumerGroupHeartbeat), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
@@ -258,7 +261,7 @@ func zombie(t *testing.T, nameless bool) {
 	}
 }
 
-// putOut has a group give a member up.
+// putOut removes a member from the group.
 func putOut(t *testing.T, c *embedded.Cluster, member string) {
 	t.Helper()
 	if embeddedtest.Protocol(t) != "" { // kfake's LeaveGroup knows only classic members
@@ -292,8 +295,8 @@ func putOut(t *testing.T, c *embedded.Cluster, member string) {
 	}
 }
 
-// TestGoesUncommitted has a partition go while nothing can be committed: the application is told that it is lost, and no result is seen.
-// It needs real time, as TestTriedAgain does.
+// A partition revoked while commits fail is reported as lost, and its results
+// stay invisible. The test needs real time, like TestTriedAgain.
 func TestGoesUncommitted(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, 100)
@@ -314,7 +317,7 @@ func TestGoesUncommitted(t *testing.T) {
 	}
 }
 
-// TestCannotBegin has brokers refuse from the start.
+// TestCannotBegin covers brokers that reject the first producer.
 func TestCannotBegin(t *testing.T) {
 	embeddedtest.RunVirtual(t, "unauthorised", func(t *testing.T) {
 		c := startCluster(t, 1, 1)
@@ -355,7 +358,7 @@ func TestCannotBegin(t *testing.T) {
 	})
 }
 
-// TestCannotWrite has records that are not even sent.
+// TestCannotWrite covers records that are rejected before they are sent.
 func TestCannotWrite(t *testing.T) {
 	c := startCluster(t, 1, 10)
 	for name, m := range map[string]*sarama.ProducerMessage{

@@ -12,24 +12,26 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A part is what a handler has made of one batch: it is committed as a whole.
+// A part is the output of one batch. It is committed atomically.
 type part struct {
 	at          strategy.TopicPartition
 	term        uint64
 	first, next int64 // offset of the first record, and the one to commit
-	records     int   // that were read
+	records     int   // input records
 	messages    []*sarama.ProducerMessage
 	bytes       int64
 }
 
-// A tenure is the time in which the member has a partition, once. What belongs to an earlier one of the same partition is not to be committed:
-// others may have had it in between.
+// A tenure is one period of owning a partition. Output from an earlier tenure
+// must not be committed, because another member may have owned the partition
+// since.
 type tenure struct {
 	term    uint64
-	dropped bool // something of it was: it could not be committed
+	dropped bool // some output could not be committed
 }
 
-// Gathered are the parts that wait for a transaction or are in one. It is safe for concurrent use.
+// gathered holds the buffered and in-flight parts. It is safe for concurrent
+// use.
 type gathered struct {
 	interval time.Duration
 	records  int
@@ -38,18 +40,18 @@ type gathered struct {
 	mu      sync.Mutex
 	changed chan struct{} // closed when anything changes, and replaced
 	began   bool          // Run was called
-	err     error         // why nothing is committed any more
-	terms   uint64        // given
+	err     error         // fatal error that ended committing
+	terms   uint64        // the last term issued
 	tenures map[strategy.TopicPartition]*tenure
 	waiting []*part
-	since   time.Time // when the first of waiting came
-	held    int       // records that were read, of waiting
+	since   time.Time // when the oldest waiting part was added
+	held    int       // input records in waiting
 	size    int64     // bytes of waiting
 	under   []*part   // in the transaction under way
-	cut     func()    // has nothing more of that transaction reach a broker; nil before its first try
+	cut     func()    // disconnects that transaction's producer; nil before its first attempt
 	moved   time.Time // when under was taken, or last became shorter by a commit
 	trouble error     // why the last attempt to commit under failed
-	hurry   int       // how many wait for parts to be committed
+	hurry   int       // number of callers waiting for a commit
 }
 
 func newGathered(cfg *Config) *gathered {
@@ -71,7 +73,9 @@ func (g *gathered) tell() {
 	g.changed = make(chan struct{})
 }
 
-// await waits, with g.mu held but for the waiting, until is returns true or ctx ends. Where is returns a time, it is asked again then.
+// await blocks until the condition holds or ctx ends. The condition may return
+// a delay after which to check again. The caller holds g.mu, which await
+// releases while it blocks.
 func (g *gathered) await(ctx context.Context, is func() (bool, time.Duration)) error {
 	for {
 		ok, again := is()
@@ -98,10 +102,10 @@ func (g *gathered) await(ctx context.Context, is func() (bool, time.Duration)) e
 	}
 }
 
-// full reports that a transaction has enough. It is called with g.mu held.
+// full reports whether the buffer has reached a limit. The caller holds g.mu.
 func (g *gathered) full() bool { return g.held >= g.records || g.size >= g.bytes }
 
-// admit waits until there is room for what a handler makes, and returns the term in which it does.
+// admit waits for buffer space, and returns the partition's current term.
 func (g *gathered) admit(ctx context.Context, at strategy.TopicPartition) (term uint64, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -118,7 +122,7 @@ func (g *gathered) admit(ctx context.Context, at strategy.TopicPartition) (term 
 	}
 }
 
-// add takes a part, unless its time is over.
+// add buffers a part, unless its tenure has ended.
 func (g *gathered) add(p *part) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -150,7 +154,8 @@ func (g *gathered) living(parts []*part) []*part {
 	return slices.DeleteFunc(slices.Clone(parts), func(p *part) bool { return !g.lives(p) })
 }
 
-// attempt reports that all parts may still be committed, and notes how to cut off the attempt to do so.
+// attempt reports whether all parts may still be committed, and registers cut
+// to interrupt their transaction.
 func (g *gathered) attempt(parts []*part, cut func()) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -158,7 +163,8 @@ func (g *gathered) attempt(parts []*part, cut func()) bool {
 	return !slices.ContainsFunc(parts, func(p *part) bool { return !g.lives(p) })
 }
 
-// next waits until a transaction is due and returns what is to be in it, nil if ctx ends before.
+// next waits until a transaction is due and returns its parts, or nil if ctx
+// ends.
 func (g *gathered) next(ctx context.Context) []*part {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -186,7 +192,7 @@ func (g *gathered) advance(rest []*part) {
 	g.tell()
 }
 
-// settled says that the transaction under way is done with.
+// settled marks the current transaction as finished.
 func (g *gathered) settled() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -235,7 +241,7 @@ func (g *gathered) flush(ctx context.Context, r callbacks.Reset) error {
 	})
 }
 
-// drop gives up what there is of partitions: they are somebody else's.
+// drop discards the output of partitions that the member no longer owns.
 func (g *gathered) drop(list []strategy.TopicPartition) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -247,11 +253,14 @@ func (g *gathered) drop(list []strategy.TopicPartition) {
 	g.tell()
 }
 
-// leave waits until all parts of partitions are committed, or ctx ends, and ends their terms. It returns those of which something was not. Unless
-// it is to wait for new transactions, only the one under way is waited for.
+// leave waits until the partitions' output is committed or ctx ends, and ends
+// their tenures. It returns the partitions with uncommitted output. Unless
+// begin is set, it waits only for the current transaction.
 //
-// A transaction that has not ended by then is cut off: either the group's coordinator has its offsets, for whose fate the next owner waits, or it is never
-// committed. For the next owner may be this member, in the very generation that the transaction names.
+// An unfinished transaction is then disconnected. Either the coordinator has
+// its offsets and the next owner waits for them, or it never commits. Fencing
+// is not enough, as this member may regain the partitions in the same
+// generation.
 func (g *gathered) leave(ctx context.Context, list []strategy.TopicPartitions, begin bool) (failed map[strategy.TopicPartition]bool, err error) {
 	going := map[strategy.TopicPartition]bool{}
 	for p := range callbacks.Each(list) {

@@ -9,7 +9,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestTerms has a partition go and come back: what is of its first time here is not committed in the second.
+// Output from before a revocation must not be committed after reassignment.
 func TestTerms(t *testing.T) {
 	g := newGathered(&Config{Interval: time.Hour, Records: 10, Bytes: 1 << 20})
 	at := strategy.TopicPartition{Topic: "t", Partition: 1}

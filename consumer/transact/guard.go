@@ -14,10 +14,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// settling is how long a partition that is lost keeps the callback waiting for the transaction that it is in, before that is cut off.
+// settling is how long OnLost waits for a running transaction before
+// disconnecting it.
 const settling = time.Second
 
-// A guard is the session's callbacks, around the application's.
+// A guard wraps the application's callbacks.
 type guard struct {
 	*Session
 	callbacks.Funcs // only for the application's OnPrepare
@@ -43,8 +44,9 @@ func (g guard) Assigned(ctx context.Context, a *callbacks.Assignment) error {
 	return g.user.Assigned(ctx, a)
 }
 
-// Revoked commits what there is, in three quarters of the time, and then lets the application know: that the partitions are revoked, or, where
-// something could not be committed, lost.
+// Revoked spends up to three quarters of its time on committing buffered
+// output. It then calls the application's OnRevoke, or OnLost where the commit
+// failed.
 func (g guard) Revoked(ctx context.Context, r *callbacks.Revocation) error {
 	bound, cancel := shutdown.Part(ctx, 0.75)
 	failed, err := g.gathered.leave(bound, r.Removed, true)
@@ -68,7 +70,7 @@ func (g guard) Revoked(ctx context.Context, r *callbacks.Revocation) error {
 	return errors.Join(errs...)
 }
 
-// Lost forgets what there is.
+// Lost discards the partitions' buffered output.
 func (g guard) Lost(ctx context.Context, l *callbacks.Loss) error {
 	closing := shutdown.Of(ctx).HasBegun()
 	bound, cancel := context.WithTimeout(ctx, assignment.DrainTimeout(ctx, settling))
@@ -95,7 +97,7 @@ func reportUncommitted(ctx context.Context, parts map[strategy.TopicPartition]bo
 	}
 }
 
-// parted sorts partitions by whether they are in a set.
+// parted splits partitions by whether they are in set.
 func parted(list []strategy.TopicPartitions, set map[strategy.TopicPartition]bool) (out, in []strategy.TopicPartitions) {
 	var outside, inside []strategy.TopicPartition
 	for p := range callbacks.Each(list) {

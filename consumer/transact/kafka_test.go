@@ -30,16 +30,16 @@ var (
 
 const inPartitions, outPartitions = 6, 3
 
-// session is how long the group waits for a member that says nothing.
+// session is the session timeout.
 const session = 3 * time.Second
 
-// brokerProperties have brokers wait less for those that died.
+// brokerProperties shorten the brokers' timeouts.
 var brokerProperties = map[string]string{
 	"group.min.session.timeout.ms":                                "1000",
 	"transaction.abort.timed.out.transaction.cleanup.interval.ms": "5000",
 }
 
-// realConfig is one for members on real brokers that are killed.
+// realConfig configures a member for fault tests on real brokers.
 func realConfig(addrs []string, group, client string) transact.Config {
 	conf := kafkatest.ClientConfig()
 	conf.ClientID = client
@@ -50,12 +50,12 @@ func realConfig(addrs []string, group, client string) transact.Config {
 			Brokers: addrs, Group: group, Topics: []string{in}, Sarama: conf,
 			SessionTimeout: session, RebalanceTimeout: 10 * time.Second, HeartbeatInterval: 500 * time.Millisecond, CloseTimeout: 20 * time.Second,
 		},
-		Prefix: group, Interval: 200 * time.Millisecond, Timeout: 10 * time.Second, // which is longer than processes are stopped
+		Prefix: group, Interval: 200 * time.Millisecond, Timeout: 10 * time.Second, // outlasts any suspension
 	}
 }
 
-// TestKafkaOnce has processes that read and write killed, stopped for longer than the group waits for them, and replaced, and brokers killed.
-// A reader sees each result once.
+// TestKafkaOnce kills, suspends and replaces workers, and kills brokers. A
+// reader must see each result once.
 func TestKafkaOnce(t *testing.T) {
 	seed := *onceSeed
 	if seed == 0 {
@@ -107,30 +107,30 @@ func TestKafkaOnce(t *testing.T) {
 	t.Logf("%d records; %d results were written, the others of them aborted; %v", total, aborted, x.counts)
 }
 
-// Chaos is what happens to processes and brokers.
+// chaos injects faults into workers and brokers.
 type chaos struct {
 	t        *testing.T
 	c        *kafkatest.Cluster
 	rand     *rand.Rand
 	workers  []*worker
 	protocol consumer.GroupProtocol // of new workers
-	dead     int                    // the broker that is, -1
+	dead     int                    // the killed broker, or -1
 	counts   map[string]int
 }
 
-// A deed is one thing that is done.
+// A deed is one kind of fault.
 type deed struct {
 	name string
 	do   func(x *chaos)
 }
 
-// moves are a quick choice of the deeds that move partitions.
+// moves is a quick subset of the faults that move partitions.
 var moves = []deed{
 	{"a worker is stopped in a transaction", (*chaos).stopInTransaction},
 	{"all workers are replaced", (*chaos).replaceWorkers},
 }
 
-// deeds are done once each, and then as often as there is time.
+// deeds lists all faults.
 var deeds = append([]deed{
 	{"a worker is killed", (*chaos).killWorker},
 	{"a worker is stopped", (*chaos).stopWorker},
@@ -138,7 +138,7 @@ var deeds = append([]deed{
 	{"brokers restart one after another", (*chaos).restartBrokers},
 }, moves...)
 
-// run does all of them, and some of them again until the time is over.
+// run injects each fault once, and then random ones until d has passed.
 func (x *chaos) run(deeds []deed, d time.Duration) {
 	order := x.rand.Perm(len(deeds))
 	for end := time.Now().Add(d); len(order) > 0 || time.Now().Before(end); {
@@ -159,7 +159,7 @@ func (x *chaos) start(i int) { x.workers[i] = startWorker(x.t, x.c.Addrs(), *onc
 
 func (x *chaos) pick() int { return x.rand.IntN(len(x.workers)) }
 
-// expire waits until the group has given up a process that stands still.
+// expire waits until a suspended worker's session has expired.
 func (x *chaos) expire() { time.Sleep(session + time.Duration(x.rand.IntN(1500))*time.Millisecond) }
 
 func (x *chaos) killWorker() {
@@ -190,7 +190,8 @@ func (x *chaos) replaceWorkers() {
 	}
 }
 
-// killBroker kills one of several brokers, which is away until something else is done to brokers. The only one comes back at once.
+// killBroker kills a broker until the next broker fault. A sole broker restarts
+// immediately.
 func (x *chaos) killBroker() {
 	if x.dead >= 0 {
 		x.rest()
@@ -211,7 +212,7 @@ func (x *chaos) restartBrokers() {
 	}
 }
 
-// rest has all brokers run.
+// rest restarts any killed broker.
 func (x *chaos) rest() {
 	if x.dead >= 0 {
 		x.c.Restart(x.dead)
@@ -219,13 +220,14 @@ func (x *chaos) rest() {
 	}
 }
 
-// A writer appends records all the time, some of them twice where a broker is killed.
+// A writer produces records continuously. A broker failure may duplicate some.
 type writer struct {
 	quit chan struct{}
 	done chan struct{}
 }
 
-// write appends records to partitions in turn until it is stopped, which it is not before there are that many.
+// write produces to each partition in turn, until it is stopped and has written
+// the minimum number of records.
 func write(t *testing.T, client *kafkatest.Client, least int) *writer {
 	w := &writer{quit: make(chan struct{}), done: make(chan struct{})}
 	go func() {

@@ -16,8 +16,9 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// TestLostInTransaction has a member give up its session while a transaction is open, and a coordinator that lets it back into the same
-// generation, whatever it says. So that would take the transaction's offsets, after the member has begun before them once more.
+// TestLostInTransaction loses a session during a transaction, and rejoins in
+// the same generation. The coordinator would still accept the old transaction,
+// although the member is processing its records again.
 func TestLostInTransaction(t *testing.T) { embeddedtest.Virtual(t, testLostInTransaction) }
 
 func testLostInTransaction(t *testing.T) {
@@ -51,7 +52,7 @@ func testLostInTransaction(t *testing.T) {
 	var midway atomic.Bool
 	released := make(chan struct{})
 	release := sync.OnceFunc(func() { close(released) })
-	defer release() // whatever fails, the session is to end
+	defer release() // lets the session stop if the test fails
 	a := startWith(t, cfg, func(ctx context.Context, b *consumer.Batch, o *transact.Output) error {
 		if b.Messages[0].Offset == 0 {
 			defer begun.Add(1)

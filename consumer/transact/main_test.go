@@ -25,10 +25,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// What tests read and write.
+// The input and output topics.
 const in, out = "in", "out"
 
-// config is one for tests: what is slow for good reason elsewhere is quick.
+// config returns a configuration with short intervals.
 func config(c *embedded.Cluster, client string) transact.Config {
 	return transact.Config{
 		Consumer: consumer.Config{
@@ -39,7 +39,7 @@ func config(c *embedded.Cluster, client string) transact.Config {
 	}
 }
 
-// produced is the result of a record, which says what it was made of.
+// produced returns an output record that names its input.
 func produced(m *consumer.Message) *sarama.ProducerMessage {
 	return &sarama.ProducerMessage{Topic: out, Key: sarama.ByteEncoder(m.Key), Value: sarama.StringEncoder(fmt.Sprintf("%s-%d@%d", m.Topic, m.Partition, m.Offset))}
 }
@@ -54,7 +54,6 @@ func copying(_ context.Context, b *consumer.Batch, o *transact.Output) error {
 	return nil
 }
 
-// A run is a session that runs.
 type run struct {
 	*transact.Session
 	t      *testing.T
@@ -72,7 +71,7 @@ func start(t *testing.T, cfg transact.Config, h transact.Handler) *run {
 	return startWith(t, cfg, h, func(*transact.Session) {})
 }
 
-// startWith has something done to it before.
+// startWith is like start, but first calls before.
 func startWith(t *testing.T, cfg transact.Config, h transact.Handler, before func(*transact.Session)) *run {
 	t.Helper()
 	r := &run{t: t, ended: make(chan struct{})}
@@ -115,7 +114,7 @@ func (r *run) noted() []string {
 	return slices.Clone(r.log)
 }
 
-// wait waits for the end and returns what Run does.
+// wait returns Run's result.
 func (r *run) wait() error {
 	r.t.Helper()
 	select {
@@ -127,7 +126,7 @@ func (r *run) wait() error {
 	}
 }
 
-// closes ends the session in good order.
+// closes shuts the session down cleanly.
 func (r *run) closes() {
 	r.t.Helper()
 	r.Stop()
@@ -136,7 +135,7 @@ func (r *run) closes() {
 	}
 }
 
-// committed returns how far the group is, of all partitions together.
+// committed returns the sum of the group's committed offsets.
 func committed(t *testing.T, c *embedded.Cluster, partitions int32) int64 {
 	t.Helper()
 	return sumCommitted(t, embeddedtest.Admin(t, c), partitions)
@@ -172,10 +171,10 @@ func waitCommitted(t *testing.T, c *embedded.Cluster, partitions int32, records 
 	})
 }
 
-// last begins what is written behind all results, so that a reader knows when it has read them.
+// last is the prefix of the end marker that follows all results.
 const last = "last "
 
-// read returns all results that a reader sees that is told to read at a level, which may be from several partitions.
+// read returns all results that are visible at an isolation level.
 func read(t *testing.T, addrs []string, conf *sarama.Config, level sarama.IsolationLevel) (values []string) {
 	t.Helper()
 	mark := last + rand.Text()
@@ -222,7 +221,8 @@ func read(t *testing.T, addrs []string, conf *sarama.Config, level sarama.Isolat
 	return values
 }
 
-// once checks that a reader sees the result of each record once: so many of each partition that is read.
+// once checks that each input has exactly one result. records counts the inputs
+// by partition.
 func once(t *testing.T, addrs []string, conf *sarama.Config, records map[int32]int) {
 	t.Helper()
 	got, want := map[string]int{}, 0
@@ -259,7 +259,8 @@ func startCluster(t *testing.T, partitions int32, records int) *embedded.Cluster
 
 var errOnPurpose = errors.New("on purpose")
 
-// asProcess does what a process does that a test has started, and ends it. In all others it returns.
+// asProcess runs a worker and exits if this is a child process. Otherwise it
+// returns.
 var asProcess = func() {}
 
 func TestMain(m *testing.M) {

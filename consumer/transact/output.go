@@ -14,7 +14,7 @@ import (
 type Output struct {
 	from  strategy.TopicPartition
 	first int64
-	most  int // bytes of a message
+	most  int // maximum message size in bytes
 
 	mu       sync.Mutex
 	messages []*sarama.ProducerMessage
@@ -24,7 +24,7 @@ type Output struct {
 
 var errNoMessage = errors.New("the message is nil")
 
-// encoded is a key or value, which cannot change or fail any more.
+// encoded encodes a key or value now, so that encoding cannot fail later.
 func encoded(e sarama.Encoder) (sarama.Encoder, error) {
 	if e == nil {
 		return nil, nil
@@ -70,7 +70,7 @@ func (o *Output) Produce(messages ...*sarama.ProducerMessage) error {
 	return nil
 }
 
-// check makes a message's copy that is ready to be sent, or says why it cannot be.
+// check validates a message and returns a copy that is ready to send.
 func (o *Output) check(m *sarama.ProducerMessage) (*sarama.ProducerMessage, error) {
 	if m.Topic == "" {
 		return nil, sarama.ErrInvalidTopic
@@ -89,7 +89,7 @@ func (o *Output) check(m *sarama.ProducerMessage) (*sarama.ProducerMessage, erro
 	return own, nil
 }
 
-// end takes no more, and returns what there is.
+// end closes the output and returns its messages and size.
 func (o *Output) end() ([]*sarama.ProducerMessage, int64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -13,7 +13,9 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
-// A producer is one of Sarama's with a client of its own, whose connections can be cut: Sarama knows no contexts. It is for one goroutine.
+// A producer wraps a Sarama producer and its own client. Sarama takes no
+// contexts, so cancelling closes the connections. It is not safe for concurrent
+// use.
 type producer struct {
 	sarama.AsyncProducer
 	gate   *conn.Gate
@@ -23,13 +25,14 @@ type producer struct {
 	written int64     // its bytes that brokers have acknowledged
 }
 
-// Waits of Sarama's between two tries: of what a transaction needs, from the first to the longest.
+// Bounds of Sarama's backoff for transaction requests.
 const (
 	leastPause = 5 * time.Millisecond
 	mostPause  = 200 * time.Millisecond
 )
 
-// open makes a producer. The coordinator has ended by then what was begun under the id before, and refuses what may still be under way of it.
+// open creates a producer. This fences earlier producers with the same id, and
+// ends their open transaction.
 func open(ctx context.Context, cfg *Config, id string) (*producer, error) {
 	conf := cfg.producerConfig(id)
 	p := &producer{gate: conn.NewGate(conn.DialerOf(conf))}
@@ -49,7 +52,8 @@ func open(ctx context.Context, cfg *Config, id string) (*producer, error) {
 	m, w, t := &conf.Metadata.Retry, &conf.Producer.Retry, &conf.Producer.Transaction.Retry
 	m.BackoffFunc = pausing(m.BackoffFunc, always(m.Backoff))
 	w.BackoffFunc = pausing(w.BackoffFunc, always(w.Backoff))
-	// The coordinator has to be asked again after nearly every transaction, as it is still writing that the one before has ended.
+	// Most transactions need a retry, as the coordinator is still completing
+	// the last one.
 	t.BackoffFunc = pausing(t.BackoffFunc, func(retries int) time.Duration { return min(leastPause<<min(max(retries, 0), 10), mostPause) })
 
 	defer context.AfterFunc(ctx, func() { p.gate.Shut(context.Cause(ctx)) })()
@@ -95,15 +99,15 @@ func knows(ctx context.Context, addrs []string, conf *sarama.Config) error {
 	return nil
 }
 
-// close cuts all connections and frees what belongs to the producer. A transaction that is open stays so until its time is over, or another producer begins
-// under its id.
+// close disconnects and releases the producer. An open transaction stays open
+// until it times out or a new producer takes over the id.
 func (p *producer) close() {
 	p.gate.Shut(errOver)
 	gone := make(chan struct{})
 	close(gone)
-	_, _ = conn.Within(gone, func() (none struct{}, err error) { // what Sarama holds back is left behind
+	_, _ = conn.Within(gone, func() (none struct{}, err error) { // do not wait if Sarama blocks
 		if p.AsyncProducer != nil {
-			_ = p.Close() // what was not written fails, which is known
+			_ = p.Close() // unsent messages are expected to fail
 		}
 		if p.client != nil {
 			_ = p.client.Close()

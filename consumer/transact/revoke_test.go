@@ -19,8 +19,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestRevokedInTransaction has another member want a partition while the transaction that has its results is open. If that ends in time it is
-// revoked with all committed; else it is lost, the other member makes its results, and the transaction commits what stays and nothing of it.
+// TestRevokedInTransaction moves a partition during a transaction. If the
+// transaction ends in time, all is committed. Otherwise the partition is lost,
+// its new owner repeats the work, and only the retained partition's output is
+// committed.
 func TestRevokedInTransaction(t *testing.T) {
 	for _, late := range []bool{false, true} {
 		embeddedtest.RunVirtual(t, fmt.Sprintf("late=%v", late), func(t *testing.T) {
@@ -44,7 +46,7 @@ func TestRevokedInTransaction(t *testing.T) {
 					<-release
 				})
 			})
-			defer func() { // whatever fails, the session is to end
+			defer func() { // lets the session stop if the test fails
 				select {
 				case <-release:
 				default:
@@ -56,7 +58,7 @@ func TestRevokedInTransaction(t *testing.T) {
 			b := start(t, config(c, "b"), copying)
 			if late {
 				embeddedtest.Eventually(t, "a has lost it", func() bool { return slices.Contains(a.noted(), "lost(failed) 1") })
-				waitCommitted(t, c, 2, records) // b's
+				waitCommitted(t, c, 2, records) // committed by b
 			} else {
 				embeddedtest.Eventually(t, "a partition is on its way to b", func() bool { return len(a.Consumer().Owned()) < 2 || revoking(a) })
 				if got := a.noted(); len(got) != 1 || len(b.noted()) > 0 {
@@ -77,11 +79,11 @@ func TestRevokedInTransaction(t *testing.T) {
 	}
 }
 
-// revoking reports that a member's callback works.
+// revoking reports whether the member is revoking partitions.
 func revoking(r *run) bool { return r.Consumer().Stats().State == "revoking" }
 
-// TestSeekBack has the application go back, and then a commit fail of which it is not known whether it took place: that more was committed once
-// does not say so.
+// After a backward seek, an older, higher offset must not be taken as proof
+// that a commit with an unknown outcome succeeded.
 func TestSeekBack(t *testing.T) { embeddedtest.Virtual(t, testSeekBack) }
 
 func testSeekBack(t *testing.T) {

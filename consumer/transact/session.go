@@ -32,15 +32,15 @@ type Session struct {
 	user       callbacks.Callbacks
 	log        *slog.Logger
 	retries    wait.LogLimit
-	id         string // transactional
+	id         string // transactional id
 	gathered   *gathered
-	producer   *producer // the committing goroutine's, nil while there is none
-	unfinished bool      // a transaction may be open; the committing goroutine's
-	unaborted  error     // why it may stay open after Run; the committing goroutine's
-	budget     budget    // the committing goroutine's
-	windows    windows   // the committing goroutine's
-	nameless   bool      // a test has the group's coordinator not told who commits
-	midway     func()    // a test's, called when results are written and not committed yet; may be nil
+	producer   *producer // nil while disconnected; owned by the commit goroutine
+	unfinished bool      // a transaction may be open; same owner
+	unaborted  error     // why the final abort failed; same owner
+	budget     budget    // same owner
+	windows    windows   // same owner
+	nameless   bool      // for tests: commit without the member's identity
+	midway     func()    // for tests: runs between writing and committing; may be nil
 
 	stopped context.Context // ends with Stop
 	stop    context.CancelFunc
@@ -112,12 +112,13 @@ func (s *Session) Run(ctx context.Context, h Handler) error {
 	var running sync.WaitGroup
 	running.Go(func() { s.commit(committing) })
 	err := s.consumer.RunBatches(ctx, s.batches(h))
-	end(errOver) // by now all partitions were given up, with all that was to be committed
+	end(errOver) // all partitions are released, so nothing is left to commit
 	running.Wait()
 	return errors.Join(s.gathered.failure(), err, s.unaborted)
 }
 
-// begin makes the first producer, so that a member that cannot write does not join. There is none if the session is to end before.
+// begin creates the first producer, so that a member that cannot write never
+// joins. It creates none if the session is stopped first.
 func (s *Session) begin(ctx context.Context) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -128,7 +129,7 @@ func (s *Session) begin(ctx context.Context) (err error) {
 	return err
 }
 
-// batches is what the consumer calls.
+// batches adapts h to the consumer.
 func (s *Session) batches(h Handler) consumer.BatchHandler {
 	return func(ctx context.Context, b *consumer.Batch) error {
 		at := b.At()

@@ -24,7 +24,7 @@ func testOnce(t *testing.T) {
 	var read atomic.Int64
 	slowly := func(ctx context.Context, b *consumer.Batch, o *transact.Output) error {
 		read.Add(int64(len(b.Messages)))
-		time.Sleep(time.Millisecond) // so that there is something left for who comes later
+		time.Sleep(time.Millisecond) // leave records for later members
 		return copying(ctx, b, o)
 	}
 	a := start(t, config(c, "a"), slowly)
@@ -43,7 +43,7 @@ func testOnce(t *testing.T) {
 	}
 }
 
-// TestHandlerFails has a handler produce and fail: nobody sees that, even one who looks at what was not committed.
+// A failed handler's output is invisible, even with read_uncommitted.
 func TestHandlerFails(t *testing.T) { embeddedtest.Virtual(t, testHandlerFails) }
 
 func testHandlerFails(t *testing.T) {
@@ -76,7 +76,7 @@ func testHandlerFails(t *testing.T) {
 	}
 }
 
-// TestNothingProduced has a handler that only looks: its offsets are committed all the same.
+// Offsets are committed even if the handler produces nothing.
 func TestNothingProduced(t *testing.T) { embeddedtest.Virtual(t, testNothingProduced) }
 
 func testNothingProduced(t *testing.T) {
@@ -86,7 +86,7 @@ func testNothingProduced(t *testing.T) {
 	a.closes()
 }
 
-// TestEndsBehindHandlers ends Run while results are gathered: they are committed first.
+// Shutdown commits buffered output.
 func TestEndsBehindHandlers(t *testing.T) { embeddedtest.Virtual(t, testEndsBehindHandlers) }
 
 func testEndsBehindHandlers(t *testing.T) {
@@ -116,7 +116,7 @@ func testEndsBehindHandlers(t *testing.T) {
 	}
 }
 
-// TestRoom has handlers wait while nothing can be committed, and go on then.
+// Handlers block while the buffer is full, and resume after a commit.
 func TestRoom(t *testing.T) { embeddedtest.Virtual(t, testRoom) }
 
 func testRoom(t *testing.T) {

@@ -24,7 +24,7 @@ import (
 
 const group = "once"
 
-// What workers are told by.
+// Environment variables for workers.
 const (
 	workerBrokers  = "ASSIGNKIT_TRANSACT_BROKERS"
 	workerName     = "ASSIGNKIT_TRANSACT_NAME"
@@ -40,14 +40,14 @@ type worker struct {
 	cmd  *exec.Cmd
 	in   io.Closer // the process ends when this is closed
 	done chan struct{}
-	log  strings.Builder // for who has seen done closed
+	log  strings.Builder // read only after done is closed
 	err  error
 }
 
-// started counts workers, whose names differ.
+// started counts workers, to give them unique names.
 var started atomic.Int64
 
-// startWorker starts one, and kills it when the test ends.
+// startWorker starts a worker, and kills it when the test ends.
 func startWorker(t *testing.T, addrs []string, nameless bool, protocol consumer.GroupProtocol) *worker {
 	t.Helper()
 	w := &worker{t: t, done: make(chan struct{})}
@@ -110,11 +110,11 @@ func (w *worker) awaitStop() {
 }
 
 func (w *worker) kill() {
-	_ = w.cmd.Process.Kill() // if it has just ended by itself, that is what is wanted
+	_ = w.cmd.Process.Kill() // it may have exited already
 	<-w.done
 }
 
-// stop has it end in good order.
+// stop shuts the worker down cleanly.
 func (w *worker) stop() {
 	w.t.Helper()
 	w.signal(syscall.SIGTERM)
@@ -135,7 +135,7 @@ func workerProcess() {
 	if brokers == "" {
 		return
 	}
-	go func() { // for who dies and cannot end this
+	go func() { // exit if the parent dies
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		os.Exit(1)
 	}()
@@ -161,8 +161,8 @@ func work(ctx context.Context, brokers []string) error {
 	defer context.AfterFunc(stopping, s.Stop)()
 	asked := make(chan os.Signal, 1)
 	signal.Notify(asked, syscall.SIGUSR1)
-	fmt.Print("!")    // signals may come
-	s.Midway(func() { // where nothing but the group's coordinator keeps out who comes back
+	fmt.Print("!")    // ready for signals
+	s.Midway(func() { // from here on, only the group coordinator can fence this worker
 		select {
 		case <-asked:
 			_ = syscall.Kill(os.Getpid(), syscall.SIGSTOP)

@@ -57,7 +57,7 @@ func (m *Collector) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
-// show collects what is known of one plugin at a time.
+// show collects one plugin's metrics.
 func (m *Collector) show(out chan<- prometheus.Metric, s *plugin.Stats, now time.Time) {
 	gauge := func(d *prometheus.Desc, value float64, by ...string) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, append([]string{s.Plugin}, by...)...)
@@ -82,7 +82,7 @@ func (m *Collector) show(out chan<- prometheus.Metric, s *plugin.Stats, now time
 		{"refused", s.Causes.Refused}, {"start", s.Causes.Start}, {"crash", s.Causes.Crash}, {"unresponsive", s.Causes.Unresponsive},
 		{"answer", s.Causes.Answer}, {"other", s.Causes.Other},
 	} {
-		counter(m.failures, f.n, f.cause) // each from the start, so that the first one is seen as an increase
+		counter(m.failures, f.n, f.cause) // export zeros too, so the first failure shows as an increase
 	}
 	if !s.LastFailureTime.IsZero() {
 		gauge(m.lastFailure, float64(s.LastFailureTime.UnixMilli())/1000)

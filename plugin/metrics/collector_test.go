@@ -18,7 +18,7 @@ import (
 	"github.com/assignkit/assignkit/plugin/metrics"
 )
 
-// TestShow has one plugin that was never asked, and one that has failed in all ways there are.
+// TestShow covers an unused plugin and one with every kind of failure.
 func TestShow(t *testing.T) {
 	now := time.Unix(1000, 0)
 	shown := metrics.Shown{Now: now, Stats: []plugin.Stats{
@@ -79,7 +79,7 @@ func read(t *testing.T, c prometheus.Collector) string {
 	return page.Body.String()
 }
 
-// TestUse has a plugin loaded and closed: its series are there in between.
+// A plugin's series exist only while it is loaded.
 func TestUse(t *testing.T) {
 	catalog, remove, err := openCatalog()
 	if err != nil {
@@ -106,7 +106,7 @@ func TestUse(t *testing.T) {
 	}
 }
 
-// TestDocs has docs/monitoring.md say of each metric that it is there, and of no other.
+// docs/monitoring.md must list exactly the exported metrics.
 func TestDocs(t *testing.T) {
 	text, err := os.ReadFile("../../docs/monitoring.md")
 	if err != nil {

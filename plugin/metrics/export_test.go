@@ -8,16 +8,14 @@ import (
 	"github.com/assignkit/assignkit/plugin"
 )
 
-// Shown shows plugins as they are said to do at a time.
+// Shown is a collector with fixed statistics and a fixed time.
 type Shown struct {
 	Stats []plugin.Stats
 	Now   time.Time
 }
 
-// Describe is that of a Collector.
 func (s Shown) Describe(out chan<- *prometheus.Desc) { New(nil).Describe(out) }
 
-// Collect is that of a Collector.
 func (s Shown) Collect(out chan<- prometheus.Metric) {
 	m := New(nil)
 	for i := range s.Stats {

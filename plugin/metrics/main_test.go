@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/strategies/sticky"
 )
 
-// TestMain plays a plugin: run under the name of one, the test binary is it.
+// TestMain acts as a plugin if the binary runs under a plugin's name.
 func TestMain(m *testing.M) {
 	if strings.HasPrefix(filepath.Base(os.Args[0]), "assignor-") {
 		plugin.Serve(sticky.Assignor{})

@@ -6,7 +6,8 @@ import (
 	pluginproto "github.com/assignkit/assignkit/plugin/proto"
 )
 
-// A response is read beside its request: partitions are numbered over all topics, and owners count from 1, as 0 is nobody.
+// Decoding a response needs its request. Partitions are indexed across all
+// topics, and owners count from 1 because 0 means unassigned.
 func ExampleAssignResponse() {
 	request := &pluginproto.AssignRequest{
 		Topics:          []string{"orders", "payments"},

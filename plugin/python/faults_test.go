@@ -53,7 +53,7 @@ func TestKilled(t *testing.T) {
 	}
 }
 
-// TestHangs stops the plugin, and has it compute for ever. Each call ends with its time, and the next is answered.
+// Calls to a suspended or looping plugin time out, and the next call succeeds.
 func TestHangs(t *testing.T) {
 	a, log := open(t, plugin.Config{CallTimeout: 10 * time.Second}, toFirst)
 	ask := func(todo string, limit time.Duration) error {
@@ -82,13 +82,13 @@ func TestHangs(t *testing.T) {
 	}
 }
 
-// gone says whether a process has ended. A zombie has, though nobody has asked yet how.
+// gone reports whether a process has exited, counting zombies.
 func gone(pid int) bool {
 	s := state(pid)
 	return s == "" || s == "Z"
 }
 
-// state is the letter by which Linux tells what a process does, "" if there is none.
+// state returns a process's state from /proc, or "" if it does not exist.
 func state(pid int) string {
 	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	_, rest, _ := strings.Cut(string(stat), ") ")
@@ -126,7 +126,7 @@ func TestHostKilled(t *testing.T) {
 	eventually(t, "the end of the plugin", func() bool { return gone(pid) })
 }
 
-// TestByHand starts a plugin as people do.
+// TestByHand starts a plugin without a host.
 func TestByHand(t *testing.T) {
 	pythontest.Use(t)
 	cmd := exec.CommandContext(t.Context(), pythontest.Write(t, "test", toFirst))
@@ -138,14 +138,15 @@ func TestByHand(t *testing.T) {
 	}
 }
 
-// TestTLS has the plugin let in only who has the host's key, and end with its standard input.
+// The plugin accepts only the host's key, and exits when its standard input
+// closes.
 func TestTLS(t *testing.T) {
 	pythontest.Use(t)
 	dir := t.TempDir()
 	ours, others := certificate(t), certificate(t)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	quiet := strings.Replace(toFirst, `print("printed before")`, "", 1) // what is printed then gets out, if it is not buffered
+	quiet := strings.Replace(toFirst, `print("printed before")`, "", 1) // this could precede the handshake
 	cmd := exec.CommandContext(ctx, pythontest.Write(t, "test", quiet))
 	cmd.Env = append(os.Environ(), "ASSIGNKIT_PLUGIN=b0a1d1c5f8714e0e9d2d5c3f6f0e4a77", "PLUGIN_UNIX_SOCKET_DIR="+dir,
 		"PLUGIN_CLIENT_CERT="+string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ours.Certificate[0]})))
@@ -188,7 +189,7 @@ func TestTLS(t *testing.T) {
 		client := tls.Client(conn, &tls.Config{Certificates: c.key, RootCAs: roots, ServerName: "localhost", NextProtos: []string{"h2"}})
 		_, err = io.WriteString(client, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00") // and no settings
 		if err == nil {
-			_, err = client.Read(make([]byte, 9)) // the server's settings, where it lets in
+			_, err = client.Read(make([]byte, 9)) // an accepted client receives the server's settings
 		}
 		if in := err == nil; in != c.in {
 			t.Errorf("with %s certificate: %v", c.what, err)
@@ -202,7 +203,8 @@ func TestTLS(t *testing.T) {
 	}
 }
 
-// handshake returns the first line, which has to be it, whatever the plugin has printed since it has imported assignkit_plugin.
+// handshake returns the first line of output, which must be the handshake even
+// if the plugin printed something after importing assignkit_plugin.
 func handshake(t *testing.T, r io.Reader) string {
 	t.Helper()
 	line, err := bufio.NewReader(r).ReadString('\n')
@@ -212,7 +214,7 @@ func handshake(t *testing.T, r io.Reader) string {
 	return strings.TrimSpace(line)
 }
 
-// certificate makes a key, and a certificate as hosts have it.
+// certificate creates a key and a certificate like the host's.
 func certificate(t *testing.T) tls.Certificate {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	pluginproto "github.com/assignkit/assignkit/plugin/proto"
 )
 
-// TestGenerated compares the protocol that Python's generated code has with that of Go's.
+// The generated Python and Go code must describe the same protocol.
 func TestGenerated(t *testing.T) {
 	pythontest.Use(t)
 	text := pythontest.Run(t, ".", "-c", "from assignkit_plugin import assignor_pb2 as pb; print(pb.DESCRIPTOR.serialized_pb.hex())")
@@ -37,7 +37,7 @@ func TestGenerated(t *testing.T) {
 	}
 }
 
-// clearJSONNames removes what follows from the names of fields, and not every generator writes.
+// clearJSONNames removes derived JSON names, which some generators omit.
 func clearJSONNames(messages []*descriptorpb.DescriptorProto) {
 	for _, m := range messages {
 		for _, f := range m.Field {

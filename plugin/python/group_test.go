@@ -14,7 +14,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestGroup has everything that a group says arrive in Python.
+// Every field of a group reaches Python.
 func TestGroup(t *testing.T) {
 	a, _ := open(t, plugin.Config{}, `
 import dataclasses, json
@@ -72,7 +72,7 @@ serve(assign, name="shows")
 	}
 }
 
-// TestKeepers compares whose each partition is with what the Go side says.
+// Python and Go must resolve ownership claims in the same way.
 func TestKeepers(t *testing.T) {
 	a, _ := open(t, plugin.Config{}, `
 from assignkit_plugin import Answer, serve
@@ -108,7 +108,7 @@ serve(assign, name="keeps")
 	}
 }
 
-// claims makes a group whose members claim what comes to their mind.
+// claims generates a group with random ownership claims.
 func claims(random *rand.Rand) *strategy.Group {
 	g := &strategy.Group{Name: "g", Generation: 9}
 	topics := []string{"t", "u", "gone"}

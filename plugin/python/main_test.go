@@ -21,10 +21,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// patience is how long something may take that takes milliseconds on a machine without other work.
+// patience is a generous timeout for busy machines.
 const patience = time.Minute
 
-// hostVariable has the path of a plugin that this test binary is to be a host of.
+// hostVariable names a plugin for the test binary to host.
 const hostVariable = "PYTHON_TEST_HOST_OF"
 
 func TestMain(m *testing.M) {
@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// host is what the test binary does as a host: it prints the number of its plugin's process, and waits to be killed.
+// host starts a plugin, prints its PID and waits to be killed.
 func host(path string) {
 	log := &logBuffer{}
 	_, err := plugin.Unlocked(context.Background(), plugin.Config{StartTimeout: patience, Logger: slog.New(slog.NewTextHandler(log, nil))}, path, pythontest.Environment)
@@ -68,7 +68,7 @@ func (l *logBuffer) String() string {
 
 var pidPattern = regexp.MustCompile(`msg="plugin started".* pid=(\d+)`)
 
-// pid is that of the plugin that was started last.
+// pid returns the PID of the most recently started plugin.
 func (l *logBuffer) pid(t *testing.T) int {
 	t.Helper()
 	all := pidPattern.FindAllStringSubmatch(l.String(), -1)
@@ -82,7 +82,7 @@ func (l *logBuffer) pid(t *testing.T) int {
 	return pid
 }
 
-// open starts a plugin that is a text, until the end of the test.
+// open runs Python source as a plugin until the test ends.
 func open(t *testing.T, cfg plugin.Config, main string) (*plugin.Assignor, *logBuffer) {
 	t.Helper()
 	pythontest.Use(t)

@@ -17,7 +17,7 @@ import (
 	"github.com/assignkit/assignkit/strategy/strategytest"
 )
 
-// TestDescribe has a function served, after prints that must not get into the handshake.
+// Output printed before serving must not corrupt the handshake.
 func TestDescribe(t *testing.T) {
 	a, log := open(t, plugin.Config{}, toFirst)
 	if a.Name() != "first" || a.Protocol() != strategy.ProtocolEager || a.Stats().Version != "1.2.3" {
@@ -28,7 +28,7 @@ func TestDescribe(t *testing.T) {
 	}
 }
 
-// TestContract holds a few lines of Python to the contract.
+// TestContract checks the assignor contract on a small Python plugin.
 func TestContract(t *testing.T) {
 	a, _ := open(t, plugin.Config{}, `
 from assignkit_plugin import serve
@@ -51,7 +51,7 @@ serve(RoundRobin)
 		func() strategy.Assignor { return pythontest.Shared{Assignor: a} })
 }
 
-// TestLogs has what a plugin says in the host's log, with its level.
+// A plugin's log records reach the host with their levels.
 func TestLogs(t *testing.T) {
 	a, log := open(t, plugin.Config{}, toFirst)
 	say := `logging.debug("one"); logging.info("two", extra={"tenants": 3}); logging.warning("three\nlines"); logging.critical("four"); print("five")`
@@ -74,7 +74,7 @@ func TestLogs(t *testing.T) {
 	}
 }
 
-// TestExceptions has exceptions as errors of calls, after which the process goes on.
+// An exception fails the call, but the process keeps running.
 func TestExceptions(t *testing.T) {
 	a, log := open(t, plugin.Config{}, toFirst)
 	for _, c := range []struct{ todo, want string }{
@@ -100,7 +100,7 @@ func TestExceptions(t *testing.T) {
 	})
 }
 
-// TestAnswers has plans that the protocol has no room for refused, with what is wrong.
+// Assignments that cannot be encoded are rejected with a reason.
 func TestAnswers(t *testing.T) {
 	a, _ := open(t, plugin.Config{}, `
 from assignkit_plugin import serve, Answer
@@ -144,7 +144,7 @@ serve(lambda group: eval(group.name), name="evaluates")
 	}
 }
 
-// TestUserData has the optional methods called, and what one sends arrive.
+// The optional methods are called, and user data is delivered.
 func TestUserData(t *testing.T) {
 	a, _ := open(t, plugin.Config{}, `
 from assignkit_plugin import Answer, serve
@@ -194,7 +194,7 @@ serve(Remembers())
 	}
 }
 
-// TestTooLarge has an answer that is larger than a message may be.
+// TestTooLarge returns a response above the message size limit.
 func TestTooLarge(t *testing.T) {
 	a, _ := open(t, plugin.Config{}, `
 from assignkit_plugin import Answer, serve

@@ -18,7 +18,8 @@ import (
 	"github.com/assignkit/assignkit/strategy/strategytest"
 )
 
-// TestTemplate makes a project of the template for plugins in Python and of what is embedded, with nothing else in reach, and builds it.
+// TestTemplate builds a Python project from only the template and embedded
+// files.
 func TestTemplate(t *testing.T) {
 	pythontest.Use(t)
 	project := t.TempDir()

@@ -8,7 +8,8 @@ import (
 	"testing/fstest"
 )
 
-// repository makes one whose assignctl imports the package sub of a module with the given files.
+// repository creates a repository whose assignctl imports package sub of a
+// module with the given files.
 func repository(t *testing.T, files map[string]string) string {
 	tree := fstest.MapFS{
 		"go.mod":                  {Data: []byte("module " + project + "\ngo 1.26\nrequire example.com/dep v1.2.3\nreplace example.com/dep => ./testdata/dep\n")},

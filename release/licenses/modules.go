@@ -13,14 +13,14 @@ import (
 
 const project = "github.com/assignkit/assignkit"
 
-// A module is one as the go command prints it.
+// A module is the go command's JSON description of a module.
 type module struct{ Path, Version, Dir string }
 
-// A dependency is a module of somebody else's.
+// A dependency is a third-party module.
 type dependency struct {
 	module
-	user string          // the first that was found
-	dirs map[string]bool // whose licence files apply: a package may have its own, and so may another version
+	user string          // the first importer found
+	dirs map[string]bool // folders whose licence files apply, across packages and versions
 }
 
 // dependencies are kept by module path.
@@ -39,7 +39,7 @@ func (deps dependencies) add(m module, dir, user string) {
 	}
 }
 
-// addLinked adds what assignctl is compiled from on any system that it is released for.
+// addLinked adds the modules linked into assignctl on any release platform.
 func (deps dependencies) addLinked(root string) error {
 	for _, system := range []string{"linux", "darwin", "windows"} {
 		packages, err := goJSON[struct {

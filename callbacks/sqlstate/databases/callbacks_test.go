@@ -14,8 +14,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestCallbacks takes a member's callbacks through every sequence of events that there may be, with state that is stored with each record, and with
-// state that is saved when partitions go.
+// TestCallbacks checks the callback rules, with state saved either per record
+// or on revocation.
 func TestCallbacks(t *testing.T) {
 	dir := t.TempDir()
 	var number atomic.Int64

@@ -16,7 +16,7 @@ func TestClaims(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		store := db.store(t, sqlstate.Config{})
 		var parts []strategy.TopicPartition
-		for n := range int32(450) { // more than one statement's
+		for n := range int32(450) { // needs several statements
 			parts = append(parts, orders(n))
 		}
 		a := assignment(parts...)
@@ -67,7 +67,7 @@ func TestStart(t *testing.T) {
 	}
 }
 
-// TestFirstClaim has offsets committed to Kafka before the store has any, and after.
+// TestFirstClaim commits offsets to Kafka before and after the first claim.
 func TestFirstClaim(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		m := db.store(t, sqlstate.Config{}).Member()
@@ -123,7 +123,7 @@ func TestGroups(t *testing.T) {
 	})
 }
 
-// TestDeleted has a topic deleted: its offset says nothing about the next one of that name.
+// A deleted topic's offset must not apply to a recreated topic.
 func TestDeleted(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		store := db.store(t, sqlstate.Config{})
@@ -146,7 +146,7 @@ func TestDeleted(t *testing.T) {
 		if c, _ := m.Claim(orders(0)); c.Epoch != 2 || string(c.State) != "kept" {
 			t.Errorf("the claim is %+v", c)
 		}
-		// Who has lost it to somebody else removes nothing.
+		// A fenced member must not remove the offset.
 		other := store.Member()
 		assign(t, other, orders(1))
 		if err := m.Lost(t.Context(), loss(callbacks.LossDeleted, orders(1))); err != nil {
@@ -158,7 +158,7 @@ func TestDeleted(t *testing.T) {
 	})
 }
 
-// TestDeadline has a claim wait for a transaction that does not end.
+// TestDeadline blocks a claim with a transaction that never ends.
 func TestDeadline(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		store := db.store(t, sqlstate.Config{})
@@ -223,7 +223,7 @@ func TestNoSchema(t *testing.T) {
 			t.Errorf("without tables: %v", err)
 		}
 		db.store(t, sqlstate.Config{})
-		assign(t, m, orders(0)) // it looks again
+		assign(t, m, orders(0)) // the schema is checked again
 	})
 }
 

@@ -75,7 +75,7 @@ func run(t *testing.T, db *database, cfg consumer.Config, h consumer.BatchHandle
 	}
 }
 
-// runUntil is run that returns the consumer's error.
+// runUntil is like run, but returns the consumer's error.
 func runUntil(t *testing.T, db *database, cfg consumer.Config, h consumer.BatchHandler, results int64) (err error) {
 	t.Helper()
 	c, err := consumer.New(cfg)
@@ -92,7 +92,7 @@ func runUntil(t *testing.T, db *database, cfg consumer.Config, h consumer.BatchH
 	return nil
 }
 
-// once fails if not every record has a result, or one has two.
+// once checks that every record has exactly one result.
 func (db *database) once(t *testing.T, records int64) {
 	t.Helper()
 	n, different := db.number(t, "SELECT count(*) FROM results"), db.number(t, "SELECT count(*) FROM (SELECT DISTINCT place, at FROM results) AS d")
@@ -111,7 +111,7 @@ func admin(t *testing.T, c *embedded.Cluster) sarama.ClusterAdmin {
 	return a
 }
 
-// committed is what a group has committed, -1 where it has not.
+// committed returns the group's committed offset, or -1.
 func committed(t *testing.T, a sarama.ClusterAdmin, topic string, partition int32) int64 {
 	t.Helper()
 	resp, err := a.ListConsumerGroupOffsets("test", map[string][]int32{topic: {partition}})
@@ -121,7 +121,7 @@ func committed(t *testing.T, a sarama.ClusterAdmin, topic string, partition int3
 	return resp.GetBlock(topic, partition).Offset
 }
 
-// TestGroupDeleted has the group deleted on the broker: it begins again at generation 1, which nobody compares.
+// A deleted group restarts at generation 1, which must not affect fencing.
 func TestGroupDeleted(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		db.results(t)
@@ -151,7 +151,7 @@ func TestGroupDeleted(t *testing.T) {
 	})
 }
 
-// TestDual has the store lead and Kafka follow, whatever becomes of commits.
+// The store's offsets win over Kafka's, even if commits to Kafka fail.
 func TestDual(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		db.results(t)
@@ -168,7 +168,7 @@ func TestDual(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		// Somebody takes the group back, and then no commit succeeds any more.
+		// Delete the group's offset, and make all later commits fail.
 		if err := a.DeleteConsumerGroupOffset("test", "orders", 0); err != nil {
 			t.Fatal(err)
 		}
@@ -237,7 +237,8 @@ func TestMixed(t *testing.T) {
 	}
 }
 
-// TestConsumerAway has the database away at assignment, while handlers work, and at revocation.
+// TestConsumerAway takes the database down during assignment, handling and
+// revocation.
 func TestConsumerAway(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		db.results(t)
@@ -278,8 +279,8 @@ func TestConsumerAway(t *testing.T) {
 	})
 }
 
-// TestStateAway has state saved when partitions go, and the database away just then: that is reported, nothing is stored, Kafka's offsets are left alone
-// as well, and the next member processes the records again.
+// If the database is down at revocation, saving fails with an error and Kafka's
+// offsets stay unchanged. The next member processes the records again.
 func TestStateAway(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		db.store(t, sqlstate.Config{})
@@ -335,7 +336,7 @@ func TestStateAway(t *testing.T) {
 	})
 }
 
-// TestSchemaComes has the tables be of an older version when a consumer begins, and missing, until somebody brings them up to date: it waits for that.
+// A consumer waits until missing or outdated tables have been migrated.
 func TestSchemaComes(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		db.results(t)

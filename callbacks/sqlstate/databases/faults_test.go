@@ -19,17 +19,17 @@ var (
 	errLost = errors.New("the answer to a commit is lost")
 )
 
-// A faulty database is away for a while, or its answers to commits do not arrive.
+// A faulty database simulates outages and lost commit responses.
 type faulty struct {
 	inner   driver.Driver
 	dsn     string
 	away    atomic.Bool
 	losing  atomic.Bool
 	failing atomic.Bool
-	refused atomic.Int64 // times that somebody has noticed that it is away
+	refused atomic.Int64 // calls rejected during an outage
 }
 
-// faulty opens a database once more, through faults.
+// faulty opens another connection pool, with fault injection.
 func (db *database) faulty(t *testing.T) (*sql.DB, *faulty) {
 	t.Helper()
 	f := &faulty{inner: db.Driver(), dsn: db.dsn}
@@ -56,7 +56,7 @@ func (f *faulty) check(err error) error {
 	return err
 }
 
-// A faultyConn is a connection of one. What it does not have of the inner one's methods, database/sql does without.
+// A faultyConn injects faults. It hides the driver's optional interfaces.
 type faultyConn struct {
 	driver.Conn
 	faults *faulty
@@ -95,7 +95,7 @@ func (tx *faultyTx) Commit() error {
 	return err
 }
 
-// TestLostAnswer has a commit take place and seem to have failed, and its batch tried again, as a consumer does.
+// TestLostAnswer retries a batch whose commit succeeded but reported an error.
 func TestLostAnswer(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		db.results(t)
@@ -140,7 +140,7 @@ func TestLostAnswer(t *testing.T) {
 	})
 }
 
-// TestLostAnswerOfUniqueResults has a commit take place and seem to have failed, where results made once more are refused.
+// Retrying after a lost commit response must not violate a unique constraint.
 func TestLostAnswerOfUniqueResults(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		db.exec(t, "CREATE TABLE results (place TEXT NOT NULL, at BIGINT NOT NULL, PRIMARY KEY (place, at))")
@@ -182,7 +182,7 @@ func TestLostAnswerOfUniqueResults(t *testing.T) {
 	})
 }
 
-// TestCommitFails has a commit not take place: the member knows no more than is stored, and makes the results when it is tried again.
+// A failed commit leaves the claim unchanged, and a retry writes the results.
 func TestCommitFails(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		db.results(t)
@@ -216,7 +216,8 @@ func TestCommitFails(t *testing.T) {
 	})
 }
 
-// TestTxStateIsRefused has all that a transaction did be undone if its records are stored already, whatever the caller does then.
+// TxState rolls back if the records are already stored, so the caller cannot
+// commit.
 func TestTxStateIsRefused(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		db.results(t)
@@ -256,7 +257,7 @@ func TestMemberOfTwoGroups(t *testing.T) {
 	})
 }
 
-// TestStateIsCopied has the application use the memory again that a state was in.
+// The application may reuse the buffer that held a state.
 func TestStateIsCopied(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		m := db.store(t, sqlstate.Config{}).Member()
@@ -284,7 +285,7 @@ func TestStateIsCopied(t *testing.T) {
 	})
 }
 
-// TestAway has the database away for each callback and handler.
+// TestAway runs each callback and handler during a database outage.
 func TestAway(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		db.results(t)

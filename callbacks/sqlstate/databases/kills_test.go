@@ -23,13 +23,13 @@ const (
 	session    = 1500 * time.Millisecond
 	partitions = 6
 	rounds     = 10
-	portions   = 20  // of a round
+	portions   = 20  // per round
 	portion    = 500 // records
 )
 
-// TestKills has three processes insert 100,000 records or a few more, of which one at a time is killed, stands still somewhere until its session is over, or stands still
-// with a batch that others process meanwhile. Every record has one result in the end, whatever the machine's speed. What is random is when processes
-// are struck, and which.
+// TestKills inserts at least 100,000 records from three processes. At random,
+// one is killed, suspended past its session timeout, or suspended in a batch
+// that others take over. Every record must end up with exactly one result.
 func TestKills(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		t.Parallel()
@@ -68,7 +68,7 @@ func TestKills(t *testing.T) {
 	})
 }
 
-// text is a column of bytes as text.
+// text returns SQL that converts a binary column to text.
 func (db *database) text(column string) string {
 	if db.dialect == sqlstate.PostgreSQL {
 		return "convert_from(" + column + ", 'UTF8')"
@@ -76,7 +76,7 @@ func (db *database) text(column string) string {
 	return "CAST(" + column + " AS TEXT)"
 }
 
-// kills is the test's side of the processes.
+// kills controls the worker processes.
 type kills struct {
 	*testing.T
 	db       *database
@@ -157,7 +157,7 @@ func (k *kills) processed() int64 {
 	return k.db.number(k.T, "SELECT coalesce(sum(next_offset), 0) FROM assignkit_offsets")
 }
 
-// settle waits until the partitions are with all of the workers, and nobody else.
+// settle waits until exactly the running workers own the partitions.
 func (k *kills) settle() {
 	k.Helper()
 	k.await("each worker has partitions", func() bool {
@@ -174,7 +174,7 @@ func (k *kills) settle() {
 	})
 }
 
-// produce makes so many portions of a round's records, each for the partition after the one before.
+// produce writes n portions of records, cycling through the partitions.
 func (k *kills) produce(n int) {
 	k.Helper()
 	for range n {
@@ -190,7 +190,7 @@ func (k *kills) pick() (int, *child) {
 	return i, k.running[i]
 }
 
-// moment waits for a random one of the processing.
+// moment sleeps for a short random time.
 func (k *kills) moment() {
 	time.Sleep(rand.N(40 * time.Millisecond))
 }
@@ -209,7 +209,7 @@ func (k *kills) kill() {
 	k.begin()
 }
 
-// stop has a worker stand still anywhere until it was put out of its group.
+// stop suspends a worker until the group removes it.
 func (k *kills) stop() {
 	k.Helper()
 	_, w := k.pick()
@@ -244,14 +244,15 @@ func (k *kills) expire(w *child) {
 	})
 }
 
-// standStill has a worker stand still with a batch, until its partition was claimed by another one: which leaves the batch alone, or has stored it. It
-// must be refused when it comes back.
+// standStill suspends a worker in a batch until another claims the partition.
+// The new owner stores the batch unless alone is set. Either way, the first
+// worker's write must be rejected.
 func (k *kills) standStill(alone bool) {
 	k.Helper()
 	_, w := k.pick()
 	k.signal(w, syscall.SIGUSR1)
 	line := ""
-	for n := 0; line == "" || n < portions; n++ { // a rebalance may still be under way, so that others have all there is
+	for n := 0; line == "" || n < portions; n++ { // during a rebalance, other workers may get all records
 		k.produce(1)
 		if line == "" {
 			select {
@@ -281,7 +282,7 @@ func (k *kills) standStill(alone bool) {
 	}
 }
 
-// hold has all workers but one leave a partition's batches alone.
+// hold stops all workers but one from processing a partition.
 func (k *kills) hold(but *child, partition int64) {
 	k.Helper()
 	for _, w := range k.running {
@@ -295,7 +296,7 @@ func (k *kills) hold(but *child, partition int64) {
 	}
 }
 
-// end has all workers leave in good order.
+// end shuts all workers down cleanly.
 func (k *kills) end() {
 	k.Helper()
 	for _, w := range k.running {

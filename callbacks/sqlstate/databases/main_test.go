@@ -48,7 +48,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// A database is one that a test has to itself.
+// A database is private to one test.
 type database struct {
 	dialect sqlstate.Dialect
 	driver  string
@@ -139,7 +139,7 @@ func (db *database) exec(t *testing.T, text string) {
 	}
 }
 
-// number asks for a number.
+// number runs a query that returns one integer.
 func (db *database) number(t *testing.T, text string) (n int64) {
 	t.Helper()
 	if err := db.QueryRowContext(t.Context(), text).Scan(&n); err != nil {
@@ -152,12 +152,12 @@ func orders(n int32) strategy.TopicPartition {
 	return strategy.TopicPartition{Topic: "orders", Partition: n}
 }
 
-// span is records of a partition of orders.
+// span returns an offset range of topic orders.
 func span(n int32, first, next int64) sqlstate.Span {
 	return sqlstate.Span{Partition: orders(n), First: first, Next: next}
 }
 
-// assignment adds partitions, in a group of a test.
+// assignment returns an Assignment that adds parts.
 func assignment(parts ...strategy.TopicPartition) *callbacks.Assignment {
 	list := strategy.ByTopic(parts)
 	return &callbacks.Assignment{

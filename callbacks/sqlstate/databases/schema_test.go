@@ -49,7 +49,7 @@ func TestSchema(t *testing.T) {
 	})
 }
 
-// TestGivenSchema has somebody else run the statements.
+// TestGivenSchema creates the tables as a migration tool would.
 func TestGivenSchema(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		store := storeOf(t, db.DB, db.dialect, sqlstate.Config{})

@@ -22,10 +22,10 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// worker is the variable that makes this program a member of a group, with what a task has.
+// worker is the variable that passes a task to a worker process.
 const worker = "ASSIGNKIT_SQLSTATE_WORKER"
 
-// A task is what a worker is told.
+// A task configures a worker.
 type task struct {
 	Name    string
 	Brokers []string
@@ -34,8 +34,9 @@ type task struct {
 	Dialect sqlstate.Dialect
 }
 
-// work is a worker's whole life. It ends in good order when it is told to by SIGTERM, and at once when its parent is gone. After SIGUSR1 it stands still
-// in its next batch. A line with a partition's number has it leave that one's batches alone, until there is a line with -1.
+// work is a worker's main function. SIGTERM stops it cleanly, and it exits if
+// its parent dies. SIGUSR1 suspends it in its next batch. A partition number on
+// standard input holds back that partition until -1 follows.
 func work() int {
 	h := &recorder{}
 	h.held.Store(-1)
@@ -67,7 +68,7 @@ func process(h *recorder) error {
 		return err
 	}
 	defer db.Close()
-	db.SetMaxOpenConns(1) // so that who stands still before its first statement keeps no lock, by its other partitions either
+	db.SetMaxOpenConns(1) // so a suspended worker holds no lock through its other partitions
 	store, err := sqlstate.New(db, sqlstate.Config{Dialect: t.Dialect})
 	if err != nil {
 		return err
@@ -118,7 +119,7 @@ func (r *recorder) handle(ctx context.Context, b *consumer.Batch) error {
 		}
 	}
 	pausing := r.pause.Swap(false)
-	if pausing { // it does not hear that the partition is lost, and goes on
+	if pausing { // ignore the loss of the partition
 		ctx = context.WithoutCancel(ctx)
 	}
 	err := r.count.Do(ctx, r.member, b, func(tx *sql.Tx, n *int64) error {
@@ -154,7 +155,8 @@ func (r *recorder) handle(ctx context.Context, b *consumer.Batch) error {
 	return err
 }
 
-// standStill stops this process until somebody has it continue. That it does stop may take a moment.
+// standStill suspends this process and waits for SIGCONT, as suspension is
+// asynchronous.
 func standStill() error {
 	continued := make(chan os.Signal, 1)
 	signal.Notify(continued, syscall.SIGCONT)

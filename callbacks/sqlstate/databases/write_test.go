@@ -13,7 +13,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// nothing is the work of a transaction that has only an offset.
+// nothing is an empty transaction body.
 func nothing(*sql.Tx) error { return nil }
 
 // keep makes text the state.
@@ -21,7 +21,7 @@ func keep(text string) func(*sql.Tx, []byte) ([]byte, error) {
 	return func(*sql.Tx, []byte) ([]byte, error) { return []byte(text), nil }
 }
 
-// TestFenced has an old owner, which knows nothing of the new one, come back with a transaction.
+// A former owner's transaction is rejected.
 func TestFenced(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		db.results(t)
@@ -78,7 +78,7 @@ func txState(t *testing.T, db *database, m *sqlstate.Member) error {
 	return m.TxState(t.Context(), tx, span(0, 0, 5), []byte("old"))
 }
 
-// TestClaimWaits has a partition claimed while its old owner's transaction is open: what that commits is known to the new one.
+// A claim waits for the old owner's open transaction, and sees its result.
 func TestClaimWaits(t *testing.T) {
 	for _, commits := range []bool{true, false} {
 		each(t, func(t *testing.T, db *database) {
@@ -116,7 +116,8 @@ func TestClaimWaits(t *testing.T) {
 	}
 }
 
-// awaitLock waits until a session waits for another one's lock. SQLite does not tell.
+// awaitLock waits until a session blocks on a lock. SQLite does not expose
+// that.
 func (db *database) awaitLock(t *testing.T) {
 	t.Helper()
 	if db.dialect == sqlstate.PostgreSQL {
@@ -126,7 +127,6 @@ func (db *database) awaitLock(t *testing.T) {
 	}
 }
 
-// await waits for what has to happen.
 func await(t *testing.T, condition func() bool) {
 	t.Helper()
 	for end := time.Now().Add(time.Minute); !condition(); time.Sleep(5 * time.Millisecond) {
@@ -136,7 +136,7 @@ func await(t *testing.T, condition func() bool) {
 	}
 }
 
-// TestIsolation has the old owner's transaction begin before the new owner's claim, and see the database as it was then.
+// TestIsolation takes the old owner's snapshot before the new owner's claim.
 func TestIsolation(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		db.results(t)
@@ -200,7 +200,7 @@ func TestDeadlock(t *testing.T) {
 	}
 }
 
-// TestOrder has several partitions in a transaction, in any order, and partly another's.
+// TestOrder stores unsorted partitions, some of which another member owns.
 func TestOrder(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		store := db.store(t, sqlstate.Config{})
@@ -224,7 +224,8 @@ func TestOrder(t *testing.T) {
 	})
 }
 
-// TestMany has more partitions in a transaction than one statement stores, and one of them refused.
+// TestMany stores enough partitions for several statements, and one is
+// rejected.
 func TestMany(t *testing.T) {
 	const many = 250
 	each(t, func(t *testing.T, db *database) {
@@ -235,7 +236,7 @@ func TestMany(t *testing.T) {
 			parts = append(parts, orders(n))
 		}
 		assign(t, m, parts...)
-		// all are records of each partition, but for one.
+		// all returns a span for each partition, replacing one with but.
 		all := func(first, next int64, but sqlstate.Span) (list []sqlstate.Records) {
 			for n := range int32(many) {
 				if n == but.Partition.Partition {
@@ -258,7 +259,7 @@ func TestMany(t *testing.T) {
 			t.Errorf("the offsets sum up to %d", n)
 		}
 		for _, at := range []int32{0, 120, 249} {
-			for _, next := range []int64{5, 9} { // what is stored of it is where the batch ends, or not
+			for _, next := range []int64{5, 9} { // the batch ends at or after the stored offset
 				stored := db.number(t, fmt.Sprintf("SELECT next_offset FROM assignkit_offsets WHERE kafka_partition = %d", at))
 				again := span(at, 4, max(next, stored))
 				tx := begin(t, db.DB, nil)
@@ -280,7 +281,8 @@ func TestMany(t *testing.T) {
 	})
 }
 
-// TestManyWait has several partitions stored while another transaction has one of them, which it gives to another member or leaves alone.
+// TestManyWait stores several partitions while another transaction locks one of
+// them, with or without changing its owner.
 func TestManyWait(t *testing.T) {
 	db := openPostgreSQL(t)
 	store := db.store(t, sqlstate.Config{})
@@ -318,7 +320,7 @@ func TestManyWait(t *testing.T) {
 	}
 }
 
-// TestStored has records come again.
+// TestStored redelivers records that are already stored.
 func TestStored(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		db.results(t)
@@ -408,7 +410,7 @@ func TestFails(t *testing.T) {
 	})
 }
 
-// TestIdleSession has the database end the transaction of a process that stands still.
+// TestIdleSession lets the database abort a stalled process's transaction.
 func TestIdleSession(t *testing.T) {
 	db := openPostgreSQL(t)
 	store := db.store(t, sqlstate.Config{})

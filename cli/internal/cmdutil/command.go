@@ -6,7 +6,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// UnknownCommand refuses the arguments of a command that only has commands of its own, as they were meant to be one.
+// UnknownCommand reports the arguments of a parent command as an unknown
+// subcommand.
 func UnknownCommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil

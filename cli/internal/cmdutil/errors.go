@@ -9,7 +9,7 @@ type UsageError struct{ Err error }
 
 func (e *UsageError) Error() string { return e.Err.Error() }
 
-// Unwrap returns what is wrong.
+// Unwrap returns the cause.
 func (e *UsageError) Unwrap() error { return e.Err }
 
 // Usage makes a [*UsageError] from a format.
@@ -17,7 +17,7 @@ func Usage(format string, args ...any) error {
 	return &UsageError{Err: fmt.Errorf(format, args...)}
 }
 
-// An AssertionError says that a command was asked to check something, did so, and found that it is not so.
+// An AssertionError reports that a check requested by the user failed.
 type AssertionError struct{ Text string }
 
 func (e *AssertionError) Error() string { return e.Text }

@@ -2,7 +2,7 @@ package cmdutil
 
 import "fmt"
 
-// An ExitError says that the program is to end with the exit code of another one, which has said itself what there was to say.
+// An ExitError passes on a child process's exit code, without a message.
 type ExitError struct{ Code int }
 
 func (e *ExitError) Error() string { return fmt.Sprintf("exit status %d", e.Code) }

@@ -50,7 +50,7 @@ type page struct {
 	links   []link
 }
 
-// A link leads to a file of the project, named from its top.
+// A link's file is relative to the repository root.
 type link struct{ file, anchor string }
 
 func readPages(t *testing.T) map[string]*page {

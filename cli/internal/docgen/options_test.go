@@ -16,7 +16,8 @@ import (
 // configuration matches the names of types that users fill in.
 var configuration = regexp.MustCompile(`(Config|Options|Assignor)$|^(Sentinel|Start)$`)
 
-// optionsPage lists the fields of all configuration structs, and behind each the structs and enumerations that it is made of.
+// optionsPage documents each configuration struct, followed by the types of its
+// fields.
 func optionsPage(t *testing.T) string {
 	var contents, sections strings.Builder
 	for _, p := range publicPackages(t) {

@@ -15,7 +15,8 @@ import (
 	"testing"
 )
 
-// TestPackages asks of each public package what pkg.go.dev shows first: an overview, and an example that go test runs and a user can copy.
+// Each public package needs an overview, and a runnable example that users can
+// copy.
 func TestPackages(t *testing.T) {
 	for _, p := range publicPackages(t) {
 		if !strings.HasPrefix(p.Doc, "Package "+p.Name+" ") {
@@ -82,7 +83,7 @@ func publicPackages(t *testing.T) (list []*doc.Package) {
 	return list
 }
 
-// files lists the project's files with an extension, by their paths from its top.
+// files lists the files with an extension, relative to the repository root.
 func files(t *testing.T, extension string) (list []string) {
 	must(t, fs.WalkDir(os.DirFS(top), ".", func(name string, d fs.DirEntry, err error) error {
 		switch {

@@ -11,7 +11,8 @@ import (
 // MaxLine is the longest line that is read, in bytes.
 const MaxLine = 256 << 20
 
-// A LongLineError says that a line was longer than is read. The lines after it can be read.
+// A LongLineError reports a line above the limit. Later lines can still be
+// read.
 type LongLineError struct{ Limit int }
 
 func (e *LongLineError) Error() string {
@@ -32,7 +33,7 @@ func NewLines(r io.Reader, limit int) *Lines {
 	return &Lines{in: bufio.NewReaderSize(r, 64<<10), limit: limit}
 }
 
-// Idle says whether the next line has to be waited for.
+// Idle reports whether reading the next line may block.
 func (l *Lines) Idle() bool { return l.in.Buffered() == 0 }
 
 // Next returns the next line that is not blank, without spaces around it; it is valid until the next call. The error is io.EOF at the
@@ -54,7 +55,7 @@ func (l *Lines) Next() ([]byte, error) {
 	}
 }
 
-// read reads one line into l.line. Of a line that is too long it reads the rest, and keeps nothing.
+// read reads one line into l.line. It discards a line that is too long.
 func (l *Lines) read() error {
 	long := false
 	for {
@@ -77,7 +78,7 @@ func (l *Lines) read() error {
 	}
 }
 
-// grow makes room for n bytes more, at most as much as the longest line takes.
+// grow makes room for n more bytes, up to the line limit.
 func (l *Lines) grow(n int) {
 	if need := len(l.line) + n; need > cap(l.line) {
 		line := make([]byte, len(l.line), max(need, min(2*cap(l.line), l.limit)))

@@ -31,7 +31,7 @@ type Source struct {
 	consumed atomic.Int64 // bytes of raw
 }
 
-// Open opens what name says. The caller closes it.
+// Open opens a file, or standard input for "-". The caller closes it.
 func Open(name string, stdin io.Reader) (*Source, error) {
 	if name == Stdin {
 		return &Source{Name: "standard input", Size: -1, raw: stdin}, nil
@@ -57,7 +57,7 @@ func Open(name string, stdin io.Reader) (*Source, error) {
 
 var errDirectory = errors.New("it is a directory")
 
-// unreadable says the same of a file, whichever call failed.
+// unreadable words a file error the same way for every system call.
 func unreadable(name string, err error) error {
 	var path *fs.PathError
 	if errors.As(err, &path) {
@@ -66,8 +66,9 @@ func unreadable(name string, err error) error {
 	return fmt.Errorf("cannot read %s: %w", name, err)
 }
 
-// Limit returns what reads the source up to so many bytes. A source that is larger is an error, at once where its size is known, not
-// a shorter text. Bytes are counted after decompression. Call it before Read.
+// Limit returns a reader that fails, rather than truncates, after most bytes.
+// If the size is known, Limit itself fails. Bytes are counted after
+// decompression. Call it before Read.
 func (s *Source) Limit(most int64) (io.Reader, error) {
 	tooLarge := fmt.Errorf("%s is larger than %d MiB", s.Name, most>>20)
 	if s.Size > most {
@@ -121,7 +122,8 @@ func CheckFiles(names []string) error {
 	return nil
 }
 
-// CheckOutputs refuses files to be written that would overwrite one that is read, or each other. Empty names are none.
+// CheckOutputs rejects output files that would overwrite an input or each
+// other. It ignores empty names.
 func CheckOutputs(read []string, written ...string) error {
 	for i, name := range written {
 		same := func(other string) bool { return other != "" && other != Stdin && sameFile(name, other) }

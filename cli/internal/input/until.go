@@ -5,8 +5,8 @@ import (
 	"io"
 )
 
-// Until returns what reads r until ctx ends: a Read that waits then, for somebody who types or for another program, returns the context's error. It
-// leaves the wait behind, as nothing can end that, and takes what it brings with it.
+// Until returns a reader whose Read fails as soon as ctx ends. A blocked read
+// of r cannot be cancelled, so it is abandoned and its data is lost.
 func Until(ctx context.Context, r io.Reader) io.Reader {
 	return &interruptible{ctx: ctx, in: r, result: make(chan read, 1)}
 }
@@ -14,7 +14,7 @@ func Until(ctx context.Context, r io.Reader) io.Reader {
 type interruptible struct {
 	ctx    context.Context //nolint:containedctx // io.Reader has no place for it
 	in     io.Reader
-	buf    []byte // read into by a wait, which nobody else touches meanwhile
+	buf    []byte // owned by the pending read
 	result chan read
 }
 

@@ -16,7 +16,7 @@ func TestUntilReadsAll(t *testing.T) {
 	}
 }
 
-// TestUntilEnds interrupts a read that waits; no later one waits again.
+// TestUntilEnds interrupts a blocked read. Later reads must fail immediately.
 func TestUntilEnds(t *testing.T) {
 	in, out := io.Pipe()
 	defer out.Close()

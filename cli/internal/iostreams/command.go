@@ -2,7 +2,8 @@ package iostreams
 
 import "strings"
 
-// Command is the command line as a shell takes it. Passwords are never part of one: they come from files and the environment.
+// Command returns the shell-quoted command line. It has no passwords, as those
+// come from files or the environment.
 func (s *Streams) Command() string {
 	words := []string{quote(s.Name)}
 	for _, arg := range s.Args {

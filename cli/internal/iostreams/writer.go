@@ -2,11 +2,12 @@ package iostreams
 
 import "io"
 
-// limit is how much a Writer keeps back before it writes.
+// limit is a Writer's buffer size.
 const limit = 64 << 10
 
-// A Writer is a buffer that never splits what one call of Write was given, so that a program that is interrupted leaves no half
-// answer behind. The first error stays: all later calls return it, and write nothing.
+// A Writer buffers output without splitting a Write, so an interrupt leaves no
+// partial result. After an error, all calls return that error and write
+// nothing.
 type Writer struct {
 	out io.Writer
 	buf []byte
@@ -21,7 +22,7 @@ type WriteError struct{ Err error }
 
 func (e *WriteError) Error() string { return "writing output: " + e.Err.Error() }
 
-// Unwrap returns what the stream said.
+// Unwrap returns the cause.
 func (e *WriteError) Unwrap() error { return e.Err }
 
 // Write takes all of p. Its errors are of type [*WriteError].
@@ -47,7 +48,7 @@ func (w *Writer) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Flush writes what is still kept back.
+// Flush writes the buffered output.
 func (w *Writer) Flush() error {
 	if w.err != nil || len(w.buf) == 0 {
 		return w.err

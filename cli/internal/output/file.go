@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 )
 
-// WriteFile has write fill a file, in one step: who reads it has it whole, as it was or as it is, also where the disk is full. What is there
-// and not a file, such as a folder or a device, is left alone. The error names the path, and is that of write or of the system.
+// WriteFile replaces a file atomically with the output of write. It refuses to
+// replace anything but a regular file. Errors include the path.
 func WriteFile(path string, write func(io.Writer) error) error {
 	f, target, mode, err := beside(path)
 	if err != nil {
@@ -29,7 +29,8 @@ func WriteFile(path string, write func(io.Writer) error) error {
 	return os.Rename(f.Name(), target)
 }
 
-// Writable fails as [WriteFile] would before it has anything written: for who has something to write long after.
+// Writable checks that [WriteFile] could write to path, so that a long command
+// can fail early.
 func Writable(path string) error {
 	f, _, _, err := beside(path)
 	if err != nil {
@@ -38,7 +39,8 @@ func Writable(path string) error {
 	return errors.Join(f.Close(), os.Remove(f.Name()))
 }
 
-// beside makes a file beside the one that it is to replace, which a link stands for, and says of what mode it is to be.
+// beside creates a temporary file next to path, following symlinks. It also
+// returns the file to replace and the mode to use.
 func beside(path string) (f *os.File, target string, mode fs.FileMode, err error) {
 	mode = 0o644
 	switch at, err := os.Stat(path); {
@@ -46,12 +48,12 @@ func beside(path string) (f *os.File, target string, mode fs.FileMode, err error
 		return nil, "", 0, fmt.Errorf("%s is not a file", path)
 	case err == nil:
 		mode = at.Mode().Perm()
-		if path, err = filepath.EvalSymlinks(path); err != nil { // a link stays one
+		if path, err = filepath.EvalSymlinks(path); err != nil { // preserve the symlink
 			return nil, "", 0, err
 		}
 	}
 	f, err = os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*")
-	if in, ok := errors.AsType[*fs.PathError](err); ok { // nobody knows the name that was tried
+	if in, ok := errors.AsType[*fs.PathError](err); ok { // hide the temporary name
 		err = fmt.Errorf("cannot write %s: %w", path, in.Err)
 	}
 	return f, path, mode, err

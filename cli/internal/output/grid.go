@@ -12,11 +12,11 @@ type Grid struct {
 	rows   []row
 }
 
-// A Column is one of a [Grid].
+// A Column describes one column of a [Grid].
 type Column struct {
 	Title string
-	Right bool   // numbers stand on the right
-	Fold  bool   // text that is too long for the line goes on below; for the last column only
+	Right bool   // right-align, for numbers
+	Fold  bool   // wrap long text; for the last column only
 	Group string // a title over this column and its neighbours of the same group
 }
 
@@ -32,7 +32,7 @@ type row struct {
 	cells   []Cell
 }
 
-// gap stands between two columns.
+// gap is the number of spaces between columns.
 const gap = 2
 
 // Row adds a row. Cells that are missing at its end are empty.
@@ -41,7 +41,8 @@ func (g *Grid) Row(cells ...Cell) { g.rows = append(g.rows, row{cells: cells}) }
 // Heading adds a text that belongs to no column.
 func (g *Grid) Heading(text string) { g.rows = append(g.rows, row{heading: text}) }
 
-// Width is the number of columns of a terminal that the grid wants, a column that folds counted with at most 24.
+// Width returns the grid's preferred width, counting at most 24 for a wrapping
+// column.
 func (g *Grid) Width() int {
 	widths := g.widths()
 	for i, c := range g.Columns {

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// CompareNames orders names as people count, member-2 before member-10.
+// CompareNames sorts names naturally, with member-2 before member-10.
 func CompareNames(a, b string) int {
 	whole := cmp.Compare(a, b)
 	for a != "" && b != "" {

@@ -102,7 +102,7 @@ func TestYAML(t *testing.T) {
 	}
 }
 
-// Names are as long as who sends them likes: time must not grow with the square of that.
+// Clients can send very long names, so shortening must not take quadratic time.
 func TestShortNamesLong(t *testing.T) {
 	long := strings.Repeat("é", 1<<14)
 	names := []string{long, long + "2", long + "a" + long, long + "b" + long}

@@ -21,7 +21,8 @@ func Print(w io.Writer, format Format, json []byte) error {
 	return err
 }
 
-// EncodeJSON returns a document on one line, which it ends. What is not for browsers keeps its <, > and &, as in expressions.
+// EncodeJSON returns doc as one line with a newline. It does not escape <, >
+// and &, which occur in expressions.
 func EncodeJSON(doc any) ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)

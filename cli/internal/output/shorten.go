@@ -11,8 +11,8 @@ import (
 // ellipsis stands for what a shortened name leaves out.
 const ellipsis = "…"
 
-// Names are names as they are to be shown: fit to print, and where they are too long, without their middle. A name looks the same
-// wherever it stands, and two names never look the same.
+// Names maps names to printable forms, eliding the middle of long ones. Each
+// name has one form, and different names stay distinct.
 type Names struct {
 	shown  map[string]string
 	within *strings.Replacer // nil if none is shortened
@@ -73,7 +73,7 @@ func (n *Names) Show(name string) string {
 	return Clean(name)
 }
 
-// Within shortens the names that stand in a text.
+// Within shortens the names that occur in text.
 func (n *Names) Within(text string) string {
 	if n.within != nil {
 		text = n.within.Replace(text)
@@ -81,7 +81,8 @@ func (n *Names) Within(text string) string {
 	return Clean(text)
 }
 
-// replacer puts what is shown in the place of names, of longer ones first, as a name may begin with another.
+// replacer substitutes longer names first, as one name may be a prefix of
+// another.
 func replacer(shown map[string]string) *strings.Replacer {
 	var long []string
 	for name, short := range shown {
@@ -97,7 +98,7 @@ func replacer(shown map[string]string) *strings.Replacer {
 	return strings.NewReplacer(pairs...)
 }
 
-// Fit takes from the end of a text what there is no room for.
+// Fit truncates text to a width.
 func Fit(text string, columns int) string {
 	if width(text) <= columns {
 		return text
@@ -115,7 +116,7 @@ func Fit(text string, columns int) string {
 	return text[:kept] + ellipsis
 }
 
-// Columns is how many a text takes.
+// Columns returns the display width of text.
 func Columns(text string) int { return width(text) }
 
 func longest(names []string) int {
@@ -126,7 +127,8 @@ func longest(names []string) int {
 	return most
 }
 
-// shorten takes the middle out of a name. More is left of its beginning, which tells what it is; the end tells it from its siblings.
+// shorten elides the middle of a name. It keeps more of the start, which is the
+// meaningful part, and enough of the end to distinguish similar names.
 func shorten(name string, most int) string {
 	if width(name) <= most {
 		return name

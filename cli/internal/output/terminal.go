@@ -9,7 +9,7 @@ type Terminal struct {
 	Color bool
 }
 
-// A Style says what a text is, and so how it looks.
+// A Style is the role of a text, which determines its appearance.
 type Style uint8
 
 // The styles.
@@ -19,7 +19,7 @@ const (
 	Bold          // a heading
 	Good          // gained, optimal
 	Bad           // lost, invalid
-	Changed       // not what it was
+	Changed       // differs from before
 	Faint         // of less interest
 )
 

@@ -12,7 +12,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Clean makes a name from outside fit to print: a control character could move the cursor or colour the rest of the screen.
+// Clean escapes an untrusted name, whose control characters could affect the
+// terminal.
 func Clean(name string) string {
 	odd := func(r rune) bool { return !unicode.IsPrint(r) }
 	if name == "" {
@@ -92,7 +93,7 @@ func fold(text string, limit int) []string {
 		joined := line + word
 		if line != "" && width(strings.TrimRight(joined, " ")) > limit {
 			lines = append(lines, strings.TrimRight(line, " "))
-			joined = strings.TrimLeft(word, " ") // of ", " the comma may have stood above
+			joined = strings.TrimLeft(word, " ") // the previous line may have ended with the comma
 		}
 		line = joined
 	}
@@ -113,7 +114,8 @@ func words(text string) []string {
 	return out
 }
 
-// Partitions prints what a member has, as in "orders:0-3 payments:1,5", each topic behind a sign.
+// Partitions formats a list as "orders:0-3 payments:1,5", with sign before each
+// topic.
 func Partitions(sign string, list []strategy.TopicPartitions) string {
 	var b strings.Builder
 	for i := range list {

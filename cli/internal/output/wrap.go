@@ -2,7 +2,7 @@ package output
 
 import "strings"
 
-// indent stands before the lines that a text goes on in.
+// indent is the prefix of continuation lines.
 const indent = "  "
 
 // Wrap writes a text whose pieces have styles of their own, broken at spaces
@@ -33,7 +33,8 @@ func (p Terminal) Wrap(dst []byte, pieces ...Cell) []byte {
 	return line.append(dst, p)
 }
 
-// A phrase is pieces of text, neighbours of one style in one.
+// A phrase is styled text, in which adjacent cells of the same style are
+// merged.
 type phrase []Cell
 
 func (l *phrase) add(piece Cell) {
@@ -44,7 +45,7 @@ func (l *phrase) add(piece Cell) {
 	*l = append(*l, piece)
 }
 
-// space separates what there is from the word that comes next, in their style if they have the same.
+// space appends a space, which takes its neighbours' style if they share one.
 func (l *phrase) space(next []Cell) {
 	style := Plain
 	if n := len(*l); n > 0 && len(next) > 0 && (*l)[n-1].Style == next[0].Style {
@@ -60,7 +61,8 @@ func (l *phrase) append(dst []byte, p Terminal) []byte {
 	return dst
 }
 
-// splitWords cuts pieces at spaces. A word may be of several pieces, as where a comma follows upon a coloured one.
+// splitWords splits cells at spaces. A word may span cells, such as a coloured
+// name and a plain comma.
 func splitWords(pieces []Cell) [][]Cell {
 	words := [][]Cell{nil}
 	for _, piece := range pieces {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// errJSON is returned for text that no command of this program writes.
+// errJSON reports malformed JSON, which would be a bug in a command.
 var errJSON = errors.New("not JSON")
 
 // AppendYAML writes a JSON value as YAML: the same fields in the same order, lists of plain values on one line. Commands write
@@ -41,8 +41,8 @@ func (y *yamlWriter) indent(n int) {
 	}
 }
 
-// value writes a value and the end of its line. first says that the output stands where the value may begin: at the start of a line
-// or behind "- "; otherwise behind "key:".
+// value writes a value and a newline. first is true at the start of a line or
+// after "- ", and false after "key:".
 func (y *yamlWriter) value(depth int, first bool) error {
 	switch y.peek() {
 	case '{':
@@ -107,7 +107,7 @@ func (y *yamlWriter) array(depth int, first bool) error {
 		y.out = append(y.out, '\n')
 	}
 	if !first && depth > 0 {
-		depth-- // a list may stand as far left as its key
+		depth-- // a list needs no indentation under its key
 	}
 	for i := 0; ; i++ {
 		if i > 0 || !first {
@@ -123,7 +123,8 @@ func (y *yamlWriter) array(depth int, first bool) error {
 	}
 }
 
-// flow takes a list of plain values, which looks the same in both languages but for spaces; nil if it is none.
+// flow consumes a list of unquoted scalars and returns it in flow style, or nil
+// for any other list.
 func (y *yamlWriter) flow() []byte {
 	i := bytes.IndexAny(y.in[1:], `]{["`)
 	if i < 0 {
@@ -144,7 +145,8 @@ func (y *yamlWriter) empty(text string, first bool) {
 	y.out = append(append(y.out, text...), '\n')
 }
 
-// more takes the comma before another element, or the end.
+// more consumes a comma or the closing bracket, and reports whether elements
+// follow.
 func (y *yamlWriter) more(end byte) (bool, error) {
 	switch y.peek() {
 	case ',':
@@ -187,7 +189,7 @@ func (y *yamlWriter) scalar() error {
 	return errJSON
 }
 
-// plain says whether every reader of YAML takes a bare word for the string that it is.
+// plain reports whether every YAML parser reads the unquoted word as a string.
 func plain(word []byte) bool {
 	for i, c := range word {
 		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c == '_'

@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// CompleteFlag has a shell complete a flag with the names of strategies, of several behind each comma.
+// CompleteFlag registers shell completion of strategy names. If several is set,
+// the flag takes a comma-separated list.
 func CompleteFlag(cmd *cobra.Command, flag string, several bool) {
 	_ = cmd.RegisterFlagCompletionFunc(flag, func(_ *cobra.Command, _ []string, written string) ([]string, cobra.ShellCompDirective) {
 		if !several {
@@ -20,8 +21,8 @@ func CompleteFlag(cmd *cobra.Command, flag string, several bool) {
 	})
 }
 
-// Completions lists the names behind what is written before them, each with its summary, and plugins of the
-// lock file in the working directory.
+// Completions lists the strategies with their summaries, and the plugins locked
+// in the working directory. Each is prefixed with before.
 func Completions(before string) []string {
 	var out []string
 	for _, name := range strategy.Names() {

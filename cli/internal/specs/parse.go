@@ -11,9 +11,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Parse is [strategy.Parse] for what the command line says: a specification that is wrong in itself is wrong usage, one whose file
-// cannot be read is not.
-// It also accepts Kafka's names for its assignors.
+// Parse is [strategy.Parse] for command lines, and also accepts Kafka's
+// assignor names. A malformed specification is a usage error; an unreadable
+// file is not.
 func Parse(spec string) (strategy.Assignor, error) { return usage(parseAny(spec)) }
 
 // ParseForMember is [Parse] for a real member, which cannot use the assignors
@@ -27,8 +27,9 @@ func usage(a strategy.Assignor, err error) (strategy.Assignor, error) {
 	return a, err
 }
 
-// OfScenario is [strategy.Parse] for one of a scenario's strategies. A scenario may come from anybody, so it may name a plugin that the user has
-// locked, but not a lock file of its own, by which it could have anything run.
+// OfScenario parses one of a scenario's strategies. Scenarios are untrusted, so
+// they may name a locked plugin but not a lock file, which could run any
+// program.
 func OfScenario(s *simulation.Scenario, i int) (strategy.Assignor, error) {
 	head, parameters, _ := strings.Cut(s.Strategies[i], "?")
 	if strings.HasPrefix(head, "plugin:") && parameters != "" && parameters != "cooperative" {

@@ -12,8 +12,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Attend has assignors tell on standard error what they find odd, as remarks of the program, each once for all of them. Those that log
-// to nobody in particular would write lines with the time to slog.Default(), which belongs to the program that calls this one.
+// Attend prints the assignors' warnings to standard error, each only once. They
+// would otherwise go to slog.Default(), which belongs to the embedding program.
 func Attend(io *iostreams.Streams, assignors ...strategy.Assignor) {
 	logger := slog.New(&remarks{io: io, told: map[string]bool{}})
 	for _, a := range assignors {
@@ -23,14 +23,15 @@ func Attend(io *iostreams.Streams, assignors ...strategy.Assignor) {
 	}
 }
 
-// remarks is a handler that prints each text once. It knows no groups, and no attributes but those of a record.
+// remarks is a log handler that prints each text once. It ignores WithGroup and
+// WithAttrs.
 type remarks struct {
 	io   *iostreams.Streams
 	mu   sync.Mutex
 	told map[string]bool
 }
 
-// Enabled leaves out what is in order.
+// Enabled accepts warnings and errors.
 func (r *remarks) Enabled(_ context.Context, level slog.Level) bool { return level >= slog.LevelWarn }
 
 // Handle prints a record without its time.
@@ -53,15 +54,15 @@ func (r *remarks) Handle(_ context.Context, record slog.Record) error {
 	r.told[text] = true
 	start := ""
 	if r.io.ErrTerminal {
-		start = "\r\x1b[K" // progress may stand in the line
+		start = "\r\x1b[K" // erase any progress line
 	}
 	_, err := fmt.Fprintf(r.io.Err, "%s%s\n", start,
 		output.Terminal{Width: r.io.Width}.Wrap(nil, output.Cell{Text: text}))
 	return err
 }
 
-// WithAttrs makes it a handler.
+// WithAttrs implements [slog.Handler].
 func (r *remarks) WithAttrs([]slog.Attr) slog.Handler { return r }
 
-// WithGroup makes it a handler.
+// WithGroup implements [slog.Handler].
 func (r *remarks) WithGroup(string) slog.Handler { return r }

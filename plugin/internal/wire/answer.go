@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// reasons are those of the protocol.
+// reasons maps reasons to their protocol values.
 var reasons = map[strategy.Reason]pluginproto.Reason{
 	strategy.ReasonWithheld:   pluginproto.Reason_REASON_WITHHELD,
 	strategy.ReasonIneligible: pluginproto.Reason_REASON_INELIGIBLE,
@@ -29,8 +29,9 @@ var meanings = func() map[pluginproto.Reason]strategy.Reason {
 	return m
 }()
 
-// AssignResponse puts an answer to g into columns. They have no room for an answer that gives a partition to two members, or speaks of
-// members, topics or partitions that the group does not have: that is an error here. Everything else is for [strategy.Validate].
+// AssignResponse encodes an assignment as columns. It fails if a partition has
+// two owners, or if a member, topic or partition is not in g. Other checks are
+// left to [strategy.Validate].
 func AssignResponse(g *strategy.Group, a *strategy.Assignment) (*pluginproto.AssignResponse, error) {
 	base, err := bases(g)
 	if err != nil {
@@ -168,8 +169,9 @@ func (w *answerWriter) number(topic string, partition int32) (int32, error) {
 	return w.base[t] + partition, nil
 }
 
-// Assignment makes an answer of columns, to the group of t. What it returns has every member, each partition once, and sorted lists; the
-// rest is for [strategy.Validate].
+// Assignment decodes a response for the group of t. The result has every
+// member, sorted lists and no duplicate partitions. Other checks are left to
+// [strategy.Validate].
 func Assignment(t *strategy.Table, r *pluginproto.AssignResponse) (strategy.Assignment, error) {
 	members := t.Group.Members
 	if len(r.Owners) != t.Len() {
@@ -182,7 +184,7 @@ func Assignment(t *strategy.Table, r *pluginproto.AssignResponse) (strategy.Assi
 			return strategy.Assignment{}, fmt.Errorf("partition %d of topic %q is given to invalid member index "+
 				"%d (count %d)", p.Partition, p.Topic, int64(o)-1, len(members))
 		}
-		r.Owners[i] = o - 1 // the message is ours
+		r.Owners[i] = o - 1 // safe to modify in place
 	}
 	a := t.Assignment(r.Owners)
 	a.Stopped = shortened(r.Stopped)
@@ -203,7 +205,7 @@ func Assignment(t *strategy.Table, r *pluginproto.AssignResponse) (strategy.Assi
 	return a, nil
 }
 
-// shortened bounds a text that is printed.
+// shortened truncates a text for display.
 func shortened(text string) string {
 	const most = 200
 	return strings.ToValidUTF8(text[:min(len(text), most)], "")
@@ -217,7 +219,7 @@ func unassigned(t *strategy.Table, c *pluginproto.Unassigned) ([]strategy.Unassi
 	for _, column := range []struct {
 		name   string
 		length int
-		empty  bool // is all that may be missing
+		empty  bool // the column may be omitted
 	}{{"reasons", len(c.GetReasons()), n == 0}, {"members", len(c.GetForMembers()), true}, {"other partitions", len(c.GetWithPartitions()), true}} {
 		if column.length != n && (column.length != 0 || !column.empty) {
 			return nil, fmt.Errorf("%d partitions are unassigned, with %d %s", n, column.length, column.name)
@@ -267,7 +269,7 @@ func unassignedAt(t *strategy.Table, c *pluginproto.Unassigned, i int) (u strate
 	return u, nil
 }
 
-// place names a partition by its number, which another process sent.
+// place converts an untrusted partition index to a partition.
 func place(t *strategy.Table, number int64) (strategy.TopicPartition, error) {
 	if number < 0 || number >= int64(t.Len()) {
 		return strategy.TopicPartition{}, fmt.Errorf("invalid partition index %d (count %d)", number, t.Len())

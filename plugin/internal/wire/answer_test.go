@@ -32,7 +32,7 @@ func assignors() []strategy.Assignor {
 	}
 }
 
-// What our assignors answer, as plugins, is what they answer in the process.
+// Built-in assignors give the same assignments as plugins and in process.
 func TestAnswersOfAssignorsGoOver(t *testing.T) {
 	withheld, together, promised := 0, 0, 0
 	rapid.Check(t, func(t *rapid.T) {
@@ -73,7 +73,7 @@ func TestAnswersOfAssignorsGoOver(t *testing.T) {
 	}
 }
 
-// Any other answer goes over too, right or wrong, if it has its members and partitions right.
+// Even an invalid assignment round-trips, if its members and partitions exist.
 func TestAnswersGoOver(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		table, err := strategy.Tabulate(group(t))
@@ -222,7 +222,7 @@ func TestResponsesThatMakeNoSense(t *testing.T) {
 	}
 }
 
-// The objective at which an assignor stopped is printed, so that it is short and text, whoever says it.
+// Stopped is shown to users, so it must be truncated and valid text.
 func TestStoppedIsShortText(t *testing.T) {
 	table, err := strategy.Tabulate(small())
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// dumped writes all that a group says, each thing on its own, so that two groups say the same if their dumps are equal.
+// dumped formats every field of a group, for comparisons.
 func dumped(g *strategy.Group) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "group %q generation %d leader %q\n", g.Name, g.Generation, g.Leader)
@@ -50,7 +50,7 @@ func listed(list []strategy.TopicPartitions) string {
 	return b.String()
 }
 
-// answered writes all that an answer says, with what nobody gets in order.
+// answered formats an assignment, with unassigned partitions sorted.
 func answered(a *strategy.Assignment) string {
 	var b strings.Builder
 	for _, id := range slices.Sorted(maps.Keys(a.Members)) {
@@ -78,7 +78,7 @@ type fataler interface {
 	Fatalf(format string, args ...any)
 }
 
-// asked is the request about a group.
+// asked encodes a group as a request.
 func asked(t fataler, g *strategy.Group) *pluginproto.AssignRequest {
 	t.Helper()
 	table, err := strategy.Tabulate(g)
@@ -88,7 +88,7 @@ func asked(t fataler, g *strategy.Group) *pluginproto.AssignRequest {
 	return AssignRequest(table)
 }
 
-// sent is a group as a plugin gets it.
+// sent returns a group after encoding and decoding.
 func sent(t fataler, g *strategy.Group) *strategy.Group {
 	t.Helper()
 	data, err := proto.Marshal(asked(t, g))
@@ -106,7 +106,7 @@ func sent(t fataler, g *strategy.Group) *strategy.Group {
 	return got
 }
 
-// returned is an answer, to the group that a plugin has got, as the host gets it.
+// returned returns an assignment after encoding and decoding.
 func returned(t fataler, table *strategy.Table, g *strategy.Group, a *strategy.Assignment) strategy.Assignment {
 	t.Helper()
 	response, err := AssignResponse(g, a)

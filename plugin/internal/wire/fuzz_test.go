@@ -14,10 +14,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// bound is the memory in bytes that reading a message may take. A count that is not backed by as many bytes goes far beyond it.
+// bound limits the bytes allocated to decode a message. A decoder that trusts a
+// forged count would far exceed it.
 func bound(size int) uint64 { return 1<<20 + 300*uint64(size) }
 
-// allocated is what f allocates in bytes, with what else goes on in the process.
+// allocated returns the bytes that the whole process allocates while f runs.
 func allocated(f func()) uint64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -26,7 +27,8 @@ func allocated(f func()) uint64 {
 	return after.TotalAlloc - before.TotalAlloc
 }
 
-// FuzzAssignment reads answers of whatever bytes. What comes out has each member once, and each partition once, of those there are.
+// FuzzAssignment decodes arbitrary responses. A result must have no unknown or
+// duplicate members or partitions.
 func FuzzAssignment(f *testing.F) {
 	limit := []pluginproto.Reason{pluginproto.Reason_REASON_LIMIT}
 	for _, r := range []*pluginproto.AssignResponse{
@@ -69,7 +71,7 @@ func FuzzAssignment(f *testing.F) {
 	})
 }
 
-// checkStructure looks for what must not come out of a message, whatever it says. The other rules are for who gets the answer.
+// checkStructure checks only the invariants that the decoder guarantees.
 func checkStructure(t *testing.T, table *strategy.Table, a *strategy.Assignment) {
 	if err := strategy.Validate(table.Group, &strategy.Assignment{Members: a.Members}, strategy.ProtocolEager); err != nil {
 		invalid, ok := errors.AsType[*strategy.InvalidError](err)
@@ -93,7 +95,8 @@ func checkStructure(t *testing.T, table *strategy.Table, a *strategy.Assignment)
 	}
 }
 
-// FuzzGroup reads groups of whatever bytes. What comes out can be assigned, and sent on as it is.
+// FuzzGroup decodes arbitrary requests. A result must be assignable and
+// round-trip.
 func FuzzGroup(f *testing.F) {
 	g := small()
 	g.Topics[0].Weights, g.Topics[1].Racks = []float64{1, 2, 0.5}, [][]string{{"r", "s"}, {}}

@@ -9,7 +9,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// odd are names that must not be mixed up on the way.
+// odd lists unusual names that must stay distinct after encoding.
 var odd = []string{
 	"a", "b", "a.b", " ", "\x00", "é", "話題", "\ufffd", "\xff", "\xfe", "a\xff", "\xff\xff", "\xed\xa0\x80", "\xc0\x80", `\xff`,
 	`"\xff"`, `"\xfe"`, `"`, `""`, `"a"`, `"\u00e9"`, `"broken`, `"\"\\xff\""`, `'\xff'`, "`a`", `\"`, "\"\xff",
@@ -23,7 +23,7 @@ var (
 	data      = rapid.OneOf(rapid.Just([]byte(nil)), rapid.SliceOfN(rapid.Byte(), 0, 4))
 )
 
-// topic draws facts about one.
+// topic generates a random topic.
 func topic(t *rapid.T) strategy.Topic {
 	n := rapid.Int32Range(0, 5).Draw(t, "partitions")
 	topic := strategy.Topic{Name: name.Draw(t, "topic"), Partitions: n}
@@ -43,7 +43,7 @@ func topic(t *rapid.T) strategy.Topic {
 	return topic
 }
 
-// claims draws lists of partitions, of topics that there are and others, however little sense they make.
+// claims generates ownership claims, including invalid ones.
 func claims(t *rapid.T, topics []string, label string) []strategy.TopicPartitions {
 	one := rapid.Custom(func(t *rapid.T) strategy.TopicPartitions {
 		partition := rapid.OneOf(rapid.Int32Range(0, 4), rapid.Int32Range(0, 4), rapid.Int32Range(-1, 6), rapid.Int32())
@@ -55,7 +55,7 @@ func claims(t *rapid.T, topics []string, label string) []strategy.TopicPartition
 	return rapid.SliceOfN(one, 0, 4).Draw(t, label)
 }
 
-// group draws one that passes [strategy.Group.Check], and whatever else it likes.
+// group generates a random group that passes [strategy.Group.Check].
 func group(t *rapid.T) *strategy.Group {
 	g := &strategy.Group{Name: maybeName.Draw(t, "group"), Generation: rapid.Int32().Draw(t, "generation")}
 	for range rapid.IntRange(0, 5).Draw(t, "topics") {
@@ -97,7 +97,7 @@ func group(t *rapid.T) *strategy.Group {
 	return g
 }
 
-// settled has most members of a group own what no other does.
+// settled gives most members undisputed claims.
 func settled(t *rapid.T, g *strategy.Group) *strategy.Group {
 	bare := g.Clone()
 	for i := range bare.Members {
@@ -123,7 +123,7 @@ func settled(t *rapid.T, g *strategy.Group) *strategy.Group {
 	return g
 }
 
-// answer draws one to a group, valid or not, of those that there is room for in a message.
+// answer generates an encodable assignment, which may be invalid.
 func answer(t *rapid.T, table *strategy.Table) strategy.Assignment {
 	members, n := table.Group.Members, table.Len()
 	owner := table.Unowned()

@@ -1,7 +1,8 @@
-// Package wire turns groups and answers of the strategy package into messages of the plugin protocol, and back. What another process
-// sent is checked on the way: indices, counts and sums, so that nothing it says can make this one panic or allocate without bound.
+// Package wire converts groups and assignments to and from plugin protocol
+// messages. Decoders check all indexes and counts, so that another process
+// cannot cause a panic or an unbounded allocation.
 //
-// What belongs here: pure functions. Connections and processes are package plugin's.
+// All functions are pure. Package plugin manages connections and processes.
 package wire
 
 import (
@@ -18,7 +19,7 @@ import (
 // MaxMessage is the largest message, in bytes, in either direction.
 const MaxMessage = 64 << 20
 
-// AssignRequest puts a group into columns. It keeps some of the group's memory.
+// AssignRequest encodes a group as columns, which share memory with the group.
 func AssignRequest(t *strategy.Table) *pluginproto.AssignRequest {
 	g := t.Group
 	topics, racks := newNames(len(g.Topics)), newNames(0)
@@ -109,12 +110,12 @@ func describe(t *strategy.Topic, d *pluginproto.TopicDetail, racks []string) (er
 	return nil
 }
 
-// subscriptions numbers lists of topics, each once.
+// subscriptions gives each distinct topic list an index.
 type subscriptions struct {
 	topics     *names
 	known      map[string]int32 // by the topics' numbers, as bytes
 	list       []*pluginproto.Subscription
-	last       []string // of the member before, whose list is most often the same
+	last       []string // the previous member's list, which usually matches
 	lastNumber int32
 	key        []byte
 }
@@ -140,12 +141,12 @@ func (s *subscriptions) number(list []string) int32 {
 	return i
 }
 
-// same says whether two lists are one.
+// same reports whether a and b are the same slice in memory.
 func same(a, b []string) bool {
 	return len(a) == len(b) && len(a) > 0 && &a[0] == &b[0]
 }
 
-// columns is nil for no partitions at all.
+// columns encodes a partition list. It returns nil for an empty one.
 func columns(list []strategy.TopicPartitions, topics *names) *pluginproto.Partitions {
 	if len(list) == 0 {
 		return nil
@@ -162,7 +163,8 @@ func columns(list []strategy.TopicPartitions, topics *names) *pluginproto.Partit
 	return c
 }
 
-// Group makes a group of columns: one that passes [strategy.Group.Check]. It keeps the message's memory.
+// Group decodes a request. The group passes [strategy.Group.Check] and shares
+// memory with the request.
 func Group(r *pluginproto.AssignRequest) (*strategy.Group, error) {
 	if len(r.PartitionCounts) > len(r.Topics) {
 		return nil, fmt.Errorf("%d counts of partitions for %d topics", len(r.PartitionCounts), len(r.Topics))
@@ -221,7 +223,7 @@ func member(m *pluginproto.Member, topics []string, lists [][]string) (to strate
 	return to, err
 }
 
-// partitions makes lists of columns; topics are the names that they refer to.
+// partitions decodes a partition list whose indexes refer to topics.
 func partitions(c *pluginproto.Partitions, topics []string) ([]strategy.TopicPartitions, error) {
 	if c == nil {
 		return nil, nil
@@ -285,7 +287,8 @@ func pick(numbers []int32, list []string) ([]string, error) {
 	return out, nil
 }
 
-// bases says at which number each topic's partitions begin, and behind the last one how many there are.
+// bases returns the index of each topic's first partition, followed by the
+// total.
 func bases(g *strategy.Group) ([]int32, error) {
 	base := make([]int32, len(g.Topics)+1)
 	total := int64(0)

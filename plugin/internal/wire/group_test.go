@@ -16,7 +16,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Whatever a group says, the plugin gets it, in canonical order.
 // Two tests check that their random inputs cover every case, which must not
 // depend on chance. The flags of a run override these.
 func TestMain(m *testing.M) {
@@ -80,7 +79,7 @@ func TestTextKeepsNamesApart(t *testing.T) {
 	})
 }
 
-// Members that read the same have one list, and topics stand in the message once.
+// Equal subscriptions and topic names are encoded only once.
 func TestSharedThingsGoOnce(t *testing.T) {
 	both := []string{"t", "u"}
 	r := asked(t, &strategy.Group{
@@ -95,7 +94,7 @@ func TestSharedThingsGoOnce(t *testing.T) {
 	}
 }
 
-// Claims that hold are one number a partition, whoever has them, and any others stay lists.
+// Undisputed claims are encoded in the owners column, and all others as lists.
 func TestClaimsThatHoldAreAColumn(t *testing.T) {
 	list := func(topic string, partitions ...int32) strategy.TopicPartitions {
 		return strategy.TopicPartitions{Topic: topic, Partitions: partitions}
@@ -104,7 +103,7 @@ func TestClaimsThatHoldAreAColumn(t *testing.T) {
 		name   string
 		a, b   []strategy.TopicPartitions // of the generations 2 and 1
 		owners []int32
-		listed string // who has lists
+		listed string // members whose claims are encoded as lists
 	}{
 		{"nothing", nil, nil, nil, ""},
 		{"all that there is", []strategy.TopicPartitions{list("t", 0, 2), list("u", 1)}, []strategy.TopicPartitions{list("t", 1), list("u", 0)}, []int32{1, 2, 1, 2, 1}, ""},
@@ -130,7 +129,7 @@ func TestClaimsThatHoldAreAColumn(t *testing.T) {
 	}
 }
 
-// Who appends to what a member owns does not change what others do.
+// Appending to one member's claims must not change another's.
 func TestClaimsAreApart(t *testing.T) {
 	g := small()
 	g.Members[1].Generation, g.Members[1].Owned = 1, []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{2}}, {Topic: "u", Partitions: []int32{1}}}
@@ -250,7 +249,7 @@ func TestRequestsThatMakeNoSense(t *testing.T) {
 	}
 }
 
-// What is said of an assignment goes over, as does what is asked for a join.
+// OnAssignment and UserData requests round-trip.
 func TestNoticesGoOver(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		topics := rapid.SliceOfN(maybeName, 1, 4).Draw(t, "topics")

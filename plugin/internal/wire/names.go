@@ -10,8 +10,8 @@ import (
 type names struct {
 	index map[string]int32
 	list  []string
-	last  int32 // number of the one that was asked for last
-	step  int32 // from the one before to it
+	last  int32 // index found by the last lookup
+	step  int32 // distance between the last two lookups
 }
 
 func newNames(room int) *names {
@@ -30,8 +30,8 @@ func (n *names) number(name string) int32 {
 	return i
 }
 
-// find returns the number of a name, -1 if it has none. Lists of topics are sorted and much alike, so that the name is most often as far behind
-// the last one as that was behind the one before; that costs no look at the map.
+// find returns a name's index, or -1. Topic lists are sorted and similar, so
+// repeating the last stride usually avoids a map lookup.
 func (n *names) find(name string) int32 {
 	for _, guess := range [2]int32{n.last + n.step, n.last + 1} {
 		if guess >= 0 && int(guess) < len(n.list) && n.list[guess] == name {
@@ -49,8 +49,8 @@ func (n *names) find(name string) int32 {
 
 func (n *names) note(i int32) { n.last, n.step = i, i-n.last }
 
-// text makes a name of any bytes, such as members and labels may have, into the UTF-8 that a message can hold: one that is not, and one that begins
-// like a quoted one, is quoted. Different names stay different.
+// text converts arbitrary bytes to the UTF-8 that protobuf requires. It quotes
+// names that are invalid UTF-8 or start with a quote, so names stay distinct.
 func text(name string) string {
 	if quoted(name) || !utf8.ValidString(name) {
 		return strconv.QuoteToASCII(name)
@@ -58,7 +58,7 @@ func text(name string) string {
 	return name
 }
 
-// raw is the inverse of text. What text does not make stays as it is.
+// raw is the inverse of text. It returns any other input unchanged.
 func raw(text string) string {
 	if !quoted(text) {
 		return text
@@ -72,7 +72,7 @@ func raw(text string) string {
 
 func quoted(text string) bool { return text != "" && text[0] == '"' }
 
-// texts is text for a list, which it returns itself where that changes nothing.
+// texts applies text to a list, copying it only if a name changes.
 func texts(list []string) []string {
 	return changed(list, text, func(s string) bool { return quoted(s) || !utf8.ValidString(s) })
 }

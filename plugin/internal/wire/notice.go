@@ -5,7 +5,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// OnAssignmentRequest is what a plugin is told of an assignment. It keeps nothing of what r refers to but its user data.
+// OnAssignmentRequest encodes r. Only the user data shares memory with r.
 func OnAssignmentRequest(r strategy.Received) *pluginproto.OnAssignmentRequest {
 	topics := newNames(len(r.Partitions))
 	c := columns(r.Partitions, topics)
@@ -24,7 +24,7 @@ func Received(r *pluginproto.OnAssignmentRequest) (strategy.Received, error) {
 	return strategy.Received{Group: raw(r.Group), Generation: r.Generation, Member: raw(r.Member), Partitions: list, UserData: r.UserData}, nil
 }
 
-// UserDataRequest asks what to send with a join that subscribes to some topics.
+// UserDataRequest encodes a user data request for a subscription.
 func UserDataRequest(topics []string) *pluginproto.UserDataRequest {
 	return &pluginproto.UserDataRequest{Topics: texts(topics)}
 }

@@ -6,8 +6,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// owners is the column of what members own beyond doubt, nil if that is nothing. It is half the size of lists for each member, and needs neither a look at
-// their names nor an allocation for each.
+// owners returns the column of undisputed owners, or nil if there are none. It
+// is half the size of per-member lists, and avoids their lookups and
+// allocations.
 func owners(t *strategy.Table) []int32 {
 	var column []int32
 	for i, m := range t.Keepers() {
@@ -18,7 +19,7 @@ func owners(t *strategy.Table) []int32 {
 	return column
 }
 
-// own has members claim what a column says, before what they claim already. It makes the lists of [strategy.Assignment].
+// own prepends the claims in an owners column to the members' existing claims.
 func own(g *strategy.Group, column []int32) error {
 	if len(column) == 0 {
 		return nil
@@ -62,12 +63,12 @@ func own(g *strategy.Group, column []int32) error {
 // A writer makes the list of one member.
 type writer struct {
 	topic         int32 // the last one, plus 1; 0 before the first
-	lists, counts int32 // how much room there has to be
+	lists, counts int32 // required capacities
 	list          []strategy.TopicPartitions
-	begin, end    int32 // of the last topic's partitions, in the numbers of all members
+	begin, end    int32 // the last topic's range in the shared partition array
 }
 
-// newWriters makes room for what a column says, in two allocations for all members.
+// newWriters sizes all members' lists, which share two allocations.
 func newWriters(g *strategy.Group, base, column []int32) (writers []writer, numbers []int32, err error) {
 	writers = make([]writer, len(g.Members))
 	total := 0
@@ -100,7 +101,8 @@ func newWriters(g *strategy.Group, base, column []int32) (writers []writer, numb
 	return writers, make([]int32, used), nil
 }
 
-// finish enters the partitions of the last topic, so that who appends to them does not write into the next one's.
+// finish stores the last topic's partitions. It caps the slice, so that an
+// append cannot overwrite the next topic.
 func (w *writer) finish(numbers []int32) {
 	if n := len(w.list); n > 0 {
 		w.list[n-1].Partitions = numbers[w.begin:w.end:w.end]

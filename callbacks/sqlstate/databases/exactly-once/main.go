@@ -1,8 +1,10 @@
-// Command exactly-once sums up payments in a database, each of them once, whatever happens to the processes: what a batch adds to the sums and the
-// offset behind it are in one transaction, and a process that comes back late finds its transaction refused.
+// Command exactly-once adds each payment to a database total exactly once, even
+// if processes fail. A batch's updates and its offset share one transaction,
+// and a former owner's transaction is rejected.
 //
-// Without brokers it shows that on a cluster in this process, with SQLite: a member begins and loses its partitions without noticing, another one goes
-// on, and the first comes back with a batch. With brokers and -postgres it is one member; start it as often as you like.
+// Without brokers it runs a demo on an in-process cluster and SQLite: a member
+// stalls, another takes over, and the first tries to commit its batch. With
+// brokers and -postgres it runs one member; start as many as you like.
 package main
 
 import (
@@ -53,11 +55,11 @@ func run(ctx context.Context, brokers, topic, postgres string) error {
 	if err != nil {
 		return err
 	}
-	defer context.AfterFunc(ctx, func() { _ = member.Close() })() // hands over first, which the end of Run's context would not
+	defer context.AfterFunc(ctx, func() { _ = member.Close() })() // unlike cancelling Run, Close hands over
 	return member.RunBatches(context.WithoutCancel(ctx), l.handle)
 }
 
-// A ledger is what one member has of the sums.
+// A ledger is one member's access to the totals.
 type ledger struct {
 	*sqlstate.Member
 	add string
@@ -82,12 +84,12 @@ func newLedger(ctx context.Context, db *sql.DB, d sqlstate.Dialect) (*ledger, er
 func (l *ledger) config(brokers []string, topic string) consumer.Config {
 	return consumer.Config{
 		Brokers: brokers, Group: "ledger", Topics: []string{topic}, Callbacks: l,
-		RetryAssign: true,                                // a database that is away is waited for,
-		Failure:     consumer.FailurePolicy{Retries: -1}, // by handlers, too; a batch that is another's by now is tried until the partition goes
+		RetryAssign: true,                                // wait for an unavailable database
+		Failure:     consumer.FailurePolicy{Retries: -1}, // retry until the batch succeeds or the partition moves
 	}
 }
 
-// handle adds a batch to the sums, and stores the offset behind it.
+// handle adds a batch to the totals, and stores the next offset.
 func (l *ledger) handle(ctx context.Context, b *consumer.Batch) error {
 	return l.Do(ctx, b, func(tx *sql.Tx) error { return l.book(ctx, tx, b) })
 }

@@ -45,7 +45,7 @@ func show(ctx context.Context, out io.Writer) (err error) {
 	return s.sums(ctx)
 }
 
-// A stage is where the members are shown.
+// A stage holds the demo's database and cluster.
 type stage struct {
 	db      *sql.DB
 	cluster *embedded.Cluster
@@ -60,7 +60,8 @@ func (s *stage) play(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// The first member stands still with a batch. Its group does without it, and it does not hear of that.
+	// The first member stalls in a batch, and does not notice that the group
+	// removes it.
 	inWork, goOn, late := make(chan struct{}), make(chan struct{}), make(chan error, 1)
 	err = s.run(ctx, first, func(_ context.Context, b *consumer.Batch) error {
 		late <- first.Do(ctx, b, func(tx *sql.Tx) error {
@@ -96,11 +97,11 @@ func (s *stage) play(ctx context.Context) error {
 	return err
 }
 
-// run has a member work until something has happened, and then leave.
+// run runs a member, and stops it when until returns.
 func (s *stage) run(ctx context.Context, l *ledger, h consumer.BatchHandler, until func() error) error {
 	cfg := l.config(s.cluster.Addrs(), "payments")
 	cfg.CloseTimeout = time.Second
-	cfg.SessionTimeout = 6 * time.Second // for which the second member waits
+	cfg.SessionTimeout = 6 * time.Second // how long the second member waits
 	_, stop, err := showcase.Start(cfg, func(c *consumer.Consumer) error { return c.RunBatches(ctx, h) })
 	if err != nil {
 		return err
@@ -115,7 +116,7 @@ func (s *stage) pay(n int) error {
 	})
 }
 
-// total returns what was paid by all, 0 if that cannot be had.
+// total returns the sum of all payments, or 0 on error.
 func (s *stage) total(ctx context.Context) (n int64) {
 	if err := s.db.QueryRowContext(ctx, "SELECT coalesce(sum(amount), 0) FROM sums").Scan(&n); err != nil {
 		return 0
@@ -129,7 +130,7 @@ func (s *stage) sums(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = rows.Close() }() // Err says what is wrong
+	defer func() { _ = rows.Close() }() // rows.Err reports errors
 	for rows.Next() {
 		var customer string
 		var amount int64

@@ -17,7 +17,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A batch is what one transaction inserts: rows, by statements of one row or by one of all, of so many partitions.
+// A batch describes one transaction: its rows, its partitions, and whether one
+// statement inserts all rows.
 type batch struct {
 	rows       int
 	atOnce     bool
@@ -26,7 +27,7 @@ type batch struct {
 
 var batches = []batch{{100, false, 1}, {100, true, 1}, {500, false, 1}, {500, true, 1}, {500, true, 10}}
 
-// A row is what was found out about one kind of batch.
+// A row holds the measurements for one kind of batch.
 type row struct {
 	batch
 	database      string
@@ -34,7 +35,7 @@ type row struct {
 	more          estimate      // percent of plain
 }
 
-// An estimate is a median, and between which values it is in 95 of 100 cases.
+// An estimate is a median with its 95% confidence interval.
 type estimate struct{ middle, low, high float64 }
 
 // each compares transactions of each kind of batch.
@@ -68,7 +69,7 @@ func each(ctx context.Context, db *sql.DB, d sqlstate.Dialect, rounds int, add f
 	return nil
 }
 
-// statement returns how long a statement takes that has nothing to do, in a transaction: what each costs at least.
+// statement measures an empty statement, the minimum cost of any statement.
 func statement(ctx context.Context, db *sql.DB, rounds int) (time.Duration, error) {
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
@@ -94,7 +95,7 @@ type worker struct {
 	next       int64
 }
 
-// compare has transactions made without offsets and with. Which of a pair is first changes from pair to pair.
+// compare times transactions with and without offsets, in alternating order.
 func (w *worker) compare(ctx context.Context, b batch, rounds int) (row, error) {
 	insert, err := w.prepare(ctx, b)
 	if err != nil {
@@ -126,7 +127,6 @@ func (w *worker) compare(ctx context.Context, b batch, rounds int) (row, error) 
 	}, nil
 }
 
-// transact makes one transaction.
 func (w *worker) transact(ctx context.Context, b batch, insert *sql.Stmt, with bool) error {
 	first := w.next
 	w.next += int64(b.rows)
@@ -185,7 +185,7 @@ func (w *worker) insert(ctx context.Context, tx *sql.Tx, b batch, insert *sql.St
 	return nil
 }
 
-// median returns the median, and which values it is between by the binomial distribution, about.
+// median returns the median, with an approximate binomial confidence interval.
 func median(list []float64) estimate {
 	list = slices.SortedFunc(slices.Values(list), cmp.Compare)
 	n := len(list)

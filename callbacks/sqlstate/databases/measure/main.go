@@ -1,5 +1,6 @@
-// Command measure prints what it costs to store offsets in the transaction that has a batch's results: how long such transactions take with the offset, and
-// without. Both are done in turns, in one process on one database of its own, so that what else the machine does meets both alike.
+// Command measure prints the cost of storing an offset in a batch's
+// transaction. It alternates transactions with and without the offset, so that
+// other load on the machine affects both equally.
 //
 //	go -C callbacks/sqlstate/databases run ./measure
 package main
@@ -38,7 +39,7 @@ func main() {
 	}
 }
 
-// measure writes a page about all databases, when they have ended.
+// measure runs all measurements and writes the report.
 func measure(ctx context.Context, out io.Writer, rounds int) error {
 	names, rows, err := figures(ctx, rounds)
 	if err != nil {
@@ -47,7 +48,7 @@ func measure(ctx context.Context, out io.Writer, rounds int) error {
 	return page(out, names, rounds, rows)
 }
 
-// figures returns what there is to say about each database and each kind of batch.
+// figures measures each kind of batch on each database.
 func figures(ctx context.Context, rounds int) (names []string, rows []row, err error) {
 	dir, err := os.MkdirTemp("", "assignkit-measure")
 	if err != nil {
@@ -70,7 +71,7 @@ func figures(ctx context.Context, rounds int) (names []string, rows []row, err e
 		if err != nil {
 			return nil, nil, err
 		}
-		db.SetMaxOpenConns(1) // as both kinds of transactions are to meet the same connection
+		db.SetMaxOpenConns(1) // both kinds of transaction use the same connection
 		var version string
 		var trip time.Duration
 		if err = db.QueryRowContext(ctx, b.version).Scan(&version); err == nil {
@@ -82,13 +83,13 @@ func figures(ctx context.Context, rounds int) (names []string, rows []row, err e
 		if err := errors.Join(err, db.Close()); err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", b.name, err)
 		}
-		number, _, _ := strings.Cut(version, " ") // Debian says more
+		number, _, _ := strings.Cut(version, " ") // Debian appends a suffix
 		names = append(names, fmt.Sprintf("%s %s, where SELECT 1 takes %.2f ms", b.name, number, milliseconds(trip)))
 	}
 	return names, rows, nil
 }
 
-// most is how much longer the transaction of a batch may take, in percent. A batch is of one partition.
+// most is the allowed overhead for a single-partition batch, in percent.
 const most = 10
 
 func page(out io.Writer, names []string, rounds int, rows []row) error {

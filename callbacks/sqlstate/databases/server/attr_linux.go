@@ -2,8 +2,8 @@ package server
 
 import "syscall"
 
-// childAttr gives a program a process group of its own, so that a terminal's interrupt does not reach it, and has the system end it if this process
-// dies before it can.
+// childAttr shields a child from terminal interrupts with its own process
+// group. The kernel stops the child if this process dies.
 func childAttr() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGQUIT}
 }

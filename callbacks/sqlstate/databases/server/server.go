@@ -1,5 +1,6 @@
-// Package server runs a PostgreSQL of its own for tests and measurements: in a temporary folder, reached through a socket there, ended by its
-// process id. The programs are the machine's, as Debian's package postgresql has them.
+// Package server runs a private PostgreSQL server for tests and measurements,
+// with its data and socket in a temporary folder. PostgreSQL must be installed,
+// for example from Debian's postgresql package.
 package server
 
 import (
@@ -46,7 +47,7 @@ func Start(ctx context.Context, settings ...string) (*Server, error) {
 // programs finds the folder of the newest PostgreSQL.
 func programs() (string, error) {
 	if at, err := exec.LookPath("initdb"); err == nil {
-		at, err = filepath.EvalSymlinks(at) // the others are where it is
+		at, err = filepath.EvalSymlinks(at) // the other programs are in the same folder
 		return filepath.Dir(at), err
 	}
 	found, err := filepath.Glob("/usr/lib/postgresql/*/bin/initdb")
@@ -86,8 +87,8 @@ func (s *Server) start(ctx context.Context, bin string, settings []string) error
 	return s.await(ctx, bin, owner)
 }
 
-// run runs the server on a thread that lives as long as it does: Linux ends a program with the thread that has started it, and Go has threads end
-// with goroutines that have locked them.
+// run starts the server from a thread that stays locked until the server exits.
+// Linux would stop the server if that thread ended first.
 func (s *Server) run(cmd *exec.Cmd) error {
 	started := make(chan error)
 	go func() {
@@ -99,13 +100,14 @@ func (s *Server) run(cmd *exec.Cmd) error {
 		}
 		s.cmd = cmd
 		started <- nil
-		_ = cmd.Wait() // cmd knows
+		_ = cmd.Wait() // ProcessState has the result
 		close(s.ended)
 	}()
 	return <-started
 }
 
-// handOver gives the folder to somebody whom PostgreSQL runs for, which root is not, and returns how to start a program as that.
+// handOver gives the folder to an unprivileged user if needed, as PostgreSQL
+// refuses to run as root. It returns the attributes to run as that user.
 func (s *Server) handOver() (*syscall.SysProcAttr, error) {
 	attr := childAttr()
 	if os.Getuid() != 0 {
@@ -152,12 +154,13 @@ func (s *Server) await(ctx context.Context, bin string, owner *syscall.SysProcAt
 	}
 }
 
-// DSN is the data source name of one of its databases, "postgres" being there from the start.
+// DSN returns a database's data source name. Database "postgres" always exists.
 func (s *Server) DSN(database string) string {
 	return fmt.Sprintf("host=%s user=assignkit dbname=%s", s.dir, database)
 }
 
-// Stop ends the server, at once for those connected, and removes its folder. The error says so if it had ended before, which nobody has asked it to.
+// Stop disconnects clients, stops the server and removes its folder. It returns
+// an error if the server had already exited.
 func (s *Server) Stop() error {
 	var errs []error
 	if s.cmd != nil {

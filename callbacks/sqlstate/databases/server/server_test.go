@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// A server that was ended by somebody else is not stopped in silence: whoever uses it reads why its connections broke.
+// Stop reports an unexpected exit, which explains any broken connections.
 func TestStopSaysWhatEndedBefore(t *testing.T) {
 	s, err := Start(t.Context(), "fsync=off", "shared_buffers=16MB")
 	if err != nil {
@@ -22,7 +22,7 @@ func TestStopSaysWhatEndedBefore(t *testing.T) {
 	}
 }
 
-// What keeps a server from starting is said, with its own words.
+// A failed start includes the server's own error message.
 func TestStartSaysWhy(t *testing.T) {
 	s, err := Start(t.Context(), "no_such_setting=1")
 	if err == nil {

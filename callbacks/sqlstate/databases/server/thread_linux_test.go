@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// A server outlives the thread of who has started it: that of a goroutine which has locked it ends with that goroutine.
+// The server must survive the exit of the caller's thread.
 func TestRunOutlivesThread(t *testing.T) {
 	cmd := exec.Command("cat")
 	in, err := cmd.StdinPipe()
@@ -43,7 +43,7 @@ func TestRunOutlivesThread(t *testing.T) {
 	<-s.ended
 }
 
-// onLockedThread runs f on a thread that ends then, and returns its number.
+// onLockedThread runs f on a thread that then exits, and returns its id.
 func onLockedThread(f func()) int {
 	thread := make(chan int)
 	go func() {
@@ -53,7 +53,7 @@ func onLockedThread(f func()) int {
 			thread <- id
 			return
 		}
-		thread <- onLockedThread(f) // a process's first thread does not end: another one, while this one is locked
+		thread <- onLockedThread(f) // the main thread never exits, so use another
 	}()
 	return <-thread
 }

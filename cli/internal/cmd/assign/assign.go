@@ -21,7 +21,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// options is what the command line says.
+// options holds the flags and arguments.
 type options struct {
 	io          *iostreams.Streams
 	files       []string // never empty
@@ -118,7 +118,7 @@ type lineAssigner struct {
 	members          *membertable.Table
 	warner           output.Warner
 	answered, failed int
-	line             []byte // kept to be used again
+	line             []byte // reused buffer
 }
 
 func (w *lineAssigner) file(ctx context.Context, name string) error {
@@ -131,7 +131,7 @@ func (w *lineAssigner) file(ctx context.Context, name string) error {
 	lines.Interactive = src.Size < 0
 	for {
 		if lines.Idle() {
-			if err := w.opts.io.Out.Flush(); err != nil { // whoever asks may wait for the answer
+			if err := w.opts.io.Out.Flush(); err != nil { // the caller may be waiting for the output
 				return err
 			}
 		}
@@ -152,7 +152,7 @@ func (w *lineAssigner) file(ctx context.Context, name string) error {
 	}
 }
 
-// answer writes the answer to one line, or what was wrong with it.
+// answer writes the assignment or the error for one input line.
 func (w *lineAssigner) answer(ctx context.Context, where string, line []byte, problem error) error {
 	var answer strategy.Assignment
 	if problem == nil {
@@ -183,7 +183,7 @@ func (w *lineAssigner) answer(ctx context.Context, where string, line []byte, pr
 	return err
 }
 
-// assign decodes, assigns and checks. A panic of the assignor is its answer to this group only.
+// assign decodes, assigns and validates a group. A panic fails only this group.
 func (w *lineAssigner) assign(ctx context.Context, where string, line []byte) (answer strategy.Assignment, err error) {
 	group, warnings, err := groupjson.Inspect(line)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// odd is an assignor that does with each group what the group's topic says.
+// odd is an assignor whose behaviour is selected by the topic name.
 type odd struct{}
 
 func (odd) Name() string { return "odd" }
@@ -29,7 +29,7 @@ func (odd) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment, er
 	return strategy.Assignment{Members: map[string][]strategy.TopicPartitions{"a": {{Topic: g.Topics[0].Name, Partitions: []int32{0}}}}}, nil
 }
 
-// TestFaultsStayInTheirLine has an assignor fail in every way: the line is answered with the fault, the next one as ever.
+// An assignor failure is reported for its line, and later lines still work.
 func TestFaultsStayInTheirLine(t *testing.T) {
 	strategy.Register("odd", strategy.Definition{New: func(strategy.Spec) (strategy.Assignor, error) { return odd{}, nil }})
 	want := map[string]string{
@@ -60,7 +60,7 @@ func TestFaultsStayInTheirLine(t *testing.T) {
 	}
 }
 
-// TestAnswersAtOnce asks one group after the other, each only after the answer to the one before.
+// TestAnswersAtOnce waits for each result before it sends the next group.
 func TestAnswersAtOnce(t *testing.T) {
 	in, ask := io.Pipe()
 	answers, out := io.Pipe()

@@ -8,7 +8,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// table shows one answer to people.
+// table formats one assignment as a table.
 func (w *lineAssigner) table(where string, answer *strategy.Assignment, problem error) []byte {
 	term := output.Terminal{Width: w.opts.io.Width, Color: w.opts.io.Color}
 	var text []byte

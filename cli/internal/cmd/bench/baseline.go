@@ -13,10 +13,10 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// A baseline is results by what they are of.
+// A baseline indexes results by workload, strategy and seed.
 type baseline struct {
 	name  string // of the file
-	order []key  // as they came
+	order []key  // in input order
 	runs  map[key]map[uint64]bench.Total
 }
 
@@ -25,7 +25,7 @@ type key struct{ workload, strategy string }
 
 func newBaseline() *baseline { return &baseline{runs: map[key]map[uint64]bench.Total{}} }
 
-// add takes in a result, and says whether there was none of this seed.
+// add stores a result, and reports whether its seed is new.
 func (b *baseline) add(k key, seed uint64, t bench.Total) bool {
 	if b.runs[k] == nil {
 		b.runs[k] = map[uint64]bench.Total{}
@@ -36,7 +36,7 @@ func (b *baseline) add(k key, seed uint64, t bench.Total) bool {
 	return !known
 }
 
-// seeds are those that both have of something.
+// seeds returns the seeds that both baselines have for k.
 func (b *baseline) seeds(other *baseline, k key) []uint64 {
 	common := slices.Sorted(maps.Keys(b.runs[k]))
 	return slices.DeleteFunc(common, func(seed uint64) bool {
@@ -62,7 +62,8 @@ func (o *options) readBefore() (*baseline, error) {
 	return readBaseline(src.Name, limited)
 }
 
-// readBaseline reads what -o json has written. Fields that it does not know it passes over, as a later version may have written them.
+// readBaseline reads the output of -o json. It ignores unknown fields, which a
+// later version may have added.
 func readBaseline(name string, in io.Reader) (*baseline, error) {
 	b := newBaseline()
 	b.name = name

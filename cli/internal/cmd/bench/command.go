@@ -19,14 +19,14 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// csvFormat is beside those that commands share.
+// csvFormat is specific to this command.
 const csvFormat output.Format = "csv"
 
-// options is what the command line says.
+// options holds the flags and arguments.
 type options struct {
 	io *iostreams.Streams
 
-	workloads  []string // names, beginnings of names, patterns, files
+	workloads  []string // names, prefixes, patterns or files
 	strategies []string
 	seeds      int
 	first      uint64
@@ -34,13 +34,13 @@ type options struct {
 	steps      bool
 	list       bool
 	assertions []*simulation.Assertion
-	junit      string // the file for what became of them, "" for none
-	html       string // the file for the page, likewise
+	junit      string // JUnit report path; "" for none
+	html       string // HTML report path; "" for none
 	compare    string // a file of results to compare with, "" for none
 	failWorse  bool
 	format     output.Format
 
-	empty string // a flag that is given and says nothing
+	empty string // name of a flag that was given an empty value
 }
 
 const long = `Compare strategies on workloads. A workload is a group whose members join and
@@ -79,7 +79,7 @@ const example = `  assignctl bench --list
   assignctl bench --workload growth -o csv --steps
   assignctl bench --workload rolling/one --html rolling.html`
 
-// NewCommand returns the command; runF, if it is not nil, runs in place of what it does.
+// NewCommand returns the command. If runF is not nil, it replaces run.
 func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) error) *cobra.Command {
 	opts := &options{io: io}
 	if runF == nil {
@@ -127,7 +127,7 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	_ = cmd.RegisterFlagCompletionFunc("workload", completeWorkloads)
 }
 
-// completeWorkloads lists what there is, behind what is written before the last comma.
+// completeWorkloads completes the last name in a comma-separated list.
 func completeWorkloads(_ *cobra.Command, _ []string, written string) ([]string, cobra.ShellCompDirective) {
 	before := written[:strings.LastIndexByte(written, ',')+1]
 	out := []string{
@@ -140,7 +140,7 @@ func completeWorkloads(_ *cobra.Command, _ []string, written string) ([]string, 
 	return out, cobra.ShellCompDirectiveNoSpace
 }
 
-// add adds what is separated by commas to a list, each once.
+// add appends comma-separated items to list, without duplicates.
 func add(list *[]string, text string) error {
 	for item := range strings.SplitSeq(text, ",") {
 		item = strings.TrimSpace(item)
@@ -163,7 +163,8 @@ func (o *options) addAssertion(text string) error {
 	return nil
 }
 
-// emptyFlag names a flag that is given as "", as an unset variable of a shell is, "" if none is.
+// emptyFlag names a flag that was set to "", perhaps by an unset shell
+// variable.
 func emptyFlag(cmd *cobra.Command) string {
 	for _, name := range []string{"junit", "html", "compare"} {
 		if f := cmd.Flags().Lookup(name); f.Changed && f.Value.String() == "" {
@@ -173,10 +174,10 @@ func emptyFlag(cmd *cobra.Command) string {
 	return ""
 }
 
-// maxSeeds bounds what a number that is too large by mistake would ask for.
+// maxSeeds guards against a mistyped --seeds.
 const maxSeeds = 1000
 
-// check refuses what contradicts itself.
+// check rejects conflicting flags.
 func (o *options) check(cmd *cobra.Command) error {
 	lines := o.format == output.JSON || o.format == csvFormat
 	switch {

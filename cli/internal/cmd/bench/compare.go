@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// comparing keeps what results come to, and prints in the end what differs from an earlier time.
+// comparing collects totals, and finally prints how they differ from a
+// baseline.
 type comparing struct {
 	*options
 	suite         *bench.Suite
@@ -24,7 +25,7 @@ func (c *comparing) result(r *bench.Result) error {
 	return nil
 }
 
-// A difference is a figure of a workload under a strategy that is not what it was.
+// A difference is a changed figure for one workload and strategy.
 type difference struct {
 	Workload string  `json:"workload"`
 	Strategy string  `json:"strategy"`
@@ -32,14 +33,14 @@ type difference struct {
 	Before   float64 `json:"before"` // the median of the seeds that both have
 	Now      float64 `json:"now"`
 	Seeds    int     `json:"seeds"`
-	Changed  int     `json:"changed"`     // in how many of these it differs
-	P        float64 `json:"p,omitempty"` // of what is measured: that it is chance
+	Changed  int     `json:"changed"`     // seeds for which it changed
+	P        float64 `json:"p,omitempty"` // p-value, for time and memory
 	Verdict  verdict `json:"verdict"`
 
 	figure *figure
 }
 
-// A verdict says what to think of a difference.
+// A verdict classifies a difference.
 type verdict string
 
 const (
@@ -49,12 +50,12 @@ const (
 	other  verdict = "differs" // neither is better
 )
 
-// contrast is two baselines beside each other.
+// contrast is the comparison of two baselines.
 type contrast struct {
 	differences    []difference
-	runs           int   // that both have
-	missing, added []key // that only the former, only the latter has
-	apart          []key // that both have, with no seed in common
+	runs           int   // runs in both
+	missing, added []key // only in the old one; only in the new one
+	apart          []key // in both, but with no common seed
 }
 
 func compare(before, after *baseline) *contrast {
@@ -95,8 +96,8 @@ func (f *figure) value(b *baseline, k key, seed uint64) float64 {
 	return f.of(&t)
 }
 
-// compare returns what differs in a figure over the same seeds, nil if nothing does. What is determined differs or does not; what is
-// measured has to do so significantly.
+// compare returns a figure's difference over the same seeds, or nil. Any change
+// in a deterministic figure counts. A measured one must change significantly.
 func (f *figure) compare(was, is []float64) *difference {
 	d := &difference{Figure: f.name, Before: median(was), Now: median(is), Seeds: len(was), Verdict: other, figure: f}
 	ups, downs := 0, 0
@@ -134,7 +135,7 @@ func (f *figure) compare(was, is []float64) *difference {
 
 func (c *comparing) end() error {
 	result := compare(c.before, c.after)
-	if len(c.after.order) < len(c.suite.Workloads)*len(c.suite.Strategies) { // interrupted: what is missing is not known
+	if len(c.after.order) < len(c.suite.Workloads)*len(c.suite.Strategies) { // an interrupted run is incomplete
 		result.missing = nil
 	}
 	if c.format == output.JSON {
@@ -152,7 +153,7 @@ func (c *comparing) end() error {
 	return nil
 }
 
-// err is that something but time and memory is worse.
+// err returns an error if any figure other than time and memory got worse.
 func (c *contrast) err(name string) error {
 	var told []string
 	n := 0
@@ -177,7 +178,7 @@ func (c *contrast) err(name string) error {
 		name, strings.Join(told, "\n  "))
 }
 
-// report is the differences for people.
+// report formats the differences as text.
 func (c *comparing) report(r *contrast) (dst []byte) {
 	term := c.term()
 	say := func(format string, args ...any) {
@@ -223,7 +224,7 @@ func (c *comparing) report(r *contrast) (dst []byte) {
 	return dst
 }
 
-// keys lists workloads with strategies, the first few.
+// keys formats the first few keys.
 func keys(list []key) string {
 	const shown = 5
 	var parts []string

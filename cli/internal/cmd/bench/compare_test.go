@@ -22,7 +22,7 @@ func results(k key, totals ...bench.Total) *baseline {
 	return b
 }
 
-// Every figure is compared by itself: nothing else differs, and the verdict is by which way is better.
+// Changing one figure reports only that figure, with the right verdict.
 func TestEveryFigure(t *testing.T) {
 	k := key{"w", "s"}
 	for i := range figures {
@@ -117,7 +117,7 @@ func TestMedian(t *testing.T) {
 	}
 }
 
-// FuzzBaseline reads any file: an error, or results that can be compared and written.
+// Any file must give an error, or results that can be compared and printed.
 func FuzzBaseline(f *testing.F) {
 	good := `{"workload":"herd","strategy":"sticky","seed":1,"total":{"steps":10,"excess":3,"skew":1.5}}`
 	for _, seed := range []string{

@@ -10,13 +10,13 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// A figure is a number of a run: a column of the tables, and what is compared.
+// A figure is one metric of a run, shown as a column and used in comparisons.
 type figure struct {
 	name  string // in JSON and CSV
 	title string
 	help  string // one line, for the legend and the help
 	kind  kind
-	// lower says that less is better, higher that more is. With neither, it only differs.
+	// lower and higher say which direction is better. Both may be false.
 	lower, higher bool
 	of            func(*bench.Total) float64
 	text          func(float64) string // nil: output.Number
@@ -27,12 +27,12 @@ type kind uint8
 
 const (
 	always  kind = iota
-	nonzero      // where it is not 0 throughout
-	wide         // in the format wide, where it is not 0 throughout
+	nonzero      // unless always 0
+	wide         // with -o wide, unless always 0
 	cost         // where it was measured
 )
 
-// docs/bench.md says what is behind them.
+// docs/bench.md describes the figures.
 var figures = []figure{
 	{name: "steps", title: "STEPS", help: "steps, including the start, unless handled by another strategy", kind: wide,
 		of: func(t *bench.Total) float64 { return float64(t.Steps) }},
@@ -157,9 +157,8 @@ func (f *figure) worst(list []float64) float64 {
 	return slices.Max(list)
 }
 
-// median is the one in the middle, or the mean of the two that are.
 func median(list []float64) float64 {
 	sorted := slices.Sorted(slices.Values(list))
 	n := len(sorted)
-	return sorted[(n-1)/2]/2 + sorted[n/2]/2 // the sum might be beyond all numbers
+	return sorted[(n-1)/2]/2 + sorted[n/2]/2 // halve first to avoid overflow
 }

@@ -11,11 +11,12 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// A book collects what the page of --html shows: what the seeds come to, and the steps with the first one.
+// A book collects the data for --html: totals of all seeds, and steps of the
+// first.
 type book struct {
 	tables
 	data  page.Data
-	first []*bench.Result // of the workload at hand, with the first seed
+	first []*bench.Result // the current workload's results for the first seed
 }
 
 // newBook returns nil if no page is wanted.
@@ -26,7 +27,7 @@ func (o *options) newBook(s *bench.Suite) *book {
 	return &book{tables: tables{options: o, suite: s}}
 }
 
-// add takes in a result. Those of a workload follow each other.
+// add adds a result. Results arrive grouped by workload.
 func (b *book) add(r *bench.Result) error {
 	if b == nil {
 		return nil
@@ -42,7 +43,7 @@ func (b *book) add(r *bench.Result) error {
 	return b.result(r)
 }
 
-// close makes a case of the workload at hand.
+// close adds the current workload to the page.
 func (b *book) close() error {
 	name := b.first[0].Workload
 	c, err := caseOf(b.first)
@@ -55,7 +56,7 @@ func (b *book) close() error {
 	return nil
 }
 
-// caseOf has the steps: with members and partitions if they were kept.
+// caseOf converts results to a page case, with assignments if they were kept.
 func caseOf(results []*bench.Result) (c page.Case, err error) {
 	var kept []*simulation.Result
 	for _, r := range results {
@@ -89,7 +90,6 @@ func caseOf(results []*bench.Result) (c page.Case, err error) {
 	return c, nil
 }
 
-// write writes the page.
 func (b *book) write() error {
 	if b == nil {
 		return nil
@@ -152,7 +152,7 @@ func good(is bool) page.Mark {
 	return page.Plain
 }
 
-// help is what there is to say about a figure, as a sentence.
+// help returns a figure's description as a sentence.
 func (b *book) help(name string) string {
 	for i := range figures {
 		if f := &figures[i]; f.name == name {
@@ -166,7 +166,8 @@ func (f *figure) sentence() string {
 	return strings.ToUpper(f.help[:1]) + f.help[1:] + "."
 }
 
-// ofSeeds is the summary of a workload: of each figure the median, and the worst where that is another.
+// ofSeeds summarizes a workload with each figure's median and, if different,
+// its worst value.
 func (b *book) ofSeeds(workload string) page.Table {
 	t := growing{page.Table{Caption: workload, Columns: []page.Column{{Title: "Strategy"}}}}
 	for _, w := range b.suite.Workloads {
@@ -203,7 +204,7 @@ func (t *growing) add(c page.Column, cells []page.Cell) {
 	}
 }
 
-// figure has the median and the worst of a figure.
+// figure returns the cells for a figure's median and worst value.
 func (r *row) figure(f *figure) (middle, worst page.Cell) {
 	mid, most, bound := r.sum(f)
 	cell := func(x float64) page.Cell {

@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report/page"
 )
 
-// The page's tables have medians and the worst, as those that are printed do, and what nobody knows is not made up.
+// HTML tables show medians and worst values like text tables, and omit unknown
+// values.
 func TestPageFigures(t *testing.T) {
 	r := &row{totals: []bench.Total{{Excess: 1, RegretRatio: 0.5}, {Excess: 4, RegretRatio: 0.25}, {Excess: 3}}}
 	for i := range figures {
@@ -42,7 +43,7 @@ func TestPageFigures(t *testing.T) {
 	}
 }
 
-// Steps are drawn with who has what if that was kept, and with measures alone if not.
+// Steps include assignments if those were kept, and otherwise only metrics.
 func TestPageCases(t *testing.T) {
 	for _, keep := range []bool{true, false} {
 		o := &options{html: "page.html"}

@@ -115,7 +115,7 @@ func (l *csvLines) rows(titles []string, rows [][]string) error {
 	return l.out.Error()
 }
 
-// columns are the fields of a struct, those of structs within in their place, by their names in JSON.
+// columns flattens a struct into its fields' JSON names and values.
 func (l *csvLines) columns(v reflect.Value) (names, values []string) {
 	for i := range v.NumField() {
 		field := v.Type().Field(i)

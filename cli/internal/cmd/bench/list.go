@@ -23,7 +23,7 @@ func (o *options) printList(list []bench.Workload) error {
 	if o.format == output.Wide {
 		return o.printWide(list)
 	}
-	// Names of the grid are long, and say what the workloads are.
+	// Grid workloads have long, descriptive names, so they need no summary.
 	profiles := output.Grid{Columns: []output.Column{{Title: "WORKLOAD"}, {Title: "SUMMARY", Fold: true}}}
 	grid := output.Grid{Columns: []output.Column{{Title: "WORKLOAD"}}}
 	named, sized := 0, 0
@@ -63,7 +63,7 @@ func (o *options) printWide(list []bench.Workload) error {
 	return err
 }
 
-// term is what tables are written on.
+// term returns the terminal settings for tables.
 func (o *options) term() output.Terminal {
 	if o.format == output.Wide {
 		return output.Terminal{Color: o.io.Color}

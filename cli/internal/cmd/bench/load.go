@@ -22,7 +22,7 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// Names of several workloads.
+// Names for sets of workloads.
 const (
 	all      = "all"
 	profiles = "profiles"
@@ -100,10 +100,10 @@ func (o *options) find(known []bench.Workload, name string) ([]bench.Workload, e
 	return found, nil
 }
 
-// slashless has * stand for slashes as well.
+// slashless replaces slashes, so that * matches them too.
 func slashless(s string) string { return strings.ReplaceAll(s, "/", "\x00") }
 
-// isFile tells files from names of workloads by how they end.
+// isFile distinguishes a file from a workload name by its extension.
 func isFile(name string) bool {
 	extensions := []string{".yaml", ".yml", ".json", ".jsonl", ".gz", ".txt"}
 	return slices.Contains(extensions, strings.ToLower(filepath.Ext(name)))
@@ -128,7 +128,8 @@ func unknown(known []bench.Workload, name string) error {
 		name)
 }
 
-// group is what workloads that are shown together have in common: what stands before the first slash.
+// group returns the name's prefix before the first slash, which selects its
+// table.
 func group(name string) string {
 	if isFile(name) {
 		return "files"

@@ -9,16 +9,16 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 )
 
-// A bar shows on a terminal how far a long run has come. It is a line of its own that is written over, and gone in the end.
+// A bar is a one-line progress bar, erased when the run ends.
 type bar struct {
 	out   io.Writer // nil: nothing is shown
 	total int
-	next  time.Time // when it is worth showing again
+	next  time.Time // earliest time of the next redraw
 	shown bool
 }
 
 const (
-	barAfter = 500 * time.Millisecond // what is done by then needs no bar
+	barAfter = 500 * time.Millisecond // shorter runs show no bar
 	barEvery = 100 * time.Millisecond
 	barWidth = 24
 )
@@ -31,7 +31,8 @@ func newBar(s *iostreams.Streams, total int) *bar {
 	return b
 }
 
-// show is called when done of the runs are done, the last of which was of what.
+// show updates the bar with the number of finished runs and the latest one's
+// name.
 func (b *bar) show(done int, what string) {
 	now := time.Now()
 	if b.out == nil || now.Before(b.next) {
@@ -41,7 +42,7 @@ func (b *bar) show(done int, what string) {
 	fmt.Fprint(b.out, "\r\x1b[K"+draw(done, b.total, what))
 }
 
-// draw is the line: at most 79 columns.
+// draw renders the bar in at most 79 columns.
 func draw(done, total int, what string) string {
 	full := done * barWidth / max(1, total)
 	text := fmt.Sprintf("[%s%s] %d of %d runs", strings.Repeat("#", full), strings.Repeat(".", barWidth-full), done, total)

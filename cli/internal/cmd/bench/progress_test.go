@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 )
 
-// Nothing is shown but on a terminal, of what takes long, and nothing of it stays.
+// The bar appears only on a terminal during a long run, and is erased
+// afterwards.
 func TestBar(t *testing.T) {
 	for _, test := range []struct{ terminal, long, want bool }{{true, true, true}, {true, false, false}, {false, true, false}} {
 		var out bytes.Buffer

@@ -21,10 +21,9 @@ import (
 // defaultStrategies are compared where the command line names none.
 var defaultStrategies = []string{"sticky", "range", "roundrobin"}
 
-// linger is how long what is done may take to be printed after an interrupt.
+// linger is the time allowed for printing partial results after an interrupt.
 const linger = 2 * time.Second
 
-// run is the command.
 func run(ctx context.Context, o *options) (err error) {
 	workloads, err := o.load()
 	if err != nil {
@@ -39,7 +38,7 @@ func run(ctx context.Context, o *options) (err error) {
 	}
 	s := &bench.Suite{
 		Workloads: workloads, First: o.first, Seeds: o.seeds,
-		// Pages draw who has what. Where time is measured nothing is kept, and measures are drawn.
+		// HTML pages show assignments, but timed runs keep only metrics.
 		Options: bench.Options{Time: o.time, Assertions: o.assertions, Keep: o.html != "" && !o.time},
 	}
 	defer func() { err = errors.Join(err, closeAll(s.Strategies)) }()
@@ -54,7 +53,7 @@ func run(ctx context.Context, o *options) (err error) {
 	done, err := o.runAll(ctx, s, w, pages)
 	switch {
 	case err == nil:
-	case ctx.Err() != nil: // what is done is worth having
+	case ctx.Err() != nil: // print partial results
 		fmt.Fprintf(o.io.Err, "%s: finished %d of %s\n", o.io.Name, done, output.Count(s.Runs(), "run"))
 		return errors.Join(ctx.Err(), w.end())
 	default:
@@ -72,7 +71,7 @@ func run(ctx context.Context, o *options) (err error) {
 	return w.verdicts().err()
 }
 
-// parse makes the strategies, which are to be closed whatever the error.
+// parse creates the strategies. The caller closes them, even after an error.
 func (o *options) parse(s *bench.Suite) error {
 	list := o.strategies
 	if len(list) == 0 {
@@ -119,16 +118,16 @@ func (o *options) runAll(ctx context.Context, s *bench.Suite, w writer, pages *b
 // A writer prints results.
 type writer interface {
 	result(*bench.Result) error
-	end() error // prints what has been waited with
+	end() error // prints any buffered output
 	verdicts() *verdicts
 }
 
-// verdicts are what became of assertions.
+// verdicts collects the results of assertions.
 type verdicts struct {
-	keep             bool // for a file
+	keep             bool // keep details for --junit
 	suites           []*suite
 	checks, failures int
-	told             []string // of the failures, the first ones
+	told             []string // the first failure messages
 }
 
 // A suite is a workload under a strategy: a check for each seed and assertion.
@@ -137,7 +136,7 @@ type suite struct {
 	cases []junit.Case
 }
 
-// maxTold is how many failures are told; the JUnit file and JSON have all.
+// maxTold limits the printed failures. JUnit and JSON output have all of them.
 const maxTold = 50
 
 func (v *verdicts) add(r *bench.Result) {
@@ -162,7 +161,7 @@ func (v *verdicts) add(r *bench.Result) {
 	}
 }
 
-// newCase is one assertion after all steps of a run.
+// newCase returns the JUnit case for one assertion in one run.
 func newCase(r *bench.Result, number int, a *simulation.Assertion) junit.Case {
 	c := junit.Case{Name: fmt.Sprintf("seed %d: %s", r.Seed, a)}
 	var text []string
@@ -186,7 +185,7 @@ func newCase(r *bench.Result, number int, a *simulation.Assertion) junit.Case {
 	return c
 }
 
-// err tells of the failures, nil if there are none.
+// err returns the failures as an error, or nil.
 func (v *verdicts) err() error {
 	if v.failures == 0 {
 		return nil
@@ -199,7 +198,7 @@ func (v *verdicts) err() error {
 		more)
 }
 
-// checkJUnit refuses a file about assertions where there are none.
+// checkJUnit rejects --junit if there are no assertions.
 func (o *options) checkJUnit(s *bench.Suite) error {
 	if o.junit == "" || len(o.assertions) > 0 {
 		return nil

@@ -14,7 +14,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// interrupting ends a context when it has been asked some times.
+// interrupting cancels a context after a number of calls.
 type interrupting struct {
 	calls *atomic.Int32
 	end   context.CancelFunc
@@ -33,7 +33,7 @@ func (a interrupting) Assign(ctx context.Context, g *strategy.Group) (strategy.A
 	return inner.Assign(ctx, g)
 }
 
-// What is done when a command is interrupted is printed, and how much that is.
+// An interrupted command prints its finished runs and their count.
 func TestInterrupted(t *testing.T) {
 	var calls atomic.Int32
 	var end context.CancelFunc

@@ -6,14 +6,14 @@ import (
 	"slices"
 )
 
-// alpha is what a probability has to be below for a difference of times to count, as in benchstat.
+// alpha is the significance level for timing differences, as in benchstat.
 const alpha = 0.05
 
-// mannWhitney returns the probability that two samples lie apart as far as a and b, or further, if both are of one distribution: the
-// two-sided test of Mann, Whitney and Wilcoxon. It assumes nothing about the distribution, and counts equal values with their mean rank.
+// mannWhitney returns the p-value of the two-sided Mann-Whitney U test. Tied
+// values get their mean rank.
 //
-// Of small samples it counts all ways to divide the values, so it is exact, with ties as well; of large ones it takes the normal
-// distribution.
+// The result is exact for small samples, even with ties. Large samples use the
+// normal approximation.
 func mannWhitney(a, b []float64) float64 {
 	if len(a) == 0 || len(b) == 0 {
 		return 1
@@ -25,7 +25,8 @@ func mannWhitney(a, b []float64) float64 {
 	return exactTail(ranks, sum, len(a))
 }
 
-// doubledRanks are twice the ranks of all values, whole numbers where ties share the mean, and their sum over those of a.
+// doubledRanks returns all ranks, and the sum of a's. They are doubled so that
+// mean ranks are integers.
 func doubledRanks(a, b []float64) (ranks []int, sum int) {
 	type value struct {
 		x   float64
@@ -56,13 +57,14 @@ func doubledRanks(a, b []float64) (ranks []int, sum int) {
 	return ranks, sum
 }
 
-// exactTail counts the ways to choose n of the ranks by the sum that they have, and returns the share of those that are as far from the mean.
+// exactTail returns the fraction of n-element subsets of ranks whose sum is at
+// least as far from the mean as sum is.
 func exactTail(ranks []int, sum, n int) float64 {
 	total := 0
 	for _, r := range ranks {
 		total += r
 	}
-	ways := make([][]float64, n+1) // by how many are chosen, and their sum
+	ways := make([][]float64, n+1) // indexed by subset size and sum
 	for k := range ways {
 		ways[k] = make([]float64, total+1)
 	}
@@ -86,7 +88,7 @@ func exactTail(ranks []int, sum, n int) float64 {
 	return apart / all
 }
 
-// normalTail approximates the same, with the variance that ties leave.
+// normalTail approximates exactTail, correcting the variance for ties.
 func normalTail(ranks []int, sum, n int) float64 {
 	count := float64(len(ranks))
 	mean, squares := 0.0, 0.0
@@ -101,6 +103,6 @@ func normalTail(ranks []int, sum, n int) float64 {
 	if variance == 0 {
 		return 1
 	}
-	z := math.Max(0, math.Abs(float64(sum)-mean*float64(n))-1) / math.Sqrt(variance) // less half a rank, as sums are whole numbers
+	z := math.Max(0, math.Abs(float64(sum)-mean*float64(n))-1) / math.Sqrt(variance) // with continuity correction
 	return math.Erfc(z / math.Sqrt2)
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// byEnumeration divides the values in all ways and counts those whose U is as far from its mean.
+// byEnumeration computes the p-value by trying every split of the values.
 func byEnumeration(a, b []float64) float64 {
 	values := append(append([]float64(nil), a...), b...)
 	statistic := func(chosen uint) float64 {
@@ -72,7 +72,7 @@ func TestMannWhitney(t *testing.T) {
 	}
 }
 
-// Of large samples the normal distribution is as good.
+// The normal approximation is accurate for large samples.
 func TestLargeSamples(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	for _, shift := range []float64{0, 0.3, 0.6} {

@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report"
 )
 
-// tables keeps what results come to, and prints it in the end: a summary of the strategies, and a table for each group of workloads.
+// tables collects totals. It finally prints a summary by strategy, and a table
+// for each group of workloads.
 type tables struct {
 	*options
 	suite *bench.Suite
@@ -17,7 +18,7 @@ type tables struct {
 	v     verdicts
 }
 
-// A row is a workload under a strategy, with what each seed came to.
+// A row holds each seed's total for one workload and strategy.
 type row struct {
 	workload, strategy string
 	totals             []bench.Total
@@ -62,7 +63,7 @@ func (t *tables) end() error {
 	return err
 }
 
-// groups returns the workloads that have results, those that are shown together in one list.
+// groups returns the workloads that have results, grouped by table.
 func (t *tables) groups() (list [][]bench.Workload) {
 	for _, w := range t.suite.Workloads {
 		if !slices.ContainsFunc(t.rows, func(r *row) bool { return r.workload == w.Name }) {
@@ -78,11 +79,11 @@ func (t *tables) groups() (list [][]bench.Workload) {
 	return list
 }
 
-// A sum is all runs under a strategy.
+// A sum totals all runs of one strategy.
 type sum struct {
 	bench.Total
 	strategy           string
-	runs, even, frugal int // all, those that were as even as can be throughout, and those without needless moves
+	runs, even, frugal int // all runs; optimally balanced ones; ones without excess moves
 }
 
 func (t *tables) sums() []sum {
@@ -106,15 +107,14 @@ func (t *tables) sums() []sum {
 				all.Rounds, all.Disturbed = all.Rounds+x.Rounds, all.Disturbed+x.Disturbed
 			}
 		}
-		if all.runs > 0 { // else it was interrupted before
+		if all.runs > 0 { // none if interrupted early
 			list = append(list, all)
 		}
 	}
 	return list
 }
 
-// summary has a row for each strategy: how many runs were as even as can be throughout, and without needless moves, and what all of them
-// come to.
+// summary returns a table with each strategy's sum.
 func (t *tables) summary() *output.Grid {
 	g := &output.Grid{Columns: []output.Column{
 		{Title: "STRATEGY"}, {Title: "RUNS", Right: true}, {Title: "EVEN", Right: true}, {Title: "NO EXCESS", Right: true},
@@ -162,7 +162,7 @@ func (t *tables) groupGrid(workloads []bench.Workload, term output.Terminal) *ou
 	return g
 }
 
-// shown are the figures that a table has.
+// shown returns the figures to include in a table.
 func (t *tables) shown(workloads []bench.Workload) (list []*figure) {
 	for i := range figures {
 		f := &figures[i]
@@ -232,7 +232,7 @@ func (t *tables) grid(workloads []bench.Workload, shown []*figure, below bool) *
 	return g
 }
 
-// cell is the median of a figure, and what is worst if that reads otherwise.
+// cell formats a figure's median, and its worst value if that looks different.
 func (r *row) cell(f *figure) (c output.Cell, worst string) {
 	middle, x, bound := r.sum(f)
 	c.Text, worst = f.format(middle), f.format(x)
@@ -252,7 +252,7 @@ func (r *row) cell(f *figure) (c output.Cell, worst string) {
 			if x > 0 {
 				c.Text, worst = "<="+c.Text, "<="+worst
 			}
-		case "excess", "voluntary_minimum": // nobody knows
+		case "excess", "voluntary_minimum": // unknown
 			return output.Cell{Text: "-", Style: output.Faint}, ""
 		}
 	}
@@ -262,7 +262,8 @@ func (r *row) cell(f *figure) (c output.Cell, worst string) {
 	return c, worst
 }
 
-// sum is the median of a figure over the seeds, the worst, and whether regret and excess are against a bound with any of them.
+// sum returns a figure's median and worst value over the seeds. bound is true
+// if any seed's regret and excess are relative to a bound, not the optimum.
 func (r *row) sum(f *figure) (middle, worst float64, bound bool) {
 	list := make([]float64, len(r.totals))
 	for i := range r.totals {

@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// A choice is partitions of a topic.
+// A choice selects partitions of one topic.
 type choice struct {
 	topic      string
 	partitions []int32        // nil: all
-	has        map[int32]bool // those
+	has        map[int32]bool // partitions as a set
 }
 
 // choices are what --partition asks for.
@@ -20,7 +20,7 @@ type choices []choice
 // maxChosen bounds how many partitions of a topic may be asked for, so that a mistyped range does not take all memory.
 const maxChosen = 100_000
 
-// Set takes TOPIC, TOPIC:3 or TOPIC:0-3,7, as the flag does. Of one topic there may be several.
+// Set parses TOPIC, TOPIC:3 or TOPIC:0-3,7. A topic may be repeated.
 func (c *choices) Set(text string) error {
 	topic, list, some := strings.Cut(text, ":")
 	if topic == "" || some && list == "" {
@@ -70,7 +70,8 @@ func (c *choice) add(part string) error {
 	return nil
 }
 
-// partition returns more than 32 bits, so that it can be counted past the last partition that there can be.
+// partition parses a partition number. It returns int64 so that loops cannot
+// overflow.
 func partition(text string) (int64, error) {
 	n, err := strconv.ParseUint(text, 10, 31)
 	if err != nil {
@@ -79,8 +80,8 @@ func partition(text string) (int64, error) {
 	return int64(n), nil
 }
 
-// String makes it a flag's value.
+// String implements pflag.Value.
 func (c *choices) String() string { return "" }
 
-// Type makes it a flag's value.
+// Type implements pflag.Value.
 func (c *choices) Type() string { return "text" }

@@ -9,7 +9,7 @@ import (
 func TestChoices(t *testing.T) {
 	for _, test := range []struct {
 		flags string // separated by spaces
-		want  string // or what the error has
+		want  string // the result, or part of the error
 	}{
 		{"orders:3", "orders[3]"},
 		{"orders:0-3,7 payments orders:5", "orders[0 1 2 3 7 5] payments"},

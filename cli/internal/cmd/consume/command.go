@@ -16,7 +16,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// options is what the command line says.
+// options holds the flags and arguments.
 type options struct {
 	io      *iostreams.Streams
 	connect connect.Options

@@ -30,7 +30,7 @@ type questions struct {
 	of    []strategy.TopicPartition
 }
 
-// Set takes one of them, as the flag does.
+// Set parses one --explain value.
 func (q *questions) Set(text string) error {
 	if text == "moved" {
 		q.moved = true
@@ -46,16 +46,16 @@ func (q *questions) Set(text string) error {
 	return nil
 }
 
-// String makes it a flag's value.
+// String implements pflag.Value.
 func (q *questions) String() string { return "" }
 
-// Type makes it a flag's value.
+// Type implements pflag.Value.
 func (q *questions) Type() string { return "text" }
 
 func (q *questions) none() bool { return !q.moved && len(q.of) == 0 }
 
-// explains has rebalances explained, on a goroutine of its own as that may take a while, until the function that it returns is called.
-// What is asked by then is told.
+// explains starts a goroutine that explains rebalances, which can be slow.
+// Calling end finishes the queued explanations and stops it.
 func (s *session) explains(ctx context.Context) (end func()) {
 	if s.asked == nil {
 		return func() {}
@@ -80,7 +80,7 @@ func (s *session) explains(ctx context.Context) (end func()) {
 	}
 }
 
-// ask has a rebalance explained. It does not wait.
+// ask queues a rebalance for explanation without blocking.
 func (s *session) ask(e *consumer.RebalanceEnded) {
 	if s.asked == nil {
 		return
@@ -93,14 +93,14 @@ func (s *session) ask(e *consumer.RebalanceEnded) {
 	}
 }
 
-// explain tells why partitions are where they are by a rebalance, if this member decided that.
+// explain prints the reasons for an assignment, if this member computed it.
 func (s *session) explain(ctx context.Context, e *consumer.RebalanceEnded) {
 	d := e.Decision
 	if d == nil {
 		s.keep(s.printer.leader(e))
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), explainTime) // an interrupt is no reason to keep quiet about the last one
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), explainTime) // finish even after an interrupt
 	defer cancel()
 	q := &s.options.explain
 	tell := func(of strategy.TopicPartition, brief bool) {
@@ -139,8 +139,8 @@ func (s *session) explain(ctx context.Context, e *consumer.RebalanceEnded) {
 	}
 }
 
-// changes lists the first of the partitions that are not with whom they were before a decision, but for those that are told anyway, and
-// counts the others. What is withheld, or goes to nobody, is with nobody.
+// changes lists the first few partitions whose owner changed, except those in
+// told, and counts the rest. Withheld partitions count as unowned.
 func changes(d *consumer.Decision, told []strategy.TopicPartition) (list []strategy.TopicPartition, more int, err error) {
 	t, err := strategy.Tabulate(d.Group)
 	if err != nil {
@@ -161,7 +161,7 @@ func changes(d *consumer.Decision, told []strategy.TopicPartition) (list []strat
 	return list, more, nil
 }
 
-// leader tells who knows why, where this member does not lead.
+// leader prints which member leads, as only the leader can explain.
 func (p *printer) leader(e *consumer.RebalanceEnded) error {
 	if p.json {
 		return p.print(&line{Event: "explain", Member: e.MemberID, Generation: &e.Generation, Leader: e.LeaderID})
@@ -173,7 +173,7 @@ func (p *printer) leader(e *consumer.RebalanceEnded) error {
 		e.Generation)
 }
 
-// explanation tells why a partition is where it is.
+// explanation prints why a partition has its owner.
 func (p *printer) explanation(e *consumer.RebalanceEnded, x *strategy.Explanation) error {
 	if p.json {
 		return p.print(&line{Event: "explain", Member: e.MemberID, Generation: &e.Generation, Strategy: e.Decision.Assignor, Explanation: x})
@@ -185,7 +185,7 @@ func (p *printer) explanation(e *consumer.RebalanceEnded, x *strategy.Explanatio
 	return p.text("explain %s:%d %s, decided by %s: %s  generation %d", output.Clean(x.Topic), x.Partition, x.Fate, output.Clean(string(x.Decided)), text, e.Generation)
 }
 
-// more tells how many partitions that are not with whom they were are not explained. They may be placed or withheld as well as moved.
+// more prints how many moved, placed or withheld partitions were not explained.
 func (p *printer) more(e *consumer.RebalanceEnded, n int) error {
 	if p.json {
 		return p.print(&line{Event: "explain", Member: e.MemberID, Generation: &e.Generation, More: n})
@@ -194,7 +194,7 @@ func (p *printer) more(e *consumer.RebalanceEnded, n int) error {
 		"generation %d", n, e.Generation)
 }
 
-// text prints a line behind the time.
+// text prints a line with a timestamp.
 func (p *printer) text(format string, args ...any) error {
 	return p.write([]byte(p.now().Format("15:04:05.000") + "  " + fmt.Sprintf(format, args...) + "\n"))
 }

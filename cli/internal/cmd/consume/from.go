@@ -9,16 +9,15 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// A point is where to start or to end, if not at a name: an offset or a time.
+// A point is a start or end position, given as an offset or a time.
 type point struct {
 	offset int64
 	time   time.Time // zero: it is an offset
 }
 
-// errNoPoint says that a text is neither.
 var errNoPoint = errors.New("not an offset or a time")
 
-// parsePoint reads an offset, a time, or how long ago that was.
+// parsePoint parses an offset, a time, or a duration before now.
 func parsePoint(text string, now time.Time) (point, error) {
 	if offset, err := strconv.ParseInt(text, 10, 64); err == nil {
 		if offset < 0 {
@@ -38,7 +37,7 @@ func parsePoint(text string, now time.Time) (point, error) {
 	return point{}, errNoPoint
 }
 
-// start reads what --from takes.
+// start parses --from.
 func start(text string, now time.Time) (callbacks.Start, error) {
 	switch text {
 	case "earliest":
@@ -59,7 +58,7 @@ func start(text string, now time.Time) (callbacks.Start, error) {
 	}
 }
 
-// end reads what --to takes.
+// end parses --to.
 func end(text string, now time.Time) (consumer.End, error) {
 	switch text {
 	case "":

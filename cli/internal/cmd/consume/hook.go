@@ -17,13 +17,13 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// secret begins the names of variables that commands are not shown.
+// secret is the prefix of environment variables that are hidden from hooks.
 const secret = "ASSIGNKIT_SASL_"
 
 // A hook is a command for the shell, "" for none.
 type hook struct {
 	flag, command string
-	errors        io.Writer // takes what it prints
+	errors        io.Writer // receives the command's output
 }
 
 // shared returns a writer that several hooks can use at once. A file is passed
@@ -46,7 +46,7 @@ func (l *lockedWriter) Write(p []byte) (int, error) {
 	return l.w.Write(p)
 }
 
-// notice is what a hook reads.
+// notice is the JSON on a hook's standard input.
 type notice struct {
 	Event      string             `json:"event"`
 	Group      string             `json:"group"`
@@ -57,18 +57,23 @@ type notice struct {
 	Reason     string             `json:"reason,omitempty"`
 }
 
-// run runs the command and waits until it has ended, or ctx has: then it is killed.
-func (h *hook) run(ctx context.Context, what string, e *callbacks.Event, list []strategy.TopicPartitions, reason string) error {
+// run runs the command, and kills it if ctx ends.
+func (h *hook) run(
+	ctx context.Context, what string, e *callbacks.Event, list []strategy.TopicPartitions, reason string,
+) error {
 	if h.command == "" {
 		return nil
 	}
-	in, err := json.Marshal(notice{Event: what, Group: e.Group, Member: e.Member, Generation: e.Generation, Partitions: byTopic(list), Current: byTopic(e.Current), Reason: reason})
+	in, err := json.Marshal(notice{
+		Event: what, Group: e.Group, Member: e.Member,
+		Generation: e.Generation, Partitions: byTopic(list), Current: byTopic(e.Current), Reason: reason,
+	})
 	if err != nil {
 		return err
 	}
 	cmd := exec.CommandContext(ctx, "sh", "-c", h.command) //nolint:gosec // that is what the flag is for
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(append(in, '\n')), h.errors, h.errors
-	cmd.WaitDelay = time.Second // for what the shell has started, and holds its output
+	cmd.WaitDelay = time.Second // a child of the shell may hold the output open
 	if what == "prepare" {      // it is cancelled routinely; the other hooks stay in the terminal's process group
 		killTogether(cmd)
 	}

@@ -45,7 +45,8 @@ type line struct {
 	Error string `json:"error,omitempty"`
 }
 
-// A printer writes what happens, each line at once. It is safe for concurrent use: handlers of several partitions print.
+// A printer writes events and records, a whole line at a time. It is safe for
+// concurrent use.
 type printer struct {
 	out  *iostreams.Writer
 	json bool
@@ -74,7 +75,7 @@ func (p *printer) print(l *line) error {
 	return p.write(b.Bytes())
 }
 
-// event prints what a callback is about.
+// event prints a callback and its partitions.
 func (p *printer) event(what string, e *callbacks.Event, list []strategy.TopicPartitions, reason string) error {
 	if p.json {
 		return p.print(&line{Event: what, Member: e.Member, Generation: &e.Generation, Partitions: byTopic(list), Current: byTopic(e.Current), Reason: reason})
@@ -97,7 +98,7 @@ func (p *printer) record(m *consumer.Message) error {
 	return p.print(l)
 }
 
-// problem prints what is wrong.
+// problem prints an error.
 func (p *printer) problem(text string) error {
 	if p.json {
 		return p.print(&line{Event: "error", Error: text})
@@ -120,7 +121,7 @@ func readable(m *consumer.Message) string {
 	return strings.Join(parts, "  ")
 }
 
-// bytesText is bytes as text, or where they are none, in base64.
+// bytesText returns b as text if possible, and otherwise as base64.
 func bytesText(b []byte) (text *string, inBase64 string) {
 	switch {
 	case b == nil:

@@ -10,7 +10,7 @@ import (
 // defaultStrategy is the same as the default of consumer.Config.Assignors.
 const defaultStrategy = "sticky?cooperative"
 
-// flagNames turns the fields in an error of consumer.New into what sets them here.
+// flagNames replaces field names in errors of consumer.New with flag names.
 var flagNames = strings.NewReplacer(
 	"consumer: HandOver.After", "--hand-over-after",
 	"RebalanceTimeout and RevokeTimeout leave", "the rebalance timeout leaves",

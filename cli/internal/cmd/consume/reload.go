@@ -12,8 +12,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// reloads has plugins reloaded on the signal that says so, where the system has one, until the function that it returns is called. Without plugins the
-// signal does what it always does.
+// reloads reloads plugins on SIGHUP until end is called. Without plugins, the
+// signal keeps its default effect.
 func (s *session) reloads(assignors []strategy.Assignor) (end func()) {
 	if len(reloadSignals) == 0 || !slices.ContainsFunc(assignors, isPlugin) {
 		return func() {}

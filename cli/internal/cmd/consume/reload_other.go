@@ -4,5 +4,5 @@ package consume
 
 import "os"
 
-// reloadSignals have plugins reloaded: this system has none for that.
+// reloadSignals is empty, as this system has no SIGHUP.
 var reloadSignals []os.Signal

@@ -7,5 +7,5 @@ import (
 	"syscall"
 )
 
-// reloadSignals have plugins reloaded.
+// reloadSignals trigger a plugin reload.
 var reloadSignals = []os.Signal{syscall.SIGHUP}

@@ -17,14 +17,14 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// ofMembers are flags that only members of a group have a use for.
+// ofMembers lists the flags that apply only to group members.
 var ofMembers = []string{
 	"group", "topics", "pattern", "exclude", "strategy", "commit", "on-assign", "on-revoke", "on-lost", "static", "label", "capacity", "session-timeout", "heartbeat", "trace", "explain",
 	"on-prepare", "on-discard", "prepare-timeout", "group-protocol", "server-assignor", "hand-over-after",
 	"conversion", "measure-load",
 }
 
-// checkReplay refuses what does not go with --partition. changed says which flags are given.
+// checkReplay rejects flags that conflict with --partition.
 func (o *options) checkReplay(changed func(string) bool) error {
 	if len(o.chosen) == 0 {
 		if changed("to") {
@@ -61,14 +61,15 @@ func (o *options) checkReplay(changed func(string) bool) error {
 	return nil
 }
 
-// reader says what is read.
+// reader returns the reader's configuration.
 func (o *options) reader(brokers []string, now time.Time) consumer.ReaderConfig {
 	cfg := consumer.ReaderConfig{
 		Brokers: brokers, CloseTimeout: leaving, Logger: slog.New(slog.DiscardHandler),
-		// What a handler fails with has ended the run already: until it stops, the record is kept back.
+		// A handler fails only when the run is stopping. Retrying keeps its
+		// record unprocessed.
 		Failure: consumer.FailurePolicy{Retries: -1, Backoff: time.Millisecond, MaxBackoff: time.Second},
 	}
-	from, _ := start(o.from, now) // which was checked
+	from, _ := start(o.from, now) // already validated
 	to, _ := end(o.to, now)
 	for _, c := range o.chosen {
 		cfg.Ranges = append(cfg.Ranges, consumer.Range{Topic: c.topic, Partitions: c.partitions, From: from, To: to})
@@ -83,7 +84,7 @@ type replay struct {
 	reader  *consumer.Reader
 	records atomic.Int64
 	enough  atomic.Bool           // all records that were asked for are printed
-	failure atomic.Pointer[error] // of writing
+	failure atomic.Pointer[error] // first output error
 }
 
 func runReplay(ctx context.Context, o *options) error {
@@ -113,7 +114,7 @@ func runReplay(ctx context.Context, o *options) error {
 	return r.explain(client, err)
 }
 
-// explain says which topic or which right is missing, if one is.
+// explain adds the missing topic or ACL to err, if that is the cause.
 func (r *replay) explain(client *connect.Client, err error) error {
 	wrong, ok := errors.AsType[*consumer.RangeError](err)
 	switch {
@@ -144,7 +145,7 @@ func (r *replay) handle(_ context.Context, m *consumer.Message) error {
 	return nil
 }
 
-// observe prints what has come to its end, and what went wrong.
+// observe prints finished ranges and warnings.
 func (r *replay) observe(e consumer.Event) {
 	if ended, ok := e.(consumer.RangeEnded); ok {
 		r.keep(r.printer.end(&ended))
@@ -154,7 +155,7 @@ func (r *replay) observe(e consumer.Event) {
 	}
 }
 
-// keep ends the run when what it has to tell cannot be written.
+// keep records an output error and stops the run.
 func (r *replay) keep(err error) {
 	if err != nil && r.failure.CompareAndSwap(nil, &err) {
 		r.reader.Stop()

@@ -67,16 +67,16 @@ type session struct {
 	printer  printer
 	consumer *consumer.Consumer
 	closers  []io.Closer
-	asked    chan *consumer.RebalanceEnded // are to be explained; nil: none
+	asked    chan *consumer.RebalanceEnded // rebalances to explain; nil without --explain
 	records  atomic.Int64
-	failure  atomic.Pointer[error] // of writing
+	failure  atomic.Pointer[error] // first output error
 
 	hookOutput io.Writer
 }
 
 func (s *session) close() {
 	for _, c := range s.closers {
-		_ = c.Close() // nothing is written to any more
+		_ = c.Close() // all writes are done
 	}
 }
 
@@ -94,7 +94,8 @@ func (s *session) config(client *connect.Client) (*consumer.Config, error) {
 		Conversion:     consumer.Conversion(o.conversion),
 		HandOver:       consumer.HandOver{After: o.handOverAfter},
 		SessionTimeout: o.session, HeartbeatInterval: o.heartbeat, Start: from, CloseTimeout: leaving,
-		// What a handler fails with has ended the run already: until it stops, the record is kept back.
+		// A handler fails only when the run is stopping. Retrying keeps its
+		// record unprocessed.
 		Failure:  consumer.FailurePolicy{Retries: -1, Backoff: time.Millisecond, MaxBackoff: time.Second},
 		Observer: consumer.ObserverFunc(s.observe), Logger: slog.New(slog.DiscardHandler),
 	}
@@ -128,7 +129,8 @@ func (s *session) config(client *connect.Client) (*consumer.Config, error) {
 	return cfg, nil
 }
 
-// describe says what the member is like: as the environment has it, but for what flags say.
+// describe sets the member's attributes from the environment, overridden by
+// flags.
 func (o *options) describe(cfg *consumer.Config) error {
 	if err := consumer.FromEnvironment(cfg); err != nil {
 		return cmdutil.Usage("%w", err)
@@ -144,13 +146,14 @@ func (o *options) describe(cfg *consumer.Config) error {
 	return nil
 }
 
-// A traceFile ends the run when it cannot be written to: the consumer itself goes on without.
+// A traceFile stops the run on a write error, which the consumer would
+// tolerate.
 type traceFile struct {
 	*os.File
 	session *session
 }
 
-// Write makes it an io.Writer.
+// Write implements [io.Writer].
 func (f traceFile) Write(line []byte) (int, error) {
 	n, err := f.File.Write(line)
 	if err != nil {
@@ -159,7 +162,7 @@ func (f traceFile) Write(line []byte) (int, error) {
 	return n, err
 }
 
-// A specified assignor tells what it was made of, for the trace.
+// specified adds an assignor's specification, for the trace.
 type specified struct {
 	strategy.Assignor
 	spec string
@@ -168,16 +171,16 @@ type specified struct {
 // Unwrap lets the assignor's optional interfaces be found.
 func (s specified) Unwrap() strategy.Assignor { return s.Assignor }
 
-// Spec makes it a [consumer.Specified].
+// Spec implements [consumer.Specified].
 func (s specified) Spec() string { return s.spec }
 
 // A closer closes an assignor.
 type closer struct{ strategy.Assignor }
 
-// Close makes it an io.Closer.
+// Close implements [io.Closer].
 func (c closer) Close() error { return strategy.Close(c.Assignor) }
 
-// errEnough keeps records from being processed that came beside the last one that was asked for.
+// errEnough leaves records unprocessed once the requested count is reached.
 var errEnough = errors.New("enough records")
 
 // handle prints a record, and commits it.
@@ -210,19 +213,19 @@ func (s *session) handle(ctx context.Context, m *consumer.Message) error {
 	return nil
 }
 
-// Assigned makes it callbacks.
+// Assigned prints the event and runs its hook.
 func (s *session) Assigned(ctx context.Context, a *callbacks.Assignment) error {
 	s.keep(s.printer.event("assign", &a.Event, a.Added, ""))
 	return s.hook("on-assign", s.options.onAssign).run(ctx, "assign", &a.Event, a.Added, "")
 }
 
-// Revoked makes it callbacks.
+// Revoked prints the event and runs its hook.
 func (s *session) Revoked(ctx context.Context, r *callbacks.Revocation) error {
 	s.keep(s.printer.event("revoke", &r.Event, r.Removed, ""))
 	return s.hook("on-revoke", s.options.onRevoke).run(ctx, "revoke", &r.Event, r.Removed, "")
 }
 
-// Lost makes it callbacks.
+// Lost prints the event and runs its hook.
 func (s *session) Lost(ctx context.Context, l *callbacks.Loss) error {
 	s.keep(s.printer.event("lost", &l.Event, l.Removed, string(l.Reason)))
 	return s.hook("on-lost", s.options.onLost).run(ctx, "lost", &l.Event, l.Removed, string(l.Reason))
@@ -232,7 +235,7 @@ func (s *session) hook(flag, command string) *hook {
 	return &hook{flag: flag, command: command, errors: s.hookOutput}
 }
 
-// observe prints what went wrong. Callbacks and records print themselves.
+// observe prints warnings, and queues rebalances for explanation.
 func (s *session) observe(e consumer.Event) {
 	if ended, ok := e.(consumer.RebalanceEnded); ok {
 		s.ask(&ended)
@@ -244,7 +247,7 @@ func (s *session) observe(e consumer.Event) {
 
 func (s *session) problem(text string) { s.keep(s.printer.problem(text)) }
 
-// keep ends the run when what it has to tell cannot be written.
+// keep records an output error and stops the run.
 func (s *session) keep(err error) {
 	if err != nil && s.failure.CompareAndSwap(nil, &err) {
 		s.consumer.Stop()

@@ -20,7 +20,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// options is what the command line says.
+// options holds the flags and arguments.
 type options struct {
 	io         *iostreams.Streams
 	connect    connect.Options
@@ -120,7 +120,7 @@ func (o *options) offline() bool {
 // counts are numbers of partitions.
 type counts []int32
 
-// Set takes numbers separated by commas, as the flag does.
+// Set parses comma-separated numbers.
 func (c *counts) Set(text string) error {
 	for word := range strings.SplitSeq(text, ",") {
 		n, err := strconv.ParseInt(strings.TrimSpace(word), 10, 32)
@@ -135,8 +135,8 @@ func (c *counts) Set(text string) error {
 	return nil
 }
 
-// String makes it a flag's value.
+// String implements pflag.Value.
 func (c *counts) String() string { return "" }
 
-// Type makes it a flag's value.
+// Type implements pflag.Value.
 func (c *counts) Type() string { return "numbers" }

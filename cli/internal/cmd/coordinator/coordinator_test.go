@@ -42,7 +42,7 @@ func execute(args ...string) (string, error) {
 	return text, err
 }
 
-// one is a cluster of one broker with the topic of groups, in which are records. It coordinates every group.
+// one starts a single-broker cluster with records in the offsets topic.
 func one(t *testing.T) *embedded.Cluster {
 	t.Helper()
 	c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: grouplog.Topic, Partitions: 50})
@@ -114,7 +114,7 @@ func TestRecords(t *testing.T) {
 	}
 }
 
-// The sample cluster has the topic, so that the command can be tried with nothing else.
+// The sample cluster has an offsets topic, so the command works without Kafka.
 func TestSample(t *testing.T) {
 	got, err := execute("-g", "billing", "--brokers", "embedded")
 	if err != nil {
@@ -134,7 +134,8 @@ AGREES: whether the coordinator that the cluster reports is that leader
 	}
 }
 
-// No coordinator is asked for where the topic does not exist, as brokers would make it then.
+// FindCoordinator is not sent if the offsets topic is missing, as it would
+// create it.
 func TestNobodyAskedYet(t *testing.T) {
 	c := embeddedtest.Start(t, embedded.Options{})
 	got, err := execute("-g", "billing", "--brokers", c.Addrs()[0], "-o", "wide")
@@ -157,7 +158,8 @@ func TestNobodyAskedYet(t *testing.T) {
 	}
 }
 
-// A coordinator that does not lead the group's partition is an error of its own, behind the answer.
+// If the coordinator does not lead the group's partition, an error follows the
+// output.
 func TestContradiction(t *testing.T) {
 	c := embeddedtest.Start(t, embedded.Options{Brokers: 2}, embedded.Topic{Name: grouplog.Topic, Partitions: 1})
 	c.Fake().ControlKey(int16(kmsg.FindCoordinator), func(req kmsg.Request) (kmsg.Response, error, bool) {
@@ -178,7 +180,8 @@ func TestContradiction(t *testing.T) {
 	}
 }
 
-// Without the right to describe the topic, the number of partitions has to be said.
+// Without the Describe ACL on the topic, the user must give the partition
+// count.
 func TestDenied(t *testing.T) {
 	c := one(t)
 	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: grouplog.Topic, Err: kerr.TopicAuthorizationFailed, Count: -1})

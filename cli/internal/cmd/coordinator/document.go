@@ -7,7 +7,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/grouplog"
 )
 
-// doc is the JSON form. docs/protocols.md has what it means, and other programs rely on it.
+// doc is the stable JSON format, documented in docs/protocols.md.
 type doc struct {
 	Partitions int32      `json:"partitions"`
 	Groups     []groupDoc `json:"groups"`
@@ -24,11 +24,11 @@ type groupDoc struct {
 	Stored    *groupLog `json:"stored,omitempty"`
 }
 
-// change is another number of partitions.
+// change is the effect of a different partition count.
 type change struct {
 	Partitions int32 `json:"partitions"`
 	Partition  int32 `json:"partition"`
-	Lost       bool  `json:"lost"` // what the group has committed would not be found
+	Lost       bool  `json:"lost"` // committed offsets would no longer be found
 }
 
 type found struct {
@@ -57,7 +57,7 @@ type logDoc struct {
 	Dropped         int            `json:"dropped"`
 }
 
-// groupLog is what a partition has of a group.
+// groupLog holds a group's stored records.
 type groupLog struct {
 	Records map[string]int `json:"records"`
 	State   *stateDoc      `json:"state"`

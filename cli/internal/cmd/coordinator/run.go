@@ -19,13 +19,13 @@ import (
 // findings holds everything that the command prints.
 type findings struct {
 	groups  []string
-	counts  []int32         // of partitions: what is, then what might be
+	counts  []int32         // the current partition count, then hypothetical ones
 	cluster *live.Placement // nil offline
-	logs    []*contents     // that were read, by their partitions
+	logs    []*contents     // the partitions that were read
 	remarks []string
 }
 
-// contents are what was read of one partition.
+// contents holds the records read from one partition.
 type contents struct {
 	stored.Log
 	digest *stored.Digest
@@ -43,7 +43,7 @@ func run(ctx context.Context, o *options) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = client.Close() }() // everything has been asked
+	defer func() { _ = client.Close() }() // no request is pending
 	defer context.AfterFunc(ctx, client.Cut)()
 	if err = o.ask(ctx, client, a); ctx.Err() != nil {
 		return ctx.Err()
@@ -57,7 +57,7 @@ func run(ctx context.Context, o *options) error {
 	return a.contradiction()
 }
 
-// ask fills an answer in from a cluster.
+// ask queries the cluster to fill in a.
 func (o *options) ask(ctx context.Context, client *connect.Client, a *findings) error {
 	cluster, names, err := live.Coordinators(ctx, client, o.groups)
 	if err != nil {
@@ -87,7 +87,7 @@ func (o *options) ask(ctx context.Context, client *connect.Client, a *findings) 
 	return nil
 }
 
-// missing remarks what is odd about groups: they are not there, or have no coordinator.
+// missing adds remarks for groups that do not exist or have no coordinator.
 func (a *findings) missing(names []string) {
 	for i := range a.cluster.Groups {
 		g := &a.cluster.Groups[i]
@@ -133,7 +133,7 @@ func (a *findings) read(ctx context.Context, client *connect.Client) error {
 	return nil
 }
 
-// remarkContents says what is odd about a partition.
+// remarkContents adds remarks about anomalies in a partition.
 func (a *findings) remarkContents(c *contents) {
 	d := c.digest
 	for _, what := range sortedKeys(d.Unknown) {
@@ -157,7 +157,7 @@ func (a *findings) remarkContents(c *contents) {
 // maxNamed is how many groups a remark names.
 const maxNamed = 5
 
-// quoted lists names of groups, the first few of many.
+// quoted formats the first few group names.
 func quoted(names []string) string {
 	rest := len(names) - maxNamed
 	if rest > 0 {
@@ -178,7 +178,7 @@ func (a *findings) remark(format string, args ...any) {
 	a.remarks = append(a.remarks, fmt.Sprintf(format, args...))
 }
 
-// partition is where group i is, by one of the numbers of partitions.
+// partition returns group i's partition, given a.counts[count] partitions.
 func (a *findings) partition(i, count int) int32 {
 	return grouplog.Partition(a.groups[i], a.counts[count])
 }
@@ -204,7 +204,8 @@ func (a *findings) contents(i int) *contents {
 	return nil
 }
 
-// contradiction is an error where the cluster names others than those that were found.
+// contradiction returns an error if a reported coordinator is not the computed
+// one.
 func (a *findings) contradiction() error {
 	var errs []error
 	for i := range a.cluster.Groups {

@@ -16,7 +16,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// stored shows what a partition has of a group.
+// stored formats a group's stored records.
 func (r *report) stored(dst []byte, name string, c *contents) []byte {
 	g := c.digest.Group(name)
 	log := fmt.Sprintf("%s of %s-%d, from offset %d to %d", output.Count(c.Records, "record"), grouplog.Topic, c.Partition, c.Start, c.End)
@@ -49,7 +49,7 @@ func total(records map[grouplog.Kind]int) int {
 	return sum
 }
 
-// kinds lists what there is of each kind of record.
+// kinds formats the record counts by kind.
 func kinds(records map[grouplog.Kind]int) string {
 	var words []string
 	for _, k := range slices.Sorted(maps.Keys(records)) {
@@ -58,7 +58,7 @@ func kinds(records map[grouplog.Kind]int) string {
 	return strings.Join(words, ", ")
 }
 
-// state is the newest record about a classic group in a sentence.
+// state summarizes a classic group's latest record.
 func state(h *stored.Held) string {
 	s := h.Record.State
 	if s == nil {
@@ -77,7 +77,7 @@ func state(h *stored.Held) string {
 	return text + fmt.Sprintf(" (record at offset %d).", h.Offset)
 }
 
-// members lists those of a classic group, in the order of their names.
+// members lists a classic group's members by name.
 func (r *report) members(s *grouplog.GroupValue) *output.Grid {
 	g := &output.Grid{Columns: []output.Column{{Title: "CONSUMER-ID"}, {Title: "HOST"}, {Title: "SESSION", Right: true}, {Title: "ASSIGNMENT", Fold: true}}}
 	g.Legend = storedLegend
@@ -106,7 +106,7 @@ func (r *report) members(s *grouplog.GroupValue) *output.Grid {
 	return g
 }
 
-// assigned decodes what a member was given. Of groups that are no consumers' the bytes mean something else.
+// assigned decodes a member's assignment, if the protocol type is "consumer".
 func assigned(s *grouplog.GroupValue, m *grouplog.GroupMember) ([]strategy.TopicPartitions, error) {
 	if s.ProtocolType != "consumer" {
 		return nil, nil
@@ -146,7 +146,7 @@ func (r *report) offsets(group *stored.Group) *output.Grid {
 	return g
 }
 
-// stamp is a time of Kafka's, to the millisecond as it is there.
+// stamp formats a time with Kafka's millisecond precision.
 func stamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
 
 // storedLegend explains the columns of the stored members and offsets.

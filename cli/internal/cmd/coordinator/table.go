@@ -28,7 +28,7 @@ func (o *options) print(a *findings) error {
 	return err
 }
 
-// A report is what is said to people.
+// A report formats findings as text.
 type report struct {
 	*findings
 	term output.Terminal
@@ -88,7 +88,7 @@ func (r *report) table() *output.Grid {
 	return g
 }
 
-// place is a group's partition, marked where it is not what it is now.
+// place formats a group's partition, highlighted if it would change.
 func (r *report) place(i, count int) output.Cell {
 	c := output.Cell{Text: strconv.Itoa(int(r.partition(i, count)))}
 	if r.partition(i, count) != r.partition(i, 0) {
@@ -97,7 +97,8 @@ func (r *report) place(i, count int) output.Cell {
 	return c
 }
 
-// brokers are who has the partition, and whom the cluster names.
+// brokers returns the cells for the partition's brokers and the reported
+// coordinator.
 func (r *report) brokers(i int) []output.Cell {
 	g := &r.cluster.Groups[i]
 	row := []output.Cell{dash(""), dash(""), dash(""), dash(""), dash("")}

@@ -25,7 +25,7 @@ import (
 // defaultStrategy applies where neither the command line nor the scenario names one.
 const defaultStrategy = "sticky"
 
-// options is what the command line says.
+// options holds the flags and arguments.
 type options struct {
 	source.Options
 
@@ -102,7 +102,7 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	return cmd
 }
 
-// check refuses what makes no sense.
+// check rejects invalid flag combinations.
 func (o *options) check(cmd *cobra.Command) error {
 	numbered := cmd.Flags().Changed("partition")
 	of, err := explanation.ParsePartition(o.topic)
@@ -126,7 +126,6 @@ func (o *options) check(cmd *cobra.Command) error {
 	return o.Check()
 }
 
-// run is the command.
 func run(ctx context.Context, o *options) (err error) {
 	inputs, err := o.Load(ctx)
 	if err != nil {
@@ -136,7 +135,7 @@ func run(ctx context.Context, o *options) (err error) {
 		return fmt.Errorf("explain accepts only one case, but the input has %d", len(inputs))
 	}
 	scenario := &inputs[0].Scenario
-	// Documents keep the default, as scripts rely on it.
+	// JSON and YAML output keep the default strategy, as scripts rely on it.
 	if s := &inputs[0]; s.Origin != nil && s.Origin.Protocol != "" && o.strategy == "" &&
 		o.format != output.JSON && o.format != output.YAML {
 		var reproduces bool

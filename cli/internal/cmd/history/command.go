@@ -20,7 +20,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// options is what the command line says.
+// options holds the flags and arguments.
 type options struct {
 	io         *iostreams.Streams
 	connect    connect.Options
@@ -157,7 +157,7 @@ func (o *options) check(last bool) error {
 // zone is a time zone.
 type zone struct{ *time.Location }
 
-// Set takes a zone's name, as the flag does.
+// Set parses a time zone name.
 func (z *zone) Set(text string) (err error) {
 	if z.Location, err = time.LoadLocation(text); err != nil || text == "" {
 		return fmt.Errorf("unknown time zone %q; use a name such as UTC, Local or Europe/Berlin", text)
@@ -172,10 +172,10 @@ func (z *zone) location() *time.Location {
 	return z.Location
 }
 
-// String makes it a flag's value.
+// String implements pflag.Value.
 func (z *zone) String() string { return "" }
 
-// Type makes it a flag's value.
+// Type implements pflag.Value.
 func (z *zone) Type() string { return "zone" }
 
 // since is a time, or how long ago it was.
@@ -184,7 +184,7 @@ type since struct {
 	ago time.Duration
 }
 
-// Set takes either, as the flag does.
+// Set parses a time or a duration.
 func (s *since) Set(text string) error {
 	if at, err := time.Parse(time.RFC3339, text); err == nil {
 		*s = since{at: at}
@@ -205,8 +205,8 @@ func (s *since) time(now time.Time) time.Time {
 	return s.at
 }
 
-// String makes it a flag's value.
+// String implements pflag.Value.
 func (s *since) String() string { return "" }
 
-// Type makes it a flag's value.
+// Type implements pflag.Value.
 func (s *since) Type() string { return "time" }

@@ -11,7 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// doc is the JSON form, but for the generations. docs/history.md has what it means, and other programs rely on it.
+// doc is the stable JSON format, except for the generations; see
+// docs/history.md.
 type doc struct {
 	Group   string     `json:"group"`
 	Summary summaryDoc `json:"summary"`
@@ -133,7 +134,8 @@ type moveDoc struct {
 	Kind      string `json:"kind"`
 }
 
-// writeJSON writes one document, generation after generation: of a long history it is larger than what it is made of.
+// writeJSON streams one generation at a time, as the whole document can be
+// large.
 func writeJSON(w io.Writer, a *findings) error {
 	head, err := output.EncodeJSON(document(a))
 	if err != nil {

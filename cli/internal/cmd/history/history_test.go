@@ -20,7 +20,8 @@ import (
 
 func TestMain(m *testing.M) { embeddedtest.Main(m) }
 
-// cluster has these generations of a group g that reads two partitions.
+// cluster starts a cluster with a history for group g, which reads two
+// partitions.
 func cluster(t *testing.T, generations ...embedded.Generation) *embedded.Cluster {
 	t.Helper()
 	c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: grouplog.Topic, Partitions: 3})

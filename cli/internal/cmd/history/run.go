@@ -36,12 +36,12 @@ type findings struct {
 	notes     []*history.Note
 }
 
-// logRead is what was read of the group's partition.
+// logRead summarizes the records read from the group's partition.
 type logRead struct {
 	stored.Log
-	ofGroup   int            // records
-	commits   int            // of these, offsets
-	unknown   map[string]int // by what is not known of them
+	ofGroup   int            // the group's records
+	commits   int            // offset commits among them
+	unknown   map[string]int // unrecognized records, by reason
 	malformed int
 }
 
@@ -79,7 +79,7 @@ func (o *options) ask(ctx context.Context, a *findings) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = client.Close() }() // everything has been asked
+	defer func() { _ = client.Close() }() // no request is pending
 	defer context.AfterFunc(ctx, client.Cut)()
 	if err = o.askOf(ctx, client, a); ctx.Err() != nil {
 		return ctx.Err()
@@ -180,7 +180,8 @@ func (o *options) readTraces(ctx context.Context, a *findings) error {
 	return nil
 }
 
-// readLogs reads what brokers logged. Their reasons go before those of members.
+// readLogs reads broker logs. Their rebalance reasons take precedence over
+// members'.
 func (o *options) readLogs(ctx context.Context, a *findings) error {
 	if len(o.logs) == 0 {
 		return nil
@@ -245,7 +246,7 @@ func (o *options) read(ctx context.Context, name string, with func(name string, 
 	return with(s.Name, input.Until(ctx, in))
 }
 
-// nothing says why there is nothing to tell.
+// nothing returns an error that explains why no history was found.
 func (a *findings) nothing(group string) error {
 	text := fmt.Sprintf("found no history of group %q", group)
 	if l := a.log; l != nil {
@@ -268,12 +269,12 @@ func (a *findings) nothing(group string) error {
 	return errors.New(strings.Join(append([]string{text}, a.remarks...), "\n"))
 }
 
-// remarkHistory says what is odd about the history as a whole.
+// remarkHistory adds remarks about anomalies in the whole history.
 func (a *findings) remarkHistory() {
 	first := a.Generations[0]
 	begins := int32(1)
 	if first.Protocol == history.Consumer {
-		begins = 2 // the first member that joins makes it 2, of Kafka 4.3
+		begins = 2 // in Kafka 4.3, the first join gives epoch 2
 	}
 	if first.Generation > begins && !first.Deleted {
 		what := "the sources have nothing earlier"

@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// shown is how many generations a table has, if nobody says.
+// shown is the default number of generations in the table.
 const shown = 20
 
 func (o *options) print(a *findings) error {
@@ -33,12 +33,12 @@ func (o *options) print(a *findings) error {
 	return err
 }
 
-// A report is what is said to people.
+// A report formats findings as text.
 type report struct {
 	*findings
 	term   output.Terminal
 	wide   bool
-	list   []*history.Generation // that are shown
+	list   []*history.Generation // generations to show
 	hidden int
 	names  *output.Names
 }
@@ -81,7 +81,7 @@ func (r *report) say(dst []byte, style output.Style, text string) []byte {
 	return append(r.term.Wrap(dst, output.Cell{Text: text, Style: style}), '\n')
 }
 
-// shorten finds out what of ids can be left out.
+// shorten chooses short forms of member ids.
 func (r *report) shorten() {
 	r.names = output.FullNames()
 	if r.wide {
@@ -95,7 +95,7 @@ func (r *report) shorten() {
 	r.names = output.ShortNames(slices.Compact(all), r.term.Width)
 }
 
-// sentences sum up.
+// sentences summarizes the history.
 func sentences(a *findings) []string {
 	told := a.Told()
 	name := output.Clean(a.Group)
@@ -137,10 +137,10 @@ func protocols(told []*history.Generation) string {
 	return string(first)
 }
 
-// maxFlags is how many flags of a kind are told, unless all are wanted.
+// maxFlags limits the anomalies shown per kind by default.
 const maxFlags = 5
 
-// flags says what is flagged.
+// flags describes the anomalies in the history.
 func flags(a *findings, all bool) (list []string) {
 	found := a.Flags()
 	seen := map[history.FlagKind]int{}
@@ -156,7 +156,7 @@ func flags(a *findings, all bool) (list []string) {
 	return list
 }
 
-// flagged says a flag in a sentence.
+// flagged describes one anomaly.
 func flagged(f history.Flag) string {
 	took := f.To.Time.Sub(f.From.Time).Round(time.Millisecond)
 	between := fmt.Sprintf("from generation %d to %d, in %v", f.From.Generation, f.To.Generation, max(0, took))
@@ -179,7 +179,7 @@ func flagged(f history.Flag) string {
 		"have been enough", output.Count(f.Times, "partition"), f.From.Generation, m.Voluntary, m.VoluntaryMinimum)
 }
 
-// generations has a line for each.
+// generations returns a table with one row per generation.
 func (r *report) generations() *output.Grid {
 	g := &output.Grid{Columns: []output.Column{{Title: "GEN", Right: true}, {Title: "TIME (UTC)"}, {Title: "MEMBERS", Right: true}, {Title: "MOVED", Right: true},
 		{Title: "EXCESS", Right: true}, {Title: "SKEW", Right: true}}}
@@ -212,7 +212,7 @@ func (r *report) generations() *output.Grid {
 	return g
 }
 
-// when leaves room for why.
+// when formats a time, shortened unless the output is wide.
 func (r *report) when(t time.Time) string {
 	if r.wide {
 		return stamp(t)
@@ -220,7 +220,7 @@ func (r *report) when(t time.Time) string {
 	return t.UTC().Format("01-02 15:04:05")
 }
 
-// causes are those that a sentence is needed for.
+// causes holds the display text for rebalance causes.
 var causes = map[history.Cause]string{
 	history.Deleted: "deleted", history.Made: "created without members", history.Emptied: "the group became empty",
 	history.First:    "first known generation",
@@ -264,7 +264,7 @@ func why(g *history.Generation, names *output.Names) string {
 	return strings.Join(words, "; ")
 }
 
-// reason has members in it as they are shown elsewhere.
+// reason returns the rebalance reason, with member ids shortened.
 func reason(g *history.Generation, names *output.Names) string {
 	text := output.Clean(g.Reason)
 	for _, id := range ids(g) {
@@ -273,7 +273,7 @@ func reason(g *history.Generation, names *output.Names) string {
 	return text
 }
 
-// ids are those of all members that a generation tells of, some twice.
+// ids returns all member ids that a generation mentions, with duplicates.
 func ids(g *history.Generation) (list []string) {
 	for _, m := range g.Members {
 		list = append(list, m.ID)
@@ -324,7 +324,7 @@ func members(g *history.Generation, names *output.Names) (words []string) {
 	return words
 }
 
-// members lists those of one generation.
+// members lists one generation's members.
 func (r *report) members(x *history.Generation) *output.Grid {
 	g := &output.Grid{Columns: []output.Column{{Title: "CONSUMER-ID"}, {Title: "HOST"}, {Title: "PARTITIONS", Right: true}, {Title: "ASSIGNMENT", Fold: true}}}
 	for _, m := range x.Members {
@@ -358,7 +358,7 @@ func dash(text string) output.Cell {
 	return output.Cell{Text: output.Clean(text)}
 }
 
-// stamp is a time of Kafka's, to the millisecond as it is there.
+// stamp formats a time with Kafka's millisecond precision.
 func stamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
 
 // legend explains the columns of the table of generations.

@@ -14,7 +14,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/source"
 )
 
-// options is what the command line says.
+// options holds the flags and arguments.
 type options struct {
 	io      *iostreams.Streams
 	from    string
@@ -24,7 +24,7 @@ type options struct {
 	format  output.Format
 }
 
-// maxMembers bounds a group, as each restart asks every member.
+// maxMembers limits the group size, as each restart involves every member.
 const maxMembers = 200
 
 const long = `Preview a rolling deploy that changes a group's list of strategies. Members

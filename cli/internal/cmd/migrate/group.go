@@ -9,7 +9,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// A group is members that do nothing but join, before one coordinator.
+// A group simulates a coordinator and members that only join.
 type group struct {
 	machine *coordinator.Machine
 	last    uint64
@@ -17,12 +17,12 @@ type group struct {
 	members []*member
 }
 
-// A member is one process after another.
+// A member is one application instance, across restarts.
 type member struct {
 	list     []strategyName
-	instance string // "" of a dynamic one
+	instance string // "" for a dynamic member
 	id       string
-	joining  uint64 // its join without an answer, 0 for none
+	joining  uint64 // id of its pending JoinGroup, or 0
 	in       bool   // the group knows it
 	joined   wire.JoinReply
 }
@@ -53,7 +53,7 @@ func (g *group) ask(r wire.Request) uint64 {
 	return g.last
 }
 
-// take returns what a request was answered, nil as long as it was not.
+// take returns the response to a request, or nil while it is pending.
 func (g *group) take(id uint64) wire.Reply {
 	r := g.answers[id]
 	delete(g.answers, id)
@@ -68,7 +68,7 @@ func (g *group) join(m *member) uint64 {
 	return g.ask(r)
 }
 
-// leave takes a dynamic member out, as it does by itself when it closes. A static one only stops.
+// leave shuts a member down. Only a dynamic member sends LeaveGroup.
 func (g *group) leave(m *member) {
 	if m.instance == "" {
 		g.take(g.ask(wire.Leave{Group: "group", MemberID: m.id}))
@@ -76,7 +76,7 @@ func (g *group) leave(m *member) {
 	m.in, m.id = false, ""
 }
 
-// enter has a process join that the group does not know yet. It returns what it is refused with, or None.
+// enter joins a new process to the group, and returns the error code.
 func (g *group) enter(m *member) wire.Code {
 	id := g.join(m)
 	r, answered := g.take(id).(wire.JoinReply)
@@ -97,7 +97,7 @@ func (g *group) enter(m *member) wire.Code {
 	return wire.None
 }
 
-// settle has everybody who is in the group join the round that is under way, and ends it. Without one it changes nothing.
+// settle completes any rebalance in progress by rejoining all members.
 func (g *group) settle() error {
 	for range len(g.members) + 2 {
 		rest := g.hear()
@@ -115,7 +115,7 @@ func (g *group) settle() error {
 	return errors.New("the group does not become stable")
 }
 
-// hear takes in the answers to joins, and says whether none is missing.
+// hear processes JoinGroup responses, and reports whether all have arrived.
 func (g *group) hear() bool {
 	all := true
 	for _, m := range g.members {
@@ -132,13 +132,13 @@ func (g *group) hear() bool {
 	return all
 }
 
-// rebalances asks the coordinator, as members do by their heartbeats.
+// rebalances sends a heartbeat to learn whether the group is rebalancing.
 func (g *group) rebalances(m *member) bool {
 	r, _ := g.take(g.ask(wire.Heartbeat{Group: "group", MemberID: m.id, InstanceID: m.instance, Generation: m.joined.Generation})).(wire.HeartbeatReply)
 	return r.Code == wire.RebalanceInProgress || r.Code == wire.IllegalGeneration
 }
 
-// sync ends a round: nobody is given anything, which does not matter here.
+// sync completes a rebalance with empty assignments.
 func (g *group) sync() {
 	for _, m := range g.members {
 		if m.in {
@@ -148,7 +148,7 @@ func (g *group) sync() {
 	clear(g.answers)
 }
 
-// protocol is what the group has chosen, "" of one without members.
+// protocol returns the selected assignor, or "" for an empty group.
 func (g *group) protocol() string {
 	for _, m := range g.members {
 		if m.in {

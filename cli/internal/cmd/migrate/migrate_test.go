@@ -43,7 +43,8 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// winner is the vote counted anew: the names with the most votes of those that all have, none if there is no such name.
+// winner recounts the vote: it returns the most popular of the names in every
+// list.
 func winner(lists ...[]strategyName) (names []string) {
 	votes, most := map[string]int{}, 0
 	for _, list := range lists {
@@ -65,8 +66,8 @@ func winner(lists ...[]strategyName) (names []string) {
 	return names
 }
 
-// Whatever is changed to whatever, each step is as the votes have it, who is refused has no name in common with the others, and what is said
-// to do in place of that works.
+// For any migration, each step must match the vote, a rejected member must
+// share no assignor with the group, and the suggested alternative must work.
 func TestAnyChange(t *testing.T) {
 	some := rapid.Custom(func(t *rapid.T) []strategyName {
 		var list []strategyName
@@ -89,7 +90,7 @@ func TestAnyChange(t *testing.T) {
 				at := s.member - 1
 				others := slices.Delete(slices.Clone(has), at, at+1)
 				counted := others
-				if static { // its former self counts
+				if static { // its previous process still counts
 					counted = has
 				}
 				if away := winner(counted...); s.away == "" != (len(others) == 0) || s.away != "" && !slices.Contains(away, s.away) {

@@ -15,7 +15,7 @@ type strategyName struct {
 	cooperative bool
 }
 
-// java has what Kafka's own classes are called on the wire.
+// java maps Kafka's assignor classes to their protocol names.
 var java = map[string]strategyName{
 	"RangeAssignor":             {wire: "range"},
 	"RoundRobinAssignor":        {wire: "roundrobin"},
@@ -66,8 +66,9 @@ func parseName(item string) (strategyName, error) {
 	return name, strategy.Close(a)
 }
 
-// allCooperative says whether a member with this list keeps its partitions while it joins: Kafka's consumers and this project's do so only if
-// everything in their lists allows it, whichever is chosen.
+// allCooperative reports whether a member with this list rebalances
+// cooperatively. That requires every listed assignor to support it, not only
+// the selected one.
 func allCooperative(list []strategyName) bool {
 	for _, n := range list {
 		if !n.cooperative {

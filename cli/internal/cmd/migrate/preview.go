@@ -13,7 +13,7 @@ import (
 
 // A migration is all steps of one or several deploys, up to the first that fails.
 type migration struct {
-	lists   [][]strategyName // of before, then of each deploy
+	lists   [][]strategyName // the initial list, then one per deploy
 	members int
 	static  bool
 	steps   []step // the first is before anything is restarted
@@ -22,10 +22,10 @@ type migration struct {
 // A step is the restart of one member.
 type step struct {
 	deploy, member int    // counted from 1, 0 before anything is restarted
-	away           string // what the group has chosen meanwhile, "" if nobody is there
-	then           string // what it has chosen when the member is back
-	cooperative    int    // how many members are
-	refused        bool   // the member is refused; then is what the others have
+	away           string // assignor while the member is down; "" if the group is empty
+	then           string // assignor after the member rejoins
+	cooperative    int    // number of cooperative members
+	refused        bool   // the join was rejected, so then describes the other members
 }
 
 // preview restarts members one by one.
@@ -60,7 +60,7 @@ func preview(ctx context.Context, lists [][]strategyName, members int, static bo
 	return m, nil
 }
 
-// restart has a member come back with another list.
+// restart restarts a member with a new assignor list.
 func (g *group) restart(i int, list []strategyName) (s step, err error) {
 	x := g.members[i]
 	g.leave(x)
@@ -83,7 +83,7 @@ func (g *group) restart(i int, list []strategyName) (s step, err error) {
 	return s, nil
 }
 
-// cooperative counts the members that keep what they have while they join.
+// cooperative counts the members that rebalance cooperatively.
 func (g *group) cooperative() int {
 	n := 0
 	for _, x := range g.members {
@@ -102,7 +102,8 @@ func (m *migration) refused() *step {
 	return nil
 }
 
-// instead are deploys in place of the one that fails: first lists in which everybody finds a name, old or new.
+// instead suggests deploys to replace the failing one. The first offers both
+// old and new assignors.
 func (m *migration) instead() [][]strategyName {
 	s := m.refused()
 	if s == nil {
@@ -135,7 +136,7 @@ func (m *migration) failure() error {
 
 func name(member int) string { return fmt.Sprintf("member-%d", member) }
 
-// remarks are what there is to know, in the order in which it happens.
+// remarks returns the notes for the user, in step order.
 func (m *migration) remarks() []string {
 	var out []string
 	for d := range m.lists[1:] {
@@ -170,7 +171,8 @@ func (m *migration) remarks() []string {
 	return out
 }
 
-// namesakes finds strategies of a deploy that coordinators cannot tell from old ones.
+// namesakes finds a deploy's strategies that share a protocol name with an old
+// one.
 func (m *migration) namesakes(deploy int) []string {
 	var out []string
 	for _, n := range m.lists[deploy] {

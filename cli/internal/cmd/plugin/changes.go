@@ -20,7 +20,7 @@ func clone(l *host.Lock) *host.Lock {
 	return out
 }
 
-// appendChanges writes what the plugins of the given names are allowed by a lock, and what is new about that.
+// appendChanges describes the named plugins' lock entries and how they changed.
 func appendChanges(dst []byte, before, after *host.Lock, names []string) []byte {
 	for _, name := range names {
 		was, known := before.Find(name)
@@ -39,7 +39,7 @@ func appendChanges(dst []byte, before, after *host.Lock, names []string) []byte 
 	return dst
 }
 
-// changed says in which way an entry is another one.
+// changed describes the differences between two entries.
 func changed(was, is host.Locked) string {
 	var what []string
 	differs := func(name, was, is string) {

@@ -23,15 +23,16 @@ import (
 	"github.com/assignkit/assignkit/plugin/python"
 )
 
-// templates has a folder for each language. A file's name ends in .tmpl where it would mean something here; one that begins with "#!" can be run.
+// templates has a folder per language. The suffix .tmpl hides a file from Go's
+// tools. Files that start with "#!" become executable.
 //
 //go:embed all:templates
 var templates embed.FS
 
-// module is what plugins in Go are built with.
+// module is the module that Go plugins import.
 const module = "github.com/assignkit/assignkit"
 
-// initOptions is what the command line says.
+// initOptions holds the flags and arguments.
 type initOptions struct {
 	io       *iostreams.Streams
 	name     string
@@ -67,7 +68,7 @@ and a README with build instructions. Existing files are never overwritten.`,
 	return cmd
 }
 
-// languages lists those that there are templates for.
+// languages lists the languages that have templates.
 func languages() []string {
 	entries, _ := templates.ReadDir("templates") // it is part of the program
 	names := make([]string, len(entries))
@@ -90,11 +91,11 @@ func (o *initOptions) check() error {
 	return nil
 }
 
-// values are what templates are about.
+// values is the template data.
 type values struct {
 	Name    string // of the plugin
 	Version string // of this module, "" if it has none
-	Replace string // where its sources are, "" if that is not to be said
+	Replace string // path for a replace directive, or ""
 }
 
 func runInit(o *initOptions) error {
@@ -133,9 +134,9 @@ func runInit(o *initOptions) error {
 	return err
 }
 
-// A file is one of a new project.
+// A file is one generated project file.
 type file struct {
-	name string // with "/"
+	name string // slash-separated
 	text []byte
 }
 
@@ -168,7 +169,7 @@ func project(language string, v values) (files []file, err error) {
 	return files, err
 }
 
-// withModule adds the module that plugins in Python are served with, which is the same for all.
+// withModule adds the Python package that serves plugins.
 func withModule(files []file) ([]file, error) {
 	err := fs.WalkDir(python.Files, ".", func(at string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
@@ -182,7 +183,7 @@ func withModule(files []file) ([]file, error) {
 	return files, err
 }
 
-// write writes files into a folder of their own, or none.
+// write writes the files into a new or empty folder.
 func write(dir string, files []file) error {
 	switch entries, err := os.ReadDir(dir); {
 	case errors.Is(err, fs.ErrNotExist):
@@ -217,7 +218,7 @@ func create(to string, text []byte, mode fs.FileMode) error {
 	return errors.Join(err, f.Close())
 }
 
-// moduleVersion returns the version of this project that the program was built with, "" if that is none that others can get.
+// moduleVersion returns this module's version, or "" for an unpublished build.
 func moduleVersion() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {

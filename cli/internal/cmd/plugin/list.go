@@ -8,7 +8,7 @@ import (
 	host "github.com/assignkit/assignkit/plugin"
 )
 
-// listOptions is what the command line says.
+// listOptions holds the flags and arguments.
 type listOptions struct {
 	io     *iostreams.Streams
 	place  place
@@ -94,7 +94,8 @@ func styleOf(f host.Found) (s output.Style) {
 	return s
 }
 
-// listed is a plugin in the JSON form of the list. Without "locked", what the lock file would say is left out or empty.
+// listed is one plugin in the JSON output. Lock file fields are empty unless it
+// is locked.
 type listed struct {
 	Name         string            `json:"name"`
 	State        string            `json:"state"`

@@ -19,7 +19,7 @@ import (
 	host "github.com/assignkit/assignkit/plugin"
 )
 
-// lockOptions is what the command line says.
+// lockOptions holds the flags and arguments.
 type lockOptions struct {
 	io      *iostreams.Streams
 	paths   []string
@@ -32,7 +32,7 @@ type lockOptions struct {
 	startTimeout, timeout time.Duration
 }
 
-// newLock returns the command; runF, if it is not nil, runs in place of what it does.
+// newLock returns the lock command. If runF is not nil, it replaces the action.
 func newLock(io *iostreams.Streams, runF func(context.Context, *lockOptions) error) *cobra.Command {
 	opts := &lockOptions{io: io}
 	if runF == nil {
@@ -81,7 +81,7 @@ needs --env PATH to find its interpreter and packages.`,
 	return cmd
 }
 
-// check refuses what contradicts itself, and decides on the lock file.
+// check rejects conflicting flags, and chooses the lock file.
 func (o *lockOptions) check() error {
 	if err := checkTimeouts(o.startTimeout, o.timeout); err != nil {
 		return err
@@ -169,7 +169,8 @@ func (o *lockOptions) touched() []string {
 	return slices.Compact(names)
 }
 
-// change does to a lock what the command line says. Executables for this platform go before those for others.
+// change applies the requested edits, handling this platform's executables
+// first.
 func (o *lockOptions) change(ctx context.Context, l *host.Lock) error {
 	for _, name := range o.remove {
 		if _, ok := l.Find(name); !ok {
@@ -227,7 +228,7 @@ func (o *lockOptions) addForeign(l *host.Lock, f foreign) error {
 	return nil
 }
 
-// nameOf returns the name of the plugin whose executable a path is.
+// nameOf returns the plugin name for an executable's path.
 func nameOf(path string) string {
 	return strings.TrimSuffix(strings.TrimPrefix(filepath.Base(path), host.FilePrefix), ".exe")
 }

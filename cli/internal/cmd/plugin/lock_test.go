@@ -60,7 +60,7 @@ func TestLockOptions(t *testing.T) {
 	}
 }
 
-// TestChanges says what is new about an entry.
+// TestChanges checks the descriptions of changed entries.
 func TestChanges(t *testing.T) {
 	entry := func(change func(*host.Locked)) host.Locked {
 		p := host.Locked{Name: "x", Version: "1.0.0", Protocol: 1, Assignor: "x", Rebalance: "eager", SHA256: map[string]string{"linux/amd64": "aa"}}

@@ -18,7 +18,7 @@ import (
 	host "github.com/assignkit/assignkit/plugin"
 )
 
-// NewCommand returns the command that the others are under.
+// NewCommand returns the parent of the plugin commands.
 func NewCommand(io *iostreams.Streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "plugin",
@@ -44,9 +44,9 @@ A plugin runs with all of the user's permissions. Lock only plugins you trust.`,
 	return cmd
 }
 
-// place is where plugins and their lock file are, as the command line says.
+// place holds the flags that locate plugins and their lock file.
 type place struct {
-	lock    string // "" if it does not
+	lock    string // "" if not given
 	folders []string
 }
 
@@ -56,7 +56,7 @@ func (p *place) addFlags(flags *pflag.FlagSet) {
 		"look for executables in `DIR`; may be repeated (default: the lock file's directory)")
 }
 
-// noPlace refuses arguments of a command that looks at a whole place, and says how that is named.
+// noPlace rejects positional arguments, and points to the flags to use instead.
 func noPlace(command string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		if len(args) == 0 {
@@ -89,7 +89,7 @@ func (p *place) read() (*host.Lock, error) {
 	return l, err
 }
 
-// term is what tables of a format are written on.
+// term returns the terminal settings for a format.
 func term(io *iostreams.Streams, format output.Format) output.Terminal {
 	p := output.Terminal{Color: io.Color}
 	if format == output.Table {

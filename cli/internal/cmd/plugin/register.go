@@ -14,14 +14,14 @@ import (
 // specName is what plugins are called in specifications, before the colon.
 const specName = "plugin"
 
-// ending is how long it may take to end the plugins that a command uses.
+// ending is the time allowed for stopping plugins.
 const ending = 3 * time.Second
 
-// current has the streams of the run of the program that began last.
+// current holds the streams of the most recent run.
 var current atomic.Pointer[iostreams.Streams]
 
-// Register has specifications name plugins, unless the program has registered something of its own as "plugin". What goes wrong with plugins is
-// logged to the standard error of the run that has called it last.
+// Register registers the "plugin" specification, unless the program already
+// has. Plugin failures are logged to the standard error of the latest caller.
 func Register(io *iostreams.Streams) {
 	current.Store(io)
 	register()
@@ -53,7 +53,7 @@ func linger(s *iostreams.Streams) {
 	}
 }
 
-// logger tells people what is not in order.
+// logger returns a logger for warnings and errors.
 func logger() *slog.Logger {
 	return slog.New(slog.NewTextHandler(errorStream{}, &slog.HandlerOptions{Level: slog.LevelWarn}))
 }

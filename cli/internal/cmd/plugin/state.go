@@ -9,7 +9,7 @@ import (
 	host "github.com/assignkit/assignkit/plugin"
 )
 
-// state is in a word or two why a plugin would not run, "ok" if it would.
+// state returns "ok", or a short label for why a plugin cannot run.
 func state(f host.Found) string {
 	switch {
 	case f.Err == nil:

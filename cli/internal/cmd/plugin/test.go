@@ -19,7 +19,7 @@ import (
 	"github.com/assignkit/assignkit/strategy/strategytest"
 )
 
-// testOptions is what the command line says.
+// testOptions holds the flags and arguments.
 type testOptions struct {
 	io    *iostreams.Streams
 	place place
@@ -101,7 +101,7 @@ func runTest(ctx context.Context, o *testOptions) error {
 	if o.byPath() {
 		fmt.Fprintf(o.io.Err, "%s: running %s without checking the lock file\n", o.io.Name, output.Clean(o.what))
 	}
-	var failure error // of a start
+	var failure error // startup error
 	next := func() strategy.Assignor {
 		a := first
 		if first = nil; a != nil {
@@ -125,7 +125,7 @@ func runTest(ctx context.Context, o *testOptions) error {
 		if len(faults) > 0 {
 			broken++
 		}
-		_, _ = o.io.Out.Write(o.appendRule(nil, name, demand, faults)) // an error stays, and is told in the end
+		_, _ = o.io.Out.Write(o.appendRule(nil, name, demand, faults)) // Out keeps any error for later
 		_ = o.io.Out.Flush()
 	})
 	switch {
@@ -141,10 +141,10 @@ func runTest(ctx context.Context, o *testOptions) error {
 	return nil
 }
 
-// mostShown is how much is shown of a line, in bytes: most groups have fewer.
+// mostShown truncates output lines, in bytes. Most groups fit.
 const mostShown = 1000
 
-// appendRule writes whether a rule is kept.
+// appendRule formats one rule's result.
 func (o *testOptions) appendRule(dst []byte, name, demand string, faults []*strategytest.Fault) []byte {
 	if len(faults) == 0 {
 		return fmt.Appendf(dst, "ok    %s\n", name)
@@ -162,7 +162,7 @@ func (o *testOptions) appendRule(dst []byte, name, demand string, faults []*stra
 	return dst
 }
 
-// start makes the plugin an assignor with a process of its own.
+// start starts a new plugin process.
 func (o *testOptions) start(ctx context.Context) (strategy.Assignor, error) {
 	cfg := o.place.config()
 	cfg.StartTimeout, cfg.CallTimeout = o.startTimeout, o.rules.Patience

@@ -9,7 +9,7 @@ import (
 	host "github.com/assignkit/assignkit/plugin"
 )
 
-// verifyOptions is what the command line says.
+// verifyOptions holds the flags and arguments.
 type verifyOptions struct {
 	io    *iostreams.Streams
 	place place

@@ -7,7 +7,8 @@ import (
 	host "github.com/assignkit/assignkit/plugin"
 )
 
-// Message is what an error says to people: what a plugin wrote last, which the error has in one line, as logs do, stands on lines of its own.
+// Message formats an error for users, with a plugin's last output on separate
+// lines.
 func Message(err error) string {
 	text := err.Error()
 	e, ok := errors.AsType[*host.Error](err)

@@ -21,7 +21,7 @@ import (
 
 const defaultStrategy = "sticky"
 
-// options is what the command line says.
+// options holds the flags and arguments.
 type options struct {
 	source.Options
 
@@ -132,7 +132,7 @@ func (o *options) addAssertion(text string) error {
 	return err
 }
 
-// check refuses what contradicts itself.
+// check rejects conflicting flags.
 func (o *options) check() error {
 	switch {
 	case o.Empty != "" || o.Trace == "":

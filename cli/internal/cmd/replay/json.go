@@ -9,13 +9,14 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A document is what -o json prints. It has what steps cost; who has what is in that of simulate --trace.
+// A document is the output of -o json. It has costs; simulate --trace has
+// assignments.
 type document struct {
 	Trace   facts    `json:"trace"`
 	Results []result `json:"results"`
 }
 
-// facts are what there is to say about the trace.
+// facts summarizes the trace.
 type facts struct {
 	Group       string    `json:"group"`
 	Generations int       `json:"generations"`

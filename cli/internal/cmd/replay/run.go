@@ -17,7 +17,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A replayed group is what became of it under each strategy, behind what was recorded if that is known.
+// replayed holds the recorded result, if known, followed by each strategy's.
 type replayed struct {
 	loaded   *source.Case
 	results  []*simulation.Result
@@ -26,7 +26,6 @@ type replayed struct {
 	verdicts verdict.Verdicts
 }
 
-// run is the command.
 func run(ctx context.Context, o *options) (err error) {
 	inputs, err := o.Load(ctx)
 	if err != nil {
@@ -77,7 +76,8 @@ func run(ctx context.Context, o *options) (err error) {
 	return r.verdicts.Err()
 }
 
-// add takes in a result. Of long histories what each step has in full would fill the memory, so it is dropped where it is not wanted any more.
+// add adds a result. It drops unneeded step details, which could exhaust
+// memory.
 func (r *replayed) add(ctx context.Context, o *options, result *simulation.Result, a strategy.Assignor, failed []simulation.Failure) error {
 	costs, err := o.protocols.Enact(ctx, result, a)
 	if err != nil {
@@ -90,7 +90,8 @@ func (r *replayed) add(ctx context.Context, o *options, result *simulation.Resul
 	return nil
 }
 
-// strip leaves of steps what they cost: measures, topics, and who has what after the first and the last one.
+// strip keeps each step's metrics and topics, but only the first and last
+// assignment.
 func strip(r *simulation.Result) {
 	for i := 1; i < len(r.Steps)-1; i++ {
 		s := &r.Steps[i]
@@ -100,7 +101,8 @@ func strip(r *simulation.Result) {
 	r.Steps = slices.Clip(r.Steps)
 }
 
-// print prints what came of it, behind the files of --save, --junit and --html: if one cannot be written, nothing is printed.
+// print writes the --save, --junit and --html files, and prints the report only
+// if that succeeds.
 func (o *options) print(r *replayed) error {
 	if o.save != "" {
 		if err := output.WriteFile(o.save,
@@ -129,7 +131,7 @@ func (o *options) print(r *replayed) error {
 	return err
 }
 
-// appendReport writes what people read: each step, all of them together, and what there is to say about each strategy.
+// appendReport formats the steps, the totals and each strategy's remarks.
 func (o *options) appendReport(dst []byte, r *replayed) []byte {
 	term := output.Terminal{Width: o.IO.Width, Color: o.IO.Color}
 	names := output.FullNames()
@@ -149,7 +151,7 @@ func (o *options) appendReport(dst []byte, r *replayed) []byte {
 	return report.AppendCosts(dst, r.results, r.costs, names, o.format == output.Wide, term)
 }
 
-// members are the ids of all that are there at any time.
+// members returns every member id in the scenario.
 func members(s *simulation.Scenario) []string {
 	seen := map[string]bool{}
 	var ids []string

@@ -11,21 +11,21 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// titles are the measures of each step that are shown at any rate.
+// titles lists the step columns that are always shown.
 var titles = []string{"SKEW", "REGRET", "VOLUNTARY", "EXCESS", "FORCED", "ROUNDS"}
 
-// Sums are what all steps after the start cost together, in their JSON form.
+// sums holds the total cost of all steps after the first, in JSON form.
 type sums struct {
 	Moved int `json:"moved"`
 	report.Totals
 	Excess    int     `json:"excess"`
-	Bound     bool    `json:"bound,omitempty"` // partitions weigh something, so nobody knows how many moves had to be
+	Bound     bool    `json:"bound,omitempty"` // with weights, the minimum number of moves is unknown
 	WorstSkew float64 `json:"worst_skew"`
 	MeanSkew  float64 `json:"mean_skew"`
 	Skew      float64 `json:"skew"` // in the end
 }
 
-// sum adds a result up. How even the group is counts at the start as well.
+// sum totals a result. The skew figures include the first step.
 func sum(r *simulation.Result) sums {
 	s := sums{Totals: report.Sum(r.Steps[1:])}
 	s.Moved = s.Moves()
@@ -69,7 +69,7 @@ var sumColumns = []sumColumn{
 	{"MEAN SKEW", "mean skew over all steps", func(s *sums) float64 { return s.MeanSkew }, false, false},
 }
 
-// columns is the part of the command's help about them.
+// columns returns the help text for the columns.
 func columns() string {
 	var b strings.Builder
 	b.WriteString("The totals cover all steps after the start:\n\n")
@@ -105,7 +105,7 @@ func sumTable(r *replayed) *output.Grid {
 	return g
 }
 
-// cell is such as "6", or "4 (-2)" beside what was recorded.
+// cell formats a value as "6", or as "4 (-2)" when compared with the recording.
 func (c *sumColumn) cell(s, recorded *sums) output.Cell {
 	if c.exact && s.Bound {
 		return output.Cell{Text: "-", Style: output.Faint}

@@ -39,7 +39,7 @@ silently. On systems without SIGPIPE, the exit code is then 141.`,
 	}
 }
 
-// helpCommand is cobra's, but for failing on a topic that does not exist.
+// helpCommand is like cobra's, but fails on an unknown topic.
 func helpCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "help [COMMAND]",
@@ -73,7 +73,7 @@ func helpCommand() *cobra.Command {
 	}
 }
 
-// topics are the commands and topics below a command that there is help about.
+// topics returns the subcommands and help topics of a command.
 func topics(at *cobra.Command) []*cobra.Command {
 	return slices.DeleteFunc(slices.Clone(at.Commands()), func(c *cobra.Command) bool { return !c.IsAvailableCommand() && !c.IsAdditionalHelpTopicCommand() })
 }

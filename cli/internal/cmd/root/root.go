@@ -120,7 +120,7 @@ without a cluster.`,
 	return cmd
 }
 
-// rename has the help speak of the program by its name.
+// rename replaces "assignctl" in the help with the program's name.
 func rename(cmd *cobra.Command, name string) {
 	cmd.Long = strings.ReplaceAll(cmd.Long, "assignctl", name)
 	cmd.Example = strings.ReplaceAll(cmd.Example, "assignctl", name)
@@ -129,7 +129,7 @@ func rename(cmd *cobra.Command, name string) {
 	}
 }
 
-// unknownFlag adds to an error about a flag that does not exist which one was probably meant.
+// unknownFlag adds a suggestion to an unknown-flag error.
 func unknownFlag(cmd *cobra.Command, err error) error {
 	var missing *pflag.NotExistError
 	if !errors.As(err, &missing) || missing.GetSpecifiedName() == "" {

@@ -11,13 +11,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// collect is what an init owes: processes whose parents have gone are its own, and zombies until it has waited for them. That of the program is
-// somebody else's to wait for.
+// collect reaps orphaned zombies if this process is PID 1. It leaves the
+// program itself to cmd.Wait.
 func collect(program int) {
 	if os.Getpid() != 1 {
 		return
 	}
-	stats, _ := filepath.Glob("/proc/[0-9]*/stat") // there is none where there are no containers
+	stats, _ := filepath.Glob("/proc/[0-9]*/stat") // systems without /proc have no containers
 	for _, path := range stats {
 		text, err := os.ReadFile(path) //nolint:gosec // it is one of the system's
 		_, rest, ok := strings.Cut(string(text), ") ")

@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 )
 
-// options is what the command line says.
+// options holds the flags and arguments.
 type options struct {
 	io      *iostreams.Streams
 	command []string
@@ -59,7 +59,7 @@ reports the removal on standard error.`,
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.SetInterspersed(false) // what is behind the command is the command's
+	f.SetInterspersed(false) // later flags belong to the program
 	f.DurationVar(&o.leave, "leave-timeout", 10*time.Second,
 		"how long to keep retrying LeaveGroup after the program dies")
 	f.BoolVarP(&o.quiet, "quiet", "q", false, "do not report removed members")

@@ -14,7 +14,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 )
 
-// TestExitCodes has programs end in several ways, and one not begin.
+// TestExitCodes covers several kinds of exit, and a failed start.
 func TestExitCodes(t *testing.T) {
 	for _, test := range []struct {
 		command []string
@@ -43,7 +43,6 @@ func TestExitCodes(t *testing.T) {
 	}
 }
 
-// TestNoProgram has nothing to run.
 func TestNoProgram(t *testing.T) {
 	for _, args := range [][]string{{}, {"--"}, {"--", ""}} {
 		cmd := run.NewCommand(&iostreams.Streams{Err: io.Discard, Name: "assignctl"})

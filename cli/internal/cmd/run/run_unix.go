@@ -24,7 +24,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/sentinelproto"
 )
 
-// doorFD is where a program has the socket: the first behind the three that all have.
+// doorFD is the descriptor on which the program inherits the sentinel socket.
 const doorFD = 3
 
 // forwarded lists the signals that are passed on to the program.
@@ -32,11 +32,13 @@ var forwarded = []os.Signal{
 	unix.SIGHUP, unix.SIGINT, unix.SIGQUIT, unix.SIGTERM, unix.SIGUSR1, unix.SIGUSR2, unix.SIGWINCH,
 }
 
-// run runs the program to its end. A signal does not end this process, as it is for the program: so the caller is asked to wait.
+// run runs the program until it exits. Signals are meant for the program, so
+// Linger keeps Main from returning on one.
 func run(o *options) error {
 	o.io.Linger.Store(math.MaxInt64)
 	signals := make(chan os.Signal, 64)
-	// Before the program runs, so that none is lost. What stops processes and has them go on is left to the terminal.
+	// Subscribe before the start, so that no signal is lost. Job control
+	// signals are left to the terminal.
 	signal.Notify(signals, append(forwarded, unix.SIGCHLD)...)
 	defer signal.Stop(signals)
 
@@ -68,7 +70,7 @@ func run(o *options) error {
 	return &cmdutil.ExitError{Code: code}
 }
 
-// notStarted has the exit code that shells have.
+// notStarted reports a failed start with the exit code that a shell would use.
 func notStarted(o *options, err error) error {
 	code := 126
 	if errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist) {
@@ -90,7 +92,7 @@ func wait(cmd *exec.Cmd, signals <-chan os.Signal, w *witness) int {
 			case sig == unix.SIGCHLD:
 				collect(cmd.Process.Pid)
 			case !reached(sig, cmd.Process.Pid, w) || early > 0:
-				_ = cmd.Process.Signal(sig) // if it has just ended, nobody needs it
+				_ = cmd.Process.Signal(sig) // it may have exited already
 			}
 			if early--; len(signals) == 0 {
 				clear(w.seen)
@@ -120,11 +122,12 @@ func reached(sig os.Signal, program int, w *witness) bool {
 	return false
 }
 
-// foreground says whether this process, and with it the program, is in the foreground of a terminal, wherever their input comes from.
+// foreground reports whether this process group is in its terminal's
+// foreground, even with redirected input.
 func foreground() bool {
 	terminal, err := unix.Open("/dev/tty", unix.O_RDONLY|unix.O_NOCTTY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
 	if err != nil {
-		return false // there is none
+		return false // no controlling terminal
 	}
 	defer func() { _ = unix.Close(terminal) }()
 	group, err := unix.IoctlGetInt(terminal, unix.TIOCGPGRP)
@@ -142,20 +145,20 @@ func exitCode(cmd *exec.Cmd, err error) int {
 	return cmd.ProcessState.ExitCode()
 }
 
-// sentinels are those of all members that came through the door.
+// sentinels guards every member that registers through the socket.
 type sentinels struct {
 	options *options
 	door    *sentinelproto.Listener
 	running sync.WaitGroup
-	dead    context.Context // ends when no more is to be tried
+	dead    context.Context // cancelled to stop retrying
 	giveUp  context.CancelFunc
 
 	mu      sync.Mutex
-	streams map[net.Conn]bool // that have not ended
-	over    time.Time         // when streams end that have not ended by themselves; zero while the program runs
+	streams map[net.Conn]bool // open streams
+	over    time.Time         // deadline for open streams; zero while the program runs
 }
 
-// take takes streams until the door is closed.
+// take accepts streams until the socket closes.
 func (s *sentinels) take() {
 	for {
 		conn, err := s.door.Next()
@@ -193,11 +196,12 @@ func (s *sentinels) guard(conn net.Conn) {
 	fmt.Fprintf(s.options.io.Err, "%s: %s\n", s.options.io.Name, output.Clean(text))
 }
 
-// lateness is how long what a program that has ended has said may still be on its way.
+// lateness is how long to wait for messages after the program exits.
 const lateness = 100 * time.Millisecond
 
-// finish waits until the members of a program that has ended are out of their groups, but not for long. Members of programs that it has left
-// behind are alive, and have no sentinel from now on; with process 1 they die, too.
+// finish waits a limited time for the exited program's members to leave their
+// groups. Members in surviving child processes lose their sentinel; under PID 1
+// they die too.
 func (s *sentinels) finish(patience time.Duration) {
 	timer := time.AfterFunc(patience, s.giveUp)
 	defer timer.Stop()

@@ -20,7 +20,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 )
 
-// roleVariable has the test binary be the command, or the program that it runs.
+// roleVariable makes the test binary act as the command or as its program.
 const roleVariable = "ASSIGNKIT_TEST_RUN"
 
 func TestMain(m *testing.M) {
@@ -54,7 +54,7 @@ func tellSignals() {
 	}
 }
 
-// terminal opens a terminal: what is typed at, and what a program has.
+// terminal opens a pseudo-terminal and returns both ends.
 func terminal(t *testing.T) (typed, line *os.File) {
 	t.Helper()
 	typed, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
@@ -77,7 +77,8 @@ func terminal(t *testing.T) (typed, line *os.File) {
 	return typed, line
 }
 
-// TestInterruptedOnce has somebody press ^C at a terminal from which the program does not read: the terminal tells it already.
+// The terminal sends ^C to the program even with redirected input, so the
+// command must not forward it.
 func TestInterruptedOnce(t *testing.T) {
 	t.Parallel()
 	const times = 10
@@ -101,7 +102,7 @@ func TestInterruptedOnce(t *testing.T) {
 		t.Fatalf("it begins with %q", lines.Text())
 	}
 	for range times {
-		time.Sleep(30 * time.Millisecond) // so that what comes late does not become one with the next
+		time.Sleep(30 * time.Millisecond) // keep a late duplicate from merging with the next signal
 		if _, err := typed.WriteString("\x03"); err != nil {
 			t.Fatal(err)
 		}

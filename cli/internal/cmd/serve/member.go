@@ -104,8 +104,8 @@ func (s *server) notify(q *pipe.MemberRequest) {
 	}
 }
 
-// mayHaveChanged compares a static member with what its leader heard of it. The
-// broker gives a restarted one its old assignment without asking the leader.
+// mayHaveChanged compares a static member with the metadata that its leader
+// saw. A restarted static member gets its old assignment without a rebalance.
 func mayHaveChanged(q *pipe.MemberRequest, self *protocol.UserData) bool {
 	dropped := q.UserData != nil && len(q.UserData) == 0 // see protocol.Conversion
 	return dropped || hostpolicy.Unconfirmed(q.UserData, self) ||

@@ -26,7 +26,7 @@ type server struct {
 	table    *membertable.File
 	names    *topicNames // nil without --brokers
 	log      *slog.Logger
-	oldJar   sync.Once // warns
+	oldJar   sync.Once // warns once about an old jar
 
 	unmatched string // the last warning about table
 
@@ -81,7 +81,7 @@ func (s *server) assign(ctx context.Context, body []byte) ([]pipe.Assignment, er
 	if err != nil {
 		return nil, err
 	}
-	// The last quarter is for the last resort and for the way back.
+	// Reserve a quarter of the time for the fallback and the response.
 	ctx, cancel := context.WithTimeout(ctx, q.Timeout*3/4)
 	defer cancel()
 	if err := s.table.Reload(); err != nil {

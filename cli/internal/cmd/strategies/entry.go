@@ -5,10 +5,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// entry is what there is to say about one strategy, in its JSON form.
+// entry is the JSON description of one strategy.
 type entry struct {
 	Name       string      `json:"name"`
-	Wire       string      `json:"wire,omitempty"`     // absent where it takes an argument to know
+	Wire       string      `json:"wire,omitempty"`     // omitted if it depends on the argument
 	Protocol   string      `json:"protocol,omitempty"` // likewise
 	Summary    string      `json:"summary"`
 	Argument   string      `json:"argument,omitempty"`
@@ -23,7 +23,8 @@ type parameter struct {
 	Summary string   `json:"summary"`
 }
 
-// describe looks a registered strategy up. What it is called on the wire only an assignor made from it knows.
+// describe looks up a strategy. It creates an assignor to learn the protocol
+// name.
 func describe(name string) entry {
 	d, _ := strategy.Lookup(name)
 	e := entry{Name: name, Summary: d.Summary, Argument: d.Argument, Parameters: []parameter{}}

@@ -8,7 +8,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestDescription shows a strategy with everything that there can be to say about one.
+// TestDescription prints a strategy that has every optional field.
 func TestDescription(t *testing.T) {
 	strategy.Register("from-file", strategy.Definition{
 		Summary: "does what a file says", Argument: "FILE",

@@ -13,10 +13,11 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// module is where the project's own version stands among the modules of a program, which may be another that contains it.
+// module is this project's path in the build info, where it may be a
+// dependency.
 const module = "github.com/assignkit/assignkit"
 
-// info is what the command tells, in its JSON form.
+// info is the command's JSON output.
 type info struct {
 	Version  string `json:"version"`
 	Go       string `json:"go"`
